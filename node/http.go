@@ -36,7 +36,7 @@ func (n *Node) listenHTTP(w http.ResponseWriter, q *http.Request) {
 		api.WriteProblem(w, q, err)
 		return
 	}
-	s.Serve(q.Context(), w, listen.Browser(q))
+	s.Serve(q.Context(), w, listen.KindOf(q))
 }
 
 func (n *Node) openStream(ctx context.Context, id rotunda.RoomID) (*listen.Stream, error) {

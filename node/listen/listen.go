@@ -210,11 +210,49 @@ func Head(h http.Header) {
 	h.Set("X-Content-Type-Options", "nosniff")
 }
 
-// Browser reports whether a browser asks for a program, by the word with which all of them begin.
-func Browser(q *http.Request) bool { return strings.HasPrefix(q.UserAgent(), "Mozilla/") }
+// Kind says what a player needs before it starts.
+type Kind int
+
+// The kinds of players.
+const (
+	// Plain players start with the newest piece.
+	Plain Kind = iota
+	// Browser needs some seconds of sound.
+	Browser
+	// Chromium needs 128 KiB as well. With the attribute autoplay it starts only when it pauses its download, 64 KiB ahead of what it has
+	// read. Padding fills that buffer at once. Sound would take 4 s, and the player would stay that much later.
+	Chromium
+)
+
+// KindOf returns the kind of the player that sent a request.
+func KindOf(q *http.Request) Kind {
+	switch agent := q.UserAgent(); {
+	case !strings.HasPrefix(agent, "Mozilla/"):
+		return Plain
+	case strings.Contains(agent, "Chrome/"):
+		return Chromium
+	}
+	return Browser
+}
+
+// opening returns what a player gets at once: the headers, and the pieces up to newest. Browsers begin with recent.
+func (b *Broadcast) opening(kind Kind, recent, newest *piece) []byte {
+	first := slices.Clone(b.headers)
+	var last []byte // the last piece that has pages
+	for ; kind != Plain && recent.number < newest.number; recent = recent.after {
+		first, last = append(first, last...), recent.pages
+	}
+	if len(newest.pages) > 0 {
+		first, last = append(first, last...), newest.pages
+	}
+	if kind == Chromium {
+		return opus.AppendFilled(first, last)
+	}
+	return append(first, last...)
+}
 
 // Serve writes the program until the player leaves, the stream is closed or ctx ends.
-func (s *Stream) Serve(ctx context.Context, w http.ResponseWriter, browser bool) {
+func (s *Stream) Serve(ctx context.Context, w http.ResponseWriter, kind Kind) {
 	defer s.Close()
 	Head(w.Header())
 	g, recent := s.of.enter()
@@ -222,11 +260,7 @@ func (s *Stream) Serve(ctx context.Context, w http.ResponseWriter, browser bool)
 	out := &writer{to: w, control: http.NewResponseController(w)}
 	now := g.turn.Load()
 	at := now.newest
-	first := slices.Clone(s.of.headers)
-	for ; browser && recent.number < at.number; recent = recent.after {
-		first = append(first, recent.pages...)
-	}
-	if out.write(append(first, at.pages...)) != nil {
+	if out.write(s.of.opening(kind, recent, at)) != nil {
 		return
 	}
 	for {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -118,7 +119,7 @@ func TestAPlayerKeepsTime(t *testing.T) {
 		b := New(metrics.Discard())
 		s, w := b.Player(), &player{header: http.Header{}}
 		var served sync.WaitGroup
-		served.Go(func() { s.Serve(t.Context(), w, false) })
+		served.Go(func() { s.Serve(t.Context(), w, Plain) })
 		synctest.Wait()
 		began := time.Now()
 		var said []int
@@ -190,7 +191,7 @@ func TestABrowserBeginsAtOnce(t *testing.T) {
 			asked.Header.Set("User-Agent", "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36")
 			s, browser := b.Player(), &player{header: http.Header{}}
 			defer s.Close()
-			served.Go(func() { s.Serve(ctx, browser, Browser(asked)) })
+			served.Go(func() { s.Serve(ctx, browser, KindOf(asked)) })
 			synctest.Wait()
 			const atOnce, block = 64 << 10, 32 << 10
 			sound, size := browser.heard(t)
@@ -208,7 +209,7 @@ func TestABrowserBeginsAtOnce(t *testing.T) {
 		}
 		plain, w := b.Player(), &player{header: http.Header{}}
 		defer plain.Close()
-		served.Go(func() { plain.Serve(ctx, w, Browser(httptest.NewRequest(http.MethodGet, "/", nil))) })
+		served.Go(func() { plain.Serve(ctx, w, KindOf(httptest.NewRequest(http.MethodGet, "/", nil))) })
 		synctest.Wait()
 		if sound, _ := w.heard(t); len(sound) > pcm.Rate/2 {
 			t.Errorf("another player has %v of sound at once", time.Duration(len(sound))*time.Second/pcm.Rate)
@@ -271,7 +272,7 @@ func TestPlayersShareTheirPages(t *testing.T) {
 		streams := make([]*Stream, len(players))
 		for i := range players {
 			players[i], streams[i] = &player{header: http.Header{}}, b.Player()
-			served.Go(func() { streams[i].Serve(t.Context(), players[i], false) })
+			served.Go(func() { streams[i].Serve(t.Context(), players[i], Plain) })
 			p.talk(t, 2*time.Second)
 		}
 		synctest.Wait()
@@ -311,7 +312,7 @@ func TestAPlayerThatFaltersMissesSome(t *testing.T) {
 		b := New(metrics.Discard())
 		s, w := b.Player(), &stuck{player{header: http.Header{}}, make(chan struct{})}
 		var served sync.WaitGroup
-		served.Go(func() { s.Serve(t.Context(), w, false) })
+		served.Go(func() { s.Serve(t.Context(), w, Plain) })
 		p := newProgram(t, b)
 		p.talk(t, 8*time.Second)
 		close(w.until)
@@ -356,5 +357,33 @@ func TestSilentReaderIsCut(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("the player has left"))
-	New(metrics.Discard()).Player().Serve(ctx, httptest.NewRecorder(), false) // returns
+	New(metrics.Discard()).Player().Serve(ctx, httptest.NewRecorder(), Plain) // returns
+}
+
+// Chromium gets the same sound as other browsers, in enough bytes to fill its buffer by the next piece.
+func TestChromiumsBufferIsFilled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(metrics.Discard())
+		var served sync.WaitGroup
+		defer served.Wait()
+		p := newProgram(t, b)
+		for _, talked := range []time.Duration{0, 3 * time.Second} {
+			p.talk(t, talked)
+			synctest.Wait()
+			chromium, other := &player{header: http.Header{}}, &player{header: http.Header{}}
+			for agent, w := range map[string]*player{"Mozilla/5.0 Chrome/140.0.0.0 Safari/537.36": chromium, "Mozilla/5.0 Firefox/140.0": other} {
+				s, kind := b.Player(), KindOf(&http.Request{Header: http.Header{"User-Agent": {agent}}})
+				defer s.Close()
+				served.Go(func() { s.Serve(t.Context(), w, kind) })
+				synctest.Wait()
+			}
+			p.talk(t, pieceEvery+50*time.Millisecond)
+			synctest.Wait()
+			got, size := chromium.heard(t)
+			want, _ := other.heard(t)
+			if size < 128<<10 || !slices.Equal(got, want) {
+				t.Errorf("after %v of talk: %d samples in %d bytes, want the other browser's %d in 128 KiB or more", talked, len(got), size, len(want))
+			}
+		}
+	})
 }

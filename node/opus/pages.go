@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"rotunda/node/opus/ogg"
+	"rotunda/node/opus/packet"
 )
 
 // Pages makes an endless Ogg Opus stream in pieces that many can be sent: whoever comes gets the headers first, and goes on with the
@@ -28,13 +29,13 @@ func NewPages(serial uint32, padding int) *Pages {
 func (p *Pages) Headers() []byte { return p.headers }
 
 // Add appends a copy of a packet that plays for so many ticks.
-func (p *Pages) Add(packet []byte, ticks int) {
-	if p.lengths = append(p.lengths, len(packet)); !ogg.Fits(p.lengths...) {
+func (p *Pages) Add(b []byte, ticks int) {
+	if p.lengths = append(p.lengths, len(b)); !ogg.Fits(p.lengths...) {
 		p.lengths = p.lengths[:len(p.lengths)-1]
 		p.end()
-		p.lengths = append(p.lengths, len(packet))
+		p.lengths = append(p.lengths, len(b))
 	}
-	p.packets = append(p.packets, packet...)
+	p.packets = append(p.packets, b...)
 	p.page.Granule += uint64(ticks)
 	p.count++
 }
@@ -66,4 +67,26 @@ func (p *Pages) Last() []byte {
 	last := p.page
 	last.Flags = ogg.Last
 	return last.Append(nil)
+}
+
+// AppendFilled appends pages that Cut returned, each padded to 64 kB if it has two packets or more. Sound, times and page numbers stay the same.
+func AppendFilled(dst, pages []byte) []byte {
+	const segmentsMax, growthMax = 255, 128 // players may refuse a packet of more than 61,440 bytes (RFC 7845 §6)
+	r := ogg.NewReader(bytes.NewReader(pages))
+	for page, err := r.Next(); err == nil; page, err = r.Next() {
+		var packets [][]byte
+		length := 0
+		for _, n := range page.Segments {
+			if length += int(n); n < 255 {
+				packets, page.Body, length = append(packets, page.Body[:length]), page.Body[length:], 0
+			}
+		}
+		free := segmentsMax - len(page.Segments)
+		for i, b := range packets {
+			share := min(free/(len(packets)-i), growthMax)
+			packets[i], free = packet.Grow(nil, b, share), free-share
+		}
+		dst = page.Append(dst, packets...)
+	}
+	return dst
 }

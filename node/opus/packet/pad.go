@@ -1,10 +1,13 @@
 package packet
 
+const padded, lengths = 0x40, 0x80 // flags of the byte that counts the frames
+
+func hasPadding(b []byte) bool { return b[0]&3 == 3 && b[1]&padded != 0 }
+
 // Pad appends b to dst, made at least so many bytes long by padding, which decoders pass over (RFC 6716 §3.2.5). b is a packet; one that has
 // padding stays as it is.
 func Pad(dst, b []byte, least int) []byte {
-	const padded, lengths = 0x40, 0x80 // of the byte that counts the frames
-	if len(b) >= least || b[0]&3 == 3 && b[1]&padded != 0 {
+	if len(b) >= least || hasPadding(b) {
 		return append(dst, b...)
 	}
 	count, rest := byte(0), b[1:]
@@ -30,4 +33,16 @@ func Pad(dst, b []byte, least int) []byte {
 		dst = append(dst, 0)
 	}
 	return dst
+}
+
+// Grow appends the packet b to dst, made longer by n times 255 bytes of padding. b may have padding already.
+func Grow(dst, b []byte, n int) []byte {
+	if !hasPadding(b) {
+		return Pad(dst, b, len(b)+255*n)
+	}
+	dst = append(dst, b[:2]...)
+	for range n {
+		dst = append(dst, 255)
+	}
+	return append(append(dst, b[2:]...), make([]byte, 254*n)...)
 }
