@@ -127,9 +127,19 @@ func (m *mesh) wait(t *testing.T, ended <-chan error) {
 // row is one line of the table that rotunda up prints: id, region, URL, admin address, process id.
 var row = regexp.MustCompile(`(?m)^\S+\s+\S+\s+(http://\S+)\s+(?:http://)?(\S+)\s+(\d+)\s*$`)
 
+// rows returns the fields of each row. The nodes' logs stand between them, and would take the pattern long.
+func (m *mesh) rows() (all [][]string) {
+	for line := range strings.Lines(m.output.String()) {
+		if strings.Contains(line, " http://") {
+			all = append(all, row.FindAllStringSubmatch(line, 1)...)
+		}
+	}
+	return all
+}
+
 // listed reports whether rotunda up has printed the row of the i-th node.
 func (m *mesh) listed(i int) bool {
-	return slices.ContainsFunc(row.FindAllStringSubmatch(m.output.String(), -1), func(f []string) bool { return f[1] == m.urls[i] })
+	return slices.ContainsFunc(m.rows(), func(f []string) bool { return f[1] == m.urls[i] })
 }
 
 // row finds the i-th node's admin address and process id.
@@ -138,7 +148,7 @@ func (m *mesh) row(t *testing.T, i int) (admin string, pid int) {
 	if m.output == nil {
 		t.Fatal("this test needs a mesh of its own: unset ROTUNDA_URLS")
 	}
-	for _, found := range row.FindAllStringSubmatch(m.output.String(), -1) {
+	for _, found := range m.rows() {
 		if found[1] != m.urls[i] {
 			continue
 		}

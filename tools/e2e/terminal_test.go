@@ -105,6 +105,9 @@ func terminal(t *testing.T, args ...string) *command {
 	t.Helper()
 	c := &command{t: t, name: "rotunda " + args[0], ended: make(chan error, 1)}
 	c.cmd = exec.Command(filepath.Join(root(t), "bin", "rotunda"), args...)
+	if args[0] == "speak" || args[0] == "listen" {
+		c.cmd.Env = append(os.Environ(), "GOMAXPROCS=1") // a second thread would be woken for every packet
+	}
 	c.cmd.Stdout, c.cmd.Stderr = &c.stdout, &c.stderr
 	if err := c.cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -181,10 +184,13 @@ func (m *mesh) series(t *testing.T, node int, name string) float64 {
 	return scraped(t, admin, name)
 }
 
+// scraper spares the nodes the compression of series that tests read many times a second.
+var scraper = &http.Client{Transport: &http.Transport{DisableCompression: true}}
+
 // scraped reads one series at a node's admin address.
 func scraped(t *testing.T, admin, name string) float64 {
 	t.Helper()
-	a, err := http.Get("http://" + admin + "/metrics")
+	a, err := scraper.Get("http://" + admin + "/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}
