@@ -14,7 +14,7 @@ export GOFLAGS := -trimpath -buildvcs=false $(GOFLAGS)
 # Each process of a test with -race would sleep for a second at its end.
 export GORACE ?= atexit_sleep_ms=0
 
-.PHONY: run test check build release web bench soak mutes loss kills scale thorough screens fuzz fmt clean lint compiled test-go test-control test-raced test-node test-nodes test-parts test-sim test-web test-deploy test-e2e packages interop reference
+.PHONY: run test check build release web bench soak mutes loss kills scale thorough screens fuzz fmt clean lint compiled test-timed test-computing test-go test-raced test-counting test-nodes test-parts test-sim test-web test-deploy test-e2e packages interop reference
 .DEFAULT_GOAL := build
 
 run: build ## three regions on this machine, each with its web page
@@ -41,67 +41,82 @@ node/web/dist/index.html: node/web/node_modules/.package-lock.json $(WEB_SOURCES
 
 # Without -shuffle Go remembers which packages passed, and tests those that a change can have touched. `make test AGAIN=-count=1` tests them all.
 AGAIN ?=
+# Tests and their linker have memory to spare, so they collect less garbage. The nodes of tools/e2e and tools/deploy keep their own setting.
+ROOMY := env GOGC=300
+TEST   = $(ROOMY) $(GO) test -vet=off $(AGAIN) -timeout 60m
+# Tests that listen in real time come first. REST yields to them, and SPARE takes only the time that nothing else wants.
+REST  := nice -n 15
+SPARE := $(if $(shell command -v chrt),chrt --idle 0,nice -n 19)
+# $(call together,N) makes up to N targets at once.
+together = MAKEFLAGS= $(MAKE) --no-print-directory --output-sync=line $(MAKEOVERRIDES) -j$(1)
+
+# These packages only compute. The race detector would find nothing there, and takes ten times as long.
+COMPUTING := . ./cascade/plan ./cascade/relay ./control/delivery ./control/room ./node/card ./node/edge ./node/jitter ./node/mix ./node/opus/... ./node/pcm ./node/podcast ./node/record ./sim/...
+# These run whole nodes or play sound for long. The race detector makes them four times as dear: they have it in `make check` and `make thorough`.
+WHOLE := ./node ./node/rooms ./node/recordings ./node/media ./node/client/bench ./cmd/rotunda
+# All others have the race detector. The longest are jobs of their own.
+RACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list $(WHOLE) $(COMPUTING))")
+LONGEST := ./control/etcdlog ./control ./control/api ./cascade ./control/webhook
+# These tests of raced packages count frames or events over a long time. They have the race detector in `make thorough` only.
+COUNTING := '^Test(PriceOfTwoWays|RegularWordKeepsLinks|Repair|RepairByAsking|RoomsHaveAnEnd|RoomsAreKept|AYearOfRoomsFits|MendingChanges|APlayerKeepsTime)$$'
+COUNTING_IN = $$(git grep -lE "$$(echo $(COUNTING) | sed 's/^^/^func /; s/$$$$/[(]/')" '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
+
 check: web ## the quick loop: format, vet, architecture, race tests of what changed
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted"; exit 1; }
 	$(GO) vet ./...
-	$(GO) test -short -vet=off $(AGAIN) $(COMPUTING)
-	CGO_ENABLED=1 $(GO) test -race -short -vet=off $(AGAIN) $$($(GO) list ./... | grep -vxF "$$($(GO) list $(COMPUTING))")
+	$(TEST) -short $(COMPUTING)
+	CGO_ENABLED=1 $(TEST) -race -short -skip $(COUNTING) $(RACED) $(WHOLE)
 
-# Side by side, because much of it waits for things to happen at people's pace: first the packages, then browsers, and what computes beside them.
 test: build packages interop compiled ## every test, in a real browser too
-	@$(MAKE) --no-print-directory --output-sync=line -j3 test-node test-control test-raced
-	@$(MAKE) --no-print-directory --output-sync=line -j3 test-e2e test-go test-sim test-deploy test-web
+	+@$(call together,2) test-timed test-computing
 
-# All that the tests need is compiled first: beside a compiler the machine stands still now and then, which those who listen hear.
-compiled: lint
-	@$(GO) list -export -test -deps $(WHOLE) $(COMPUTING) >/dev/null
-	@CGO_ENABLED=1 $(GO) list -race -export -test -deps $(CONTROL) $(RACED) >/dev/null
+# Everything is compiled first: a compiler makes the machine stand still now and then, and tests that listen hear that.
+compiled: lint bin/rotunda-previous
+	@$(GO) list -export -test -deps ./... >/dev/null
+	@CGO_ENABLED=1 $(GO) list -race -export -test -deps $(RACED) >/dev/null
+	@GOOS=windows GOARCH=amd64 $(GO) list -export -deps ./cmd/rotunda >/dev/null
 	@cd tools && $(GO) list -export -test -deps ./... >/dev/null
 	@cd tools/deploy && $(GO) vet ./... && $(GO) list -export -test -deps ./... >/dev/null
+	@echo "Everything is compiled. The tests begin."
 
-REST := nice -n 15
+# The tests that wait for clocks and sockets: first the packages, each job in a network of its own, then browsers.
+test-timed:
+	+@$(call together,4) test-nodes test-parts test-raced $(LONGEST:./%=raced/%) test-counting test-web
+	+@$(call together,2) test-e2e test-deploy
+
+test-computing:
+	+@$(call together,2) test-go test-sim
 
 test-web: web
 	cd node/web && $(REST) $(NPM) run --silent check && $(REST) $(NPM) test --silent
 
 # Alert rules, by the tool that reads them; the unit; the container file, the compose file and the chart by their tools' libraries.
 test-deploy: web packages
-	@cd deploy/prometheus && promtool check rules rules.yml && promtool test rules rules_test.yml rules_days_test.yml
+	@cd deploy/prometheus && promtool check rules rules.yml && $(REST) $(ROOMY) promtool test rules rules_test.yml rules_days_test.yml
 	@# systemd only warns of a key that it does not know, so its words are what fails; two keys are newer than Debian's. The binary need not be
 	@# installed here.
 	@d=$$(mktemp -d); sed 's|/usr/local/bin/rotunda|/bin/true|' deploy/systemd/rotunda.service >$$d/rotunda.service; \
 	  said=$$(systemd-analyze verify --man=no $$d/rotunda.service 2>&1 | grep -vE "Unknown key( name)? 'Restart(Steps|MaxDelaySec)'"); rm -r $$d; test -z "$$said" || { echo "$$said"; exit 1; }
 	@systemd-analyze security --offline=true --threshold=20 deploy/systemd/rotunda.service 2>&1 | tail -1
-	@# Go does not see what these read outside their own module, so they always run.
-	cd tools && $(REST) $(GO) test -vet=off -count=1 -timeout 30m ./dashboards ./systems
 	cd tools/deploy && $(REST) $(GO) test -vet=off -count=1 -timeout 30m ./...
 
-# Packages that only compute. The race detector would find nothing there, and takes ten times as long.
-COMPUTING := . ./cascade/plan ./cascade/relay ./control/delivery ./control/room ./node/card ./node/edge ./node/jitter ./node/mix ./node/opus/... ./node/pcm ./node/podcast ./node/record ./sim/...
-
+# Go does not see what the tools read outside their own module, so their tests always run.
 test-go: web
-	$(REST) $(GO) test -vet=off $(AGAIN) -timeout 30m $(COMPUTING)
+	$(SPARE) $(TEST) -p 1 $(COMPUTING)
+	cd tools && $(SPARE) $(TEST) -count=1 ./dashboards ./systems
 
-# All others, half of them beside the other half, each half in a network of its own. The log by itself takes a quarter of the time.
-CONTROL = $$($(GO) list ./control/... | grep -vxF "$$($(GO) list ./control/etcdlog $(COMPUTING))")
-RACED = $$($(GO) list ./... | grep -vxF "$(CONTROL)" | grep -vxF "$$($(GO) list $(WHOLE) $(COMPUTING))")
-
-test-control: web
-	CGO_ENABLED=1 $(REST) tools/apart $(GO) test -race -vet=off $(AGAIN) -p 1 -timeout 30m $(CONTROL)
-
+RACE = CGO_ENABLED=1 $(REST) tools/apart $(TEST) -race -p 1 -skip $(COUNTING)
+raced/%: web
+	@$(RACE) ./$*
 test-raced: web
-	CGO_ENABLED=1 $(REST) tools/apart $(GO) test -race -vet=off $(AGAIN) -p 1 -timeout 30m $(RACED)
+	@$(RACE) $$(printf '%s\n' $(RACED) | grep -vxF "$$($(GO) list $(LONGEST))")
+test-counting: web
+	@$(REST) tools/apart $(TEST) -p 1 -run $(COUNTING) $(COUNTING_IN)
 
-# Whole nodes, and all that plays or mixes sound for long: beside browsers they have too little of the machine. The race detector makes them four times as
-# dear, so it runs here in `make check`, for what changed, and in `make thorough`.
-WHOLE := ./node ./node/rooms ./node/recordings ./node/media ./node/client/bench ./cmd/rotunda
-
-test-node: web
-	@MAKEFLAGS= $(MAKE) --no-print-directory --output-sync=line -j2 test-nodes test-parts
 test-nodes: web
-	tools/apart $(GO) test -vet=off $(AGAIN) -p 1 -timeout 30m ./node
+	tools/apart $(TEST) ./node
 test-parts: web
-	tools/apart $(GO) test -vet=off $(AGAIN) -p 1 -timeout 30m $(filter-out ./node,$(WHOLE))
+	tools/apart $(TEST) -p 1 $(filter-out ./node,$(WHOLE))
 
 lint: web bin/staticcheck
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted"; exit 1; }
@@ -112,12 +127,18 @@ lint: web bin/staticcheck
 bin/staticcheck: tools/go.mod
 	cd tools && $(GO) build -o ../bin/staticcheck honnef.co/go/tools/cmd/staticcheck
 
-# The whole, with real processes: heavy test tools live in a module of their own.
-test-e2e: build packages interop
-	cd tools && $(GO) test -vet=off -count=1 -timeout 60m ./e2e
+# The release before this one, without its web client: the other half of a rolling upgrade. Raise it with every release.
+PREVIOUS := 97ac4c29c55b607629dc47a85ecd57f04901f5ed
+bin/rotunda-previous: Makefile
+	@git cat-file -e $(PREVIOUS) || { echo "The previous release is built from the history: run git fetch --unshallow."; exit 1; }
+	@d=$$(mktemp -d); trap 'rm -r $$d' EXIT; git archive $(PREVIOUS) | tar -x -C $$d && $(GO) build -C $$d -ldflags '-s -w' -o '$(CURDIR)/$@' ./cmd/rotunda
 
-screens: build packages ## a picture of every screen, on a phone and a desktop, light and dark, in English and Arabic: artefacts/e2e
-	cd tools && ROTUNDA_PICTURES=1 $(GO) test -vet=off -count=1 -timeout 60m ./e2e
+# The whole, with real processes: heavy test tools live in a module of their own. E2EFLAGS=-v says what each test takes.
+test-e2e: build bin/rotunda-previous packages interop
+	cd tools && $(GO) test -vet=off -count=1 -timeout 60m $(E2EFLAGS) ./e2e
+
+screens: build bin/rotunda-previous packages interop ## a picture of every screen, on a phone and a desktop, light and dark, in English and Arabic: artefacts/e2e
+	cd tools && ROTUNDA_PICTURES=1 $(GO) test -vet=off -count=1 -timeout 60m $(E2EFLAGS) ./e2e
 
 # What draws its cases at random draws ten times as many, and more, and what fails is tried at more moments. For a night, or before a release.
 thorough: web
@@ -131,7 +152,7 @@ tools/interop/node_modules/.package-lock.json: tools/interop/package.json tools/
 
 # A thousand simulated meshes in which everything fails; a seed that breaks a rule is printed, and `rotunda sim --seed N` runs it again.
 test-sim: build
-	$(REST) bin/rotunda sim --seeds 1000
+	$(SPARE) $(ROOMY) bin/rotunda sim --seeds 1000
 
 scale: web ## one room with a million listeners on paper: docs/scale.md and its pictures
 	$(GO) run ./cmd/rotunda sim scale --out docs

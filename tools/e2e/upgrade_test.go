@@ -3,7 +3,6 @@ package e2e
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -12,23 +11,12 @@ import (
 	"rotunda"
 )
 
-// previous is the release before this one: the other half of a rolling upgrade. To be raised with every release.
-const previous = "97ac4c29c55b607629dc47a85ecd57f04901f5ed"
-
-// previousBinary builds the release before this one.
+// previousBinary is the release before this one.
 func previousBinary(t *testing.T) string {
 	t.Helper()
-	source, binary := t.TempDir(), filepath.Join(t.TempDir(), "rotunda")
-	archive := filepath.Join(t.TempDir(), "previous.tar")
-	for _, c := range []*exec.Cmd{
-		exec.Command("git", "-C", root(t), "archive", "--output", archive, previous),
-		exec.Command("tar", "-xf", archive, "-C", source),
-		exec.Command("go", "build", "-C", source, "-trimpath", "-o", binary, "./cmd/rotunda"), // without its web client, which nobody opens here
-	} {
-		c.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := c.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v\n%s(the release before this one is built from the history: is this a shallow clone?)", c.Args, err, out)
-		}
+	binary := filepath.Join(root(t), "bin", "rotunda-previous")
+	if _, err := os.Stat(binary); err != nil {
+		t.Fatalf("the previous release is missing: run `make bin/rotunda-previous` first (%v)", err)
 	}
 	return binary
 }

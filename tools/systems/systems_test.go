@@ -19,7 +19,7 @@ func TestTheCommandCompiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, platform := range []string{"darwin/arm64", "linux/arm64", "windows/amd64"} {
+	for _, platform := range []string{"darwin/arm64", "linux/arm64"} { // tools/deploy builds the release for Windows
 		system, processor, _ := strings.Cut(platform, "/")
 		found, err := packages.Load(&packages.Config{
 			Mode: packages.NeedName | packages.NeedFiles | packages.NeedCompiledGoFiles | packages.NeedImports | packages.NeedDeps | packages.NeedModule |
