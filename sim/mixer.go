@@ -55,6 +55,7 @@ func (s *served) mix() {
 		s.tick(h)
 	}
 	if s.home != nil && d.Home {
+		s.home.part.Alone(d.Watch == nil)
 		s.home.part.Take(n.clock())
 	}
 }

@@ -97,6 +97,9 @@ func (h *home) set(sources []duty.Pull, other *duty.Pull) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.sources, h.other = sources, other
+	h.mixMu.Lock()
+	h.part.Alone(other == nil)
+	h.mixMu.Unlock()
 	h.review()
 	h.pull()
 }

@@ -31,6 +31,7 @@ type Home struct {
 	epoch  rotunda.Epoch
 	writes bool
 	over   bool      // somebody else writes, for good
+	alone  bool      // the room has no standby
 	watch  Watch     // of home's frames, while this is the standby
 	strain Strain    // since this is home
 	due    time.Time // when Step is to be called again; zero: this is the first time
@@ -49,6 +50,10 @@ func New(now time.Time, epoch rotunda.Epoch, home bool, least time.Duration) Hom
 
 // Writes reports whether this is home, and not the standby.
 func (h *Home) Writes() bool { return h.writes }
+
+// Alone says whether the room lacks a standby. Nobody takes such a room over without the log, so its home goes on writing after a stall. If
+// every room of an overloaded node asked the log instead, the questions would cause the next stall.
+func (h *Home) Alone(alone bool) { h.alone = alone }
 
 // Take makes a standby the home, because the log says so. It reports whether that is new; then what has come for the mixer is to be
 // dropped.
@@ -126,7 +131,7 @@ func (h *Home) Late(now time.Time) bool { return !h.held.IsZero() || h.stood(now
 // stood reports whether this process has stood still. Where Step is late and frames are written all the same, it is only short of time, and no
 // standby has taken over.
 func (h *Home) stood(now time.Time) bool {
-	return !h.due.IsZero() && now.Sub(h.due) > StallMax && now.Sub(h.wrote) > StallMax
+	return !h.alone && !h.due.IsZero() && now.Sub(h.due) > StallMax && now.Sub(h.wrote) > StallMax
 }
 
 // Due says when the next frame is to be made.

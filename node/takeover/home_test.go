@@ -122,3 +122,18 @@ func TestWaits(t *testing.T) {
 		t.Errorf("vouched after %v, later %v", first, later)
 	}
 }
+
+// A stall stops a home only while a standby could have taken over.
+func TestAHomeWithoutStandbyWritesThroughStalls(t *testing.T) {
+	c := begin(true)
+	c.until(time.Second, false, func(Step) {})
+	for _, alone := range []bool{true, true, false} {
+		c.home.Alone(alone)
+		c.now = c.now.Add(3 * StallMax)
+		late := c.home.Late(c.now)
+		if s := c.home.Step(c.now, false); late == alone || s.Doubt == alone || s.Write != alone {
+			t.Errorf("alone %t: after a stall Late = %t and Step = %+v", alone, late, s)
+		}
+		c.home.Due(c.now.Add(rotunda.FrameDuration))
+	}
+}
