@@ -13,12 +13,9 @@ const QuietMax = 600 * time.Millisecond
 // Program turns a room's program frames into the packets that every listener of the room on this node gets, whenever
 // they joined. Make it with NewProgram.
 type Program struct {
-	out    rewriter
-	epoch  rotunda.Epoch
-	stats  Stats
-	latest Packet
-	at     time.Time                // when latest came
-	last   [rotunda.PayloadMax]byte // backs latest.Payload
+	out   rewriter
+	epoch rotunda.Epoch
+	stats Stats
 }
 
 // Stats counts what a Program has seen.
@@ -63,10 +60,6 @@ func (p *Program) Frame(now time.Time, epoch rotunda.Epoch, f *rotunda.Frame) (P
 		p.stats.GapLength += g
 		p.stats.GapMax = max(p.stats.GapMax, g)
 	}
-	if pkt.Sequence == p.out.seq && len(f.Payload) <= len(p.last) {
-		p.latest, p.at = pkt, now
-		p.latest.Payload = p.last[:copy(p.last[:], f.Payload)]
-	}
 	return pkt, None
 }
 
@@ -80,12 +73,6 @@ func (p *Program) Gap() time.Duration { return p.out.gap }
 
 // Epoch is the newest epoch heard, 0 before the first frame.
 func (p *Program) Epoch() rotunda.Epoch { return p.epoch }
-
-// Latest is the newest packet, for a listener who joins while the room is silent and would else wait up to 400 ms for the
-// next one; ok is false when nothing has come for QuietMax. Its Payload is valid until the next call of Frame.
-func (p *Program) Latest(now time.Time) (pkt Packet, ok bool) {
-	return p.latest, now.Sub(p.at) <= QuietMax
-}
 
 // Stats returns the counts so far.
 func (p *Program) Stats() Stats { return p.stats }

@@ -124,27 +124,6 @@ func TestProgramStats(t *testing.T) {
 	}
 }
 
-// Who joins in a silence gets the newest packet, and its successor follows without a hole.
-func TestLatest(t *testing.T) {
-	p := NewProgram(9, 0)
-	if _, ok := p.Latest(start); ok {
-		t.Error("a latest packet before the first")
-	}
-	f := fr(1, 0)
-	p.Frame(start, 1, f)
-	f.Payload[1] = 99 // the frame's buffer is its owner's again
-	got, ok := p.Latest(start.Add(400 * ms))
-	if !ok || got.Sequence != 9 || got.Payload[1] != 1 {
-		t.Errorf("Latest = %+v, %v; want packet 9 as it was sent", got, ok)
-	}
-	if next, _ := p.Frame(start.Add(400*ms), 1, fr(2, 19200)); next.Sequence != 10 {
-		t.Errorf("the packet after is %d, want 10", next.Sequence)
-	}
-	if _, ok := p.Latest(start.Add(5 * time.Second)); ok {
-		t.Error("a packet of five seconds ago is the latest")
-	}
-}
-
 // Whatever comes in whatever order: no sequence number is used twice, and no frame of an older epoch follows a newer one's.
 func TestProgramIsOneStream(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
