@@ -11,6 +11,7 @@ package jitter
 
 import (
 	"time"
+	"unsafe"
 
 	"rotunda"
 	"rotunda/node/opus/packet"
@@ -109,6 +110,9 @@ type Buffer struct {
 	stats      Stats
 	slots      [Slots]slot
 }
+
+// PassedBytes is how many bytes at the start of a Buffer Passed touches.
+const PassedBytes = unsafe.Offsetof(Buffer{}.slots)
 
 // New makes an empty buffer with a target of TargetStart. It grows to what the packets need that it holds.
 func New() *Buffer {

@@ -8,6 +8,7 @@ import (
 
 	"rotunda"
 	"rotunda/node/edge"
+	"rotunda/node/media/prefetch"
 	"rotunda/node/media/rtp"
 )
 
@@ -54,6 +55,11 @@ func (s *Server) Room() *Room {
 		r.seats = append(r.seats, &seats{room: r, ration: &sh.ration})
 	}
 	return r
+}
+
+// AppendPath appends the memory that a packet of a small room touches here.
+func (r *Room) AppendPath(path []prefetch.Memory) []prefetch.Memory {
+	return append(path, prefetch.Of(r), prefetch.Of(&r.seats[r.home]), prefetch.Of(r.seats[r.home]))
 }
 
 // smallRoom is how many sessions of a room share one shard: waking another core would cost more than they do.

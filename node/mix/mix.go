@@ -14,9 +14,11 @@ package mix
 import (
 	"slices"
 	"time"
+	"unsafe"
 
 	"rotunda"
 	"rotunda/node/jitter"
+	"rotunda/node/media/prefetch"
 	"rotunda/node/pcm"
 )
 
@@ -128,18 +130,20 @@ type Mixer struct {
 	heard time.Time // window in which somebody was active last
 	rest  int       // frames still to follow the last voice
 
-	solo  solo
 	last  *speaker  // who was active last
 	crowd time.Time // window in which more than one was active last
 
 	enc     Encoder
-	encoded time.Time // window in which it had sound to encode last
-	limit   limiter
-	*work   // nil: nothing is mixed
-	packet  [rotunda.PayloadMax]byte
+	encoded time.Time     // window in which it had sound to encode last
+	*work                 // nil: nothing is mixed
 	made    rotunda.Frame // what out is given
 	stats   Stats
-	gone    jitter.Stats // of speakers who were removed
+	solo    solo
+
+	// A packet that is passed on touches nothing from here on.
+	limit  limiter
+	packet [rotunda.PayloadMax]byte
+	gone   jitter.Stats // of speakers who were removed
 }
 
 // work is what mixing needs, and passing on does not.
@@ -232,6 +236,17 @@ func (m *Mixer) Push(now time.Time, ssrc rotunda.SSRC, f *rotunda.Frame) {
 		m.stir = now
 	}
 	s.jit.Push(now, f)
+}
+
+// AppendPath appends the memory that Push touches when it passes a speaker's packet on.
+func (m *Mixer) AppendPath(path []prefetch.Memory, ssrc rotunda.SSRC) []prefetch.Memory {
+	i, ok := m.find(ssrc)
+	if !ok {
+		return path
+	}
+	s := m.speakers[i]
+	return append(path, prefetch.Part(m, unsafe.Offsetof(m.solo)+unsafe.Offsetof(m.solo.past)), prefetch.Of(&m.speakers[i]),
+		prefetch.Part(s, unsafe.Offsetof(s.primer)), prefetch.Part(s.jit, jitter.PassedBytes))
 }
 
 // Next is when the next Tick is due; the zero time means at once. A caller that woke late calls Tick until Next is after now.

@@ -62,10 +62,10 @@ type solo struct {
 	zero  time.Time   // when the program was at timestamp 0: voices begin in its time, however often somebody joined or left
 	toc   byte        // the first byte of the packet that came last: mode, bandwidth and length
 
-	past  [runUp][rotunda.PayloadMax]byte // what was passed on last, as a ring
 	sizes [runUp]int
-	count int // of all that was passed on
-	after int // packets of the mix still to be made independent
+	count int                             // of all that was passed on
+	after int                             // packets of the mix still to be made independent
+	past  [runUp][rotunda.PayloadMax]byte // what was passed on last, as a ring
 }
 
 // plainness is what is known of a speaker's packets, as they come or as they are played.

@@ -36,9 +36,6 @@ type speaker struct {
 	fifo *[window + longest + lagMax]float32 // decoded and not yet mixed; nil until needed
 	n    int                                 // samples in it
 
-	primer  [rotunda.PayloadMax]byte // the last packet that was not decoded: the decoder's run-up
-	primerN int
-
 	comes plainness // of the packets that come
 	plain plainness // of those whose turn it is in the mix
 	says  bool      // the sender measures its levels: not all are what ingest makes up
@@ -50,6 +47,9 @@ type speaker struct {
 	voice  time.Time // window in which the voice was above the threshold last; zero: never
 	loud   float64   // level in dB above silence, falling slowly
 	gain   float32   // at the end of the last window
+
+	primer  [rotunda.PayloadMax]byte // the last packet that was not decoded: the decoder's run-up
+	primerN int
 }
 
 func newSpeaker(ssrc rotunda.SSRC) *speaker {

@@ -60,6 +60,7 @@ type home struct {
 	reported time.Time                        // when talk times were
 	users    map[rotunda.SSRC]rotunda.UserID  // everybody who was ever mixed
 	talk     map[rotunda.UserID]time.Duration // how long each person was heard since the last report
+	spell    spell                            // not yet in talk
 }
 
 func (r *server) openHome(stream rotunda.StreamID, active bool) (*home, error) {
@@ -237,6 +238,6 @@ func (h *home) write(f *rotunda.Frame) {
 	h.metrics.MixedFrames.Inc()
 	h.pub.Write(f)
 	for i := range f.Sources.Len() {
-		h.talk[h.users[f.Sources.At(i)]] += rotunda.FrameDuration
+		h.countTalk(f.Sources.At(i))
 	}
 }

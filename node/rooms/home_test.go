@@ -242,3 +242,17 @@ func TestARoomThatIsOverKeepsNothing(t *testing.T) {
 	a.letGo[r]()
 	a.eventually("its ring is given back", func() bool { return a.rings.Load() == rewindRoomsMax })
 }
+
+// Every frame counts for its speaker, whether they talk alone or at once.
+func TestTalkIsCountedFrameByFrame(t *testing.T) {
+	h := &home{users: map[rotunda.SSRC]rotunda.UserID{1: "ada", 2: "bob"}, talk: map[rotunda.UserID]time.Duration{}}
+	for frame := range 150 {
+		h.countTalk(1)
+		if frame >= 70 && frame < 120 {
+			h.countTalk(2)
+		}
+	}
+	if got := h.takeTalk(); len(got) != 2 || got["ada"] != 3 || got["bob"] != 1 {
+		t.Errorf("talk times %v, want 3 s of ada and 1 s of bob", got)
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"rotunda/node/duty"
 	"rotunda/node/ingest"
 	"rotunda/node/media"
+	"rotunda/node/media/prefetch"
 	"rotunda/node/opus"
 	"rotunda/node/whip"
 )
@@ -26,9 +27,10 @@ type mic struct {
 	session *media.Session
 	epoch   rotunda.Epoch // 0 until the log assigns one
 	gate    *ingest.Gate
-	pub     *cascade.Publication // nil until the log knows the session
-	last    time.Time            // when a packet was last forwarded
-	frame   rotunda.Frame        // the one under way: here it costs no memory of its own
+	pub     *cascade.Publication     // nil until the log knows the session
+	last    time.Time                // when a packet was last forwarded
+	frame   rotunda.Frame            // the one under way: here it costs no memory of its own
+	path    [pathMax]prefetch.Memory // see lookAhead
 }
 
 func newMic(user rotunda.UserID, m *metrics.Set) *mic {
@@ -42,6 +44,9 @@ func (m *mic) packet(p ingest.Packet) {
 	m.metrics.IngestPackets.Inc()
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	for i := range m.path {
+		m.path[i].Fetch()
+	}
 	var drop ingest.Drop
 	m.frame, drop = m.gate.Packet(p)
 	if drop != ingest.None || m.pub == nil {

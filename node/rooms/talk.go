@@ -65,10 +65,33 @@ func (r *server) tellTalk(ctx context.Context, h *home) error {
 	return err
 }
 
+// spell is how long one voice has been heard in a row. It saves a lone voice two map lookups for each frame.
+type spell struct {
+	ssrc  rotunda.SSRC
+	heard time.Duration
+}
+
+// countTalk adds a frame to a speaker's talk time. The caller holds h.mixMu.
+func (h *home) countTalk(ssrc rotunda.SSRC) {
+	if ssrc != h.spell.ssrc || h.spell.heard >= time.Second {
+		h.endSpell()
+	}
+	h.spell = spell{ssrc, h.spell.heard + rotunda.FrameDuration}
+}
+
+// endSpell moves the spell into h.talk. The caller holds h.mixMu.
+func (h *home) endSpell() {
+	if h.spell.heard > 0 {
+		h.talk[h.users[h.spell.ssrc]] += h.spell.heard
+	}
+	h.spell = spell{}
+}
+
 // takeTalk returns how long each person was heard since the last call, in whole seconds. The rest stays for the next call.
 func (h *home) takeTalk() map[rotunda.UserID]room.Seconds {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
+	h.endSpell()
 	talk := map[rotunda.UserID]room.Seconds{}
 	for u, d := range h.talk {
 		if whole := d.Truncate(time.Second); whole > 0 {

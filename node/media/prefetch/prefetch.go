@@ -22,6 +22,9 @@ func Of(p any) Memory {
 	return Memory{v.UnsafePointer(), v.Type().Elem().Size()}
 }
 
+// Part is the first bytes of what p points to.
+func Part[T any](p *T, bytes uintptr) Memory { return Memory{unsafe.Pointer(p), bytes} }
+
 // Fetch has the processor fetch it and does not wait.
 func (m Memory) Fetch() {
 	if m.size > 0 {
