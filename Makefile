@@ -61,11 +61,15 @@ LONGEST := ./control/etcdlog ./control ./control/api ./cascade ./control/webhook
 COUNTING := '^Test(PriceOfTwoWays|RegularWordKeepsLinks|Repair|RepairByAsking|RoomsHaveAnEnd|RoomsAreKept|AYearOfRoomsFits|MendingChanges|APlayerKeepsTime)$$'
 COUNTING_IN = $$(git grep -lE "$$(echo $(COUNTING) | sed 's/^^/^func /; s/$$$$/[(]/')" '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
 
-check: web ## the quick loop: format, vet, architecture, race tests of what changed
+# What differs from SINCE has changed: by default the work that is not committed, or the last commit if there is none.
+SINCE ?= $(if $(shell git status --porcelain),HEAD,HEAD~)
+CHANGED = $(filter $(shell { git diff --name-only $(SINCE); git ls-files --others --exclude-standard; } | sed -E 's,/(testdata/.*|[^/]*)$$,,; s,^,rotunda/,'),$(shell $(GO) list ./...))
+PLAIN = $(shell $(GO) list $(COMPUTING))
+check: web ## the quick loop: format, vet, architecture, and the tests of the packages that changed
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted"; exit 1; }
 	$(GO) vet ./...
-	$(TEST) -short $(COMPUTING)
-	CGO_ENABLED=1 $(TEST) -race -short -skip $(COUNTING) $(RACED) $(WHOLE)
+	@$(TEST) -short . $(filter $(PLAIN),$(CHANGED))
+	@set -- $(filter-out $(PLAIN),$(CHANGED)); test $$# = 0 || CGO_ENABLED=1 $(TEST) -race -short -p 1 -skip $(COUNTING) -exec '$(CURDIR)/tools/shares' "$$@"
 
 test: build packages interop compiled ## every test, in a real browser too
 	+@$(call together,2) test-timed test-computing
