@@ -35,6 +35,9 @@ type Chapter struct {
 	Title string
 }
 
+// description contains nothing that users write, because many apps show it as HTML.
+const description = "Recordings of live audio rooms"
+
 // Write writes the feed. base is the node's address as apps have it, without a slash at the end.
 func Write(w io.Writer, base string, s Show) error {
 	name := s.Name
@@ -46,7 +49,7 @@ func Write(w io.Writer, base string, s Show) error {
 	out := rss{
 		Version: "2.0", ITunes: "http://www.itunes.com/dtds/podcast-1.0.dtd", Atom: "http://www.w3.org/2005/Atom", Podlove: "http://podlove.org/simple-chapters",
 		Channel: channel{
-			Self: ownLink{Href: self, Rel: "self", Type: "application/rss+xml"}, Title: name, Link: base + "/", Description: "Recorded rooms of " + name, Language: s.Language,
+			Self: ownLink{Href: self, Rel: "self", Type: "application/rss+xml"}, Title: name, Link: base + "/", Description: description, Language: s.Language,
 			Author: name, Image: cover, Explicit: "false", Category: category{"Society & Culture"}, Picture: image{cover.Href, name, base + "/"},
 		},
 	}

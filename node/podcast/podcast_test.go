@@ -83,6 +83,7 @@ func keepsRules(t *testing.T, text []byte) {
 	}
 	c := f.Channel
 	rule(f.Version == "2.0" && c.Title != "" && c.Description != "", "version, title and description are there", c)
+	rule(!strings.ContainsAny(c.Description, "<&"), "the description reads the same as text and as HTML", c.Description)
 	rule(slices.Contains(c.Links, c.Picture.Link) && c.Picture.Title == c.Title, "the picture has the channel's title and link", c.Picture)
 	rule(regexp.MustCompile(`^[a-z]{2,3}(-[A-Za-z0-9]+)*$`).MatchString(c.Language), "the language is a code", c.Language)
 	rule(c.Explicit == "true" || c.Explicit == "false", "explicit is true or false", c.Explicit)
