@@ -29,6 +29,7 @@ import (
 	"net"
 	"net/netip"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -107,6 +108,7 @@ type Server struct {
 	stage                     *Room // the room of all who send audio: no program is sent there
 	streams                   streams
 	shards                    []*shard
+	backlog                   backlog
 	losses                    losses
 	handshakes                handshakes
 	cert                      certificates
@@ -239,6 +241,7 @@ func (s *Server) Run(ctx context.Context) error {
 			for _, sh := range s.shards {
 				sh.measure(now)
 			}
+			s.backlog.judge()
 			s.hearken(now)
 			s.sweep(now)
 		}
@@ -306,10 +309,8 @@ func (s *Server) SetMax(listeners, speakers int) {
 // admit adds a session if there is room. Listeners are refused while the node is too slow for those it has. Speakers are not:
 // others listen to them.
 func (s *Server) admit(n *Session) error {
-	for _, sh := range s.shards {
-		if n.mic == nil && sh.full() {
-			return fmt.Errorf("%w: it has its hands full", ErrBusy)
-		}
+	if n.mic == nil && (s.backlog.behind.Load() || slices.ContainsFunc(s.shards, (*shard).full)) {
+		return fmt.Errorf("%w: it has its hands full", ErrBusy)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

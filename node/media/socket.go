@@ -10,6 +10,9 @@ import (
 // batchLen is how many packets go to the kernel with one call.
 const batchLen = 64
 
+// receiveLen is how many datagrams are read with one call.
+const receiveLen = 16
+
 // readMax is the room for one datagram. Longer ones are cut; they are longer than datagramMax anyway.
 const readMax = 2048
 
@@ -126,12 +129,16 @@ const readPause = 10 * time.Millisecond
 // read handles every datagram until the socket is closed.
 func (s *Server) read() error {
 	r := s.socket.receiver()
+	var taken int
 	take := func(b []byte, from netip.AddrPort) {
+		taken++
 		s.reading.Store(true)
 		s.received(time.Now(), b, origin{at: from})
 	}
 	for {
+		taken = 0
 		err := r.receive(take)
+		s.backlog.read(taken)
 		s.reading.Store(false)
 		for _, sh := range s.shards {
 			sh.help()

@@ -109,9 +109,6 @@ type mmsghdr struct {
 	len uint32 // how much was read
 }
 
-// receiveLen is how many datagrams are read with one call.
-const receiveLen = 16
-
 // mmsgReader reads datagrams in batches.
 type mmsgReader struct {
 	raw   syscall.RawConn
