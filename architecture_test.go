@@ -62,7 +62,7 @@ var testOnly = []string{
 // pure packages have no clock, no randomness, no goroutine, no channel and no input or output.
 var pure = []string{
 	"", "cascade/ask", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "control/delivery", "control/lobby", "control/room", "control/token", "control/wording", "node/duty", "node/edge", "node/podcast", "node/record", "node/takeover",
-	"node/media/prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
+	"prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
 	"node/ingest", "node/jitter", "node/mix", "node/opus/packet", "node/opus/ogg", "node/client/console", "node/pcm", "node/presence", "node/trace", "node/client/vigil", "sim", "sim/chart",
 }
 

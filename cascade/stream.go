@@ -10,6 +10,7 @@ import (
 	"rotunda/cascade/link"
 	"rotunda/cascade/relay"
 	"rotunda/cascade/wire"
+	"rotunda/prefetch"
 )
 
 // Publication is a stream that this node is the origin of.
@@ -67,6 +68,20 @@ func (p *Publication) Write(f *rotunda.Frame) {
 	for _, s := range takers {
 		s.take(f)
 	}
+}
+
+// AppendPath appends the memory that Write touches until it calls the subscribers on this node.
+func (p *Publication) AppendPath(path []prefetch.Memory) []prefetch.Memory {
+	p.m.mu.Lock()
+	defer p.m.mu.Unlock()
+	path = append(path, prefetch.Of(p), prefetch.Of(p.stream))
+	if w := p.m.takers[p.stream]; w != nil {
+		path = append(path, prefetch.Of(&w.subs), prefetch.Slice(w.subs))
+		for _, s := range w.subs {
+			path = append(path, prefetch.Of(s), prefetch.Closure(s.sink))
+		}
+	}
+	return path
 }
 
 // Wanted reports whether anybody, here or elsewhere, takes the stream now.

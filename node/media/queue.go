@@ -5,6 +5,7 @@ import (
 
 	"rotunda"
 	"rotunda/node/edge"
+	"rotunda/prefetch"
 )
 
 // queueMin is how many jobs may wait for a shard at first, and queueMax at most: a tenth of a second of a thousand rooms. A shard waits for the
@@ -90,7 +91,9 @@ func (q *queue) pop(j *job) (ok bool) {
 	*j, s.payload = *s, j.payload
 	s.room, s.session = nil, nil
 	q.head = (q.head + 1) % len(q.jobs)
-	q.n--
+	if q.n--; q.n == 0 { // the first slots are still in the cache
+		q.head = 0
+	}
 	return true
 }
 
@@ -99,6 +102,13 @@ const recentLen = 32
 
 // recent is the newest packets of one series. The zero value is empty.
 type recent struct{ jobs *[recentLen]job }
+
+// fetch prefetches the slot that put will fill.
+func (r *recent) fetch(j *job) {
+	if r.jobs != nil {
+		prefetch.Fetch(&r.jobs[j.sequence%recentLen])
+	}
+}
 
 func (r *recent) put(j *job) {
 	if r.jobs == nil {

@@ -8,8 +8,8 @@ import (
 
 	"rotunda"
 	"rotunda/node/edge"
-	"rotunda/node/media/prefetch"
 	"rotunda/node/media/rtp"
+	"rotunda/prefetch"
 )
 
 // rendition is the form in which a session receives a room's program.
@@ -55,11 +55,6 @@ func (s *Server) Room() *Room {
 		r.seats = append(r.seats, &seats{room: r, ration: &sh.ration})
 	}
 	return r
-}
-
-// AppendPath appends the memory that a packet of a small room touches here.
-func (r *Room) AppendPath(path []prefetch.Memory) []prefetch.Memory {
-	return append(path, prefetch.Of(r), prefetch.Of(&r.seats[r.home]), prefetch.Of(r.seats[r.home]))
 }
 
 // smallRoom is how many sessions of a room share one shard: waking another core would cost more than they do.
@@ -240,7 +235,7 @@ func (r *Room) newest(now time.Time, j *job) (ok bool) {
 	return true
 }
 
-// seats are the listeners of a room on one shard. Only the shard's goroutine uses them, except for the counts.
+// seats are the listeners of a room on one shard. Only the shard's goroutine uses them, except for the atomic fields.
 type seats struct {
 	room   *Room
 	ration *ration // the shard's
@@ -249,8 +244,9 @@ type seats struct {
 	sentAt time.Time // when they last got something
 	pulsed bool      // is among the shard's pulses
 
-	counts [renditions]atomic.Int32 // lengths of the lists
-	seen   atomic.Uint32            // changes at the last reseating
+	counts [renditions]atomic.Int32          // lengths of the lists
+	seen   atomic.Uint32                     // changes at the last reseating
+	path   atomic.Pointer[[]prefetch.Memory] // see notePath
 }
 
 // changes counts the changes after which a listener may take another rendition.
@@ -268,6 +264,7 @@ func (st *seats) put(n *Session, what rendition) {
 	n.takes, n.place = what, len(st.lists[what])
 	st.lists[what] = append(st.lists[what], n)
 	st.counts[what].Add(1)
+	st.notePath()
 }
 
 func (st *seats) remove(n *Session) {
@@ -284,6 +281,7 @@ func (st *seats) take(n *Session) {
 	list[len(list)-1] = nil
 	st.lists[n.takes] = list[:len(list)-1]
 	st.counts[n.takes].Add(-1)
+	st.notePath()
 }
 
 func (st *seats) unsettled() bool {

@@ -15,9 +15,9 @@ import (
 
 	"rotunda"
 	"rotunda/node/edge"
-	"rotunda/node/media/prefetch"
 	"rotunda/node/media/rtp"
 	"rotunda/node/media/srtp"
+	"rotunda/prefetch"
 )
 
 // Session is one listener, or one speaker.
@@ -27,10 +27,11 @@ type Session struct {
 	id     string
 	server *Server
 	shard  *shard
-	seats  *seats      // of its room, in its shard
-	frames int         // that may share a packet, by the offer
-	mid    string      // of its first track
-	mic    *microphone // nil: receives audio
+	seats  *seats               // of its room, in its shard
+	frames int                  // that may share a packet, by the offer
+	mid    string               // of its first track
+	mic    *microphone          // nil: receives audio
+	path   atomic.Pointer[path] // of the microphone's packets
 	asked  time.Time
 
 	up    atomic.Bool   // the handshake is done

@@ -352,12 +352,13 @@ func (sh *shard) do(now time.Time, j *job) {
 	if j.rendition == mergedFrames {
 		maker = merged
 	}
-	if j.rendition != redundant {
-		st.recent[maker.Series].put(j)
-	}
+	st.recent[maker.Series].fetch(j)
 	sh.each(now, st.lists[j.rendition], maker, j)
 	if j.rendition == singleFrames {
 		sh.each(now, st.lists[undecided], maker, j)
+	}
+	if j.rendition != redundant {
+		st.recent[maker.Series].put(j)
 	}
 }
 

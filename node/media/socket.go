@@ -34,7 +34,7 @@ type socket interface {
 	close() error
 }
 
-// receiver gives take each datagram as it arrives. b may be reused afterwards. An error says that nothing was read.
+// receiver gives take up to receiveLen datagrams. Their bytes are valid until the next call. An error says that nothing was read.
 type receiver interface {
 	receive(take func(b []byte, from netip.AddrPort)) error
 }
@@ -126,19 +126,29 @@ func unmapped(a netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(a.Add
 // readPause is how long to wait after a socket has failed.
 const readPause = 10 * time.Millisecond
 
+// datagram is one of a batch that the reader has received.
+type datagram struct {
+	b    []byte
+	from netip.AddrPort
+	path *path // nil: none is known
+}
+
 // read handles every datagram until the socket is closed.
 func (s *Server) read() error {
 	r := s.socket.receiver()
-	var taken int
-	take := func(b []byte, from netip.AddrPort) {
-		taken++
-		s.reading.Store(true)
-		s.received(time.Now(), b, origin{at: from})
-	}
+	batch := make([]datagram, 0, receiveLen)
+	take := func(b []byte, from netip.AddrPort) { batch = append(batch, datagram{b: b, from: from}) }
 	for {
-		taken = 0
+		batch = batch[:0]
 		err := r.receive(take)
-		s.backlog.read(taken)
+		s.backlog.read(len(batch))
+		s.reading.Store(true)
+		s.findPaths(batch)
+		now := time.Now()
+		for _, d := range batch {
+			d.path.fetch()
+			s.received(now, d.b, origin{at: d.from})
+		}
 		s.reading.Store(false)
 		for _, sh := range s.shards {
 			sh.help()

@@ -18,8 +18,8 @@ import (
 
 	"rotunda"
 	"rotunda/node/jitter"
-	"rotunda/node/media/prefetch"
 	"rotunda/node/pcm"
+	"rotunda/prefetch"
 )
 
 // Decoder makes 48 kHz mono audio of one speaker's packets. Errors are those of the packet; the decoder stays usable.

@@ -13,7 +13,6 @@ import (
 	"rotunda/node/duty"
 	"rotunda/node/ingest"
 	"rotunda/node/media"
-	"rotunda/node/media/prefetch"
 	"rotunda/node/opus"
 	"rotunda/node/whip"
 )
@@ -27,10 +26,9 @@ type mic struct {
 	session *media.Session
 	epoch   rotunda.Epoch // 0 until the log assigns one
 	gate    *ingest.Gate
-	pub     *cascade.Publication     // nil until the log knows the session
-	last    time.Time                // when a packet was last forwarded
-	frame   rotunda.Frame            // the one under way: here it costs no memory of its own
-	path    [pathMax]prefetch.Memory // see lookAhead
+	pub     *cascade.Publication // nil until the log knows the session
+	last    time.Time            // when a packet was last forwarded
+	frame   rotunda.Frame        // the one under way: here it costs no memory of its own
 }
 
 func newMic(user rotunda.UserID, m *metrics.Set) *mic {
@@ -44,9 +42,6 @@ func (m *mic) packet(p ingest.Packet) {
 	m.metrics.IngestPackets.Inc()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for i := range m.path {
-		m.path[i].Fetch()
-	}
 	var drop ingest.Drop
 	m.frame, drop = m.gate.Packet(p)
 	if drop != ingest.None || m.pub == nil {

@@ -19,7 +19,7 @@ import (
 	"fmt"
 	"hash"
 
-	"rotunda/node/media/prefetch"
+	"rotunda/prefetch"
 )
 
 // Profile is a protection profile by its number in DTLS (RFC 5764 §4.1.2).
@@ -296,3 +296,13 @@ func (s *Sender) RTCP(dst, packet []byte) []byte {
 
 // Fetch asks for the keys that RTP needs, see package prefetch.
 func (s *Sender) Fetch() { s.rtp.keys.Fetch() }
+
+// AppendPath appends the memory that RTP touches.
+func (s *Sender) AppendPath(path []prefetch.Memory) []prefetch.Memory {
+	return append(path, prefetch.Of(s), s.rtp.keys)
+}
+
+// AppendPath appends the memory that RTP touches.
+func (s *Stream) AppendPath(path []prefetch.Memory) []prefetch.Memory {
+	return append(path, prefetch.Of(s), prefetch.Of(s.rtp), s.rtp.keys)
+}

@@ -25,6 +25,22 @@ func Of(p any) Memory {
 // Part is the first bytes of what p points to.
 func Part[T any](p *T, bytes uintptr) Memory { return Memory{unsafe.Pointer(p), bytes} }
 
+// Slice is the memory of the elements of s.
+func Slice[T any](s []T) Memory {
+	return Memory{unsafe.Pointer(unsafe.SliceData(s)), uintptr(len(s)) * unsafe.Sizeof(s[0])}
+}
+
+// Closure is the memory that a call of the function f reads first: the address of its code, and the first variables that it has captured.
+func Closure[F any](f F) Memory {
+	if reflect.TypeFor[F]().Kind() != reflect.Func {
+		return Memory{}
+	}
+	if at := *(*unsafe.Pointer)(unsafe.Pointer(&f)); at != nil {
+		return Memory{at, 1}
+	}
+	return Memory{}
+}
+
 // Fetch has the processor fetch it and does not wait.
 func (m Memory) Fetch() {
 	if m.size > 0 {

@@ -48,3 +48,22 @@ func TestOf(t *testing.T) {
 		t.Errorf("%v allocations", n)
 	}
 }
+
+func TestSlicesAndClosures(t *testing.T) {
+	numbers := make([]uint32, 3, 8)
+	if got, want := Slice(numbers), Part(&numbers[0], 12); got != want {
+		t.Errorf("a slice is %+v, want %+v", got, want)
+	}
+	var closures []Memory
+	for i := range numbers {
+		closures = append(closures, Closure(func() int { return i }))
+	}
+	if closures[0] == closures[1] {
+		t.Errorf("two closures of one function share the memory %+v", closures[0])
+	}
+	for i, m := range []Memory{Slice([]byte(nil)), Closure((func())(nil)), Closure(7)} {
+		if m != (Memory{}) {
+			t.Errorf("case %d is %+v, want no memory", i, m)
+		}
+	}
+}

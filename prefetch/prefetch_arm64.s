@@ -5,6 +5,7 @@ TEXT ·fetch(SB), NOSPLIT, $0-16
 	MOVD p+0(FP), R0
 	MOVD n+8(FP), R1
 	ADD  R0, R1
+	AND  $-64, R0 // an object may begin within a line
 
 line:
 	PRFM (R0), PLDL1KEEP

@@ -1,0 +1,94 @@
+package media
+
+import (
+	"unsafe"
+
+	"rotunda/prefetch"
+)
+
+// A path lists the objects that a speaker's packet touches on its way to the listeners of a small room. Among hundreds of rooms none of them stays
+// in a cache from one packet to the next. The reader prefetches them all at once, so the processor does not wait for each in turn.
+// An outdated path costs time and nothing else.
+type path [PathMax]prefetch.Memory
+
+// PathMax bounds the objects that are prefetched for a packet.
+const PathMax = 64
+
+// pathListeners is the most listeners that a path includes. A shard prefetches longer lists itself.
+const pathListeners = 4
+
+// SetPath names the memory that the sink of a speaker's session touches for each packet.
+func (n *Session) SetPath(sink []prefetch.Memory) {
+	var p path
+	n.mu.Lock()
+	own := append(p[:0], prefetch.Of(n.mic), prefetch.Closure(n.mic.sink))
+	if n.mic.audio != nil {
+		own = n.mic.audio.AppendPath(own)
+	}
+	n.mu.Unlock()
+	copy(p[len(own):], sink)
+	if old := n.path.Load(); old == nil || *old != p {
+		n.path.Store(new(p))
+	}
+}
+
+// AppendPath appends the memory that a packet of a small room touches here.
+func (r *Room) AppendPath(path []prefetch.Memory) []prefetch.Memory {
+	st := r.seats[r.home]
+	path = append(path, prefetch.Of(r), prefetch.Slice(r.seats), prefetch.Of(st))
+	r.mu.Lock()
+	path = append(path, prefetch.Slice(r.newer.payload[:cap(r.newer.payload)]))
+	r.mu.Unlock()
+	if listeners := st.path.Load(); listeners != nil {
+		path = append(path, *listeners...)
+	}
+	return path
+}
+
+// notePath publishes the listeners' part of the path. The shard calls it after a change of the lists.
+func (st *seats) notePath() {
+	list := st.lists[singleFrames]
+	if len(list) == 0 || len(list) > pathListeners {
+		st.path.Store(nil)
+		return
+	}
+	path := []prefetch.Memory{prefetch.Slice(list)}
+	for _, n := range list {
+		path = append(path, prefetch.Part(n, unsafe.Sizeof(outlet{})), prefetch.Of(n.to.Load()))
+		if n.sender != nil {
+			path = n.sender.AppendPath(path)
+		}
+	}
+	st.path.Store(&path)
+}
+
+// findPaths sets the path of each datagram that a speaker sent. Each loop prefetches what the next one reads.
+func (s *Server) findPaths(batch []datagram) {
+	var sessions [receiveLen]*Session
+	s.mu.RLock()
+	for i := range batch {
+		if n := s.byAddress[batch[i].from]; n != nil {
+			sessions[i] = n
+			prefetch.Fetch(&n.heard)
+			prefetch.Fetch(&n.path)
+			prefetch.Fetch(&n.mu)
+		}
+	}
+	s.mu.RUnlock()
+	for i := range batch {
+		if n := sessions[i]; n != nil {
+			batch[i].path = n.path.Load()
+			prefetch.Fetch(batch[i].path)
+		}
+	}
+}
+
+// fetch prefetches the objects of p, which may be nil.
+func (p *path) fetch() {
+	if p == nil {
+		return
+	}
+	for i := range p {
+		p[i].Fetch()
+	}
+}
