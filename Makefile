@@ -52,7 +52,8 @@ together = MAKEFLAGS= $(MAKE) --no-print-directory --output-sync=line $(MAKEOVER
 
 # These packages only compute. The race detector would find nothing there, and takes ten times as long.
 COMPUTING := . ./cascade/plan ./cascade/relay ./control/delivery ./control/room ./node/card ./node/edge ./node/jitter ./node/mix ./node/opus/... ./node/pcm ./node/podcast ./node/record ./sim/...
-# These run whole nodes or play sound for long. The race detector makes them four times as dear: they have it in `make check` and `make thorough`.
+# These run whole nodes or play sound for long. The race detector makes them four times as dear: they have it in `make thorough`, and all but
+# ./node in `make check`.
 WHOLE := ./node ./node/rooms ./node/recordings ./node/media ./node/client/bench ./cmd/rotunda
 # All others have the race detector. The longest are jobs of their own.
 RACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list $(WHOLE) $(COMPUTING))")
@@ -64,12 +65,13 @@ COUNTING_IN = $$(git grep -lE "$$(echo $(COUNTING) | sed 's/^^/^func /; s/$$$$/[
 # What differs from SINCE has changed: by default the work that is not committed, or the last commit if there is none.
 SINCE ?= $(if $(shell git status --porcelain),HEAD,HEAD~)
 CHANGED = $(filter $(shell { git diff --name-only $(SINCE); git ls-files --others --exclude-standard; } | sed -E 's,/(testdata/.*|[^/]*)$$,,; s,^,rotunda/,'),$(shell $(GO) list ./...))
-PLAIN = $(shell $(GO) list $(COMPUTING))
+PLAIN = $(shell $(GO) list $(COMPUTING) ./node)
+SHARED = -short -p 1 -exec '$(CURDIR)/tools/shares'
 check: web ## the quick loop: format, vet, architecture, and the tests of the packages that changed
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted"; exit 1; }
 	$(GO) vet ./...
-	@$(TEST) -short . $(filter $(PLAIN),$(CHANGED))
-	@set -- $(filter-out $(PLAIN),$(CHANGED)); test $$# = 0 || CGO_ENABLED=1 $(TEST) -race -short -p 1 -skip $(COUNTING) -exec '$(CURDIR)/tools/shares' "$$@"
+	@$(TEST) $(SHARED) . $(filter $(PLAIN),$(CHANGED))
+	@set -- $(filter-out $(PLAIN),$(CHANGED)); test $$# = 0 || CGO_ENABLED=1 $(TEST) -race $(SHARED) -skip $(COUNTING) "$$@"
 
 test: build packages interop compiled ## every test, in a real browser too
 	+@$(call together,2) test-timed test-computing
