@@ -65,12 +65,13 @@ func (m *mesh) perform(t *testing.T, ada *caller, title, hitless string) cast {
 }
 
 // heardBy listens at the edge to a tone while something happens to other nodes, and returns what was heard of it.
-func (m *mesh) heardBy(t *testing.T, ada *caller, c cast, happen func()) listened {
+func (m *mesh) heardBy(t *testing.T, r *trial, ada *caller, c cast, happen func()) listened {
 	t.Helper()
 	speak := terminal(t, "speak", m.urls[0]+"/r/"+c.room, "--token", ada.Token, "--tone", "440", "--duration", "5m")
 	until(t, "Ada speaks", func() bool { p, _ := ada.member(c.room, ada.User); return p.Live && !p.Muted })
 	joins, played := m.series(t, c.edge, "rotunda_join_seconds_count"), m.series(t, c.edge, "rotunda_egress_packets_total")
 	ear := terminal(t, "listen", m.urls[c.edge]+"/r/"+c.room, "--json", "--duration", "5m")
+	defer r.listening()()
 	until(t, "one more hears", func() bool {
 		return m.series(t, c.edge, "rotunda_join_seconds_count") > joins && m.series(t, c.edge, "rotunda_egress_packets_total") > played+50
 	})
@@ -130,7 +131,7 @@ func nodesFail(t *testing.T, r *trial) {
 	}
 	calm(len(wide))
 	killed := []int{c.plain, c.standby, c.relay}
-	r.heard("nodes_fail", mesh.heardBy(t, ada, c, func() {
+	r.heard("nodes_fail", mesh.heardBy(t, r, ada, c, func() {
 		resume := mesh.pause(t, c.relay)
 		time.Sleep(2 * time.Second) // a node that stands still for a while: what this is about
 		resume()
@@ -168,7 +169,7 @@ func TestARelayFailsOnTheOnlyWay(t *testing.T) {
 				mesh := startMeshOf(t, builtBinary(t), wide)
 				ada := newCaller(t, mesh.urls[0], "Ada")
 				c := mesh.perform(t, ada, "One way", "off")
-				r.heard("one_way_relay_"+name, mesh.heardBy(t, ada, c, func() { fail(mesh, t, c.relay) }), gapMax)
+				r.heard("one_way_relay_"+name, mesh.heardBy(t, r, ada, c, func() { fail(mesh, t, c.relay) }), gapMax)
 				if copies, taken := mesh.series(t, c.edge, "rotunda_cascade_copies_total"), mesh.series(t, c.edge, "rotunda_cascade_taken_total"); copies > 1.2*taken {
 					t.Errorf("%.0f copies of %.0f frames came to the listener's node: that is not one way", copies, taken)
 				}

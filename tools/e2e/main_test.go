@@ -27,9 +27,11 @@ var (
 var measuring = []string{
 	"TestTheMeshIsCutInTwo", "TestAListenersNodeFallsSilent", "TestSiege", "TestATunnel", "TestTheLogsAuthorityIsReplaced",
 	"TestAPauseInFirefox", "TestSpeechFromTheTerminal", "TestBadInput", "TestNewcomer", "TestTheOnlyNodeRestarts",
-	"TestItSoundsLikeADirectLine", "TestRollingUpgrade", "TestNodesFail", "TestHomeDies", "TestARelayFailsOnTheOnlyWay", "TestASpeakersPageFallsSilent",
+	"TestItSoundsLikeADirectLine", "TestRollingUpgrade", "TestHomeDies", "TestARelayFailsOnTheOnlyWay", "TestASpeakersPageFallsSilent",
 	"TestKeysAreReplacedUnheard", "TestARoomIsKeptInItsRegions", "TestJoinsWhileTheLogsLeaderHangs", "TestANodeIsDrained", "TestASpeakersPageIsDrained",
-	"TestASpeakersNodeIsDrained", "TestAPlayerIsSoonBackAfterAPause", "TestAFramedPlayersNodeDies",
+	"TestAFramedPlayersNodeDies",
+	// The player mostly waits, so the two tests that allow no late packet run beside it.
+	"TestAPlayerIsSoonBackAfterAPause", "TestNodesFail", "TestASpeakersNodeIsDrained",
 }
 
 // long are tests of the others that take over half a minute. They begin first, so that none of them is alone at the end.

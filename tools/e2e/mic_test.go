@@ -38,6 +38,7 @@ func speakersNodeIsDrained(t *testing.T, r *trial) {
 	listen := terminal(t, "listen", mesh.urls[2]+"/r/"+room, "--out", out, "--json", "--duration", "16s")
 	until(t, "the listener is there", func() bool { return mesh.series(t, 2, "rotunda_listeners") == 1 })
 	speak := terminal(t, "speak", mesh.urls[1]+"/r/"+room, "--token", bob.Token, "--file", talk)
+	defer r.listening()()
 	until(t, "Bob speaks", func() bool { return mesh.series(t, 1, "rotunda_ingest_packets_total") > 120 })
 	seconds := mesh.drain(t, 1)
 	p, _ := ada.member(room, bob.User)

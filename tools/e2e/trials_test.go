@@ -16,8 +16,9 @@ const trialsMax = 3
 
 // trial is one try. What keeps to no bound is noted, and fails the test unless it may have been the machine.
 type trial struct {
-	late   []string
-	excess time.Duration // the most by which a bound was passed
+	late    []string
+	excess  time.Duration // the most by which a bound was passed
+	starved time.Duration // see listening
 }
 
 // within notes whether something took no longer than it may, and prints it as `name value target`.
@@ -40,6 +41,13 @@ func (r *trial) complete(name string, missing, expected int, each time.Duration)
 	if missing > 0 {
 		r.miss(time.Duration(missing)*each, "%s: %d of %d packets are missing", name, missing, expected)
 	}
+}
+
+// listening watches the run queue until done is called. A wait for a core counts as a stall where it outlasts the listener's buffer.
+func (r *trial) listening() (done func()) {
+	const buffer = 60 * time.Millisecond // of rotunda listen
+	stop := watchRunQueue()
+	return func() { r.starved = max(r.starved, stop()-buffer) }
 }
 
 // gap is the longest silence that was heard.
@@ -65,7 +73,7 @@ func trials(t *testing.T, try func(t *testing.T, r *trial)) {
 		var stood time.Duration
 		if !t.Run(fmt.Sprint("try ", n), func(t *testing.T) {
 			w := stall.Start(t.TempDir())
-			defer func() { w.Stop(); stood = w.Worst() }()
+			defer func() { w.Stop(); stood = max(w.Worst(), r.starved) }()
 			try(t, &r)
 		}) {
 			return // it failed by something else than a time
