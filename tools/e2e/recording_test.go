@@ -90,11 +90,14 @@ func TestARoomIsHeardAgain(t *testing.T) {
 	until(t, "nobody has Bob's voice", func() bool { return len(mesh.recorded(t, 1, 1)) == 1 })
 	cyd.replays(mesh.urls[2] + link)
 	cyd.hears(adasVoice, true)
-	for _, h := range cyd.listen(bobsVoice[:]...) {
-		if h.Above[0] > clear || h.Above[1] > clear {
-			t.Errorf("Bob is still heard: %+v", h)
+	cyd.waitFor("plays past the moment at which Bob agreed", bobsVoice[:], func(all []heard) bool {
+		for _, h := range all {
+			if h.Above[0] > clear && h.Above[1] > clear { // a dropout in Ada's voice can raise the lower tone alone
+				t.Fatalf("Bob is still heard: %+v", h)
+			}
 		}
-	}
+		return number(cyd, `document.querySelector(".replay audio").currentTime`) > 4
+	})
 
 	ada.until("sees how long the room was, how many listened, and who talked", `/Length: \d+:\d\d.*Most listeners at once: \d.*Ada/s.test(document.querySelector("[aria-labelledby=was]")?.textContent)`, patience)
 	ada.screen("how-it-was")
