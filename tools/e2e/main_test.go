@@ -34,6 +34,9 @@ var measuring = []string{
 	"TestAPlayerIsSoonBackAfterAPause", "TestNodesFail", "TestASpeakersNodeIsDrained",
 }
 
+// urgent are measuring tests in which one late packet counts. They go before all other work on the machine, where the user may raise priorities.
+var urgent = []string{"TestNodesFail", "TestARelayFailsOnTheOnlyWay", "TestASpeakersNodeIsDrained"}
+
 // long are tests of the others that take over half a minute. They begin first, so that none of them is alone at the end.
 var long = []string{
 	"TestAPlannedEvening", "TestARoomIsHeardAgain", "TestThePageOfAHost", "TestScreens", "TestOwnEtcd", "TestItSticks", "TestPeopleSignIn", "TestEveryControlCanBePressed",
@@ -130,6 +133,9 @@ func runOne(name, below string, by []string) (out []byte, spent time.Duration, e
 	run := "^" + name + "$"
 	if below != "" {
 		run += "/" + below
+	}
+	if slices.Contains(urgent, name) && os.Geteuid() == 0 {
+		by = []string{"nice", "-n", "-10"}
 	}
 	args := append(slices.Clone(by), "../apart", os.Args[0])
 	for _, arg := range os.Args[1:] {
