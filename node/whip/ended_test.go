@@ -4,28 +4,25 @@ import (
 	"context"
 	"net/http"
 	"testing"
+	"testing/synctest"
 )
 
-// Whoever asks for a session that the node has ended is told why, and nobody else is.
+// The owner of a session learns why the node ends it, before and after the registry hears of the end. Nobody else does.
 func TestWhyASessionEnded(t *testing.T) {
-	b := newBench(t)
-	b.do("POST", "/v1/rooms/r1/whip", "v=0", ada, sdp)
-	b.sessions[0].why = Replaced
-	b.sessions[0].Close()
-	var told string
-	for told == "" { // the registry hears of the end on another goroutine
-		w := b.do("DELETE", "/v1/rooms/r1/whip/s0", "", ada)
-		if w.Code != http.StatusOK {
-			t.Fatalf("DELETE: %d", w.Code)
+	synctest.Test(t, func(t *testing.T) {
+		b := newBench(t)
+		b.do("POST", "/v1/rooms/r1/whip", "v=0", ada, sdp)
+		b.sessions[0].why = Replaced
+		for _, state := range []string{"ending", "ended"} {
+			if w := b.do("DELETE", "/v1/rooms/r1/whip/s0", "", ada); w.Code != http.StatusOK || w.Header().Get("Rotunda-Ended") != "replaced" {
+				t.Errorf("%s: the owner is answered %d, %q", state, w.Code, w.Header().Get("Rotunda-Ended"))
+			}
+			synctest.Wait()
 		}
-		told = w.Header().Get("Rotunda-Ended")
-	}
-	if told != "replaced" {
-		t.Errorf("Rotunda-Ended is %q", told)
-	}
-	if w := b.do("DELETE", "/v1/rooms/r1/whip/s0", "", eve); w.Code != http.StatusNotFound || w.Header().Get("Rotunda-Ended") != "" {
-		t.Errorf("somebody else is answered %d, %q", w.Code, w.Header().Get("Rotunda-Ended"))
-	}
+		if w := b.do("DELETE", "/v1/rooms/r1/whip/s0", "", eve); w.Code != http.StatusNotFound || w.Header().Get("Rotunda-Ended") != "" {
+			t.Errorf("somebody else is answered %d, %q", w.Code, w.Header().Get("Rotunda-Ended"))
+		}
+	})
 }
 
 // The answer says why nobody hears who publishes.

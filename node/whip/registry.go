@@ -1,12 +1,13 @@
 package whip
 
 import (
+	"cmp"
 	"sync"
 
 	"rotunda"
 )
 
-// entry is one open session and whose it is.
+// entry is one session and whose it is.
 type entry struct {
 	session Session
 	user    rotunda.UserID
@@ -14,6 +15,18 @@ type entry struct {
 	kind    Kind
 	tag     string // entity tag of its ICE session; guarded by registry.mu
 	why     string // it has ended; "": nobody said
+}
+
+func (e *entry) ended() bool { return e.session == nil }
+
+// end closes the session. It returns the node's reason if the node has ended it first.
+func (e *entry) end() (why string) {
+	if e.ended() {
+		return e.why
+	}
+	why = e.session.Why()
+	e.session.Close()
+	return why
 }
 
 // endedMax is how many sessions that have ended are remembered: of a full node that everybody leaves at once.
@@ -51,17 +64,6 @@ func (r *registry) add(e *entry) {
 	})
 }
 
-// over reports whether the session of that id had this address, belonged to user and has ended, and why.
-func (r *registry) over(id string, room rotunda.RoomID, kind Kind, user rotunda.UserID) (why string, over bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	e, ok := r.ended[id]
-	if !ok || e.room != room || e.kind != kind || e.user != user {
-		return "", false
-	}
-	return e.why, true
-}
-
 func (r *registry) tag(e *entry) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -76,13 +78,14 @@ func (r *registry) retag(e *entry) string {
 	return e.tag
 }
 
-// find returns the session of that id if it has that address and belongs to user.
+// find returns the session of that id, open or ended, if it has that address and belongs to user. One lock covers both tables, because a session
+// can move between them at any time.
 func (r *registry) find(id string, room rotunda.RoomID, kind Kind, user rotunda.UserID) (*entry, error) {
 	r.mu.Lock()
-	e, ok := r.open[id]
+	e := cmp.Or(r.open[id], r.ended[id])
 	r.mu.Unlock()
 	switch {
-	case !ok || e.room != room || e.kind != kind:
+	case e == nil || e.room != room || e.kind != kind || e.user != user && e.ended():
 		return nil, errUnknown
 	case e.user != user:
 		return nil, errForeign

@@ -237,24 +237,20 @@ func (h *handler) change(w http.ResponseWriter, r *http.Request, kind Kind) {
 		return
 	}
 	id, room := r.PathValue("session"), rotunda.RoomID(r.PathValue("room"))
-	if why, over := h.sessions.over(id, room, kind, claims.User); over && r.Method == http.MethodDelete {
-		if why != "" {
+	e, err := h.sessions.find(id, room, kind, claims.User)
+	switch {
+	case err != nil:
+		h.fail(w, r, err)
+	case r.Method == http.MethodDelete:
+		if why := e.end(); why != "" {
 			w.Header().Set(endedHeader, why)
 		}
-		w.WriteHeader(http.StatusOK) // as was asked: the end of the connection, or of the room, was faster than this
-		return
-	}
-	e, err := h.sessions.find(id, room, kind, claims.User)
-	if err != nil {
-		h.fail(w, r, err)
-		return
-	}
-	if r.Method == http.MethodDelete {
-		e.session.Close()
 		w.WriteHeader(http.StatusOK) // OBS takes nothing else
-		return
+	case e.ended():
+		h.fail(w, r, errUnknown)
+	default:
+		h.patch(w, r, e)
 	}
-	h.patch(w, r, e)
 }
 
 // caller is whose request it is, if it is admitted at all. Whoever only listens needs no token, as for the room's program over HTTP, and is nobody
