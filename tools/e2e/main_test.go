@@ -78,7 +78,8 @@ func runAll() error {
 		}
 	}
 	alone := slices.DeleteFunc(slices.Clone(measuring), func(name string) bool { return !slices.Contains(asked, name) })
-	rest, behind := queue(others), []string{"nice", "-n", "10"}
+	// A node with one thread spends less on waking others. The tests that measure keep nodes with several shards.
+	rest, behind := queue(others), []string{"nice", "-n", "10", "env", "GOMAXPROCS=1"}
 	first := queue(alone)
 	for range *atOnce {
 		r.workers.Go(func() {
