@@ -86,6 +86,12 @@ func (m *mesh) heardBy(t *testing.T, r *trial, ada *caller, c cast, happen func(
 	return h
 }
 
+// copiesPerFrame returns how often node i has received each frame, on average.
+func (m *mesh) copiesPerFrame(t *testing.T, i int) float64 {
+	t.Helper()
+	return m.series(t, i, "rotunda_cascade_copies_total") / m.series(t, i, "rotunda_cascade_taken_total")
+}
+
 // alive is how many nodes of the mesh live, as node i sees it.
 func (m *mesh) alive(t *testing.T, i int) (n int) {
 	t.Helper()
@@ -131,7 +137,8 @@ func nodesFail(t *testing.T, r *trial) {
 	}
 	calm(len(wide))
 	killed := []int{c.plain, c.standby, c.relay}
-	r.heard("nodes_fail", mesh.heardBy(t, r, ada, c, func() {
+	h := mesh.heardBy(t, r, ada, c, func() {
+		until(t, "frames come by two ways", func() bool { return mesh.copiesPerFrame(t, c.edge) > 1.5 })
 		resume := mesh.pause(t, c.relay)
 		time.Sleep(2 * time.Second) // a node that stands still for a while: what this is about
 		resume()
@@ -140,7 +147,9 @@ func nodesFail(t *testing.T, r *trial) {
 			mesh.kill(t, node)
 			calm(len(wide) - i - 1)
 		}
-	}), rotunda.FrameDuration)
+	})
+	// Few tries of half a minute pass without a stall. TestHitless in package cascade has the exact bound, in virtual time.
+	r.heard("nodes_fail", h, rotunda.FrameDuration+r.stood())
 	until(t, "rotunda up says who was killed", func() bool { return strings.Count(mesh.output.String(), "killed") >= len(killed) })
 	ada.room("The others decide on")
 	dead := []string{mesh.ids[c.plain], mesh.ids[c.standby], mesh.ids[c.relay]}
@@ -170,8 +179,8 @@ func TestARelayFailsOnTheOnlyWay(t *testing.T) {
 				ada := newCaller(t, mesh.urls[0], "Ada")
 				c := mesh.perform(t, ada, "One way", "off")
 				r.heard("one_way_relay_"+name, mesh.heardBy(t, r, ada, c, func() { fail(mesh, t, c.relay) }), gapMax)
-				if copies, taken := mesh.series(t, c.edge, "rotunda_cascade_copies_total"), mesh.series(t, c.edge, "rotunda_cascade_taken_total"); copies > 1.2*taken {
-					t.Errorf("%.0f copies of %.0f frames came to the listener's node: that is not one way", copies, taken)
+				if copies := mesh.copiesPerFrame(t, c.edge); copies > 1.2 {
+					t.Errorf("%.1f copies of each frame came to the listener's node: that is not one way", copies)
 				}
 			})
 		})

@@ -19,7 +19,11 @@ type trial struct {
 	late    []string
 	excess  time.Duration // the most by which a bound was passed
 	starved time.Duration // see listening
+	machine *stall.Watch
 }
+
+// stood returns the longest time that the machine has stood still within two seconds of this try.
+func (r *trial) stood() time.Duration { return max(r.machine.Worst(), r.starved) }
 
 // within notes whether something took no longer than it may, and prints it as `name value target`.
 func (r *trial) within(name string, took, most time.Duration) {
@@ -72,8 +76,8 @@ func trials(t *testing.T, try func(t *testing.T, r *trial)) {
 		var r trial
 		var stood time.Duration
 		if !t.Run(fmt.Sprint("try ", n), func(t *testing.T) {
-			w := stall.Start(t.TempDir())
-			defer func() { w.Stop(); stood = max(w.Worst(), r.starved) }()
+			r.machine = stall.Start(t.TempDir())
+			defer func() { r.machine.Stop(); stood = r.stood() }()
 			try(t, &r)
 		}) {
 			return // it failed by something else than a time
