@@ -48,9 +48,10 @@ func TestLongRoom(t *testing.T) {
 		id := one.busy(events)
 		want := one.get(id)
 		two := start(t, log, "n2")
+		synctest.Wait() // a node that starts reads the log too
 		before := log.reads.Load()
 		got := two.get(id)
-		if reads := log.reads.Load() - before; reads > 2*foldedEvery/eventlog.ReadMax+2 {
+		if reads := log.reads.Load() - before; reads == 0 || reads > 2*foldedEvery/eventlog.ReadMax+2 {
 			t.Errorf("%d reads to open a room of %d events", reads, events)
 		}
 		wantSame(t, got, want)
