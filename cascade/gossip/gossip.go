@@ -316,7 +316,7 @@ func (g *Gossip) join(ctx context.Context, ml *memberlist.Memberlist) error {
 			case n > 0 && compared < compareTimes:
 				compared++
 				pause = compareEvery
-			case n == 0 && ml.NumMembers() == 1:
+			case n == 0 && (compared == 0 || ml.NumMembers() == 1):
 				g.log.Debug("no seed answers", "seeds", seeds, "err", err)
 				pause = failed
 				failed = min(2*failed, joinMax)

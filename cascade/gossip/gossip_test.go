@@ -248,3 +248,30 @@ func TestNewRefuses(t *testing.T) {
 		}
 	}
 }
+
+// A node soon tries its seed again, even if another node has found it meanwhile. The two may be far from the whole mesh.
+func TestASeedThatStartsLate(t *testing.T) {
+	t.Parallel()
+	seed, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer seed.Close()
+	ca := certtest.NewCA()
+	a := start(t, member(ca, "eu", "a"), seed.Addr().String())
+	first, err := seed.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	start(t, member(ca, "eu", "b"), a.Address())
+	until(t, "b at a", a.sees("b", rotunda.Alive))
+	first.Close()
+	if err := seed.SetDeadline(time.Now().Add(20 * time.Second)); err != nil { // the regular search comes after 30 s
+		t.Fatal(err)
+	}
+	second, err := seed.Accept()
+	if err != nil {
+		t.Fatalf("no second try: %v", err)
+	}
+	second.Close()
+}
