@@ -17,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 )
 
 const (
@@ -25,6 +26,12 @@ const (
 	// aliveEvery is how often a connection without an answer is asked whether it lives, aliveMax how long it may take to say so.
 	aliveEvery, aliveMax = 5 * time.Second, 2 * time.Second
 )
+
+// redial tries a server that is away once a second. gRPC's own pauses grow to two minutes, and a node would miss the log's return for that long.
+var redial = grpc.ConnectParams{
+	Backoff:           backoff.Config{BaseDelay: time.Second, MaxDelay: time.Second, Multiplier: 1, Jitter: 0.2},
+	MinConnectTimeout: 20 * time.Second, // gRPC's default
+}
 
 func openRemote(cfg Config) (*Log, error) {
 	client, d, err := cfg.connect(cfg.Endpoints)
@@ -61,7 +68,7 @@ func (c Config) connect(endpoints []string) (*clientv3.Client, *dialer, error) {
 	}
 	client, err := clientv3.New(clientv3.Config{
 		Endpoints: plain, DialTimeout: dialMax, DialKeepAliveTime: aliveEvery, DialKeepAliveTimeout: aliveMax,
-		DialOptions: []grpc.DialOption{grpc.WithContextDialer(d.dial)},
+		DialOptions: []grpc.DialOption{grpc.WithContextDialer(d.dial), grpc.WithConnectParams(redial)},
 		Logger:      zapTo(c.Logger).WithOptions(zap.IncreaseLevel(zap.ErrorLevel)), // it warns of every retry
 	})
 	return client, d, err
