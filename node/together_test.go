@@ -21,7 +21,8 @@ var (
 		{"WithinTheirTimes", testWithinTheirTimes}, {"PlainHTTP", testPlainHTTP}, {"BannedEverywhere", testBannedEverywhere},
 	}
 	storiesTogether = []story{
-		{"RewindARoom", testRewindARoom}, {"TurnsAreCounted", testTurnsAreCounted}, {"Crowd", testCrowd}, {"CountedFromOutside", testCountedFromOutside}, {"RoomAcrossNodes", testRoomAcrossNodes},
+		{"RoomAcrossNodes", testRoomAcrossNodes}, // the longest begins first
+		{"RewindARoom", testRewindARoom}, {"TurnsAreCounted", testTurnsAreCounted}, {"Crowd", testCrowd}, {"CountedFromOutside", testCountedFromOutside},
 		{"RenamedOnStage", testRenamedOnStage}, {"SteppingDownMissesNothing", testSteppingDownMissesNothing},
 		{"WaysOfARoom", testWaysOfARoom}, {"PicturesOnEveryNode", testPicturesOnEveryNode},
 		{"ScrapersGiveNoOrders", testScrapersGiveNoOrders}, {"OutsideALockedRoom", testOutsideALockedRoom}, {"BackIntoALockedRoom", testBackIntoALockedRoom},
@@ -33,18 +34,20 @@ var (
 // are send listeners on to others.
 const togetherMax = 2
 
-func TestStories(t *testing.T) {
+// tell runs a story as a subtest.
+func (m *testMesh) tell(t *testing.T, s story) {
+	t.Run(s.name, func(t *testing.T) {
+		own := *m
+		own.t = t
+		s.tell(t, &own)
+	})
+}
+
+func TestStoriesAlone(t *testing.T) {
 	t.Parallel()
 	m := startNodes(t, 3)
-	tell := func(s story) {
-		t.Run(s.name, func(t *testing.T) {
-			own := *m
-			own.t = t
-			s.tell(t, &own)
-		})
-	}
 	for _, s := range storiesAlone {
-		tell(s)
+		m.tell(t, s)
 		m.eventually("nobody is left", func() bool {
 			for i := range m.nodes {
 				if m.counted(i, "rotunda_listeners")+m.counted(i, "rotunda_speakers") > 0 {
@@ -54,10 +57,15 @@ func TestStories(t *testing.T) {
 			return true
 		})
 	}
+}
+
+func TestStoriesTogether(t *testing.T) {
+	t.Parallel()
+	m := startNodes(t, 3)
 	var g errgroup.Group
 	g.SetLimit(togetherMax)
 	for _, s := range storiesTogether {
-		g.Go(func() error { tell(s); return nil })
+		g.Go(func() error { m.tell(t, s); return nil })
 	}
 	if err := g.Wait(); err != nil {
 		t.Fatal(err)
