@@ -59,7 +59,7 @@ WHOLE := ./node ./node/rooms ./node/recordings ./node/media ./node/client/bench 
 RACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list $(WHOLE) $(COMPUTING))")
 LONGEST := ./control/etcdlog ./control ./control/api ./cascade ./control/webhook
 # These tests of raced packages count frames or events over a long time. They have the race detector in `make thorough` only.
-COUNTING := '^Test(PriceOfTwoWays|RegularWordKeepsLinks|Repair|RepairByAsking|RoomsHaveAnEnd|RoomsAreKept|AYearOfRoomsFits|MendingChanges|APlayerKeepsTime)$$'
+COUNTING := '^Test(PriceOfTwoWays|RegularWordKeepsLinks|Repair|RepairByAsking|RoomsHaveAnEnd|RoomsAreKept|AYearOfRoomsFits|MendingChanges|APlayerKeepsTime|NothingIsLostUnderKills|AnEndpointThatWasAwayGetsEverything)$$'
 COUNTING_IN = $$(git grep -lE "$$(echo $(COUNTING) | sed 's/^^/^func /; s/$$$$/[(]/')" '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
 
 # What differs from SINCE has changed: by default the work that is not committed, or the last commit if there is none.

@@ -20,7 +20,7 @@ const inside = "E2E_INSIDE"
 // More at once take longer on two cores.
 var (
 	atOnce     = flag.Int("measuring", 2, "how many of the tests that measure run at once")
-	sideBySide = flag.Int("side-by-side", 1, "how many tests run at once beside them")
+	sideBySide = flag.Int("side-by-side", 2, "how many tests run at once beside them")
 )
 
 // measuring are the tests that promise a time, or that no packet goes missing. All others take only what these leave of the machine. Those to which tenths of a second matter come last, when nothing but browsers runs beside them.
