@@ -53,7 +53,7 @@ together = MAKEFLAGS= $(MAKE) --no-print-directory --output-sync=line $(MAKEOVER
 # These packages only compute. The race detector would find nothing there, and takes ten times as long.
 COMPUTING := . ./cascade/plan ./cascade/relay ./control/delivery ./control/room ./node/card ./node/edge ./node/jitter ./node/mix ./node/opus/... ./node/pcm ./node/podcast ./node/record ./sim/...
 # These run whole nodes or play sound for long. The race detector makes them four times as dear: they have it in `make thorough`, and all but
-# ./node in `make check`.
+# ./node and ./node/recordings in `make check`.
 WHOLE := ./node ./node/rooms ./node/recordings ./node/media ./node/client/bench ./cmd/rotunda
 # All others have the race detector. The longest are jobs of their own.
 RACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list $(WHOLE) $(COMPUTING))")
@@ -65,7 +65,7 @@ COUNTING_IN = $$(git grep -lE "$$(echo $(COUNTING) | sed 's/^^/^func /; s/$$$$/[
 # What differs from SINCE has changed: by default the work that is not committed, or the last commit if there is none.
 SINCE ?= $(if $(shell git status --porcelain),HEAD,HEAD~)
 CHANGED = $(filter $(shell { git diff --name-only $(SINCE); git ls-files --others --exclude-standard; } | sed -E 's,/(testdata/.*|[^/]*)$$,,; s,^,rotunda/,'),$(shell $(GO) list ./...))
-PLAIN = $(shell $(GO) list $(COMPUTING) ./node)
+PLAIN = $(shell $(GO) list $(COMPUTING) ./node ./node/recordings)
 SHARED = -short -p 1 -exec '$(CURDIR)/tools/shares'
 check: web ## the quick loop: format, vet, architecture, and the tests of the packages that changed
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted"; exit 1; }
