@@ -45,6 +45,16 @@ func (s *session) why() string {
 	return ""
 }
 
+// expelled reports whether the embedded etcd has stopped because the others refuse it as removed. It may never have applied that removal.
+func (s *session) expelled() bool {
+	select {
+	case <-s.server.Server.StoppingNotify():
+		return s.last.Load() == nil
+	default:
+		return false
+	}
+}
+
 // close ends the session. An embedded etcd gets closeMax for it.
 func (s *session) close(logger *slog.Logger) error {
 	err := s.client.Close()

@@ -44,7 +44,7 @@ func (l *Log) tend(cfg Config) {
 		}
 		if s := l.at.Load(); s.server != nil && several {
 			was := member
-			if member = s.server.Server.Cluster().Member(s.server.Server.MemberID()) != nil; was && !member {
+			if member = s.server.Server.Cluster().Member(s.server.Server.MemberID()) != nil; was && !member || s.expelled() {
 				l.logger.Warn("this node keeps the control log no more: from now on it asks the others; take it out of log.control")
 				l.leave(cfg)
 				return

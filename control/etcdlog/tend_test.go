@@ -50,3 +50,23 @@ func errorText(err error) string {
 	}
 	return err.Error()
 }
+
+// A member that was cut off never applies its own removal. The others refuse it afterwards, and it becomes their client.
+func TestAMemberMissesItsRemoval(t *testing.T) {
+	t.Parallel()
+	logs := newCluster(t, 3).open(t)
+	at := appendUntilKept(t, logs[0], "r", eventlog.Position{}, "three")
+	removed := logs[2].server().Server
+	removed.PauseSending() // and receiving
+	eventually(t, "a member goes", func() error { return logs[0].RemoveMember(t.Context(), "node-2") })
+	eventually(t, "the removed member becomes a client", func() error {
+		if logs[2].server() != nil {
+			return errors.New("it still has an etcd of its own")
+		}
+		return nil
+	})
+	if removed.Cluster().Member(removed.MemberID()) == nil {
+		t.Error("the member has applied its removal: the test shows nothing")
+	}
+	appendUntilKept(t, logs[2], "r", at, "as a client")
+}
