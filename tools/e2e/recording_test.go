@@ -113,7 +113,8 @@ func TestARoomIsHeardAgain(t *testing.T) {
 // trims has the host edit the recording, and somebody else hear what has come of it.
 func (p *page) trims(other *page, url string) {
 	p.t.Helper()
-	long := length(p)
+	length(p) // waits for the player
+	from := began(p)
 	p.clickOn(`//summary[.="Edit the recording"]`)
 	p.run(`(document.querySelector(".replay audio").currentTime = 2, true)`)
 	p.press("New chapter here")
@@ -122,7 +123,7 @@ func (p *page) trims(other *page, url string) {
 	p.until("has a chapter of their own", `/0:02 The moon <b>/.test(document.querySelector(".turns")?.textContent)`, patience)
 	p.run(`(document.querySelector(".replay audio").currentTime = 2, true)`)
 	p.press("Begin here")
-	p.until("hears it from there on", fmt.Sprintf(`Math.abs(document.querySelector(".replay audio")?.duration - %f) < .3`, long-2), patience)
+	p.playsFrom(from + 2000)
 	p.screen("edition")
 	moment := fmt.Sprintf("?raw&t=%d", int(began(p)/1000)+2)
 	other.open(url + moment)
@@ -143,8 +144,19 @@ func (p *page) trims(other *page, url string) {
 	other.until("is offered nothing", `document.querySelector(".replay") === null`, patience)
 	access("link")
 	p.press("Undo trimming")
-	p.until("has all of it again", fmt.Sprintf(`Math.abs(document.querySelector(".replay audio")?.duration - %f) < .3`, long), patience)
+	p.playsFrom(from)
 }
+
+// playsFrom waits until the recording begins at a time of day, in milliseconds, and the player has that file. The first file's length is no measure:
+// a home that hears late of the room's end records on until then.
+func (p *page) playsFrom(at float64) {
+	p.t.Helper()
+	until(p.t, "the recording begins there", func() bool { late := began(p) - at; return late >= -20 && late <= 420 }) // frames of a pause are 400 ms apart
+	p.until("plays that file", fmt.Sprintf(`Math.abs(document.querySelector(".replay audio")?.duration - %f) < .3`, number(p, listing+`.then((r) => r.duration)`)), patience)
+}
+
+// listing is page script: a promise of what the node says of the recording.
+const listing = `fetch("/v1" + location.pathname.replace("/r/", "/rooms/") + "/recording").then((r) => r.json())`
 
 // keyToAgreement has the page give the link with which its guest takes their voice out from elsewhere, and returns its token.
 func (p *page) keyToAgreement() (token string) {
@@ -169,7 +181,7 @@ func length(p *page) float64 {
 // began is the time of day at the beginning of the recording, in milliseconds.
 func began(p *page) float64 {
 	p.t.Helper()
-	return number(p, `fetch("/v1" + location.pathname.replace("/r/", "/rooms/") + "/recording").then((r) => r.json()).then((r) => Date.parse(r.began))`)
+	return number(p, listing+`.then((r) => Date.parse(r.began))`)
 }
 
 func number(p *page, script string) float64 {
