@@ -20,7 +20,7 @@ const inside = "E2E_INSIDE"
 // More at once take longer on two cores.
 var (
 	atOnce     = flag.Int("measuring", 2, "how many of the tests that measure run at once")
-	sideBySide = flag.Int("side-by-side", 2, "how many tests run at once beside them")
+	sideBySide = flag.Int("side-by-side", 1, "how many tests run at once beside them")
 )
 
 // measuring are the tests that promise a time, or that no packet goes missing. All others take only what these leave of the machine. Those to which tenths of a second matter come last, when nothing but browsers runs beside them.
@@ -37,10 +37,20 @@ var measuring = []string{
 // urgent are measuring tests in which one late packet counts. They go before all other work on the machine, where the user may raise priorities.
 var urgent = []string{"TestNodesFail", "TestARelayFailsOnTheOnlyWay", "TestASpeakersNodeIsDrained"}
 
-// long are tests of the others that take over half a minute. They begin first, so that none of them is alone at the end.
+// long are tests of the others that take half a minute or more. They begin first, so that none of them is alone at the end.
 var long = []string{
-	"TestAPlannedEvening", "TestARoomIsHeardAgain", "TestThePageOfAHost", "TestScreens", "TestOwnEtcd", "TestItSticks", "TestPeopleSignIn", "TestEveryControlCanBePressed",
+	"TestAPlannedEvening", "TestARoomIsHeardAgain", "TestThePageOfAHost", "TestScreens", "TestPeopleSignIn", "TestEveryControlCanBePressed", "TestTheLobby", "TestAHostKeepsOrder",
 }
+
+// light are tests of the others that mostly wait, so they fill the cores once the measuring is done. More tests with browsers at once would take
+// longer: a browser that waits for a core goes on playing sound.
+var light = []string{
+	"TestOwnEtcd", "TestBackEnds", "TestTwoNodesWithTwoLogs", "TestTheOthersStartFirst", "TestAllStartAtOnceWithANewList", "TestTheOnlyDiskFillsUp",
+	"TestOneOfThreeDisksFillsUp", "TestTheLastDiskHasEverything", "TestAPartOfThePageIsMissing", "TestItSticks", "TestOneCopyCrosses", "TestInterop",
+	"TestASpeakersNodeDies", "TestRecordedRoomsLoseTheirHome", "TestARecordingOutlivesANode",
+}
+
+const lightAtOnce = 2
 
 // TestMain runs each test in a process and a network of its own, several at once: most of a test is waiting for things to happen at
 // people's pace. What a test leaves behind ends with it.
@@ -73,22 +83,34 @@ func runAll() error {
 	r := runner{below: below}
 	var others []string
 	for _, name := range slices.Concat(long, asked) {
-		if slices.Contains(asked, name) && !slices.Contains(measuring, name) && !slices.Contains(others, name) {
+		if slices.Contains(asked, name) && !slices.Contains(slices.Concat(measuring, light, others), name) {
 			others = append(others, name)
 		}
 	}
-	alone := slices.DeleteFunc(slices.Clone(measuring), func(name string) bool { return !slices.Contains(asked, name) })
+	askedOf := func(tests []string) <-chan string {
+		return queue(slices.DeleteFunc(slices.Clone(tests), func(name string) bool { return !slices.Contains(asked, name) }))
+	}
 	// A node with one thread spends less on waking others. The tests that measure keep nodes with several shards.
 	rest, behind := queue(others), []string{"nice", "-n", "10", "env", "GOMAXPROCS=1"}
-	first := queue(alone)
+	first, waiting := askedOf(measuring), askedOf(light)
+	var measured sync.WaitGroup
+	measured.Add(*atOnce)
 	for range *atOnce {
 		r.workers.Go(func() {
 			r.work(first, nil)
+			measured.Done()
 			r.work(rest, behind)
+			r.work(waiting, behind)
 		})
 	}
 	for range *sideBySide {
 		r.workers.Go(func() { r.work(rest, behind) })
+	}
+	for range lightAtOnce {
+		r.workers.Go(func() {
+			measured.Wait()
+			r.work(waiting, behind)
+		})
 	}
 	r.workers.Wait()
 	if len(r.failed) > 0 {
