@@ -282,7 +282,7 @@ const askable = 20 * time.Millisecond
 // What the goals say of a single path that loses packets; over all paths and kinds of loss together, so that chance does
 // not decide.
 func TestRepair(t *testing.T) {
-	c := trial{streams: 1, frames: 4000, seed: 1}
+	c := trial{streams: 1, frames: 14000, seed: 1} // QUIC draws its own chances, so the seed does not fix the result
 	for share, most := range goals {
 		missing, n := 0., 0.
 		for _, c.burst = range []time.Duration{0, 10 * time.Millisecond} {
@@ -318,10 +318,7 @@ func TestRepairBusyLink(t *testing.T) {
 // Where the round trip is short, what the copies leave missing, 0.1 % at 10 % loss, is asked for. What was lost is no reason to ask for
 // more than the copies cost.
 func TestRepairByAsking(t *testing.T) {
-	c := trial{share: .1, streams: 10, frames: 30000, seed: 1, rtt: askable}
-	if os.Getenv("ROTUNDA_THOROUGH") != "" {
-		c.frames = 100000
-	}
+	c := trial{share: .1, streams: 10, frames: 100000, seed: 1, rtt: askable}
 	if r := c.run(t); r.missing > .0005 || r.p99 > lateGoal || r.answered == 0 || r.answered > c.share {
 		t.Errorf("%v: %.4f %% missing, p99 %v late, %.4f frames asked for of each", c, r.missing*100, r.p99, r.answered)
 	}
