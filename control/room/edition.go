@@ -103,7 +103,7 @@ func (s *State) Chapters() []Chapter {
 	}
 	all := []Chapter{{s.StartedAt, cmp.Or(s.Recording.Title, s.Details.Title)}}
 	for _, r := range s.history {
-		if slices.Contains(r.Changed, "title") && r.At.After(s.StartedAt) {
+		if slices.Contains(r.Changed, "title") && !r.At.Before(s.StartedAt) {
 			all = append(all, Chapter{r.At, r.Title})
 		}
 	}
