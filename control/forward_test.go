@@ -23,9 +23,9 @@ func TestTheHomeKeepsTheHandsOfAll(t *testing.T) {
 	for _, c := range []struct {
 		what   string
 		change func(m *mesh)
-		own    int32 // appends of other nodes, at most; 0: as many as they need
+		own    int32 // hands that other nodes try to write, at most; 0: as many as they need
 	}{
-		{"all is well", func(*mesh) {}, 10},
+		{"all is well", func(*mesh) {}, 100}, // of their 400; a node writes a few hands itself
 		{"the home is cut off", func(m *mesh) { m.cut["a"] = true }, 0},
 		{"the home is of the first release", func(m *mesh) { m.lies["a"] = func([]byte) []byte { return nil } }, 0},
 		{"the home says nonsense", func(m *mesh) { m.lies["a"] = func([]byte) []byte { return []byte(`{"v":2,"kept":[true]}`) } }, 0},
@@ -39,9 +39,9 @@ func TestTheHomeKeepsTheHandsOfAll(t *testing.T) {
 				var own atomic.Int32
 				for _, n := range nodes {
 					n.get(id)
-					n.log.onAppend(func(context.Context, rotunda.RoomID, eventlog.Batch) (bool, error) {
+					n.log.onAppend(func(_ context.Context, _ rotunda.RoomID, batch eventlog.Batch) (bool, error) {
 						if n != a {
-							own.Add(1)
+							own.Add(int32(len(batch.Records)))
 						}
 						time.Sleep(appendTakes)
 						return false, nil
@@ -69,7 +69,7 @@ func TestTheHomeKeepsTheHandsOfAll(t *testing.T) {
 					t.Errorf("%d are in line, want %d", len(queue), people)
 				}
 				if n := own.Load(); c.own > 0 && n > c.own {
-					t.Errorf("other nodes than the home write %d times, want %d at most", n, c.own)
+					t.Errorf("other nodes than the home write %d hands, want %d at most", n, c.own)
 				}
 			})
 		})
