@@ -62,7 +62,7 @@ type (
 	}
 	revokeBody struct {
 		Token   string         `json:"token,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]*$" example:"4PT7VJ2X" doc:"The jti of one token. Either this or user."`
-		Expires *time.Time     `json:"expires,omitempty" example:"2026-11-24T00:00:00Z" doc:"When that token ends by itself, and need not be remembered any more."`
+		Expires *time.Time     `json:"expires,omitempty" example:"2099-11-24T00:00:00Z" doc:"When that token ends by itself, and need not be remembered any more."`
 		User    rotunda.UserID `json:"user,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]*$" doc:"Every token of this person that was issued until now."`
 	}
 )

@@ -48,7 +48,7 @@ type (
 		Mode        room.Mode        `json:"mode,omitempty" enum:"discussion,qa,lecture,rotation" example:"discussion" doc:"A preset of the policy; discussion where none is named."`
 		Tags        []string         `json:"tags,omitempty" nullable:"false" maxItems:"8" example:"[\"sea\"]" doc:"Up to 8, of 1 to 32 characters each."`
 		Language    string           `json:"language,omitempty" maxLength:"35" example:"en" doc:"A language tag (RFC 5646)."`
-		StartsAt    *time.Time       `json:"startsAt,omitempty" example:"2026-12-24T18:00:00Z" doc:"When it is planned to start; a room without it is live at once."`
+		StartsAt    *time.Time       `json:"startsAt,omitempty" example:"2099-12-24T18:00:00Z" doc:"When it is planned to start; a room without it is live at once."`
 		Askers      []rotunda.UserID `json:"askers,omitempty" nullable:"false" maxItems:"200" example:"[\"g_7h2k9m4p\"]" doc:"Who may ask to speak where policy.requests is list."`
 		Policy      *policyBody      `json:"policy,omitempty" doc:"What differs from the mode's usual policy."`
 		Regions     []rotunda.Region `json:"regions,omitempty" nullable:"false" maxItems:"16" doc:"Keeps the room's audio and content in these regions, for good; the one of the node that is asked must be among them. Without them the room may be anywhere."`
@@ -62,7 +62,7 @@ type (
 		Mode        *room.Mode        `json:"mode,omitempty" enum:"discussion,qa,lecture,rotation" example:"qa" doc:"Brings its usual policy with it."`
 		Tags        *[]string         `json:"tags,omitempty" nullable:"false" maxItems:"8" example:"[\"sea\"]" doc:"Replaces all tags."`
 		Language    *string           `json:"language,omitempty" maxLength:"35" example:"en" doc:"A language tag (RFC 5646)."`
-		StartsAt    *time.Time        `json:"startsAt,omitempty" example:"2026-12-24T19:00:00Z" doc:"Only while the room is scheduled."`
+		StartsAt    *time.Time        `json:"startsAt,omitempty" example:"2099-12-24T19:00:00Z" doc:"Only while the room is scheduled."`
 		Askers      *[]rotunda.UserID `json:"askers,omitempty" nullable:"false" maxItems:"200" example:"[\"g_7h2k9m4p\"]" doc:"Replaces the list of who may ask."`
 		Policy      *policyBody       `json:"policy,omitempty" doc:"What is to change in the policy."`
 	}
