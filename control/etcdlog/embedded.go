@@ -147,19 +147,22 @@ func (s *session) waitReady(ctx context.Context, c Config) error {
 		defer t.Stop()
 		late = t.C
 	}
+	err := errDamaged
 	select {
 	case <-s.server.Server.ReadyNotify():
 		return nil
 	case <-late:
 		c.Logger.Warn("control log waits for the other control nodes", "after", readyMax)
 		return nil
-	case err := <-s.server.Err():
-		return err
-	case <-s.server.Server.StopNotify():
-		return errDamaged
 	case <-ctx.Done():
 		return ctx.Err()
+	case err = <-s.server.Err():
+	case <-s.server.Server.StopNotify():
 	}
+	if len(c.Peers) > 1 && s.expelled() {
+		return nil // tend joins anew
+	}
+	return err
 }
 
 // lead has the only member of a cluster stand for election at once, as a leader that goes has its successor do (raft's TimeoutNow):

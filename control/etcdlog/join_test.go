@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"rotunda/control/eventlog"
@@ -82,5 +84,51 @@ func TestTheListShrinksFirst(t *testing.T) {
 	}
 	if err == nil || !strings.Contains(err.Error(), "node-1 and node-2 keep the log") {
 		t.Errorf("open: %v", err)
+	}
+}
+
+// A member is removed while it is down, and starts with its old folder before any other member answers. It learns of its removal only when its
+// etcd runs: during Open, or afterwards. Both times it joins anew.
+func TestARemovedMemberStartsFirst(t *testing.T) {
+	t.Parallel()
+	for name, opensFirst := range map[string]bool{"while it opens": false, "after it has opened": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, 3)
+			logs := c.open(t)
+			at := appendUntilKept(t, logs[2], "r", eventlog.Position{}, "a")
+			err := logs[2].Close()
+			eventually(t, "the member goes", func() error { return logs[0].RemoveMember(t.Context(), "node-2") })
+			if err := errors.Join(err, logs[0].Close(), logs[1].Close()); err != nil {
+				t.Fatal(err)
+			}
+
+			var removed *Log
+			var opening sync.WaitGroup
+			opening.Go(func() { removed, err = Open(t.Context(), c.configs[2]) })
+			eventually(t, "its etcd runs", func() error {
+				if !c.configs[0].othersServe() {
+					return errors.New("it does not answer")
+				}
+				return nil
+			})
+			if opensFirst {
+				opening.Wait()
+			}
+			c.configs = c.configs[:2]
+			first := c.open(t)[0]
+			if opening.Wait(); err != nil {
+				t.Fatalf("open: %v", err)
+			}
+			defer removed.Close()
+			eventually(t, "it keeps the log again", func() error {
+				members, err := first.Members(t.Context())
+				if err != nil || len(members) != 3 || slices.ContainsFunc(members, func(m Member) bool { return m.Learner }) {
+					return fmt.Errorf("members %+v, %v", members, err)
+				}
+				return nil
+			})
+			appendUntilKept(t, removed, "r", at, "b")
+		})
 	}
 }

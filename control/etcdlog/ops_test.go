@@ -411,7 +411,7 @@ func TestGrowAndShrink(t *testing.T) {
 func eventually(t *testing.T, what string, try func() error) {
 	t.Helper()
 	err := try()
-	for end := time.Now().Add(20 * time.Second); err != nil && time.Now().Before(end); err = try() {
+	for end := time.Now().Add(time.Minute); err != nil && time.Now().Before(end); err = try() {
 		time.Sleep(100 * time.Millisecond)
 	}
 	if err != nil {

@@ -55,6 +55,16 @@ func (s *session) expelled() bool {
 	}
 }
 
+// served reports whether the embedded etcd has been ready since its start.
+func (s *session) served() bool {
+	select {
+	case <-s.server.Server.ReadyNotify():
+		return true
+	default:
+		return false
+	}
+}
+
 // close ends the session. An embedded etcd gets closeMax for it.
 func (s *session) close(logger *slog.Logger) error {
 	err := s.client.Close()

@@ -43,6 +43,14 @@ func (l *Log) tend(cfg Config) {
 			return
 		}
 		if s := l.at.Load(); s.server != nil && several {
+			if s.expelled() && !s.served() {
+				l.logger.Warn("this node was taken out of the control log before it started: it joins anew")
+				l.leave(cfg)
+				if settled, member = false, false; !l.comeBack(cfg) {
+					return
+				}
+				continue
+			}
 			was := member
 			if member = s.server.Server.Cluster().Member(s.server.Server.MemberID()) != nil; was && !member || s.expelled() {
 				l.logger.Warn("this node keeps the control log no more: from now on it asks the others; take it out of log.control")
