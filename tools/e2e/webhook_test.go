@@ -17,7 +17,7 @@ import (
 )
 
 // The receivers that the guide shows work as they stand there: the library of npm, and a Python program without one, believe our signatures, and
-// nobody else's.
+// nobody else's. So does Python's library.
 func TestTheGuidesReceivers(t *testing.T) {
 	folder := filepath.Join(root(t), "tools", "interop")
 	receiver, err := os.ReadFile(filepath.Join(folder, "webhook.mjs"))
@@ -31,6 +31,16 @@ func TestTheGuidesReceivers(t *testing.T) {
 	t.Run("JavaScript", func(t *testing.T) { receives(t, folder, "node", "webhook.mjs") })
 	t.Run("Python", func(t *testing.T) {
 		receives(t, filepath.Join(root(t), "docs", "examples"), "/usr/bin/python3", "webhook.py")
+	})
+	t.Run("Python with standardwebhooks", func(t *testing.T) {
+		// Its makers publish all their libraries in one Go module.
+		module, err := exec.Command("go", "-C", root(t), "list", "-m", "-f", "{{.Dir}}", "github.com/standard-webhooks/standard-webhooks/libraries").Output()
+		if err != nil {
+			t.Fatalf("find the library: %v", err)
+		}
+		t.Setenv("PYTHONPATH", filepath.Join(strings.TrimSpace(string(module)), "python"))
+		t.Setenv("PYTHONDONTWRITEBYTECODE", "1")
+		receives(t, folder, "/usr/bin/python3", "webhook.py")
 	})
 }
 
