@@ -26,6 +26,7 @@ type fox struct {
 // seen is what the page shows and hears.
 type seen struct {
 	Level    float64
+	Levels   []float64 // of the step "listen N": N of them, 50 ms apart
 	Phase    string
 	Speaking []string
 	Text     string
@@ -172,12 +173,12 @@ func TestAPauseInFirefox(t *testing.T) {
 	const speech, room = .05, .002 // peaks; the room behind her has .005
 	fay.until("hears Ada", func(s seen) bool { return s.Level > speech })
 	var pauses []float64
-	fay.until("hears her pause", func(s seen) bool {
-		if s.Level < speech {
-			pauses = append(pauses, s.Level)
+	for round := 0; len(pauses) < 100; round++ {
+		if round == 10 { // she pauses half of the time
+			t.Fatalf("%d of 500 levels are those of a pause", len(pauses))
 		}
-		return len(pauses) >= 100
-	})
+		pauses = append(pauses, slices.DeleteFunc(fay.does("listen 50").Levels, func(level float64) bool { return level >= speech })...)
+	}
 	silent := 0
 	for _, level := range pauses {
 		if level < room {

@@ -35,7 +35,6 @@ func theOnlyNodeRestarts(t *testing.T, r *trial) {
 		p.until("does not pretend to hear the room", phase("reconnecting"), patience)
 		p.doesNotSee("You are heard")
 	}
-	bob.look("restart-waits")
 	away := backAgain(t, r, "restart", mesh, ada, bob, ended)
 	bob.doesNotSee("you missed") // nobody has it
 
@@ -46,6 +45,11 @@ func theOnlyNodeRestarts(t *testing.T, r *trial) {
 	away = max(away, backAgain(t, r, "crash", mesh, ada, bob, ended))
 	h := cyd.stopped()
 	r.within("terminal_restart_longest_gap", h.gap()-away, backMax)
+
+	// The check of the screen comes last: it can take longer than a terminal waits for its node.
+	mesh.terminate(t, 0)
+	bob.sees("The server is starting again.")
+	bob.look("restart-waits")
 }
 
 // backAgain starts the node, and returns for how long there was none.

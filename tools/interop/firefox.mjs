@@ -36,17 +36,22 @@ const press = async (name) => {
   await (await shown().waitForSelector(button, { visible: true })).click();
 };
 
-/** level is how loud the loudest track is that comes in, 0…1. */
-const level = () =>
-  shown().evaluate(async () => {
-    let loudest = 0;
-    for (const connection of window.testConnections) {
-      if (connection.connectionState !== "connected") continue;
-      const reports = await Promise.race([connection.getStats(), connection.testClosed]);
-      for (const report of reports?.values() ?? []) if (report.type === "inbound-rtp") loudest = Math.max(loudest, report.audioLevel ?? 0);
+/** levels says how loud the loudest track is that comes in, 0…1, so many times and 50 ms apart. */
+const levels = (times) =>
+  shown().evaluate(async (wanted) => {
+    const found = [];
+    while (found.length < wanted) {
+      if (found.length > 0) await new Promise((done) => setTimeout(done, 50));
+      let loudest = 0;
+      for (const connection of window.testConnections) {
+        if (connection.connectionState !== "connected") continue;
+        const reports = await Promise.race([connection.getStats(), connection.testClosed]);
+        for (const report of reports?.values() ?? []) if (report.type === "inbound-rtp") loudest = Math.max(loudest, report.audioLevel ?? 0);
+      }
+      found.push(loudest);
     }
-    return loudest;
-  });
+    return found;
+  }, times);
 
 const steps = {
   visit: (other) => page.goto(other || link),
@@ -56,6 +61,7 @@ const steps = {
     await press("Start listening");
   },
   look: async () => undefined,
+  listen: async () => undefined,
   press,
 };
 for await (const line of createInterface({ input: process.stdin })) {
@@ -67,6 +73,7 @@ for await (const line of createInterface({ input: process.stdin })) {
     text: document.body.innerText,
     connections: window.testConnections.length,
   }));
-  console.log(JSON.stringify({ level: await level(), ...shows }));
+  const heard = await levels(step === "listen" ? Number(words[0]) : 1);
+  console.log(JSON.stringify({ level: heard.at(-1), levels: heard, ...shows }));
 }
 await browser.close();
