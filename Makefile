@@ -46,7 +46,7 @@ ROOMY := env GOGC=300
 TEST   = $(ROOMY) $(GO) test -vet=off $(AGAIN) -timeout 60m
 # Tests that listen in real time come first. REST yields to them, and SPARE takes only the time that nothing else wants.
 REST  := nice -n 15
-SPARE := $(if $(shell command -v chrt),chrt --idle 0,nice -n 19)
+SPARE := nice -n 19 $(if $(shell command -v chrt),chrt --idle 0)
 # $(call together,N) makes up to N targets at once.
 together = MAKEFLAGS= $(MAKE) --no-print-directory --output-sync=line $(MAKEOVERRIDES) -j$(1)
 
@@ -104,7 +104,7 @@ test-deploy: web packages
 	@d=$$(mktemp -d); sed 's|/usr/local/bin/rotunda|/bin/true|' deploy/systemd/rotunda.service >$$d/rotunda.service; \
 	  said=$$(systemd-analyze verify --man=no $$d/rotunda.service 2>&1 | grep -vE "Unknown key( name)? 'Restart(Steps|MaxDelaySec)'"); rm -r $$d; test -z "$$said" || { echo "$$said"; exit 1; }
 	@systemd-analyze security --offline=true --threshold=20 deploy/systemd/rotunda.service 2>&1 | tail -1
-	cd tools/deploy && $(REST) $(GO) test -vet=off -count=1 -timeout 30m ./...
+	cd tools/deploy && $(GO) test -vet=off -count=1 -timeout 30m ./...
 
 # Go does not see what the tools read outside their own module, so their tests always run.
 test-go: web
@@ -149,6 +149,7 @@ screens: build bin/rotunda-previous packages interop ## a picture of every scree
 # What draws its cases at random draws ten times as many, and more, and what fails is tried at more moments. For a night, or before a release.
 thorough: web
 	CGO_ENABLED=1 ROTUNDA_THOROUGH=1 $(GO) test -race -vet=off -count=1 -shuffle=on -p 1 -timeout 3h ./...
+	ROTUNDA_THOROUGH=1 $(MAKE) test-e2e
 
 # WebRTC stacks and WHEP players of other people, from npm: they play a room in tools/e2e.
 interop: tools/interop/node_modules/.package-lock.json

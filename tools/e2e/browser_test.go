@@ -47,6 +47,11 @@ func openBrowser(t *testing.T, who, microphone string) *page {
 		chromedp.DisableGPU,
 		chromedp.UserDataDir(t.TempDir()),
 		chromedp.Flag("disable-component-update", true),
+		// Fewer processes and threads take a fifth less processor time.
+		chromedp.Flag("in-process-gpu", true),
+		chromedp.Flag("enable-features", "NetworkServiceInProcess2"),
+		chromedp.Flag("disable-features", "Translate,AudioServiceOutOfProcess"),
+		chromedp.Flag("js-flags", "--single-threaded"),
 		chromedp.Flag("lang", "en"),
 		chromedp.Flag("use-fake-device-for-media-stream", true),
 		chromedp.Flag("use-fake-ui-for-media-stream", true),

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"os"
 	"os/exec"
 	"testing"
 
@@ -134,9 +135,13 @@ func (l *layouts) check(name string) { l.t.Helper(); l.look(name, 1, 1) }
 // sheet looks at a dialog likewise, in every other language on each kind of screen: it is a list that fits or scrolls.
 func (l *layouts) sheet(name string) { l.t.Helper(); l.look(name, 2, 1) }
 
-// look looks at the screen in every nth language on each kind of screen, with so many kinds of letters.
+// look looks at the screen in every nth language on each kind of screen, with so many kinds of letters. Without ROTUNDA_THOROUGH it leaves out
+// every second pair of language and size. It still sees each language and each size.
 func (l *layouts) look(name string, nth, kinds int) {
 	l.t.Helper()
+	if os.Getenv("ROTUNDA_THOROUGH") == "" {
+		nth *= 2
+	}
 	if there, err := chromedp.Run(l.ctx, chromedp.Evaluate[bool](`"look" in window`)); err != nil || !there {
 		l.run(layoutScript)
 	}
@@ -150,7 +155,7 @@ func (l *layouts) look(name string, nth, kinds int) {
 			as := layoutLetters[(l.checked+i+k)%len(layoutLetters)]
 			l.run(fmt.Sprintf("write({font: %q, size: %d})", as.font, as.percent))
 			for j, s := range layoutSizes {
-				if (i+j)%nth != 0 {
+				if (i+j+k+l.checked)%nth != 0 {
 					continue
 				}
 				l.resize(s)

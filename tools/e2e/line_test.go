@@ -23,7 +23,7 @@ import (
 // lineLength is how many steps of 20 ms a recording has, which is played again and again, and lineSteps how many are listened to.
 const lineLength, lineSteps = 250, 450
 
-// powers is page script: when it began to listen, in steps of 20 ms, and then the power of each channel of all that audio elements play, step by
+// powers is page script: when it began and ended to listen, in steps of 20 ms, and then the power of each channel of all that audio elements play, step by
 // step, without a gap between them. In a speaker's page it is the direct line alone.
 const powers = `(async (steps) => {
 	const context = new AudioContext({ sampleRate: 48000 });
@@ -37,9 +37,10 @@ const powers = `(async (steps) => {
 	await new Promise((done) => {
 		listen.onaudioprocess = ({ inputBuffer: heard }) => {
 			began ||= Date.now() / 20;
-			const channels = [heard.getChannelData(0), heard.getChannelData(1)];
+			const left = heard.getChannelData(0), right = heard.getChannelData(1);
 			for (let i = 0; i < heard.length; i++) {
-				channels.forEach((samples, c) => (sum[c] += samples[i] ** 2));
+				sum[0] += left[i] * left[i];
+				sum[1] += right[i] * right[i];
 				if (++n < 960) continue;
 				found.push(sum[0] / n, sum[1] / n);
 				sum[0] = sum[1] = n = 0;
@@ -48,8 +49,9 @@ const powers = `(async (steps) => {
 		};
 		listen.connect(context.destination);
 	});
+	const ended = Date.now() / 20;
 	await context.close();
-	return [began, ...found.slice(0, 2 * steps)];
+	return [began, ended, ...found.slice(0, 2 * steps)];
 })(%d)`
 
 // remembers is page script: the microphone that the page takes is there for direct, too.
@@ -222,6 +224,9 @@ func (m *mesh) soundsDirect(t *testing.T, r *trial, name string, voices [][2][]f
 		speaks.promises(fmt.Sprintf(direct, voices[i][1] != nil))
 	}
 	heard := settled(t, append([]*page{bob}, speakers...))
+	for _, l := range heard {
+		r.starved = max(r.starved, l.lagged)
+	}
 	for ear, side := range []string{"left", "right"} {
 		unlike, want := lineLength, []float64(nil)
 		for shift := -unsure; shift <= unsure; shift++ {
@@ -248,8 +253,9 @@ func (p *page) promises(script string) {
 
 // line is what was heard on one.
 type line struct {
-	began int // in steps of 20 ms
-	ears  [2][]float64
+	began  int           // in steps of 20 ms
+	lagged time.Duration // how much longer the page took to listen than the sound lasts: its browser stood still
+	ears   [2][]float64
 }
 
 // settled is what each of them hears at the same time, from the second time on that a recording is played. In the first one a player's buffer and
@@ -275,11 +281,12 @@ func settled(t *testing.T, pages []*page) []line {
 // powers listens for so many steps of 20 ms, and returns what each ear heard.
 func (p *page) powers(steps int) (heard line, err error) {
 	found, err := chromedp.Run(p.ctx, chromedp.Evaluate[[]float64](fmt.Sprintf(powers, steps), chromedp.EvalAwaitPromise))
-	if err != nil || len(found) != 1+2*steps {
+	if err != nil || len(found) != 2+2*steps {
 		return heard, fmt.Errorf("%s: %d steps were heard: %w", p.who, len(found)/2, err)
 	}
 	heard.began = int(found[0])
-	for i, v := range found[1:] {
+	heard.lagged = time.Duration(int(found[1]-found[0])-steps) * rotunda.FrameDuration
+	for i, v := range found[2:] {
 		heard.ears[i%2] = append(heard.ears[i%2], v)
 	}
 	return heard, nil

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -9,7 +10,6 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 )
@@ -17,40 +17,25 @@ import (
 // inside is set in the process of a single test.
 const inside = "E2E_INSIDE"
 
-// More at once take longer on two cores.
-var (
-	atOnce     = flag.Int("measuring", 2, "how many of the tests that measure run at once")
-	sideBySide = flag.Int("side-by-side", 1, "how many tests run at once beside them")
-)
+var atOnce = flag.Int("at-once", 6, "how many tests run at once at most")
 
-// measuring are the tests that promise a time, or that no packet goes missing. All others take only what these leave of the machine. Those to which tenths of a second matter come last, when nothing but browsers runs beside them.
+// measuring are the tests that promise a time, or that no packet goes missing. They have a higher priority, where the user may raise it.
 var measuring = []string{
-	"TestTheMeshIsCutInTwo", "TestAListenersNodeFallsSilent", "TestSiege", "TestATunnel", "TestTheLogsAuthorityIsReplaced",
-	"TestAPauseInFirefox", "TestSpeechFromTheTerminal", "TestBadInput", "TestNewcomer", "TestTheOnlyNodeRestarts",
-	"TestItSoundsLikeADirectLine", "TestRollingUpgrade", "TestHomeDies", "TestARelayFailsOnTheOnlyWay", "TestASpeakersPageFallsSilent",
-	"TestKeysAreReplacedUnheard", "TestARoomIsKeptInItsRegions", "TestJoinsWhileTheLogsLeaderHangs", "TestANodeIsDrained", "TestASpeakersPageIsDrained",
+	"TestItSoundsLikeADirectLine", "TestRollingUpgrade", "TestTheMeshIsCutInTwo", "TestAListenersNodeFallsSilent", "TestAPlayerIsSoonBackAfterAPause",
+	"TestTheLogsAuthorityIsReplaced", "TestHomeDies", "TestSiege", "TestATunnel", "TestNodesFail", "TestAPauseInFirefox", "TestSpeechFromTheTerminal",
+	"TestARoomIsKeptInItsRegions", "TestASpeakersNodeIsDrained", "TestARelayFailsOnTheOnlyWay", "TestASpeakersPageFallsSilent", "TestKeysAreReplacedUnheard",
+	"TestANodeIsDrained", "TestASpeakersPageIsDrained", "TestTheOnlyNodeRestarts", "TestJoinsWhileTheLogsLeaderHangs", "TestBadInput", "TestNewcomer",
 	"TestAFramedPlayersNodeDies",
-	// The player mostly waits, so the two tests that allow no late packet run beside it.
-	"TestAPlayerIsSoonBackAfterAPause", "TestNodesFail", "TestASpeakersNodeIsDrained",
 }
 
-// urgent are measuring tests in which one late packet counts. They go before all other work on the machine, where the user may raise priorities.
-var urgent = []string{"TestNodesFail", "TestARelayFailsOnTheOnlyWay", "TestASpeakersNodeIsDrained"}
+// measuringMax is how many of them run at once.
+const measuringMax = 2
 
-// long are tests of the others that take half a minute or more. They begin first, so that none of them is alone at the end.
-var long = []string{
-	"TestAPlannedEvening", "TestARoomIsHeardAgain", "TestThePageOfAHost", "TestScreens", "TestPeopleSignIn", "TestEveryControlCanBePressed", "TestTheLobby", "TestAHostKeepsOrder",
+// heavy are the tests that keep a core busy for a long time. They run one after another, and each begins before any other test that waits.
+var heavy = []string{
+	"TestItSoundsLikeADirectLine", "TestARoomIsHeardAgain", "TestAPlannedEvening", "TestEveryControlCanBePressed", "TestThePageOfAHost", "TestScreens",
+	"TestOnePersonTwoDevices", "TestModes", "TestTheLobby", "TestPeopleSignIn", "TestThePageOfAFencedRoom", "TestReasons", "TestAHostKeepsOrder",
 }
-
-// light are tests of the others that mostly wait, so they fill the cores once the measuring is done. More tests with browsers at once would take
-// longer: a browser that waits for a core goes on playing sound.
-var light = []string{
-	"TestOwnEtcd", "TestBackEnds", "TestTwoNodesWithTwoLogs", "TestTheOthersStartFirst", "TestAllStartAtOnceWithANewList", "TestTheOnlyDiskFillsUp",
-	"TestOneOfThreeDisksFillsUp", "TestTheLastDiskHasEverything", "TestAPartOfThePageIsMissing", "TestItSticks", "TestOneCopyCrosses", "TestInterop",
-	"TestASpeakersNodeDies", "TestRecordedRoomsLoseTheirHome", "TestARecordingOutlivesANode",
-}
-
-const lightAtOnce = 2
 
 // TestMain runs each test in a process and a network of its own, several at once: most of a test is waiting for things to happen at
 // people's pace. What a test leaves behind ends with it.
@@ -66,13 +51,10 @@ func TestMain(m *testing.M) {
 	fmt.Println("PASS")
 }
 
-// runAll runs the tests that were asked for.
+// runAll runs the tests that were asked for. The next one begins when the machine has time for it (see load).
 func runAll() error {
 	top, below, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
-	if top == "" {
-		top = "."
-	}
-	list, err := exec.Command(os.Args[0], "-test.list", top).Output()
+	list, err := exec.Command(os.Args[0], "-test.list", cmp.Or(top, ".")).Output()
 	if err != nil {
 		return fmt.Errorf("list the tests: %w", err)
 	}
@@ -80,87 +62,70 @@ func runAll() error {
 	if len(asked) == 0 {
 		return errors.New("no test has that name")
 	}
-	r := runner{below: below}
-	var others []string
-	for _, name := range slices.Concat(long, asked) {
-		if slices.Contains(asked, name) && !slices.Contains(slices.Concat(measuring, light, others), name) {
-			others = append(others, name)
+	var waiting, running, failed []string
+	for _, name := range slices.Concat(heavy, measuring, asked) {
+		if slices.Contains(asked, name) && !slices.Contains(waiting, name) {
+			waiting = append(waiting, name)
 		}
 	}
-	askedOf := func(tests []string) <-chan string {
-		return queue(slices.DeleteFunc(slices.Clone(tests), func(name string) bool { return !slices.Contains(asked, name) }))
+	var machine load
+	results, look := make(chan result), time.NewTicker(loadEvery)
+	defer look.Stop()
+	for len(waiting)+len(running) > 0 {
+		if i := next(waiting, running); i >= 0 && (len(running) == 0 || len(running) < *atOnce && machine.hasTime()) {
+			name := waiting[i]
+			waiting, running = slices.Delete(waiting, i, i+1), append(running, name)
+			machine.forget()
+			go func() { results <- runOne(name, below) }()
+		}
+		select {
+		case <-look.C:
+			machine.look()
+		case r := <-results:
+			running = slices.DeleteFunc(running, func(name string) bool { return name == r.name })
+			if r.err != nil {
+				failed = append(failed, r.name)
+			}
+			fmt.Printf("%s%s took %.0f s, and %.0f s of processor time\n", r.said, r.name, r.took.Seconds(), r.spent.Seconds())
+		}
 	}
-	// A node with one thread spends less on waking others. The tests that measure keep nodes with several shards.
-	rest, behind := queue(others), []string{"nice", "-n", "10", "env", "GOMAXPROCS=1"}
-	first, waiting := askedOf(measuring), askedOf(light)
-	var measured sync.WaitGroup
-	measured.Add(*atOnce)
-	for range *atOnce {
-		r.workers.Go(func() {
-			r.work(first, nil)
-			measured.Done()
-			r.work(rest, behind)
-			r.work(waiting, behind)
-		})
-	}
-	for range *sideBySide {
-		r.workers.Go(func() { r.work(rest, behind) })
-	}
-	for range lightAtOnce {
-		r.workers.Go(func() {
-			measured.Wait()
-			r.work(waiting, behind)
-		})
-	}
-	r.workers.Wait()
-	if len(r.failed) > 0 {
-		return fmt.Errorf("%d of %d tests: %s", len(r.failed), len(asked), strings.Join(r.failed, " "))
+	if len(failed) > 0 {
+		return fmt.Errorf("%d of %d tests: %s", len(failed), len(asked), strings.Join(failed, " "))
 	}
 	return nil
 }
 
-type runner struct {
-	below   string // what was asked for of the tests below the first level
-	workers sync.WaitGroup
-
-	mu     sync.Mutex // guards what follows, and the output
-	failed []string
-}
-
-// queue is what there is to do.
-func queue(tests []string) <-chan string {
-	next := make(chan string, len(tests))
-	for _, name := range tests {
-		next <- name
+// next returns the index of the first waiting test that may run beside the running ones, or -1.
+func next(waiting, running []string) int {
+	fits := func(name string, kind []string, most int) bool {
+		others := slices.DeleteFunc(slices.Clone(running), func(other string) bool { return !slices.Contains(kind, other) })
+		return !slices.Contains(kind, name) || len(others) < most
 	}
-	close(next)
-	return next
+	return slices.IndexFunc(waiting, func(name string) bool { return fits(name, heavy, 1) && fits(name, measuring, measuringMax) })
 }
 
-// work runs tests one after another by way of a command, until there are none left.
-func (r *runner) work(next <-chan string, by []string) {
-	for name := range next {
-		began := time.Now()
-		out, spent, err := runOne(name, r.below, by)
-		r.mu.Lock()
-		if err != nil {
-			r.failed = append(r.failed, name)
-		}
-		fmt.Printf("%s%s took %.0f s, and %.0f s of processor time\n", out, name, time.Since(began).Seconds(), spent.Seconds())
-		r.mu.Unlock()
-	}
+// result is how a test ended.
+type result struct {
+	name        string
+	said        []byte
+	took, spent time.Duration // by the clock; processor time, with that of the test's processes
+	err         error
 }
 
-// runOne runs a test by itself and returns what it said, and the processor time that it and its processes took.
-func runOne(name, below string, by []string) (out []byte, spent time.Duration, err error) {
+// runOne runs a test by itself. below selects its subtests.
+func runOne(name, below string) result {
 	run := "^" + name + "$"
 	if below != "" {
 		run += "/" + below
 	}
-	if slices.Contains(urgent, name) && os.Geteuid() == 0 {
-		by = []string{"nice", "-n", "-10"}
+	args := []string{"../apart", os.Args[0]}
+	switch {
+	case !slices.Contains(measuring, name):
+		// A node with one thread spends less on waking others. The tests that measure keep nodes with several shards.
+		args = append([]string{"env", "GOMAXPROCS=1"}, args...)
+	case os.Geteuid() == 0:
+		args = append([]string{"nice", "-n", "-10"}, args...)
 	}
-	args := append(slices.Clone(by), "../apart", os.Args[0])
 	for _, arg := range os.Args[1:] {
 		if !strings.HasPrefix(arg, "-test.run=") {
 			args = append(args, arg)
@@ -168,9 +133,11 @@ func runOne(name, below string, by []string) (out []byte, spent time.Duration, e
 	}
 	test := exec.Command(args[0], append(args[1:], "-test.run="+run)...)
 	test.Env = append(os.Environ(), inside+"=1")
-	out, err = test.CombinedOutput()
+	began := time.Now()
+	said, err := test.CombinedOutput()
+	r := result{name: name, said: bytes.TrimSuffix(said, []byte("PASS\n")), took: time.Since(began), err: err} // the parent says PASS
 	if used := test.ProcessState; used != nil {
-		spent = used.UserTime() + used.SystemTime()
+		r.spent = used.UserTime() + used.SystemTime()
 	}
-	return bytes.TrimSuffix(out, []byte("PASS\n")), spent, err // which is for the parent to say
+	return r
 }

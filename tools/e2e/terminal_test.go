@@ -215,11 +215,19 @@ func scraped(t *testing.T, admin, name string) float64 {
 // until waits for a condition that comes about by itself.
 func until(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
+	deadline := time.Now().Add(patience)
+	for asked := time.Now(); !holds(); asked = rest(asked) {
+		if asked.After(deadline) {
 			t.Fatalf("not after %v: %s", patience, what)
 		}
 	}
+}
+
+// rest pauses between two looks at a condition, and returns when the next look begins. The pause grows with the time that the last look took:
+// twenty scrapes a second would cost a node more than the room that it serves.
+func rest(asked time.Time) time.Time {
+	time.Sleep(min(max(20*time.Since(asked), 40*time.Millisecond), 200*time.Millisecond))
+	return time.Now()
 }
 
 // How alike speech must be after two encodings at 32 kbit/s, a mixer and two nodes: the correlation of its 400 ms pieces,
