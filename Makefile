@@ -51,7 +51,9 @@ SPARE := nice -n 19 $(if $(shell command -v chrt),chrt --idle 0)
 together = MAKEFLAGS= $(MAKE) --no-print-directory --output-sync=line $(MAKEOVERRIDES) -j$(1)
 
 # These packages only compute. The race detector would find nothing there, and takes ten times as long.
-COMPUTING := . ./cascade/plan ./cascade/relay ./control/delivery ./control/room ./node/card ./node/edge ./node/jitter ./node/mix ./node/opus/... ./node/pcm ./node/podcast ./node/record ./sim/...
+COMPUTING := . ./cascade/ask ./cascade/flood ./cascade/plan ./cascade/relay ./cascade/wire ./control/delivery ./control/lobby ./control/room ./control/wording \
+  ./node/card ./node/client/console ./node/client/vigil ./node/duty ./node/edge ./node/ingest ./node/jitter ./node/media/rtp ./node/media/srtp ./node/media/stun \
+  ./node/mix ./node/opus/... ./node/pcm ./node/podcast ./node/presence ./node/record ./node/takeover ./node/trace ./sim/...
 # These run whole nodes or play sound for long. The race detector makes them four times as dear: they have it in `make thorough`, and all but
 # ./node and ./node/recordings in `make check`.
 WHOLE := ./node ./node/rooms ./node/recordings ./node/media ./node/client/bench ./cmd/rotunda

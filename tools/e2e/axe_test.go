@@ -108,12 +108,12 @@ func (p *page) holdKey(down bool) {
 // TestKeyboardOnly: join, ask, speak, push to talk and leave without a mouse, each focus seen, and what happens is said by the one
 // polite live region.
 func TestKeyboardOnly(t *testing.T) {
-	mesh := startMesh(t)
+	mesh := startNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
 	ada.opensRoom(mesh.urls[0], "Without a mouse")
 
-	bob.open(mesh.urls[1] + strings.TrimPrefix(ada.location(), mesh.urls[0]) + "?raw")
+	bob.open(ada.location() + "?raw")
 	bob.sees("Hosted by Ada")
 	bob.tabTo("Your name")
 	bob.key("Bob")

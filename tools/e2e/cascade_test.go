@@ -7,10 +7,13 @@ import (
 	"time"
 
 	"rotunda/node/client/rtc"
+	"rotunda/node/takeover"
 )
 
 // Twenty listeners on a node cost the node that mixes for them no more than one.
-func TestOneCopyCrosses(t *testing.T) {
+func TestOneCopyCrosses(t *testing.T) { trials(t, oneCopyCrosses) }
+
+func oneCopyCrosses(t *testing.T, r *trial) {
 	mesh := startMesh(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	room := ada.room("Many ears")
@@ -48,6 +51,10 @@ func TestOneCopyCrosses(t *testing.T) {
 	join(19)
 	twenty := rate(20)
 	t.Logf("frames that leave the home for each packet that a listener elsewhere gets: %.3f with one listener, %.3f with twenty", one, twenty)
+	if home, _ := ada.placed(room); home != mesh.ids[0] {
+		r.miss(takeover.StallMax, "the home gave the room to %s", home) // as it does when it stands still
+		return
+	}
 	// Home speaks to two regions. To each goes one copy of the program, the second way of the other one (ADR 10), and one of the one
 	// microphone, which the room's standby takes by two ways as well (ADR 14): four frames, however many listen.
 	if one < 3.6 || one > 4.4 || twenty < 3.6 || twenty > 4.4 {

@@ -165,7 +165,7 @@ func discontinuous(t *testing.T, sound []float32) string {
 // TestAPauseInFirefox: between two sentences the quiet room behind a speaker is heard on, as a player makes it out of what Opus sends for a pause.
 // The speaker is a terminal: a browser takes the noise out of a room, more or less of it each time.
 func TestAPauseInFirefox(t *testing.T) {
-	mesh := startMeshOf(t, builtBinary(t), regions[:1])
+	mesh := startNode(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	link := mesh.urls[0] + "/r/" + ada.room("Pauses for foxes")
 	terminal(t, "speak", link, "--token", ada.Token, "--file", discontinuous(t, slices.Repeat(sounds()["pauses"][0][0], 40)))

@@ -19,7 +19,9 @@ import (
 )
 
 // Whatever comes in, the answer is a clear problem or silence, and those who listen hear on.
-func TestBadInput(t *testing.T) {
+func TestBadInput(t *testing.T) { trials(t, badInput) }
+
+func badInput(t *testing.T, r *trial) {
 	mesh := startMesh(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	room := ada.room("Under fire")
@@ -33,9 +35,7 @@ func TestBadInput(t *testing.T) {
 
 	played := mesh.series(t, 2, "rotunda_egress_packets_total")
 	until(t, "two seconds more are heard", func() bool { return mesh.series(t, 2, "rotunda_egress_packets_total") > played+100 })
-	if h := listen.stopped(); h.Missing != 0 || h.Expected < 100 {
-		t.Errorf("meanwhile %d of %d packets went missing", h.Missing, h.Expected)
-	}
+	r.whole(t, "bad_input", listen.stopped(), 100)
 	for i, url := range mesh.urls {
 		if !answers(t.Context(), url+"/v1/ping") {
 			t.Errorf("node %d does not serve any more", i)

@@ -37,7 +37,7 @@ func TestEveryControlCanBePressed(t *testing.T) {
 			t.Fatalf("the font %s is not there: `make packages` installs it (%v)", l.font, err)
 		}
 	}
-	mesh := startMeshOf(t, builtBinary(t), regions[:1])
+	mesh := startNode(t)
 	l := &layouts{page: openBrowser(t, "Ada", adasVoice.record(t))}
 	l.first(`const take = navigator.mediaDevices.getUserMedia.bind(navigator.mediaDevices);
 		navigator.mediaDevices.getUserMedia = async (asked) => { const stream = await take(asked); window.testTrack = stream.getAudioTracks()[0]; return stream; };

@@ -25,13 +25,14 @@ var measuring = []string{
 	"TestTheLogsAuthorityIsReplaced", "TestHomeDies", "TestSiege", "TestATunnel", "TestNodesFail", "TestAPauseInFirefox", "TestSpeechFromTheTerminal",
 	"TestARoomIsKeptInItsRegions", "TestASpeakersNodeIsDrained", "TestARelayFailsOnTheOnlyWay", "TestASpeakersPageFallsSilent", "TestKeysAreReplacedUnheard",
 	"TestANodeIsDrained", "TestASpeakersPageIsDrained", "TestTheOnlyNodeRestarts", "TestJoinsWhileTheLogsLeaderHangs", "TestBadInput", "TestNewcomer",
-	"TestAFramedPlayersNodeDies",
+	"TestOneCopyCrosses", "TestAFramedPlayersNodeDies",
 }
 
 // measuringMax is how many of them run at once.
 const measuringMax = 2
 
-// heavy are the tests that keep a core busy for a long time. They run one after another, and each begins before any other test that waits.
+// heavy are the tests that keep a core busy for a long time. Each begins before any other test that waits. Two of them run at once only
+// when no other test can begin.
 var heavy = []string{
 	"TestItSoundsLikeADirectLine", "TestARoomIsHeardAgain", "TestAPlannedEvening", "TestEveryControlCanBePressed", "TestThePageOfAHost", "TestScreens",
 	"TestOnePersonTwoDevices", "TestModes", "TestTheLobby", "TestPeopleSignIn", "TestThePageOfAFencedRoom", "TestReasons", "TestAHostKeepsOrder",
@@ -101,7 +102,10 @@ func next(waiting, running []string) int {
 		others := slices.DeleteFunc(slices.Clone(running), func(other string) bool { return !slices.Contains(kind, other) })
 		return !slices.Contains(kind, name) || len(others) < most
 	}
-	return slices.IndexFunc(waiting, func(name string) bool { return fits(name, heavy, 1) && fits(name, measuring, measuringMax) })
+	if i := slices.IndexFunc(waiting, func(name string) bool { return fits(name, heavy, 1) && fits(name, measuring, measuringMax) }); i >= 0 {
+		return i
+	}
+	return slices.IndexFunc(waiting, func(name string) bool { return fits(name, heavy, 2) && fits(name, measuring, measuringMax) })
 }
 
 // result is how a test ended.

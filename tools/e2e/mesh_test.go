@@ -46,6 +46,12 @@ func startMesh(t *testing.T) *mesh {
 	return startMeshOf(t, builtBinary(t), regions)
 }
 
+// startNode runs a mesh of one node. It is for tests that look at a page alone: one node takes a third of the processor time.
+func startNode(t *testing.T) *mesh {
+	t.Helper()
+	return startMeshOf(t, builtBinary(t), regions[:1])
+}
+
 // builtBinary is the one under test.
 func builtBinary(t *testing.T) string {
 	t.Helper()

@@ -54,7 +54,9 @@ func asked(t *testing.T) map[string]bool {
 
 // What a newcomer does first: start the mesh, look at its pages and members, open a room, hear it elsewhere, empty the node that they
 // hear it on, and point Prometheus at it. Everything that the dashboards and alerts of deploy/ ask for is there.
-func TestNewcomer(t *testing.T) {
+func TestNewcomer(t *testing.T) { trials(t, newcomer) }
+
+func newcomer(t *testing.T, r *trial) {
 	mesh := startMesh(t)
 	for _, url := range mesh.urls {
 		if !answers(t.Context(), url+"/") {
@@ -111,8 +113,9 @@ func TestNewcomer(t *testing.T) {
 		return mesh.series(t, 0, "rotunda_egress_packets_total")+mesh.series(t, 1, "rotunda_egress_packets_total") > 100
 	})
 	h := listen.stopped()
-	if h.Missing != 0 || h.Node == mesh.ids[2] || h.Expected < 150 {
-		t.Errorf("the listener noticed the drain: %+v", h)
+	r.whole(t, "newcomer_drained", h, 150)
+	if h.Node == mesh.ids[2] {
+		t.Errorf("the listener stayed at the drained node: %+v", h)
 	}
 	t.Logf("%d packets, %d missing, longest gap %.0f ms; %d series asked for", h.Expected, h.Missing, h.LongestGapMS, len(want))
 }

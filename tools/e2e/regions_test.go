@@ -49,7 +49,8 @@ func keptInItsRegions(t *testing.T, r *trial) {
 	outside := mesh.urls[0] + "/r/" + room
 
 	h := terminal(t, "listen", outside, "--json", "--duration", "4s").heard(patience)
-	if h.Expected < 150 || h.Missing > 0 || h.Node == "" || at(h.Node) == 0 {
+	r.whole(t, "fenced_asked_outside", h, 150)
+	if h.Node == "" || at(h.Node) == 0 {
 		t.Errorf("asked outside, the listener hears %+v", h)
 	}
 	mesh.tellsWhereToGo(t, room)

@@ -15,7 +15,7 @@ const backMax = 2 * time.Second
 func TestTheOnlyNodeRestarts(t *testing.T) { trials(t, theOnlyNodeRestarts) }
 
 func theOnlyNodeRestarts(t *testing.T, r *trial) {
-	mesh := startMeshOf(t, builtBinary(t), regions[:1])
+	mesh := startNode(t)
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	ada.opensRoom(mesh.urls[0], "An upgrade")
 	ada.speaksUp()

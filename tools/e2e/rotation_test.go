@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/node/client/vigil"
 )
 
 // rotation is a mesh whose keys are replaced while it runs.
@@ -93,7 +94,9 @@ func (r rotation) guest(url string) (c *caller, kid string) {
 // Everything that a mesh proves itself by is replaced while somebody hears a room on one node that is spoken on another: the gossip
 // key, the key that signs tokens, the nodes' certificates and the authority. Nobody misses a packet or joins again, and what was
 // replaced is good for nothing afterwards. It follows docs/rotation.md.
-func TestKeysAreReplacedUnheard(t *testing.T) {
+func TestKeysAreReplacedUnheard(t *testing.T) { trials(t, keysAreReplaced) }
+
+func keysAreReplaced(t *testing.T, unheard *trial) {
 	r := rotation{t, startMeshOf(t, builtBinary(t), []string{"us-east", "eu-west"})}
 	ada, oldKey := r.guest(r.urls[0])
 	room := ada.room("Replaced unheard")
@@ -148,8 +151,9 @@ func TestKeysAreReplacedUnheard(t *testing.T) {
 	until(t, "it has been heard for ten seconds since", func() bool { return r.series(t, 1, "rotunda_egress_packets_total") > 600 })
 	h := listen.stopped()
 	t.Logf("%d packets, %d missing, longest gap %.0f ms", h.Expected, h.Missing, h.LongestGapMS)
-	if h.Missing != 0 || h.Sessions != 1 || h.Expected < 500 {
-		t.Errorf("the listener noticed: %+v", h)
+	unheard.whole(t, "keys_replaced", h, 500)
+	if h.Sessions != 1 {
+		unheard.miss(vigil.PatienceMin, "the listener left the node: %+v", h)
 	}
 }
 

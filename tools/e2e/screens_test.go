@@ -9,7 +9,7 @@ import (
 // TestScreens reaches every main screen and checks that nothing on it is wider than a small phone, and that axe finds nothing. `make screens`
 // keeps pictures for people to look at.
 func TestScreens(t *testing.T) {
-	mesh := startMesh(t)
+	mesh := startNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
 
@@ -28,7 +28,7 @@ func TestScreens(t *testing.T) {
 	ada.press("Unmute")
 	ada.sees("You are heard")
 
-	bob.open(mesh.urls[1] + "/?raw")
+	bob.open(mesh.urls[0] + "/?raw")
 	bob.sees("An evening with old radios")
 	bob.screen("lobby")
 	bob.press("An evening with old radios")
@@ -72,7 +72,7 @@ func TestScreens(t *testing.T) {
 	ada.sees("This room was deleted")
 	bob.open(ada.location())
 	bob.sees("This room was deleted")
-	bob.open(mesh.urls[1] + "/r/nosuchroom")
+	bob.open(mesh.urls[0] + "/r/nosuchroom")
 	bob.sees("There is no such room")
 	bob.sees("nosuchroom") // so that a typing error can be seen
 	bob.screen("unknown")

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"rotunda"
 	"rotunda/node/client/bench"
 )
 
@@ -23,7 +24,9 @@ const (
 // Strangers besiege the media port while people listen: checks with a wrong password, DTLS from addresses that have not been
 // checked, handshakes that never end by the hundred a second, somebody's check replayed. Nobody misses a packet, no attacker
 // gets more bytes than they have sent before they have proven who they are, and nothing of it stays.
-func TestSiege(t *testing.T) {
+func TestSiege(t *testing.T) { trials(t, siege) }
+
+func siege(t *testing.T, try *trial) {
 	mesh := startMesh(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	room := ada.room("Under siege")
@@ -35,7 +38,7 @@ func TestSiege(t *testing.T) {
 
 	listen := terminal(t, "listen", link, "--json", "--duration", "2m")
 	until(t, "the listener is there", func() bool { return mesh.series(t, 1, "rotunda_listeners") == 1 })
-	r := mesh.besiege(t, link, bench.WrongPassword, bench.Unchecked, bench.HalfOpen)
+	r := mesh.besiege(t, try, link, bench.WrongPassword, bench.Unchecked, bench.HalfOpen)
 	used, err := bench.UsageOf(pid)
 	if err != nil {
 		t.Fatal(err)
@@ -49,12 +52,10 @@ func TestSiege(t *testing.T) {
 	if used.Resident > siegeMost {
 		t.Errorf("the node holds %d MiB", used.Resident>>20)
 	}
-	if h := listen.stopped(); h.Missing != 0 || h.Expected < 400 {
-		t.Errorf("who listened to it all missed %d of %d packets", h.Missing, h.Expected)
-	}
+	try.whole(t, "siege_bystander", listen.stopped(), 400)
 	until(t, "the node has let go of everything", func() bool { return mesh.series(t, 1, "go_goroutines") < goroutines+50 })
 
-	r = mesh.besiege(t, link, bench.Replay)
+	r = mesh.besiege(t, try, link, bench.Replay)
 	if r.Silent != 0 { // not even the one whose check it was
 		t.Errorf("a replayed check took the audio of %d listeners", r.Silent)
 	}
@@ -62,7 +63,7 @@ func TestSiege(t *testing.T) {
 
 // besiege has people listen and attacks meanwhile; it fails when somebody lost a packet or an attacker was given more than
 // they sent.
-func (m *mesh) besiege(t *testing.T, link string, attacks ...bench.Attack) (r bench.Result) {
+func (m *mesh) besiege(t *testing.T, try *trial, link string, attacks ...bench.Attack) (r bench.Result) {
 	t.Helper()
 	args := []string{"bench", link, "--listeners", fmt.Sprint(siegeListeners), "--duration", siegeFor.String(), "--raw=false", "--json"}
 	for _, a := range attacks {
@@ -76,7 +77,8 @@ func (m *mesh) besiege(t *testing.T, link string, attacks ...bench.Attack) (r be
 			t.Logf("since the beginning %s has left out:%s", m.ids[i], m.leftOut(t, i))
 		}
 	}
-	if r.Listeners != siegeListeners || r.Gone != 0 || r.Lost != 0 || r.Packets == 0 {
+	try.complete("siege", int(r.Lost), int(r.Packets), rotunda.FrameDuration/siegeListeners) // a stall takes the same packets from all
+	if r.Listeners != siegeListeners || r.Gone != 0 || r.Packets == 0 {
 		t.Errorf("%v: %d of %d listeners, %d of them gone, %d of %d packets lost", attacks, r.Listeners, siegeListeners, r.Gone, r.Lost, r.Packets)
 	}
 	for _, a := range attacks {

@@ -16,7 +16,7 @@ const remembersTrack = `(() => {
 // says each time what happens, and the others see a muted microphone instead of a silent one. A listener's sound is paused, and comes back by a tap
 // where the browser wants one.
 func TestTheSystemTakesSoundAway(t *testing.T) {
-	mesh := startMeshOf(t, builtBinary(t), regions[:1])
+	mesh := startNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	ada.first(remembersTrack)
 	ada.first(`localStorage.setItem("rotunda.microphone", JSON.stringify({device: "yesterday's"}))`)

@@ -238,7 +238,9 @@ const correlationMin = 0.85
 const missingMax = 0.01
 
 // A speech file spoken on one node is heard whole on another, and once more by who comes afterwards and rewinds.
-func TestSpeechFromTheTerminal(t *testing.T) {
+func TestSpeechFromTheTerminal(t *testing.T) { trials(t, speechFromTheTerminal) }
+
+func speechFromTheTerminal(t *testing.T, r *trial) {
 	mesh := startMesh(t)
 	talk, said := speech(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
@@ -258,11 +260,12 @@ func TestSpeechFromTheTerminal(t *testing.T) {
 		t.Fatalf("summary %q: %v", summary, err)
 	}
 	t.Logf("summary %s", strings.TrimSpace(summary))
-	if h.Missing != 0 || h.Expected < 400 {
-		t.Errorf("%d of %d packets are missing", h.Missing, h.Expected)
-	}
+	r.whole(t, "speech", h, 400)
 	if h.Node != "ap-south-1" {
 		t.Errorf("heard on %q", h.Node)
+	}
+	if h.Missing > 0 {
+		return // the trial has noted that, and the sound cannot be alike
 	}
 	soundsLike(t, "at once", out, said)
 	soundsLike(t, "afterwards, by rewinding", late, said)

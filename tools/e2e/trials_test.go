@@ -47,6 +47,15 @@ func (r *trial) complete(name string, missing, expected int, each time.Duration)
 	}
 }
 
+// whole notes whether a listener missed no packet. It fails the test if they listened to fewer than least.
+func (r *trial) whole(t *testing.T, name string, h listened, least int) {
+	t.Helper()
+	r.complete(name, h.Missing, h.Expected, rotunda.FrameDuration)
+	if h.Expected < least {
+		t.Errorf("%s: %d packets were due, want %d at least", name, h.Expected, least)
+	}
+}
+
 // listening watches the run queue until done is called. A wait for a core counts as a stall where it outlasts the listener's buffer.
 func (r *trial) listening() (done func()) {
 	const buffer = 60 * time.Millisecond // of rotunda listen

@@ -27,14 +27,14 @@ var hostile = []string{
 // TestHostileWords: whatever people call themselves and their rooms is shown as words, in its own place, and runs nothing; in a language
 // from left to right and in one from right to left.
 func TestHostileWords(t *testing.T) {
-	mesh := startMesh(t)
+	mesh := startNode(t)
 	var rooms []string
 	for i, words := range hostile {
 		name := []rune(words)
 		if i > 3 {
 			name = []rune("<b>Eve</b> 👩🎉") // signs that cannot be seen are refused in names already
 		}
-		c := newCaller(t, mesh.urls[i%len(mesh.urls)], string(name[:min(len(name), 60)]))
+		c := newCaller(t, mesh.urls[0], string(name[:min(len(name), 60)]))
 		when := ""
 		if i == 3 {
 			when = time.Now().Add(time.Hour).Format(time.RFC3339)
