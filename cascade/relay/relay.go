@@ -225,6 +225,7 @@ func (c *Core) Arrive(p Port, a wire.Alias, f *rotunda.Frame) (s *Stream, d Drop
 	u.prove(f)
 	c.counts.Copies++
 	if s.silenced {
+		s.window.first = f.Seq // nobody is to ask for it again
 		return s, DropSilenced
 	}
 	if f.Hops >= rotunda.HopsMax {

@@ -199,7 +199,7 @@ func (c *Core) ask(u *upstream) {
 	c.send(p, wire.Subscribe{Alias: c.alias, Stream: u.stream.Key.Stream, Path: u.path[1:]})
 	if w := &u.stream.window; w.started {
 		u.after = w.newest
-		c.resume(u, w.newest)
+		c.resume(u, w.whole()) // the last way may have broken before it had sent what it was asked for
 	} else if u.resume {
 		c.resume(u, u.from)
 	}

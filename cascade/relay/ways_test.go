@@ -222,3 +222,28 @@ func TestPublisherRemembers(t *testing.T) {
 		t.Errorf("%v allocations per frame kept, want none", n)
 	}
 }
+
+// A way may break after it has brought new frames and before it has brought the missed ones. The next way is asked for those too, unless they are
+// too old or were silenced.
+func TestResumeFromAHole(t *testing.T) {
+	c := newTable(t)
+	c.LinkUp(1, "a")
+	c.LinkUp(2, "b")
+	arrive := func(p relay.Port, alias wire.Alias, from, to rotunda.Seq) {
+		for seq := from; seq <= to; seq++ {
+			s, _ := c.Arrive(p, alias, &rotunda.Frame{Seq: seq})
+			c.Settle(s)
+		}
+	}
+	c.local("a", "o")
+	arrive(1, 1, 100, 107)
+	arrive(1, 1, 118, 118)
+	c.want("a hole", c.local("b", "o"), "2<-subscribe 2 [o]; 2<-resume 2 from 107")
+	arrive(2, 2, 119, 170)
+	c.want("nobody has it any more", c.local("a", "o"), "1<-subscribe 3 [o]; 1<-resume 3 from 170")
+	c.Silence(program.Room, []rotunda.Track{program.Track})
+	arrive(1, 3, 171, 175)
+	c.Silence(program.Room, nil)
+	arrive(1, 3, 176, 180)
+	c.want("silenced frames", c.local("b", "o"), "2<-subscribe 4 [o]; 2<-resume 4 from 180")
+}

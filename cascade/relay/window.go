@@ -27,6 +27,7 @@ const (
 type window struct {
 	started bool
 	newest  rotunda.Seq
+	first   rotunda.Seq // no frame up to this one is missed
 	resync  rotunda.Seq // what must come next for an unlikely step to be believed; 0: nothing
 	seen    [windowSize / 64]uint64
 }
@@ -53,7 +54,16 @@ func (w *window) accept(seq rotunda.Seq) Drop {
 	return ""
 }
 
-func (w *window) restart(seq rotunda.Seq) { *w = window{started: true, newest: seq} }
+func (w *window) restart(seq rotunda.Seq) { *w = window{started: true, newest: seq, first: seq} }
+
+// whole returns the number up to which no frame is missing that a neighbour may still have.
+func (w *window) whole() rotunda.Seq {
+	seq := min(max(w.first, w.newest-min(w.newest, historySize)), w.newest)
+	for seq < w.newest && w.has(seq+1) {
+		seq++
+	}
+	return seq
+}
 
 // forward makes seq the newest and forgets the numbers that leave the window.
 func (w *window) forward(seq rotunda.Seq) {
