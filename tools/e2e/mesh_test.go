@@ -93,7 +93,7 @@ func startMeshOf(t *testing.T, binary string, regions []string) *mesh {
 	return m
 }
 
-// stop ends the mesh as Ctrl-C does, and keeps what it said where the test failed.
+// stop ends the mesh as Ctrl-C does, and keeps what it said.
 func stop(t *testing.T, up *exec.Cmd, ended <-chan error, output *lines) {
 	_ = up.Process.Signal(syscall.SIGINT)
 	select {
@@ -105,9 +105,9 @@ func stop(t *testing.T, up *exec.Cmd, ended <-chan error, output *lines) {
 		_ = up.Process.Kill()
 		t.Errorf("rotunda up did not end within 15 s of Ctrl-C:\n%s", output.tail(2000))
 	}
+	file := filepath.Join(artefacts(t), strings.ReplaceAll(t.Name(), "/", "-")+".log")
+	_ = os.WriteFile(file, []byte(output.String()), 0o644) // always: a trial is judged after its mesh has stopped
 	if t.Failed() {
-		file := filepath.Join(artefacts(t), strings.ReplaceAll(t.Name(), "/", "-")+".log")
-		_ = os.WriteFile(file, []byte(output.String()), 0o644)
 		t.Logf("what the nodes said is in %s", file)
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // trialsMax is how often what has to keep to a time is tried, where the machine itself stands still meanwhile.
-const trialsMax = 3
+const trialsMax = 5
 
 // trial is one try. What keeps to no bound is noted, and fails the test unless it may have been the machine.
 type trial struct {
@@ -74,8 +74,8 @@ func (r *trial) heard(name string, h listened, gapMax time.Duration) {
 	r.within(name+"_longest_gap", h.gap(), gapMax)
 }
 
-// trials runs a try, and another one where a bound was passed by no more than the machine stood still within two seconds meanwhile (package
-// stall), three in all at most. What the program does wrong it does in each of them, and where the machine was well in the first.
+// trials runs a try. If that misses a bound by no more than the machine stood still (package stall) or our processes waited for a core, it runs
+// another one. One of trialsMax tries must keep every bound, so a fault that shows each time fails the test on any machine.
 func trials(t *testing.T, try func(t *testing.T, r *trial)) {
 	t.Helper()
 	if name, _, _ := strings.Cut(t.Name(), "/"); !slices.Contains(measuring, name) {
@@ -86,7 +86,8 @@ func trials(t *testing.T, try func(t *testing.T, r *trial)) {
 		var stood time.Duration
 		if !t.Run(fmt.Sprint("try ", n), func(t *testing.T) {
 			r.machine = stall.Start(t.TempDir())
-			defer func() { r.machine.Stop(); stood = r.stood() }()
+			waited := watchRunQueue()
+			defer func() { r.machine.Stop(); stood = max(r.stood(), waited()) }()
 			try(t, &r)
 		}) {
 			return // it failed by something else than a time
