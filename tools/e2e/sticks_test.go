@@ -298,9 +298,12 @@ func muteSticks(t *testing.T, mesh *mesh, ada, dan *caller, room string) {
 	for _, node := range []int{0, 2} {
 		there := dan.at(mesh.urls[node])
 		count := func() (came, dropped float64) {
-			return mesh.series(t, node, "rotunda_ingest_packets_total"), mesh.series(t, node, `rotunda_ingest_dropped_total{reason="muted"}`)
+			// A gate is shut as not granted from the handshake until the log knows the session, and after its end.
+			return mesh.series(t, node, "rotunda_ingest_packets_total"),
+				mesh.shut(t, mesh.ids[node]) + mesh.series(t, node, `rotunda_ingest_dropped_total{reason="not_granted"}`)
 		}
-		came, dropped := count()
+		_, dropped := count()
+		came, _ := count() // afterwards, or a last packet of the old session would seem to have passed
 		_, hangUp := there.speak(room)
 		until(t, "half a second of Dan has come", func() bool { now, _ := count(); return now >= came+25 })
 		if p, _ := there.member(room, dan.User); !p.Muted {
