@@ -14,7 +14,7 @@ export GOFLAGS := -trimpath -buildvcs=false $(GOFLAGS)
 # Each process of a test with -race would sleep for a second at its end.
 export GORACE ?= atexit_sleep_ms=0
 
-.PHONY: run test check build release web bench soak mutes loss kills scale thorough screens fuzz fmt clean lint compiled test-timed test-computing test-go test-raced test-counting test-nodes test-parts test-sim test-web test-deploy test-e2e packages interop reference
+.PHONY: run test check build release web bench soak mutes loss kills scale thorough screens fuzz fmt clean lint compiled test-timed test-computing test-go test-virtual test-raced test-counting test-nodes test-parts test-sim test-web test-deploy test-e2e packages interop reference
 .DEFAULT_GOAL := build
 
 run: build ## three regions on this machine, each with its web page
@@ -59,7 +59,9 @@ COMPUTING := . ./cascade/ask ./cascade/flood ./cascade/plan ./cascade/relay ./ca
 WHOLE := ./node ./node/rooms ./node/recordings ./node/media ./node/client/bench ./cmd/rotunda
 # All others have the race detector. The longest are jobs of their own.
 RACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list $(WHOLE) $(COMPUTING))")
-LONGEST := ./control/etcdlog ./control ./control/api ./cascade ./control/webhook
+LONGEST := ./control/etcdlog ./control ./control/api ./control/webhook
+# These run in virtual time, so they can wait for time that nothing else wants.
+VIRTUAL := ./cascade
 # These tests of raced packages count frames or events over a long time. They have the race detector in `make thorough` only.
 COUNTING := '^Test(PriceOfTwoWays|RegularWordKeepsLinks|Repair|RepairByAsking|RoomsHaveAnEnd|RoomsAreKept|AYearOfRoomsFits|MendingChanges|APlayerKeepsTime|NothingIsLostUnderKills|AnEndpointThatWasAwayGetsEverything)$$'
 COUNTING_IN = $$(git grep -lE "$$(echo $(COUNTING) | sed 's/^^/^func /; s/$$$$/[(]/')" '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
@@ -93,7 +95,7 @@ test-timed:
 	+@$(call together,2) test-e2e test-deploy
 
 test-computing:
-	+@$(call together,2) test-go test-sim
+	+@$(call together,2) test-go test-virtual test-sim
 
 test-web: web
 	cd node/web && $(REST) $(NPM) run --silent check && $(REST) $(NPM) test --silent
@@ -113,11 +115,13 @@ test-go: web
 	$(SPARE) $(TEST) -p 1 $(COMPUTING)
 	cd tools && $(SPARE) $(TEST) -count=1 ./dashboards ./systems
 
-RACE = CGO_ENABLED=1 $(REST) tools/apart $(TEST) -race -p 1 -skip $(COUNTING)
+RACE = CGO_ENABLED=1 $(REST) tools/apart $(TEST) -race -p 1 -parallel 4 -skip $(COUNTING)
 raced/%: web
 	@$(RACE) ./$*
 test-raced: web
-	@$(RACE) $$(printf '%s\n' $(RACED) | grep -vxF "$$($(GO) list $(LONGEST))")
+	@$(RACE) $$(printf '%s\n' $(RACED) | grep -vxF "$$($(GO) list $(LONGEST) $(VIRTUAL))")
+test-virtual: web
+	@CGO_ENABLED=1 $(SPARE) $(TEST) -race -skip $(COUNTING) $(VIRTUAL)
 test-counting: web
 	@$(REST) tools/apart $(TEST) -p 1 -run $(COUNTING) $(COUNTING_IN)
 

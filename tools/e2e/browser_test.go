@@ -145,16 +145,49 @@ var (
 // show makes the screen of that size and colour scheme, and keeps it from moving: a picture is not to catch a colour half-way.
 func (p *page) show(s size, scheme string) {
 	p.t.Helper()
-	err := chromedp.Do(p.ctx,
-		chromedp.EmulateViewport(int64(s.width), int64(s.height)),
-		chromedp.Func(func(ctx context.Context, target *chromedp.Target) error {
-			_, err := chromedp.Call(ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
-				Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}, {Name: "prefers-reduced-motion", Value: "reduce"}},
-			})
-			return err
-		}))
+	p.resize(s, 1)
+	p.colour(scheme)
+}
+
+// glance is show for a screen that is checked and not pressed. Unless pictures are wanted, the browser paints it small, which takes half the time.
+func (p *page) glance(s size, scheme string) {
+	p.t.Helper()
+	if pictures {
+		p.show(s, scheme)
+		return
+	}
+	p.resize(s, small)
+	p.colour(scheme)
+}
+
+// small is the scale of a screen that nobody looks at.
+const small = 0.1
+
+// resize lays the page out for a screen of that size, and paints it at that scale.
+func (p *page) resize(s size, scale float64) {
+	p.t.Helper()
+	err := chromedp.Do(p.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		_, err := chromedp.Call(ctx, emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{
+			Width: int64(s.width), Height: int64(s.height), DeviceScaleFactor: 1, Scale: scale, DontSetVisibleSize: new(scale < 1),
+		})
+		return err
+	}))
 	if err != nil {
-		p.t.Fatalf("%s: show %s %s: %v", p.who, s.name, scheme, err)
+		p.t.Fatalf("%s: resize to %d × %d: %v", p.who, s.width, s.height, err)
+	}
+}
+
+// colour sets the colour scheme, and asks for reduced motion.
+func (p *page) colour(scheme string) {
+	p.t.Helper()
+	err := chromedp.Do(p.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		_, err := chromedp.Call(ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
+			Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}, {Name: "prefers-reduced-motion", Value: "reduce"}},
+		})
+		return err
+	}))
+	if err != nil {
+		p.t.Fatalf("%s: colour scheme %s: %v", p.who, scheme, err)
 	}
 }
 

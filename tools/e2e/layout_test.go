@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"context"
 	_ "embed"
 	"encoding/json"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 )
 
@@ -158,7 +156,7 @@ func (l *layouts) look(name string, nth, kinds int) {
 				if (i+j+k+l.checked)%nth != 0 {
 					continue
 				}
-				l.resize(s)
+				l.resize(s, small)
 				wrong, err := chromedp.Run(l.ctx, chromedp.Evaluate[[]string](fmt.Sprintf("look(%d, %d)", s.width, s.height)))
 				if err != nil {
 					l.t.Fatal(err)
@@ -174,18 +172,6 @@ func (l *layouts) look(name string, nth, kinds int) {
 		l.t.Errorf("%s: %s (%d times, first on %s)", name, what, len(at), at[0])
 	}
 	l.show(phone, "light")
-}
-
-// resize makes the screen of that size, and nothing else.
-func (l *layouts) resize(s size) {
-	l.t.Helper()
-	err := chromedp.Do(l.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
-		_, err := chromedp.Call(ctx, emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{Width: int64(s.width), Height: int64(s.height), DeviceScaleFactor: 1})
-		return err
-	}))
-	if err != nil {
-		l.t.Fatal(err)
-	}
 }
 
 // identity is who the page's person is to the node.

@@ -28,11 +28,14 @@ var measuring = []string{
 	"TestOneCopyCrosses", "TestAFramedPlayersNodeDies",
 }
 
-// measuringMax is how many of them run at once.
-const measuringMax = 2
+const (
+	// measuringMax is how many of them run at once.
+	measuringMax = 2
+	// spareMin is how many cores must be spare for one more test to begin, and spareForHeavy for a second heavy one.
+	spareMin, spareForHeavy = 0.5, 0.9
+)
 
-// heavy are the tests that keep a core busy for a long time. Each begins before any other test that waits. Two of them run at once only
-// when no other test can begin.
+// heavy are the tests that keep a core busy for a long time. Each begins before any other test that waits.
 var heavy = []string{
 	"TestItSoundsLikeADirectLine", "TestARoomIsHeardAgain", "TestAPlannedEvening", "TestEveryControlCanBePressed", "TestThePageOfAHost", "TestScreens",
 	"TestOnePersonTwoDevices", "TestModes", "TestTheLobby", "TestPeopleSignIn", "TestThePageOfAFencedRoom", "TestReasons", "TestAHostKeepsOrder",
@@ -73,7 +76,7 @@ func runAll() error {
 	results, look := make(chan result), time.NewTicker(loadEvery)
 	defer look.Stop()
 	for len(waiting)+len(running) > 0 {
-		if i := next(waiting, running); i >= 0 && (len(running) == 0 || len(running) < *atOnce && machine.hasTime()) {
+		if i := next(waiting, running, machine.spare()); i >= 0 {
 			name := waiting[i]
 			waiting, running = slices.Delete(waiting, i, i+1), append(running, name)
 			machine.forget()
@@ -96,16 +99,22 @@ func runAll() error {
 	return nil
 }
 
-// next returns the index of the first waiting test that may run beside the running ones, or -1.
-func next(waiting, running []string) int {
-	fits := func(name string, kind []string, most int) bool {
-		others := slices.DeleteFunc(slices.Clone(running), func(other string) bool { return !slices.Contains(kind, other) })
-		return !slices.Contains(kind, name) || len(others) < most
+// next returns the index of the first waiting test that may begin beside the running ones while so many cores are spare, or -1.
+func next(waiting, running []string, spare float64) int {
+	of := func(kind []string) int {
+		return len(slices.DeleteFunc(slices.Clone(running), func(name string) bool { return !slices.Contains(kind, name) }))
 	}
-	if i := slices.IndexFunc(waiting, func(name string) bool { return fits(name, heavy, 1) && fits(name, measuring, measuringMax) }); i >= 0 {
-		return i
-	}
-	return slices.IndexFunc(waiting, func(name string) bool { return fits(name, heavy, 2) && fits(name, measuring, measuringMax) })
+	return slices.IndexFunc(waiting, func(name string) bool {
+		switch {
+		case len(running) == 0:
+			return true
+		case len(running) >= *atOnce, slices.Contains(measuring, name) && of(measuring) >= measuringMax:
+			return false
+		case slices.Contains(heavy, name) && of(heavy) > 0:
+			return of(heavy) == 1 && spare >= spareForHeavy
+		}
+		return spare >= spareMin
+	})
 }
 
 // result is how a test ended.
