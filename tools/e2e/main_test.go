@@ -35,7 +35,8 @@ const (
 	spareMin, spareForHeavy = 0.5, 0.9
 )
 
-// heavy are the tests that keep a core busy for a long time. Each begins before any other test that waits.
+// heavy are the tests that keep a core busy for a long time. Each begins before any other test that waits. The first one needs three
+// browsers in real time, so none of the others runs beside it.
 var heavy = []string{
 	"TestItSoundsLikeADirectLine", "TestARoomIsHeardAgain", "TestAPlannedEvening", "TestEveryControlCanBePressed", "TestThePageOfAHost", "TestScreens",
 	"TestOnePersonTwoDevices", "TestModes", "TestTheLobby", "TestPeopleSignIn", "TestThePageOfAFencedRoom", "TestReasons", "TestAHostKeepsOrder",
@@ -111,7 +112,7 @@ func next(waiting, running []string, spare float64) int {
 		case len(running) >= *atOnce, slices.Contains(measuring, name) && of(measuring) >= measuringMax:
 			return false
 		case slices.Contains(heavy, name) && of(heavy) > 0:
-			return of(heavy) == 1 && spare >= spareForHeavy
+			return of(heavy) == 1 && !slices.Contains(running, heavy[0]) && spare >= spareForHeavy
 		}
 		return spare >= spareMin
 	})
