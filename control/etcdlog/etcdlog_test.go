@@ -72,6 +72,15 @@ func open(t testing.TB, cfg Config) *Log {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
+	if cfg.Logger == nil {
+		out := new(said)
+		cfg.Logger = out.logger()
+		t.Cleanup(func() {
+			if t.Failed() {
+				t.Logf("%s said:\n%s", cfg.Name, out)
+			}
+		})
+	}
 	l, err := Open(ctx, cfg)
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"os"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -75,6 +76,9 @@ func TestLinearizableWhileLeadersDie(t *testing.T) {
 	var history []porcupine.Operation
 	done := make(chan struct{})
 	var wg sync.WaitGroup
+	stop := sync.OnceFunc(func() { close(done); wg.Wait() })
+	defer stop()
+	var appended atomic.Int64
 	for client := range 4 {
 		wg.Go(func() {
 			random := rand.New(rand.NewPCG(seed, uint64(client)))
@@ -98,6 +102,9 @@ func TestLinearizableWhileLeadersDie(t *testing.T) {
 				out, happened := tryAppend(t, l, room, in)
 				if op.Output, op.Return = out, time.Since(began).Nanoseconds(); out.unknown {
 					op.Return = math.MaxInt64 // it may happen at any time
+				}
+				if happened && out == (result{}) {
+					appended.Add(1)
 				}
 				mu.Lock()
 				history = append(history, look)
@@ -126,15 +133,14 @@ func TestLinearizableWhileLeadersDie(t *testing.T) {
 			break
 		}
 	}
-	eventually(t, "appends after the last kill", func() error {
-		if _, ok := head(t, logs[0], room); !ok {
-			return errors.New("no answer")
+	enough := max(20, appended.Load()+5) // some of them after the last kill
+	eventually(t, "enough appends are kept", func() error {
+		if n := appended.Load(); n < enough {
+			return fmt.Errorf("%d of %d", n, enough)
 		}
 		return nil
 	})
-	time.Sleep(500 * time.Millisecond)
-	close(done)
-	wg.Wait()
+	stop()
 	conflicts, kept, unknown := 0, 0, 0
 	for _, op := range history {
 		switch out := op.Output.(result); {
@@ -147,12 +153,10 @@ func TestLinearizableWhileLeadersDie(t *testing.T) {
 		}
 	}
 	t.Logf("%d kills: %d appends kept, %d conflicts, %d unknown, %d calls", kills, kept, conflicts, unknown, len(history))
-	if kept < 20 {
-		t.Errorf("only %d appends", kept)
-	}
 	if r := porcupine.CheckOperationsTimeout(register(room), history, 20*time.Second); r != porcupine.Ok {
 		t.Errorf("seed %d: the check says %v", seed, r)
 	}
+	eventually(t, "the first member answers", func() error { _, err := logs[0].Head(t.Context(), room); return err })
 	r, err := eventlog.Verify(t.Context(), logs[0], room)
 	if err != nil || r.Err != nil || int(r.End.Seq) < kept || int(r.End.Seq) > kept+unknown {
 		t.Errorf("verify: %+v, %v; %d appends were acknowledged and %d may be there", r, err, kept, unknown)
