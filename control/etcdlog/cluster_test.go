@@ -17,6 +17,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -89,17 +90,24 @@ func (a *authority) node(t *testing.T, name string) TLS {
 	}
 }
 
-// ports returns n loopback addresses that were free a moment ago.
+// lastPort is the port that ports tried last. It stays below those that the system gives to connections and to listeners on port 0, which could
+// take a member's port before the member starts.
+var lastPort atomic.Int32
+
+// ports returns n loopback addresses that are free, each for one test only.
 func ports(t *testing.T, n int) []string {
 	t.Helper()
+	lastPort.CompareAndSwap(0, int32(10_000+os.Getpid()%100*200)) // processes may share a network
 	var out []string
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
+	for len(out) < n {
+		port := lastPort.Add(1)
+		if port >= 32_768 {
+			t.Fatal("no port is free")
 		}
-		defer l.Close()
-		out = append(out, l.Addr().String())
+		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
+			out = append(out, l.Addr().String())
+			l.Close()
+		}
 	}
 	return out
 }
@@ -266,9 +274,10 @@ func appendUntilKept(t *testing.T, l eventlog.Log, room rotunda.RoomID, after ev
 	t.Helper()
 	deadline := time.Now().Add(3 * time.Minute) // three members with the race detector, on a machine that does other things
 	b := eventlog.Batch{After: after, Records: eventlogtest.Records(text)}
+	var err error
 	for time.Now().Before(deadline) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-		_, err := l.Append(ctx, room, b)
+		_, err = l.Append(ctx, room, b)
 		cancel()
 		switch {
 		case err == nil, errors.Is(err, eventlog.ErrConflict):
@@ -279,7 +288,7 @@ func appendUntilKept(t *testing.T, l eventlog.Log, room rotunda.RoomID, after ev
 			t.Fatal(err)
 		}
 	}
-	t.Fatalf("%q is not kept", text)
+	t.Fatalf("%q is not kept: %v", text, err)
 	return after
 }
 
@@ -344,7 +353,7 @@ func TestOthersServe(t *testing.T) {
 	}
 	defer l.Close()
 	c := Config{Name: "a", TLS: a.node(t, "a"), Peers: map[string]string{"a": "https://127.0.0.1:1", "b": "https://" + l.Addr().String()}}
-	if c.othersServe() {
+	if c.othersServe(othersWithin) {
 		t.Error("who does not answer is taken to serve")
 	}
 	config, err := a.node(t, "b").info().ServerConfig()
@@ -361,7 +370,7 @@ func TestOthersServe(t *testing.T) {
 			conn.Close()
 		}
 	}()
-	if !c.othersServe() {
+	if !c.othersServe(othersWithin) {
 		t.Error("who shakes hands is taken not to serve")
 	}
 }

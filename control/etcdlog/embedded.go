@@ -277,14 +277,14 @@ func (c Config) member(ec *embed.Config) error {
 }
 
 // othersServe reports whether another member does, with which this one can compare what it has.
-func (c Config) othersServe() bool {
+func (c Config) othersServe(within time.Duration) bool {
 	config, err := c.TLS.info().ClientConfig()
 	if err != nil {
 		return false // which keeps this one from starting as well
 	}
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	ctx, cancel := context.WithTimeout(context.Background(), othersWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
 	served := make(chan bool, len(c.Peers))
 	for name, peer := range c.Peers {

@@ -35,6 +35,9 @@ const (
 	joinQuiet = 5 * time.Second
 	// joinAsk bounds one answer of the others.
 	joinAsk = 2 * time.Second
+	// aloneWithin takes the place of othersWithin for a node that has kept its log alone. If it took slow nodes for absent ones, it would go on
+	// with a second log beside theirs.
+	aloneWithin = 5 * time.Second
 )
 
 // ErrOtherLog: this node's folder has a log with rooms in it, and the other control nodes have another one.
@@ -43,9 +46,13 @@ var ErrOtherLog = errors.New("the other control nodes have another control log")
 // place says in ec how this node takes part in the cluster of cfg.Peers. It waits until the others take it in, or ctx ends.
 func (c Config) place(ctx context.Context, ec *embed.Config) error {
 	defer c.Waits("")
+	within := othersWithin
+	if own, _ := c.ownMembers(ec.Dir); len(own) == 1 { // placeNow reports the error
+		within = aloneWithin
+	}
 	for last := time.Now(); ; {
-		served := c.othersServe()
-		wait, err := c.placeNow(ctx, ec, served)
+		served := c.othersServe(within)
+		wait, err := c.placeNow(ctx, ec, served, within)
 		if err == nil && wait == "" && served {
 			return choose(ec, checkFirst)
 		}
@@ -70,7 +77,7 @@ func (c Config) place(ctx context.Context, ec *embed.Config) error {
 }
 
 // placeNow is one try of place; wait says why there has to be another.
-func (c Config) placeNow(ctx context.Context, ec *embed.Config, served bool) (wait string, err error) {
+func (c Config) placeNow(ctx context.Context, ec *embed.Config, served bool, within time.Duration) (wait string, err error) {
 	own, err := c.ownMembers(ec.Dir)
 	if err != nil {
 		return "", err
@@ -85,7 +92,7 @@ func (c Config) placeNow(ctx context.Context, ec *embed.Config, served bool) (wa
 	}
 	var others []*membership.Member
 	if served {
-		if others, err = c.otherMembers(); err != nil && len(own) == 0 {
+		if others, err = c.otherMembers(within); err != nil && len(own) <= 1 { // a member of several learns from raft what it is
 			return err.Error(), nil
 		}
 	}
@@ -305,7 +312,7 @@ func walkFile(file, bucket string, fn func(key, value []byte) error) error {
 }
 
 // otherMembers asks the other control nodes who keeps the log.
-func (c Config) otherMembers() ([]*membership.Member, error) {
+func (c Config) otherMembers(within time.Duration) ([]*membership.Member, error) {
 	config, err := c.TLS.info().ClientConfig()
 	if err != nil {
 		return nil, err
@@ -317,7 +324,7 @@ func (c Config) otherMembers() ([]*membership.Member, error) {
 		}
 	}
 	transport := &http.Transport{
-		TLSClientConfig: config, DialContext: (&net.Dialer{Timeout: othersWithin}).DialContext, TLSHandshakeTimeout: othersWithin, ResponseHeaderTimeout: joinAsk,
+		TLSClientConfig: config, DialContext: (&net.Dialer{Timeout: within}).DialContext, TLSHandshakeTimeout: within, ResponseHeaderTimeout: joinAsk,
 		DisableKeepAlives: true,
 	}
 	cluster, err := etcdserver.GetClusterFromRemotePeers(nil, urls, transport)

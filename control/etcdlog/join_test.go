@@ -3,11 +3,14 @@ package etcdlog
 import (
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/eventlogtest"
@@ -31,7 +34,9 @@ func TestTwoLogsBecomeOne(t *testing.T) {
 	}
 	first := open(t, one)
 	at := appendUntilKept(t, first, "r", eventlog.Position{}, "a")
-	l, err := Open(t.Context(), two)
+	far := two // the other one is slow to answer
+	far.Peers = map[string]string{one.Name: "https://" + slowWayTo(t, one.ListenPeer), two.Name: two.Peers[two.Name]}
+	l, err := Open(t.Context(), far)
 	if err == nil {
 		l.Close()
 	}
@@ -45,6 +50,7 @@ func TestTwoLogsBecomeOne(t *testing.T) {
 	if err := alone.Close(); err != nil {
 		t.Fatal(err)
 	}
+	two.Join = true // a node learns that from gossip
 	second := open(t, two)
 	at = appendUntilKept(t, second, "r", at, "b")
 	eventlogtest.WantRead(t, first, "r", at)
@@ -64,6 +70,28 @@ func TestTwoLogsBecomeOne(t *testing.T) {
 	at = appendUntilKept(t, first, "r", at, "c")
 	again := open(t, two)
 	appendUntilKept(t, again, "r", at, "d")
+}
+
+// slowWayTo returns an address that leads to another one. Each connection waits there for longer than othersWithin.
+func slowWayTo(t *testing.T, address string) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	go func() {
+		for from, err := l.Accept(); err == nil; from, err = l.Accept() {
+			time.AfterFunc(2*othersWithin, func() {
+				defer from.Close()
+				if to, err := net.Dial("tcp", address); err == nil {
+					go func() { _, _ = io.Copy(to, from); to.Close() }() // either end may close first
+					_, _ = io.Copy(from, to)
+				}
+			})
+		}
+	}()
+	return l.Addr().String()
 }
 
 // A list that has shrunk before the others were taken out is refused: the node would wait for them for ever.
@@ -107,7 +135,7 @@ func TestARemovedMemberStartsFirst(t *testing.T) {
 			var opening sync.WaitGroup
 			opening.Go(func() { removed, err = Open(t.Context(), c.configs[2]) })
 			eventually(t, "its etcd runs", func() error {
-				if !c.configs[0].othersServe() {
+				if !c.configs[0].othersServe(othersWithin) {
 					return errors.New("it does not answer")
 				}
 				return nil
