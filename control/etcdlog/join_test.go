@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"os"
 	"slices"
@@ -56,13 +57,7 @@ func TestTwoLogsBecomeOne(t *testing.T) {
 	eventlogtest.WantRead(t, first, "r", at)
 
 	// It is taken out, and comes back later with the folder that it had.
-	eventually(t, "the second counts", func() error {
-		members, err := first.Members(t.Context())
-		if err != nil || len(members) != 2 || members[0].Learner || members[1].Learner {
-			return fmt.Errorf("members %+v, %v", members, err)
-		}
-		return nil
-	})
+	waitUntilAllCount(t, first, 2)
 	eventually(t, "the second goes", func() error { return first.RemoveMember(t.Context(), two.Name) })
 	if err := second.Close(); err != nil {
 		t.Fatal(err)
@@ -149,14 +144,47 @@ func TestARemovedMemberStartsFirst(t *testing.T) {
 				t.Fatalf("open: %v", err)
 			}
 			defer removed.Close()
-			eventually(t, "it keeps the log again", func() error {
-				members, err := first.Members(t.Context())
-				if err != nil || len(members) != 3 || slices.ContainsFunc(members, func(m Member) bool { return m.Learner }) {
-					return fmt.Errorf("members %+v, %v", members, err)
-				}
-				return nil
-			})
+			waitUntilAllCount(t, first, 3)
 			appendUntilKept(t, removed, "r", at, "b")
 		})
 	}
+}
+
+// A node joins while the others have no leader, so Open returns before the node has any of the log. It counts as a member once it has caught up.
+func TestASlowJoinerCounts(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	joiner := c.configs[2]
+	joiner.Join = true
+	c.configs = c.configs[:2]
+	two := maps.Clone(joiner.Peers)
+	delete(two, joiner.Name)
+	c.configs[0].Peers, c.configs[1].Peers = two, two
+	logs := c.open(t)
+	eventually(t, "the cluster takes a member", func() error { return logs[0].AddMember(t.Context(), joiner.Peers[joiner.Name]) })
+	if err := logs[1].Close(); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the leader steps down", func() error {
+		if logs[0].server().Server.Leader() != 0 {
+			return errors.New("there is a leader")
+		}
+		return nil
+	})
+
+	open(t, joiner)
+	open(t, c.configs[1])
+	waitUntilAllCount(t, logs[0], 3)
+}
+
+// waitUntilAllCount waits until the cluster has n members and no learner.
+func waitUntilAllCount(t *testing.T, l *Log, n int) {
+	t.Helper()
+	eventually(t, "all members count", func() error {
+		members, err := l.Members(t.Context())
+		if err != nil || len(members) != n || slices.ContainsFunc(members, func(m Member) bool { return m.Learner }) {
+			return fmt.Errorf("members %+v, %v", members, err)
+		}
+		return nil
+	})
 }

@@ -183,6 +183,7 @@ func (l *Log) settle(s *session, peer string) (done bool) {
 	etcd := s.server.Server
 	ctx, cancel := context.WithTimeout(context.Background(), promoteMax)
 	defer cancel()
+	served := s.served() // before the look at the members, which must be the newer one
 	own := etcd.Cluster().Member(etcd.MemberID())
 	var err error
 	switch {
@@ -195,7 +196,8 @@ func (l *Log) settle(s *session, peer string) (done bool) {
 			l.logger.Info("control log: this node has caught up and counts as a member")
 		}
 	default:
-		return true
+		// A joining etcd lists itself as a full member until it has applied the entry that added it as a learner.
+		return served
 	}
 	if err != nil {
 		l.logger.Debug("control log: not settled in yet", "error", err)
