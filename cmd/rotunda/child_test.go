@@ -176,3 +176,22 @@ func TestOwnerOf(t *testing.T) {
 		t.Errorf("a socket that is not there belongs to %d", got)
 	}
 }
+
+// Meshes that start at the same time get different ports, although no node listens yet.
+func TestMeshesShareNoPort(t *testing.T) {
+	picked := map[int]bool{}
+	for range 20 {
+		mesh, err := pickPorts(3, loopback, 0, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, p := range mesh {
+			for _, port := range []int{p.HTTP, p.Admin, p.Gossip, p.Media, p.Cascade, p.Peer, p.Client, p.PeerBehind, p.ClientBehind} {
+				if picked[port] {
+					t.Fatalf("port %d was picked twice", port)
+				}
+				picked[port] = true
+			}
+		}
+	}
+}

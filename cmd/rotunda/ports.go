@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"sync/atomic"
 )
 
 // ports are those of one node of a mesh on this machine.
@@ -41,8 +42,20 @@ func (p *portPicker) release() {
 const (
 	freePortMin   = 20000
 	freePortMax   = 31999
+	freePortCount = freePortMax - freePortMin + 1
 	freePortTries = 200
 )
+
+// A process tries the free ports in a row, from a random start. A picked port is unbound until its node starts, so a second mesh can pick it too.
+// Two rows overlap in one of 200 simultaneous starts, and never within one process; two random sets would in one of 16.
+var (
+	freePortStart  = rand.Uint32N(freePortCount)
+	freePortsTried atomic.Uint32
+)
+
+func nextFreePort() int {
+	return freePortMin + int((freePortStart+freePortsTried.Add(1))%freePortCount)
+}
 
 // find tries listen with want, or with free ports where want is 0.
 func find(want int, listen func(port int) (got int, err error)) (port int, err error) {
@@ -50,7 +63,7 @@ func find(want int, listen func(port int) (got int, err error)) (port int, err e
 		return listen(want)
 	}
 	for range freePortTries {
-		if port, err = listen(freePortMin + rand.IntN(freePortMax-freePortMin+1)); err == nil {
+		if port, err = listen(nextFreePort()); err == nil {
 			return port, nil
 		}
 	}
