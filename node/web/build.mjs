@@ -18,7 +18,14 @@ for (const name of await readdir(dist)) {
   if (name !== ".gitkeep") await rm(path.join(dist, name), { recursive: true });
 }
 
+/** Makes a language one default export. esbuild would export each of its sections by name too. */
+const wholeLanguages = {
+  name: "whole-languages",
+  setup: ({ onLoad }) => onLoad({ filter: /messages.[a-z]+\.json$/ }, async (file) => ({ contents: `export default ${await readFile(file.path, "utf8")}` })),
+};
+
 const { metafile } = await build({
+  plugins: [wholeLanguages],
   entryPoints: [path.join(here, "src/main.tsx"), path.join(here, "src/style/main.css")],
   absWorkingDir: here,
   outdir: path.join(dist, "assets"),
