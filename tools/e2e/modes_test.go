@@ -150,6 +150,7 @@ func (p *page) speaksUp() {
 	p.press("Turn on microphone")
 	p.press("Unmute")
 	p.sees("You are heard")
+	p.until("no longer says that the microphone is muted", `!document.querySelector("#app > [role=status]").textContent.includes("is on and muted")`, patience)
 }
 
 // waits is how many minutes the page says that one may have to wait, behind the words.

@@ -264,6 +264,12 @@ export class App {
     }, announceMs);
   }
 
+  /** unsay takes a sentence out of the live region when it is no longer true. */
+  unsay(words: string): void {
+    this.#unsaid = this.#unsaid.filter((each) => each !== words);
+    if (this.state.value.announcement.includes(words)) this.state.set({ announcement: "" }); // a remainder would be read out again
+  }
+
   #arrive(): void {
     const { signIn } = placeOf(location.href);
     if (signIn !== null) history.replaceState(null, "", withoutSignIn(location.href, loadKey(placeOf(location.href).room ?? "")));

@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { useLayoutEffect, useRef } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import type { View } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
@@ -14,6 +14,9 @@ export function MicrophoneButton({ session, view, configure }: { session: Sessio
   const { push } = state.settings;
   const muted = session.me === undefined || view.participants[session.me]?.muted !== false || (push && !state.held);
   const connected = state.microphone === "on" && state.voice.at === "up" && !state.silent && !state.restarts;
+  useEffect(() => {
+    if (!muted) app.unsay(text.announce.micOn);
+  }, [app, muted]);
 
   const press = () => {
     if (state.microphone === "off") {
