@@ -19,6 +19,9 @@ const (
 	// besideMax is how long a speaker sends into two sessions while one takes the other's place. The old node ends its session when the new
 	// one is heard. The new node ends its own if the room's log does not take it.
 	besideMax = 4 * time.Second
+	// strayMax is how long an attempt that the speaker gave up can still end their session. The room's log has 3 s to take it, and the
+	// session that it replaces goes on for up to 3 s.
+	strayMax = 10 * time.Second
 )
 
 // errNotTaken says that the room's log did not take a session that was open.
@@ -34,6 +37,7 @@ type mouth struct {
 	news    news
 	route   route      // owned by keep
 	edges   []api.Edge // owned by keep
+	strayed time.Time  // when an attempt was last given up that the room's log may have taken; owned by keep
 	leaving sync.WaitGroup
 
 	mu   sync.Mutex // guards pub and next
@@ -102,6 +106,7 @@ func (v *mouth) turn(ctx context.Context, next *rtc.Publisher) bool {
 	case <-next.Done():
 		v.set(old, nil)
 		v.leave(next)
+		v.strayed = time.Now()
 		return false
 	case <-limit.C:
 	case <-ctx.Done():
@@ -177,10 +182,14 @@ func (v *mouth) hold(ctx context.Context, at *api.Client, over *sentry) (why wan
 				return moved, "the node is being emptied"
 			}
 		case <-session.Done():
-			if session.Why(ctx) == whip.Replaced {
+			if session.Why(ctx) != whip.Replaced {
+				return lost, "the media connection was lost"
+			}
+			if time.Since(v.strayed) > strayMax {
 				return elsewhere, ""
 			}
-			return lost, "the media connection was lost"
+			v.strayed = time.Time{} // one attempt explains one end, so two devices cannot fight for ever
+			return lost, "an abandoned connection replaced the present one"
 		case <-v.news.lost:
 			if !alive(ctx, at) && ctx.Err() == nil {
 				return lost, "the node does not answer"
@@ -259,6 +268,9 @@ func (v *mouth) another(ctx context.Context, here string, bad map[string]time.Ti
 	tctx, cancel := context.WithTimeout(ctx, besideMax)
 	defer cancel()
 	pub, err = (&speaker{Client: v.p.At(base), room: v.p.room, log: v.p.log}).publish(tctx)
+	if _, refused := errors.AsType[*rtc.HTTPError](err); err != nil && !refused {
+		v.strayed = time.Now()
+	}
 	return pub, base, err
 }
 

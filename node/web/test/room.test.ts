@@ -141,6 +141,67 @@ describe("keeper", () => {
     assert.deepEqual(held.map((each) => each.signal.aborted), [true, true, false]);
   });
 
+  describe("a voice that the room says was replaced", () => {
+    const replaced = async (attempt: Held) => {
+      attempt.lose(new Problem(409, "", "replaced"));
+      await settled();
+      mock.timers.tick(1_000);
+    };
+    const strays: Record<string, () => Promise<Held>> = {
+      "never came up": async () => {
+        held[1]!.lose(new Error("no media"));
+        await settled();
+        return held[0]!;
+      },
+      "was lost beside the old one": async () => {
+        held[1]!.opened();
+        held[1]!.lose();
+        await settled();
+        return held[0]!;
+      },
+      "came up after its own successor": async () => {
+        keeper.replace();
+        held[2]!.opened();
+        held[1]!.opened();
+        await settled();
+        return held[2]!;
+      },
+    };
+    beforeEach(() => {
+      keeper = make(4_000);
+      keeper.start();
+      held[0]!.opened();
+      keeper.replace();
+    });
+
+    for (const [how, stray] of Object.entries(strays)) {
+      test(`comes back once where an attempt of its own ${how}`, async () => {
+        await replaced(await stray());
+        assert.equal(held.at(-1)!.signal.aborted, false);
+        held.at(-1)!.opened();
+        assert.equal(keeper.line.at, "up");
+        await replaced(held.at(-1)!);
+        assert.equal(keeper.line.at, "refused", "the second time it is another device");
+      });
+    }
+
+    test("yields after a change of nodes that went well", async () => {
+      held[1]!.opened();
+      await replaced(held[0]!);
+      assert.equal(keeper.line.at, "up");
+      await replaced(held[1]!);
+      assert.equal(keeper.line.at, "refused");
+    });
+
+    test("yields where its own attempt was long ago", async (t) => {
+      const present = await strays["never came up"]!();
+      const later = performance.now() + 10_001;
+      t.mock.method(performance, "now", () => later);
+      await replaced(present);
+      assert.equal(keeper.line.at, "refused");
+    });
+  });
+
   test("a refusal ends it until it is wanted again", async () => {
     keeper.start();
     held[0]!.lose(new Problem(403, "not here"));

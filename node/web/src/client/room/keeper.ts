@@ -10,6 +10,12 @@ import type { Route } from "../core/route.ts";
  */
 export type Attempt = (opened: () => void, signal: AbortSignal, base: string) => Promise<void>;
 
+/**
+ * How long a stray attempt can still end the present connection, in ms. The room's log has 3 s to take it, and the session that it
+ * replaces goes on for up to 3 s.
+ */
+const strayMs = 10_000;
+
 /** What a keeper needs. */
 export interface KeeperOptions {
   attempt: Attempt;
@@ -33,6 +39,7 @@ export class Keeper {
   readonly #trials = new Set<AbortController>(); // escapes that are not up
   #newest: AbortController | undefined;
   #misses = 0; // replacements in a row that failed
+  #strayed = -Infinity; // when an attempt last failed or came late that the room's log may have taken
 
   readonly #attempt: Attempt;
   readonly #changed: (line: Line, error: unknown) => void;
@@ -133,15 +140,25 @@ export class Keeper {
   /** follow goes with an attempt to its end, does what that calls for, and answers why it ended. */
   async #follow(controller: AbortController, base: string, opened: () => void): Promise<unknown> {
     let failure: unknown;
+    let up = false;
+    const cameUp = () => {
+      up = true;
+      opened();
+    };
     try {
-      await this.#attempt(opened, controller.signal, base);
+      await this.#attempt(cameUp, controller.signal, base);
     } catch (error) {
       failure = error;
     }
     this.#alive.delete(controller);
+    if (!up && !(failure instanceof Problem)) this.#strayed = performance.now();
     // An attempt that was told to end, or that has a successor under way, is nobody's loss.
     if (controller.signal.aborted || this.#newest !== controller) return failure;
     const [old] = this.#alive;
+    if (replaced(failure) && performance.now() - this.#strayed <= strayMs) {
+      this.#strayed = -Infinity; // one attempt explains one end, so two devices cannot fight for ever
+      failure = undefined;
+    } else if (old && up) this.#strayed = performance.now();
     if (old && !(failure instanceof Problem && failure.final)) {
       this.#missed(old, base, failure);
       return failure;
@@ -164,6 +181,7 @@ export class Keeper {
     clearTimeout(this.#timer); // a try that was to come, or another change of connections
     const alive = [...this.#alive]; // in the order in which they began: what began later is to take this one's place
     const before = alive.slice(0, alive.indexOf(controller));
+    if (alive.at(-1) !== controller) this.#strayed = performance.now(); // the log may take the two in either order
     const part = () => {
       for (const other of before) other.abort();
     };
@@ -212,4 +230,9 @@ function wait(n: number, failure: unknown): number {
 /** elsewhere reports whether a node says that it takes nobody and another has to be asked. */
 function elsewhere(failure: unknown): boolean {
   return failure instanceof Problem && failure.slug === "elsewhere";
+}
+
+/** replaced reports whether the room's log has taken another session of the same person. */
+function replaced(failure: unknown): boolean {
+  return failure instanceof Problem && failure.slug === "replaced";
 }

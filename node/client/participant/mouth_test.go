@@ -1,0 +1,153 @@
+package participant
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"rotunda/control/token"
+	"rotunda/node/client/api"
+	"rotunda/node/client/vigil"
+	"rotunda/node/ingest"
+	"rotunda/node/media"
+	"rotunda/node/whip"
+)
+
+// stage is a node that takes microphones. The test plays the room's log.
+type stage struct {
+	url      string
+	sessions chan *media.Session
+	hold     atomic.Pointer[func(context.Context)] // runs instead of the answer to the next offer
+}
+
+func newStage(t *testing.T) *stage {
+	t.Helper()
+	conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	server, err := media.New(media.Config{Conn: conn, Addresses: []netip.AddrPort{conn.LocalAddr().(*net.UDPAddr).AddrPort()}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var running sync.WaitGroup
+	running.Go(func() { _ = server.Run(t.Context()) })
+	t.Cleanup(running.Wait)
+
+	s := &stage{sessions: make(chan *media.Session, 8)}
+	sessions := whip.New(whip.Config{
+		Authenticate: func(*http.Request) (token.Claims, error) { return token.Claims{User: "ada"}, nil },
+		Problem: func(w http.ResponseWriter, _ *http.Request, err error) {
+			http.Error(w, err.Error(), http.StatusBadGateway)
+		},
+		Open: func(ctx context.Context, q whip.Request) (whip.Session, string, error) {
+			if hold := s.hold.Swap(nil); hold != nil {
+				(*hold)(ctx)
+				return nil, "", ctx.Err()
+			}
+			session, answer, err := server.Publish(ctx, q.Offer, func(ingest.Packet) {})
+			if err != nil {
+				return nil, "", err
+			}
+			s.sessions <- session
+			return session, answer, nil
+		},
+	})
+	mux := http.NewServeMux()
+	mux.Handle("/v1/rooms/{room}/whip", sessions)
+	mux.Handle("/v1/rooms/{room}/whip/", sessions)
+	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{}`) })
+	door := httptest.NewServer(mux)
+	t.Cleanup(door.Close)
+	s.url = door.URL
+	return s
+}
+
+// replace ends the node's next session as the log does when it takes a newer one.
+func (s *stage) replace() {
+	session := <-s.sessions
+	session.Because(whip.Replaced)
+	session.Close()
+}
+
+// speakAt opens a speaker's session at a node.
+func speakAt(t *testing.T, s *stage) *mouth {
+	t.Helper()
+	p := &speaker{Client: api.New(s.url, &http.Client{}), room: "k3v9q7m2x4ab", log: slog.New(slog.DiscardHandler)}
+	first, err := p.publish(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := newMouth(t.Context(), p, first)
+	t.Cleanup(func() {
+		v.leave(v.session())
+		v.leaving.Wait()
+	})
+	return v
+}
+
+// pulsing is a session that receives something between any two looks, unless it is silent.
+type pulsing struct {
+	silent atomic.Bool
+	bytes  uint64
+}
+
+func (p *pulsing) Came() uint64 {
+	if !p.silent.Load() {
+		p.bytes++
+	}
+	return p.bytes
+}
+
+func (*pulsing) Done() <-chan struct{} { return nil }
+
+// fallenSilent returns the sentry of a session that was heard for three seconds and has just been found silent.
+func fallenSilent(t *testing.T, session *pulsing) *sentry {
+	t.Helper()
+	over, began := watchOver(session), time.Now().Add(-4*time.Second)
+	for at := time.Duration(0); at < 4*time.Second; at += lookEvery {
+		session.silent.Store(at > 3*time.Second)
+		if over.look(began.Add(at)) == vigil.Silent {
+			return over
+		}
+	}
+	t.Fatal("the session was not found silent")
+	return nil
+}
+
+// A speaker gives up a change of nodes because the old node is heard again, but the log has taken the new session. The old session then
+// ends as replaced. The speaker connects again, and still yields to another device afterwards.
+func TestReplacedByItsOwnAttempt(t *testing.T) {
+	t.Parallel()
+	s, old := newStage(t), &pulsing{}
+	v := speakAt(t, s)
+	heardAgain := func(ctx context.Context) {
+		old.silent.Store(false)
+		<-ctx.Done()
+	}
+	s.hold.Store(&heardAgain)
+	first := v.session()
+	if err := v.replace(t.Context(), silent, fallenSilent(t, old)); err != nil || v.session() != first {
+		t.Fatalf("the speaker did not stay: %v", err)
+	}
+	s.replace()
+	if why, _ := v.hold(t.Context(), v.p.Client, watchOver(old)); why != lost {
+		t.Fatalf("after its own attempt the session is %q, want %q", why, lost)
+	}
+	if err := v.replace(t.Context(), lost, watchOver(first)); err != nil {
+		t.Fatal(err)
+	}
+	s.replace()
+	if err := v.keep(t.Context()); !errors.Is(err, errElsewhere) {
+		t.Errorf("replaced by another device: %v", err)
+	}
+}
