@@ -69,15 +69,28 @@ func startAuthority(t *testing.T, tlsPort int) *authority {
 	return a
 }
 
-// freePort is a TCP and UDP port that nobody has at the moment.
+// portsTried counts the ports that freePort has looked at.
+var portsTried atomic.Int32
+
+// freePort returns a port that is free for TCP and UDP, and never the same one twice. It lies below those that the system gives to
+// connections, and apart from those of package e2e and of the guide.
 func freePort(t *testing.T) int {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+	for range 100 {
+		port := 19_100 + int(portsTried.Add(1))
+		l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
+		if err != nil {
+			continue
+		}
+		u, err := net.ListenPacket("udp", l.Addr().String())
+		l.Close()
+		if err == nil {
+			u.Close()
+			return port
+		}
 	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
+	t.Fatal("no port is free for TCP and UDP")
+	return 0
 }
 
 // A node gets its page's certificate from an ACME authority, shows it, tells the metrics when it runs out, and after a restart still has it. A name
