@@ -2,6 +2,7 @@ package record_test
 
 import (
 	"errors"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -147,9 +148,13 @@ func later(packets []record.Packet, minutes int) []record.Packet {
 }
 
 // After three hours the replay is in step with what was said: with pauses, mutes, new sessions that count anew, a sender whose clock is wrong, and a second voice
-// now and then.
+// now and then. The short form plays half an hour, in which that clock drifts by 144 ms.
 func TestThreeHoursInStep(t *testing.T) {
 	const ppm, most = 80, 40 * time.Millisecond
+	minutes := 30
+	if os.Getenv("ROTUNDA_THOROUGH") != "" {
+		minutes = 180
+	}
 	said, other := tone(t, 440, 0, time.Minute), tone(t, 700, 0, 5*time.Second)
 	var sources []record.Source
 	add := func(ssrc rotunda.SSRC, epoch rotunda.Epoch, packets []record.Packet, from time.Duration, seq, stamp uint32) {
@@ -169,7 +174,7 @@ func TestThreeHoursInStep(t *testing.T) {
 		}
 		sources = append(sources, piece(ssrc, epoch, all))
 	}
-	for minute := range 180 {
+	for minute := range minutes {
 		session := uint32(minute / 7)
 		within := uint32(minute%7) * 3000
 		add(1, rotunda.Epoch(session+1), said, time.Duration(minute)*time.Minute, 1+within, session*0x3333_3333+within*rotunda.FrameTicks)
@@ -191,7 +196,7 @@ func TestThreeHoursInStep(t *testing.T) {
 		}
 		return nil
 	})
-	if err != nil || played.Unread > 0 || frames < 300_000 || worst > most {
+	if err != nil || played.Unread > 0 || frames < minutes*300_000/180 || worst > most {
 		t.Errorf("%d frames, up to %v out of step, want %v at most; %d pieces not read, %v", frames, worst, most, played.Unread, err)
 	}
 }
