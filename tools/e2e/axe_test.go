@@ -51,7 +51,7 @@ func (p *page) look(name string) {
 		size          size
 		scheme, rules string
 	}{{phone, "light", everything}, {desktop, "dark", appearance}} {
-		p.glance(as.size, as.scheme)
+		p.show(as.size, as.scheme)
 		p.picture(name + "-" + as.size.name + "-" + as.scheme)
 		p.accessible(name+", "+as.size.name+", "+as.scheme, as.rules)
 	}

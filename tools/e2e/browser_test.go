@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/css"
+	"github.com/chromedp/cdproto/dom"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/network"
 	cdppage "github.com/chromedp/cdproto/page"
@@ -27,7 +29,8 @@ type page struct {
 	ctx  context.Context
 	said *lines // the console
 
-	errors *lines // of the console: what the page asked for and did not get, and what it complained of
+	scale  float64 // at which the page is painted
+	errors *lines  // of the console: what the page asked for and did not get, and what it complained of
 }
 
 // noErrors checks that the page's console has had none.
@@ -66,9 +69,14 @@ func openBrowser(t *testing.T, who, microphone string) *page {
 		closePage()
 		t.Fatalf("start %s's browser: %v", who, err)
 	}
+	p.unmirror()
 	silent := p.readConsole()
 	t.Cleanup(func() {
 		if t.Failed() {
+			_ = chromedp.Do(p.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error { // to paint it at its full size
+				_, err := chromedp.Call(ctx, emulation.ClearDeviceMetricsOverride, struct{}{})
+				return err
+			}))
 			p.shoot("failed-" + strings.ReplaceAll(t.Name(), "/", "-") + "-" + who)
 			t.Logf("%s's page shows:\n%s\n%s's console:\n%s", who, p.textNow(), who, p.said.tail(4000))
 		}
@@ -77,6 +85,21 @@ func openBrowser(t *testing.T, who, microphone string) *page {
 	})
 	p.show(phone, "light")
 	return p
+}
+
+// unmirror stops the browser from reporting each change of the document and its styles. Tests ask the page by scripts.
+func (p *page) unmirror() {
+	p.t.Helper()
+	err := chromedp.Do(p.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		if _, err := chromedp.Call(ctx, css.Disable, struct{}{}); err != nil {
+			return err
+		}
+		_, err := chromedp.Call(ctx, dom.Disable, struct{}{})
+		return err
+	}))
+	if err != nil {
+		p.t.Fatalf("%s: stop the reports of the document: %v", p.who, err)
+	}
 }
 
 // first runs a script before anything else in each page that is opened from now on.
@@ -142,21 +165,15 @@ var (
 	desktop = size{"desktop", 1280, 800}
 )
 
-// show makes the screen of that size and colour scheme, and keeps it from moving: a picture is not to catch a colour half-way.
+// show makes the screen of that size and colour scheme, and keeps it from moving: a picture is not to catch a colour half-way. Unless
+// pictures are wanted, the browser paints it small, which takes half the time.
 func (p *page) show(s size, scheme string) {
 	p.t.Helper()
-	p.resize(s, 1)
-	p.colour(scheme)
-}
-
-// glance is show for a screen that is checked and not pressed. Unless pictures are wanted, the browser paints it small, which takes half the time.
-func (p *page) glance(s size, scheme string) {
-	p.t.Helper()
 	if pictures {
-		p.show(s, scheme)
-		return
+		p.resize(s, 1)
+	} else {
+		p.resize(s, small)
 	}
-	p.resize(s, small)
 	p.colour(scheme)
 }
 
@@ -166,6 +183,7 @@ const small = 0.1
 // resize lays the page out for a screen of that size, and paints it at that scale.
 func (p *page) resize(s size, scale float64) {
 	p.t.Helper()
+	p.scale = scale
 	err := chromedp.Do(p.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 		_, err := chromedp.Call(ctx, emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{
 			Width: int64(s.width), Height: int64(s.height), DeviceScaleFactor: 1, Scale: scale, DontSetVisibleSize: new(scale < 1),
@@ -248,72 +266,6 @@ func (p *page) block(patterns []*network.BlockPattern) {
 	}
 }
 
-// press clicks the button or link of that name with the mouse, once it is there and may be pressed.
-func (p *page) press(name string) {
-	p.t.Helper()
-	p.click(fmt.Sprintf(`//*[self::button or self::a][not(@disabled)][@aria-label=%[1]q or contains(normalize-space(.), %[1]q)]`, name), name)
-}
-
-// watchClick is page script: the next click is noted as landed or not in the control of that path. A browser drops the click when the control is
-// drawn anew between the mouse's way down and its way up.
-const watchClick = `(path => {
-	const control = () => document.evaluate(path, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue;
-	const wanted = control();
-	window.testLanded = false;
-	addEventListener("click", (e) => { window.testLanded = [wanted, control()].some((c) => c?.contains(e.target)); }, {capture: true, once: true});
-	return true;
-})(%q)`
-
-func (p *page) click(xpath, name string) {
-	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
-	defer cancel()
-	press := func() error {
-		if err := chromedp.Do(ctx, chromedp.WaitVisible(xpath), chromedp.ScrollIntoView(xpath)); err != nil {
-			return err
-		}
-		p.stands(xpath)
-		if _, err := chromedp.Run(ctx, chromedp.Evaluate[bool](fmt.Sprintf(watchClick, xpath))); err != nil {
-			return err
-		}
-		return chromedp.Do(ctx, chromedp.Click(xpath))
-	}
-	// missed reports whether the page moved the control or drew it anew between the look and the press. Then a person presses again.
-	missed := func(err error) bool {
-		if err != nil {
-			return strings.Contains(err.Error(), "Could not find node")
-		}
-		landed, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`window.testLanded !== false`))
-		return err == nil && !landed
-	}
-	err := press()
-	for missed(err) {
-		p.t.Logf("%s pressed beside %q, which had moved", p.who, name)
-		err = press()
-	}
-	if err != nil {
-		where, _ := chromedp.Run(p.ctx, chromedp.Evaluate[string](fmt.Sprintf(`(e => { const r = e?.getBoundingClientRect(), at = r && document.elementFromPoint(r.left + r.width / 2, r.top + r.height / 2);
-			return JSON.stringify([r, at?.outerHTML.slice(0, 80), innerWidth, scrollX, visualViewport.offsetLeft, [...document.querySelectorAll("*")].filter(e => e.scrollLeft !== 0).map(e => e.className + e.scrollLeft)]) })(document.evaluate(%q, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue)`, xpath)))
-		p.t.Fatalf("%s: press %q: %v; it is at %s", p.who, name, err, where)
-	}
-}
-
-// fill types into the field of that label, over what it held.
-func (p *page) fill(label, text string) {
-	p.t.Helper()
-	xpath := fmt.Sprintf(`//label[contains(normalize-space(.), %q)]//*[self::input or self::textarea]`, label)
-	p.click(xpath, label)
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
-	defer cancel()
-	_, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`document.activeElement.select(), true`))
-	if err == nil {
-		err = chromedp.Do(ctx, chromedp.KeyEvent(text))
-	}
-	if err != nil {
-		p.t.Fatalf("%s: fill %q: %v", p.who, label, err)
-	}
-}
-
 // sees waits until the words can be read on the page.
 func (p *page) sees(words string) {
 	p.t.Helper()
@@ -340,7 +292,7 @@ func (p *page) until(what, expression string, within time.Duration) time.Duratio
 		if time.Since(start) > within {
 			p.t.Fatalf("%s: not within %v: %s (%v)", p.who, within, what, err)
 		}
-		time.Sleep(40 * time.Millisecond) // how often a person would look; the condition decides, not the pause
+		time.Sleep(min(max(time.Since(start)/10, 40*time.Millisecond), 200*time.Millisecond)) // how often a person would look; the condition decides, not the pause
 	}
 }
 
@@ -371,22 +323,6 @@ func (p *page) speaks(language string) {
 	const chosen = `(l => { localStorage.setItem("rotunda.language", l); dispatchEvent(new StorageEvent("storage", {key: "rotunda.language", newValue: l})); return true })(%q)`
 	p.run(fmt.Sprintf(chosen, language))
 	p.until("is written in "+language, fmt.Sprintf(`document.documentElement.lang === %q`, language), patience)
-}
-
-// stands waits until a control is in the same place for two frames, with nothing before it: the mouse meets what was painted, not what
-// is to be after scrolling. What never comes to rest is clicked on as it is.
-func (p *page) stands(xpath string) {
-	p.t.Helper()
-	where := fmt.Sprintf(`(e => { const r = e.getBoundingClientRect(), x = r.left + r.width / 2, y = r.top + r.height / 2;
-		return e.contains(document.elementFromPoint(x, y)) ? x + " " + y : "" })(document.evaluate(%q, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue)`, xpath)
-	for last, n := "", 0; n < 20; n++ {
-		p.painted()
-		at, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](where))
-		if err == nil && at != "" && at == last {
-			return
-		}
-		last = at
-	}
 }
 
 // painted waits for two frames: the layout after a change, and its painting.

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -14,6 +15,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/dom"
+	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 )
 
@@ -116,7 +119,16 @@ func logo(t *testing.T) string {
 // uploads puts a file into the page's one field for files.
 func (p *page) uploads(file string) {
 	p.t.Helper()
-	if err := chromedp.Do(p.ctx, chromedp.SetUploadFiles(`dialog input[type=file]`, []string{file})); err != nil {
+	const field = `document.querySelector("dialog input[type=file]")`
+	p.until("has a field for files", field+` !== null`, patience)
+	err := chromedp.Do(p.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		found, err := chromedp.Call(ctx, runtime.Evaluate, runtime.EvaluateParams{Expression: field})
+		if err == nil {
+			_, err = chromedp.Call(ctx, dom.SetFileInputFiles, dom.SetFileInputFilesParams{Files: []string{file}, ObjectID: found.Result.ObjectID})
+		}
+		return err
+	}))
+	if err != nil {
 		p.t.Fatalf("%s: upload %s: %v", p.who, file, err)
 	}
 }

@@ -265,7 +265,6 @@ func settled(t *testing.T, pages []*page) []line {
 	heard, failed := make([]line, len(pages)), make([]error, len(pages))
 	var all sync.WaitGroup
 	for i, p := range pages {
-		p.glance(phone, "light")
 		all.Go(func() {
 			if _, failed[i] = p.powers(lineLength); failed[i] == nil {
 				heard[i], failed[i] = p.powers(lineSteps)

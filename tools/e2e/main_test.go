@@ -39,7 +39,7 @@ const (
 // browsers in real time, so none of the others runs beside it.
 var heavy = []string{
 	"TestItSoundsLikeADirectLine", "TestARoomIsHeardAgain", "TestAPlannedEvening", "TestEveryControlCanBePressed", "TestThePageOfAHost", "TestScreens",
-	"TestOnePersonTwoDevices", "TestModes", "TestTheLobby", "TestPeopleSignIn", "TestThePageOfAFencedRoom", "TestReasons", "TestAHostKeepsOrder",
+	"TestOnePersonTwoDevices", "TestModes",
 }
 
 // TestMain runs each test in a process and a network of its own, several at once: most of a test is waiting for things to happen at
@@ -105,6 +105,10 @@ func next(waiting, running []string, spare float64) int {
 	of := func(kind []string) int {
 		return len(slices.DeleteFunc(slices.Clone(running), func(name string) bool { return !slices.Contains(kind, name) }))
 	}
+	needed := spareForHeavy
+	if !slices.ContainsFunc(waiting, func(name string) bool { return !slices.Contains(heavy, name) }) {
+		needed = spareMin // no lighter test is left to use the time
+	}
 	return slices.IndexFunc(waiting, func(name string) bool {
 		switch {
 		case len(running) == 0:
@@ -112,7 +116,7 @@ func next(waiting, running []string, spare float64) int {
 		case len(running) >= *atOnce, slices.Contains(measuring, name) && of(measuring) >= measuringMax:
 			return false
 		case slices.Contains(heavy, name) && of(heavy) > 0:
-			return of(heavy) == 1 && !slices.Contains(running, heavy[0]) && spare >= spareForHeavy
+			return of(heavy) == 1 && !slices.Contains(running, heavy[0]) && spare >= needed
 		}
 		return spare >= spareMin
 	})

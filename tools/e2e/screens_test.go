@@ -95,7 +95,7 @@ func (p *page) screen(name string) {
 				if !checked && !pictures {
 					continue
 				}
-				p.glance(s, scheme)
+				p.show(s, scheme)
 				p.picture(as + "-" + s.name + "-" + scheme)
 				if checked {
 					rules := everything
@@ -114,7 +114,7 @@ func (p *page) screen(name string) {
 // fits checks that nothing is wider than the narrowest phone still made. What is folded away keeps the size that it had on another screen.
 func (p *page) fits(name string) {
 	p.t.Helper()
-	p.glance(size{"small", 320, 568}, "light")
+	p.show(size{"small", 320, 568}, "light")
 	const wide = `[...document.querySelectorAll("body *")].filter(e => e.checkVisibility() && !e.closest("svg, .hidden") && e.getBoundingClientRect().right > 321).map(e => e.className || e.tagName).join(", ")`
 	if got, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](wide)); err != nil || got != "" {
 		p.t.Errorf("%s: on 320 pixels these stand out: %s (%v)", name, got, err)

@@ -1,0 +1,95 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/chromedp/chromedp"
+)
+
+// press clicks the button or link of that name with the mouse, once it is there and may be pressed.
+func (p *page) press(name string) {
+	p.t.Helper()
+	p.click(fmt.Sprintf(`//*[self::button or self::a][not(@disabled)][@aria-label=%[1]q or contains(normalize-space(.), %[1]q)]`, name), name)
+}
+
+// atPath is page script: the first element at a path, or null.
+const atPath = `document.evaluate(%q, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue`
+
+// watchClick is page script: the next click is noted as landed or not in the control of that path. A browser drops the click when the control is
+// drawn anew between the mouse's way down and its way up.
+const watchClick = `(path => {
+	const control = () => document.evaluate(path, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue;
+	const wanted = control();
+	window.testLanded = false;
+	addEventListener("click", (e) => { window.testLanded = [wanted, control()].some((c) => c?.contains(e.target)); }, {capture: true, once: true});
+	return true;
+})(%q)`
+
+// click presses the control at a path with the mouse. If the page moves the control or draws it anew between the look and the press, it
+// presses again, as a person does.
+func (p *page) click(xpath, name string) {
+	p.t.Helper()
+	found := fmt.Sprintf(atPath, xpath)
+	for began := time.Now(); time.Since(began) < patience; {
+		p.until(fmt.Sprintf("can press %q", name), `(e => e?.getClientRects().length > 0 && (e.scrollIntoViewIfNeeded(), true))(`+found+`)`, patience)
+		at := p.stands(found)
+		if at == (point{}) {
+			continue
+		}
+		_, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](fmt.Sprintf(watchClick, xpath)))
+		if err == nil {
+			err = chromedp.Do(p.ctx, chromedp.MouseClickXY(at.X*p.scale, at.Y*p.scale))
+		}
+		if err != nil {
+			p.t.Fatalf("%s: press %q: %v", p.who, name, err)
+		}
+		if landed, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](`window.testLanded !== false`)); err != nil || landed { // a link may have left the page
+			return
+		}
+		p.t.Logf("%s pressed beside %q at %+v", p.who, name, at)
+	}
+	p.t.Fatalf("%s: could not press %q within %v", p.who, name, patience)
+}
+
+// point is the middle of a control, in the page's pixels.
+type point struct {
+	X, Y  float64
+	Under string // the start of another element that lies over it there
+}
+
+// stands waits until a control is in the same place for two frames, with nothing before it: the mouse meets what was painted, not what
+// is to be after scrolling. It returns the last place of a control that never comes to rest, and the zero point if the control is gone.
+func (p *page) stands(found string) (at point) {
+	where := `(e => { const r = e.getClientRects()[0], x = r.left + r.width / 2, y = r.top + r.height / 2, top = document.elementFromPoint(x, y);
+		return {X: x, Y: y, Under: e.contains(top) ? "" : top?.outerHTML.slice(0, 80) ?? "the edge of the screen"} })(` + found + `)`
+	for range 20 {
+		last := at
+		p.painted()
+		var err error
+		if at, err = chromedp.Run(p.ctx, chromedp.Evaluate[point](where)); err != nil {
+			return point{}
+		}
+		if at == last && at.Under == "" {
+			break
+		}
+	}
+	return at
+}
+
+// fill types into the field of that label, over what it held.
+func (p *page) fill(label, text string) {
+	p.t.Helper()
+	xpath := fmt.Sprintf(`//label[contains(normalize-space(.), %q)]//*[self::input or self::textarea]`, label)
+	p.click(xpath, label)
+	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	defer cancel()
+	_, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`document.activeElement.select(), true`))
+	if err == nil {
+		err = chromedp.Do(ctx, chromedp.KeyEvent(text))
+	}
+	if err != nil {
+		p.t.Fatalf("%s: fill %q: %v", p.who, label, err)
+	}
+}
