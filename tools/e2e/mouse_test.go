@@ -18,10 +18,11 @@ func (p *page) press(name string) {
 const atPath = `document.evaluate(%q, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue`
 
 // watchClick is page script: the next click is noted as landed or not in the control of that path. A browser drops the click when the control is
-// drawn anew between the mouse's way down and its way up.
+// drawn anew between the mouse's way down and its way up. The script answers whether the mouse is over the control.
 const watchClick = `(path => {
 	const control = () => document.evaluate(path, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue;
 	const wanted = control();
+	if (!wanted?.matches(":hover")) return false;
 	window.testLanded = false;
 	addEventListener("click", (e) => { window.testLanded = [wanted, control()].some((c) => c?.contains(e.target)); }, {capture: true, once: true});
 	return true;
@@ -32,25 +33,26 @@ const watchClick = `(path => {
 func (p *page) click(xpath, name string) {
 	p.t.Helper()
 	found := fmt.Sprintf(atPath, xpath)
+	var at point
 	for began := time.Now(); time.Since(began) < patience; {
 		p.until(fmt.Sprintf("can press %q", name), `(e => e?.getClientRects().length > 0 && (e.scrollIntoViewIfNeeded(), true))(`+found+`)`, patience)
-		at := p.stands(found)
-		if at == (point{}) {
-			continue
+		at = p.stands(found)
+		x, y := at.X*p.scale, at.Y*p.scale
+		if err := chromedp.Do(p.ctx, chromedp.MouseEvent(chromedp.MouseMoved, x, y)); err != nil {
+			p.t.Fatalf("%s: move the mouse to %q: %v", p.who, name, err)
 		}
-		_, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](fmt.Sprintf(watchClick, xpath)))
-		if err == nil {
-			err = chromedp.Do(p.ctx, chromedp.MouseClickXY(at.X*p.scale, at.Y*p.scale))
+		if over, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](fmt.Sprintf(watchClick, xpath))); err != nil || !over {
+			continue // a press elsewhere could meet another control
 		}
-		if err != nil {
+		if err := chromedp.Do(p.ctx, chromedp.MouseClickXY(x, y)); err != nil {
 			p.t.Fatalf("%s: press %q: %v", p.who, name, err)
 		}
 		if landed, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](`window.testLanded !== false`)); err != nil || landed { // a link may have left the page
 			return
 		}
-		p.t.Logf("%s pressed beside %q at %+v", p.who, name, at)
+		p.t.Logf("%s pressed beside %q, which had moved", p.who, name)
 	}
-	p.t.Fatalf("%s: could not press %q within %v", p.who, name, patience)
+	p.t.Fatalf("%s: could not press %q within %v; it is at %+v", p.who, name, patience, at)
 }
 
 // point is the middle of a control, in the page's pixels.
