@@ -91,11 +91,11 @@ compiled: lint bin/rotunda-previous
 
 # The tests that wait for clocks and sockets: first the packages, each job in a network of its own, then browsers.
 test-timed:
-	+@$(call together,4) test-nodes test-parts test-raced $(LONGEST:./%=raced/%) test-counting test-web
+	+@$(call together,4) test-nodes test-parts test-raced $(LONGEST:./%=raced/%) test-counting
 	+@$(call together,2) test-e2e test-deploy
 
 test-computing:
-	+@$(call together,2) test-go test-virtual test-sim
+	+@$(call together,2) test-go test-virtual test-sim test-web
 
 test-web: web
 	cd node/web && $(REST) $(NPM) run --silent check && $(REST) $(NPM) test --silent

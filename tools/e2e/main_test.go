@@ -32,15 +32,18 @@ const (
 	// measuringMax is how many of them run at once.
 	measuringMax = 2
 	// spareMin is how many cores must be spare for one more test to begin, and spareForHeavy for a second heavy one.
-	spareMin, spareForHeavy = 0.5, 0.9
+	spareMin, spareForHeavy = 0.5, 0.7
 )
 
 // heavy are the tests that keep a core busy for a long time. Each begins before any other test that waits. The first one needs three
 // browsers in real time, so none of the others runs beside it.
 var heavy = []string{
 	"TestItSoundsLikeADirectLine", "TestARoomIsHeardAgain", "TestAPlannedEvening", "TestEveryControlCanBePressed", "TestThePageOfAHost", "TestScreens",
-	"TestOnePersonTwoDevices", "TestModes",
+	"TestOnePersonTwoDevices", "TestModes", "TestTheLobby", "TestPeopleSignIn", "TestThePageOfAFencedRoom", "TestReasons", "TestAHostKeepsOrder",
 }
+
+// waitsLong are the tests that mostly wait. They begin before the short ones, so that no core is idle at the end.
+var waitsLong = []string{"TestItSticks", "TestTheLastDiskHasEverything", "TestARecordingOutlivesANode", "TestOwnEtcd", "TestAPageHearsByARelay"}
 
 // TestMain runs each test in a process and a network of its own, several at once: most of a test is waiting for things to happen at
 // people's pace. What a test leaves behind ends with it.
@@ -68,7 +71,7 @@ func runAll() error {
 		return errors.New("no test has that name")
 	}
 	var waiting, running, failed []string
-	for _, name := range slices.Concat(heavy, measuring, asked) {
+	for _, name := range slices.Concat(heavy, measuring, waitsLong, asked) {
 		if slices.Contains(asked, name) && !slices.Contains(waiting, name) {
 			waiting = append(waiting, name)
 		}
@@ -105,10 +108,6 @@ func next(waiting, running []string, spare float64) int {
 	of := func(kind []string) int {
 		return len(slices.DeleteFunc(slices.Clone(running), func(name string) bool { return !slices.Contains(kind, name) }))
 	}
-	needed := spareForHeavy
-	if !slices.ContainsFunc(waiting, func(name string) bool { return !slices.Contains(heavy, name) }) {
-		needed = spareMin // no lighter test is left to use the time
-	}
 	return slices.IndexFunc(waiting, func(name string) bool {
 		switch {
 		case len(running) == 0:
@@ -116,7 +115,7 @@ func next(waiting, running []string, spare float64) int {
 		case len(running) >= *atOnce, slices.Contains(measuring, name) && of(measuring) >= measuringMax:
 			return false
 		case slices.Contains(heavy, name) && of(heavy) > 0:
-			return of(heavy) == 1 && !slices.Contains(running, heavy[0]) && spare >= needed
+			return of(heavy) == 1 && !slices.Contains(running, heavy[0]) && spare >= spareForHeavy
 		}
 		return spare >= spareMin
 	})
