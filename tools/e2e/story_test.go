@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -168,4 +169,33 @@ func (p *page) location() string {
 func (p *page) tick(label string) {
 	p.t.Helper()
 	p.click(`//label[contains(normalize-space(.), "`+label+`")]//input`, label)
+}
+
+// lateReports is page script: a report of talk times comes a second after what went before it, as it does where the log is slow.
+const lateReports = `(fetch => window.fetch = async (...asked) => {
+	const answer = await fetch(...asked);
+	if (!answer.headers.get("Content-Type")?.startsWith("text/event-stream")) return answer;
+	const late = new TransformStream({async transform(text, out) {
+		for (const part of text.split(/(?=event: spoke)/)) {
+			if (part.startsWith("event: spoke")) await new Promise((done) => setTimeout(done, 1000));
+			out.enqueue(part);
+		}
+	}});
+	const body = answer.body.pipeThrough(new TextDecoderStream()).pipeThrough(late).pipeThrough(new TextEncoderStream(), {signal: asked[1]?.signal});
+	return new Response(body, answer);
+})(window.fetch.bind(window))`
+
+// A room ends before its home has reported any talk time. The last report comes after the end, and the host's page shows it.
+func TestTalkTimeOfAShortRoom(t *testing.T) {
+	mesh := startNode(t)
+	ada := openBrowser(t, "Ada", adasVoice.record(t))
+	ada.first(lateReports)
+	link := ada.opensRoom(mesh.urls[0], "Soon over")
+	ada.speaksUp()
+	terminal(t, "listen", mesh.urls[0]+link, "--out", filepath.Join(t.TempDir(), "heard.opus")) // talk that nobody hears is not counted
+	until(t, "Ada is heard for three seconds", func() bool { return mesh.series(t, 0, "rotunda_mixed_frames_total") > 150 })
+	ada.press("More")
+	ada.press("End room")
+	ada.press("End it")
+	ada.until("sees that she talked", `document.querySelector("[aria-labelledby=was] .talk")?.textContent.includes("Ada") === true`, patience)
 }

@@ -1,12 +1,37 @@
 import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
 import type { Heads, View } from "../client/core/view.ts";
 import { span, text } from "../text/text.ts";
+import { useApp } from "./hooks.ts";
 import { TalkList } from "./record.tsx";
+
+/** When the page asks for a room that is over, in ms. Its home tries for a minute to report the last talk times. */
+const asksAfter = [500, 2_000, 5_000, 15_000, 65_000];
+
+/** useSettled returns the view with the last talk times. They reach the log after the room's end, when the page has let go of the feed. */
+function useSettled(view: View): View {
+  const app = useApp();
+  const [later, setLater] = useState<View | null>(null);
+  const settled = later?.id === view.id && later.seq > view.seq && JSON.stringify(later.talk) !== JSON.stringify(view.talk);
+  useEffect(() => {
+    if (settled) return undefined;
+    const ask = () =>
+      void app.apiIn(view.id).room(view.id).then(setLater, () => {
+        // the figures stay as they are
+      });
+    const timers = asksAfter.map((ms) => setTimeout(ask, ms));
+    return () => {
+      for (const timer of timers) clearTimeout(timer);
+    };
+  }, [app, view.id, settled]);
+  return settled ? { ...view, talk: later.talk } : view;
+}
 
 /** Was shows its host what a room was: how long, how many listened when, and who talked how much. */
 export function Was({ view }: { view: View }): JSX.Element {
   const { startedAt, endedAt, audience = [] } = view;
   const says = text.was;
+  const settled = useSettled(view);
   const most = Math.max(...audience.map(({ listeners }) => listeners));
   return (
     <section class="stack" aria-labelledby="was">
@@ -21,7 +46,7 @@ export function Was({ view }: { view: View }): JSX.Element {
       {startedAt && endedAt && most > 0 && audience.length > 1 && <Audience heads={audience} most={most} from={startedAt} until={endedAt} />}
       <details class="fold" style={{ textAlign: "start" }}>
         <summary>{text.host.talk}</summary>
-        <TalkList view={view} />
+        <TalkList view={settled} />
       </details>
     </section>
   );
