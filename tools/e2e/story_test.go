@@ -171,16 +171,11 @@ func (p *page) tick(label string) {
 	p.click(`//label[contains(normalize-space(.), "`+label+`")]//input`, label)
 }
 
-// lateReports is page script: a report of talk times comes a second after what went before it, as it does where the log is slow.
+// lateReports is page script: the feed brings no talk times, as when the only report comes after the page has let go of it.
 const lateReports = `(fetch => window.fetch = async (...asked) => {
 	const answer = await fetch(...asked);
 	if (!answer.headers.get("Content-Type")?.startsWith("text/event-stream")) return answer;
-	const late = new TransformStream({async transform(text, out) {
-		for (const part of text.split(/(?=event: spoke)/)) {
-			if (part.startsWith("event: spoke")) await new Promise((done) => setTimeout(done, 1000));
-			out.enqueue(part);
-		}
-	}});
+	const late = new TransformStream({transform: (text, out) => out.enqueue(text.replaceAll('"talk":{"', '"unseen":{"'))});
 	const body = answer.body.pipeThrough(new TextDecoderStream()).pipeThrough(late).pipeThrough(new TextEncoderStream(), {signal: asked[1]?.signal});
 	return new Response(body, answer);
 })(window.fetch.bind(window))`

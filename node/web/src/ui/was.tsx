@@ -12,7 +12,7 @@ const asksAfter = [500, 2_000, 5_000, 15_000, 65_000];
 function useSettled(view: View): View {
   const app = useApp();
   const [later, setLater] = useState<View | null>(null);
-  const settled = later?.id === view.id && later.seq > view.seq && JSON.stringify(later.talk) !== JSON.stringify(view.talk);
+  const settled = later?.id === view.id && later.seq >= view.seq && JSON.stringify(later.talk) !== JSON.stringify(view.talk);
   useEffect(() => {
     if (settled) return undefined;
     const ask = () =>
