@@ -44,6 +44,8 @@ AGAIN ?=
 # Tests and their linker have memory to spare, so they collect less garbage. The nodes of tools/e2e and tools/deploy keep their own setting.
 ROOMY := env GOGC=300
 TEST   = $(ROOMY) $(GO) test -vet=off $(AGAIN) -timeout 60m
+# The longest of the packages that run in real time takes four minutes on a busy machine. One that hangs says where after ten.
+TIMED  = $(TEST) -timeout 10m
 # Tests that listen in real time come first. REST yields to them, and SPARE takes only the time that nothing else wants.
 REST  := nice -n 15
 SPARE := nice -n 19 $(if $(shell command -v chrt),chrt --idle 0)
@@ -115,7 +117,7 @@ test-go: web
 	$(SPARE) $(TEST) -p 1 $(COMPUTING)
 	cd tools && $(SPARE) $(TEST) -count=1 ./dashboards ./systems
 
-RACE = CGO_ENABLED=1 $(REST) tools/apart $(TEST) -race -p 1 -parallel 4 -skip $(COUNTING)
+RACE = CGO_ENABLED=1 $(REST) tools/apart $(TIMED) -race -p 1 -parallel 4 -skip $(COUNTING)
 raced/%: web
 	@$(RACE) ./$*
 test-raced: web
@@ -123,12 +125,12 @@ test-raced: web
 test-virtual: web
 	@CGO_ENABLED=1 $(SPARE) $(TEST) -race -skip $(COUNTING) $(VIRTUAL)
 test-counting: web
-	@$(REST) tools/apart $(TEST) -p 1 -run $(COUNTING) $(COUNTING_IN)
+	@$(REST) tools/apart $(TIMED) -p 1 -run $(COUNTING) $(COUNTING_IN)
 
 test-nodes: web
-	tools/apart $(TEST) ./node
+	tools/apart $(TIMED) ./node
 test-parts: web
-	tools/apart $(TEST) -p 1 $(filter-out ./node,$(WHOLE))
+	tools/apart $(TIMED) -p 1 $(filter-out ./node,$(WHOLE))
 
 lint: web bin/staticcheck
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted"; exit 1; }

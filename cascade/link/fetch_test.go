@@ -6,21 +6,42 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
+	"net"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/quic-go/quic-go"
+	"github.com/quic-go/quic-go/testutils/simnet"
 
 	"rotunda/cascade/link"
 	"rotunda/cascade/nodecert"
 	"rotunda/cascade/nodecert/certtest"
 )
 
-// What is asked is answered, whatever its size, by the node that was meant and to the one that asks.
-func TestFetch(t *testing.T) {
+// simulated returns three nodes on a network in virtual time: two of one mesh, and a stranger. Fetches have time limits of seconds, which a busy
+// machine exceeds in real time.
+func simulated(t *testing.T) (a, b, stranger *node) {
+	t.Helper()
+	network := &simnet.Simnet{Router: &simnet.PerfectRouter{}}
+	var conns [3]net.PacketConn
+	for i := range conns {
+		conns[i] = network.NewEndpoint(&net.UDPAddr{IP: net.IP{192, 0, 2, byte(i + 1)}, Port: 1}, simnet.NodeBiDiLinkSettings{Latency: time.Millisecond})
+	}
+	if err := network.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { network.Close() })
 	ca := certtest.NewCA()
-	a, b := newNode(t, ca, "a"), newNode(t, ca, "b")
+	return newNodeOn(t, ca, "a", conns[0]), newNodeOn(t, ca, "b", conns[1]), newNodeOn(t, certtest.NewCA(), "f", conns[2])
+}
+
+// What is asked is answered, whatever its size, by the node that was meant and to the one that asks.
+func TestFetch(t *testing.T) { synctest.Test(t, fetch) }
+
+func fetch(t *testing.T) {
+	a, b, foreign := simulated(t)
 	large := bytes.Repeat([]byte("0123456789abcdef"), link.FetchedMax/16)
 	b.answers(func(_ context.Context, from nodecert.Identity, q []byte) []byte {
 		switch string(q) {
@@ -46,7 +67,6 @@ func TestFetch(t *testing.T) {
 	if _, err := a.Fetch(t.Context(), b.address, nodecert.Identity{Region: "eu", ID: "c"}, []byte("all")); !errors.Is(err, link.ErrNotMember) {
 		t.Errorf("another node than was meant: %v, want ErrNotMember", err)
 	}
-	foreign := newNode(t, certtest.NewCA(), "f")
 	if _, err := foreign.Fetch(t.Context(), b.address, b.id, []byte("all")); err == nil {
 		t.Error("a stranger is answered")
 	}
@@ -57,9 +77,10 @@ func TestFetch(t *testing.T) {
 
 // Whoever asks is free when it stops waiting, also from a node that does not answer; that node answers so many at once and no
 // more, and all of them again afterwards.
-func TestFetchesAreBounded(t *testing.T) {
-	ca := certtest.NewCA()
-	a, b := newNode(t, ca, "a"), newNode(t, ca, "b")
+func TestFetchesAreBounded(t *testing.T) { synctest.Test(t, fetchesAreBounded) }
+
+func fetchesAreBounded(t *testing.T) {
+	a, b, _ := simulated(t)
 	const most = 8
 	entered := make(chan struct{}, most)
 	b.answers(func(ctx context.Context, _ nodecert.Identity, _ []byte) []byte {
