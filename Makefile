@@ -61,7 +61,7 @@ COMPUTING := . ./cascade/ask ./cascade/flood ./cascade/plan ./cascade/relay ./ca
 WHOLE := ./node ./node/rooms ./node/recordings ./node/media ./node/client/bench ./cmd/rotunda
 # All others have the race detector. The longest are jobs of their own.
 RACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list $(WHOLE) $(COMPUTING))")
-LONGEST := ./control/etcdlog ./control ./control/api ./control/webhook
+LONGEST := ./control/etcdlog ./control ./control/api ./control/webhook ./cascade/link
 # These run in virtual time, so they can wait for time that nothing else wants.
 VIRTUAL := ./cascade
 # These tests of raced packages count frames or events over a long time. They have the race detector in `make thorough` only.
@@ -118,6 +118,8 @@ test-go: web
 	cd tools && $(SPARE) $(TEST) -count=1 ./dashboards ./systems
 
 RACE = CGO_ENABLED=1 $(REST) tools/apart $(TIMED) -race -p 1 -parallel 4 -skip $(COUNTING)
+# A link on a real socket soon gives up a silent peer, so these tests cannot yield to others.
+raced/cascade/link: REST :=
 raced/%: web
 	@$(RACE) ./$*
 test-raced: web
