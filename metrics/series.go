@@ -88,6 +88,7 @@ type Set struct {
 	EgressDropped  *CounterVec // reason
 	EgressLost     *Gauge
 	EgressResent   *Counter
+	EgressFrames   *Gauge
 	EgressRTT      *Histogram
 	EgressJitter   *Histogram
 	MixedFrames    *Counter
@@ -137,12 +138,6 @@ func New(version, revision string) *Set {
 		IngestDropped:  f.counters("rotunda_ingest_dropped_total", "RTP packets from speakers that went no further, by reason.", "reason", ingestDrops),
 		FrameAge:       f.histogram("rotunda_frame_age_seconds", "Age of a program frame at this edge, since the mixer or the speaker's ingest sent it.", ageBuckets),
 		ProgramGap:     f.histogram("rotunda_program_gap_seconds", "Lengths of silence in the program that nobody meant.", gapBuckets),
-		EgressPackets:  f.counter("rotunda_egress_packets_total", "RTP packets sent to listeners and speakers."),
-		EgressDropped:  f.counters("rotunda_egress_dropped_total", "RTP packets not sent to a listener or speaker, by reason.", "reason", egressDrops),
-		EgressLost:     f.gauge("rotunda_egress_lost_ratio", "Share of packets lost on the way to listeners, from their latest receiver reports.", nil),
-		EgressResent:   f.counter("rotunda_egress_resent_total", "RTP packets sent again because a listener missed them."),
-		EgressRTT:      f.histogram("rotunda_egress_rtt_seconds", "Round trip to listeners, from their receiver reports.", ageBuckets),
-		EgressJitter:   f.histogram("rotunda_egress_jitter_seconds", "Interarrival jitter at listeners, from their receiver reports.", ageBuckets),
 		MixedFrames:    f.counter("rotunda_mixed_frames_total", "Program frames that this node mixed and encoded as a home."),
 		DrainRemaining: f.gauge("rotunda_drain_remaining", "Media sessions still here while the node drains; 0 when it does not.", nil),
 		HTTPResponses:  f.counters("rotunda_http_responses_total", "HTTP responses, by class of status code.", "code", httpCodes),
@@ -161,6 +156,7 @@ func New(version, revision string) *Set {
 		CascadeDatagrams:      f.counters("rotunda_cascade_datagrams_total", "Datagrams on the links to other nodes, by direction; frames per datagram is how well they are bundled.", "direction", directions),
 		GossipDropped:         f.counters("rotunda_gossip_dropped_total", "Gossip that was not believed, by reason.", "reason", gossipDrops),
 	}
+	s.ofEgress(f)
 	s.ofLog(f)
 	s.ofRecordings(f)
 	s.ofWebhooks(f)
@@ -181,6 +177,17 @@ func New(version, revision string) *Set {
 		return &Gauge{rtt.WithLabelValues(region)}
 	}}
 	return s
+}
+
+// ofEgress adds the series of what a node sends to its listeners.
+func (s *Set) ofEgress(f factory) {
+	s.EgressPackets = f.counter("rotunda_egress_packets_total", "RTP packets sent to listeners and speakers.")
+	s.EgressDropped = f.counters("rotunda_egress_dropped_total", "RTP packets not sent to a listener or speaker, by reason.", "reason", egressDrops)
+	s.EgressLost = f.gauge("rotunda_egress_lost_ratio", "Share of packets lost on the way to listeners, from their latest receiver reports.", nil)
+	s.EgressResent = f.counter("rotunda_egress_resent_total", "RTP packets sent again because a listener missed them.")
+	s.EgressFrames = f.gauge("rotunda_egress_packet_frames", "Fewest frames that share a packet to listeners: 1, or 2 or 3 while the node is short of time.", nil)
+	s.EgressRTT = f.histogram("rotunda_egress_rtt_seconds", "Round trip to listeners, from their receiver reports.", ageBuckets)
+	s.EgressJitter = f.histogram("rotunda_egress_jitter_seconds", "Interarrival jitter at listeners, from their receiver reports.", ageBuckets)
 }
 
 // ofRecordings adds what a node says of the recordings that it has.

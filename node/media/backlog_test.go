@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+	"time"
 )
 
 // batches is a socket that delivers batches of the given sizes and then closes.
@@ -16,14 +17,14 @@ type batches struct {
 
 func (s *batches) receiver() receiver { return s }
 
-func (s *batches) receive(take func([]byte, netip.AddrPort)) error {
+func (s *batches) receive(take func([]byte, netip.AddrPort)) (waited bool, err error) {
 	for range s.sizes[0] {
 		take(nil, there)
 	}
 	if s.sizes = s.sizes[1:]; len(s.sizes) == 0 {
-		return net.ErrClosed
+		return false, net.ErrClosed
 	}
-	return nil
+	return false, nil
 }
 
 func TestListenersAreRefusedWhileTheReaderIsBehind(t *testing.T) {
@@ -46,7 +47,7 @@ func TestListenersAreRefusedWhileTheReaderIsBehind(t *testing.T) {
 		if err := s.read(); err != nil {
 			t.Fatal(err)
 		}
-		s.backlog.judge()
+		s.backlog.judge(time.Now())
 		if _, _, err := s.Play(t.Context(), s.Room(), offered()); !errors.Is(err, second.want) {
 			t.Errorf("%s: a newcomer gets %v, want %v", second.name, err, second.want)
 		}

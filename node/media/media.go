@@ -113,9 +113,10 @@ type Server struct {
 	handshakes                handshakes
 	cert                      certificates
 
-	reading atomic.Bool // datagrams are being handled, and then small rooms' jobs are done
-	deaf    atomic.Bool // the system has dropped datagrams within deafFor
-	dropped struct {    // used by hearken's caller alone
+	frames  atomic.Int32 // the fewest frames that share a packet in any room
+	reading atomic.Bool  // datagrams are being handled, and then small rooms' jobs are done
+	deaf    atomic.Bool  // the system has dropped datagrams within deafFor
+	dropped struct {     // used by hearken's caller alone
 		count uint32
 		at    time.Time
 	}
@@ -154,6 +155,7 @@ func New(cfg Config) (*Server, error) {
 	if s.logger == nil {
 		s.logger = slog.New(slog.DiscardHandler)
 	}
+	s.setFrames(1)
 	s.streams.listener = cfg.TCP
 	s.losses.gauge = s.metrics.EgressLost
 	n := cfg.Shards
@@ -238,10 +240,7 @@ func (s *Server) Run(ctx context.Context) error {
 			closing := s.Close()
 			return errors.Join(g.Wait(), closing)
 		case now := <-sweeper.C:
-			for _, sh := range s.shards {
-				sh.measure(now)
-			}
-			s.backlog.judge()
+			s.judge(now)
 			s.hearken(now)
 			s.sweep(now)
 		}

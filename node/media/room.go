@@ -108,7 +108,7 @@ func (r *Room) Program(now time.Time, p *edge.Packet) {
 	if !r.newer.has() || int16(p.Sequence-r.newer.sequence) > 0 {
 		r.newer.set(jobFor{}, now, p)
 	}
-	if frames := framesFor(r.size(), r.frames); frames != r.frames {
+	if frames := max(framesFor(r.size(), r.frames), int(r.server.frames.Load())); frames != r.frames {
 		r.frames = frames
 		r.changes.Add(1)
 	}
@@ -138,7 +138,9 @@ func (r *Room) merge(now time.Time, p *edge.Packet) (begins bool) {
 	r.merger.SetFrames(r.frames)
 	begins = r.merger.Begins(p.Sequence)
 	r.merger.Push(now, *p)
-	if due := r.merger.NextTimeout(); !due.IsZero() && begins {
+	if due := r.merger.NextTimeout(); due.IsZero() {
+		r.timer.Stop()
+	} else if begins {
 		r.timer.Reset(due.Sub(now))
 	}
 	if begins { // what comes out now was before it, unless the group is this one packet

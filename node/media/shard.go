@@ -136,7 +136,6 @@ func (sh *shard) measure(now time.Time) {
 		sh.lag.Store(0)
 	}
 	m.at, m.busy = now, busy
-	sh.ration.renew(int(sh.sessions.Load()), sh.share(), sh.full())
 }
 
 // run sends until ctx ends, and then does what was ordered before.

@@ -34,9 +34,10 @@ type socket interface {
 	close() error
 }
 
-// receiver gives take up to receiveLen datagrams. Their bytes are valid until the next call. An error says that nothing was read.
+// receiver gives take up to receiveLen datagrams. Their bytes are valid until the next call. waited reports that the socket may have been empty at
+// first. An error says that nothing was read.
 type receiver interface {
-	receive(take func(b []byte, from netip.AddrPort)) error
+	receive(take func(b []byte, from netip.AddrPort)) (waited bool, err error)
 }
 
 // batchSender sends the first n packets of a batch.
@@ -86,17 +87,17 @@ type plainReceiver struct {
 	buf [readMax]byte
 }
 
-func (r *plainReceiver) receive(take func(b []byte, from netip.AddrPort)) error {
+func (r *plainReceiver) receive(take func(b []byte, from netip.AddrPort)) (waited bool, err error) {
 	n, from, err := r.ReadFrom(r.buf[:])
 	if err != nil {
-		return err
+		return true, err
 	}
 	udp, ok := from.(*net.UDPAddr)
 	if !ok {
-		return errors.New("not a UDP address")
+		return true, errors.New("not a UDP address")
 	}
 	take(r.buf[:n], unmapped(udp.AddrPort()))
-	return nil
+	return true, nil
 }
 
 func (s plainSocket) write(b []byte, to netip.AddrPort) error {
@@ -138,13 +139,16 @@ func (s *Server) read() error {
 	r := s.socket.receiver()
 	batch := make([]datagram, 0, receiveLen)
 	take := func(b []byte, from netip.AddrPort) { batch = append(batch, datagram{b: b, from: from}) }
+	since := time.Now() // the reader is busy from then on
 	for {
 		batch = batch[:0]
-		err := r.receive(take)
-		s.backlog.read(len(batch))
+		waited, err := r.receive(take)
+		now := time.Now()
+		if waited {
+			since = now
+		}
 		s.reading.Store(true)
 		s.findPaths(batch)
-		now := time.Now()
 		for _, d := range batch {
 			d.path.fetch()
 			s.received(now, d.b, origin{at: d.from})
@@ -153,6 +157,9 @@ func (s *Server) read() error {
 		for _, sh := range s.shards {
 			sh.help()
 		}
+		took := time.Since(since)
+		since = since.Add(took)
+		s.backlog.read(len(batch), took)
 		switch {
 		case errors.Is(err, net.ErrClosed):
 			return nil

@@ -111,15 +111,16 @@ type mmsghdr struct {
 
 // mmsgReader reads datagrams in batches.
 type mmsgReader struct {
-	raw   syscall.RawConn
-	read  func(fd uintptr) bool // for raw.Read, which waits
-	msgs  [receiveLen]mmsghdr
-	iovs  [receiveLen]unix.Iovec
-	names [receiveLen]unix.RawSockaddrInet6
-	bufs  [receiveLen][readMax]byte
-	n     int // what the last call read
-	err   error
-	zones map[uint32]string // names of the interfaces that link-local addresses came by
+	raw    syscall.RawConn
+	read   func(fd uintptr) bool // for raw.Read, which waits
+	msgs   [receiveLen]mmsghdr
+	iovs   [receiveLen]unix.Iovec
+	names  [receiveLen]unix.RawSockaddrInet6
+	bufs   [receiveLen][readMax]byte
+	n      int // what the last call read
+	waited bool
+	err    error
+	zones  map[uint32]string // names of the interfaces that link-local addresses came by
 }
 
 func (s *udpSocket) receiver() receiver {
@@ -135,18 +136,18 @@ func (s *udpSocket) receiver() receiver {
 	return r
 }
 
-func (r *mmsgReader) receive(take func(b []byte, from netip.AddrPort)) error {
+func (r *mmsgReader) receive(take func(b []byte, from netip.AddrPort)) (waited bool, err error) {
 	for i := range r.msgs {
 		r.msgs[i].hdr.Namelen = unix.SizeofSockaddrInet6
 	}
-	r.n, r.err = 0, nil
+	r.n, r.waited, r.err = 0, false, nil
 	if err := r.raw.Read(r.read); err != nil {
-		return err
+		return true, err
 	}
 	for i := range r.n {
 		take(r.bufs[i][:r.msgs[i].len], r.from(i))
 	}
-	return r.err
+	return r.waited, r.err
 }
 
 // call reads what there is. It returns false to wait for more.
@@ -158,6 +159,7 @@ func (r *mmsgReader) call(fd uintptr) bool {
 			r.n = int(n)
 			return true
 		case unix.EAGAIN:
+			r.waited = true
 			return false
 		case unix.EINTR:
 		default:

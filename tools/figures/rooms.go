@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -24,7 +23,7 @@ const (
 
 // small measures many rooms in each of which one person talks and two listen.
 func small(ctx context.Context, root string) ([]figure, error) {
-	var usual []bench.Result
+	var usual, most []bench.Result
 	one := func(ctx context.Context, root string, m *mesh) ([]figure, error) {
 		r, err := loadAt(ctx, loadMax, root, m.nodes[0], m.nodes[0].url, "--rooms", strconv.Itoa(roomsUsual), "--duration", crowdFor.String())
 		if err == nil && (r.Ratio == nil || r.ServerPerPacket == nil || r.Delays == nil) {
@@ -33,7 +32,15 @@ func small(ctx context.Context, root string) ([]figure, error) {
 		usual = append(usual, r)
 		return nil, err
 	}
-	others, err := pinned(ctx, root, one, one, one, one, one, manyRooms, shortOfTime)
+	many := func(ctx context.Context, root string, m *mesh) ([]figure, error) {
+		r, err := loadAt(ctx, loadMax, root, m.nodes[0], m.nodes[0].url, "--rooms", strconv.Itoa(roomsMost), "--duration", crowdFor.String(), "--raw=false")
+		if err == nil && (r.ServerCorePercent == nil || r.Delays == nil) {
+			err = fmt.Errorf("rotunda bench measured too little: %+v", r)
+		}
+		most = append(most, r)
+		return nil, err
+	}
+	others, err := pinned(ctx, root, one, one, one, one, one, many, many, many, many, many, shortOfTime)
 	if err != nil {
 		return nil, err
 	}
@@ -49,17 +56,22 @@ func small(ctx context.Context, root string) ([]figure, error) {
 		{fmt.Sprintf("%d small rooms: from a speaker to a listener of the same node, p50", roomsUsual),
 			fmt.Sprintf("%.1f ms (p99 %.1f)", middle(func(r bench.Result) float64 { return r.Delays.P50 }), middle(func(r bench.Result) float64 { return r.Delays.P99 })), "≤ 1 ms, p99 ≤ 5 ms",
 			"from one socket to the other, as the kernel noted it; the same runs"},
+		manyRooms(most),
 	}, others), nil
 }
 
-// manyRooms has one core carry as many rooms as it is to.
-func manyRooms(ctx context.Context, root string, m *mesh) ([]figure, error) {
-	r, err := loadAt(ctx, loadMax, root, m.nodes[0], m.nodes[0].url, "--rooms", strconv.Itoa(roomsMost), "--duration", crowdFor.String(), "--raw=false")
-	if err != nil || r.ServerCorePercent == nil {
-		return nil, errors.Join(err, errors.New("rotunda bench measured nothing of many rooms"))
+// manyRooms says what is in the middle of some nodes that each carried as many rooms as one core is to.
+func manyRooms(all []bench.Result) figure {
+	var shares, lost []string
+	for _, r := range all {
+		shares, lost = append(shares, fmt.Sprintf("%.0f", *r.ServerCorePercent)), append(lost, strconv.FormatInt(r.Lost, 10))
 	}
-	return []figure{{"small rooms on one core", fmt.Sprintf("%d (%.0f %% of it)", r.Listeners/2, *r.ServerCorePercent), fmt.Sprintf("%d, every packet delivered, ≤ 80 %%", roomsMost),
-		fmt.Sprintf("one talks, two listen, in each; %d of %d packets lost", r.Lost, int64(r.Packets)+r.Lost)}}, nil
+	return figure{"small rooms on one core",
+		fmt.Sprintf("%.0f (%.0f %% of it)", middle(all, func(r bench.Result) float64 { return float64(r.Listeners / 2) }), middle(all, func(r bench.Result) float64 { return *r.ServerCorePercent })),
+		fmt.Sprintf("%d, every packet delivered, ≤ 80 %%", roomsMost),
+		fmt.Sprintf("one talks, two listen, in each; the middle of %d nodes (%s %%); packets lost once all had joined: %s; %.0f ms of audio in a packet (ADR 18); p50 %.0f ms, p99 %.0f ms",
+			len(all), strings.Join(shares, ", "), strings.Join(lost, ", "), middle(all, func(r bench.Result) float64 { return r.PacketMs }),
+			middle(all, func(r bench.Result) float64 { return r.Delays.P50 }), middle(all, func(r bench.Result) float64 { return r.Delays.P99 }))}
 }
 
 // shortOfTime has others take most of a node's core for a while, and looks what listeners miss after that.

@@ -9,6 +9,7 @@ import (
 
 	"rotunda"
 	"rotunda/node/opus"
+	"rotunda/node/opus/packet"
 	"rotunda/node/pcm"
 )
 
@@ -73,14 +74,25 @@ func newTalk(cfg Config) *talk {
 	t := &talk{
 		each: cfg.Speakers, rooms: cfg.Rooms, voice: cfg.Voice, seed: maphash.MakeSeed(), place: map[uint64]int{}, by: make([]atomic.Pointer[speaker], cfg.speakers()),
 	}
-	for i, said := range t.voice {
-		hash := maphash.Bytes(t.seed, said.Packet)
-		if _, ok := t.place[hash]; ok {
-			i = -1
+	for i := range t.voice {
+		var frames [][]byte
+		for n := range packet.MergeMax { // a node that is short of time puts several frames into a packet
+			frames = append(frames, t.voice[(i+n)%len(t.voice)].Packet)
+			if merged, ok := packet.Merge(nil, frames); ok {
+				t.note(merged, i)
+			}
 		}
-		t.place[hash] = i
 	}
 	return t
+}
+
+// note records that a payload begins with frame i of the voice.
+func (t *talk) note(payload []byte, i int) {
+	hash := maphash.Bytes(t.seed, payload)
+	if _, ok := t.place[hash]; ok {
+		i = -1
+	}
+	t.place[hash] = i
 }
 
 // said returns how many packets all speakers have sent.
@@ -154,8 +166,8 @@ func (s *speaker) packet(b []byte, said Said) []byte {
 	return append(b, said.Packet...)
 }
 
-// delay returns how long ago the payload that member i has just received was sent by a speaker of the same room. ok is false where it is no speaker's own
-// packet, or one like others.
+// delay returns how long ago a speaker of the same room sent the first frame of the payload that member i has just received. ok is false if the
+// frames are no speaker's own, or are like others.
 func (t *talk) delay(i int, payload []byte, now time.Duration) (d time.Duration, ok bool) {
 	place, ok := t.place[maphash.Bytes(t.seed, payload)]
 	if !ok || place < 0 {

@@ -1,0 +1,30 @@
+package bench
+
+import (
+	"testing"
+	"time"
+
+	"rotunda"
+	"rotunda/node/opus/packet"
+)
+
+// The delay of a packet with several frames is that of its oldest.
+func TestDelayOfMergedFrames(t *testing.T) {
+	var voice []Said
+	for i := range byte(5) {
+		voice = append(voice, Said{Packet: []byte{0x78, i, i}})
+	}
+	talk := newTalk(Config{Rooms: 1, Speakers: 1, Voice: voice})
+	talk.start(0, &listener{})
+	for i := range voice {
+		talk.by[0].Load().when[i].Store(int64(time.Duration(i) * rotunda.FrameDuration))
+	}
+	var frames [][]byte
+	for n := range packet.MergeMax {
+		frames = append(frames, voice[1+n].Packet)
+		payload, _ := packet.Merge(nil, frames)
+		if d, ok := talk.delay(1, payload, 61*time.Millisecond); !ok || d != 41*time.Millisecond {
+			t.Errorf("%d frames: %v, %v; want 41ms", n+1, d, ok)
+		}
+	}
+}
