@@ -59,7 +59,7 @@ COMPUTING := . ./cascade/ask ./cascade/flood ./cascade/plan ./cascade/relay ./ca
 # These run whole nodes or play sound for long. The race detector makes them four times as dear: they have it in `make thorough`, and all but
 # ./node and ./node/recordings in `make check`.
 WHOLE := ./node ./node/rooms ./node/recordings ./node/media ./node/client/bench ./cmd/rotunda
-# All others have the race detector. The longest are jobs of their own.
+# All others have the race detector. The longest are jobs of their own, and so is ./cascade/link, which has another priority.
 RACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list $(WHOLE) $(COMPUTING))")
 LONGEST := ./control/etcdlog ./control ./control/api ./control/webhook ./cascade/link
 # These run in virtual time, so they can wait for time that nothing else wants.

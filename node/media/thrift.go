@@ -9,7 +9,7 @@ const (
 	busyForTwo, busyForThree = 0.7, 0.85
 	// The shares below which it goes back. Each leaves room for the work that returns.
 	calmForOne, calmForTwo = 0.4, 0.6
-	// thriftFrom is the fewest sessions whose packets can fill a core. With fewer, something else takes the time, and merging would not help.
+	// thriftFrom is the fewest sessions with which a node merges. With fewer, something other than packets takes the time, and merging would not help.
 	thriftFrom = 200
 )
 
