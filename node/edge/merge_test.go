@@ -17,10 +17,10 @@ func pk(seq int) Packet {
 	return Packet{Sequence: uint16(seq), Timestamp: uint32(seq) * rotunda.FrameTicks, Level: uint8(100 - seq), Payload: []byte{0x78, byte(seq)}}
 }
 
-// made writes the packets that m has made: number@timestamp:frames.
-func made(m *Merger) string {
+// made describes packets as number@timestamp:frames.
+func made(merged *Merged) string {
 	var out []string
-	for p, ok := m.Pop(); ok; p, ok = m.Pop() {
+	for _, p := range merged.Packets() {
 		in, err := packet.Parse(p.Payload)
 		if err != nil {
 			return err.Error()
@@ -62,15 +62,16 @@ func TestMerger(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var m Merger
+			var merged Merged
 			m.SetFrames(c.frames)
 			for i, s := range c.steps {
 				late := false
 				if s.p.Payload == nil {
-					m.Timeout(start.Add(s.at))
+					m.Timeout(start.Add(s.at), &merged)
 				} else {
-					late = m.Push(start.Add(s.at), s.p)
+					late = m.Push(start.Add(s.at), &s.p, &merged)
 				}
-				if got := made(&m); got != s.want || late != s.late {
+				if got := made(&merged); got != s.want || late != s.late {
 					t.Errorf("step %d: made %q late %v, want %q %v", i, got, late, s.want, s.late)
 				}
 			}
@@ -81,15 +82,15 @@ func TestMerger(t *testing.T) {
 // After a pause of any length it goes on with the next number.
 func TestMergerResumes(t *testing.T) {
 	var m Merger
+	var merged Merged
 	m.SetFrames(2)
-	m.Push(start, pk(10))
-	m.Push(start, pk(11))
-	made(&m)
-	m.Push(start, pk(12)) // and nobody wants it any more
+	m.Push(start, new(pk(10)), &merged)
+	m.Push(start, new(pk(11)), &merged)
+	m.Push(start, new(pk(12)), &merged) // and nobody wants it any more
 	m.Resume(50000)
-	m.Push(start, pk(50000))
-	m.Push(start, pk(50001))
-	if got := made(&m); got != "11@50000:2" {
+	m.Push(start, new(pk(50000)), &merged)
+	m.Push(start, new(pk(50001)), &merged)
+	if got := made(&merged); got != "11@50000:2" {
 		t.Errorf("made %q", got)
 	}
 }
@@ -97,28 +98,30 @@ func TestMergerResumes(t *testing.T) {
 // The merged packet has the level of its loudest frame and everybody who is heard in it.
 func TestMergedSources(t *testing.T) {
 	var m Merger
+	var merged Merged
 	m.SetFrames(2)
 	a, b := pk(1), pk(2)
 	a.Sources, a.Origin, a.Level = rotunda.SourcesOf(1, 2), 77, 30
 	b.Sources, b.Origin, b.Level = rotunda.SourcesOf(3, 2), 88, 20
-	m.Push(start, a)
-	m.Push(start, b)
-	if p, ok := m.Pop(); !ok || p.Level != 20 || p.Origin != 77 || p.Sources != rotunda.SourcesOf(1, 2, 3) {
-		t.Errorf("%+v %v", p, ok)
+	m.Push(start, &a, &merged)
+	m.Push(start, &b, &merged)
+	if p := merged.Packets(); len(p) != 1 || p[0].Level != 20 || p[0].Origin != 77 || p[0].Sources != rotunda.SourcesOf(1, 2, 3) {
+		t.Errorf("%+v", p)
 	}
 }
 
-// Whatever comes in whatever order, every frame goes out once at most and in order, numbers only grow, and the number of frames to
+// Whatever comes in whatever order, every frame goes out once at most, in order and with its own sound. Numbers only grow, and the number of frames to
 // a group may change at any time. Frames that come in order all go out.
 func TestMergerProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var m Merger
+		var merged Merged
 		inOrder := rapid.Bool().Draw(t, "in order")
 		seq, now := 65000, start
 		var lastNumber uint16
 		var lastFrame, out, in int
 		take := func() {
-			for p, ok := m.Pop(); ok; p, ok = m.Pop() {
+			for _, p := range merged.Packets() {
 				info, err := packet.Parse(p.Payload)
 				if err != nil {
 					t.Fatal(err)
@@ -130,6 +133,11 @@ func TestMergerProperties(t *testing.T) {
 				if first <= lastFrame {
 					t.Fatalf("frame %d after %d", first, lastFrame)
 				}
+				for i, b := range p.Payload[len(p.Payload)-info.Frames:] {
+					if b != byte(first+i) {
+						t.Fatalf("frame %d has the sound of frame %d", byte(first+i), b)
+					}
+				}
 				lastNumber, lastFrame = p.Sequence, first+info.Frames-1
 				out += info.Frames
 			}
@@ -140,7 +148,7 @@ func TestMergerProperties(t *testing.T) {
 			case 0:
 				m.SetFrames(rapid.IntRange(1, 3).Draw(t, "to a group"))
 			case 1:
-				m.Timeout(now)
+				m.Timeout(now, &merged)
 				take()
 			}
 			seq++
@@ -148,11 +156,11 @@ func TestMergerProperties(t *testing.T) {
 			if !inOrder {
 				push += rapid.IntRange(-4, 4).Draw(t, "misorder")
 			}
-			m.Push(now, pk(push))
+			m.Push(now, new(pk(push)), &merged)
 			in++
 			take()
 		}
-		m.Timeout(now.Add(time.Second))
+		m.Timeout(now.Add(time.Second), &merged)
 		take()
 		if inOrder && in != out {
 			t.Fatalf("%d frames in, %d out", in, out)
@@ -162,15 +170,14 @@ func TestMergerProperties(t *testing.T) {
 
 func TestMergerAllocatesNothing(t *testing.T) {
 	var m Merger
+	var merged Merged
 	m.SetFrames(3)
 	p, now := pk(1), start
 	if n := testing.AllocsPerRun(100, func() {
 		now = now.Add(20 * ms)
 		p.Sequence++
 		p.Timestamp += rotunda.FrameTicks
-		m.Push(now, p)
-		for _, ok := m.Pop(); ok; _, ok = m.Pop() {
-		}
+		m.Push(now, &p, &merged)
 	}); n != 0 {
 		t.Errorf("%v allocations a packet", n)
 	}

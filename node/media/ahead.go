@@ -38,6 +38,9 @@ func (r *Room) AppendPath(path []prefetch.Memory) []prefetch.Memory {
 	path = append(path, prefetch.Of(r), prefetch.Slice(r.seats), prefetch.Of(st))
 	r.mu.Lock()
 	path = append(path, prefetch.Slice(r.newer.payload[:cap(r.newer.payload)]))
+	if r.merging {
+		path = append(r.merger.AppendPath(path), prefetch.Of(r.timer))
+	}
 	r.mu.Unlock()
 	if listeners := st.path.Load(); listeners != nil {
 		path = append(path, *listeners...)

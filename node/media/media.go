@@ -37,6 +37,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rotunda/metrics"
+	"rotunda/node/edge"
 )
 
 // Errors that callers tell apart.
@@ -112,6 +113,7 @@ type Server struct {
 	losses                    losses
 	handshakes                handshakes
 	cert                      certificates
+	merged                    sync.Pool // of *edge.Merged
 
 	frames  atomic.Int32 // the fewest frames that share a packet in any room
 	reading atomic.Bool  // datagrams are being handled, and then small rooms' jobs are done
@@ -156,6 +158,7 @@ func New(cfg Config) (*Server, error) {
 		s.logger = slog.New(slog.DiscardHandler)
 	}
 	s.setFrames(1)
+	s.merged.New = func() any { return new(edge.Merged) }
 	s.streams.listener = cfg.TCP
 	s.losses.gauge = s.metrics.EgressLost
 	n := cfg.Shards

@@ -112,21 +112,18 @@ func (r *Room) Program(now time.Time, p *edge.Packet) {
 		r.frames = frames
 		r.changes.Add(1)
 	}
-	begins := r.merge(now, p)
-	r.spread(now, jobFor{room: r, rendition: singleFrames, begins: begins, frames: r.frames}, p)
-	r.again(now, p)
-	r.spreadMerged(now)
+	if r.frames == 1 && r.taken(mergedFrames) == 0 {
+		r.merging = false
+		r.spreadSingle(now, p, true)
+		return
+	}
+	r.merge(now, p)
 }
 
 func (j *job) has() bool { return len(j.payload) > 0 }
 
-// merge gives a packet to the merger if somebody takes merged frames, and sends the group that it completes. begins reports
-// whether the packet begins a group.
-func (r *Room) merge(now time.Time, p *edge.Packet) (begins bool) {
-	if r.frames == 1 && r.taken(mergedFrames) == 0 {
-		r.merging = false
-		return true
-	}
+// merge sends a packet to those who take single frames, and what it completes to those who take merged ones.
+func (r *Room) merge(now time.Time, p *edge.Packet) {
 	if r.merger == nil {
 		r.merger = &edge.Merger{}
 		r.timer = time.AfterFunc(time.Hour, r.timeout)
@@ -135,30 +132,34 @@ func (r *Room) merge(now time.Time, p *edge.Packet) (begins bool) {
 		r.merging = true
 		r.merger.Resume(p.Sequence)
 	}
+	out := r.server.merged.Get().(*edge.Merged)
+	defer r.server.merged.Put(out)
 	r.merger.SetFrames(r.frames)
-	begins = r.merger.Begins(p.Sequence)
-	r.merger.Push(now, *p)
+	begins := r.merger.Begins(p.Sequence)
+	r.merger.Push(now, p, out)
 	if due := r.merger.NextTimeout(); due.IsZero() {
 		r.timer.Stop()
 	} else if begins {
 		r.timer.Reset(due.Sub(now))
 	}
-	if begins { // what comes out now was before it, unless the group is this one packet
-		for m, ok := r.merger.Peek(); ok && int32(m.Timestamp-p.Timestamp) < 0; m, ok = r.merger.Peek() {
-			r.merger.Pop()
-			r.spread(now, jobFor{room: r, rendition: mergedFrames}, &m)
-		}
+	made, older := out.Packets(), 0
+	for begins && older < len(made) && int32(made[older].Timestamp-p.Timestamp) < 0 {
+		older++
 	}
-	return begins
+	r.spreadMerged(now, made[:older]) // the last group goes out before anybody changes their rendition
+	r.spreadSingle(now, p, begins)
+	r.spreadMerged(now, made[older:])
 }
 
-// spreadMerged sends what the merger has completed.
-func (r *Room) spreadMerged(now time.Time) {
-	if !r.merging {
-		return
-	}
-	for m, ok := r.merger.Pop(); ok; m, ok = r.merger.Pop() {
-		r.spread(now, jobFor{room: r, rendition: mergedFrames}, &m)
+// spreadSingle sends a packet to those who take single frames. begins says that it begins a group.
+func (r *Room) spreadSingle(now time.Time, p *edge.Packet, begins bool) {
+	r.spread(now, jobFor{room: r, rendition: singleFrames, begins: begins, frames: r.frames}, p)
+	r.again(now, p)
+}
+
+func (r *Room) spreadMerged(now time.Time, made []edge.Packet) {
+	for i := range made {
+		r.spread(now, jobFor{room: r, rendition: mergedFrames}, &made[i])
 	}
 }
 
@@ -170,8 +171,10 @@ func (r *Room) timeout() {
 	if !r.merging {
 		return
 	}
-	r.merger.Timeout(now)
-	r.spreadMerged(now)
+	out := r.server.merged.Get().(*edge.Merged)
+	defer r.server.merged.Put(out)
+	r.merger.Timeout(now, out)
+	r.spreadMerged(now, out.Packets())
 	if due := r.merger.NextTimeout(); !due.IsZero() {
 		r.timer.Reset(max(due.Sub(now), time.Millisecond))
 	}
