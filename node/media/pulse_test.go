@@ -62,7 +62,8 @@ func TestPulses(t *testing.T) {
 		speaker.n.Hear(false)
 		heard.n.Hear(false)
 		synctest.Wait()
-		counts() // the beginnings, which depend on who came first
+		const most = int(time.Second/(pulseAfter-pulseEarly)) + 1 // if each goes early, with those of others
+		counts()                                                  // the beginnings, which depend on who came first
 		for _, c := range []struct {
 			what string
 			want [4]int // in a second, of one in pulseAfter: 7
@@ -82,7 +83,7 @@ func TestPulses(t *testing.T) {
 			c.does()
 			got := counts()
 			for i, n := range got {
-				if n > c.want[i]+1 || n < c.want[i]-1 || c.want[i] == 0 && n > 0 {
+				if n > most || n < c.want[i]-1 || c.want[i] == 0 && n > 0 {
 					t.Errorf("%s: %d pulses a second, want %d", c.what, got, c.want)
 					break
 				}
