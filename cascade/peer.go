@@ -239,9 +239,12 @@ func (h portHandler) Frame(a wire.Alias, f *rotunda.Frame) {
 	}
 	if drop == "" {
 		s.Aged(rotunda.Micros(time.Now()) - f.Origin)
-		takers = m.forward(s, h.port, f)
-		if w := m.takers[s]; w != nil && !w.working {
-			m.judge(w)
+		m.forward(s, h.port, f)
+		if w := m.takers[s]; w != nil {
+			takers = w.subs
+			if !w.working {
+				m.judge(w)
+			}
 		}
 	}
 	m.mu.Unlock()

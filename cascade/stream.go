@@ -17,7 +17,8 @@ import (
 type Publication struct {
 	m       *Mesh
 	key     relay.Key
-	stream  *relay.Stream // guarded by m.mu; nil once closed
+	stream  *relay.Stream   // guarded by m.mu; nil once closed
+	subs    []*Subscription // those of its want on this node, so that a frame needs no lookup; guarded by m.mu
 	wanted  atomic.Bool
 	changed chan struct{} // capacity 1; never closed
 	onSum   atomic.Pointer[func(sum []byte)]
@@ -41,6 +42,9 @@ func (m *Mesh) Publish(s rotunda.StreamID) (*Publication, error) {
 	}
 	p.wanted.Store(p.stream.Wanted())
 	m.pubs[p.key] = p
+	if w := m.wants[p.key]; w != nil {
+		p.subs = w.subs
+	}
 	return p, nil
 }
 
@@ -63,7 +67,8 @@ func (p *Publication) Write(f *rotunda.Frame) {
 		return
 	}
 	p.m.core.Keep(p.stream, f)
-	takers := p.m.forward(p.stream, 0, f)
+	p.m.forward(p.stream, 0, f)
+	takers := p.subs
 	p.m.mu.Unlock()
 	for _, s := range takers {
 		s.take(f)
@@ -74,12 +79,9 @@ func (p *Publication) Write(f *rotunda.Frame) {
 func (p *Publication) AppendPath(path []prefetch.Memory) []prefetch.Memory {
 	p.m.mu.Lock()
 	defer p.m.mu.Unlock()
-	path = append(path, prefetch.Of(p), prefetch.Of(p.stream))
-	if w := p.m.takers[p.stream]; w != nil {
-		path = append(path, prefetch.Of(&w.subs), prefetch.Slice(w.subs))
-		for _, s := range w.subs {
-			path = append(path, prefetch.Of(s), prefetch.Closure(s.sink))
-		}
+	path = append(path, prefetch.Of(p), prefetch.Of(p.stream), prefetch.Slice(p.subs))
+	for _, s := range p.subs {
+		path = append(path, prefetch.Of(s), prefetch.Closure(s.sink))
 	}
 	return path
 }
@@ -176,9 +178,17 @@ func (m *Mesh) Subscribe(s rotunda.StreamID, origin rotunda.NodeID, sink func(*r
 			m.planAt(w, time.Time{})
 		}
 	}
-	w.subs = append(slices.Clip(w.subs), sub)
+	m.setSubs(w, append(slices.Clip(w.subs), sub))
 	m.reconsider(w)
 	return sub, nil
+}
+
+// setSubs replaces the subscriptions of a stream. The caller holds m.mu.
+func (m *Mesh) setSubs(w *want, subs []*Subscription) {
+	w.subs = subs
+	if p := m.pubs[w.key]; p != nil {
+		p.subs = subs
+	}
 }
 
 // take gives one frame to the sink.
@@ -203,7 +213,7 @@ func (s *Subscription) Close() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	w := m.wants[s.key]
-	w.subs = slices.DeleteFunc(slices.Clone(w.subs), func(x *Subscription) bool { return x == s })
+	m.setSubs(w, slices.DeleteFunc(slices.Clone(w.subs), func(x *Subscription) bool { return x == s }))
 	if t := m.trees[s.key]; t != nil && t.reporter == s {
 		t.report(nil, nil)
 	}
@@ -228,17 +238,13 @@ func (m *Mesh) reconsider(w *want) {
 }
 
 // forward queues f for all peers that take the stream, but not for the one it came from, which takes it by this way as well
-// as by another; and returns who takes it here. Called with m.mu held.
-func (m *Mesh) forward(s *relay.Stream, from relay.Port, f *rotunda.Frame) []*Subscription {
+// as by another. Called with m.mu held.
+func (m *Mesh) forward(s *relay.Stream, from relay.Port, f *rotunda.Frame) {
 	for _, o := range s.Outs() {
 		if l := m.ports[o.Port]; l != nil && o.Port != from {
 			l.Send(o.Alias, f)
 		}
 	}
-	if w := m.takers[s]; w != nil {
-		return w.subs
-	}
-	return nil
 }
 
 func (m *Mesh) dropped(reason string) { m.metrics.CascadeDropped.With(reason).Inc() }
