@@ -77,6 +77,32 @@ func TestWhatIsInTheLog(t *testing.T) {
 	})
 }
 
+func TestPlacementsChangeWithPhasesAndHomes(t *testing.T) {
+	bubble(t, func(t *testing.T, log *faulty) {
+		one, two := start(t, log, "n1"), start(t, log, "n2")
+		synctest.Wait()
+		var id rotunda.RoomID
+		for _, c := range []struct {
+			name string
+			do   func()
+			want bool
+		}{
+			{"a room opens", func() { id = one.create("Talk") }, true},
+			{"it is refreshed", func() { one.do(id, ada, room.Refresh{}) }, false},
+			{"it gets a standby", func() { one.do(id, room.Actor{System: true}, room.StandBy{Node: "n2", By: "n1"}) }, true},
+			{"the standby takes over", func() { one.do(id, room.Actor{System: true}, room.HandOver{By: "n1"}) }, true},
+			{"it ends", func() { one.do(id, ada, room.End{}) }, true},
+		} {
+			here, there := one.Placements(), two.Placements()
+			c.do()
+			synctest.Wait()
+			if here, there := one.Placements() != here, two.Placements() != there; here != c.want || there != c.want {
+				t.Errorf("%s: a change at this node %v and at the other %v, want %v", c.name, here, there, c.want)
+			}
+		}
+	})
+}
+
 func TestDirectory(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		one, two := start(t, log, "n1"), start(t, log, "n2")

@@ -23,6 +23,7 @@ type directory struct {
 	mu      sync.Mutex // guards the rest
 	rooms   map[rotunda.RoomID]*lobby.Entry
 	shelves map[room.Phase]*lobby.Shelf // "": of all rooms
+	placed  uint64                      // see Placements
 }
 
 // phases are those of rooms.
@@ -88,6 +89,15 @@ func (c *Control) Room(id rotunda.RoomID) (s Summary, ok bool) {
 // channel is always the same and never closed.
 func (c *Control) RoomsChanged() <-chan struct{} { return c.directory.changed }
 
+// Placements returns a number that changes when a room is listed, is unlisted, or gets another phase, home or standby. Most changes of the
+// list are none of these.
+func (c *Control) Placements() uint64 {
+	d := &c.directory
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.placed
+}
+
 // keepDirectory watches the heads of all rooms.
 func (c *Control) keepDirectory(ctx context.Context) error {
 	for {
@@ -133,6 +143,7 @@ func (d *directory) take(c *Control, reset bool, heads []eventlog.Head) {
 	many := reset || old == nil || len(heads) > manyHeads
 	if reset || old == nil {
 		d.rooms = make(map[rotunda.RoomID]*lobby.Entry, len(heads))
+		d.placed++
 	}
 	for _, s := range summaries {
 		e := old[s.ID]
@@ -170,6 +181,9 @@ func (d *directory) note(c *Control, s Summary) {
 
 // put replaces one room's entry; nil: it is not listed any more. Without shelve the caller makes the shelves anew. The caller holds d.mu.
 func (d *directory) put(id rotunda.RoomID, e *lobby.Entry, shelve bool) {
+	if was := d.rooms[id]; was == nil || e == nil || was.State != e.State || was.Home != e.Home || was.Standby != e.Standby {
+		d.placed++
+	}
 	if shelve {
 		for _, s := range d.shelves {
 			s.Replace(d.rooms[id], e)

@@ -26,10 +26,12 @@ type follower struct {
 	// guarded by Control.mu
 	users     int
 	idleSince time.Time
-	reads     bool               // Control.follow runs, or is about to
-	missed    bool               // the log may have more than it has read
-	read      time.Time          // when it was done last
-	ticked    time.Time          // when this node last did what was due
+	reads     bool        // Control.follow runs, or is about to
+	missed    bool        // the log may have more than it has read
+	read      time.Time   // when it was done last
+	ticked    time.Time   // when this node last did what was due
+	dueIn     *room.State // the state whose deadline is dueAt
+	dueAt     time.Time
 	audited   time.Time          // when this node last compared the log with its copy
 	ctx       context.Context    // of what is done for it; nil before Run has begun with it
 	cancel    context.CancelFunc // of ctx

@@ -98,12 +98,12 @@ func (c *Control) due() []rotunda.RoomID {
 	return out
 }
 
-// deadline is that of the newest state; zero where there is none yet.
+// deadline returns that of the newest state, or zero if there is none yet. It works each state's out once. The caller holds Control.mu.
 func (f *follower) deadline() time.Time {
-	if s, _ := f.current(); s != nil {
-		return s.Deadline()
+	if s, _ := f.current(); s != nil && s != f.dueIn {
+		f.dueIn, f.dueAt = s, s.Deadline()
 	}
-	return time.Time{}
+	return f.dueAt
 }
 
 // home is that of the newest state; empty where there is none yet.

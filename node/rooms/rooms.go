@@ -21,7 +21,6 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/control"
-	"rotunda/control/lobby"
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/control/token"
@@ -223,8 +222,12 @@ func (rs *Rooms) recoverRoom(ctx context.Context, s control.Summary) error {
 func (rs *Rooms) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return rs.clocks.run(ctx) })
+	var seen uint64
 	for {
-		rs.keepHomes()
+		if placed := rs.cfg.Control.Placements(); placed != seen {
+			seen = placed
+			rs.keepHomes()
+		}
 		select {
 		case <-ctx.Done():
 			return g.Wait()
@@ -233,28 +236,9 @@ func (rs *Rooms) Run(ctx context.Context) error {
 	}
 }
 
-// knows reports whether nothing has changed in which rooms this node is home or standby of: the list changes many times a second, mostly by something else.
-func (rs *Rooms) knows(live []*lobby.Entry) bool {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	known := 0
-	for _, s := range live {
-		if s.Home != rs.cfg.Node && s.Standby != rs.cfg.Node {
-			continue
-		}
-		if home, held := rs.homes[s.ID]; !held || home != (s.Home == rs.cfg.Node) {
-			return false
-		}
-		known++
-	}
-	return known == len(rs.homes)
-}
-
+// keepHomes holds the rooms whose home or standby this node is, and releases the others.
 func (rs *Rooms) keepHomes() {
 	live := rs.cfg.Control.List(room.Live)
-	if rs.knows(live.Entries()) {
-		return
-	}
 	mine := map[rotunda.RoomID]bool{}
 	for _, s := range live.Entries() {
 		if s.Home == rs.cfg.Node || s.Standby == rs.cfg.Node {
