@@ -2,7 +2,4 @@
 
 package prefetch
 
-import "unsafe"
-
-//go:noescape
-func fetch(p unsafe.Pointer, n uintptr)
+func fetch(p, n uintptr)

@@ -2,6 +2,4 @@
 
 package prefetch
 
-import "unsafe"
-
-func fetch(unsafe.Pointer, uintptr) {}
+func fetch(_, _ uintptr) {}

@@ -7,11 +7,24 @@ import (
 	"unsafe"
 )
 
-// Memory is a piece of memory that can be asked for. The zero value is none.
-type Memory struct {
-	at   unsafe.Pointer
-	size uintptr
+// Memory is a run of cache lines that can be prefetched, 63 at most. The zero value is none.
+//
+// It is one word: the address of the first line, and the number of lines in its low bits. The garbage collector does not see it, so it keeps
+// nothing alive. That is safe, because a prefetch of any address has no effect but on the cache.
+type Memory struct{ word uintptr }
+
+// line is the length of a cache line, in bytes.
+const line = 64
+
+func linesOf(p unsafe.Pointer, bytes uintptr) Memory {
+	if p == nil || bytes == 0 {
+		return Memory{}
+	}
+	before := uintptr(p) % line
+	return Memory{uintptr(p) - before + min((before+bytes+line-1)/line, line-1)}
 }
+
+func (m Memory) bytes() uintptr { return m.word % line * line }
 
 // Of is the memory of what p points to, and of nothing that it refers to. It is none of what is no pointer.
 func Of(p any) Memory {
@@ -19,32 +32,32 @@ func Of(p any) Memory {
 	if v.Kind() != reflect.Pointer || v.IsNil() {
 		return Memory{}
 	}
-	return Memory{v.UnsafePointer(), v.Type().Elem().Size()}
+	return linesOf(v.UnsafePointer(), v.Type().Elem().Size())
 }
 
 // Part is the first bytes of what p points to.
-func Part[T any](p *T, bytes uintptr) Memory { return Memory{unsafe.Pointer(p), bytes} }
+func Part[T any](p *T, bytes uintptr) Memory { return linesOf(unsafe.Pointer(p), bytes) }
 
 // Slice is the memory of the elements of s.
 func Slice[T any](s []T) Memory {
-	return Memory{unsafe.Pointer(unsafe.SliceData(s)), uintptr(len(s)) * unsafe.Sizeof(s[0])}
+	return linesOf(unsafe.Pointer(unsafe.SliceData(s)), uintptr(len(s))*unsafe.Sizeof(s[0]))
 }
+
+// closureBytes covers the address of the code and five captured words.
+const closureBytes = 48
 
 // Closure is the memory that a call of the function f reads first: the address of its code, and the first variables that it has captured.
 func Closure[F any](f F) Memory {
 	if reflect.TypeFor[F]().Kind() != reflect.Func {
 		return Memory{}
 	}
-	if at := *(*unsafe.Pointer)(unsafe.Pointer(&f)); at != nil {
-		return Memory{at, 1}
-	}
-	return Memory{}
+	return linesOf(*(*unsafe.Pointer)(unsafe.Pointer(&f)), closureBytes)
 }
 
 // Fetch has the processor fetch it and does not wait.
 func (m Memory) Fetch() {
-	if m.size > 0 {
-		fetch(m.at, m.size)
+	if m.word != 0 {
+		fetch(m.word&^(line-1), m.bytes())
 	}
 }
 
@@ -54,6 +67,6 @@ func Fetch[T any](p *T) { First(p, unsafe.Sizeof(*p)) }
 // First does so with the first bytes of what p points to.
 func First[T any](p *T, bytes uintptr) {
 	if p != nil {
-		fetch(unsafe.Pointer(p), bytes)
+		fetch(uintptr(unsafe.Pointer(p)), bytes)
 	}
 }

@@ -1,6 +1,6 @@
 #include "textflag.h"
 
-// func fetch(p unsafe.Pointer, n uintptr)
+// func fetch(p, n uintptr)
 TEXT ·fetch(SB), NOSPLIT, $0-16
 	MOVD p+0(FP), R0
 	MOVD n+8(FP), R1

@@ -4,8 +4,10 @@ import (
 	"encoding/binary"
 	"slices"
 	"time"
+	"unsafe"
 
 	"rotunda"
+	"rotunda/prefetch"
 )
 
 // RewindMax is how much of a program a Ring keeps.
@@ -27,9 +29,10 @@ const withheldFor = time.Second
 // Ring keeps the packets of a room's program of the last minute, for those who missed some. The zero value is empty. It grows to
 // at most RingBytesMax, and then allocates nothing.
 type Ring struct {
-	pieces   [piecesMax]piece
-	next     uint64 // number of the piece that will be begun next; n is in pieces[n % piecesMax]
+	next     uint64 // number of the piece that will be begun next
 	withheld []withheld
+	open     piece            // the newest; it lies here so that Push need not search the array
+	pieces   [piecesMax]piece // the others: n is in pieces[n % piecesMax]
 }
 
 // piece is the packets that came within a second.
@@ -86,13 +89,22 @@ func (r *Ring) newest() *piece {
 	if r.next == 0 {
 		return nil
 	}
-	return &r.pieces[(r.next-1)%uint64(piecesMax)]
+	return &r.open
+}
+
+// AppendPath appends the memory that Push reads.
+func (r *Ring) AppendPath(path []prefetch.Memory) []prefetch.Memory {
+	return append(path, prefetch.Part(r, unsafe.Offsetof(r.pieces)))
 }
 
 func (r *Ring) begin(now time.Time) *piece {
-	q := &r.pieces[r.next%uint64(piecesMax)]
-	if before := r.newest(); before != nil && q.bytes == nil { // this second is like the last one
-		q.entries, q.bytes = make([]entry, 0, len(before.entries)+2), make([]byte, 0, len(before.bytes)*9/8)
+	q := &r.open
+	if before := *q; r.next > 0 {
+		oldest := &r.pieces[r.next%uint64(piecesMax)]
+		r.pieces[(r.next-1)%uint64(piecesMax)], *q, *oldest = before, *oldest, piece{}
+		if q.bytes == nil { // this second is like the last one
+			q.entries, q.bytes = make([]entry, 0, len(before.entries)+2), make([]byte, 0, len(before.bytes)*9/8)
+		}
 	}
 	q.begun, q.entries, q.bytes = now, q.entries[:0], q.bytes[:0]
 	r.next++
@@ -117,11 +129,15 @@ func (r *Ring) keptOut(now time.Time, sources *rotunda.Sources) bool {
 func (r *Ring) Withhold(now time.Time, ssrc rotunda.SSRC) {
 	r.withheld = slices.DeleteFunc(r.withheld, func(w withheld) bool { return now.After(w.until) })
 	r.withheld = append(r.withheld, withheld{ssrc, now.Add(withheldFor)})
+	r.open.withhold(ssrc)
 	for i := range r.pieces {
-		q := &r.pieces[i]
-		for j := range q.entries {
-			q.entries[j].withhold(q.bytes, ssrc)
-		}
+		r.pieces[i].withhold(ssrc)
+	}
+}
+
+func (q *piece) withhold(ssrc rotunda.SSRC) {
+	for i := range q.entries {
+		q.entries[i].withhold(q.bytes, ssrc)
 	}
 }
 
@@ -147,6 +163,9 @@ func (r *Ring) Read(kept []Kept, n uint64, since time.Time) (_ []Kept, next uint
 		return kept, n, false
 	}
 	q := &r.pieces[n%uint64(piecesMax)]
+	if n == r.next-1 {
+		q = &r.open
+	}
 	copied := slices.Clone(q.bytes)
 	for _, e := range q.entries {
 		at := q.begun.Add(time.Duration(e.after) * time.Millisecond)

@@ -67,8 +67,8 @@ func TestRingIsBounded(t *testing.T) {
 		push(i)
 	}
 	size, i := 0, 100_000
-	for j := range r.pieces {
-		size += cap(r.pieces[j].bytes) + cap(r.pieces[j].entries)*32
+	for _, q := range append(r.pieces[:], r.open) {
+		size += cap(q.bytes) + cap(q.entries)*32
 	}
 	if size > RingBytesMax {
 		t.Errorf("a ring takes %d bytes, want at most %d", size, RingBytesMax)
@@ -112,9 +112,9 @@ func TestRingWithholds(t *testing.T) {
 	if want := 300 - 25 - 13; n != want { // of the 51 packets until the end of that second 13
 		t.Errorf("%d packets handed out, want %d", n, want)
 	}
-	for i := range r.pieces {
-		for _, e := range r.pieces[i].entries {
-			if b := r.pieces[i].bytes[int(e.start)+8:]; e.length == 0 && !bytes.Equal(b[:13], make([]byte, 13)) {
+	for _, q := range append(r.pieces[:], r.open) {
+		for _, e := range q.entries {
+			if b := q.bytes[int(e.start)+8:]; e.length == 0 && !bytes.Equal(b[:13], make([]byte, 13)) {
 				t.Errorf("withheld sound is still in memory: %q", b[:13])
 			}
 		}

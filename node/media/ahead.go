@@ -1,6 +1,7 @@
 package media
 
 import (
+	"slices"
 	"unsafe"
 
 	"rotunda/prefetch"
@@ -8,7 +9,7 @@ import (
 
 // A path lists the objects that a speaker's packet touches on its way to the listeners of a small room. Among hundreds of rooms none of them stays
 // in a cache from one packet to the next. The reader prefetches them all at once, so the processor does not wait for each in turn.
-// An outdated path costs time and nothing else.
+// An outdated path costs time and nothing else. A path ends at its first zero value.
 type path [PathMax]prefetch.Memory
 
 // PathMax bounds the objects that are prefetched for a packet.
@@ -26,7 +27,12 @@ func (n *Session) SetPath(sink []prefetch.Memory) {
 		own = n.mic.audio.AppendPath(own)
 	}
 	n.mu.Unlock()
-	copy(p[len(own):], sink)
+	rest := p[len(own):]
+	for _, m := range sink {
+		if m != (prefetch.Memory{}) && len(rest) > 0 {
+			rest[0], rest = m, rest[1:]
+		}
+	}
 	if old := n.path.Load(); old == nil || *old != p {
 		n.path.Store(new(p))
 	}
@@ -37,32 +43,43 @@ func (r *Room) AppendPath(path []prefetch.Memory) []prefetch.Memory {
 	st := r.seats[r.home]
 	path = append(path, prefetch.Of(r), prefetch.Slice(r.seats), prefetch.Of(st))
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	path = append(path, prefetch.Slice(r.newer.payload[:cap(r.newer.payload)]))
 	if r.merging {
 		path = append(r.merger.AppendPath(path), prefetch.Of(r.timer))
 	}
-	r.mu.Unlock()
-	if listeners := st.path.Load(); listeners != nil {
-		path = append(path, *listeners...)
+	if listeners := st.paths[singleFrames].Load(); listeners != nil {
+		path = append(path, listeners[:slices.Index(listeners[:], prefetch.Memory{})]...)
 	}
 	return path
 }
 
-// notePath publishes the listeners' part of the path. The shard calls it after a change of the lists.
-func (st *seats) notePath() {
-	list := st.lists[singleFrames]
-	if len(list) == 0 || len(list) > pathListeners {
-		st.path.Store(nil)
+// listenersPath is the memory that a packet touches for the listeners of one rendition. A zero value follows the last object.
+type listenersPath [1 + 4*pathListeners + 1]prefetch.Memory
+
+// notePath publishes the listeners' part of the path. The shard calls it after a change of their list.
+func (st *seats) notePath(what rendition) {
+	list := st.lists[what]
+	if what == undecided || len(list) == 0 || len(list) > pathListeners {
+		st.paths[what].Store(nil)
 		return
 	}
-	path := []prefetch.Memory{prefetch.Slice(list)}
+	all := new(listenersPath)
+	path := append(all[:0], prefetch.Slice(list))
 	for _, n := range list {
-		path = append(path, prefetch.Part(n, unsafe.Sizeof(outlet{})), prefetch.Of(n.to.Load()))
-		if n.sender != nil {
-			path = n.sender.AppendPath(path)
+		path = append(path, prefetch.Part(n, unsafe.Sizeof(outlet{})))
+		if to := n.to.Load(); to != nil && n.sender != nil {
+			path = n.sender.AppendPath(append(path, prefetch.Of(to)))
 		}
 	}
-	st.path.Store(&path)
+	st.paths[what].Store(all)
+}
+
+// fetchMerged prefetches the listeners of merged frames. Most packets do not reach them, so they are not on a speaker's path.
+func (r *Room) fetchMerged() {
+	if listeners := r.seats[r.home].paths[mergedFrames].Load(); listeners != nil {
+		fetch(listeners[:])
+	}
 }
 
 // findPaths sets the path of each datagram that a speaker sent. Each loop prefetches what the next one reads.
@@ -88,10 +105,17 @@ func (s *Server) findPaths(batch []datagram) {
 
 // fetch prefetches the objects of p, which may be nil.
 func (p *path) fetch() {
-	if p == nil {
-		return
+	if p != nil {
+		fetch(p[:])
 	}
-	for i := range p {
-		p[i].Fetch()
+}
+
+// fetch prefetches objects up to the first zero value.
+func fetch(objects []prefetch.Memory) {
+	for _, m := range objects {
+		if m == (prefetch.Memory{}) {
+			return
+		}
+		m.Fetch()
 	}
 }

@@ -1,7 +1,6 @@
 package media
 
 import (
-	"slices"
 	"time"
 
 	"rotunda/node/media/rtp"
@@ -17,10 +16,34 @@ const pulseEarly = 20 * time.Millisecond
 // pulses are the sessions that a shard owes signs of life. The shard makes them itself between its jobs, so a node whose media
 // stand still sends none. Only the shard's goroutine uses it.
 type pulses struct {
-	seats    []*seats   // listeners of rooms' programs; empty ones are removed when met
-	sessions []*Session // other sessions; ended ones are removed when met
+	seats    []owed[*seats]   // listeners of rooms' programs; empty ones are removed when met
+	sessions []owed[*Session] // other sessions; ended ones are removed when met
 	timer    *time.Timer
 	armed    bool
+}
+
+// owed says who may need a pulse, and from when. Until then the shard does not touch their memory.
+type owed[T any] struct {
+	to  T
+	due time.Time
+}
+
+// visit calls pulse for the entries that are due. pulse returns when its argument last got something, and whether it stays in the list. visit
+// returns the list, and the earliest time that is due, at most next.
+func visit[T any](list []owed[T], now, next time.Time, pulse func(T) (sentAt time.Time, stays bool)) ([]owed[T], time.Time) {
+	kept, soon := list[:0], now.Add(pulseEarly)
+	for _, o := range list {
+		if !o.due.After(soon) {
+			sentAt, stays := pulse(o.to)
+			if !stays {
+				continue
+			}
+			o.due = sentAt.Add(pulseAfter)
+		}
+		kept, next = append(kept, o), sooner(next, o.due)
+	}
+	clear(list[len(kept):])
+	return kept, next
 }
 
 func newPulses() pulses {
@@ -33,7 +56,7 @@ func newPulses() pulses {
 func (p *pulses) among(st *seats) {
 	if !st.pulsed {
 		st.pulsed = true
-		p.seats = append(p.seats, st)
+		p.seats = append(p.seats, owed[*seats]{to: st})
 	}
 }
 
@@ -41,7 +64,7 @@ func (p *pulses) among(st *seats) {
 func (p *pulses) apart(n *Session) {
 	if !n.pulsed {
 		n.pulsed = true
-		p.sessions = append(p.sessions, n)
+		p.sessions = append(p.sessions, owed[*Session]{to: n})
 	}
 }
 
@@ -49,12 +72,9 @@ func (p *pulses) apart(n *Session) {
 func (sh *shard) pulse(now time.Time) {
 	p := &sh.pulses
 	next := now.Add(pulseAfter)
-	p.seats = slices.DeleteFunc(p.seats, func(st *seats) bool {
+	p.seats, next = visit(p.seats, now, next, func(st *seats) (time.Time, bool) {
 		st.pulsed = st.any()
-		if !st.pulsed {
-			return true
-		}
-		if now.Sub(st.sentAt) >= pulseAfter-pulseEarly {
+		if st.pulsed && now.Sub(st.sentAt) >= pulseAfter-pulseEarly {
 			st.sentAt = now
 			for _, list := range st.lists {
 				for _, n := range list {
@@ -62,20 +82,15 @@ func (sh *shard) pulse(now time.Time) {
 				}
 			}
 		}
-		next = sooner(next, st.sentAt.Add(pulseAfter))
-		return false
+		return st.sentAt, st.pulsed
 	})
-	p.sessions = slices.DeleteFunc(p.sessions, func(n *Session) bool {
+	p.sessions, next = visit(p.sessions, now, next, func(n *Session) (time.Time, bool) {
 		n.pulsed = n.sender != nil && !n.hears && !n.ended.Load()
-		if !n.pulsed {
-			return true
-		}
-		if now.Sub(n.sentAt) >= pulseAfter-pulseEarly {
+		if n.pulsed && now.Sub(n.sentAt) >= pulseAfter-pulseEarly {
 			n.sentAt = now
 			sh.pulseOf(now, n)
 		}
-		next = sooner(next, n.sentAt.Add(pulseAfter))
-		return false
+		return n.sentAt, n.pulsed
 	})
 	sh.flush()
 	if len(p.seats)+len(p.sessions) > 0 {

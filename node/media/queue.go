@@ -5,7 +5,6 @@ import (
 
 	"rotunda"
 	"rotunda/node/edge"
-	"rotunda/prefetch"
 )
 
 // queueMin is how many jobs may wait for a shard at first, and queueMax at most: a tenth of a second of a thousand rooms. A shard waits for the
@@ -95,36 +94,4 @@ func (q *queue) pop(j *job) (ok bool) {
 		q.head = 0
 	}
 	return true
-}
-
-// recentLen is how many packets of a series can be resent: 640 ms of single frames.
-const recentLen = 32
-
-// recent is the newest packets of one series. The zero value is empty.
-type recent struct{ jobs *[recentLen]job }
-
-// fetch prefetches the slot that put will fill.
-func (r *recent) fetch(j *job) {
-	if r.jobs != nil {
-		prefetch.Fetch(&r.jobs[j.sequence%recentLen])
-	}
-}
-
-func (r *recent) put(j *job) {
-	if r.jobs == nil {
-		r.jobs = new([recentLen]job)
-	}
-	r.jobs[j.sequence%recentLen].copyFrom(j)
-}
-
-// find returns the packet with that number, or nil if it is not kept.
-func (r *recent) find(sequence uint16) *job {
-	if r.jobs == nil {
-		return nil
-	}
-	j := &r.jobs[sequence%recentLen]
-	if j.sequence != sequence || len(j.payload) == 0 {
-		return nil
-	}
-	return j
 }

@@ -9,7 +9,6 @@ import (
 	"rotunda"
 	"rotunda/node/edge"
 	"rotunda/node/media/rtp"
-	"rotunda/prefetch"
 )
 
 // rendition is the form in which a session receives a room's program.
@@ -143,6 +142,9 @@ func (r *Room) merge(now time.Time, p *edge.Packet) {
 		r.timer.Reset(due.Sub(now))
 	}
 	made, older := out.Packets(), 0
+	if len(made) > 0 {
+		r.fetchMerged()
+	}
 	for begins && older < len(made) && int32(made[older].Timestamp-p.Timestamp) < 0 {
 		older++
 	}
@@ -180,23 +182,28 @@ func (r *Room) timeout() {
 	}
 }
 
-// again sends the packet, with the ones before it repeated, to listeners who lose packets.
+// again sends the packet, with the ones before it repeated, to listeners who lose packets. It keeps no frames while nobody needs them.
 func (r *Room) again(now time.Time, p *edge.Packet) {
-	if r.taken(redundant) > 0 || r.unsettled() {
-		var blocks [rtp.BlocksMax]rtp.Block
-		n := 0
+	if r.taken(redundant) == 0 && !r.unsettled() {
 		for i := range r.earlier {
-			e := &r.earlier[i]
-			if age := p.Timestamp - e.timestamp; len(e.payload) > 0 && age > 0 && age <= 3*rtp.BlocksMax*rotunda.FrameTicks {
-				blocks[n] = rtp.Block{Age: age, Payload: e.payload}
-				n++
-			}
+			r.earlier[i].payload = r.earlier[i].payload[:0]
 		}
-		more := *p
-		r.buf = rtp.AppendRedundant(r.buf[:0], opusUsual, blocks[:n], p.Payload)
-		more.Payload = r.buf
-		r.spread(now, jobFor{room: r, rendition: redundant}, &more)
+		return
 	}
+	var blocks [rtp.BlocksMax]rtp.Block
+	n := 0
+	for i := range r.earlier {
+		e := &r.earlier[i]
+		if age := p.Timestamp - e.timestamp; len(e.payload) > 0 && age > 0 && age <= 3*rtp.BlocksMax*rotunda.FrameTicks {
+			blocks[n] = rtp.Block{Age: age, Payload: e.payload}
+			n++
+		}
+	}
+	more := *p
+	r.buf = rtp.AppendRedundant(r.buf[:0], opusUsual, blocks[:n], p.Payload)
+	more.Payload = r.buf
+	r.spread(now, jobFor{room: r, rendition: redundant}, &more)
+
 	first := r.earlier[0].payload
 	copy(r.earlier[:], r.earlier[1:])
 	r.earlier[rtp.BlocksMax-1] = earlier{p.Timestamp, append(first[:0], p.Payload...)}
@@ -249,9 +256,9 @@ type seats struct {
 	sentAt time.Time // when they last got something
 	pulsed bool      // is among the shard's pulses
 
-	counts [renditions]atomic.Int32          // lengths of the lists
-	seen   atomic.Uint32                     // changes at the last reseating
-	path   atomic.Pointer[[]prefetch.Memory] // see notePath
+	counts [renditions]atomic.Int32                  // lengths of the lists
+	seen   atomic.Uint32                             // changes at the last reseating
+	paths  [renditions]atomic.Pointer[listenersPath] // see notePath
 }
 
 // changes counts the changes after which a listener may take another rendition.
@@ -269,7 +276,7 @@ func (st *seats) put(n *Session, what rendition) {
 	n.takes, n.place = what, len(st.lists[what])
 	st.lists[what] = append(st.lists[what], n)
 	st.counts[what].Add(1)
-	st.notePath()
+	st.notePath(what)
 }
 
 func (st *seats) remove(n *Session) {
@@ -286,7 +293,7 @@ func (st *seats) take(n *Session) {
 	list[len(list)-1] = nil
 	st.lists[n.takes] = list[:len(list)-1]
 	st.counts[n.takes].Add(-1)
-	st.notePath()
+	st.notePath(n.takes)
 }
 
 func (st *seats) unsettled() bool {

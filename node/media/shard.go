@@ -451,11 +451,11 @@ func (sh *shard) again(n *Session, index int, m rtp.Missing) {
 		if int16(sequence-t.series) < 0 || maker == separately {
 			continue // it was another packet, and would not be the same to the bit
 		}
-		j := n.seats.recent[maker.Series].find(theirs)
-		if j == nil {
+		j, ok := n.seats.recent[maker.Series].find(theirs)
+		if !ok {
 			continue
 		}
-		h := t.header(j, sequence, j.timestamp+later)
+		h := t.header(&j, sequence, j.timestamp+later)
 		head := sh.head[:h.Put(sh.head[:])]
 		if b := n.sender.AgainRTP(sh.batch.slots[sh.batch.n][:], head, j.payload, &t.sent); b != nil {
 			sh.media++

@@ -245,7 +245,7 @@ func (m *Mixer) AppendPath(path []prefetch.Memory, ssrc rotunda.SSRC) []prefetch
 		return path
 	}
 	s := m.speakers[i]
-	return append(path, prefetch.Part(m, unsafe.Offsetof(m.solo)+unsafe.Offsetof(m.solo.past)), prefetch.Of(&m.speakers[i]),
+	return append(path, prefetch.Part(m, unsafe.Offsetof(m.solo)+unsafe.Offsetof(m.solo.past)), prefetch.Of(&m.speakers[i]), prefetch.Closure(m.out),
 		prefetch.Part(s, unsafe.Offsetof(s.primer)), prefetch.Part(s.jit, jitter.PassedBytes))
 }
 

@@ -16,12 +16,13 @@ func (r *server) lookAhead() {
 		if session == nil || pub == nil {
 			continue
 		}
-		path := append(make([]prefetch.Memory, 0, media.PathMax), prefetch.Of(m), prefetch.Of(m.gate))
+		path := append(make([]prefetch.Memory, 0, media.PathMax), prefetch.Of(m))
 		path = pub.AppendPath(path)
 		if r.home != nil && len(r.listen) > 0 {
 			a := r.audience
-			path = append(r.home.appendPath(path, m), prefetch.Of(&r.audience), prefetch.Of(a), prefetch.Of(a.program))
+			path = append(r.home.appendPath(path, m), prefetch.Of(a))
 			path = r.fan.AppendPath(append(path, prefetch.Of(a.plain), prefetch.Of(a.enforced)))
+			path = a.tape.appendPath(path)
 		}
 		session.SetPath(path)
 	}
@@ -36,7 +37,7 @@ func (h *home) appendPath(path []prefetch.Memory, m *mic) []prefetch.Memory {
 			continue
 		}
 		p.voice.mu.Lock()
-		path = append(path, prefetch.Closure(h.pulls.tap), prefetch.Of(p.voice), prefetch.Closure(p.voice.seam.Pass), prefetch.Of(h))
+		path = append(path, prefetch.Closure(h.pulls.tap), prefetch.Closure(h.pulls.sink), prefetch.Of(p.voice), prefetch.Closure(p.voice.seam.Pass), prefetch.Of(h))
 		p.voice.mu.Unlock()
 		h.mixMu.Lock()
 		path = h.mixer.AppendPath(path, p.SSRC)

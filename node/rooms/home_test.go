@@ -185,7 +185,7 @@ func TestNodeVouchesForAnEpoch(t *testing.T) {
 	before := a.do(r, "", room.StandBy{Node: "elsewhere", By: self})
 	a.do(r, "", room.StandBy{By: self})
 	unknown := before.Standby.Epoch
-	r.audience.frame(duty.Pull{Stream: rotunda.StreamID{Room: r.id, Track: rotunda.Program, Epoch: unknown}, Origin: "elsewhere"}, &rotunda.Frame{Seq: 1, Payload: []byte{0xf8, 0xff, 0xfe}}) // 20 ms of silence
+	r.audience.frame(unknown, "elsewhere", &rotunda.Frame{Seq: 1, Payload: []byte{0xf8, 0xff, 0xfe}}) // 20 ms of silence
 	if heard(unknown)() {
 		t.Fatal("the other program is not heard, so this shows nothing")
 	}

@@ -25,14 +25,14 @@ type mic struct {
 	mu      sync.Mutex // guards what follows; taken for each packet
 	session *media.Session
 	epoch   rotunda.Epoch // 0 until the log assigns one
-	gate    *ingest.Gate
+	gate    ingest.Gate
 	pub     *cascade.Publication // nil until the log knows the session
 	last    time.Time            // when a packet was last forwarded
 	frame   rotunda.Frame        // the one under way: here it costs no memory of its own
 }
 
 func newMic(user rotunda.UserID, m *metrics.Set) *mic {
-	return &mic{user: user, metrics: m, gate: ingest.New(ingest.Config{Reduce: new(opus.Reducer).Reduce})}
+	return &mic{user: user, metrics: m, gate: *ingest.New(ingest.Config{Reduce: new(opus.Reducer).Reduce})}
 }
 
 func (m *mic) duty() duty.Mic { return duty.Mic{User: m.user, Epoch: m.epoch} }

@@ -125,7 +125,7 @@ type audience struct {
 	tape     tape
 
 	mu      sync.Mutex          // guards what follows
-	program *edge.Program       // makes one packet for all
+	program edge.Program        // makes one packet for all
 	packet  edge.Packet         // the one under way: here it costs no memory of its own
 	epoch   rotunda.Epoch       // of the last frame
 	origin  rotunda.NodeID      // the node that sent it
@@ -135,7 +135,7 @@ type audience struct {
 }
 
 func newAudience(m *metrics.Set, fan fanOut, sequence uint16, timestamp uint32) *audience {
-	a := &audience{metrics: m, fan: fan, plain: listen.New(m), program: edge.NewProgram(sequence, timestamp), newer: make(chan struct{})}
+	a := &audience{metrics: m, fan: fan, plain: listen.New(m), program: *edge.NewProgram(sequence, timestamp), newer: make(chan struct{})}
 	for _, list := range []*atomic.Pointer[[]*player]{&a.players, &a.stage} {
 		list.Store(&[]*player{})
 	}
@@ -205,8 +205,8 @@ func (a *audience) last() (rotunda.Epoch, rotunda.NodeID) {
 }
 
 // frame receives the program's frames.
-func (a *audience) frame(p duty.Pull, f *rotunda.Frame) {
-	now, epoch := time.Now(), p.Stream.Epoch
+func (a *audience) frame(epoch rotunda.Epoch, origin rotunda.NodeID, f *rotunda.Frame) {
+	now := time.Now()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var drop edge.Drop
@@ -218,7 +218,7 @@ func (a *audience) frame(p duty.Pull, f *rotunda.Frame) {
 		a.since = now
 	}
 	if epoch != a.epoch {
-		a.epoch, a.origin = epoch, p.Origin
+		a.epoch, a.origin = epoch, origin
 		close(a.newer)
 		a.newer = make(chan struct{})
 		a.onNewer(epoch)

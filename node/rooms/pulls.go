@@ -156,12 +156,13 @@ func (ps *pulls) pull(w duty.Pull) *pulled {
 	} else {
 		p.voice = ps.join(w)
 	}
+	voice, epoch := p.voice, w.Stream.Epoch // the closure stays within a cache line
 	sub, err := ps.mesh.Subscribe(w.Stream, w.Origin, func(f *rotunda.Frame) {
 		now := time.Now()
 		if ps.tap != nil {
 			ps.tap(now, p, f)
 		}
-		p.voice.take(now, w.Stream.Epoch, f)
+		voice.take(now, epoch, f)
 	}, ps.ways...)
 	if err != nil {
 		ps.logger.Error("a speaker cannot be pulled", "stream", w.Stream.String(), "origin", w.Origin, "error", err)

@@ -14,6 +14,7 @@ import (
 	"rotunda/node/edge"
 	"rotunda/node/opus"
 	"rotunda/node/recordings"
+	"rotunda/prefetch"
 )
 
 const (
@@ -121,6 +122,16 @@ func (t *tape) keep(now time.Time, p *edge.Packet) {
 		t.ring = new(edge.Ring)
 	}
 	t.ring.Push(now, p)
+}
+
+// appendPath appends the memory that keep reads.
+func (t *tape) appendPath(path []prefetch.Memory) []prefetch.Memory {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.ring == nil {
+		return path
+	}
+	return t.ring.AppendPath(path)
 }
 
 // withhold deletes what somebody said.

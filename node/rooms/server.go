@@ -238,7 +238,8 @@ func (r *server) pullProgram(want []duty.Pull) {
 			have = append(have, r.listen[i])
 			continue
 		}
-		sub, err := r.cfg.Mesh.Subscribe(w.Stream, w.Origin, func(f *rotunda.Frame) { r.audience.frame(w, f) }, r.ways...)
+		a, epoch, origin := r.audience, w.Stream.Epoch, w.Origin // the closure stays within a cache line
+		sub, err := r.cfg.Mesh.Subscribe(w.Stream, w.Origin, func(f *rotunda.Frame) { a.frame(epoch, origin, f) }, r.ways...)
 		if err != nil {
 			r.cfg.Logger.Error("the program cannot be pulled", "room", r.id, "origin", w.Origin, "error", err)
 			continue

@@ -43,7 +43,7 @@ func (r *Receiver) RTCP(b []byte) (packet []byte, ok bool) {
 
 // Stream checks the audio that a peer sends: the packets of one SSRC.
 type Stream struct {
-	rtp  *half
+	rtp  half
 	seen Sent // as indices that came
 }
 
@@ -53,13 +53,13 @@ func NewStream(p Profile, key, salt []byte) (*Stream, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Stream{rtp: rtp}, nil
+	return &Stream{rtp: *rtp}, nil
 }
 
 // RTP checks a packet whose header has head bytes, at least 12, and decrypts the rest in place; ok is false for what is not the peer's, or
 // came before. The payload aliases b; index is the sequence number with what it has overflowed (RFC 3711 §3.3.1).
 func (s *Stream) RTP(b []byte, head int) (payload []byte, index uint64, ok bool) {
-	h := s.rtp
+	h := &s.rtp
 	if index, ok = s.seen.index(binary.BigEndian.Uint16(b[2:])); !ok || s.seen.used(index) {
 		return nil, 0, false
 	}

@@ -304,5 +304,5 @@ func (s *Sender) AppendPath(path []prefetch.Memory) []prefetch.Memory {
 
 // AppendPath appends the memory that RTP touches.
 func (s *Stream) AppendPath(path []prefetch.Memory) []prefetch.Memory {
-	return append(path, prefetch.Of(s), prefetch.Of(s.rtp), s.rtp.keys)
+	return append(path, prefetch.Of(s), s.rtp.keys)
 }
