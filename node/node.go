@@ -41,6 +41,7 @@ import (
 	"rotunda/node/identity"
 	"rotunda/node/media"
 	"rotunda/node/rooms"
+	"rotunda/node/usage"
 )
 
 // Build says what is running; it goes into rotunda_build_info, the members list and logs.
@@ -185,7 +186,7 @@ func (n *Node) openSockets(id *identity.Node) (err error) {
 		n.place.own, err = ownAddresses()
 	}
 	if err == nil {
-		n.media, err = media.New(media.Config{Conn: socket, TCP: streams, Addresses: n.place.offered(), Metrics: n.metrics, Logger: n.logger})
+		n.media, err = media.New(media.Config{Conn: socket, TCP: streams, Addresses: n.place.offered(), CPU: usage.CPU, Metrics: n.metrics, Logger: n.logger})
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("media: %w", err), socket.Close(), streams.Close())

@@ -92,11 +92,12 @@ type Config struct {
 	// Addresses are the host candidates to offer, best first: where clients reach Conn. Loopback addresses are allowed. 1 to
 	// 16.
 	Addresses    []netip.AddrPort
-	ListenersMax int          // sessions that receive audio; 0: 20,000
-	SpeakersMax  int          // sessions that send audio; 0: 4,000
-	Shards       int          // 0: one for each core
-	Metrics      *metrics.Set // nil: not counted
-	Logger       *slog.Logger // nil: silent
+	ListenersMax int                  // sessions that receive audio; 0: 20,000
+	SpeakersMax  int                  // sessions that send audio; 0: 4,000
+	Shards       int                  // 0: one for each core
+	CPU          func() time.Duration // the processor time that the process has used; nil: unknown
+	Metrics      *metrics.Set         // nil: not counted
+	Logger       *slog.Logger         // nil: silent
 }
 
 // Server answers the offers of listeners and speakers.
@@ -110,6 +111,7 @@ type Server struct {
 	streams                   streams
 	shards                    []*shard
 	backlog                   backlog
+	process                   processLoad // used by judge's caller alone
 	losses                    losses
 	handshakes                handshakes
 	cert                      certificates
@@ -118,7 +120,7 @@ type Server struct {
 	frames  atomic.Int32 // the fewest frames that share a packet in any room
 	reading atomic.Bool  // datagrams are being handled, and then small rooms' jobs are done
 	deaf    atomic.Bool  // the system has dropped datagrams within deafFor
-	dropped struct {     // used by hearken's caller alone
+	dropped struct {     // used by the caller of hearken and judge alone
 		count uint32
 		at    time.Time
 	}
@@ -165,6 +167,7 @@ func New(cfg Config) (*Server, error) {
 	if n == 0 {
 		n = runtime.GOMAXPROCS(0)
 	}
+	s.process = processLoad{cpu: cfg.CPU, cores: runtime.GOMAXPROCS(0)}
 	s.handshakes.max, s.handshakes.cores, s.handshakes.late = handshakesPerCore*n, n, s.late
 	for i := range n {
 		s.shards = append(s.shards, newShard(s, i))
@@ -243,8 +246,8 @@ func (s *Server) Run(ctx context.Context) error {
 			closing := s.Close()
 			return errors.Join(g.Wait(), closing)
 		case now := <-sweeper.C:
-			s.judge(now)
 			s.hearken(now)
+			s.judge(now)
 			s.sweep(now)
 		}
 	}
@@ -333,8 +336,13 @@ func (s *Server) admit(n *Session) error {
 	return nil
 }
 
-// late returns how far behind the slowest shard is.
-func (s *Server) late() (most time.Duration) {
+// byteTakes is roughly how long the reader needs for a byte of the socket's buffer. The kernel counts a kilobyte for a speaker's packet, and passing
+// one on takes 10 µs.
+const byteTakes = 10 * time.Nanosecond
+
+// late returns how far behind the reader or the slowest shard is.
+func (s *Server) late() time.Duration {
+	most := time.Duration(s.socket.waiting()) * byteTakes
 	for _, sh := range s.shards {
 		most = max(most, sh.late())
 	}

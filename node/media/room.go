@@ -139,7 +139,7 @@ func (r *Room) merge(now time.Time, p *edge.Packet) {
 	if due := r.merger.NextTimeout(); due.IsZero() {
 		r.timer.Stop()
 	} else if begins {
-		r.timer.Reset(due.Sub(now))
+		r.timer.Reset(due.Sub(now) + r.server.grace())
 	}
 	made, older := out.Packets(), 0
 	if len(made) > 0 {

@@ -31,6 +31,8 @@ type socket interface {
 	localAddr() net.Addr
 	// dropped counts the datagrams that the system did not keep until they were received.
 	dropped() uint32
+	// waiting returns how many bytes of the system's buffer hold datagrams that have not been received.
+	waiting() uint32
 	close() error
 }
 
@@ -109,6 +111,7 @@ func (s plainSocket) receiver() receiver           { return &plainReceiver{plain
 func (s plainSocket) peer(at netip.AddrPort) *peer { return &peer{at: at} }
 func (s plainSocket) sender() batchSender          { return s }
 func (plainSocket) dropped() uint32                { return 0 }
+func (plainSocket) waiting() uint32                { return 0 }
 func (s plainSocket) localAddr() net.Addr          { return s.LocalAddr() }
 func (s plainSocket) close() error                 { return s.Close() }
 

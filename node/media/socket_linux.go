@@ -52,15 +52,18 @@ func newSocket(conn net.PacketConn) (socket, error) {
 
 func (s *udpSocket) localAddr() net.Addr { return s.LocalAddr() }
 
-func (s *udpSocket) dropped() (n uint32) {
-	const memInfo, drops = 55, 8 // SO_MEMINFO, SK_MEMINFO_DROPS (linux/sock_diag.h)
-	var info [drops + 1]uint32
+func (s *udpSocket) dropped() uint32 { return s.memInfo()[unix.SK_MEMINFO_DROPS] }
+func (s *udpSocket) waiting() uint32 { return s.memInfo()[unix.SK_MEMINFO_RMEM_ALLOC] }
+
+// memInfo returns the kernel's counters of the socket, or zeros.
+func (s *udpSocket) memInfo() (info [unix.SK_MEMINFO_VARS]uint32) {
 	_ = s.raw.Control(func(fd uintptr) {
 		size := uint32(unsafe.Sizeof(info))
-		_, _, _ = unix.RawSyscall6(unix.SYS_GETSOCKOPT, fd, unix.SOL_SOCKET, memInfo, uintptr(unsafe.Pointer(&info[0])), uintptr(unsafe.Pointer(&size)), 0)
+		_, _, _ = unix.RawSyscall6(unix.SYS_GETSOCKOPT, fd, unix.SOL_SOCKET, unix.SO_MEMINFO, uintptr(unsafe.Pointer(&info[0])), uintptr(unsafe.Pointer(&size)), 0)
 	})
-	return info[drops]
+	return info
 }
+
 func (s *udpSocket) close() error { return s.Close() }
 
 func (s *udpSocket) peer(at netip.AddrPort) *peer { return &peer{at: at, name: s.name(at)} }

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rotunda"
 	"rotunda/node/media/srtp"
 )
 
@@ -18,6 +19,7 @@ type smallRooms struct {
 	now   time.Time
 	sent  int // frames
 	heard int
+	used  time.Duration // the process's processor time
 }
 
 func newSmallRooms(t *testing.T, others int) *smallRooms {
@@ -29,6 +31,7 @@ func newSmallRooms(t *testing.T, others int) *smallRooms {
 		}
 	}
 	r := &smallRooms{Server: s, room: s.Room(), now: time.Now()}
+	s.process = processLoad{cpu: func() time.Duration { return r.used }, cores: 2}
 	r.ear = join(t, s, w, r.room, offered(), srtp.GCM)
 	s.work()
 	s.judge(r.now)
@@ -42,6 +45,7 @@ func (r *smallRooms) second(t *testing.T, busy float64, batch int) (last gotPack
 		r.backlog.read(batch, time.Duration(busy*float64(time.Second)/backlogLeast))
 	}
 	r.now = r.now.Add(time.Second)
+	r.hearken(r.now)
 	r.judge(r.now)
 	for range 50 {
 		r.room.Program(time.Now(), speech(r.sent))
@@ -66,16 +70,59 @@ func (r *smallRooms) second(t *testing.T, busy float64, batch int) (last gotPack
 	return last
 }
 
+// part returns a share of a second.
+func part(share float64) time.Duration { return time.Duration(share * float64(time.Second)) }
+
 func TestABusyNodeSendsFewerPackets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newSmallRooms(t, thriftFrom)
-		for i, c := range []struct {
-			busy float64
-			want int
-		}{{.65, 1}, {.75, 2}, {.8, 2}, {.45, 2}, {.9, 3}, {.65, 3}, {.55, 2}, {.35, 1}, {1, 2}, {1, 3}, {.3, 1}} {
-			if got := len(framesOf(t, r.second(t, c.busy, 1))); got != c.want {
-				t.Errorf("second %d, busy for %v of it: %d frames in a packet, want %d", i, c.busy, got, c.want)
+		for _, c := range []struct {
+			name                     string
+			reader, sending, process float64
+			want                     int
+		}{
+			{"there is time", .65, .4, .7, 1},
+			{"the reader is busy", .8, .5, .7, 2},
+			{"single frames would not fit", .45, .3, .5, 2},
+			{"the reader is busy again", .9, .3, .5, 3},
+			{"two frames would not fit", .6, .3, .6, 3},
+			{"two frames fit", .5, .3, .5, 2},
+			{"single frames fit", .4, .2, .4, 1},
+			{"the garbage collector runs", .5, .3, .95, 1},
+			{"it has finished", .5, .3, .6, 1},
+			{"other work begins", .5, .3, .85, 1},
+			{"it lasts", .5, .3, .85, 2},
+			{"it still lasts", .5, .3, .8, 3},
+			{"the load ends", .2, .1, .3, 1},
+		} {
+			r.shards[0].busy.Add(int64(part(c.sending)))
+			r.used += 2 * part(c.process)
+			if got := len(framesOf(t, r.second(t, c.reader, 1))); got != c.want {
+				t.Errorf("%s: %d frames in a packet, want %d", c.name, got, c.want)
 			}
+		}
+	})
+}
+
+func TestABusyNodeWaitsForLateFrames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newSmallRooms(t, thriftFrom)
+		r.second(t, 1, 1)
+		say := func(after time.Duration) {
+			r.room.Program(time.Now(), speech(r.sent))
+			r.sent++
+			time.Sleep(after)
+			synctest.Wait()
+			r.work()
+		}
+		say(rotunda.FrameDuration + thriftGrace)
+		say(0)
+		if got := r.ear.got(); len(got) != 1 || len(framesOf(t, got[0])) != 2 {
+			t.Errorf("a frame and a late one made %d packets, want one of both", len(got))
+		}
+		say(2*rotunda.FrameDuration + thriftGrace)
+		if got := r.ear.got(); len(got) != 1 {
+			t.Errorf("the last frame before a pause made %d packets, want 1", len(got))
 		}
 	})
 }
@@ -101,6 +148,36 @@ func TestTheReadersLossBringsNoRedundancy(t *testing.T) {
 		}
 		if p := r.second(t, .3, 1); p.pt != 63 {
 			t.Error("redundancy does not return when the reader has caught up")
+		}
+	})
+}
+
+// A node that has lost packets itself has listeners who report loss. To help them all would make it lose more.
+func TestANodeShortOfTimeBringsNoRedundancy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newSmallRooms(t, thriftFrom)
+		socket := &overflowing{socket: r.socket}
+		r.socket = socket
+		r.ear.n.lossy.Store(true)
+		for _, c := range []struct {
+			name    string
+			process float64
+			dropped uint32
+			want    bool
+		}{
+			{"there is time", .3, 0, true},
+			{"the load grows", .8, 0, true},
+			{"the socket overflows", .8, 5, false},
+			{"the load stays", .8, 0, false},
+			{"the load ends", .3, 0, true},
+			{"the cores fill", .95, 0, true},
+			{"they stay full", .95, 0, false},
+		} {
+			r.used += 2 * part(c.process)
+			socket.n += c.dropped
+			if got := r.second(t, .3, 1).pt == 63; got != c.want {
+				t.Errorf("%s: redundancy is %v, want %v", c.name, got, c.want)
+			}
 		}
 	})
 }
