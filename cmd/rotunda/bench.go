@@ -56,7 +56,7 @@ halfway --hands of them raise their hands at once. --feeds=false is sound alone,
 With --rooms it opens so many rooms of its own at a node. In each --speakers talk, one after another or at once as it comes, and --listeners
 listen. Two more words of the result then:
   delay_ms         from a speaker's socket to a listener's, of packets that were passed on; the oldest frame counts
-  passed_on        how many of all packets these are, in percent
+  passed_on        how many of all packets hold a speaker's frames as they were sent, in percent
 
 For figures that mean something give server and load a processor each (taskset). --hostile attacks the media port
 meanwhile: wrong-password, replay, unchecked, half-open, or all; do that to your own servers only.

@@ -54,6 +54,7 @@ type stats struct {
 	Packets, Octets         uint64 // audio packets, each counted once for each listener
 	Foreign, Bad, Malformed uint64 // of another stream; not authentic; not Opus
 	Checked, Ticks          uint64 // decrypted and valid, and the audio in them
+	Passed                  uint64 // of those checked, the ones that a speaker of the load sent
 	ConsentLost, SaidClosed uint64
 	Reports, Refused        uint64 // reports sent; errors of sockets
 }

@@ -196,6 +196,9 @@ func (c *crowd) inspect(i int, l *listener, b []byte, timestamp uint32, now time
 		c.captured = true
 	}
 	if c.rooms != nil {
+		if c.rooms.own(payload) {
+			c.stats.Passed++
+		}
 		if d, ok := c.rooms.delay(i, payload, now); ok {
 			c.delays.add(d)
 		}

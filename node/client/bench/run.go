@@ -267,7 +267,7 @@ func (r *run) take(took time.Duration, silent func(*listener) bool) {
 	}
 	res.Delays = c.delays.percentiles()
 	if c.rooms != nil && s.Checked > 0 {
-		res.PassedOn = figure(float64(c.delays.count) / float64(s.Checked) * 100)
+		res.PassedOn = figure(float64(s.Passed) / float64(s.Checked) * 100)
 	}
 	res.Spread = c.fanout.spread.percentiles()
 }

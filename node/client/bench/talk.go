@@ -166,6 +166,12 @@ func (s *speaker) packet(b []byte, said Said) []byte {
 	return append(b, said.Packet...)
 }
 
+// own reports whether a payload holds a speaker's frames as they were sent.
+func (t *talk) own(payload []byte) bool {
+	_, ok := t.place[maphash.Bytes(t.seed, payload)]
+	return ok
+}
+
 // delay returns how long ago a speaker of the same room sent the first frame of the payload that member i has just received. ok is false if the
 // frames are no speaker's own, or are like others.
 func (t *talk) delay(i int, payload []byte, now time.Duration) (d time.Duration, ok bool) {

@@ -28,3 +28,16 @@ func TestDelayOfMergedFrames(t *testing.T) {
 		}
 	}
 }
+
+// The packets of a pause are all alike. They cannot be timed, but they are passed on.
+func TestEqualFramesArePassedOn(t *testing.T) {
+	pause := Said{Packet: []byte{0x78, 1}}
+	talk := newTalk(Config{Rooms: 1, Speakers: 1, Voice: []Said{pause, pause, {Packet: []byte{0x78, 2}}}})
+	talk.start(0, &listener{})
+	if _, timed := talk.delay(1, pause.Packet, time.Second); timed || !talk.own(pause.Packet) {
+		t.Errorf("a pause is timed: %v, and passed on: %v; want false and true", timed, talk.own(pause.Packet))
+	}
+	if talk.own([]byte{0x78, 3}) {
+		t.Error("a packet that nobody sent counts as passed on")
+	}
+}
