@@ -245,7 +245,7 @@ func TestLateShard(t *testing.T) {
 	for _, c := range []struct {
 		busy time.Duration // of a second
 		want error
-	}{{950 * time.Millisecond, ErrBusy}, {900 * time.Millisecond, nil}} {
+	}{{880 * time.Millisecond, ErrBusy}, {820 * time.Millisecond, nil}} {
 		now = now.Add(time.Second)
 		s.shards[0].busy.Add(int64(c.busy))
 		s.shards[0].measure(now)

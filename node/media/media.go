@@ -79,8 +79,8 @@ const (
 	// 99th percentile; an average of 10 ms means that the machine does not keep up.
 	lateMax = 10 * time.Millisecond
 	// busyMax is the share of its time that a shard may be busy while new sessions are admitted. The rest is for sessions that
-	// arrive within the second of the measurement, and for the other work of the node.
-	busyMax = 0.92
+	// arrive within the second of the measurement, for the other work of the node, and for catching up after a stall.
+	busyMax = 0.85
 )
 
 // Config configures a Server.

@@ -14,6 +14,8 @@ const (
 	busyForMore = 0.75
 	// calmForFewer is the load that a node must expect to stay below with fewer frames, before it goes back to them.
 	calmForFewer = 0.7
+	// processFull is the share of its cores from which a process has no time for redundancy.
+	processFull = 0.92
 	// thriftFrom is the fewest sessions with which a node merges. With fewer, something other than packets takes the time, and merging would not help.
 	thriftFrom = 200
 	// thriftGrace is how much longer such a node waits for the last frames of a group. They are often in its own socket. If it gave them up, it
@@ -72,7 +74,7 @@ func (s *Server) judge(now time.Time) {
 	reader, process := s.backlog.judge(now), s.process.measure(now)
 	l := load{busy: max(reader, process)}
 	// Listeners report what the reader loses as their own loss. To help them would put it further behind.
-	loses := s.backlog.behind.Load() || s.dropped.at.Equal(now) || process > busyMax
+	loses := s.backlog.behind.Load() || s.dropped.at.Equal(now) || process > processFull
 	for _, sh := range s.shards {
 		sh.measure(now)
 		n := int(sh.sessions.Load())
