@@ -119,6 +119,7 @@ type Server struct {
 
 	frames  atomic.Int32 // the fewest frames that share a packet in any room
 	reading atomic.Bool  // datagrams are being handled, and then small rooms' jobs are done
+	lostAt  atomic.Int64 // when the socket or a shard last dropped packets, ns since 1970
 	deaf    atomic.Bool  // the system has dropped datagrams within deafFor
 	dropped struct {     // used by the caller of hearken and judge alone
 		count uint32
@@ -257,6 +258,7 @@ func (s *Server) Run(ctx context.Context) error {
 func (s *Server) hearken(now time.Time) {
 	if n := s.socket.dropped(); n != s.dropped.count {
 		s.dropped.count, s.dropped.at = n, now
+		s.lostAt.Store(now.UnixNano())
 	}
 	s.deaf.Store(!s.dropped.at.IsZero() && now.Sub(s.dropped.at) < deafFor)
 }

@@ -22,6 +22,9 @@ const (
 	lossyTo   = 0.01
 	// lossWeight is the share of the newest report in the mean.
 	lossWeight = 0.4
+	// ownLossFor is how long after the node has lost packets itself a report cannot raise the mean. Clients report every 7.5 s at least
+	// (RFC 3550 §6.3.1). Otherwise every listener would get redundancy after an overload, and prolong it.
+	ownLossFor = 8 * time.Second
 	// againMax is how many packets a session may have resent within a second.
 	againMax = 50
 )
@@ -89,6 +92,9 @@ func (n *Session) report(now time.Time, r rtp.Report) {
 		n.server.metrics.EgressRTT.Observe(rtt.Seconds())
 	}
 	n.server.metrics.EgressJitter.Observe(float64(r.Jitter) / rotunda.ClockRate)
+	if lost > n.quality.mean && now.UnixNano()-n.server.lostAt.Load() < int64(ownLossFor) {
+		return
+	}
 	n.quality.mean += lossWeight * (lost - n.quality.mean)
 	lossy := n.lossy.Load()
 	if !lossy && n.quality.mean > lossyFrom || lossy && n.quality.mean < lossyTo {

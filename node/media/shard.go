@@ -94,11 +94,17 @@ func (sh *shard) push(for_ jobFor, now time.Time, p *edge.Packet) {
 	dropped := sh.queue.push(for_, now, p)
 	sh.mu.Unlock()
 	if dropped {
-		sh.server.metrics.EgressDropped.With("queue_full").Inc()
+		sh.lose(now)
 	}
 	if for_.room == nil || for_.room.listeners.Load() > smallRoom || !sh.server.reading.Load() {
 		sh.signal()
 	}
+}
+
+// lose records a job that the shard had no time for.
+func (sh *shard) lose(now time.Time) {
+	sh.server.metrics.EgressDropped.With("queue_full").Inc()
+	sh.server.lostAt.Store(now.UnixNano())
 }
 
 // late returns how long packets lately waited for the shard.
@@ -186,7 +192,7 @@ func (sh *shard) work() {
 		}
 		sh.begun(now, &sh.job)
 		if now.Sub(sh.job.made) > staleAfter {
-			sh.server.metrics.EgressDropped.With("queue_full").Inc()
+			sh.lose(now)
 			continue
 		}
 		sh.do(now, &sh.job)

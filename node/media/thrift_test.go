@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/node/media/rtp"
 	"rotunda/node/media/srtp"
 )
 
@@ -180,6 +181,41 @@ func TestANodeShortOfTimeBringsNoRedundancy(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestTheNodesOwnLossIsNotTheListeners(t *testing.T) {
+	for name, lose := range map[string]func(*smallRooms){
+		"the socket overflows": func(r *smallRooms) {
+			r.socket = &overflowing{socket: r.socket, n: 1}
+			r.hearken(time.Now())
+		},
+		"a packet waits too long": func(r *smallRooms) {
+			r.room.Program(time.Now().Add(-2*staleAfter), speech(0))
+			r.work()
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newSmallRooms(t, 0)
+			lossy := func(lost uint8) bool {
+				for range 20 {
+					r.ear.n.report(time.Now(), rtp.Report{Lost: lost})
+				}
+				return r.ear.n.lossy.Load()
+			}
+			lose(r)
+			if lossy(128) {
+				t.Errorf("%s: the listener counts as losing packets", name)
+			}
+			time.Sleep(ownLossFor)
+			if !lossy(128) {
+				t.Errorf("%s: the listener's own loss does not count afterwards", name)
+			}
+			r.shards[0].lose(time.Now())
+			if lossy(0) {
+				t.Errorf("%s: a listener who loses nothing stays lossy while the node does", name)
+			}
+		})
+	}
 }
 
 // slowSocket takes a millisecond for each of a thousand batches, and has the reader wait for every fourth.
