@@ -48,7 +48,6 @@ func openBrowser(t *testing.T, who, microphone string) *page {
 		chromedp.ExecPath(browserPath(t)),
 		chromedp.NoSandbox, // root has no other choice
 		chromedp.DisableGPU,
-		chromedp.UserDataDir(t.TempDir()),
 		chromedp.Flag("disable-component-update", true),
 		// Fewer processes and threads take a fifth less processor time.
 		chromedp.Flag("in-process-gpu", true),
@@ -61,14 +60,8 @@ func openBrowser(t *testing.T, who, microphone string) *page {
 		chromedp.Flag("use-file-for-fake-audio-capture", microphone),
 		chromedp.WindowSize(phone.width, phone.height),
 	)
-	allocator, closeBrowser := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), options...)
-	t.Cleanup(closeBrowser)
-	ctx, closePage := chromedp.NewContext(allocator)
+	ctx, closePage := launch(t, who, options)
 	p := &page{t: t, who: who, ctx: ctx, said: &lines{}, errors: &lines{}}
-	if err := chromedp.Do(ctx); err != nil { // starts the browser
-		closePage()
-		t.Fatalf("start %s's browser: %v", who, err)
-	}
 	p.unmirror()
 	silent := p.readConsole()
 	t.Cleanup(func() {
@@ -85,6 +78,28 @@ func openBrowser(t *testing.T, who, microphone string) *page {
 	})
 	p.show(phone, "light")
 	return p
+}
+
+// launchesMax is how often a browser is started. Chromium sometimes crashes on a busy machine, before it has loaded anything.
+const launchesMax = 3
+
+// launch starts a browser with an empty page and a new profile.
+func launch(t *testing.T, who string, options []chromedp.ExecAllocatorOption) (ctx context.Context, closePage func()) {
+	t.Helper()
+	for n := 1; ; n++ {
+		allocator, closeBrowser := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), append(options, chromedp.UserDataDir(t.TempDir()))...)
+		t.Cleanup(closeBrowser)
+		ctx, closePage = chromedp.NewContext(allocator)
+		err := chromedp.Do(ctx)
+		if err == nil {
+			return ctx, closePage
+		}
+		closePage()
+		if n == launchesMax {
+			t.Fatalf("start %s's browser: %v", who, err)
+		}
+		t.Logf("start %s's browser once more: %v", who, err)
+	}
 }
 
 // unmirror stops the browser from reporting each change of the document and its styles. Tests ask the page by scripts.
@@ -233,9 +248,15 @@ func (p *page) opensRoom(node, title string) (link string) {
 // one of three alike may seem so.
 func (p *page) openAndStay(url string, m *mesh) (free func()) {
 	p.t.Helper()
+	return p.openAndStayAt(url, url, m)
+}
+
+// openAndStayAt is openAndStay for a page that shows a room of the node at another address.
+func (p *page) openAndStayAt(url, node string, m *mesh) (free func()) {
+	p.t.Helper()
 	var others []*network.BlockPattern
 	for _, u := range m.urls {
-		if !strings.HasPrefix(url, u) {
+		if !strings.HasPrefix(node, u) {
 			// The question whether a node has a room as well: a page may doubt its own node on a busy machine.
 			others = append(others, &network.BlockPattern{URLPattern: u + "/v1/ping", Block: true}, &network.BlockPattern{URLPattern: u + "/v1/rooms/*", Block: true})
 		}
