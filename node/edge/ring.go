@@ -31,7 +31,7 @@ const withheldFor = time.Second
 type Ring struct {
 	next     uint64 // number of the piece that will be begun next
 	withheld []withheld
-	open     piece            // the newest; it lies here so that Push need not search the array
+	open     piece            // the newest; it lies at the start, which the reader prefetches
 	pieces   [piecesMax]piece // the others: n is in pieces[n % piecesMax]
 }
 

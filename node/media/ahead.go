@@ -22,17 +22,12 @@ const pathListeners = 4
 func (n *Session) SetPath(sink []prefetch.Memory) {
 	var p path
 	n.mu.Lock()
-	own := append(p[:0], prefetch.Of(n.mic), prefetch.Closure(n.mic.sink))
+	own := append(make([]prefetch.Memory, 0, PathMax), prefetch.Of(n.mic), prefetch.Closure(n.mic.sink))
 	if n.mic.audio != nil {
 		own = n.mic.audio.AppendPath(own)
 	}
 	n.mu.Unlock()
-	rest := p[len(own):]
-	for _, m := range sink {
-		if m != (prefetch.Memory{}) && len(rest) > 0 {
-			rest[0], rest = m, rest[1:]
-		}
-	}
+	copy(p[:], packed(append(own, sink...)))
 	if old := n.path.Load(); old == nil || *old != p {
 		n.path.Store(new(p))
 	}
@@ -49,13 +44,13 @@ func (r *Room) AppendPath(path []prefetch.Memory) []prefetch.Memory {
 		path = append(r.merger.AppendPath(path), prefetch.Of(r.timer))
 	}
 	if listeners := st.paths[singleFrames].Load(); listeners != nil {
-		path = append(path, listeners[:slices.Index(listeners[:], prefetch.Memory{})]...)
+		path = append(path, listeners[:]...)
 	}
 	return path
 }
 
-// listenersPath is the memory that a packet touches for the listeners of one rendition. A zero value follows the last object.
-type listenersPath [1 + 4*pathListeners + 1]prefetch.Memory
+// listenersPath is the memory that a packet touches for the listeners of one rendition.
+type listenersPath [1 + 4*pathListeners]prefetch.Memory
 
 // notePath publishes the listeners' part of the path. The shard calls it after a change of their list.
 func (st *seats) notePath(what rendition) {
@@ -67,11 +62,12 @@ func (st *seats) notePath(what rendition) {
 	all := new(listenersPath)
 	path := append(all[:0], prefetch.Slice(list))
 	for _, n := range list {
-		path = append(path, prefetch.Part(n, unsafe.Sizeof(outlet{})))
-		if to := n.to.Load(); to != nil && n.sender != nil {
-			path = n.sender.AppendPath(append(path, prefetch.Of(to)))
+		path = append(path, prefetch.Part(n, unsafe.Sizeof(outlet{})), prefetch.Of(n.to.Load()))
+		if n.sender != nil {
+			path = n.sender.AppendPath(path)
 		}
 	}
+	packed(path)
 	st.paths[what].Store(all)
 }
 
@@ -108,6 +104,11 @@ func (p *path) fetch() {
 	if p != nil {
 		fetch(p[:])
 	}
+}
+
+// packed moves the zero values to the end, and returns the objects before them.
+func packed(objects []prefetch.Memory) []prefetch.Memory {
+	return slices.DeleteFunc(objects, func(m prefetch.Memory) bool { return m == prefetch.Memory{} })
 }
 
 // fetch prefetches objects up to the first zero value.
