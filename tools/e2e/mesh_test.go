@@ -85,6 +85,7 @@ func startMeshOf(t *testing.T, binary string, regions []string) *mesh {
 	t.Cleanup(func() {
 		if len(m.again) == len(regions) {
 			<-ended // by itself: none of the nodes that it started is left
+			keepOutput(t, m.output)
 			return
 		}
 		stop(t, up, ended, m.output)
@@ -105,6 +106,11 @@ func stop(t *testing.T, up *exec.Cmd, ended <-chan error, output *lines) {
 		_ = up.Process.Kill()
 		t.Errorf("rotunda up did not end within 15 s of Ctrl-C:\n%s", output.tail(2000))
 	}
+	keepOutput(t, output)
+}
+
+// keepOutput writes what the nodes said to a file.
+func keepOutput(t *testing.T, output *lines) {
 	file := filepath.Join(artefacts(t), strings.ReplaceAll(t.Name(), "/", "-")+".log")
 	_ = os.WriteFile(file, []byte(output.String()), 0o644) // always: a trial is judged after its mesh has stopped
 	if t.Failed() {

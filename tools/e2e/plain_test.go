@@ -8,7 +8,7 @@ func TestABrowserThatTakesNoCalls(t *testing.T) {
 	mesh, _, room := spoken(t, "For everybody")
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
 	bob.first(`delete window.RTCPeerConnection; delete window.webkitRTCPeerConnection`)
-	bob.open(mesh.urls[1] + "/r/" + room)
+	bob.openAndStay(mesh.urls[1]+"/r/"+room, mesh) // a script cannot listen to the stream of another node
 	bob.sees("This browser can only listen.")
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")

@@ -160,6 +160,7 @@ func (m *mesh) pause(t *testing.T, i int) (resume func()) {
 // restart runs the i-th node again, which has stopped, with the binary under test. It is stopped when the test ends.
 func (m *mesh) restart(t *testing.T, i int) {
 	t.Helper()
+	until(t, "the old process has ended", func() bool { return m.ended(t, i) }) // until then it holds its ports and its data
 	config := filepath.Join(m.data, m.ids[i], "node.yaml")
 	node := exec.Command(filepath.Join(root(t), "bin", "rotunda"), "node", "--config", config)
 	node.Stdout, node.Stderr = m.output, m.output
