@@ -16,7 +16,6 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -41,7 +40,6 @@ import (
 	"rotunda/node/identity"
 	"rotunda/node/media"
 	"rotunda/node/rooms"
-	"rotunda/node/usage"
 )
 
 // Build says what is running; it goes into rotunda_build_info, the members list and logs.
@@ -58,8 +56,7 @@ type Node struct {
 	identity atomic.Pointer[identity.Node]
 	door     atomic.Pointer[api.API] // nil until the control log is there
 
-	web, admin     net.Listener
-	scraped        net.Listener                    // nil: admin has what is scraped, and nobody else
+	sockets
 	webCertificate atomic.Pointer[tls.Certificate] // of http.cert
 	acme           *acme.Manager                   // nil: the page's certificate comes from no authority by itself
 	log            atomic.Pointer[etcdlog.Log]     // nil while there is none
@@ -165,38 +162,6 @@ func loadKeys(cfg config.Tokens) (keys, error) {
 	return k, err
 }
 
-func (n *Node) openSockets(id *identity.Node) (err error) {
-	if n.admin, err = net.Listen("tcp", n.cfg.Admin.Listen); err != nil {
-		return fmt.Errorf("admin.listen: %w", err)
-	}
-	if n.cfg.Admin.MetricsListen != "" {
-		if n.scraped, err = net.Listen("tcp", n.cfg.Admin.MetricsListen); err != nil {
-			return fmt.Errorf("admin.metrics_listen: %w", err)
-		}
-	}
-	if n.web, err = net.Listen("tcp", n.cfg.HTTP.Listen); err != nil {
-		return fmt.Errorf("http.listen: %w", err)
-	}
-	socket, streams, err := listenMedia(n.cfg.Media.Listen)
-	if err != nil {
-		return fmt.Errorf("media.listen: %w", err)
-	}
-	n.place = place{host: n.cfg.Host, bound: socket.LocalAddr().(*net.UDPAddr).AddrPort()}
-	if n.place.advertise, err = advertised(n.cfg.Media.Advertise, n.place.bound.Port()); err == nil {
-		n.place.own, err = ownAddresses()
-	}
-	if err == nil {
-		n.media, err = media.New(media.Config{Conn: socket, TCP: streams, Addresses: n.place.offered(), CPU: usage.CPU, Metrics: n.metrics, Logger: n.logger})
-	}
-	if err != nil {
-		return errors.Join(fmt.Errorf("media: %w", err), socket.Close(), streams.Close())
-	}
-	if n.mesh, err = n.openMesh(id); err != nil {
-		return fmt.Errorf("cascade: %w", err)
-	}
-	return nil
-}
-
 func (n *Node) openMesh(id *identity.Node) (*cascade.Mesh, error) {
 	gossipKeys, err := identity.LoadGossipKeys(n.cfg.Gossip.KeyFile)
 	if err != nil {
@@ -246,48 +211,6 @@ func (n *Node) self() rotunda.Member {
 	return rotunda.Member{
 		ID: n.cfg.ID, Region: n.cfg.Region, Version: n.build.Version,
 		Addresses: rotunda.Addresses{HTTP: n.cfg.HTTP.URL, Cascade: n.cfg.Cascade.Advertise},
-	}
-}
-
-// socketBuffer is what UDP sockets ask of the kernel, in bytes: a burst of every session's packets must not be dropped
-// while the reader is busy. The kernel may give less (net.core.rmem_max).
-const socketBuffer = 4 << 20
-
-func listenUDP(address string) (*net.UDPConn, error) {
-	a, err := net.ResolveUDPAddr("udp", address)
-	if err != nil {
-		return nil, err
-	}
-	c, err := net.ListenUDP("udp", a)
-	if err != nil {
-		return nil, err
-	}
-	return c, errors.Join(c.SetReadBuffer(socketBuffer), c.SetWriteBuffer(socketBuffer))
-}
-
-// mediaTries is how often a pair of ports is looked for where the system chooses: what is free for UDP need not be for TCP.
-const mediaTries = 8
-
-// listenMedia opens the media port, for UDP and for TCP.
-func listenMedia(address string) (*net.UDPConn, net.Listener, error) {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return nil, nil, err
-	}
-	for try := 1; ; try++ {
-		udp, err := listenUDP(address)
-		if err != nil {
-			return nil, nil, err
-		}
-		chosen := udp.LocalAddr().(*net.UDPAddr).Port
-		tcp, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(chosen)))
-		if err == nil {
-			return udp, tcp, nil
-		}
-		_ = udp.Close()
-		if port != "0" || try == mediaTries {
-			return nil, nil, err
-		}
 	}
 }
 

@@ -1,0 +1,76 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"rotunda/control/eventlog"
+)
+
+// readyz answers whether new people should be sent here, and if not, why not.
+func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
+	answer := func(w http.ResponseWriter, status int, body map[string]any) {
+		body["node"] = n.cfg.ID
+		answer(w, status, body)
+	}
+	select {
+	case <-n.ready:
+	default:
+		answer(w, http.StatusServiceUnavailable, map[string]any{"ready": false, "reason": "starting: the control log is not available yet" + n.cause()})
+		return
+	}
+	if until, draining := n.drain.deadline(); draining {
+		answer(w, http.StatusServiceUnavailable, map[string]any{"ready": false, "reason": "draining", "until": until})
+		return
+	}
+	var split logSplit
+	if s := n.split.Load(); s != nil {
+		split = *s
+	}
+	if split.Behind {
+		answer(w, http.StatusServiceUnavailable, map[string]any{"ready": false, "reason": split.String()})
+		return
+	}
+	body := map[string]any{"ready": true}
+	var degraded []string
+	if len(split.Others) > 0 {
+		degraded = append(degraded, split.String())
+	}
+	if !n.control.Load().Available() { // live rooms go on without the log, and people may join them; only decisions wait
+		degraded = append(degraded, "no new decisions, because the control log is not available"+n.cause())
+	}
+	if log := n.log.Load(); log != nil && log.Trouble() != "" && n.control.Load().Available() {
+		degraded = append(degraded, log.Trouble()+": the other control nodes keep the log without it")
+	}
+	if peers := n.mesh.Unheard(); len(peers) > 0 {
+		degraded = append(degraded, fmt.Sprintf("no link to %v: is the cascade port open to UDP?", peers))
+	}
+	degraded = append(degraded, n.uncertified(time.Now())...)
+	if len(degraded) > 0 {
+		body["degraded"] = strings.Join(degraded, "; ")
+	}
+	answer(w, http.StatusOK, body)
+}
+
+// cause is why the control log is away, in brackets; empty: that is not known.
+func (n *Node) cause() string {
+	if why := n.waits.Load(); why != nil && *why != "" {
+		return " (" + *why + ")"
+	}
+	if c := n.control.Load(); c != nil && c.Away() != nil {
+		return " (" + reason(c.Away()) + ")"
+	}
+	return ""
+}
+
+// reason is what an error of the control log says beyond that the log is away, and that time was up.
+func reason(err error) string {
+	text := err.Error()
+	if _, why, ok := strings.Cut(text, eventlog.ErrUnavailable.Error()+": "); ok {
+		text = why
+	}
+	return strings.TrimSuffix(text, ": "+context.DeadlineExceeded.Error())
+}

@@ -1,0 +1,106 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+
+	"rotunda/node/identity"
+	"rotunda/node/media"
+	"rotunda/node/usage"
+)
+
+// sockets holds the node's TCP listeners.
+type sockets struct {
+	web, admin net.Listener
+	scraped    net.Listener // serves only metrics and health checks; nil unless admin.metrics_listen is set
+}
+
+func (n *Node) openSockets(id *identity.Node) (err error) {
+	if n.admin, err = net.Listen("tcp", n.cfg.Admin.Listen); err != nil {
+		return fmt.Errorf("admin.listen: %w", err)
+	}
+	if n.cfg.Admin.MetricsListen != "" {
+		if n.scraped, err = net.Listen("tcp", n.cfg.Admin.MetricsListen); err != nil {
+			return fmt.Errorf("admin.metrics_listen: %w", err)
+		}
+	}
+	if n.web, err = net.Listen("tcp", n.cfg.HTTP.Listen); err != nil {
+		return fmt.Errorf("http.listen: %w", err)
+	}
+	socket, streams, err := listenMedia(n.cfg.Media.Listen)
+	if err != nil {
+		return fmt.Errorf("media.listen: %w", err)
+	}
+	n.place = place{host: n.cfg.Host, bound: socket.LocalAddr().(*net.UDPAddr).AddrPort()}
+	if n.place.advertise, err = advertised(n.cfg.Media.Advertise, n.place.bound.Port()); err == nil {
+		n.place.own, err = ownAddresses()
+	}
+	if err == nil {
+		n.media, err = media.New(media.Config{Conn: socket, TCP: streams, Addresses: n.place.offered(), CPU: usage.CPU, Metrics: n.metrics, Logger: n.logger})
+	}
+	if err != nil {
+		return errors.Join(fmt.Errorf("media: %w", err), socket.Close(), streams.Close())
+	}
+	if n.mesh, err = n.openMesh(id); err != nil {
+		return fmt.Errorf("cascade: %w", err)
+	}
+	return nil
+}
+
+// closeSockets undoes openSockets for a node that is not going to run.
+func (n *Node) closeSockets() error {
+	var errs []error
+	for _, l := range []net.Listener{n.admin, n.scraped, n.web} {
+		if l != nil {
+			errs = append(errs, l.Close())
+		}
+	}
+	if n.media != nil {
+		errs = append(errs, n.media.Close())
+	}
+	return errors.Join(errs...)
+}
+
+// socketBuffer is what UDP sockets ask of the kernel, in bytes: a burst of every session's packets must not be dropped
+// while the reader is busy. The kernel may give less (net.core.rmem_max).
+const socketBuffer = 4 << 20
+
+func listenUDP(address string) (*net.UDPConn, error) {
+	a, err := net.ResolveUDPAddr("udp", address)
+	if err != nil {
+		return nil, err
+	}
+	c, err := net.ListenUDP("udp", a)
+	if err != nil {
+		return nil, err
+	}
+	return c, errors.Join(c.SetReadBuffer(socketBuffer), c.SetWriteBuffer(socketBuffer))
+}
+
+// mediaTries is how often a pair of ports is looked for where the system chooses: what is free for UDP need not be for TCP.
+const mediaTries = 8
+
+// listenMedia opens the media port, for UDP and for TCP.
+func listenMedia(address string) (*net.UDPConn, net.Listener, error) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, nil, err
+	}
+	for try := 1; ; try++ {
+		udp, err := listenUDP(address)
+		if err != nil {
+			return nil, nil, err
+		}
+		chosen := udp.LocalAddr().(*net.UDPAddr).Port
+		tcp, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(chosen)))
+		if err == nil {
+			return udp, tcp, nil
+		}
+		_ = udp.Close()
+		if port != "0" || try == mediaTries {
+			return nil, nil, err
+		}
+	}
+}
