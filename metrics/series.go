@@ -22,6 +22,8 @@ var (
 	httpCodes     = []string{"1xx", "2xx", "3xx", "4xx", "5xx"}
 	commandResult = []string{"ok", "refused", "conflict", "unavailable", "failed"}
 	webhookTries  = []string{"accepted", "ended", "slower", "refused", "failed"}
+	transports    = []string{"udp", "tcp", "turn", "http"}
+	moveReasons   = []string{"nearer", "sent", "failed", "geoip"}
 	commands      = []string{
 		"create", "start", "end", "erase", "edit", "refresh", "lock", "unlock", "request", "withdraw", "approve", "deny", "deny_all", "invite", "accept",
 		"decline", "link_open", "link_close", "link_take", "role", "mute", "unmute", "mute_all", "warn", "remove", "unban", "report", "pin", "pin_approve", "pin_move", "unpin",
@@ -94,6 +96,8 @@ type Set struct {
 	MixedFrames    *Counter
 	DrainRemaining *Gauge
 	HTTPResponses  *CounterVec // code
+	Transports     *GaugeVec   // transport
+	Moves          *CounterVec // reason
 
 	// cascade
 	CascadeFrames         *CounterVec // direction
@@ -157,6 +161,7 @@ func New(version, revision string) *Set {
 		GossipDropped:         f.counters("rotunda_gossip_dropped_total", "Gossip that was not believed, by reason.", "reason", gossipDrops),
 	}
 	s.ofEgress(f)
+	s.ofPlacement(f)
 	s.ofLog(f)
 	s.ofRecordings(f)
 	s.ofWebhooks(f)
@@ -188,6 +193,12 @@ func (s *Set) ofEgress(f factory) {
 	s.EgressFrames = f.gauge("rotunda_egress_packet_frames", "Fewest frames that share a packet to listeners: 1, or 2 or 3 while the node is short of time.", nil)
 	s.EgressRTT = f.histogram("rotunda_egress_rtt_seconds", "Round trip to listeners, from their receiver reports.", ageBuckets)
 	s.EgressJitter = f.histogram("rotunda_egress_jitter_seconds", "Interarrival jitter at listeners, from their receiver reports.", ageBuckets)
+}
+
+// ofPlacement adds the metrics that show how clients reach this node.
+func (s *Set) ofPlacement(f factory) {
+	s.Transports = f.gauges("rotunda_sessions", "Connected media sessions on this node, by transport.", "transport", transports)
+	s.Moves = f.counters("rotunda_moves_total", "Media sessions that moved to this node, by reason: it is nearer, the previous node sent the client here, the previous node failed, or a GeoIP redirect.", "reason", moveReasons)
 }
 
 // ofRecordings adds what a node says of the recordings that it has.
