@@ -42,7 +42,7 @@ func (p *page) noErrors() {
 }
 
 // openBrowser starts a browser whose microphone plays the WAV file, with permission to use it.
-func openBrowser(t *testing.T, who, microphone string) *page {
+func openBrowser(t *testing.T, who, microphone string, more ...chromedp.ExecAllocatorOption) *page {
 	t.Helper()
 	options := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(browserPath(t)),
@@ -60,7 +60,7 @@ func openBrowser(t *testing.T, who, microphone string) *page {
 		chromedp.Flag("use-file-for-fake-audio-capture", microphone),
 		chromedp.WindowSize(phone.width, phone.height),
 	)
-	ctx, closePage := launch(t, who, options)
+	ctx, closePage := launch(t, who, append(options, more...))
 	p := &page{t: t, who: who, ctx: ctx, said: &lines{}, errors: &lines{}}
 	p.unmirror()
 	silent := p.readConsole()
