@@ -98,14 +98,17 @@ func (c *client) connect(ctx context.Context, prepare func(*client) error) (err 
 		return err
 	}
 	c.resource, c.node = opened.Resource, opened.Endpoint
-	if err := c.pc.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeAnswer, SDP: opened.Answer}); err != nil {
+	answer, tcp := splitTCP(opened.Answer)
+	if err := c.pc.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeAnswer, SDP: answer}); err != nil {
 		return fmt.Errorf("the answer of %s: %v", c.node, err)
 	}
-	return c.awaitMedia(ctx, opened.Answer)
+	return c.awaitMedia(ctx, answer, tcp)
 }
 
-// awaitMedia waits until DTLS is up.
-func (c *client) awaitMedia(ctx context.Context, answer string) error {
+// awaitMedia waits until DTLS is up. It tries the TCP candidates if UDP has not connected after udpHeadStart.
+func (c *client) awaitMedia(ctx context.Context, answer string, tcp []string) error {
+	fallback := time.NewTimer(udpHeadStart)
+	defer fallback.Stop()
 	look := time.NewTimer(hurryFirst)
 	defer look.Stop()
 	for n := 0; ; {
@@ -113,9 +116,11 @@ func (c *client) awaitMedia(ctx context.Context, answer string) error {
 		case <-c.connected:
 			return nil
 		case <-c.done:
-			return fmt.Errorf("%s answered, but no media connection to it came up: is its media port open to UDP?", c.node)
+			return fmt.Errorf("%s answered, but no media connection to it came up: is its media port open to UDP or TCP?", c.node)
 		case <-ctx.Done():
-			return fmt.Errorf("%s answered, but no media connection to it came up: is its media port open to UDP? %w", c.node, ctx.Err())
+			return fmt.Errorf("%s answered, but no media connection to it came up: is its media port open to UDP or TCP? %w", c.node, ctx.Err())
+		case <-fallback.C:
+			c.tryTCP(tcp)
 		case <-look.C:
 			c.hurry(answer, n)
 			if n++; n < hurries {
@@ -134,7 +139,11 @@ func (c *client) newPeerConnection() (*webrtc.PeerConnection, error) {
 	var settings webrtc.SettingEngine
 	settings.LoggerFactory = pionLogs{c.cfg.Logger}
 	settings.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
-	settings.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4, webrtc.NetworkTypeUDP6})
+	networks := []webrtc.NetworkType{webrtc.NetworkTypeUDP4, webrtc.NetworkTypeUDP6}
+	if c.cfg.network == nil { // pion dials TCP on the system's network only
+		networks = append(networks, webrtc.NetworkTypeTCP4, webrtc.NetworkTypeTCP6)
+	}
+	settings.SetNetworkTypes(networks)
 	settings.SetICETimeouts(disconnectedAfter, failedAfter, keepaliveEvery)
 	settings.SetSRTPProtectionProfiles(srtpProfiles...)
 	// Checks go out as soon as there are candidates; the server has only host candidates to wait for.
