@@ -16,7 +16,8 @@ import (
 const relayOnly = `const Direct = RTCPeerConnection
 window.testWalls = true
 RTCPeerConnection = class extends Direct {
-	constructor(config) { super({ ...config, iceTransportPolicy: window.testWalls ? "relay" : "all" }); window.testRelays = config.iceServers.length }
+	constructor(config) { super({ ...config, iceTransportPolicy: window.testWalls ? "relay" : "all" }); window.testRelays = 0 }
+	setConfiguration(config) { super.setConfiguration(config); window.testRelays = config.iceServers.length }
 }`
 
 // relay is a TURN server as an operator runs one (coturn with use-auth-secret), and counts what it carries.

@@ -1,16 +1,17 @@
 import type { Api } from "../core/api.ts";
-import type { Relay } from "../core/relays.ts";
 
 /** Longest wait from the offer to the first encrypted packet. */
 const connectMs = 10_000;
 /** How long a connection may be "disconnected" before it is given up: ICE consent comes back by itself from a short hole. */
 const disconnectedMs = 2_500;
 
-/** The same where relays are there to be tried next: a network that lets nothing out says nothing either. */
-const directMs = 4_000;
+/** How long a direct connection may take if there are relays to try next. A firewall that drops packets reports no error. */
+const directMs = 3_000;
+/** How long the attempt through a relay may take after that. */
+const relayMs = 8_000;
 
-/** Relays that are tried too, since there was no connection without. Nobody is taken round by a relay who need not be. */
-let relays: Relay[] = [];
+/** Whether the last connection needed a relay. The next one then uses relays from the start. */
+let needsRelay = false;
 
 /** calls reports whether the browser takes part in calls at all. Some are told not to (iPhones in Lockdown Mode, Tor Browser). */
 export function calls(): boolean {
@@ -19,13 +20,15 @@ export function calls(): boolean {
 
 /** openPeer makes a connection as every use of it here needs it: one transport, whatever the number of tracks. */
 export function openPeer(): RTCPeerConnection {
-  return new RTCPeerConnection({ bundlePolicy: "max-bundle", iceServers: relays });
+  return new RTCPeerConnection({ bundlePolicy: "max-bundle" });
 }
 
 /**
  * negotiate offers the connection to a node's WHIP or WHEP endpoint for the room and answers the session's URL once media can flow. The
  * offer goes out without candidates: the node is ICE-lite, answers from one known address, and learns ours from the first
  * packet (RFC 8445 §7.3.1.3).
+ *
+ * If no direct connection comes up and the node has relays, it opens a second session through them, and calls accepted again.
  */
 export async function negotiate(options: {
   peer: RTCPeerConnection;
@@ -42,29 +45,61 @@ export async function negotiate(options: {
   const limit = new AbortController();
   const abort = () => limit.abort(signal.reason);
   signal.addEventListener("abort", abort, { once: true });
-  let timer = setTimeout(() => limit.abort(new Error("no connection in time")), connectMs);
-  let offered: Relay[] = [];
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const allow = (ms: number) => {
+    clearTimeout(timer);
+    timer = setTimeout(() => limit.abort(new Error("no connection in time")), ms);
+  };
+  // A node's embedded relay reaches only that node, so the relays come from this answer. Setting the local description starts gathering,
+  // and therefore waits for them (RFC 9725 §4.6).
+  const open = async (withRelays: boolean, iceRestart: boolean) => {
+    const sdp = inStereo((await peer.createOffer({ iceRestart })).sdp ?? "");
+    const { answer, session, relays } = await api.offer(base, room, kind, sdp, limit.signal, options.pass);
+    options.accepted(session);
+    if (withRelays && relays.length > 0) peer.setConfiguration({ ...peer.getConfiguration(), iceServers: relays });
+    await peer.setLocalDescription({ type: "offer", sdp });
+    await peer.setRemoteDescription({ type: "answer", sdp: options.music ? asMusic(answer) : answer });
+    return { session, hasRelays: relays.length > 0 };
+  };
   try {
     signal.throwIfAborted();
-    const offer = await peer.createOffer();
-    await peer.setLocalDescription({ type: "offer", sdp: inStereo(offer.sdp ?? "") });
-    const { answer, session, relays: told } = await api.offer(base, room, kind, peer.localDescription?.sdp ?? "", limit.signal, options.pass);
-    options.accepted(session);
-    offered = told;
-    if (offered.length > 0 && relays.length === 0) {
-      clearTimeout(timer);
-      timer = setTimeout(() => limit.abort(new Error("no direct connection in time")), directMs);
+    allow(connectMs);
+    let withRelays = needsRelay;
+    const { session, hasRelays } = await open(withRelays, false);
+    if (hasRelays && !withRelays && !(await findsPath(peer, limit.signal))) {
+      withRelays = true;
+      allow(relayMs);
+      if (session !== null) api.hangUp(session);
+      await open(withRelays, true);
     }
-    await peer.setRemoteDescription({ type: "answer", sdp: options.music ? asMusic(answer) : answer });
     await connected(peer, limit.signal);
-    if (relays.length > 0) relays = (await relayed(peer)) ? offered : []; // with a fresh password, while it takes one
-  } catch (error) {
-    if (!signal.aborted && offered.length > 0) relays = offered;
-    throw error;
+    if (withRelays && hasRelays) needsRelay = await relayed(peer);
   } finally {
     clearTimeout(timer);
     signal.removeEventListener("abort", abort);
   }
+}
+
+/** findsPath reports whether ICE connects within directMs. It rejects if signal aborts first. */
+function findsPath(peer: RTCPeerConnection, signal: AbortSignal): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => done(() => resolve(false)), directMs);
+    const look = () => {
+      const state = peer.iceConnectionState;
+      if (signal.aborted) done(() => reject(signal.reason));
+      else if (state === "connected" || state === "completed") done(() => resolve(true));
+      else if (state === "failed") done(() => resolve(false));
+    };
+    const done = (settle: () => void) => {
+      clearTimeout(timer);
+      peer.removeEventListener("iceconnectionstatechange", look);
+      signal.removeEventListener("abort", look);
+      settle();
+    };
+    peer.addEventListener("iceconnectionstatechange", look);
+    signal.addEventListener("abort", look);
+    look();
+  });
 }
 
 /** relayed reports whether a connection goes by a relay, as far as the browser says. One that does not has found a network that lets media out. */
