@@ -26,6 +26,35 @@ type place struct {
 	named     []netip.Addr     // what the name leads to
 	own       []netip.Addr     // of the machine
 	bound     netip.AddrPort   // of the media port
+	web       netip.Addr       // the address that http.listen is bound to
+	shared    bool             // http.listen is the media port's TCP listener
+	tlsPort   uint16           // the public port of http.listen; 0 if the node does not terminate TLS
+}
+
+// offeredTCP returns the ICE-TCP candidates that lead to http.listen.
+func (p place) offeredTCP() (list []netip.AddrPort) {
+	media := p.offered()
+	if p.shared {
+		list = slices.Clone(media)
+	}
+	if p.tlsPort == 0 {
+		return list
+	}
+	var ips []netip.Addr
+	if p.web.IsUnspecified() || p.web.IsPrivate() { // a private address may be behind the same NAT as the media port
+		for _, a := range media {
+			ips = append(ips, a.Addr())
+		}
+	}
+	if !p.web.IsUnspecified() {
+		ips = append(ips, p.web)
+	}
+	for _, ip := range ips {
+		if a := netip.AddrPortFrom(ip, p.tlsPort); !slices.Contains(list, a) && len(list) < offeredMax {
+			list = append(list, a)
+		}
+	}
+	return list
 }
 
 // offered decides which addresses browsers are told to send media to, the best first: those configured; else what host leads to, behind a NAT
@@ -165,6 +194,7 @@ func (n *Node) keepOffered(ctx context.Context) error {
 				n.logger.Info("media addresses changed", "now", now)
 			}
 			offered = now
+			n.media.OfferTCP(p.offeredTCP())
 			if err := n.media.Offer(now); err != nil {
 				n.logger.Warn("media addresses stay as they were", "error", err)
 			}

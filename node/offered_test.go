@@ -69,3 +69,25 @@ func TestAdvertiseIsAskedFor(t *testing.T) {
 		}
 	}
 }
+
+func TestOfferedTCP(t *testing.T) {
+	media := []netip.AddrPort{netip.MustParseAddrPort("203.0.113.10:8081"), netip.MustParseAddrPort("[2001:db8::1]:8081")}
+	for _, c := range []struct {
+		name, web string
+		shared    bool
+		tlsPort   uint16
+		want      string
+	}{
+		{"plain HTTP", "::", false, 0, "[]"},
+		{"plain HTTP on the media port", "::", true, 0, "[203.0.113.10:8081 [2001:db8::1]:8081]"},
+		{"TLS", "::", false, 443, "[203.0.113.10:443 [2001:db8::1]:443]"},
+		{"TLS on the media port", "::", true, 8081, "[203.0.113.10:8081 [2001:db8::1]:8081]"},
+		{"TLS on another address", "203.0.113.11", false, 443, "[203.0.113.11:443]"},
+		{"TLS behind a NAT", "10.0.0.2", false, 443, "[203.0.113.10:443 [2001:db8::1]:443 10.0.0.2:443]"},
+	} {
+		p := place{advertise: media, web: netip.MustParseAddr(c.web), shared: c.shared, tlsPort: c.tlsPort}
+		if got := fmt.Sprint(p.offeredTCP()); got != c.want {
+			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+		}
+	}
+}

@@ -51,9 +51,11 @@ func (n *Node) serveWeb(ctx context.Context, door *api.API, feeds http.Handler) 
 	if err != nil {
 		return err
 	}
+	port := n.newWebPort()
+	defer port.close()
 	media := whip.New(whip.Config{
-		Relays: relays,
-		Admit:  door.AdmitSession, Authenticate: door.Authenticate, Problem: api.WriteProblem, Open: n.open, Metrics: n.metrics,
+		Relays: relays, EmbeddedRelay: port.relays,
+		Admit: door.AdmitSession, Authenticate: door.Authenticate, Problem: api.WriteProblem, Open: n.open, Metrics: n.metrics,
 		Refused: func(r *http.Request, q whip.Refusal) { n.refused(door, r, q) }, Page: n.serves,
 	})
 	mux := http.NewServeMux()
@@ -78,11 +80,7 @@ func (n *Node) serveWeb(ctx context.Context, door *api.API, feeds http.Handler) 
 	s := n.server(api.Identified(mux))
 	s.ConnContext = withConnection
 	s.RegisterOnShutdown(door.CloseStreams)
-	serve := s.Serve
-	if s.TLSConfig = n.webTLS(); s.TLSConfig != nil {
-		serve = func(l net.Listener) error { return s.ServeTLS(l, "", "") }
-	}
-	return runServer(ctx, s, func() error { return serve(n.web) })
+	return runServer(ctx, s, func() error { return port.serve(s) })
 }
 
 // openRelays reads what people are told of relays.

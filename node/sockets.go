@@ -29,11 +29,13 @@ func (n *Node) openSockets(id *identity.Node) (err error) {
 	if n.web, err = net.Listen("tcp", n.cfg.HTTP.Listen); err != nil {
 		return fmt.Errorf("http.listen: %w", err)
 	}
-	socket, streams, err := listenMedia(n.cfg.Media.Listen)
+	socket, streams, err := listenMedia(n.cfg.Media.Listen, n.cfg.SharesPort())
 	if err != nil {
 		return fmt.Errorf("media.listen: %w", err)
 	}
 	n.place = place{host: n.cfg.Host, bound: socket.LocalAddr().(*net.UDPAddr).AddrPort()}
+	n.place.shared, n.place.web = n.cfg.SharesPort(), n.web.Addr().(*net.TCPAddr).AddrPort().Addr().Unmap()
+	_, n.place.tlsPort = publicTLS(n.cfg)
 	if n.place.advertise, err = advertised(n.cfg.Media.Advertise, n.place.bound.Port()); err == nil {
 		n.place.own, err = ownAddresses()
 	}
@@ -41,8 +43,12 @@ func (n *Node) openSockets(id *identity.Node) (err error) {
 		n.media, err = media.New(media.Config{Conn: socket, TCP: streams, Addresses: n.place.offered(), CPU: usage.CPU, Metrics: n.metrics, Logger: n.logger})
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("media: %w", err), socket.Close(), streams.Close())
+		if streams != nil {
+			err = errors.Join(err, streams.Close())
+		}
+		return errors.Join(fmt.Errorf("media: %w", err), socket.Close())
 	}
+	n.media.OfferTCP(n.place.offeredTCP())
 	if n.mesh, err = n.openMesh(id); err != nil {
 		return fmt.Errorf("cascade: %w", err)
 	}
@@ -82,16 +88,16 @@ func listenUDP(address string) (*net.UDPConn, error) {
 // mediaTries is how often a pair of ports is looked for where the system chooses: what is free for UDP need not be for TCP.
 const mediaTries = 8
 
-// listenMedia opens the media port, for UDP and for TCP.
-func listenMedia(address string) (*net.UDPConn, net.Listener, error) {
+// listenMedia opens the media port for UDP and TCP. If the TCP port is shared with HTTP, the listener is nil.
+func listenMedia(address string, shared bool) (*net.UDPConn, net.Listener, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, nil, err
 	}
 	for try := 1; ; try++ {
 		udp, err := listenUDP(address)
-		if err != nil {
-			return nil, nil, err
+		if err != nil || shared {
+			return udp, nil, err
 		}
 		chosen := udp.LocalAddr().(*net.UDPAddr).Port
 		tcp, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(chosen)))

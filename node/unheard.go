@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"syscall"
 	"time"
 )
 
@@ -25,7 +26,7 @@ func withConnection(ctx context.Context, c net.Conn) context.Context {
 // the same as one that is gone.
 func followed(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if c, ok := r.Context().Value(connectionKey{}).(*net.TCPConn); ok {
+		if c, ok := r.Context().Value(connectionKey{}).(syscall.Conn); ok {
 			_ = endUnheard(c, unheardMax) // multipath TCP cannot: these end when the system gives up
 		}
 		h.ServeHTTP(w, r)

@@ -2,7 +2,6 @@ package node
 
 import (
 	"errors"
-	"net"
 	"syscall"
 	"time"
 )
@@ -11,7 +10,7 @@ import (
 const tcpUserTimeout = 0x12
 
 // endUnheard has c end when what was sent is not acknowledged for so long.
-func endUnheard(c *net.TCPConn, after time.Duration) error {
+func endUnheard(c syscall.Conn, after time.Duration) error {
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return err

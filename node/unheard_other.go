@@ -3,9 +3,9 @@
 package node
 
 import (
-	"net"
+	"syscall"
 	"time"
 )
 
 // endUnheard leaves it to the system when a connection is lost.
-func endUnheard(*net.TCPConn, time.Duration) error { return nil }
+func endUnheard(syscall.Conn, time.Duration) error { return nil }

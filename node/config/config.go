@@ -68,7 +68,8 @@ type Config struct {
 
 // HTTP is the web page, the API, WHIP and WHEP.
 type HTTP struct {
-	// Listen (http.listen) is a TCP address. Default ":8080".
+	// Listen (http.listen) is the TCP address of the web page and the API. If the node terminates TLS (http.cert or acme), this port also
+	// carries media: ICE-TCP and TURN over TLS. Default ":8080".
 	Listen string `yaml:"listen" help:"address of the web page and API" example:"127.0.0.1:8080"`
 	// URL (http.url) is what browsers put in front of /r/{room}, without a path. Default: made of host and listen.
 	URL string `yaml:"url" help:"base URL that browsers use" example:"https://fra-1.example.org"`
@@ -144,8 +145,8 @@ type ACME struct {
 
 // Media is WebRTC, all of it on one port.
 type Media struct {
-	// Listen (media.listen) is a UDP address. Default ":8081".
-	Listen string `yaml:"listen" help:"UDP address of all WebRTC media" example:"192.0.2.7:8081"`
+	// Listen (media.listen) is the UDP and TCP address of WebRTC media. It may have the same port as http.listen. Default ":8081".
+	Listen string `yaml:"listen" help:"UDP and TCP address of all WebRTC media" example:"192.0.2.7:8081"`
 	// Advertise (media.advertise) lists the IP addresses, with or without a port, that browsers are told to send to.
 	// Default: those that host leads to, or the one in listen, and the machine's own as they are at the time.
 	Advertise []string `yaml:"advertise" help:"addresses that browsers are told to send media to" example:"[192.0.2.7]"`
@@ -261,8 +262,8 @@ type OIDC struct {
 	Scopes []string `yaml:"scopes" help:"scopes to ask for beside openid" example:"[profile, email]"`
 }
 
-// TURN is relays for people whose networks let nothing out to the node's media port. The node tells them to whoever opens a media session, by
-// Link headers (RFC 9725 §4.6), and runs none itself: coturn does, for example, with use-auth-secret.
+// TURN is external relays, such as coturn with use-auth-secret. The node sends them in Link headers (RFC 9725 §4.6) to clients that open
+// a media session with a token. A node that terminates TLS has an embedded relay and needs none of these settings.
 type TURN struct {
 	// URLs (turn.urls) are the relays (RFC 7065). Default: none.
 	URLs []string `yaml:"urls" help:"TURN servers to tell people of" example:"['turns:turn.example.org:443?transport=tcp']"`

@@ -155,21 +155,7 @@ func (c *Config) checkPorts(k *checker) {
 	for i, seed := range c.Gossip.Seeds {
 		k.reach(fmt.Sprintf("gossip.seeds[%d]", i), seed)
 	}
-	used := map[string]string{} // two sockets of one kind on one address cannot both be had
-	for _, socket := range []struct{ key, network, address string }{
-		{"http.listen", "tcp", c.HTTP.Listen}, {"gossip.listen", "tcp", c.Gossip.Listen}, {"admin.listen", "tcp", c.Admin.Listen},
-		{"admin.metrics_listen", "tcp", c.Admin.MetricsListen},
-		{"log.listen_peer", "tcp", c.Log.ListenPeer}, {"log.listen_client", "tcp", c.Log.ListenClient},
-		{"media.listen", "udp", c.Media.Listen}, {"cascade.listen", "udp", c.Cascade.Listen}, {"gossip.listen", "udp", c.Gossip.Listen},
-	} {
-		if socket.address == "" || strings.HasSuffix(socket.address, ":0") {
-			continue
-		}
-		if other, taken := used[socket.network+socket.address]; taken {
-			k.fail(socket.key, "%q is the address of %s as well", socket.address, other)
-		}
-		used[socket.network+socket.address] = socket.key
-	}
+	c.checkConflicts(k)
 }
 
 // checkSecrets refuses to run a node that anybody could join or talk to.

@@ -109,7 +109,7 @@ func (s *Server) checked(now time.Time, b []byte, from origin) (ours bool) {
 		}
 	}
 	var answer [96]byte
-	s.reply(from, stun.AppendSuccess(answer[:0], r.ID, from.at, password)) // a lost answer is asked for again
+	s.reply(from, stun.AppendSuccess(answer[:0], r.ID, from.mapped(), password)) // a lost answer is asked for again
 	return true
 }
 

@@ -87,7 +87,7 @@ const (
 type Config struct {
 	// Conn is the node's media socket for UDP. The server owns and closes it.
 	Conn net.PacketConn
-	// TCP listens on the same port for clients whose networks block UDP; nil: no TCP. The server owns it too.
+	// TCP listens on the same port for clients whose networks block UDP. The server owns it too. It may be nil; see ServeTCP.
 	TCP net.Listener
 	// Addresses are the host candidates to offer, best first: where clients reach Conn. Loopback addresses are allowed. 1 to
 	// 16.
@@ -103,6 +103,7 @@ type Config struct {
 // Server answers the offers of listeners and speakers.
 type Server struct {
 	addresses                 atomic.Pointer[[]netip.AddrPort] // to offer; replaced, never changed
+	tcpAddresses              atomic.Pointer[[]netip.AddrPort] // see OfferTCP; replaced, never changed
 	listenersMax, speakersMax atomic.Int64
 	metrics                   *metrics.Set
 	logger                    *slog.Logger
@@ -153,6 +154,7 @@ func New(cfg Config) (*Server, error) {
 		byFragment: map[string]*Session{}, byAddress: map[netip.AddrPort]*Session{}, sessions: map[*Session]struct{}{},
 	}
 	s.addresses.Store(&cfg.Addresses)
+	s.OfferTCP(nil)
 	s.SetMax(cmp.Or(cfg.ListenersMax, listenersMaxDefault), cmp.Or(cfg.SpeakersMax, speakersMaxDefault))
 	if s.metrics == nil {
 		s.metrics = metrics.Discard()
@@ -185,6 +187,12 @@ func (s *Server) Offer(addresses []netip.AddrPort) error {
 	s.addresses.Store(&addresses)
 	return nil
 }
+
+// Addresses returns the UDP candidates that new sessions are offered. The caller must not change them.
+func (s *Server) Addresses() []netip.AddrPort { return *s.addresses.Load() }
+
+// OfferTCP replaces the additional ICE-TCP candidates, whose connections the caller passes to ServeTCP.
+func (s *Server) OfferTCP(addresses []netip.AddrPort) { s.tcpAddresses.Store(&addresses) }
 
 // offerable returns why an address cannot be a candidate of a socket bound to bound, or nil.
 func offerable(bound net.Addr, addresses []netip.AddrPort) error {
@@ -288,9 +296,10 @@ func (s *Server) shut() {
 	}
 }
 
-// sweep ends sessions that never connected and those of clients that are gone.
+// sweep ends sessions that never connected and those of clients that are gone, and counts the others by transport.
 func (s *Server) sweep(now time.Time) {
 	var over []*Session
+	var connected [len(transportLabels)]int
 	s.mu.RLock()
 	for n := range s.sessions {
 		patience := goneAfter
@@ -299,9 +308,14 @@ func (s *Server) sweep(now time.Time) {
 		}
 		if !n.up.Load() && now.Sub(n.asked) > connectWithin || n.up.Load() && now.UnixNano()-n.heard.Load() > int64(patience) {
 			over = append(over, n)
+		} else if to := n.to.Load(); to != nil && n.up.Load() {
+			connected[to.transport()]++
 		}
 	}
 	s.mu.RUnlock()
+	for transport, label := range transportLabels {
+		s.metrics.Transports.With(label).Set(float64(connected[transport]))
+	}
 	for _, n := range over {
 		n.Close()
 	}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -374,10 +375,16 @@ func (s *Server) candidates() (list []string) {
 		priority := 126<<24 | (65535-i)<<8 | 255
 		list = append(list, fmt.Sprintf("%d 1 udp %d %s %d typ host", i+1, priority, a.Addr().Unmap(), a.Port()))
 	}
-	if s.streams.listener == nil {
-		return list
+	var tcp []netip.AddrPort
+	if s.streams.listener != nil {
+		tcp = slices.Clone(addresses)
 	}
-	for i, a := range addresses {
+	for _, a := range *s.tcpAddresses.Load() {
+		if !slices.Contains(tcp, a) {
+			tcp = append(tcp, a)
+		}
+	}
+	for i, a := range tcp {
 		priority := 126<<24 | (4<<13|8191-i)<<8 | 255
 		list = append(list, fmt.Sprintf("%d 1 tcp %d %s %d typ host tcptype passive", len(addresses)+i+1, priority, a.Addr().Unmap(), a.Port()))
 	}

@@ -63,6 +63,28 @@ type peer struct {
 // is reports whether a datagram from there came from the peer.
 func (p *peer) is(from origin) bool { return p.at == from.at && p.stream == from.stream }
 
+// transport is how a session's packets travel.
+type transport uint8
+
+const (
+	transportUDP transport = iota
+	transportTCP
+	transportTURN // the embedded relay; an external one looks like UDP
+)
+
+// transportLabels are the label values of rotunda_sessions.
+var transportLabels = [...]string{transportUDP: "udp", transportTCP: "tcp", transportTURN: "turn"}
+
+func (p *peer) transport() transport {
+	switch {
+	case p.stream == nil:
+		return transportUDP
+	case p.stream.relayed.IsValid():
+		return transportTURN
+	}
+	return transportTCP
+}
+
 // peer returns the destination for answers to a datagram.
 func (s *Server) peer(from origin) *peer {
 	if from.stream != nil {

@@ -32,11 +32,20 @@ type origin struct {
 	stream *stream // nil: UDP
 }
 
-// stream is one TCP connection.
+// mapped returns the address that a STUN response reports to the client.
+func (o origin) mapped() netip.AddrPort {
+	if o.stream != nil && o.stream.relayed.IsValid() {
+		return o.stream.relayed
+	}
+	return o.at
+}
+
+// stream is one TCP connection, or one allocation of the embedded TURN server.
 type stream struct {
 	conn    net.Conn
 	from    netip.AddrPort
-	session *Session // the session whose password it has shown; owned by its reader
+	relayed netip.AddrPort // the client's TURN allocation; zero for ICE-TCP
+	session *Session       // the session whose password it has shown; owned by its reader
 
 	mu     sync.Mutex // guards what follows
 	queue  [streamQueue][]byte
@@ -124,7 +133,8 @@ func (c *stream) write() {
 
 // streams are a server's TCP connections.
 type streams struct {
-	listener net.Listener // nil: no TCP
+	listener net.Listener // may be nil
+	starting sync.RWMutex // read-locked while a connection's goroutines start, so that close waits for them
 
 	mu        sync.Mutex // guards what follows
 	open      map[*stream]struct{}
@@ -145,15 +155,35 @@ func (s *Server) accept() error {
 			time.Sleep(readPause)
 			continue
 		}
-		at, err := netip.ParseAddrPort(conn.RemoteAddr().String())
-		c := &stream{conn: conn, from: unmapped(at), ready: make(chan struct{}, 1)}
-		if err != nil || !s.streams.add(c) {
-			_ = conn.Close()
-			continue
-		}
-		s.streams.running.Go(c.write)
-		s.streams.running.Go(func() { s.readStream(c) })
+		s.ServeTCP(conn)
 	}
+}
+
+// ServeTCP takes ownership of an ICE-TCP connection and returns at once.
+func (s *Server) ServeTCP(conn net.Conn) {
+	at, err := netip.ParseAddrPort(conn.RemoteAddr().String())
+	if err != nil {
+		_ = conn.Close()
+		return
+	}
+	s.serveStream(&stream{conn: conn, from: unmapped(at)})
+}
+
+// ServeRelayed is like ServeTCP for a client of the embedded TURN server. relayed is the address of its allocation.
+func (s *Server) ServeRelayed(conn net.Conn, client, relayed netip.AddrPort) {
+	s.serveStream(&stream{conn: conn, from: unmapped(client), relayed: relayed})
+}
+
+func (s *Server) serveStream(c *stream) {
+	c.ready = make(chan struct{}, 1)
+	s.streams.starting.RLock()
+	defer s.streams.starting.RUnlock()
+	if !s.streams.add(c) {
+		_ = c.conn.Close()
+		return
+	}
+	s.streams.running.Go(c.write)
+	s.streams.running.Go(func() { s.readStream(c) })
 }
 
 // add adds a connection if there is room.
@@ -213,14 +243,15 @@ const lingerMax = 500 * time.Millisecond
 
 // close ends all connections and waits for their goroutines.
 func (t *streams) close() {
-	if t.listener == nil {
-		return
+	if t.listener != nil {
+		_ = t.listener.Close()
 	}
-	_ = t.listener.Close()
+	t.starting.Lock()
 	t.mu.Lock()
 	t.closed = true
 	t.each((*stream).end)
 	t.mu.Unlock()
+	t.starting.Unlock()
 	late := time.AfterFunc(lingerMax, func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()

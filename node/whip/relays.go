@@ -40,6 +40,14 @@ func (r Relays) Links(user rotunda.UserID, now time.Time) []string {
 	return out
 }
 
+// relayLinks returns the Link headers for a new session. user is empty for a listener without a token.
+func (h *handler) relayLinks(user rotunda.UserID, now time.Time) []string {
+	if user == "" { // external relays reach any host, at their operator's cost
+		return h.EmbeddedRelay.Links("anonymous", now)
+	}
+	return append(h.EmbeddedRelay.Links(user, now), h.Relays.Links(user, now)...)
+}
+
 // quoted is s as a quoted string of a header (RFC 9110 §5.6.4).
 func quoted(s string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(s) + `"`

@@ -44,3 +44,16 @@ func TestRelaysAreTold(t *testing.T) {
 		t.Errorf("somebody who was refused is told %q", links)
 	}
 }
+
+func TestListenersWithoutATokenGetOnlyTheEmbeddedRelay(t *testing.T) {
+	b := newBench(t, func(c *Config) {
+		c.Relays = Relays{URLs: []string{"turn:a.test"}, Secret: []byte("north")}
+		c.EmbeddedRelay = Relays{URLs: []string{"turns:node.test:443?transport=tcp"}, Secret: []byte("south")}
+	})
+	if links := b.do("POST", "/v1/rooms/r1/whep", "v=0", sdp).Header().Values("Link"); len(links) != 1 || !strings.HasPrefix(links[0], "<turns:node.test:443") {
+		t.Errorf("without a token: %q", links)
+	}
+	if links := b.do("POST", "/v1/rooms/r1/whep", "v=0", ada, sdp).Header().Values("Link"); len(links) != 2 {
+		t.Errorf("with a token: %q", links)
+	}
+}

@@ -134,8 +134,10 @@ type Config struct {
 	Open func(ctx context.Context, r Request) (s Session, answer string, err error)
 	// Page reports whether an origin is that of a page of this mesh. Those of before the parameter muted expect to begin muted; nil: none is.
 	Page func(origin string) bool
-	// Relays are told to whoever opens a session; the zero value: there are none.
+	// Relays are external TURN servers, sent to clients that open a session with a token. The zero value lists none.
 	Relays Relays
+	// EmbeddedRelay is the node's own TURN server. It reaches only this node, so clients without a token get it too.
+	EmbeddedRelay Relays
 	// Refused hears of every request that was refused, after the answer; nil: nobody does.
 	Refused func(*http.Request, Refusal)
 	// Metrics may be nil.
@@ -303,10 +305,8 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 	h.sessions.add(e)
 	w.Header().Set("Location", fmt.Sprintf("/v1/rooms/%s/%s/%s", room, kind, session.ID()))
 	w.Header().Set("ETag", e.tag)
-	if claims.User != "" { // relays cost their operator
-		for _, link := range h.Relays.Links(claims.User, time.Now()) {
-			w.Header().Add("Link", link)
-		}
+	for _, link := range h.relayLinks(claims.User, time.Now()) {
+		w.Header().Add("Link", link)
 	}
 	w.Header().Set("Content-Type", offerType)
 	w.WriteHeader(http.StatusCreated) // OBS takes nothing else

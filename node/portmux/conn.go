@@ -1,0 +1,52 @@
+package portmux
+
+import (
+	"crypto/tls"
+	"io"
+	"net"
+	"syscall"
+)
+
+// firstByte holds the byte that was read to classify a connection, until the connection's server reads it.
+type firstByte struct {
+	b    [1]byte
+	held bool
+}
+
+func (f *firstByte) fill(r io.Reader) error {
+	_, err := io.ReadFull(r, f.b[:])
+	f.held = err == nil
+	return err
+}
+
+// read returns the held byte if there is one, and otherwise reads from r.
+func (f *firstByte) read(r io.Reader, p []byte) (int, error) {
+	if !f.held || len(p) == 0 {
+		return r.Read(p)
+	}
+	p[0], f.held = f.b[0], false
+	return 1, nil
+}
+
+// tcpConn is a TCP connection whose first byte has been read. It keeps SyscallConn and ReadFrom (sendfile).
+type tcpConn struct {
+	*net.TCPConn
+	first firstByte
+}
+
+func (c *tcpConn) Read(p []byte) (int, error) { return c.first.read(c.TCPConn, p) }
+
+// WriteTo replaces the embedded method, which would skip the first byte.
+func (c *tcpConn) WriteTo(w io.Writer) (int64, error) { return io.Copy(w, struct{ io.Reader }{c}) }
+
+// tlsConn is a TLS connection whose first byte of plaintext has been read.
+type tlsConn struct {
+	*tls.Conn
+	socket *net.TCPConn
+	first  firstByte
+}
+
+func (c *tlsConn) Read(p []byte) (int, error) { return c.first.read(c.Conn, p) }
+
+// SyscallConn returns the underlying socket, for socket options and to detect a hangup.
+func (c *tlsConn) SyscallConn() (syscall.RawConn, error) { return c.socket.SyscallConn() }

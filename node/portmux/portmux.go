@@ -1,0 +1,171 @@
+// Package portmux serves HTTP, ICE-TCP and TURN over TLS on one TCP port. The first bytes of a connection select the protocol:
+//
+//	where       bytes                                protocol
+//	before TLS  first byte 0 to 5                    ICE-TCP: the length of a packet of at most 1,500 bytes (RFC 4571 §2)
+//	in TLS      ALPN h2, http/1.1 or acme-tls/1      HTTP
+//	after TLS   first byte 0 to 3                    TURN: the type of a STUN message (RFC 7983 §7)
+//	            anything else                        HTTP
+//
+// Routing does not depend on SNI, and TURN clients need not send ALPN.
+//
+// A connection is classified within classifyMax or closed, and at most pendingMax connections wait to be classified. Every
+// connection that is handed on gives access to its socket, directly or through NetConn. A Mux may be used concurrently.
+package portmux
+
+import (
+	"container/list"
+	"crypto/tls"
+	"errors"
+	"net"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// classifyMax bounds the time from accepting a connection to knowing its protocol, including the TLS handshake.
+	classifyMax = 5 * time.Second
+	// pendingMax bounds the unclassified connections. A new one evicts the oldest, so idle connections cannot lock clients out.
+	pendingMax = 8192
+	// acceptPause is the wait after a failed Accept, usually for lack of file descriptors.
+	acceptPause = 10 * time.Millisecond
+
+	iceFirstMax  = 1500 >> 8
+	stunFirstMax = 3
+	// alpnTURN is the protocol name of TURN (RFC 7443). Few clients send it.
+	alpnTURN = "stun.turn"
+)
+
+// Config configures a Mux. Only TLS is optional.
+type Config struct {
+	// Listener is the shared port. The Mux owns it.
+	Listener *net.TCPListener
+	// TLS configures HTTPS and TURN. If it is nil, the port serves plain HTTP and ICE-TCP.
+	TLS *tls.Config
+	// ICE and TURN take ownership of a connection. They must not block.
+	ICE, TURN func(net.Conn)
+}
+
+// Mux is a net.Listener for the HTTP connections of a shared port. With TLS, they have completed their handshake.
+type Mux struct {
+	cfg    Config
+	http   chan net.Conn // never closed
+	closed chan struct{} // closed by Close
+	close  func() error
+
+	mu      sync.Mutex // guards pending
+	pending list.List  // of *net.TCPConn, oldest first
+}
+
+// New returns a Mux, which accepts connections while Run runs.
+func New(cfg Config) *Mux {
+	if cfg.TLS != nil {
+		cfg.TLS = cfg.TLS.Clone()
+		cfg.TLS.NextProtos = slices.Concat([]string{"h2", "http/1.1", alpnTURN}, cfg.TLS.NextProtos)
+	}
+	m := &Mux{cfg: cfg, http: make(chan net.Conn), closed: make(chan struct{})}
+	m.close = sync.OnceValue(func() error {
+		close(m.closed)
+		return cfg.Listener.Close()
+	})
+	return m
+}
+
+// Run routes connections until Close is called. It closes those that are still unclassified before it returns.
+func (m *Mux) Run() {
+	var routing sync.WaitGroup
+	defer routing.Wait()
+	defer m.evict(0)
+	for {
+		conn, err := m.cfg.Listener.AcceptTCP()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil {
+			time.Sleep(acceptPause)
+			continue
+		}
+		m.evict(pendingMax - 1)
+		m.mu.Lock()
+		entry := m.pending.PushBack(conn)
+		m.mu.Unlock()
+		routing.Go(func() { m.route(conn, entry) })
+	}
+}
+
+// evict closes the oldest unclassified connections until at most keep remain.
+func (m *Mux) evict(keep int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for m.pending.Len() > keep {
+		_ = m.pending.Remove(m.pending.Front()).(*net.TCPConn).Close()
+	}
+}
+
+// route hands a connection to the server of its protocol.
+func (m *Mux) route(raw *net.TCPConn, entry *list.Element) {
+	_ = raw.SetDeadline(time.Now().Add(classifyMax)) // fails only if the connection is closed, and so does the read
+	conn, serve, err := m.classify(raw)
+	m.mu.Lock()
+	m.pending.Remove(entry)
+	m.mu.Unlock()
+	if err != nil || raw.SetDeadline(time.Time{}) != nil {
+		_ = raw.Close()
+		return
+	}
+	serve(conn)
+}
+
+// classify reads as little as it needs to choose a server. The returned connection replays those bytes.
+func (m *Mux) classify(raw *net.TCPConn) (_ net.Conn, serve func(net.Conn), err error) {
+	plain := &tcpConn{TCPConn: raw}
+	if err := plain.first.fill(raw); err != nil {
+		return nil, nil, err
+	}
+	if plain.first.b[0] <= iceFirstMax {
+		return plain, m.cfg.ICE, nil
+	}
+	if m.cfg.TLS == nil {
+		return plain, m.serveHTTP, nil
+	}
+	secure := tls.Server(plain, m.cfg.TLS)
+	if secure.Handshake() != nil {
+		// The HTTP server gets the same error. It logs it, and explains it to clients that spoke plain HTTP.
+		return secure, m.serveHTTP, nil
+	}
+	if p := secure.ConnectionState().NegotiatedProtocol; p != "" && p != alpnTURN {
+		return secure, m.serveHTTP, nil
+	}
+	inner := &tlsConn{Conn: secure, socket: raw}
+	if err := inner.first.fill(secure); err != nil {
+		return nil, nil, err
+	}
+	if inner.first.b[0] <= stunFirstMax {
+		return inner, m.cfg.TURN, nil
+	}
+	return inner, m.serveHTTP, nil
+}
+
+func (m *Mux) serveHTTP(conn net.Conn) {
+	select {
+	case m.http <- conn:
+	case <-m.closed:
+		_ = conn.Close()
+	}
+}
+
+// Accept returns the next HTTP connection.
+func (m *Mux) Accept() (net.Conn, error) {
+	select {
+	case conn := <-m.http:
+		return conn, nil
+	case <-m.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+// Close closes the port. Connections that were handed on stay open.
+func (m *Mux) Close() error { return m.close() }
+
+// Addr returns the address of the port.
+func (m *Mux) Addr() net.Addr { return m.cfg.Listener.Addr() }
