@@ -14,6 +14,19 @@ const (
 
 var errNoCredentials = errors.New("no a=ice-ufrag and a=ice-pwd")
 
+// ufragMax is the longest ICE username fragment (RFC 8839 §5.4).
+const ufragMax = 256
+
+// iceUfrag returns a copy of the first ICE username fragment in an offer or an SDP fragment, or "".
+func iceUfrag(description string) string {
+	for line := range strings.Lines(description) {
+		if value, ok := strings.CutPrefix(line, "a=ice-ufrag:"); ok {
+			return strings.Clone(strings.TrimSpace(value[:min(len(value), ufragMax)]))
+		}
+	}
+	return ""
+}
+
 // parseFragment checks an SDP fragment of RFC 8840 §9, as clients trickle it: session attributes, m-lines with their mid,
 // candidates. Their values are of no use to an ICE-lite server and are not looked into.
 func parseFragment(fragment string) error {

@@ -14,6 +14,7 @@ type entry struct {
 	room    rotunda.RoomID
 	kind    Kind
 	tag     string // entity tag of its ICE session; guarded by registry.mu
+	ufrag   string // the client's ICE username fragment; guarded by registry.mu
 	why     string // it has ended; "": nobody said
 }
 
@@ -70,11 +71,17 @@ func (r *registry) tag(e *entry) string {
 	return e.tag
 }
 
-// retag gives a session another entity tag: that of a new ICE session.
-func (r *registry) retag(e *entry) string {
+func (r *registry) ufrag(e *entry) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	e.tag = newTag()
+	return e.ufrag
+}
+
+// retag records an ICE restart with the client's new username fragment, and returns the new entity tag.
+func (r *registry) retag(e *entry, ufrag string) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	e.tag, e.ufrag = newTag(), ufrag
 	return e.tag
 }
 

@@ -1,8 +1,8 @@
 // Package whip is the HTTP half of a media session: the rules of WHIP (RFC 9725) and WHEP (draft-ietf-wish-whep-03), and no
 // media. It serves
 //
-//	POST OPTIONS         /v1/rooms/{room}/whip            /v1/rooms/{room}/whep
-//	PATCH DELETE OPTIONS /v1/rooms/{room}/whip/{session}  /v1/rooms/{room}/whep/{session}
+//	GET POST OPTIONS         /v1/rooms/{room}/whip            /v1/rooms/{room}/whep
+//	GET PATCH DELETE OPTIONS /v1/rooms/{room}/whip/{session}  /v1/rooms/{room}/whep/{session}
 //
 // A session belongs to the user who opened it: nobody else ends or changes it, whoever learns its address. What is refused
 // is refused before it costs anything: media type, length and token come before the offer is looked at.
@@ -186,7 +186,12 @@ func New(cfg Config) http.Handler {
 // endpoint serves the address at which sessions are opened.
 func (h *handler) endpoint(w http.ResponseWriter, r *http.Request, kind Kind) {
 	cors(w.Header())
+	const allowed = "GET, HEAD, POST, OPTIONS"
 	switch r.Method {
+	case http.MethodGet, http.MethodHead: // RFC 9725 §4.1; WHEP players recognize an endpoint by its media type
+		w.Header().Set("Accept-Post", offerType)
+		w.Header().Set("Content-Type", offerType)
+		w.WriteHeader(http.StatusNoContent)
 	case http.MethodPost:
 		counted := &statusWriter{ResponseWriter: w}
 		h.open(counted, r, kind)
@@ -194,23 +199,26 @@ func (h *handler) endpoint(w http.ResponseWriter, r *http.Request, kind Kind) {
 		h.refused(counted, r, kind)
 	case http.MethodOptions:
 		w.Header().Set("Accept-Post", offerType)
-		options(w, "POST, OPTIONS")
-	default: // GET, HEAD and PUT are reserved (RFC 9725 §4.2)
-		notAllowed(w, "POST, OPTIONS")
+		options(w, allowed)
+	default:
+		notAllowed(w, allowed)
 	}
 }
 
 // resource serves the address of one session.
 func (h *handler) resource(w http.ResponseWriter, r *http.Request, kind Kind) {
 	cors(w.Header())
-	const allowed = "PATCH, DELETE, OPTIONS"
+	const allowed = "GET, HEAD, PATCH, DELETE, OPTIONS"
 	switch r.Method {
 	case http.MethodPatch, http.MethodDelete:
 	case http.MethodOptions:
 		w.Header().Set("Accept-Patch", fragmentType)
 		options(w, allowed)
 		return
-	default: // GET, HEAD, POST and PUT are reserved (RFC 9725 §4.2)
+	case http.MethodGet, http.MethodHead: // RFC 9725 §4.1; the response does not reveal whether the session exists
+		w.WriteHeader(http.StatusNoContent)
+		return
+	default:
 		notAllowed(w, allowed)
 		return
 	}
@@ -301,7 +309,7 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 		h.fail(w, r, err)
 		return
 	}
-	e := &entry{session: session, user: claims.User, room: room, kind: kind, tag: newTag()}
+	e := &entry{session: session, user: claims.User, room: room, kind: kind, tag: newTag(), ufrag: iceUfrag(offer)}
 	h.sessions.add(e)
 	w.Header().Set("Location", fmt.Sprintf("/v1/rooms/%s/%s/%s", room, kind, session.ID()))
 	w.Header().Set("ETag", e.tag)
@@ -349,10 +357,16 @@ func (h *handler) patch(w http.ResponseWriter, r *http.Request, e *entry) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// restart restarts ICE, RFC 9725 §4.3.3.
+// restart restarts ICE (RFC 9725 §4.3.3) if the client's username fragment has changed. Some players, such as MediaMTX's, send
+// "If-Match: *" with every trickled candidate.
 func (h *handler) restart(w http.ResponseWriter, e *entry, fragment string) {
 	if err := parseFragment(fragment); err != nil {
 		problem(w, http.StatusBadRequest, "malformed-fragment", err.Error())
+		return
+	}
+	ufrag := iceUfrag(fragment)
+	if ufrag == h.sessions.ufrag(e) {
+		w.WriteHeader(http.StatusNoContent)
 		return
 	}
 	answer, ok := e.session.Restart()
@@ -360,7 +374,7 @@ func (h *handler) restart(w http.ResponseWriter, e *entry, fragment string) {
 		h.fail(w, nil, errUnknown)
 		return
 	}
-	w.Header().Set("ETag", h.sessions.retag(e))
+	w.Header().Set("ETag", h.sessions.retag(e, ufrag))
 	w.Header().Set("Content-Type", fragmentType)
 	_, _ = io.WriteString(w, answer)
 }

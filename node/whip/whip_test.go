@@ -211,18 +211,17 @@ func TestMethods(t *testing.T) {
 		header       string
 	}{
 		{"OPTIONS", "/v1/rooms/r1/whip", 200, "Accept-Post: application/sdp"},
-		{"OPTIONS", "/v1/rooms/r1/whep", 200, "Access-Control-Allow-Methods: POST, OPTIONS"},
+		{"OPTIONS", "/v1/rooms/r1/whep", 200, "Access-Control-Allow-Methods: GET, HEAD, POST, OPTIONS"},
 		{"OPTIONS", "/v1/rooms/r1/whep/s0", 200, "Accept-Patch: application/trickle-ice-sdpfrag"},
 		{"OPTIONS", "/v1/rooms/r1/whep/s0", 200, "Access-Control-Allow-Headers: Authorization, Content-Type, If-Match"},
-		{"GET", "/v1/rooms/r1/whip", 405, "Allow: POST, OPTIONS"},
-		{"HEAD", "/v1/rooms/r1/whip", 405, "Allow: POST, OPTIONS"},
-		{"PUT", "/v1/rooms/r1/whip", 405, "Allow: POST, OPTIONS"},
-		{"DELETE", "/v1/rooms/r1/whip", 405, "Allow: POST, OPTIONS"},
-		{"PATCH", "/v1/rooms/r1/whip", 405, "Allow: POST, OPTIONS"},
-		{"GET", "/v1/rooms/r1/whep/s0", 405, "Allow: PATCH, DELETE, OPTIONS"},
-		{"HEAD", "/v1/rooms/r1/whep/s0", 405, "Allow: PATCH, DELETE, OPTIONS"},
-		{"POST", "/v1/rooms/r1/whep/s0", 405, "Allow: PATCH, DELETE, OPTIONS"},
-		{"PUT", "/v1/rooms/r1/whep/s0", 405, "Allow: PATCH, DELETE, OPTIONS"},
+		{"GET", "/v1/rooms/r1/whep", 204, "Accept-Post: application/sdp"},
+		{"HEAD", "/v1/rooms/r1/whep", 204, "Content-Type: application/sdp"},
+		{"PUT", "/v1/rooms/r1/whip", 405, "Allow: GET, HEAD, POST, OPTIONS"},
+		{"DELETE", "/v1/rooms/r1/whip", 405, "Allow: GET, HEAD, POST, OPTIONS"},
+		{"PATCH", "/v1/rooms/r1/whip", 405, "Allow: GET, HEAD, POST, OPTIONS"},
+		{"GET", "/v1/rooms/r1/whep/s0", 204, "Access-Control-Allow-Origin: *"},
+		{"POST", "/v1/rooms/r1/whep/s0", 405, "Allow: GET, HEAD, PATCH, DELETE, OPTIONS"},
+		{"PUT", "/v1/rooms/r1/whep/s0", 405, "Allow: GET, HEAD, PATCH, DELETE, OPTIONS"},
 	} {
 		w := b.do(c.method, c.path, "") // without a token
 		name, want, _ := strings.Cut(c.header, ": ")
@@ -294,12 +293,13 @@ func TestSessionEnds(t *testing.T) {
 
 func TestPatch(t *testing.T) {
 	b := newBench(t)
-	tag := b.do("POST", "/v1/rooms/r1/whip", "v=0", ada, sdp).Header().Get("ETag")
+	tag := b.do("POST", "/v1/rooms/r1/whip", "v=0\r\na=ice-ufrag:x\r\n", ada, sdp).Header().Get("ETag")
 	for _, c := range []struct {
 		name, body string
 		headers    []string
 		status     int
 	}{
+		{"trickle with a wildcard", trickled, []string{ada, frag, "If-Match: *"}, 204},
 		{"trickle", trickled, []string{ada, frag, "If-Match: " + tag}, 204},
 		{"one of several tags", trickled, []string{ada, frag, `If-Match: "x", ` + tag}, 204},
 		{"no condition", trickled, []string{ada, frag}, 428},
@@ -310,7 +310,7 @@ func TestPatch(t *testing.T) {
 		{"too long", strings.Repeat("a", fragmentMax+1), []string{ada, frag, "If-Match: " + tag}, 413},
 		{"by somebody else", trickled, []string{eve, frag, "If-Match: " + tag}, 403},
 		{"without a token", trickled, []string{frag, "If-Match: " + tag}, 401},
-		{"ICE restart", trickled, []string{ada, frag, "If-Match: *"}, 200},
+		{"ICE restart", strings.Replace(trickled, ":x", ":x2", 1), []string{ada, frag, "If-Match: *"}, 200},
 		{"ICE restart, as the examples write it", trickled, []string{ada, frag, `If-Match: "*"`}, 200},
 		{"trickle for the ICE session before", trickled, []string{ada, frag, "If-Match: " + tag}, 412},
 	} {
@@ -364,7 +364,7 @@ func FuzzFragment(f *testing.F) {
 		if parseFragment(fragment) != nil {
 			return
 		}
-		if !strings.Contains(fragment, "a=ice-ufrag:") || !strings.Contains(fragment, "a=ice-pwd:") || strings.Count(fragment, "\n") > fragmentLinesMax+len(fragment)-len(strings.TrimRight(fragment, "\r\n")) {
+		if len(iceUfrag(fragment)) > ufragMax || !strings.Contains(fragment, "a=ice-ufrag:") || !strings.Contains(fragment, "a=ice-pwd:") || strings.Count(fragment, "\n") > fragmentLinesMax+len(fragment)-len(strings.TrimRight(fragment, "\r\n")) {
 			t.Errorf("took %q", fragment)
 		}
 	})
