@@ -124,13 +124,12 @@ func (a *API) streamAll(w http.ResponseWriter, r *http.Request, last string, who
 	}
 	defer a.seats.free(seat)
 	if r.Method == http.MethodHead {
-		w.Header().Set("Content-Type", "text/event-stream")
+		streamHeaders(w.Header())
 		return nil
 	}
 	var o *outlet // once it is known where in the log the stream begins: whoever has the answer's head misses nothing
 	err = a.cfg.Control.FollowAll(ctx, from, func(at control.Place) error {
-		w.Header().Set("Content-Type", "text/event-stream")
-		w.Header().Set("X-Accel-Buffering", "no") // nginx would hold events back
+		streamHeaders(w.Header())
 		w.WriteHeader(http.StatusOK)
 		o = newOutlet(w, end)
 		b := fmt.Appendf(retry(), "id: %s\n\n", at) // sets the reader's place, and is no event

@@ -148,9 +148,7 @@ func (a *API) stream(w http.ResponseWriter, r *http.Request, in *eventsCall, who
 		end()
 		return err
 	}
-	h := w.Header()
-	h.Set("Content-Type", "text/event-stream")
-	h.Set("X-Accel-Buffering", "no") // nginx would hold events back
+	streamHeaders(w.Header())
 	if in.Brief && r.Method != http.MethodHead {
 		defer end()
 		return a.together(ctx, w, r, place, s, after)
@@ -166,6 +164,13 @@ func (a *API) stream(w http.ResponseWriter, r *http.Request, in *eventsCall, who
 	}
 	a.streamAlone(ctx, w, place, s.ID, after)
 	return nil
+}
+
+// streamHeaders sets the headers of an event stream. They keep reverse proxies from buffering it.
+func streamHeaders(h http.Header) {
+	h.Set("Content-Type", "text/event-stream")
+	h.Set("Content-Encoding", "identity") // a compressing proxy, such as Caddy with encode, leaves encoded responses alone
+	h.Set("X-Accel-Buffering", "no")      // nginx
 }
 
 // streamAlone is stream for who is told everything. There is no queue: a reader asks control for what comes next when it has

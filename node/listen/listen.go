@@ -206,6 +206,8 @@ func (s *Stream) Done() <-chan struct{} { return s.done }
 func Head(h http.Header) {
 	h.Set("Content-Type", "audio/ogg")
 	h.Set("Cache-Control", "no-store")
+	h.Set("Content-Encoding", "identity") // a compressing proxy would buffer the stream
+	h.Set("X-Accel-Buffering", "no")      // so would nginx
 	h.Set("Access-Control-Allow-Origin", "*")
 	h.Set("X-Content-Type-Options", "nosniff")
 }
