@@ -2,11 +2,11 @@
 //
 //	where       bytes                                protocol
 //	before TLS  first byte 0 to 5                    ICE-TCP: the length of a packet of at most 1,500 bytes (RFC 4571 §2)
-//	in TLS      ALPN h2, http/1.1 or acme-tls/1      HTTP
+//	in TLS      ALPN h2 or acme-tls/1                HTTP
 //	after TLS   first byte 0 to 3                    TURN: the type of a STUN message (RFC 7983 §7)
 //	            anything else                        HTTP
 //
-// Routing does not depend on SNI, and TURN clients need not send ALPN.
+// Routing does not depend on SNI. Most TURN clients send no ALPN, and Firefox behind a proxy offers http/1.1.
 //
 // A connection is classified within classifyMax or closed, and at most pendingMax connections wait to be classified. Every
 // connection that is handed on gives access to its socket, directly or through NetConn. A Mux may be used concurrently.
@@ -133,7 +133,7 @@ func (m *Mux) classify(raw *net.TCPConn) (_ net.Conn, serve func(net.Conn), err 
 		// The HTTP server gets the same error. It logs it, and explains it to clients that spoke plain HTTP.
 		return secure, m.serveHTTP, nil
 	}
-	if p := secure.ConnectionState().NegotiatedProtocol; p != "" && p != alpnTURN {
+	if p := secure.ConnectionState().NegotiatedProtocol; p != "" && p != "http/1.1" && p != alpnTURN {
 		return secure, m.serveHTTP, nil
 	}
 	inner := &tlsConn{Conn: secure, socket: raw}

@@ -105,6 +105,7 @@ func TestRouting(t *testing.T) {
 		{"HTTPS without ALPN", true, true, nil, get, "GET HTTP/1.0 tls=true"},
 		{"plain HTTP to a TLS port", true, false, nil, get, "HTTP request to an HTTPS server.\n"},
 		{"TURN", true, true, nil, allocate, "turn:" + allocate},
+		{"TURN from Firefox behind a proxy", true, true, []string{"http/1.1"}, allocate, "turn:" + allocate},
 		{"TURN with ALPN", true, true, []string{"stun.turn"}, allocate, "turn:" + allocate},
 	} {
 		t.Run(c.name, func(t *testing.T) {

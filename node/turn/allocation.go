@@ -52,7 +52,6 @@ func (a *allocation) connect(to netip.AddrPort) bool {
 		return false
 	}
 	a.peer.Store(net.UDPAddrFromAddrPort(to))
-	s.settle(a.client)
 	_ = a.client.conn.SetReadDeadline(time.Time{}) // from here on the media server closes an idle connection
 	s.media.ServeRelayed(a.far, a.client.addr, a.relayed)
 	return true

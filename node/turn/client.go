@@ -14,9 +14,9 @@ import (
 
 const (
 	realm = "rotunda"
-	// pendingFor is how long a client may take from its first message to its first packet for the media server. The media
+	// unusedMax is how long a client may take from its first message to its first packet for the media server. The media
 	// server ends a session that has not connected after the same time.
-	pendingFor = 10 * time.Second
+	unusedMax = 10 * time.Second
 	// writeMax is how long a client may take to accept a message.
 	writeMax = 5 * time.Second
 	// requestBurst and requestEvery limit a client's requests, and with them its channel bindings. A client needs two for each
@@ -65,7 +65,7 @@ func newClient(s *Server, conn net.Conn) (*client, error) {
 }
 
 func (c *client) start() error {
-	if err := c.conn.SetReadDeadline(time.Now().Add(pendingFor)); err != nil {
+	if err := c.conn.SetReadDeadline(time.Now().Add(unusedMax)); err != nil {
 		return err
 	}
 	_, err := pion.NewServer(pion.ServerConfig{
@@ -150,6 +150,7 @@ func (c *client) AllocatePacketConn(cfg pion.AllocateListenerConfig) (net.Packet
 		return nil, nil, errFamily
 	}
 	c.allocated = true
+	c.server.settle(c)
 	a := newAllocation(c, netip.AddrPortFrom(at.Addr(), c.addr.Port()))
 	return a, a.LocalAddr(), nil
 }

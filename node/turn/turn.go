@@ -17,8 +17,8 @@ import (
 	"github.com/pion/logging"
 )
 
-// The bounds on connections. A connection is pending until its client first sends to the media server, which then applies its
-// own limits.
+// The bounds on connections. A connection is pending until it has an allocation, which takes two round trips. So many clients
+// behind one proxy can connect at once.
 const (
 	connectionsMax       = 4096
 	pendingMax           = 1024

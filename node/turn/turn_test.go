@@ -166,9 +166,9 @@ func TestAnUnusedAllocationIsClosed(t *testing.T) {
 		if _, _, err := allocate(t, s, s.secret, time.Minute); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(pendingFor)
+		time.Sleep(unusedMax)
 		if open, _ := s.counts(); open != 0 {
-			t.Errorf("still open after %v", pendingFor)
+			t.Errorf("still open after %v", unusedMax)
 		}
 	})
 }
@@ -189,7 +189,7 @@ func TestPendingConnectionsAreBounded(t *testing.T) {
 		if open, _ := s.counts(); open != pendingMax {
 			t.Errorf("%d connections, want %d", open, pendingMax)
 		}
-		time.Sleep(pendingFor)
+		time.Sleep(unusedMax)
 		if open, pending := s.counts(); open != 0 || pending != 0 {
 			t.Errorf("%d connections and %d pending entries remain", open, pending)
 		}
