@@ -6,12 +6,16 @@ import puppeteer from "puppeteer-core";
 const [link] = process.argv.slice(2);
 /** Reached only where something fails: a busy machine starts a browser in half a minute. */
 const patience = 120_000;
+/** FIREFOX_PROXY is the host:port of an HTTP proxy for all requests. */
+const [proxy, port] = process.env.FIREFOX_PROXY?.split(":") ?? [];
+const proxyPrefs = proxy ? { "network.proxy.type": 1, "network.proxy.http": proxy, "network.proxy.http_port": Number(port), "network.proxy.ssl": proxy, "network.proxy.ssl_port": Number(port) } : {};
 const browser = await puppeteer.launch({
   browser: "firefox",
   executablePath: process.env.ROTUNDA_FIREFOX ?? "/usr/bin/firefox-esr",
   headless: true,
+  acceptInsecureCerts: true,
   timeout: patience,
-  extraPrefsFirefox: { "media.autoplay.default": 0, "media.navigator.permission.disabled": true, "media.navigator.streams.fake": true, "intl.accept_languages": "en" },
+  extraPrefsFirefox: { "media.autoplay.default": 0, "media.navigator.permission.disabled": true, "media.navigator.streams.fake": true, "intl.accept_languages": "en", ...proxyPrefs },
 });
 const page = await browser.newPage();
 page.setDefaultTimeout(patience);

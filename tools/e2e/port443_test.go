@@ -1,0 +1,96 @@
+package e2e
+
+import (
+	"encoding/json"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+var anyCertificate = chromedp.Flag("ignore-certificate-errors", true)
+
+// TestOnlyPort443 allows nothing but TCP 443 to a node whose media port has its default. The terminal, Chromium and Firefox listen and speak.
+func TestOnlyPort443(t *testing.T) {
+	f := behindFirewall(t, 443)
+	f.startNode(`http: {listen: ':443', cert: web.crt, key: web.key}`)
+	ada := newCaller(t, "https://"+publicAddress, "Ada")
+	room := ada.room("Behind a firewall")
+	link := ada.url + "/r/" + room
+	speak := terminal(t, "speak", link, "--token", ada.Token, "--tone", "440", "--duration", "10m")
+	f.waitForSessions(1, "tcp")
+
+	var heard listened
+	if err := json.Unmarshal([]byte(terminal(t, "listen", link, "--duration", "2s", "--json").wait(patience)), &heard); err != nil {
+		t.Fatal(err)
+	}
+	if heard.Expected-heard.Missing < 25 {
+		t.Errorf("rotunda listen received %d frames in 2 s", heard.Expected-heard.Missing)
+	}
+
+	bob := openBrowser(t, "Bob", bobsVoice.record(t), anyCertificate)
+	converse(t, ada, room, link, bob, func() { _ = speak.cmd.Process.Signal(os.Interrupt); speak.wait(patience) })
+	f.waitForSessions(4, "tcp")
+}
+
+// TestTURNThroughAProxy leaves squid as the only way out. It tunnels to the node's name but not to an address, which blocks ICE-TCP. Chromium
+// and Firefox listen and speak through the embedded relay, and so does the embed, which has no token. HTTP and media share port 443.
+func TestTURNThroughAProxy(t *testing.T) {
+	f := behindFirewall(t, 3128)
+	f.startNode("http: {listen: ':443', url: 'https://" + publicName + "', cert: web.crt, key: web.key, embed: ['*']}\nmedia: {listen: ':443'}")
+	f.startSquid("")
+	ada := newCaller(t, "https://"+managementAddress, "Ada")
+	room := ada.room("Behind a proxy")
+	stop := f.start(builtBinary(t), "speak", ada.url+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "10m")
+	f.waitForSessions(1, "udp")
+
+	bob := openBrowser(t, "Bob", bobsVoice.record(t), anyCertificate, chromedp.ProxyServer(proxyAddress))
+	bob.open("https://" + publicName + "/embed/" + room)
+	bob.press("Listen")
+	bob.hearsLive("the tone in the embed")
+	until(t, "the embed uses the relay", func() bool { return f.sessions("turn") == 1 })
+
+	t.Setenv("FIREFOX_PROXY", proxyAddress)
+	converse(t, ada, room, "https://"+publicName+"/r/"+room, bob, stop)
+	f.waitForSessions(4, "turn")
+}
+
+// converse joins a room in Chromium and Firefox. Both hear the host, whom stopHost then silences. Both go on stage and hear each other.
+func converse(t *testing.T, host *caller, room, link string, bob *page, stopHost func()) {
+	t.Helper()
+	bob.open(link + "?raw")
+	bob.fill("Your name", "Bob")
+	bob.press("Start listening")
+	fay := openFirefox(t, link)
+	bob.hearsLive("the host")
+	fay.until("hears the host", func(s seen) bool { return s.Phase == "live" && s.Level > loud })
+	stopHost()
+
+	bob.press("Ask to speak")
+	fay.does("press Ask to speak")
+	var view struct{ Requests map[string]any }
+	until(t, "both have asked to speak", func() bool {
+		host.call("GET", "/v1/rooms/"+room, "", http.StatusOK, &view)
+		return len(view.Requests) == 2
+	})
+	for user := range view.Requests {
+		host.call("POST", "/v1/rooms/"+room+"/requests/"+user+"/approve", "{}", http.StatusOK, nil)
+	}
+	bob.speaksUp()
+	fay.until("hears Bob", func(s seen) bool { return s.Level > loud && slices.Contains(s.Speaking, "Bob") })
+	fay.does("press Turn on microphone")
+	fay.does("press Unmute")
+	fay.until("is heard", func(s seen) bool { return strings.Contains(s.Text, "You are heard") })
+	bob.hearsLive("Fay")
+}
+
+// hearsLive waits until the page plays audio from WebRTC.
+func (p *page) hearsLive(what string) {
+	p.t.Helper()
+	p.waitFor("hears "+what, nil, func(all []heard) bool {
+		return slices.ContainsFunc(all, func(h heard) bool { return h.Live && h.Level > loud })
+	})
+}
