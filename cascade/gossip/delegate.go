@@ -41,7 +41,9 @@ type entry struct {
 	joined   bool           // memberlist knows it
 	gone     bool           // memberlist has given it up
 	goneAt   time.Time
-	pinged   int64 // time in the newest answer to a ping, ms since 1970
+	pinged   int64     // time in the newest answer to a ping, ms since 1970
+	moved    bool      // its newest record has a new address, and memberlist still has the old one
+	dialled  time.Time // when rejoin was last called for it
 }
 
 // view is the member as others shall see it.
@@ -49,6 +51,7 @@ func (e *entry) view() rotunda.Member {
 	m := e.member
 	switch {
 	case m.State == rotunda.Left: // it said so itself
+	case e.moved: // what memberlist reports is about the old address
 	case e.gone:
 		m.State = rotunda.Dead
 	case e.suspect:
@@ -133,6 +136,7 @@ func (g *Gossip) alive(n *memberlist.Node) error {
 		e.recheck = e.recheck || errors.Is(err, errForged)
 		return err
 	}
+	e.moved = e.moved || e.joined && e.address != address
 	e.address = address
 	token(g.changed)
 	return nil
@@ -149,6 +153,8 @@ func (g *Gossip) state(n *memberlist.Node, gone bool) {
 	g.mu.Lock()
 	if e := g.entries[rotunda.NodeID(n.Name)]; e != nil {
 		e.joined, e.gone, e.goneAt, e.suspect = true, gone, time.Now(), false
+		ip, _ := netip.AddrFromSlice(n.Addr)
+		e.moved = e.moved && netip.AddrPortFrom(ip.Unmap(), n.Port) != e.address
 	}
 	g.mu.Unlock()
 	token(g.changed)
@@ -165,9 +171,9 @@ func (g *Gossip) suspected(id rotunda.NodeID) {
 	token(g.changed)
 }
 
-// NotifyConflict: two nodes of one name. The first stays; the certificate's owner is told by the operator's log.
+// NotifyConflict reports one name with two addresses: a node has returned at a new address, or two nodes share a certificate.
 func (d delegate) NotifyConflict(existing, other *memberlist.Node) {
-	d.g.log.Warn("two nodes of one name", "id", existing.Name, "known", existing.Address(), "other", other.Address())
+	d.g.log.Warn("two nodes of one name, or one that changed its address", "id", existing.Name, "known", existing.Address(), "other", other.Address())
 }
 
 // NodeMeta is this node's record.

@@ -79,10 +79,11 @@ type Gossip struct {
 	streams net.Listener
 	vivaldi *coordinate.Client
 
-	changed chan struct{} // capacity 1; a token when Members has changed. Never closed
-	wake    chan struct{} // capacity 1; a token when the own record has to be looked at. Never closed
-	hellos  chan hello    // from memberlist's goroutines to loop; never closed
-	jobs    chan func()   // from loop to the couriers; never closed
+	changed chan struct{}       // capacity 1; a token when Members has changed. Never closed
+	wake    chan struct{}       // capacity 1; a token when the own record has to be looked at. Never closed
+	rejoins chan rotunda.NodeID // from Rejoin to loop; never closed
+	hellos  chan hello          // from memberlist's goroutines to loop; never closed
+	jobs    chan func()         // from loop to the couriers; never closed
 
 	mu      sync.Mutex // guards what follows
 	roots   *x509.CertPool
@@ -114,7 +115,7 @@ func New(cfg Config, node Node) (*Gossip, error) {
 	g := &Gossip{
 		cfg: cfg, log: node.Logger, metrics: node.Metrics, roots: node.Roots, key: key, self: node.Self, vivaldi: vivaldi,
 		changed: make(chan struct{}, 1), wake: make(chan struct{}, 1), hellos: make(chan hello, 64), jobs: make(chan func(), 64),
-		entries: map[rotunda.NodeID]*entry{}, gauges: map[[2]string]int{},
+		rejoins: make(chan rotunda.NodeID, couriers), entries: map[rotunda.NodeID]*entry{}, gauges: map[[2]string]int{},
 	}
 	g.log = cmp.Or(g.log, slog.Default())
 	if g.metrics == nil {
@@ -281,8 +282,8 @@ func (g *Gossip) memberlistConfig(t *transport) *memberlist.Config {
 	c.ProbeTimeout = probeTimeout
 	c.TCPTimeout = streamTimeout
 	c.SuspicionMaxTimeoutMult = suspicionMult
-	c.EnableCompression = false // there is little to gain, and decompressing is work for strangers
-	c.DeadNodeReclaimTime = 10 * time.Second
+	c.EnableCompression = false             // there is little to gain, and decompressing is work for strangers
+	c.DeadNodeReclaimTime = time.Nanosecond // at once, because records are signed; 0 would mean never
 	c.Logger = logger(g)
 	d := delegate{g}
 	c.Delegate, c.Events, c.Alive, c.Ping, c.Conflict = d, d, d, d, d

@@ -31,13 +31,17 @@ func (g *Gossip) loop(ctx context.Context, ml *memberlist.Memberlist) error {
 			return nil
 		case h := <-g.hellos:
 			g.meet(ml, h)
+		case id := <-g.rejoins:
+			g.rejoin(ml, id, time.Now())
 		case <-g.wake:
+			g.followMoved(ml, time.Now())
 			g.introduce(ml)
 			g.refresh(ml, time.Now())
 			g.ask(ml, time.Now())
 		case <-tick.C:
 			now := time.Now()
 			g.forget(now)
+			g.followMoved(ml, now)
 			g.refresh(ml, now)
 			g.ask(ml, now)
 			g.count()

@@ -1,0 +1,77 @@
+package gossip_test
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"sync"
+	"testing"
+	"time"
+
+	"rotunda"
+	"rotunda/cascade/gossip"
+	"rotunda/cascade/nodecert/certtest"
+)
+
+// killable is a network whose sockets can be closed under a running node, as by kill -9.
+type killable struct {
+	gossip.Network
+	packets net.PacketConn
+	streams net.Listener
+}
+
+func (k *killable) ListenPacket(address string) (c net.PacketConn, err error) {
+	k.packets, err = k.Network.ListenPacket(address)
+	return k.packets, err
+}
+
+func (k *killable) Listen(address string) (l net.Listener, err error) {
+	k.streams, err = k.Network.Listen(address)
+	return k.streams, err
+}
+
+// startKillable runs a node until kill is called. It does not announce that it leaves.
+func startKillable(t *testing.T, n gossip.Node, seed string) (address string, kill func()) {
+	t.Helper()
+	network := &killable{Network: gossip.Sockets()}
+	n.Logger = slog.New(slog.DiscardHandler)
+	g, err := gossip.New(gossip.Config{Listen: "127.0.0.1:0", Keys: [][]byte{key}, Label: "mesh", Seeds: []string{seed}, Network: network}, n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { _ = g.Run(ctx) }) // its sockets are closed under it
+	kill = sync.OnceFunc(func() {
+		_, _ = network.packets.Close(), network.streams.Close()
+		cancel()
+		running.Wait()
+	})
+	t.Cleanup(kill)
+	return g.Address(), kill
+}
+
+// A node that returns at another address is alive from its first record on, also when its old address is declared dead. If it
+// dies at the new address, that is noticed too.
+func TestANodeReturnsAtAnotherAddress(t *testing.T) {
+	t.Parallel() // it waits most of its time
+	ca := certtest.NewCA()
+	a := start(t, member(ca, "eu", "a"))
+	b := member(ca, "us", "b")
+	_, kill := startKillable(t, b, a.Address())
+	until(t, "b is alive", a.sees("b", rotunda.Alive))
+	kill()
+	address, kill := startKillable(t, b, a.Address())
+	until(t, "b's new record has arrived", func() bool { return a.Members()[1].Addresses.Gossip == address })
+	until(t, "memberlist has the new address", func() bool {
+		settled := a.Settled("b")
+		if state := a.Members()[1].State; state != rotunda.Alive {
+			t.Fatalf("b is %s after its record has arrived", state)
+		}
+		return settled
+	})
+	began := time.Now()
+	kill()
+	until(t, "b is dead", a.sees("b", rotunda.Dead))
+	t.Logf("dead after %v", time.Since(began))
+}
