@@ -12,7 +12,7 @@ import (
 )
 
 // Fact is a decision that took effect without the log: what one node decided at once, to be appended when the log is back.
-// Its events only take away.
+// Its events take something away, or move a speaker's microphone to another session.
 type Fact struct {
 	sealed []byte            // as its node has spread it; nil: this node's own
 	ID     string            // unique; its events have it as the start of theirs

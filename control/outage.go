@@ -29,6 +29,9 @@ func (o *overlays) do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd 
 	if o.cfg == nil {
 		return o.c.do(ctx, id, a, cmd)
 	}
+	if room.Reconnects(cmd) {
+		return o.reconnect(ctx, id, a, cmd)
+	}
 	if !room.Restricts(cmd) {
 		return o.through(ctx, id, a, cmd)
 	}
@@ -82,7 +85,7 @@ func (o *overlays) restrict(ctx context.Context, id rotunda.RoomID, a room.Actor
 	}
 	defer o.c.release(f)
 	s, at := f.current()
-	events, err := o.over(id, s).Restrict(o.c.cfg.Now(), a, cmd)
+	events, err := o.over(id, s).Restrict(o.decisionTime(id, cmd), a, cmd)
 	switch {
 	case errors.Is(err, room.ErrGrants):
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)

@@ -128,6 +128,7 @@ type Publish struct{ Node rotunda.NodeID }
 type Unpublish struct {
 	User  rotunda.UserID // empty: the actor
 	Epoch rotunda.Epoch
+	Node  rotunda.NodeID // that held the session; empty: any
 }
 
 // Claim takes up the grant in the actor's token. Every other command of an actor with a grant claims it first where it

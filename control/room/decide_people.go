@@ -270,6 +270,15 @@ func (s *State) bans() int {
 }
 
 func (c Publish) decide(d *draft) error {
+	if err := c.open(d); err != nil {
+		return err
+	}
+	d.follow()
+	return nil
+}
+
+// open assigns the next epoch to the actor's new session.
+func (c Publish) open(d *draft) error {
 	if err := c.Node.Valid(); err != nil {
 		return fmt.Errorf("node: %w: %v", ErrInvalid, err)
 	}
@@ -282,13 +291,12 @@ func (c Publish) decide(d *draft) error {
 	if d.Details.Policy.MuteOnEntry && !moves && !d.Muted(u) {
 		d.emitAsNode(Event{Type: EventMuted, User: u})
 	}
-	d.follow()
 	return nil
 }
 
 func (c Unpublish) decide(d *draft) error {
 	u := c.subject(d.State, d.actor)
-	if p := d.stage[u]; p.Live && p.Epoch == c.Epoch {
+	if p := d.stage[u]; p.Live && p.Epoch == c.Epoch && (c.Node == "" || c.Node == p.Node) {
 		d.emit(Event{Type: EventUnpublished, User: u, Epoch: c.Epoch})
 	}
 	return nil

@@ -30,7 +30,7 @@ func TestRestrict(t *testing.T) {
 		"ada title New":         "needs the log",
 		"ada end":               "needs the log",
 		"lou request":           "needs the log",
-		"sue publish n1":        "needs the log",
+		"lee publish n1":        "forbidden",
 		"ada warn sue Hush":     "needs the log",
 		"node tick":             "needs the log",
 		"node lost n1":          "needs the log",
@@ -52,7 +52,7 @@ func TestRestrict(t *testing.T) {
 		if got != want {
 			t.Errorf("%s → %s (%v), want %s", what, got, err, want)
 		}
-		if Restricts(cmd) == errors.Is(err, ErrGrants) && what != "node ban ada" {
+		if (Restricts(cmd) || Reconnects(cmd)) == errors.Is(err, ErrGrants) && what != "node ban ada" {
 			t.Errorf("%s: Restricts says %v", what, Restricts(cmd))
 		}
 	}

@@ -15,11 +15,11 @@ var ErrGrants = errors.New("needs the room's log")
 // adoptedMax is how many facts a state remembers to have in its log.
 const adoptedMax = 512
 
-// Restrict is Decide while the log is away: for commands that take something away from people or shut the room. Every
-// other one is refused with ErrGrants. Nothing that follows from the decision and would give something happens: no next
-// turn, no grant that is taken up. The events are facts: the caller gives them ids and signs them.
+// Restrict is Decide while the log is away: for commands that take something away from people or shut the room, and for
+// speakers who reconnect. Every other one is refused with ErrGrants. Nothing that follows from the decision and would give
+// something happens: no next turn, no grant that is taken up. The events are facts: the caller gives them ids and signs them.
 func (s *State) Restrict(now time.Time, a Actor, cmd Command) ([]Event, error) {
-	if !Restricts(cmd) {
+	if !Restricts(cmd) && !Reconnects(cmd) {
 		return nil, fmt.Errorf("%s: %w", cmd.Name(), ErrGrants)
 	}
 	if c, ok := cmd.(Remove); ok && a.System && c.User == s.Host {
@@ -30,11 +30,21 @@ func (s *State) Restrict(now time.Time, a Actor, cmd Command) ([]Event, error) {
 	if err := d.admit(cmd); err != nil {
 		return nil, err
 	}
-	if err := cmd.decide(d); err != nil {
+	var err error
+	if c, ok := cmd.(Publish); ok {
+		err = d.publishOffline(c)
+	} else {
+		err = cmd.decide(d)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", cmd.Name(), err)
 	}
 	for i := range d.events {
-		d.events[i].Fact = true
+		e := &d.events[i]
+		e.Fact = true
+		if e.Type == EventUnpublished {
+			e.Node = s.stage[e.User].Node
+		}
 	}
 	return d.events, nil
 }
@@ -42,7 +52,7 @@ func (s *State) Restrict(now time.Time, a Actor, cmd Command) ([]Event, error) {
 // Adopt returns what of the facts still has to be appended to the room's log, with its sequence numbers. A fact that the
 // log has, that is so already, or that no longer can be (its room is over, its person is the host by now: the host is muted
 // but never removed) is left out. Facts are taken by time and id, so that their order does not matter, and each one counts
-// once however often it is heard. Facts only ever take away.
+// once however often it is heard. Facts never give anyone a new right.
 func (s *State) Adopt(facts []Event) []Event {
 	d := &draft{State: s}
 	sorted := slices.Clone(facts)
@@ -77,6 +87,8 @@ func (s *State) restricts(e Event, fact *Event) bool {
 			}
 		}
 		return len(fact.Users) > 0
+	case EventPublished, EventUnpublished:
+		return s.reconnects(e, fact)
 	case EventDenied:
 		return s.queue.has(e.User)
 	case EventLocked:

@@ -328,7 +328,7 @@ func (d dice) command(s *State) (Actor, Command) {
 	return a, oneOf[Command](d,
 		Request{}, Withdraw{}, Approve{u}, Approve{u}, Approve{u}, Deny{User: u}, Invite{u}, Invite{u}, Accept{}, Decline{u},
 		SetRole{u, oneOf(d, roles...)}, SetRole{u, oneOf(d, roles...)}, Mute{User: u}, Unmute{u}, Unmute{a.User}, Publish{node}, Publish{node},
-		Unpublish{u, s.MicEpoch(u)}, Claim{}, NextTurn{}, ExtendTurn{Seconds(d(40))},
+		Unpublish{User: u, Epoch: s.MicEpoch(u)}, Claim{}, NextTurn{}, ExtendTurn{Seconds(d(40))},
 		ProposePin{URL: fmt.Sprintf("https://example.org/%d", d(30))}, ApprovePin{PinID(fmt.Sprintf("p%d", d(20)))},
 		Record{}, StopRecord{}, DropRecord{}, EditRecord{Access: new(AccessPrivate)}, AgreeRecord{}, RefuseRecord{},
 		MovePin{PinID(fmt.Sprintf("p%d", d(20))), d(12)}, Unpin{PinID(fmt.Sprintf("p%d", d(20)))},

@@ -159,7 +159,7 @@ func command(verb string, args []string) (Command, error) {
 	case "publish":
 		return Publish{rotunda.NodeID(arg(0))}, nil
 	case "unpublish":
-		return Unpublish{user, rotunda.Epoch(number(1))}, nil
+		return Unpublish{User: user, Epoch: rotunda.Epoch(number(1))}, nil
 	case "present":
 		return Present{user, rotunda.NodeID(arg(1))}, nil
 	case "absent":
