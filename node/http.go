@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 
 	"rotunda"
@@ -27,7 +26,7 @@ func (n *Node) listenHTTP(w http.ResponseWriter, q *http.Request) {
 	}
 	s, err := n.openStream(q.Context(), id)
 	if errors.Is(err, api.ErrOverloaded) && !whip.SentOn(q) {
-		if base := n.door.Load().Elsewhere(rand.Int(), id); base != "" {
+		if base := n.elsewhere(err, id); base != "" {
 			http.Redirect(w, q, whip.Onwards(base, q), http.StatusTemporaryRedirect)
 			return
 		}

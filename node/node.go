@@ -65,6 +65,8 @@ type Node struct {
 	waits          atomic.Pointer[string]          // what the log waits for before it opens; nil or empty: nothing
 	begins         atomic.Pointer[bool]            // the log that this node keeps has nothing in it yet; nil: that is not known yet
 	mesh           *cascade.Mesh
+	monitor        *cascade.Monitor
+	audible        atomic.Bool                     // while isolated: an unmuted speaker is connected here
 	media          *media.Server                   // whoever listens or speaks
 	place          place                           // where that is reached; owned by keepOffered once Run has begun
 	control        atomic.Pointer[control.Control] // nil until there is a log
@@ -133,6 +135,7 @@ func New(cfg config.Config, build Build, logger *slog.Logger) (*Node, error) {
 	if err := errors.Join(n.takeLimits(cfg.Limits), n.takeTargets(cfg.Webhooks)); err != nil {
 		return nil, errors.Join(err, n.closeSockets())
 	}
+	n.monitor = cascade.NewMonitor(n.mesh, n.logAvailable)
 	return n, nil
 }
 
@@ -227,6 +230,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return n.serveAdmin(gctx) })
 	g.Go(func() error { return n.mesh.Run(gctx) })
+	g.Go(func() error { return n.monitor.Run(gctx) })
 	g.Go(func() error { return n.bg.Run(gctx) })
 	g.Go(func() error { return n.keepOffered(gctx) })
 	g.Go(func() error { return n.keepOneLog(gctx) })
@@ -275,7 +279,7 @@ func (n *Node) serve(ctx context.Context) error {
 	}
 	n.answerNeighbours(decisions, kept.Store)
 	here := rooms.New(rooms.Config{
-		Node: n.cfg.ID, Region: n.cfg.Region, Control: decisions, Recordings: kept.Store, Mesh: n.mesh, Media: n.media, Ways: n.ways, Tasks: n.bg, Profile: store.Profile, Forgotten: store.Forgotten, Refused: store.Refused,
+		Node: n.cfg.ID, Region: n.cfg.Region, Control: decisions, Recordings: kept.Store, Mesh: n.mesh, Monitor: n.monitor, Media: n.media, Ways: n.ways, Tasks: n.bg, Profile: store.Profile, Forgotten: store.Forgotten, Refused: store.Refused,
 		Players: func() int { return n.limits.Load().Players }, TurnoutKind: floodTurnout, HandsEvery: n.hands, Patient: n.patient, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.rooms.Store(here)
@@ -287,7 +291,7 @@ func (n *Node) serve(ctx context.Context) error {
 	stopping, stop := context.WithCancel(ctx) // before anybody's stream ends
 	defer stop()
 	door, err := api.New(api.Config{
-		Control: decisions, People: store, Pictures: pictures, Presence: here, Replay: here, Recordings: kept, Webhooks: hooks, Mesh: n.mesh, Self: n.self(),
+		Control: decisions, People: store, Pictures: pictures, Presence: here, Replay: here, Recordings: kept, Webhooks: hooks, Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lost, Self: n.self(),
 		Keyring: n.keys.Load().keyring, Signer: n.keys.Load().signer, Guests: n.cfg.Tokens.Guests, Creator: api.Creator(n.cfg.Tokens.CreateRooms),
 		SignIn: accounts, Stopping: stopping.Done(), Metrics: n.metrics, Logger: n.logger, Address: api.Behind(n.cfg.HTTP.Proxies()),
 	})
@@ -306,6 +310,7 @@ func (n *Node) serve(ctx context.Context) error {
 	}
 	n.hearOrders()
 	g.Go(func() error { defer stop(); return n.obey(gctx, door) })
+	g.Go(func() error { return n.evacuate(gctx, door, here) })
 	g.Go(func() error { return n.reportLoad(gctx, store) })
 	g.Go(func() error { return here.TellTurnout(gctx) })
 	g.Go(func() error {

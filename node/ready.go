@@ -34,8 +34,16 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 		answer(w, http.StatusServiceUnavailable, map[string]any{"ready": false, "reason": split.String()})
 		return
 	}
+	partition := n.monitor.Partition()
+	if partition.Recent(time.Now()) && !n.audible.Load() { // bounded, because the other nodes may be dead or isolated too
+		answer(w, http.StatusServiceUnavailable, map[string]any{"ready": false, "reason": isolation(partition)})
+		return
+	}
 	body := map[string]any{"ready": true}
 	var degraded []string
+	if partition.Isolated {
+		degraded = append(degraded, isolation(partition))
+	}
 	if len(split.Others) > 0 {
 		degraded = append(degraded, split.String())
 	}

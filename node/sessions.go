@@ -7,7 +7,9 @@ import (
 	"math/rand/v2"
 	"net/http"
 
+	"rotunda"
 	"rotunda/control/api"
+	"rotunda/node/rooms"
 	"rotunda/node/whip"
 )
 
@@ -50,9 +52,17 @@ func (n *Node) sentOn(err error, q whip.Request) error {
 	if !errors.Is(err, whip.ErrBusy) {
 		return err
 	}
-	base := n.door.Load().Elsewhere(rand.Int(), q.Room)
+	base := n.elsewhere(err, q.Room)
 	if base == "" {
 		return err
 	}
 	return &whip.Redirect{URL: base + "/v1/rooms/" + string(q.Room) + "/" + string(q.Kind), Why: err}
+}
+
+// elsewhere returns the base URL of a node for a client that was refused with err; "" if there is none.
+func (n *Node) elsewhere(err error, id rotunda.RoomID) string {
+	if isolated, ok := errors.AsType[*rooms.IsolatedError](err); ok {
+		return n.door.Load().Exit(isolated.Exits)
+	}
+	return n.door.Load().Elsewhere(rand.Int(), id)
 }

@@ -56,6 +56,9 @@ type Config struct {
 	Stopping <-chan struct{}
 	Self     rotunda.Member // this node; its newest coordinate is taken from Mesh
 
+	// Lost returns the members on the other side of a partition while this node is isolated. nil: it never is.
+	Lost func() []rotunda.Member
+
 	Pictures *people.Gallery // nil: nobody has a picture
 	Presence Presence        // nil: listeners are not counted, and reactions go nowhere
 

@@ -25,18 +25,31 @@ type moveBody struct {
 func (a *API) Move(ctx context.Context, over time.Duration) {
 	a.seats.mu.Lock()
 	a.seats.moving = true
-	var all []stream
+	var all Moves
 	for s := range a.seats.open {
-		if s.stream.to != nil {
-			all = append(all, s.stream)
+		if to, room := s.stream.to, s.stream.room; to != nil {
+			all = append(all, move{to, func(nth int) []byte { return a.encodeMove(nth, room) }})
 		}
 	}
 	a.seats.mu.Unlock()
+	all.Send(ctx, over)
+}
+
+// Moves are move events that have not been sent yet.
+type Moves []move
+
+type move struct {
+	to     writer
+	encode func(nth int) []byte // returns nil if there is no node to go to
+}
+
+// Send spreads the events evenly over the time given. It returns when all are sent or ctx ends.
+func (all Moves) Send(ctx context.Context, over time.Duration) {
 	var g errgroup.Group
 	g.SetLimit(moveAtOnce)
 	defer func() { _ = g.Wait() }() // none returns an error
 	began := time.Now()
-	for i, s := range all {
+	for i, m := range all {
 		timer := time.NewTimer(time.Until(began.Add(over * time.Duration(i) / time.Duration(len(all)))))
 		select {
 		case <-ctx.Done():
@@ -44,14 +57,12 @@ func (a *API) Move(ctx context.Context, over time.Duration) {
 			return
 		case <-timer.C:
 		}
-		b := a.encodeMove(i, s.room)
-		if b == nil {
-			return
+		if b := m.encode(i); b != nil {
+			g.Go(func() error {
+				_ = m.to.write(b) // a reader who is gone has moved already
+				return nil
+			})
 		}
-		g.Go(func() error {
-			_ = s.to.write(b) // a reader who is gone has moved already
-			return nil
-		})
 	}
 }
 
@@ -73,7 +84,10 @@ func (s *seats) seatAt(t *seat, to writer, id rotunda.RoomID) (move bool) {
 // encodeMove is the event move for the nth reader, without an id: it does not move the reader's place in the log. nil: there is
 // no other node.
 func (a *API) encodeMove(nth int, room rotunda.RoomID) []byte {
-	edges := a.elsewhere(nth, room)
+	return encodeMoveTo(a.elsewhere(nth, room))
+}
+
+func encodeMoveTo(edges []edgeEntry) []byte {
 	if len(edges) == 0 {
 		return nil
 	}
@@ -104,6 +118,11 @@ func (a *API) elsewhere(nth int, room rotunda.RoomID) []edgeEntry {
 func (a *API) elsewhereIn(f rotunda.Fence, nth int) []edgeEntry {
 	self, members := a.view()
 	others := slices.DeleteFunc(slices.Clone(f.Within(members)), func(m rotunda.Member) bool { return m.ID == self.ID })
+	return inTurn(self, others, nth)
+}
+
+// inTurn ranks other nodes for the nth client, so that equally near ones take turns.
+func inTurn(self rotunda.Member, others []rotunda.Member, nth int) []edgeEntry {
 	edges := rankEdges(self, others)
 	near := 0
 	for near < len(edges) && edges[near].State == edges[0].State && nearness(self, edges[near]) == nearness(self, edges[0]) {

@@ -15,7 +15,8 @@ const awayRetry = 5 * time.Second
 
 // Within serves calls about a room with next, if this node may have to do with it. A room that is kept in regions elsewhere is
 // told of nothing but where to go: pages by a problem that names nodes inside, because a browser follows a redirect to another
-// origin without the token, and all others by a redirect. Rooms without a fence cost a look at their id.
+// origin without the token, and all others by a redirect. Rooms without a fence cost a look at their id. An isolated node
+// answers in the same way for a room that it cannot load.
 func (a *API) Within(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := rotunda.RoomID(r.PathValue("room"))
@@ -30,6 +31,12 @@ func (a *API) Within(next http.Handler) http.Handler {
 				}
 			}
 			errors.As(a.cfg.Control.Enter(r.Context(), id), &outside)
+		}
+		if outside == nil && r.Method != http.MethodOptions {
+			if edges := a.unloadable(r.Context(), id); len(edges) > 0 {
+				sendOn(w, r, edges)
+				return
+			}
 		}
 		if outside == nil {
 			next.ServeHTTP(w, r)

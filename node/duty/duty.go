@@ -23,6 +23,7 @@ type Room struct {
 	Standby  rotunda.NodeID // takes over when home is silent; empty: nobody
 	Next     rotunda.Epoch  // that the program gets then
 	Speakers []Speaker      // everybody with a microphone session, in any order
+	Unmixed  bool           // no program can reach this node, so listeners receive the speakers' own streams (Side.Unmixed)
 }
 
 // Speaker is one person with a microphone session somewhere in the mesh.
@@ -211,7 +212,7 @@ const (
 // Hears says what a session of u takes: who has a microphone in the room would hear themselves in the program, late, so
 // they get the others' streams.
 func (r Room) Hears(u rotunda.UserID) Hearing {
-	if slices.ContainsFunc(r.Speakers, func(s Speaker) bool { return s.User == u }) {
+	if r.Unmixed || slices.ContainsFunc(r.Speakers, func(s Speaker) bool { return s.User == u }) {
 		return Stage
 	}
 	return Mixed

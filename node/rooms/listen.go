@@ -24,10 +24,13 @@ func (rs *Rooms) Listenable(ctx context.Context, id rotunda.RoomID) error {
 // live returns why nobody can listen in the room, or nil.
 func (r *server) live(ctx context.Context) error {
 	state, err := r.current(ctx)
-	if err == nil && state.Phase != room.Live {
-		err = room.ErrNotLive
+	switch {
+	case err != nil:
+		return err
+	case state.Phase != room.Live:
+		return room.ErrNotLive
 	}
-	return err
+	return r.deliverable("")
 }
 
 // Listen opens a room's program for a player of its URL.

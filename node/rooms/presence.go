@@ -316,6 +316,10 @@ func (r *server) stageNews(now time.Time, n *stageNews) []room.Command {
 			}
 		}
 	}
+	if r.cfg.partition().Defers(now) {
+		n.away, n.dead = away, nil
+		return cmds
+	}
 	for id := range nodes {
 		up, known := standing(members, id)
 		if id == r.cfg.Node || up {

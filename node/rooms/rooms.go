@@ -39,6 +39,7 @@ type Config struct {
 	Region  rotunda.Region
 	Control *control.Control
 	Mesh    *cascade.Mesh
+	Monitor *cascade.Monitor // nil: partitions are not detected
 	Media   *media.Server
 	Ways    func(room.Hitless) []cascade.Option // how a room's program, and what is mixed into it, travels
 	Tasks   *background.Tasks

@@ -46,6 +46,8 @@ type server struct {
 	taken   rotunda.Epoch               // the epoch with which this node mixes before the log says so; 0: none
 	terms   takeover.Terms              // how often this node gave the room away
 	vouches bool                        // vouch is running
+	unmixed bool                        // listeners receive the speakers' own streams
+	invited []rotunda.UserID            // users on stage who were asked to move during this isolation
 	awaits  bool                        // somebody waits to change over to the program
 	voices  map[rotunda.UserID]struct{} // everybody who had a microphone session since this node follows the room
 	silent  []rotunda.UserID            // those of them whose frames this node drops
@@ -157,7 +159,8 @@ func (r *server) advance(s *room.State) {
 
 // reconcile does what the log and the sessions ask for.
 func (r *server) reconcile() {
-	view := audible(r.state)
+	r.unmixed = r.side().Unmixed(audible(r.state))
+	view := r.view()
 	r.silence(view)
 	local := duty.Local{Node: r.cfg.Node, Players: r.audience.users(), Taken: r.taken}
 	for _, m := range r.mics {

@@ -55,6 +55,11 @@ func (rs *Rooms) openIn(ctx context.Context, r *server, q whip.Request) (whip.Se
 	if err := state.Admitted(q.Claims.User, r.present.sinceWhen(q.Claims.User)); err != nil {
 		return nil, "", err
 	}
+	if q.Kind == whip.Play || state.CanSpeak(q.Claims.User) {
+		if err := r.deliverable(q.Claims.User); err != nil {
+			return nil, "", err
+		}
+	}
 	if q.Claims.User != "" {
 		r.present.arrive(q.Claims.User)
 	}
@@ -226,7 +231,7 @@ func (rs *Rooms) maySpeak(ctx context.Context, r *server, state *room.State, a r
 // node stops.
 func (rs *Rooms) unpublish(ctx context.Context, id rotunda.RoomID, m *mic) {
 	for wait := 100 * time.Millisecond; ; wait = min(2*wait, 10*time.Second) {
-		_, err := rs.cfg.Control.Do(ctx, id, room.Actor{System: true}, room.Unpublish{User: m.user, Epoch: m.epoch})
+		_, err := rs.cfg.Control.Do(ctx, id, room.Actor{System: true}, room.Unpublish{User: m.user, Epoch: m.epoch, Node: rs.cfg.Node})
 		if err == nil || ctx.Err() != nil {
 			return
 		}
@@ -251,7 +256,7 @@ func (r *server) join(p *player) error {
 	}
 	removal, _ := r.state.Removed(p.user)
 	p.removed = removal.At
-	p.setHearing(audible(r.state).Hears(p.user))
+	p.setHearing(r.view().Hears(p.user))
 	if r.audience.add(p) {
 		r.reconcile()
 	}

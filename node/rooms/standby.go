@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"rotunda"
+	"rotunda/cascade/plan"
 	"rotunda/control"
 	"rotunda/control/room"
 	"rotunda/node/duty"
@@ -289,7 +291,7 @@ func (r *server) claim(epoch rotunda.Epoch) {
 		r.taken = epoch
 		r.mu.Unlock()
 		r.cfg.Logger.Warn("home is silent: taking over the room", "room", r.id, "epoch", epoch)
-		for try := 1; ; try++ {
+		for try, needed := 1, r.awaitMajority(ctx, epoch); needed; try++ {
 			s, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, room.TakeHome{Node: r.cfg.Node, Epoch: epoch})
 			if err == nil && s.Epoch >= epoch || errors.Is(err, room.ErrConflict) || errors.Is(err, control.ErrUnknownRoom) {
 				break
@@ -316,6 +318,10 @@ func (r *server) standbyNews(members []rotunda.Member) (cmd room.StandBy, needed
 	if r.state.Home != r.cfg.Node {
 		return cmd, false
 	}
+	partition := r.cfg.partition()
+	members = slices.DeleteFunc(slices.Clone(members), func(m rotunda.Member) bool {
+		return partition.Unreachable[m.ID] == plan.Blocked || !partition.Reaches(m.ID) && m.ID != r.state.Standby.Node
+	})
 	c := duty.Choice{Room: r.id, Home: r.cfg.Node, Now: r.state.Standby.Node, Members: r.state.Fence.Within(members)}
 	for _, p := range r.state.Stage() {
 		if p.Live {

@@ -65,6 +65,7 @@ func (n namespace) ip(line string) {
 type islands struct {
 	*mesh
 	here, hub namespace
+	nodes     []namespace
 }
 
 func startIslands(t *testing.T) *islands {
@@ -87,6 +88,7 @@ func startIslands(t *testing.T) *islands {
 	}
 	for i, region := range regions {
 		node := newNamespace(t)
+		m.nodes = append(m.nodes, node)
 		here.ip(fmt.Sprintf("link add mesh netns %s type veth peer name port%d netns %s", node.pid, i, m.hub.pid))
 		here.ip(fmt.Sprintf("link add desk%d type veth peer name desk netns %s", i, node.pid))
 		here.ip(fmt.Sprintf("addr add 10.78.%d.1/24 dev desk%d", i, i))
@@ -215,8 +217,9 @@ func cutInTwo(t *testing.T, r *trial) {
 	cyd, dan := newCaller(t, m.urls[1], "Cyd"), newCaller(t, m.urls[2], "Dan")
 	room := m.roomWithStandby(t, ada, "Two sides", m.ids[2])
 	bob.stage(ada, room)
-	terminal(t, "speak", m.urls[0]+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "180s")
-	terminal(t, "speak", m.urls[2]+"/r/"+room, "--token", bob.Token, "--tone", "660", "--duration", "180s")
+	terminal(t, "speak", m.urls[0]+"/r/"+room, "--token", ada.Token, "--tone", "660", "--duration", "180s")
+	until(t, "Bob's node knows that he is on stage", func() bool { _, on := bob.member(room, bob.User); return on })
+	bob.speak(room) // plain WHIP: a client with an event feed would move to the larger side
 	here, there := cyd.chorus(room), dan.chorus(room)
 	a, b := ada.voice(room, ada.User), ada.voice(room, bob.User)
 	hear := func(what string, c *chorus, speakers ...rotunda.SSRC) {

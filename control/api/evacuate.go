@@ -1,0 +1,134 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"rotunda"
+	"rotunda/control"
+)
+
+const (
+	// evacuateAgain is the time between two move events to a listener who has not left.
+	evacuateAgain = 5 * time.Second
+	// stageExitsMax is how many nodes a user on stage is sent to. If they are all dead, the client tries each and then returns,
+	// and it must do that before it gives up.
+	stageExitsMax = 3
+	// loadMax is how long an isolated node tries to load a room before it sends the client on.
+	loadMax = time.Second
+	// sentOn is the query parameter that marks a redirected media request. Such a request is not redirected again.
+	sentOn = "sent-on"
+)
+
+// Departure says which clients of a room must move to the other side of a partition.
+type Departure struct {
+	To        []rotunda.Member
+	Listeners bool                    // all clients that are not on stage
+	Stage     map[rotunda.UserID]bool // the users on stage; true: this one moves
+}
+
+// Evacuator turns departures into move events. It is for one goroutine at a time.
+type Evacuator struct {
+	a    *API
+	sent map[*seat]time.Time // when a listener's feed got its last move event
+}
+
+// NewEvacuator returns an Evacuator of a's event feeds.
+func (a *API) NewEvacuator() *Evacuator { return &Evacuator{a: a} }
+
+// Due returns the move events to send now. A listener gets one every evacuateAgain.
+func (e *Evacuator) Due(now time.Time, rooms map[rotunda.RoomID]Departure) Moves {
+	if len(rooms) == 0 {
+		e.sent = nil
+		return nil
+	}
+	var moves Moves
+	sent := map[*seat]time.Time{}
+	e.a.seats.mu.Lock()
+	defer e.a.seats.mu.Unlock()
+	for s := range e.a.seats.open {
+		d := rooms[s.stream.room]
+		asked, onStage := d.Stage[s.claims.User]
+		most := edgesMax
+		switch {
+		case s.stream.to == nil, onStage && !asked, !onStage && !d.Listeners:
+			continue
+		case onStage:
+			most = stageExitsMax
+		case now.Sub(e.sent[s]) < evacuateAgain:
+			sent[s] = e.sent[s]
+			continue
+		}
+		sent[s] = now
+		moves = append(moves, move{s.stream.to, func(nth int) []byte {
+			edges := e.a.exits(d.To, nth)
+			return encodeMoveTo(edges[:min(len(edges), most)])
+		}})
+	}
+	e.sent = sent
+	return moves
+}
+
+// exits ranks members on the other side of a partition for the nth client. Gossip's verdicts on them are ignored.
+func (a *API) exits(members []rotunda.Member, nth int) []edgeEntry {
+	self, _ := a.view()
+	members = slices.Clone(members)
+	for i := range members {
+		if members[i].State != rotunda.Draining {
+			members[i].State = rotunda.Alive
+		}
+	}
+	return inTurn(self, members, nth)
+}
+
+// Exit returns the base URL of one of members, which are on the other side of a partition; "" if none accepts sessions.
+func (a *API) Exit(members []rotunda.Member) string {
+	if edges := a.exits(members, rand.Int()); len(edges) > 0 {
+		return edges[0].URL
+	}
+	return ""
+}
+
+// unloadable returns the nodes to ask instead if this node is isolated and cannot load a room.
+func (a *API) unloadable(ctx context.Context, id rotunda.RoomID) []edgeEntry {
+	if a.cfg.Lost == nil {
+		return nil
+	}
+	lost := a.cfg.Lost()
+	if len(lost) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, loadMax)
+	defer cancel()
+	if _, err := a.cfg.Control.Get(ctx, id); !errors.Is(err, control.ErrUnavailable) {
+		return nil
+	}
+	f, _ := a.cfg.Control.Fence(id) // if it is unknown, the next node redirects by it
+	return a.exits(f.Within(lost), rand.Int())
+}
+
+// sendOn answers a request for a room that this isolated node cannot load. Players are redirected once, and all other clients
+// get a problem that lists edges.
+func sendOn(w http.ResponseWriter, r *http.Request, edges []edgeEntry) {
+	secure(w.Header())
+	share(w.Header())
+	media := slices.ContainsFunc([]string{"/whep", "/whip", "/listen.opus"}, func(s string) bool { return strings.HasSuffix(r.URL.Path, s) })
+	if query := r.URL.Query(); !query.Has(sentOn) && r.Header.Get("Origin") == "" && (media || r.Header.Get("Sec-Fetch-Mode") == "") {
+		to := *r.URL
+		if media {
+			query.Set(sentOn, "")
+			to.RawQuery = query.Encode()
+		}
+		w.Header().Set("Location", edges[0].URL+to.RequestURI())
+		w.WriteHeader(http.StatusTemporaryRedirect)
+		return
+	}
+	p := rule{slug: "elsewhere", title: "This node is cut off from the room; ask another node", retry: time.Second}.problem(http.StatusServiceUnavailable)
+	p.Edges = edges
+	WriteProblem(w, r, p)
+}

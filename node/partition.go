@@ -1,0 +1,92 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"rotunda"
+	"rotunda/cascade"
+	"rotunda/cascade/plan"
+	"rotunda/control/api"
+	"rotunda/node/rooms"
+)
+
+const (
+	// evacuateEvery is how often a node that cannot reach some members looks for listeners that it cannot serve.
+	evacuateEvery = 250 * time.Millisecond
+	// evacuateOver is the longest time over which an isolated node spreads its move events.
+	evacuateOver = 3 * time.Second
+)
+
+// clientMesh is the mesh as the API presents it to clients.
+type clientMesh struct {
+	mesh    *cascade.Mesh
+	monitor *cascade.Monitor
+}
+
+// Members returns the members, ranked for clients during a partition.
+func (c clientMesh) Members() []rotunda.Member {
+	return c.monitor.Partition().ForClients(time.Now(), c.mesh.Members())
+}
+
+// lost returns the members on the other side if this node is isolated.
+func (n *Node) lost() []rotunda.Member {
+	if p := n.monitor.Partition(); p.Isolated {
+		return p.Lost
+	}
+	return nil
+}
+
+// logAvailable reports whether the control log accepted appends at its last probe.
+func (n *Node) logAvailable() bool {
+	c := n.control.Load()
+	return c != nil && c.Available()
+}
+
+// evacuate sends clients to the other side of a partition, until ctx ends.
+func (n *Node) evacuate(ctx context.Context, door *api.API, here *rooms.Rooms) error {
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	tick := time.NewTicker(evacuateEvery)
+	defer tick.Stop()
+	var was plan.Partition
+	evacuator := door.NewEvacuator()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+		p := n.monitor.Partition()
+		switch {
+		case p.Isolated && !was.Isolated:
+			n.logger.Warn(isolation(p))
+		case was.Isolated && !p.Isolated:
+			n.logger.Info("no longer isolated")
+		}
+		if len(p.Unreachable)+len(was.Unreachable) > 0 {
+			e := here.Evacuate()
+			n.audible.Store(e.Audible)
+			if moves := evacuator.Due(time.Now(), e.Rooms); len(moves) > 0 {
+				sending.Go(func() { moves.Send(ctx, min(time.Duration(len(moves))*moveEach, evacuateOver)) })
+			}
+		}
+		was = p
+	}
+}
+
+// isolation describes a partition for the operator.
+func isolation(p plan.Partition) string {
+	const listed = 8
+	var ids []rotunda.NodeID
+	for _, m := range p.Lost[:min(len(p.Lost), listed)] {
+		ids = append(ids, m.ID)
+	}
+	cause := "they are down, or the network is cut"
+	if p.Confirmed {
+		cause = "TCP passes, so check the firewall for UDP"
+	}
+	return fmt.Sprintf("isolated: %d nodes do not answer on the cascade port, among them %v (%s)", len(p.Lost), ids, cause)
+}

@@ -1,0 +1,166 @@
+package rooms
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/cascade/plan"
+	"rotunda/control/api"
+	"rotunda/control/room"
+	"rotunda/node/duty"
+	"rotunda/node/whip"
+)
+
+// claimLook is how often a standby that has taken over checks whether it may record that in the log.
+const claimLook = 20 * time.Millisecond
+
+// IsolatedError refuses a session because this node is cut off from the room's speakers. It wraps whip.ErrBusy and
+// api.ErrOverloaded.
+type IsolatedError struct {
+	Exits []rotunda.Member // the nodes to try instead; never empty
+}
+
+func (e *IsolatedError) Error() string {
+	return fmt.Sprintf("this node is cut off from %d other nodes", len(e.Exits))
+}
+
+func (e *IsolatedError) Unwrap() []error { return []error{whip.ErrBusy, api.ErrOverloaded} }
+
+// partition returns the node's view of the members that it cannot reach.
+func (c *Config) partition() plan.Partition {
+	if c.Monitor == nil {
+		return plan.Partition{}
+	}
+	return c.Monitor.Partition()
+}
+
+// side returns this node's side of a partition. The caller holds r.mu, and the room's state is known.
+func (r *server) side() duty.Side {
+	p := r.cfg.partition()
+	return duty.Side{Partition: p, Fence: r.state.Fence, Log: len(p.Unreachable) == 0 || r.cfg.Control.Available()}
+}
+
+// view is audible, with what a partition changes. The caller holds r.mu.
+func (r *server) view() duty.Room {
+	v := audible(r.state)
+	v.Unmixed = r.unmixed
+	return v
+}
+
+// strands reports whether the room's listeners must go to the other side. The caller holds r.mu.
+func (r *server) strands(side duty.Side) bool {
+	if !side.Isolated {
+		return false
+	}
+	here := r.here(r.audience.users())
+	attended := slices.ContainsFunc(r.state.Stage(), func(p room.Participant) bool { return here[p.User] })
+	return side.Strands(audible(r.state), attended)
+}
+
+// deliverable returns an IsolatedError if a partition rules out a new session of u, and otherwise nil. Users on stage are
+// admitted, because this may be the last node that they can reach.
+func (r *server) deliverable(u rotunda.UserID) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	side := r.side()
+	if !side.Isolated {
+		return nil
+	}
+	refused := side.Refuses(audible(r.state), u) || !r.state.CanSpeak(u) && r.strands(side)
+	if exits := side.Exits(); refused && len(exits) > 0 {
+		return &IsolatedError{Exits: exits}
+	}
+	return nil
+}
+
+// Evacuation says who must leave this node because of a partition.
+type Evacuation struct {
+	Rooms   map[rotunda.RoomID]api.Departure
+	Audible bool // an unmuted speaker is connected to this node
+}
+
+// Evacuate applies the current view of a partition to all rooms. It ends the sessions of stranded listeners who have no event
+// feed, so that they reconnect and are redirected. The caller sends the others a move event.
+func (rs *Rooms) Evacuate() Evacuation {
+	rs.mu.Lock()
+	servers := slices.Collect(maps.Values(rs.served))
+	rs.mu.Unlock()
+	e := Evacuation{Rooms: map[rotunda.RoomID]api.Departure{}}
+	for _, r := range servers {
+		r.evacuate(&e)
+	}
+	return e
+}
+
+func (r *server) evacuate(e *Evacuation) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.state == nil || r.life.Err() != nil {
+		return
+	}
+	side := r.side()
+	if r.unmixed != side.Unmixed(audible(r.state)) {
+		r.reconcile()
+	}
+	if !side.Isolated {
+		r.invited = nil
+		return
+	}
+	for u := range r.mics {
+		e.Audible = e.Audible || r.state.Audible(u)
+	}
+	d := api.Departure{To: side.Exits(), Listeners: r.strands(side), Stage: map[rotunda.UserID]bool{}}
+	feeds, asks := r.present.here(nil), false
+	for _, p := range r.state.Stage() {
+		ask := feeds[p.User] && !slices.Contains(r.invited, p.User) && side.Invites(r.present.sinceWhen(p.User))
+		if d.Stage[p.User] = ask; ask {
+			r.invited, asks = append(r.invited, p.User), true
+		}
+	}
+	if d.Listeners || asks {
+		e.Rooms[r.id] = d
+	}
+	if !d.Listeners {
+		return
+	}
+	for _, p := range *r.audience.players.Load() {
+		if !feeds[p.user] && !r.state.CanSpeak(p.user) {
+			p.session.Close()
+		}
+	}
+}
+
+// awaitMajority delays the claim of a standby that has taken over, until a survey shows that the standby is not the one that was
+// cut off. If only UDP is blocked, it could write to the log, and would become a home that no other node can receive. It reports
+// false if the claim is no longer needed. Listeners do not wait for a claim.
+func (r *server) awaitMajority(ctx context.Context, epoch rotunda.Epoch) bool {
+	if r.cfg.Monitor == nil {
+		return true
+	}
+	began := time.Now()
+	r.cfg.Monitor.Check()
+	for wait := claimLook; ; {
+		p := r.cfg.Monitor.Partition()
+		if !p.Majority.Before(began) || p.Isolated && !p.Defers(time.Now()) {
+			return true
+		}
+		if p.Isolated {
+			wait = stageEvery
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(wait):
+		}
+		r.mu.Lock()
+		over := r.state.Epoch >= epoch || r.state.Phase != room.Live
+		r.mu.Unlock()
+		if over {
+			return false
+		}
+	}
+}
