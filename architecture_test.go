@@ -64,7 +64,7 @@ var testOnly = []string{
 var pure = []string{
 	"", "cascade/ask", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "control/delivery", "control/lobby", "control/room", "control/token", "control/wording", "node/duty", "node/edge", "node/podcast", "node/record", "node/takeover",
 	"prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
-	"node/ingest", "node/jitter", "node/mix", "node/opus/packet", "node/opus/ogg", "node/client/console", "node/pcm", "node/presence", "node/trace", "node/client/vigil", "sim", "sim/chart",
+	"node/ingest", "node/jitter", "node/mix", "node/opus/packet", "node/opus/ogg", "node/client/console", "node/pcm", "node/presence", "node/trace", "node/client/vigil", "node/client/nearest", "sim", "sim/chart",
 }
 
 // impure names what a pure package may not import or call.

@@ -60,6 +60,17 @@ func (c Coordinate) Distance(d Coordinate) time.Duration {
 	return time.Duration(seconds * float64(time.Second))
 }
 
+// Position returns the coordinate's vector in whole milliseconds, as clients get it. An axis that is out of range or not a number is 0.
+func (c Coordinate) Position() []int {
+	position := make([]int, len(c.Vec))
+	for i, seconds := range c.Vec {
+		if math.Abs(seconds) < DistanceMax.Seconds() {
+			position[i] = int(math.Round(seconds * 1000))
+		}
+	}
+	return position
+}
+
 // MemberState is the life of a member as this node sees it.
 type MemberState string
 

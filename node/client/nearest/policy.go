@@ -1,0 +1,107 @@
+package nearest
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// marginMin is how much nearer a node must be for a client's first move.
+	marginMin = 8 * time.Millisecond
+	// period is how often a client repeats a good search, and how long a move raises the margin.
+	period = 30 * time.Minute
+	// retryMin is the wait after an unsure search. It triples with each further one, up to period.
+	retryMin = 15 * time.Second
+	// settle is the wait between a change of network or node and the search that it causes.
+	settle = 3 * time.Second
+	// gapMin is the least time between the end of one search and the start of the next.
+	gapMin = 10 * time.Second
+	// avoidMin is how long a node that failed or sent the client away is left out. It triples each time, up to period.
+	avoidMin = time.Minute
+	// driftMin is the least change of the round trip that counts as a new network path.
+	driftMin = 30 * time.Millisecond
+)
+
+// HintAgeMax is how long the result of a search may be used as a Hint. Only a visit's first search takes a hint.
+const HintAgeMax = 24 * time.Hour
+
+// Policy decides when a client searches, and keeps it from flapping between nodes. In the zero value a search is due at once.
+type Policy struct {
+	due      time.Time
+	searched time.Time     // when the last search ended
+	rtt      time.Duration // that it measured; 0: unknown
+	retry    time.Duration // the last wait after an unsure search; 0: it was sure
+	moves    []time.Time
+	avoided  map[string]avoidance // by base
+}
+
+type avoidance struct {
+	until time.Time
+	span  time.Duration
+}
+
+// Due returns when the next search should start.
+func (p *Policy) Due() time.Time { return p.due }
+
+// Margin returns how much nearer a node must be to move there now. It doubles with each recent move, so noise or two nodes that are
+// equally near cannot move a client back and forth.
+func (p *Policy) Margin(now time.Time) time.Duration {
+	p.moves = slices.DeleteFunc(p.moves, func(at time.Time) bool { return now.Sub(at) >= period })
+	return marginMin << len(p.moves)
+}
+
+// Searched records the result of a search. If it named another node, the client has moved there.
+func (p *Policy) Searched(now time.Time, r Result) {
+	p.searched, p.rtt, p.due = now, r.RTT, now.Add(period)
+	if r.Move {
+		p.moves = append(p.moves, now)
+	}
+	if r.Unsure {
+		p.retry = min(max(retryMin, 3*p.retry), period)
+		p.due = now.Add(p.retry)
+	} else {
+		p.retry = 0
+	}
+	for _, a := range p.avoided {
+		if a.until.After(now) && a.until.Before(p.due) {
+			p.due = a.until // that node may be the nearest again
+		}
+	}
+}
+
+// Measured records a round trip to the current node. A large change since the last search means that the path has changed.
+func (p *Policy) Measured(now time.Time, rtt time.Duration) {
+	if p.rtt > 0 && (rtt-p.rtt).Abs() > max(driftMin, p.rtt/2) {
+		p.soon(now)
+	}
+}
+
+// NetworkChanged records that the client is on another network, where earlier moves and failures no longer count.
+func (p *Policy) NetworkChanged(now time.Time) {
+	p.moves, p.retry, p.avoided = nil, 0, nil
+	p.soon(now)
+}
+
+// Avoid records that a node failed, refused the client or sent it away. The node that replaces it may be far, so a search follows.
+func (p *Policy) Avoid(now time.Time, base string) {
+	if p.avoided == nil {
+		p.avoided = map[string]avoidance{}
+	}
+	span := min(max(avoidMin, 3*p.avoided[base].span), period)
+	p.avoided[base] = avoidance{now.Add(span), span}
+	p.soon(now)
+}
+
+// Allows reports whether a search may consider a node.
+func (p *Policy) Allows(now time.Time, base string) bool { return !now.Before(p.avoided[base].until) }
+
+// soon brings the next search forward.
+func (p *Policy) soon(now time.Time) {
+	at := now.Add(settle)
+	if earliest := p.searched.Add(gapMin); at.Before(earliest) {
+		at = earliest
+	}
+	if at.Before(p.due) {
+		p.due = at
+	}
+}
