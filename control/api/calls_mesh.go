@@ -84,9 +84,10 @@ func (a *API) registerMesh() {
 	register(a, operation{
 		id: "listEdges", method: http.MethodGet, path: "/v1/edges", tag: tag, summary: "List nodes to try",
 		about: "Best guess first: this node's region, then by distance, then by load. Busy nodes come after all others, and draining ones " +
-			"are left out. Of a room that is kept in regions, only nodes there. A client times /v1/ping on the first few and takes the fastest.",
+			"are left out. Of a room that is kept in regions, only nodes there. Clients fail over to these nodes; /v1/edges/regions is for finding the nearest one.",
 		errors: []int{http.StatusNotFound, http.StatusServiceUnavailable},
 	}, a.listEdges)
+	a.registerRegionEdges()
 	register(a, operation{
 		id: "listRegions", method: http.MethodGet, path: "/v1/regions", tag: tag, summary: "List regions that a room may be kept in",
 		about:  "Those that ever had a node with a key of its region. What is made with one without a living node can be heard when there is one again.",

@@ -9,7 +9,7 @@ import (
 	"rotunda"
 )
 
-// edgesMax is how many nodes a client is given to try: it times the first few and takes the fastest.
+// edgesMax is how many nodes a client is given to fail over to.
 const edgesMax = 8
 
 // edgesElsewhere is how many of them stand in other regions than self's, where there are as many: a region may be lost as a

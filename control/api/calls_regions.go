@@ -1,0 +1,94 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+
+	"rotunda"
+	"rotunda/control"
+)
+
+// crowdedCPU is the CPU share above which a node offers its region's other nodes in its own place.
+const crowdedCPU = 0.5
+
+type (
+	regionEdge struct {
+		Node     rotunda.NodeID `json:"node" example:"eu-west-1" doc:"The node's id."`
+		Region   rotunda.Region `json:"region" example:"eu-west" doc:"The node's region."`
+		URL      string         `json:"url" example:"https://eu-west-1.example.org" doc:"The node's base URL."`
+		Load     int            `json:"load" example:"35" doc:"The node's CPU use, in percent."`
+		Position []int          `json:"position" nullable:"false" example:"[12,-40,3,0,7,-1,22,5]" doc:"Network coordinates in milliseconds. The distance between two positions estimates the round trip between the nodes."`
+	}
+	regionEdgesBody struct {
+		Self  regionEdge   `json:"self" doc:"The node that answers."`
+		Edges []regionEdge `json:"edges" nullable:"false" doc:"One node for each region, in the order of region names."`
+	}
+)
+
+func (a *API) registerRegionEdges() {
+	register(a, operation{
+		id: "listRegionEdges", method: http.MethodGet, path: "/v1/edges/regions", tag: "Mesh", summary: "List one node for each region",
+		about: "Clients time /v1/ping on these nodes to find the nearest region. The choice within a region is random and favours nodes with " +
+			"less load. Busy, draining and unresponsive nodes are left out. For a room that is restricted to regions, only those are listed.",
+		errors: []int{http.StatusNotFound, http.StatusServiceUnavailable},
+	}, a.listRegionEdges)
+}
+
+func (a *API) listRegionEdges(ctx context.Context, in *edgesCall) (*bodyOf[regionEdgesBody], error) {
+	var fence rotunda.Fence
+	if id := rotunda.RoomID(in.Room); id != "" {
+		_, err := a.cfg.Control.Get(ctx, id)
+		if outside, ok := errors.AsType[*control.Outside](err); ok {
+			fence = outside.Fence
+		} else if err != nil {
+			return nil, err
+		} else {
+			fence, _ = a.cfg.Control.Fence(id)
+		}
+	}
+	self, members := a.view()
+	body := regionEdgesBody{Self: regionEdgeOf(self), Edges: []regionEdge{}}
+	for _, m := range onePerRegion(self, fence.Within(members), rand.IntN) {
+		body.Edges = append(body.Edges, regionEdgeOf(m))
+	}
+	return &bodyOf[regionEdgesBody]{Body: body}, nil
+}
+
+// RegionEdges returns one node for each region that may serve a room. It returns nothing if the room's regions are not known here.
+func (a *API) RegionEdges(id rotunda.RoomID) []rotunda.Member {
+	fence, known := a.cfg.Control.Fence(id)
+	if !known {
+		return nil
+	}
+	self, members := a.view()
+	return onePerRegion(self, fence.Within(members), rand.IntN)
+}
+
+func regionEdgeOf(m rotunda.Member) regionEdge {
+	return regionEdge{Node: m.ID, Region: m.Region, URL: m.Addresses.HTTP, Load: int(100 * m.Load.CPU), Position: m.Coordinate.Position()}
+}
+
+// onePerRegion picks a node with spare capacity in each region: the less loaded of two random ones. Gossiped load is seconds old, so
+// always picking the least loaded node would send a whole crowd to it. Self stands for its own region unless it is crowded.
+func onePerRegion(self rotunda.Member, members []rotunda.Member, intN func(int) int) (picked []rotunda.Member) {
+	regions := map[rotunda.Region][]rotunda.Member{}
+	for _, m := range members {
+		if takes(m) && m.State == rotunda.Alive && m.Load.CPU < busyCPU {
+			regions[m.Region] = append(regions[m.Region], m)
+		}
+	}
+	for _, region := range slices.Sorted(maps.Keys(regions)) {
+		nodes := regions[region]
+		if i := slices.IndexFunc(nodes, func(m rotunda.Member) bool { return m.ID == self.ID }); i >= 0 && nodes[i].Load.CPU <= crowdedCPU {
+			nodes = nodes[i : i+1]
+		}
+		two := []rotunda.Member{nodes[intN(len(nodes))], nodes[intN(len(nodes))]}
+		picked = append(picked, slices.MinFunc(two, func(a, b rotunda.Member) int { return cmp.Compare(a.Load.CPU, b.Load.CPU) }))
+	}
+	return picked
+}
