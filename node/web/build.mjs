@@ -10,7 +10,7 @@ const here = import.meta.dirname;
 const dist = path.join(here, "dist");
 
 /** What a phone on a slow network fetches before anything is shown, at most: script, style and one language, compressed. */
-const packedMax = 60_000;
+const packedMax = 64_000;
 /** The same for the client that other people's pages load. */
 const clientMax = 25_000;
 

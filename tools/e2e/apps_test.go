@@ -77,7 +77,7 @@ func TestOtherPeoplesPages(t *testing.T) {
 	eve.hearsTone(true)
 
 	mesh.kill(t, 1)
-	eve.until("is at another node", `performance.getEntriesByType("resource").some((e) => e.name.endsWith("/whep") && !e.name.startsWith("`+mesh.urls[1]+`"))`, patience)
+	eve.until("is at another node", `performance.getEntriesByType("resource").some((e) => new URL(e.name).pathname.endsWith("/whep") && !e.name.startsWith("`+mesh.urls[1]+`"))`, patience)
 	eve.hearsTone(true)
 	fay.until("hears Ada again", func(s seen) bool { return s.Level > loud })
 }

@@ -51,7 +51,7 @@ func TestANodeIsDrained(t *testing.T) { trials(t, nodeIsDrained) }
 func nodeIsDrained(t *testing.T, r *trial) {
 	mesh, ada, bob := talkAcross(t)
 	seconds := mesh.drain(t, 2)
-	bob.until("is at another node", `performance.getEntriesByType("resource").some(e => e.name.endsWith("/whep") && !e.name.startsWith(location.origin))`, patience)
+	bob.until("is at another node", `performance.getEntriesByType("resource").some(e => new URL(e.name).pathname.endsWith("/whep") && !e.name.startsWith(location.origin))`, patience)
 	bob.heardOn(r, seconds)
 	bob.until("is calm", phase("live"), patience)
 	ada.until("was not disturbed", phase("live"), patience)

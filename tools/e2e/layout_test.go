@@ -66,7 +66,7 @@ func TestEveryControlCanBePressed(t *testing.T) {
 	l.until("listens", phase("live"), patience)
 	ada := l.identity()
 	l.run(`(window.testAway = new RTCPeerConnection().getStats(), window.testSince = performance.now(), window.testFetch = window.fetch,
-		window.fetch = (...asked) => window.testAway && String(asked[0]).endsWith("/whep") ? Promise.reject(new TypeError("away")) : window.testFetch(...asked), true)`)
+		window.fetch = (...asked) => window.testAway && /\/whep($|\?)/.test(String(asked[0])) ? Promise.reject(new TypeError("away")) : window.testFetch(...asked), true)`)
 	l.press("React")
 	l.check("listening")
 	l.press("React")

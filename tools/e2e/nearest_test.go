@@ -41,5 +41,5 @@ func TestAPageGoesToTheNearestNode(t *testing.T) {
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.hears(adasVoice, true)
-	bob.until("listens there", `performance.getEntriesByType("resource").some(e => e.name.endsWith("/whep") && !e.name.startsWith(location.origin))`, patience)
+	bob.until("listens there", `performance.getEntriesByType("resource").some(e => new URL(e.name).pathname.endsWith("/whep") && !e.name.startsWith(location.origin))`, patience)
 }

@@ -49,7 +49,7 @@ export interface AppState {
 /** App holds what every screen needs: who, where, which node, and a way to say something. */
 export class App {
   readonly state: Store<AppState>;
-  readonly route = new Route(location.origin);
+  readonly route = new Route(location.origin, placeOf(location.href).pin);
   readonly clock = new Clock();
   readonly api: Api;
   readonly profiles: Profiles;
@@ -112,7 +112,7 @@ export class App {
   }
 
   #apiFor(who: () => Identity | undefined): Api {
-    return new Api({ base: () => this.route.base, token: () => who()?.token, clock: this.clock });
+    return new Api({ base: () => this.route.base, own: this.route.own, token: () => who()?.token, clock: this.clock });
   }
 
   /** lastName is what the person was called the last time. */

@@ -2,6 +2,7 @@
 import type { Room, RoomState } from "./client/client.ts";
 import { connect } from "./client/client.ts";
 import { Api } from "./client/core/api.ts";
+import { placeOf } from "./client/core/place.ts";
 
 /** How often a player that nobody listens to looks whether the room has begun or ended: there may be many on a busy page, so they hold no connection. */
 const lookEvery = 15_000;
@@ -11,7 +12,7 @@ const spread = 10_000;
 const namesMax = 6;
 
 const { room: id = "", state: shown = "", words = "{}" } = document.body.dataset;
-const says = JSON.parse(words) as Record<"listen" | "pause" | "connecting" | "reconnecting", string>;
+const says = JSON.parse(words) as Record<"listen" | "pause" | "connecting" | "reconnecting" | "delayed", string>;
 const own = new URL(location.href).origin; // in a sandbox location.origin is "null"
 const node = new Api({ base: () => own, token: () => undefined });
 const button = document.querySelector("button");
@@ -23,7 +24,7 @@ let room: Room | undefined;
 
 /** listen opens the room; it must run inside a tap. */
 function listen(): void {
-  const opened = connect(`${own}/r/${id}`);
+  const opened = connect(`${own}/r/${id}`, { pin: placeOf(location.href).pin });
   room = opened;
   opened.setVolume(volume?.valueAsNumber ?? 1);
   opened.on("change", show);
@@ -42,12 +43,13 @@ function stop(): void {
 }
 
 /** show says who is on stage, and marks who talks. */
-function show({ phase, people, room: view }: RoomState): void {
+function show({ phase, people, needsTap, delayed, room: view }: RoomState): void {
   if (!room || !button || !status) return;
   if (view && view.state !== shown) return renew();
   document.body.dataset["phase"] = phase;
-  button.textContent = says.pause;
+  button.textContent = needsTap ? says.listen : says.pause;
   if (phase === "connecting" || phase === "reconnecting") status.textContent = says[phase];
+  else if (delayed) status.textContent = says.delayed;
   else if (people.length > 0) status.replaceChildren(...people.slice(0, namesMax).flatMap(({ name, speaking }, i) => [i === 0 ? "" : " · ", named(name, speaking)]), people.length > namesMax ? " …" : "");
 }
 
@@ -87,7 +89,11 @@ if (secret !== undefined) {
   });
 }
 
-button?.addEventListener("click", () => (room ? stop() : listen()));
+button?.addEventListener("click", () => {
+  if (!room) listen();
+  else if (room.state.needsTap) room.listen().catch(stop);
+  else stop();
+});
 volume?.addEventListener("input", () => room?.setVolume(volume.valueAsNumber));
 if (shown === "ended") {
   const recorded = document.querySelector("audio");

@@ -22,6 +22,8 @@ export interface Options {
   token?: string | (() => string | Promise<string>);
   /** name makes them a guest of that name, where the node takes guests. */
   name?: string;
+  /** pin uses only the node that the link names: no search for a nearer one, and no failover. It is meant for tests and probes. */
+  pin?: boolean;
 }
 
 /** Person is somebody on stage. */
@@ -52,8 +54,13 @@ export interface RoomState {
   role: Role;
   /** Their microphone is shut, or there is none. */
   muted: boolean;
-  /** The browser plays only after a tap: call listen() in one. */
+  /** The browser plays only after a tap, or the user paused playback, for example by unplugging headphones. Call listen() in a tap. */
   needsTap: boolean;
+  /** WebRTC is not available, so the room plays as an HTTP stream, a few seconds behind. */
+  delayed: boolean;
+  /** The node in use and its region; null until they are known. */
+  node: string | null;
+  region: string | null;
   /** All that GET /v1/rooms/{room} says; null until it is known. */
   room: View | null;
 }
@@ -98,10 +105,10 @@ export interface Room {
 /** connect follows a room from its link, which needs no tap. Nothing is heard until listen() is called. */
 export function connect(link: string | URL, options: Options = {}): Room {
   const { href, origin } = new URL(link, location.href);
-  const { room, token } = placeOf(href);
+  const { room, token, pin } = placeOf(href);
   if (room === null) throw new Said(`${href} is not a room's link: those have /r/ and the room's name.`);
-  const route = new Route(origin);
-  const api: Api = new Api({ base: () => route.base, token: () => visitor.identity()?.token });
+  const route = new Route(origin, options.pin ?? pin);
+  const api: Api = new Api({ base: () => route.base, own: origin, token: () => visitor.identity()?.token });
   const visitor = new Visitor(api, { ...(token === null ? {} : { token }), ...options });
   const opened = new OpenRoom({ room, api, route, settings: usual, who: visitor });
   opened.open();

@@ -6,6 +6,7 @@ import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
 import { AskSheet } from "./ask.tsx";
 import { BansSheet } from "./bans.tsx";
+import { ConnectionSheet } from "./connection.tsx";
 import { changesOf, DetailsFields, draftOf } from "./details.tsx";
 import { Dialog } from "./dialog.tsx";
 import { Exits } from "./exits.tsx";
@@ -25,7 +26,7 @@ import { TurnsSheet } from "./turns-sheet.tsx";
 
 /** Which sheet lies over the room; one at a time. */
 export type Sheet =
-  | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" }
+  | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "connection" }
   | { is: "person"; person: Chosen }
   | { is: "report"; person: Chosen | null };
 
@@ -64,6 +65,8 @@ export function Sheets({ session, view, sheet, open }: { session: Session; view:
       return <TalkSheet view={view} close={close} />;
     case "bans":
       return <BansSheet session={session} view={view} close={close} />;
+    case "connection":
+      return <ConnectionSheet session={session} close={close} />;
     case "host":
       return <NewHost close={close} />;
     case "microphone":
@@ -91,6 +94,7 @@ function Menu({ session, view, open }: { session: Session; view: View; open: (sh
         {joined && onStage(session.role) && item(moderates(session.role) ? text.pins.add : text.pins.propose, { is: "pin" })}
         {onStage(session.role) && item(text.host.talk, { is: "talk" })}
         {session.me !== undefined && item(text.profile.title, { is: "profile" })}
+        {joined && item(text.connection.title, { is: "connection" })}
         {session.me !== undefined && item(text.report.room, { is: "report", person: null })}
       </div>
       {joined && moderates(session.role) && <Hosting session={session} view={view} open={open} item={item} />}

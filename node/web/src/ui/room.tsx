@@ -89,7 +89,7 @@ function Later(props: Parameters<typeof Sheets>[0]): JSX.Element | null {
 
 function Inside({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
   const app = useApp();
-  const { joined, sound, restarts } = useStore(session.shown);
+  const { joined, sound, restarts, delayed } = useStore(session.shown);
   const choose = (person: Chosen) => {
     app.names.set(person.user, person.name);
     open({ is: "person", person: { user: person.user, name: person.name } });
@@ -104,6 +104,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
           <Facts view={view} runs={runs} />
           {crowded(sound) && <p class="held">{text.refused.wait}</p>}
           {restarts && <p class="held">{text.room.restarts}</p>}
+          {delayed && <p class="held">{text.room.delayed}</p>}
           {view.description && <About words={view.description} />}
           {recorded && <recorded.Recorded session={session} view={view} />}
           <Turn session={session} view={view} />

@@ -1,7 +1,7 @@
 import type { Clock } from "./clock.ts";
 import type { Page } from "./listing.ts";
 import { RoomApi } from "./room-api.ts";
-import { readProblem, withAdded } from "./problem.ts";
+import { Problem, readProblem, withAdded } from "./problem.ts";
 import type { Relay } from "./relays.ts";
 import { relaysOf } from "./relays.ts";
 import type { Asking, View } from "./view.ts";
@@ -92,6 +92,12 @@ export interface Edge {
   url: string;
 }
 
+/** A node that stands for its region in the search for the nearest one. Older nodes send neither load nor position. */
+export interface RegionEdge extends Edge {
+  load?: number; // percent of its CPU
+  position?: number[]; // network coordinates in ms
+}
+
 /** A region that a room may be kept in. */
 export interface Region {
   region: string;
@@ -112,19 +118,22 @@ const endedMs = 1_000;
  */
 export class Api {
   readonly #base: () => string;
+  readonly #own: string | undefined;
   readonly #token: () => string | undefined;
   readonly #fetch: Fetch;
   readonly #clock: Clock | undefined;
 
-  constructor(options: { base: () => string; token: () => string | undefined; fetch?: Fetch; clock?: Clock }) {
+  /** own is the node that served the page. Only it gets the page's cookies. */
+  constructor(options: { base: () => string; own?: string; token: () => string | undefined; fetch?: Fetch; clock?: Clock }) {
     this.#base = options.base;
+    this.#own = options.own;
     this.#token = options.token;
     this.#clock = options.clock;
     this.#fetch = options.fetch ?? ((input, init) => fetch(input, init));
   }
 
   async guest(name: string): Promise<Identity> {
-    const body = await this.#json<Partial<Identity> & { token: string }>("POST", "/v1/guests", { name });
+    const body = await this.#withCookies<Partial<Identity> & { token: string }>("/v1/guests", { name });
     const claims = claimsOf(body.token);
     return { user: body.user ?? claims.user, name: body.name ?? (claims.name || name), token: body.token };
   }
@@ -136,7 +145,7 @@ export class Api {
 
   /** signedIn answers who has just come back from signing in, once. */
   async signedIn(): Promise<Identity> {
-    const { user, name, token } = await this.#json<Identity>("POST", "/v1/sign-in/token");
+    const { user, name, token } = await this.#withCookies<Identity>("/v1/sign-in/token");
     return { user, name, token };
   }
 
@@ -206,6 +215,11 @@ export class Api {
     return body.edges ?? [];
   }
 
+  /** regionEdges lists one node for each region that may serve the room, and the node that answers. */
+  regionEdges(room: string): Promise<{ self: RegionEdge; edges: RegionEdge[] }> {
+    return this.#json("GET", `/v1/edges/regions?room=${encodeURIComponent(room)}`);
+  }
+
   /** regions are those that a room may be kept in; own is that of the node that answers. It rejects where the mesh keeps none. */
   regions(): Promise<{ own: string; regions: Region[] }> {
     return this.#json("GET", "/v1/regions");
@@ -213,7 +227,8 @@ export class Api {
 
   /** ping asks one node, of any address, for an answer at once. */
   async ping(base: string, signal: AbortSignal): Promise<void> {
-    await this.#fetch(`${base}/v1/ping`, { signal, cache: "no-store" });
+    const response = await this.#fetch(`${base}/v1/ping`, { signal, cache: "no-store" });
+    if (!response.ok) throw await readProblem(response); // a proxy in front of a dead node answers fast
   }
 
   /**
@@ -237,9 +252,11 @@ export class Api {
    * offer posts an SDP offer to a node's WHIP or WHEP endpoint for the room (RFC 9725 §4.2) and answers the node's SDP and where the
    * session lives, to be deleted at the end, and what relays there are for networks that do not let media out to the node. The caller bounds the wait with signal.
    * pass lets one into a locked room again; "" for everybody else. A microphone begins muted: here is a button that opens it.
+   * moved says why a listener comes from another node.
    */
-  async offer(base: string, room: string, kind: "whip" | "whep", sdp: string, signal: AbortSignal, pass = ""): Promise<Offered> {
-    const path = `${roomPath(room)}/${kind}${kind === "whip" ? "?muted" : pass && `?pass=${pass}`}`;
+  async offer(base: string, room: string, kind: "whip" | "whep", sdp: string, signal: AbortSignal, pass = "", moved = ""): Promise<Offered> {
+    const query = kind === "whip" ? "muted" : [pass && `pass=${pass}`, moved && `moved=${moved}`].filter(Boolean).join("&");
+    const path = `${roomPath(room)}/${kind}${query && `?${query}`}`;
     const init = { method: "POST", headers: { "Content-Type": "application/sdp" }, body: sdp, signal };
     const response = await this.#ask(path, init, base);
     const location = response.headers.get("Location");
@@ -269,6 +286,18 @@ export class Api {
 
   async #json<T>(method: string, path: string, body?: unknown): Promise<T> {
     return (await (await this.#call(method, path, body)).json()) as T;
+  }
+
+  /** withCookies posts to the page's own node, and to the current one only if that is unavailable. */
+  async #withCookies<T>(path: string, body?: unknown): Promise<T> {
+    if (this.#own !== undefined && this.#own !== this.#base()) {
+      try {
+        return (await (await this.#call("POST", path, body, this.#own)).json()) as T;
+      } catch (error) {
+        if (error instanceof Problem && error.status < 500) throw error;
+      }
+    }
+    return this.#json("POST", path, body);
   }
 
   async #do(method: string, path: string, body?: unknown): Promise<void> {

@@ -1,47 +1,229 @@
-/** How many nodes are timed: those that a node ranks best. */
-export const candidatesMax = 5;
-/** How long the nodes are timed. Who has not answered by then is far, or busy. */
-export const capMs = 300;
-/** Answers per node; the fastest counts, because the first pays for the connection. */
-const tries = 3;
-/** A node is gone to only if it is nearer by this much, and by half: what changes between two looks is no reason to move. */
-const marginMs = 20;
-
-/** Ping asks a node for an answer without content. */
-export type Ping = (base: string, signal: AbortSignal) => Promise<void>;
-
 /**
- * timeNodes asks all nodes at once, a few times each, and answers the shortest time of each that answered within the cap. now is a
- * clock in milliseconds.
+ * The search for the nearest node, and the policy for repeating it. This is the TypeScript twin of the Go package node/client/nearest,
+ * which explains the constants. Both pass node/client/nearest/testdata/vectors.json. Times are in milliseconds.
  */
-export async function timeNodes(bases: readonly string[], ping: Ping, now: () => number): Promise<Map<string, number>> {
-  const times = new Map<string, number>();
-  const limit = new AbortController();
-  const timer = setTimeout(() => limit.abort(), capMs);
-  const time = async (base: string) => {
-    for (let i = 0; i < tries; i++) {
-      const start = now();
-      await ping(base, limit.signal);
-      if (limit.signal.aborted) return;
-      times.set(base, Math.min(times.get(base) ?? Infinity, now() - start));
-    }
-  };
-  try {
-    await Promise.allSettled(bases.map(time));
-  } finally {
-    clearTimeout(timer);
-  }
-  return times;
+
+/** The limit for one probe request. */
+export const timeoutMs = 2_500;
+/** How long the result of a search may be used as a hint. */
+export const hintAgeMaxMs = 24 * 3_600_000;
+/** How much two measurements of one node may differ and still agree. */
+export const noise = 10;
+
+const hopeless = 80;
+const freeLoad = 50;
+
+/** A node that a client may use. */
+export interface MeshNode {
+  base: string; // origin of its HTTP API
+  region: string;
+  load?: number; // percent of its CPU
+  position?: readonly number[]; // network coordinates; only a hint for which node to probe next
 }
 
-/** nearest is the node to use: own, unless another one is clearly nearer, or own has not answered and another has. */
-export function nearest(own: string, times: ReadonlyMap<string, number>): string {
-  let best = own;
-  for (const [base, ms] of times) {
-    if (ms < (times.get(best) ?? Infinity)) best = base;
+/** The result of an earlier search. */
+export interface Hint {
+  region: string;
+  rtt: number;
+}
+
+/** A probe asks the caller to send requests to one node, one after another, until one fails or times out. */
+export interface Probe {
+  base: string;
+  requests: number;
+}
+
+/** The outcome of a search. */
+export interface Result {
+  node: MeshNode; // the node to use
+  rtt: number; // to that node; 0 if the current node did not answer
+  move: boolean; // it is not the current node
+  unsure: boolean; // a node did not answer, or the times were noisy
+}
+
+interface Candidate {
+  node: MeshNode;
+  probed: boolean;
+  busy: boolean; // a probe is running
+  failed: boolean;
+  times: number[]; // in ascending order
+}
+
+/** One round of a search: which nodes to probe, and how many. */
+type Step = readonly ["hinted" | "spread" | "neighbours" | "leaders", number];
+
+const requests = 2;
+const explore: readonly Step[] = [["spread", 6], ["neighbours", 6], ["neighbours", 6]];
+const confirm: readonly Step[] = [["leaders", 5], ["leaders", 3]];
+
+const shortest = ({ times }: Candidate): number => times[0] ?? Infinity;
+const usable = (c: Candidate): boolean => !c.failed && c.times.length > 0;
+const cost = (c: Candidate): number => shortest(c) + Math.max(0, (c.node.load ?? 0) - freeLoad);
+const noisy = (c: Candidate): boolean => (c.times[1] ?? Infinity) - shortest(c) > noise;
+const squaredDistance = ({ node: a }: Candidate, { node: b }: Candidate): number => (a.position ?? []).reduce((sum, x, i) => sum + (x - (b.position?.[i] ?? x)) ** 2, 0);
+
+/**
+ * Search is one search for the nearest node. Call next() and start its probes in parallel. Whenever one ends, report it with observe() and
+ * call next() again. When no probe is running any more, call result().
+ */
+export class Search {
+  readonly #all: Candidate[] = [];
+  readonly #current: Candidate;
+  readonly #remembered: Candidate | undefined; // a node in the hint's region
+  #hint: Hint | undefined; // until the first round has shown whether it still holds
+  #steps = [...explore, ...confirm];
+  #round: Candidate[] = [];
+
+  constructor(current: MeshNode, nodes: readonly MeshNode[], hint?: Hint) {
+    for (const node of [current, ...nodes]) {
+      if (!this.#find(node.base)) this.#all.push({ node, probed: false, busy: false, failed: false, times: [] });
+    }
+    this.#current = this.#all[0]!;
+    this.#remembered = this.#all.find(({ node }) => node.region !== "" && node.region === hint?.region);
+    if (!this.#remembered) return;
+    this.#hint = hint;
+    this.#steps.unshift(["hinted", 1]);
   }
-  const mine = times.get(own);
-  if (best === own || mine === undefined) return best;
-  const theirs = times.get(best)!;
-  return mine - theirs >= marginMs && theirs <= mine / 2 ? best : own;
+
+  /** next returns the probes to start now, if any. */
+  next(): Probe[] {
+    const current = this.#current;
+    while (this.#steps.length > 0 && !current.failed && this.#ready()) {
+      if (this.#hint && this.#remembered && current.probed) {
+        const holds = usable(this.#remembered) && Math.abs(shortest(this.#remembered) - this.#hint.rtt) <= noise;
+        this.#hint = undefined;
+        if (holds) {
+          this.#steps = [...confirm]; // the client is where it was last time
+          continue;
+        }
+      }
+      this.#round = this.#pick(this.#steps.shift()!);
+      if (!current.probed && !this.#round.includes(current)) this.#round.unshift(current);
+      for (const c of this.#round) c.probed = c.busy = true;
+      if (this.#round.length > 0) return this.#round.map(({ node }) => ({ base: node.base, requests }));
+    }
+    return [];
+  }
+
+  /** observe records the times of the requests that were answered. Fewer times than requests mean that the node failed. */
+  observe(probe: Probe, times: readonly number[]): void {
+    const c = this.#find(probe.base);
+    if (!c) return;
+    c.busy = false;
+    c.failed ||= times.length < probe.requests;
+    c.times = [...c.times, ...times].sort((a, b) => a - b);
+  }
+
+  /** result returns the best node. It is the current one unless another is better by at least margin. */
+  result(margin: number): Result {
+    const current = this.#current;
+    if (!usable(current)) return { node: current.node, rtt: 0, move: false, unsure: true };
+    const first = this.#ranked()[0]!;
+    const best = cost(current) - cost(first) < margin ? current : first;
+    return { node: best.node, rtt: shortest(best), move: best !== current, unsure: noisy(current) || noisy(first) || this.#all.some((c) => c.failed) };
+  }
+
+  /** ready reports whether the next step can start. Near nodes answer first, so a third of the last round is enough. */
+  #ready(): boolean {
+    const current = this.#current;
+    const [best] = this.#ranked();
+    if (!current.probed) return true;
+    if (!best) return false;
+    if (this.#hint) return !this.#remembered?.busy;
+    if (this.#steps.length <= confirm.length && (current.busy || best.busy)) return false; // these two take part in every confirming round
+    if (this.#steps.length === 1 && best === current) return !this.#all.some((c) => c.busy); // a slow first request may hide a better node
+    return 3 * this.#round.filter((c) => !c.busy).length >= this.#round.length;
+  }
+
+  #pick([kind, n]: Step): Candidate[] {
+    const current = this.#current;
+    const ranked = this.#ranked();
+    const left = this.#all.filter((c) => !c.probed && c !== current);
+    switch (kind) {
+      case "hinted":
+        return [this.#remembered!];
+      case "spread": {
+        const known = this.#all.filter((c) => !left.includes(c));
+        const gap = (c: Candidate) => Math.min(...known.map((k) => squaredDistance(c, k)));
+        const before = known.length;
+        while (known.length - before < n && left.length > 0) known.push(left.sort((a, b) => gap(b) - gap(a)).shift()!);
+        return known.slice(before);
+      }
+      case "neighbours":
+        return left.sort((a, b) => squaredDistance(a, ranked[0]!) - squaredDistance(b, ranked[0]!)).slice(0, n);
+      case "leaders":
+        return [current, ...ranked.filter((c) => c !== current && !c.busy && cost(c) - cost(ranked[0]!) <= hopeless).slice(0, n)];
+    }
+  }
+
+  #ranked(): Candidate[] {
+    return this.#all.filter(usable).sort((a, b) => cost(a) - cost(b));
+  }
+
+  #find(base: string): Candidate | undefined {
+    return this.#all.find(({ node }) => node.base === base);
+  }
+}
+
+const marginMin = 8;
+const period = 30 * 60_000;
+const retryMin = 15_000;
+const settle = 3_000;
+const gapMin = 10_000;
+const avoidMin = 60_000;
+const driftMin = 30;
+
+/** Policy decides when a client searches, and keeps it from flapping between nodes. */
+export class Policy {
+  /** When the next search should start. */
+  due = -Infinity;
+  #searched = -Infinity;
+  #rtt = 0;
+  #retry = 0;
+  #moves: number[] = [];
+  readonly #avoided = new Map<string, { until: number; span: number }>();
+
+  /** margin returns how much nearer a node must be to move there now. It doubles with each recent move. */
+  margin(now: number): number {
+    this.#moves = this.#moves.filter((at) => now - at < period);
+    return marginMin * 2 ** this.#moves.length;
+  }
+
+  /** searched records the result of a search. If it named another node, the client has moved there. */
+  searched(now: number, { rtt, move, unsure }: Omit<Result, "node">): void {
+    this.#searched = now;
+    this.#rtt = rtt;
+    if (move) this.#moves.push(now);
+    this.#retry = unsure ? Math.min(Math.max(retryMin, 3 * this.#retry), period) : 0;
+    this.due = Math.min(now + (this.#retry || period), ...[...this.#avoided.values()].map(({ until }) => until).filter((until) => until > now));
+  }
+
+  /** measured records a round trip to the current node. A large change since the last search means that the path has changed. */
+  measured(now: number, rtt: number): void {
+    if (this.#rtt > 0 && Math.abs(rtt - this.#rtt) > Math.max(driftMin, this.#rtt / 2)) this.#soon(now);
+  }
+
+  /** networkChanged records that the client is on another network, where earlier moves and failures no longer count. */
+  networkChanged(now: number): void {
+    this.#moves = [];
+    this.#retry = 0;
+    this.#avoided.clear();
+    this.#soon(now);
+  }
+
+  /** avoid records that a node failed, refused the client or sent it away. */
+  avoid(now: number, base: string): void {
+    const span = Math.min(Math.max(avoidMin, 3 * (this.#avoided.get(base)?.span ?? 0)), period);
+    this.#avoided.set(base, { until: now + span, span });
+    this.#soon(now);
+  }
+
+  /** allows reports whether a search may consider a node. */
+  allows(now: number, base: string): boolean {
+    return now >= (this.#avoided.get(base)?.until ?? now);
+  }
+
+  #soon(now: number): void {
+    this.due = Math.min(this.due, Math.max(now + settle, this.#searched + gapMin));
+  }
 }

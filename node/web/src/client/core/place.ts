@@ -5,6 +5,7 @@ export interface Place {
   speak: boolean; // ask to speak as soon as one listens
   key: string; // of the link for speakers: be invited as soon as one listens; "": came by another link
   raw: boolean; // a microphone without voice filters, for music and measurements
+  pin: boolean; // use only the node that the link names, for tests and probes
   signIn: "done" | "cancelled" | "refused" | null; // the way back from the operator's accounts
 }
 
@@ -31,7 +32,7 @@ function whole(value: string | null): string {
   return (value ?? "").replace(/[^A-Za-z0-9_-]+$/, "");
 }
 
-/** placeOf reads a link: /r/{room}, ?token=… or #token=…, #speak=…, ?speak, ?raw. */
+/** placeOf reads a link: /r/{room}, ?token=… or #token=…, #speak=…, ?speak, ?raw, ?pin. */
 export function placeOf(href: string): Place {
   const url = new URL(href);
   const room = roomOf(url.pathname);
@@ -43,7 +44,7 @@ export function placeOf(href: string): Place {
   };
   const key = whole(fragment.get("speak"));
   const signIn = ({ "#signed-in": "done", "#sign-in-cancelled": "cancelled", "#sign-in-refused": "refused" } as const)[url.hash] ?? null;
-  return { room, token: token || null, key: /^[A-Za-z0-9_-]{20,64}$/.test(key) ? key : "", speak: said("speak"), raw: said("raw"), signIn };
+  return { room, token: token || null, key: /^[A-Za-z0-9_-]{20,64}$/.test(key) ? key : "", speak: said("speak"), raw: said("raw"), pin: said("pin"), signIn };
 }
 
 /** withoutSignIn is the link as it was before the way to the accounts and back: key is that of the link for speakers, "" none. */

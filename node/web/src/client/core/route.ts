@@ -1,17 +1,26 @@
 /** Failures in a row, on any line, after which the next node is tried. One may be a hiccup. */
 const failuresMax = 2;
 
+/** Why a client changed nodes. Nodes count these in rotunda_moves_total. */
+export type MoveReason = "nearer" | "sent" | "failed";
+
 /**
- * Route chooses the node to speak to. It starts on the node that served the page, learns the others while things are well
- * (a dead node cannot be asked), and moves on when the current one keeps failing. It never moves back by itself: a listener
- * who found a good node stays.
+ * Route holds the node that a client uses. It starts at the node that the link names, learns the others while that one works, and fails
+ * over when it keeps failing. A pinned route never leaves its first node.
  */
 export class Route {
+  /** The node that the link names. */
+  readonly own: string;
+  readonly pinned: boolean;
+  /** Why the route last moved. */
+  reason: MoveReason = "failed";
   #bases: string[];
   #current = 0;
   #failures = 0;
 
-  constructor(own: string) {
+  constructor(own: string, pinned = false) {
+    this.own = own;
+    this.pinned = pinned;
     this.#bases = [own];
   }
 
@@ -27,6 +36,7 @@ export class Route {
 
   /** learn takes the nodes that a node named, best guess first. The current one stays current. */
   learn(bases: readonly string[]): void {
+    if (this.pinned) return;
     const current = this.base;
     const clean = bases.map(origin).filter((base) => base !== "" && base !== current);
     this.#bases = [current, ...new Set(clean)];
@@ -39,12 +49,13 @@ export class Route {
   }
 
   /**
-   * move goes to the first of the nodes that a node which is being emptied has named, and reports whether it did: not when it
-   * is at one of them already. The present node stays the last way out.
+   * move goes to the first of the given nodes and reports whether it did. It stays if the current node is among them. The current node
+   * becomes the last resort.
    */
-  move(bases: readonly string[]): boolean {
+  move(bases: readonly string[], reason: MoveReason = "sent"): boolean {
     const clean = [...new Set(bases.map(origin).filter((base) => base !== ""))];
-    if (clean.length === 0 || clean.includes(this.base)) return false;
+    if (this.pinned || clean.length === 0 || clean.includes(this.base)) return false;
+    this.reason = reason;
     this.#bases = [...clean, this.base];
     this.#current = 0;
     this.#failures = 0;
@@ -59,6 +70,7 @@ export class Route {
     if (base !== this.base) return false;
     this.#failures++;
     if ((this.#failures < failuresMax && !sure) || this.#bases.length < 2) return false;
+    this.reason = "failed";
     this.#failures = 0;
     this.#current = (this.#current + 1) % this.#bases.length;
     return true;

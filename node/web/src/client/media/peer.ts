@@ -38,6 +38,7 @@ export async function negotiate(options: {
   kind: "whip" | "whep";
   signal: AbortSignal;
   pass?: string; // into a locked room
+  moved?: string; // why a listener comes from another node
   music?: boolean; // sent as it is: in stereo, without pauses, at up to 128 kbit/s
   accepted: (session: string | null) => void;
 }): Promise<void> {
@@ -54,7 +55,7 @@ export async function negotiate(options: {
   // and therefore waits for them (RFC 9725 §4.6).
   const open = async (withRelays: boolean, iceRestart: boolean) => {
     const sdp = inStereo((await peer.createOffer({ iceRestart })).sdp ?? "");
-    const { answer, session, relays } = await api.offer(base, room, kind, sdp, limit.signal, options.pass);
+    const { answer, session, relays } = await api.offer(base, room, kind, sdp, limit.signal, options.pass, iceRestart ? "" : options.moved);
     options.accepted(session);
     if (withRelays && relays.length > 0) peer.setConfiguration({ ...peer.getConfiguration(), iceServers: relays });
     await peer.setLocalDescription({ type: "offer", sdp });

@@ -1,22 +1,26 @@
 import type { Api } from "../core/api.ts";
 import type { Line } from "../core/line.ts";
-import type { Route } from "../core/route.ts";
+import type { MoveReason, Route } from "../core/route.ts";
 import type { Source } from "../core/speaking.ts";
-import { Keeper } from "../room/keeper.ts";
 import { receivedOf } from "../core/vigil.ts";
 import type { Received } from "../room/guard.ts";
+import { Keeper } from "../room/keeper.ts";
+import { Output } from "./output.ts";
 import { calls, ended, negotiate, openPeer } from "./peer.ts";
 
 /** A listener hears the room's mix on one track. */
 export const listenerTracks = 1;
-/** Speakers hear the loudest few others, each on a track of their own, without the delay of the mix. */
-export const speakerTracks = 4;
 
-/** How much of a file is left when it is nearly over. */
-const soonSeconds = 5;
+/** How long WebRTC may fail to connect to nodes that answer before the player falls back to the HTTP stream. */
+const fallbackMs = 8_000;
+/** How long the player waits before it tries WebRTC again. The wait doubles up to retryMaxMs. */
+const retryMinMs = 15_000;
+const retryMaxMs = 240_000;
 
-/** How long after the system has paused the sound it is asked for again. */
-const againMs = 500;
+/** A planned move waits for a pause in speech of pauseMs, for at most pauseWaitMs, and looks for one every lookMs. */
+const pauseMs = 120;
+const pauseWaitMs = 1_000;
+const lookMs = 20;
 
 /** What a player needs, and what it reports. */
 export interface PlayerOptions {
@@ -26,30 +30,33 @@ export interface PlayerOptions {
   /** What lets the listener into a locked room again; "" while there is none. */
   pass: () => string;
   changed: (line: Line, error: unknown) => void;
-  /** The browser wants a tap before it plays, or no longer does. */
+  /** Playback waits for a tap, or no longer does. */
   blocked: (blocked: boolean) => void;
+  /** The room plays as an HTTP stream, or no longer does. */
+  delayed?: (delayed: boolean) => void;
+  /** WebRTC works again, at this node, and has replaced the HTTP stream. */
+  recovered?: (base: string) => void;
 }
 
-/**
- * Player is the sound of a room. It plays through real audio elements, not through Web Audio: a phone's lock screen suspends
- * the one and not the other. The elements live as long as the player and are first played inside a tap, which is what lets
- * browsers play what comes later.
- */
+/** Player receives a room's audio: by WebRTC, or as an HTTP stream where that is not possible. */
 export class Player {
   /** The node that is heard, or was last. */
   base = "";
   readonly #keeper: Keeper;
-  readonly #elements: HTMLAudioElement[] = [];
+  readonly #output: Output;
   readonly #options: PlayerOptions;
-  #over = false; // the room is
+  #over = false; // the room has ended
   #tracks = listenerTracks;
   #receivers: RTCRtpReceiver[] = [];
   #heard: { peer: RTCPeerConnection; over: Promise<void> } | undefined;
-  #speaker = ""; // deviceId
-  #volume = 1;
+  #starting: MoveReason | undefined; // set while an attempt outside the route starts
+  #optional: AbortController | undefined; // the attempt that may fail without consequence
+  #failing: number | undefined; // since when WebRTC has failed to connect to nodes that answer
+  #streams = false; // WebRTC has failed for fallbackMs
 
   constructor(options: PlayerOptions) {
     this.#options = options;
+    this.#output = new Output(options.blocked);
     this.#keeper = new Keeper({ attempt: (opened, signal, base) => this.#attempt(opened, signal, base), changed: options.changed, route: options.route });
   }
 
@@ -57,35 +64,24 @@ export class Player {
     return this.#keeper.line;
   }
 
-  /** unlock must run inside a tap. It makes the audio elements and starts them empty. */
+  /** peer is the connection that is heard, if there is one. */
+  get peer(): RTCPeerConnection | undefined {
+    return this.#heard?.peer;
+  }
+
+  /** unlock must run inside a tap. It starts or resumes playback. */
   unlock(): void {
-    while (this.#elements.length < speakerTracks) this.#elements.push(this.#element());
-    this.#playAll();
+    this.#output.unlock();
   }
 
-  /**
-   * aside silences the room, which goes on all the same, until signal aborts, and answers what plays a file in its place, pace times as fast
-   * as it is, and calls soon, perhaps more than once, when it is nearly over. It must run inside a tap, like unlock.
-   */
+  /** aside plays files in place of the room; see Output. */
   aside(signal: AbortSignal): (sound: Blob, pace: number, soon?: () => void) => Promise<void> {
-    const element = this.#element();
-    void element.play().catch(() => undefined); // it is empty: what counts is that the browser has let it
-    const hush = (muted: boolean) => this.#elements.forEach((each) => (each.muted = muted));
-    hush(true);
-    signal.addEventListener("abort", () => {
-      element.pause();
-      element.remove();
-      hush(false);
-    });
-    return (sound, pace, soon) => {
-      element.ontimeupdate = () => element.duration - element.currentTime < soonSeconds && soon?.();
-      return played(element, sound, pace, signal);
-    };
+    return this.#output.aside(signal);
   }
 
   /**
-   * play wants the room on so many tracks. Playing already on fewer, it changes over without a gap; on more, it goes on as it
-   * is, because the node sends the mix on the first track to whoever has stepped down.
+   * play receives the room on that many tracks. If it plays on fewer, it changes connections without a gap. If it plays on more, it keeps
+   * its connection, because the node sends the mix on the first track to a speaker who has stepped down.
    */
   play(tracks: number): void {
     const idle = this.#keeper.line.at === "off" || this.#keeper.line.at === "refused";
@@ -93,17 +89,30 @@ export class Player {
     this.#tracks = tracks;
     this.#over = false;
     if (idle) this.#keeper.start();
-    else this.#keeper.replace();
+    else this.move();
   }
 
   /** move changes over to the route's node without a gap. */
   move(): void {
+    this.#optional?.abort();
     if (this.#keeper.line.at !== "off") this.#keeper.replace();
   }
 
   /** escape changes over to a node that need not be the route's, if a session there comes up before signal aborts; see Keeper. */
-  escape(base: string, signal: AbortSignal): Promise<boolean> {
-    return this.#keeper.escape(base, signal);
+  escape(base: string, signal: AbortSignal, reason: MoveReason = "failed"): Promise<boolean> {
+    this.#optional?.abort();
+    this.#starting = reason;
+    const outcome = this.#keeper.escape(base, signal); // starts the attempt before it returns
+    this.#starting = undefined;
+    return outcome;
+  }
+
+  /** approach tries a WebRTC session at a node while the current connection goes on, and reports whether it has replaced that. */
+  approach(base: string, reason: MoveReason = "nearer"): Promise<boolean> {
+    const optional = new AbortController();
+    const outcome = this.escape(base, optional.signal, reason).catch(() => false);
+    this.#optional = optional;
+    return outcome;
   }
 
   /** received is what has come through the session that is heard; undefined where there is none. */
@@ -119,19 +128,18 @@ export class Player {
     this.#keeper.kick();
   }
 
-  /**
-   * close ends the sound until the next unlock and play. Where the room is over, the node ends all sessions by itself: thousands do not say
-   * goodbye at once.
-   */
+  /** interrupted reports the start or end of a phone call. */
+  interrupted(is: boolean): void {
+    this.#output.interrupted(is);
+  }
+
+  /** close ends the audio until the next unlock and play. If the room is over, the node ends all sessions itself, so none is deleted. */
   close(over = false): void {
     this.#over = over;
     this.#keeper.stop();
     this.#receivers = [];
-    for (const element of this.#elements.splice(0)) {
-      element.pause();
-      element.srcObject = null;
-      element.remove();
-    }
+    this.#failing = undefined;
+    this.#output.close();
   }
 
   /** sources reports who was heard lately on any track: contributing sources of the mix, and of each speaker's own track. */
@@ -145,145 +153,128 @@ export class Player {
    */
   mix(active: ReadonlySet<number>, volumeOf: (ssrc: number) => number): void {
     this.#receivers.forEach((receiver, i) => {
-      const element = this.#elements[i];
       const heard = receiver.getContributingSources().filter(({ source }) => active.has(source));
-      if (element && heard.length > 0) element.volume = this.#volume * Math.min(...heard.map(({ source }) => volumeOf(source)));
+      if (heard.length > 0) this.#output.setTrackVolume(i, Math.min(...heard.map(({ source }) => volumeOf(source))));
     });
   }
 
   /** setVolume sets how loud the room is as a whole, 0…1. */
   setVolume(volume: number): void {
-    this.#volume = Math.min(1, Math.max(0, volume));
-    for (const element of this.#elements) element.volume = this.#volume;
+    this.#output.setVolume(volume);
   }
 
   /** playOn plays through a loudspeaker of the person's choice; "" is the browser's. */
-  async playOn(device: string): Promise<void> {
-    this.#speaker = device;
-    await Promise.all(this.#elements.map((element) => setSink(element, device)));
+  playOn(device: string): Promise<void> {
+    return this.#output.playOn(device);
   }
 
-  async #attempt(opened: () => void, signal: AbortSignal, base: string): Promise<void> {
-    if (!calls()) return this.#stream(opened, signal, base);
+  #attempt(opened: () => void, signal: AbortSignal, base: string): Promise<void> {
+    const streams = !calls() || (this.#streams && this.#starting === undefined);
+    return streams ? this.#stream(opened, signal, base) : this.#connect(opened, signal, base, this.#starting ?? this.#options.route.reason);
+  }
+
+  async #connect(opened: () => void, signal: AbortSignal, base: string, reason: MoveReason): Promise<void> {
+    const { api, room, route, pass } = this.#options;
+    const began = performance.now();
     const peer = openPeer();
     let session: string | null = null;
     try {
       const receivers = Array.from({ length: this.#tracks }, () => peer.addTransceiver("audio", { direction: "recvonly" }).receiver);
-      await negotiate({ peer, api: this.#options.api, base, room: this.#options.room, kind: "whep", signal, pass: this.#options.pass(), accepted: (url) => (session = url) });
-      this.#attach(receivers);
+      const moved = base === (this.base || route.own) ? "" : reason;
+      await negotiate({ peer, api, base, room, kind: "whep", signal, pass: pass(), moved, accepted: (url) => (session = url) }).catch((error: unknown) => {
+        if (session !== null && !signal.aborted && !this.#heard) this.#failed(began);
+        throw error;
+      });
+      this.#failing = undefined;
+      const tracks = receivers.map(({ track }) => track);
+      if (this.#heard && moved !== "" && moved !== "failed") await this.#handOver(receivers, signal);
+      else this.#output.play(tracks);
+      this.#receivers = receivers;
       const over = ended(peer, signal);
       this.#heard = { peer, over };
-      this.base = base;
+      this.#opened(base, false);
       opened();
       await over;
     } finally {
       if (this.#heard?.peer === peer) this.#heard = undefined;
       peer.close();
-      if (session !== null && !this.#over) this.#options.api.hangUp(session);
+      if (session !== null && !this.#over) api.hangUp(session);
     }
   }
 
-  /** stream plays the room as a URL, in a browser that takes no part in calls: it comes some seconds later. */
-  async #stream(opened: () => void, signal: AbortSignal, base: string): Promise<void> {
-    const element = this.#elements[0];
-    if (!element) return;
-    element.srcObject = null;
-    element.src = `${base}/v1/rooms/${encodeURIComponent(this.#options.room)}/listen.opus`;
+  /**
+   * handOver plays a new connection muted beside the old one until its jitter buffer is filled, and then swaps them. The two nodes differ
+   * in delay, so the swap skips or repeats a little. It therefore waits briefly for a pause in speech.
+   */
+  async #handOver(receivers: readonly RTCRtpReceiver[], signal: AbortSignal): Promise<void> {
+    const { swap } = this.#output.prepare(receivers.map(({ track }) => track));
+    const began = performance.now();
+    let spoken = { at: began, last: 0 };
+    for (let now = began; this.#heard && now - spoken.at < pauseMs && now - began < pauseWaitMs; now = performance.now()) {
+      await new Promise((resolve) => setTimeout(resolve, lookMs));
+      signal.throwIfAborted();
+      const last = Math.max(0, ...[...this.#receivers, ...receivers].flatMap((receiver) => receiver.getContributingSources()).map(({ timestamp }) => timestamp));
+      if (last !== spoken.last) spoken = { at: performance.now(), last };
+    }
+    swap();
+  }
+
+  /** failed records that a node accepted a session whose media never connected. */
+  #failed(began: number): void {
+    this.#failing ??= began;
+    this.#streams = performance.now() - this.#failing >= fallbackMs && playsFiles();
+  }
+
+  #opened(base: string, delayed: boolean): void {
     this.base = base;
+    this.#streams = delayed;
+    this.#options.delayed?.(delayed);
+  }
+
+  /** stream plays the room over HTTP, a few seconds behind. */
+  async #stream(opened: () => void, signal: AbortSignal, base: string): Promise<void> {
+    const url = `${base}/v1/rooms/${encodeURIComponent(this.#options.room)}/listen.opus`;
+    const { element, swap } = this.#output.prepare([url]);
+    if (!element) return;
+    const listening = new AbortController();
+    const once = { once: true, signal: listening.signal };
+    const start = () => {
+      swap();
+      this.#receivers = [];
+      this.#opened(base, true);
+      opened();
+      if (calls()) void this.#recover(listening.signal);
+    };
     try {
       await new Promise<void>((resolve, reject) => {
-        signal.addEventListener("abort", () => resolve(), { once: true });
-        element.addEventListener("playing", opened, { once: true });
-        element.addEventListener("ended", () => resolve(), { once: true });
-        element.addEventListener("error", () => reject(element.error), { once: true });
-        this.#playAll();
+        signal.addEventListener("abort", () => resolve(), once);
+        element.addEventListener("canplay", start, once);
+        element.addEventListener("ended", () => resolve(), once);
+        element.addEventListener("error", () => reject(element.error), once);
       });
+    } catch (error) {
+      this.#streams = false; // the next attempt tries WebRTC, whose refusals have a reason
+      throw error;
     } finally {
-      element.removeAttribute("src");
-      element.load(); // lets go of the connection
+      listening.abort();
+      this.#output.stop(element, url);
     }
   }
 
-  #element(): HTMLAudioElement {
-    const element = document.createElement("audio");
-    element.autoplay = true;
-    element.volume = this.#volume;
-    element.addEventListener("pause", () => this.#paused(element));
-    element.addEventListener("playing", () => hasSound(element) && this.#options.blocked(false));
-    element.setAttribute("playsinline", "");
-    element.srcObject = new MediaStream();
-    document.body.append(element);
-    if (this.#speaker !== "") void setSink(element, this.#speaker).catch(() => undefined); // unplugged: the usual one
-    return element;
-  }
-
-  /** paused plays again what the system has paused: for a call, an alarm, or headphones that were pulled out. While it does not let us, a tap is asked for. */
-  #paused(element: HTMLAudioElement): void {
-    setTimeout(() => {
-      if (!element.paused || !this.#elements.includes(element)) return;
-      void element.play().catch(() => {
-        if (hasSound(element) && this.#elements.includes(element)) this.#options.blocked(true);
-      });
-    }, againMs);
-  }
-
-  /** resume plays again, where it was paused: the page is seen again, say. */
-  resume(): void {
-    if (this.#elements.some((element) => element.paused)) this.#playAll();
-  }
-
-  #attach(receivers: RTCRtpReceiver[]): void {
-    this.#receivers = receivers;
-    this.#elements.forEach((element, i) => {
-      const track = receivers[i]?.track;
-      element.srcObject = new MediaStream(track ? [track] : []);
-    });
-    this.#playAll();
-  }
-
-  #playAll(): void {
-    for (const element of this.#elements) {
-      element.play().then(
-        () => {
-          if (hasSound(element)) this.#options.blocked(false);
-        },
-        (error: unknown) => {
-          // AbortError says that a newer stream took this one's place; only a refusal needs the person.
-          if (error instanceof DOMException && error.name === "NotAllowedError" && hasSound(element)) this.#options.blocked(true);
-        },
-      );
+  /** recover tries WebRTC at one node after another while the HTTP stream plays. */
+  async #recover(signal: AbortSignal): Promise<void> {
+    const { route, recovered } = this.#options;
+    for (let n = 0; ; n++) {
+      await new Promise((resolve) => setTimeout(resolve, Math.min(retryMinMs * 2 ** n, retryMaxMs)));
+      if (signal.aborted) return;
+      const bases = [route.base, ...route.others];
+      const base = bases[n % bases.length]!;
+      if (await this.approach(base, "failed")) return recovered?.(base);
     }
   }
 }
 
-/** playsFiles reports whether the browser plays what nodes keep of a room. */
+/** playsFiles reports whether the browser plays Ogg Opus. */
 export function playsFiles(): boolean {
   return document.createElement("audio").canPlayType('audio/ogg; codecs="opus"') !== "";
-}
-
-/** played plays a file to its end. It rejects when signal aborts. */
-async function played(element: HTMLAudioElement, sound: Blob, pace: number, signal: AbortSignal): Promise<void> {
-  signal.throwIfAborted();
-  const url = URL.createObjectURL(sound);
-  element.srcObject = null;
-  element.defaultPlaybackRate = pace; // the rate of whatever is loaded next
-  element.src = url;
-  try {
-    await new Promise<void>((resolve, reject) => {
-      signal.addEventListener("abort", () => reject(signal.reason), { once: true });
-      element.onended = () => resolve();
-      element.onerror = () => reject(element.error);
-      element.play().catch(reject);
-    });
-  } finally {
-    URL.revokeObjectURL(url);
-  }
-}
-
-async function setSink(element: HTMLAudioElement, device: string): Promise<void> {
-  if ("setSinkId" in element) await element.setSinkId(device); // Safari has none
-}
-
-function hasSound(element: HTMLAudioElement): boolean {
-  return element.hasAttribute("src") || element.srcObject instanceof MediaStream && element.srcObject.getTracks().length > 0;
 }

@@ -1,5 +1,4 @@
-import type { Api } from "../core/api.ts";
-import { candidatesMax, nearest, timeNodes } from "../core/nearest.ts";
+import type { Api, Edge } from "../core/api.ts";
 import type { Route } from "../core/route.ts";
 import type { Candidate } from "../core/vigil.ts";
 
@@ -10,13 +9,14 @@ import type { Candidate } from "../core/vigil.ts";
 const readyMs = 36_000;
 /** How many of them are kept within reach. */
 const readyMax = 2;
+const pingMs = 3_000;
 
 /** Nodes is what a page knows of the nodes that serve its room. */
 export class Nodes {
   readonly #api: Api;
   readonly #room: string;
   readonly #route: Route;
-  readonly #known = new Map<string, { node: string; region: string }>(); // by origin
+  readonly #known = new Map<string, Edge>(); // by origin
   #ready: ReturnType<typeof setInterval> | undefined;
 
   constructor(api: Api, room: string, route: Route) {
@@ -25,11 +25,17 @@ export class Nodes {
     this.#route = route;
   }
 
-  /** nearest lists the nodes, times the first few and answers which to use. */
-  async nearest(): Promise<string> {
-    await this.#list();
-    const own = this.#route.base;
-    return nearest(own, await this.#time([own, ...this.#route.others].slice(0, candidatesMax)));
+  /** list fetches the nodes to fail over to. If that fails, the known ones stay. */
+  async list(): Promise<void> {
+    const edges = await this.#api.edges(this.#room).catch(() => undefined);
+    if (!edges) return;
+    this.note(edges);
+    this.#route.learn(edges.map((edge) => edge.url));
+  }
+
+  /** note remembers the names and regions of nodes. */
+  note(edges: readonly Edge[]): void {
+    for (const edge of edges) this.#known.set(new URL(edge.url).origin, edge);
   }
 
   /** candidates are all that could serve, the present one among them. */
@@ -37,9 +43,9 @@ export class Nodes {
     return [this.#route.base, ...this.#route.others].map((base) => ({ base, region: this.#known.get(base)?.region ?? "" }));
   }
 
-  /** name is what that node is called, for whoever looks for a fault; null where it is not known. */
-  name(base: string): string | null {
-    return this.#known.get(base)?.node ?? null;
+  /** at returns the node at an origin, if it is known. */
+  at(base: string): Edge | undefined {
+    return this.#known.get(base);
   }
 
   /** stayReady keeps what is known new, and the likeliest within reach, until stop. */
@@ -53,21 +59,7 @@ export class Nodes {
   }
 
   async #refresh(): Promise<void> {
-    try {
-      await this.#list();
-      await this.#time(this.#route.others.slice(0, readyMax));
-    } catch {
-      // it goes on with those that it knows
-    }
-  }
-
-  async #list(): Promise<void> {
-    const edges = await this.#api.edges(this.#room);
-    for (const { url, node, region } of edges) this.#known.set(new URL(url).origin, { node, region });
-    this.#route.learn(edges.map((edge) => edge.url));
-  }
-
-  #time(bases: readonly string[]): Promise<Map<string, number>> {
-    return timeNodes(bases, (base, signal) => this.#api.ping(base, signal), () => performance.now());
+    await this.list();
+    await Promise.allSettled(this.#route.others.slice(0, readyMax).map((base) => this.#api.ping(base, AbortSignal.timeout(pingMs))));
   }
 }

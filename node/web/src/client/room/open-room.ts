@@ -34,7 +34,7 @@ export class OpenRoom extends Session implements Room {
   }
 
   get state(): RoomState {
-    const { view, gone, speaking, blocked } = this.shown.value;
+    const { view, gone, speaking, blocked, delayed, node, region } = this.shown.value;
     const { listeners, reactions } = this.presence.value;
     const people = Object.entries(view?.participants ?? {}).map(([user, { name, role, muted, ssrc }]) => ({ user, name, role, muted, speaking: speaking.includes(ssrc) }));
     const me = people.find(({ user }) => user === this.me);
@@ -51,6 +51,9 @@ export class OpenRoom extends Session implements Room {
       role: this.role,
       muted: me?.muted !== false,
       needsTap: blocked,
+      delayed,
+      node,
+      region,
       room: view,
     };
   }

@@ -8,7 +8,7 @@ import { newsOf, reasonOf } from "../core/news.ts";
 import type { Presence } from "../core/presence.ts";
 import { nobody } from "../core/presence.ts";
 import { Problem } from "../core/problem.ts";
-import type { Route } from "../core/route.ts";
+import type { MoveReason, Route } from "../core/route.ts";
 import { sameSet, Speaking } from "../core/speaking.ts";
 import { Store } from "../core/store.ts";
 import type { Change, Role, View } from "../core/view.ts";
@@ -16,9 +16,11 @@ import { beginsTurn, isNext, named, onStage, place, roleOf } from "../core/view.
 import type { Sound } from "../media/microphone.ts";
 import { Microphone } from "../media/microphone.ts";
 import { calls } from "../media/peer.ts";
-import { listenerTracks, Player, playsFiles, speakerTracks } from "../media/player.ts";
+import { speakerTracks } from "../media/output.ts";
+import { listenerTracks, Player, playsFiles } from "../media/player.ts";
 import { CatchUp } from "./catch-up.ts";
 import { feed } from "./feed.ts";
+import type { Finder } from "./finder.ts";
 import { Guard } from "./guard.ts";
 import { Keeper } from "./keeper.ts";
 import type { Kept } from "./kept.ts";
@@ -28,6 +30,9 @@ import type { Settings } from "./settings.ts";
 
 /** How often receivers are asked who is heard. Twice as often as an eye can tell from "in step". */
 const lookMs = 50;
+
+/** How long a nearer node may take to load the room. */
+const servesMs = 3_000;
 
 /** Why there is no room to show. */
 export type Gone = "unknown" | "erased" | "removed" | "banned";
@@ -42,7 +47,8 @@ export interface Shown {
   sound: Line;
   voice: Line; // the microphone's connection
   joined: boolean;
-  blocked: boolean; // the browser wants a tap before it plays
+  blocked: boolean; // playback waits for a tap: the browser refuses to play, or the user paused it
+  delayed: boolean; // the room plays as an HTTP stream, a few seconds behind
   silent: boolean; // nothing comes, and there is no other node
   restarts: boolean; // the only node has said that it stops
   speaking: readonly number[]; // SSRCs, in step with the sound
@@ -50,6 +56,7 @@ export interface Shown {
   muting: boolean; // a mute or unmute is on its way
   held: boolean; // push to talk: the button or the key is down
   node: string | null; // which is heard, as far as its name is known
+  region: string | null; // of that node
   mutedHint: boolean; // talking into a muted microphone
   elsewhere: boolean; // the same person speaks from another device
   interrupted: boolean; // the system has given the microphone to something else
@@ -107,6 +114,8 @@ export class Session {
   #mutedHint = new TalkingWhileMuted();
   #looking: ReturnType<typeof setInterval> | undefined;
   readonly #nodes: Nodes;
+  #finder: Finder | undefined; // loaded on demand
+  #finding = false;
   readonly #guard: Guard;
   readonly #volumes = new Map<string, number>(); // by user; missing: 1
   #told: View | null = null; // the view as it came
@@ -133,6 +142,7 @@ export class Session {
       voice: off,
       joined: false,
       blocked: false,
+      delayed: false,
       silent: false,
       restarts: false,
       speaking: [],
@@ -140,6 +150,7 @@ export class Session {
       muting: false,
       held: false,
       node: null,
+      region: null,
       mutedHint: false,
       elsewhere: false,
       interrupted: false,
@@ -171,6 +182,8 @@ export class Session {
       pass: () => this.#pass,
       changed: (line, error) => void this.#soundChanged(line, error),
       blocked: (blocked) => this.shown.set({ blocked }),
+      delayed: (delayed) => this.shown.set({ delayed }),
+      recovered: (base) => this.#arrived(base, "failed"),
     });
     this.catchUp = new CatchUp(this.api, this.#player);
     this.#guard = new Guard({
@@ -182,7 +195,10 @@ export class Session {
         if (base === this.#player.base) this.#microphone?.move(); // the node is there again: others wait for this voice
         return this.#player.escape(base, signal);
       },
-      gone: (base) => this.#escaped(base),
+      gone: (base) => {
+        if (base !== this.#base) this.#finder?.avoid(this.#base);
+        this.#arrived(base, "failed");
+      },
       alone: (silent) => this.shown.set({ silent }),
       missed: (ms, base) => this.#missed(ms, base),
       now: () => performance.now(),
@@ -208,7 +224,9 @@ export class Session {
   open(): void {
     this.#reader = this.me;
     this.#feed.start();
+    this.#base = this.#options.route.base;
     void this.#learn();
+    void this.#startFinder();
     window.addEventListener("online", this.#retry);
     document.addEventListener("visibilitychange", this.#retry);
     window.addEventListener("pagehide", this.#hide);
@@ -222,8 +240,14 @@ export class Session {
     window.removeEventListener("pagehide", this.#hide);
     window.removeEventListener("pageshow", this.#back);
     this.#feed.stop();
+    this.#stopFinder();
     this.#quiet();
     this.#player.close();
+  }
+
+  /** peer is the WebRTC connection that carries the room's audio, if there is one. */
+  get peer(): RTCPeerConnection | undefined {
+    return this.#player.peer;
   }
 
   /** unlock must run inside the tap that leads to join, before anything is waited for. */
@@ -251,7 +275,7 @@ export class Session {
   leave(over = false): void {
     this.#quiet();
     this.#player.close(over);
-    this.shown.set({ joined: false, blocked: false, restarts: false });
+    this.shown.set({ joined: false, blocked: false, delayed: false, restarts: false });
   }
 
   /** hush closes the microphone of somebody who looks at something else. The sound goes on. */
@@ -394,7 +418,6 @@ export class Session {
     if (document.visibilityState === "hidden") return;
     this.#feed.kick();
     this.#player.kick();
-    this.#player.resume();
     this.#microphone?.kick();
   };
 
@@ -441,6 +464,7 @@ export class Session {
     if (view.state === "ended") {
       if (this.shown.value.joined) this.leave(true);
       this.#feed.stop(); // nothing more will happen
+      this.#stopFinder();
       return;
     }
     if (onStage(this.role)) this.catchUp.stop();
@@ -525,7 +549,7 @@ export class Session {
     else this.#options.trouble(error);
   }
 
-  /** move goes to another node: this one is being emptied, or that one is nearer. What is open goes on until its successor is of use. */
+  /** move goes to one of the nodes that the current one has named. Open connections stay until their replacements are up. */
   #move(bases: readonly string[]): void {
     if (!this.#options.route.move(bases)) return;
     this.#feed.replace();
@@ -543,10 +567,48 @@ export class Session {
   #follow(): void {
     if (this.#base === this.#options.route.base) return;
     if (this.#guard.fleeing) return; // who looks for a node that lives finds the one that does first
+    this.#finder?.avoid(this.#base);
     this.#base = this.#options.route.base;
-    this.#place();
+    void this.#learn();
     this.#player.move();
     this.#microphone?.move();
+  }
+
+  /** startFinder begins the search for the nearest node. Its code is not part of the first load, because audio does not wait for it. */
+  async #startFinder(): Promise<void> {
+    const { api, room, route } = this.#options;
+    this.#finding = !route.pinned;
+    const loaded = this.#finding && (await import("./finder.ts").catch(() => undefined));
+    if (!loaded || !this.#finding) return;
+    this.#finder ??= new loaded.Finder({
+      api,
+      room,
+      route,
+      listening: () => this.shown.value.joined,
+      busy: () => this.#guard.fleeing || this.shown.value.delayed || !["off", "up"].includes(this.#player.line.at),
+      go: (base) => this.#approach(base),
+      listed: (edges) => this.#nodes.note(edges),
+    });
+    this.#finder.start();
+  }
+
+  #stopFinder(): void {
+    this.#finding = false;
+    this.#finder?.stop();
+  }
+
+  /** approach moves to a nearer node if it can serve the room. Until it does, nothing changes. */
+  async #approach(base: string): Promise<boolean> {
+    const { api, room, route } = this.#options;
+    const from = route.base;
+    try {
+      if (!this.shown.value.joined) await api.serves(base, room, AbortSignal.timeout(servesMs));
+      if (route.base !== from || (this.shown.value.joined && !(await this.#player.approach(base)))) return false;
+    } catch {
+      return false;
+    }
+    this.#arrived(base, "nearer");
+    return true;
   }
 
   /** started notes that the node which said that it stops is there again. */
@@ -562,14 +624,14 @@ export class Session {
     this.#anew = false;
   }
 
-  /** escaped goes on at the node that is heard now, since the other one has fallen silent. */
-  #escaped(base: string): void {
+  /** arrived brings the route, the feed and the microphone to the node that the audio comes from now. */
+  #arrived(base: string, reason: MoveReason): void {
     this.#started();
-    const elsewhere = base !== this.#base; // else the voice has been sent there already
+    const elsewhere = base !== this.#base; // otherwise the microphone is on its way there already
     const { route } = this.#options;
-    if (!route.move([base, ...route.others.filter((other) => other !== base && other !== this.#base)])) route.succeeded(base);
+    if (!route.move([base, ...route.others.filter((other) => other !== base && other !== this.#base)], reason)) route.succeeded(base);
     this.#base = base;
-    this.#place();
+    if (elsewhere) void this.#learn();
     this.#feed.replace();
     if (elsewhere) this.#microphone?.move();
   }
@@ -621,6 +683,7 @@ export class Session {
     const me = this.me;
     const open = me !== undefined && this.shown.value.view?.participants[me]?.muted === false;
     this.shown.set({ interrupted: is });
+    this.#player.interrupted(is);
     try {
       if (is && open) {
         this.#opensAgain = true;
@@ -663,26 +726,17 @@ export class Session {
     return 1;
   }
 
-  /**
-   * learn asks for the other nodes while this one lives, and goes to the nearest; who was quick and listens already goes there
-   * without a gap. It is not worth an error: without an answer the route has one node.
-   */
+  /** learn fetches the current node's neighbours while it works. They are where the client fails over to. */
   async #learn(): Promise<void> {
-    const { route } = this.#options;
-    this.#base = route.base;
-    try {
-      const own = route.base;
-      const best = await this.#nodes.nearest();
-      this.#place();
-      if (best !== own && route.base === own) this.#move([best, ...route.others.filter((base) => base !== best)]);
-    } catch {
-      // the page goes on where it is
-    }
+    this.#place();
+    await this.#nodes.list();
+    this.#place();
   }
 
-  /** place says which node is heard, as far as its name is known. */
+  /** place shows which node is in use. */
   #place(): void {
-    this.shown.set({ node: this.#nodes.name(this.#options.route.base) });
+    const at = this.#nodes.at(this.#options.route.base);
+    this.shown.set({ node: at?.node ?? null, region: at?.region ?? null });
   }
 
   #quiet(): void {

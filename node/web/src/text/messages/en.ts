@@ -40,6 +40,8 @@ export default {
     you: "You are {name}. Change your profile",
   },
 
+  connection: { title: "Connection details", region: "Region", node: "Server", roundTrip: "Round trip", milliseconds: "{ms} ms", transport: "Transport" },
+
   player: { paused: "Paused", label: "What you hear", back: "Back to {title}", pause: "Pause", play: "Go on listening" },
 
   create: {
@@ -146,6 +148,7 @@ export default {
     locked: "Locked",
     lockedLead: "Nobody new can come in.",
     held: "The room ends {when} unless a host comes back.",
+    delayed: "A live connection is not possible here, so you are a few seconds behind.",
     restarts: "The server is starting again. The sound comes back by itself.",
     begins: "Begins {when}",
     start: "Start the room",

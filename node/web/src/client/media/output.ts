@@ -1,0 +1,230 @@
+/** Speakers hear the loudest few others, each on a track of its own, without the delay of the mix. */
+export const speakerTracks = 4;
+
+/** How much of a file is left when it is nearly over. */
+const soonSeconds = 5;
+
+/** A WebRTC track, or the URL of a stream or file. */
+type Source = MediaStreamTrack | string;
+
+/** The part of the Audio Session API that reports phone calls. Few browsers have it. */
+type AudioSession = EventTarget & { state?: string };
+
+/**
+ * Output plays audio through real audio elements, because a phone's lock screen suspends Web Audio. The elements are first played inside
+ * a tap, which lets browsers play what comes later.
+ *
+ * There are two sets of elements. A new connection starts muted on the spare set, and a swap makes it audible without reloading anything.
+ */
+export class Output {
+  readonly #blocked: (blocked: boolean) => void;
+  #audible: HTMLAudioElement[] = [];
+  #spare: HTMLAudioElement[] = [];
+  #prepared: readonly Source[] = []; // what the spare elements play
+  #device = "";
+  #volume = 1;
+  #hushed = false; // a file plays in place of the room
+  #paused = false; // by the user or the system
+  #call: { playing: boolean } | undefined; // during a phone call: whether audio played when it began
+  #pausedAt = -Infinity;
+  #open: AbortController | undefined;
+
+  /** blocked reports whether playback waits for a tap. */
+  constructor(blocked: (blocked: boolean) => void) {
+    this.#blocked = blocked;
+  }
+
+  /** unlock must run inside a tap. It creates the elements if necessary, and starts or resumes playback. */
+  unlock(): void {
+    if (!this.#open) {
+      this.#open = new AbortController();
+      const session = (navigator as { audioSession?: AudioSession }).audioSession;
+      session?.addEventListener("statechange", () => this.interrupted(session.state === "interrupted"), { signal: this.#open.signal });
+      for (const set of [this.#audible, this.#spare]) while (set.length < speakerTracks) set.push(this.#watched(this.#element()));
+      this.#mute();
+    }
+    this.#resume();
+  }
+
+  /** interrupted reports the start or end of a phone call. Audio that the call paused resumes after it. */
+  interrupted(is: boolean): void {
+    if (is) this.#call ??= { playing: !this.#paused || performance.now() - this.#pausedAt < 1_000 }; // the pause may be reported first
+    else if (this.#call) {
+      if (this.#call.playing) this.#resume();
+      this.#call = undefined;
+    }
+  }
+
+  /** close removes the elements until the next unlock. */
+  close(): void {
+    this.#open?.abort();
+    this.#open = this.#call = undefined;
+    this.#paused = false;
+    for (const element of [...this.#audible.splice(0), ...this.#spare.splice(0)]) {
+      element.pause();
+      load(element);
+      element.remove();
+    }
+  }
+
+  /** play makes tracks audible at once, in place of what was playing. */
+  play(tracks: readonly MediaStreamTrack[]): void {
+    this.#audible.forEach((element, i) => load(element, tracks[i]));
+    this.#play(this.#audible);
+  }
+
+  /**
+   * prepare starts tracks or a URL on the spare elements, muted. It returns the first of these elements, and a function that makes them
+   * audible in place of the others.
+   */
+  prepare(sources: readonly Source[]): { element: HTMLAudioElement | undefined; swap: () => void } {
+    this.#load(sources);
+    const swap = () => {
+      if (this.#prepared !== sources) this.#load(sources); // another connection has used the spare elements meanwhile
+      [this.#audible, this.#spare] = [this.#spare, this.#audible];
+      this.#mute();
+      this.#load([]);
+    };
+    return { element: this.#spare[0], swap };
+  }
+
+  /** stop ends an HTTP stream, wherever it plays. */
+  stop(element: HTMLAudioElement, url: string): void {
+    if (element.getAttribute("src") === url) load(element);
+  }
+
+  /** setTrackVolume sets the volume of one track, 0…1 of the room's volume. */
+  setTrackVolume(track: number, volume: number): void {
+    const element = this.#audible[track];
+    if (element) element.volume = this.#volume * volume;
+  }
+
+  /** setVolume sets the volume of the room, 0…1. */
+  setVolume(volume: number): void {
+    this.#volume = Math.min(1, Math.max(0, volume));
+    for (const element of this.#all) element.volume = this.#volume;
+  }
+
+  /** playOn selects the output device; "" is the browser's default. */
+  async playOn(device: string): Promise<void> {
+    this.#device = device;
+    await Promise.all(this.#all.map((element) => setSink(element, device)));
+  }
+
+  /**
+   * aside mutes the room until signal aborts, and returns a function that plays a file in its place at the given speed. That function calls
+   * soon, perhaps more than once, when the file is nearly over. Like unlock, aside must run inside a tap.
+   */
+  aside(signal: AbortSignal): (sound: Blob, pace: number, soon?: () => void) => Promise<void> {
+    const element = this.#element();
+    void element.play().catch(() => undefined); // it is empty; this only gets the browser's permission
+    const hush = (hushed: boolean) => {
+      this.#hushed = hushed;
+      this.#mute();
+    };
+    hush(true);
+    signal.addEventListener("abort", () => {
+      element.pause();
+      element.remove();
+      hush(false);
+    });
+    return (sound, pace, soon) => {
+      element.ontimeupdate = () => element.duration - element.currentTime < soonSeconds && soon?.();
+      return played(element, sound, pace, signal);
+    };
+  }
+
+  get #all(): HTMLAudioElement[] {
+    return [...this.#audible, ...this.#spare];
+  }
+
+  #element(): HTMLAudioElement {
+    const element = document.createElement("audio");
+    element.volume = this.#volume;
+    element.setAttribute("playsinline", "");
+    load(element);
+    document.body.append(element);
+    if (this.#device !== "") void setSink(element, this.#device).catch(() => undefined); // unplugged: the default device plays
+    return element;
+  }
+
+  /**
+   * watched follows pauses that the page did not ask for: unplugged headphones, a pause key, a phone call. Playback stays paused, because
+   * resuming could play the room out loud. Browsers that resume after a call by themselves are followed too.
+   */
+  #watched(element: HTMLAudioElement): HTMLAudioElement {
+    element.addEventListener("pause", () => {
+      if (this.#paused || !element.paused || element.ended || !hasSound(element) || !this.#audible.includes(element)) return;
+      this.#paused = true;
+      this.#pausedAt = performance.now();
+      for (const other of this.#all) other.pause();
+      this.#blocked(true);
+    });
+    element.addEventListener("playing", () => {
+      if (element.paused || !hasSound(element) || !this.#audible.includes(element)) return;
+      if (this.#paused) this.#resume();
+      this.#blocked(false);
+    });
+    return element;
+  }
+
+  #load(sources: readonly Source[]): void {
+    this.#prepared = sources;
+    this.#spare.forEach((element, i) => load(element, sources[i]));
+    this.#play(this.#spare);
+  }
+
+  #mute(): void {
+    for (const element of this.#audible) element.muted = this.#hushed;
+    for (const element of this.#spare) element.muted = true;
+  }
+
+  #resume(): void {
+    this.#paused = false;
+    this.#play(this.#all);
+  }
+
+  #play(elements: readonly HTMLAudioElement[]): void {
+    if (this.#paused) return;
+    for (const element of elements) {
+      element.play().then(
+        () => hasSound(element) && this.#audible.includes(element) && !this.#paused && this.#blocked(false),
+        // An AbortError means that a newer source replaced this one. Only a refusal needs a tap.
+        (error: unknown) => error instanceof DOMException && error.name === "NotAllowedError" && hasSound(element) && this.#blocked(true),
+      );
+    }
+  }
+}
+
+/** load gives an element a track, a URL or nothing. Replacing a URL closes its connection. */
+function load(element: HTMLAudioElement, source?: Source): void {
+  element.removeAttribute("src");
+  element.srcObject = typeof source === "string" ? null : new MediaStream(source ? [source] : []);
+  if (typeof source === "string") element.src = source;
+}
+
+/** played plays a file to its end. It rejects when signal aborts. */
+async function played(element: HTMLAudioElement, sound: Blob, pace: number, signal: AbortSignal): Promise<void> {
+  signal.throwIfAborted();
+  const url = URL.createObjectURL(sound);
+  element.defaultPlaybackRate = pace; // the rate of whatever is loaded next
+  load(element, url);
+  try {
+    await new Promise<void>((resolve, reject) => {
+      signal.addEventListener("abort", () => reject(signal.reason), { once: true });
+      element.onended = () => resolve();
+      element.onerror = () => reject(element.error);
+      element.play().catch(reject);
+    });
+  } finally {
+    URL.revokeObjectURL(url);
+  }
+}
+
+async function setSink(element: HTMLAudioElement, device: string): Promise<void> {
+  if ("setSinkId" in element) await element.setSinkId(device); // Safari has none
+}
+
+function hasSound(element: HTMLAudioElement): boolean {
+  return element.hasAttribute("src") || (element.srcObject instanceof MediaStream && element.srcObject.active);
+}

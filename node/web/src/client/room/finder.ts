@@ -1,0 +1,173 @@
+import type { Api, RegionEdge } from "../core/api.ts";
+import type { Hint, MeshNode, Probe } from "../core/nearest.ts";
+import { hintAgeMaxMs, noise, Policy, Search, timeoutMs } from "../core/nearest.ts";
+import { Problem } from "../core/problem.ts";
+import type { Route } from "../core/route.ts";
+
+/** How often the finder checks whether a search is due, and whether the client is idle again. */
+const tickMs = 100;
+/** How often the round trip to the current node is measured between searches. */
+const measureMs = 45_000;
+
+/** What a finder needs. */
+export interface FinderOptions {
+  api: Api;
+  room: string;
+  route: Route;
+  /** Reports whether audio is wanted. Without it only the first search runs. */
+  listening: () => boolean;
+  /** Reports whether a connection is being set up. Probes wait for it, so they never delay audio. */
+  busy: () => boolean;
+  /** Moves the client to a nearer node, and reports whether that worked. If not, the client is where it was. */
+  go: (base: string) => Promise<boolean>;
+  /** Receives the nodes that the mesh has listed. */
+  listed: (edges: readonly RegionEdge[]) => void;
+}
+
+/** Finder keeps a client at its nearest node. It sends the probes that core/nearest.ts asks for, in the background. */
+export class Finder {
+  readonly #options: FinderOptions;
+  readonly #policy = new Policy();
+  #running: AbortController | undefined;
+  #networkType = connection()?.type;
+
+  constructor(options: FinderOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    if (this.#running) return;
+    const { signal } = (this.#running = new AbortController());
+    window.addEventListener("online", () => this.#policy.networkChanged(performance.now()), { signal });
+    connection()?.addEventListener("change", () => this.#connectionChanged(), { signal });
+    void this.#run(signal);
+  }
+
+  stop(): void {
+    this.#running?.abort();
+    this.#running = undefined;
+  }
+
+  /** avoid keeps the client from returning to a node that failed or sent it away, for a while. */
+  avoid(base: string): void {
+    this.#policy.avoid(performance.now(), base);
+  }
+
+  /** Browsers also report each new estimate of bandwidth as a change. Only a new type, such as Wi-Fi to cellular, is another network. */
+  #connectionChanged(): void {
+    if (connection()?.type === this.#networkType) return;
+    this.#networkType = connection()?.type;
+    this.#policy.networkChanged(performance.now());
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const { route, listening } = this.#options;
+    let measured = performance.now();
+    while (!signal.aborted) {
+      const first = this.#policy.due === -Infinity;
+      if (first || (listening() && performance.now() >= this.#policy.due)) {
+        await this.#search(first, signal).catch(() => this.#policy.searched(performance.now(), { rtt: 0, move: false, unsure: true }));
+        measured = performance.now();
+      } else if (listening() && performance.now() - measured >= measureMs) {
+        const times = await this.#time({ base: route.base, requests: 3 }, signal);
+        measured = performance.now();
+        if (times.length > 0) this.#policy.measured(measured, Math.min(...times));
+      }
+      await sleep(10 * tickMs);
+    }
+  }
+
+  /** search runs one search and follows its result. It rejects if it could not finish. */
+  async #search(first: boolean, signal: AbortSignal): Promise<void> {
+    const { route, go } = this.#options;
+    const policy = this.#policy;
+    await this.#idle(signal);
+    const base = route.base;
+    const { self, edges } = await this.#list();
+    const nodes = edges.map(nodeOf).filter((node) => policy.allows(performance.now(), node.base));
+    const search = new Search({ region: "", ...(self && nodeOf(self)), base }, nodes, first ? loadHint(route.own) : undefined);
+    const running = new Set<Promise<unknown>>();
+    for (;;) {
+      await this.#idle(signal);
+      for (const probe of search.next()) {
+        const done: Promise<unknown> = this.#time(probe, signal).then((times) => (search.observe(probe, times), running.delete(done)));
+        running.add(done);
+      }
+      if (running.size === 0) break;
+      await Promise.race(running);
+    }
+    if (route.base !== base) return; // the result is about another node, so the search is still due
+    const result = search.result(policy.margin(performance.now()));
+    if (result.move && !(await go(result.node.base))) {
+      policy.searched(performance.now(), { rtt: 0, move: false, unsure: false });
+      this.avoid(result.node.base);
+      return;
+    }
+    policy.searched(performance.now(), result);
+    if (!result.unsure && nodes.length === edges.length) saveHint(route.own, { region: result.node.region, rtt: result.rtt });
+  }
+
+  async #list(): Promise<{ self?: RegionEdge; edges: RegionEdge[] }> {
+    const { api, room, listed } = this.#options;
+    const list = await api.regionEdges(room).catch(async (error: unknown) => {
+      if (!(error instanceof Problem) || error.slug !== "not-found") throw error;
+      return { edges: await api.edges(room) }; // an older node lists only its neighbours
+    });
+    listed(list.edges);
+    return list;
+  }
+
+  async #idle(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && this.#options.busy()) await sleep(tickMs);
+    signal.throwIfAborted();
+  }
+
+  /** time returns the times of a probe's requests, up to the first that fails. */
+  async #time({ base, requests }: Probe, signal: AbortSignal): Promise<number[]> {
+    const times: number[] = [];
+    try {
+      while (times.length < requests && !signal.aborted) {
+        const start = performance.now();
+        await this.#options.api.ping(base, AbortSignal.timeout(timeoutMs));
+        times.push(performance.now() - start);
+      }
+    } catch {
+      // the missing times tell the search that the node failed
+    }
+    return times;
+  }
+}
+
+function nodeOf({ url, region, load = 0, position = [] }: RegionEdge): MeshNode {
+  return { base: new URL(url).origin, region, load, position };
+}
+
+function connection(): (EventTarget & { type?: string }) | undefined {
+  return (globalThis.navigator as { connection?: EventTarget } | undefined)?.connection;
+}
+
+function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
+}
+
+/** Hints name a region and not an address, so a client only ever contacts nodes that the mesh lists today. */
+const hintKey = (mesh: string): string => `rotunda.nearest ${mesh}`;
+
+function loadHint(mesh: string): Hint | undefined {
+  try {
+    const { region, rtt, at } = JSON.parse(localStorage.getItem(hintKey(mesh)) ?? "{}") as Record<string, unknown>;
+    return typeof region === "string" && typeof rtt === "number" && typeof at === "number" && Math.abs(Date.now() - at) < hintAgeMaxMs ? { region, rtt } : undefined;
+  } catch {
+    return undefined; // a sandboxed frame has no storage
+  }
+}
+
+/** saveHint keeps the age of a hint that was only confirmed, so that a full search runs at least once a day and finds new regions. */
+function saveHint(mesh: string, hint: Hint): void {
+  try {
+    const known = loadHint(mesh);
+    if (known?.region !== hint.region || Math.abs(known.rtt - hint.rtt) > noise) localStorage.setItem(hintKey(mesh), JSON.stringify({ ...hint, at: Date.now() }));
+  } catch {
+    // the next visit searches from the start
+  }
+}
