@@ -19,7 +19,7 @@ type listenOptions struct {
 	out, token, name string
 	duration         time.Duration
 	rewind           time.Duration
-	force, json      bool
+	force, json, pin bool
 }
 
 func newListen(t *terminal) *cobra.Command {
@@ -42,6 +42,7 @@ The summary's words:
   age_ms              how old audio was when it came, by the sender's and this machine's clocks
   join_ms             from asking for the session to the first packet
   sessions            1, and one more for each node that was left or died
+Listening starts at the link's node and moves to the nearest one without a gap, unless --pin is given.
 A node that dies or is drained is left for another one; what could not be heard meanwhile counts as missing.
 Without a token, by --token or in the link, you are a guest, where the node takes guests.`,
 		Args: oneArgument,
@@ -62,6 +63,7 @@ Without a token, by --token or in the link, you are a guest, where the node take
 	c.Flags().DurationVar(&o.duration, "duration", 0, "how long to listen (default: until Ctrl-C, or the room's end)")
 	c.Flags().DurationVar(&o.rewind, "rewind", 0, "begin the file with what was heard in the last seconds, at most 60, where others listen at the node; not in the summary")
 	c.Flags().BoolVar(&o.json, "json", false, "print the summary as JSON")
+	c.Flags().BoolVar(&o.pin, "pin", false, pinUsage)
 	c.Flags().StringVar(&o.token, "token", "", "your token; without one you are a guest")
 	c.Flags().StringVar(&o.name, "name", "Terminal", "your name, as a guest")
 	return c
@@ -87,7 +89,7 @@ func listen(ctx context.Context, t *terminal, link string, o listenOptions) erro
 	}
 	at.Token = cmp.Or(o.token, at.Token)
 	heard, err := participant.Listen(ctx, participant.ListenOptions{
-		At: at, Name: o.name, Ear: ear, Duration: o.duration, Rewind: o.rewind, Log: t.logger(),
+		At: at, Name: o.name, Ear: ear, Duration: o.duration, Rewind: o.rewind, Log: t.logger(), Placement: placement(o.pin || at.Pin),
 	})
 	switch {
 	case errors.Is(err, hear.ErrExists):

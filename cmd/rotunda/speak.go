@@ -20,7 +20,7 @@ type speakOptions struct {
 	regions                  []string // of a new room; none: it may be anywhere
 	hitless                  string   // of a new room; empty: as each node is configured
 	duration                 time.Duration
-	keep                     bool
+	keep, pin                bool
 }
 
 func newSpeak(t *terminal) *cobra.Command {
@@ -39,7 +39,9 @@ Whoever is not on the room's stage asks to speak and waits for a host's approval
 for speakers (ROOM_URL#speak=KEY) they come on stage at once. With a node's bare address a new room is
 opened, you are its host, its link is printed, and it ends when you are done (unless --keep); with
 --regions its sound and its content never leave these. Without a token, by --token or in the link, you
-are a guest, where the node takes guests.`,
+are a guest, where the node takes guests.
+
+Speaking starts at the link's node and moves to the nearest one without a gap, unless --pin is given.`,
 		Args: oneArgument,
 		RunE: func(c *cobra.Command, args []string) error {
 			if o.duration < 0 {
@@ -57,6 +59,7 @@ are a guest, where the node takes guests.`,
 	c.Flags().StringVar(&o.hitless, "hitless", "", "program or off: the new room's sound goes by two ways between nodes, or by one (default: as each node is configured)")
 	c.Flags().StringSliceVar(&o.regions, "regions", nil, "regions that a new room is kept in for good, the node's own among them (default: it may be anywhere)")
 	c.Flags().BoolVar(&o.keep, "keep", false, "leave a room that was opened here open at the end")
+	c.Flags().BoolVar(&o.pin, "pin", false, pinUsage)
 	c.MarkFlagsMutuallyExclusive("file", "tone")
 	c.MarkFlagsOneRequired("file", "tone")
 	return c
@@ -75,7 +78,7 @@ func speak(ctx context.Context, t *terminal, link string, o speakOptions) error 
 	}
 	at.Token = cmp.Or(o.token, at.Token)
 	err = participant.Speak(ctx, participant.SpeakOptions{
-		At: at, Name: o.name, Log: t.logger(),
+		At: at, Name: o.name, Log: t.logger(), Placement: placement(o.pin || at.Pin),
 		Sound: say.Options{File: o.file, Stdin: t.in, Tone: o.tone, Duration: o.duration},
 		Title: o.title, Regions: o.regions, Hitless: o.hitless, Keep: o.keep,
 		Opened: func(link string) { fmt.Fprintln(t.out, link) },

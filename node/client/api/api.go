@@ -68,8 +68,25 @@ func (c *Client) Edges(ctx context.Context, id rotunda.RoomID) (edges []Edge, er
 	return body.Edges, err
 }
 
+// RegionEdges returns the node that answers, and one node for each region that may serve a room. An older node lists only its neighbours.
+func (c *Client) RegionEdges(ctx context.Context, id rotunda.RoomID) (self Edge, edges []Edge, err error) {
+	var body struct {
+		Self  Edge
+		Edges []Edge
+	}
+	err = c.Call(ctx, http.MethodGet, "/v1/edges/regions?room="+url.QueryEscape(string(id)), nil, &body)
+	if Refused(err, http.StatusNotFound) {
+		body.Edges, err = c.Edges(ctx, id)
+	}
+	return body.Self, body.Edges, err
+}
+
 // Edge is a node that can be tried.
-type Edge struct{ Node, Region, URL string }
+type Edge struct {
+	Node, Region, URL string
+	Load              int   // percent of its CPU; only from RegionEdges
+	Position          []int // network coordinates in milliseconds; only from RegionEdges
+}
 
 // Error is a node's refusal (RFC 9457).
 type Error struct {

@@ -16,9 +16,10 @@ type Place struct {
 	Room  rotunda.RoomID // empty: the link is a node's address
 	Token string         // of the person that the link was made for; empty: none
 	Key   string         // of the room's link for speakers; empty: it is another link
+	Pin   bool           // the link has ?pin: use only this node
 }
 
-// ReadLink reads a node's address or a room's link: /r/{room}, ?token=… or #token=…, #speak=….
+// ReadLink reads a node's address or a room's link: /r/{room}, ?token=… or #token=…, #speak=…, ?pin.
 func ReadLink(link string) (Place, error) {
 	u, err := url.Parse(strings.TrimSpace(link))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
@@ -29,6 +30,7 @@ func ReadLink(link string) (Place, error) {
 	if err != nil {
 		fragment = url.Values{} // as for the page, it says nothing then
 	}
+	p.Pin = u.Query().Has("pin") && u.Query().Get("pin") != "0" && u.Query().Get("pin") != "false"
 	p.Token = cmp.Or(fragment.Get("token"), u.Query().Get("token"))
 	if key := fragment.Get("speak"); len(key) >= room.LinkKeyMin && len(key) <= room.LinkKeyMax {
 		p.Key = key

@@ -56,6 +56,7 @@ const (
 	silent    want = "silent"    // the node sends nothing; if it is heard again first, the client stays
 	lost      want = "lost"      // the node is gone, or useless
 	moved     want = "moved"     // the node named another one, which is the route's first now
+	nearer    want = "nearer"    // the finder proposes a nearer node; if that fails, the client stays
 	elsewhere want = "elsewhere" // none: the same person speaks from another device now
 )
 
@@ -68,6 +69,7 @@ type continuity struct {
 	next     *hearing // open, but its packets are not joined to cur's yet; nil: none
 	done     <-chan struct{}
 	wanted   want
+	target   string               // the nearer node, while wanted is nearer
 	bad      map[string]time.Time // nodes that failed since a session was heard, and when they may be tried again
 	opening  bool
 	checking bool
@@ -130,6 +132,7 @@ func (c *continuity) turn() {
 	c.leave(c.cur)
 	c.cur, c.next, c.done = c.next, nil, c.next.player.Done()
 	c.sentry = watchOver(c.cur.player)
+	c.l.finder.arrived(c.cur.at.Base, c.wanted)
 	c.wanted, c.tries, c.lostAt, c.bad = content, 0, time.Time{}, map[string]time.Time{}
 	c.l.route.move([]string{c.cur.at.Base})
 	c.l.sessions++
@@ -141,10 +144,18 @@ func (c *continuity) gone(now time.Time) {
 	c.want(lost)
 }
 
-// want asks for another session. A reason stays until that session is heard; only silence gives way to a worse one.
+// want asks for another session. A reason stays until that session is heard; only silence and a nearer node give way to a worse one.
 func (c *continuity) want(why want) {
-	if c.wanted == content || c.wanted == silent {
+	if c.wanted == content || c.wanted == silent || c.wanted == nearer {
 		c.wanted = why
+	}
+}
+
+// approach asks for a session at a nearer node, unless the client is changing nodes already.
+func (c *continuity) approach(to api.Edge) {
+	if c.wanted == content && !c.opening && c.next == nil {
+		c.l.log.Info("moving to a nearer node", "node", to.Node, "region", to.Region)
+		c.wanted, c.target, c.l.edges = nearer, originOf(to.URL), append(c.l.edges, to)
 	}
 }
 
@@ -200,10 +211,14 @@ func (c *continuity) step(ctx context.Context, now time.Time) error {
 func (c *continuity) open(ctx context.Context, now time.Time) {
 	c.opening = true
 	l, base, here := c.l, "", c.cur.at.Base
-	if c.wanted == moved {
+	why, pinned := c.wanted, l.route.pinned
+	switch why {
+	case moved:
 		base = l.route.base()
+	case nearer:
+		base = c.target
 	}
-	nodes := slices.DeleteFunc(candidates(l.edges), func(n vigil.Node) bool { return n.Base != here && now.Before(c.bad[n.Base]) })
+	nodes := slices.DeleteFunc(l.route.candidates(l.edges), func(n vigil.Node) bool { return n.Base != here && now.Before(c.bad[n.Base]) })
 	again := c.wanted == lost || c.tries > 0 // the node may have restarted and forgotten this session
 	go func() {
 		if base == "" {
@@ -216,14 +231,14 @@ func (c *continuity) open(ctx context.Context, now time.Time) {
 			c.openings <- opened{err: errNobody}
 			return
 		}
-		h, err := l.open(ctx, base, uselessMax)
+		h, err := l.open(ctx, base, sessionQuery(pinned, why, here, base), uselessMax)
 		c.openings <- opened{base, h, err}
 	}()
 }
 
 // check asks the node whether it lives, unless a check is under way.
 func (c *continuity) check(ctx context.Context) {
-	if c.checking || c.wanted != content {
+	if c.checking || c.wanted != content && c.wanted != nearer {
 		return
 	}
 	c.checking = true
@@ -251,6 +266,11 @@ func (c *continuity) answered(o opened, now time.Time) error {
 
 // failed notes that a node was of no use, and says when to try again: at once if there are other nodes, else after a pause.
 func (c *continuity) failed(base string, now time.Time, err error) {
+	if c.wanted == nearer {
+		c.l.log.Info("the nearer node cannot serve the room: staying", "node", base, "error", err)
+		c.wanted = content
+		return
+	}
 	c.l.route.failed(base)
 	c.tries++
 	again := now.Add(pause(c.tries, err))

@@ -93,16 +93,6 @@ func (s *sentry) untilBack(ctx context.Context, found func()) (back func() bool)
 	return func() bool { return <-was }
 }
 
-// candidates returns nodes in the form that package vigil takes.
-func candidates(edges []api.Edge) (nodes []vigil.Node) {
-	for _, e := range edges {
-		if base := originOf(e.URL); base != "" {
-			nodes = append(nodes, vigil.Node{Base: base, Region: e.Region})
-		}
-	}
-	return nodes
-}
-
 // another returns the first node other than base that says it has the room, or "" if none does.
 func another(ctx context.Context, c *api.Client, id rotunda.RoomID, nodes []vigil.Node, base string) string {
 	for bases := range slices.Chunk(vigil.Order(nodes, base, rand.Float64), vigil.AskMax) {

@@ -43,7 +43,7 @@ func (l *listener) removed(v room.View) bool {
 }
 
 // open opens a session at base. It fails with errEnded if the room has ended, and with errRemoved if a host removed the listener.
-func (l *listener) open(ctx context.Context, base string, within time.Duration) (*hearing, error) {
+func (l *listener) open(ctx context.Context, base string, query url.Values, within time.Duration) (*hearing, error) {
 	at := l.Client.At(base)
 	dctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -60,10 +60,10 @@ func (l *listener) open(ctx context.Context, base string, within time.Duration) 
 	case l.pass = <-l.news.stays:
 	default:
 	}
-	whep := at.Base + api.RoomPath(l.room, "/whep")
 	if l.pass != "" {
-		whep += "?pass=" + url.QueryEscape(l.pass)
+		query.Set("pass", l.pass)
 	}
+	whep := withQuery(at.Base+api.RoomPath(l.room, "/whep"), query)
 	h := &hearing{at: at, title: v.Title, came: make(chan rtc.Received, receivedMax), since: time.Now()}
 	h.player, err = rtc.DialPlayer(dctx, rtc.ClientConfig{URL: whep, Token: at.Token(), Logger: l.log}, func(r rtc.Received) {
 		r.Payload = bytes.Clone(r.Payload) // it is kept past this call
@@ -74,6 +74,9 @@ func (l *listener) open(ctx context.Context, base string, within time.Duration) 
 	})
 	if err != nil {
 		return nil, err
+	}
+	if err := checkPin(query, base, h.player.NodeURL()); err != nil {
+		return nil, errors.Join(err, h.player.Close(dctx))
 	}
 	h.at = at.At(originOf(h.player.NodeURL())) // the node may have redirected the session
 	fctx, stop := context.WithCancel(ctx)

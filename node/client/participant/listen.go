@@ -1,6 +1,8 @@
 // Package participant puts one person into a room from a terminal: they speak or they listen. If their node dies, falls silent or is being
 // emptied, they go on at another one.
 //
+// A client starts at the node that its link names, searches for the nearest one in the background, and moves there.
+//
 // A change of nodes opens the new session before it leaves the old one, so it loses nothing while both nodes live. The package decides
 // when to change by package vigil, as the web page does. Speak and Listen may run concurrently.
 package participant
@@ -27,6 +29,7 @@ type ListenOptions struct {
 	Duration time.Duration // 0: until ctx or the room ends
 	Rewind   time.Duration // begin the file with the room's last seconds, at most 60; needs a file
 	Log      *slog.Logger
+	Placement
 }
 
 // Listen hears a room and sums up. The summary is nil if nothing was heard because the listener did not get in. The error for a file that
@@ -43,7 +46,7 @@ func Listen(ctx context.Context, o ListenOptions) (heard *hear.Summary, err erro
 	}
 	l := &listener{Client: c, room: o.At.Room, rewind: o.Rewind, log: o.Log, ear: e}
 	asked := time.Now()
-	node, err := l.listen(ctx, o.Duration)
+	node, err := l.listen(ctx, o.Duration, o.Placement)
 	s := e.Finish(asked)
 	if err != nil && s.Join == nil {
 		return nil, unlessAsked(ctx, err)
@@ -62,6 +65,7 @@ type listener struct {
 
 	news     news
 	route    route
+	finder   *finder
 	edges    []api.Edge                // the nodes that serve the room
 	removal  atomic.Pointer[time.Time] // when a host last removed the listener before they came; zero: never. The first open sets it
 	pass     string                    // into the locked room; owned by open, which runs once at a time
@@ -76,13 +80,15 @@ var errLost = errors.New("the media connection was lost")
 const receivedMax = 100
 
 // listen hears the room until ctx, the duration or the room ends. It returns the last node that served.
-func (l *listener) listen(ctx context.Context, duration time.Duration) (node string, err error) {
-	l.news, l.route, l.sessions = newNews(), route{[]string{l.Base}}, 1
-	first, err := l.open(ctx, l.Base, connectTime)
+func (l *listener) listen(ctx context.Context, duration time.Duration, p Placement) (node string, err error) {
+	l.news, l.sessions = newNews(), 1
+	first, err := l.open(ctx, l.Base, sessionQuery(p.Pin, content, "", l.Base), connectTime)
 	if err != nil {
 		return "", err
 	}
-	l.route = route{[]string{first.at.Base}}
+	l.route = route{bases: []string{first.at.Base}, pinned: p.Pin}
+	l.finder = newFinder(l.Client, l.room, p, first.at.Base)
+	defer l.finder.start(ctx)()
 	if edges, err := first.at.Edges(ctx, l.room); err == nil { // without an answer there is one node
 		l.edges = edges
 		l.route.learn(basesOf(edges))
@@ -127,6 +133,8 @@ func (l *listener) hear(ctx context.Context, c *continuity, duration time.Durati
 				l.log.Info("the node is being emptied: going on at another", "node", l.route.base())
 				c.want(moved)
 			}
+		case to := <-l.finder.nearer:
+			c.approach(to)
 		case base := <-l.news.lost:
 			if base == c.cur.at.Base {
 				c.check(ctx)

@@ -35,6 +35,8 @@ var errElsewhere = errors.New("you speak from another device now; start this aga
 type mouth struct {
 	p       *speaker
 	news    news
+	finder  *finder
+	target  api.Edge   // the nearer node that the finder proposed; owned by keep
 	route   route      // owned by keep
 	edges   []api.Edge // owned by keep
 	strayed time.Time  // when an attempt was last given up that the room's log may have taken; owned by keep
@@ -46,7 +48,8 @@ type mouth struct {
 }
 
 func newMouth(ctx context.Context, p *speaker, first *rtc.Publisher) *mouth {
-	v := &mouth{p: p, news: newNews(), pub: first, route: route{origins([]string{first.NodeURL()})}}
+	v := &mouth{p: p, news: newNews(), pub: first, route: route{bases: origins([]string{first.NodeURL()}), pinned: p.placement.Pin}}
+	v.finder = newFinder(p.Client, p.room, p.placement, v.route.base())
 	if edges, err := p.Edges(ctx, p.room); err == nil { // without an answer there is one node
 		v.edges = edges
 		v.route.learn(basesOf(edges))
@@ -119,6 +122,7 @@ func (v *mouth) turn(ctx context.Context, next *rtc.Publisher) bool {
 // say says a sound through one session after another.
 func (v *mouth) say(ctx context.Context, s say.Sound) (said time.Duration, err error) {
 	kctx, stop := context.WithCancelCause(ctx)
+	defer v.finder.start(kctx)()
 	kept := make(chan struct{})
 	go func() {
 		defer close(kept)
@@ -157,6 +161,10 @@ func (v *mouth) keep(ctx context.Context) error {
 		if why == elsewhere {
 			return errElsewhere
 		}
+		if why == nearer {
+			v.approach(ctx)
+			continue
+		}
 		v.p.log.Warn(what+": going on at another", "node", at.Base)
 		if err := v.replace(ctx, why, over); err != nil {
 			return err
@@ -181,6 +189,8 @@ func (v *mouth) hold(ctx context.Context, at *api.Client, over *sentry) (why wan
 			if v.route.move(bases) {
 				return moved, "the node is being emptied"
 			}
+		case v.target = <-v.finder.nearer:
+			return nearer, ""
 		case <-session.Done():
 			if session.Why(ctx) != whip.Replaced {
 				return lost, "the media connection was lost"
@@ -206,6 +216,28 @@ func (v *mouth) hold(ctx context.Context, at *api.Client, over *sentry) (why wan
 	}
 }
 
+// approach moves the speaker to the nearer node. If that fails, the speaker stays. A host's room moves its home along.
+func (v *mouth) approach(ctx context.Context) {
+	v.p.log.Info("moving to a nearer node", "node", v.target.Node, "region", v.target.Region)
+	pub, err := v.publish(ctx, originOf(v.target.URL), nearer)
+	if err == nil && !v.turn(ctx, pub) {
+		err = errNotTaken
+	}
+	switch {
+	case err == nil:
+		v.arrived(pub, nearer)
+	case ctx.Err() == nil:
+		v.p.log.Info("the nearer node cannot serve the room: staying", "node", v.target.Node, "error", err)
+	}
+}
+
+// arrived records that pub has replaced the previous session.
+func (v *mouth) arrived(pub *rtc.Publisher, why want) {
+	v.route.move([]string{pub.NodeURL()})
+	v.finder.arrived(v.route.base(), why)
+	v.p.log.Info("speaking", "room", v.p.room, "node", pub.NodeURL())
+}
+
 // replace opens a session at another node and leaves the old one. If a silent node is heard again first, the speaker stays there.
 func (v *mouth) replace(ctx context.Context, why want, over *sentry) error {
 	began, here := time.Now(), v.route.base()
@@ -219,15 +251,14 @@ func (v *mouth) replace(ctx context.Context, why want, over *sentry) error {
 		if why == silent {
 			back = over.untilBack(tctx, stop)
 		}
-		pub, base, err := v.another(tctx, here, bad)
+		pub, base, err := v.another(tctx, why, here, bad)
 		stop()
 		stayed := back()
 		switch {
 		case ctx.Err() != nil && err != nil, stayed && err != nil:
 			return nil
 		case err == nil && v.turn(ctx, pub):
-			v.route.move([]string{base})
-			v.p.log.Info("speaking", "room", v.p.room, "node", pub.NodeURL())
+			v.arrived(pub, why)
 			return nil
 		case err == nil:
 			err = errNotTaken
@@ -256,22 +287,28 @@ func (v *mouth) replace(ctx context.Context, why want, over *sentry) error {
 
 // another opens a session at a node other than here that has the room. If there is none, it tries here again. If here is "", it uses the
 // route's node.
-func (v *mouth) another(ctx context.Context, here string, bad map[string]time.Time) (pub *rtc.Publisher, base string, err error) {
+func (v *mouth) another(ctx context.Context, why want, here string, bad map[string]time.Time) (pub *rtc.Publisher, base string, err error) {
 	base = v.route.base()
 	if here != "" {
 		now := time.Now()
-		nodes := slices.DeleteFunc(candidates(v.edges), func(n vigil.Node) bool { return n.Base != here && now.Before(bad[n.Base]) })
+		nodes := slices.DeleteFunc(v.route.candidates(v.edges), func(n vigil.Node) bool { return n.Base != here && now.Before(bad[n.Base]) })
 		if base = another(ctx, v.p.Client, v.p.room, nodes, here); base == "" {
 			base = here
 		}
 	}
-	tctx, cancel := context.WithTimeout(ctx, besideMax)
+	pub, err = v.publish(ctx, base, why)
+	return pub, base, err
+}
+
+// publish opens a session at base that is to replace the present one.
+func (v *mouth) publish(ctx context.Context, base string, why want) (*rtc.Publisher, error) {
+	ctx, cancel := context.WithTimeout(ctx, besideMax)
 	defer cancel()
-	pub, err = (&speaker{Client: v.p.At(base), room: v.p.room, log: v.p.log}).publish(tctx)
+	pub, err := v.p.publish(ctx, base, sessionQuery(v.route.pinned, why, originOf(v.session().NodeURL()), base))
 	if _, refused := errors.AsType[*rtc.HTTPError](err); err != nil && !refused {
 		v.strayed = time.Now()
 	}
-	return pub, base, err
+	return pub, err
 }
 
 // leave ends a session without waiting for the node's answer.

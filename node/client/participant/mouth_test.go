@@ -83,7 +83,7 @@ func (s *stage) replace() {
 func speakAt(t *testing.T, s *stage) *mouth {
 	t.Helper()
 	p := &speaker{Client: api.New(s.url, &http.Client{}), room: "k3v9q7m2x4ab", log: slog.New(slog.DiscardHandler)}
-	first, err := p.publish(t.Context())
+	first, err := p.publish(t.Context(), p.Base, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

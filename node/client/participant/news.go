@@ -57,14 +57,9 @@ func (n news) follow(ctx context.Context, c *api.Client, id rotunda.RoomID) {
 	})
 }
 
-// relist lists the room's nodes now and then until ctx ends. A client must know them in advance, because a dead node cannot be asked.
+// relist lists the room's nodes at once, and then regularly until ctx ends. A client must know them in advance, because a dead node cannot be asked.
 func (n news) relist(ctx context.Context, c *api.Client, id rotunda.RoomID) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(relistEvery + rand.N(relistEvery/3)):
-		}
+	for ok := true; ok; ok = wait(ctx, relistEvery+rand.N(relistEvery/3)) {
 		if edges, err := c.Edges(ctx, id); err == nil {
 			newest(n.edges, edges)
 		}

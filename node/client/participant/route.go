@@ -1,15 +1,20 @@
 package participant
 
 import (
+	"fmt"
 	"net/url"
 	"slices"
 
 	"rotunda/node/client/api"
+	"rotunda/node/client/vigil"
 )
 
 // route lists the nodes that serve a room, the one in use first. The zero value knows none. It follows the web client's rule: learn nodes
 // while all is well, because a dead one cannot be asked, and never go back unasked.
-type route struct{ bases []string }
+type route struct {
+	bases  []string
+	pinned bool // the route never leaves its first node
+}
 
 // base returns the node to use now.
 func (r *route) base() string {
@@ -20,13 +25,27 @@ func (r *route) base() string {
 }
 
 // learn takes the nodes that a node named, best guess first. The one in use stays first.
-func (r *route) learn(bases []string) { r.bases = origins(append([]string{r.base()}, bases...)) }
+func (r *route) learn(bases []string) {
+	if !r.pinned {
+		r.bases = origins(append([]string{r.base()}, bases...))
+	}
+}
+
+// candidates returns the nodes to fail over to, in the form that package vigil takes.
+func (r *route) candidates(edges []api.Edge) (nodes []vigil.Node) {
+	for _, e := range edges {
+		if base := originOf(e.URL); base != "" && !r.pinned {
+			nodes = append(nodes, vigil.Node{Base: base, Region: e.Region})
+		}
+	}
+	return nodes
+}
 
 // move goes to the first of the named nodes and reports whether it did. It stays if the present node is among them. The present node
 // becomes the last resort.
 func (r *route) move(bases []string) bool {
 	named := origins(bases)
-	if len(named) == 0 || slices.Contains(named, r.base()) {
+	if r.pinned || len(named) == 0 || slices.Contains(named, r.base()) {
 		return false
 	}
 	r.bases = origins(append(named, r.base()))
@@ -38,6 +57,40 @@ func (r *route) failed(base string) {
 	if base == r.base() && len(r.bases) > 1 {
 		r.bases = append(slices.Clone(r.bases[1:]), base)
 	}
+}
+
+// sessionQuery returns the parameters of a request for a media session that follows one at the node from. They tell the node why the client
+// has moved, and that it has chosen its node itself, so no GeoIP redirect applies.
+func sessionQuery(pinned bool, why want, from, to string) url.Values {
+	switch {
+	case pinned:
+		return url.Values{"pin": {""}}
+	case why == content:
+		return url.Values{}
+	case from == to:
+		return url.Values{"moved": {"no"}}
+	case why == nearer:
+		return url.Values{"moved": {"nearer"}}
+	case why == moved:
+		return url.Values{"moved": {"sent"}}
+	}
+	return url.Values{"moved": {"failed"}}
+}
+
+// withQuery appends parameters to a URL, if there are any.
+func withQuery(endpoint string, query url.Values) string {
+	if len(query) == 0 {
+		return endpoint
+	}
+	return endpoint + "?" + query.Encode()
+}
+
+// checkPin fails if a pinned client was redirected, as happens for a room that is restricted to other regions.
+func checkPin(query url.Values, base, served string) error {
+	if query.Has("pin") && originOf(served) != originOf(base) {
+		return fmt.Errorf("%s does not serve this room and redirects to %s, but the client is pinned", base, originOf(served))
+	}
+	return nil
 }
 
 // basesOf returns the addresses of nodes.

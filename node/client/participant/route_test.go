@@ -6,7 +6,7 @@ import (
 )
 
 func TestRoute(t *testing.T) {
-	r := route{[]string{"http://a"}}
+	r := route{bases: []string{"http://a"}}
 	want := func(step string, bases ...string) {
 		t.Helper()
 		if !slices.Equal(r.bases, bases) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"time"
 
 	"rotunda"
@@ -27,6 +28,7 @@ type SpeakOptions struct {
 	Name  string    // of a guest, if At has no token
 	Sound say.Options
 	Log   *slog.Logger
+	Placement
 
 	// What follows is for a new room only.
 	Title   string
@@ -47,7 +49,7 @@ func Speak(ctx context.Context, o SpeakOptions) (err error) {
 	if err != nil {
 		return err
 	}
-	p := &speaker{Client: c, room: o.At.Room, key: o.At.Key, log: o.Log}
+	p := &speaker{Client: c, room: o.At.Room, key: o.At.Key, placement: o.Placement, log: o.Log}
 	if p.room == "" {
 		if err := p.open(ctx, o); err != nil {
 			return err
@@ -130,6 +132,8 @@ type speaker struct {
 	room rotunda.RoomID
 	key  string // of the room's link for speakers; empty: they have another link
 	log  *slog.Logger
+
+	placement Placement
 }
 
 // open opens a room with the speaker as its host.
@@ -172,20 +176,29 @@ func (p *speaker) connect(ctx context.Context) (*rtc.Publisher, error) {
 			return nil, err
 		}
 	}
-	connection, err := p.publish(ctx)
+	query := sessionQuery(p.placement.Pin, content, "", p.Base)
+	connection, err := p.publish(ctx, p.Base, query)
 	if refusal, ok := errors.AsType[*rtc.HTTPError](err); ok && refusal.Status == http.StatusForbidden { // the token says speaker, but a host has decided otherwise
 		if err := p.come(ctx); err != nil {
 			return nil, err
 		}
-		return p.publish(ctx)
+		return p.publish(ctx, p.Base, query)
 	}
 	return connection, err
 }
 
-func (p *speaker) publish(ctx context.Context) (*rtc.Publisher, error) {
+// publish opens a WHIP session at base.
+func (p *speaker) publish(ctx context.Context, base string, query url.Values) (*rtc.Publisher, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTime)
 	defer cancel()
-	return rtc.DialPublisher(ctx, rtc.ClientConfig{URL: p.Base + api.RoomPath(p.room, "/whip"), Token: p.Token(), Logger: p.log})
+	pub, err := rtc.DialPublisher(ctx, rtc.ClientConfig{URL: withQuery(base+api.RoomPath(p.room, "/whip"), query), Token: p.Token(), Logger: p.log})
+	if err != nil {
+		return nil, err
+	}
+	if err := checkPin(query, base, pub.NodeURL()); err != nil {
+		return nil, errors.Join(err, pub.Close(ctx))
+	}
+	return pub, nil
 }
 
 // come brings the speaker on stage, by the room's link for speakers or by asking a host.
