@@ -37,6 +37,7 @@ type transport struct {
 }
 
 func (t *transport) start() {
+	t.packets = withSource(t.packets, t.advertise.Addr())
 	t.open = make(chan struct{}, streamsMax)
 	t.wg.Go(t.readPackets)
 	t.wg.Go(t.accept)

@@ -83,7 +83,7 @@ func (s *Server) findPaths(batch []datagram) {
 	var sessions [receiveLen]*Session
 	s.mu.RLock()
 	for i := range batch {
-		if n := s.byAddress[batch[i].from]; n != nil {
+		if n := s.byAddress[batch[i].from.at]; n != nil {
 			sessions[i] = n
 			prefetch.Fetch(&n.heard)
 			prefetch.Fetch(&n.path)

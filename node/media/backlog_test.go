@@ -3,7 +3,6 @@ package media
 import (
 	"errors"
 	"net"
-	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -17,9 +16,9 @@ type batches struct {
 
 func (s *batches) receiver() receiver { return s }
 
-func (s *batches) receive(take func([]byte, netip.AddrPort)) (waited bool, err error) {
+func (s *batches) receive(take func([]byte, origin)) (waited bool, err error) {
 	for range s.sizes[0] {
-		take(nil, there)
+		take(nil, origin{at: there})
 	}
 	if s.sizes = s.sizes[1:]; len(s.sizes) == 0 {
 		return false, net.ErrClosed

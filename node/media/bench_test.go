@@ -2,6 +2,7 @@ package media
 
 import (
 	"net"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -21,26 +22,30 @@ func BenchmarkFanOut(b *testing.B) {
 		s.shards[0].sender = nowhere{}
 		fanOut(b, s, w, func(e *ear) {})
 	})
-	b.Run("with-kernel", func(b *testing.B) {
-		s, w := still(b, metrics.New("bench", "none"), 1)
-		conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	b.Run("with-kernel", func(b *testing.B) { fanOutWithKernel(b, netip.Addr{}) })
+	b.Run("with-kernel-and-source", func(b *testing.B) { fanOutWithKernel(b, netip.MustParseAddr("127.0.0.1")) })
+}
+
+// fanOutWithKernel sends from a socket that is bound to all addresses. If local is valid, each packet names it as its source.
+func fanOutWithKernel(b *testing.B, local netip.Addr) {
+	s, w := still(b, metrics.New("bench", "none"), 1)
+	conn, err := net.ListenUDP("udp", nil)
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer conn.Close()
+	out, err := newSocket(conn)
+	if err != nil {
+		b.Fatal(err)
+	}
+	s.shards[0].sender = out.sender()
+	fanOut(b, s, w, func(e *ear) {
+		c, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 		if err != nil {
 			b.Fatal(err)
 		}
-		defer conn.Close()
-		out, err := newSocket(conn)
-		if err != nil {
-			b.Fatal(err)
-		}
-		s.shards[0].sender = out.sender()
-		fanOut(b, s, w, func(e *ear) {
-			c, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-			if err != nil {
-				b.Fatal(err)
-			}
-			b.Cleanup(func() { c.Close() })
-			e.n.to.Store(out.peer(c.LocalAddr().(*net.UDPAddr).AddrPort()))
-		})
+		b.Cleanup(func() { c.Close() })
+		e.n.to.Store(out.peer(origin{at: c.LocalAddr().(*net.UDPAddr).AddrPort(), local: local}))
 	})
 }
 

@@ -200,7 +200,7 @@ func (h *handshake) WriteTo(b []byte, _ net.Addr) (int, error) {
 	h.mu.Lock()
 	h.flight = append(h.flight, bytes.Clone(b))
 	h.mu.Unlock()
-	h.session.server.reply(origin{to.at, to.stream}, b)
+	h.session.server.reply(to.origin(), b)
 	return len(b), nil
 }
 

@@ -66,8 +66,8 @@ type wireSocket struct {
 	w *wire
 }
 
-func (s wireSocket) write(b []byte, to netip.AddrPort) error { s.w.keep(b, to); return nil }
-func (s wireSocket) sender() batchSender                     { return s }
+func (s wireSocket) write(b []byte, to origin) error { s.w.keep(b, to.at); return nil }
+func (s wireSocket) sender() batchSender             { return s }
 func (s wireSocket) send(b *batch) int {
 	for i := range b.n {
 		s.w.keep(b.slots[i][:b.lengths[i]], b.peers[i].at)
@@ -151,7 +151,7 @@ func join(t testing.TB, s *Server, w *wire, r *Room, offer string, p ours.Profil
 	if !s.prove(n, origin{at: e.at}) {
 		t.Fatal("no session")
 	}
-	n.to.Store(s.socket.peer(e.at))
+	n.to.Store(s.socket.peer(origin{at: e.at}))
 	n.connectedNow(sender, &secrets{receiver: receiver})
 	return e
 }

@@ -43,7 +43,7 @@ func speak(t testing.TB, s *Server, sink func(ingest.Packet)) *mouth {
 	if !s.prove(n, origin{at: m.at}) {
 		t.Fatal("no session")
 	}
-	n.to.Store(s.socket.peer(m.at))
+	n.to.Store(s.socket.peer(origin{at: m.at}))
 	n.connectedNow(sender, &secrets{receiver: receiver, audio: audio})
 	s.work()
 	return m

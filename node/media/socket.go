@@ -23,9 +23,9 @@ const slotLen = datagramMax
 type socket interface {
 	// receiver returns a receiver for one goroutine.
 	receiver() receiver
-	write(b []byte, to netip.AddrPort) error
+	write(b []byte, to origin) error
 	// peer returns a destination for batches.
-	peer(at netip.AddrPort) *peer
+	peer(from origin) *peer
 	// sender returns a sender of batches for one goroutine. It sends packets[i] to peers[i] and returns how many failed.
 	sender() batchSender
 	localAddr() net.Addr
@@ -39,7 +39,7 @@ type socket interface {
 // receiver gives take up to receiveLen datagrams. Their bytes are valid until the next call. waited reports that the socket may have been empty at
 // first. An error says that nothing was read.
 type receiver interface {
-	receive(take func(b []byte, from netip.AddrPort)) (waited bool, err error)
+	receive(take func(b []byte, from origin)) (waited bool, err error)
 }
 
 // batchSender sends the first n packets of a batch.
@@ -56,12 +56,28 @@ type batch struct {
 // peer is the destination of a session's packets.
 type peer struct {
 	stream *stream  // nil: UDP
+	source *source  // nil: the kernel chooses
 	name   sockaddr // for the kernel
 	at     netip.AddrPort
 }
 
+// source is a local address to send from. Peers share it, so it stays in the cache during a fan-out.
+type source struct {
+	addr    netip.Addr
+	control []byte // selects addr in sendmsg(2)
+}
+
+// origin returns where the peer's datagrams come from.
+func (p *peer) origin() origin {
+	o := origin{at: p.at, stream: p.stream}
+	if p.source != nil {
+		o.local = p.source.addr
+	}
+	return o
+}
+
 // is reports whether a datagram from there came from the peer.
-func (p *peer) is(from origin) bool { return p.at == from.at && p.stream == from.stream }
+func (p *peer) is(from origin) bool { return p.origin() == from }
 
 // transport is how a session's packets travel.
 type transport uint8
@@ -90,7 +106,7 @@ func (s *Server) peer(from origin) *peer {
 	if from.stream != nil {
 		return &peer{at: from.at, stream: from.stream}
 	}
-	return s.socket.peer(from.at)
+	return s.socket.peer(from)
 }
 
 // reply sends one datagram back to an origin. If the kernel refuses it, it is lost, as on the way.
@@ -99,7 +115,7 @@ func (s *Server) reply(to origin, b []byte) {
 		to.stream.put(b)
 		return
 	}
-	_ = s.socket.write(b, to.at)
+	_ = s.socket.write(b, to)
 }
 
 // plainSocket is any PacketConn, used packet by packet: a simulated network, or a system without sendmmsg.
@@ -111,7 +127,7 @@ type plainReceiver struct {
 	buf [readMax]byte
 }
 
-func (r *plainReceiver) receive(take func(b []byte, from netip.AddrPort)) (waited bool, err error) {
+func (r *plainReceiver) receive(take func(b []byte, from origin)) (waited bool, err error) {
 	n, from, err := r.ReadFrom(r.buf[:])
 	if err != nil {
 		return true, err
@@ -120,26 +136,26 @@ func (r *plainReceiver) receive(take func(b []byte, from netip.AddrPort)) (waite
 	if !ok {
 		return true, errors.New("not a UDP address")
 	}
-	take(r.buf[:n], unmapped(udp.AddrPort()))
+	take(r.buf[:n], origin{at: unmapped(udp.AddrPort())})
 	return true, nil
 }
 
-func (s plainSocket) write(b []byte, to netip.AddrPort) error {
-	_, err := s.WriteTo(b, net.UDPAddrFromAddrPort(to))
+func (s plainSocket) write(b []byte, to origin) error {
+	_, err := s.WriteTo(b, net.UDPAddrFromAddrPort(to.at))
 	return err
 }
 
-func (s plainSocket) receiver() receiver           { return &plainReceiver{plainSocket: s} }
-func (s plainSocket) peer(at netip.AddrPort) *peer { return &peer{at: at} }
-func (s plainSocket) sender() batchSender          { return s }
-func (plainSocket) dropped() uint32                { return 0 }
-func (plainSocket) waiting() uint32                { return 0 }
-func (s plainSocket) localAddr() net.Addr          { return s.LocalAddr() }
-func (s plainSocket) close() error                 { return s.Close() }
+func (s plainSocket) receiver() receiver     { return &plainReceiver{plainSocket: s} }
+func (s plainSocket) peer(from origin) *peer { return &peer{at: from.at} }
+func (s plainSocket) sender() batchSender    { return s }
+func (plainSocket) dropped() uint32          { return 0 }
+func (plainSocket) waiting() uint32          { return 0 }
+func (s plainSocket) localAddr() net.Addr    { return s.LocalAddr() }
+func (s plainSocket) close() error           { return s.Close() }
 
 func (s plainSocket) send(b *batch) (failed int) {
 	for i := range b.n {
-		if s.write(b.slots[i][:b.lengths[i]], b.peers[i].at) != nil {
+		if s.write(b.slots[i][:b.lengths[i]], b.peers[i].origin()) != nil {
 			failed++
 		}
 	}
@@ -155,7 +171,7 @@ const readPause = 10 * time.Millisecond
 // datagram is one of a batch that the reader has received.
 type datagram struct {
 	b    []byte
-	from netip.AddrPort
+	from origin
 	path *path // nil: none is known
 }
 
@@ -163,7 +179,7 @@ type datagram struct {
 func (s *Server) read() error {
 	r := s.socket.receiver()
 	batch := make([]datagram, 0, receiveLen)
-	take := func(b []byte, from netip.AddrPort) { batch = append(batch, datagram{b: b, from: from}) }
+	take := func(b []byte, from origin) { batch = append(batch, datagram{b: b, from: from}) }
 	since := time.Now() // the reader is busy from then on
 	for {
 		batch = batch[:0]
@@ -176,7 +192,7 @@ func (s *Server) read() error {
 		s.findPaths(batch)
 		for _, d := range batch {
 			d.path.fetch()
-			s.received(now, d.b, origin{at: d.from})
+			s.received(now, d.b, d.from)
 		}
 		s.reading.Store(false)
 		for _, sh := range s.shards {

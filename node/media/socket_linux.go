@@ -10,6 +10,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"rotunda/cascade/pktinfo"
 )
 
 // sockaddr is an address as the kernel takes it.
@@ -23,7 +25,13 @@ type udpSocket struct {
 	*net.UDPConn
 	raw syscall.RawConn
 	v6  bool
+
+	mu      sync.RWMutex // guards sources
+	sources map[netip.Addr]*source
 }
+
+// sourcesMax bounds the cached sources. A host can have more addresses: a whole prefix may be local.
+const sourcesMax = 256
 
 func newSocket(conn net.PacketConn) (socket, error) {
 	udp, ok := conn.(*net.UDPConn)
@@ -47,7 +55,8 @@ func newSocket(conn net.PacketConn) (socket, error) {
 	if inner != nil {
 		return nil, inner
 	}
-	return &udpSocket{UDPConn: udp, raw: raw, v6: domain == unix.AF_INET6}, nil
+	pktinfo.Enable(udp) // otherwise no control messages arrive, and the kernel chooses the source
+	return &udpSocket{UDPConn: udp, raw: raw, v6: domain == unix.AF_INET6, sources: map[netip.Addr]*source{}}, nil
 }
 
 func (s *udpSocket) localAddr() net.Addr { return s.LocalAddr() }
@@ -66,7 +75,40 @@ func (s *udpSocket) memInfo() (info [unix.SK_MEMINFO_VARS]uint32) {
 
 func (s *udpSocket) close() error { return s.Close() }
 
-func (s *udpSocket) peer(at netip.AddrPort) *peer { return &peer{at: at, name: s.name(at)} }
+func (s *udpSocket) peer(from origin) *peer {
+	return &peer{at: from.at, name: s.name(from.at), source: s.source(from.local)}
+}
+
+// source returns the source for a local address, or nil for the zero address.
+func (s *udpSocket) source(local netip.Addr) *source {
+	if !local.IsValid() {
+		return nil
+	}
+	s.mu.RLock()
+	src := s.sources[local]
+	s.mu.RUnlock()
+	if src != nil {
+		return src
+	}
+	src = &source{addr: local, control: pktinfo.Source(local)}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.sources) < sourcesMax {
+		s.sources[local] = src
+	}
+	return src
+}
+
+// setSource makes a message leave from src, which may be nil.
+func setSource(h *unix.Msghdr, src *source) {
+	if src == nil {
+		h.Control = nil
+		h.SetControllen(0)
+		return
+	}
+	h.Control = &src.control[0]
+	h.SetControllen(len(src.control))
+}
 
 // name returns an address in the form of the socket's family.
 func (s *udpSocket) name(at netip.AddrPort) (n sockaddr) {
@@ -114,16 +156,17 @@ type mmsghdr struct {
 
 // mmsgReader reads datagrams in batches.
 type mmsgReader struct {
-	raw    syscall.RawConn
-	read   func(fd uintptr) bool // for raw.Read, which waits
-	msgs   [receiveLen]mmsghdr
-	iovs   [receiveLen]unix.Iovec
-	names  [receiveLen]unix.RawSockaddrInet6
-	bufs   [receiveLen][readMax]byte
-	n      int // what the last call read
-	waited bool
-	err    error
-	zones  map[uint32]string // names of the interfaces that link-local addresses came by
+	raw      syscall.RawConn
+	read     func(fd uintptr) bool // for raw.Read, which waits
+	msgs     [receiveLen]mmsghdr
+	iovs     [receiveLen]unix.Iovec
+	names    [receiveLen]unix.RawSockaddrInet6
+	controls [receiveLen][pktinfo.Space]byte
+	bufs     [receiveLen][readMax]byte
+	n        int // what the last call read
+	waited   bool
+	err      error
+	zones    map[uint32]string // names of the interfaces that link-local addresses came by
 }
 
 func (s *udpSocket) receiver() receiver {
@@ -134,21 +177,24 @@ func (s *udpSocket) receiver() receiver {
 		r.iovs[i].SetLen(readMax)
 		h := &r.msgs[i].hdr
 		h.Name, h.Iov = (*byte)(unsafe.Pointer(&r.names[i])), &r.iovs[i]
+		h.Control = &r.controls[i][0]
 		h.SetIovlen(1)
 	}
 	return r
 }
 
-func (r *mmsgReader) receive(take func(b []byte, from netip.AddrPort)) (waited bool, err error) {
+func (r *mmsgReader) receive(take func(b []byte, from origin)) (waited bool, err error) {
 	for i := range r.msgs {
 		r.msgs[i].hdr.Namelen = unix.SizeofSockaddrInet6
+		r.msgs[i].hdr.SetControllen(pktinfo.Space)
 	}
 	r.n, r.waited, r.err = 0, false, nil
 	if err := r.raw.Read(r.read); err != nil {
 		return true, err
 	}
 	for i := range r.n {
-		take(r.bufs[i][:r.msgs[i].len], r.from(i))
+		local := pktinfo.Destination(r.controls[i][:r.msgs[i].hdr.Controllen])
+		take(r.bufs[i][:r.msgs[i].len], origin{at: r.from(i), local: local})
 	}
 	return r.waited, r.err
 }
@@ -201,8 +247,8 @@ func (r *mmsgReader) zone(scope uint32) string {
 
 // letter is one datagram on its way to the kernel.
 type letter struct {
-	b    *byte
-	n    int
+	hdr  unix.Msghdr
+	iov  unix.Iovec
 	name sockaddr
 	do   func(fd uintptr)
 	err  error
@@ -210,36 +256,40 @@ type letter struct {
 
 var letters = sync.Pool{New: func() any {
 	l := &letter{}
+	l.hdr.Name, l.hdr.Iov = &l.name.b[0], &l.iov
+	l.hdr.SetIovlen(1)
 	l.do = l.call
 	return l
 }}
 
 func (l *letter) call(fd uintptr) {
 	l.err = nil
-	if _, _, errno := unix.RawSyscall6(unix.SYS_SENDTO, fd, uintptr(unsafe.Pointer(l.b)), uintptr(l.n), unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL,
-		uintptr(unsafe.Pointer(&l.name.b[0])), uintptr(l.name.n)); errno != 0 {
+	if _, _, errno := unix.RawSyscall(unix.SYS_SENDMSG, fd, uintptr(unsafe.Pointer(&l.hdr)), unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL); errno != 0 {
 		l.err = errno
 	}
 }
 
 // write sends one datagram. It waits while the socket is full.
-func (s *udpSocket) write(b []byte, to netip.AddrPort) error {
+func (s *udpSocket) write(b []byte, to origin) error {
 	if len(b) == 0 {
 		return nil
 	}
-	if !s.v6 && !to.Addr().Unmap().Is4() {
+	if !s.v6 && !to.at.Addr().Unmap().Is4() {
 		return unix.EAFNOSUPPORT
 	}
 	l := letters.Get().(*letter)
-	l.b, l.n, l.name = &b[0], len(b), s.name(to)
+	l.iov.Base, l.name = &b[0], s.name(to.at)
+	l.iov.SetLen(len(b))
+	l.hdr.Namelen = l.name.n
+	setSource(&l.hdr, s.source(to.local))
 	err := s.raw.Control(l.do)
 	if err == nil {
 		err = l.err
 	}
-	l.b = nil
+	l.iov.Base = nil
 	letters.Put(l)
 	if err == unix.EAGAIN { //nolint:errorlint // never wrapped
-		_, err = s.WriteToUDPAddrPort(b, to)
+		_, _, err = s.WriteMsgUDPAddrPort(b, pktinfo.Source(to.local), to.at)
 	}
 	return err
 }
@@ -268,6 +318,7 @@ func (m *mmsg) send(b *batch) (failed int) {
 		m.iovs[i].SetLen(b.lengths[i])
 		h := &m.msgs[i].hdr
 		h.Name, h.Namelen = &b.peers[i].name.b[0], b.peers[i].name.n
+		setSource(h, b.peers[i].source)
 		h.Iov = &m.iovs[i]
 		h.SetIovlen(1)
 	}

@@ -25,7 +25,7 @@ func TestAFullSocketMakesTheServerLate(t *testing.T) {
 	}
 	const sent, length = 3 * receiveLen, 100
 	for range sent {
-		if err := socket.write(make([]byte, length), netip.MustParseAddrPort(conn.LocalAddr().String())); err != nil {
+		if err := socket.write(make([]byte, length), origin{at: netip.MustParseAddrPort(conn.LocalAddr().String())}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -35,11 +35,56 @@ func TestAFullSocketMakesTheServerLate(t *testing.T) {
 		}
 	}
 	for r, read := socket.receiver(), 0; read < sent; {
-		if _, err := r.receive(func([]byte, netip.AddrPort) { read++ }); err != nil {
+		if _, err := r.receive(func([]byte, origin) { read++ }); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if late := s.late(); late != 0 {
 		t.Errorf("late by %v after everything was read", late)
+	}
+}
+
+// Linux treats all of 127.0.0.0/8 as local, and sends from 127.0.0.1 by default.
+func TestRepliesLeaveFromTheContactedAddress(t *testing.T) {
+	for _, network := range []string{"udp", "udp4"} {
+		conn, err := net.ListenUDP(network, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		socket, err := newSocket(conn)
+		if err != nil {
+			t.Fatal(err)
+		}
+		// A connected socket accepts packets from that address only, as a NAT does.
+		client, err := net.DialUDP("udp4", nil, &net.UDPAddr{IP: net.IPv4(127, 0, 0, 2), Port: conn.LocalAddr().(*net.UDPAddr).Port})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer client.Close()
+		if _, err := client.Write([]byte("check")); err != nil {
+			t.Fatal(err)
+		}
+		var from origin
+		if _, err := socket.receiver().receive(func(_ []byte, o origin) { from = o }); err != nil {
+			t.Fatal(err)
+		}
+		to := socket.peer(from)
+		if !to.is(from) || to.is(origin{at: from.at, local: netip.MustParseAddr("127.0.0.3")}) {
+			t.Errorf("%s: a peer must match its own local address and no other", network)
+		}
+		if err := socket.write([]byte("reply"), from); err != nil {
+			t.Fatal(err)
+		}
+		b := &batch{n: 1}
+		b.lengths[0], b.peers[0] = copy(b.slots[0][:], "audio"), to
+		socket.sender().send(b)
+		_ = client.SetReadDeadline(time.Now().Add(time.Minute))
+		for _, want := range []string{"reply", "audio"} {
+			got := make([]byte, 10)
+			if n, err := client.Read(got); err != nil || string(got[:n]) != want {
+				t.Fatalf("%s: got %q, %v, want %q", network, got[:n], err, want)
+			}
+		}
 	}
 }

@@ -29,7 +29,8 @@ const (
 // origin is where a datagram came from: an address, and with TCP the connection.
 type origin struct {
 	at     netip.AddrPort
-	stream *stream // nil: UDP
+	stream *stream    // nil: UDP
+	local  netip.Addr // the address that a UDP datagram was sent to; zero if the socket has only one, or cannot tell
 }
 
 // mapped returns the address that a STUN response reports to the client.
@@ -280,7 +281,7 @@ func (s *Server) readStream(c *stream) {
 			}
 		}
 	}()
-	from := origin{c.from, c}
+	from := origin{at: c.from, stream: c}
 	_ = c.conn.SetReadDeadline(time.Now().Add(strangerFor))
 	var head [2]byte
 	var buf [datagramMax]byte

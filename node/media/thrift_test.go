@@ -2,7 +2,6 @@ package media
 
 import (
 	"net"
-	"net/netip"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -226,9 +225,9 @@ type slowSocket struct {
 
 func (s *slowSocket) receiver() receiver { return s }
 
-func (s *slowSocket) receive(take func([]byte, netip.AddrPort)) (waited bool, err error) {
+func (s *slowSocket) receive(take func([]byte, origin)) (waited bool, err error) {
 	time.Sleep(time.Millisecond)
-	take(nil, there)
+	take(nil, origin{at: there})
 	if s.calls++; s.calls == 1000 {
 		err = net.ErrClosed
 	}

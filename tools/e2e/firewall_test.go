@@ -30,20 +30,83 @@ const (
 	managementAddress = "10.78.0.2"
 )
 
-// firewalled is a node in a network namespace of its own. The test's namespace, where the clients run, reaches the node's public address
-// on one TCP port only.
-type firewalled struct {
+// netHost is a network namespace and a directory in which a test runs servers.
+type netHost struct {
 	t       *testing.T
 	network namespace
 	dir     string
 	output  *lines
 }
 
+func newNetHost(t *testing.T) *netHost {
+	t.Helper()
+	s := &netHost{t: t, network: newNamespace(t), dir: t.TempDir(), output: &lines{}}
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("the servers' output:\n%s", s.output.tail(4000))
+		}
+	})
+	return s
+}
+
+// makeKeys writes the keys that the nodes of a mesh share.
+func (s *netHost) makeKeys() {
+	s.t.Helper()
+	s.run(builtBinary(s.t), "certs", "init", "--dir", ".")
+	s.run(builtBinary(s.t), "keygen", "token")
+	s.run(builtBinary(s.t), "keygen", "gossip")
+}
+
+func (s *netHost) write(name, content string) (path string) {
+	s.t.Helper()
+	path = filepath.Join(s.dir, name)
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		s.t.Fatal(err)
+	}
+	return path
+}
+
+// command returns a command that runs in the host's namespace and directory.
+func (s *netHost) command(args ...string) *exec.Cmd {
+	c := s.network.command(args...)
+	c.Dir = s.dir
+	c.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ROTUNDA_") }) // a node reads these as configuration
+	c.Env = append(c.Env, "PATH="+os.Getenv("PATH")+":/usr/sbin", "HOME="+s.dir)
+	return c
+}
+
+func (s *netHost) run(args ...string) (output string) {
+	s.t.Helper()
+	out, err := s.command(args...).CombinedOutput()
+	if err != nil {
+		s.t.Fatalf("%v: %v\n%s", args, err, out)
+	}
+	return string(out)
+}
+
+// start runs a process in the host's namespace until stop is called or the test ends.
+func (s *netHost) start(args ...string) (stop func()) {
+	s.t.Helper()
+	c := s.command(args...)
+	c.Stdout, c.Stderr = s.output, s.output
+	if err := c.Start(); err != nil {
+		s.t.Fatal(err)
+	}
+	stop = func() {
+		_ = c.Process.Signal(syscall.SIGTERM)
+		_ = c.Wait()
+	}
+	s.t.Cleanup(stop)
+	return stop
+}
+
+// firewalled is a host with one node. The test's namespace, where the clients run, reaches the node's public address on one TCP port only.
+type firewalled struct{ *netHost }
+
 // behindFirewall makes the namespace, the firewall and the node's keys.
 func behindFirewall(t *testing.T, openPort int) *firewalled {
 	t.Helper()
-	f := &firewalled{t: t, network: newNamespace(t), dir: t.TempDir(), output: &lines{}}
-	t.Cleanup(func() { keepOutput(t, f.output) })
+	f := &firewalled{newNetHost(t)}
 	here := namespace{t, fmt.Sprint(os.Getpid())}
 	for _, link := range []struct{ name, near, far string }{{"wan", "203.0.113.1", publicAddress}, {"management", "10.78.0.1", managementAddress}} {
 		here.ip(fmt.Sprintf("link add %[1]s type veth peer name %[1]s netns %s", link.name, f.network.pid))
@@ -55,11 +118,8 @@ func behindFirewall(t *testing.T, openPort int) *firewalled {
 	f.network.ip("route add default via 203.0.113.1")
 	f.run("nft", fmt.Sprintf(`add table inet wall; add chain inet wall in { type filter hook input priority 0; };
 		add rule inet wall in iifname wan tcp dport %d accept; add rule inet wall in iifname wan drop`, openPort))
-	binary := builtBinary(t)
-	f.run(binary, "certs", "init", "--dir", ".")
-	f.run(binary, "certs", "node", "one", "--dir", ".", "--region", "here", "--host", publicAddress)
-	f.run(binary, "keygen", "token")
-	f.run(binary, "keygen", "gossip")
+	f.makeKeys()
+	f.run(builtBinary(t), "certs", "node", "one", "--dir", ".", "--region", "here", "--host", publicAddress)
 	f.certify()
 	return f
 }
@@ -90,47 +150,6 @@ func (f *firewalled) certify() {
 	roots.AppendCertsFromPEM(certificate)
 	http.DefaultClient.Transport = &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}
 	f.t.Cleanup(func() { http.DefaultClient.Transport = nil })
-}
-
-func (f *firewalled) write(name, content string) (path string) {
-	f.t.Helper()
-	path = filepath.Join(f.dir, name)
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		f.t.Fatal(err)
-	}
-	return path
-}
-
-// command returns a command that runs in the node's namespace and directory.
-func (f *firewalled) command(args ...string) *exec.Cmd {
-	c := f.network.command(args...)
-	c.Dir = f.dir
-	c.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ROTUNDA_") }) // a node reads these as configuration
-	c.Env = append(c.Env, "PATH="+os.Getenv("PATH")+":/usr/sbin", "HOME="+f.dir)
-	return c
-}
-
-func (f *firewalled) run(args ...string) {
-	f.t.Helper()
-	if out, err := f.command(args...).CombinedOutput(); err != nil {
-		f.t.Fatalf("%v: %v\n%s", args, err, out)
-	}
-}
-
-// start runs a process in the node's namespace until stop is called or the test ends.
-func (f *firewalled) start(args ...string) (stop func()) {
-	f.t.Helper()
-	c := f.command(args...)
-	c.Stdout, c.Stderr = f.output, f.output
-	if err := c.Start(); err != nil {
-		f.t.Fatal(err)
-	}
-	stop = func() {
-		_ = c.Process.Signal(syscall.SIGTERM)
-		_ = c.Wait()
-	}
-	f.t.Cleanup(stop)
-	return stop
 }
 
 // startNode checks the configuration with these additional lines, runs the node and waits until it is ready.
