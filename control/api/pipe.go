@@ -1,6 +1,7 @@
 package api
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -61,6 +62,9 @@ func takeOver(w http.ResponseWriter, r *http.Request) net.Conn {
 	conn, _, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		return nil
+	}
+	if wrapped, ok := conn.(interface{ TLSConn() *tls.Conn }); ok { // callers must recognize TLS: it cannot resume a write that timed out
+		conn = wrapped.TLSConn()
 	}
 	h := w.Header()
 	h.Set("Connection", "close")

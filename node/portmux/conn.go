@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
-	"syscall"
 )
 
 // firstByte holds the byte that was read to classify a connection, until the connection's server reads it.
@@ -42,11 +41,10 @@ func (c *tcpConn) WriteTo(w io.Writer) (int64, error) { return io.Copy(w, struct
 // tlsConn is a TLS connection whose first byte of plaintext has been read.
 type tlsConn struct {
 	*tls.Conn
-	socket *net.TCPConn
-	first  firstByte
+	first firstByte
 }
 
 func (c *tlsConn) Read(p []byte) (int, error) { return c.first.read(c.Conn, p) }
 
-// SyscallConn returns the underlying socket, for socket options and to detect a hangup.
-func (c *tlsConn) SyscallConn() (syscall.RawConn, error) { return c.socket.SyscallConn() }
+// TLSConn returns the connection without this wrapper, for callers that have already read from it.
+func (c *tlsConn) TLSConn() *tls.Conn { return c.Conn }

@@ -136,7 +136,7 @@ func (m *Mux) classify(raw *net.TCPConn) (_ net.Conn, serve func(net.Conn), err 
 	if p := secure.ConnectionState().NegotiatedProtocol; p != "" && p != "http/1.1" && p != alpnTURN {
 		return secure, m.serveHTTP, nil
 	}
-	inner := &tlsConn{Conn: secure, socket: raw}
+	inner := &tlsConn{Conn: secure}
 	if err := inner.first.fill(secure); err != nil {
 		return nil, nil, err
 	}

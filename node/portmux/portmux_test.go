@@ -47,6 +47,9 @@ func testPort(t testing.TB, secure bool) *Mux {
 	s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, "%s %s tls=%v", r.Method, r.Proto, r.TLS != nil)
 	}), ConnState: func(c net.Conn, _ http.ConnState) {
+		if wrapped, ok := c.(interface{ TLSConn() *tls.Conn }); ok {
+			c = wrapped.TLSConn()
+		}
 		if inner, ok := c.(*tls.Conn); ok {
 			c = inner.NetConn()
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/pion/webrtc/v4"
 )
 
-// udpHeadStart is how long only UDP is tried. pion nominates the first pair that succeeds, so TCP would sometimes win a fair
+// udpHeadStart delays the first attempt over TCP. pion nominates the first pair that succeeds, so TCP would sometimes win a fair
 // race although it is worse under packet loss.
 const udpHeadStart = 500 * time.Millisecond
 
