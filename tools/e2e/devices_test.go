@@ -48,11 +48,26 @@ func TestOnePersonTwoDevices(t *testing.T) {
 	elsewhere(laptop, phone)
 
 	cyd := openBrowser(t, "Cyd", adasVoice.record(t))
+	cyd.first(`Object.defineProperty(navigator, "audioSession", {value: Object.assign(new EventTarget(), {
+		report(state) { this.state = state; this.dispatchEvent(new Event("statechange")) }})})`)
 	cyd.open(mesh.urls[2] + "/r/" + room)
 	cyd.fill("Your name", "Cyd")
 	cyd.press("Start listening")
 	cyd.until("listens", phase("live"), patience)
-	cyd.run(`(document.querySelectorAll("audio").forEach((a) => a.pause()), true)`) // as a phone does for a call
-	cyd.until("hears the room again", `[...document.querySelectorAll("audio")].every((a) => !a.paused)`, patience)
+	cyd.hears(voice{440, 440}, false)
+	const pause = `(document.querySelectorAll("audio").forEach((a) => a.pause()), true)`
+	cyd.run(`(navigator.audioSession.report("interrupted"), true)`) // a phone call
+	cyd.run(pause)
+	cyd.sees("Tap to hear the room")
+	cyd.run(`(navigator.audioSession.report("active"), true)`)
+	cyd.hears(voice{440, 440}, false)
+
+	cyd.run(pause) // headphones are unplugged
+	cyd.sees("Tap to hear the room")
+	cyd.run(`(document.dispatchEvent(new Event("visibilitychange")), window.testPausedAt = performance.now(), true)`)
+	mesh.drain(t, 2) // a new connection must not resume playback either
+	cyd.until("is at another node, a second later", `performance.now() - testPausedAt > 1000 && ![undefined, "`+mesh.ids[2]+`"].includes(`+heardAt+`)`, patience)
+	cyd.until("is still paused", `[...document.querySelectorAll("audio")].every((a) => a.paused)`, 0)
+	cyd.press("Tap to hear the room")
 	cyd.hears(voice{440, 440}, false)
 }

@@ -33,6 +33,7 @@ const silences = `(() => {
 			const samples = new Float32Array(analyser.fftSize);
 			analyser.getFloatTimeDomainData(samples);
 			const loud = Math.sqrt(samples.reduce((sum, x) => sum + x * x, 0) / samples.length);
+			if (audio.muted) continue;
 			if (loud >= 0.005) found.first[track.id] ??= performance.timeOrigin + performance.now();
 			level = Math.max(level, loud);
 		}

@@ -68,6 +68,8 @@ func TestARoomInAnotherPage(t *testing.T) {
 		p.untilFramed(way+": it marks who talks", `document.querySelector("[role=status] strong")?.textContent === "Ada"`)
 	}
 	p.picture("framed")
+	p.untilFramed("the pause key leaves it paused", `(document.querySelectorAll("audio").forEach((a) => a.pause()), document.querySelector("button").textContent === "Listen")`)
+	p.untilFramed("it plays again", plays+` && document.querySelector("button").textContent === "Pause" && !document.querySelector("audio").paused`)
 	fay := startFirefox(t, site.url)
 	for way := range site.ways {
 		fay.does("visit " + site.url + way)

@@ -5,20 +5,30 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 )
 
-// TestAPageGoesToTheNearestNode: whoever opens a room's link at a node that is far away listens at one that is near.
-func TestAPageGoesToTheNearestNode(t *testing.T) {
-	mesh := startMesh(t)
-	target, err := url.Parse(mesh.urls[0])
+// distant returns an address of a node that answers HTTP requests 120 ms late. Until release is called it holds back the list of regions,
+// so clients cannot search.
+func distant(t *testing.T, node string) (address string, release func()) {
+	t.Helper()
+	target, err := url.Parse(node)
 	if err != nil {
 		t.Fatal(err)
 	}
 	through := httputil.NewSingleHostReverseProxy(target)
 	through.FlushInterval = -1 // the event feed
+	released := make(chan struct{})
 	far := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/edges/regions" {
+			select {
+			case <-released:
+			case <-r.Context().Done():
+			}
+		}
 		select {
 		case <-time.After(120 * time.Millisecond): // the distance that is emulated
 		case <-r.Context().Done():
@@ -28,13 +38,30 @@ func TestAPageGoesToTheNearestNode(t *testing.T) {
 	}))
 	t.Cleanup(far.Close)
 	t.Cleanup(far.CloseClientConnections) // the feed does not end by itself
+	return far.URL, sync.OnceFunc(func() { close(released) })
+}
+
+// moves returns how many sessions have moved to the mesh's nodes because they are nearer.
+func (m *mesh) moves(t *testing.T) (sum float64) {
+	t.Helper()
+	for i := range m.urls {
+		sum += m.series(t, i, `rotunda_moves_total{reason="nearer"}`)
+	}
+	return sum
+}
+
+// TestAPageGoesToTheNearestNode: whoever opens a room's link at a node that is far away listens at one that is near.
+func TestAPageGoesToTheNearestNode(t *testing.T) {
+	mesh := startMesh(t)
+	far, release := distant(t, mesh.urls[0])
+	release()
 
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
 	ada.opensRoom(mesh.urls[0], "Near and far")
 	ada.speaksUp()
 
-	bob.open(far.URL + "/?raw")
+	bob.open(far + "/?raw")
 	bob.press("Near and far")
 	bob.until("has timed the nodes", `(pings => new Set(pings.map(e => new URL(e.name).origin)).size === 3 && performance.now() - Math.max(...pings.map(e => e.responseEnd)) > 500)(
 		performance.getEntriesByType("resource").filter(e => e.name.endsWith("/v1/ping") && !e.name.startsWith(location.origin)))`, patience)
@@ -42,4 +69,66 @@ func TestAPageGoesToTheNearestNode(t *testing.T) {
 	bob.press("Start listening")
 	bob.hears(adasVoice, true)
 	bob.until("listens there", `performance.getEntriesByType("resource").some(e => new URL(e.name).pathname.endsWith("/whep") && !e.name.startsWith(location.origin))`, patience)
+}
+
+// TestAListenerMovesWithoutAGap: audio starts at the far node, and moves to a near one while it plays. The connection details show where
+// it comes from. A pinned page stays.
+func TestAListenerMovesWithoutAGap(t *testing.T) { trials(t, listenerMoves) }
+
+func listenerMoves(t *testing.T, r *trial) {
+	const posted = `performance.getEntriesByType("resource").filter(e => new URL(e.name).pathname.endsWith("/whep"))`
+	mesh, _, room := spoken(t, "Near and far")
+	far, release := distant(t, mesh.urls[1])
+	bob := openBrowser(t, "Bob", bobsVoice.record(t))
+	bob.open(far + "/r/" + room)
+	bob.fill("Your name", "Bob")
+	bob.press("Start listening")
+	bob.hears(voice{440, 440}, false)
+	bob.measureSilences()
+	release()
+	bob.until("hears a second connection", `Object.keys(testSilences.first).length > 1`, patience)
+	until(t, "only one session is left", func() bool {
+		return mesh.moves(t) == 1 && mesh.series(t, 0, "rotunda_listeners")+mesh.series(t, 1, "rotunda_listeners")+mesh.series(t, 2, "rotunda_listeners") == 1
+	})
+	bob.hears(voice{440, 440}, false)
+	r.within("nearer_longest_silence", time.Duration(number(bob, `testSilences.longest`)*float64(time.Millisecond)), gapMax)
+
+	bob.press("More")
+	bob.press("Connection details")
+	bob.until("sees region, round trip and transport", `/Region\s+(us-east|eu-west|ap-south)\s[^]*Round trip\s+\d+ ms\s+Transport\s+UDP/.test(document.body.innerText)`, patience)
+	bob.screen("connection")
+
+	bob.open(far + "/r/" + room + "?pin")
+	bob.press("Start listening")
+	bob.hears(voice{440, 440}, false)
+	bob.until("has not searched", posted+`.every(e => e.name.startsWith(location.origin)) && !performance.getEntriesByType("resource").some(e => /finder|ping/.test(e.name))`, patience)
+}
+
+// TestTheTerminalMovesToTheNearestNode: listen and speak leave a far node without an audible gap, and a new room's home follows its host.
+func TestTheTerminalMovesToTheNearestNode(t *testing.T) { trials(t, terminalMoves) }
+
+func terminalMoves(t *testing.T, r *trial) {
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	mesh := startMesh(t)
+	far, release := distant(t, mesh.urls[0])
+	ada := newCaller(t, mesh.urls[0], "Ada")
+	room := ada.room("Near and far")
+	speaks := terminal(t, "speak", far+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "120s")
+	until(t, "Ada speaks", func() bool { return speaks.said("speaking") })
+	moving, pinned := terminal(t, "listen", far+"/r/"+room, "--json"), terminal(t, "listen", far+"/r/"+room, "--json", "--pin")
+	until(t, "both listen", func() bool { return moving.said("listening") && pinned.said("listening") })
+	release()
+	until(t, "both have moved", func() bool {
+		return mesh.moves(t) == 2 && strings.Count(moving.stderr.String(), "listening") == 2 && strings.Count(speaks.stderr.String(), "speaking") == 2
+	})
+	until(t, "the room's home is where its host is", func() bool {
+		host, _ := ada.member(room, ada.User)
+		home, _ := ada.placed(room)
+		return host.Live && !host.Muted && home == host.Node
+	})
+	moved, stayed := moving.stopped(), pinned.stopped()
+	if moved.Sessions != 2 || stayed.Sessions != 1 {
+		t.Errorf("the listener had %d sessions and the pinned one %d, want 2 and 1", moved.Sessions, stayed.Sessions)
+	}
+	r.within("nearer_terminal_longest_gap", time.Duration(moved.LongestGapMS*float64(time.Millisecond)), gapMax)
 }
