@@ -41,6 +41,7 @@ require github.com/go-fonts/dejavu v0.3.2
 
 require (
 	github.com/hashicorp/golang-lru v1.0.2
+	github.com/oschwald/maxminddb-golang/v2 v2.9.0
 	github.com/standard-webhooks/standard-webhooks/libraries v1.3.0
 )
 

@@ -43,6 +43,7 @@ func TestContractSeries(t *testing.T) {
 	s := New("test", "none")
 	s.Members("eu-west", "alive").Set(1) // there once there are others
 	s.LinkRTT("eu-west").Set(.08)
+	s.SetRegion("eu-west")
 	families, err := s.registry.Gather()
 	if err != nil {
 		t.Fatal(err)

@@ -18,6 +18,7 @@ func TestRulesNameWhatIsThere(t *testing.T) {
 	set := New("test", "none")
 	set.Members("eu", "alive").Set(1) // there once there are others
 	set.LinkRTT("eu").Set(1)
+	set.SetRegion("eu")
 	families, err := set.registry.Gather()
 	if err != nil {
 		t.Fatal(err)

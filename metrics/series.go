@@ -23,7 +23,6 @@ var (
 	commandResult = []string{"ok", "refused", "conflict", "unavailable", "failed"}
 	webhookTries  = []string{"accepted", "ended", "slower", "refused", "failed"}
 	transports    = []string{"udp", "tcp", "turn", "http"}
-	moveReasons   = []string{"nearer", "sent", "failed", "geoip"}
 	commands      = []string{
 		"create", "start", "end", "erase", "edit", "refresh", "lock", "unlock", "request", "withdraw", "approve", "deny", "deny_all", "invite", "accept",
 		"decline", "link_open", "link_close", "link_take", "role", "mute", "unmute", "mute_all", "warn", "remove", "unban", "report", "pin", "pin_approve", "pin_move", "unpin",
@@ -50,6 +49,7 @@ type Set struct {
 
 	members *byRegion[*GaugeVec]
 	linkRTT *byRegion[*Gauge]
+	region  *prometheus.GaugeVec
 
 	// control
 	Rooms        *GaugeVec // state
@@ -198,8 +198,15 @@ func (s *Set) ofEgress(f factory) {
 // ofPlacement adds the metrics that show how clients reach this node.
 func (s *Set) ofPlacement(f factory) {
 	s.Transports = f.gauges("rotunda_sessions", "Connected media sessions on this node, by transport.", "transport", transports)
-	s.Moves = f.counters("rotunda_moves_total", "Media sessions that moved to this node, by reason: it is nearer, the previous node sent the client here, the previous node failed, or a GeoIP redirect.", "reason", moveReasons)
+	s.Moves = f.counters("rotunda_moves_total", "Media sessions that moved to this node, by reason: it is nearer, the previous node sent the client here, the previous node failed, or a GeoIP redirect.", "reason", MoveReasons())
+	s.region = f.gaugeVec("rotunda_node_info", "Always 1; the label is this node's region.", "region")
 }
+
+// MoveReasons returns the values of the label reason of rotunda_moves_total.
+func MoveReasons() []string { return []string{"nearer", "sent", "failed", "geoip"} }
+
+// SetRegion exports the node's own region, so that queries can group other metrics by it.
+func (s *Set) SetRegion(region string) { s.region.WithLabelValues(region).Set(1) }
 
 // ofRecordings adds what a node says of the recordings that it has.
 func (s *Set) ofRecordings(f factory) {

@@ -23,6 +23,8 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 		_, err := tls.LoadX509KeyPair(cfg.HTTP.Cert, cfg.HTTP.Key)
 		fail("http.cert", err)
 	}
+	_, err := openGeoIP(config.GeoIP{File: cfg.GeoIP.File})
+	fail("geoip.file", err)
 	_, unfit := openTargets(cfg.Webhooks)
 	problems = append(problems, unfit...)
 	if cfg.ACME.Roots != "" {

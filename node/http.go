@@ -25,7 +25,7 @@ func (n *Node) listenHTTP(w http.ResponseWriter, q *http.Request) {
 		return
 	}
 	s, err := n.openStream(q.Context(), id)
-	if errors.Is(err, api.ErrOverloaded) && !whip.SentOn(q) {
+	if errors.Is(err, api.ErrOverloaded) && !whip.MustStay(q) {
 		if base := n.elsewhere(err, id); base != "" {
 			http.Redirect(w, q, whip.Onwards(base, q), http.StatusTemporaryRedirect)
 			return
@@ -35,6 +35,7 @@ func (n *Node) listenHTTP(w http.ResponseWriter, q *http.Request) {
 		api.WriteProblem(w, q, err)
 		return
 	}
+	whip.CountMove(n.metrics, q)
 	s.Serve(q.Context(), w, listen.KindOf(q))
 }
 

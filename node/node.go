@@ -37,6 +37,7 @@ import (
 	"rotunda/node/acme"
 	"rotunda/node/background"
 	"rotunda/node/config"
+	"rotunda/node/geo"
 	"rotunda/node/identity"
 	"rotunda/node/media"
 	"rotunda/node/rooms"
@@ -77,6 +78,7 @@ type Node struct {
 	drain   drain
 	regions identity.RegionKeys // none: this node has no part in fenced rooms
 
+	geo     atomic.Pointer[geo.Locator]      // nil: no GeoIP redirects
 	limits  atomic.Pointer[config.Limits]    // the newest
 	targets atomic.Pointer[[]webhook.Target] // endpoints of the newest configuration
 	hooks   atomic.Pointer[webhook.Hooks]    // nil until there is a log
@@ -129,6 +131,12 @@ func New(cfg config.Config, build Build, logger *slog.Logger) (*Node, error) {
 		return nil, err
 	}
 	n.keys.Store(&k)
+	locator, err := openGeoIP(cfg.GeoIP)
+	if err != nil {
+		return nil, err
+	}
+	n.takeGeoIP(locator)
+	n.metrics.SetRegion(string(cfg.Region))
 	if err := n.openSockets(id); err != nil {
 		return nil, errors.Join(err, n.closeSockets())
 	}
@@ -372,6 +380,7 @@ func (n *Node) reportLoad(ctx context.Context, store *people.Store) error {
 		open := n.rooms.Load().Sessions()
 		listeners := open.Listeners + open.Players
 		n.metrics.Listeners.Set(float64(listeners))
+		n.metrics.Transports.With("http").Set(float64(open.Players))
 		n.metrics.Speakers.Set(float64(open.Speakers))
 		waiting, since := store.Waiting()
 		n.metrics.Reports.Set(float64(waiting))

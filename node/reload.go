@@ -20,7 +20,7 @@ const (
 )
 
 // Reload takes over what cfg, a configuration that config.Load returned, may change while the node runs, read from its files
-// again: the certificates of its page and of the node, the authorities of the mesh, the keys of gossip and of tokens, the limits. Connections
+// again: the certificates of its page and of the node, the authorities of the mesh, the keys of gossip and of tokens, the limits, the GeoIP file. Connections
 // and sessions that are open go on with what they began with. On an error nothing has changed.
 func (n *Node) Reload(cfg config.Config) error {
 	id, err := identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now())
@@ -52,6 +52,11 @@ func (n *Node) Reload(cfg config.Config) error {
 	if _, problems := openTargets(cfg.Webhooks); len(problems) > 0 {
 		return problems
 	}
+	locator, err := openGeoIP(cfg.GeoIP)
+	if err != nil {
+		return err
+	}
+	n.takeGeoIP(locator)
 	if was := n.cfg.TLS; (cfg.TLS.Cert != was.Cert || cfg.TLS.Key != was.Key || cfg.TLS.CA != was.CA) && len(n.cfg.Log.Control)+len(n.cfg.Log.Endpoints) > 0 {
 		n.logger.Warn("the control log goes on with the files that tls named at the start", "cert", was.Cert, "ca", was.CA)
 	}

@@ -73,10 +73,10 @@ func (n *Node) serveWeb(ctx context.Context, door *api.API, feeds http.Handler) 
 	mux.Handle("/v1/rooms/{room}/", door.Within(door.Handler()))
 	mux.Handle("GET /v1/rooms/{room}/events", door.Within(followed(door.Handler())))
 	for _, kind := range []whip.Kind{whip.Publish, whip.Play} {
-		mux.Handle("/v1/rooms/{room}/"+string(kind), door.Within(media))
+		mux.Handle("/v1/rooms/{room}/"+string(kind), door.Within(n.nearer(door, media)))
 		mux.Handle("/v1/rooms/{room}/"+string(kind)+"/{session}", media)
 	}
-	mux.Handle("GET /v1/rooms/{room}/listen.opus", door.Within(http.HandlerFunc(n.listenHTTP)))
+	mux.Handle("GET /v1/rooms/{room}/listen.opus", door.Within(n.nearer(door, http.HandlerFunc(n.listenHTTP))))
 	s := n.server(api.Identified(mux))
 	s.ConnContext = withConnection
 	s.RegisterOnShutdown(door.CloseStreams)

@@ -59,14 +59,14 @@ func (a *API) listRegionEdges(ctx context.Context, in *edgesCall) (*bodyOf[regio
 	return &bodyOf[regionEdgesBody]{Body: body}, nil
 }
 
-// RegionEdges returns one node for each region that may serve a room. It returns nothing if the room's regions are not known here.
-func (a *API) RegionEdges(id rotunda.RoomID) []rotunda.Member {
+// RegionEdges returns this node, and one node for each region that may serve a room. The list is empty if the room's regions are not known here.
+func (a *API) RegionEdges(id rotunda.RoomID) (self rotunda.Member, edges []rotunda.Member) {
 	fence, known := a.cfg.Control.Fence(id)
 	if !known {
-		return nil
+		return self, nil
 	}
 	self, members := a.view()
-	return onePerRegion(self, fence.Within(members), rand.IntN)
+	return self, onePerRegion(self, fence.Within(members), rand.IntN)
 }
 
 func regionEdgeOf(m rotunda.Member) regionEdge {

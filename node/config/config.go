@@ -50,6 +50,7 @@ type Config struct {
 	Limits    Limits    `yaml:"limits"`
 	Rooms     Rooms     `yaml:"rooms"`
 	Recording Recording `yaml:"recording"`
+	GeoIP     GeoIP     `yaml:"geoip"`
 
 	// Webhooks (webhooks) are servers of your own that are told what happens in rooms, by Standard Webhooks: url; secret_files, a file for each secret, of
 	// which the messages carry a signature each, so that secrets can change; events, the only types that it gets; and networks, the private ones that its
@@ -316,6 +317,15 @@ type Recording struct {
 	// Space (recording.space) is how many gigabytes recordings may take in data. An hour of one voice is 15 MB, on two nodes. Where they take all of it, rooms
 	// go on, and are not recorded. Default 10.
 	Space int `yaml:"space" help:"gigabytes that recordings may take" example:"200"`
+}
+
+// GeoIP redirects players that cannot measure (WHIP, WHEP and listen.opus) to a node near their address.
+type GeoIP struct {
+	// File (geoip.file) is a city or country database in the MaxMind DB format (.mmdb). The node keeps it in memory. Default: none, no redirects.
+	File string `yaml:"file" help:"GeoIP database (.mmdb) for redirecting players to a nearer node" example:"/etc/rotunda/city.mmdb" reload:"true" file:"public"`
+	// Regions (geoip.regions) says where regions are, each with latitude and longitude or with a country code. Default: each node is located
+	// by its gossip address, which fails for private addresses and is often wrong for cloud addresses.
+	Regions []string `yaml:"regions" help:"where regions are: 'REGION LATITUDE LONGITUDE' or 'REGION COUNTRY'" example:"['eu-central 50.1 8.7', 'sa-east BR']" reload:"true"`
 }
 
 // Rooms is how long rooms are remembered that are over. Set it alike on all nodes.

@@ -61,6 +61,7 @@ func (c Config) check() Problems {
 	c.checkLimits(k)
 	c.checkRooms(k)
 	c.checkRecording(k)
+	c.checkGeoIP(k)
 	c.checkWebhooks(k)
 	for _, region := range slices.Sorted(maps.Keys(c.WAN)) {
 		key := "wan." + string(region)

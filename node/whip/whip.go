@@ -20,6 +20,7 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -108,8 +109,22 @@ const passed = "pass"
 // sentOn marks an address that a node has sent somebody on to: they are not sent any further, or full nodes would pass people round.
 const sentOn = "sent-on"
 
-// SentOn reports whether the caller comes from a node that could not serve them.
-func SentOn(r *http.Request) bool { return r.URL.Query().Has(sentOn) }
+// Moved is the parameter in which a client says why it comes from another node.
+const Moved = "moved"
+
+// MustStay reports whether a request must be served or refused here: the client is pinned, or another node has already redirected it.
+func MustStay(r *http.Request) bool { return r.URL.Query().Has(sentOn) || r.URL.Query().Has("pin") }
+
+// CountMove counts a new session in rotunda_moves_total if it comes from another node.
+func CountMove(m *metrics.Set, r *http.Request) {
+	reason := r.URL.Query().Get(Moved)
+	if r.URL.Query().Has(sentOn) {
+		reason = "sent"
+	}
+	if slices.Contains(metrics.MoveReasons(), reason) {
+		m.Moves.With(reason).Inc()
+	}
+}
 
 // onwards are the parameters of a request for a session that goes on to another node.
 func onwards(r *http.Request) string {
@@ -311,6 +326,7 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 	}
 	e := &entry{session: session, user: claims.User, room: room, kind: kind, tag: newTag(), ufrag: iceUfrag(offer)}
 	h.sessions.add(e)
+	CountMove(h.Metrics, r)
 	w.Header().Set("Location", fmt.Sprintf("/v1/rooms/%s/%s/%s", room, kind, session.ID()))
 	w.Header().Set("ETag", e.tag)
 	for _, link := range h.relayLinks(claims.User, time.Now()) {
@@ -427,7 +443,7 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 	because(w, err.Error())
 	var elsewhere *Redirect
 	switch {
-	case errors.As(err, &elsewhere) && (r.Header.Get("Origin") != "" || SentOn(r)):
+	case errors.As(err, &elsewhere) && (r.Header.Get("Origin") != "" || MustStay(r)):
 		w.Header().Set("Retry-After", strconv.Itoa(int(retryAfter/time.Second)))
 		problem(w, http.StatusServiceUnavailable, "elsewhere", err.Error())
 	case errors.As(err, &elsewhere):

@@ -15,6 +15,11 @@ func quantile(q, by, name, where string) string {
 	return fmt.Sprintf(`histogram_quantile(%s, sum by (le%s) (rate(%s_bucket{job=~"$job"%s}%s)))`, q, by, name, where, rate)
 }
 
+// rttByRegion is a quantile of the round trip to listeners, for each region.
+func rttByRegion(q string) string {
+	return fmt.Sprintf(`histogram_quantile(%s, sum by (le, region) (rate(rotunda_egress_rtt_seconds_bucket{job=~"$job"%s}%s) * on (job, instance) group_left (region) rotunda_node_info{job=~"$job"}))`, q, node, rate)
+}
+
 const (
 	node = `, instance=~"$instance"`
 	// region is of the nodes that a node sees, not its own: members and links say it.
@@ -76,6 +81,9 @@ var dashboards = []dashboard{
 			{title: "Sent again", about: "Because a listener asked.", unit: "pps", series: []series{{sum("instance", "rotunda_egress_resent_total", node), "{{instance}}"}}},
 			{title: "Frames in a packet", about: "Above 1 the node is short of time, and listeners hear 20 ms later for each frame more.", unit: "short", series: []series{{`rotunda_egress_packet_frames{job=~"$job"` + node + `}`, "{{instance}}"}}},
 			{title: "Round trip to listeners", about: "p50 and p95 of their reports.", unit: "s", series: []series{{quantile("0.5", "instance", "rotunda_egress_rtt_seconds", node), "{{instance}} p50"}, {quantile("0.95", "instance", "rotunda_egress_rtt_seconds", node), "{{instance}} p95"}}},
+			{title: "Listener round trip by region", about: "p50 and p95 by the region of the serving node. A high p95 means that some listeners have no node nearby.", unit: "s", series: []series{{rttByRegion("0.5"), "{{region}} p50"}, {rttByRegion("0.95"), "{{region}} p95"}}},
+			{title: "Moves", about: "Sessions that came from another node, by reason.", unit: "reqps", series: []series{{sum("reason", "rotunda_moves_total", node), "{{reason}}"}}},
+			{title: "Transports", about: "Connected sessions by transport. Anything but UDP means a restrictive network or a plain player.", unit: "short", series: []series{{`sum by (transport) (rotunda_sessions{job=~"$job"` + node + `})`, "{{transport}}"}}},
 			{title: "Jitter at listeners", about: "p95 of their reports.", unit: "s", series: []series{{quantile("0.95", "instance", "rotunda_egress_jitter_seconds", node), "{{instance}}"}}},
 			{title: "Repaired between nodes", about: "Frames that would have been lost, by what brought them back.", unit: "pps", series: []series{{sum("how", "rotunda_cascade_repaired_total", node), "{{how}}"}}},
 			{title: "Sent again between nodes", about: "Because a link loses some: copies, frames asked for, and connections opened for that.", unit: "short", series: []series{{sum("instance", "rotunda_cascade_repeated_frames_total", node), "{{instance}} copies a second"}, {sum("direction", "rotunda_cascade_rerequested_frames_total", node), "asked for, {{direction}}, a second"}, {`sum by (direction) (rotunda_cascade_lanes{job=~"$job"` + node + `})`, "connections {{direction}}"}}},

@@ -1,0 +1,140 @@
+// Package geo guesses the nearest node from a client's IP address, for players that cannot measure. It reads GeoIP files in the MaxMind DB
+// format, with coordinates or only with countries.
+//
+// A guess is used only if it is much nearer than the node that the client asked. A Locator may be used concurrently.
+package geo
+
+import (
+	"fmt"
+	"math"
+	"net/netip"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/oschwald/maxminddb-golang/v2"
+
+	"rotunda"
+)
+
+// How many kilometres a redirect must save. 500 km are about 8 ms of round trip. A country says little about where in it a client is.
+const (
+	gainMin        = 500
+	gainMinCountry = 1500
+)
+
+const earthRadius = 6371 // km
+
+// Point is a place on earth, in degrees.
+type Point struct{ Latitude, Longitude float64 }
+
+// kilometres returns the great-circle distance to q.
+func (p Point) kilometres(q Point) float64 {
+	const radians = math.Pi / 180
+	a, b := p.Latitude*radians, q.Latitude*radians
+	return earthRadius * math.Acos(min(1, max(-1, math.Sin(a)*math.Sin(b)+math.Cos(a)*math.Cos(b)*math.Cos((p.Longitude-q.Longitude)*radians))))
+}
+
+// ParseRegions reads entries such as "eu-central 50.1 8.7" (latitude and longitude) or "eu-central DE" (a country code).
+func ParseRegions(entries []string) (map[rotunda.Region]Point, error) {
+	regions := map[rotunda.Region]Point{}
+	for _, entry := range entries {
+		words := strings.FieldsFunc(entry, func(r rune) bool { return strings.ContainsRune(" \t:=,", r) })
+		p, ok := Point{}, false
+		switch len(words) {
+		case 2:
+			p, ok = countries[strings.ToUpper(words[1])]
+		case 3:
+			p, ok = pointOf(words[1], words[2])
+		}
+		if !ok || rotunda.Region(strings.ToLower(words[0])).Valid() != nil {
+			return nil, fmt.Errorf("%.80q: want a region with latitude and longitude (eu-central 50.1 8.7) or with a country code (eu-central DE)", entry)
+		}
+		regions[rotunda.Region(strings.ToLower(words[0]))] = p
+	}
+	return regions, nil
+}
+
+// pointOf reads coordinates that are numbers or text.
+func pointOf(latitude, longitude any) (Point, bool) {
+	lat, err1 := strconv.ParseFloat(fmt.Sprint(latitude), 64)
+	lon, err2 := strconv.ParseFloat(fmt.Sprint(longitude), 64)
+	return Point{lat, lon}, err1 == nil && err2 == nil && math.Abs(lat) <= 90 && math.Abs(lon) <= 180
+}
+
+// Locator looks up addresses in one file.
+type Locator struct {
+	db      *maxminddb.Reader
+	regions map[rotunda.Region]Point
+}
+
+// Open reads a GeoIP file into memory, so the file may be replaced afterwards. A region that is missing from regions is located by the
+// addresses of its nodes.
+func Open(file string, regions map[rotunda.Region]Point) (*Locator, error) {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	db, err := maxminddb.OpenBytes(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s is not a MaxMind DB (.mmdb) file; unpack it if it is a .gz or .zip archive: %w", file, err)
+	}
+	return &Locator{db, regions}, nil
+}
+
+// Where vendors keep the fields: MaxMind and DB-IP, ip-location-db, and IPinfo.
+var (
+	coordinatePaths = [][2][]any{{{"location", "latitude"}, {"location", "longitude"}}, {{"latitude"}, {"longitude"}}, {{"lat"}, {"lng"}}}
+	countryPaths    = [][]any{{"country", "iso_code"}, {"country_code"}, {"country"}}
+)
+
+// locate returns where an address is, and how many kilometres a redirect must save given the precision of that.
+func (l *Locator) locate(address netip.Addr) (p Point, gain float64, ok bool) {
+	record := l.db.Lookup(address.Unmap())
+	field := func(path []any) (value any) {
+		_ = record.DecodePath(&value, path...) // a field that is missing or has another shape stays nil
+		return value
+	}
+	for _, paths := range coordinatePaths {
+		if p, ok := pointOf(field(paths[0]), field(paths[1])); ok {
+			return p, gainMin, true
+		}
+	}
+	for _, path := range countryPaths {
+		code, _ := field(path).(string)
+		if p, ok := countries[strings.ToUpper(code)]; ok {
+			return p, gainMinCountry, true
+		}
+	}
+	return Point{}, 0, false
+}
+
+// Locate returns where a node is: its region's configured place, or else the place of its gossip address.
+func (l *Locator) Locate(m rotunda.Member) (Point, bool) {
+	if p, ok := l.regions[m.Region]; ok {
+		return p, true
+	}
+	address, err := netip.ParseAddrPort(m.Addresses.Gossip)
+	if err != nil {
+		return Point{}, false
+	}
+	p, _, ok := l.locate(address.Addr())
+	return p, ok
+}
+
+// Nearer returns the node that is nearest to a client, if that is much nearer than self. If the client or self cannot be located, the
+// client stays.
+func (l *Locator) Nearer(client netip.Addr, self rotunda.Member, nodes []rotunda.Member) (nearest rotunda.Member, ok bool) {
+	from, gain, known := l.locate(client)
+	here, located := l.Locate(self)
+	if !known || !located {
+		return nearest, false
+	}
+	least := from.kilometres(here) - gain
+	for _, m := range nodes {
+		if there, located := l.Locate(m); located && from.kilometres(there) < least {
+			nearest, least, ok = m, from.kilometres(there), true
+		}
+	}
+	return nearest, ok
+}

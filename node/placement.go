@@ -1,0 +1,78 @@
+package node
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/node/config"
+	"rotunda/node/geo"
+	"rotunda/node/whip"
+)
+
+// openGeoIP reads the GeoIP file. It returns nil if none is configured.
+func openGeoIP(cfg config.GeoIP) (*geo.Locator, error) {
+	if cfg.File == "" {
+		return nil, nil
+	}
+	regions, err := geo.ParseRegions(cfg.Regions)
+	if err != nil {
+		return nil, fmt.Errorf("geoip.regions: %w", err)
+	}
+	l, err := geo.Open(cfg.File, regions)
+	if err != nil {
+		return nil, fmt.Errorf("geoip.file: %w", err)
+	}
+	return l, nil
+}
+
+// takeGeoIP starts to use a GeoIP file, or none.
+func (n *Node) takeGeoIP(l *geo.Locator) {
+	n.geo.Store(l)
+	if l == nil {
+		return
+	}
+	self := n.self()
+	self.Addresses.Gossip = n.cfg.Gossip.Advertise
+	if _, ok := l.Locate(self); !ok {
+		n.logger.Warn("no GeoIP redirects: this node's address is not in geoip.file; add its region to geoip.regions", "region", n.cfg.Region)
+	}
+}
+
+// nearer wraps the WHIP, WHEP and listen.opus endpoints. It redirects a new session to a much nearer node, by the client's address.
+func (n *Node) nearer(door *api.API, next http.Handler) http.Handler {
+	address := api.Behind(n.cfg.HTTP.Proxies())
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		l := n.geo.Load()
+		if l == nil || !mayRedirect(r) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		self, nodes := door.RegionEdges(rotunda.RoomID(r.PathValue("room")))
+		to, ok := l.Nearer(address(r), self, nodes)
+		if !ok {
+			next.ServeHTTP(w, r)
+			return
+		}
+		query := r.URL.Query()
+		query.Set(whip.Moved, "geoip")
+		w.Header().Set("Access-Control-Allow-Origin", "*")
+		w.Header().Set("Cache-Control", "no-store")
+		w.Header().Set("Location", to.Addresses.HTTP+r.URL.EscapedPath()+"?"+query.Encode())
+		w.WriteHeader(http.StatusTemporaryRedirect)
+	})
+}
+
+// mayRedirect reports whether a request opens a session for a client that has not chosen this node itself. WHIP and WHEP requests from
+// browsers stay, because a browser drops the token on a redirect to another origin.
+func mayRedirect(r *http.Request) bool {
+	if whip.MustStay(r) || r.URL.Query().Has(whip.Moved) {
+		return false
+	}
+	if r.Method == http.MethodPost {
+		return r.Header.Get("Origin") == ""
+	}
+	return r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, "/listen.opus")
+}
