@@ -23,7 +23,7 @@ func BenchmarkFanOut(b *testing.B) {
 		fanOut(b, s, w, func(e *ear) {})
 	})
 	b.Run("with-kernel", func(b *testing.B) { fanOutWithKernel(b, netip.Addr{}) })
-	b.Run("with-kernel-and-source", func(b *testing.B) { fanOutWithKernel(b, netip.MustParseAddr("127.0.0.1")) })
+	b.Run("with-kernel-and-source", func(b *testing.B) { fanOutWithKernel(b, netip.MustParseAddr("127.0.0.2")) })
 }
 
 // fanOutWithKernel sends from a socket that is bound to all addresses. If local is valid, each packet names it as its source.

@@ -58,7 +58,9 @@ type peer struct {
 	stream *stream  // nil: UDP
 	source *source  // nil: the kernel chooses
 	name   sockaddr // for the kernel
-	at     netip.AddrPort
+	// needsSource is false if the kernel chooses source anyway. Naming it makes a packet about 5 % more expensive.
+	needsSource bool
+	at          netip.AddrPort
 }
 
 // source is a local address to send from. Peers share it, so it stays in the cache during a fan-out.

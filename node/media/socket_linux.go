@@ -76,7 +76,19 @@ func (s *udpSocket) memInfo() (info [unix.SK_MEMINFO_VARS]uint32) {
 func (s *udpSocket) close() error { return s.Close() }
 
 func (s *udpSocket) peer(from origin) *peer {
-	return &peer{at: from.at, name: s.name(from.at), source: s.source(from.local)}
+	p := &peer{at: from.at, name: s.name(from.at), source: s.source(from.local)}
+	p.needsSource = p.source != nil && defaultSource(from.at) != from.local
+	return p
+}
+
+// defaultSource returns the address that the kernel's routes choose for packets to a destination. It sends nothing.
+func defaultSource(to netip.AddrPort) netip.Addr {
+	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(to))
+	if err != nil {
+		return netip.Addr{}
+	}
+	defer conn.Close()
+	return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
 }
 
 // source returns the source for a local address, or nil for the zero address.
@@ -318,7 +330,11 @@ func (m *mmsg) send(b *batch) (failed int) {
 		m.iovs[i].SetLen(b.lengths[i])
 		h := &m.msgs[i].hdr
 		h.Name, h.Namelen = &b.peers[i].name.b[0], b.peers[i].name.n
-		setSource(h, b.peers[i].source)
+		var src *source
+		if b.peers[i].needsSource {
+			src = b.peers[i].source
+		}
+		setSource(h, src)
 		h.Iov = &m.iovs[i]
 		h.SetIovlen(1)
 	}

@@ -73,6 +73,9 @@ func TestRepliesLeaveFromTheContactedAddress(t *testing.T) {
 		if !to.is(from) || to.is(origin{at: from.at, local: netip.MustParseAddr("127.0.0.3")}) {
 			t.Errorf("%s: a peer must match its own local address and no other", network)
 		}
+		if first := socket.peer(origin{at: from.at, local: netip.MustParseAddr("127.0.0.1")}); first.needsSource {
+			t.Errorf("%s: packets from the default address carry a control message", network)
+		}
 		if err := socket.write([]byte("reply"), from); err != nil {
 			t.Fatal(err)
 		}
