@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"math"
 	"net/http"
 	"os"
 	"slices"
@@ -20,17 +21,7 @@ func TestOnlyPort443(t *testing.T) {
 	ada := newCaller(t, "https://"+publicAddress, "Ada")
 	room := ada.room("Behind a firewall")
 	link := ada.url + "/r/" + room
-	speak := terminal(t, "speak", link, "--token", ada.Token, "--tone", "440", "--duration", "10m")
-	f.waitForSessions(1, "tcp")
-
-	var heard listened
-	if err := json.Unmarshal([]byte(terminal(t, "listen", link, "--duration", "2s", "--json").wait(patience)), &heard); err != nil {
-		t.Fatal(err)
-	}
-	if heard.Expected-heard.Missing < 25 {
-		t.Errorf("rotunda listen received %d frames in 2 s", heard.Expected-heard.Missing)
-	}
-
+	speak := speakAndListen(f, ada, link)
 	bob := openBrowser(t, "Bob", bobsVoice.record(t), anyCertificate)
 	converse(t, ada, room, link, bob, func() { _ = speak.cmd.Process.Signal(os.Interrupt); speak.wait(patience) })
 	f.waitForSessions(4, "tcp")
@@ -56,6 +47,53 @@ func TestTURNThroughAProxy(t *testing.T) {
 	t.Setenv("FIREFOX_PROXY", proxyAddress)
 	converse(t, ada, room, "https://"+publicName+"/r/"+room, bob, stop)
 	f.waitForSessions(4, "turn")
+	bob.doesNotSee("a few seconds behind")
+}
+
+// TestHTTPStreamThroughAProxy leaves a squid that refuses tunnels as the only way out, so WebRTC cannot pass. The page plays the HTTP stream
+// and says that it is behind.
+func TestHTTPStreamThroughAProxy(t *testing.T) {
+	f := behindFirewall(t, 3128)
+	f.startNode("http: {listen: ':80', url: 'http://" + publicName + "'}\nmedia: {listen: ':80'}")
+	f.startSquid("http_access deny CONNECT")
+	ada := newCaller(t, "http://"+managementAddress, "Ada")
+	room := ada.room("Behind a strict proxy")
+	f.start(builtBinary(t), "speak", ada.url+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "10m")
+
+	bob := openBrowser(t, "Bob", bobsVoice.record(t), chromedp.ProxyServer(proxyAddress))
+	bob.open("http://" + publicName + "/r/" + room + "?raw")
+	bob.fill("Your name", "Bob")
+	bob.press("Start listening")
+	bob.sees("a few seconds behind")
+	bob.waitFor("hears the tone in the stream", nil, func(all []heard) bool {
+		return slices.ContainsFunc(all, func(h heard) bool { return !h.Live && h.Level > loud && math.Abs(h.Peak-440) < 15 })
+	})
+	bob.picture("behind-a-proxy")
+	f.waitForSessions(1, "udp") // Ada
+}
+
+// TestPlainHTTPSharesTheMediaPort allows one TCP port, which serves both HTTP and ICE-TCP without TLS.
+func TestPlainHTTPSharesTheMediaPort(t *testing.T) {
+	f := behindFirewall(t, 443)
+	f.startNode("http: {listen: ':443'}\nmedia: {listen: ':443'}")
+	ada := newCaller(t, "http://"+publicAddress+":443", "Ada")
+	speakAndListen(f, ada, ada.url+"/r/"+ada.room("Without TLS"))
+}
+
+// speakAndListen checks that both terminal clients connect over ICE-TCP. The speaker keeps running.
+func speakAndListen(f *firewalled, host *caller, link string) (speaker *command) {
+	t := f.t
+	t.Helper()
+	speaker = terminal(t, "speak", link, "--token", host.Token, "--tone", "440", "--duration", "10m")
+	f.waitForSessions(1, "tcp")
+	var heard listened
+	if err := json.Unmarshal([]byte(terminal(t, "listen", link, "--duration", "2s", "--json").wait(patience)), &heard); err != nil {
+		t.Fatal(err)
+	}
+	if heard.Expected-heard.Missing < 25 {
+		t.Errorf("rotunda listen received %d frames in 2 s", heard.Expected-heard.Missing)
+	}
+	return speaker
 }
 
 // converse joins a room in Chromium and Firefox. Both hear the host, whom stopHost then silences. Both go on stage and hear each other.
