@@ -67,6 +67,7 @@ monitoring: {serviceMonitor: true, rules: true, dashboards: true, labels: {relea
 networkPolicy: {scrapers: [{podSelector: {matchLabels: {app: prometheus}}}]}
 podAnnotations: {a: b}
 persistence: {size: 1Gi, storageClass: fast}`},
+	{"one port", `{region: eu-central, keysSecret: keys, webSecret: web, url: "https://fra.example.org:8443", config: {http: {listen: ":8443"}, media: {listen: ":8443"}}}`},
 }
 
 // strict decodes what Kubernetes and prometheus-operator would take, and refuses what they do not know.
@@ -316,6 +317,12 @@ func TestChartPorts(t *testing.T) {
 			"cascade": or(config.Cascade.Listen, ":7443"), "gossip-udp": or(config.Gossip.Listen, ":7946"), "gossip-tcp": or(config.Gossip.Listen, ":7946"),
 			"metrics": config.Admin.Metrics,
 		} {
+			if name == "media-tcp" && listen == config.HTTP.Listen { // the ports are shared, and a pod may list one only once
+				if _, twice := names[name]; twice || names["http"].HostPort != names["http"].ContainerPort {
+					t.Errorf("%s: the shared port is listed twice, or is not a host port", s.name)
+				}
+				continue
+			}
 			if got := fmt.Sprintf(":%d", names[name].ContainerPort); got != listen {
 				t.Errorf("%s: the pod opens %s for %s, which listens on %s", s.name, got, name, listen)
 			}

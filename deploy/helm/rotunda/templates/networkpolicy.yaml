@@ -14,7 +14,9 @@ spec:
     - ports:
         - {port: http, protocol: TCP}
         - {port: media-udp, protocol: UDP}
+        {{- if ne (include "rotunda.port" (list (dig "http" "listen" "" .Values.config) 8080)) (include "rotunda.port" (list (dig "media" "listen" "" .Values.config) 8081)) }}
         - {port: media-tcp, protocol: TCP}
+        {{- end }}
         - {port: cascade, protocol: UDP}
         - {port: gossip-udp, protocol: UDP}
         - {port: gossip-tcp, protocol: TCP}

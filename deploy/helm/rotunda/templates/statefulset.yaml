@@ -84,9 +84,11 @@ spec:
               value: /etc/rotunda/keys/$(POD_NAME).region
             {{- end }}
           ports:
-            - {name: http, containerPort: {{ $http }}, protocol: TCP{{ with .Values.hostPorts.http }}, hostPort: {{ . }}{{ end }}}
+            - {name: http, containerPort: {{ $http }}, protocol: TCP{{ with ternary $media .Values.hostPorts.http (eq $http $media) }}, hostPort: {{ . }}{{ end }}}
             - {name: media-udp, containerPort: {{ $media }}, hostPort: {{ $media }}, protocol: UDP}
+            {{- if ne $http $media }}
             - {name: media-tcp, containerPort: {{ $media }}, hostPort: {{ $media }}, protocol: TCP}
+            {{- end }}
             - {name: cascade, containerPort: {{ $cascade }}, hostPort: {{ $cascade }}, protocol: UDP}
             - {name: gossip-udp, containerPort: {{ $gossip }}, hostPort: {{ $gossip }}, protocol: UDP}
             - {name: gossip-tcp, containerPort: {{ $gossip }}, hostPort: {{ $gossip }}, protocol: TCP}
