@@ -66,12 +66,13 @@ func (n *Node) evacuate(ctx context.Context, door *api.API, here *rooms.Rooms) e
 		case was.Isolated && !p.Isolated:
 			n.logger.Info("no longer isolated")
 		}
+		var e rooms.Evacuation
 		if len(p.Unreachable)+len(was.Unreachable) > 0 {
-			e := here.Evacuate()
-			n.audible.Store(e.Audible)
-			if moves := evacuator.Due(time.Now(), e.Rooms); len(moves) > 0 {
-				sending.Go(func() { moves.Send(ctx, min(time.Duration(len(moves))*moveEach, evacuateOver)) })
-			}
+			e = here.Evacuate()
+		}
+		n.audible.Store(e.Audible)
+		if moves := evacuator.Due(time.Now(), e.Rooms); len(moves) > 0 {
+			sending.Go(func() { moves.Send(ctx, min(time.Duration(len(moves))*moveEach, evacuateOver)) })
 		}
 		was = p
 	}

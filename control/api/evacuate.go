@@ -16,6 +16,8 @@ import (
 const (
 	// evacuateAgain is the time between two move events to a listener who has not left.
 	evacuateAgain = 5 * time.Second
+	// recallAfter is how long a client may take to reach another node.
+	recallAfter = 10 * time.Second
 	// stageExitsMax is how many nodes a user on stage is sent to. If they are all dead, the client tries each and then returns,
 	// and it must do that before it gives up.
 	stageExitsMax = 3
@@ -35,16 +37,16 @@ type Departure struct {
 // Evacuator turns departures into move events. It is for one goroutine at a time.
 type Evacuator struct {
 	a    *API
-	sent map[*seat]time.Time // when a listener's feed got its last move event
+	sent map[*seat]time.Time // when a feed got its last move event
 }
 
 // NewEvacuator returns an Evacuator of a's event feeds.
 func (a *API) NewEvacuator() *Evacuator { return &Evacuator{a: a} }
 
-// Due returns the move events to send now. A listener gets one every evacuateAgain.
+// Due returns the move events to send now. A listener gets one every evacuateAgain. A client that is no longer asked to leave and
+// is still here recallAfter its last one could not reach the other nodes, so it gets a move event that names this node.
 func (e *Evacuator) Due(now time.Time, rooms map[rotunda.RoomID]Departure) Moves {
-	if len(rooms) == 0 {
-		e.sent = nil
+	if len(rooms)+len(e.sent) == 0 {
 		return nil
 	}
 	var moves Moves
@@ -54,24 +56,29 @@ func (e *Evacuator) Due(now time.Time, rooms map[rotunda.RoomID]Departure) Moves
 	for s := range e.a.seats.open {
 		d := rooms[s.stream.room]
 		asked, onStage := d.Stage[s.claims.User]
-		most := edgesMax
+		last, was := e.sent[s]
 		switch {
-		case s.stream.to == nil, onStage && !asked, !onStage && !d.Listeners:
-			continue
-		case onStage:
-			most = stageExitsMax
-		case now.Sub(e.sent[s]) < evacuateAgain:
-			sent[s] = e.sent[s]
-			continue
+		case s.stream.to == nil:
+		case asked:
+			sent[s], moves = now, append(moves, e.away(s, d.To, stageExitsMax))
+		case d.Listeners && !onStage && now.Sub(last) >= evacuateAgain:
+			sent[s], moves = now, append(moves, e.away(s, d.To, edgesMax))
+		case was && now.Sub(last) < recallAfter:
+			sent[s] = last
+		case was && !e.a.seats.moving:
+			moves = append(moves, move{s.stream.to, func(int) []byte { return encodeMoveTo(entriesOf([]rotunda.Member{e.a.cfg.Self})) }})
 		}
-		sent[s] = now
-		moves = append(moves, move{s.stream.to, func(nth int) []byte {
-			edges := e.a.exits(d.To, nth)
-			return encodeMoveTo(edges[:min(len(edges), most)])
-		}})
 	}
 	e.sent = sent
 	return moves
+}
+
+// away is a move event that names at most most of the members.
+func (e *Evacuator) away(s *seat, to []rotunda.Member, most int) move {
+	return move{s.stream.to, func(nth int) []byte {
+		edges := e.a.exits(to, nth)
+		return encodeMoveTo(edges[:min(len(edges), most)])
+	}}
 }
 
 // exits ranks members on the other side of a partition for the nth client. Gossip's verdicts on them are ignored.

@@ -1,5 +1,5 @@
-// Package outage carries decisions that do not wait for the control log while it is away. They only take something away from
-// people, so they take effect at once on every node and are written down when the log is back.
+// Package outage carries decisions that do not wait for the control log while it is unavailable. They grant no new rights, so
+// they take effect at once on every node and are appended when the log returns.
 //
 // The Outbox keeps what this node has decided: on its disk, and sent to the other nodes now and then. What a decision says,
 // what it is laid over and when the log has it is known to those who decide: package control for rooms, control/people for

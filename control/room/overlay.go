@@ -15,9 +15,9 @@ var ErrGrants = errors.New("needs the room's log")
 // adoptedMax is how many facts a state remembers to have in its log.
 const adoptedMax = 512
 
-// Restrict is Decide while the log is away: for commands that take something away from people or shut the room, and for
-// speakers who reconnect. Every other one is refused with ErrGrants. Nothing that follows from the decision and would give
-// something happens: no next turn, no grant that is taken up. The events are facts: the caller gives them ids and signs them.
+// Restrict is Decide while the log is unavailable. It accepts commands that remove rights or lock the room, and those of
+// speakers who reconnect. It refuses all others with ErrGrants. Consequences that would grant a right, such as the next turn,
+// do not happen. The events are offline decisions: the caller gives them ids and signs them.
 func (s *State) Restrict(now time.Time, a Actor, cmd Command) ([]Event, error) {
 	if !Restricts(cmd) && !Reconnects(cmd) {
 		return nil, fmt.Errorf("%s: %w", cmd.Name(), ErrGrants)

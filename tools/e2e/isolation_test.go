@@ -13,6 +13,9 @@ import (
 // isolationMax is how long the listeners of an isolated node may be without the room's audio.
 const isolationMax = 10 * time.Second
 
+// falseAlarmStall is how long the machine must stand still before a client suspects its node and moves for that reason.
+const falseAlarmStall = 250 * time.Millisecond
+
 // blockUDP drops all UDP between node i and the others, or lets it pass again. It routes the packets to a gateway that does not exist.
 func (m *islands) blockUDP(i int, blocked bool) {
 	verb := map[bool]string{true: "add", false: "del"}[blocked]
@@ -100,7 +103,7 @@ func standbyIsIsolated(t *testing.T, r *trial, m *islands, name string, fault fu
 
 	h := listen.stopped()
 	if h.Node == m.ids[2] || h.Sessions != 2 {
-		t.Errorf("%s: %d sessions, the last at %s\n%s", name, h.Sessions, h.Node, listen.stderr.tail(2000))
+		r.miss(falseAlarmStall, "%s: %d sessions, the last at %s\n%s", name, h.Sessions, h.Node, listen.stderr.tail(2000))
 	}
 	gap, _ := bystander.gap()
 	r.within(name+"_bystander_gap", gap, homeGapMax)
@@ -115,6 +118,10 @@ func TestAnIsolatedHostMoves(t *testing.T) {
 	if os.Getenv("ROTUNDA_URLS") != "" {
 		t.Skip("a mesh that ran already is not cut")
 	}
+	trials(t, isolatedHostMoves)
+}
+
+func isolatedHostMoves(t *testing.T, r *trial) {
 	m := startIslands(t)
 	for i, fault := range []func(int, bool){m.blockUDP, m.cut} {
 		ada, cyd := newCaller(t, m.urls[2], "Ada"), newCaller(t, m.urls[1], "Cyd")
@@ -132,9 +139,11 @@ func TestAnIsolatedHostMoves(t *testing.T) {
 		until(t, "the host is heard outside", func() bool { _, packets := outside.gap(); return packets > before+50 })
 		h := inside.stopped()
 		gap, _ := outside.gap()
-		fmt.Printf("isolated_host_%d_gap_outside_ms %d\nisolated_host_%d_gap_inside_ms %.0f\n", i, gap.Milliseconds(), i, h.LongestGapMS)
+		name := []string{"udp_blocked", "cut_off"}[i]
+		r.within(name+"_host_gap_outside", gap, isolationMax)
+		r.within(name+"_program_gap_inside", h.gap(), isolationMax)
 		if moves := strings.Count(speak.stderr.String(), "going on at another"); moves != 1 || h.Sessions != 2 {
-			t.Errorf("the host moved %d times and the listener %d times, want once each\n%s\n%s", moves, h.Sessions-1, speak.stderr.tail(2000), inside.stderr.tail(2000))
+			r.miss(falseAlarmStall, "the host moved %d times and the listener %d times, want once each\n%s\n%s", moves, h.Sessions-1, speak.stderr.tail(2000), inside.stderr.tail(2000))
 		}
 		ada.at(m.urls[0]).call("POST", "/v1/rooms/"+room+"/end", "", http.StatusOK, nil)
 		fault(2, false)

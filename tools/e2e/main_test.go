@@ -25,7 +25,7 @@ var measuring = []string{
 	"TestTheLogsAuthorityIsReplaced", "TestHomeDies", "TestSiege", "TestATunnel", "TestNodesFail", "TestAPauseInFirefox", "TestSpeechFromTheTerminal",
 	"TestARoomIsKeptInItsRegions", "TestASpeakersNodeIsDrained", "TestARelayFailsOnTheOnlyWay", "TestASpeakersPageFallsSilent", "TestKeysAreReplacedUnheard",
 	"TestANodeIsDrained", "TestASpeakersPageIsDrained", "TestTheOnlyNodeRestarts", "TestJoinsWhileTheLogsLeaderHangs", "TestBadInput", "TestNewcomer",
-	"TestAListenerMovesWithoutAGap", "TestTheTerminalMovesToTheNearestNode", "TestOneCopyCrosses", "TestAFramedPlayersNodeDies", "TestAnIsolatedNodeGivesUpItsListeners",
+	"TestAListenerMovesWithoutAGap", "TestTheTerminalMovesToTheNearestNode", "TestOneCopyCrosses", "TestAFramedPlayersNodeDies", "TestAnIsolatedNodeGivesUpItsListeners", "TestAnIsolatedHostMoves",
 }
 
 const (
