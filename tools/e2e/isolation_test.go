@@ -79,6 +79,7 @@ func standbyIsIsolated(t *testing.T, r *trial, m *islands, name string, fault fu
 	stream := fetch(t, m.urls[2]+"/v1/rooms/"+room+"/listen.opus")
 	ended := make(chan time.Time, 1)
 	go func() { _, _ = io.Copy(io.Discard, stream.Body); ended <- time.Now() }()
+	until(t, "the node counts both listeners", func() bool { return m.series(t, 2, "rotunda_listeners") == 2 })
 
 	bystander.reset()
 	fault(2, true)
