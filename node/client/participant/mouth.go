@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -219,7 +220,13 @@ func (v *mouth) hold(ctx context.Context, at *api.Client, over *sentry) (why wan
 // approach moves the speaker to the nearer node. If that fails, the speaker stays. A host's room moves its home along.
 func (v *mouth) approach(ctx context.Context) {
 	v.p.log.Info("moving to a nearer node", "node", v.target.Node, "region", v.target.Region)
-	pub, err := v.publish(ctx, originOf(v.target.URL), nearer)
+	var pub *rtc.Publisher
+	base := originOf(v.target.URL)
+	// An isolated node refuses listeners but still admits speakers, so a session there proves nothing.
+	err := v.p.At(base).Call(ctx, http.MethodHead, api.RoomPath(v.p.room, "/listen.opus"), nil, nil)
+	if err == nil {
+		pub, err = v.publish(ctx, base, nearer)
+	}
 	if err == nil && !v.turn(ctx, pub) {
 		err = errNotTaken
 	}

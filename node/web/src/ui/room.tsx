@@ -246,12 +246,11 @@ function useProfiles(session: Session): void {
 function useAnnouncedPhase(session: Session): void {
   const app = useApp();
   const { phase } = session;
-  const before = useRef<Phase>("preview");
+  const connected = useRef(false); // since the user last started listening
   useEffect(() => {
-    const was = before.current;
-    before.current = phase;
-    if (phase === "reconnecting" && was !== "preview") app.say(text.announce.reconnecting);
-    if (phase === "live") app.say(was === "reconnecting" ? text.announce.back : text.announce.live);
+    if (phase === "reconnecting" && connected.current) app.say(text.announce.reconnecting);
+    if (phase === "live") app.say(connected.current ? text.announce.back : text.announce.live);
+    if (phase !== "reconnecting") connected.current = phase === "live";
   }, [phase]);
 }
 

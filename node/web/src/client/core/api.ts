@@ -241,6 +241,11 @@ export class Api {
     await response.body?.cancel();
   }
 
+  /** delivers rejects if a node cannot get a live room's audio. An isolated node refuses listeners but still admits speakers, so these ask first. */
+  async delivers(base: string, room: string, signal: AbortSignal): Promise<void> {
+    await this.#ask(`${roomPath(room)}/listen.opus`, { method: "HEAD", signal, cache: "no-store" }, base, false);
+  }
+
   /** events opens the room's feed after `lastId` ("" for a snapshot). It stays open until signal aborts it. */
   async events(room: string, lastId: string, signal: AbortSignal): Promise<Response> {
     const headers: Record<string, string> = { Accept: "text/event-stream" };
@@ -313,11 +318,11 @@ export class Api {
     return this.#ask(path, init, base);
   }
 
-  async #ask(path: string, init: RequestInit, base = this.#base()): Promise<Response> {
+  async #ask(path: string, init: RequestInit, base = this.#base(), authorized = true): Promise<Response> {
     const response = await this.#fetch(base + path, {
       credentials: "same-origin", // the cookie by which a guest stays the same guest
       ...init,
-      headers: { ...(init.headers as Record<string, string> | undefined), ...this.#authorization() },
+      headers: { ...(init.headers as Record<string, string> | undefined), ...(authorized && this.#authorization()) },
     });
     this.#clock?.heard(response.headers.get("Date"));
     if (!response.ok && response.status !== 304) throw await readProblem(response);

@@ -602,7 +602,9 @@ export class Session {
     const { api, room, route } = this.#options;
     const from = route.base;
     try {
-      if (!this.shown.value.joined) await api.serves(base, room, AbortSignal.timeout(servesMs));
+      const signal = AbortSignal.timeout(servesMs);
+      if (onStage(this.role) && this.shown.value.view?.state === "live") await api.delivers(base, room, signal);
+      else if (!this.shown.value.joined) await api.serves(base, room, signal);
       if (route.base !== from || (this.shown.value.joined && !(await this.#player.approach(base)))) return false;
     } catch {
       return false;
