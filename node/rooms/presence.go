@@ -214,7 +214,11 @@ func (r *server) report(now time.Time) {
 	a.players, a.state, a.all = list, r.state, now.Add(reportAll)
 	players := r.audience.users()
 	onStage := func(u rotunda.UserID) bool { return u != "" && r.state.Role(u).OnStage() }
-	listeners := slices.DeleteFunc(slices.Clone(players), onStage)
+	connected, waiting := r.present.unconnected.update(now, *list)
+	if waiting {
+		r.present.news.Store(true) // count them as soon as they connect
+	}
+	listeners := slices.DeleteFunc(connected, onStage)
 	if part, changed := r.present.note(now, listeners, onStage, r.inside(players), r.state.Refreshed.At); changed && r.present.sub != nil {
 		r.present.sub.Report(part)
 	}

@@ -38,6 +38,8 @@ type present struct {
 	room *server     // the room's server
 	news atomic.Bool // somebody has come, gone or reacted since the last report
 
+	unconnected unconnected
+
 	mu        sync.Mutex // guards what follows; not held during calls into the mesh
 	attending map[*api.Attendee]struct{}
 	stays     map[rotunda.UserID]stay
@@ -327,7 +329,7 @@ func (c *present) recent(now time.Time) map[string]int {
 func (c *present) roster(onStage func(rotunda.UserID) bool) []presence.Person {
 	seen := map[rotunda.UserID]presence.Person{}
 	for a := range c.attending {
-		if !c.stays[a.User].inside {
+		if !c.stays[a.User].inside || c.unconnected.failing(a.User) {
 			continue
 		}
 		if said, known := c.room.cfg.Profile(a.User); !said.Hidden && !onStage(a.User) {

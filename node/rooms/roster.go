@@ -55,7 +55,7 @@ func (r *server) candidates(state *room.State, listening []presence.Named) iter.
 	return func(yield func(presence.Candidate) bool) {
 		for _, p := range listening {
 			said, _ := r.cfg.Profile(p.User)
-			if p.User == "" || said.Hidden || state != nil && state.Role(p.User).OnStage() {
+			if p.User == "" || said.Hidden || r.present.unconnected.failing(p.User) || state != nil && state.Role(p.User).OnStage() {
 				continue
 			}
 			if state != nil && state.Locked() && !r.present.inside(p.User) {

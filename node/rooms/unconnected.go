@@ -1,0 +1,80 @@
+package rooms
+
+import (
+	"sync"
+	"time"
+
+	"rotunda"
+)
+
+const (
+	// unconnectedMax limits the time that a user is listed as a listener while all their media sessions fail to connect. A page that
+	// falls back to the HTTP stream stops its rapid retries earlier, and so stays listed.
+	unconnectedMax = time.Minute
+	// retryGapMax is the longest pause between two sessions of a client that keeps retrying. The page waits at most 15 s.
+	retryGapMax = 20 * time.Second
+)
+
+// connected reports whether a player can receive audio. An HTTP stream always can.
+func (p *player) connected() bool {
+	s, ok := p.session.(interface{ Connected() <-chan struct{} })
+	if !ok {
+		return true
+	}
+	select {
+	case <-s.Connected():
+		return true
+	default:
+		return false
+	}
+}
+
+// unconnected tracks the users who keep opening media sessions that do not connect. The zero value is empty.
+type unconnected struct {
+	mu    sync.Mutex // guards users; no other lock is taken while it is held
+	users map[rotunda.UserID]attempts
+}
+
+// attempts is the period in which a user had unconnected sessions only.
+type attempts struct{ first, last time.Time }
+
+// update records the state of a room's players. It returns the users of the connected ones, and whether any others remain.
+func (u *unconnected) update(now time.Time, players []*player) (connected []rotunda.UserID, waiting bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for user, a := range u.users {
+		if now.Sub(a.last) > retryGapMax {
+			delete(u.users, user)
+		}
+	}
+	for _, p := range players {
+		if p.connected() {
+			connected = append(connected, p.user)
+			continue
+		}
+		waiting = true
+		if p.user == "" {
+			continue
+		}
+		if u.users == nil {
+			u.users = map[rotunda.UserID]attempts{}
+		}
+		a, known := u.users[p.user]
+		if a.last = now; !known {
+			a.first = now
+		}
+		u.users[p.user] = a
+	}
+	for _, user := range connected {
+		delete(u.users, user)
+	}
+	return connected, waiting
+}
+
+// failing reports whether a user has tried to connect for longer than unconnectedMax.
+func (u *unconnected) failing(user rotunda.UserID) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	a := u.users[user]
+	return a.last.Sub(a.first) > unconnectedMax
+}
