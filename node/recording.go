@@ -126,19 +126,28 @@ func recordingVersion(c *control.Control, id rotunda.RoomID, now time.Time, keep
 func (r recorded) Allowed() bool { return r.allowed }
 
 // File, MP4 and Index are those of the store; there are none where nothing is.
-func (r recorded) File(ctx context.Context, id rotunda.RoomID) (*os.File, error) {
-	f, err := r.Store.File(ctx, id)
-	return f, none(err)
+func (r recorded) File(ctx context.Context, id rotunda.RoomID) (api.RecordedFile, error) {
+	return recordedFile(r.Store.File(ctx, id))
 }
 
-func (r recorded) MP4(ctx context.Context, id rotunda.RoomID) (*os.File, error) {
-	f, err := r.Store.MP4(ctx, id)
-	return f, none(err)
+func (r recorded) MP4(ctx context.Context, id rotunda.RoomID) (api.RecordedFile, error) {
+	return recordedFile(r.Store.MP4(ctx, id))
+}
+
+func recordedFile(f *os.File, err error) (api.RecordedFile, error) {
+	if err != nil {
+		return api.RecordedFile{}, none(err)
+	}
+	info, err := f.Stat()
+	if err != nil {
+		return api.RecordedFile{}, errors.Join(err, f.Close())
+	}
+	return api.RecordedFile{File: f, ETag: fmt.Sprintf("%x-%x", info.Size(), info.ModTime().UnixMilli()), Complete: true}, nil
 }
 
 func (r recorded) Index(ctx context.Context, id rotunda.RoomID) (api.RecordedIndex, error) {
 	index, size, err := r.Store.Index(ctx, id)
-	all := api.RecordedIndex{Began: index.Began, Length: index.Length, Size: size}
+	all := api.RecordedIndex{Began: index.Began, Length: index.Length, Size: size, Complete: true}
 	for _, t := range index.Turns {
 		all.Turns = append(all.Turns, api.RecordedTurn(t))
 	}

@@ -24,14 +24,24 @@ import (
 type Recordings interface {
 	// Allowed reports whether hosts may record. What was recorded may be there all the same.
 	Allowed() bool
-	// File is the room's recording as an Ogg Opus file, which the caller closes. The error wraps fs.ErrNotExist where there is none.
-	File(ctx context.Context, id rotunda.RoomID) (*os.File, error)
+	// File returns the room's recording as an Ogg Opus file. The error wraps fs.ErrNotExist if there is no recording, and
+	// ErrRecordingUnavailable if no copy of it is reachable.
+	File(ctx context.Context, id rotunda.RoomID) (RecordedFile, error)
 	// MP4 is the same in an MP4 file. Errors as for File.
-	MP4(ctx context.Context, id rotunda.RoomID) (*os.File, error)
+	MP4(ctx context.Context, id rotunda.RoomID) (RecordedFile, error)
 	// Index says what is in it. Errors as for File.
 	Index(ctx context.Context, id rotunda.RoomID) (RecordedIndex, error)
 	// Kept is for how long after a room's end it is there.
 	Kept() time.Duration
+}
+
+// RecordedFile is an open recording. The caller closes File.
+type RecordedFile struct {
+	File *os.File
+	// ETag identifies the content and is the same on every node. The API adds the quotes if they are missing.
+	ETag string
+	// Complete is false if segments may be missing because a node or the bucket was unreachable.
+	Complete bool
 }
 
 // RecordedIndex is what is in a file.
@@ -41,6 +51,8 @@ type RecordedIndex struct {
 	Size   int64
 	Turns  []RecordedTurn
 	Pauses []RecordedPause
+
+	Complete bool // as in RecordedFile
 }
 
 // RecordedPause is a time in which nobody is heard, counted from the beginning of the file.
@@ -126,6 +138,7 @@ type (
 		Expires  time.Time          `json:"expires" doc:"Until when it is kept." example:"2026-12-23T13:01:02Z"`
 		Access   string             `json:"access" enum:"link,public,private" doc:"Who may hear it: whoever has the room's link, everybody by the host's feed, or the host." example:"link"`
 		Cut      bool               `json:"cut" doc:"Whether it was trimmed." example:"false"`
+		Complete bool               `json:"complete" doc:"False if parts may be missing because a node that stores them is unreachable. The file is rebuilt when the node returns." example:"true"`
 		Chapters []recordingChapter `json:"chapters" nullable:"false" doc:"Those that the host has named, or the room's titles and links from when they were shown."`
 
 		Pauses []recordingPause `json:"pauses" nullable:"false" doc:"Of two seconds or more, in which nobody is heard."`
@@ -237,7 +250,7 @@ func (a *API) indexOf(ctx context.Context, in *recordingCall) (*recordingBody, e
 	}
 	return &recordingBody{
 		Began: index.Began, Duration: index.Length.Seconds(), Size: index.Size, Expires: s.EndedAt.Add(a.cfg.Recordings.Kept()), Access: accesses[edition.Access],
-		Cut: !edition.Begins.IsZero() || !edition.Ends.IsZero(), Chapters: chapters, Pauses: pauses, Turns: turnsOf(s, index.Turns),
+		Cut: !edition.Begins.IsZero() || !edition.Ends.IsZero(), Complete: index.Complete, Chapters: chapters, Pauses: pauses, Turns: turnsOf(s, index.Turns),
 	}, nil
 }
 
@@ -320,7 +333,7 @@ func (a *API) recordingMP4(ctx context.Context, in *recordingCall) (*huma.Stream
 	return a.sound(ctx, in, "audio/mp4", Recordings.MP4)
 }
 
-func (a *API) sound(ctx context.Context, in *recordingCall, kind string, open func(Recordings, context.Context, rotunda.RoomID) (*os.File, error)) (*huma.StreamResponse, error) {
+func (a *API) sound(ctx context.Context, in *recordingCall, kind string, open func(Recordings, context.Context, rotunda.RoomID) (RecordedFile, error)) (*huma.StreamResponse, error) {
 	s, err := a.heard(ctx, in)
 	if err != nil {
 		return nil, err
@@ -333,17 +346,15 @@ func (a *API) sound(ctx context.Context, in *recordingCall, kind string, open fu
 		return nil, fmt.Errorf("recording: %w", err)
 	}
 	return &huma.StreamResponse{Body: func(ctx huma.Context) {
-		defer f.Close()
+		defer f.File.Close()
 		r, w := humago.Unwrap(ctx)
-		info, err := f.Stat()
-		if err != nil {
-			http.Error(w, "", http.StatusInternalServerError)
-			return
-		}
 		_ = http.NewResponseController(w).SetWriteDeadline(a.cfg.Now().Add(recordingReadMax)) // where it cannot, the server's own bounds hold
 		w.Header().Set("Content-Type", kind)
-		w.Header().Set("ETag", fmt.Sprintf("\"%x-%x\"", info.Size(), info.ModTime().UnixMilli()))
-		http.ServeContent(w, r, "", info.ModTime(), f)
+		w.Header().Set("ETag", `"`+strings.Trim(f.ETag, `"`)+`"`)
+		if !f.Complete {
+			w.Header().Set("Cache-Control", "no-store")
+		}
+		http.ServeContent(w, r, "", time.Time{}, f.File) // no Last-Modified: it would differ between nodes
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
 	}}, nil
 }

@@ -98,7 +98,10 @@ var (
 	// ErrNoToken: the request carries no bearer token.
 	ErrNoToken = errors.New("no bearer token")
 	// ErrOverloaded: this node takes no more of the kind; another may.
-	ErrOverloaded  = errors.New("node full")
+	ErrOverloaded = errors.New("node full")
+	// ErrRecordingUnavailable means that a recording exists but no copy of it is reachable.
+	ErrRecordingUnavailable = errors.New("recording unavailable")
+
 	errGuests      = errors.New("guests are not allowed")
 	errSignIn      = errors.New("nobody signs in here")
 	errNotSignedIn = errors.New("no sign-in of this browser waits")
@@ -180,6 +183,7 @@ var rules = []rule{
 	{err: errTooMany, status: 429, slug: "rate-limited", title: "Too many requests"},
 	{err: errStreams, status: 429, slug: "too-many-streams", title: "Too many event streams of this address or person", retry: 10 * time.Second},
 	{err: ErrOverloaded, status: 503, slug: "overloaded", title: "This node is full; try another", retry: 5 * time.Second},
+	{err: ErrRecordingUnavailable, status: 503, slug: "recording-unavailable", title: "The recording is temporarily unavailable", retry: 30 * time.Second},
 	{err: control.ErrUnavailable, status: 503, slug: "log-unavailable", title: "Decisions cannot be kept at the moment; nothing was changed", retry: 2 * time.Second},
 	{err: oidc.ErrUnavailable, status: 503, slug: "sign-in-unavailable", title: "The identity provider does not answer", retry: 5 * time.Second},
 	{err: people.ErrUnavailable, status: 503, slug: "log-unavailable", title: "Decisions cannot be kept at the moment; nothing was changed", retry: 2 * time.Second},

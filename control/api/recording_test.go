@@ -25,14 +25,17 @@ type shelf struct {
 
 func (s *shelf) Allowed() bool { return !s.off }
 
-func (s *shelf) File(context.Context, rotunda.RoomID) (*os.File, error) {
+func (s *shelf) File(context.Context, rotunda.RoomID) (RecordedFile, error) {
 	if s.file == "" {
-		return nil, fs.ErrNotExist
+		return RecordedFile{}, fs.ErrNotExist
 	}
-	return os.Open(s.file)
+	f, err := os.Open(s.file)
+	return RecordedFile{File: f, ETag: "abc", Complete: true}, err
 }
 
-func (s *shelf) MP4(ctx context.Context, id rotunda.RoomID) (*os.File, error) { return s.File(ctx, id) }
+func (s *shelf) MP4(ctx context.Context, id rotunda.RoomID) (RecordedFile, error) {
+	return s.File(ctx, id)
+}
 
 func (s *shelf) Index(context.Context, rotunda.RoomID) (RecordedIndex, error) {
 	return RecordedIndex{Began: s.began, Length: time.Minute, Size: 10, Turns: []RecordedTurn{

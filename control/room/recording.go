@@ -1,7 +1,9 @@
 package room
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -22,6 +24,12 @@ type Recording struct {
 	Nodes []rotunda.NodeID `json:"nodes,omitempty"` // homes and standbys while it was on, the latest one last; never changed in place
 
 	Edition Edition `json:"edition,omitzero"`
+
+	// Withdrawn has the time of each track's latest withdrawal. Audio of the track from before that time must be deleted, even if
+	// the user has consented again. It holds the latest voicesMax withdrawals and is never changed in place.
+	Withdrawn map[rotunda.SSRC]time.Time `json:"withdrawn,omitempty"`
+	// DroppedAt is when the recording was deleted, or zero. It is the only field that survives the deletion.
+	DroppedAt time.Time `json:"droppedAt,omitzero"`
 }
 
 // Agreement is somebody's consent to be recorded.
@@ -144,7 +152,7 @@ func (s *State) applyRecording(e Event) {
 		s.Recording.On, s.Recording.Since = e.Type == EventRecording, e.At
 		s.recorders()
 	case EventRecordDropped:
-		s.Recording, s.agreed = Recording{}, nil
+		s.Recording, s.agreed = Recording{DroppedAt: e.At}, nil
 	case EventRecordKept:
 		s.Recording.recordedBy(e.Node)
 	case EventRecordEdited:
@@ -155,7 +163,23 @@ func (s *State) applyRecording(e Event) {
 		put(&s.agreed, e.User, Agreement{Words: e.Count, At: e.At, Name: e.Name})
 	case EventRecordRefused:
 		delete(s.agreed, e.User)
+		s.Recording.withdraw(s.SSRC(e.User), e.At)
 	}
+}
+
+// withdraw records a withdrawal of the track ssrc. A user who was never on stage has the SSRC 0 and no audio.
+func (r *Recording) withdraw(ssrc rotunda.SSRC, at time.Time) {
+	if ssrc == 0 || r.Withdrawn[ssrc].After(at) {
+		return
+	}
+	all := maps.Clone(r.Withdrawn)
+	if _, known := all[ssrc]; !known && len(all) >= voicesMax {
+		delete(all, slices.MinFunc(slices.Collect(maps.Keys(all)), func(a, b rotunda.SSRC) int {
+			return cmp.Or(all[a].Compare(all[b]), cmp.Compare(a, b))
+		}))
+	}
+	put(&all, ssrc, at)
+	r.Withdrawn = all
 }
 
 // recorders notes who records the room now.
