@@ -82,7 +82,7 @@ type loader struct {
 }
 
 // Load reads the configuration file at path (none if ""), then the variables of environ (as os.Environ gives them), then
-// flags (by Key.Name), each overriding the ones before. It fills in the defaults and checks the result, the files that it
+// flags (by Key.Name), each overriding the ones before. An empty variable counts as unset. It fills in the defaults and checks the result, the files that it
 // names included, and then by the caller's checks, whose problems need no more than key and text. Of a key that has a
 // problem already no further ones are reported. A non-nil error is of type Problems, and has them all.
 func Load(path string, environ []string, flags map[string]string, checks ...func(Config) Problems) (Config, error) {
@@ -146,7 +146,8 @@ func (l *loader) readEnvironment(environ []string) {
 	keys := Keys()
 	for _, variable := range slices.Sorted(slices.Values(environ)) {
 		name, value, _ := strings.Cut(variable, "=")
-		if !strings.HasPrefix(name, envPrefix) || fromKubernetes(name) {
+		// Compose and systemd pass variables that are not set as empty ones.
+		if value == "" || !strings.HasPrefix(name, envPrefix) || fromKubernetes(name) {
 			continue
 		}
 		i := slices.IndexFunc(keys, func(k Key) bool { return k.Env == name })

@@ -111,7 +111,7 @@ func reference(t *testing.T) string {
 <!-- Made from node/config/config.go by ` + "`make reference`" + `. Change it there. -->
 
 One YAML file (` + "`rotunda node --config FILE`" + `). Every key can also come from an environment variable or a flag; a flag goes before
-the environment, that before the file, that before the default. Keys and secrets are named by file, never given as values; relative names
+the environment, that before the file, that before the default. An empty variable counts as unset. Keys and secrets are named by file, never given as values; relative names
 are taken from the folder of the configuration file. ` + "`rotunda node --config FILE --check`" + ` prints every mistake with its key and
 line, and runs nothing.
 
