@@ -30,6 +30,14 @@ type Index struct {
 	Length time.Duration `json:"length"`
 	Turns  []Turn        `json:"turns"`
 	Pauses []Pause       `json:"pauses"`
+	Skips  []Skip        `json:"skips,omitempty"` // in order of position
+}
+
+// Skip is a span of silence that was removed from the file. The time of day at a position is Index.Began plus the position plus
+// the lengths of all skips at or before it.
+type Skip struct {
+	At     time.Duration `json:"at"` // position in the file
+	Length time.Duration `json:"length"`
 }
 
 // Pause is a time in which nobody is heard.
