@@ -26,7 +26,7 @@ const (
 type Frame struct {
 	Seq       Seq    // counts the frames of this stream epoch that were sent; silence (DTX) has no numbers
 	Timestamp uint32 // sampling instant, 48 kHz ticks, wraps (RFC 3550 §5.1)
-	Origin    int64  // wall clock of the origin node when the frame entered the mesh, microseconds since 1970
+	Origin    int64  // when the frame entered the mesh, microseconds since 1970: on the room's timeline for a microphone, else by the origin's clock
 	Level     uint8  // audio level, 0 (loudest) to 127 (silence), in -dBov (RFC 6464 §3)
 	Hops      uint8  // links crossed so far
 	Sources   Sources

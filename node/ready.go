@@ -57,6 +57,7 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 		degraded = append(degraded, fmt.Sprintf("no link to %v: is the cascade port open to UDP?", peers))
 	}
 	degraded = append(degraded, n.uncertified(time.Now())...)
+	degraded = append(degraded, n.machineWarnings()...)
 	if len(degraded) > 0 {
 		body["degraded"] = strings.Join(degraded, "; ")
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"rotunda"
+	"rotunda/cascade/clock"
 )
 
 // Reasons of rotunda_gossip_dropped_total.
@@ -41,9 +42,10 @@ type entry struct {
 	joined   bool           // memberlist knows it
 	gone     bool           // memberlist has given it up
 	goneAt   time.Time
-	pinged   int64     // time in the newest answer to a ping, ms since 1970
-	moved    bool      // its newest record has a new address, and memberlist still has the old one
-	dialled  time.Time // when rejoin was last called for it
+	pinged   int64        // time in the newest answer to a ping, ms since 1970
+	clock    clock.Sample // from the latest answer to a ping; zero before the first
+	moved    bool         // its newest record has a new address, and memberlist still has the old one
+	dialled  time.Time    // when rejoin was last called for it
 }
 
 // view is the member as others shall see it.
@@ -155,6 +157,7 @@ func (g *Gossip) state(n *memberlist.Node, gone bool) {
 		e.joined, e.gone, e.goneAt, e.suspect = true, gone, time.Now(), false
 		ip, _ := netip.AddrFromSlice(n.Addr)
 		e.moved = e.moved && netip.AddrPortFrom(ip.Unmap(), n.Port) != e.address
+		g.publishClocks()
 	}
 	g.mu.Unlock()
 	token(g.changed)
@@ -219,10 +222,10 @@ func (d delegate) AckPayload() []byte {
 	return b
 }
 
-// NotifyPingComplete moves this node's coordinate.
+// NotifyPingComplete moves this node's coordinate and samples the peer's clock.
 func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payload []byte) {
 	g := d.g
-	id := rotunda.NodeID(n.Name)
+	id, elapsed := rotunda.NodeID(n.Name), time.Since(g.started)
 	g.mu.Lock()
 	e := g.entries[id]
 	if e == nil || e.key == nil || !e.believed {
@@ -232,6 +235,10 @@ func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payl
 	at, c, err := parsePing(payload, id, e.key)
 	if err == nil && at >= e.pinged {
 		e.pinged, e.member.Coordinate, e.suspect = at, c, false
+	}
+	if err == nil { // even if it is older than the last one: the peer's clock may have been stepped back
+		e.clock = clock.Measure(time.UnixMilli(at), elapsed, rtt)
+		g.publishClocks()
 	}
 	g.mu.Unlock()
 	switch {

@@ -30,6 +30,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -37,6 +38,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rotunda"
+	"rotunda/cascade/clock"
 	"rotunda/cascade/nodecert"
 	"rotunda/metrics"
 )
@@ -79,6 +81,9 @@ type Gossip struct {
 	streams net.Listener
 	vivaldi *coordinate.Client
 
+	started time.Time                   // zero of the monotonic clock
+	clocks  atomic.Pointer[clock.Peers] // nil before the first sample
+
 	changed chan struct{}       // capacity 1; a token when Members has changed. Never closed
 	wake    chan struct{}       // capacity 1; a token when the own record has to be looked at. Never closed
 	rejoins chan rotunda.NodeID // from Rejoin to loop; never closed
@@ -113,7 +118,7 @@ func New(cfg Config, node Node) (*Gossip, error) {
 		return nil, err
 	}
 	g := &Gossip{
-		cfg: cfg, log: node.Logger, metrics: node.Metrics, roots: node.Roots, key: key, self: node.Self, vivaldi: vivaldi,
+		cfg: cfg, log: node.Logger, metrics: node.Metrics, roots: node.Roots, key: key, self: node.Self, vivaldi: vivaldi, started: time.Now(),
 		changed: make(chan struct{}, 1), wake: make(chan struct{}, 1), hellos: make(chan hello, 64), jobs: make(chan func(), 64),
 		rejoins: make(chan rotunda.NodeID, couriers), entries: map[rotunda.NodeID]*entry{}, gauges: map[[2]string]int{},
 	}

@@ -36,6 +36,9 @@ type home struct {
 	doubt   func(h *home, handOver bool) // called when this process stood still, to ask the log who is home; must not block
 	report  func(h *home)                // called when talk times are due; must not block
 
+	roomTime func(time.Time) time.Time // converts a reading of time.Now to the room's timeline
+	start    recordingStart            // guarded by server.mu
+
 	mu       sync.Mutex // guards what follows
 	sources  []duty.Pull
 	mixing   bool
@@ -70,7 +73,7 @@ func (r *server) openHome(stream rotunda.StreamID, active bool) (*home, error) {
 	}
 	now := time.Now()
 	h := &home{
-		stream: stream, pub: pub, mesh: r.cfg.Mesh, metrics: r.cfg.Metrics, logger: r.cfg.Logger,
+		stream: stream, pub: pub, mesh: r.cfg.Mesh, metrics: r.cfg.Metrics, logger: r.cfg.Logger, roomTime: r.roomTime,
 		took: func() { r.claim(stream.Epoch) }, doubt: r.doubt, report: r.reportTalk, part: takeover.New(now, stream.Epoch, active, r.terms.Least(now)), patient: r.cfg.Patient, rests: true, reported: now.Add(-rand.N(talkEvery)), // rooms that open together do not report together
 
 		users: map[rotunda.SSRC]rotunda.UserID{}, talk: map[rotunda.UserID]time.Duration{},
@@ -155,8 +158,12 @@ type taping struct {
 	agreed map[rotunda.SSRC]bool // who is recorded
 }
 
-// record has what is said kept; nil: no more.
+// record starts or updates the recording, and takes ownership of t. A nil t stops it. The caller holds server.mu.
 func (h *home) record(t *taping) {
+	if t != nil {
+		now := time.Now()
+		t.from = h.start.update(t.from, h.mesh.Correct(now), h.roomTime(now))
+	}
 	if h.taping.Swap(t) == nil && t == nil {
 		return
 	}
@@ -165,11 +172,11 @@ func (h *home) record(t *taping) {
 	h.pull()
 }
 
-// keep receives the frames of each session as they were sent. Home and standby record the same: both begin by the clock of the speaker's node. By
-// its own clock neither begins before people could read that they are recorded.
+// keep records the frames of each session as they were sent. The start is compared with the frame's origin, so that home and standby record
+// the same frames. It is also compared with the local timeline, so that a wrong origin cannot start the recording before it was announced.
 func (h *home) keep(now time.Time, p *pulled, f *rotunda.Frame) {
 	t := h.taping.Load()
-	if t != nil && t.agreed[p.SSRC] && f.Origin >= t.from.UnixMicro() && now.After(t.from.Add(-recordAfter/2)) && p.voice.audible() {
+	if t != nil && t.agreed[p.SSRC] && f.Origin >= t.from.UnixMicro() && h.roomTime(now).After(t.from.Add(-recordAfter/2)) && p.voice.audible() {
 		packet := record.Packet{Seq: f.Seq, Timestamp: f.Timestamp, Origin: f.Origin, Level: f.Level, Payload: f.Payload}
 		t.tape.Add(now, record.Voice{SSRC: p.SSRC, Epoch: p.Stream.Epoch}, &packet)
 	}

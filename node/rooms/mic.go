@@ -21,6 +21,8 @@ import (
 type mic struct {
 	user    rotunda.UserID
 	metrics *metrics.Set
+	// roomTime converts arrival times to the room's timeline; nil leaves them unchanged. It is set before the first packet.
+	roomTime func(time.Time) time.Time
 
 	mu      sync.Mutex // guards what follows; taken for each packet
 	session *media.Session
@@ -47,6 +49,9 @@ func (m *mic) packet(p ingest.Packet) {
 	if drop != ingest.None || m.pub == nil {
 		m.metrics.IngestDropped.With(string(drop)).Inc()
 		return
+	}
+	if m.roomTime != nil {
+		m.frame.Origin = rotunda.Micros(m.roomTime(p.Arrival))
 	}
 	m.pub.Write(&m.frame)
 	m.last = p.Arrival

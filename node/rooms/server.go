@@ -33,6 +33,7 @@ type server struct {
 	present  *present
 	enforced *enforcement
 	known    chan struct{} // closed when state or gone is set
+	timeline timeline
 
 	mu      sync.Mutex // guards what follows
 	state   *room.State

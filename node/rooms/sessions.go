@@ -128,6 +128,7 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 	before, _ := state.Participant(q.Claims.User)
 	opens := !q.Muted && before.Node == "" && !state.Details.Policy.MuteOnEntry // their first microphone since they came on stage
 	m := newMic(q.Claims.User, rs.cfg.Metrics)
+	m.roomTime = r.roomTime
 	s, answer, err := rs.cfg.Media.Publish(ctx, q.Offer, m.packet)
 	if err != nil {
 		return nil, "", err

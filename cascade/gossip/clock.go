@@ -1,0 +1,37 @@
+package gossip
+
+import (
+	"time"
+
+	"rotunda/cascade/clock"
+)
+
+// Correct converts a reading of time.Now to the mesh's time of day. It does not block or allocate.
+func (g *Gossip) Correct(now time.Time) time.Time {
+	return now.Add(g.peerClocks().Correction(clock.BaseOf(now, now.Sub(g.started))))
+}
+
+// ClockSkew returns how far this node's clock is ahead of the other members' clocks.
+func (g *Gossip) ClockSkew() time.Duration {
+	now := time.Now()
+	return g.peerClocks().Skew(clock.BaseOf(now, now.Sub(g.started)))
+}
+
+func (g *Gossip) peerClocks() clock.Peers {
+	if p := g.clocks.Load(); p != nil {
+		return *p
+	}
+	return clock.Peers{}
+}
+
+// publishClocks collects the samples of the members that are up. The caller holds g.mu.
+func (g *Gossip) publishClocks() {
+	var samples []clock.Sample
+	for _, e := range g.entries {
+		if e.clock != (clock.Sample{}) && e.view().State.Up() {
+			samples = append(samples, e.clock)
+		}
+	}
+	peers := clock.NewPeers(samples)
+	g.clocks.Store(&peers)
+}

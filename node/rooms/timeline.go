@@ -1,0 +1,43 @@
+package rooms
+
+import (
+	"sync"
+	"time"
+
+	meshclock "rotunda/cascade/clock"
+)
+
+// timeline is the time by which one room's packets are stamped and recorded: the mesh's time of day, except that it never goes back.
+// The zero value is ready for use, and may be used concurrently.
+type timeline struct {
+	mu   sync.Mutex // guards core
+	core meshclock.Timeline
+}
+
+// lead returns how far the timeline is ahead of meshNow, which was read when the monotonic clock showed elapsed.
+func (t *timeline) lead(meshNow time.Time, elapsed time.Duration) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.core.Lead(meshNow, elapsed)
+}
+
+// roomTime converts a reading of time.Now to the room's timeline.
+func (r *server) roomTime(now time.Time) time.Time {
+	meshNow := r.cfg.Mesh.Correct(now)
+	return meshNow.Round(0).Add(r.timeline.lead(meshNow, now.Sub(beginning)))
+}
+
+// recordingStart is when a recording starts.
+type recordingStart struct {
+	logged time.Time // by the room's log
+	actual time.Time // on the room's timeline
+}
+
+// update places a start time from the log on the timeline, once for each value. The start is at most recordAfter in the future,
+// even if the clock was stepped back since it was logged.
+func (s *recordingStart) update(logged, meshNow, roomNow time.Time) time.Time {
+	if !s.logged.Equal(logged) {
+		s.logged, s.actual = logged, roomNow.Add(min(logged.Round(0).Sub(meshNow), recordAfter))
+	}
+	return s.actual
+}

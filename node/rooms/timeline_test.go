@@ -1,0 +1,28 @@
+package rooms
+
+import (
+	"testing"
+	"time"
+)
+
+// Recording starts two seconds after it was announced, wherever the clock has been stepped to.
+func TestRecordingStart(t *testing.T) {
+	noon := time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
+	const s = time.Second
+	for _, c := range []struct {
+		name                     string
+		logged, mesh, room, want time.Duration // after noon
+	}{
+		{"no step", 2 * s, 0, 0, 2 * s},
+		{"a standby joins later", 2 * s, 60 * s, 60 * s, 2 * s},
+		{"announced after a step back", -18 * s, -20 * s, 0, 2 * s},
+		{"a standby joins after a step back", 2 * s, -15 * s, -15 * s, -13 * s},
+	} {
+		var start recordingStart
+		for _, step := range []time.Duration{0, -time.Minute} { // a later step changes nothing
+			if got := start.update(noon.Add(c.logged), noon.Add(c.mesh+step), noon.Add(c.room)).Sub(noon); got != c.want {
+				t.Errorf("%s, step %v: starts at %v, want %v", c.name, step, got, c.want)
+			}
+		}
+	}
+}

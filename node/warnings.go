@@ -1,0 +1,40 @@
+package node
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+)
+
+// skewMax is the largest difference to the other nodes' clocks that is not reported.
+const skewMax = time.Second
+
+// healthz reports that the process is alive, and any problems of its machine.
+func (n *Node) healthz(w http.ResponseWriter, _ *http.Request) {
+	body := map[string]any{"ok": true}
+	if warnings := n.machineWarnings(); len(warnings) > 0 {
+		body["degraded"] = strings.Join(warnings, "; ")
+	}
+	answer(w, http.StatusOK, body)
+}
+
+// machineWarnings lists problems that the operator has to fix on the node's machine.
+func (n *Node) machineWarnings() (warnings []string) {
+	if w := skewWarning(n.mesh.ClockSkew()); w != "" {
+		warnings = append(warnings, w)
+	}
+	return warnings
+}
+
+// skewWarning describes a clock skew above skewMax, and returns "" for a smaller one.
+func skewWarning(skew time.Duration) string {
+	if skew.Abs() <= skewMax {
+		return ""
+	}
+	direction := "ahead of"
+	if skew < 0 {
+		direction = "behind"
+	}
+	return fmt.Sprintf("this node's clock is %v %s the other nodes: check time synchronization (NTP)", skew.Abs().Round(100*time.Millisecond), direction)
+}
