@@ -23,7 +23,8 @@ const (
 	spreadNodes = 6
 	// exploreRequests go to each new node. The first one pays for DNS, TCP and TLS, so only the second measures distance.
 	exploreRequests = 2
-	// hopeless is how far behind the best node a node may be and still be measured again.
+	// hopeless is how far behind the best node a node may be and still be measured in the last round. Before that, its one
+	// warm request may have met a busy moment.
 	hopeless = 80 * time.Millisecond
 	// freeLoad is the load, in percent, up to which a node has no penalty. Each further percent counts as one millisecond.
 	freeLoad = 50
@@ -256,7 +257,7 @@ func (s *Search) neighbours(n int) []*candidate {
 func (s *Search) leaders(n int) []*candidate {
 	ranked, picked := s.ranked(), []*candidate{s.all[0]}
 	for _, c := range ranked {
-		if c != s.all[0] && !c.busy && len(picked) <= n && c.cost()-ranked[0].cost() <= hopeless {
+		if c != s.all[0] && !c.busy && len(picked) <= n && (len(s.steps) > 0 || c.cost()-ranked[0].cost() <= hopeless) {
 			picked = append(picked, c)
 		}
 	}

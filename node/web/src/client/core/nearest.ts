@@ -152,7 +152,7 @@ export class Search {
       case "neighbours":
         return left.sort((a, b) => squaredDistance(a, ranked[0]!) - squaredDistance(b, ranked[0]!)).slice(0, n);
       case "leaders":
-        return [current, ...ranked.filter((c) => c !== current && !c.busy && cost(c) - cost(ranked[0]!) <= hopeless).slice(0, n)];
+        return [current, ...ranked.filter((c) => c !== current && !c.busy && (this.#steps.length > 0 || cost(c) - cost(ranked[0]!) <= hopeless)).slice(0, n)];
     }
   }
 

@@ -6,6 +6,8 @@ import type { Route } from "../core/route.ts";
 
 /** How often the finder checks whether a search is due, and whether the client is idle again. */
 const tickMs = 100;
+/** How long probes wait for a connection. One that takes longer may never come up at this node. */
+const busyMaxMs = 2_000;
 /** How often the round trip to the current node is measured between searches. */
 const measureMs = 45_000;
 
@@ -16,7 +18,7 @@ export interface FinderOptions {
   route: Route;
   /** Reports whether audio is wanted. Without it only the first search runs. */
   listening: () => boolean;
-  /** Reports whether a connection is being set up. Probes wait for it, so they never delay audio. */
+  /** Reports whether a connection is being set up. Probes wait for it, so that they do not delay audio. */
   busy: () => boolean;
   /** Moves the client to a nearer node, and reports whether that worked. If not, the client is where it was. */
   go: (base: string) => Promise<boolean>;
@@ -29,6 +31,7 @@ export class Finder {
   readonly #options: FinderOptions;
   readonly #policy = new Policy();
   #running: AbortController | undefined;
+  #busySince: number | undefined;
   #networkType = connection()?.type;
 
   constructor(options: FinderOptions) {
@@ -118,7 +121,8 @@ export class Finder {
   }
 
   async #idle(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted && this.#options.busy()) await sleep(tickMs);
+    while (!signal.aborted && this.#options.busy() && performance.now() - (this.#busySince ??= performance.now()) < busyMaxMs) await sleep(tickMs);
+    if (!this.#options.busy()) this.#busySince = undefined;
     signal.throwIfAborted();
   }
 

@@ -585,7 +585,7 @@ export class Session {
       room,
       route,
       listening: () => this.shown.value.joined,
-      busy: () => this.#guard.fleeing || this.shown.value.delayed || !["off", "up"].includes(this.#player.line.at),
+      busy: () => this.#guard.fleeing || !["off", "up"].includes(this.#player.line.at),
       go: (base) => this.#approach(base),
       listed: (edges) => this.#nodes.note(edges),
     });
