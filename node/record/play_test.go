@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/node/mix"
 	"rotunda/node/opus"
 	"rotunda/node/pcm"
 	"rotunda/node/record"
@@ -42,6 +43,17 @@ func piece(ssrc rotunda.SSRC, epoch rotunda.Epoch, packets []record.Packet) reco
 	return record.Source{Voice: record.Voice{SSRC: ssrc, Epoch: epoch}, Begun: packets[0].Origin, Read: func() ([]record.Packet, error) { return packets, nil }}
 }
 
+// play mixes and joins all spans, and returns the number of unreadable sources.
+func play(sources []record.Source, codecs mix.Codecs, out func(at time.Time, f *rotunda.Frame) error) (unread int, err error) {
+	splicer := record.Splicer{Out: func(at record.Ticks, f *rotunda.Frame) error { return out(at.Time(), f) }}
+	spans := record.NewSpans(sources, 0)
+	for span, ok := spans.Next(); ok && err == nil; span, ok = spans.Next() {
+		splicer.StartSpan()
+		err = span.Mix(codecs, splicer.Frame)
+	}
+	return spans.Unread, err
+}
+
 // heard plays pieces, and returns how loud a pitch is in each second, 1 for as loud as it was said.
 func heard(t *testing.T, hertz float64, sources ...record.Source) (loud []float64) {
 	t.Helper()
@@ -52,7 +64,7 @@ func heard(t *testing.T, hertz float64, sources ...record.Source) (loud []float6
 	var sound []float32
 	var first time.Time
 	buf := make([]float32, opus.SamplesMax)
-	played, err := record.Play(sources, opus.Codecs(), func(at time.Time, f *rotunda.Frame) error {
+	unread, err := play(sources, opus.Codecs(), func(at time.Time, f *rotunda.Frame) error {
 		if first.IsZero() {
 			first = at
 		}
@@ -64,8 +76,8 @@ func heard(t *testing.T, hertz float64, sources ...record.Source) (loud []float6
 		copy(sound[place:], buf[:n])
 		return err
 	})
-	if err != nil || played.Unread > 0 {
-		t.Fatalf("%d pieces are not read; %v", played.Unread, err)
+	if err != nil || unread > 0 {
+		t.Fatalf("%d pieces are not read; %v", unread, err)
 	}
 	for ; len(sound) >= pcm.Rate; sound = sound[pcm.Rate:] {
 		loud = append(loud, pcm.ToneAmplitude(sound[:pcm.Rate], hertz)/.3)
@@ -108,9 +120,9 @@ func TestPlayWithoutOne(t *testing.T) {
 	broken := piece(1, 1, tone(t, 440, 0, time.Second))
 	broken.Read = func() ([]record.Packet, error) { return nil, errors.New("damaged") }
 	frames := 0
-	played, err := record.Play([]record.Source{broken, piece(2, 1, tone(t, 700, 0, time.Second))}, opus.Codecs(), func(time.Time, *rotunda.Frame) error { frames++; return nil })
-	if played.Unread != 1 || err != nil || frames < 45 {
-		t.Errorf("%d frames, %d pieces not read, %v", frames, played.Unread, err)
+	unread, err := play([]record.Source{broken, piece(2, 1, tone(t, 700, 0, time.Second))}, opus.Codecs(), func(time.Time, *rotunda.Frame) error { frames++; return nil })
+	if unread != 1 || err != nil || frames < 45 {
+		t.Errorf("%d frames, %d pieces not read, %v", frames, unread, err)
 	}
 }
 
@@ -127,8 +139,8 @@ func BenchmarkHour(b *testing.B) {
 						sources = append(sources, piece(rotunda.SSRC(v+1), 1, later(voices[v], m)))
 					}
 				}
-				if played, err := record.Play(sources, opus.Codecs(), func(time.Time, *rotunda.Frame) error { return nil }); err != nil || played.Unread > 0 {
-					b.Fatal(played, err)
+				if unread, err := play(sources, opus.Codecs(), func(time.Time, *rotunda.Frame) error { return nil }); err != nil || unread > 0 {
+					b.Fatal(unread, err)
 				}
 			}
 		})
@@ -182,21 +194,15 @@ func TestThreeHoursInStep(t *testing.T) {
 			add(2, rotunda.Epoch(minute), other, time.Duration(minute)*time.Minute+10*time.Second, 1, uint32(minute))
 		}
 	}
-	var began time.Time
-	var first uint32
 	worst, frames := time.Duration(0), 0
-	played, err := record.Play(sources, opus.Codecs(), func(at time.Time, f *rotunda.Frame) error {
-		if began.IsZero() {
-			began, first = at, f.Timestamp
-		}
+	unread, err := play(sources, opus.Codecs(), func(at time.Time, f *rotunda.Frame) error {
 		if f.Sources.Len() > 0 {
 			frames++
-			in := time.Duration(f.Timestamp-first) * time.Second / rotunda.ClockRate
-			worst = max(worst, (in - at.Sub(began)).Abs())
+			worst = max(worst, at.Sub(time.UnixMicro(f.Origin)).Abs())
 		}
 		return nil
 	})
-	if err != nil || played.Unread > 0 || frames < minutes*300_000/180 || worst > most {
-		t.Errorf("%d frames, up to %v out of step, want %v at most; %d pieces not read, %v", frames, worst, most, played.Unread, err)
+	if err != nil || unread > 0 || frames < minutes*300_000/180 || worst > most {
+		t.Errorf("%d frames, up to %v out of step, want %v at most; %d pieces not read, %v", frames, worst, most, unread, err)
 	}
 }

@@ -1,13 +1,10 @@
 package record
 
 import (
-	"cmp"
 	"encoding/binary"
-	"errors"
 	"time"
 
 	"rotunda"
-	"rotunda/node/mix"
 )
 
 // Ticks is a place in a room's program: by the day, in ticks of 48 kHz since 1970.
@@ -31,56 +28,14 @@ func (t Ticks) Time() time.Time { return time.UnixMicro(t.Micros()) }
 func (t Ticks) Add(d time.Duration) Ticks { return t + Ticks(d*rotunda.ClockRate/time.Second) }
 
 const (
-	// StretchMin is from when on a stretch ends as soon as nobody talks, and StretchMax where it ends at the latest.
-	StretchMin, StretchMax = 20 * time.Second, 30 * time.Second
-	// warmUp is how much before a stretch is mixed, unheard: the mixer then knows who talks, and how much their packets wander.
-	warmUp = 2 * time.Second
-	// hushed is the level, in -dBov, from which nobody hears that another mixer goes on: between two words.
+	// StretchMax is the length of the longest span.
+	StretchMax = SpanCell + cutSearch
+	// hushed is the level, in -dBov, at which a change of mixer is inaudible, as between two words.
 	hushed = 50
 )
 
-// Stretch is a part of a room's program that was made by itself.
-type Stretch struct {
-	Played
-	Until Ticks // where the next one begins; 0: nothing was said any more
-	Crowd bool  // several talked at once: it took time to make
-}
-
-var errEnds = errors.New("the stretch is over")
-
 // Quiet reports whether the program may be cut before a frame.
 func Quiet(f *rotunda.Frame) bool { return f.Sources.Len() == 0 || f.Level >= hushed }
-
-// Mix makes the stretch of the program that begins at a place and ends before another, or with the last word; 0: where it is best cut.
-func Mix(from, until Ticks, sources []Source, codecs mix.Codecs, out func(at Ticks, f *rotunda.Frame) error) (s Stretch, err error) {
-	var zero, shift Ticks // where the mixer's timestamps begin, and the step to the stretch before
-	begun := false
-	s.Played, err = playFrom(from.Add(-warmUp).Time(), sources, codecs, func(now time.Time, f *rotunda.Frame) error {
-		if zero == 0 {
-			zero = TicksOf(now.UnixMicro()) - Ticks(f.Timestamp)
-		}
-		at := zero + Ticks(f.Timestamp)
-		if at < from-frameTicks/2 {
-			return nil
-		}
-		if !begun && at < from+frameTicks {
-			shift = from - at
-		}
-		begun = true
-		at += shift
-		if until != 0 && at >= until || until == 0 && (at >= from.Add(StretchMin) && Quiet(f) || at >= from.Add(StretchMax)) {
-			s.Until = cmp.Or(until, at)
-			return errEnds
-		}
-		s.Until = at + frameTicks
-		s.Crowd = s.Crowd || f.Sources.Len() > 1
-		return out(at, f)
-	})
-	if errors.Is(err, errEnds) {
-		err = nil
-	}
-	return s, err
-}
 
 // A stretch is kept as a piece of SSRC 0, which is nobody's. Its packets are the program's frames: the payload is the number of those who are heard, their SSRCs (4 each),
 // and the Opus packet; Origin is the frame's place. The last one has no payload and says where the next stretch begins: without it the stretch is not whole.
@@ -105,7 +60,7 @@ func UnpackStretch(from Ticks, packets []Packet, out func(at Ticks, f *rotunda.F
 		return 0, false, nil
 	}
 	for i, p := range packets {
-		if at := Ticks(p.Origin); at < from || at > from.Add(2*StretchMax) {
+		if at := Ticks(p.Origin); at < from.Add(-StretchMax) || at > from.Add(2*StretchMax) {
 			return 0, false, nil
 		}
 		if i < end && (len(p.Payload) == 0 || len(p.Payload) <= 1+4*int(p.Payload[0])) {

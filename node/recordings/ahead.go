@@ -10,20 +10,20 @@ import (
 )
 
 const (
-	// aheadEvery is how often it is looked whether there is something to mix.
-	aheadEvery = 5 * time.Second
-	// settled is how long after it was said all of it is on the disk.
+	// premixEvery is how often live rooms are checked for spans to mix.
+	premixEvery = 5 * time.Second
+	// settled is how long it takes at most until a packet is on the disk.
 	settled = 5 * time.Second
-	// breath is how long mixing pauses after each second of sound: live rooms come first.
-	breath = 20 * time.Millisecond
-	// anew is how much of a room its new home mixes that was said before: the old one has mixed what was earlier.
-	anew = time.Minute
+	// premixPause is the pause after each second of mixed audio, so that live rooms come first.
+	premixPause = 20 * time.Millisecond
+	// remixWindow is how far back a new home starts mixing. The previous home has mixed the earlier spans.
+	remixWindow = time.Minute
 )
 
-// mixAhead mixes what several say at once in rooms that are live, so that their recordings are ready when they end.
+// mixAhead premixes the spans of live rooms in which several people speak at once, so that recordings are ready when rooms end.
 func (s *Store) mixAhead(ctx context.Context) {
-	places := map[rotunda.RoomID]record.Ticks{} // up to where each room is mixed
-	tick := time.NewTicker(aheadEvery)
+	progress := map[rotunda.RoomID]record.Ticks{} // the first cell of each room that is not mixed yet
+	tick := time.NewTicker(premixEvery)
 	defer tick.Stop()
 	for {
 		select {
@@ -31,20 +31,24 @@ func (s *Store) mixAhead(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		taped := map[rotunda.RoomID]record.Ticks{}
+		next := map[rotunda.RoomID]record.Ticks{}
 		for _, t := range s.open() {
-			taped[t.id] = 0
-			if room, err := s.room(ctx, t.id); err == nil && room.Mixes {
-				taped[t.id] = s.mixRoom(ctx, time.Now(), t.id, room, places[t.id])
+			room, err := s.room(ctx, t.id)
+			if now, ok := t.now(time.Now()); ok && err == nil && room.Mixes {
+				next[t.id] = s.mixRoom(ctx, now, t.id, room, progress[t.id])
 			}
 		}
-		places = taped
+		progress = next
 	}
 }
 
-// mixRoom mixes what has been said in a room since a place, 0 where this node has just become its home, and returns up to where that is done.
+// mixRoom premixes the finished spans of a room and returns the first cell that is not done. from is the previous result, or 0 if this
+// node has just become the home. now is on the room's timeline.
 func (s *Store) mixRoom(ctx context.Context, now time.Time, id rotunda.RoomID, room Room, from record.Ticks) record.Ticks {
-	last := record.TicksOf(now.Add(-settled - record.StretchMax).UnixMicro())
+	last := record.TicksOf(now.Add(-settled - record.SpanReach).UnixMicro()).Cell()
+	if from == 0 {
+		from = record.TicksOf(now.Add(-remixWindow).UnixMicro()).Cell()
+	}
 	if from > last {
 		return from
 	}
@@ -53,81 +57,81 @@ func (s *Store) mixRoom(ctx context.Context, now time.Time, id rotunda.RoomID, r
 		return from
 	}
 	p := newProgram(own, room.Voices, s.cfg.Codecs)
-	if from == 0 && len(p.voices) > 0 { // a node that has just come to the room has not everybody's first words
-		from = record.TicksOf(max(p.voices[0].Begun+settled.Microseconds(), now.Add(-anew).UnixMicro()))
-	}
-	for from != 0 && from <= last && ctx.Err() == nil {
-		until := p.keptUntil(from)
-		if until == 0 {
-			stretch, frames, err := s.mixStretch(ctx, p, from)
-			if err == nil && stretch.Missing > 0 && len(room.Others) > 0 { // another node may have what was lost on the way here
-				if all, _, away := s.sources(ctx, id, room.Others, quickly); away == nil {
-					stretch, frames, err = s.mixStretch(ctx, newProgram(all, room.Voices, s.cfg.Codecs), from)
-				}
-			}
-			if err != nil || stretch.Until == 0 {
-				return from // nobody has spoken since
-			}
-			until = stretch.Until
-			if stretch.Crowd {
-				if err := s.keepMixed(ctx, id, p, from, frames); err != nil {
-					s.cfg.Logger.Warn("what was mixed of a recording is not kept: it will take longer to be ready", "room", id, "error", err)
-				}
-			}
+	spans := record.NewSpans(p.voices, from)
+	for span, ok := spans.Next(); ok && span.Cell <= last; span, ok = spans.Next() {
+		if len(span.Speakers()) < 2 {
+			continue
 		}
-		from = until
+		if !span.Complete() {
+			span = s.completeSpan(ctx, id, room, span)
+		}
+		if len(p.premixed[premixName(span)]) > 0 {
+			continue
+		}
+		frames, overlap, err := s.mixSpan(ctx, span)
+		if err != nil {
+			return span.Cell
+		}
+		if !overlap {
+			continue
+		}
+		if err := s.keepMixed(ctx, id, span, frames); err != nil {
+			s.cfg.Logger.Warn("cannot store a premixed span; the recording will take longer to be ready", "room", id, "error", err)
+		}
 	}
-	return from
+	return last.Add(record.SpanCell)
 }
 
-// keptUntil is where the stretch ends that is kept from a place on; 0: none is.
-func (p *program) keptUntil(from record.Ticks) record.Ticks {
-	kept, ok := p.mixed[p.stretch(from)]
-	if !ok {
-		return 0
+// completeSpan returns the span with the packets of the other nodes, which may have received what was lost on the way here.
+func (s *Store) completeSpan(ctx context.Context, id rotunda.RoomID, room Room, span record.Span) record.Span {
+	if len(room.Others) == 0 {
+		return span
 	}
-	packets, err := kept.Read()
-	until, whole, _ := record.UnpackStretch(from, packets, func(record.Ticks, *rotunda.Frame) error { return nil })
-	if err != nil || !whole {
-		return 0
+	all, _, err := s.sources(ctx, id, room.Others, quickly)
+	if err != nil {
+		return span
 	}
-	return until
+	if complete, ok := record.NewSpans(newProgram(all, room.Voices, s.cfg.Codecs).voices, span.Cell).Next(); ok && complete.Cell == span.Cell {
+		return complete
+	}
+	return span
 }
 
-// mixStretch mixes one, at leisure.
-func (s *Store) mixStretch(ctx context.Context, p *program, from record.Ticks) (record.Stretch, []*record.Packet, error) {
-	var frames []*record.Packet
-	rest := time.NewTimer(0)
-	defer rest.Stop()
-	stretch, err := p.mix(from, 0, func(at record.Ticks, f *rotunda.Frame) error {
+// mixSpan mixes a span at low priority, and reports whether several people spoke at once.
+func (s *Store) mixSpan(ctx context.Context, span record.Span) (frames []*record.Packet, overlap bool, err error) {
+	pause := time.NewTimer(0)
+	defer pause.Stop()
+	err = span.Mix(s.cfg.Codecs, func(at record.Ticks, f *rotunda.Frame) error {
+		overlap = overlap || f.Sources.Len() > 1
 		frames = append(frames, record.PackFrame(at, f))
 		if len(frames)%50 != 0 {
 			return nil
 		}
-		rest.Reset(breath)
+		pause.Reset(premixPause)
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-rest.C:
+		case <-pause.C:
 			return nil
 		}
 	})
-	return stretch, append(frames, record.PackEnd(stretch.Until)), err
+	return append(frames, record.PackEnd(span.Until)), overlap, err
 }
 
-// keepMixed keeps a stretch, unless somebody who is in it has taken their voice out meanwhile. All of them get a folder here: with it goes what was mixed.
-func (s *Store) keepMixed(ctx context.Context, id rotunda.RoomID, p *program, from record.Ticks, frames []*record.Packet) error {
+// keepMixed stores a mixed span, unless one of its speakers has withdrawn in the meantime. It creates a folder for each speaker,
+// because deleting that folder also deletes the premixes.
+func (s *Store) keepMixed(ctx context.Context, id rotunda.RoomID, span record.Span, frames []*record.Packet) error {
 	s.mixing.Lock()
 	defer s.mixing.Unlock()
 	room, err := s.room(ctx, id)
 	if err != nil {
 		return err
 	}
-	for _, v := range p.near(from) {
-		if !room.Voices[v.SSRC] {
+	for _, ssrc := range span.Speakers() {
+		if !room.Voices[ssrc] {
 			return nil
 		}
-		if _, err := s.makeKey(s.voiceDir(id, v.SSRC)); err != nil {
+		if _, err := s.makeKey(s.voiceDir(id, ssrc)); err != nil {
 			return err
 		}
 	}
@@ -135,10 +139,10 @@ func (s *Store) keepMixed(ctx context.Context, id rotunda.RoomID, p *program, fr
 	if err != nil {
 		return err
 	}
-	return s.seal(id, p.stretch(from), key, frames)
+	return s.seal(id, premixName(span), key, frames)
 }
 
-// seal writes a whole piece.
+// seal writes a complete segment.
 func (s *Store) seal(id rotunda.RoomID, p piece, key [record.KeySize]byte, packets []*record.Packet) error {
 	var salt [record.SaltSize]byte
 	rand.Read(salt[:])

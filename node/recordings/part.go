@@ -16,17 +16,15 @@ import (
 
 const (
 	indexSuffix = ".index"
-	// pauseMax is how long somebody may be silent within a turn, and turnMin how long a turn has to be: who says yes is not listed.
+	// pauseMax is the longest silence within a turn. Turns shorter than turnMin are not listed.
 	pauseMax, turnMin = 3 * time.Second, time.Second
-	// quietMin is how long nobody has to be heard for a pause to be listed.
+	// quietMin is the shortest silence that is listed as a pause.
 	quietMin = 2 * time.Second
-	// pieceMax is more than the time from a piece's first packet to its last.
-	pieceMax = 2 * time.Minute
 )
 
-// Index says what is in a file.
+// Index describes the contents of a file.
 type Index struct {
-	Began  time.Time     `json:"began"` // the time of day at its beginning
+	Began  time.Time     `json:"began"` // time of day at position 0
 	Length time.Duration `json:"length"`
 	Turns  []Turn        `json:"turns"`
 	Pauses []Pause       `json:"pauses"`
@@ -62,6 +60,8 @@ type part struct {
 	writer       *opus.Writer
 	last         map[rotunda.SSRC]int // the place of each one's latest turn
 	quiet        time.Duration        // since when nobody is heard
+	end          record.Ticks         // of the last frame
+	removed      record.Ticks         // sum of the skips
 	Index
 }
 
@@ -87,15 +87,27 @@ func (p *part) frame(out io.Writer, place record.Ticks, f *rotunda.Frame) (err e
 		if p.writer, err = opus.NewCutWriter(out, early); err != nil {
 			return err
 		}
-		p.Began = at.Add(early)
+		p.Began, p.end = at.Add(early), place
 	}
-	now := at.Sub(p.Began)
+	if place >= p.end.Add(record.BreakMin) {
+		p.skip(place - p.end)
+	}
+	p.end = max(p.end, place.Add(rotunda.FrameDuration))
+	place -= p.removed
+	now := place.Time().Sub(p.Began)
 	p.Length = now + rotunda.FrameDuration
 	p.hear(max(0, now), &f.Sources)
 	return but(opus.ErrCorrupt, p.writer.Write(uint32(place), f.Payload)) // the rest is heard
 }
 
-// hear takes who is heard in a frame.
+// skip removes the whole frames of a gap that follows the last frame.
+func (p *part) skip(gap record.Ticks) {
+	frames := gap / rotunda.FrameTicks
+	p.Skips = append(p.Skips, Skip{At: max(0, p.Length), Length: time.Duration(frames) * rotunda.FrameDuration})
+	p.removed += frames * rotunda.FrameTicks
+}
+
+// hear adds the speakers of a frame to the turns and pauses.
 func (p *part) hear(at time.Duration, sources *rotunda.Sources) {
 	if sources.Len() > 0 {
 		if at-p.quiet >= quietMin {

@@ -1,135 +1,87 @@
 package recordings
 
 import (
-	"cmp"
-	"crypto/sha256"
-	"encoding/binary"
-	"maps"
-	"slices"
-
 	"rotunda"
 	"rotunda/node/mix"
 	"rotunda/node/record"
 )
 
-// program is a room's program as it can be made of what was recorded: of voices, and of the stretches in which several talked at once, which the home has mixed while the
-// room was live. It is heard once, from a place on.
+// program is a room's recorded program. Its frames depend only on the set of packets in voices; premixed spans only save time.
+// It can be played once.
 type program struct {
-	codecs mix.Codecs
-	voices []record.Source         // of who agreed, the earliest first
-	mixed  map[piece]record.Source // by voice and beginning
-	starts []record.Ticks          // of the latter, the earliest first
-	lately map[reading][]record.Packet
+	codecs   mix.Codecs
+	voices   []record.Source           // segments of the speakers who consented
+	premixed map[piece][]record.Source // several nodes can have the same span
 }
 
-// reading is a piece that was read: of the voices the n-th that came, begun then.
-type reading struct {
-	n     int
-	begun int64
-}
-
-// newProgram sorts what the nodes have.
+// newProgram returns the program for the segments of all nodes.
 func newProgram(all []record.Source, agreed map[rotunda.SSRC]bool, codecs mix.Codecs) *program {
-	p := &program{codecs: codecs, mixed: map[piece]record.Source{}, lately: map[reading][]record.Packet{}}
-	for n, s := range all {
+	p := &program{codecs: codecs, premixed: map[piece][]record.Source{}}
+	for _, s := range all {
 		switch {
 		case s.SSRC == nobody:
-			p.mixed[piece{Voice: s.Voice, Begun: s.Begun}] = s
+			name := piece{Voice: s.Voice, Begun: s.Begun}
+			p.premixed[name] = append(p.premixed[name], s)
 		case agreed[s.SSRC]:
-			p.voices = append(p.voices, record.Source{Voice: s.Voice, Begun: s.Begun, Read: func() ([]record.Packet, error) { return p.read(reading{n, s.Begun}, s.Read) }})
+			p.voices = append(p.voices, s)
 		}
 	}
-	slices.SortFunc(p.voices, func(a, b record.Source) int { return cmp.Compare(a.Begun, b.Begun) })
-	for key := range p.mixed {
-		if from := record.TicksOf(key.Begun); p.stretch(from) == key {
-			p.starts = append(p.starts, from)
-		}
-	}
-	slices.Sort(p.starts)
 	return p
 }
 
-// read reads a piece, and keeps it for some minutes of the program: stretches overlap, and what is borrowed comes once.
-func (p *program) read(which reading, read func() ([]record.Packet, error)) ([]record.Packet, error) {
-	if packets, ok := p.lately[which]; ok {
-		return packets, nil
-	}
-	packets, err := read()
-	if err != nil {
-		return nil, err
-	}
-	maps.DeleteFunc(p.lately, func(r reading, _ []record.Packet) bool { return r.begun < which.begun-2*pieceMax.Microseconds() })
-	p.lately[which] = packets
-	return packets, nil
+// premixName returns the segment in which a mixed span is stored. The name contains the digest of the span's packets, so a premix
+// that lacks a packet, or contains a withdrawn one, is never used.
+func premixName(s record.Span) piece {
+	return piece{Voice: record.Voice{SSRC: nobody, Epoch: rotunda.Epoch(s.Digest())}, Begun: s.From.Micros()}
 }
 
-// near are the voices that may be heard in a stretch.
-func (p *program) near(from record.Ticks) []record.Source {
-	place := func(at record.Ticks) int {
-		n, _ := slices.BinarySearchFunc(p.voices, at.Micros(), func(s record.Source, at int64) int { return cmp.Compare(s.Begun, at) })
-		return n
+// play sends the frames of the file to out, starting at from; 0 is the beginning. Breaks and initial silence are left out. It returns
+// the number of unreadable segments and the first error of out.
+func (p *program) play(from record.Ticks, out record.Sink) (unread int, err error) {
+	short := record.Shortener{Out: out}
+	if unread, err = p.frames(from, 0, short.Frame); err != nil {
+		return unread, err
 	}
-	return p.voices[place(from.Add(-pieceMax)):place(from.Add(record.StretchMax))]
+	return unread, short.Flush()
 }
 
-// stretch is the piece in which the stretch from a place on is kept. It is named after those whose voices may be in it: one with a voice that was taken out is not found.
-func (p *program) stretch(from record.Ticks) piece {
-	voices := map[rotunda.SSRC]bool{}
-	for _, s := range p.near(from) {
-		voices[s.SSRC] = true
-	}
-	h := sha256.New()
-	for _, ssrc := range slices.Sorted(maps.Keys(voices)) {
-		_ = binary.Write(h, binary.BigEndian, uint32(ssrc)) // a hash takes everything
-	}
-	return piece{Voice: record.Voice{SSRC: nobody, Epoch: rotunda.Epoch(binary.BigEndian.Uint64(h.Sum(nil)) >> 1)}, Begun: from.Micros()}
-}
-
-// play gives the program from a place on to out; 0 is the beginning. It returns how many pieces cannot be read, and the first error of out.
-func (p *program) play(from record.Ticks, out func(at record.Ticks, f *rotunda.Frame) error) (unread int, err error) {
-	after := func(at record.Ticks, f *rotunda.Frame) error {
+// frames sends all frames to out, starting at from. A span without a premix is not mixed before mixFrom. That saves time, but makes the
+// bytes depend on the premixes; with a mixFrom of 0 they do not.
+func (p *program) frames(from, mixFrom record.Ticks, out record.Sink) (unread int, err error) {
+	splicer := record.Splicer{Out: func(at record.Ticks, f *rotunda.Frame) error {
 		if at < from {
 			return nil
 		}
 		return out(at, f)
-	}
-	next := from
-	if n, _ := slices.BinarySearch(p.starts, from+1); n > 0 && from < p.starts[n-1].Add(record.StretchMax) {
-		next = p.starts[n-1]
-	} else if len(p.voices) > 0 {
-		next = max(from, record.TicksOf(p.voices[0].Begun))
-	}
-	for next != never {
-		if kept, ok := p.mixed[p.stretch(next)]; ok {
-			packets, readErr := kept.Read()
-			until, whole, err := record.UnpackStretch(next, packets, after)
-			if err != nil {
-				return unread, err
-			}
-			if readErr == nil && whole {
-				next = until
-				continue
-			}
+	}}
+	spans := record.NewSpans(p.voices, max(0, from.Add(-record.SpanCell)))
+	for span, ok := spans.Next(); ok; span, ok = spans.Next() {
+		if span.Until <= from {
+			continue
 		}
-		until := never
-		if n, _ := slices.BinarySearch(p.starts, next+1); n < len(p.starts) {
-			until = p.starts[n]
+		splicer.StartSpan()
+		found, err := p.playPremix(span, splicer.Frame)
+		if !found {
+			span.From = max(span.From, mixFrom)
+			err = span.Mix(p.codecs, splicer.Frame)
 		}
-		s, err := p.mix(next, until, after)
-		unread += s.Unread
 		if err != nil {
-			return unread, err
+			return spans.Unread, err
 		}
-		next = until
 	}
-	return unread, nil
+	return spans.Unread, nil
 }
 
-// never is a place behind all that is said.
-const never = record.Ticks(1 << 52)
-
-// mix makes the part of the program between two places; until is 0 where it is best cut.
-func (p *program) mix(from, until record.Ticks, out func(at record.Ticks, f *rotunda.Frame) error) (record.Stretch, error) {
-	first, _ := slices.BinarySearchFunc(p.voices, from.Add(-pieceMax).Micros(), func(s record.Source, at int64) int { return cmp.Compare(s.Begun, at) })
-	return record.Mix(from, until, p.voices[first:], p.codecs, out)
+// playPremix sends the frames of a span to out if a node has an intact premix of it.
+func (p *program) playPremix(span record.Span, out record.Sink) (found bool, err error) {
+	for _, source := range p.premixed[premixName(span)] {
+		packets, err := source.Read()
+		if err != nil {
+			continue // the span can be mixed again
+		}
+		if _, intact, err := record.UnpackStretch(span.From, packets, out); intact {
+			return true, err
+		}
+	}
+	return false, nil
 }

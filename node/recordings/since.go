@@ -56,7 +56,7 @@ func (s *Store) since(ctx context.Context, id rotunda.RoomID, since time.Time) (
 	if !since.IsZero() {
 		from = record.TicksOf(since.UnixMicro())
 	}
-	if _, err := newProgram(sources, room.Voices, s.cfg.Codecs).play(from, e.frame); err != nil && !errors.Is(err, errOver) {
+	if _, err := newProgram(sources, room.Voices, s.cfg.Codecs).frames(from, from, e.frame); err != nil && !errors.Is(err, errOver) {
 		return Excerpt{}, err
 	}
 	if e.writer == nil {
