@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"sync/atomic"
+	"time"
 
 	"rotunda/node/identity"
 	"rotunda/node/media"
@@ -15,6 +17,8 @@ import (
 type sockets struct {
 	web, admin net.Listener
 	scraped    net.Listener // serves only metrics and health checks; nil unless admin.metrics_listen is set
+
+	lastRefusal atomic.Pointer[time.Time] // when a connection was last refused for lack of descriptors; nil: never
 }
 
 func (n *Node) openSockets(id *identity.Node) (err error) {
@@ -32,6 +36,9 @@ func (n *Node) openSockets(id *identity.Node) (err error) {
 	socket, streams, err := listenMedia(n.cfg.Media.Listen, n.cfg.SharesPort())
 	if err != nil {
 		return fmt.Errorf("media.listen: %w", err)
+	}
+	if streams != nil {
+		streams = n.reserveDescriptors(streams, false, nil)
 	}
 	n.place = place{host: n.cfg.Host, bound: socket.LocalAddr().(*net.UDPAddr).AddrPort()}
 	n.place.shared, n.place.web = n.cfg.SharesPort(), n.web.Addr().(*net.TCPAddr).AddrPort().Addr().Unmap()

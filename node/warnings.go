@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 )
@@ -20,11 +21,9 @@ func (n *Node) healthz(w http.ResponseWriter, _ *http.Request) {
 }
 
 // machineWarnings lists problems that the operator has to fix on the node's machine.
-func (n *Node) machineWarnings() (warnings []string) {
-	if w := skewWarning(n.mesh.ClockSkew()); w != "" {
-		warnings = append(warnings, w)
-	}
-	return warnings
+func (n *Node) machineWarnings() []string {
+	warnings := []string{skewWarning(n.mesh.ClockSkew()), n.descriptorWarning()}
+	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" })
 }
 
 // skewWarning describes a clock skew above skewMax, and returns "" for a smaller one.

@@ -26,14 +26,14 @@ type webPort struct {
 func (n *Node) newWebPort() webPort {
 	secure := n.webTLS()
 	if secure == nil && !n.cfg.SharesPort() {
-		return webPort{listener: n.web}
+		return webPort{listener: n.reserveDescriptors(n.web, true, nil)}
 	}
 	p := webPort{relay: turn.New(n.media)}
 	if host, port := publicTLS(n.cfg); port != 0 {
 		p.relays = whip.Relays{URLs: []string{"turns:" + net.JoinHostPort(host, strconv.Itoa(int(port))) + "?transport=tcp"}, Secret: p.relay.Secret()}
 		secure.GetCertificate = withDefaultName(secure.GetCertificate, host)
 	}
-	p.mux = portmux.New(portmux.Config{Listener: n.web.(*net.TCPListener), TLS: secure, ICE: n.media.ServeTCP, TURN: p.relay.Serve})
+	p.mux = portmux.New(portmux.Config{Listener: n.reserveDescriptors(n.web, true, secure), TLS: secure, ICE: n.media.ServeTCP, TURN: p.relay.Serve})
 	p.listener = p.mux
 	return p
 }

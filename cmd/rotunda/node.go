@@ -100,7 +100,7 @@ func (t *terminal) good(ctx context.Context, cfg config.Config) {
 	for _, doubt := range cfg.Doubts() {
 		fmt.Fprintf(t.err, "but %s\n", doubt)
 	}
-	for _, err := range []error{node.CheckMedia(ctx, cfg), node.CheckSignIn(ctx, cfg), node.CheckPage(cfg), node.CheckLog(ctx, cfg, slog.New(slog.DiscardHandler))} {
+	for _, err := range []error{node.CheckMedia(ctx, cfg), node.CheckSignIn(ctx, cfg), node.CheckPage(cfg), node.CheckDescriptors(cfg), node.CheckLog(ctx, cfg, slog.New(slog.DiscardHandler))} {
 		if err != nil {
 			fmt.Fprintf(t.err, "but %v\n", err)
 		}

@@ -36,10 +36,16 @@ const (
 	alpnTURN = "stun.turn"
 )
 
+// Listener accepts TCP connections, like a *net.TCPListener.
+type Listener interface {
+	net.Listener
+	AcceptTCP() (*net.TCPConn, error)
+}
+
 // Config configures a Mux. Only TLS is optional.
 type Config struct {
 	// Listener is the shared port. The Mux owns it.
-	Listener *net.TCPListener
+	Listener Listener
 	// TLS configures HTTPS and TURN. If it is nil, the port serves plain HTTP and ICE-TCP.
 	TLS *tls.Config
 	// ICE and TURN take ownership of a connection. They must not block.
