@@ -20,6 +20,8 @@ const (
 	awayFor = probeEvery + commandMax
 	// otherMax is how long another node's fact is kept, in a room that this node has no part in, after it was heard last.
 	otherMax = 10 * time.Minute
+	// unknownRetry is how often a room is looked up again that has offline decisions and is not in the log.
+	unknownRetry = 5 * time.Second
 )
 
 var errFull = fmt.Errorf("%d decisions wait for the log: %w", factsOwnMax, ErrUnavailable)
@@ -226,12 +228,12 @@ func (o *overlays) compare(ctx context.Context, late bool) (here, more bool) {
 }
 
 // settle appends the room's facts to its log; when it returns without an error none of those known when it was called is
-// open any more.
+// open any more, unless the log does not have the room.
 func (o *overlays) settle(ctx context.Context, id rotunda.RoomID) error {
 	f, err := o.c.acquire(ctx, id)
 	if err != nil {
-		if errors.Is(err, ErrUnknownRoom) {
-			o.drop(id, o.of(id), 0)
+		if errors.Is(err, ErrUnknownRoom) { // the log may be empty and about to be restored
+			o.postpone(id)
 			return nil
 		}
 		return err
@@ -267,6 +269,20 @@ func (o *overlays) settle(ctx context.Context, id rotunda.RoomID) error {
 		}
 	}
 	return errContended
+}
+
+// postpone keeps the offline decisions of a room that the log does not have, and delays the next attempt to append them.
+func (o *overlays) postpone(id rotunda.RoomID) {
+	o.mu.Lock()
+	r := o.rooms[id]
+	first := r != nil && r.retryAt.IsZero()
+	if r != nil {
+		r.retryAt = time.Now().Add(unknownRetry)
+	}
+	o.mu.Unlock()
+	if first {
+		o.c.cfg.Logger.Warn("offline decisions are kept for a room that the log does not have", "room", id)
+	}
 }
 
 // settling is what has to be appended for all of the facts to be in the log of s. A fact that changes nothing by now, because

@@ -30,11 +30,12 @@ type overlays struct {
 
 // overlay is what lies over one room's log.
 type overlay struct {
-	users   int     // lenses
-	facts   []*held // replaced or longer, never changed in place
-	gone    []*held // settled, a while ago at most: they lie over states of before still; as facts
-	version uint64  // grows with every change of facts
-	changed bell    // rung and replaced with every change
+	users   int       // lenses
+	facts   []*held   // replaced or longer, never changed in place
+	gone    []*held   // settled, a while ago at most: they lie over states of before still; as facts
+	version uint64    // grows with every change of facts
+	changed bell      // rung and replaced with every change
+	retryAt time.Time // when to look for the room in the log again; zero unless it was missing
 
 	// the latest answer of over
 	base *room.State
@@ -321,6 +322,7 @@ func (o *overlays) review(now time.Time, here, late bool) []rotunda.RoomID {
 					own, open = own || h.own, open || h.Logged == 0
 				}
 			}
+			open = open && !now.Before(r.retryAt)
 		}
 		o.mu.Unlock()
 		if len(gone) > 0 {

@@ -1,10 +1,12 @@
 package people
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"slices"
@@ -16,7 +18,7 @@ import (
 
 // Bounds of a gallery.
 const (
-	// galleryMax is how many bytes of pictures a node keeps; those not asked for longest go first.
+	// galleryMax is how many bytes of pictures a node keeps; the least recently used go first. Current uploads to this node stay.
 	galleryMax = 256 << 20
 	// fetchMax is how long another node may take to hand a picture over, and peersMax how many are asked.
 	fetchMax = 2 * time.Second
@@ -114,8 +116,8 @@ func (g *Gallery) scan() error {
 		info, err := f.Info()
 		if err == nil && Hash(f.Name()).Valid() && info.Mode().IsRegular() {
 			infos = append(infos, info)
-		} else if err == nil { // left behind by a node that was killed while it wrote
-			err = g.root.RemoveAll(f.Name())
+		} else if err == nil && !info.IsDir() { // left by an interrupted write; a directory such as lost+found is not ours
+			err = g.root.Remove(f.Name())
 		}
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
@@ -147,7 +149,7 @@ func (g *Gallery) Add(ctx context.Context, upload []byte) (Hash, error) {
 	return h, g.keep(h, picture)
 }
 
-// Here is the picture if this node has it. The error wraps ErrUnknown where it has not.
+// Here is the picture if this node has it. The error wraps ErrUnknown where it has not, and ErrUnavailable if it cannot be read now.
 func (g *Gallery) Here(h Hash) ([]byte, error) {
 	g.mu.Lock()
 	k := g.kept[h]
@@ -162,6 +164,9 @@ func (g *Gallery) Here(h Hash) ([]byte, error) {
 	picture, err := g.root.ReadFile(string(h))
 	if err == nil && HashOf(picture) == h {
 		return picture, nil
+	}
+	if err != nil && !errors.Is(err, os.ErrNotExist) { // the file may be intact, and the only copy
+		return nil, fmt.Errorf("picture: %w: %v", ErrUnavailable, err)
 	}
 	g.drop(h) // gone or damaged: another node's is as good
 	return nil, fmt.Errorf("picture: %w", ErrUnknown)
@@ -297,36 +302,32 @@ func (g *Gallery) keep(h Hash, picture []byte) error {
 		g.bytes += int64(len(picture))
 	}
 	delete(g.missing, h)
-	var old []Hash
-	for left := g.bytes; left > g.bytesMax && len(old) < len(g.kept)-1; {
-		oldest := g.oldest(old)
-		left -= g.kept[oldest].size
-		old = append(old, oldest)
+	excess := g.bytes - g.bytesMax
+	var candidates []Hash
+	if excess > 0 {
+		candidates = slices.SortedFunc(maps.Keys(g.kept), func(a, b Hash) int { return cmp.Compare(g.kept[a].used, g.kept[b].used) })
 	}
 	g.mu.Unlock()
-	for _, h := range old {
-		g.drop(h)
+	for _, old := range candidates {
+		if excess <= 0 {
+			break
+		}
+		if origin, shown := g.cfg.Shown(old); old != h && (!shown || origin != g.cfg.Self) { // an upload to this node may have no other copy
+			excess -= g.drop(old)
+		}
 	}
 	return nil
 }
 
-// oldest is the picture not used for longest, besides some. g.mu is held.
-func (g *Gallery) oldest(besides []Hash) (oldest Hash) {
-	for h, k := range g.kept {
-		if (oldest == "" || k.used < g.kept[oldest].used) && !slices.Contains(besides, h) {
-			oldest = h
-		}
-	}
-	return oldest
-}
-
-// drop takes a picture out of the folder.
-func (g *Gallery) drop(h Hash) {
+// drop deletes a picture and returns its size.
+func (g *Gallery) drop(h Hash) (size int64) {
 	g.mu.Lock()
 	if k := g.kept[h]; k != nil {
-		g.bytes -= k.size
+		size = k.size
+		g.bytes -= size
 		delete(g.kept, h)
 	}
 	g.mu.Unlock()
 	_ = g.root.Remove(string(h)) // what stays is found at the next start
+	return size
 }

@@ -124,7 +124,7 @@ func TestGalleryIsBounded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		all, s[h] = append(all, h), "here"
+		all, s[h] = append(all, h), "there"
 		if i == 4 {
 			size = g.bytes
 			g.bytesMax = size

@@ -1,0 +1,84 @@
+package people
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+// Whatever is cached, and however often the node restarts with an empty log, a current upload to this node is never deleted.
+func TestUploadsAreKept(t *testing.T) {
+	parent := t.TempDir()
+	rapid.Check(t, func(t *rapid.T) {
+		folder, err := os.MkdirTemp(parent, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		log, known := shown{}, shown{}
+		var g *Gallery
+		open := func() {
+			if g, err = OpenGallery(GalleryConfig{Folder: folder, Self: "here", Shown: known.Shown}); err != nil {
+				t.Fatal(err)
+			}
+			g.bytesMax = 3
+		}
+		known = log
+		open()
+		for i, step := range rapid.SliceOfN(rapid.SampledFrom([]string{"here", "there", "restart"}), 1, 12).Draw(t, "steps") {
+			if step == "restart" {
+				for _, known = range []shown{{}, log} { // before and after the log is restored
+					g.Close()
+					open()
+					for h := range log {
+						g.Get(t.Context(), h)
+					}
+				}
+				continue
+			}
+			picture := []byte{byte(i)}
+			if log[HashOf(picture)] = "there"; step == "here" {
+				log[HashOf(picture)] = "here"
+			}
+			if err := g.keep(HashOf(picture), picture); err != nil {
+				t.Fatal(err)
+			}
+		}
+		defer g.Close()
+		for h, origin := range log {
+			if _, err := g.Here(h); origin == "here" && err != nil {
+				t.Fatalf("an upload is lost: %v", err)
+			}
+		}
+	})
+}
+
+func TestUnreadableAndForeignFilesAreKept(t *testing.T) {
+	folder := t.TempDir()
+	foreign := filepath.Join(folder, "lost+found")
+	if err := os.Mkdir(foreign, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	g, picture := openGallery(t, folder, shown{}), []byte("picture")
+	if _, err := os.Stat(foreign); err != nil {
+		t.Errorf("a foreign entry was deleted: %v", err)
+	}
+	if err := g.keep(HashOf(picture), picture); err != nil {
+		t.Fatal(err)
+	}
+	root := g.root
+	closed, err := os.OpenRoot(folder)
+	if err = errors.Join(err, closed.Close()); err != nil {
+		t.Fatal(err)
+	}
+	g.root = closed // every read fails, as without file descriptors
+	if _, err := g.Here(HashOf(picture)); !errors.Is(err, ErrUnavailable) {
+		t.Errorf("while reads fail: %v, want ErrUnavailable", err)
+	}
+	g.root = root
+	if _, err := g.Here(HashOf(picture)); err != nil {
+		t.Errorf("afterwards: %v", err)
+	}
+}
