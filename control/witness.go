@@ -42,9 +42,10 @@ const (
 //	<seq> <hash, 64 hex digits> <room>
 //	sha256 <64 hex digits>
 type witness struct {
-	disk   *disk.Disk
-	path   string
-	logger *slog.Logger
+	disk    *disk.Disk
+	path    string
+	logger  *slog.Logger
+	loading sync.Once
 
 	mu    sync.Mutex // guards the rest
 	log   string     // the log's id; empty: not known yet
@@ -127,8 +128,19 @@ func (w *witness) sorted() []witnessLine {
 	return lines
 }
 
-// load reads the file. One that is damaged vouches for nothing: it is set aside, loudly.
-func (w *witness) load() {
+// LogReplaced reports whether this node has used another log than the one with the given id, since it started or just before.
+func (c *Control) LogReplaced(log string) bool {
+	w := c.witness
+	w.load()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.logs > 0 || w.log != "" && w.log != log
+}
+
+// load reads the file once. A damaged file is renamed and reported.
+func (w *witness) load() { w.loading.Do(w.read) }
+
+func (w *witness) read() {
 	if w.path == "" {
 		return
 	}

@@ -77,6 +77,8 @@ type Hooks struct {
 	cfg   Config
 	store *store
 	began time.Time
+	// emptyAt maps each lane that waited for a restore to the last revision at which the log had no rooms.
+	emptyAt sync.Map
 
 	mu      sync.Mutex // guards the rest
 	named   map[string]*target
@@ -336,6 +338,9 @@ func (h *Hooks) takeLane(ctx context.Context, id delivery.LaneID) error {
 	if err != nil {
 		return err
 	}
+	if revision, err = h.firstRevision(ctx, id, log, revision); err != nil {
+		return err
+	}
 	return h.store.write(ctx, func(s *delivery.State, now time.Time) (f delivery.Fact, err error) {
 		lane, known := s.Lanes[id]
 		if known && !lane.MayTake(now, h.cfg.Node, h.up) {
@@ -351,6 +356,27 @@ func (h *Hooks) takeLane(ctx context.Context, id delivery.LaneID) error {
 		}
 		return delivery.Fact{Type: delivery.FactTaken, Lane: id, Is: &is}, nil
 	})
+}
+
+var errAwaitsRestore = errors.New("the log is empty and may be restored")
+
+// firstRevision returns the revision after which a new lane starts. It fails while a replaced log is still empty, because a backup
+// cannot be restored once the webhook stream has entries. Rooms that are created instead lose no events by the wait.
+func (h *Hooks) firstRevision(ctx context.Context, id delivery.LaneID, log string, revision uint64) (uint64, error) {
+	if h.store.copy.At().Seq == 0 && h.cfg.Rooms.LogReplaced(log) {
+		rooms, err := h.cfg.Rooms.RoomsNow(ctx)
+		if err != nil {
+			return 0, err
+		}
+		if len(rooms) == 0 {
+			h.emptyAt.Store(id, revision)
+			return 0, errAwaitsRestore
+		}
+	}
+	if empty, waited := h.emptyAt.Load(id); waited {
+		return empty.(uint64), nil
+	}
+	return revision, nil
 }
 
 // errEnough ends a look at the log's order.

@@ -36,9 +36,10 @@ var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 
 // mesh is nodes that share a log.
 type mesh struct {
-	t    testing.TB
-	log  *eventlog.Memory
-	seen func(eventlog.Log) eventlog.Log // how the next node sees it; nil: as it is
+	t       testing.TB
+	log     *eventlog.Memory
+	witness string                          // file of the next node's checkpoints; empty: none
+	seen    func(eventlog.Log) eventlog.Log // how the next node sees it; nil: as it is
 
 	mu sync.Mutex
 	up map[rotunda.NodeID]bool
@@ -74,7 +75,7 @@ func (m *mesh) start(id rotunda.NodeID, targets ...webhook.Target) *node {
 	if m.seen != nil {
 		log = m.seen(log)
 	}
-	c := control.New(control.Config{Log: people.Rooms(log), Node: id, Wanted: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool { return hooks.Wanted(ctx, id, upTo) }})
+	c := control.New(control.Config{Log: people.Rooms(log), Node: id, Witness: m.witness, Wanted: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool { return hooks.Wanted(ctx, id, upTo) }})
 	hooks = webhook.New(webhook.Config{Log: log, Rooms: c, Node: id, Members: m.members, Encode: api.Message})
 	hooks.SetTargets(targets)
 	m.mu.Lock()

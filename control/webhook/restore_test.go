@@ -1,0 +1,32 @@
+package webhook_test
+
+import (
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda/control/eventlog"
+	"rotunda/control/webhook"
+)
+
+// A node writes nothing into a replaced log that is still empty, so that a backup can be restored.
+func TestEmptyLogStaysEmpty(t *testing.T) {
+	r, witness := receive(t, nil), filepath.Join(t.TempDir(), "witness")
+	synctest.Test(t, func(t *testing.T) {
+		m := newMesh(t)
+		m.witness = witness
+		for _, c := range []struct {
+			log     string
+			written bool
+		}{{"first", true}, {"second", false}} {
+			m.log = &eventlog.Memory{ID: c.log}
+			n := m.start("n1", r.target())
+			time.Sleep(time.Minute) // in a bubble
+			n.stop()
+			if head, err := m.log.Head(t.Context(), webhook.Chain); err != nil || head.Seq > 0 != c.written {
+				t.Errorf("the %s log has %d webhook entries (%v)", c.log, head.Seq, err)
+			}
+		}
+	})
+}
