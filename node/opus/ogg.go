@@ -149,13 +149,17 @@ const FillMax = 60 * 60 * 48000
 // RunUp is how much of a stream a decoder needs before what it plays is as it was meant, where it does not begin at the beginning (RFC 7845 §4.6).
 const RunUp = 80 * time.Millisecond
 
-// NewWriter writes the headers of a file to w.
-func NewWriter(w io.Writer) (*Writer, error) { return NewCutWriter(w, 0) }
+// NewWriter writes the headers of a file to w. The stream has a random serial number, so that files can be concatenated.
+func NewWriter(w io.Writer) (*Writer, error) { return newWriter(w, rand.Uint32(), 0) }
 
-// NewCutWriter writes the headers of a file whose first packets are not heard, for that long.
-func NewCutWriter(w io.Writer, unheard time.Duration) (*Writer, error) {
+// NewCutWriter writes the headers of a file whose first preSkip is decoded and not played. The same packets always give the same bytes.
+func NewCutWriter(w io.Writer, preSkip time.Duration) (*Writer, error) {
+	return newWriter(w, 1, preSkip)
+}
+
+func newWriter(w io.Writer, serial uint32, preSkip time.Duration) (*Writer, error) {
 	out := &Writer{out: w}
-	out.buf, out.page = appendHeaders(nil, rand.Uint32(), 0, Lookahead+int(unheard*48/time.Millisecond))
+	out.buf, out.page = appendHeaders(nil, serial, 0, Lookahead+int(preSkip*48/time.Millisecond))
 	if _, err := w.Write(out.buf); err != nil {
 		return nil, fmt.Errorf("ogg: %w", err)
 	}

@@ -1,7 +1,9 @@
 package recordings
 
 import (
+	"bytes"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"slices"
@@ -36,6 +38,15 @@ func (m *mesh) frames(id rotunda.NodeID, premixes bool, others ...rotunda.NodeID
 	return frames
 }
 
+func (m *mesh) fileBytes(id rotunda.NodeID) []byte {
+	m.Helper()
+	f, err := m.stores[id].File(m.Context(), room)
+	must(m.T, err)
+	b, err := io.ReadAll(f)
+	must(m.T, errors.Join(err, f.Close()))
+	return b
+}
+
 // During a partition, two homes premix the same spans from different packets. The file has the packets of both, and its frames
 // depend neither on the node nor on the premixes.
 func TestPartitionedHomes(t *testing.T) {
@@ -51,6 +62,10 @@ func TestPartitionedHomes(t *testing.T) {
 	}
 	m.wants("a", 450, 0, 5)
 	m.wants("a", 700, 0, 5)
+
+	if !bytes.Equal(m.fileBytes("a"), m.fileBytes("b")) {
+		t.Error("the nodes serve different bytes")
+	}
 
 	want := m.frames("a", false, "b")
 	m.drones("a", 2, 700, 2, 5) // a has all packets now
