@@ -26,6 +26,9 @@ func (c *Control) create(ctx context.Context, a room.Actor, cmd room.Create) (*r
 		if once != "" {
 			id = once[:12] // so that the same room is found again
 		}
+		if v := cmd.Admission.Visibility; v != nil && *v == room.Private {
+			id = string(rotunda.PrivateID(id))
+		}
 		s := room.New(rotunda.RoomID(id))
 		if len(cmd.Fence) > 0 {
 			s.ID = rotunda.FencedID(id)

@@ -182,10 +182,10 @@ func (l *locks) known(id rotunda.RoomID, envelope []byte) (*fence.Lock, error) {
 	return nil, errOtherLock(id)
 }
 
-// unseal returns the content of what the log, or another node, has of a room: as it is where the room has no fence.
+// unseal returns the content of what the log, or another node, has of a room. It undoes the sealing of a fenced room and the prefix of a private one.
 func (c *Control) unseal(id rotunda.RoomID, k fence.Kind, place uint64, data []byte) ([]byte, error) {
 	if !id.Fenced() {
-		return data, nil
+		return unwrapPrivate(id, data)
 	}
 	l, err := c.lock(id, data)
 	if err != nil {
@@ -195,11 +195,12 @@ func (c *Control) unseal(id rotunda.RoomID, k fence.Kind, place uint64, data []b
 	if err != nil {
 		return nil, fmt.Errorf("room %s at %d: %w: %w", id, place, err, eventlog.ErrBroken)
 	}
-	return content, nil
+	return unwrapPrivate(id, content)
 }
 
 // seal is the reverse of unseal. The room's lock must be known: whoever has its state has it.
 func (c *Control) seal(id rotunda.RoomID, k fence.Kind, place uint64, content []byte) ([]byte, error) {
+	content = wrapPrivate(id, content)
 	if !id.Fenced() {
 		return content, nil
 	}

@@ -301,6 +301,7 @@ func (n *Node) serve(ctx context.Context) error {
 	door, err := api.New(api.Config{
 		Control: decisions, People: store, Pictures: pictures, Presence: here, Replay: here, Recordings: kept, Webhooks: hooks, Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lost, Self: n.self(),
 		Keyring: n.keys.Load().keyring, Signer: n.keys.Load().signer, Guests: n.cfg.Tokens.Guests, Creator: api.Creator(n.cfg.Tokens.CreateRooms),
+		Visibility: room.Visibility(n.cfg.Rooms.Visibility), PrivateRooms: func() bool { return n.logs.allPrivate(n.cfg.ID, n.mesh.Members()) },
 		SignIn: accounts, Stopping: stopping.Done(), Metrics: n.metrics, Logger: n.logger, Address: api.Behind(n.cfg.HTTP.Proxies()),
 	})
 	if err != nil {

@@ -43,6 +43,8 @@ type logWord struct {
 	Rooms int    `json:"rooms"`
 	At    int64  `json:"at"`    // ms since 1970; an older word does not take the place of a newer one
 	Began int64  `json:"began"` // when the node's process began to tell, in the same way
+
+	Private bool `json:"private,omitempty"` // the node supports private rooms
 }
 
 // logWords are the newest words of all nodes, this one's own among them.
@@ -77,6 +79,13 @@ func (l *logWords) all(members []rotunda.Member) bool {
 		}
 	}
 	return true
+}
+
+// allPrivate reports whether every other node that is up supports private rooms.
+func (l *logWords) allPrivate(self rotunda.NodeID, members []rotunda.Member) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID != self && m.State.Up() && !l.said[m.ID].Private })
 }
 
 // split says who has another log than this node.
@@ -266,7 +275,7 @@ func (n *Node) keepOneLog(ctx context.Context) error {
 // ownLog is what there is to say of this node's log: what was told last, where that is the same and not due again.
 func (n *Node) ownLog(told logWord, due bool, now time.Time) logWord {
 	log, control, begins := n.log.Load(), n.control.Load(), n.begins.Load()
-	w := logWord{Keeps: begins != nil, At: now.UnixMilli(), Began: told.Began}
+	w := logWord{Private: true, Keeps: begins != nil, At: now.UnixMilli(), Began: told.Began}
 	if log != nil && control != nil && log.ID() != "" {
 		w.Log, w.Write = log.ID(), n.cfg.LogSection()
 	} else if w.Keeps {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"rotunda/control/api"
 	"rotunda/control/eventlog"
@@ -63,13 +64,17 @@ func openSignIn(cfg config.OIDC, logger *slog.Logger) (*oidc.Provider, error) {
 
 // endRefused ends what those have open whose token is believed no more, as soon as the log says so.
 func (n *Node) endRefused(ctx context.Context, store *people.Store, door *api.API) error {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
+		case <-tick.C:
+			door.EndUnadmitted(ctx)
 		case <-store.Changed():
+			door.EndRefused()
+			n.rooms.Load().EndRefused()
 		}
-		door.EndRefused()
-		n.rooms.Load().EndRefused()
 	}
 }

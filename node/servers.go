@@ -60,15 +60,17 @@ func (n *Node) serveWeb(ctx context.Context, door *api.API, feeds http.Handler) 
 	})
 	mux := http.NewServeMux()
 	cards := card.New(card.Config{URL: strings.TrimSuffix(n.cfg.HTTP.URL, "/"), Look: n.cardOf, Logger: n.logger})
-	frames := frame.Server{Config: frame.Config{URL: strings.TrimSuffix(n.cfg.HTTP.URL, "/"), Pages: n.cfg.HTTP.Embed, Look: n.cardOf}}
+	frames := frame.Server{Config: frame.Config{URL: strings.TrimSuffix(n.cfg.HTTP.URL, "/"), Pages: n.cfg.HTTP.Embed, Look: n.cardOf, Admitted: n.admittedCardOf}}
 	mux.Handle("/", web.Handler(func(id rotunda.RoomID) string { return cards.Tags(id) + frames.Discovery(id) }))
-	mux.HandleFunc("GET /embed/{room}", frames.Player)
+	mux.Handle("GET /embed/{room}", door.Admit(http.HandlerFunc(frames.Player)))
 	mux.HandleFunc("GET /oembed", frames.Describe)
 	mux.Handle("GET /card.png", cards)
 	mux.Handle("GET /r/{room}/card.png", cards)
 	mux.HandleFunc("GET /cover.png", cards.Cover)
 	mux.Handle("GET /feeds/{file}", feeds)
 	mux.Handle("/v1/", door.Handler())
+	mux.Handle("/v1/edges", door.Admit(door.Handler()))
+	mux.Handle("/v1/edges/regions", door.Admit(door.Handler()))
 	mux.Handle("/v1/rooms/{room}", door.Within(door.Handler()))
 	mux.Handle("/v1/rooms/{room}/", door.Within(door.Handler()))
 	mux.Handle("GET /v1/rooms/{room}/events", door.Within(followed(door.Handler())))
@@ -108,8 +110,16 @@ func openRelays(cfg config.TURN) (whip.Relays, error) {
 	return r, nil
 }
 
-// cardOf is what a room shows of itself where its link is pasted: what the lobby says of it, and nothing of one that is kept in regions.
+// cardOf returns a room's link preview. Private rooms and rooms that are restricted to regions have none.
 func (n *Node) cardOf(id rotunda.RoomID) (card.Card, bool) {
+	if id.Private() {
+		return card.Card{}, false
+	}
+	return n.admittedCardOf(id)
+}
+
+// admittedCardOf is cardOf for a request that a private room has admitted.
+func (n *Node) admittedCardOf(id rotunda.RoomID) (card.Card, bool) {
 	s, ok := n.control.Load().Room(id)
 	if !ok || id.Fenced() || s.State != room.Scheduled && s.State != room.Live && s.State != room.Ended { // a summary that cannot be read has none
 		return card.Card{}, false

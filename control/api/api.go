@@ -32,6 +32,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/oidc"
 	"rotunda/control/people"
+	"rotunda/control/room"
 	"rotunda/control/token"
 	"rotunda/control/webhook"
 	"rotunda/metrics"
@@ -51,7 +52,11 @@ type Config struct {
 	Signer  *token.Signer  // mints the tokens of guests and of people who sign in; nil: neither
 	Guests  bool           // whether anybody who gives a name gets a token
 	Creator Creator        // who may open rooms; "": everybody
-	SignIn  *oidc.Provider // the operator's accounts; nil: nobody signs in here
+	// Visibility is that of new rooms that ask for none; empty: public.
+	Visibility room.Visibility
+	// PrivateRooms reports whether every node of the mesh supports private rooms; nil: they do.
+	PrivateRooms func() bool
+	SignIn       *oidc.Provider // the operator's accounts; nil: nobody signs in here
 	// Stopping is closed when the node is about to stop: whoever reads events is told. nil: never.
 	Stopping <-chan struct{}
 	Self     rotunda.Member // this node; its newest coordinate is taken from Mesh

@@ -18,15 +18,16 @@ import (
 
 type (
 	listCall struct {
-		State       room.Phase `query:"state" enum:"scheduled,live,ended" example:"live" doc:"Only rooms in this state."`
-		Tag         string     `query:"tag" maxLength:"128" example:"sea" doc:"Only rooms with this tag."`
-		Search      string     `query:"q" maxLength:"200" example:"tide" doc:"Only rooms that have each of these words in their title, their tags or their host's name."`
-		External    string     `query:"externalId" maxLength:"512" example:"lesson-42" doc:"Only rooms that a back end has given this id."`
-		Order       listOrder  `query:"order" enum:"suggested" example:"suggested" doc:"suggested: of live rooms those in the reader's languages first, then those that most people listen to, with some new ones among them; with state=live only. Without it, scheduled rooms come with the soonest first, all others with the newest first."`
-		Languages   []string   `query:"languages" maxItems:"16" example:"[\"pt-BR\",\"en\"]" doc:"The reader's languages (RFC 5646), for order=suggested."`
-		Limit       int        `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"How many at most."`
-		Cursor      string     `query:"cursor" maxLength:"512" doc:"nextCursor of the page before."`
-		IfNoneMatch string     `header:"If-None-Match" example:"W/\"5f0c6b1d2e3a4958\"" doc:"The ETag of the page as it is known already: 304 when nothing has changed."`
+		State         room.Phase `query:"state" enum:"scheduled,live,ended" example:"live" doc:"Only rooms in this state."`
+		Tag           string     `query:"tag" maxLength:"128" example:"sea" doc:"Only rooms with this tag."`
+		Search        string     `query:"q" maxLength:"200" example:"tide" doc:"Only rooms that have each of these words in their title, their tags or their host's name."`
+		External      string     `query:"externalId" maxLength:"512" example:"lesson-42" doc:"Only rooms that a back end has given this id."`
+		Order         listOrder  `query:"order" enum:"suggested" example:"suggested" doc:"suggested: of live rooms those in the reader's languages first, then those that most people listen to, with some new ones among them; with state=live only. Without it, scheduled rooms come with the soonest first, all others with the newest first."`
+		Languages     []string   `query:"languages" maxItems:"16" example:"[\"pt-BR\",\"en\"]" doc:"The reader's languages (RFC 5646), for order=suggested."`
+		Limit         int        `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"How many at most."`
+		Cursor        string     `query:"cursor" maxLength:"512" doc:"nextCursor of the page before."`
+		Authorization string     `header:"Authorization" hidden:"true"`
+		IfNoneMatch   string     `header:"If-None-Match" example:"W/\"5f0c6b1d2e3a4958\"" doc:"The ETag of the page as it is known already: 304 when nothing has changed."`
 	}
 	listOrder  string
 	listedRoom struct {
@@ -51,7 +52,8 @@ const suggested listOrder = "suggested"
 func (a *API) registerLobby() {
 	register(a, operation{
 		id: "listRooms", method: http.MethodGet, path: "/v1/rooms", tag: "Rooms", summary: "List rooms",
-		about:  "The lobby. Whoever follows the cursors meets every room once that is there all the time, however many come and go meanwhile.",
+		about: "The lobby. Whoever follows the cursors meets every room once that is there all the time, however many come and go meanwhile. " +
+			"Unlisted and private rooms, and rooms that ended locked, appear only with the token of their host or creator, a token for that room, or an operator's token.",
 		errors: []int{http.StatusNotModified},
 	}, a.listRooms)
 }
@@ -61,7 +63,7 @@ func (a *API) listRooms(_ context.Context, in *listCall) (*listAnswer, error) {
 	if err != nil {
 		return nil, err
 	}
-	q, shelf := lobby.NewQuery(tag, in.Search, in.External), a.cfg.Control.List(in.State)
+	q, shelf := lobby.NewQuery(tag, in.Search, in.External).For(a.lobbyCaller(in.Authorization)), a.cfg.Control.List(in.State)
 	heard := a.turnouts.at(time.Time{}, a.cfg.Now(), a.turnout)
 	var rooms []*lobby.Entry
 	out := &listAnswer{Status: http.StatusOK}
@@ -101,6 +103,15 @@ func (a *API) listRooms(_ context.Context, in *listCall) (*listAnswer, error) {
 		return &listAnswer{Status: http.StatusNotModified, ETag: out.ETag}, nil
 	}
 	return out, nil
+}
+
+// lobbyCaller returns who asks for a list. The lobby needs no token, so a bad one counts as none.
+func (a *API) lobbyCaller(authorization string) lobby.Caller {
+	c, err := a.Authenticate(&http.Request{Header: http.Header{"Authorization": {authorization}}})
+	if err != nil {
+		return lobby.Caller{}
+	}
+	return lobby.Caller{User: c.User, Room: c.Room, Operator: c.Operator}
 }
 
 func listed(rooms []*lobby.Entry, listeners map[rotunda.RoomID]int) []listedRoom {

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,10 +38,11 @@ type (
 		Body      guestAnswerBody
 	}
 	doorBody struct {
-		Guests bool    `json:"guests" doc:"Whether whoever gives a name may come in."`
-		SignIn bool    `json:"signIn" doc:"Whether there are accounts to sign in with: /v1/sign-in."`
-		Create Creator `json:"create" enum:"everyone,accounts,scope" doc:"Who may open rooms: whoever has a token; who has signed in; only whose token says so."`
-		Record bool    `json:"record" doc:"Whether hosts may record their rooms."`
+		Guests     bool            `json:"guests" doc:"Whether whoever gives a name may come in."`
+		SignIn     bool            `json:"signIn" doc:"Whether there are accounts to sign in with: /v1/sign-in."`
+		Create     Creator         `json:"create" enum:"everyone,accounts,scope" doc:"Who may open rooms: whoever has a token; who has signed in; only whose token says so."`
+		Visibility room.Visibility `json:"visibility" enum:"public,unlisted,private" example:"public" doc:"The visibility of new rooms that ask for none."`
+		Record     bool            `json:"record" doc:"Whether hosts may record their rooms."`
 	}
 	edgesCall struct {
 		Room string `query:"room" example:"k3v9q7m2x4ab" doc:"The room that is to be heard."`
@@ -78,7 +80,8 @@ func (a *API) registerMesh() {
 		id: "getDoor", method: http.MethodGet, path: "/v1/door", tag: "People", summary: "Ask how people come in",
 		about: "For a page to know what to offer: a name, signing in, or both.",
 	}, func(context.Context, *struct{}) (*bodyOf[doorBody], error) {
-		return &bodyOf[doorBody]{doorBody{Guests: a.cfg.Signer != nil && a.cfg.Guests, SignIn: a.cfg.SignIn != nil, Create: a.cfg.Creator, Record: a.recordable() == nil}}, nil
+		return &bodyOf[doorBody]{doorBody{Guests: a.cfg.Signer != nil && a.cfg.Guests, SignIn: a.cfg.SignIn != nil, Create: a.cfg.Creator, Record: a.recordable() == nil,
+			Visibility: cmp.Or(a.cfg.Visibility, room.Public)}}, nil
 	})
 	const tag = "Mesh"
 	register(a, operation{

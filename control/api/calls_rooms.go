@@ -53,7 +53,9 @@ type (
 		Policy      *policyBody      `json:"policy,omitempty" doc:"What differs from the mode's usual policy."`
 		Regions     []rotunda.Region `json:"regions,omitempty" nullable:"false" maxItems:"16" doc:"Keeps the room's audio and content in these regions, for good; the one of the node that is asked must be among them. Without them the room may be anywhere."`
 		Hitless     room.Hitless     `json:"hitless,omitempty" enum:"program,off" doc:"By how many ways the sound travels between nodes, for good: program, two, and a dead node is not heard; off, one, for half the traffic. Without it each node goes by its configuration." example:"off"`
-		External    string           `json:"externalId,omitempty" maxLength:"512" example:"lesson-42" doc:"Your own id of the room, at most 128 characters: the room, its events and lists have it, and lists find it. Everybody can read it."`
+		Visibility  room.Visibility  `json:"visibility,omitempty" enum:"public,unlisted,private" example:"public" doc:"Public rooms are listed. Unlisted rooms are open to everyone who has the link. Private rooms exist only for those whom they admit. Default: the mesh's rooms.visibility."`
+		Admission   *admissionFields `json:"admission,omitempty" doc:"Who may enter a private room, besides holders of a token for it."`
+		External    string           `json:"externalId,omitempty" maxLength:"512" example:"lesson-42" doc:"Your own id of the room, at most 128 characters: the room, its events and lists have it, and lists find it. Everyone who can see the room can read it."`
 	}
 	editBody struct {
 		Title       *string           `json:"title,omitempty" minLength:"1" maxLength:"480" example:"What the tide brings back" doc:"1 to 120 characters."`
@@ -137,6 +139,7 @@ func (a *API) registerRooms() {
 	const tag, one = "Rooms", "/v1/rooms/{room}"
 	a.registerLobby()
 	a.registerLife()
+	a.registerAdmission()
 	register(a, operation{
 		id: "createRoom", method: http.MethodPost, path: "/v1/rooms", tag: tag, summary: "Create a room",
 		about: "Live at once, or scheduled where startsAt is given. The caller is its host, on stage and muted. Where the operator does " +
@@ -207,9 +210,14 @@ func (a *API) createRoom(ctx context.Context, in *bodyOf[createBody]) (*createAn
 	if a.cfg.Creator != CreatorEveryone && !c.Create {
 		return nil, errCreator
 	}
+	visibility, err := a.visibilityFor(b.Visibility)
+	if err != nil {
+		return nil, err
+	}
 	id, s, err := a.cfg.Control.Create(ctx, actor, room.Create{
 		Title: b.Title, Description: b.Description, Rules: b.Rules, Mode: b.Mode, Tags: b.Tags, Language: b.Language,
 		StartsAt: b.StartsAt, Askers: b.Askers, Policy: b.Policy.edit(), Node: a.cfg.Self.ID, Fence: slices.Sorted(slices.Values(b.Regions)), Hitless: b.Hitless, External: b.External,
+		Admission: b.Admission.command(&visibility),
 	})
 	if err != nil {
 		return nil, err

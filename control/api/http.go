@@ -28,7 +28,7 @@ func (a *API) Handler() http.Handler {
 			preflight(w)
 			return
 		}
-		a.mux.ServeHTTP(w, r)
+		a.mux.ServeHTTP(w, withoutKey(r))
 	})))
 }
 

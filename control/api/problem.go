@@ -148,6 +148,7 @@ var rules = []rule{
 	{err: errNotSignedIn, status: 403, slug: "not-signed-in", title: "No sign-in of this browser is waiting"},
 	{err: oidc.ErrRefused, status: 403, slug: "sign-in-refused", title: "That sign-in cannot go on; begin again"},
 	{err: errRecording, status: 403, slug: "recording-off", title: "This mesh records no rooms"},
+	{err: errUpgrading, status: 503, slug: "upgrading", title: "Private rooms are available once every node of the mesh is upgraded", retry: 5 * time.Second},
 	{err: errWebhooks, status: 403, slug: "webhooks-off", title: "This node sends no webhooks"},
 	{err: errPictures, status: 403, slug: "pictures-off", title: "This mesh keeps no pictures"},
 	{err: token.ErrWrongRoom, status: 403, slug: "wrong-room", title: "The token is for another room"},

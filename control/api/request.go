@@ -54,5 +54,5 @@ func requestID(h http.Header) string {
 // there may be ten thousand raised hands.
 var moderation = map[string]bool{
 	"setRole": true, "mute": true, "remove": true, "warn": true, "unban": true, "approve": true, "deny": true, "invite": true, "muteAll": true,
-	"lock": true, "unlock": true,
+	"setAdmission": true, "lock": true, "unlock": true,
 }

@@ -44,11 +44,12 @@ type seats struct {
 }
 
 type seat struct {
-	name   string
-	claims token.Claims // zero: of a reader without a token
-	end    func()       // guarded by seats.mu once the stream has begun; returns at once
-	ended  bool         // guarded by seats.mu
-	stream stream       // guarded by seats.mu; zero until it has begun
+	name    string
+	claims  token.Claims // zero: of a reader without a token
+	visitor room.Visitor // set before the stream begins
+	end     func()       // guarded by seats.mu once the stream has begun; returns at once
+	ended   bool         // guarded by seats.mu
+	stream  stream       // guarded by seats.mu; zero until it has begun
 }
 
 // stream is by what a reader of a room's events is written to.
@@ -139,6 +140,7 @@ func (a *API) stream(w http.ResponseWriter, r *http.Request, in *eventsCall, who
 		end()
 		return err
 	}
+	place.visitor = VisitorOf(ctx)
 	s, err := a.cfg.Control.Get(ctx, rotunda.RoomID(in.Room))
 	if err == nil {
 		err = a.mayFollow(s, who)

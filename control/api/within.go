@@ -17,7 +17,9 @@ const awayRetry = 5 * time.Second
 // told of nothing but where to go: pages by a problem that names nodes inside, because a browser follows a redirect to another
 // origin without the token, and all others by a redirect. Rooms without a fence cost a look at their id. An isolated node
 // answers in the same way for a room that it cannot load.
+// Private rooms are guarded by Admit.
 func (a *API) Within(next http.Handler) http.Handler {
+	next = a.Admit(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := rotunda.RoomID(r.PathValue("room"))
 		var outside *control.Outside

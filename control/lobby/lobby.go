@@ -68,23 +68,41 @@ func (e *Entry) place(list room.Phase) Place {
 	return Place{-e.start, e.ID}
 }
 
-// Query chooses rooms of a list. The zero value takes all of them.
+// Query chooses rooms of a list. The zero value takes all listed ones.
 type Query struct {
 	tag      string
 	words    []string
 	external string
+	reader   Caller
+}
+
+// Caller is who asks for a list. Rooms that are not listed appear only for their host and creator, for tokens that name them, and for operators.
+type Caller struct {
+	User     rotunda.UserID // empty: a stranger
+	Room     rotunda.RoomID // the only room that the token is good for; empty: any
+	Operator bool
+}
+
+func (c Caller) sees(e *Entry) bool {
+	return e.Listed() || c.Operator || c.Room == e.ID || c.Room == "" && c.User != "" && (c.User == e.Host || c.User == e.Creator)
+}
+
+// For returns the query as a caller asks it.
+func (q Query) For(c Caller) Query {
+	q.reader = c
+	return q
 }
 
 // NewQuery takes the rooms that have the tag, as room.Tag writes it, and every word of the search in their title, their topics or their
 // host's name, and that a back end has given the id. Each may be empty.
 func NewQuery(tag, search, external string) Query {
-	return Query{tag, strings.Fields(wording.Fold(search)), strings.TrimSpace(external)}
+	return Query{tag, strings.Fields(wording.Fold(search)), strings.TrimSpace(external), Caller{}}
 }
 
 func (q Query) all() bool { return q.tag == "" && len(q.words) == 0 && q.external == "" }
 
 func (q Query) takes(e *Entry) bool {
-	if q.tag != "" && !slices.Contains(e.Tags, q.tag) || q.external != "" && q.external != e.External {
+	if !q.reader.sees(e) || q.tag != "" && !slices.Contains(e.Tags, q.tag) || q.external != "" && q.external != e.External {
 		return false
 	}
 	return !slices.ContainsFunc(q.words, func(word string) bool { return !strings.Contains(e.words, word) })
@@ -101,7 +119,7 @@ func (s *Shelf) List(q Query, after *Place, limit int) (rooms []*Entry, total in
 			from++
 		}
 	}
-	if q.all() {
+	if q.all() && s.unlisted == 0 {
 		total = len(entries)
 		rooms = entries[from:min(from+limit, len(entries))]
 		if from+limit < len(entries) {

@@ -8,9 +8,10 @@ import (
 
 // Shelf keeps the rooms of one list in its order, so that nobody who asks for a page has to sort them.
 type Shelf struct {
-	phase   room.Phase // "": of all rooms
-	entries []*Entry
-	lent    bool // somebody reads entries: the next change is made to a copy
+	phase    room.Phase // "": of all rooms
+	entries  []*Entry
+	unlisted int  // entries that strangers do not see
+	lent     bool // somebody reads entries: the next change is made to a copy
 }
 
 // NewShelf makes the shelf of a phase, "" for all rooms.
@@ -19,6 +20,7 @@ func NewShelf(phase room.Phase, rooms []*Entry) *Shelf {
 	for _, e := range rooms {
 		if s.holds(e) {
 			s.entries = append(s.entries, e)
+			s.unlisted += unlisted(e)
 		}
 	}
 	slices.SortFunc(s.entries, func(a, b *Entry) int { return a.place(phase).compare(b.place(phase)) })
@@ -45,6 +47,7 @@ func (s *Shelf) Replace(before, after *Entry) {
 	if before == nil && after == nil {
 		return
 	}
+	s.unlisted += unlisted(after) - unlisted(before)
 	if s.lent {
 		s.entries, s.lent = slices.Clone(s.entries), false
 	}
@@ -62,6 +65,13 @@ func (s *Shelf) Replace(before, after *Entry) {
 		i, _ := s.find(after.place(s.phase))
 		s.entries = slices.Insert(s.entries, i, after)
 	}
+}
+
+func unlisted(e *Entry) int {
+	if e == nil || e.Listed() {
+		return 0
+	}
+	return 1
 }
 
 func (s *Shelf) holds(e *Entry) bool { return s.phase == "" || e.State == s.phase }

@@ -32,6 +32,8 @@ func (s *State) Apply(e Event) {
 		s.LockedAt, s.lockKey = e.At, e.Note
 	case EventUnlocked:
 		s.LockedAt, s.lockKey = time.Time{}, ""
+	case EventAdmission:
+		replace(&s.Admission, e.Admission)
 	case EventLinkOpened:
 		s.Link = SpeakerLink{By: e.By, At: e.At, Proof: e.Note}
 	case EventLinkClosed:
@@ -129,6 +131,7 @@ func (s *State) applyCreated(e Event) {
 		s.Phase, s.StartedAt = Live, e.At
 	}
 	s.Fence, s.Hitless, s.External = e.Fence, e.Hitless, e.External
+	replace(&s.Admission, e.Admission)
 	s.RulesVersion = 1
 	s.enter(e, rotunda.Host)
 }

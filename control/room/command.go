@@ -45,6 +45,7 @@ type Create struct {
 	Fence       rotunda.Fence  // the regions that the room stays in, for ever; empty: no fence
 	Hitless     Hitless        // for ever, too
 	External    string         // what a back end calls the room; for ever, too
+	Admission   SetAdmission   // the zero value makes a public room
 }
 
 // Start takes a scheduled room live.

@@ -84,7 +84,7 @@ func (d *draft) admit(cmd Command) error {
 // settled commands make sense in a room that is over: most of them are carried out by its end already.
 func settled(cmd Command) bool {
 	switch cmd.(type) {
-	case End, Erase, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecord, DropRecord, EditRecord, KeepRecord, RefuseRecord, Speaking:
+	case End, Erase, SetAdmission, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecord, DropRecord, EditRecord, KeepRecord, RefuseRecord, Speaking:
 		return true
 	}
 	return false
@@ -168,10 +168,18 @@ func (c Create) decide(d *draft) error {
 	if err := d.planned(details.StartsAt); err != nil {
 		return err
 	}
-	d.emit(Event{
+	admission, err := c.Admission.applied(d.State, d.actor.User)
+	if err != nil {
+		return err
+	}
+	created := Event{
 		Type: EventCreated, User: d.actor.User, Name: wording.Name(d.actor.Name), SSRC: d.ssrc(d.actor.User), Role: rotunda.Host,
 		Node: c.Node, Epoch: 1, Details: &details, Fence: c.Fence, Hitless: c.Hitless, External: external,
-	})
+	}
+	if admission.Creator != "" { // a public room's event stays as older versions know it
+		created.Admission = &admission
+	}
+	d.emit(created)
 	d.rotate("")
 	return nil
 }

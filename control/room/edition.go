@@ -65,6 +65,9 @@ func (c EditRecord) decide(d *draft) error {
 	if !slices.Contains([]Access{AccessLink, AccessPublic, AccessPrivate}, next.Access) {
 		return fmt.Errorf("access: %w: link, public or private", ErrInvalid)
 	}
+	if next.Access == AccessPublic && d.ID.Private() {
+		return fmt.Errorf("access: the recording of a private room cannot be public: %w", ErrConflict)
+	}
 	if c.Chapters != nil {
 		if len(*c.Chapters) > ChaptersMax {
 			return fmt.Errorf("chapters: %w: at most %d", ErrInvalid, ChaptersMax)

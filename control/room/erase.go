@@ -50,7 +50,7 @@ func (s *State) applyErased(e Event) {
 	*s = State{
 		ID: s.ID, Seq: s.Seq, Phase: Ended, CreatedAt: s.CreatedAt, StartedAt: s.StartedAt, EndedAt: s.EndedAt, Host: s.Host, HostSince: s.HostSince,
 		Home: s.Home, Epoch: s.Epoch, Fence: s.Fence, Hitless: s.Hitless, Details: Details{Mode: s.Details.Mode, Policy: s.Details.Policy},
-		given: s.given, epochFloor: s.epochFloor, adopted: s.adopted, removed: bars, Erased: Erased{At: e.At, Record: e.Note == withRecord},
+		Admission: Admission{Unlisted: s.Admission.Unlisted}, given: s.given, epochFloor: s.epochFloor, adopted: s.adopted, removed: bars, Erased: Erased{At: e.At, Record: e.Note == withRecord},
 	}
 	put(&s.stage, s.Host, Participant{User: host.User, Role: rotunda.Host, Muted: true, SSRC: host.SSRC, Epoch: host.Epoch, Since: host.Since})
 	put(&s.voices, s.Host, voice{ssrc: host.SSRC, epoch: host.Epoch})

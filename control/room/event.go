@@ -11,7 +11,7 @@ type EventType string
 
 // The event types. A node may meet others, written by a newer version: Apply counts them and changes nothing else.
 const (
-	EventCreated   EventType = "created"   // Details, User = host, Name, SSRC, Node = home, Fence, Hitless, External
+	EventCreated   EventType = "created"   // Details, User = host, Name, SSRC, Node = home, Fence, Hitless, External, Admission
 	EventStarted   EventType = "started"   //
 	EventEnded     EventType = "ended"     // Reason, Count as of EventSpoke
 	EventErased    EventType = "erased"    // Note ("record": the moderation record stays)
@@ -20,16 +20,17 @@ const (
 	EventLocked    EventType = "locked"    // Note (Lock.Key)
 	EventUnlocked  EventType = "unlocked"  //
 
-	EventRequested  EventType = "requested"   // User, Name, Note
-	EventWithdrawn  EventType = "withdrawn"   // User
-	EventApproved   EventType = "approved"    // User, Name, SSRC, Note (ByLink or nothing)
-	EventDenied     EventType = "denied"      // User, Reason
-	EventDeniedAll  EventType = "denied_all"  // Count: everybody who waited
-	EventInvited    EventType = "invited"     // User, Note (ByLink or nothing)
-	EventAccepted   EventType = "accepted"    // User, Name, SSRC
-	EventDeclined   EventType = "declined"    // User; By the person invited, or who took it back
-	EventLinkOpened EventType = "link_opened" // Note = proof of the key
-	EventLinkClosed EventType = "link_closed" //
+	EventRequested  EventType = "requested"         // User, Name, Note
+	EventWithdrawn  EventType = "withdrawn"         // User
+	EventApproved   EventType = "approved"          // User, Name, SSRC, Note (ByLink or nothing)
+	EventDenied     EventType = "denied"            // User, Reason
+	EventDeniedAll  EventType = "denied_all"        // Count: everybody who waited
+	EventInvited    EventType = "invited"           // User, Note (ByLink or nothing)
+	EventAccepted   EventType = "accepted"          // User, Name, SSRC
+	EventDeclined   EventType = "declined"          // User; By the person invited, or who took it back
+	EventAdmission  EventType = "admission_changed" // Admission
+	EventLinkOpened EventType = "link_opened"       // Note = proof of the key
+	EventLinkClosed EventType = "link_closed"       //
 
 	EventRole      EventType = "role"      // User, Name, SSRC, Role, Former
 	EventClaimed   EventType = "claimed"   // User, Name, SSRC, Role, Former
@@ -79,7 +80,7 @@ const (
 func EventTypes() []EventType {
 	return []EventType{
 		EventCreated, EventStarted, EventEnded, EventErased, EventEdited, EventRefreshed, EventLocked, EventUnlocked, EventRequested, EventWithdrawn,
-		EventApproved, EventDenied, EventDeniedAll, EventInvited, EventAccepted, EventDeclined, EventLinkOpened, EventLinkClosed, EventRole, EventClaimed,
+		EventApproved, EventDenied, EventDeniedAll, EventInvited, EventAccepted, EventDeclined, EventAdmission, EventLinkOpened, EventLinkClosed, EventRole, EventClaimed,
 		EventSucceeded, EventMuted, EventUnmuted, EventMutedAll, EventWarned, EventRemoved, EventSettled, EventUnbanned, EventReported,
 		EventPublished, EventUnpublished, EventHomed, EventStandby, EventPresent, EventAbsent, EventGone, EventHeld, EventSpoke,
 		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordAgreed, EventRecordRefused, EventRotationStarted, EventRotationStopped, EventTurn, EventTurnWarned,
@@ -126,6 +127,8 @@ type Event struct {
 	Hitless  Hitless       `json:"hitless,omitempty"`
 	External string        `json:"externalId,omitempty"`
 	Edition  *Edition      `json:"edition,omitempty"`
+
+	Admission *Admission `json:"admission,omitempty"`
 }
 
 // Audience says who may know of an event, and of its content, beside the operator.
@@ -162,6 +165,7 @@ func (e Event) For(s *State, u rotunda.UserID) Event {
 	if to != ForAll {
 		return Event{Seq: e.Seq, At: e.At, Type: EventWithheld}
 	}
+	e.Admission = nil
 	e.Request = "" // who sends it may choose its words
 	switch e.Type {
 	case EventDenied, EventMuted:

@@ -2,7 +2,6 @@ package room
 
 import (
 	"crypto/sha256"
-	"crypto/subtle"
 	"encoding/base64"
 	"fmt"
 	"time"
@@ -74,7 +73,7 @@ func (c TakeLink) decide(d *draft) error {
 		return nil
 	case d.actor.Role == rotunda.Listener:
 		return fmt.Errorf("with a token for a listener: %w", ErrForbidden)
-	case d.Link.Proof == "" || subtle.ConstantTimeCompare([]byte(d.Link.Proof), []byte(proof(c.Key))) != 1:
+	case !proves(c.Key, d.Link.Proof):
 		return fmt.Errorf("no such link: %w", ErrForbidden)
 	case d.Role(maker).Rank() < rotunda.Cohost.Rank(): // what they gave away ends with what they may give
 		return fmt.Errorf("the link is of somebody who may not invite any more: %w", ErrForbidden)

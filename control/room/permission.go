@@ -37,6 +37,7 @@ var permissions = []Permission{
 	{"end", Never, Never, Never, Any, Any, "for good"},
 	{"erase", Never, Never, Never, Any, Any, "names and words, for good; ends the room"},
 	{"edit", Never, Never, Any, Any, Never, "title, description, rules, mode, tags, language, who may ask, policy"},
+	{"admission", Never, Never, Any, Any, Any, "visibility, and who may enter a private room; also after the end"},
 	{"refresh", Never, Never, Any, Any, Never, "tells everybody anew; while live"},
 	{"lock", Never, Never, Any, Any, Any, "nobody new comes in; who is in stays"},
 	{"unlock", Never, Never, Any, Any, Never, ""},

@@ -86,7 +86,8 @@ type State struct {
 	Standby   Standby        // who takes over when home is silent; zero: nobody
 	Fence     rotunda.Fence  // the regions that the room stays in; empty: no fence. Never changed
 	Hitless   Hitless        // never changed
-	External  string         // what the back end that made it calls it; never changed
+	Admission Admission
+	External  string // what the back end that made it calls it; never changed
 
 	RulesVersion uint64    // counts the changes of Details.Rules
 	LockedAt     time.Time // no new listeners since; zero: open

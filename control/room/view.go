@@ -51,6 +51,8 @@ type View struct {
 	Regions      []rotunda.Region                  `json:"regions,omitempty" nullable:"false" doc:"The only regions that the room's audio and content are in; not there: it may be anywhere." example:"[\"eu-west\"]"`
 	Hitless      Hitless                           `json:"hitless,omitempty" enum:"program,off" doc:"By how many ways the sound travels between nodes: program, two; off, one; not there: as each node is configured." example:"off"`
 	External     string                            `json:"externalId,omitempty" doc:"What the back end that opened the room calls it; not there: it said nothing." example:"lesson-42"`
+	Visibility   Visibility                        `json:"visibility" enum:"public,unlisted,private" doc:"Who can find and enter the room." example:"public"`
+	Admission    *ViewAdmission                    `json:"admission,omitempty" doc:"Who may enter a private room. Only its host and co-hosts see this."`
 	Recording    *ViewRecording                    `json:"recording,omitempty" doc:"Whether what is said is kept; not there: it never was."`
 	ErasedAt     *time.Time                        `json:"erasedAt,omitempty" doc:"When names and words were taken out of the room."`
 	Audience     []Heads                           `json:"audience,omitempty" doc:"How many listened when, for the host once the room is over: 120 counts at most."`
@@ -188,6 +190,7 @@ func (s *State) ViewAs(r Reader) View {
 		}
 	}
 	s.viewMore(&v, u)
+	s.viewAdmission(&v, u)
 	return v
 }
 
@@ -251,25 +254,27 @@ func unlessZero(t time.Time) *time.Time {
 
 // Summary is a room in a list of rooms: what the lobby shows and a node's directory keeps of every room of the mesh.
 type Summary struct {
-	ID        rotunda.RoomID `json:"id"`
-	Seq       uint64         `json:"seq"`
-	State     Phase          `json:"state"`
-	Title     string         `json:"title"`
-	External  string         `json:"externalId,omitempty" doc:"What the back end that opened the room calls it." example:"lesson-42"`
-	Mode      Mode           `json:"mode"`
-	Tags      []string       `json:"tags"`
-	Language  string         `json:"language"`
-	StartsAt  *time.Time     `json:"startsAt"`
-	CreatedAt time.Time      `json:"createdAt"`
-	StartedAt *time.Time     `json:"startedAt"`
-	EndedAt   *time.Time     `json:"endedAt"`
-	Host      rotunda.UserID `json:"host"`
-	HostName  string         `json:"hostName"`
-	Home      rotunda.NodeID `json:"home"`
-	Standby   rotunda.NodeID `json:"standby,omitempty" doc:"The node that takes over when home is silent; absent: none." example:"lhr1"`
-	Speakers  int            `json:"speakers"` // people on stage, the host included
-	Locked    bool           `json:"locked" doc:"Whether nobody new is let in." example:"false"`
-	Replay    bool           `json:"replay,omitempty" doc:"Whether everybody may hear its recording." example:"true"`
+	ID         rotunda.RoomID `json:"id"`
+	Seq        uint64         `json:"seq"`
+	State      Phase          `json:"state"`
+	Title      string         `json:"title"`
+	External   string         `json:"externalId,omitempty" doc:"What the back end that opened the room calls it." example:"lesson-42"`
+	Mode       Mode           `json:"mode"`
+	Tags       []string       `json:"tags"`
+	Language   string         `json:"language"`
+	StartsAt   *time.Time     `json:"startsAt"`
+	CreatedAt  time.Time      `json:"createdAt"`
+	StartedAt  *time.Time     `json:"startedAt"`
+	EndedAt    *time.Time     `json:"endedAt"`
+	Host       rotunda.UserID `json:"host"`
+	HostName   string         `json:"hostName"`
+	Home       rotunda.NodeID `json:"home"`
+	Standby    rotunda.NodeID `json:"standby,omitempty" doc:"The node that takes over when home is silent; absent: none." example:"lhr1"`
+	Speakers   int            `json:"speakers"` // people on stage, the host included
+	Locked     bool           `json:"locked" doc:"Whether nobody new is let in." example:"false"`
+	Replay     bool           `json:"replay,omitempty" doc:"Whether everybody may hear its recording." example:"true"`
+	Visibility Visibility     `json:"visibility,omitempty" enum:"unlisted,private" doc:"Missing for a public room." example:"unlisted"`
+	Creator    rotunda.UserID `json:"creator,omitempty" doc:"Who created an unlisted or private room, and can therefore list it." example:"ada"`
 	// Regions are those that the room's audio and content stay in. Nodes elsewhere do not list it.
 	Regions []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"The only regions that the room's audio and content are in; not there: it may be anywhere." example:"[\"eu-west\"]"`
 	// Faces and Queue are what a list shows of a live room besides. Logs of older versions have neither.
@@ -323,7 +328,10 @@ func (s *State) Summary() Summary {
 		Tags: append([]string{}, s.Details.Tags...), Language: s.Details.Language, StartsAt: unlessZero(s.Details.StartsAt),
 		CreatedAt: s.CreatedAt, StartedAt: unlessZero(s.StartedAt), EndedAt: unlessZero(s.EndedAt), Host: s.Host,
 		HostName: s.stage[s.Host].Name, Home: s.Home, Standby: s.Standby.Node, Speakers: len(s.stage), Locked: s.Locked(), Regions: slices.Clone(s.Fence), Barred: s.bars(),
-		Replay: s.Phase == Ended && s.Recording.Edition.Access == AccessPublic,
+		Replay: s.Phase == Ended && s.Recording.Edition.Access == AccessPublic && !s.ID.Private(),
+	}
+	if s.Visibility() != Public {
+		v.Visibility, v.Creator = s.Visibility(), s.Admission.Creator
 	}
 	if s.Phase == Live {
 		s.summarizeStage(&v)

@@ -328,13 +328,16 @@ type GeoIP struct {
 	Regions []string `yaml:"regions" help:"where regions are: 'REGION LATITUDE LONGITUDE' or 'REGION COUNTRY'" example:"['eu-central 50.1 8.7', 'sa-east BR']" reload:"true"`
 }
 
-// Rooms is how long rooms are remembered that are over. Set it alike on all nodes.
+// Rooms is the default visibility of rooms, and how long ended rooms are remembered. Set it alike on all nodes.
 type Rooms struct {
 	// Keep (rooms.keep) is how long the node remembers what a room said of itself, who was there and what people wrote, like 30d or 1y. After it
 	// that is erased from the control log; backups have it until they are deleted. Default: for ever.
 	Keep Span `yaml:"keep" help:"how long ended rooms are remembered" example:"30d"`
 	// KeepRecord (rooms.keep_record) is how long the moderation record of a room is kept, with the names and reasons in it. Default: for ever.
 	KeepRecord Span `yaml:"keep_record" help:"how long moderation records are kept" example:"1y"`
+	// Visibility (rooms.visibility) applies to new rooms that ask for none: public (listed), unlisted (open to everyone with the link) or private
+	// (open only to those whom the room admits). Default "public".
+	Visibility string `yaml:"visibility" help:"default visibility of new rooms: public, unlisted or private" example:"private"`
 }
 
 // Rate is a number of times a second, and how many may come at once: "5/s burst 200".
@@ -375,6 +378,8 @@ func (c Config) WithDefaults() Config {
 	set(&c.Admin.Listen, "127.0.0.1:9090")
 	set(&c.Cascade.Hitless, "program")
 	set(&c.Tokens.CreateRooms, "everyone")
+	set(&c.Rooms.Visibility, "public")
+	c.Rooms.Visibility = strings.ToLower(c.Rooms.Visibility)
 	set(&c.LogLevel, "info")
 	set(&c.LogFormat, "auto")
 	c.Limits = c.Limits.withDefaults()

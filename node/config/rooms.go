@@ -34,6 +34,7 @@ func (s Span) Duration() (time.Duration, error) {
 }
 
 func (c *Config) checkRooms(k *checker) {
+	k.oneOf("rooms.visibility", c.Rooms.Visibility, "public", "unlisted", "private")
 	keep, err := c.Rooms.Keep.Duration()
 	if err != nil {
 		k.fail("rooms.keep", "%v", err)

@@ -29,6 +29,8 @@ type Config struct {
 	URL   string                                    // of this node, as browsers have it, without a slash at the end
 	Pages []string                                  // origins that may frame a room, or "*"; none: nobody may
 	Look  func(id rotunda.RoomID) (card.Card, bool) // false: there is no such room, or it is not to be spoken of
+	// Admitted is Look for the player of a private room. The caller of Player has checked that the room admits the request.
+	Admitted func(id rotunda.RoomID) (card.Card, bool)
 }
 
 // Server answers for rooms in other pages. It is immutable.
@@ -36,7 +38,16 @@ type Server struct{ Config }
 
 // Player answers the player of the room that the path's {room} names.
 func (s Server) Player(w http.ResponseWriter, r *http.Request) {
-	c, ok := s.look(rotunda.RoomID(r.PathValue("room")))
+	id, access := rotunda.RoomID(r.PathValue("room")), url.Values{}
+	if id.Private() && s.Admitted != nil {
+		s.Look = s.Admitted
+		for _, name := range []string{"key", "token"} {
+			if value := r.URL.Query().Get(name); value != "" {
+				access.Set(name, value)
+			}
+		}
+	}
+	c, ok := s.look(id)
 	if !ok {
 		http.NotFound(w, r)
 		return
@@ -46,6 +57,10 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		panic(err) // strings alone
 	}
+	link, query := s.URL+"/r/"+string(c.Room), ""
+	if len(access) > 0 {
+		link, query = link+"#"+access.Encode(), "?"+access.Encode()
+	}
 	var b bytes.Buffer
 	if err := page.Execute(&b, struct {
 		card.Card
@@ -53,7 +68,8 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 		Live, Over             bool
 		Words                  words
 		Style                  template.CSS
-	}{c, s.URL + "/r/" + string(c.Room), c.Describe(), c.Invite(), string(told), c.State == room.Live, c.State == room.Ended, said, style}); err != nil {
+		Access                 template.URL // the query that admits to a private room, with its '?'
+	}{c, link, c.Describe(), c.Invite(), string(told), c.State == room.Live, c.State == room.Ended, said, style, template.URL(query)}); err != nil {
 		http.Error(w, "", http.StatusInternalServerError)
 		return
 	}

@@ -213,7 +213,8 @@ func (r *server) expel(c control.Change) {
 	}
 	for _, p := range *r.audience.players.Load() {
 		removal, _ := r.state.Removed(p.user)
-		if r.state.Phase == room.Ended || gone[p.user] || removal.At.After(p.removed) || p.user != "" && r.state.Banned(p.user) {
+		unadmitted := p.visitor != nil && !r.state.Admits(*p.visitor)
+		if unadmitted || r.state.Phase == room.Ended || gone[p.user] || removal.At.After(p.removed) || p.user != "" && r.state.Banned(p.user) {
 			end(p.session, whyOver(r.state))
 		}
 	}

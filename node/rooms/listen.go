@@ -58,7 +58,7 @@ func (rs *Rooms) joinStream(ctx context.Context, r *server) (*listen.Stream, err
 		return nil, err
 	}
 	s := r.audience.plain.Player()
-	p := newPlayer("", "", s)
+	p := newPlayer("", "", s).admittedBy(ctx)
 	if err := r.join(p); err != nil {
 		return nil, err
 	}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/api"
+	"rotunda/control/room"
 	"rotunda/metrics"
 	"rotunda/node/duty"
 	"rotunda/node/edge"
@@ -28,6 +30,7 @@ type hearer interface{ Hear(program bool) }
 type player struct {
 	user    rotunda.UserID // empty: an anonymous listener, who hears the program
 	name    string         // from the token
+	visitor *room.Visitor  // how they entered a private room; nil in other rooms
 	session output
 	fanned  hearer    // nil: receives no program
 	removed time.Time // when the person was last removed before this session began; zero: never. Set by join
@@ -41,6 +44,14 @@ type player struct {
 func newPlayer(user rotunda.UserID, name string, s output) *player {
 	p := &player{user: user, name: name, session: s, hearing: duty.Mixed}
 	p.fanned, _ = s.(hearer)
+	return p
+}
+
+// admittedBy records how the request of ctx entered a private room, so that the player ends when that no longer admits it.
+func (p *player) admittedBy(ctx context.Context) *player {
+	if v := api.VisitorOf(ctx); v != (room.Visitor{}) {
+		p.visitor = &v
+	}
 	return p
 }
 

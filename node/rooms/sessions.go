@@ -87,7 +87,7 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 	if err != nil {
 		return nil, "", err
 	}
-	p := newPlayer(q.Claims.User, q.Claims.Name, s)
+	p := newPlayer(q.Claims.User, q.Claims.Name, s).admittedBy(ctx)
 	if err := r.join(p); err != nil {
 		s.Close()
 		return nil, "", err

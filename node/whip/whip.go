@@ -126,16 +126,19 @@ func CountMove(m *metrics.Set, r *http.Request) {
 	}
 }
 
-// onwards are the parameters of a request for a session that goes on to another node.
+// onwards returns the query of a request that is redirected to another node. It keeps what admits the client.
 func onwards(r *http.Request) string {
-	if pass := r.URL.Query().Get(passed); pass != "" {
-		return sentOn + "&" + passed + "=" + url.QueryEscape(pass)
+	query := sentOn
+	for _, name := range []string{passed, "key", "token"} {
+		if value := r.URL.Query().Get(name); value != "" {
+			query += "&" + name + "=" + url.QueryEscape(value)
+		}
 	}
-	return sentOn
+	return query
 }
 
 // Onwards is a redirect to the same path at another node.
-func Onwards(base string, r *http.Request) string { return base + r.URL.Path + "?" + sentOn }
+func Onwards(base string, r *http.Request) string { return base + r.URL.Path + "?" + onwards(r) }
 
 // Config is what the handler calls.
 type Config struct {

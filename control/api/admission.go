@@ -1,0 +1,163 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+
+	"rotunda"
+	"rotunda/control"
+	"rotunda/control/room"
+	"rotunda/control/token"
+)
+
+// KeyParameter is the query parameter that carries the key of a private room's invitation link.
+const KeyParameter = "key"
+
+var errUpgrading = errors.New("private rooms need every node of the mesh to run a version that supports them")
+
+type (
+	// admissionFields say who may enter a private room.
+	admissionFields struct {
+		SignedIn *bool             `json:"signedIn,omitempty" example:"false" doc:"Admit every user who is not a guest: those who signed in, and holders of your back end's tokens that name no room."`
+		Members  *[]rotunda.UserID `json:"members,omitempty" nullable:"false" maxItems:"200" example:"[]" doc:"Admit these users. Replaces the list."`
+		Key      *string           `json:"key,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_-]*$" example:"" doc:"Admit holders of the invitation link /r/{room}#key=KEY. Choose 20 to 64 random characters. A new key replaces the old one, and an empty key revokes the link."`
+	}
+	admissionBody struct {
+		Visibility *room.Visibility `json:"visibility,omitempty" enum:"public,unlisted,private" example:"unlisted" doc:"A room can change between public and unlisted. It is private from its creation or never."`
+		admissionFields
+	}
+)
+
+func (f *admissionFields) command(v *room.Visibility) room.SetAdmission {
+	if f == nil {
+		return room.SetAdmission{Visibility: v}
+	}
+	return room.SetAdmission{Visibility: v, SignedIn: f.SignedIn, Members: f.Members, Key: f.Key}
+}
+
+func (a *API) registerAdmission() {
+	command(a, operation{
+		id: "setAdmission", method: http.MethodPatch, path: "/v1/rooms/{room}/admission", tag: "Rooms", summary: "Change who can find and enter a room",
+		about: "Omitted fields stay as they are. Listeners who lose access are disconnected. For the host and co-hosts, also after the room has ended.", operator: true,
+	}, func(in *roomAnd[admissionBody]) (string, room.Command) {
+		return in.Room, in.Body.command(in.Body.Visibility)
+	})
+}
+
+// visibilityFor returns the visibility of a new room: the one that was asked for, or the mesh's default.
+func (a *API) visibilityFor(asked room.Visibility) (room.Visibility, error) {
+	v := cmp.Or(asked, a.cfg.Visibility, room.Public)
+	if v == room.Private && a.cfg.PrivateRooms != nil && !a.cfg.PrivateRooms() {
+		return v, errUpgrading
+	}
+	return v, nil
+}
+
+type visitorKey struct{}
+
+// VisitorOf returns what the request of ctx proved in order to enter a private room. For other rooms it is zero.
+func VisitorOf(ctx context.Context) room.Visitor {
+	v, _ := ctx.Value(visitorKey{}).(room.Visitor)
+	return v
+}
+
+// Admit guards every route of a private room, which it takes from the path or the parameter room. A stranger gets the same answer
+// whether or not the room exists. Other rooms cost a look at their id.
+func (a *API) Admit(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		id := rotunda.RoomID(r.PathValue("room"))
+		if id == "" {
+			id = rotunda.RoomID(r.URL.Query().Get("room"))
+		}
+		if !id.Private() || r.Method == http.MethodOptions {
+			next.ServeHTTP(w, r)
+			return
+		}
+		v, err := a.visit(r, id)
+		if outside, ok := errors.AsType[*control.Outside](err); ok {
+			err = a.outside(outside.Fence) // only a node inside can tell who may enter
+		}
+		if err != nil {
+			secure(w.Header())
+			share(w.Header())
+			WriteProblem(w, r, err)
+			return
+		}
+		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), visitorKey{}, v)))
+	})
+}
+
+// visit returns what a request proves, if the private room admits it. Players that cannot send headers put the token into the query.
+func (a *API) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
+	v := room.Visitor{Key: r.URL.Query().Get(KeyParameter)}
+	if err := allow(a.limits.reads, a.cfg.Now(), a.address(r)); err != nil {
+		return v, err
+	}
+	if raw := r.URL.Query().Get("token"); raw != "" && r.Header.Get("Authorization") == "" {
+		r.Header.Set("Authorization", "Bearer "+raw)
+	}
+	if r.Header.Get("Authorization") != "" {
+		c, err := a.Authenticate(r)
+		if err != nil {
+			return v, err
+		}
+		v = visitorWith(c, id, v.Key)
+	}
+	if v == (room.Visitor{}) {
+		return v, control.ErrUnknownRoom
+	}
+	s, err := a.cfg.Control.Get(r.Context(), id)
+	if errors.Is(err, control.ErrUnknownRoom) || err == nil && !s.Admits(v) {
+		return v, control.ErrUnknownRoom
+	}
+	return v, err
+}
+
+// visitorWith returns what a token proves in a room. A token for another room proves nothing.
+func visitorWith(c token.Claims, id rotunda.RoomID, key string) room.Visitor {
+	if c.For(id) != nil {
+		return room.Visitor{Key: key}
+	}
+	return room.Visitor{User: c.User, SignedIn: !strings.HasPrefix(string(c.User), guestPrefix), Ticket: c.Room == id || c.Operator, Key: key}
+}
+
+// withoutKey removes the invitation key from the query, which Admit has read and no operation declares.
+func withoutKey(r *http.Request) *http.Request {
+	if !strings.Contains(r.URL.RawQuery, KeyParameter+"=") {
+		return r
+	}
+	query := r.URL.Query()
+	query.Del(KeyParameter)
+	r = r.Clone(r.Context())
+	r.URL.RawQuery = query.Encode()
+	return r
+}
+
+// EndUnadmitted ends the event streams of visitors whom their private room no longer admits.
+func (a *API) EndUnadmitted(ctx context.Context) {
+	rooms := map[rotunda.RoomID][]*seat{}
+	a.seats.mu.Lock()
+	for t := range a.seats.open {
+		if t.stream.room.Private() {
+			rooms[t.stream.room] = append(rooms[t.stream.room], t)
+		}
+	}
+	a.seats.mu.Unlock()
+	for id, seats := range rooms {
+		s, err := a.cfg.Control.Get(ctx, id)
+		if err != nil {
+			continue // the next call tries again
+		}
+		for _, t := range seats {
+			if !s.Admits(t.visitor) {
+				a.seats.mu.Lock()
+				t.ended = true
+				t.end()
+				a.seats.mu.Unlock()
+			}
+		}
+	}
+}

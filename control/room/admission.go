@@ -1,0 +1,142 @@
+package room
+
+import (
+	"crypto/subtle"
+	"fmt"
+	"slices"
+
+	"rotunda"
+)
+
+// Visibility says who can find a room and who can enter it.
+type Visibility string
+
+// The kinds of visibility.
+const (
+	Public   Visibility = "public"   // listed, and open to everyone
+	Unlisted Visibility = "unlisted" // open to everyone who has its link
+	Private  Visibility = "private"  // open only to those whom its Admission names; for others it does not exist
+)
+
+// MembersMax is how many users a private room can name. Larger audiences use tokens for the room, sign-in or the invitation link.
+const MembersMax = 200
+
+// Admission holds a room's visibility and, for a private room, who may enter. It is zero for a room that has always been public.
+type Admission struct {
+	Unlisted bool             `json:"unlisted,omitempty"`
+	Creator  rotunda.UserID   `json:"creator,omitempty"`  // keeps access after handing the room over
+	SignedIn bool             `json:"signedIn,omitempty"` // everyone who is not a guest may enter
+	Members  []rotunda.UserID `json:"members,omitempty"`  // sorted; never changed in place
+	Link     string           `json:"link,omitempty"`     // hash of the invitation link's key; empty: there is no link
+}
+
+// SetAdmission changes who can find and enter a room. Nil fields stay as they are.
+type SetAdmission struct {
+	Visibility *Visibility
+	SignedIn   *bool
+	Members    *[]rotunda.UserID
+	Key        *string // of a new invitation link, which replaces the old one; empty revokes it
+}
+
+// Name implements Command.
+func (SetAdmission) Name() string                         { return "admission" }
+func (SetAdmission) subject(*State, Actor) rotunda.UserID { return "" }
+
+// Visitor is what a request proves about its sender.
+type Visitor struct {
+	User     rotunda.UserID // empty: no token
+	SignedIn bool           // the user is not a guest
+	Ticket   bool           // the token names this room, or is an operator's
+	Key      string         // from an invitation link or the link for speakers
+}
+
+// Visibility returns the room's visibility.
+func (s *State) Visibility() Visibility {
+	switch {
+	case s.ID.Private():
+		return Private
+	case s.Admission.Unlisted:
+		return Unlisted
+	}
+	return Public
+}
+
+// Admits reports whether the room exists for a visitor. Bans and locks are checked separately, by Admitted.
+//
+// A private room also admits the users on stage or invited to it, and those in its recording, who must be able to withdraw.
+func (s *State) Admits(v Visitor) bool {
+	a, u := s.Admission, v.User
+	if !s.ID.Private() || v.Ticket || v.SignedIn && a.SignedIn || proves(v.Key, a.Link) || proves(v.Key, s.Link.Proof) {
+		return true
+	}
+	_, member := slices.BinarySearch(a.Members, u)
+	return u != "" && (member || u == a.Creator || s.Role(u).OnStage() || s.invited[u].Open || s.Recorded(u))
+}
+
+// proves reports whether key is the one that hash was made of.
+func proves(key, hash string) bool {
+	return key != "" && hash != "" && subtle.ConstantTimeCompare([]byte(hash), []byte(proof(key))) == 1
+}
+
+func (c SetAdmission) decide(d *draft) error {
+	next, err := c.applied(d.State, d.actor.User)
+	if was := d.Admission; err == nil && (was.Unlisted != next.Unlisted || was.SignedIn != next.SignedIn || was.Link != next.Link || !slices.Equal(was.Members, next.Members)) {
+		d.emit(Event{Type: EventAdmission, Admission: &next})
+	}
+	return err
+}
+
+// applied returns the room's admission after the change.
+func (c SetAdmission) applied(s *State, by rotunda.UserID) (Admission, error) {
+	a, visibility := s.Admission, s.Visibility()
+	replace(&visibility, c.Visibility)
+	replace(&a.SignedIn, c.SignedIn)
+	replace(&a.Members, c.Members)
+	switch {
+	case !slices.Contains([]Visibility{Public, Unlisted, Private}, visibility):
+		return a, fmt.Errorf("visibility: %w: public, unlisted or private", ErrInvalid)
+	case (visibility == Private) != s.ID.Private():
+		return a, fmt.Errorf("visibility: a room is private from its creation or never; lock this room, or create a new one: %w", ErrConflict)
+	case visibility != Private && (a.SignedIn || len(a.Members) > 0 || c.Key != nil && *c.Key != ""):
+		return a, fmt.Errorf("signedIn, members and key: %w: only a private room has them", ErrInvalid)
+	case len(a.Members) > MembersMax:
+		return a, fmt.Errorf("members: %w: at most %d; use tokens for the room or the invitation link for more", ErrInvalid, MembersMax)
+	}
+	for _, u := range a.Members {
+		if err := u.Valid(); err != nil {
+			return a, fmt.Errorf("members: %w: %v", ErrInvalid, err)
+		}
+	}
+	a.Unlisted, a.Members = visibility == Unlisted, slices.Compact(slices.Sorted(slices.Values(a.Members)))
+	if a.Creator == "" && visibility != Public {
+		a.Creator = by
+	}
+	if c.Key != nil {
+		if a.Link = ""; *c.Key == "" {
+			return a, nil
+		}
+		if len(*c.Key) < LinkKeyMin || len(*c.Key) > LinkKeyMax {
+			return a, fmt.Errorf("key: %w: %d to %d characters", ErrInvalid, LinkKeyMin, LinkKeyMax)
+		}
+		a.Link = proof(*c.Key)
+	}
+	return a, nil
+}
+
+// ViewAdmission says who may enter a private room.
+type ViewAdmission struct {
+	SignedIn bool             `json:"signedIn" doc:"Whether every signed-in user may enter." example:"false"`
+	Members  []rotunda.UserID `json:"members" nullable:"false" doc:"The users who may enter." example:"[\"ada\"]"`
+	Link     string           `json:"link" doc:"The SHA-256 of the invitation link's key, in base64url. Empty if there is no link." example:""`
+}
+
+// viewAdmission adds the visibility, and for the host and co-hosts of a private room who may enter.
+func (s *State) viewAdmission(v *View, u rotunda.UserID) {
+	v.Visibility = s.Visibility()
+	if a := s.Admission; s.ID.Private() && s.Role(u).Rank() >= rotunda.Cohost.Rank() {
+		v.Admission = &ViewAdmission{SignedIn: a.SignedIn, Members: append([]rotunda.UserID{}, a.Members...), Link: a.Link}
+	}
+}
+
+// Listed reports whether lists show the room to strangers. They do not show a room that ended locked, because its id leads to its recording.
+func (s *Summary) Listed() bool { return s.Visibility == "" && !(s.Locked && s.State == Ended) }

@@ -1,0 +1,86 @@
+package room
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"rotunda"
+)
+
+// decided applies a command and returns the state as a snapshot restores it.
+func decided(t *testing.T, s *State, by rotunda.UserID, cmd Command) *State {
+	t.Helper()
+	events, err := s.Decide(time.Unix(1, 0), who(by), cmd)
+	if err != nil {
+		t.Fatalf("%s: %v", cmd.Name(), err)
+	}
+	for _, e := range events {
+		s.Apply(e)
+	}
+	data, err := s.Encode()
+	if err == nil {
+		s, err = Decode(data)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func TestWhomAPrivateRoomAdmits(t *testing.T) {
+	const invitation, other = "an-invitation-key-of-some-length", "another-key-of-the-same-length"
+	s := decided(t, New(rotunda.PrivateID("r")), "ada", Create{Title: "T", Node: "n1", Admission: SetAdmission{
+		Visibility: new(Private), Members: &[]rotunda.UserID{"zoe", "bob"}, Key: new(invitation),
+	}})
+	check := func(when string, want map[Visitor]bool) {
+		t.Helper()
+		for v, admits := range want {
+			if s.Admits(v) != admits {
+				t.Errorf("%s: Admits(%+v) = %v", when, v, !admits)
+			}
+		}
+	}
+	check("at first", map[Visitor]bool{
+		{}: false, {User: "eve"}: false, {User: "eve", SignedIn: true}: false, {Key: other}: false, {Key: s.Admission.Link}: false,
+		{User: "ada"}: true, {User: "bob"}: true, {User: "zoe"}: true, {User: "eve", Ticket: true}: true, {Key: invitation}: true,
+	})
+	s = decided(t, s, "ada", SetAdmission{SignedIn: new(true), Members: &[]rotunda.UserID{}, Key: new("")})
+	s = decided(t, s, "ada", OpenLink{other})
+	s = decided(t, s, "ada", Invite{User: "cyd"})
+	check("after changes", map[Visitor]bool{
+		{}: false, {User: "bob"}: false, {Key: invitation}: false, {User: "eve", SignedIn: true}: true, {Key: other}: true, {User: "cyd"}: true,
+	})
+	if s.ViewFor("cyd").Admission != nil || s.ViewFor("ada").Admission == nil {
+		t.Error("only the host and co-hosts should see who may enter")
+	}
+}
+
+func TestVisibilityChanges(t *testing.T) {
+	open := decided(t, New("r"), "ada", Create{Title: "T", Node: "n1"})
+	closed := decided(t, New(rotunda.PrivateID("r")), "ada", Create{Title: "T", Node: "n1", Admission: SetAdmission{Visibility: new(Private)}})
+	for _, c := range []struct {
+		s    *State
+		cmd  SetAdmission
+		want error
+	}{
+		{open, SetAdmission{Visibility: new(Private)}, ErrConflict}, {closed, SetAdmission{Visibility: new(Public)}, ErrConflict},
+		{open, SetAdmission{Visibility: new(Visibility("secret"))}, ErrInvalid}, {open, SetAdmission{SignedIn: new(true)}, ErrInvalid},
+		{closed, SetAdmission{Key: new("short")}, ErrInvalid}, {closed, SetAdmission{Members: &[]rotunda.UserID{"no one"}}, ErrInvalid},
+	} {
+		if _, err := c.s.Decide(time.Unix(1, 0), who("ada"), c.cmd); !errors.Is(err, c.want) {
+			t.Errorf("%s room, %+v: %v, want %v", c.s.Visibility(), c.cmd, err, c.want)
+		}
+	}
+	for _, step := range []struct {
+		cmd    Command
+		listed bool
+	}{
+		{SetAdmission{Visibility: new(Unlisted)}, false}, {SetAdmission{Visibility: new(Public)}, true}, {Lock{Key: "k"}, true}, {End{}, false},
+	} {
+		open = decided(t, open, "ada", step.cmd)
+		if summary := open.Summary(); summary.Listed() != step.listed {
+			t.Errorf("after %s the room is listed: %v", step.cmd.Name(), !step.listed)
+		}
+	}
+}
