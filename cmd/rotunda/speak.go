@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,6 +20,7 @@ type speakOptions struct {
 	tone                     float64
 	regions                  []string // of a new room; none: it may be anywhere
 	hitless                  string   // of a new room; empty: as each node is configured
+	visibility               string   // of a new room; empty: the mesh's default
 	duration                 time.Duration
 	keep, pin                bool
 }
@@ -57,6 +59,7 @@ Speaking starts at the link's node and moves to the nearest one without a gap, u
 	c.Flags().StringVar(&o.name, "name", "Terminal", "your name, as a guest")
 	c.Flags().StringVar(&o.title, "title", "A room from the terminal", "title of a new room")
 	c.Flags().StringVar(&o.hitless, "hitless", "", "program or off: the new room's sound goes by two ways between nodes, or by one (default: as each node is configured)")
+	c.Flags().StringVar(&o.visibility, "visibility", "", "public, unlisted or private, for a new room; a private room's link is its invitation (default: as the mesh is configured)")
 	c.Flags().StringSliceVar(&o.regions, "regions", nil, "regions that a new room is kept in for good, the node's own among them (default: it may be anywhere)")
 	c.Flags().BoolVar(&o.keep, "keep", false, "leave a room that was opened here open at the end")
 	c.Flags().BoolVar(&o.pin, "pin", false, pinUsage)
@@ -73,6 +76,8 @@ func speak(ctx context.Context, t *terminal, link string, o speakOptions) error 
 	switch {
 	case at.Room != "" && len(o.regions) > 0:
 		return usagef("--regions is for a new room: where room %s is kept was decided when it was made", at.Room)
+	case at.Room != "" && o.visibility != "":
+		return usagef("--visibility is for a new room, and %s exists", at.Room)
 	case at.Room != "" && o.hitless != "":
 		return usagef("--hitless is for a new room: by how many ways room %s travels was decided when it was made", at.Room)
 	}
@@ -80,7 +85,7 @@ func speak(ctx context.Context, t *terminal, link string, o speakOptions) error 
 	err = participant.Speak(ctx, participant.SpeakOptions{
 		At: at, Name: o.name, Log: t.logger(), Placement: placement(o.pin || at.Pin),
 		Sound: say.Options{File: o.file, Stdin: t.in, Tone: o.tone, Duration: o.duration},
-		Title: o.title, Regions: o.regions, Hitless: o.hitless, Keep: o.keep,
+		Title: o.title, Regions: o.regions, Hitless: o.hitless, Visibility: strings.ToLower(o.visibility), Keep: o.keep,
 		Opened: func(link string) { fmt.Fprintln(t.out, link) },
 	})
 	if errors.Is(err, say.ErrTone) {

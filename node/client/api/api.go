@@ -35,6 +35,7 @@ const (
 type Client struct {
 	Base   string         // the node's address, without a slash at the end
 	User   rotunda.UserID // empty: nobody in particular
+	Key    string         // admits to a private room; empty: none
 	bearer *bearer
 	http   *http.Client
 }
@@ -116,6 +117,9 @@ func Refused(err error, status int) bool {
 func Enter(ctx context.Context, at Place, name string) (*Client, error) {
 	c := New(at.Base, &http.Client{CheckRedirect: sentOn})
 	c.bearer.set(at.Token)
+	if at.Room.Private() {
+		c.Key = cmp.Or(at.Invitation, at.Key)
+	}
 	if at.Token == "" {
 		var guest struct{ Token string }
 		if err := c.Call(ctx, http.MethodPost, "/v1/guests", map[string]string{"name": name}, &guest); err != nil {
@@ -214,7 +218,7 @@ func (c *Client) Call(ctx context.Context, method, path string, body, into any) 
 
 // Send returns an answer of success. The caller closes its body. A refusal is an *Error.
 func (c *Client) Send(ctx context.Context, method, path string, body io.Reader, accept string) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, method, c.Base+path, body)
+	req, err := http.NewRequestWithContext(ctx, method, c.URL(path), body)
 	if err != nil {
 		return nil, err
 	}
@@ -243,6 +247,18 @@ func (c *Client) Send(ctx context.Context, method, path string, body io.Reader, 
 	return nil, refusal
 }
 
+// URL returns the address of a path at the client's node, with the key to a private room if the client has one.
+func (c *Client) URL(path string) string {
+	if c.Key == "" {
+		return c.Base + path
+	}
+	separator := "?"
+	if strings.Contains(path, "?") {
+		separator = "&"
+	}
+	return c.Base + path + separator + "key=" + url.QueryEscape(c.Key)
+}
+
 // RoomPath returns the path of a room's resource; rest is empty for the room itself.
 func RoomPath(id rotunda.RoomID, rest string) string { return "/v1/rooms/" + string(id) + rest }
 
@@ -254,6 +270,9 @@ func (c *Client) Room(ctx context.Context, id rotunda.RoomID) (v room.View, err 
 	err = c.Call(ctx, http.MethodGet, RoomPath(id, ""), nil, &v)
 	if Refused(err, http.StatusNotFound) {
 		err = fmt.Errorf("there is no room %s at %s", id, c.Base)
+		if id.Private() {
+			err = fmt.Errorf("%w, or it is private: use its invitation link in quotes, or a --token for it", err)
+		}
 	}
 	return v, err
 }

@@ -12,14 +12,15 @@ import (
 
 // Place is what a link says. The page reads links in the same way (node/web/src/client/core/place.ts).
 type Place struct {
-	Base  string         // the node's address, without a slash at the end
-	Room  rotunda.RoomID // empty: the link is a node's address
-	Token string         // of the person that the link was made for; empty: none
-	Key   string         // of the room's link for speakers; empty: it is another link
-	Pin   bool           // the link has ?pin: use only this node
+	Base       string         // the node's address, without a slash at the end
+	Room       rotunda.RoomID // empty: the link is a node's address
+	Token      string         // of the person that the link was made for; empty: none
+	Key        string         // of the room's link for speakers; empty: it is another link
+	Invitation string         // key of a private room's invitation link; empty: none
+	Pin        bool           // the link has ?pin: use only this node
 }
 
-// ReadLink reads a node's address or a room's link: /r/{room}, ?token=… or #token=…, #speak=…, ?pin.
+// ReadLink reads a node's address or a room's link: /r/{room}, ?token=… or #token=…, #speak=…, #key=…, ?pin.
 func ReadLink(link string) (Place, error) {
 	u, err := url.Parse(strings.TrimSpace(link))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
@@ -32,6 +33,7 @@ func ReadLink(link string) (Place, error) {
 	}
 	p.Pin = u.Query().Has("pin") && u.Query().Get("pin") != "0" && u.Query().Get("pin") != "false"
 	p.Token = cmp.Or(fragment.Get("token"), u.Query().Get("token"))
+	p.Invitation = cmp.Or(fragment.Get("key"), u.Query().Get("key"))
 	if key := fragment.Get("speak"); len(key) >= room.LinkKeyMin && len(key) <= room.LinkKeyMax {
 		p.Key = key
 	}

@@ -63,7 +63,7 @@ func (l *listener) open(ctx context.Context, base string, query url.Values, with
 	if l.pass != "" {
 		query.Set("pass", l.pass)
 	}
-	whep := withQuery(at.Base+api.RoomPath(l.room, "/whep"), query)
+	whep := at.URL(withQuery(api.RoomPath(l.room, "/whep"), query))
 	h := &hearing{at: at, title: v.Title, came: make(chan rtc.Received, receivedMax), since: time.Now()}
 	h.player, err = rtc.DialPlayer(dctx, rtc.ClientConfig{URL: whep, Token: at.Token(), Logger: l.log}, func(r rtc.Received) {
 		r.Payload = bytes.Clone(r.Payload) // it is kept past this call

@@ -2,6 +2,7 @@ package participant
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -31,11 +32,12 @@ type SpeakOptions struct {
 	Placement
 
 	// What follows is for a new room only.
-	Title   string
-	Regions []string          // that it stays in; none: it may be anywhere
-	Hitless string            // "program" or "off"; empty: as each node is configured
-	Keep    bool              // leave it open at the end
-	Opened  func(link string) // called with its link before anything is said
+	Title      string
+	Regions    []string          // that it stays in; none: it may be anywhere
+	Hitless    string            // "program" or "off"; empty: as each node is configured
+	Visibility string            // public, unlisted or private; empty: the mesh's default
+	Keep       bool              // leave it open at the end
+	Opened     func(link string) // called with its link before anything is said
 }
 
 // Speak says a sound in a room. A speaker who is not on stage asks a host first, or uses the link for speakers. Speak returns at the end of
@@ -51,10 +53,11 @@ func Speak(ctx context.Context, o SpeakOptions) (err error) {
 	}
 	p := &speaker{Client: c, room: o.At.Room, key: o.At.Key, placement: o.Placement, log: o.Log}
 	if p.room == "" {
-		if err := p.open(ctx, o); err != nil {
+		var link string
+		if link, err = p.open(ctx, o); err != nil {
 			return err
 		}
-		o.Opened(c.Link(p.room))
+		o.Opened(link)
 		if !o.Keep {
 			defer func() { err = errors.Join(err, p.end(ctx)) }()
 		}
@@ -136,19 +139,27 @@ type speaker struct {
 	placement Placement
 }
 
-// open opens a room with the speaker as its host.
-func (p *speaker) open(ctx context.Context, o SpeakOptions) error {
+// open opens a room with the speaker as its host, and returns its link. A private room gets an invitation link.
+func (p *speaker) open(ctx context.Context, o SpeakOptions) (link string, err error) {
 	var v room.View
 	asked := struct {
-		Title   string   `json:"title"`
-		Regions []string `json:"regions,omitempty"`
-		Hitless string   `json:"hitless,omitempty"`
-	}{o.Title, o.Regions, o.Hitless}
+		Title      string   `json:"title"`
+		Regions    []string `json:"regions,omitempty"`
+		Hitless    string   `json:"hitless,omitempty"`
+		Visibility string   `json:"visibility,omitempty"`
+	}{o.Title, o.Regions, o.Hitless, o.Visibility}
 	if err := p.Call(ctx, http.MethodPost, "/v1/rooms", asked, &v); err != nil {
-		return fmt.Errorf("open a room: %w", err)
+		return "", fmt.Errorf("open a room: %w", err)
 	}
 	p.room = v.ID
-	return nil
+	if !p.room.Private() {
+		return p.Link(p.room), nil
+	}
+	key := rand.Text()
+	if err := p.Call(ctx, http.MethodPatch, api.RoomPath(p.room, "/admission"), map[string]string{"key": key}, nil); err != nil {
+		return "", fmt.Errorf("create an invitation link: %w", err)
+	}
+	return p.Link(p.room) + "#key=" + key, nil
 }
 
 // end ends the room after everybody has heard its last words.
@@ -191,7 +202,7 @@ func (p *speaker) connect(ctx context.Context) (*rtc.Publisher, error) {
 func (p *speaker) publish(ctx context.Context, base string, query url.Values) (*rtc.Publisher, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTime)
 	defer cancel()
-	pub, err := rtc.DialPublisher(ctx, rtc.ClientConfig{URL: withQuery(base+api.RoomPath(p.room, "/whip"), query), Token: p.Token(), Logger: p.log})
+	pub, err := rtc.DialPublisher(ctx, rtc.ClientConfig{URL: p.At(base).URL(withQuery(api.RoomPath(p.room, "/whip"), query)), Token: p.Token(), Logger: p.log})
 	if err != nil {
 		return nil, err
 	}

@@ -2,12 +2,13 @@ import type { Door, Identity, OwnProfile } from "./client/core/api.ts";
 import { Api, claimsOf, isGuest } from "./client/core/api.ts";
 import { Clock } from "./client/core/clock.ts";
 import type { Place } from "./client/core/place.ts";
-import { placeOf, signInOf, withoutKey, withoutSignIn, withoutToken } from "./client/core/place.ts";
+import { isPrivate, placeOf, signInOf, withoutKey, withoutSignIn, withoutToken } from "./client/core/place.ts";
 import { inTurn, Problem } from "./client/core/problem.ts";
 import { Route } from "./client/core/route.ts";
 import { Store } from "./client/core/store.ts";
 import { Heard } from "./client/room/heard.ts";
 import { Identities } from "./client/room/identity.ts";
+import { keepInvitation, loadInvitation } from "./client/room/invitations.ts";
 import { keepKey, loadKey } from "./client/room/links.ts";
 import { Lobby } from "./client/room/lobby.ts";
 import { OpenRoom } from "./client/room/open-room.ts";
@@ -112,7 +113,13 @@ export class App {
   }
 
   #apiFor(who: () => Identity | undefined): Api {
-    return new Api({ base: () => this.route.base, own: this.route.own, token: () => who()?.token, clock: this.clock });
+    return new Api({ base: () => this.route.base, own: this.route.own, key: (room) => this.#keyTo(room), token: () => who()?.token, clock: this.clock });
+  }
+
+  /** keyTo returns what admits this browser to a private room: the link for speakers while it is in use, or the invitation. */
+  #keyTo(room: string): string {
+    const { place } = this.state.value;
+    return (place.room === room && place.key) || loadInvitation(room);
   }
 
   /** lastName is what the person was called the last time. */
@@ -275,6 +282,7 @@ export class App {
     if (signIn !== null) history.replaceState(null, "", withoutSignIn(location.href, loadKey(placeOf(location.href).room ?? "")));
     const place = placeOf(location.href);
     if (place.room !== null) keepKey(place.room, place.key); // the way to the accounts and back loses what only this page sees
+    if (place.room !== null && isPrivate(place.room) && (place.invitation || !loadInvitation(place.room))) keepInvitation(place.room, place.invitation || place.key);
     this.raw ||= place.raw;
     if (place.token !== null) {
       history.replaceState(null, "", withoutToken(location.href));

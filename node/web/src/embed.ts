@@ -14,7 +14,8 @@ const namesMax = 6;
 const { room: id = "", state: shown = "", words = "{}" } = document.body.dataset;
 const says = JSON.parse(words) as Record<"listen" | "pause" | "connecting" | "reconnecting" | "delayed", string>;
 const own = new URL(location.href).origin; // in a sandbox location.origin is "null"
-const node = new Api({ base: () => own, token: () => undefined });
+const place = placeOf(location.href);
+const node = new Api({ base: () => own, key: () => place.invitation, token: () => place.token ?? undefined });
 const button = document.querySelector("button");
 const status = document.querySelector<HTMLElement>("[role=status]");
 const volume = document.querySelector<HTMLInputElement>("input[type=range]");
@@ -24,7 +25,7 @@ let room: Room | undefined;
 
 /** listen opens the room; it must run inside a tap. */
 function listen(): void {
-  const opened = connect(`${own}/r/${id}`, { pin: placeOf(location.href).pin });
+  const opened = connect(`${own}/r/${id}${location.search}`);
   room = opened;
   opened.setVolume(volume?.valueAsNumber ?? 1);
   opened.on("change", show);

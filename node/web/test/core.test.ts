@@ -233,14 +233,14 @@ test("talking while muted is noticed after a while, and forgotten at once", () =
 
 describe("links", () => {
   test("rooms, tokens, raw", () => {
-    assert.deepEqual(placeOf("http://n/"), { room: null, token: null, speak: false, key: "", raw: false, pin: false, signIn: null });
-    assert.deepEqual(placeOf("http://n/r/k3_-9?raw&speak"), { room: "k3_-9", token: null, speak: true, key: "", raw: true, pin: false, signIn: null });
-    assert.deepEqual(placeOf("http://n/r/k3?token=a.b.c&raw=0"), { room: "k3", token: "a.b.c", speak: false, key: "", raw: false, pin: false, signIn: null });
-    assert.deepEqual(placeOf("http://n/r/k3#token=a.b.c"), { room: "k3", token: "a.b.c", speak: false, key: "", raw: false, pin: false, signIn: null });
+    assert.deepEqual(placeOf("http://n/"), { room: null, token: null, speak: false, key: "", invitation: "", raw: false, pin: false, signIn: null });
+    assert.deepEqual(placeOf("http://n/r/k3_-9?raw&speak"), { room: "k3_-9", token: null, speak: true, key: "", invitation: "", raw: true, pin: false, signIn: null });
+    assert.deepEqual(placeOf("http://n/r/k3?token=a.b.c&raw=0"), { room: "k3", token: "a.b.c", speak: false, key: "", invitation: "", raw: false, pin: false, signIn: null });
+    assert.deepEqual(placeOf("http://n/r/k3#token=a.b.c"), { room: "k3", token: "a.b.c", speak: false, key: "", invitation: "", raw: false, pin: false, signIn: null });
     assert.equal(placeOf("http://n/r/a/b").room, null);
     const link = speakersLinkOf("http://n", "k3", newKey(new Uint8Array(18).fill(251)));
     assert.equal(link, "http://n/r/k3#speak=-_v7-_v7-_v7-_v7-_v7-_v7");
-    assert.deepEqual(placeOf(link), { room: "k3", token: null, speak: false, key: "-_v7-_v7-_v7-_v7-_v7-_v7", raw: false, pin: false, signIn: null });
+    assert.deepEqual(placeOf(link), { room: "k3", token: null, speak: false, key: "-_v7-_v7-_v7-_v7-_v7-_v7", invitation: "", raw: false, pin: false, signIn: null });
     assert.equal(withoutKey(`${link}&token=a.b.c`), "http://n/r/k3#token=a.b.c");
     for (const bad of ["short", "<script>alert(document.cookie)</script>", "x".repeat(65)]) assert.equal(placeOf(`http://n/r/k3#speak=${bad}`).key, "");
     assert.equal(placeOf("http://n/r/%3Cscript%3E").room, "script");

@@ -105,10 +105,10 @@ export interface Room {
 /** connect follows a room from its link, which needs no tap. Nothing is heard until listen() is called. */
 export function connect(link: string | URL, options: Options = {}): Room {
   const { href, origin } = new URL(link, location.href);
-  const { room, token, pin } = placeOf(href);
+  const { room, token, pin, invitation, key } = placeOf(href);
   if (room === null) throw new Said(`${href} is not a room's link: those have /r/ and the room's name.`);
   const route = new Route(origin, options.pin ?? pin);
-  const api: Api = new Api({ base: () => route.base, own: origin, token: () => visitor.identity()?.token });
+  const api: Api = new Api({ base: () => route.base, own: origin, key: () => invitation || key, token: () => visitor.identity()?.token });
   const visitor = new Visitor(api, { ...(token === null ? {} : { token }), ...options });
   const opened = new OpenRoom({ room, api, route, settings: usual, who: visitor });
   opened.open();

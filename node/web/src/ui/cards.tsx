@@ -39,6 +39,7 @@ export function LiveCard({ room }: { room: Summary }): JSX.Element {
         <span class="soft">
           {others > 0 ? text.lobby.with({ host, n: others }) : <bdi>{host}</bdi>}
           {since && ` · ${text.lobby.since({ ago: since })}`}
+          {room.visibility && ` · ${text.admission[room.visibility]}`}
         </span>
         {(faces.length > 0 || listeners > 0 || room.queue || room.locked) && (
           <span class="card-people">
@@ -72,7 +73,10 @@ export function ComingCard({ room }: { room: Summary }): JSX.Element {
         <span class="card-words">
           <bdi class="card-title">{room.title}</bdi>
           <span>{when(room.startsAt, now)}</span>
-          <span class="soft">{text.lobby.by({ host })}</span>
+          <span class="soft">
+            {text.lobby.by({ host })}
+            {room.visibility && ` · ${text.admission[room.visibility]}`}
+          </span>
           <Tags tags={room.tags} />
         </span>
       </RoomLink>

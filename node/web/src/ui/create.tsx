@@ -1,11 +1,14 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import type { Visibility } from "../client/core/view.ts";
+import { keepInvitation } from "../client/room/invitations.ts";
 import { nodeFor } from "../client/room/kept.ts";
 import { language, text } from "../text/text.ts";
+import { freshKey, VisibilityField } from "./admission.tsx";
 import type { Draft } from "./details.tsx";
 import { blank, DetailsFields, detailsOf } from "./details.tsx";
 import { Dialog } from "./dialog.tsx";
-import { useApp, useBusy } from "./hooks.ts";
+import { useApp, useBusy, useStore } from "./hooks.ts";
 import { NameField, useName } from "./name.tsx";
 import { StartField } from "./planned.tsx";
 import { RegionsField, useRegions } from "./regions.tsx";
@@ -19,6 +22,9 @@ export function Create({ close }: { close: () => void }): JSX.Element {
   const [at, setAt] = useState("");
   const regions = useRegions();
   const [within, setWithin] = useState<string[] | null>(null);
+  const usual = useStore(app.state).door?.visibility;
+  const [chosen, setChosen] = useState<Visibility>();
+  const visibility = chosen ?? usual;
   const [busy, run] = useBusy();
 
   const submit = (event: Event) => {
@@ -27,7 +33,10 @@ export function Create({ close }: { close: () => void }): JSX.Element {
       await app.identify(name);
       const startsAt = later ? { startsAt: new Date(at).toISOString() } : {};
       if (regions && within) app.route.move([nodeFor(regions, within)]);
-      const room = await app.api.createRoom({ ...detailsOf(draft), ...startsAt, ...(within ? { regions: within } : {}) });
+      const key = visibility === "private" ? freshKey() : "";
+      const admission = { ...(visibility !== usual && visibility && { visibility }), ...(key !== "" && { admission: { key } }) };
+      const room = await app.api.createRoom({ ...detailsOf(draft), ...startsAt, ...admission, ...(within ? { regions: within } : {}) });
+      if (key !== "") keepInvitation(room.id, key);
       app.go(`/r/${room.id}`, later ? null : room.id);
     });
   };
@@ -39,6 +48,7 @@ export function Create({ close }: { close: () => void }): JSX.Element {
         <DetailsFields draft={draft} change={setDraft} open={false}>
           {regions && <RegionsField regions={regions} chosen={within} choose={setWithin} />}
         </DetailsFields>
+        {visibility && <VisibilityField value={visibility} change={setChosen} />}
         <fieldset class="choice row">
           <legend>{text.create.begins}</legend>
           <label class="check">

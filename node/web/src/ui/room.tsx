@@ -4,6 +4,7 @@ import type { Phase } from "../client/core/line.ts";
 import { crowded } from "../client/core/line.ts";
 import type { News } from "../client/core/news.ts";
 import { nobody } from "../client/core/presence.ts";
+import { isPrivate } from "../client/core/place.ts";
 import type { View } from "../client/core/view.ts";
 import { moderates, onStage } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
@@ -54,6 +55,7 @@ export function Room({ room }: { room: string }): JSX.Element {
   useLockScreen(session, view);
   useAwake(useStore(session.shown).microphone === "on");
 
+  if (gone === "unknown" && isPrivate(room)) return <NoAccess />;
   if (gone === "unknown") return <Farewell title={text.gone.unknown} lead={`${text.gone.unknownLead} ${text.refused.link({ room })}`} />;
   if (gone === "erased") return <Farewell title={text.gone.erased} lead={text.gone.erasedLead} />;
   if (gone === "banned") return <Farewell title={text.gone.banned} lead={text.gone.bannedLead} reason={goneReason} />;
@@ -78,6 +80,21 @@ export function Room({ room }: { room: string }): JSX.Element {
       {view ? <Inside session={session} view={view} open={open} /> : <p class="opening soft">{kept ? text.room.going({ regions: list(kept.regions) }) : crowded(feed) ? text.refused.wait : text.room.loading}</p>}
       {view && <Later session={session} view={view} sheet={sheet} open={open} />}
     </div>
+  );
+}
+
+/** NoAccess is shown for a private room that does not admit the user, or does not exist. The node does not say which. */
+function NoAccess(): JSX.Element {
+  const app = useApp();
+  const { door } = useStore(app.state);
+  return (
+    <Farewell title={text.admission.unavailable} lead={text.admission.unavailableLead}>
+      {door?.signIn && (
+        <button type="button" class="primary" onClick={() => location.assign(app.signIn)}>
+          {text.name.signIn}
+        </button>
+      )}
+    </Farewell>
   );
 }
 
@@ -157,6 +174,7 @@ function Facts({ view, runs }: { view: View; runs: boolean }): JSX.Element {
         {host !== undefined && <bdi>{text.room.hostedBy({ host })}</bdi>}
         {view.state === "scheduled" && view.startsAt && <span>{text.room.begins({ when: when(view.startsAt, now) })}</span>}
         {view.regions && view.regions.length > 0 && <span>{text.room.kept({ regions: list(view.regions) })}</span>}
+        {view.visibility && view.visibility !== "public" && <span>{text.admission[view.visibility]}</span>}
         {!runs && <Waiting view={view} />}
         {view.locked && (
           <span class="locked">

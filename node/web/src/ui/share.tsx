@@ -1,22 +1,26 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { linkOf, newKey, speakersLinkOf } from "../client/core/place.ts";
+import { linkOf, speakersLinkOf } from "../client/core/place.ts";
 import type { View } from "../client/core/view.ts";
 import { moderates } from "../client/core/view.ts";
 import type { MadeLink } from "../client/room/links.ts";
 import { keepLink, loadLink } from "../client/room/links.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
+import { Admission, freshKey, useInvitation } from "./admission.tsx";
 import { Dialog } from "./dialog.tsx";
 import { useBusy, useCopy } from "./hooks.ts";
 import { Copy, Share } from "./icons.tsx";
 
 /** ShareSheet hands the room's link on: by the system's own sheet, as a copy, as a picture for another phone's camera. */
 export function ShareSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
-  const listeners = linkOf(location.origin, view.id);
+  const invitation = useInvitation(view);
+  const listeners = invitation || linkOf(location.origin, view.id);
   return (
     <Dialog title={text.share.title} close={close}>
-      <Link label={text.share.listeners} url={listeners} title={view.title} />
+      <Link label={invitation ? text.admission.invitation : text.share.listeners} url={listeners} title={view.title} />
+      {view.visibility === "private" && invitation === "" && <p class="soft fine">{text.admission.closed}</p>}
+      {moderates(session.role) && view.visibility && <Admission session={session} view={view} invitation={invitation} />}
       <QR url={listeners} />
       {moderates(session.role) && view.state === "live" && <Speakers session={session} view={view} />}
     </Dialog>
@@ -31,7 +35,7 @@ function Speakers({ session, view }: { session: Session; view: View }): JSX.Elem
   const key = made?.at === at ? made.key : loadLink(view.id, at);
   const make = () =>
     void run(async () => {
-      const fresh = newKey(crypto.getRandomValues(new Uint8Array(18)));
+      const fresh = freshKey();
       const link = { key: fresh, at: await session.api.openLink(fresh) };
       keepLink(view.id, link);
       setMade(link);

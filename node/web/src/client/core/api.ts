@@ -1,10 +1,11 @@
 import type { Clock } from "./clock.ts";
 import type { Page } from "./listing.ts";
+import { isPrivate } from "./place.ts";
 import { RoomApi } from "./room-api.ts";
 import { Problem, readProblem, withAdded } from "./problem.ts";
 import type { Relay } from "./relays.ts";
 import { relaysOf } from "./relays.ts";
-import type { Asking, View } from "./view.ts";
+import type { Asking, View, Visibility } from "./view.ts";
 import { asView } from "./view.ts";
 
 /** A room as the lobby lists it. */
@@ -21,6 +22,7 @@ export interface Summary {
   startsAt?: string | null;
   endedAt?: string | null;
   locked?: boolean;
+  visibility?: Visibility; // missing: public
   seq?: number;
   faces?: Array<{ user: string; name: string }>; // others on stage than the host
   queue?: View["queue"];
@@ -56,6 +58,7 @@ export interface Door {
   guests: boolean;
   signIn: boolean;
   create: "everyone" | "accounts" | "scope";
+  visibility?: Visibility; // of new rooms that ask for none; older nodes have only public rooms
   record?: boolean; // hosts may record; a node of before does not say
 }
 
@@ -83,6 +86,16 @@ export interface RoomDetails {
   startsAt?: string;
   policy?: { requests?: Asking; turnSeconds?: number };
   regions?: string[];
+  visibility?: Visibility; // only for a new room
+  admission?: Omit<AdmissionEdit, "visibility">; // only for a new private room
+}
+
+/** A change of who can find and enter a room. An empty key revokes the invitation link. */
+export interface AdmissionEdit {
+  visibility?: Visibility;
+  signedIn?: boolean;
+  members?: string[];
+  key?: string;
 }
 
 /** A node that can be tried for a room. */
@@ -118,15 +131,17 @@ const endedMs = 1_000;
  */
 export class Api {
   readonly #base: () => string;
+  readonly #key: ((room: string) => string) | undefined;
   readonly #own: string | undefined;
   readonly #token: () => string | undefined;
   readonly #fetch: Fetch;
   readonly #clock: Clock | undefined;
 
-  /** own is the node that served the page. Only it gets the page's cookies. */
-  constructor(options: { base: () => string; own?: string; token: () => string | undefined; fetch?: Fetch; clock?: Clock }) {
+  /** own is the node that served the page. Only it gets the page's cookies. key returns the invitation key for a private room, or "". */
+  constructor(options: { base: () => string; own?: string; key?: (room: string) => string; token: () => string | undefined; fetch?: Fetch; clock?: Clock }) {
     this.#base = options.base;
     this.#own = options.own;
+    this.#key = options.key;
     this.#token = options.token;
     this.#clock = options.clock;
     this.#fetch = options.fetch ?? ((input, init) => fetch(input, init));
@@ -205,9 +220,9 @@ export class Api {
    */
   recording(room: string, known: boolean, edition: number, kind: "opus" | "m4a" = "opus"): string {
     const asked = new URLSearchParams(edition === 0 ? {} : { edition: String(edition) });
-    const token = known ? this.#token() : undefined;
+    const token = known || isPrivate(room) ? this.#token() : undefined;
     if (token !== undefined) asked.set("token", token);
-    return `${this.#base()}${roomPath(room)}/recording.${kind}${asked.size === 0 ? "" : `?${asked}`}`;
+    return this.#withKey(`${this.#base()}${roomPath(room)}/recording.${kind}${asked.size === 0 ? "" : `?${asked}`}`);
   }
 
   async edges(room: string): Promise<Edge[]> {
@@ -236,14 +251,20 @@ export class Api {
    * for who comes next. The request is so plain that a browser sends it without asking before (CORS).
    */
   async serves(base: string, room: string, signal: AbortSignal): Promise<void> {
-    const response = await this.#fetch(base + roomPath(room), { signal, cache: "no-store" });
+    const response = await this.#fetch(this.#forPlayer(base + roomPath(room), room), { signal, cache: "no-store" });
     if (!response.ok) throw await readProblem(response);
     await response.body?.cancel();
   }
 
   /** delivers rejects if a node cannot get a live room's audio. An isolated node refuses listeners but still admits speakers, so these ask first. */
   async delivers(base: string, room: string, signal: AbortSignal): Promise<void> {
-    await this.#ask(`${roomPath(room)}/listen.opus`, { method: "HEAD", signal, cache: "no-store" }, base, false);
+    const response = await this.#fetch(this.stream(base, room), { method: "HEAD", signal, cache: "no-store" });
+    if (!response.ok) throw await readProblem(response);
+  }
+
+  /** stream returns the URL of a live room's HTTP stream. */
+  stream(base: string, room: string): string {
+    return this.#forPlayer(`${base}${roomPath(room)}/listen.opus`, room);
   }
 
   /** events opens the room's feed after `lastId` ("" for a snapshot). It stays open until signal aborts it. */
@@ -318,21 +339,36 @@ export class Api {
     return this.#ask(path, init, base);
   }
 
-  async #ask(path: string, init: RequestInit, base = this.#base(), authorized = true): Promise<Response> {
-    const response = await this.#fetch(base + path, {
+  async #ask(path: string, init: RequestInit, base = this.#base()): Promise<Response> {
+    const response = await this.#fetch(this.#withKey(base + path), {
       credentials: "same-origin", // the cookie by which a guest stays the same guest
       ...init,
-      headers: { ...(init.headers as Record<string, string> | undefined), ...(authorized && this.#authorization()) },
+      headers: { ...(init.headers as Record<string, string> | undefined), ...this.#authorization() },
     });
     this.#clock?.heard(response.headers.get("Date"));
     if (!response.ok && response.status !== 304) throw await readProblem(response);
     return response;
   }
 
+  /** withKey adds the invitation key to a URL that is about a private room. */
+  #withKey(url: string): string {
+    const room = /\/v1\/(?:rooms\/|edges.*room=)([\w-]+)/.exec(url)?.[1] ?? "";
+    return withParameter(url, "key", isPrivate(room) ? this.#key?.(room) : "");
+  }
+
+  /** forPlayer puts what admits the user to a private room into a URL, for requests without headers. */
+  #forPlayer(url: string, room: string): string {
+    return withParameter(this.#withKey(url), "token", isPrivate(room) ? this.#token() : "");
+  }
+
   #authorization(): Record<string, string> {
     const token = this.#token();
     return token === undefined ? {} : { Authorization: `Bearer ${token}` };
   }
+}
+
+function withParameter(url: string, name: string, value = ""): string {
+  return value === "" ? url : `${url}${url.includes("?") ? "&" : "?"}${name}=${encodeURIComponent(value)}`;
 }
 
 function roomPath(room: string): string {

@@ -4,6 +4,7 @@ export interface Place {
   token: string | null; // handed over in the link, to be kept and taken out of sight
   speak: boolean; // ask to speak as soon as one listens
   key: string; // of the link for speakers: be invited as soon as one listens; "": came by another link
+  invitation: string; // key of a private room's invitation link; "": none
   raw: boolean; // a microphone without voice filters, for music and measurements
   pin: boolean; // use only the node that the link names, for tests and probes
   signIn: "done" | "cancelled" | "refused" | null; // the way back from the operator's accounts
@@ -27,12 +28,17 @@ function decoded(path: string): string {
   }
 }
 
+/** isPrivate reports whether an id is that of a private room. Nodes have the same rule (rotunda.RoomID.Private). */
+export function isPrivate(room: string): boolean {
+  return /^(in-)?pv-/.test(room);
+}
+
 /** whole is a token or key without the signs that a chat has put behind it. */
 function whole(value: string | null): string {
   return (value ?? "").replace(/[^A-Za-z0-9_-]+$/, "");
 }
 
-/** placeOf reads a link: /r/{room}, ?token=… or #token=…, #speak=…, ?speak, ?raw, ?pin. */
+/** placeOf reads a link: /r/{room}, ?token=… or #token=…, #key=… or ?key=…, #speak=…, ?speak, ?raw, ?pin. */
 export function placeOf(href: string): Place {
   const url = new URL(href);
   const room = roomOf(url.pathname);
@@ -44,7 +50,7 @@ export function placeOf(href: string): Place {
   };
   const key = whole(fragment.get("speak"));
   const signIn = ({ "#signed-in": "done", "#sign-in-cancelled": "cancelled", "#sign-in-refused": "refused" } as const)[url.hash] ?? null;
-  return { room, token: token || null, key: /^[A-Za-z0-9_-]{20,64}$/.test(key) ? key : "", speak: said("speak"), raw: said("raw"), pin: said("pin"), signIn };
+  return { room, token: token || null, key: /^[A-Za-z0-9_-]{20,64}$/.test(key) ? key : "", invitation: whole(fragment.get("key") ?? url.searchParams.get("key")), speak: said("speak"), raw: said("raw"), pin: said("pin"), signIn };
 }
 
 /** withoutSignIn is the link as it was before the way to the accounts and back: key is that of the link for speakers, "" none. */

@@ -1,4 +1,4 @@
-import type { RoomDetails } from "./api.ts";
+import type { AdmissionEdit, RoomDetails } from "./api.ts";
 import { Problem, withAdded } from "./problem.ts";
 import type { Recorded, RecordingEdit } from "./recorded.ts";
 import type { Role } from "./view.ts";
@@ -88,6 +88,9 @@ export class RoomApi {
   deny = (user: string, reason = ""): Promise<void> => this.#do("POST", `/requests/${encodeURIComponent(user)}/deny`, because(reason));
 
   denyAll = (): Promise<void> => this.#do("POST", "/deny-all");
+
+  /** admit changes who can find and enter the room. */
+  admit = (change: AdmissionEdit): Promise<void> => this.#do("PATCH", "/admission", change);
 
   /** openLink makes the link for speakers, and answers when: what tells it from the one before. */
   openLink = async (key: string): Promise<string> => {

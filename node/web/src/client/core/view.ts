@@ -1,6 +1,9 @@
 import type { Json } from "./merge-patch.ts";
 import { mergePatch } from "./merge-patch.ts";
 
+/** Who can find and enter a room. */
+export type Visibility = "public" | "unlisted" | "private";
+
 export type Role = "listener" | "speaker" | "cohost" | "host";
 
 /** Somebody on stage. */
@@ -100,6 +103,8 @@ export interface View {
   heldUntil?: string | null;
   rotation?: Rotation;
   refreshed?: { at: string; joined: number };
+  visibility?: Visibility; // older nodes have only public rooms
+  admission?: { signedIn: boolean; members: string[]; link: string }; // of a private room, for its host and co-hosts; link is the hash of the key
   speakerLink?: { by: string; at: string } | null;
   invitations: Record<string, { by: string; at: string }>;
   pins: Record<string, Pin>;

@@ -233,7 +233,7 @@ export class Player {
 
   /** stream plays the room over HTTP, a few seconds behind. */
   async #stream(opened: () => void, signal: AbortSignal, base: string): Promise<void> {
-    const url = `${base}/v1/rooms/${encodeURIComponent(this.#options.room)}/listen.opus`;
+    const url = this.#options.api.stream(base, this.#options.room);
     const { element, swap } = this.#output.prepare([url]);
     if (!element) return;
     const listening = new AbortController();

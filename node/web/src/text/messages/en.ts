@@ -165,6 +165,27 @@ export default {
     nothingMissed: "There is nothing to hear again.",
   },
 
+  admission: {
+    title: "Who can join",
+    public: "Public",
+    publicLead: "Listed in the lobby.",
+    unlisted: "Unlisted",
+    unlistedLead: "Anyone with the link.",
+    private: "Private",
+    privateLead: "Only people you invite. This cannot be changed later.",
+    listed: "List this room in the lobby",
+    invitation: "Invitation link",
+    invitationLead: "Anyone with this link can join. Revoking it disconnects those who used it.",
+    none: "There is no invitation link.",
+    elsewhere: "The link was created on another device. A new link replaces it.",
+    create: "Create link",
+    revoke: "Revoke link",
+    signedIn: "Let in everyone who is signed in",
+    closed: "This room is private. This link works only for people who already have access.",
+    unavailable: "This room is not available",
+    unavailableLead: "It does not exist, or it is private. Ask the host for an invitation link.",
+  },
+
   share: {
     title: "Share this room",
     listeners: "For listeners",
