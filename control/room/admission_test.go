@@ -8,8 +8,8 @@ import (
 	"rotunda"
 )
 
-// decided applies a command and returns the state as a snapshot restores it.
-func decided(t *testing.T, s *State, by rotunda.UserID, cmd Command) *State {
+// restoredAfter applies a command and returns the state as a snapshot restores it.
+func restoredAfter(t *testing.T, s *State, by string, cmd Command) *State {
 	t.Helper()
 	events, err := s.Decide(time.Unix(1, 0), who(by), cmd)
 	if err != nil {
@@ -30,7 +30,7 @@ func decided(t *testing.T, s *State, by rotunda.UserID, cmd Command) *State {
 
 func TestWhomAPrivateRoomAdmits(t *testing.T) {
 	const invitation, other = "an-invitation-key-of-some-length", "another-key-of-the-same-length"
-	s := decided(t, New(rotunda.PrivateID("r")), "ada", Create{Title: "T", Node: "n1", Admission: SetAdmission{
+	s := restoredAfter(t, New(rotunda.PrivateID("r")), "ada", Create{Title: "T", Node: "n1", Admission: SetAdmission{
 		Visibility: new(Private), Members: &[]rotunda.UserID{"zoe", "bob"}, Key: new(invitation),
 	}})
 	check := func(when string, want map[Visitor]bool) {
@@ -45,9 +45,9 @@ func TestWhomAPrivateRoomAdmits(t *testing.T) {
 		{}: false, {User: "eve"}: false, {User: "eve", SignedIn: true}: false, {Key: other}: false, {Key: s.Admission.Link}: false,
 		{User: "ada"}: true, {User: "bob"}: true, {User: "zoe"}: true, {User: "eve", Ticket: true}: true, {Key: invitation}: true,
 	})
-	s = decided(t, s, "ada", SetAdmission{SignedIn: new(true), Members: &[]rotunda.UserID{}, Key: new("")})
-	s = decided(t, s, "ada", OpenLink{other})
-	s = decided(t, s, "ada", Invite{User: "cyd"})
+	s = restoredAfter(t, s, "ada", SetAdmission{SignedIn: new(true), Members: &[]rotunda.UserID{}, Key: new("")})
+	s = restoredAfter(t, s, "ada", OpenLink{other})
+	s = restoredAfter(t, s, "ada", Invite{User: "cyd"})
 	check("after changes", map[Visitor]bool{
 		{}: false, {User: "bob"}: false, {Key: invitation}: false, {User: "eve", SignedIn: true}: true, {Key: other}: true, {User: "cyd"}: true,
 	})
@@ -57,8 +57,8 @@ func TestWhomAPrivateRoomAdmits(t *testing.T) {
 }
 
 func TestVisibilityChanges(t *testing.T) {
-	open := decided(t, New("r"), "ada", Create{Title: "T", Node: "n1"})
-	closed := decided(t, New(rotunda.PrivateID("r")), "ada", Create{Title: "T", Node: "n1", Admission: SetAdmission{Visibility: new(Private)}})
+	open := restoredAfter(t, New("r"), "ada", Create{Title: "T", Node: "n1"})
+	closed := restoredAfter(t, New(rotunda.PrivateID("r")), "ada", Create{Title: "T", Node: "n1", Admission: SetAdmission{Visibility: new(Private)}})
 	for _, c := range []struct {
 		s    *State
 		cmd  SetAdmission
@@ -78,7 +78,7 @@ func TestVisibilityChanges(t *testing.T) {
 	}{
 		{SetAdmission{Visibility: new(Unlisted)}, false}, {SetAdmission{Visibility: new(Public)}, true}, {Lock{Key: "k"}, true}, {End{}, false},
 	} {
-		open = decided(t, open, "ada", step.cmd)
+		open = restoredAfter(t, open, "ada", step.cmd)
 		if summary := open.Summary(); summary.Listed() != step.listed {
 			t.Errorf("after %s the room is listed: %v", step.cmd.Name(), !step.listed)
 		}
