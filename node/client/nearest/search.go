@@ -23,9 +23,6 @@ const (
 	spreadNodes = 6
 	// exploreRequests go to each new node. The first one pays for DNS, TCP and TLS, so only the second measures distance.
 	exploreRequests = 2
-	// hopeless is how far behind the best node a node may be and still be measured in the last round. Before that, its one
-	// warm request may have met a busy moment.
-	hopeless = 80 * time.Millisecond
 	// freeLoad is the load, in percent, up to which a node has no penalty. Each further percent counts as one millisecond.
 	freeLoad = 50
 	// noise is how much two measurements of one node may differ and still agree.
@@ -253,11 +250,11 @@ func (s *Search) neighbours(n int) []*candidate {
 	return left[:min(n, len(left))]
 }
 
-// leaders picks the current node and up to n others that may be the best.
+// leaders picks the current node and the n best others. A node that seems far may only have met a busy moment.
 func (s *Search) leaders(n int) []*candidate {
-	ranked, picked := s.ranked(), []*candidate{s.all[0]}
-	for _, c := range ranked {
-		if c != s.all[0] && !c.busy && len(picked) <= n && (len(s.steps) > 0 || c.cost()-ranked[0].cost() <= hopeless) {
+	picked := []*candidate{s.all[0]}
+	for _, c := range s.ranked() {
+		if c != s.all[0] && !c.busy && len(picked) <= n {
 			picked = append(picked, c)
 		}
 	}

@@ -10,7 +10,6 @@ export const hintAgeMaxMs = 24 * 3_600_000;
 /** How much two measurements of one node may differ and still agree. */
 export const noise = 10;
 
-const hopeless = 80;
 const freeLoad = 50;
 
 /** A node that a client may use. */
@@ -152,7 +151,7 @@ export class Search {
       case "neighbours":
         return left.sort((a, b) => squaredDistance(a, ranked[0]!) - squaredDistance(b, ranked[0]!)).slice(0, n);
       case "leaders":
-        return [current, ...ranked.filter((c) => c !== current && !c.busy && (this.#steps.length > 0 || cost(c) - cost(ranked[0]!) <= hopeless)).slice(0, n)];
+        return [current, ...ranked.filter((c) => c !== current && !c.busy).slice(0, n)];
     }
   }
 
