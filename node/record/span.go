@@ -22,7 +22,7 @@ const (
 	cutSearch = 10 * time.Second
 	// cutQuiet is how long nobody speaks before and after a quiet moment.
 	cutQuiet = 80 * time.Millisecond
-	// warmUp is how much audio before a span is mixed and discarded, so that the mixer knows the speakers and their jitter.
+	// warmUp is the audio before a span that is mixed and discarded, so that the mixer knows the speakers and their jitter.
 	warmUp = 2 * time.Second
 	// reorderMax is how late a packet can be relative to its successor. Ingest drops later ones.
 	reorderMax = 1500 * time.Millisecond

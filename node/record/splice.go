@@ -57,7 +57,7 @@ const (
 type Shortener struct {
 	Out Sink
 
-	started bool   // a speaker was heard
+	started bool   // a speaker was heard, or StartAt was called
 	since   Ticks  // end of the last frame with a speaker
 	end     Ticks  // of the last frame
 	remove  bool   // the current silence is to be removed
@@ -68,6 +68,9 @@ type held struct {
 	at    Ticks
 	frame rotunda.Frame
 }
+
+// StartAt starts the program at a point that the host has chosen. A pause at that point is kept like any other.
+func (s *Shortener) StartAt(at Ticks) { s.started, s.since, s.end = true, at, at }
 
 // Frame takes the next frame of the program.
 func (s *Shortener) Frame(at Ticks, f *rotunda.Frame) error {

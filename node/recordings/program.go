@@ -1,6 +1,8 @@
 package recordings
 
 import (
+	"slices"
+
 	"rotunda"
 	"rotunda/node/mix"
 	"rotunda/node/record"
@@ -39,6 +41,9 @@ func premixName(s record.Span) piece {
 // the number of unreadable segments and the first error of out.
 func (p *program) play(from record.Ticks, out record.Sink) (unread int, err error) {
 	short := record.Shortener{Out: out}
+	if slices.ContainsFunc(p.voices, func(s record.Source) bool { return s.Begun < from.Micros() }) {
+		short.StartAt(from)
+	}
 	if unread, err = p.frames(from, 0, short.Frame); err != nil {
 		return unread, err
 	}

@@ -104,7 +104,7 @@ func TestSilenceIsRemoved(t *testing.T) {
 		turns  []int // start, in seconds of the room
 		pauses int
 		length time.Duration // of speech and pauses
-	}{{0, []int{180, 191, 510}, 1, 17 * time.Second}, {192, []int{192, 510}, 0, 5 * time.Second}, {300, []int{510}, 0, 3 * time.Second}} {
+	}{{0, []int{180, 191, 510}, 1, 17 * time.Second}, {186, []int{191, 510}, 1, 11 * time.Second}, {192, []int{192, 510}, 0, 5 * time.Second}, {300, []int{510}, 0, 3 * time.Second}} {
 		m.says.Begins = began.Add(time.Duration(c.begins) * time.Second)
 		index, _, err := m.stores["a"].Index(t.Context(), room)
 		must(t, err)
