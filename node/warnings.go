@@ -6,10 +6,9 @@ import (
 	"slices"
 	"strings"
 	"time"
-)
 
-// skewMax is the largest difference to the other nodes' clocks that is not reported.
-const skewMax = time.Second
+	"rotunda/cascade/clock"
+)
 
 // healthz reports that the process is alive, and any problems of its machine.
 func (n *Node) healthz(w http.ResponseWriter, _ *http.Request) {
@@ -26,9 +25,9 @@ func (n *Node) machineWarnings() []string {
 	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" })
 }
 
-// skewWarning describes a clock skew above skewMax, and returns "" for a smaller one.
+// skewWarning describes a clock skew above clock.SkewMax, and returns "" for a smaller one.
 func skewWarning(skew time.Duration) string {
-	if skew.Abs() <= skewMax {
+	if skew.Abs() <= clock.SkewMax {
 		return ""
 	}
 	direction := "ahead of"

@@ -14,6 +14,8 @@ import (
 )
 
 const (
+	// SkewMax is the largest skew that is not reported to the operator.
+	SkewMax = time.Second
 	// tolerance is the largest offset, beyond the error of its measurement, that is not corrected.
 	tolerance = 200 * time.Millisecond
 	// correctionMax is the largest offset that is corrected. It bounds the effect of a wrong clock on other nodes.

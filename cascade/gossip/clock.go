@@ -17,6 +17,18 @@ func (g *Gossip) ClockSkew() time.Duration {
 	return g.peerClocks().Skew(clock.BaseOf(now, now.Sub(g.started)))
 }
 
+// logSkew logs when the skew crosses clock.SkewMax.
+func (g *Gossip) logSkew() {
+	skew := g.ClockSkew()
+	switch skewed := skew.Abs() > clock.SkewMax; {
+	case g.skewed.Swap(skewed) == skewed:
+	case skewed:
+		g.log.Warn("this node's clock differs from the other nodes", "skew", skew.Round(time.Millisecond))
+	default:
+		g.log.Info("this node's clock agrees with the other nodes again")
+	}
+}
+
 func (g *Gossip) peerClocks() clock.Peers {
 	if p := g.clocks.Load(); p != nil {
 		return *p

@@ -241,6 +241,7 @@ func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payl
 		g.publishClocks()
 	}
 	g.mu.Unlock()
+	g.logSkew()
 	switch {
 	case errors.Is(err, errForged):
 		g.dropped(dropForged)

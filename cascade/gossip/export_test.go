@@ -1,6 +1,19 @@
 package gossip
 
-import "rotunda"
+import (
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"rotunda"
+)
+
+// ReceiveAck passes g an answer to a ping from a peer whose clock is wrong by offset.
+func (g *Gossip) ReceiveAck(peer *Gossip, offset time.Duration) error {
+	payload, err := sealPing(peer.self.ID, time.Now().Add(offset), ours(peer.vivaldi.GetCoordinate()), peer.key)
+	delegate{g}.NotifyPingComplete(&memberlist.Node{Name: string(peer.self.ID)}, time.Millisecond, payload)
+	return err
+}
 
 // Settled reports whether memberlist lists a member as alive at the address in its newest record.
 func (g *Gossip) Settled(id rotunda.NodeID) bool {

@@ -83,6 +83,7 @@ type Gossip struct {
 
 	started time.Time                   // zero of the monotonic clock
 	clocks  atomic.Pointer[clock.Peers] // nil before the first sample
+	skewed  atomic.Bool                 // a skew was logged
 
 	changed chan struct{}       // capacity 1; a token when Members has changed. Never closed
 	wake    chan struct{}       // capacity 1; a token when the own record has to be looked at. Never closed
