@@ -2,7 +2,12 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
 	"net/http"
 	"strconv"
 	"strings"
@@ -10,26 +15,28 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/node/podcast"
 )
 
 const (
-	// episodesMax is how many recordings a feed lists: the newest.
+	// episodesMax is how many of the newest recordings a feed lists.
 	episodesMax = 100
-	// feedFresh is how long a feed is given out as it is, and feedsMax how many are kept for that.
+	// feedFresh is how long a feed is cached, and feedsMax how many feeds are.
 	feedFresh = time.Minute
 	feedsMax  = 256
-	// feedWithin is how long whoever asks waits for files that are being made.
+	// feedWithin is how long a request waits for files that are being built.
 	feedWithin = 10 * time.Second
 )
 
-// feeds answers the feeds of hosts' public recordings. A recording of which there is no file yet is listed when it has been made: who asks for the feed has it made.
+// feeds serves the podcast feeds of users' public recordings. A request builds missing files, and an episode is listed once its file
+// exists.
 type feeds struct {
 	node *Node
 	recorded
 
-	mu   sync.Mutex // guards what follows
+	mu   sync.Mutex // guards made
 	made map[rotunda.UserID]feed
 }
 
@@ -38,100 +45,107 @@ type feed struct {
 	until time.Time
 }
 
+// errFeedPending means that a feed has episodes, but none of them is available yet.
+var errFeedPending = errors.New("no episode is available yet")
+
 func (f *feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name, ok := strings.CutSuffix(r.PathValue("file"), ".xml")
-	if !ok || !f.node.cfg.Tokens.Guests {
+	if !ok || rotunda.UserID(name).Valid() != nil || !f.node.cfg.Tokens.Guests {
 		http.NotFound(w, r)
 		return
 	}
-	body, whole, err := f.of(r.Context(), rotunda.UserID(name))
+	body, err := f.of(r.Context(), rotunda.UserID(name))
 	switch {
+	case errors.Is(err, errFeedPending):
+		w.Header().Set("Retry-After", "60")
+		http.Error(w, "The recordings are not available yet.", http.StatusServiceUnavailable)
+		return
 	case err != nil:
-		f.node.logger.Error("a feed cannot be written", "host", name, "error", err)
+		f.node.logger.Error("cannot write a feed", "user", name, "error", err)
 		http.Error(w, "", http.StatusInternalServerError)
 		return
-	case body == nil && !whole:
-		w.Header().Set("Retry-After", "60")
-		http.Error(w, "The recordings are being made ready.", http.StatusServiceUnavailable)
-		return
-	case body == nil:
-		http.NotFound(w, r)
-		return
 	}
-	h := w.Header()
+	h, sum := w.Header(), sha256.Sum256(body)
 	h.Set("Content-Type", "application/rss+xml; charset=utf-8")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Access-Control-Allow-Origin", "*")
 	h.Set("Cache-Control", "public, max-age="+strconv.Itoa(int(feedFresh/time.Second)))
+	h.Set("ETag", fmt.Sprintf(`"%x"`, sum[:16]))
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(body))
 }
 
-// of is a host's feed, nil where there is nothing in it; whole is false where something is still being made.
-func (f *feeds) of(ctx context.Context, host rotunda.UserID) (body []byte, whole bool, err error) {
+// of returns a user's feed. It is valid and empty if the user has no episodes, because apps unsubscribe after a 404.
+func (f *feeds) of(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 	now := time.Now()
 	f.mu.Lock()
-	known, ok := f.made[host]
+	known, ok := f.made[user]
 	f.mu.Unlock()
 	if ok && now.Before(known.until) {
-		return known.body, true, nil
+		return known.body, nil
 	}
-	show, whole := f.show(ctx, host)
-	if len(show.Episodes) > 0 {
-		var b bytes.Buffer
-		if err := podcast.Write(&b, strings.TrimSuffix(f.node.cfg.HTTP.URL, "/"), show); err != nil {
-			return nil, whole, err
-		}
-		body = b.Bytes()
+	show, complete := f.show(ctx, user)
+	if len(show.Episodes) == 0 && !complete {
+		return nil, errFeedPending
 	}
-	if whole {
+	var b bytes.Buffer
+	if err := podcast.Write(&b, strings.TrimSuffix(f.node.cfg.HTTP.URL, "/"), show); err != nil {
+		return nil, err
+	}
+	if complete {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if len(f.made) >= feedsMax {
 			clear(f.made)
 		}
-		f.made[host] = feed{body, now.Add(feedFresh)}
+		f.made[user] = feed{b.Bytes(), now.Add(feedFresh)}
 	}
-	return body, whole, nil
+	return b.Bytes(), nil
 }
 
-// show lists what a host has published.
-func (f *feeds) show(ctx context.Context, host rotunda.UserID) (show podcast.Show, whole bool) {
+// show lists what a user has published. complete is false if an episode was left out because it is temporarily unavailable.
+func (f *feeds) show(ctx context.Context, user rotunda.UserID) (show podcast.Show, complete bool) {
 	ctx, cancel := context.WithTimeout(ctx, feedWithin)
 	defer cancel()
-	show.Host, whole = host, true
-	shelf := f.node.control.Load().List(room.Ended)
-	for _, e := range shelf.Entries() {
-		if e.Host != host || !e.Replay || e.ID.Fenced() {
+	show.Host, complete = user, true
+	ended := f.node.control.Load().List(room.Ended)
+	for _, e := range ended.Entries() {
+		if cmp.Or(e.Publisher, e.Host) != user || !e.Replay || e.ID.Fenced() || e.ID.Private() {
 			continue
 		}
 		if len(show.Episodes) == episodesMax {
 			break
 		}
-		episode, err := f.episode(ctx, e.Summary)
-		if err != nil { // nothing is left of it, or it comes next time
-			whole = whole && ctx.Err() == nil
+		episode, err := f.episode(ctx, e.ID, user)
+		if err != nil {
+			complete = complete && errors.Is(err, fs.ErrNotExist)
 			continue
 		}
 		if len(show.Episodes) == 0 {
-			show.Name, show.Language = e.HostName, e.Language
+			show.Name, show.Language = episode.Author, e.Language
 		}
 		show.Episodes = append(show.Episodes, episode)
 	}
-	return show, whole
+	return show, complete
 }
 
-func (f *feeds) episode(ctx context.Context, s room.Summary) (e podcast.Episode, err error) {
-	state, err := f.node.control.Load().Get(ctx, s.ID)
+// episode describes a recording that user has published. The error wraps fs.ErrNotExist if there is no such recording.
+func (f *feeds) episode(ctx context.Context, id rotunda.RoomID, user rotunda.UserID) (podcast.Episode, error) {
+	s, err := f.node.control.Load().Get(ctx, id)
+	if err != nil {
+		return podcast.Episode{}, err
+	}
+	if s.Publisher() != user { // summaries that older nodes write name no publisher
+		return podcast.Episode{}, fs.ErrNotExist
+	}
+	e := podcast.Episode{Room: id, Description: s.Details.Description, Extension: string(api.FormatOpus), Type: "audio/ogg"}
+	if e.Tags, err = f.tags(ctx, s); err != nil {
+		return e, err
+	}
+	file, err := f.export(ctx, s, e.Tags, api.AudioFormat(e.Extension))
 	if err != nil {
 		return e, err
 	}
-	index, err := f.Index(ctx, s.ID)
-	if err != nil {
-		return e, err
-	}
-	e = podcast.Episode{Room: s.ID, Title: s.Title, Ended: state.EndedAt, Length: index.Length, Size: index.Size}
-	for _, c := range index.Chapters(state.Chapters()) {
-		e.Chapters = append(e.Chapters, podcast.Chapter{From: c.From, Title: c.Title})
-	}
-	return e, nil
+	defer file.File.Close()
+	e.Size, err = file.Size()
+	return e, err
 }

@@ -60,7 +60,7 @@ func (n *Node) serveWeb(ctx context.Context, door *api.API, feeds http.Handler) 
 	})
 	mux := http.NewServeMux()
 	cards := card.New(card.Config{URL: strings.TrimSuffix(n.cfg.HTTP.URL, "/"), Look: n.cardOf, Logger: n.logger})
-	frames := frame.Server{Config: frame.Config{URL: strings.TrimSuffix(n.cfg.HTTP.URL, "/"), Pages: n.cfg.HTTP.Embed, Look: n.cardOf, Admitted: n.admittedCardOf}}
+	frames := frame.Server{Config: frame.Config{URL: strings.TrimSuffix(n.cfg.HTTP.URL, "/"), Pages: n.cfg.HTTP.Embed, Look: n.cardOf, Admitted: n.admittedCardOf, Replay: n.replayCard(door)}}
 	mux.Handle("/", web.Handler(func(id rotunda.RoomID) string { return cards.Tags(id) + frames.Discovery(id) }))
 	mux.Handle("GET /embed/{room}", door.Admit(http.HandlerFunc(frames.Player)))
 	mux.HandleFunc("GET /oembed", frames.Describe)
@@ -132,6 +132,22 @@ func (n *Node) admittedCardOf(id rotunda.RoomID) (card.Card, bool) {
 		c.Listeners = present
 	}
 	return c, true
+}
+
+// replayCard returns the lookup for embedded replays. A room leaves the directory a week after its end, but its recording may be kept
+// for longer.
+func (n *Node) replayCard(door *api.API) func(*http.Request, rotunda.RoomID) (card.Card, bool) {
+	return func(r *http.Request, id rotunda.RoomID) (card.Card, bool) {
+		if id.Valid() != nil || id.Fenced() || door.AdmitRead(r) != nil {
+			return card.Card{}, false
+		}
+		s, err := n.control.Load().Get(r.Context(), id)
+		if err != nil || s.Phase != room.Ended || s.Recording.Since.IsZero() || s.Recording.Edition.Access == room.AccessPrivate ||
+			time.Since(s.EndedAt) > n.cfg.Recording.Kept() {
+			return card.Card{}, false
+		}
+		return card.Card{Room: id, Title: s.Details.Title, Host: s.Summary().HostName, State: room.Ended, Language: s.Details.Language}, true
+	}
 }
 
 // announce closes ready when the log has been read and knows that this node has started anew.

@@ -100,11 +100,12 @@ func (a *API) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
 		r.Header.Set("Authorization", "Bearer "+raw)
 	}
 	if r.Header.Get("Authorization") != "" {
-		c, err := a.Authenticate(r)
+		_, pattern := a.mux.Handler(r)
+		c, err := a.authenticateFor(a.purposes[pattern], r)
 		if err != nil {
 			return v, err
 		}
-		v = visitorWith(c, id, v.Key)
+		v = visitorWith(c, id, v.Key) // a special-purpose token names the room, so it passes on its own routes
 	}
 	if v == (room.Visitor{}) {
 		return v, control.ErrUnknownRoom

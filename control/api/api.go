@@ -112,20 +112,22 @@ func (a *API) SetKeys(keyring *token.Keyring, signer *token.Signer) error {
 
 // API is the HTTP side of one node.
 type API struct {
-	cfg      Config
-	keys     atomic.Pointer[keys]
-	limits   limiters
-	answers  *answers
-	feeds    *feeds
-	groups   *groups
-	signedIn *signedIn
-	seats    *seats
-	turnouts turnouts
-	untold   atomic.Uint64 // refusals since the last one that the log was told of
-	huma     huma.API
-	mux      *http.ServeMux
-	bodies   map[string]int         // pattern of a call → its longest body, where that is not bodyMax; never changed after New
-	openapi  func() ([]byte, error) // the document, encoded when somebody asks first
+	cfg       Config
+	keys      atomic.Pointer[keys]
+	localKeys keys // sign and check download tokens if there is no signing key
+	limits    limiters
+	answers   *answers
+	feeds     *feeds
+	groups    *groups
+	signedIn  *signedIn
+	seats     *seats
+	turnouts  turnouts
+	untold    atomic.Uint64 // refusals since the last one that the log was told of
+	huma      huma.API
+	mux       *http.ServeMux
+	bodies    map[string]int         // pattern of a call → its longest body, where that is not bodyMax; never changed after New
+	purposes  map[string]purpose     // pattern of a call → the special-purpose token that it accepts; never changed after New
+	openapi   func() ([]byte, error) // the document, encoded when somebody asks first
 }
 
 // New checks the configuration, reporting every problem at once, and makes an API.
@@ -178,9 +180,13 @@ func New(cfg Config) (*API, error) {
 		seats: &seats{
 			perAddress: cfg.Limits.Streams, perUser: cfg.Limits.UserStreams, total: cfg.Limits.StreamsTotal, byName: map[string]int{}, byUser: map[rotunda.UserID]int{}, open: map[*seat]struct{}{},
 		},
-		mux: http.NewServeMux(), bodies: map[string]int{},
+		mux: http.NewServeMux(), bodies: map[string]int{}, purposes: map[string]purpose{},
 	}
 	a.keys.Store(&keys{cfg.Keyring, cfg.Signer})
+	var err error
+	if a.localKeys, err = newLocalKeys(); err != nil {
+		return nil, err
+	}
 	a.routes()
 	return a, nil
 }

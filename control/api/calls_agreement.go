@@ -2,62 +2,136 @@ package api
 
 import (
 	"context"
+	"crypto/rand"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 	"time"
 
 	"rotunda"
+	"rotunda/control"
+	"rotunda/control/people"
 	"rotunda/control/room"
+	"rotunda/control/token"
 )
 
-// agreementFor is how long a guest's key to their agreement holds: as long as most recordings are kept, and longer.
-const agreementFor = 365 * 24 * time.Hour
+// withdrawalPrefix starts a withdrawal token: "withdraw.USER.KEY". It is not a JWT, so no other route and no older node accepts it.
+const withdrawalPrefix = "withdraw."
+
+// errWithdrawalOnly refuses a withdrawal token on another route.
+var errWithdrawalOnly = fmt.Errorf("%w: it can only withdraw consent to a recording", token.ErrInvalid)
 
 func (a *API) registerAgreement() {
 	const tag, path = "Recording", "/v1/rooms/{room}/recording/agreement"
 	command(a, operation{
-		id: "agreeRecording", method: http.MethodPut, path: path, tag: tag, summary: "Agree to be recorded",
-		about: "One's own voice, from now on, wherever the room is recorded.",
+		id: "agreeRecording", method: http.MethodPut, path: path, tag: tag, summary: "Consent to be recorded",
+		about: "The caller's audio is recorded from now on, whenever the room is recorded. The recording's owner may publish it.",
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.AgreeRecord{} })
-	command(a, operation{
-		id: "refuseRecording", method: http.MethodDelete, path: path, tag: tag, summary: "Take that back",
-		about: "Also for what was recorded so far, and also after the room's end: within a minute no node has anything of one's voice. The rest is heard on. " +
-			"Backups of the nodes' data have it until they are deleted.",
-	}, func(in *roomCall) (string, room.Command) { return in.Room, room.RefuseRecord{} })
 	register(a, operation{
-		id: "keepAgreement", method: http.MethodPost, path: path, tag: tag, summary: "Get a key to one's agreement",
-		about: "For guests, whom a node knows by their browser alone: with this token they take their voice out from any other one, for a year. In this room it is a listener's, " +
-			"in others it is nothing. As `/r/{room}#token=…` it is a link.",
-		user: true, status: http.StatusCreated, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
-	}, a.keepAgreement)
+		id: "refuseRecording", method: http.MethodDelete, path: path, tag: tag, summary: "Withdraw consent",
+		about: "Deletes all of the caller's audio from the recording within a minute, also after the room has ended and if the caller is banned. " +
+			"Backups keep it until they are deleted. This is the only route that accepts a withdrawal token; with one, the answer omits the content of a private room.",
+		user: true, purpose: forWithdrawal, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
+	}, a.withdraw)
+	register(a, operation{
+		id: "keepAgreement", method: http.MethodPost, path: path, tag: tag, summary: "Get a withdrawal token",
+		about: "The token withdraws the caller's consent in this room and does nothing else. It is valid for as long as the recording exists, also after a sign-out " +
+			"or a key rotation. The caller's first token and the latest three are valid. `/r/{room}#token=…` opens a page that uses it.",
+		user: true, status: http.StatusCreated, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
+	}, a.createWithdrawalToken)
 }
 
 type agreementKey struct {
-	Token   string    `json:"token" doc:"The token." example:"eyJhbGciOiJFZERTQSJ9.eyJzdWIiOiJnXzdoMms5bTRwIn0.c2lnbmF0dXJl"`
-	Expires time.Time `json:"expires" doc:"Until when it is good." example:"2027-11-23T12:00:00Z"`
+	Token   string    `json:"token" doc:"The withdrawal token." example:"withdraw.g_7h2k9m4p.N4QZ7TQK2M5XW3RJ6VYH2LCE7A"`
+	Expires time.Time `json:"expires" doc:"The token is valid at least until then, unless the recording is deleted." example:"2026-12-23T12:00:00Z"`
 }
 
-func (a *API) keepAgreement(ctx context.Context, in *roomCall) (*bodyOf[agreementKey], error) {
-	who, signer := claimsOf(ctx), a.keys.Load().signer
-	if signer == nil || !strings.HasPrefix(string(who.User), guestPrefix) {
-		return nil, errGuests
-	}
-	s, err := a.cfg.Control.Get(ctx, rotunda.RoomID(in.Room))
+func (a *API) createWithdrawalToken(ctx context.Context, in *roomCall) (*bodyOf[agreementKey], error) {
+	id, key := rotunda.RoomID(in.Room), rand.Text()
+	who, _, err := a.actor(ctx, claimsOf(ctx), id)
 	if err != nil {
 		return nil, err
 	}
-	if !s.Recorded(who.User) {
-		return nil, fmt.Errorf("there is no agreement: %w", room.ErrConflict)
-	}
-	c, err := a.newClaims(who.User, who.Name)
+	s, err := a.cfg.Control.Do(ctx, id, who, room.AddWithdrawalKey{Key: key})
 	if err != nil {
 		return nil, err
 	}
-	c.Room, c.Role, c.Issued, c.Expires = s.ID, rotunda.Listener, time.Time{}, a.cfg.Now().Add(agreementFor).UTC().Truncate(time.Second)
-	raw, err := signer.Mint(c)
+	if !s.IsWithdrawalKey(who.User, key) { // another node answered the first request with this Idempotency-Key
+		return nil, fmt.Errorf("the token was issued before and cannot be shown again: %w", room.ErrConflict)
+	}
+	expires := s.EndedAt
+	if expires.IsZero() {
+		expires = a.cfg.Now().UTC().Truncate(time.Second)
+	}
+	if a.cfg.Recordings != nil {
+		expires = expires.Add(a.cfg.Recordings.Kept())
+	}
+	return &bodyOf[agreementKey]{agreementKey{withdrawalPrefix + string(who.User) + "." + key, expires}}, nil
+}
+
+func (a *API) withdraw(ctx context.Context, in *roomCall) (*roomAnswer, error) {
+	id, c := rotunda.RoomID(in.Room), claimsOf(ctx)
+	who, _, err := a.actor(ctx, c, id)
 	if err != nil {
 		return nil, err
 	}
-	return &bodyOf[agreementKey]{agreementKey{raw, c.Expires}}, nil
+	s, err := a.cfg.Control.Do(ctx, id, who, room.RefuseRecord{})
+	if err != nil {
+		return nil, err
+	}
+	reader := room.Reader{User: readerOf(c, s)}
+	if isWithdrawalToken(c) {
+		reader.User = ""
+		if id.Private() {
+			s = &room.State{ID: id, Seq: s.Seq, Phase: s.Phase, Details: room.Details{Mode: s.Details.Mode, Policy: s.Details.Policy}}
+		}
+	}
+	return &roomAnswer{ETag: etag(s.Seq), Body: a.roomBody(s, reader)}, nil
+}
+
+// isWithdrawalToken reports whether c are the claims of a withdrawal token. Older versions issued these as JWTs: a guest's listener
+// token for one room, without iat. No other token has that shape.
+func isWithdrawalToken(c token.Claims) bool {
+	return strings.HasPrefix(string(c.User), guestPrefix) && c.Room != "" && c.Role == rotunda.Listener && c.Issued.IsZero() || c.ID == withdrawalPrefix
+}
+
+// authenticateWithdrawal is Authenticate for the route that withdraws consent. It also accepts withdrawal tokens, and users who are
+// banned from the mesh.
+func (a *API) authenticateWithdrawal(r *http.Request, id rotunda.RoomID) (token.Claims, error) {
+	raw, err := bearerToken(r)
+	if err != nil {
+		return token.Claims{}, err
+	}
+	if rest, ok := strings.CutPrefix(raw, withdrawalPrefix); ok {
+		return a.checkWithdrawalKey(r.Context(), id, rest)
+	}
+	c, err := a.keys.Load().keyring.Check(a.cfg.Now(), raw)
+	if err != nil {
+		return token.Claims{}, err
+	}
+	checked := c
+	if isWithdrawalToken(c) {
+		checked.Issued = c.Expires // a sign-out does not revoke it, but revoking its jti does
+	}
+	if err := a.cfg.People.Refused(checked); err != nil && !errors.Is(err, people.ErrBanned) {
+		return token.Claims{}, err
+	}
+	return c, nil
+}
+
+// checkWithdrawalKey checks the "USER.KEY" part of a withdrawal token against the room's log.
+func (a *API) checkWithdrawalKey(ctx context.Context, id rotunda.RoomID, userAndKey string) (token.Claims, error) {
+	s, err := a.cfg.Control.Get(ctx, id)
+	if err != nil {
+		return token.Claims{}, err
+	}
+	dot := strings.LastIndexByte(userAndKey, '.') // user ids may contain dots
+	if dot < 0 || !s.IsWithdrawalKey(rotunda.UserID(userAndKey[:dot]), userAndKey[dot+1:]) {
+		if id.Private() {
+			return token.Claims{}, control.ErrUnknownRoom // the same answer as for a room that does not exist
+		}
+		return token.Claims{}, fmt.Errorf("%w: it is not for this recording, or the recording was deleted", token.ErrInvalid)
+	}
+	return token.Claims{User: rotunda.UserID(userAndKey[:dot]), Room: id, Role: rotunda.Listener, ID: withdrawalPrefix}, nil
 }

@@ -43,6 +43,8 @@ type (
 		Create     Creator         `json:"create" enum:"everyone,accounts,scope" doc:"Who may open rooms: whoever has a token; who has signed in; only whose token says so."`
 		Visibility room.Visibility `json:"visibility" enum:"public,unlisted,private" example:"public" doc:"The visibility of new rooms that ask for none."`
 		Record     bool            `json:"record" doc:"Whether hosts may record their rooms."`
+
+		RecordingKeep int64 `json:"recordingKeepSeconds,omitempty" doc:"How long a recording is kept after its room has ended, in seconds." example:"2592000"`
 	}
 	edgesCall struct {
 		Room string `query:"room" example:"k3v9q7m2x4ab" doc:"The room that is to be heard."`
@@ -80,8 +82,12 @@ func (a *API) registerMesh() {
 		id: "getDoor", method: http.MethodGet, path: "/v1/door", tag: "People", summary: "Ask how people come in",
 		about: "For a page to know what to offer: a name, signing in, or both.",
 	}, func(context.Context, *struct{}) (*bodyOf[doorBody], error) {
-		return &bodyOf[doorBody]{doorBody{Guests: a.cfg.Signer != nil && a.cfg.Guests, SignIn: a.cfg.SignIn != nil, Create: a.cfg.Creator, Record: a.recordable() == nil,
-			Visibility: cmp.Or(a.cfg.Visibility, room.Public)}}, nil
+		door := doorBody{Guests: a.cfg.Signer != nil && a.cfg.Guests, SignIn: a.cfg.SignIn != nil, Create: a.cfg.Creator, Record: a.recordable() == nil,
+			Visibility: cmp.Or(a.cfg.Visibility, room.Public)}
+		if a.cfg.Recordings != nil {
+			door.RecordingKeep = int64(a.cfg.Recordings.Kept() / time.Second)
+		}
+		return &bodyOf[doorBody]{door}, nil
 	})
 	const tag = "Mesh"
 	register(a, operation{

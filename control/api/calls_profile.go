@@ -100,7 +100,7 @@ func (a *API) registerProfiles() {
 		return &emptyAnswer{}, a.cfg.People.SignOut(ctx, who, who)
 	})
 	register(a, operation{
-		id: "getAvatar", method: http.MethodGet, path: "/v1/avatars/{hash}", tag: tag, summary: "Get a picture",
+		id: "getAvatar", loose: true, method: http.MethodGet, path: "/v1/avatars/{hash}", tag: tag, summary: "Get a picture",
 		about:  "A PNG or JPEG, square, at most 256 pixels wide. Only pictures that a profile shows; from this node or the one that has it.",
 		errors: []int{http.StatusNotFound, http.StatusNotModified, http.StatusServiceUnavailable},
 		more:   map[string]*huma.Response{"200": {Description: "The picture.", Content: map[string]*huma.MediaType{"image/png": {}, "image/jpeg": {}}}},

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
-	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"rotunda"
 	"rotunda/control/room"
@@ -24,12 +23,11 @@ import (
 type Recordings interface {
 	// Allowed reports whether hosts may record. What was recorded may be there all the same.
 	Allowed() bool
-	// File returns the room's recording as an Ogg Opus file. The error wraps fs.ErrNotExist if there is no recording, and
-	// ErrRecordingUnavailable if no copy of it is reachable.
-	File(ctx context.Context, id rotunda.RoomID) (RecordedFile, error)
-	// MP4 is the same in an MP4 file. Errors as for File.
-	MP4(ctx context.Context, id rotunda.RoomID) (RecordedFile, error)
-	// Index says what is in it. Errors as for File.
+	// Export returns the recording of a room that has ended as a tagged file, and a name for the file. The error wraps fs.ErrNotExist if
+	// there is no recording, ErrRecordingUnavailable if no copy of it is reachable, and errors.ErrUnsupported if this node cannot
+	// make the format.
+	Export(ctx context.Context, s *room.State, format AudioFormat) (f RecordedFile, name string, err error)
+	// Index describes the recording's content. It returns the same errors as Export.
 	Index(ctx context.Context, id rotunda.RoomID) (RecordedIndex, error)
 	// Kept is for how long after a room's end it is there.
 	Kept() time.Duration
@@ -44,6 +42,15 @@ type RecordedFile struct {
 	Complete bool
 }
 
+// Size returns the file's length in bytes.
+func (f RecordedFile) Size() (int64, error) {
+	info, err := f.File.Stat()
+	if err != nil {
+		return 0, err
+	}
+	return info.Size(), nil
+}
+
 // RecordedIndex is what is in a file.
 type RecordedIndex struct {
 	Began  time.Time // the time of day at its beginning
@@ -51,9 +58,13 @@ type RecordedIndex struct {
 	Size   int64
 	Turns  []RecordedTurn
 	Pauses []RecordedPause
+	Skips  []RecordedSkip // in file order
 
 	Complete bool // as in RecordedFile
 }
+
+// RecordedSkip says that Length of silence was removed at the position At of the file.
+type RecordedSkip struct{ At, Length time.Duration }
 
 // RecordedPause is a time in which nobody is heard, counted from the beginning of the file.
 type RecordedPause struct{ From, Until time.Duration }
@@ -63,9 +74,6 @@ type RecordedTurn struct {
 	SSRC        rotunda.SSRC
 	From, Until time.Duration
 }
-
-// recordingReadMax is how long the reader of a recording may take for all of it: three hours at the pace of listening.
-const recordingReadMax = 4 * time.Hour
 
 // recordable says why hosts may not record, nil where they may.
 func (a *API) recordable() error {
@@ -89,28 +97,10 @@ func (a *API) registerRecording() {
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.StopRecord{} })
 	command(a, operation{
 		id: "deleteRecording", method: http.MethodDelete, path: "/v1/rooms/{room}/recording.opus", tag: tag, summary: "Delete what was recorded",
-		about: "On every node and for good, once the room is over. The host, and the operator.", operator: true,
+		about: "Deletes it permanently on every node, once the room has ended. For the user who started the recording, and the operator.", operator: true,
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.DropRecord{} })
 	a.registerAgreement()
-	sound := map[string]*huma.MediaType{"audio/ogg": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}
-	register(a, operation{
-		id: "getRecording", method: http.MethodGet, path: "/v1/rooms/{room}/recording.opus", tag: tag, summary: "Hear a recorded room",
-		about: "As an Ogg Opus file, once the room is over: with a length, an ETag and ranges. Whoever may come in may hear it: anybody, or where no guests come in who has a " +
-			"token. The first who asks waits until it is made. 404 of the type nothing-kept where nothing was recorded, or is kept no more.",
-		known: true, linked: true, errors: []int{http.StatusNotModified, http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
-		more: map[string]*huma.Response{
-			"200": {Description: "The sound.", Content: sound}, "206": {Description: "The part of it that Range asks for.", Content: sound},
-		},
-	}, a.recording)
-	inMP4 := map[string]*huma.MediaType{"audio/mp4": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}
-	register(a, operation{
-		id: "getRecordingMP4", method: http.MethodGet, path: "/v1/rooms/{room}/recording.m4a", tag: tag, summary: "Hear a recorded room in a player that does not take Ogg",
-		about: "The same Opus packets in an MP4 file, as older versions of Safari want them. All else as for recording.opus.",
-		known: true, linked: true, errors: []int{http.StatusNotModified, http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
-		more: map[string]*huma.Response{
-			"200": {Description: "The sound.", Content: inMP4}, "206": {Description: "The part of it that Range asks for.", Content: inMP4},
-		},
-	}, a.recordingMP4)
+	a.registerDownloads()
 	register(a, operation{
 		id: "getRecordingIndex", method: http.MethodGet, path: root, tag: tag, summary: "What is in a recorded room",
 		about: "For whom the recording can be heard: its chapters, who talks when, how long it is, and until when it is kept.", known: true, linked: true,
@@ -118,11 +108,11 @@ func (a *API) registerRecording() {
 	}, a.recordingIndex)
 	command(a, operation{
 		id: "editRecording", method: http.MethodPatch, path: root, tag: tag, summary: "Trim a recording, name its chapters, say who may hear it",
-		about: "Members that are not there stay as they are. Nothing is deleted: what is trimmed comes back with whole. The host, also after the room's end.",
+		about: "Members that are not there stay as they are. Nothing is deleted: what is trimmed comes back with whole. For the user who started the recording, also after the room has ended.",
 	}, editOf)
 	register(a, operation{
 		id: "getRecordingTrack", method: http.MethodGet, path: root + ".vtt", tag: tag, summary: "The same as a track for players",
-		about: "A WebVTT file.", known: true, linked: true,
+		about: "A WebVTT file.", loose: true, known: true, linked: true,
 		errors: []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 		more: map[string]*huma.Response{"200": {
 			Description: "The track.", Content: map[string]*huma.MediaType{"text/vtt": {Schema: &huma.Schema{Type: huma.TypeString}}},
@@ -136,13 +126,18 @@ type (
 		Duration float64            `json:"duration" doc:"In seconds." example:"3605.22"`
 		Size     int64              `json:"size" doc:"Of the file, in bytes." example:"14420000"`
 		Expires  time.Time          `json:"expires" doc:"Until when it is kept." example:"2026-12-23T13:01:02Z"`
-		Access   string             `json:"access" enum:"link,public,private" doc:"Who may hear it: whoever has the room's link, everybody by the host's feed, or the host." example:"link"`
+		Access   string             `json:"access" enum:"link,public,private" doc:"Who may hear it: whoever has the room's link, everybody through the owner's feed, or only the owner." example:"link"`
 		Cut      bool               `json:"cut" doc:"Whether it was trimmed." example:"false"`
 		Complete bool               `json:"complete" doc:"False if parts may be missing because a node that stores them is unreachable. The file is rebuilt when the node returns." example:"true"`
-		Chapters []recordingChapter `json:"chapters" nullable:"false" doc:"Those that the host has named, or the room's titles and links from when they were shown."`
+		Chapters []recordingChapter `json:"chapters" nullable:"false" doc:"Those that the owner has named, or the room's titles and links from when they were shown."`
 
 		Pauses []recordingPause `json:"pauses" nullable:"false" doc:"Of two seconds or more, in which nobody is heard."`
+		Skips  []recordingSkip  `json:"skips" nullable:"false" doc:"Where long silences were shortened. The time of day at a position is began, plus the position, plus the lengths of the skips up to it."`
 		Turns  []recordingTurn  `json:"turns" nullable:"false" doc:"In the order in which they begin. Pauses of less than three seconds do not end one, and words of less than a second are left out."`
+	}
+	recordingSkip struct {
+		At     float64 `json:"at" doc:"Seconds from the beginning of the file." example:"96.4"`
+		Length float64 `json:"length" doc:"Seconds of silence that were removed there." example:"181.5"`
 	}
 	recordingPause struct {
 		From  float64 `json:"from" doc:"Seconds from the beginning of the file." example:"95.4"`
@@ -156,7 +151,7 @@ type (
 	recordingEdit struct {
 		Room string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		Body struct {
-			Begins   *time.Time     `json:"begins,omitempty" doc:"The time of day from which it is heard: its began, and seconds from the beginning of the file." example:"2026-11-23T12:02:00Z"`
+			Begins   *time.Time     `json:"begins,omitempty" doc:"The time of day from which it is heard: see skips for how to compute it from a position in the file." example:"2026-11-23T12:02:00Z"`
 			Ends     *time.Time     `json:"ends,omitempty" doc:"The same for the end." example:"2026-11-23T13:00:00Z"`
 			Whole    bool           `json:"whole,omitempty" doc:"All of it is heard again." example:"false"`
 			Access   *string        `json:"access,omitempty" enum:"link,public,private" doc:"Who may hear it." example:"public"`
@@ -177,32 +172,49 @@ type (
 
 type recordingCall struct {
 	Room        string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
-	Token       string `query:"token" doc:"The bearer token, for players that send no headers."`
+	Token       string `query:"token" doc:"The bearer token, for players that send no headers. Audio files also accept a download token."`
 	Edition     string `query:"edition" maxLength:"20" example:"2" doc:"Anything. Browsers hold for some minutes what a link has played: after a change, another one is played anew."`
 	IfNoneMatch string `header:"If-None-Match" doc:"The ETag of what is known already: 304 when nothing has changed."`
 }
 
-// heard returns a room whose recording may be heard by who asks.
-func (a *API) heard(ctx context.Context, in *recordingCall) (*room.State, error) {
-	id := rotunda.RoomID(in.Room)
+// playable returns the room if the caller may play its recording.
+func (a *API) playable(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
 	s, err := a.cfg.Control.Get(ctx, id)
 	if err != nil {
 		return nil, err
 	}
 	who, known := ctx.Value(claimsKey{}).(token.Claims)
+	privileged := known && (who.Runs(id) || s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}))
 	switch {
 	case !known && !a.cfg.Guests:
 		return nil, ErrNoToken
-	case known && (s.Banned(who.User) || a.cfg.Control.Barred(s.Host, who.User)):
+	case known && !privileged && (s.Banned(who.User) || a.cfg.Control.Barred(s.Host, who.User)):
 		return nil, room.ErrBanned
 	case known && who.For(id) != nil:
 		return nil, who.For(id)
 	case s.Phase != room.Ended:
 		return nil, errUnfinished
-	case !s.Erased.At.IsZero() || s.Recording.Since.IsZero() || a.cfg.Recordings == nil, s.Recording.Edition.Access == room.AccessPrivate && who.User != s.Host:
-		return nil, errNothingKept
+	case !s.Erased.At.IsZero() || !s.Recording.DroppedAt.IsZero():
+		return nil, fmt.Errorf("%w: the recording was deleted", errNothingKept)
+	case s.Recording.Since.IsZero() || a.cfg.Recordings == nil:
+		return nil, fmt.Errorf("%w: the room was not recorded", errNothingKept)
+	case s.Recording.Edition.Access == room.AccessPrivate && !privileged:
+		return nil, fmt.Errorf("%w: the recording is private", errNothingKept)
 	}
 	return s, nil
+}
+
+// recordingError explains an error of Recordings to the caller.
+func (a *API) recordingError(s *room.State, err error) error {
+	switch edition := s.Recording.Edition; {
+	case !errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("recording: %w", err)
+	case a.cfg.Now().Sub(s.EndedAt) > a.cfg.Recordings.Kept():
+		return fmt.Errorf("%w: the recording has expired", errNothingKept)
+	case !edition.Begins.IsZero() || !edition.Ends.IsZero():
+		return fmt.Errorf("%w: the trimmed recording has no audio", errNothingKept)
+	}
+	return fmt.Errorf("%w: no speaker who agreed to be recorded has spoken; each speaker agrees with PUT /v1/rooms/%s/recording/agreement", errNothingKept, s.ID)
 }
 
 // accesses are the names of who may hear a recording.
@@ -230,18 +242,26 @@ func editOf(in *recordingEdit) (string, room.Command) {
 
 // indexOf is what is in a recording.
 func (a *API) indexOf(ctx context.Context, in *recordingCall) (*recordingBody, error) {
-	s, err := a.heard(ctx, in)
+	s, err := a.playable(ctx, rotunda.RoomID(in.Room))
 	if err != nil {
 		return nil, err
 	}
-	index, err := a.cfg.Recordings.Index(ctx, s.ID)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, errNothingKept
-	}
+	f, _, err := a.cfg.Recordings.Export(ctx, s, FormatOpus)
 	if err != nil {
+		return nil, a.recordingError(s, err)
+	}
+	size, err := f.Size()
+	if err := errors.Join(err, f.File.Close()); err != nil {
 		return nil, fmt.Errorf("recording: %w", err)
 	}
-	edition, pauses, chapters := s.Recording.Edition, []recordingPause{}, []recordingChapter{}
+	index, err := a.cfg.Recordings.Index(ctx, s.ID)
+	if err != nil {
+		return nil, a.recordingError(s, err)
+	}
+	edition, pauses, chapters, skips := s.Recording.Edition, []recordingPause{}, []recordingChapter{}, []recordingSkip{}
+	for _, skip := range index.Skips {
+		skips = append(skips, recordingSkip{skip.At.Seconds(), skip.Length.Seconds()})
+	}
 	for _, c := range index.Chapters(s.Chapters()) {
 		chapters = append(chapters, recordingChapter{c.From.Seconds(), c.At, c.Title})
 	}
@@ -249,8 +269,8 @@ func (a *API) indexOf(ctx context.Context, in *recordingCall) (*recordingBody, e
 		pauses = append(pauses, recordingPause{p.From.Seconds(), p.Until.Seconds()})
 	}
 	return &recordingBody{
-		Began: index.Began, Duration: index.Length.Seconds(), Size: index.Size, Expires: s.EndedAt.Add(a.cfg.Recordings.Kept()), Access: accesses[edition.Access],
-		Cut: !edition.Begins.IsZero() || !edition.Ends.IsZero(), Complete: index.Complete, Chapters: chapters, Pauses: pauses, Turns: turnsOf(s, index.Turns),
+		Began: index.Began, Duration: index.Length.Seconds(), Size: size, Expires: s.EndedAt.Add(a.cfg.Recordings.Kept()), Access: accesses[edition.Access],
+		Cut: !edition.Begins.IsZero() || !edition.Ends.IsZero(), Complete: index.Complete, Chapters: chapters, Pauses: pauses, Skips: skips, Turns: turnsOf(s, index.Turns),
 	}, nil
 }
 
@@ -260,15 +280,30 @@ type RecordedChapter struct {
 	room.Chapter
 }
 
+// Position returns the position in the file of a time of day. A time within a removed silence maps to the cut, and a time before
+// the file to 0.
+func (i RecordedIndex) Position(t time.Time) time.Duration {
+	position := max(0, t.Sub(i.Began))
+	for _, skip := range i.Skips {
+		if position > skip.At {
+			position = max(skip.At, position-skip.Length)
+		}
+	}
+	return position
+}
+
 // Chapters are those that a file has. One that began before it is its first.
 func (i RecordedIndex) Chapters(all []room.Chapter) (in []RecordedChapter) {
 	for _, c := range all {
-		from := max(0, c.At.Sub(i.Began))
+		from := i.Position(c.At)
 		if from >= i.Length {
 			break
 		}
 		if from == 0 {
 			in, c.At = in[:0], i.Began
+		}
+		if n := len(in); n > 0 && in[n-1].From == from { // both lie in one removed silence
+			in = in[:n-1]
 		}
 		in = append(in, RecordedChapter{from, c})
 	}
@@ -323,38 +358,4 @@ func track(turns []recordingTurn) string {
 		fmt.Fprintf(&b, "\n%s --> %s\n%s\n", at(t.From), at(t.Until), cueText.Replace(cmp.Or(t.Name, string(t.User))))
 	}
 	return b.String()
-}
-
-func (a *API) recording(ctx context.Context, in *recordingCall) (*huma.StreamResponse, error) {
-	return a.sound(ctx, in, "audio/ogg; codecs=opus", Recordings.File)
-}
-
-func (a *API) recordingMP4(ctx context.Context, in *recordingCall) (*huma.StreamResponse, error) {
-	return a.sound(ctx, in, "audio/mp4", Recordings.MP4)
-}
-
-func (a *API) sound(ctx context.Context, in *recordingCall, kind string, open func(Recordings, context.Context, rotunda.RoomID) (RecordedFile, error)) (*huma.StreamResponse, error) {
-	s, err := a.heard(ctx, in)
-	if err != nil {
-		return nil, err
-	}
-	f, err := open(a.cfg.Recordings, ctx, s.ID)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, errNothingKept
-	}
-	if err != nil {
-		return nil, fmt.Errorf("recording: %w", err)
-	}
-	return &huma.StreamResponse{Body: func(ctx huma.Context) {
-		defer f.File.Close()
-		r, w := humago.Unwrap(ctx)
-		_ = http.NewResponseController(w).SetWriteDeadline(a.cfg.Now().Add(recordingReadMax)) // where it cannot, the server's own bounds hold
-		w.Header().Set("Content-Type", kind)
-		w.Header().Set("ETag", `"`+strings.Trim(f.ETag, `"`)+`"`)
-		if !f.Complete {
-			w.Header().Set("Cache-Control", "no-store")
-		}
-		http.ServeContent(w, r, "", time.Time{}, f.File) // no Last-Modified: it would differ between nodes
-		_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
-	}}, nil
 }

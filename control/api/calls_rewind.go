@@ -56,7 +56,7 @@ func (a *API) registerRewind(tag string) {
 		about: "What this node has heard of the room's program in the last minute, as an Ogg Opus file: for who was away for a moment. Only who " +
 			"may come in may ask. What somebody said who was removed since is left out, and pauses of more than a second are cut short. 404 of the type nothing-kept where " +
 			"nobody was heard, or nobody has listened here. With recorded=true it is for who hears a room that is being recorded from its beginning, part by part: those who agreed are heard.",
-		user: true, rate: a.limits.rewinds, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+		user: true, loose: true, rate: a.limits.rewinds, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 		more: map[string]*huma.Response{
 			"200": {Description: "The sound.", Headers: headers, Content: map[string]*huma.MediaType{"audio/ogg": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}},
 		},
@@ -81,7 +81,7 @@ func (a *API) rewind(ctx context.Context, in *rewindCall) (*huma.StreamResponse,
 	if err := s.Admitted(who.User, since); err != nil {
 		return nil, err
 	}
-	if in.Recorded && (s.Recording.Since.IsZero() || s.Recording.Edition.Access == room.AccessPrivate && who.User != s.Host) {
+	if in.Recorded && (s.Recording.Since.IsZero() || s.Recording.Edition.Access == room.AccessPrivate && !s.OwnsRecording(who)) {
 		return nil, errNothingKept
 	}
 	var r Rewound

@@ -70,6 +70,11 @@ func (a *API) AdmitSession(r *http.Request) error {
 	return allow(a.limits.sessions, a.cfg.Now(), a.address(r))
 }
 
+// AdmitRead applies the rate limit of reads to a request outside the API that may read the log.
+func (a *API) AdmitRead(r *http.Request) error {
+	return allow(a.limits.reads, a.cfg.Now(), a.address(r))
+}
+
 // RefusalTold reports whether what is refused to the address of a request, which it names, is to be told in the log, and how many were not since the
 // last one: nobody fills a log by being refused, and nobody keeps others out of it.
 func (a *API) RefusalTold(r *http.Request) (address string, untold uint64, ok bool) {

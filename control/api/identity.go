@@ -15,17 +15,19 @@ import (
 // since. Errors wrap ErrNoToken, token.ErrInvalid, token.ErrExpired, people.ErrRevoked, people.ErrBanned, or
 // people.ErrUnavailable while this node has not read yet whom to refuse.
 func (a *API) Authenticate(r *http.Request) (token.Claims, error) {
-	values := r.Header.Values("Authorization")
-	if len(values) == 0 {
-		return token.Claims{}, ErrNoToken
+	raw, err := bearerToken(r)
+	if err != nil {
+		return token.Claims{}, err
 	}
-	scheme, raw, ok := strings.Cut(values[0], " ")
-	if len(values) > 1 || !ok || !strings.EqualFold(scheme, "Bearer") {
-		return token.Claims{}, ErrNoToken
+	if strings.HasPrefix(raw, withdrawalPrefix) {
+		return token.Claims{}, errWithdrawalOnly
 	}
 	c, err := a.keys.Load().keyring.Check(a.cfg.Now(), raw)
 	if err != nil {
 		return token.Claims{}, err
+	}
+	if isWithdrawalToken(c) {
+		return token.Claims{}, errWithdrawalOnly
 	}
 	if err := a.cfg.People.Refused(c); err != nil {
 		return token.Claims{}, err
@@ -34,6 +36,38 @@ func (a *API) Authenticate(r *http.Request) (token.Claims, error) {
 		c.Name = p.Name
 	}
 	return c, nil
+}
+
+// bearerToken returns the token of the request's Authorization header, or ErrNoToken.
+func bearerToken(r *http.Request) (string, error) {
+	values := r.Header.Values("Authorization")
+	if len(values) != 1 {
+		return "", ErrNoToken
+	}
+	scheme, raw, ok := strings.Cut(values[0], " ")
+	if !ok || !strings.EqualFold(scheme, "Bearer") {
+		return "", ErrNoToken
+	}
+	return raw, nil
+}
+
+// purpose names the special-purpose token that a route accepts besides ordinary ones.
+type purpose int
+
+const (
+	forWithdrawal purpose = iota + 1
+	forDownload
+)
+
+// authenticateFor is Authenticate for a route that may accept a special-purpose token.
+func (a *API) authenticateFor(p purpose, r *http.Request) (token.Claims, error) {
+	switch p {
+	case forWithdrawal:
+		return a.authenticateWithdrawal(r, rotunda.RoomID(r.PathValue("room")))
+	case forDownload:
+		return a.authenticateDownload(r)
+	}
+	return a.Authenticate(r)
 }
 
 // tokenRefused logs what is wrong with a token, for whoever makes them: a browser shows it to nobody.

@@ -55,6 +55,7 @@ func TestOpenAPIListsEveryCall(t *testing.T) {
 		"/v1/rooms/{room}/participants/{user}/role": "put", "/v1/rooms/{room}/participants/{user}/mute": "delete post",
 		"/v1/rooms/{room}/events": "get", "/v1/rooms/{room}/rewind.opus": "get", "/v1/door": "get", "/v1/edges": "get", "/v1/edges/regions": "get", "/v1/regions": "get",
 		"/v1/rooms/{room}/recording": "delete get patch post", "/v1/rooms/{room}/recording/agreement": "delete post put", "/v1/rooms/{room}/recording.opus": "delete get", "/v1/rooms/{room}/recording.m4a": "get", "/v1/rooms/{room}/recording.vtt": "get",
+		"/v1/rooms/{room}/recording/download-token": "post", "/v1/rooms/{room}/recording/files/{name}": "get",
 		"/v1/ping": "get", "/v1/openapi.json": "get",
 		"/v1/rooms/{room}/admission": "patch", "/v1/rooms/{room}/refresh": "post", "/v1/rooms/{room}/lock": "delete put", "/v1/rooms/{room}/invitations": "post",
 		"/v1/rooms/{room}/invitations/{user}/accept": "post", "/v1/rooms/{room}/invitations/{user}/decline": "post",

@@ -162,7 +162,7 @@ var rules = []rule{
 	{err: webhook.ErrUnknownEndpoint, status: 404, slug: "unknown", title: "There is no such thing", tell: true},
 	{err: webhook.ErrConfigured, status: 409, slug: "configured", title: "That is set in the configuration", tell: true},
 	{err: errUnfinished, status: 409, slug: "not-over", title: "The recording is there once the room is over"},
-	{err: errNothingKept, status: 404, slug: "nothing-kept", title: "Nothing of this room can be heard again here"},
+	{err: errNothingKept, status: 404, slug: "nothing-kept", title: "Nothing of this room can be heard again here", tell: true},
 	{err: control.ErrNoFence, status: 403, slug: "fence-off", title: "This node has no key of its region: it keeps no rooms in regions"},
 	{err: errOutside, status: 503, slug: "elsewhere", title: "This room is kept in other regions; ask a node there"},
 	{err: errNoPath, status: 404, slug: "not-found", title: "There is nothing here"},

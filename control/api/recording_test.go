@@ -12,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/control/room"
 )
 
 // shelf has one file for all rooms.
@@ -21,24 +22,25 @@ type shelf struct {
 	ada  rotunda.SSRC
 
 	began time.Time
+	skips []RecordedSkip
+	err   error
 }
 
 func (s *shelf) Allowed() bool { return !s.off }
 
-func (s *shelf) File(context.Context, rotunda.RoomID) (RecordedFile, error) {
-	if s.file == "" {
-		return RecordedFile{}, fs.ErrNotExist
+func (s *shelf) Export(_ context.Context, _ *room.State, format AudioFormat) (RecordedFile, string, error) {
+	switch {
+	case s.err != nil:
+		return RecordedFile{}, "", s.err
+	case s.file == "":
+		return RecordedFile{}, "", fs.ErrNotExist
 	}
 	f, err := os.Open(s.file)
-	return RecordedFile{File: f, ETag: "abc", Complete: true}, err
-}
-
-func (s *shelf) MP4(ctx context.Context, id rotunda.RoomID) (RecordedFile, error) {
-	return s.File(ctx, id)
+	return RecordedFile{File: f, ETag: "abc", Complete: true}, "Ebbe & Flüt" + string(format), err
 }
 
 func (s *shelf) Index(context.Context, rotunda.RoomID) (RecordedIndex, error) {
-	return RecordedIndex{Began: s.began, Length: time.Minute, Size: 10, Turns: []RecordedTurn{
+	return RecordedIndex{Began: s.began, Skips: s.skips, Length: time.Minute, Size: 10, Turns: []RecordedTurn{
 		{SSRC: s.ada, From: time.Second, Until: 2500 * time.Millisecond}, {SSRC: s.ada + 1, Until: time.Second},
 	}}, nil
 }
@@ -70,12 +72,11 @@ func TestRecording(t *testing.T) {
 	if a := n.want(409, "GET", sound, "", ""); a.slug() != "not-over" {
 		t.Errorf("while it is live: %s", a.raw)
 	}
-	n.want(403, "POST", room+"/recording/agreement", bob, "") // no guest
 	gus := n.want(201, "POST", "/v1/guests", "", `{"name":"Gus"}`).body["token"].(string)
 	n.want(409, "POST", room+"/recording/agreement", gus, "")
 	n.want(200, "PUT", room+"/recording/agreement", gus, "")
 	key := n.want(201, "POST", room+"/recording/agreement", gus, "").body["token"].(string)
-	n.want(403, "POST", n.room(ada)+"/requests", key, `{}`) // it opens no other room
+	n.want(401, "POST", n.room(ada)+"/requests", key, `{}`) // it opens no other room
 	if a := n.want(200, "DELETE", room+"/recording/agreement", key, ""); len(agreed(a)) != 2 {
 		t.Errorf("Gus takes it back with the key: %s", a.raw)
 	}

@@ -29,6 +29,7 @@ type operation struct {
 	once      bool                      // Idempotency-Key counts without a token, per address
 	linked    bool                      // may carry the token in the query, for players that send no headers; and known
 	loose     bool                      // takes query parameters that it does not know
+	purpose   purpose                   // the special-purpose token that it accepts; 0: none
 	addressed bool                      // no token; its own rate counts, per address
 	only      bool                      // needs an operator's token; and user
 	check     func() error              // of a command: why it cannot be given here, nil: it can
@@ -47,6 +48,7 @@ func register[I, O any](a *API, op operation, handle func(context.Context, *I) (
 		Responses: a.refusals(op, reflect.TypeFor[I]()),
 	}
 	maps.Copy(h.Responses, op.more)
+	a.purposes[op.method+" "+op.path] = op.purpose
 	if op.bodyMax > 0 {
 		a.bodies[op.method+" "+op.path] = op.bodyMax
 	}
@@ -103,7 +105,7 @@ func (a *API) pass(op operation, w http.ResponseWriter, r *http.Request, do func
 		r.Header.Set("Authorization", "Bearer "+raw)
 	}
 	if op.user || op.known && r.Header.Get("Authorization") != "" {
-		c, err := a.Authenticate(r)
+		c, err := a.authenticateFor(op.purpose, r)
 		if err != nil {
 			a.tokenRefused(r, err)
 			return err

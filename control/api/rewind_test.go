@@ -70,10 +70,11 @@ func TestRewind(t *testing.T) {
 		t.Errorf("%d files are held, %d questions", tape.held, len(tape.asked))
 	}
 
-	for _, q := range []string{"?seconds=0", "?seconds=61", "?seconds=-1", "?seconds=x", "?since=yesterday", "?since=2026-13-01T00:00:00Z", "?fast=1", "?seconds=9999999999999999999"} {
+	for _, q := range []string{"?seconds=0", "?seconds=61", "?seconds=-1", "?seconds=x", "?since=yesterday", "?since=2026-13-01T00:00:00Z", "?seconds=9999999999999999999"} {
 		n.want(422, "GET", path+q, cyd, "")
 	}
-	n.want(200, "GET", path, cyd, "") // the ninth of hers: a question that cannot be answered counts as well
+	n.want(200, "GET", path+"?_=1", cyd, "") // media URLs ignore unknown parameters
+	n.want(200, "GET", path, cyd, "")        // the ninth of hers: a question that cannot be answered counts as well
 	n.want(200, "GET", path, cyd, "")
 	if n.want(429, "GET", path, cyd, "").header.Get("Retry-After") == "" {
 		t.Error("429 without Retry-After")

@@ -60,7 +60,7 @@ func (s *State) Apply(e Event) {
 		s.Rotation.Until, s.Rotation.Warned = e.Until, false
 	case EventTurnEnded:
 		s.leave(e)
-	case EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordAgreed, EventRecordRefused:
+	case EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordAgreed, EventRecordRefused, EventRecordKey:
 		s.applyRecording(e)
 	default:
 		s.applyPeople(e)

@@ -37,6 +37,9 @@ type draft struct {
 
 // emit adds an event and applies it to the draft's own copy of the state.
 func (d *draft) emit(e Event) {
+	if e.Type == EventEnded {
+		d.restrictLockedRecording()
+	}
 	if len(d.events) == 0 {
 		d.State = d.State.Clone()
 	}
@@ -62,7 +65,7 @@ func (d *draft) admit(cmd Command) error {
 		return fmt.Errorf("%s: there is no such room: %w", cmd.Name(), ErrConflict)
 	case creating:
 		return nil
-	case !d.actor.System && (d.actor.Barred || d.Banned(d.actor.User)) && !takesBack(cmd):
+	case !d.actor.System && (d.actor.Barred || d.Banned(d.actor.User)) && !survivesBan(cmd):
 		return fmt.Errorf("%s: %w", cmd.Name(), ErrBanned)
 	case d.Phase == Ended && !settled(cmd):
 		return fmt.Errorf("%s: %w", cmd.Name(), ErrEnded)
@@ -84,16 +87,19 @@ func (d *draft) admit(cmd Command) error {
 // settled commands make sense in a room that is over: most of them are carried out by its end already.
 func settled(cmd Command) bool {
 	switch cmd.(type) {
-	case End, Erase, SetAdmission, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecord, DropRecord, EditRecord, KeepRecord, RefuseRecord, Speaking:
+	case End, Erase, SetAdmission, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecord, DropRecord, EditRecord, KeepRecord, RefuseRecord, AddWithdrawalKey, Speaking:
 		return true
 	}
 	return false
 }
 
-// takesBack reports whether a command takes consent back, which nobody loses the right to.
-func takesBack(cmd Command) bool {
-	_, is := cmd.(RefuseRecord)
-	return is
+// survivesBan reports whether a banned user may give the command. A ban does not end their control over their voice or their recording.
+func survivesBan(cmd Command) bool {
+	switch cmd.(type) {
+	case RefuseRecord, AddWithdrawalKey, EditRecord, DropRecord:
+		return true
+	}
+	return false
 }
 
 func (a Actor) valid() error {

@@ -22,11 +22,11 @@ type Access string
 // The kinds of access.
 const (
 	AccessLink    Access = ""        // whoever has the room's link
-	AccessPublic  Access = "public"  // everybody: the host's feed lists it
-	AccessPrivate Access = "private" // the host
+	AccessPublic  Access = "public"  // everybody: the publisher's feed lists it
+	AccessPrivate Access = "private" // the owner
 )
 
-// Edition is what the host has made of a recording. Nothing is deleted by it. It goes by times of day: positions in the file move when somebody takes
+// Edition is what the owner has made of a recording. Nothing is deleted by it. It goes by times of day: positions in the file move when somebody takes
 // their voice out.
 type Edition struct {
 	Begins   time.Time `json:"begins,omitzero"` // zero: with the first word
@@ -99,7 +99,7 @@ func (e Edition) same(o Edition) bool {
 		slices.EqualFunc(e.Chapters, o.Chapters, func(a, b Chapter) bool { return a.At.Equal(b.At) && a.Title == b.Title })
 }
 
-// Chapters are those of the recording: the host's, or the room's titles and links from the time when they were shown.
+// Chapters are those of the recording: the owner's, or the room's titles and links from the time when they were shown.
 func (s *State) Chapters() []Chapter {
 	if own := s.Recording.Edition.Chapters; own != nil {
 		return own

@@ -60,13 +60,14 @@ const (
 	EventPinMoved    EventType = "pin_moved"    // Pin, Place
 	EventUnpinned    EventType = "unpinned"     // Pin
 
-	EventRecording        EventType = "recording_started" //
-	EventRecordingStopped EventType = "recording_stopped" //
-	EventRecordDropped    EventType = "recording_deleted" //
-	EventRecordEdited     EventType = "recording_edited"  // Edition
-	EventRecordKept       EventType = "recording_kept"    // Node
-	EventRecordAgreed     EventType = "recording_agreed"  // User, Name, Count = version of the words
-	EventRecordRefused    EventType = "recording_refused" // User
+	EventRecording        EventType = "recording_started"   // Owner
+	EventRecordingStopped EventType = "recording_stopped"   //
+	EventRecordDropped    EventType = "recording_deleted"   //
+	EventRecordEdited     EventType = "recording_edited"    // Edition
+	EventRecordKept       EventType = "recording_kept"      // Node
+	EventRecordAgreed     EventType = "recording_agreed"    // User, Name, Count = version of the words
+	EventRecordRefused    EventType = "recording_refused"   // User
+	EventRecordKey        EventType = "recording_key_added" // User, Note = hash of a withdrawal key
 
 	EventRotationStarted EventType = "rotation_started" // Turn, Warn
 	EventRotationStopped EventType = "rotation_stopped" //
@@ -83,7 +84,7 @@ func EventTypes() []EventType {
 		EventApproved, EventDenied, EventDeniedAll, EventInvited, EventAccepted, EventDeclined, EventAdmission, EventLinkOpened, EventLinkClosed, EventRole, EventClaimed,
 		EventSucceeded, EventMuted, EventUnmuted, EventMutedAll, EventWarned, EventRemoved, EventSettled, EventUnbanned, EventReported,
 		EventPublished, EventUnpublished, EventHomed, EventStandby, EventPresent, EventAbsent, EventGone, EventHeld, EventSpoke,
-		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordAgreed, EventRecordRefused, EventRotationStarted, EventRotationStopped, EventTurn, EventTurnWarned,
+		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordAgreed, EventRecordRefused, EventRecordKey, EventRotationStarted, EventRotationStopped, EventTurn, EventTurnWarned,
 		EventTurnExtended, EventTurnEnded,
 	}
 }
@@ -129,6 +130,8 @@ type Event struct {
 	Edition  *Edition      `json:"edition,omitempty"`
 
 	Admission *Admission `json:"admission,omitempty"`
+	// Owner is the recording's owner. Older nodes do not know the field, so they make no snapshot that would lose it.
+	Owner rotunda.UserID `json:"owner,omitempty"`
 }
 
 // Audience says who may know of an event, and of its content, beside the operator.
@@ -146,7 +149,7 @@ func (e Event) Audience() Audience {
 	switch {
 	case e.Type == EventReported:
 		return ForOperator
-	case e.Type == EventWarned && !e.Public, e.Type == EventPinProposed:
+	case e.Type == EventWarned && !e.Public, e.Type == EventPinProposed, e.Type == EventRecordKey:
 		return ForConcerned
 	}
 	return ForAll

@@ -153,7 +153,8 @@ func (s *State) checkBounds() error {
 		{"warned people", len(s.warnings), warnedMax}, {"voices", len(s.voices), max(voicesMax, len(s.stage))},
 		{"revisions", len(s.history), HistoryMax}, {"facts", len(s.adopted), adoptedMax}, {"reports", s.reports, ReportsMax},
 		{"answers", len(s.pace.Took), answersMax},
-		{"agreements", len(s.agreed), voicesMax}, {"recorders", len(s.Recording.Nodes), recordersMax}, {"withdrawals", len(s.Recording.Withdrawn), voicesMax},
+		{"agreements", len(s.agreed), voicesMax}, {"recorders", len(s.Recording.Nodes), recordersMax},
+		{"users with withdrawal keys", len(s.Recording.WithdrawalKeys), voicesMax}, {"withdrawals", len(s.Recording.Withdrawn), voicesMax},
 	} {
 		if b.n > b.max {
 			return fmt.Errorf("%d %s, at most %d", b.n, b.what, b.max)

@@ -14,6 +14,7 @@ const (
 	Never Right = "–"
 	Own   Right = "own"   // on oneself
 	Below Right = "below" // on oneself and on people of a lower role
+	Owner Right = "owner" // only the user who started the recording
 	Any   Right = "yes"   // on anybody, or on the room
 )
 
@@ -66,10 +67,10 @@ var permissions = []Permission{
 	{"unpin", Own, Own, Any, Any, Any, "one's own, shown or not"},
 	{"record", Never, Never, Never, Any, Never, "where the operator allows it; everybody is told, and only who agrees is kept"},
 	{"record_stop", Never, Never, Any, Any, Any, ""},
-	{"record_edit", Never, Never, Never, Any, Never, "also after the end"},
+	{"record_edit", Owner, Owner, Owner, Owner, Never, "also after the end"},
 	{"record_keep", Never, Never, Never, Never, Any, "the nodes among themselves"},
-	{"record_drop", Never, Never, Never, Any, Any, "after the end"},
-	{"record_agree", Own, Own, Own, Own, Never, "to be recorded"},
+	{"record_drop", Owner, Owner, Owner, Owner, Any, "after the end"},
+	{"record_agree", Own, Own, Own, Own, Never, "to be recorded; adds withdrawal keys, also after the end"},
 	{"record_refuse", Own, Own, Own, Own, Any, "also what was kept so far, and after the end"},
 	{"rotate", Never, Never, Any, Any, Never, "while live"},
 	{"rotation_next", Never, Never, Any, Any, Never, "ends the present turn"},
@@ -132,6 +133,8 @@ func (s *State) allowed(a Actor, cmd Command) bool {
 		return target == a.User
 	case Below:
 		return target == a.User || s.Role(target).Rank() < role.Rank()
+	case Owner:
+		return s.OwnsRecording(a)
 	case Never:
 		return false
 	default:

@@ -73,6 +73,9 @@ func TestEveryCell(t *testing.T) {
 				}
 				if commandOn(t, p.Command, "sue").subject(s, c.actor) != "sue" || alone[p.Command] { // about the room, or always about oneself
 					want := c.right(p) != Never
+					if c.right(p) == Owner {
+						want = c.actor.User == s.Host // nothing was recorded
+					}
 					if p.Command == "claim" {
 						want = false // allowed, but nobody here has a grant: testdata/grants.txt
 					}

@@ -10,8 +10,9 @@ import (
 	"rotunda"
 )
 
-// RecordingWords is the version of the words by which people agree to be recorded. It grows when they say something else.
-const RecordingWords = 1
+// RecordingWords is the version of the consent question. Version 2 says who can play the recording, for how long it is kept, and
+// that it may be published.
+const RecordingWords = 2
 
 // recordersMax is how many nodes a room remembers that have kept a part of its recording: the latest ones.
 const recordersMax = 16
@@ -25,10 +26,16 @@ type Recording struct {
 
 	Edition Edition `json:"edition,omitzero"`
 
+	Owner       rotunda.UserID `json:"owner,omitempty"` // use State.RecordingOwner
+	OwnerName   string         `json:"ownerName,omitempty"`
+	PublishedBy rotunda.UserID `json:"publishedBy,omitempty"` // use State.Publisher
+
+	// WithdrawalKeys has the hashes of each user's withdrawal keys. It is never changed in place.
+	WithdrawalKeys map[rotunda.UserID][]string `json:"withdrawalKeys,omitempty"`
 	// Withdrawn has the time of each track's latest withdrawal. Audio of the track from before that time must be deleted, even if
-	// the user has consented again. It holds the latest voicesMax withdrawals and is never changed in place.
+	// the user has consented again. A track's times strictly increase. The map holds the latest voicesMax withdrawals and is never changed in place.
 	Withdrawn map[rotunda.SSRC]time.Time `json:"withdrawn,omitempty"`
-	// DroppedAt is when the recording was deleted, or zero. It is the only field that survives the deletion.
+	// DroppedAt is when the recording was deleted, or zero. Only it and Owner survive the deletion.
 	DroppedAt time.Time `json:"droppedAt,omitzero"`
 }
 
@@ -90,7 +97,8 @@ func (s *State) Agreements() map[rotunda.UserID]Agreement { return s.agreed }
 
 func (Record) decide(d *draft) error {
 	if !d.Recording.On {
-		d.emit(Event{Type: EventRecording})
+		owner, _ := d.RecordingOwner()
+		d.emit(Event{Type: EventRecording, Owner: owner})
 	}
 	return AgreeRecord{}.decide(d)
 }
@@ -147,18 +155,25 @@ func (s *State) applyRecording(e Event) {
 	switch e.Type {
 	case EventRecording, EventRecordingStopped:
 		if s.Recording.Since.IsZero() {
-			s.Recording.Title = s.Details.Title
+			s.Recording.Title, s.Recording.Owner = s.Details.Title, cmp.Or(e.Owner, e.By)
+			s.Recording.OwnerName = s.stage[s.Recording.Owner].Name
 		}
 		s.Recording.On, s.Recording.Since = e.Type == EventRecording, e.At
 		s.recorders()
 	case EventRecordDropped:
-		s.Recording, s.agreed = Recording{DroppedAt: e.At}, nil
+		s.Recording, s.agreed = Recording{DroppedAt: e.At, Owner: s.Recording.Owner}, nil
 	case EventRecordKept:
 		s.Recording.recordedBy(e.Node)
 	case EventRecordEdited:
-		if e.Edition != nil {
-			s.Recording.Edition = *e.Edition
+		if e.Edition == nil {
+			return
 		}
+		if e.Edition.Access == AccessPublic && s.Recording.Edition.Access != AccessPublic {
+			s.Recording.PublishedBy = e.By
+		}
+		s.Recording.Edition = *e.Edition
+	case EventRecordKey:
+		s.Recording.addWithdrawalKey(e.User, e.Note)
 	case EventRecordAgreed:
 		put(&s.agreed, e.User, Agreement{Words: e.Count, At: e.At, Name: e.Name})
 	case EventRecordRefused:
@@ -169,8 +184,11 @@ func (s *State) applyRecording(e Event) {
 
 // withdraw records a withdrawal of the track ssrc. A user who was never on stage has the SSRC 0 and no audio.
 func (r *Recording) withdraw(ssrc rotunda.SSRC, at time.Time) {
-	if ssrc == 0 || r.Withdrawn[ssrc].After(at) {
+	if ssrc == 0 {
 		return
+	}
+	if before := r.Withdrawn[ssrc]; !at.After(before) { // clocks differ, and the store relies on the order
+		at = before.Add(time.Millisecond)
 	}
 	all := maps.Clone(r.Withdrawn)
 	if _, known := all[ssrc]; !known && len(all) >= voicesMax {

@@ -92,8 +92,11 @@ type ViewRemoval struct {
 type ViewRecording struct {
 	On     bool             `json:"on" doc:"Whether the room is recorded now." example:"true"`
 	Since  time.Time        `json:"since" doc:"Since when that is so." example:"2026-11-23T12:01:00Z"`
-	Access Access           `json:"access,omitempty" doc:"Who may hear it: public, private, that is the host alone, or, where it is not there, whoever has the link." example:"public"`
+	Access Access           `json:"access,omitempty" doc:"Who may hear it: public, private (only its owner) or, if absent, anyone with the link." example:"public"`
 	Agreed []rotunda.UserID `json:"agreed" nullable:"false" doc:"Who agreed to be heard in it. The others are left out." example:"[\"g_7h2k9m4p\"]"`
+
+	Owner     rotunda.UserID `json:"owner" doc:"The user who started the recording. Only they can edit, publish and delete it." example:"g_7h2k9m4p"`
+	OwnerName string         `json:"ownerName,omitempty" doc:"The owner's name at that time." example:"Ada"`
 }
 
 // ViewRefresh is the latest time that a room told everybody anew what it is about.
@@ -202,6 +205,7 @@ func (s *State) viewMore(v *View, u rotunda.UserID) {
 	}
 	if r := s.Recording; !r.Since.IsZero() {
 		v.Recording = &ViewRecording{On: r.On, Since: r.Since, Access: r.Edition.Access, Agreed: append([]rotunda.UserID{}, slices.Sorted(maps.Keys(s.agreed))...)}
+		v.Recording.Owner, v.Recording.OwnerName = s.RecordingOwner()
 	}
 	v.Regions, v.Hitless, v.External = append([]rotunda.Region(nil), s.Fence...), s.Hitless, s.External
 	if r := s.Refreshed; !r.At.IsZero() {
@@ -275,6 +279,7 @@ type Summary struct {
 	Replay     bool           `json:"replay,omitempty" doc:"Whether everybody may hear its recording." example:"true"`
 	Visibility Visibility     `json:"visibility,omitempty" enum:"unlisted,private" doc:"Missing for a public room." example:"unlisted"`
 	Creator    rotunda.UserID `json:"creator,omitempty" doc:"Who created an unlisted or private room, and can therefore list it." example:"ada"`
+	Publisher  rotunda.UserID `json:"publisher,omitempty" doc:"The user whose podcast feed lists the recording, if that is not the host." example:"g_7h2k9m4p"`
 	// Regions are those that the room's audio and content stay in. Nodes elsewhere do not list it.
 	Regions []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"The only regions that the room's audio and content are in; not there: it may be anywhere." example:"[\"eu-west\"]"`
 	// Faces and Queue are what a list shows of a live room besides. Logs of older versions have neither.
@@ -332,6 +337,9 @@ func (s *State) Summary() Summary {
 	}
 	if s.Visibility() != Public {
 		v.Visibility, v.Creator = s.Visibility(), s.Admission.Creator
+	}
+	if v.Replay && s.Publisher() != s.Host {
+		v.Publisher = s.Publisher()
 	}
 	if s.Phase == Live {
 		s.summarizeStage(&v)

@@ -73,7 +73,7 @@ func (k *Keyring) Check(now time.Time, raw string) (Claims, error) {
 			return g.claims, nil
 		}
 	}
-	c, err := k.check(now, raw)
+	c, err := k.check(now, raw, Audience)
 	if err == nil {
 		k.good.Add(strings.Clone(raw), good{now, c}) // raw may be a part of something longer
 	}
@@ -97,7 +97,7 @@ func (k *Keyring) Mint(now time.Time, s *Signer, c Claims) (string, error) {
 	return raw, nil
 }
 
-func (k *Keyring) check(now time.Time, raw string) (Claims, error) {
+func (k *Keyring) check(now time.Time, raw, audience string) (Claims, error) {
 	if err := guard(raw); err != nil {
 		return Claims{}, fmt.Errorf("%w: %v", ErrInvalid, err)
 	}
@@ -105,7 +105,7 @@ func (k *Keyring) check(now time.Time, raw string) (Claims, error) {
 	// What the guard leaves to the library: the signature, and iss, aud, exp, nbf, iat.
 	_, err := jwt.NewParser(
 		jwt.WithValidMethods([]string{jwt.SigningMethodEdDSA.Alg()}), jwt.WithStrictDecoding(),
-		jwt.WithIssuer(Issuer), jwt.WithAudience(Audience), jwt.WithExpirationRequired(), jwt.WithIssuedAt(),
+		jwt.WithIssuer(Issuer), jwt.WithAudience(audience), jwt.WithExpirationRequired(), jwt.WithIssuedAt(),
 		jwt.WithLeeway(Leeway), jwt.WithTimeFunc(func() time.Time { return now }),
 	).ParseWithClaims(raw, &said, k.key)
 	for _, e := range []error{jwt.ErrTokenMalformed, jwt.ErrTokenUnverifiable, jwt.ErrTokenSignatureInvalid} {

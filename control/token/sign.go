@@ -38,7 +38,9 @@ func (s *Signer) GoString() string { return s.String() }
 
 // Mint signs c. It refuses claims that Check would: a malformed user, room, role or id, a name that is too long, and no time
 // of expiry. The name is cleaned, and times are cut to whole seconds.
-func (s *Signer) Mint(c Claims) (string, error) {
+func (s *Signer) Mint(c Claims) (string, error) { return s.mint(c, Audience) }
+
+func (s *Signer) mint(c Claims, audience string) (string, error) {
 	if err := c.valid(); err != nil {
 		return "", fmt.Errorf("mint: %w", err)
 	}
@@ -49,7 +51,7 @@ func (s *Signer) Mint(c Claims) (string, error) {
 	if exp := c.Expires.Unix(); exp <= 0 || exp > secondsMax {
 		return "", errors.New("mint: no time of expiry")
 	}
-	m := jwt.MapClaims{"iss": Issuer, "aud": Audience, "sub": string(c.User), "exp": c.Expires.Unix(), "jti": c.ID}
+	m := jwt.MapClaims{"iss": Issuer, "aud": audience, "sub": string(c.User), "exp": c.Expires.Unix(), "jti": c.ID}
 	if name != "" {
 		m["name"] = name
 	}

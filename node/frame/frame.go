@@ -31,6 +31,9 @@ type Config struct {
 	Look  func(id rotunda.RoomID) (card.Card, bool) // false: there is no such room, or it is not to be spoken of
 	// Admitted is Look for the player of a private room. The caller of Player has checked that the room admits the request.
 	Admitted func(id rotunda.RoomID) (card.Card, bool)
+	// Replay finds a room that Look no longer lists but whose recording can still be played. It may be nil.
+	// It also finds private rooms, which only Player shows.
+	Replay func(r *http.Request, id rotunda.RoomID) (card.Card, bool)
 }
 
 // Server answers for rooms in other pages. It is immutable.
@@ -47,7 +50,7 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}
-	c, ok := s.look(id)
+	c, ok := s.find(r, id)
 	if !ok {
 		http.NotFound(w, r)
 		return
@@ -91,6 +94,15 @@ func (s Server) look(id rotunda.RoomID) (card.Card, bool) {
 	return s.Look(id)
 }
 
+// find is like look, but also finds replays that are no longer listed. It may read the log.
+func (s Server) find(r *http.Request, id rotunda.RoomID) (card.Card, bool) {
+	c, ok := s.look(id)
+	if ok || len(s.Pages) == 0 || s.Replay == nil {
+		return c, ok
+	}
+	return s.Replay(r, id)
+}
+
 // embedded is oEmbed's answer (oembed.com, 2.3.4).
 type embedded struct {
 	Version   string `json:"version"`
@@ -116,8 +128,8 @@ func (s Server) Describe(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	id, _ := rotunda.RoomOf(link.Path)
-	c, ok := s.look(id)
-	if !ok || id == "" {
+	c, ok := s.find(r, id)
+	if !ok || id == "" || id.Private() {
 		http.NotFound(w, r)
 		return
 	}

@@ -21,6 +21,9 @@ func serving(pages ...string) http.Handler {
 		"later": {Room: "later", Title: "Later", State: room.Scheduled},
 	}
 	s := Server{Config{URL: node, Pages: pages, Look: func(id rotunda.RoomID) (card.Card, bool) { c, ok := rooms[id]; return c, ok }}}
+	s.Replay = func(_ *http.Request, id rotunda.RoomID) (card.Card, bool) {
+		return card.Card{Room: id, Title: "Old", State: room.Ended}, id == "unlisted"
+	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /embed/{room}", s.Player)
 	mux.HandleFunc("GET /oembed", s.Describe)
@@ -40,9 +43,10 @@ func get(h http.Handler, path string) *httptest.ResponseRecorder {
 func TestPlayer(t *testing.T) {
 	h := serving("https://blog.example.org", "https://*.example.net")
 	for path, wants := range map[string][]string{
-		"/embed/tides": {`src="/v1/rooms/tides/listen.opus"`, "Tides &amp; &#34;&lt;b&gt;salt&#34;", "En directo", "Ir a la sala", `<html lang="es">`, node + "/r/tides"},
-		"/embed/over":  {`src="/v1/rooms/over/recording.opus"`, "Go to the room"},
-		"/embed/later": {"Begins"},
+		"/embed/tides":    {`src="/v1/rooms/tides/listen.opus"`, "Tides &amp; &#34;&lt;b&gt;salt&#34;", "En directo", "Ir a la sala", `<html lang="es">`, node + "/r/tides"},
+		"/embed/over":     {`src="/v1/rooms/over/recording.opus"`, `src="/v1/rooms/over/recording.m4a"`, "Go to the room"},
+		"/embed/later":    {"Begins"},
+		"/embed/unlisted": {`src="/v1/rooms/unlisted/recording.opus"`},
 	} {
 		a := get(h, path)
 		for _, want := range wants {
@@ -57,7 +61,7 @@ func TestPlayer(t *testing.T) {
 	if a := get(h, "/embed/later"); strings.Contains(a.Body.String(), "<audio") {
 		t.Error("there is a player for a room that has not begun")
 	}
-	for path, h := range map[string]http.Handler{"/embed/none": h, "/embed/tides": serving(), "/oembed?url=" + node + "/r/tides": serving(), "/oembed?url=" + node + "/r/none": h, "/oembed": h} {
+	for path, h := range map[string]http.Handler{"/embed/none": h, "/embed/tides": serving(), "/embed/unlisted": serving(), "/oembed?url=" + node + "/r/tides": serving(), "/oembed?url=" + node + "/r/none": h, "/oembed": h} {
 		if a := get(h, path); a.Code != http.StatusNotFound {
 			t.Errorf("%s: %d", path, a.Code)
 		}

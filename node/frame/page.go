@@ -36,7 +36,10 @@ var page = template.Must(template.New("player").Parse(`<!doctype html>
     <p dir="auto" role="status">{{.Said}}</p>
     {{if .Live}}<div><button type="button">{{.Words.Listen}}</button><input type="range" min="0" max="1" step="0.05" value="1" aria-label="{{.Words.Volume}}" /></div>
     <noscript><audio controls preload="none" src="/v1/rooms/{{.Room}}/listen.opus{{.Access}}"></audio></noscript>
-    {{else if .Over}}<audio controls preload="metadata" src="/v1/rooms/{{.Room}}/recording.opus{{.Access}}"></audio>
+    {{else if .Over}}<audio controls preload="metadata">
+      <source src="/v1/rooms/{{.Room}}/recording.opus{{.Access}}" type="audio/ogg; codecs=opus" />
+      <source src="/v1/rooms/{{.Room}}/recording.m4a{{.Access}}" type="audio/mp4" />
+    </audio>
     {{end}}<p><a href="{{.Link}}" target="_blank" rel="noopener">{{.Open}}</a></p>
   </body>
 </html>

@@ -1,11 +1,14 @@
-// Package podcast writes the feed of a host's public recordings: RSS 2.0 with the tags that podcast apps read. It only computes.
+// Package podcast writes the feed of a user's public recordings (RSS 2.0 with the elements that podcast apps read), and the tags and
+// names of their files. It is pure.
 package podcast
 
 import (
+	"cmp"
 	"encoding/xml"
 	"fmt"
 	"io"
 	"net/url"
+	"strings"
 	"time"
 
 	"rotunda"
@@ -21,12 +24,12 @@ type Show struct {
 
 // Episode is the recording of one room.
 type Episode struct {
-	Room     rotunda.RoomID
-	Title    string
-	Ended    time.Time
-	Length   time.Duration
-	Size     int64 // bytes
-	Chapters []Chapter
+	Tags
+	Room        rotunda.RoomID
+	Description string // plain text; empty: the title is used
+	Extension   string // of the file, with the dot
+	Type        string // the file's media type
+	Size        int64  // bytes
 }
 
 // Chapter begins at a place of the recording.
@@ -59,8 +62,9 @@ func Write(w io.Writer, base string, s Show) error {
 	for _, e := range s.Episodes {
 		link := base + "/r/" + string(e.Room)
 		i := item{
-			Title: e.Title, Link: link, GUID: guid{"false", string(e.Room)}, Date: e.Ended.UTC().Format(time.RFC1123Z), Duration: int(e.Length.Seconds()),
-			Sound: enclosure{base + "/v1/rooms/" + string(e.Room) + "/recording.opus", e.Size, "audio/ogg"},
+			Title: e.Title, Link: link, GUID: guid{"false", string(e.Room)}, Date: e.Date.UTC().Format(time.RFC1123Z), Duration: int(e.Length.Seconds()),
+			Description: asHTML(cmp.Or(e.Description, e.Title)),
+			Sound:       enclosure{base + "/v1/rooms/" + string(e.Room) + "/recording/files/" + e.URLName(e.Room) + e.Extension, e.Size, e.Type},
 		}
 		if len(e.Chapters) > 0 {
 			i.Chapters = &chapters{Version: "1.2"}
@@ -76,6 +80,11 @@ func Write(w io.Writer, base string, s Show) error {
 	e := xml.NewEncoder(w)
 	e.Indent("", " ")
 	return e.Encode(out)
+}
+
+// asHTML escapes plain text for a description, which apps render as HTML.
+func asHTML(text string) string {
+	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "\n", "<br>").Replace(text)
 }
 
 func clock(d time.Duration) string {
@@ -122,13 +131,14 @@ type (
 		Link  string `xml:"link"`
 	}
 	item struct {
-		Title    string    `xml:"title"`
-		Link     string    `xml:"link"`
-		GUID     guid      `xml:"guid"`
-		Date     string    `xml:"pubDate"`
-		Sound    enclosure `xml:"enclosure"`
-		Duration int       `xml:"itunes:duration"`
-		Chapters *chapters `xml:"psc:chapters"`
+		Title       string    `xml:"title"`
+		Link        string    `xml:"link"`
+		Description string    `xml:"description"`
+		GUID        guid      `xml:"guid"`
+		Date        string    `xml:"pubDate"`
+		Sound       enclosure `xml:"enclosure"`
+		Duration    int       `xml:"itunes:duration"`
+		Chapters    *chapters `xml:"psc:chapters"`
 	}
 	guid struct {
 		Link string `xml:"isPermaLink,attr"`

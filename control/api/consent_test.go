@@ -1,0 +1,213 @@
+package api
+
+import (
+	"crypto/ed25519"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+	"rotunda/control/room"
+	"rotunda/control/token"
+)
+
+// recordedRoom returns a node with a live room that ada records, and the room's path.
+func recordedRoom(t *testing.T, edit func(*Config)) (n *node, has *shelf, path string) {
+	t.Helper()
+	has = &shelf{file: filepath.Join(t.TempDir(), "recording.opus")}
+	if err := os.WriteFile(has.file, []byte("audio"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n = newNode(t, "us-east-1", new(eventlog.Memory), func(c *Config) {
+		c.Recordings, c.Guests = has, true
+		if edit != nil {
+			edit(c)
+		}
+	})
+	path = n.room(bearer(t, "ada", nil))
+	n.want(200, "POST", path+"/recording", bearer(t, "ada", nil), "")
+	return n, has, path
+}
+
+func roomID(path string) rotunda.RoomID {
+	return rotunda.RoomID(strings.TrimPrefix(path, "/v1/rooms/"))
+}
+
+func TestRecordingBelongsToItsStarter(t *testing.T) {
+	n, _, path := recordedRoom(t, nil)
+	ada, bob := bearer(t, "ada", nil), bearer(t, "bob", nil)
+	n.want(200, "POST", path+"/requests", bob, `{}`)
+	for _, cmd := range []room.Command{room.Approve{User: "bob"}, room.SetRole{User: "bob", Role: rotunda.Host}} {
+		if _, err := n.control.Do(t.Context(), roomID(path), room.Actor{User: "ada"}, cmd); err != nil {
+			t.Fatal(err)
+		}
+	}
+	n.want(200, "DELETE", path+"/participants/ada", bob, `{"ban":true}`)
+	n.want(200, "PUT", path+"/lock", bob, "")
+	if a := n.want(200, "POST", path+"/end", bob, ""); at(a.body, "recording", "owner") != "ada" || at(a.body, "recording", "access") != "private" {
+		t.Errorf("a room that ended locked: %s", a.raw)
+	}
+	n.want(404, "GET", path+"/recording.opus", "", "")
+	n.want(404, "GET", path+"/recording.opus", bob, "")
+	n.want(403, "PATCH", path+"/recording", bob, `{"access":"public"}`)
+	n.want(403, "DELETE", path+"/recording.opus", bob, "")
+	n.want(403, "PATCH", path+"/recording", bearer(t, "ada", func(c *token.Claims) { c.Role = rotunda.Listener }), `{"access":"public"}`)
+	n.want(200, "GET", path+"/recording.opus", bearer(t, "backend", func(c *token.Claims) { c.Room, c.Manage = roomID(path), true }), "")
+	n.want(200, "GET", path+"/recording.opus", ada, "")
+	n.want(200, "PATCH", path+"/recording", ada, `{"access":"public"}`)
+	if s, _ := n.control.Room(roomID(path)); s.Host != "bob" || s.Publisher != "ada" {
+		t.Errorf("host %q, publisher %q; want bob, ada", s.Host, s.Publisher)
+	}
+	n.want(200, "DELETE", path+"/recording.opus", ada, "")
+}
+
+func TestWithdrawalToken(t *testing.T) {
+	n, _, path := recordedRoom(t, nil)
+	ada, bob, agreement := bearer(t, "ada", nil), bearer(t, "g_bob", func(c *token.Claims) { c.Issued = time.Now().Add(-time.Minute) }), path+"/recording/agreement"
+	n.want(200, "PUT", agreement, bob, "")
+	var tokens []string
+	for range 6 {
+		tokens = append(tokens, n.want(201, "POST", agreement, bob, "").body["token"].(string))
+	}
+	legacy := bearer(t, "g_bob", func(c *token.Claims) { c.Room, c.Role, c.Issued = roomID(path), rotunda.Listener, time.Time{} })
+	for _, raw := range []string{tokens[0], legacy} {
+		n.want(401, "GET", "/v1/profile", raw, "")
+		n.want(401, "POST", "/v1/profile/sign-out", raw, "")
+		n.want(401, "PUT", agreement, raw, "")
+		n.want(401, "POST", agreement, raw, "")
+		n.want(401, "GET", path+"/recording.opus", raw, "")
+	}
+	n.want(401, "DELETE", n.room(ada)+"/recording/agreement", tokens[0], "")
+	n.want(401, "DELETE", agreement, strings.Replace(tokens[0], "g_bob", "ada", 1), "")
+	n.want(401, "DELETE", agreement, tokens[1], "") // neither the first nor one of the latest three
+	n.want(200, "POST", path+"/end", ada, "")
+
+	n.want(204, "POST", "/v1/profile/sign-out", bob, "")
+	n.want(401, "DELETE", agreement, bob, "")
+	if a := n.want(200, "DELETE", agreement, legacy, ""); fmt.Sprint(at(a.body, "recording", "agreed")) != "[ada]" {
+		t.Errorf("after the withdrawal: %s", a.raw)
+	}
+	rotated, err := token.NewKeyring(map[string]ed25519.PublicKey{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := n.api.SetKeys(rotated, signer(t)); err != nil {
+		t.Fatal(err)
+	}
+	n.want(200, "DELETE", agreement, tokens[0], "")
+	n.want(200, "DELETE", agreement, tokens[5], "")
+}
+
+func TestDownloadToken(t *testing.T) {
+	for name, signs := range map[string]bool{"signing key": true, "no signing key": false} {
+		t.Run(name, func(t *testing.T) {
+			var ahead atomic.Int64
+			n, _, path := recordedRoom(t, func(c *Config) {
+				c.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+				if !signs {
+					c.Signer, c.Guests = nil, false
+				}
+			})
+			ada, bob := bearer(t, "ada", nil), bearer(t, "bob", nil)
+			n.want(200, "POST", path+"/end", ada, "")
+			bobs := n.want(201, "POST", path+"/recording/download-token", bob, "").body["token"].(string)
+			n.want(200, "PATCH", path+"/recording", ada, `{"access":"private"}`)
+			n.want(404, "POST", path+"/recording/download-token", bob, "")
+			n.want(404, "GET", path+"/recording.opus?token="+bobs, "", "")
+
+			raw := n.want(201, "POST", path+"/recording/download-token", ada, "").body["token"].(string)
+			for _, file := range []string{".opus", ".m4a", "/files/talk.mp3"} {
+				n.want(200, "GET", path+"/recording"+file+"?token="+raw, "", "")
+			}
+			n.want(403, "GET", n.room(ada)+"/recording.opus", raw, "")
+			n.want(401, "GET", path+"/recording", raw, "")
+			n.want(401, "POST", path+"/recording/download-token", raw, "")
+			n.want(401, "DELETE", path+"/recording.opus", raw, "")
+			n.want(401, "DELETE", path+"/recording/agreement", raw, "")
+			ahead.Store(int64(downloadLife + time.Minute))
+			if a := n.want(401, "GET", path+"/recording.opus", raw, ""); a.slug() != "expired-token" {
+				t.Errorf("after an hour: %s", a.raw)
+			}
+		})
+	}
+}
+
+func TestRecordingFiles(t *testing.T) {
+	n, has, path := recordedRoom(t, nil)
+	n.want(200, "POST", path+"/end", bearer(t, "ada", nil), "")
+	for _, file := range []string{".opus", ".m4a", ".vtt", "/files/talk.opus"} {
+		n.want(200, "GET", path+"/recording"+file+"?_=1&fbclid=x", "", "")
+	}
+	n.want(404, "GET", path+"/recording/files/talk.wav", "", "")
+	h := n.want(200, "GET", path+"/recording.opus", "", "").header
+	if h.Get("Content-Disposition") != "inline; filename*=utf-8''Ebbe%20&%20Fl%C3%BCt.opus" || h.Get("ETag") != `"abc"` || h.Get("Last-Modified") != "" {
+		t.Errorf("headers: %v", h)
+	}
+	has.file = ""
+	if a := n.want(404, "GET", path+"/recording.opus", "", ""); !strings.Contains(a.raw, "no speaker who agreed") {
+		t.Errorf("without consent: %s", a.raw)
+	}
+	has.err = ErrRecordingUnavailable
+	if a := n.want(503, "GET", path+"/recording.opus", "", ""); a.header.Get("Retry-After") == "" {
+		t.Errorf("503 without Retry-After: %v", a.header)
+	}
+}
+
+func TestChaptersAccountForSkips(t *testing.T) {
+	began := time.Unix(1e9, 0)
+	index := RecordedIndex{Began: began, Length: time.Minute, Skips: []RecordedSkip{{10 * time.Second, 180 * time.Second}, {40 * time.Second, time.Minute}}}
+	var all []room.Chapter
+	for _, s := range []time.Duration{-5, 5, 50, 100, 200, 290, 400} {
+		all = append(all, room.Chapter{At: began.Add(s * time.Second), Title: fmt.Sprint(int(s))})
+	}
+	var got string
+	for _, c := range index.Chapters(all) {
+		got += fmt.Sprint(c.Title, "@", c.From, " ")
+	}
+	if want := "-5@0s 5@5s 100@10s 200@20s 290@50s "; got != want {
+		t.Errorf("chapters = %q, want %q", got, want)
+	}
+}
+
+// Special-purpose tokens pass a private room's guard on their own routes and on no other.
+func TestSpecialTokensInPrivateRoom(t *testing.T) {
+	n, _, _ := recordedRoom(t, nil)
+	mux := http.NewServeMux()
+	for _, pattern := range []string{"/v1/rooms/{room}", "/v1/rooms/{room}/"} {
+		mux.Handle(pattern, n.api.Within(n.api.Handler()))
+	}
+	want := func(status int, method, path, raw string) string {
+		t.Helper()
+		r, w := httptest.NewRequest(method, path, nil), httptest.NewRecorder()
+		r.Header.Set("Authorization", "Bearer "+raw)
+		if mux.ServeHTTP(w, r); w.Code != status {
+			t.Errorf("%s %s = %d, want %d: %s", method, path, w.Code, status, w.Body)
+		}
+		return w.Body.String()
+	}
+	ada := bearer(t, "ada", nil)
+	path := "/v1/rooms/" + n.want(201, "POST", "/v1/rooms", ada, `{"title":"Secret","visibility":"private"}`).body["id"].(string)
+	n.want(200, "POST", path+"/recording", ada, "")
+	n.want(200, "POST", path+"/end", ada, "")
+	withdrawal := n.want(201, "POST", path+"/recording/agreement", ada, "").body["token"].(string)
+	download := n.want(201, "POST", path+"/recording/download-token", ada, "").body["token"].(string)
+	for _, raw := range []string{withdrawal, download} {
+		for _, route := range []string{"", "/events", "/recording", "/recording.vtt"} {
+			want(401, "GET", path+route, raw)
+		}
+	}
+	want(401, "GET", path+"/recording.opus", withdrawal)
+	want(200, "GET", path+"/recording.opus", download)
+	want(401, "DELETE", path+"/recording/agreement", download)
+	want(404, "DELETE", path+"/recording/agreement", withdrawal+"X")
+	if body := want(200, "DELETE", path+"/recording/agreement", withdrawal); strings.Contains(body, "Secret") || strings.Contains(body, "ada") {
+		t.Errorf("a withdrawal token reads the room: %s", body)
+	}
+}

@@ -1,0 +1,43 @@
+package room
+
+import (
+	"cmp"
+
+	"rotunda"
+)
+
+// RecordingOwner returns the user who first started the recording, and their name at that time. If nothing was recorded, or the
+// room was compacted by a version that did not store the owner, it returns the host.
+func (s *State) RecordingOwner() (rotunda.UserID, string) {
+	if s.Recording.Owner == "" {
+		return s.Host, s.stage[s.Host].Name
+	}
+	return s.Recording.Owner, s.Recording.OwnerName
+}
+
+// OwnsRecording reports whether a may edit, publish and delete the recording, and play it while it is private. The user's present
+// role in the room does not matter, but a token that is limited to a role below host does not carry the right.
+func (s *State) OwnsRecording(a Actor) bool {
+	owner, _ := s.RecordingOwner()
+	return a.User == owner && (a.Role == rotunda.NoRole || a.Role == rotunda.Host)
+}
+
+// Publisher returns the user whose podcast feed lists the recording, or "" if the recording is not public.
+func (s *State) Publisher() rotunda.UserID {
+	if s.Recording.Edition.Access != AccessPublic {
+		return ""
+	}
+	owner, _ := s.RecordingOwner()
+	return cmp.Or(s.Recording.PublishedBy, owner)
+}
+
+// restrictLockedRecording makes the recording of a locked room private, unless its owner has published it. It runs just before the
+// room ends. The change is an event of its own, so that older nodes enforce it and existing recordings keep their access.
+func (d *draft) restrictLockedRecording() {
+	edition := d.Recording.Edition
+	if !d.Locked() || d.Recording.Since.IsZero() || edition.Access != AccessLink {
+		return
+	}
+	edition.Access = AccessPrivate
+	d.emitAsNode(Event{Type: EventRecordEdited, Edition: &edition})
+}

@@ -1,0 +1,59 @@
+package room
+
+import (
+	"crypto/subtle"
+	"fmt"
+	"maps"
+	"slices"
+
+	"rotunda"
+)
+
+const (
+	// withdrawalKeysMax is how many withdrawal keys a user has in one room: the first one and the latest ones.
+	withdrawalKeysMax = 4
+	// withdrawalHashLen is the length of a stored key hash in base64 characters: 132 bits.
+	withdrawalHashLen = 22
+)
+
+// AddWithdrawalKey registers a secret that withdraws the actor's consent and does nothing else. The log stores only its hash, so
+// the key does not depend on signing keys or sessions, and is valid for as long as the recording exists.
+type AddWithdrawalKey struct{ Key string }
+
+// Name is that of AgreeRecord: the key is part of the consent, and has the same permissions.
+func (AddWithdrawalKey) Name() string                             { return AgreeRecord{}.Name() }
+func (AddWithdrawalKey) subject(_ *State, a Actor) rotunda.UserID { return a.User }
+
+func (c AddWithdrawalKey) decide(d *draft) error {
+	u, keys := d.actor.User, d.Recording.WithdrawalKeys
+	switch {
+	case len(c.Key) < LinkKeyMin || len(c.Key) > LinkKeyMax:
+		return fmt.Errorf("key: %w: %d to %d characters", ErrInvalid, LinkKeyMin, LinkKeyMax)
+	case !d.Recorded(u):
+		return fmt.Errorf("there is no agreement: %w", ErrConflict)
+	case keys[u] == nil && len(keys) >= voicesMax:
+		return fmt.Errorf("%d users have withdrawal keys: %w", voicesMax, ErrFull)
+	case !slices.Contains(keys[u], withdrawalHash(c.Key)):
+		d.emit(Event{Type: EventRecordKey, User: u, Note: withdrawalHash(c.Key)})
+	}
+	return nil
+}
+
+func withdrawalHash(key string) string { return proof(key)[:withdrawalHashLen] }
+
+func (r *Recording) addWithdrawalKey(u rotunda.UserID, hash string) {
+	hashes := append(slices.Clone(r.WithdrawalKeys[u]), hash)
+	if len(hashes) > withdrawalKeysMax {
+		hashes = slices.Delete(hashes, 1, 2)
+	}
+	r.WithdrawalKeys = maps.Clone(r.WithdrawalKeys)
+	put(&r.WithdrawalKeys, u, hashes)
+}
+
+// IsWithdrawalKey reports whether key withdraws u's consent in this room.
+func (s *State) IsWithdrawalKey(u rotunda.UserID, key string) bool {
+	want := []byte(withdrawalHash(key))
+	return slices.ContainsFunc(s.Recording.WithdrawalKeys[u], func(hash string) bool {
+		return subtle.ConstantTimeCompare([]byte(hash), want) == 1
+	})
+}

@@ -1,0 +1,43 @@
+package room
+
+import (
+	"testing"
+	"time"
+)
+
+// A withdrawal outlives a new consent and a snapshot, and each one is later than the one before, whatever the clocks say.
+func TestWithdrawalsAreRemembered(t *testing.T) {
+	s, now := cast(t), time.Unix(1e9, 0)
+	do := func(at time.Time, user string, cmds ...Command) {
+		t.Helper()
+		for _, cmd := range cmds {
+			events, err := s.Decide(at, who(user), cmd)
+			if err != nil {
+				t.Fatal(err)
+			}
+			fold(s, events)
+		}
+	}
+	do(now, "ada", Record{})
+	do(now, "sue", AgreeRecord{}, AddWithdrawalKey{linkKey}, RefuseRecord{}, AgreeRecord{})
+	before := s.Clone()
+	do(now.Add(-time.Minute), "sue", RefuseRecord{})
+	b, err := s.Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s, err = Decode(b); err != nil {
+		t.Fatal(err)
+	}
+	first, second := before.Recording.Withdrawn[s.SSRC("sue")], s.Recording.Withdrawn[s.SSRC("sue")]
+	if !first.Equal(now) || !second.After(first) {
+		t.Errorf("withdrawals at %v and %v, want %v and later", first, second, now)
+	}
+	if !s.IsWithdrawalKey("sue", linkKey) || s.IsWithdrawalKey("sam", linkKey) || s.IsWithdrawalKey("sue", "") {
+		t.Errorf("withdrawal keys: %v", s.Recording.WithdrawalKeys)
+	}
+	do(now, "ada", End{}, DropRecord{})
+	if !s.Recording.DroppedAt.Equal(now) || s.IsWithdrawalKey("sue", linkKey) {
+		t.Errorf("after the deletion: %+v", s.Recording)
+	}
+}

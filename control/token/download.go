@@ -1,0 +1,31 @@
+package token
+
+import (
+	"errors"
+	"fmt"
+	"time"
+)
+
+// AudienceDownload is the aud claim of a download token, which opens the audio files of one room's recording. Check refuses
+// such a token because of its audience, and so do older versions.
+const AudienceDownload = "rotunda:download"
+
+// MintDownload signs a download token for the recording of c.Room.
+func (s *Signer) MintDownload(c Claims) (string, error) {
+	if c.Room == "" {
+		return "", errors.New("mint: a download token needs a room")
+	}
+	return s.mint(c, AudienceDownload)
+}
+
+// CheckDownload is like Check, but accepts only download tokens.
+func (k *Keyring) CheckDownload(now time.Time, raw string) (Claims, error) {
+	if len(raw) > SizeMax {
+		return Claims{}, fmt.Errorf("%w: longer than %d bytes", ErrInvalid, SizeMax)
+	}
+	c, err := k.check(now, raw, AudienceDownload)
+	if err == nil && c.Room == "" {
+		return Claims{}, fmt.Errorf("%w: room is missing", ErrInvalid)
+	}
+	return c, err
+}
