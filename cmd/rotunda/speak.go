@@ -22,7 +22,7 @@ type speakOptions struct {
 	hitless                  string   // of a new room; empty: as each node is configured
 	visibility               string   // of a new room; empty: the mesh's default
 	duration                 time.Duration
-	keep, pin                bool
+	keep, pin, agree         bool
 }
 
 func newSpeak(t *terminal) *cobra.Command {
@@ -43,6 +43,8 @@ opened, you are its host, its link is printed, and it ends when you are done (un
 --regions its sound and its content never leave these. Without a token, by --token or in the link, you
 are a guest, where the node takes guests.
 
+In a recorded room your audio is left out of the recording unless you give --agree.
+
 Speaking starts at the link's node and moves to the nearest one without a gap, unless --pin is given.`,
 		Args: oneArgument,
 		RunE: func(c *cobra.Command, args []string) error {
@@ -62,6 +64,7 @@ Speaking starts at the link's node and moves to the nearest one without a gap, u
 	c.Flags().StringVar(&o.visibility, "visibility", "", "public, unlisted or private, for a new room; a private room's link is its invitation (default: as the mesh is configured)")
 	c.Flags().StringSliceVar(&o.regions, "regions", nil, "regions that a new room is kept in for good, the node's own among them (default: it may be anywhere)")
 	c.Flags().BoolVar(&o.keep, "keep", false, "leave a room that was opened here open at the end")
+	c.Flags().BoolVar(&o.agree, "agree", false, "consent to be recorded; the recording's owner may publish the recording")
 	c.Flags().BoolVar(&o.pin, "pin", false, pinUsage)
 	c.MarkFlagsMutuallyExclusive("file", "tone")
 	c.MarkFlagsOneRequired("file", "tone")
@@ -85,7 +88,7 @@ func speak(ctx context.Context, t *terminal, link string, o speakOptions) error 
 	err = participant.Speak(ctx, participant.SpeakOptions{
 		At: at, Name: o.name, Log: t.logger(), Placement: placement(o.pin || at.Pin),
 		Sound: say.Options{File: o.file, Stdin: t.in, Tone: o.tone, Duration: o.duration},
-		Title: o.title, Regions: o.regions, Hitless: o.hitless, Visibility: strings.ToLower(o.visibility), Keep: o.keep,
+		Title: o.title, Regions: o.regions, Hitless: o.hitless, Visibility: strings.ToLower(o.visibility), Keep: o.keep, Agree: o.agree,
 		Opened: func(link string) { fmt.Fprintln(t.out, link) },
 	})
 	if errors.Is(err, say.ErrTone) {

@@ -183,7 +183,8 @@ func (v *mouth) hold(ctx context.Context, at *api.Client, over *sentry) (why wan
 		select {
 		case <-ctx.Done():
 			return content, ""
-		case <-v.news.views:
+		case view := <-v.news.views:
+			v.p.warnIfLeftOut(view)
 		case v.edges = <-v.news.edges:
 			v.route.learn(basesOf(v.edges))
 		case bases := <-v.news.moves:

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"rotunda"
@@ -28,6 +29,7 @@ type SpeakOptions struct {
 	At    api.Place // without a room: a node, where the speaker opens a new one
 	Name  string    // of a guest, if At has no token
 	Sound say.Options
+	Agree bool // consent to be recorded
 	Log   *slog.Logger
 	Placement
 
@@ -60,6 +62,11 @@ func Speak(ctx context.Context, o SpeakOptions) (err error) {
 		o.Opened(link)
 		if !o.Keep {
 			defer func() { err = errors.Join(err, p.end(ctx)) }()
+		}
+	}
+	if o.Agree {
+		if err := p.Call(ctx, http.MethodPut, api.RoomPath(p.room, "/recording/agreement"), nil, nil); err != nil {
+			return unlessAsked(ctx, fmt.Errorf("consent to be recorded: %w", err))
 		}
 	}
 	return unlessAsked(ctx, p.speak(ctx, s))
@@ -137,6 +144,16 @@ type speaker struct {
 	log  *slog.Logger
 
 	placement Placement
+	leftOut   bool // the room is being recorded without this speaker
+}
+
+// warnIfLeftOut logs a warning when the room starts to be recorded without the speaker.
+func (p *speaker) warnIfLeftOut(v room.View) {
+	leftOut := v.Recording != nil && v.Recording.On && !slices.Contains(v.Recording.Agreed, p.User)
+	if leftOut && !p.leftOut {
+		p.log.Warn("the room is being recorded without your audio; use --agree to be included")
+	}
+	p.leftOut = leftOut
 }
 
 // open opens a room with the speaker as its host, and returns its link. A private room gets an invitation link.
