@@ -36,6 +36,8 @@ func main() {
 	room := "/v1/rooms/" + created.ID
 	manager := token(claims{"sub": "backend", "room": created.ID, "scope": "room:manage"})
 	call(manager, "POST", room+"/recording", nil)
+	// Only speakers who consent are recorded. Grace consented in our app; the page asks anyone else.
+	call(token(claims{"sub": "u17", "name": "Grace", "room": created.ID}), "PUT", room+"/recording/agreement", nil)
 	for _, p := range []struct{ sub, name, role string }{{"u17", "Grace", "speaker"}, {"u18", "Alan", "listener"}} {
 		fmt.Printf("%s: %s/r/%s#token=%s\n", p.name, node, created.ID, token(claims{"sub": p.sub, "name": p.name, "role": p.role, "room": created.ID}))
 	}

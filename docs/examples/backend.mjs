@@ -26,6 +26,8 @@ async function call(bearer, method, path, body) {
 const { id: room } = await (await call(token({ sub: "backend", scope: "room:create" }), "POST", "/v1/rooms", { title: "Lesson 42", externalId: "lesson-42" })).json();
 const manager = token({ sub: "backend", room, scope: "room:manage" });
 await call(manager, "POST", `/v1/rooms/${room}/recording`);
+// Only speakers who consent are recorded. Grace consented in our app; the page asks anyone else.
+await call(token({ sub: "u17", name: "Grace", room }), "PUT", `/v1/rooms/${room}/recording/agreement`);
 for (const [sub, name, role] of [["u17", "Grace", "speaker"], ["u18", "Alan", "listener"]]) {
   console.log(`${name}: ${node}/r/${room}#token=${token({ sub, name, room, role })}`);
 }

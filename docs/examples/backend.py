@@ -32,6 +32,8 @@ def call(bearer, method, path, body=None):
 room = json.load(call(token(sub="backend", scope="room:create"), "POST", "/v1/rooms", {"title": "Lesson 42", "externalId": "lesson-42"}))["id"]
 manager = token(sub="backend", room=room, scope="room:manage")
 call(manager, "POST", f"/v1/rooms/{room}/recording")
+# Only speakers who consent are recorded. Grace consented in our app; the page asks anyone else.
+call(token(sub="u17", name="Grace", room=room), "PUT", f"/v1/rooms/{room}/recording/agreement")
 for sub, name, role in ("u17", "Grace", "speaker"), ("u18", "Alan", "listener"):
     print(f"{name}: {node}/r/{room}#token={token(sub=sub, name=name, room=room, role=role)}", flush=True)
 

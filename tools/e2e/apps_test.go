@@ -57,6 +57,7 @@ func TestOtherPeoplesPages(t *testing.T) {
 
 	bob := openBrowser(t, "Grace", bobsVoice.record(t))
 	bob.open(site + "/speak.html")
+	bob.clickOn(`//input[@id="consent"]`)
 	bob.press("Ask to speak")
 	until(t, "she has asked", func() bool {
 		var v struct {
@@ -113,7 +114,6 @@ func TestBackEnds(t *testing.T) {
 			})
 			grace := &caller{t: t, url: mesh.urls[1], Token: link[3]}
 			room := "/v1/rooms/" + link[2]
-			grace.call("PUT", room+"/recording/agreement", "", http.StatusOK, nil)
 			terminal(t, "speak", link[1], "--tone", "440", "--duration", "3s").wait(patience)
 			now := time.Now()
 			manager := *grace

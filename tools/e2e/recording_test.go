@@ -39,7 +39,10 @@ func TestARoomIsHeardAgain(t *testing.T) {
 	ada.press("More")
 	ada.press("Record the room")
 	ada.sees("Your voice is recorded.")
-	bob.sees("May your voice be recorded?")
+	bob.sees("Include your voice in the recording?")
+	bob.sees("Anyone with the link can play it, and Ada may publish it. It is kept for 30 days after the room ends.")
+	ada.sees("Not recorded: Bob")
+	ada.screen("recorded-host")
 	bob.screen("recorded-ask")
 	bob.press("Yes, record me")
 	bob.sees("Your voice is recorded.")
@@ -81,11 +84,13 @@ func TestARoomIsHeardAgain(t *testing.T) {
 	fay.does("visit")
 	fay.until("has read the file, and lists who talks when", func(s seen) bool { return regexp.MustCompile(`\d:\d\d\s+Ada`).MatchString(s.Text) })
 
-	ada.trims(cyd, mesh.urls[2]+link)
+	ada.trims(cyd, bob, mesh.urls[2]+link)
 
 	elsewhere := openBrowser(t, "Bob elsewhere", bobsVoice.record(t))
 	elsewhere.open(mesh.urls[2] + link + "?raw#token=" + bob.keyToAgreement())
-	elsewhere.press("Take my voice out")
+	elsewhere.sees("Everything you said in this recording is permanently deleted.")
+	elsewhere.screen("withdrawal-link")
+	elsewhere.press("Remove my voice")
 	elsewhere.sees("Your voice is not in the recording any more.")
 	until(t, "nobody has Bob's voice", func() bool { return len(mesh.recorded(t, 1, 1)) == 1 })
 	cyd.replays(mesh.urls[2] + link)
@@ -111,7 +116,7 @@ func TestARoomIsHeardAgain(t *testing.T) {
 }
 
 // trims has the host edit the recording, and somebody else hear what has come of it.
-func (p *page) trims(other *page, url string) {
+func (p *page) trims(other, speaker *page, url string) {
 	p.t.Helper()
 	length(p) // waits for the player
 	from := began(p)
@@ -142,6 +147,14 @@ func (p *page) trims(other *page, url string) {
 	other.open(url + "?raw")
 	other.sees("This room has ended")
 	other.until("is offered nothing", `document.querySelector(".replay") === null`, patience)
+	p.until("has a download link without their own token", `JSON.parse(atob((document.querySelector(".replay a[download]")?.href.split("token=")[1]?.split(".")[1] ?? "e30").replaceAll("-", "+").replaceAll("_", "/"))).aud === "rotunda:download"`, patience)
+	p.until("plays the private recording", `(a => a?.duration > 2 && a.src === document.querySelector(".replay a[download]").href)(document.querySelector(".replay audio"))`, patience)
+	speaker.run(`(window.testOld = true, location.reload(), true)`)
+	speaker.until("has reloaded the page", `!window.testOld && document.querySelector(".farewell") !== null`, patience)
+	speaker.press("Remove my voice")
+	speaker.sees("Remove your voice from the recording?")
+	speaker.screen("withdrawal-confirm")
+	speaker.press("Keep it")
 	access("link")
 	p.press("Undo trimming")
 	p.playsFrom(from)
@@ -162,7 +175,7 @@ const listing = `fetch("/v1" + location.pathname.replace("/r/", "/rooms/") + "/r
 func (p *page) keyToAgreement() (token string) {
 	p.t.Helper()
 	p.run(`(navigator.clipboard.writeText = async (text) => { window.testCopied = text }, true)`)
-	p.press("Copy a link to take it out later")
+	p.press("Copy a link to remove it later")
 	p.until("has the link", `/#token=.+/.test(window.testCopied)`, patience)
 	token, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](`window.testCopied.split("#token=")[1]`))
 	if err != nil {
@@ -197,7 +210,7 @@ func number(p *page, script string) float64 {
 func (p *page) replays(url string) {
 	p.t.Helper()
 	p.open(url + "?raw")
-	p.sees("Hear the room again")
+	p.sees("Replay")
 	p.run(`(a => { a.crossOrigin = "anonymous"; a.load(); return true })(document.querySelector(".replay audio"))`) // the page may ask another node, and the test listens
 	p.until("has the recording", `document.querySelector(".replay audio")?.duration > 2`, patience)
 	p.clickOn(`//h2[@id="replay"]`) // pages play nothing before somebody has touched them
@@ -242,7 +255,13 @@ func TestARecordingOutlivesANode(t *testing.T) {
 	room := ada.room("On two disks")
 	path := "/v1/rooms/" + room
 	ada.call("POST", path+"/recording", "", http.StatusOK, nil)
-	terminal(t, "speak", mesh.urls[1]+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "5m")
+	ada.call("DELETE", path+"/recording/agreement", "", http.StatusOK, nil)
+	unrecorded := terminal(t, "speak", mesh.urls[1]+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "1s")
+	unrecorded.wait(patience)
+	if log := unrecorded.stderr.String(); !strings.Contains(log, "use --agree") {
+		t.Errorf("speak does not warn that it is left out of the recording:\n%s", log)
+	}
+	terminal(t, "speak", mesh.urls[1]+"/r/"+room, "--token", ada.Token, "--agree", "--tone", "440", "--duration", "5m")
 	until(t, "two nodes have some seconds", func() bool { return len(mesh.recorded(t, 20_000, 2)) == 1 })
 	home, standby := ada.placed(room)
 	dies := at(home)
@@ -266,7 +285,7 @@ func TestARecordingOutlivesANode(t *testing.T) {
 	ada.call("PATCH", path+"/recording", `{"access":"public"}`, http.StatusOK, nil)
 	until(t, "Ada's feed lists the room", func() bool {
 		status, feed := ada.ask("GET", "/feeds/"+ada.User+".xml", "", "")
-		return status == http.StatusOK && bytes.Contains(feed, []byte("/v1/rooms/"+room+"/recording.opus"))
+		return status == http.StatusOK && bytes.Contains(feed, []byte("/v1/rooms/"+room+"/recording/files/"))
 	})
 	said := map[rotunda.Seq]bool{}
 	for i, id := range mesh.ids {

@@ -98,5 +98,7 @@ button?.addEventListener("click", () => {
 volume?.addEventListener("input", () => room?.setVolume(volume.valueAsNumber));
 if (shown === "ended") {
   const recorded = document.querySelector("audio");
-  recorded?.addEventListener("error", () => recorded.remove()); // it was not recorded
+  // The last source fails if the room was not recorded, possibly before this script runs.
+  recorded?.lastElementChild?.addEventListener("error", () => recorded.remove());
+  if (recorded?.networkState === HTMLMediaElement.NETWORK_NO_SOURCE && recorded.currentSrc !== "") recorded.remove();
 } else setInterval(() => void look(), lookEvery);

@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { render } from "preact";
 import { App } from "./app.ts";
 import { speak, wanted } from "./text/text.ts";
-import { AppContext, useApp, useStore } from "./ui/hooks.ts";
+import { AppContext, useApp, useLater, useStore } from "./ui/hooks.ts";
 import { Lobby } from "./ui/lobby.tsx";
 import { Notes } from "./ui/notes.tsx";
 import { Room } from "./ui/room.tsx";
@@ -13,13 +13,19 @@ function Page(): JSX.Element {
   const { place, announcement } = useStore(app.state);
   return (
     <>
-      {place.room === null ? <Lobby /> : <Room key={place.room} room={place.room} />}
+      {place.room === null ? <Lobby /> : place.withdrawal ? <Withdrawal room={place.room} token={place.withdrawal} /> : <Room key={place.room} room={place.room} />}
       <Notes />
       <p class="hidden" role="status" aria-live="polite">
         {announcement}
       </p>
     </>
   );
+}
+
+/** Withdrawal loads the page of a withdrawal link. */
+function Withdrawal(props: { room: string; token: string }): JSX.Element | null {
+  const part = useLater(true, () => import("./ui/withdraw.tsx"));
+  return part && <part.WithdrawalPage key={props.token} {...props} />;
 }
 
 /** Begins in the person's language, or in English where its messages do not come: a page with the wrong words is better than none. */

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { placeOf } from "../src/client/core/place.ts";
 import { afterPause, linesOf, momentOf, placeOfMoment, type Recorded, timeOf } from "../src/client/core/recorded.ts";
 
 const recorded: Recorded = {
@@ -32,6 +33,22 @@ test("a link to a moment leads there, also where the recording begins later by n
   assert.equal(placeOfMoment(recorded, link), 29.5);
   assert.equal(placeOfMoment({ ...recorded, began: "2026-03-04T05:06:17.500Z" }, link), 19.5);
   for (const search of ["", "?t=", "?t=soon", "?t=5", "?t=99999999999"]) assert.equal(placeOfMoment(recorded, search), 0, search);
+});
+
+test("times and links account for removed silence", () => {
+  const shortened = { ...recorded, skips: [{ at: 10, length: 180 }, { at: 40, length: 60 }] };
+  assert.equal(timeOf(shortened, 5), "2026-03-04T05:06:12.500Z");
+  assert.equal(timeOf(shortened, 30), "2026-03-04T05:09:37.500Z");
+  for (const place of [5.5, 30.5, 50.5]) assert.equal(placeOfMoment(shortened, momentOf(shortened, place)), place);
+  assert.equal(placeOfMoment(shortened, momentOf(recorded, 100)), 10, "a moment within the silence leads to the cut");
+});
+
+test("a withdrawal link does not sign anyone in", () => {
+  const jwt = (claims: object) => `e30.${Buffer.from(JSON.stringify(claims)).toString("base64url")}.c2ln`;
+  const read = (token: string) => placeOf(`https://a.example/r/tides#token=${token}`);
+  const old = { sub: "g_bob", room: "tides", role: "listener", name: "Бob?>" };
+  for (const token of ["withdraw.g_bob.KEY", jwt(old)]) assert.deepEqual([read(token).token, read(token).withdrawal], [null, token]);
+  for (const token of [jwt({ ...old, iat: 1 }), jwt({ ...old, sub: "u17" }), "nonsense"]) assert.deepEqual([read(token).token, read(token).withdrawal], [token, undefined]);
 });
 
 test("chapters stand before who talks in them", () => {

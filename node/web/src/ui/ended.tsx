@@ -8,7 +8,12 @@ import { useBusy, useLater } from "./hooks.ts";
 
 /** Ended is the screen of a room that is over: what was recorded can be heard there. Its host sees what the room was, and can delete what is known of it. */
 export function Ended({ session, view }: { session: Session; view: View }): JSX.Element {
-  const heard = view.recording && (view.recording.access !== "private" || view.host === session.me);
+  const { recording } = view;
+  const [revision, setRevision] = useState(0);
+  const [deleted, setDeleted] = useState(false);
+  const owns = (recording?.owner ?? view.host) === session.me;
+  const heard = recording && !deleted && (recording.access !== "private" || owns);
+  const speaks = !deleted && recording?.agreed.includes(session.me ?? "");
   const replay = useLater(heard === true, () => import("./replay.tsx"));
   const was = useLater(view.host === session.me, () => import("./was.tsx"));
   return (
@@ -18,12 +23,20 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
       below={
         <>
           {view.host === session.me && was && <was.Was view={view} />}
-          {heard && replay && <replay.Replay session={session} view={view} />}
+          {heard && replay && <replay.Replay session={session} view={view} owns={owns} revision={revision} deleted={() => setDeleted(true)} />}
+          {deleted && <p class="soft">{text.recording.dropped}</p>}
+          {speaks && <Voice session={session} room={view.id} removed={() => setRevision(1)} />}
           {view.host === session.me && <Erase session={session} />}
         </>
       }
     />
   );
+}
+
+/** Voice loads the buttons that remove the user's voice from the recording. */
+export function Voice(props: { session: Session; room: string; removed?: () => void }): JSX.Element | null {
+  const part = useLater(true, () => import("./withdraw.tsx"));
+  return part && <part.WithdrawAfter {...props} />;
 }
 
 function Erase({ session }: { session: Session }): JSX.Element {

@@ -13,7 +13,7 @@ interface Props {
   edited: (edit: RecordingEdit) => void;
 }
 
-/** Edition is where the host trims a recording, names its chapters and says who may hear it. */
+/** Edition is where the owner trims a recording, names its chapters and says who may hear it. */
 export function Edition({ session, recorded, player, edited }: Props): JSX.Element {
   const [busy, run] = useBusy();
   const [chapters, setChapters] = useState<{ at: string; from: number; title: string }[] | null>(null); // null: they are not being edited

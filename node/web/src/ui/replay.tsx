@@ -1,74 +1,72 @@
 import type { JSX, RefObject, TargetedEvent } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { linkOf } from "../client/core/place.ts";
+import { isPrivate, linkOf } from "../client/core/place.ts";
+import { Problem } from "../client/core/problem.ts";
 import { afterPause, linesOf, momentOf, placeOfMoment, type Recorded, type RecordingEdit } from "../client/core/recorded.ts";
 import type { View } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { span, text } from "../text/text.ts";
+import { useDownloadToken } from "./download-token.ts";
 import { useApp, useBusy, useCopy, useStore } from "./hooks.ts";
-import { TakeOutLater } from "./recorded.tsx";
 import { Edition } from "./replay-edit.tsx";
 
-/** Replay plays a room that is over. Whoever is heard in it can take their voice out; the host can trim it, name its chapters, and delete it. */
-export function Replay({ session, view }: { session: Session; view: View }): JSX.Element {
-  const [asking, setAsking] = useState(false); // whether it is to be deleted
+/** Replay plays the recording of a room that has ended. Its owner can edit and delete it. revision changes when the user has removed their voice. */
+export function Replay({ session, view, owns, revision, deleted }: { session: Session; view: View; owns: boolean; revision: number; deleted: () => void }): JSX.Element {
+  const [asking, setAsking] = useState(false); // whether to delete it
   const [busy, run] = useBusy();
-  const [gone, setGone] = useState<"nothing" | "voice" | "all">("nothing");
-  const [edition, setEdition] = useState(0); // grows when what is heard has changed
-  const [broken, setBroken] = useState(false);
+  const [edits, setEdits] = useState(0);
+  const [failure, setFailure] = useState<"none" | "incomplete" | null>(null);
   const [recorded, setRecorded] = useState<Recorded | null>(null);
-  const [hidden, setHidden] = useState(view.recording?.access === "private"); // from all but the host
+  const [hidden, setHidden] = useState(view.recording?.access === "private");
   const player = useRef<HTMLAudioElement>(null);
   const app = useApp();
   const { door } = useStore(app.state);
+  const restricted = hidden || door?.guests === false;
+  const guarded = restricted || isPrivate(view.id); // a private room's invitation link may be enough
+  const token = useDownloadToken(session, guarded);
   const says = text.recording;
-  const list = () =>
-    void session.api.recorded().then(setRecorded, () => {
-      // it is heard without the list
-    });
-  if (gone === "all") return <p class="soft">{says.dropped}</p>;
-  if (broken) return <p class="soft">{gone === "voice" ? `${says.out} ${says.none}` : says.none}</p>;
-  const sound = (kind?: "m4a") => app.apiIn(view.id).recording(view.id, hidden || door?.guests === false, edition, kind);
-  const mine = session.me !== undefined && view.recording?.agreed.includes(session.me) && gone === "nothing";
-  const hosts = view.host === session.me;
+  const edition = edits + revision;
+  const list = () => session.api.recorded().then(setRecorded);
+  const url = (credential: string | boolean, kind?: "m4a") => app.apiIn(view.id).recording(view.id, credential, edition, kind);
+  const kind = plays("audio/ogg; codecs=opus") ? undefined : plays('audio/mp4; codecs="opus"') ? "m4a" : null;
+  // The user's own token is the last resort, for a node that does not accept the download token. Links never contain it.
+  const sources = kind === null ? [] : [url(token || guarded, kind), url(guarded, kind)];
+  const broken = () =>
+    void list().then(
+      () => setFailure("none"),
+      (error: unknown) => setFailure(error instanceof Problem && error.status < 500 ? "none" : "incomplete"),
+    );
   const edited = ({ access }: RecordingEdit) => {
     if (access !== undefined) setHidden(access === "private");
-    setEdition((n) => n + 1);
+    setEdits((n) => n + 1);
   };
-  const button = (label: string, act: () => void, kind = "plain") => (
-    <button type="button" class={kind} disabled={busy} onClick={act}>
+  const button = (label: string, act: () => void, look = "plain") => (
+    <button type="button" class={look} disabled={busy} onClick={act}>
       {label}
     </button>
   );
   return (
     <section class="stack replay" aria-labelledby="replay">
       <h2 id="replay">{says.hear}</h2>
-      <Player key={edition} sound={plays("audio/ogg; codecs=opus") ? sound() : plays('audio/mp4; codecs="opus"') ? sound("m4a") : null} player={player} view={view} recorded={recorded} loaded={list} broken={() => setBroken(true)} />
-      {recorded && <Lines recorded={recorded} player={player} />}
-      {hosts && recorded && <Edition session={session} recorded={recorded} player={player} edited={edited} />}
+      {failure && <p class="soft">{says[failure]}</p>}
+      {!failure && token !== undefined && <Player key={edition} sources={sources} player={player} view={view} recorded={recorded} loaded={() => void list().catch(() => undefined)} broken={broken} />}
+      {!failure && recorded?.complete === false && <p class="soft">{says.incomplete}</p>}
+      {!failure && recorded && <Lines recorded={recorded} player={player} />}
+      {!failure && owns && recorded && <Edition session={session} recorded={recorded} player={player} edited={edited} />}
       {asking ? (
         <div class="actions centred">
           {button(text.gone.eraseKeep, () => setAsking(false))}
-          {button(text.gone.eraseConfirm, () => void run(() => session.api.dropRecording()).then((done) => done && setGone("all")), "danger")}
+          {button(text.gone.eraseConfirm, () => void run(() => session.api.dropRecording()).then((done) => done && deleted()), "danger")}
         </div>
       ) : (
         <div class="actions centred">
-          <a class="plain" href={sound()} download={`${view.title}.opus`}>
-            {says.download}
-          </a>
-          {mine && <TakeOutLater session={session} view={view} />}
-          {mine && button(says.takeOut, () => void run(() => session.api.agree(false)).then((done) => {
-              if (!done) return;
-              setGone("voice");
-              setEdition((n) => n + 1);
-            }))}
-          {hosts && button(says.drop, () => setAsking(true), "plain danger-words")}
+          {!failure && (token || !restricted) && (
+            <a class="plain" href={url(token ?? "")} download>
+              {says.download}
+            </a>
+          )}
+          {owns && button(says.drop, () => setAsking(true), "plain danger-words")}
         </div>
-      )}
-      {gone === "voice" && (
-        <p class="soft" role="status">
-          {says.out}
-        </p>
       )}
     </section>
   );
@@ -86,7 +84,7 @@ export function hear(player: RefObject<HTMLAudioElement | null>, from: number): 
 const speeds = [1, 1.25, 1.5, 2];
 
 interface PlayerProps {
-  sound: string | null; // null: this browser plays neither file
+  sources: string[]; // URLs of the same file, the preferred one first; empty: this browser plays neither format
   player: RefObject<HTMLAudioElement | null>;
   view: View;
   recorded: Recorded | null;
@@ -95,10 +93,13 @@ interface PlayerProps {
 }
 
 /** Player is the sound, and how it is heard: how fast, with pauses or without, from the moment that the page's link names. */
-function Player({ sound, player, view, recorded, loaded, broken }: PlayerProps): JSX.Element {
+function Player({ sources, player, view, recorded, loaded, broken }: PlayerProps): JSX.Element {
   const copy = useCopy();
   const [speed, setSpeed] = useState(1);
   const [skips, setSkips] = useState(false);
+  const [tried, setTried] = useState(sources.slice(0, 1)); // the last one is in use: a renewed token must not restart playback
+  const resume = useRef({ at: 0, playing: false });
+  const sound = tried.at(-1);
   const says = text.recording;
   useLockScreen(player, view, recorded);
   useEffect(() => {
@@ -107,18 +108,28 @@ function Player({ sound, player, view, recorded, loaded, broken }: PlayerProps):
   }, [recorded]);
   useEffect(() => {
     if (player.current) player.current.playbackRate = speed;
-  }, [speed]);
-  if (sound === null) return <p class="soft">{says.cannot}</p>;
+  }, [speed, sound]);
+  if (sound === undefined) return <p class="soft">{says.cannot}</p>;
   const moved = ({ currentTarget: audio }: TargetedEvent<HTMLAudioElement>) => {
     const next = skips && !audio.paused && recorded ? afterPause(recorded.pauses, audio.currentTime) : null;
     if (next !== null) audio.currentTime = next;
   };
   const failed = ({ currentTarget: audio }: TargetedEvent<HTMLAudioElement>) => {
-    if (audio.error?.code === MediaError.MEDIA_ERR_SRC_NOT_SUPPORTED) broken(); // and not a loudspeaker that is not there
+    const next = sources.find((source) => !tried.includes(source));
+    if (next !== undefined) {
+      resume.current = { at: audio.currentTime || resume.current.at, playing: !audio.paused };
+      setTried([...tried, next]);
+    } else if (audio.error?.code === MediaError.MEDIA_ERR_SRC_NOT_SUPPORTED) broken(); // other errors include a missing loudspeaker
+  };
+  const ready = ({ currentTarget: audio }: TargetedEvent<HTMLAudioElement>) => {
+    const { at, playing } = resume.current;
+    if (at > 0) audio.currentTime = at;
+    if (playing) void audio.play();
+    loaded();
   };
   return (
     <>
-      <audio ref={player} controls preload="metadata" src={sound} onLoadedMetadata={loaded} onTimeUpdate={moved} onError={failed} />
+      <audio ref={player} controls preload="metadata" src={sound} onLoadedMetadata={ready} onTimeUpdate={moved} onError={failed} />
       {recorded && (
         <div class="actions centred">
           <label class="check">

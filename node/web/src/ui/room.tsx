@@ -12,7 +12,7 @@ import { tell } from "../text/tell.ts";
 import { list, text, when } from "../text/text.ts";
 import { Crowd } from "./crowd.tsx";
 import { Dock } from "./dock.tsx";
-import { Ended } from "./ended.tsx";
+import { Ended, Voice } from "./ended.tsx";
 import { Farewell } from "./gone.tsx";
 import { useApp, useLater, useNow, useStore, useTitle } from "./hooks.ts";
 import { Back, Lock, More, Share } from "./icons.tsx";
@@ -30,7 +30,7 @@ const quiet: ReadonlySet<News["is"]> = new Set(["on-stage", "off-stage", "retitl
 /** Room is one room, from the first look to the last word. */
 export function Room({ room }: { room: string }): JSX.Element {
   const app = useApp();
-  const { identity } = useStore(app.state); // who this person is decides what is shown
+  const { identity, door } = useStore(app.state); // who this person is decides what is shown
   const [sheet, open] = useState<Sheet | null>(null);
   const session = useMemo(() => app.heard.of(room) ?? app.enter(room), [room]);
   useEffect(
@@ -58,14 +58,16 @@ export function Room({ room }: { room: string }): JSX.Element {
   if (gone === "unknown" && isPrivate(room)) return <NoAccess />;
   if (gone === "unknown") return <Farewell title={text.gone.unknown} lead={`${text.gone.unknownLead} ${text.refused.link({ room })}`} />;
   if (gone === "erased") return <Farewell title={text.gone.erased} lead={text.gone.erasedLead} />;
-  if (gone === "banned") return <Farewell title={text.gone.banned} lead={text.gone.bannedLead} reason={goneReason} />;
+  // A banned user may be unable to read the room, and so to learn whether they are in its recording.
+  const voice = identity && (view ? view.recording?.agreed.includes(identity.user) : door?.record) && <Voice session={session} room={room} />;
+  if (gone === "banned") return <Farewell title={text.gone.banned} lead={text.gone.bannedLead} reason={goneReason} below={voice} />;
   if (gone === "removed") {
     const again = () => {
       session.unlock();
       session.join();
     };
     return (
-      <Farewell title={text.gone.removed} lead={text.gone.removedLead} reason={goneReason}>
+      <Farewell title={text.gone.removed} lead={text.gone.removedLead} reason={goneReason} below={voice}>
         <button type="button" class="primary" onClick={again}>
           {text.gone.again}
         </button>

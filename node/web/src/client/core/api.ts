@@ -59,6 +59,7 @@ export interface Door {
   signIn: boolean;
   create: "everyone" | "accounts" | "scope";
   visibility?: Visibility; // of new rooms that ask for none; older nodes have only public rooms
+  recordingKeepSeconds?: number;
   record?: boolean; // hosts may record; a node of before does not say
 }
 
@@ -215,14 +216,15 @@ export class Api {
   }
 
   /**
-   * recording is where a room that is over can be heard. Players send no headers: where only known people come in, the link says who asks. Browsers hold what a link
+   * recording is where a room that is over can be heard. Players send no headers: credential is a download token for the URL, or true for the user's own token. Browsers hold what a link
    * played for some minutes, whatever they are told, so what was changed since has another edition.
    */
-  recording(room: string, known: boolean, edition: number, kind: "opus" | "m4a" = "opus"): string {
+  recording(room: string, credential: string | boolean, edition: number, kind: "opus" | "m4a" = "opus"): string {
     const asked = new URLSearchParams(edition === 0 ? {} : { edition: String(edition) });
-    const token = known || isPrivate(room) ? this.#token() : undefined;
-    if (token !== undefined) asked.set("token", token);
-    return this.#withKey(`${this.#base()}${roomPath(room)}/recording.${kind}${asked.size === 0 ? "" : `?${asked}`}`);
+    const token = credential === true ? this.#token() : credential;
+    if (token) asked.set("token", token);
+    const url = `${this.#base()}${roomPath(room)}/recording.${kind}${asked.size === 0 ? "" : `?${asked}`}`;
+    return credential && credential !== true ? url : this.#withKey(url); // a download token needs no invitation
   }
 
   async edges(room: string): Promise<Edge[]> {

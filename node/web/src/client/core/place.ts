@@ -2,6 +2,7 @@
 export interface Place {
   room: string | null; // null is the lobby
   token: string | null; // handed over in the link, to be kept and taken out of sight
+  withdrawal?: string; // instead of token: it only withdraws consent to the room's recording
   speak: boolean; // ask to speak as soon as one listens
   key: string; // of the link for speakers: be invited as soon as one listens; "": came by another link
   invitation: string; // key of a private room's invitation link; "": none
@@ -38,6 +39,17 @@ function whole(value: string | null): string {
   return (value ?? "").replace(/[^A-Za-z0-9_-]+$/, "");
 }
 
+/** withdraws reports whether a token is a withdrawal token. Older nodes issued these as a guest's listener JWT without iat. */
+function withdraws(token: string): boolean {
+  if (token.startsWith("withdraw.")) return true;
+  try {
+    const { sub, role, room, iat } = JSON.parse(atob((token.split(".")[1] ?? "").replaceAll("-", "+").replaceAll("_", "/"))) as Record<string, unknown>;
+    return String(sub).startsWith("g_") && role === "listener" && !!room && !iat;
+  } catch {
+    return false;
+  }
+}
+
 /** placeOf reads a link: /r/{room}, ?token=… or #token=…, #key=… or ?key=…, #speak=…, ?speak, ?raw, ?pin. */
 export function placeOf(href: string): Place {
   const url = new URL(href);
@@ -50,7 +62,7 @@ export function placeOf(href: string): Place {
   };
   const key = whole(fragment.get("speak"));
   const signIn = ({ "#signed-in": "done", "#sign-in-cancelled": "cancelled", "#sign-in-refused": "refused" } as const)[url.hash] ?? null;
-  return { room, token: token || null, key: /^[A-Za-z0-9_-]{20,64}$/.test(key) ? key : "", invitation: whole(fragment.get("key") ?? url.searchParams.get("key")), speak: said("speak"), raw: said("raw"), pin: said("pin"), signIn };
+  return { room, ...(withdraws(token) ? { token: null, withdrawal: token } : { token: token || null }), key: /^[A-Za-z0-9_-]{20,64}$/.test(key) ? key : "", invitation: whole(fragment.get("key") ?? url.searchParams.get("key")), speak: said("speak"), raw: said("raw"), pin: said("pin"), signIn };
 }
 
 /** withoutSignIn is the link as it was before the way to the accounts and back: key is that of the link for speakers, "" none. */

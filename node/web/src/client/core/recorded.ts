@@ -16,7 +16,7 @@ export interface Chapter {
   title: string;
 }
 
-/** Who may hear a recording: whoever has the link, everybody, or the host. */
+/** Who may hear a recording: whoever has the link, everybody, or its owner. */
 export type Access = "link" | "public" | "private";
 
 /** What is in a recording, as a node says it. */
@@ -27,6 +27,10 @@ export interface Recorded {
   cut: boolean;
   chapters: Chapter[];
   pauses: Span[];
+  /** Silence that was removed, in file order: length seconds at the position at. Older nodes do not send it. */
+  skips?: { at: number; length: number }[];
+  /** False if parts are missing because a node is unreachable. */
+  complete?: boolean;
   turns: Turn[];
 }
 
@@ -50,12 +54,14 @@ export function afterPause(pauses: readonly Span[], at: number): number | null {
 
 /** timeOf is the time of day at a place of a recording; links to a moment go by it, since places move when somebody takes their voice out. */
 export function timeOf(recorded: Recorded, place: number): string {
-  return new Date(Date.parse(recorded.began) + place * 1000).toISOString();
+  const removed = (recorded.skips ?? []).reduce((sum, { at, length }) => (at <= place ? sum + length : sum), 0);
+  return new Date(Date.parse(recorded.began) + (place + removed) * 1000).toISOString();
 }
 
 /** placeOfMoment is the place that a link to a moment leads to: `?t=` and the seconds since 1970. It is 0 where the link has none, or one outside. */
 export function placeOfMoment(recorded: Recorded, search: string): number {
-  const place = Number(new URLSearchParams(search).get("t") ?? Number.NaN) - Date.parse(recorded.began) / 1000;
+  let place = Number(new URLSearchParams(search).get("t") ?? Number.NaN) - Date.parse(recorded.began) / 1000;
+  for (const { at, length } of recorded.skips ?? []) if (place > at) place = Math.max(at, place - length);
   return place > 0 && place < recorded.duration ? place : 0;
 }
 

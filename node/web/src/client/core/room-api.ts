@@ -70,8 +70,10 @@ export class RoomApi {
   setRecorded = (on: boolean): Promise<void> => this.#do(on ? "POST" : "DELETE", "/recording");
   /** agree lets one's own voice be recorded, or takes it out. */
   agree = (yes: boolean): Promise<void> => this.#do(yes ? "PUT" : "DELETE", "/recording/agreement");
-  /** keyToAgreement answers a token with which a guest takes their voice out from another browser. */
+  /** keyToAgreement returns a token that only withdraws the user's consent, from any browser. */
   keyToAgreement = async (): Promise<string> => (await this.#json<{ token: string }>("/recording/agreement", "POST")).token;
+  /** downloadToken returns a token that opens only the recording's audio files, for an hour. */
+  downloadToken = async (): Promise<string> => (await this.#json<{ token: string }>("/recording/download-token", "POST")).token;
   /** recorded answers what is in the recording. */
   recorded = (): Promise<Recorded> => this.#json<Recorded>("/recording");
   /** editRecording trims it, names its chapters, or says who may hear it. */

@@ -112,7 +112,7 @@ export interface View {
   talk: Record<string, { name?: string; spokeSeconds: number }>;
   listeners?: number;
   audience?: Heads[]; // for the host, once the room is over; older nodes have none
-  recording?: { on: boolean; since: string; agreed: string[]; access?: "public" | "private" }; // not there: it was never recorded
+  recording?: { on: boolean; since: string; agreed: string[]; access?: "public" | "private"; owner?: string; ownerName?: string }; // not there: it was never recorded
 }
 
 /** Heads is how many listened at a time. */
