@@ -14,7 +14,7 @@ export GOFLAGS := -trimpath -buildvcs=false $(GOFLAGS)
 # Each process of a test with -race would sleep for a second at its end.
 export GORACE ?= atexit_sleep_ms=0
 
-.PHONY: run test check build release web bench soak mutes loss kills scale thorough screens fuzz fmt clean lint compiled test-timed test-computing test-go test-virtual test-raced test-counting test-nodes test-parts test-sim test-web test-deploy test-e2e packages interop reference
+.PHONY: run test check build release web bench soak mutes loss kills scale thorough screens fuzz fmt clean lint compiled test-timed test-computing test-go test-virtual test-raced test-counting test-nodes test-parts test-sim test-web test-deploy test-e2e test-seaweedfs packages interop reference
 .DEFAULT_GOAL := build
 
 run: build ## three regions on this machine, each with its web page
@@ -190,6 +190,13 @@ kills: build packages ## who decides, who sends webhooks and who records, killed
 	$(GO) test ./control -count=1 -timeout 2h -v -run '^TestKilled$$' -kill.decisions 1000000 -kill.time $(KILLTIME)
 	$(GO) test ./control/webhook -count=1 -timeout 2h -v -run '^TestNothingIsLostUnderKills$$' -kill.events 1000000
 	cd tools && $(GO) test ./e2e -count=1 -timeout 2h -v -run '^TestRecordedRoomsLoseTheirHome$$' -kill.recorded 1000
+
+# SEAWEEDFS is a directory with bin/weed. If it has none, micromamba installs conda-forge's build there.
+SEAWEEDFS ?= $(CURDIR)/bin/seaweedfs
+test-seaweedfs: ## the tests of object storage against SeaweedFS, in a plain and in a versioned bucket
+	@test -x '$(SEAWEEDFS)/bin/weed' || micromamba create -q -y -p '$(SEAWEEDFS)' -c conda-forge seaweedfs
+	@$(GO) test -vet=off -c -o bin/recordings.test ./node/recordings
+	cd node/recordings && PATH='$(SEAWEEDFS)/bin':"$$PATH" ../../tools/apart ../../tools/seaweedfs ../../bin/recordings.test -test.v -test.run '^TestBucket'
 
 reference: ## docs/reference/config.md from the Config type
 	$(GO) test ./node/config -count=1 -run '^TestReference$$' -update

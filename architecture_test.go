@@ -37,6 +37,7 @@ var homes = map[string][]string{
 	"github.com/pion/turn/v5":                 {"node/turn"},
 	"github.com/prometheus/client_golang":     {"metrics"},
 	"github.com/quic-go/quic-go":              {"cascade/link"},
+	"github.com/rhnvrm/simples3":              {"node/bucket"},
 	"github.com/spf13/":                       {"cmd/rotunda"},
 	"github.com/thesyncim/gopus":              {"node/opus"},
 	"go.etcd.io/":                             {"control/etcdlog"},
@@ -57,13 +58,13 @@ var homes = map[string][]string{
 // testOnly may be imported by any test and by nothing else. The simulated network is quic-go's own.
 var testOnly = []string{
 	"github.com/anishathalye/porcupine", "github.com/google/go-cmp", "go.uber.org/goleak", "pgregory.net/rapid",
-	"github.com/pion/srtp/v3", "github.com/quic-go/quic-go/testutils/simnet",
+	"github.com/johannesboyne/gofakes3", "github.com/pion/srtp/v3", "github.com/quic-go/quic-go/testutils/simnet",
 	"github.com/standard-webhooks/standard-webhooks/libraries",
 }
 
 // pure packages have no clock, no randomness, no goroutine, no channel and no input or output.
 var pure = []string{
-	"", "cascade/ask", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "control/delivery", "control/lobby", "control/room", "control/token", "control/wording", "node/duty", "node/edge", "node/podcast", "node/record", "node/takeover",
+	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "control/delivery", "control/lobby", "control/room", "control/token", "control/wording", "node/duty", "node/edge", "node/podcast", "node/record", "node/takeover",
 	"prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
 	"node/ingest", "node/jitter", "node/mix", "node/opus/packet", "node/opus/ogg", "node/client/console", "node/pcm", "node/presence", "node/trace", "node/client/vigil", "node/client/nearest", "sim", "sim/chart",
 }

@@ -113,6 +113,12 @@ type Set struct {
 	CascadeSubscriptions  *GaugeVec   // direction
 	CascadeDatagrams      *CounterVec // direction
 	GossipDropped         *CounterVec // reason
+
+	RecordingsAtRisk  *Gauge
+	RecordingsUnknown *Gauge
+	UploadBacklog     *Gauge
+	BucketFailing     *Gauge
+	ClockSkew         *Gauge
 }
 
 // New makes the series of one node and registers them in a registry of their own. version and revision go into
@@ -211,6 +217,11 @@ func (s *Set) SetRegion(region string) { s.region.WithLabelValues(region).Set(1)
 // ofRecordings adds what a node says of the recordings that it has.
 func (s *Set) ofRecordings(f factory) {
 	s.Recorded = f.gauge("rotunda_recordings_bytes", "What recorded rooms take in this node's data.", nil)
+	s.RecordingsAtRisk = f.gauge("rotunda_recordings_under_replicated", "Recordings on this node that have no complete copy on another live node or in the bucket.", nil)
+	s.RecordingsUnknown = f.gauge("rotunda_recordings_unknown", "Recordings on this node whose room or consent the control log does not know. They are kept and not served.", nil)
+	s.UploadBacklog = f.gauge("rotunda_recordings_upload_backlog_bytes", "Recorded audio on this node that is not in the bucket yet.", nil)
+	s.BucketFailing = f.gauge("rotunda_recordings_store_failing", "1 while uploads to the bucket or deletions in it fail.", nil)
+	s.ClockSkew = f.gauge("rotunda_clock_skew_seconds", "How far this node's clock is ahead of the median of the other nodes' clocks; negative if it is behind.", nil)
 	s.Unrecorded = f.counter("rotunda_recordings_failed_total", "Rooms that this node could not record any more: their space or the disk is full, or the disk is too slow.")
 }
 

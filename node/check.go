@@ -25,6 +25,8 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 	}
 	_, err := openGeoIP(config.GeoIP{File: cfg.GeoIP.File})
 	fail("geoip.file", err)
+	_, err = openBucket(cfg.Recording)
+	fail("recording.store_secret_file", err)
 	_, unfit := openTargets(cfg.Webhooks)
 	problems = append(problems, unfit...)
 	if cfg.ACME.Roots != "" {

@@ -13,6 +13,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
+	"rotunda/node/recordings"
 )
 
 const (
@@ -25,6 +26,8 @@ const (
 	moveAgain = 5 * time.Second
 	// moveEach spreads the moves: a hundred a second, so that a thousand are over in ten and no neighbour is stormed.
 	moveEach = 10 * time.Millisecond
+	// handOverEvery is the pause between attempts to hand recordings over.
+	handOverEvery = 300 * time.Millisecond
 	// orderLife is how old an order may be that comes over the mesh: clocks differ, and an old one is not obeyed again.
 	orderLife = 2 * time.Minute
 	// orderMax bounds an order, in bytes.
@@ -39,6 +42,7 @@ type order struct {
 	Node  rotunda.NodeID `json:"node"`
 	Until time.Time      `json:"until"` // zero: stay
 	Given time.Time      `json:"given"`
+	Force bool           `json:"force,omitempty"` // stop even if recordings would have no other copy
 }
 
 // drain is whether and until when this node is being emptied.
@@ -47,6 +51,9 @@ type drain struct {
 
 	mu    sync.Mutex // guards what follows
 	until time.Time  // zero: it is not
+	force bool
+	// Recordings that exist only on this node: those in transit, and those that no other node can take.
+	pending, stuck int
 }
 
 func (d *drain) take(o order) {
@@ -60,10 +67,26 @@ func (d *drain) take(o order) {
 	}
 }
 
-func (d *drain) set(until time.Time) {
+func (d *drain) set(o order) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.until = until
+	d.until, d.force = o.Until, o.Force
+}
+
+func (d *drain) setRecordings(pending, stuck int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.pending, d.stuck = pending, stuck
+}
+
+// recordings returns how many recordings exist only on this node, how many of them the drain waits for, and whether it was forced.
+func (d *drain) recordings() (sole, awaited int, force bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.force {
+		return d.pending + d.stuck, d.pending, true
+	}
+	return d.pending + d.stuck, d.pending + d.stuck, false
 }
 
 // deadline is until when the node is being emptied; ok is false when it is not.
@@ -80,6 +103,8 @@ type remaining struct {
 	Players   int `json:"players"`   // plain HTTP players
 	Homes     int `json:"homes"`     // rooms that are mixed here
 	Streams   int `json:"streams"`   // streams that other nodes pull from here
+
+	Recordings int `json:"recordings"` // recordings that are not handed over yet
 }
 
 func (r remaining) sessions() int { return r.Listeners + r.Speakers + r.Players }
@@ -88,7 +113,47 @@ func (r remaining) none() bool { return r == remaining{} }
 
 func (n *Node) remaining() remaining {
 	open := n.rooms.Load().Sessions()
-	return remaining{Listeners: open.Listeners, Speakers: open.Speakers, Players: open.Players, Homes: n.rooms.Load().Homes(), Streams: n.mesh.Serving()}
+	_, awaited, _ := n.drain.recordings()
+	return remaining{
+		Listeners: open.Listeners, Speakers: open.Speakers, Players: open.Players, Homes: n.rooms.Load().Homes(), Streams: n.mesh.Serving(), Recordings: awaited,
+	}
+}
+
+// handOverRecordings copies this node's recordings to the bucket or to other nodes until ctx ends.
+func (n *Node) handOverRecordings(ctx context.Context, h *recordings.HandOver) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(handOverEvery):
+			n.drain.setRecordings(h.Step(ctx, time.Now()))
+		}
+	}
+}
+
+// mayStop reports whether the node may stop although recordings may exist only on it.
+func (n *Node) mayStop() bool {
+	sole, _, force := n.drain.recordings()
+	switch {
+	case sole == 0:
+	case force:
+		n.logger.Warn("stopping with recordings that have no other copy; keep this node's data", "recordings", sole)
+	default:
+		n.logger.Error("refusing to stop: recordings have no other copy; drain again with a later deadline, or with --force", "recordings", sole)
+	}
+	return sole == 0 || force
+}
+
+// checkRecordings returns an error if a node holds recordings and there is neither a bucket nor another node to take them.
+func (n *Node) checkRecordings(ctx context.Context, node rotunda.NodeID, members []rotunda.Member) error {
+	store := n.recordings.Load()
+	if store == nil || n.cfg.Recording.Store != "" || slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID != node && m.State == rotunda.Alive }) {
+		return nil
+	}
+	if held, _ := store.Inventory(ctx, node); len(held) > 0 { // after an error, the node itself refuses at its deadline
+		return fmt.Errorf("node %s holds %d recordings and no other node can take them: add a node, set recording.store, or keep its data and use --force", node, len(held))
+	}
+	return nil
 }
 
 // obey empties the node when it is told to: no new sessions, those that are here are asked to move, and when nothing is
@@ -102,14 +167,15 @@ func (n *Node) obey(ctx context.Context, door *api.API) error {
 			if o.Until.IsZero() {
 				continue
 			}
-			n.drain.set(o.Until)
+			n.drain.set(o)
 		}
 		n.mesh.SetDraining(true)
 		n.logger.Info("draining", "until", n.drain.until)
 		if n.empty(ctx, door) {
 			return errDrained
 		}
-		n.drain.set(time.Time{})
+		n.drain.set(order{})
+		n.drain.setRecordings(0, 0)
 		n.mesh.SetDraining(false)
 		door.Stay()
 		n.metrics.DrainRemaining.Set(0)
@@ -136,6 +202,11 @@ func (n *Node) empty(ctx context.Context, door *api.API) bool {
 		}
 	})
 	moving.Go(func() { n.rooms.Load().HandOver(mctx) })
+	recorded := n.recordings.Load().HandOver(time.Now())
+	first, cancel := context.WithTimeout(ctx, peerTimeout)
+	n.drain.setRecordings(recorded.Step(first, time.Now())) // before the node can count as empty
+	cancel()
+	moving.Go(func() { n.handOverRecordings(mctx, recorded) })
 	tick := time.NewTicker(drainLook)
 	defer tick.Stop()
 	for {
@@ -145,8 +216,11 @@ func (n *Node) empty(ctx context.Context, door *api.API) bool {
 		switch {
 		case left.none():
 			n.logger.Info("empty")
-			return true
+			return n.mayStop()
 		case time.Now().After(until):
+			if !n.mayStop() {
+				return false
+			}
 			n.logger.Warn("the time to drain is over: the rest is cut off", "listeners", left.Listeners, "speakers", left.Speakers,
 				"players", left.Players, "homes", left.Homes, "streams", left.Streams)
 			return true
@@ -158,7 +232,7 @@ func (n *Node) empty(ctx context.Context, door *api.API) bool {
 			if o.Until.IsZero() {
 				return false
 			}
-			n.drain.set(o.Until)
+			n.drain.set(o)
 		case <-tick.C:
 		}
 	}
@@ -186,7 +260,7 @@ func (n *Node) hearOrders() {
 }
 
 // adminDrain adds the operator's verbs for draining to mux. POST {"node": "…", "deadline": "60s"} empties a node, this one or
-// any other; DELETE with the same body without a deadline takes it back; GET tells of this node.
+// any other; with "force": true it stops even if recordings have no other copy. DELETE with the same body without a deadline takes it back; GET tells of this node.
 func (n *Node) adminDrain(mux *http.ServeMux) {
 	mux.HandleFunc("GET /v1/drain", func(w http.ResponseWriter, _ *http.Request) {
 		until, draining := n.drain.deadline()
@@ -206,12 +280,13 @@ func (n *Node) giveOrder(w http.ResponseWriter, q *http.Request, leave bool) {
 	var in struct {
 		Node     rotunda.NodeID `json:"node"`
 		Deadline string         `json:"deadline"`
+		Force    bool           `json:"force"`
 	}
 	if err := json.NewDecoder(io.LimitReader(q.Body, orderMax)).Decode(&in); err != nil {
 		fail(w, http.StatusBadRequest, err)
 		return
 	}
-	o := order{Node: in.Node, Given: time.Now()}
+	o := order{Node: in.Node, Given: time.Now(), Force: in.Force}
 	if leave {
 		wait := drainDefault
 		if in.Deadline != "" {
@@ -225,7 +300,13 @@ func (n *Node) giveOrder(w http.ResponseWriter, q *http.Request, leave bool) {
 	}
 	members := n.mesh.Members()
 	i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == in.Node })
+	var unsafe error
+	if leave && !in.Force && i >= 0 {
+		unsafe = n.checkRecordings(q.Context(), in.Node, members)
+	}
 	switch {
+	case unsafe != nil:
+		fail(w, http.StatusConflict, unsafe)
 	case i < 0:
 		fail(w, http.StatusNotFound, fmt.Errorf("no node %q in the mesh", in.Node))
 	case in.Node == n.cfg.ID:

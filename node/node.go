@@ -40,6 +40,7 @@ import (
 	"rotunda/node/geo"
 	"rotunda/node/identity"
 	"rotunda/node/media"
+	"rotunda/node/recordings"
 	"rotunda/node/rooms"
 )
 
@@ -67,11 +68,12 @@ type Node struct {
 	begins         atomic.Pointer[bool]            // the log that this node keeps has nothing in it yet; nil: that is not known yet
 	mesh           *cascade.Mesh
 	monitor        *cascade.Monitor
-	audible        atomic.Bool                     // while isolated: an unmuted speaker is connected here
-	media          *media.Server                   // whoever listens or speaks
-	place          place                           // where that is reached; owned by keepOffered once Run has begun
-	control        atomic.Pointer[control.Control] // nil until there is a log
-	rooms          atomic.Pointer[rooms.Rooms]     // likewise
+	audible        atomic.Bool                      // while isolated: an unmuted speaker is connected here
+	media          *media.Server                    // whoever listens or speaks
+	place          place                            // where that is reached; owned by keepOffered once Run has begun
+	control        atomic.Pointer[control.Control]  // nil until there is a log
+	rooms          atomic.Pointer[rooms.Rooms]      // likewise
+	recordings     atomic.Pointer[recordings.Store] // likewise
 	bg             *background.Tasks
 
 	began   time.Time
@@ -322,9 +324,8 @@ func (n *Node) serve(ctx context.Context) error {
 	g.Go(func() error { return n.evacuate(gctx, door, here) })
 	g.Go(func() error { return n.reportLoad(gctx, store) })
 	g.Go(func() error { return here.TellTurnout(gctx) })
-	g.Go(func() error {
-		return n.openDoor(gctx, door, &feeds{node: n, recorded: kept, made: map[rotunda.UserID]feed{}})
-	})
+	podcasts := &feeds{node: n, recorded: kept, made: map[rotunda.UserID]feed{}}
+	g.Go(func() error { return n.openDoor(gctx, door, podcasts) })
 	g.Go(func() error { return n.takePart(gctx, store, here) })
 	return g.Wait()
 }
@@ -346,7 +347,7 @@ func (n *Node) controlConfig(log eventlog.Log, store *people.Store, ring *fence.
 	record, _ := n.cfg.Rooms.KeepRecord.Duration()
 	return control.Config{
 		Retention: control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Kept()}, Alike: func() bool { return n.logs.all(n.mesh.Members()) },
-		Log: people.Rooms(log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: ring, Witness: filepath.Join(n.cfg.Data, "witness"), Outage: n.outage("outbox", floodFact),
+		Now: n.mesh.Now, Log: people.Rooms(log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: ring, Witness: filepath.Join(n.cfg.Data, "witness"), Outage: n.outage("outbox", floodFact),
 		Neighbours: n.neighbours(), Chains: map[rotunda.RoomID]control.Mender{people.Chain: store.Mend, fence.Chain: ring.Mend, webhook.Chain: n.mendWebhooks},
 		Wanted: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
 			return n.hooks.Load().Wanted(ctx, id, upTo)
@@ -384,6 +385,7 @@ func (n *Node) reportLoad(ctx context.Context, store *people.Store) error {
 		n.metrics.Transports.With("http").Set(float64(open.Players))
 		n.metrics.Speakers.Set(float64(open.Speakers))
 		waiting, since := store.Waiting()
+		n.metrics.ClockSkew.Set(n.mesh.ClockSkew().Seconds())
 		n.metrics.Reports.Set(float64(waiting))
 		n.metrics.ReportAge.Set(age(time.Now(), since))
 		n.mesh.SetLoad(rotunda.Load{Listeners: uint32(listeners), Speakers: uint32(open.Speakers), CPU: cpu.share(time.Now())})

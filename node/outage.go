@@ -29,7 +29,7 @@ func (n *Node) neighbours() *control.Neighbours {
 // answerNeighbours lends rooms and recordings to the others, and takes in what they have decided without the log.
 func (n *Node) answerNeighbours(c *control.Control, kept *recordings.Store) {
 	n.mesh.OnFetch(func(ctx context.Context, _ rotunda.NodeID, question []byte) []byte {
-		if answer, ours := kept.Answer(question); ours {
+		if answer, ours := kept.Answer(ctx, question); ours {
 			return answer
 		}
 		return c.Answer(ctx, question)

@@ -1,15 +1,18 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"hash/fnv"
 	"io/fs"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"rotunda"
@@ -17,49 +20,71 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/people"
 	"rotunda/control/room"
+	"rotunda/node/bucket"
+	"rotunda/node/config"
 	"rotunda/node/opus"
 	"rotunda/node/recordings"
 )
 
-// askPiecesFor bounds a question to another node for what it has recorded.
-const askPiecesFor = 10 * time.Second
+// peerTimeout bounds one request to another node about recordings.
+const peerTimeout = 10 * time.Second
 
-// recorded is the node's recordings as the API needs them.
+// recorded adapts the node's recordings to the API.
 type recorded struct {
 	*recordings.Store
 	allowed bool
 	kept    time.Duration
 }
 
-// openRecordings opens what the node has of recorded rooms. Where recording is not allowed any more, what was kept is there until its time.
+// openBucket returns the configured bucket, or nil if there is none.
+func openBucket(cfg config.Recording) (*bucket.Bucket, error) {
+	if cfg.Store == "" {
+		return nil, nil
+	}
+	b, err := os.ReadFile(cfg.StoreSecretFile)
+	if err != nil {
+		return nil, fmt.Errorf("recording.store_secret_file: %w", err)
+	}
+	secret := strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff"))
+	if secret == "" || strings.ContainsAny(secret, "\r\n") {
+		return nil, fmt.Errorf("recording.store_secret_file: %s must have one line, the secret access key", cfg.StoreSecretFile)
+	}
+	return bucket.New(bucket.Config{URL: cfg.Store, Region: cfg.StoreRegion, AccessKey: strings.TrimSpace(cfg.StoreKeyID), SecretKey: secret})
+}
+
+// openRecordings opens the node's recordings. If recording is no longer allowed, existing recordings stay until they expire.
 func (n *Node) openRecordings(decisions *control.Control, persons *people.Store) (r recorded, err error) {
 	keep := n.cfg.Recording.Kept()
 	r.allowed, r.kept = n.cfg.Recording.Allowed, keep
+	store, err := openBucket(n.cfg.Recording)
+	if err != nil {
+		return r, err
+	}
 	away := absences{}
 	r.Store, err = recordings.New(recordings.Config{
-		Dir: filepath.Join(n.cfg.Data, "recordings"), Max: n.cfg.Recording.Bytes(), Codecs: opus.Codecs(), Logger: n.logger,
+		Node: n.cfg.ID, Dir: filepath.Join(n.cfg.Data, "recordings"), Max: n.cfg.Recording.Bytes(), Codecs: opus.Codecs(), Logger: n.logger,
+		Bucket: store, BucketRegion: rotunda.Region(n.cfg.Recording.StoreResidency),
 		Version: func(id rotunda.RoomID) string {
 			_, forgotten := persons.Forgotten("")
-			return recordingVersion(decisions, id, time.Now(), keep) + forgotten.String()
+			return recordingVersion(decisions, id, n.mesh.Now(), keep) + forgotten.String()
 		},
 		Room: func(ctx context.Context, id rotunda.RoomID) (recordings.Room, error) {
 			kept, ended, err := n.rooms.Load().Recordable(ctx, id)
-			if err != nil || !ended.IsZero() && time.Since(ended) > keep {
-				return recordings.Room{}, err
+			if err == nil && kept.Delete == "" && !ended.IsZero() && n.mesh.Now().Sub(ended) > keep {
+				return recordings.Room{Delete: recordings.Expired}, nil
 			}
-			return kept, nil
+			return kept, err
 		},
-		Ask: func(ctx context.Context, node rotunda.NodeID, question []byte) ([]byte, error) {
-			ctx, cancel := context.WithTimeout(ctx, askPiecesFor)
-			defer cancel()
-			return n.mesh.Fetch(ctx, node, question)
-		},
+		Ask: n.askHolder,
 		Failed: func(id rotunda.RoomID, _ error) {
 			n.metrics.Unrecorded.Inc()
 			n.rooms.Load().StopRecording(id)
 		},
 		TakenOut: func(ctx context.Context, id rotunda.RoomID, voice rotunda.SSRC) {
 			n.rooms.Load().TakeOut(ctx, id, voice)
+		},
+		Peers: func(id rotunda.RoomID, r recordings.Room) []rotunda.NodeID {
+			return candidates(id, []rotunda.NodeID{n.cfg.ID}, r.Fence.Within(n.mesh.Members()))
 		},
 		Second: func(id rotunda.RoomID, r recordings.Room) rotunda.NodeID {
 			return away.second(time.Now(), id, append(r.Others, n.cfg.ID), r.Fence.Within(n.mesh.Members()))
@@ -68,22 +93,84 @@ func (n *Node) openRecordings(decisions *control.Control, persons *people.Store)
 			_, err := decisions.Do(ctx, id, room.Actor{System: true}, room.KeepRecord{Node: n.cfg.ID})
 			return err
 		},
-		Used: func(bytes int64) { n.metrics.Recorded.Set(float64(bytes)) },
+		Used: n.reportRecordings,
 	})
 	if err != nil {
 		return r, fmt.Errorf("recordings: %w", err)
 	}
+	n.recordings.Store(r.Store)
 	return r, nil
 }
 
-// lostAfter is how long a node with a part of a recording may be away until another one gets a copy: an upgrade takes less.
+// askHolder sends a request about recordings to another node. It fails at once if gossip reports that node as down.
+func (n *Node) askHolder(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error) {
+	if !slices.ContainsFunc(n.mesh.Members(), func(m rotunda.Member) bool { return m.ID == node && m.State.Up() }) {
+		return nil, fmt.Errorf("node %s is down", node)
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	return n.mesh.Fetch(ctx, node, request)
+}
+
+func (n *Node) reportRecordings(bytes int64) {
+	stats, failing := n.recordings.Load().Stats(), 0.0
+	if stats.BucketFailing {
+		failing = 1
+	}
+	n.metrics.Recorded.Set(float64(bytes))
+	n.metrics.RecordingsAtRisk.Set(float64(stats.UnderReplicated))
+	n.metrics.RecordingsUnknown.Set(float64(stats.Unknown))
+	n.metrics.UploadBacklog.Set(float64(stats.Backlog))
+	n.metrics.BucketFailing.Set(failing)
+}
+
+// listRecordings serves the locations of all recordings of the mesh.
+func (n *Node) listRecordings(w http.ResponseWriter, q *http.Request) {
+	select {
+	case <-n.ready:
+	default:
+		fail(w, http.StatusServiceUnavailable, errors.New("the node is starting"))
+		return
+	}
+	var nodes []rotunda.NodeID
+	for _, m := range n.mesh.Members() {
+		if m.State.Up() {
+			nodes = append(nodes, m.ID)
+		}
+	}
+	var ended []rotunda.RoomID // their recordings are listed even if no copy is reachable
+	for _, s := range n.control.Load().Rooms() {
+		if s.State == room.Ended {
+			ended = append(ended, s.ID)
+		}
+	}
+	answer(w, http.StatusOK, n.recordings.Load().Locate(q.Context(), nodes, ended))
+}
+
+// candidates returns the live members that are not draining and not excluded, in an order that all nodes agree on (rendezvous hashing).
+func candidates(id rotunda.RoomID, exclude []rotunda.NodeID, members []rotunda.Member) (all []rotunda.NodeID) {
+	for _, m := range members {
+		if m.State == rotunda.Alive && !slices.Contains(exclude, m.ID) {
+			all = append(all, m.ID)
+		}
+	}
+	weight := func(node rotunda.NodeID) uint32 {
+		h := fnv.New32a()
+		h.Write([]byte(string(id) + " " + string(node)))
+		return h.Sum32()
+	}
+	slices.SortFunc(all, func(a, b rotunda.NodeID) int { return cmp.Compare(weight(a), weight(b)) })
+	return all
+}
+
+// lostAfter is how long a holder may be down before another node gets a copy. An upgrade takes less.
 const lostAfter = 10 * time.Minute
 
-// absences says since when nodes are away. It belongs to the goroutine of a store's Run.
+// absences records since when nodes have been down. It belongs to the store's replication goroutine.
 type absences map[rotunda.NodeID]time.Time
 
-// second names the node that is to have a copy of a room's recording, "" where two others are there that have one, or nobody can. All who ask name the same.
-func (a absences) second(now time.Time, id rotunda.RoomID, holders []rotunda.NodeID, members []rotunda.Member) (best rotunda.NodeID) {
+// second returns the node that should get a copy of a recording, or "" if two holders remain or no node can take it. All nodes choose the same one.
+func (a absences) second(now time.Time, id rotunda.RoomID, holders []rotunda.NodeID, members []rotunda.Member) rotunda.NodeID {
 	kept := 0
 	for _, holder := range holders {
 		if slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID == holder && m.State.Up() }) {
@@ -98,18 +185,10 @@ func (a absences) second(now time.Time, id rotunda.RoomID, holders []rotunda.Nod
 			kept++
 		}
 	}
-	if kept >= 2 {
-		return ""
+	if all := candidates(id, holders, members); kept < 2 && len(all) > 0 {
+		return all[0]
 	}
-	least := uint32(0)
-	for _, m := range members {
-		h := fnv.New32a()
-		h.Write([]byte(string(id) + " " + string(m.ID)))
-		if m.State == rotunda.Alive && !slices.Contains(holders, m.ID) && (best == "" || h.Sum32() < least) {
-			best, least = m.ID, h.Sum32()
-		}
-	}
-	return best
+	return ""
 }
 
 // recordingVersion changes whenever what may be kept of a room may have changed: with its log, and when its time is over. Of a room that is no
@@ -125,34 +204,32 @@ func recordingVersion(c *control.Control, id rotunda.RoomID, now time.Time, keep
 // Allowed reports whether hosts may record.
 func (r recorded) Allowed() bool { return r.allowed }
 
-// File, MP4 and Index are those of the store; there are none where nothing is.
-func (r recorded) File(ctx context.Context, id rotunda.RoomID) (api.RecordedFile, error) {
-	return recordedFile(r.Store.File(ctx, id))
-}
-
-func (r recorded) MP4(ctx context.Context, id rotunda.RoomID) (api.RecordedFile, error) {
-	return recordedFile(r.Store.MP4(ctx, id))
-}
-
+// recordedFile converts a result of the store to that of the API.
 func recordedFile(f *os.File, err error) (api.RecordedFile, error) {
 	if err != nil {
 		return api.RecordedFile{}, none(err)
 	}
-	info, err := f.Stat()
-	if err != nil {
-		return api.RecordedFile{}, errors.Join(err, f.Close())
-	}
-	return api.RecordedFile{File: f, ETag: fmt.Sprintf("%x-%x", info.Size(), info.ModTime().UnixMilli()), Complete: true}, nil
+	etag, complete := recordings.Describe(f)
+	return api.RecordedFile{File: f, ETag: etag, Complete: complete}, nil
 }
 
+// Index describes the recording's file.
 func (r recorded) Index(ctx context.Context, id rotunda.RoomID) (api.RecordedIndex, error) {
-	index, size, err := r.Store.Index(ctx, id)
-	all := api.RecordedIndex{Began: index.Began, Length: index.Length, Size: size, Complete: true}
+	f, err := recordedFile(r.Store.File(ctx, id))
+	if err != nil {
+		return api.RecordedIndex{}, err
+	}
+	defer f.File.Close()
+	index, size, err := recordings.IndexOf(f.File)
+	all := api.RecordedIndex{Began: index.Began, Length: index.Length, Size: size, Complete: f.Complete}
 	for _, t := range index.Turns {
 		all.Turns = append(all.Turns, api.RecordedTurn(t))
 	}
 	for _, p := range index.Pauses {
 		all.Pauses = append(all.Pauses, api.RecordedPause(p))
+	}
+	for _, skip := range index.Skips {
+		all.Skips = append(all.Skips, api.RecordedSkip(skip))
 	}
 	return all, none(err)
 }
@@ -160,9 +237,13 @@ func (r recorded) Index(ctx context.Context, id rotunda.RoomID) (api.RecordedInd
 // Kept is for how long a recording is there after its room.
 func (r recorded) Kept() time.Duration { return r.kept }
 
+// none translates the store's errors to those of the API.
 func none(err error) error {
-	if errors.Is(err, recordings.ErrNone) {
+	switch {
+	case errors.Is(err, recordings.ErrNone):
 		return fs.ErrNotExist
+	case errors.Is(err, recordings.ErrUnavailable):
+		return api.ErrRecordingUnavailable
 	}
 	return err
 }

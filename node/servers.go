@@ -215,6 +215,7 @@ func (n *Node) serveAdmin(ctx context.Context) error {
 	mux.HandleFunc("GET /v1/members", func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, n.mesh.Members()) })
 	mux.HandleFunc("GET /v1/rooms", n.listRooms)
 	mux.HandleFunc("GET /v1/rooms/{room}/trace", n.traceRoom)
+	mux.HandleFunc("GET /v1/recordings", n.listRecordings)
 	n.adminLog(mux)
 	n.adminDrain(mux)
 	n.adminWebhooks(mux)

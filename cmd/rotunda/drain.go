@@ -20,23 +20,28 @@ const (
 	drainPoll = 500 * time.Millisecond
 	// drainSlack is how long after its deadline a node may take to be gone from the members' list.
 	drainSlack = 15 * time.Second
+	// refusalSlack is how long after its deadline a node that is listed as alive counts as having refused.
+	refusalSlack = 3 * time.Second
 )
 
 func newDrain(t *terminal) *cobra.Command {
 	var o drainOptions
 	c := &cobra.Command{
-		Use:   "drain NODE|--self [--deadline 60s]",
+		Use:   "drain NODE|--self [--deadline 60s] [--force]",
 		Short: "Empty a node and stop it, unheard",
 		Long: `Empty a node and stop it: it takes no new sessions, its rooms get another home, those who speak and listen are moved to
 other nodes, and when it is empty, or at the deadline, its process ends. NODE is a node's id; --admin is the admin
 address of that node or of any other.
+
+The node first hands its recordings to the bucket or to another node. If a recording would be left without a copy,
+the node refuses to stop and takes sessions again. With --force it stops anyway; keep its data then.
 
   rotunda drain eu-west-1
   rotunda drain eu-west-1 --deadline 10m --admin 127.0.0.1:9091
   rotunda drain eu-west-1 --undo                # it takes sessions again
   rotunda drain --self --deadline 2m            # the node at --admin: before a container ends
 
-Exit status 0: it was empty when it went. 1: the deadline came first, and what was left was cut off.`,
+Exit status 0: it was empty when it went. 1: the deadline came first and what was left was cut off, or it refused.`,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: completeNodes(&o.admin),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -65,6 +70,7 @@ Exit status 0: it was empty when it went. 1: the deadline came first, and what w
 	}
 	c.Flags().DurationVar(&o.deadline, "deadline", time.Minute, "how long it may take")
 	c.Flags().BoolVar(&o.self, "self", false, "the node at --admin, whatever it is called")
+	c.Flags().BoolVar(&o.force, "force", false, "stop even if recordings have no other copy")
 	c.Flags().BoolVar(&o.undo, "undo", false, "take it back: the node takes sessions again")
 	c.Flags().BoolVar(&o.json, "json", false, "print the outcome as JSON, for machines")
 	c.Flags().StringVar(&o.admin, "admin", adminDefault, "admin address of any node")
@@ -76,6 +82,7 @@ type drainOptions struct {
 	admin      string
 	deadline   time.Duration
 	undo, json bool
+	force      bool
 	self       bool // node is the one at admin
 }
 
@@ -101,7 +108,7 @@ type drained struct {
 }
 
 func drain(ctx context.Context, t *terminal, o drainOptions) error {
-	order, err := json.Marshal(map[string]string{"node": string(o.node), "deadline": o.deadline.String()})
+	order, err := json.Marshal(map[string]any{"node": o.node, "deadline": o.deadline.String(), "force": o.force})
 	if err != nil {
 		return err
 	}
@@ -155,6 +162,9 @@ func watchDrain(ctx context.Context, t *terminal, o drainOptions, until time.Tim
 			return last, fmt.Errorf("%s was told to stop, and what became of it is not known: %w", o.node, err)
 		case err != nil, !known, !m.State.Up(): // a node's own address is gone with it
 			return last, nil
+		case m.State == rotunda.Alive && time.Now().After(until.Add(refusalSlack)):
+			return last, fmt.Errorf("%s has not stopped and takes sessions again: its recordings have no other copy, or the drain was undone; "+
+				"see `rotunda recordings list`, then give it a later --deadline, or keep its data and use --force", o.node)
 		case time.Now().After(until.Add(drainSlack)):
 			return last, fmt.Errorf("%s is still %s %v after its deadline", o.node, m.State, drainSlack)
 		}

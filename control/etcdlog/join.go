@@ -257,7 +257,10 @@ func (c Config) setAside(dir string, own, others []*membership.Member) error {
 func (c Config) putAway(dir string) error {
 	old := dir + ".old"
 	c.Logger.Warn("this control node's copy of the log has nothing that the others lack: set aside", "folder", old)
-	return errors.Join(os.RemoveAll(old), os.Rename(dir, old))
+	if err := os.RemoveAll(old); err != nil {
+		return err
+	}
+	return os.Rename(dir, old)
 }
 
 // errFound ends a walk.

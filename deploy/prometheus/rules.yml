@@ -152,6 +152,34 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has stopped recording rooms that were to be recorded"
           runbook: docs/runbooks/RotundaRecordingFails.md
+      - alert: RotundaRecordingsUnderReplicated
+        expr: max by (instance) (rotunda_recordings_under_replicated) > 0
+        for: 20m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has the only copy of {{ $value }} recordings"
+          runbook: docs/runbooks/RotundaRecordingsUnderReplicated.md
+      - alert: RotundaRecordingsUnknown
+        expr: max by (instance) (rotunda_recordings_unknown) > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} keeps {{ $value }} recordings that the control log does not account for"
+          runbook: docs/runbooks/RotundaRecordingsUnknown.md
+      - alert: RotundaRecordingStoreFails
+        expr: max by (instance) (rotunda_recordings_store_failing) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write to the bucket for recordings"
+          runbook: docs/runbooks/RotundaRecordingStoreFails.md
+      - alert: RotundaClockSkew
+        expr: max by (instance) (abs(rotunda_clock_skew_seconds)) > 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from the other nodes by {{ $value | humanizeDuration }}"
+          runbook: docs/runbooks/RotundaClockSkew.md
       - alert: RotundaWebhookFails
         expr: max by (instance) (rotunda_webhook_failing_seconds) > 900
         labels: {severity: ticket}

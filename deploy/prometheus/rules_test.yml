@@ -51,6 +51,58 @@ tests:
           - exp_labels: {severity: ticket, instance: a}
             exp_annotations: {summary: "a has stopped recording rooms that were to be recorded", runbook: docs/runbooks/RotundaRecordingFails.md}
       - {eval_time: 40m, alertname: RotundaRecordingFails}
+  - name: RotundaRecordingsUnderReplicated
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_recordings_under_replicated{instance="a"}', values: '0x4 2x25 0x10'}
+      - {series: 'rotunda_recordings_under_replicated{instance="b"}', values: '0x40'}
+    alert_rule_test:
+      - {eval_time: 24m, alertname: RotundaRecordingsUnderReplicated}
+      - eval_time: 27m
+        alertname: RotundaRecordingsUnderReplicated
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations: {summary: "a has the only copy of 2 recordings", runbook: docs/runbooks/RotundaRecordingsUnderReplicated.md}
+      - {eval_time: 35m, alertname: RotundaRecordingsUnderReplicated}
+  - name: RotundaRecordingsUnknown
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_recordings_unknown{instance="a"}', values: '0x4 2x35 0x10'}
+      - {series: 'rotunda_recordings_unknown{instance="b"}', values: '0x50'}
+    alert_rule_test:
+      - {eval_time: 34m, alertname: RotundaRecordingsUnknown}
+      - eval_time: 37m
+        alertname: RotundaRecordingsUnknown
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations: {summary: "a keeps 2 recordings that the control log does not account for", runbook: docs/runbooks/RotundaRecordingsUnknown.md}
+      - {eval_time: 45m, alertname: RotundaRecordingsUnknown}
+  - name: RotundaRecordingStoreFails
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_recordings_store_failing{instance="a"}', values: '0x4 1x20 0x10'}
+      - {series: 'rotunda_recordings_store_failing{instance="b"}', values: '0x35'}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: RotundaRecordingStoreFails}
+      - eval_time: 22m
+        alertname: RotundaRecordingStoreFails
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations: {summary: "a cannot write to the bucket for recordings", runbook: docs/runbooks/RotundaRecordingStoreFails.md}
+      - {eval_time: 30m, alertname: RotundaRecordingStoreFails}
+  - name: RotundaClockSkew
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_clock_skew_seconds{instance="a"}', values: '0x4 -10x10 0x10'}
+      - {series: 'rotunda_clock_skew_seconds{instance="b"}', values: '0x25'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: RotundaClockSkew}
+      - eval_time: 12m
+        alertname: RotundaClockSkew
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations: {summary: "The clock of a differs from the other nodes by 10s", runbook: docs/runbooks/RotundaClockSkew.md}
+      - {eval_time: 20m, alertname: RotundaClockSkew}
   - name: webhooks
     interval: 1m
     input_series:

@@ -314,9 +314,22 @@ type Recording struct {
 	Allowed bool `yaml:"allowed" help:"let hosts record their rooms" example:"true"`
 	// Keep (recording.keep) is how long a recording is kept after the room's end, like 30d or 1y. Default 30d.
 	Keep Span `yaml:"keep" help:"how long recordings are kept" example:"90d"`
-	// Space (recording.space) is how many gigabytes recordings may take in data. An hour of one voice is 15 MB, on two nodes. Where they take all of it, rooms
-	// go on, and are not recorded. Default 10.
+	// Space (recording.space) is how many gigabytes recordings and their cached files may use in data. An hour of one speaker is 15 MB, on two nodes. Cached
+	// files are evicted first. When the space or the disk is full, rooms continue without being recorded. Default 10.
 	Space int `yaml:"space" help:"gigabytes that recordings may take" example:"200"`
+	// Store (recording.store) is the URL of an S3-compatible bucket for recordings: the endpoint, the bucket's name and an optional prefix. The nodes' disks are
+	// then a buffer and a cache. See docs/recording-storage.md. Default: none, recordings stay on the nodes' disks.
+	Store string `yaml:"store" help:"S3-compatible bucket for recordings: https://ENDPOINT/BUCKET[/PREFIX]" example:"https://s3.example.org/rotunda/recordings"`
+	// StoreKeyID (recording.store_key_id) is the access key ID for the bucket. Default: none; recording.store needs it.
+	StoreKeyID string `yaml:"store_key_id" help:"access key ID for the bucket" example:"rotunda"`
+	// StoreSecretFile (recording.store_secret_file) is a file with the secret access key. Default: none; recording.store needs it.
+	StoreSecretFile string `yaml:"store_secret_file" help:"file with the secret access key for the bucket" example:"/etc/rotunda/store.secret" file:"secret"`
+	// StoreRegion (recording.store_region) is the provider's name for the bucket's region, which requests are signed with. Default: the region in a host name
+	// such as s3.eu-central-1.amazonaws.com, else us-east-1.
+	StoreRegion string `yaml:"store_region" help:"the provider's region of the bucket, for signatures" example:"eu-central-1"`
+	// StoreResidency (recording.store_residency) is the region of the mesh in which the bucket lies. A room that is confined to regions is uploaded only if this
+	// is one of them. Default: none, such rooms stay on the nodes' disks.
+	StoreResidency string `yaml:"store_residency" help:"the mesh's region in which the bucket lies" example:"eu-central"`
 }
 
 // GeoIP redirects players that cannot measure (WHIP, WHEP and listen.opus) to a node near their address.

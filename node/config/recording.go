@@ -1,6 +1,11 @@
 package config
 
-import "time"
+import (
+	"time"
+
+	"rotunda"
+	"rotunda/node/bucket"
+)
 
 const (
 	recordingKeepDefault  = 30 * 24 * time.Hour
@@ -29,5 +34,27 @@ func (c *Config) checkRecording(k *checker) {
 	}
 	if c.Recording.Space < 0 || c.Recording.Space > 1<<20 {
 		k.fail("recording.space", "%d: 0 to %d gigabytes", c.Recording.Space, 1<<20)
+	}
+	c.Recording.checkStore(k)
+}
+
+func (r Recording) checkStore(k *checker) {
+	if r.Store == "" {
+		if r.StoreKeyID+r.StoreSecretFile+r.StoreRegion+r.StoreResidency != "" {
+			k.fail("recording.store", "missing, but other keys for the bucket are set")
+		}
+		return
+	}
+	if _, err := bucket.New(bucket.Config{URL: r.Store}); err != nil {
+		k.fail("recording.store", "%v", err)
+	}
+	if r.StoreKeyID == "" {
+		k.fail("recording.store_key_id", "missing: recording.store needs an access key")
+	}
+	if r.StoreSecretFile == "" {
+		k.fail("recording.store_secret_file", "missing: recording.store needs an access key")
+	}
+	if err := rotunda.Region(r.StoreResidency).Valid(); err != nil && r.StoreResidency != "" {
+		k.fail("recording.store_residency", "%v", err)
 	}
 }

@@ -202,7 +202,7 @@ func TestReferenceExamples(t *testing.T) {
 	dir := filepath.Dir(folder(t, good))
 	here := strings.NewReplacer("/etc/rotunda/backend.pub", "token.pub", "/etc/rotunda/fra-1.crt", "node.crt", "/etc/rotunda/fra-1.key", "node.key",
 		"/etc/rotunda/fra-1.region", "node.key", "/etc/rotunda/web.crt", "node.crt", "/etc/rotunda/web.key", "node.key", "/etc/rotunda/oidc.secret", "node.key",
-		"/etc/rotunda/turn.secret", "node.key", "/etc/rotunda/webhook.secret", "node.key", "/etc/rotunda/city.mmdb", "ca.crt",
+		"/etc/rotunda/turn.secret", "node.key", "/etc/rotunda/store.secret", "node.key", "/etc/rotunda/webhook.secret", "node.key", "/etc/rotunda/city.mmdb", "ca.crt",
 		"/etc/rotunda/", "") // the files that folder has made
 	var c Config
 	for _, f := range leaves(reflect.ValueOf(&c).Elem(), "") {

@@ -94,7 +94,7 @@ func TestMixedAhead(t *testing.T) {
 	}
 	m.wants("c", 450, 0, length)
 	m.wants("c", 700, 0, length)
-	m.says.Voices = map[rotunda.SSRC]bool{1: true}
+	m.says.Voices, m.says.Withdrawn = map[rotunda.SSRC]bool{1: true}, map[rotunda.SSRC]time.Time{2: end}
 	m.wants("c", 700, 0, 0)
 	a.Compare(t.Context())
 	if left := m.mixed("a"); len(left) > 0 {

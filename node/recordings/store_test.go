@@ -53,6 +53,7 @@ func newMesh(t *testing.T, nodes ...rotunda.NodeID) *mesh {
 func (m *mesh) open(id rotunda.NodeID, dir string) {
 	m.Helper()
 	s, err := New(Config{
+		Node: id, Peers: func(_ rotunda.RoomID, r Room) []rotunda.NodeID { return r.Others },
 		Dir: dir, Max: 8 << 20, Codecs: opus.Codecs(), Logger: slog.New(slog.DiscardHandler), Used: func(int64) {},
 		Version: func(rotunda.RoomID) string { return time.Now().String() },
 		Room: func(context.Context, rotunda.RoomID) (Room, error) {
@@ -64,11 +65,11 @@ func (m *mesh) open(id rotunda.NodeID, dir string) {
 			}
 			return r, nil
 		},
-		Ask: func(_ context.Context, node rotunda.NodeID, question []byte) ([]byte, error) {
+		Ask: func(ctx context.Context, node rotunda.NodeID, question []byte) ([]byte, error) {
 			if m.away[node] {
 				return nil, errors.New("no answer")
 			}
-			answer, ours := m.stores[node].Answer(question)
+			answer, ours := m.stores[node].Answer(ctx, question)
 			if !ours {
 				m.Errorf("not taken for a question about recordings: %s", question)
 			}
@@ -80,6 +81,7 @@ func (m *mesh) open(id rotunda.NodeID, dir string) {
 		Copied:   func(context.Context, rotunda.RoomID) error { m.copied = append(m.copied, id); return nil },
 	})
 	must(m.T, err)
+	s.diskSpace = func(string) (free, total int64) { return 1 << 40, 1 << 40 }
 	m.stores[id] = s
 }
 
@@ -165,12 +167,6 @@ func TestPartsMakeAWhole(t *testing.T) {
 	m.away["b"] = true
 	m.wants("d", 440, 0, 5)
 	m.away["b"] = false
-	m.wants("d", 440, 0, 5) // for some minutes
-	files, err := filepath.Glob(filepath.Join(m.stores["d"].dir(room), "*"+partSuffix))
-	must(t, err)
-	for _, f := range files {
-		must(t, os.Chtimes(f, time.Time{}, time.Now().Add(-2*partFor)))
-	}
 	m.wants("d", 440, 0, 8)
 }
 
@@ -180,7 +176,7 @@ func TestWithdrawn(t *testing.T) {
 	m.hears("a", 1, 440, 0, 3)
 	m.hears("a", 2, 700, 0, 3)
 	m.wants("b", 700, 0, 3)
-	m.says.Voices = map[rotunda.SSRC]bool{1: true}
+	m.says.Voices, m.says.Withdrawn = map[rotunda.SSRC]bool{1: true}, map[rotunda.SSRC]time.Time{2: began.Add(time.Minute)}
 	m.wants("b", 700, 0, 0)
 	m.wants("b", 440, 0, 3)
 	for id, s := range m.stores {
@@ -204,7 +200,7 @@ func TestWithdrawn(t *testing.T) {
 			t.Errorf("agreed at %v: %v may be heard, and the log is told of %v (%v)", c.agreed, room.Voices, m.taken, err)
 		}
 	}
-	m.says.Voices = nil
+	m.says = Room{Delete: Erased}
 	for id, s := range m.stores {
 		s.Compare(t.Context())
 		if left, err := os.ReadDir(s.cfg.Dir); err != nil || len(left) > 0 || s.used.Load() != 0 {
@@ -233,7 +229,7 @@ func TestFull(t *testing.T) {
 	if err := s.Tape(room).failed; err != nil {
 		t.Errorf("the host cannot begin again: %v", err)
 	}
-	if used, err := size(s.cfg.Dir); err != nil || used > s.cfg.Max+record.KeySize || used < s.cfg.Max/2 {
+	if used, _, err := measure(s.cfg.Dir); err != nil || used > s.cfg.Max+record.KeySize || used < s.cfg.Max/2 {
 		t.Errorf("%d bytes are used, of %d (%v)", used, s.cfg.Max, err)
 	}
 	pieces, err := filepath.Glob(filepath.Join(s.dir(room), "*", "*"+pieceSuffix))
@@ -324,18 +320,10 @@ func TestALostCopyIsReplaced(t *testing.T) {
 		m.stores[id].write(time.Now(), true)
 	}
 	m.says.Voices = map[rotunda.SSRC]bool{1: true}
+	m.says.Withdrawn = map[rotunda.SSRC]time.Time{2: began.Add(time.Minute)}
 	m.second = "c"
-	asked := make(chan rotunda.RoomID)
-	go func() { asked <- <-m.stores["c"].copying }()
-	for got := false; !got; {
-		m.stores["a"].share(t.Context())
-		select {
-		case id := <-asked:
-			m.stores["c"].copy(t.Context(), id)
-			got = true
-		default:
-		}
-	}
+	m.stores["a"].replicate(t.Context(), time.Now())
+	m.stores["c"].copy(t.Context(), <-m.stores["c"].copying)
 	if len(m.copied) != 1 || m.copied[0] != "c" {
 		t.Errorf("who says that it has a copy: %v", m.copied)
 	}

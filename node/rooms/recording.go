@@ -3,6 +3,7 @@ package rooms
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -12,10 +13,10 @@ import (
 	"rotunda/node/recordings"
 )
 
-// recordAfter is how long everybody has been told that the room is recorded when that begins.
+// recordAfter is the delay between announcing the recording and recording the first packet.
 const recordAfter = 2 * time.Second
 
-// record has this node record the room, if the log says so and it is home or standby. The caller holds r.mu.
+// record starts or stops this node's recorder. The home and the standby record while recording is on. The caller holds r.mu.
 func (r *server) record() {
 	store := r.cfg.Recordings
 	if store == nil {
@@ -30,9 +31,10 @@ func (r *server) record() {
 		return
 	}
 	r.home.record(&taping{store.Tape(r.id), s.Recording.Since.Add(recordAfter), recordable(s)})
+	store.Observe(r.id, s.Recording.Withdrawn)
 }
 
-// recordable are the voices of who agreed, as far as they have been on stage.
+// recordable returns the tracks of the users who consent and have been on stage.
 func recordable(s *room.State) map[rotunda.SSRC]bool {
 	voices := map[rotunda.SSRC]bool{}
 	for u := range s.Agreements() {
@@ -43,39 +45,54 @@ func recordable(s *room.State) map[rotunda.SSRC]bool {
 	return voices
 }
 
-// Recordable says which people of a room may be heard in its recording, by its log, nil for nobody, which nodes have recorded it, and when it ended.
+// Recordable returns the log's record of a room's recording, and when the room ended. A room that the log does not know is reported as unknown, not as deleted:
+// the log may be empty or restored from an older backup.
 func (rs *Rooms) Recordable(ctx context.Context, id rotunda.RoomID) (r recordings.Room, ended time.Time, err error) {
 	s, err := rs.cfg.Control.Get(ctx, id)
 	switch {
-	case errors.Is(err, control.ErrUnknownRoom): // its time is over, or it was deleted
-		return r, ended, nil
-	case err != nil || !s.Erased.At.IsZero():
+	case errors.Is(err, control.ErrUnknownRoom):
+		return recordings.Room{Unknown: true}, ended, nil
+	case err != nil:
 		return r, ended, err
+	case !s.Erased.At.IsZero():
+		return recordings.Room{Delete: recordings.Erased}, s.EndedAt, nil
+	case !s.Recording.DroppedAt.IsZero():
+		return recordings.Room{Delete: recordings.Dropped}, s.EndedAt, nil
+	case s.Recording.Since.IsZero():
+		return recordings.Room{Unknown: true}, s.EndedAt, nil
 	}
-	r.Voices, r.Agreed = recordable(s), map[rotunda.SSRC]time.Time{}
+	r.Voices, r.Agreed, r.Withdrawn = recordable(s), map[rotunda.SSRC]time.Time{}, map[rotunda.SSRC]time.Time{}
+	maps.Copy(r.Withdrawn, s.Recording.Withdrawn)
 	for u, agreement := range s.Agreements() {
-		r.Agreed[s.SSRC(u)] = agreement.At
-		if at, _ := rs.cfg.Forgotten(u); at.After(agreement.At) {
-			delete(r.Voices, s.SSRC(u))
+		ssrc := s.SSRC(u)
+		r.Agreed[ssrc] = agreement.At
+		if at, _ := rs.cfg.Forgotten(u); at.After(agreement.At) { // deleting the profile is a withdrawal
+			if delete(r.Voices, ssrc); ssrc != 0 {
+				r.Withdrawn[ssrc] = at
+			}
 			rs.takeOut(id, u)
 		}
 	}
 	r.Begins, r.Ends = s.Recording.Edition.Begins, s.Recording.Edition.Ends
-	r.Fence, r.Mixes = s.Fence, s.Phase == room.Live && s.Home == rs.cfg.Node
+	r.Fence, r.Mixes, r.Ended = s.Fence, s.Phase == room.Live && s.Home == rs.cfg.Node, s.Phase == room.Ended
 	r.Others = slices.DeleteFunc(slices.Clone(s.Recording.Nodes), func(n rotunda.NodeID) bool { return n == rs.cfg.Node })
+	r.Unlisted = len(r.Others) == len(s.Recording.Nodes)
+	if s.Phase == room.Live && s.Recording.On {
+		r.Recorders = []rotunda.NodeID{s.Home, s.Standby.Node}
+	}
 	return r, s.EndedAt, nil
 }
 
-// takeOut says in the log that somebody's voice may not be recorded, and not be heard any more.
+// takeOut writes a user's withdrawal to the log.
 func (rs *Rooms) takeOut(id rotunda.RoomID, u rotunda.UserID) {
 	rs.cfg.Tasks.Start(func(ctx context.Context) {
 		if _, err := rs.cfg.Control.Do(ctx, id, room.Actor{System: true}, room.RefuseRecord{User: u}); err != nil {
-			rs.cfg.Logger.Warn("it is not in the log yet that a voice was taken out of a recording", "room", id, "error", err)
+			rs.cfg.Logger.Warn("cannot write a withdrawal to the log yet", "room", id, "error", err)
 		}
 	})
 }
 
-// TakeOut is takeOut for a voice that a node has deleted before: an old backup of the log has brought the consent back.
+// TakeOut writes a withdrawal to the log again after a restore has brought the consent back.
 func (rs *Rooms) TakeOut(ctx context.Context, id rotunda.RoomID, voice rotunda.SSRC) {
 	s, err := rs.cfg.Control.Get(ctx, id)
 	if err != nil {
@@ -88,11 +105,11 @@ func (rs *Rooms) TakeOut(ctx context.Context, id rotunda.RoomID, voice rotunda.S
 	}
 }
 
-// StopRecording tells everybody that a room is recorded no more, since this node cannot.
+// StopRecording switches recording off in the log because this node cannot record.
 func (rs *Rooms) StopRecording(id rotunda.RoomID) {
 	rs.cfg.Tasks.Start(func(ctx context.Context) {
 		if _, err := rs.cfg.Control.Do(ctx, id, room.Actor{System: true}, room.StopRecord{}); err != nil {
-			rs.cfg.Logger.Warn("it is not in the log that a room is recorded no more", "room", id, "error", err)
+			rs.cfg.Logger.Warn("cannot write the end of a recording to the log", "room", id, "error", err)
 		}
 	})
 }

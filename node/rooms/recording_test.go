@@ -25,6 +25,7 @@ func (a *alone) withRecordings(dir string) *recordings.Store {
 	store, err := recordings.New(recordings.Config{
 		Dir: dir, Max: 1 << 30, Codecs: opus.Codecs(), Used: func(int64) {}, Failed: func(id rotunda.RoomID, _ error) { a.StopRecording(id) }, Logger: slog.New(slog.DiscardHandler),
 		TakenOut: a.TakeOut, Second: func(rotunda.RoomID, recordings.Room) rotunda.NodeID { return "" },
+		Peers: func(rotunda.RoomID, recordings.Room) []rotunda.NodeID { return nil }, Copied: func(context.Context, rotunda.RoomID) error { return nil },
 		Version: func(id rotunda.RoomID) string { s, _ := a.cfg.Control.Room(id); return fmt.Sprint(s.Seq) },
 		Room: func(ctx context.Context, id rotunda.RoomID) (recordings.Room, error) {
 			r, _, err := a.Recordable(ctx, id)

@@ -66,6 +66,14 @@ var dashboards = []dashboard{
 			{title: "Gossip that is not believed", about: "Why.", unit: "pps", series: []series{{sum("reason", "rotunda_gossip_dropped_total", node), "{{reason}}"}}},
 			{title: "HTTP", about: "Answers by class.", unit: "reqps", series: []series{{sum("code", "rotunda_http_responses_total", node), "{{code}}"}}},
 			{title: "Draining", about: "Sessions that are still here while the node is emptied.", unit: "short", series: []series{{`rotunda_drain_remaining{job=~"$job"` + node + `}`, "{{instance}}"}}},
+			{title: "Recordings on disk", about: "Space used by recordings, and the part that waits for the bucket.", unit: "bytes", series: []series{
+				{`rotunda_recordings_bytes{job=~"$job"` + node + `}`, "{{instance}} used"},
+				{`rotunda_recordings_upload_backlog_bytes{job=~"$job"` + node + `}`, "{{instance}} not uploaded"},
+			}},
+			{title: "Recordings at risk", about: "Recordings without a second copy, and those that the control log does not know.", unit: "short", series: []series{
+				{`rotunda_recordings_under_replicated{job=~"$job"` + node + `}`, "{{instance}} one copy"},
+				{`rotunda_recordings_unknown{job=~"$job"` + node + `}`, "{{instance}} unknown"},
+			}},
 			{title: "Certificates", about: "Time until they run out.", unit: "s", series: []series{{`(rotunda_cert_expiry_timestamp_seconds{job=~"$job"` + node + `} > 0) - time()`, "{{instance}} {{cert}}"}}},
 			{title: "Configuration", about: "1 where the last reading succeeded.", unit: "short", series: []series{{`rotunda_config_reload_successful{job=~"$job"` + node + `}`, "{{instance}}"}}},
 		},

@@ -33,6 +33,8 @@ config:
     label: rotunda
   tokens:
     guests: false
+  recording:
+    space: 5 # gigabytes; keep it about 3 below persistence.size, which also holds the control log
   rooms: # how long rooms that are over are remembered, and their moderation records; leave a key out to keep them for ever
     keep: 30d
     keep_record: 1y

@@ -111,7 +111,7 @@ spec:
           lifecycle:
             preStop:
               exec:
-                command: [/usr/bin/rotunda, drain, --self, --deadline, {{ .Values.drainSeconds }}s]
+                command: [/usr/bin/rotunda, drain, --self, --force, --deadline, {{ .Values.drainSeconds }}s]
           resources: {{- toYaml .Values.resources | nindent 12 }}
           securityContext:
             allowPrivilegeEscalation: false

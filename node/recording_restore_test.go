@@ -1,0 +1,74 @@
+package node
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"rotunda/node/opus"
+	"rotunda/node/pcm"
+)
+
+// testdata/c6622a6 has a log backup and the recordings directory of that version: one room, with a tone of two seconds. The node starts with the recordings and an
+// empty log, as during a restore.
+func TestRecordingOfAnEarlierVersionSurvivesARestore(t *testing.T) {
+	t.Parallel()
+	const fixture, id = "testdata/c6622a6", "8ey4s1a2h9pf"
+	m := startNodesWith(t, 1, func(n *Node) {
+		n.cfg.Recording.Allowed, n.cfg.Recording.Keep = true, "50y"
+		must(t, os.CopyFS(filepath.Join(n.cfg.Data, "recordings"), os.DirFS(fixture+"/recordings")))
+	})
+	n := m.nodes[0]
+	admin := func(path string, body []byte) (int, string) {
+		res, err := http.Post("http://"+n.admin.Addr().String()+path, "application/json", bytes.NewReader(body))
+		must(t, err)
+		defer res.Body.Close()
+		text, err := io.ReadAll(res.Body)
+		must(t, err)
+		return res.StatusCode, string(text)
+	}
+	m.eventually("the recording is reported as unknown", func() bool { return n.recordings.Load().Stats().Unknown == 1 })
+	backup, err := os.ReadFile(fixture + "/log.backup")
+	must(t, err)
+	if status, text := admin("/v1/log/restore", backup); status != http.StatusOK {
+		t.Fatalf("restore: %d %s", status, text)
+	}
+	var file []byte
+	m.every(askAgain, "the recording is served", func() bool {
+		var status int
+		status, file = (&person{m: m, url: m.urls[0]}).ask("GET", "/rooms/"+id+"/recording.opus", nil, "")
+		return status == http.StatusOK
+	})
+	tenths := func(file []byte) (n int) {
+		audio, err := opus.DecodeFile(bytes.NewReader(file), 10*pcm.Rate)
+		must(t, err)
+		for chunk := range slices.Chunk(audio, pcm.Rate/10) {
+			if pcm.ToneAmplitude(chunk, 440) > .05 {
+				n++
+			}
+		}
+		return n
+	}
+	old, err := os.ReadFile(fixture + "/recordings/" + id + "/recording-5f7160afe6ab550f.opus")
+	must(t, err)
+	if got, want := tenths(file), tenths(old); want < 19 || got < want-1 { // the tenths may be aligned differently
+		t.Errorf("the tone lasts %d tenths of a second, and %d in the earlier version's file", got, want)
+	}
+
+	// This node has the only copy, so it refuses a drain unless that is forced.
+	if status, text := admin("/v1/drain", []byte(`{"node": "us-east-1"}`)); status != http.StatusConflict || !strings.Contains(text, "--force") {
+		t.Errorf("drain: %d %s, want a refusal", status, text)
+	}
+	n.drain.take(order{Until: n.began})
+	m.eventually("the order is taken", func() bool { return len(n.drain.orders) == 0 })
+	n.drain.take(order{Until: n.began.Add(drainMax)}) // only a node that refused the first order acts on this one
+	m.eventually("the node waits for its recording", func() bool {
+		until, _ := n.drain.deadline()
+		return until.After(n.began) && n.remaining().Recordings == 1
+	})
+}
