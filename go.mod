@@ -42,7 +42,7 @@ require github.com/go-fonts/dejavu v0.3.2
 require (
 	github.com/hashicorp/golang-lru v1.0.2
 	github.com/johannesboyne/gofakes3 v1.4.0
-	github.com/oschwald/maxminddb-golang/v2 v2.8.0
+	github.com/oschwald/maxminddb-golang/v2 v2.9.0
 	github.com/rhnvrm/simples3 v0.11.1
 	github.com/standard-webhooks/standard-webhooks/libraries v1.3.0
 )
@@ -50,7 +50,7 @@ require (
 require (
 	github.com/ryszard/goskiplist v0.0.0-20150312221310-2dfbae5fcf46 // indirect
 	go.shabbyrobe.org/gocovmerge v0.0.0-20230507111327-fa4f82cfbf4d // indirect
-	golang.org/x/tools v0.51.0 // indirect
+	golang.org/x/tools v0.52.0 // indirect
 )
 
 require (
