@@ -82,8 +82,11 @@ check: web ## the quick loop: format, vet, architecture, and the tests of the pa
 test: build packages interop compiled ## every test, in a real browser too
 	+@$(call together,2) test-timed test-computing
 
+# Earlier releases that tests run beside this one.
+RELEASES := bin/rotunda-previous bin/rotunda-c6622a6
+
 # Everything is compiled first: a compiler makes the machine stand still now and then, and tests that listen hear that.
-compiled: lint bin/rotunda-previous
+compiled: lint $(RELEASES)
 	@$(GO) list -export -test -deps ./... >/dev/null
 	@CGO_ENABLED=1 $(GO) list -race -export -test -deps $(RACED) >/dev/null
 	@GOOS=windows GOARCH=amd64 $(GO) list -export -deps ./cmd/rotunda >/dev/null
@@ -145,15 +148,16 @@ bin/staticcheck: tools/go.mod
 
 # The release before this one, without its web client: the other half of a rolling upgrade. Raise it with every release.
 PREVIOUS := 97ac4c29c55b607629dc47a85ecd57f04901f5ed
-bin/rotunda-previous: Makefile
+bin/rotunda-c6622a6: PREVIOUS := c6622a6973ef
+$(RELEASES): Makefile
 	@git cat-file -e $(PREVIOUS) || { echo "The previous release is built from the history: run git fetch --unshallow."; exit 1; }
 	@d=$$(mktemp -d); trap 'rm -r $$d' EXIT; git archive $(PREVIOUS) | tar -x -C $$d && $(GO) build -C $$d -ldflags '-s -w' -o '$(CURDIR)/$@' ./cmd/rotunda
 
 # The whole, with real processes: heavy test tools live in a module of their own. E2EFLAGS=-v says what each test takes.
-test-e2e: build bin/rotunda-previous packages interop
+test-e2e: build $(RELEASES) packages interop
 	cd tools && $(GO) test -vet=off -count=1 -timeout 60m $(E2EFLAGS) ./e2e
 
-screens: build bin/rotunda-previous packages interop ## a picture of every screen, on a phone and a desktop, light and dark, in English and Arabic: artefacts/e2e
+screens: build $(RELEASES) packages interop ## a picture of every screen, on a phone and a desktop, light and dark, in English and Arabic: artefacts/e2e
 	cd tools && ROTUNDA_PICTURES=1 $(GO) test -vet=off -count=1 -timeout 60m $(E2EFLAGS) ./e2e
 
 # What draws its cases at random draws ten times as many, and more, and what fails is tried at more moments. For a night, or before a release.

@@ -19,19 +19,19 @@ const KeyParameter = "key"
 var errUpgrading = errors.New("private rooms need every node of the mesh to run a version that supports them")
 
 type (
-	// admissionFields say who may enter a private room.
-	admissionFields struct {
+	// AdmissionFields say who may enter a private room. The type is exported because the schema leaves out unexported embedded types.
+	AdmissionFields struct {
 		SignedIn *bool             `json:"signedIn,omitempty" example:"false" doc:"Admit every user who is not a guest: those who signed in, and holders of your back end's tokens that name no room."`
 		Members  *[]rotunda.UserID `json:"members,omitempty" nullable:"false" maxItems:"200" example:"[]" doc:"Admit these users. Replaces the list."`
 		Key      *string           `json:"key,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_-]*$" example:"" doc:"Admit holders of the invitation link /r/{room}#key=KEY. Choose 20 to 64 random characters. A new key replaces the old one, and an empty key revokes the link."`
 	}
 	admissionBody struct {
 		Visibility *room.Visibility `json:"visibility,omitempty" enum:"public,unlisted,private" example:"unlisted" doc:"A room can change between public and unlisted. It is private from its creation or never."`
-		admissionFields
+		AdmissionFields
 	}
 )
 
-func (f *admissionFields) command(v *room.Visibility) room.SetAdmission {
+func (f *AdmissionFields) command(v *room.Visibility) room.SetAdmission {
 	if f == nil {
 		return room.SetAdmission{Visibility: v}
 	}

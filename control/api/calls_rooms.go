@@ -54,7 +54,7 @@ type (
 		Regions     []rotunda.Region `json:"regions,omitempty" nullable:"false" maxItems:"16" doc:"Keeps the room's audio and content in these regions, for good; the one of the node that is asked must be among them. Without them the room may be anywhere."`
 		Hitless     room.Hitless     `json:"hitless,omitempty" enum:"program,off" doc:"By how many ways the sound travels between nodes, for good: program, two, and a dead node is not heard; off, one, for half the traffic. Without it each node goes by its configuration." example:"off"`
 		Visibility  room.Visibility  `json:"visibility,omitempty" enum:"public,unlisted,private" example:"public" doc:"Public rooms are listed. Unlisted rooms are open to everyone who has the link. Private rooms exist only for those whom they admit. Default: the mesh's rooms.visibility."`
-		Admission   *admissionFields `json:"admission,omitempty" doc:"Who may enter a private room, besides holders of a token for it."`
+		Admission   *AdmissionFields `json:"admission,omitempty" doc:"Who may enter a private room, besides holders of a token for it."`
 		External    string           `json:"externalId,omitempty" maxLength:"512" example:"lesson-42" doc:"Your own id of the room, at most 128 characters: the room, its events and lists have it, and lists find it. Everyone who can see the room can read it."`
 	}
 	editBody struct {

@@ -13,7 +13,8 @@ func document(registry huma.Registry) *huma.OpenAPI {
 		Info: &huma.Info{
 			Title: "Rotunda", Version: "1",
 			Description: "Live audio rooms. Any node takes any call. Audio goes in by WHIP (RFC 9725) and out by WHEP, at " +
-				"/v1/rooms/{room}/whip and /v1/rooms/{room}/whep, which are not part of this document.\n\n" +
+				"/v1/rooms/{room}/whip and /v1/rooms/{room}/whep.\n\n" +
+				"A private room answers 404 to everyone whom it does not admit. Its routes also accept the query parameter key, from its invitation link.\n\n" +
 				"Errors are problems (RFC 9457); their types are stable. Whatever changes something takes an Idempotency-Key.",
 		},
 		Servers: []*huma.Server{{URL: "/", Description: "The node that serves this document."}},
@@ -29,6 +30,7 @@ func document(registry huma.Registry) *huma.OpenAPI {
 			{Name: "Reports", Description: "From people to the operator."},
 			{Name: "Operator", Description: "For whoever runs the mesh: tokens with the scope \"operator\"."},
 			{Name: "Sign-in", Description: "With the operator's own accounts, in a browser."},
+			{Name: "Media", Description: "Audio in and out: WHIP, WHEP and the HTTP stream."},
 			{Name: "Mesh", Description: "Which node to use."},
 		},
 		Components: &huma.Components{

@@ -56,6 +56,8 @@ func TestOpenAPIListsEveryCall(t *testing.T) {
 		"/v1/rooms/{room}/events": "get", "/v1/rooms/{room}/rewind.opus": "get", "/v1/door": "get", "/v1/edges": "get", "/v1/edges/regions": "get", "/v1/regions": "get",
 		"/v1/rooms/{room}/recording": "delete get patch post", "/v1/rooms/{room}/recording/agreement": "delete post put", "/v1/rooms/{room}/recording.opus": "delete get", "/v1/rooms/{room}/recording.m4a": "get", "/v1/rooms/{room}/recording.vtt": "get",
 		"/v1/rooms/{room}/recording/download-token": "post", "/v1/rooms/{room}/recording/files/{name}": "get",
+		"/v1/rooms/{room}/whip": "post", "/v1/rooms/{room}/whip/{session}": "delete patch", "/v1/rooms/{room}/listen.opus": "get",
+		"/v1/rooms/{room}/whep": "post", "/v1/rooms/{room}/whep/{session}": "delete patch",
 		"/v1/ping": "get", "/v1/openapi.json": "get",
 		"/v1/rooms/{room}/admission": "patch", "/v1/rooms/{room}/refresh": "post", "/v1/rooms/{room}/lock": "delete put", "/v1/rooms/{room}/invitations": "post",
 		"/v1/rooms/{room}/invitations/{user}/accept": "post", "/v1/rooms/{room}/invitations/{user}/decline": "post",
@@ -140,7 +142,7 @@ func checkResponses(t *testing.T, where, method string, op map[string]any) {
 		if !status.MatchString(code) || at(r, "description") == nil || at(r, "description") == "" {
 			t.Errorf("%s: response %s: %v", where, code, r)
 		}
-		if code[0] == '2' && code != "206" || code == "303" {
+		if code[0] == '2' && code != "206" && !(code == "204" && strings.HasSuffix(where, "{session}")) || code == "303" { // a trickled candidate has no answer
 			good++
 		}
 		if code[0] >= '4' && at(r, "content", "application/problem+json", "schema", "$ref") != "#/components/schemas/Problem" {
@@ -150,7 +152,7 @@ func checkResponses(t *testing.T, where, method string, op map[string]any) {
 	if good != 1 || at(op, "responses", "429") == nil {
 		t.Errorf("%s: %d good answers, 429: %v", where, good, at(op, "responses", "429"))
 	}
-	changes := method != "get" && !strings.Contains(where, "/v1/guests") && !strings.Contains(where, "/v1/sign-in")
+	changes := method != "get" && !strings.Contains(where, "/v1/guests") && !strings.Contains(where, "/v1/sign-in") && !strings.Contains(where, "/whep")
 	security, secured := op["security"].([]any)
 	needed := len(security) == 1 // else without a token too
 	if !secured || changes && !needed || (len(security) > 0) != (at(op, "responses", "401") != nil) {

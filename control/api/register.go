@@ -224,6 +224,7 @@ func (a *API) routes() {
 	a.registerWebhooks()
 	a.registerSignIn()
 	a.registerMesh()
+	a.documentMedia()
 	describe(registry.Map())
 	a.openapi = sync.OnceValues(func() ([]byte, error) {
 		doc, err := json.MarshalIndent(a.huma.OpenAPI(), "", "  ")

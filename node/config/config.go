@@ -349,7 +349,7 @@ type Rooms struct {
 	// KeepRecord (rooms.keep_record) is how long the moderation record of a room is kept, with the names and reasons in it. Default: for ever.
 	KeepRecord Span `yaml:"keep_record" help:"how long moderation records are kept" example:"1y"`
 	// Visibility (rooms.visibility) applies to new rooms that ask for none: public (listed), unlisted (open to everyone with the link) or private
-	// (open only to those whom the room admits). Default "public".
+	// (open only to those whom the room admits). Default: public.
 	Visibility string `yaml:"visibility" help:"default visibility of new rooms: public, unlisted or private" example:"private"`
 }
 
@@ -391,7 +391,6 @@ func (c Config) WithDefaults() Config {
 	set(&c.Admin.Listen, "127.0.0.1:9090")
 	set(&c.Cascade.Hitless, "program")
 	set(&c.Tokens.CreateRooms, "everyone")
-	set(&c.Rooms.Visibility, "public")
 	c.Rooms.Visibility = strings.ToLower(c.Rooms.Visibility)
 	set(&c.LogLevel, "info")
 	set(&c.LogFormat, "auto")

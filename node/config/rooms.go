@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -34,7 +35,7 @@ func (s Span) Duration() (time.Duration, error) {
 }
 
 func (c *Config) checkRooms(k *checker) {
-	k.oneOf("rooms.visibility", c.Rooms.Visibility, "public", "unlisted", "private")
+	k.oneOf("rooms.visibility", cmp.Or(c.Rooms.Visibility, "public"), "public", "unlisted", "private")
 	keep, err := c.Rooms.Keep.Duration()
 	if err != nil {
 		k.fail("rooms.keep", "%v", err)

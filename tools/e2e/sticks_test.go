@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/cookiejar"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -160,9 +162,16 @@ func (m *mesh) pause(t *testing.T, i int) (resume func()) {
 // restart runs the i-th node again, which has stopped, with the binary under test. It is stopped when the test ends.
 func (m *mesh) restart(t *testing.T, i int) {
 	t.Helper()
+	m.restartAs(t, i, filepath.Join(root(t), "bin", "rotunda"))
+}
+
+// restartAs is restart with another binary.
+func (m *mesh) restartAs(t *testing.T, i int, binary string) {
+	t.Helper()
 	until(t, "the old process has ended", func() bool { return m.ended(t, i) }) // until then it holds its ports and its data
 	config := filepath.Join(m.data, m.ids[i], "node.yaml")
-	node := exec.Command(filepath.Join(root(t), "bin", "rotunda"), "node", "--config", config)
+	node := exec.Command(binary, "node", "--config", config)
+	node.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ROTUNDA_") }) // the tests' own variables
 	node.Stdout, node.Stderr = m.output, m.output
 	if err := node.Start(); err != nil {
 		t.Fatal(err)

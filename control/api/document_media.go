@@ -1,0 +1,73 @@
+package api
+
+import (
+	"net/http"
+	"reflect"
+
+	"github.com/danielgtaylor/huma/v2"
+)
+
+// documentMedia adds the media endpoints to the OpenAPI document. Packages node/whip and node/listen serve them.
+func (a *API) documentMedia() {
+	const tag = "Media"
+	text := &huma.Schema{Type: huma.TypeString}
+	parameter := func(name, in, about, example string) *huma.Param {
+		return &huma.Param{Name: name, In: in, Required: in == "path", Description: about, Schema: text, Example: example}
+	}
+	content := func(mediaType string) map[string]*huma.MediaType {
+		return map[string]*huma.MediaType{mediaType: {Schema: text}}
+	}
+	add := func(op huma.Operation, optionalToken bool, refusals ...int) {
+		op.Tags, op.Security = []string{tag}, []map[string][]string{{"bearer": {}}}
+		if optionalToken {
+			op.Security = []map[string][]string{{}, {"bearer": {}}}
+		}
+		op.Parameters = append(op.Parameters, parameter("room", "path", "The room's id.", "k3v9q7m2x4ab"))
+		for status, r := range a.refusals(operation{path: op.Path, known: true, errors: refusals}, reflect.TypeFor[roomCall]()) {
+			op.Responses[status] = r
+		}
+		a.huma.OpenAPI().AddOperation(&op)
+	}
+	placement := func() []*huma.Param {
+		return []*huma.Param{
+			parameter("pin", "query", "Serve the request at this node or refuse it, instead of redirecting.", "true"),
+			parameter("moved", "query", "Why the client comes from another node: nearer, sent or failed. Any value turns the GeoIP redirect off.", "nearer"),
+		}
+	}
+	redirect := &huma.Response{Description: "Another node should serve the client. Location names its endpoint."}
+	for _, kind := range []struct {
+		path, id, name, about string
+		extra                 *huma.Param
+	}{
+		{"whip", "Publishing", "WHIP", "Sends a speaker's Opus audio to the room (RFC 9725). The user must be on stage.", parameter("muted", "query", "Start muted.", "true")},
+		{"whep", "Listening", "WHEP", "Receives the room's audio. It needs no token, except in a private room.", parameter("pass", "query", "The pass from the event stay, for returning to a locked room.", "")},
+	} {
+		endpoint, listens := "/v1/rooms/{room}/"+kind.path, kind.path == "whep"
+		session := func() []*huma.Param {
+			return []*huma.Param{parameter("session", "path", "The session's id, from Location.", "6229d9c6e2964cfe9becba7b7bf9a88f")}
+		}
+		add(huma.Operation{
+			OperationID: "start" + kind.id, Method: http.MethodPost, Path: endpoint, Summary: "Open a " + kind.name + " session", Description: kind.about,
+			Parameters: append(placement(), kind.extra), RequestBody: &huma.RequestBody{Required: true, Description: "The SDP offer.", Content: content("application/sdp")},
+			Responses: map[string]*huma.Response{"201": {Description: "The SDP answer. Location names the session, and Link the TURN servers.", Content: content("application/sdp")}, "307": redirect},
+		}, listens, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType, http.StatusServiceUnavailable)
+		add(huma.Operation{
+			OperationID: "update" + kind.id, Method: http.MethodPatch, Path: endpoint + "/{session}", Summary: "Trickle candidates or restart ICE in a " + kind.name + " session",
+			Description: "If-Match must be the session's ETag, or * to restart ICE with a new ufrag.", Parameters: session(),
+			RequestBody: &huma.RequestBody{Required: true, Description: "An SDP fragment (RFC 8840).", Content: content("application/trickle-ice-sdpfrag")},
+			Responses: map[string]*huma.Response{
+				"200": {Description: "ICE has restarted.", Content: content("application/trickle-ice-sdpfrag")}, "204": {Description: "The candidates are accepted."},
+			},
+		}, listens, http.StatusBadRequest, http.StatusPreconditionFailed, http.StatusPreconditionRequired, http.StatusUnsupportedMediaType)
+		add(huma.Operation{
+			OperationID: "stop" + kind.id, Method: http.MethodDelete, Path: endpoint + "/{session}", Summary: "End a " + kind.name + " session", Parameters: session(),
+			Description: "If the node had already ended it, the header Rotunda-Ended says why: replaced, removed, expired or over.",
+			Responses:   map[string]*huma.Response{"200": {Description: "The session has ended."}},
+		}, listens)
+	}
+	add(huma.Operation{
+		OperationID: "streamRoom", Method: http.MethodGet, Path: "/v1/rooms/{room}/listen.opus", Summary: "Listen over HTTP",
+		Description: "An endless Ogg Opus stream for any player, a few seconds behind. A private room needs the parameter token or key.", Parameters: placement(),
+		Responses: map[string]*huma.Response{"200": {Description: "The stream.", Content: content("audio/ogg")}, "307": redirect},
+	}, true, http.StatusConflict, http.StatusServiceUnavailable)
+}

@@ -1,0 +1,102 @@
+package e2e
+
+import (
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// TestAPrivateRoom: a host opens a private room in the page. Strangers find nothing, holders of the invitation link listen at other nodes,
+// and revoking the link disconnects them.
+func TestAPrivateRoom(t *testing.T) {
+	mesh := startMesh(t)
+	var probe struct{ ID string } // nodes accept private rooms once they know that all others support them
+	newCaller(t, mesh.urls[0], "Probe").call("POST", "/v1/rooms", `{"title":"Probe","visibility":"private"}`, http.StatusCreated, &probe)
+	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
+	ada.open(mesh.urls[0] + "/?raw")
+	ada.press("Start a room")
+	ada.fill("What is it about?", "Board meeting")
+	ada.tick("Private")
+	ada.fill("Your name", "Ada")
+	ada.screen("create-private")
+	ada.press("Open the room")
+	ada.until("is in the room", phase("live"), patience)
+	ada.speaksUp()
+	ada.press("Share")
+	const shown = `[...document.querySelectorAll(".link-text")].map(e => e.textContent).find(t => t.includes("#key=")) ?? ""`
+	ada.until("sees the invitation link", `(`+shown+`) !== ""`, patience)
+	ada.screen("share-private")
+	link, err := chromedp.Run(ada.ctx, chromedp.Evaluate[string](shown))
+	if err != nil {
+		t.Fatal(err)
+	}
+	path, key, _ := strings.Cut(strings.TrimPrefix(link, mesh.urls[0]), "#key=")
+
+	bob.open(mesh.urls[1] + path)
+	bob.sees("This room is not available")
+	bob.doesNotSee("Board meeting")
+	bob.screen("no-access")
+	bob.press("See what is live")
+	bob.sees("No room is live")
+
+	bob.open(mesh.urls[1] + path + "#key=" + key)
+	bob.fill("Your name", "Bob")
+	bob.press("Start listening")
+	bob.hears(adasVoice, true)
+	listens := terminal(t, "listen", mesh.urls[2]+path+"#key="+key)
+	stream, err := http.Get(mesh.urls[2] + "/v1/rooms" + strings.TrimPrefix(path, "/r") + "/listen.opus?key=" + key)
+	if err != nil || stream.StatusCode != http.StatusOK {
+		t.Fatalf("the HTTP stream with the key: %v, %v", stream, err)
+	}
+	defer stream.Body.Close()
+	listeners := func() float64 {
+		return mesh.series(t, 0, "rotunda_listeners") + mesh.series(t, 1, "rotunda_listeners") + mesh.series(t, 2, "rotunda_listeners")
+	}
+	until(t, "Ada and three others listen", func() bool { return listens.said("listening") && listeners() == 4 })
+
+	ada.press("Revoke link")
+	bob.sees("This room is not available")
+	until(t, "only Ada is left", func() bool { return listeners() == 1 })
+	ada.sees("There is no invitation link.")
+}
+
+// TestAnOlderNodeCannotServeAPrivateRoom replaces a node by the last release, as a rollback does.
+func TestAnOlderNodeCannotServeAPrivateRoom(t *testing.T) {
+	mesh := startMesh(t)
+	ada := newCaller(t, mesh.urls[0], "Ada")
+	const key = "the-key-of-the-invitation-link"
+	const create = `{"title":"Board meeting","externalId":"board","visibility":"private","admission":{"key":"` + key + `"}}`
+	var room struct{ ID string }
+	ada.call("POST", "/v1/rooms", create, http.StatusCreated, &room)
+	speaks := terminal(t, "speak", mesh.urls[0]+"/r/"+room.ID, "--token", ada.Token, "--tone", "440", "--duration", "120s")
+	until(t, "Ada speaks", func() bool { return speaks.said("speaking") })
+	mesh.terminate(t, 2)
+	mesh.restartAs(t, 2, filepath.Join(root(t), "bin", "rotunda-c6622a6"))
+
+	for _, c := range []*caller{ada.at(mesh.urls[2]), {t: t, url: mesh.urls[2]}} {
+		for _, path := range []string{"/v1/rooms", "/v1/rooms?externalId=board", "/v1/rooms/" + room.ID, "/r/" + room.ID, "/embed/" + room.ID} {
+			if _, body := c.ask("GET", path, "", ""); strings.Contains(string(body), "Board") || strings.Contains(string(body), ada.User) {
+				t.Errorf("the older node reveals the room at %s: %s", path, body)
+			}
+		}
+		if status, _ := c.ask("HEAD", "/v1/rooms/"+room.ID+"/listen.opus", "", ""); status < 400 {
+			t.Errorf("the older node offers the HTTP stream: %d", status)
+		}
+		if status, _ := c.ask("POST", "/v1/rooms/"+room.ID+"/whep", "application/sdp", "v=0"); status != http.StatusConflict {
+			t.Errorf("WHEP at the older node: %d, want 409 before it looks at the offer", status)
+		}
+		if status, _ := c.ask("POST", "/v1/rooms/"+room.ID+"/requests", "application/json", "{}"); status < 400 {
+			t.Errorf("the older node accepts a command: %d", status)
+		}
+	}
+	until(t, "new private rooms wait for the upgrade", func() bool {
+		status, body := ada.ask("POST", "/v1/rooms", "application/json", create)
+		return status == http.StatusServiceUnavailable && strings.Contains(string(body), "upgrading")
+	})
+	if heard := terminal(t, "listen", mesh.urls[1]+"/r/"+room.ID+"#key="+key, "--json", "--duration", "2s").heard(patience); heard.Expected == 0 {
+		t.Error("the room is silent at a new node")
+	}
+}
