@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 
 	"rotunda"
 	"rotunda/control/api"
@@ -43,6 +44,7 @@ func (n *Node) takeGeoIP(l *geo.Locator) {
 
 // nearer wraps the WHIP, WHEP and listen.opus endpoints. It redirects a new session to a much nearer node, by the client's address.
 func (n *Node) nearer(door *api.API, next http.Handler) http.Handler {
+	var unlocated sync.Map // regions that have been reported
 	address := api.Behind(n.cfg.HTTP.Proxies())
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		l := n.geo.Load()
@@ -51,6 +53,13 @@ func (n *Node) nearer(door *api.API, next http.Handler) http.Handler {
 			return
 		}
 		self, nodes := door.RegionEdges(rotunda.RoomID(r.PathValue("room")))
+		for _, m := range nodes {
+			if _, ok := l.Locate(m); !ok {
+				if _, warned := unlocated.LoadOrStore(m.Region, true); !warned {
+					n.logger.Warn("no GeoIP redirects to this region: its nodes are not in geoip.file; add it to geoip.regions", "region", m.Region)
+				}
+			}
+		}
 		to, ok := l.Nearer(address(r), self, nodes)
 		if !ok {
 			next.ServeHTTP(w, r)
@@ -74,5 +83,5 @@ func mayRedirect(r *http.Request) bool {
 	if r.Method == http.MethodPost {
 		return r.Header.Get("Origin") == ""
 	}
-	return r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, "/listen.opus")
+	return (r.Method == http.MethodGet || r.Method == http.MethodHead && r.Header.Get("Origin") == "") && strings.HasSuffix(r.URL.Path, "/listen.opus")
 }

@@ -17,7 +17,8 @@ import (
 	"rotunda"
 )
 
-// How many kilometres a redirect must save. 500 km are about 8 ms of round trip. A country says little about where in it a client is.
+// The target of a redirect must be this many kilometres nearer to the client than the node it asked. 500 km are about 8 ms of round trip.
+// The threshold is higher if only the client's country is known.
 const (
 	gainMin        = 500
 	gainMinCountry = 1500
@@ -40,17 +41,26 @@ func ParseRegions(entries []string) (map[rotunda.Region]Point, error) {
 	regions := map[rotunda.Region]Point{}
 	for _, entry := range entries {
 		words := strings.FieldsFunc(entry, func(r rune) bool { return strings.ContainsRune(" \t:=,", r) })
-		p, ok := Point{}, false
-		switch len(words) {
-		case 2:
-			p, ok = countries[strings.ToUpper(words[1])]
-		case 3:
-			p, ok = pointOf(words[1], words[2])
-		}
-		if !ok || rotunda.Region(strings.ToLower(words[0])).Valid() != nil {
+		if len(words) != 2 && len(words) != 3 {
 			return nil, fmt.Errorf("%.80q: want a region with latitude and longitude (eu-central 50.1 8.7) or with a country code (eu-central DE)", entry)
 		}
-		regions[rotunda.Region(strings.ToLower(words[0]))] = p
+		region := rotunda.Region(strings.ToLower(words[0]))
+		p, ok := countries[strings.ToUpper(words[1])]
+		if len(words) == 3 {
+			p, ok = pointOf(words[1], words[2])
+		}
+		_, twice := regions[region]
+		switch {
+		case region.Valid() != nil:
+			return nil, fmt.Errorf("%.80q: %w", entry, region.Valid())
+		case twice:
+			return nil, fmt.Errorf("region %s is listed twice", region)
+		case !ok && len(words) == 2:
+			return nil, fmt.Errorf("%.80q: unknown country; use a two-letter ISO 3166 code, such as GB for the United Kingdom", entry)
+		case !ok:
+			return nil, fmt.Errorf("%.80q: want a latitude from -90 to 90 and a longitude from -180 to 180", entry)
+		}
+		regions[region] = p
 	}
 	return regions, nil
 }
@@ -77,7 +87,7 @@ func Open(file string, regions map[rotunda.Region]Point) (*Locator, error) {
 	}
 	db, err := maxminddb.OpenBytes(data)
 	if err != nil {
-		return nil, fmt.Errorf("%s is not a MaxMind DB (.mmdb) file; unpack it if it is a .gz or .zip archive: %w", file, err)
+		return nil, fmt.Errorf("%s is not a complete MaxMind DB (.mmdb) file; download it again, or unpack it if it is an archive: %w", file, err)
 	}
 	return &Locator{db, regions}, nil
 }
@@ -88,7 +98,7 @@ var (
 	countryPaths    = [][]any{{"country", "iso_code"}, {"country_code"}, {"country"}}
 )
 
-// locate returns where an address is, and how many kilometres a redirect must save given the precision of that.
+// locate returns where an address is, and the threshold for redirecting it.
 func (l *Locator) locate(address netip.Addr) (p Point, gain float64, ok bool) {
 	record := l.db.Lookup(address.Unmap())
 	field := func(path []any) (value any) {

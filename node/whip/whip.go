@@ -113,7 +113,10 @@ const sentOn = "sent-on"
 const Moved = "moved"
 
 // MustStay reports whether a request must be served or refused here: the client is pinned, or another node has already redirected it.
-func MustStay(r *http.Request) bool { return r.URL.Query().Has(sentOn) || r.URL.Query().Has("pin") }
+func MustStay(r *http.Request) bool {
+	query := r.URL.Query()
+	return query.Has(sentOn) || query.Has("pin") && query.Get("pin") != "false" && query.Get("pin") != "0"
+}
 
 // CountMove counts a new session in rotunda_moves_total if it comes from another node.
 func CountMove(m *metrics.Set, r *http.Request) {

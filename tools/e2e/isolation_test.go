@@ -143,7 +143,7 @@ func isolatedHostMoves(t *testing.T, r *trial) {
 		name := []string{"udp_blocked", "cut_off"}[i]
 		r.within(name+"_host_gap_outside", gap, isolationMax)
 		r.within(name+"_program_gap_inside", h.gap(), isolationMax)
-		if moves := strings.Count(speak.stderr.String(), "going on at another"); moves != 1 || h.Sessions != 2 {
+		if moves := strings.Count(speak.stderr.String(), ": reconnecting"); moves != 1 || h.Sessions != 2 {
 			r.miss(falseAlarmStall, "the host moved %d times and the listener %d times, want once each\n%s\n%s", moves, h.Sessions-1, speak.stderr.tail(2000), inside.stderr.tail(2000))
 		}
 		ada.at(m.urls[0]).call("POST", "/v1/rooms/"+room+"/end", "", http.StatusOK, nil)

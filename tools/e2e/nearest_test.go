@@ -130,5 +130,13 @@ func terminalMoves(t *testing.T, r *trial) {
 	if moved.Sessions != 2 || stayed.Sessions != 1 {
 		t.Errorf("the listener had %d sessions and the pinned one %d, want 2 and 1", moved.Sessions, stayed.Sessions)
 	}
+	probes := []*command{
+		terminal(t, "listen", mesh.urls[2]+"/r/"+room, "--pin"), terminal(t, "speak", mesh.urls[2], "--tone", "440", "--pin", "--keep"),
+	}
+	until(t, "the pinned clients are connected", func() bool { return probes[0].said("listening") && probes[1].said("speaking") })
+	mesh.kill(t, 2)
+	for _, probe := range probes {
+		until(t, probe.name+" --pin fails with its node", func() bool { return probe.said("rotunda: the media connection was lost") })
+	}
 	r.within("nearer_terminal_longest_gap", time.Duration(moved.LongestGapMS*float64(time.Millisecond)), gapMax)
 }

@@ -167,7 +167,7 @@ func TestSearchIsBounded(t *testing.T) {
 	})
 }
 
-// Two nodes that take turns at being 30 ms faster move a client twice at most, however often it searches.
+// If the other node always seems 30 ms faster, a client moves only twice, however often it searches.
 func TestNoFlapping(t *testing.T) {
 	var p Policy
 	moves := 0

@@ -22,7 +22,7 @@ const (
 	driftMin = 30 * time.Millisecond
 )
 
-// HintAgeMax is how long the result of a search may be used as a Hint. Only a visit's first search takes a hint.
+// HintAgeMax is how long the result of a search may be used as a Hint. A client uses it only for its first search after joining.
 const HintAgeMax = 24 * time.Hour
 
 // Policy decides when a client searches, and keeps it from flapping between nodes. In the zero value a search is due at once.
@@ -50,7 +50,7 @@ func (p *Policy) Margin(now time.Time) time.Duration {
 	return marginMin << len(p.moves)
 }
 
-// Searched records the result of a search. If it named another node, the client has moved there.
+// Searched records the result of a search. If r.Move is set, call it after the client has moved.
 func (p *Policy) Searched(now time.Time, r Result) {
 	p.searched, p.rtt, p.due = now, r.RTT, now.Add(period)
 	if r.Move {

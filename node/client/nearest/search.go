@@ -43,7 +43,7 @@ type Hint struct {
 	RTT    time.Duration
 }
 
-// Agrees reports whether two hints describe the same place.
+// Agrees reports whether two hints name the same region with about the same round trip.
 func (h Hint) Agrees(other Hint) bool {
 	return h.Region == other.Region && (h.RTT-other.RTT).Abs() <= noise
 }
@@ -70,7 +70,7 @@ type step struct {
 	requests int
 }
 
-// The rounds of a search. With the hint's round they add up to RequestsMax.
+// The rounds of a search. Together they send at most RequestsMax requests.
 var (
 	hinted  = step{(*Search).hinted, 1, exploreRequests}
 	explore = []step{{(*Search).spread, spreadNodes, exploreRequests}, {(*Search).neighbours, 6, exploreRequests}, {(*Search).neighbours, 6, exploreRequests}}
@@ -94,7 +94,7 @@ func (c *candidate) cost() time.Duration {
 	return c.times[0] + time.Duration(max(0, c.Load-freeLoad))*time.Millisecond
 }
 
-// noisy reports whether no second measurement confirms the shortest one.
+// noisy reports whether the two shortest times differ by more than noise, or there is only one.
 func (c *candidate) noisy() bool { return len(c.times) < 2 || c.times[1]-c.times[0] > noise }
 
 // Search is one search for the nearest node. Call Next and start its probes in parallel. Whenever one ends, report it with Observe and
@@ -146,8 +146,8 @@ func (s *Search) Next() (probes []Probe) {
 	return probes
 }
 
-// ready reports whether the next step can start. Near nodes answer first, so it is enough that a third of the last round has ended. The
-// slower probes go on, and their times count when they arrive.
+// ready reports whether the next step can start. Near nodes answer first, so it starts when a third of the previous round's probes have ended.
+// The slower probes go on, and their times count when they arrive.
 func (s *Search) ready() bool {
 	ended, ranked := 0, s.ranked()
 	for _, c := range s.round {
@@ -250,7 +250,7 @@ func (s *Search) neighbours(n int) []*candidate {
 	return left[:min(n, len(left))]
 }
 
-// leaders picks the current node and the n best others. A node that seems far may only have met a busy moment.
+// leaders picks the current node and the n best others. It measures them again because a single slow request can make a near node look far.
 func (s *Search) leaders(n int) []*candidate {
 	picked := []*candidate{s.all[0]}
 	for _, c := range s.ranked() {

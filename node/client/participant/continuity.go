@@ -187,7 +187,7 @@ func (c *continuity) step(ctx context.Context, now time.Time) error {
 	}
 	switch c.sentry.look(now) {
 	case vigil.Silent:
-		c.l.log.Warn("the node has fallen silent: asking others", "node", c.l.served(c.cur))
+		c.l.log.Warn("the node has fallen silent: reconnecting", "node", c.l.served(c.cur))
 		c.want(silent)
 	case vigil.Back:
 		c.stay()
@@ -257,7 +257,7 @@ func (c *continuity) answered(o opened, now time.Time) error {
 		c.next = o.h
 		c.next.session = c.l.ear.Follow(c.next.player)
 		return nil
-	case final(o.err) && !c.lostAt.IsZero():
+	case final(o.err) && !c.lostAt.IsZero(), c.l.route.pinned && c.wanted == lost:
 		return o.err
 	}
 	c.failed(o.base, now, o.err)

@@ -24,7 +24,7 @@ const (
 
 // Placement says how a client chooses its node. The zero value searches for the nearest one and remembers nothing.
 type Placement struct {
-	Pin   bool   // use only the node that the link names: no search and no failover
+	Pin   bool   // use only the node that the link names: no search, and an error if that node is lost
 	Hints string // file that remembers the nearest region of each mesh; empty: none
 }
 

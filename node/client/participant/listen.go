@@ -141,7 +141,7 @@ func (l *listener) hear(ctx context.Context, c *continuity, duration time.Durati
 			}
 		case alive := <-c.checked:
 			if c.checking = false; !alive {
-				l.log.Warn("the node does not answer: going on at another", "node", l.served(c.cur))
+				l.log.Warn("the node does not answer: reconnecting", "node", l.served(c.cur))
 				c.want(lost)
 			}
 		case o := <-c.openings:

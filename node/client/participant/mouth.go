@@ -166,7 +166,7 @@ func (v *mouth) keep(ctx context.Context) error {
 			v.approach(ctx)
 			continue
 		}
-		v.p.log.Warn(what+": going on at another", "node", at.Base)
+		v.p.log.Warn(what+": reconnecting", "node", at.Base)
 		if err := v.replace(ctx, why, over); err != nil {
 			return err
 		}
@@ -224,7 +224,7 @@ func (v *mouth) approach(ctx context.Context) {
 	var pub *rtc.Publisher
 	base := originOf(v.target.URL)
 	// An isolated node refuses listeners but still admits speakers, so a session there proves nothing.
-	err := v.p.At(base).Call(ctx, http.MethodHead, api.RoomPath(v.p.room, "/listen.opus"), nil, nil)
+	err := v.p.At(base).Call(ctx, http.MethodHead, api.RoomPath(v.p.room, "/listen.opus?pin"), nil, nil)
 	if err == nil {
 		pub, err = v.publish(ctx, base, nearer)
 	}
@@ -272,7 +272,7 @@ func (v *mouth) replace(ctx context.Context, why want, over *sentry) error {
 			err = errNotTaken
 		case final(err):
 			return fmt.Errorf("the stage is closed: %w", err)
-		case (why != silent || over.ended()) && time.Since(began) > lostMax:
+		case v.route.pinned, (why != silent || over.ended()) && time.Since(began) > lostMax:
 			return fmt.Errorf("%w: %w", errLost, err)
 		}
 		v.route.failed(base)
