@@ -75,7 +75,7 @@ func (s *Store) mixRoom(ctx context.Context, now time.Time, id rotunda.RoomID, r
 		if !overlap {
 			continue
 		}
-		if err := s.keepMixed(ctx, id, span, frames); err != nil {
+		if err := s.keepMixed(ctx, id, room, span, frames); err != nil {
 			s.cfg.Logger.Warn("cannot store a premixed span; the recording will take longer to be ready", "room", id, "error", err)
 		}
 	}
@@ -118,9 +118,9 @@ func (s *Store) mixSpan(ctx context.Context, span record.Span) (frames []*record
 	return append(frames, record.PackEnd(span.Until)), overlap, err
 }
 
-// keepMixed stores a mixed span, unless one of its speakers has withdrawn in the meantime. It creates a folder for each speaker,
+// keepMixed stores a mixed span, unless one of its speakers has withdrawn since before was read. It creates a folder for each speaker,
 // because deleting that folder also deletes the premixes.
-func (s *Store) keepMixed(ctx context.Context, id rotunda.RoomID, span record.Span, frames []*record.Packet) error {
+func (s *Store) keepMixed(ctx context.Context, id rotunda.RoomID, before Room, span record.Span, frames []*record.Packet) error {
 	s.mixing.Lock()
 	defer s.mixing.Unlock()
 	room, err := s.room(ctx, id)
@@ -128,7 +128,7 @@ func (s *Store) keepMixed(ctx context.Context, id rotunda.RoomID, span record.Sp
 		return err
 	}
 	for _, ssrc := range span.Speakers() {
-		if !room.Voices[ssrc] {
+		if !room.Voices[ssrc] || !room.Withdrawn[ssrc].Equal(before.Withdrawn[ssrc]) {
 			return nil
 		}
 		if _, err := s.makeKey(s.voiceDir(id, ssrc)); err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/disk"
+	"rotunda/node/mix"
 	"rotunda/node/record"
 )
 
@@ -73,6 +74,25 @@ func TestPartitionedHomes(t *testing.T) {
 	mixed := m.count("b")
 	if diff := cmp.Diff(want, m.frames("b", true, "a")); diff != "" || *mixed > 0 {
 		t.Errorf("with a complete premix, %d frames are mixed again, and the frames differ by:\n%.1000s", *mixed, diff)
+	}
+}
+
+// A span is not stored if a speaker withdraws and consents again while it is mixed.
+func TestWithdrawalDuringPremix(t *testing.T) {
+	m := newMesh(t, "a")
+	m.drones("a", 1, 450, 0, 1)
+	m.drones("a", 2, 700, 0, 1)
+	codecs := &m.stores["a"].cfg.Codecs
+	newEncoder, withdrew := codecs.NewEncoder, false
+	codecs.NewEncoder = func(o mix.Options) (mix.Encoder, error) {
+		withdrew = true
+		m.says.Withdrawn = map[rotunda.SSRC]time.Time{2: began.Add(2 * time.Second)}
+		m.says.Agreed = map[rotunda.SSRC]time.Time{2: began.Add(3 * time.Second)}
+		return newEncoder(o)
+	}
+	m.premix("a", 60)
+	if left := m.mixed("a"); len(left) > 0 || !withdrew {
+		t.Errorf("premixes %v; withdrew during mixing: %v", left, withdrew)
 	}
 }
 
