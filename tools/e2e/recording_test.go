@@ -88,7 +88,7 @@ func TestARoomIsHeardAgain(t *testing.T) {
 
 	elsewhere := openBrowser(t, "Bob elsewhere", bobsVoice.record(t))
 	elsewhere.open(mesh.urls[2] + link + "?raw#token=" + bob.keyToAgreement())
-	elsewhere.sees("Everything you said in this recording is permanently deleted.")
+	elsewhere.sees("Everything you said in this recording will be permanently deleted.")
 	elsewhere.screen("withdrawal-link")
 	elsewhere.press("Remove my voice")
 	elsewhere.sees("Your voice is not in the recording any more.")

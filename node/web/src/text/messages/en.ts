@@ -322,7 +322,7 @@ export default {
     termsKept: "It is kept for {time} after the room ends.",
     missing: "Not recorded: {names}",
     removeTitle: "Remove your voice from the recording?",
-    removeLead: "Everything you said in this recording is permanently deleted. Copies that were already downloaded remain.",
+    removeLead: "Everything you said in this recording will be permanently deleted. Copies that were already downloaded remain.",
     invalidLink: "This link is not valid, or the recording was deleted.",
     incomplete: "Some or all of this recording is unavailable right now.",
     start: "Record the room",
