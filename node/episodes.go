@@ -1,12 +1,29 @@
 package node
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"sync"
+	"time"
 
 	"rotunda/control/api"
 	"rotunda/control/room"
+	"rotunda/node/mp4"
 	"rotunda/node/podcast"
+)
+
+const (
+	// exportVersion is part of the cache key of exported files. Raise it when the same input gives other bytes.
+	exportVersion = 1
+	// encodeMax bounds the encoding of one MP3 file, and probeMax the check of ffmpeg.
+	encodeMax = time.Hour
+	probeMax  = 30 * time.Second
 )
 
 // Export implements api.Recordings. The store caches the files.
@@ -33,12 +50,63 @@ func (r recorded) tags(ctx context.Context, s *room.State) (podcast.Tags, error)
 	return tags, nil
 }
 
-func (r recorded) export(ctx context.Context, s *room.State, _ podcast.Tags, format api.AudioFormat) (api.RecordedFile, error) {
+func (r recorded) export(ctx context.Context, s *room.State, tags podcast.Tags, format api.AudioFormat) (api.RecordedFile, error) {
+	var encoder string
+	var write func(dst io.Writer, src *os.File) error
 	switch format {
 	case api.FormatOpus:
-		return recordedFile(r.Store.File(ctx, s.ID))
+		write = func(dst io.Writer, src *os.File) error { return tags.WriteOgg(dst, src) }
 	case api.FormatM4A:
-		return recordedFile(r.Store.MP4(ctx, s.ID))
+		write = func(dst io.Writer, src *os.File) error {
+			tagged := podcast.NewMP4Tagger(dst, tags)
+			return errors.Join(mp4.Write(tagged, src), tagged.Close())
+		}
+	case api.FormatMP3:
+		encoder = mp3Encoder(ctx)
+		write = func(dst io.Writer, src *os.File) error {
+			if _, err := dst.Write(tags.ID3()); err != nil {
+				return err
+			}
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), encodeMax) // the store finishes the file for the next request
+			defer cancel()
+			return encodeMP3(ctx, dst, src)
+		}
 	}
-	return api.RecordedFile{}, errors.ErrUnsupported
+	if write == nil || format == api.FormatMP3 && encoder == "" {
+		return api.RecordedFile{}, errors.ErrUnsupported
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %q", exportVersion, encoder, tags))
+	return recordedFile(r.Derived(ctx, s.ID, fmt.Sprintf("%x%s", sum[:8], format), write))
+}
+
+// ffmpegProbe caches mp3Encoder's result for the process.
+var ffmpegProbe struct {
+	once    sync.Once
+	version string
+}
+
+// mp3Encoder returns the version of the ffmpeg in the PATH, or "" if there is none that encodes MP3. Other versions may write other
+// bytes, so the version is part of the cache key.
+func mp3Encoder(ctx context.Context) string {
+	ffmpegProbe.once.Do(func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeMax)
+		defer cancel()
+		if out, err := exec.CommandContext(ctx, "ffmpeg", "-version").Output(); err == nil && bytes.Contains(out, []byte("libmp3lame")) {
+			ffmpegProbe.version = string(out)
+		}
+	})
+	return ffmpegProbe.version
+}
+
+// encodeMP3 transcodes Ogg Opus to mono MP3. The bit rate is constant, so that players can seek without an index. No text that users
+// wrote reaches ffmpeg.
+func encodeMP3(ctx context.Context, dst io.Writer, src io.Reader) error {
+	cmd := exec.CommandContext(ctx, "ffmpeg", "-v", "error", "-cpuflags", "0", "-f", "ogg", "-i", "pipe:0", "-map_metadata", "-1",
+		"-ac", "1", "-c:a", "libmp3lame", "-b:a", "96k", "-bitexact", "-id3v2_version", "0", "-write_xing", "0", "-f", "mp3", "pipe:1")
+	var stderr bytes.Buffer
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = src, dst, &stderr
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("ffmpeg: %w: %.200s", err, stderr.Bytes())
+	}
+	return nil
 }

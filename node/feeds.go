@@ -117,7 +117,11 @@ func (f *feeds) show(ctx context.Context, user rotunda.UserID) (show podcast.Sho
 		}
 		episode, err := f.episode(ctx, e.ID, user)
 		if err != nil {
-			complete = complete && errors.Is(err, fs.ErrNotExist)
+			gone := errors.Is(err, fs.ErrNotExist)
+			if !gone && ctx.Err() == nil {
+				f.node.logger.Warn("episode is left out of a feed", "room", e.ID, "error", err)
+			}
+			complete = complete && gone
 			continue
 		}
 		if len(show.Episodes) == 0 {
@@ -138,6 +142,9 @@ func (f *feeds) episode(ctx context.Context, id rotunda.RoomID, user rotunda.Use
 		return podcast.Episode{}, fs.ErrNotExist
 	}
 	e := podcast.Episode{Room: id, Description: s.Details.Description, Extension: string(api.FormatOpus), Type: "audio/ogg"}
+	if mp3Encoder(ctx) != "" {
+		e.Extension, e.Type = string(api.FormatMP3), "audio/mpeg"
+	}
 	if e.Tags, err = f.tags(ctx, s); err != nil {
 		return e, err
 	}

@@ -8,6 +8,7 @@ import (
 	"math"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -287,6 +288,17 @@ func TestARecordingOutlivesANode(t *testing.T) {
 		status, feed := ada.ask("GET", "/feeds/"+ada.User+".xml", "", "")
 		return status == http.StatusOK && bytes.Contains(feed, []byte("/v1/rooms/"+room+"/recording/files/"))
 	})
+	_, noFFmpeg := exec.LookPath("ffmpeg")
+	for _, format := range []string{"opus", "m4a", "mp3"} {
+		status, file := ada.ask("GET", path+"/recording/files/talk."+format, "", "")
+		if format == "mp3" && noFFmpeg != nil {
+			if status != http.StatusNotFound {
+				t.Errorf("MP3 without ffmpeg: status %d, want 404", status)
+			}
+		} else if status != http.StatusOK || bytes.Count(file, []byte("On two disks")) != 2 || len(file) < 20_000 {
+			t.Errorf("%s: status %d and %d bytes; want audio with a title and a chapter", format, status, len(file))
+		}
+	}
 	said := map[rotunda.Seq]bool{}
 	for i, id := range mesh.ids {
 		if i != dies {
