@@ -35,7 +35,7 @@ func TestRecordingOfAnEarlierVersionSurvivesARestore(t *testing.T) {
 	m.eventually("the recording is reported as unknown", func() bool { return n.recordings.Load().Stats().Unknown == 1 })
 	backup, err := os.ReadFile(fixture + "/log.backup")
 	must(t, err)
-	if status, text := admin("/v1/log/restore", backup); status != http.StatusOK {
+	if status, text := admin("/v1/log/restore", backup); status != http.StatusNoContent {
 		t.Fatalf("restore: %d %s", status, text)
 	}
 	var file []byte

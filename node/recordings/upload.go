@@ -25,7 +25,7 @@ const (
 	uploadEvery = 2 * time.Second
 	// uploadAfter is how long a segment of a live room must be unchanged before it is uploaded.
 	uploadAfter = 6 * time.Second
-	// sweepEvery is how often all rooms in the bucket are compared with the log. A deletion on this node starts a sweep at once.
+	// sweepEvery is how often all rooms in the bucket are compared with the log. A deletion on this node starts a sweep within compareEvery.
 	sweepEvery = 5 * time.Minute
 	// resweepEvery is how often withdrawals are applied again, in case a node uploaded late and then failed.
 	resweepEvery = 6 * time.Hour
@@ -127,7 +127,9 @@ func (s *Store) download(ctx context.Context, o object) (key [record.KeySize]byt
 
 // syncBucket uploads segments and applies deletions to the bucket until ctx ends.
 func (s *Store) syncBucket(ctx context.Context) {
+	defer s.cfg.Bucket.Close()
 	var swept, reset time.Time
+	var sweepErr error
 	repeat(ctx, uploadEvery, uploadEvery, func() {
 		now := time.Now()
 		if now.Sub(reset) >= resweepEvery {
@@ -137,13 +139,10 @@ func (s *Store) syncBucket(ctx context.Context) {
 			s.mu.Unlock()
 		}
 		err := s.upload(ctx, now)
-		if s.sweepDue.Swap(false) || now.Sub(swept) >= sweepEvery {
-			swept = now
-			if sweepErr := s.sweep(ctx); sweepErr != nil {
-				s.sweepDue.Store(true)
-				err = errors.Join(err, sweepErr)
-			}
+		if since := now.Sub(swept); since >= compareEvery && (s.sweepDue.Swap(false) || sweepErr != nil || since >= sweepEvery) {
+			sweepErr, swept = s.sweep(ctx), time.Now()
 		}
+		err = errors.Join(err, sweepErr)
 		s.mu.Lock()
 		was := s.failing
 		s.failing = err != nil
