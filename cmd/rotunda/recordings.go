@@ -12,11 +12,22 @@ import (
 )
 
 func newRecordings(t *terminal) *cobra.Command {
-	c := &cobra.Command{Use: "recordings", Short: "Show where recordings are stored"}
+	c := &cobra.Command{
+		Use:   "recordings",
+		Short: "Show where recordings are stored",
+		Long: `Show which nodes hold each recording, and whether it is in the bucket.
+
+  rotunda recordings list
+  rotunda recordings list --admin 127.0.0.1:9091 --json`,
+	}
 	list := &cobra.Command{
 		Use:   "list",
 		Short: "List the recordings of a mesh and their copies",
 		Long: `List the recordings on all reachable nodes and in the bucket.
+
+  rotunda recordings list
+
+The states are:
 
   ok           on two nodes or in the bucket
   live         the room has not ended
