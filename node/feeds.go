@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -16,6 +17,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
+	"rotunda/control/lobby"
 	"rotunda/control/room"
 	"rotunda/node/podcast"
 )
@@ -42,6 +44,7 @@ type feeds struct {
 
 type feed struct {
 	body  []byte
+	rooms []*lobby.Entry // that it was made of; a room gets a new entry whenever it changes
 	until time.Time
 }
 
@@ -76,14 +79,14 @@ func (f *feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // of returns a user's feed. It is valid and empty if the user has no episodes, because apps unsubscribe after a 404.
 func (f *feeds) of(ctx context.Context, user rotunda.UserID) ([]byte, error) {
-	now := time.Now()
+	now, rooms := time.Now(), f.published(user)
 	f.mu.Lock()
 	known, ok := f.made[user]
 	f.mu.Unlock()
-	if ok && now.Before(known.until) {
+	if ok && now.Before(known.until) && slices.Equal(known.rooms, rooms) {
 		return known.body, nil
 	}
-	show, complete := f.show(ctx, user)
+	show, complete := f.show(ctx, user, rooms)
 	if len(show.Episodes) == 0 && !complete {
 		return nil, errFeedPending
 	}
@@ -97,21 +100,28 @@ func (f *feeds) of(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 		if len(f.made) >= feedsMax {
 			clear(f.made)
 		}
-		f.made[user] = feed{b.Bytes(), now.Add(feedFresh)}
+		f.made[user] = feed{b.Bytes(), rooms, now.Add(feedFresh)}
 	}
 	return b.Bytes(), nil
 }
 
+// published returns the rooms whose recordings a user has published, the newest first.
+func (f *feeds) published(user rotunda.UserID) (rooms []*lobby.Entry) {
+	ended := f.node.control.Load().List(room.Ended)
+	for _, e := range ended.Entries() {
+		if e.Replay && cmp.Or(e.Publisher, e.Host) == user && !e.ID.Fenced() && !e.ID.Private() {
+			rooms = append(rooms, e)
+		}
+	}
+	return rooms
+}
+
 // show lists what a user has published. complete is false if an episode was left out because it is temporarily unavailable.
-func (f *feeds) show(ctx context.Context, user rotunda.UserID) (show podcast.Show, complete bool) {
+func (f *feeds) show(ctx context.Context, user rotunda.UserID, rooms []*lobby.Entry) (show podcast.Show, complete bool) {
 	ctx, cancel := context.WithTimeout(ctx, feedWithin)
 	defer cancel()
 	show.Host, complete = user, true
-	ended := f.node.control.Load().List(room.Ended)
-	for _, e := range ended.Entries() {
-		if cmp.Or(e.Publisher, e.Host) != user || !e.Replay || e.ID.Fenced() || e.ID.Private() {
-			continue
-		}
+	for _, e := range rooms {
 		if len(show.Episodes) == episodesMax {
 			break
 		}

@@ -99,8 +99,8 @@ func (a *API) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
 	if raw := r.URL.Query().Get("token"); raw != "" && r.Header.Get("Authorization") == "" {
 		r.Header.Set("Authorization", "Bearer "+raw)
 	}
+	_, pattern := a.mux.Handler(r)
 	if r.Header.Get("Authorization") != "" {
-		_, pattern := a.mux.Handler(r)
 		c, err := a.authenticateFor(a.purposes[pattern], r)
 		if err != nil {
 			return v, err
@@ -111,10 +111,25 @@ func (a *API) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
 		return v, control.ErrUnknownRoom
 	}
 	s, err := a.cfg.Control.Get(r.Context(), id)
-	if errors.Is(err, control.ErrUnknownRoom) || err == nil && !s.Admits(v) {
+	switch {
+	case errors.Is(err, control.ErrUnknownRoom):
 		return v, control.ErrUnknownRoom
+	case err != nil:
+		return v, err
+	case a.purposes[pattern] == forWithdrawal && s.Recorded(v.User): // nobody loses the right to withdraw
+		return v, nil
+	case !s.Admits(v):
+		return v, control.ErrUnknownRoom
+	case v.User != "" && a.banned(s, v.User):
+		removal, _ := s.Removed(v.User)
+		return v, &room.BanError{Reason: removal.Reason}
 	}
-	return v, err
+	return v, nil
+}
+
+// banned reports whether a user is banned from a room, or from all rooms of its host.
+func (a *API) banned(s *room.State, u rotunda.UserID) bool {
+	return s.Banned(u) || a.cfg.Control.Barred(s.Host, u)
 }
 
 // visitorWith returns what a token proves in a room. A token for another room proves nothing.

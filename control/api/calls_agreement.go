@@ -81,7 +81,7 @@ func (a *API) withdraw(ctx context.Context, in *roomCall) (*roomAnswer, error) {
 		return nil, err
 	}
 	reader := room.Reader{User: readerOf(c, s)}
-	if isWithdrawalToken(c) {
+	if isWithdrawalToken(c) || id.Private() && (!s.Admits(VisitorOf(ctx)) || a.banned(s, c.User)) {
 		reader.User = ""
 		if id.Private() {
 			s = &room.State{ID: id, Seq: s.Seq, Phase: s.Phase, Details: room.Details{Mode: s.Details.Mode, Policy: s.Details.Policy}}

@@ -63,15 +63,16 @@ func (s *State) Visibility() Visibility {
 
 // Admits reports whether the room exists for a visitor. Bans and locks are checked separately, by Admitted.
 //
-// A private room also admits the users on stage or invited to it, the owner of its recording, and those in the recording, who must
-// be able to withdraw.
+// A private room also admits the users on stage or invited to it, the owner of its recording, and after its end the speakers
+// in the recording.
 func (s *State) Admits(v Visitor) bool {
 	a, u := s.Admission, v.User
 	if !s.ID.Private() || v.Ticket || v.SignedIn && a.SignedIn || proves(v.Key, a.Link) || proves(v.Key, s.Link.Proof) {
 		return true
 	}
 	_, member := slices.BinarySearch(a.Members, u)
-	return u != "" && (member || u == a.Creator || u == s.Recording.Owner || s.Role(u).OnStage() || s.invited[u].Open || s.Recorded(u))
+	recorded := s.Phase == Ended && s.Recorded(u) && s.SSRC(u) != 0 // any listener can consent, so that alone admits nobody
+	return u != "" && (member || u == a.Creator || u == s.Recording.Owner || s.Role(u).OnStage() || s.invited[u].Open || recorded)
 }
 
 // proves reports whether key is the one that hash was made of.

@@ -1,0 +1,135 @@
+package node
+
+import (
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"rotunda"
+	"rotunda/control/token"
+)
+
+// accessCallers are the columns of testdata/access.txt, which describes them.
+var accessCallers = []string{"stranger", "guest", "banned", "listener", "speaker", "host", "owner", "link", "ticket", "other", "manage", "operator", "withdraw", "download"}
+
+const accessKey = "the-key-of-the-invitation-link"
+
+// accessRoom is a recorded room with one user in each role. Each has users of its own, so calls that change a user affect no other room.
+type accessRoom struct {
+	id, title string
+	users     map[string]*person // by caller, and "target", a speaker whom routes with {user} name
+}
+
+func (m *testMesh) newAccessRoom(visibility, phase string, audio bool) *accessRoom {
+	suffix := strings.ToLower(rand.Text()[:10])
+	r := &accessRoom{title: "secret" + suffix, users: map[string]*person{"stranger": {m: m, url: m.urls[0]}, "link": {m: m, url: m.urls[0]}}}
+	mint := func(name string, c token.Claims, sign func(token.Claims) (string, error)) *person {
+		c.Issued, c.ID = time.Now().UTC().Truncate(time.Second), rand.Text()
+		c.Expires = c.Issued.Add(time.Hour)
+		if c.User == "" {
+			c.User = rotunda.UserID(name + "-" + suffix)
+		}
+		raw, err := sign(c)
+		must(m.t, err)
+		r.users[name] = &person{m: m, url: m.urls[0], User: string(c.User), Token: raw}
+		return r.users[name]
+	}
+	signer := m.nodes[0].keys.Load().signer
+	for _, name := range []string{"banned", "listener", "speaker", "host", "owner", "target"} {
+		mint(name, token.Claims{}, signer.Mint)
+	}
+	owner, host, speaker := r.users["owner"], r.users["host"], r.users["speaker"]
+	create := map[string]any{"title": r.title, "externalId": r.title, "visibility": visibility}
+	if visibility == "private" {
+		create["admission"] = map[string]any{"key": accessKey, "members": []string{r.users["listener"].User, r.users["banned"].User}}
+	}
+	var created struct{ ID string }
+	owner.do("POST", "/rooms", create, &created, http.StatusCreated)
+	r.id = created.ID
+	path, id := "/rooms/"+r.id, rotunda.RoomID(r.id)
+	mint("guest", token.Claims{User: rotunda.UserID("g_" + suffix)}, signer.Mint)
+	mint("ticket", token.Claims{Room: id, Role: rotunda.Listener}, signer.Mint)
+	mint("other", token.Claims{Room: "another", Role: rotunda.Host}, signer.Mint)
+	mint("manage", token.Claims{Room: id, Manage: true}, signer.Mint)
+	mint("operator", token.Claims{Operator: true}, signer.Mint)
+	mint("download", token.Claims{User: rotunda.UserID(owner.User), Room: id}, signer.MintDownload)
+
+	owner.do("POST", path+"/recording", nil, nil, http.StatusOK)
+	for _, p := range []*person{host, speaker, r.users["target"]} {
+		owner.do("POST", path+"/invitations", map[string]any{"user": p.User}, nil, http.StatusOK)
+		p.do("POST", path+"/invitations/"+p.User+"/accept", map[string]any{}, nil, http.StatusOK)
+	}
+	speaker.do("PUT", path+"/recording/agreement", nil, nil, http.StatusOK)
+	r.users["withdraw"] = &person{m: m, url: m.urls[0]}
+	speaker.do("POST", path+"/recording/agreement", nil, r.users["withdraw"], http.StatusCreated)
+	owner.do("DELETE", path+"/participants/"+r.users["banned"].User, map[string]any{"ban": true}, nil, http.StatusOK)
+	owner.do("PUT", path+"/participants/"+host.User+"/role", map[string]any{"role": "host"}, nil, http.StatusOK)
+	owner.do("PUT", path+"/participants/"+owner.User+"/role", map[string]any{"role": "listener"}, nil, http.StatusOK)
+	if audio {
+		stop := speaker.sayTone(r.id, 440)
+		m.every(askAgain, "some audio is recorded", func() bool {
+			speaker.ask("DELETE", path+"/participants/"+speaker.User+"/mute", nil, rand.Text())
+			status, body := speaker.ask("GET", path+"/rewind.opus?recorded=true", nil, "")
+			return status == http.StatusOK && len(body) > 4000
+		})
+		stop()
+	}
+	if phase != "live" {
+		host.do("POST", path+"/end", nil, nil, http.StatusOK)
+	}
+	if phase == "ended" && visibility != "private" {
+		owner.do("PATCH", path+"/recording", map[string]any{"access": "public"}, nil, http.StatusOK)
+	}
+	return r
+}
+
+// accessBodies are valid request bodies, for the routes that need one.
+var accessBodies = map[string]string{
+	"POST /v1/guests": `{"name":"Gil"}`, "POST /v1/rooms": `{"title":"Another"}`, "PATCH /v1/profile": `{"bio":"Hello"}`,
+	"POST /v1/operator/revocations": `{"jti":"unused"}`, "POST /v1/operator/webhooks": `{"url":"not a URL"}`,
+	"PATCH ~": `{"description":"Changed"}`, "PATCH ~/admission": `{}`, "PATCH ~/recording": `{"whole":true}`,
+	"POST ~/invitations": `{"user":"newcomer"}`, "PUT ~/participants/{user}/role": `{"role":"listener"}`, "POST ~/participants/{user}/warn": `{"reason":"Loud"}`,
+	"POST ~/pins": `{"url":"https://example.org/"}`, "PUT ~/pins/{pin}/place": `{"place":1}`, "POST ~/reactions": `{"emoji":"👏"}`,
+	"POST ~/reports": `{"reason":"Spam"}`, "POST ~/rotation/extend": `{"by":10}`,
+	"PUT ~/speaker-link": `{"key":"a-key-for-the-link-for-speakers"}`, "POST ~/speaker-link": `{"key":"a-key-for-the-link-for-speakers"}`,
+}
+
+// accessQueries are the queries by which routes outside a room's path reach the room.
+var accessQueries = map[string]string{
+	"GET /v1/edges": "room={room}", "GET /v1/edges/regions": "room={room}", "GET /v1/rooms": "externalId={title}", "GET /v1/rooms (search)": "q={title}",
+	"GET /oembed": "url=/r/{room}", "GET /v1/people": "user={user}", "GET ~/rewind.opus": "seconds=5",
+}
+
+// request returns a caller's request to a route. In a route, ~ stands for /v1/rooms/{room}.
+func (r *accessRoom) request(route, caller string) (*http.Request, error) {
+	method, path, _ := strings.Cut(strings.TrimSuffix(route, " (search)"), " ")
+	query := accessQueries[route]
+	if caller == "link" {
+		query += "&key=" + accessKey
+	}
+	address := strings.NewReplacer(
+		"~", "/v1/rooms/"+r.id, "{room}", r.id, "{title}", r.title, "{user}", r.users["target"].User, "{file}", r.users["owner"].User+".xml", "{pin}", "p1",
+		"{name}", "episode.opus", "{session}", strings.Repeat("0", 32), "{hash}", strings.Repeat("0", 32), "{id}", "none", "{report}", "1",
+	).Replace(strings.TrimSuffix(path+"?"+strings.TrimPrefix(query, "&"), "?"))
+	body, contentType := accessBodies[route], "application/json"
+	switch {
+	case strings.HasSuffix(path, "/whip"), strings.HasSuffix(path, "/whep"):
+		body, contentType = "v=0", "application/sdp"
+	case route == "PUT /v1/profile/avatar":
+		body, contentType = "not a picture", "image/png"
+	}
+	p := r.users[caller]
+	req, err := http.NewRequest(method, p.url+address, strings.NewReader(body))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", route, err)
+	}
+	if body != "" {
+		req.Header.Set("Content-Type", contentType)
+	}
+	if p.Token != "" {
+		req.Header.Set("Authorization", "Bearer "+p.Token)
+	}
+	return req, nil
+}

@@ -1,0 +1,193 @@
+package node
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"rotunda"
+)
+
+var updateAccess = flag.Bool("update-access", false, "rewrite testdata/access.txt; review every line that changes")
+
+const accessHeader = `# Who gets what from every route of a node's public port. Routes of the admin port must answer 404 there.
+# TestAccess compares real answers with this table.
+# A cell is the HTTP status. A * means that the answer reveals the room's title. ~ stands for /v1/rooms/{room}.
+# WHIP and WHEP get an invalid offer, so 422 means that the caller was admitted. {user} is a speaker who is none of the callers.
+#
+# Phases: live; ended, with the recording published (private rooms: kept at "link"); owner-only, with a private recording; - for routes without a room.
+# Callers:
+#   stranger  no token                              link      no token, but the invitation key
+#   guest     a guest whom the room does not know   ticket    a listener's token for this room
+#   banned    a member who is banned from the room  other     a host's token for another room
+#   listener  a member of the private room          manage    the scope room:manage for this room
+#   speaker   on stage, and in the recording        operator  the scope operator
+#   host      was handed the room                   withdraw  the speaker's withdrawal token
+#   owner     created and recorded it, then left    download  the owner's download token
+`
+
+// publicRoutes returns the operations of the OpenAPI document and the patterns that this package registers, on any port.
+func publicRoutes(t *testing.T, base string) []string {
+	res, err := http.Get(base + "/v1/openapi.json")
+	must(t, err)
+	defer res.Body.Close()
+	var doc struct{ Paths map[string]map[string]any }
+	must(t, json.NewDecoder(res.Body).Decode(&doc))
+	routes := map[string]bool{"GET /r/{room}": true, "GET /v1/rooms (search)": true}
+	for path, operations := range doc.Paths {
+		for method := range operations {
+			routes[strings.ToUpper(method)+" "+path] = true
+		}
+	}
+	files, err := filepath.Glob("*.go")
+	must(t, err)
+	registered := regexp.MustCompile(`(?m)(?:\.Handle(?:Func)?\(|^\s+)"([A-Z]+ )?(/[^"]*)"[,:]`)
+	for _, file := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
+		source, err := os.ReadFile(file)
+		must(t, err)
+		for _, match := range registered.FindAllStringSubmatch(string(source), -1) {
+			if match[1] == "" {
+				match[1] = "GET "
+			}
+			routes[match[1]+match[2]] = true
+		}
+	}
+	var all []string
+	for route := range maps.Keys(routes) {
+		all = append(all, strings.Replace(route, "/v1/rooms/{room}", "~", 1))
+	}
+	// Reads come first, because they share one room with recorded audio.
+	writes := func(route string) bool { return !strings.HasPrefix(route, "GET ") }
+	slices.Sort(all)
+	return slices.Concat(slices.DeleteFunc(slices.Clone(all), writes), slices.DeleteFunc(all, func(route string) bool { return !writes(route) }))
+}
+
+// phasesOf returns the phases in which a route is called.
+func phasesOf(route string) []string {
+	reads, aboutRoom := strings.HasPrefix(route, "GET "), strings.Contains(route+accessQueries[route], "{room}") || strings.Contains(route, "~")
+	switch {
+	case reads && (strings.Contains(route, "~/recording") || strings.Contains(route, "/feeds/") || strings.Contains(route, "/embed/")):
+		return []string{"live", "ended", "owner-only"}
+	case strings.Contains(route, "~/recording"), strings.HasSuffix(route, " ~"), strings.Contains(accessQueries[route], "{title}"):
+		return []string{"live", "ended"}
+	case aboutRoom:
+		return []string{"live"}
+	}
+	return []string{"-"}
+}
+
+// answer returns a cell of the table, and the start of the body.
+func (r *accessRoom) answer(t *testing.T, route, caller string) (cell, body string) {
+	req, err := r.request(route, caller)
+	must(t, err)
+	res, err := http.DefaultTransport.RoundTrip(req)
+	must(t, err)
+	defer res.Body.Close()
+	var read []byte
+	switch kind := res.Header.Get("Content-Type"); {
+	case kind == "text/event-stream" && strings.Contains(route, "~"):
+		for chunk := make([]byte, 4096); err == nil && !strings.Contains(string(read), `"title"`); {
+			var n int
+			n, err = res.Body.Read(chunk)
+			read = append(read, chunk[:n]...)
+		}
+	case kind != "text/event-stream" && !strings.HasSuffix(route, "/listen.opus") || res.StatusCode != http.StatusOK:
+		read, err = io.ReadAll(res.Body)
+		must(t, err)
+	}
+	if cell = fmt.Sprint(res.StatusCode); strings.Contains(string(read), r.title) {
+		cell += "*"
+	}
+	return cell, string(read)
+}
+
+// accessRows calls the routes of one visibility and phase as every caller, and returns a row for each route.
+func (m *testMesh) accessRows(routes []string, visibility, phase string, r *accessRoom) map[string]string {
+	rows, requestID := map[string]string{}, regexp.MustCompile(`"request":"\w+"`)
+	for _, route := range routes {
+		if !slices.Contains(phasesOf(route), phase) {
+			continue
+		}
+		for _, caller := range accessCallers {
+			before, _ := m.nodes[0].control.Load().Room(rotunda.RoomID(r.id))
+			cell, body := r.answer(m.t, route, caller)
+			rows[route] += fmt.Sprintf("%-9s", cell)
+			if visibility == "private" && slices.Contains([]string{"stranger", "guest", "other"}, caller) {
+				missing := *r
+				missing.id, missing.title = string(rotunda.PrivateID("000000000000")), "secret0000000000"
+				if other, otherBody := missing.answer(m.t, route, caller); other != cell || requestID.ReplaceAllString(strings.ReplaceAll(otherBody, missing.id, r.id), "") != requestID.ReplaceAllString(body, "") {
+					m.t.Errorf("%s tells the caller %q that a private room exists: %s %.200s; for a missing room: %s %.200s", route, caller, cell, body, other, otherBody)
+				}
+			}
+			after, _ := m.nodes[0].control.Load().Room(rotunda.RoomID(r.id))
+			if !strings.HasPrefix(route, "GET ") && cell[0] == '2' && (after.Seq != before.Seq || phase == "-") {
+				r = m.newAccessRoom(visibility, strings.Replace(phase, "-", "live", 1), false)
+			}
+		}
+	}
+	return rows
+}
+
+// TestAccess calls every route as every kind of caller, for public, unlisted and private rooms. A route without a row fails it.
+func TestAccess(t *testing.T) {
+	m := startNodesWith(t, 1, func(n *Node) {
+		n.cfg.Recording.Allowed, n.cfg.HTTP.Embed, n.logger = true, []string{"*"}, slog.New(slog.DiscardHandler)
+	})
+	routes := publicRoutes(t, m.urls[0])
+	rows := map[[2]string]map[string]string{{"-", "public"}: m.accessRows(routes, "public", "-", m.newAccessRoom("public", "live", false))}
+	visibilities := []string{"public", "unlisted", "private"}
+	for _, v := range visibilities {
+		rows[[2]string{"live", v}] = m.accessRows(routes, v, "live", m.newAccessRoom(v, "live", false))
+		recorded := m.newAccessRoom(v, "ended", true)
+		reads := slices.DeleteFunc(slices.Clone(routes), func(route string) bool { return !strings.HasPrefix(route, "GET ") })
+		ended := m.accessRows(reads, v, "ended", recorded)
+		maps.Copy(ended, m.accessRows(routes[len(reads):], v, "ended", m.newAccessRoom(v, "ended", false)))
+		recorded.users["owner"].do("PATCH", "/rooms/"+recorded.id+"/recording", map[string]any{"access": "private"}, nil, http.StatusOK)
+		rows[[2]string{"ended", v}], rows[[2]string{"owner-only", v}] = ended, m.accessRows(reads, v, "owner-only", recorded)
+	}
+	var table strings.Builder
+	line := func(route, phase, visibility, cells string) {
+		table.WriteString(strings.TrimSpace(fmt.Sprintf("%-42s%-11s%-16s%s", route, phase, visibility, cells)) + "\n")
+	}
+	columns := ""
+	for _, caller := range accessCallers {
+		columns += fmt.Sprintf("%-9s", caller)
+	}
+	line(accessHeader+"\n"+fmt.Sprintf("%-42s", "route"), "phase", "visibility", columns)
+	for _, route := range routes {
+		for _, phase := range phasesOf(route) {
+			row := func(v string) string { return rows[[2]string{phase, v}][route] }
+			switch {
+			case phase == "-":
+				line(route, phase, "-", row("public"))
+				continue
+			case row("public") == row("unlisted"):
+				line(route, phase, "public,unlisted", row("public"))
+			default:
+				line(route, phase, "public", row("public"))
+				line(route, phase, "unlisted", row("unlisted"))
+			}
+			line(route, phase, "private", row("private"))
+		}
+	}
+	if *updateAccess {
+		must(t, os.WriteFile("testdata/access.txt", []byte(table.String()), 0o644))
+	}
+	want, err := os.ReadFile("testdata/access.txt")
+	must(t, err)
+	if d := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(table.String(), "\n")); d != "" {
+		t.Errorf("answers differ from testdata/access.txt (-table +node); if that is intended, run go test ./node -run TestAccess -update-access\n%s", d)
+	}
+}
