@@ -136,7 +136,11 @@ type history struct {
 	want    map[rotunda.SSRC][]int
 	consent map[rotunda.SSRC]bool // the speakers' wishes, which a restored log may not know
 	backup  roomLog
-	added   int
+	// lost has the speakers whose withdrawal a restore removed from the log. A recorder that does not know that withdrawal deletes their later audio too once it
+	// learns of it. The test accepts the loss of those frames, in optional, and of no others.
+	lost     map[rotunda.SSRC]bool
+	optional map[int]bool
+	added    int
 }
 
 func (h *history) pick() rotunda.NodeID { return sortedKeys(h.stores)[h.rand.IntN(len(h.stores))] }
@@ -150,7 +154,9 @@ func (h *history) step() {
 			return
 		}
 		h.renew(ssrc)
-		h.want[ssrc] = append(h.want[ssrc], h.speak(ssrc, slices.Compact([]rotunda.NodeID{node, h.pick()})...)...)
+		for _, frame := range h.speak(ssrc, slices.Compact([]rotunda.NodeID{node, h.pick()})...) {
+			h.want[ssrc], h.optional[frame] = append(h.want[ssrc], frame), h.lost[ssrc]
+		}
 		h.maintain(node)
 	case 4:
 		if _, agreed := h.log.agreed[ssrc]; agreed && len(h.log.holders) > 0 {
@@ -171,6 +177,9 @@ func (h *history) step() {
 	case 10:
 		h.log.unknown = true
 		h.maintain()
+		for ssrc, at := range h.log.withdrawn {
+			h.lost[ssrc] = h.lost[ssrc] || !at.Equal(h.backup.withdrawn[ssrc])
+		}
 		ended := h.log.ended
 		h.log, h.clock = h.backup.clone(), h.clock.Add(10*time.Minute)
 		h.log.ended = ended
@@ -215,6 +224,7 @@ func (h *history) renew(ssrc rotunda.SSRC) {
 
 func runHistory(t *testing.T, seed uint64, bucket http.Handler, path string) {
 	h := &history{cluster: newCluster(t, "a", "b", "c"), rand: rand.New(rand.NewPCG(seed, 1)), consent: map[rotunda.SSRC]bool{1: true, 2: true}}
+	h.lost, h.optional = map[rotunda.SSRC]bool{}, map[int]bool{}
 	if bucket != nil {
 		h.useBucket(bucket, path)
 	}
@@ -234,6 +244,8 @@ func runHistory(t *testing.T, seed uint64, bucket http.Handler, path string) {
 	h.maintain()
 	h.maintain()
 	want := slices.Sorted(slices.Values(slices.Concat(h.want[1], h.want[2])))
+	held := h.held()
+	want = slices.DeleteFunc(want, func(frame int) bool { return h.optional[frame] && !slices.Contains(held, frame) })
 	h.expectHeld(want)
 	first := h.fetch(h.pick())
 	for id := range h.stores {
@@ -244,7 +256,7 @@ func runHistory(t *testing.T, seed uint64, bucket http.Handler, path string) {
 }
 
 // After restarts, drains, partitions, clock steps, log restores, withdrawals, evictions and bucket outages, every consented frame is in the file once, no withdrawn
-// frame is stored anywhere, and all nodes serve the same bytes.
+// frame is stored anywhere, and all nodes serve the same bytes. See history.lost for the one exception.
 func TestRandomFailures(t *testing.T) {
 	for seed := range uint64(seeds(20)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { runHistory(t, seed, nil, "") })

@@ -87,7 +87,7 @@ func (st state) excludes(p piece, held state) bool {
 func (r Room) withdrawals() state {
 	st := state{Withdrawn: timesOf(r.Withdrawn), Renewed: times{}}
 	for ssrc, at := range st.Withdrawn {
-		if r.Voices[ssrc] && r.Agreed[ssrc].UnixMicro() > at {
+		if r.Voices[ssrc] { // the order of the log counts, not the times of its events
 			st.Renewed[ssrc] = at
 		}
 	}
