@@ -24,7 +24,7 @@ func TestOutboxSurvivesAnEmptyLog(t *testing.T) {
 
 		backup := m.log
 		m.log = new(eventlog.Memory)
-		a = m.start("a", dir)
+		m.start("a", dir)
 		time.Sleep(time.Hour) // in a bubble
 		if files, err := os.ReadDir(dir); err != nil || len(files) != 1 {
 			t.Fatalf("the outbox has %v (%v), want the decision", files, err)
