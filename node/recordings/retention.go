@@ -98,7 +98,12 @@ func (s *Store) compareRoom(ctx context.Context, id rotunda.RoomID) (settled boo
 func (s *Store) restoreWithdrawals(ctx context.Context, id rotunda.RoomID, room Room) {
 	// The restored log may not list all holders yet, so all live nodes are asked.
 	room.Others = slices.Compact(slices.Sorted(slices.Values(slices.Concat(room.Others, s.cfg.Peers(id, room)))))
-	if v, err := s.survey(ctx, id, room, quickly); err != nil || len(v.missing) > 0 {
+	v, err := s.survey(ctx, id, room, quickly)
+	if err != nil || len(v.missing) > 0 {
+		return
+	}
+	// A holder whose audio was copied may still know more. Only an active recorder cannot wait for it, because it records without consent.
+	if _, active := s.tape(id); !active && len(v.peers) < len(room.withoutBucket().Others) {
 		return
 	}
 	_, outdated, _ := s.lookUp(ctx, id) // after an error, the next comparison retries
