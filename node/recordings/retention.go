@@ -206,7 +206,7 @@ func (s *Store) purge(id rotunda.RoomID, known, held state) error {
 		if err != nil {
 			return err
 		}
-		covered := slices.DeleteFunc(slices.Clone(all), func(g segment) bool { return !known.excludes(g.piece, held) })
+		covered := slices.DeleteFunc(slices.Clone(all), func(g segmentFile) bool { return !known.excludes(g.piece, held) })
 		if ssrc != nobody && (len(covered) > 0 || held.Withdrawn[ssrc] < known.Withdrawn[ssrc]) {
 			if t != nil {
 				t.drop(ssrc)

@@ -21,18 +21,18 @@ import (
 // receiptInfix is part of the name of an empty file that records an upload: SEGMENT.stored-SIZE-BUCKET.
 const receiptInfix = ".stored-"
 
-// segment is one of this node's segments.
-type segment struct {
+// segmentFile is one of this node's segments.
+type segmentFile struct {
 	piece
 	modified time.Time // zero: evicted, so it is only in the bucket
 	uploaded bool      // the configured bucket has all of it
 	receipts []string  // paths
 }
 
-func (g segment) onDisk() bool { return !g.modified.IsZero() }
+func (g segmentFile) onDisk() bool { return !g.modified.IsZero() }
 
 // scan lists this node's segments of a room, in a stable order.
-func (s *Store) scan(id rotunda.RoomID) (all []segment, err error) {
+func (s *Store) scan(id rotunda.RoomID) (all []segmentFile, err error) {
 	entries, err := os.ReadDir(s.dir(id))
 	if err != nil {
 		return nil, but(fs.ErrNotExist, err)
@@ -51,7 +51,7 @@ func (s *Store) scan(id rotunda.RoomID) (all []segment, err error) {
 	return all, nil
 }
 
-func (s *Store) scanVoice(id rotunda.RoomID, ssrc rotunda.SSRC) (all []segment, err error) {
+func (s *Store) scanVoice(id rotunda.RoomID, ssrc rotunda.SSRC) (all []segmentFile, err error) {
 	dir := s.voiceDir(id, ssrc)
 	entries, err := os.ReadDir(dir) // sorted, so a segment comes directly before its receipts
 	if err != nil {
@@ -64,7 +64,7 @@ func (s *Store) scanVoice(id rotunda.RoomID, ssrc rotunda.SSRC) (all []segment, 
 			continue
 		}
 		if len(all) == 0 || all[len(all)-1].name() != name {
-			all = append(all, segment{piece: p})
+			all = append(all, segmentFile{piece: p})
 		}
 		g := &all[len(all)-1]
 		if !isReceipt {

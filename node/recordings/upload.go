@@ -182,9 +182,9 @@ func (s *Store) upload(ctx context.Context, now time.Time) (failure error) {
 	return failure
 }
 
-func (g segment) waits() bool { return g.SSRC != nobody && g.Size > 0 && g.onDisk() && !g.uploaded }
+func (g segmentFile) waits() bool { return g.SSRC != nobody && g.Size > 0 && g.onDisk() && !g.uploaded }
 
-func backlog(segments []segment) (bytes int64) {
+func backlog(segments []segmentFile) (bytes int64) {
 	for _, g := range segments {
 		if g.waits() {
 			bytes += g.Size
