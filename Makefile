@@ -53,15 +53,15 @@ SPARE := nice -n 19 $(if $(shell command -v chrt),chrt --idle 0)
 together = MAKEFLAGS= $(MAKE) --no-print-directory --output-sync=line $(MAKEOVERRIDES) -j$(1)
 
 # These packages only compute. The race detector would find nothing there, and takes ten times as long.
-COMPUTING := . ./cascade/ask ./cascade/flood ./cascade/plan ./cascade/relay ./cascade/wire ./control/delivery ./control/lobby ./control/room ./control/wording \
-  ./node/card ./node/client/console ./node/client/vigil ./node/duty ./node/edge ./node/ingest ./node/jitter ./node/media/rtp ./node/media/srtp ./node/media/stun \
-  ./node/mix ./node/opus/... ./node/pcm ./node/podcast ./node/presence ./node/record ./node/takeover ./node/trace ./sim/...
+COMPUTING := . ./cascade/ask ./cascade/flood ./cascade/plan ./cascade/relay ./cascade/wire ./control/webhook/queue ./control/lobby ./control/room ./control/sanitize \
+  ./node/web/preview ./node/client/console ./node/client/liveness ./node/rooms/desired ./node/media/egress ./node/media/ingest ./node/audio/jitter ./node/media/rtp ./node/media/srtp ./node/media/stun \
+  ./node/audio/mix ./node/audio/opus/... ./node/audio/pcm ./node/recording/podcast ./node/rooms/presence ./node/recording/segment ./node/rooms/failover ./node/rooms/trace ./sim/...
 # These run whole nodes or play sound for long. The race detector makes them four times as dear: they have it in `make thorough`, and all but
-# ./node and ./node/recordings in `make check`.
-WHOLE := ./node ./node/rooms ./node/recordings ./node/media ./node/client/bench ./cmd/rotunda
+# ./node and ./node/recording in `make check`.
+WHOLE := ./node ./node/rooms ./node/recording ./node/media ./node/client/bench ./cmd/rotunda
 # All others have the race detector. The longest are jobs of their own, and so is ./cascade/link, which has another priority.
 RACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list $(WHOLE) $(COMPUTING))")
-LONGEST := ./control/etcdlog ./control ./control/api ./control/webhook ./cascade/link
+LONGEST := ./control/eventlog/etcd ./control ./control/api ./control/webhook ./cascade/link
 # These run in virtual time, so they can wait for time that nothing else wants.
 VIRTUAL := ./cascade
 # These tests of raced packages count frames or events over a long time. They have the race detector in `make thorough` only.
@@ -71,7 +71,7 @@ COUNTING_IN = $$(git grep -lE "$$(echo $(COUNTING) | sed 's/^^/^func /; s/$$$$/[
 # What differs from SINCE has changed: by default the work that is not committed, or the last commit if there is none.
 SINCE ?= $(if $(shell git status --porcelain),HEAD,HEAD~)
 CHANGED = $(filter $(shell { git diff --name-only $(SINCE); git ls-files --others --exclude-standard; } | sed -E 's,/(testdata/.*|[^/]*)$$,,; s,^,rotunda/,'),$(shell $(GO) list ./...))
-PLAIN = $(shell $(GO) list $(COMPUTING) ./node ./node/recordings)
+PLAIN = $(shell $(GO) list $(COMPUTING) ./node ./node/recording)
 SHARED = -short -p 1 -exec '$(CURDIR)/tools/shares'
 check: web ## the quick loop: format, vet, architecture, and the tests of the packages that changed
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted"; exit 1; }
@@ -199,8 +199,8 @@ kills: build packages ## who decides, who sends webhooks and who records, killed
 SEAWEEDFS ?= $(CURDIR)/bin/seaweedfs
 test-seaweedfs: ## the tests of object storage against SeaweedFS, in a plain and in a versioned bucket
 	@test -x '$(SEAWEEDFS)/bin/weed' || micromamba create -q -y -p '$(SEAWEEDFS)' -c conda-forge seaweedfs
-	@$(GO) test -vet=off -c -o bin/recordings.test ./node/recordings
-	cd node/recordings && PATH='$(SEAWEEDFS)/bin':"$$PATH" ../../tools/apart ../../tools/seaweedfs ../../bin/recordings.test -test.v -test.run '^TestBucket'
+	@$(GO) test -vet=off -c -o bin/recordings.test ./node/recording
+	cd node/recording && PATH='$(SEAWEEDFS)/bin':"$$PATH" ../../tools/apart ../../tools/seaweedfs ../../bin/recordings.test -test.v -test.run '^TestBucket'
 
 reference: ## docs/reference/config.md from the Config type
 	$(GO) test ./node/config -count=1 -run '^TestReference$$' -update

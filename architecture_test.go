@@ -19,40 +19,40 @@ import (
 // homes says which packages may import a foreign library. A library that is not listed may be imported by nobody: add it
 // here and to ARCHITECTURE.md's table, with the reason. Tests may import their package's libraries and testOnly.
 var homes = map[string][]string{
-	"github.com/bluenviron/mediacommon/v2":    {"node/mp4"},
-	"github.com/coreos/go-oidc/v3":            {"control/oidc"},
+	"github.com/bluenviron/mediacommon/v2":    {"node/audio/mp4"},
+	"github.com/coreos/go-oidc/v3":            {"control/auth/oidc"},
 	"github.com/danielgtaylor/huma/v2":        {"control/api"},
-	"github.com/go-fonts/dejavu":              {"node/card"},
+	"github.com/go-fonts/dejavu":              {"node/web/preview"},
 	"github.com/goccy/go-yaml":                {"node/config"},
-	"github.com/golang-jwt/jwt/v5":            {"control/token"},
-	"github.com/hashicorp/golang-lru":         {"control/token"},
+	"github.com/golang-jwt/jwt/v5":            {"control/auth/token"},
+	"github.com/hashicorp/golang-lru":         {"control/auth/token"},
 	"github.com/hashicorp/memberlist":         {"cascade/gossip"},
 	"github.com/hashicorp/serf":               {"cascade/gossip"},
 	"github.com/lmittmann/tint":               {"cmd/rotunda"},
-	"github.com/oschwald/maxminddb-golang/v2": {"node/geo"},
+	"github.com/oschwald/maxminddb-golang/v2": {"node/internal/geo"},
 	"github.com/pion/":                        {"node/client/rtc", "node/client/bench"},
 	"github.com/pion/dtls/v3":                 {"node/media"},
-	"github.com/pion/logging":                 {"node/media", "node/turn"},
+	"github.com/pion/logging":                 {"node/media", "node/media/turn"},
 	"github.com/pion/sdp/v3":                  {"node/media"},
-	"github.com/pion/turn/v5":                 {"node/turn"},
+	"github.com/pion/turn/v5":                 {"node/media/turn"},
 	"github.com/prometheus/client_golang":     {"metrics"},
 	"github.com/quic-go/quic-go":              {"cascade/link"},
-	"github.com/rhnvrm/simples3":              {"node/bucket"},
+	"github.com/rhnvrm/simples3":              {"node/recording/bucket"},
 	"github.com/spf13/":                       {"cmd/rotunda"},
-	"github.com/thesyncim/gopus":              {"node/opus"},
-	"go.etcd.io/":                             {"control/etcdlog"},
-	"go.uber.org/zap":                         {"control/etcdlog"},
-	"golang.org/x/crypto/acme":                {"node/acme"},
-	"golang.org/x/image":                      {"control/people", "node/card"},
-	"golang.org/x/oauth2":                     {"control/oidc"},
+	"github.com/thesyncim/gopus":              {"node/audio/opus"},
+	"go.etcd.io/":                             {"control/eventlog/etcd"},
+	"go.uber.org/zap":                         {"control/eventlog/etcd"},
+	"golang.org/x/crypto/acme":                {"node/identity/acme"},
+	"golang.org/x/image":                      {"control/people", "node/web/preview"},
+	"golang.org/x/oauth2":                     {"control/auth/oidc"},
 	"golang.org/x/sync/errgroup":              {"*"},
-	"golang.org/x/sync/singleflight":          {"node/recordings"},
-	"golang.org/x/sys/unix":                   {"node/alarm", "node/media"},
+	"golang.org/x/sync/singleflight":          {"node/recording"},
+	"golang.org/x/sys/unix":                   {"node/internal/timer", "node/media"},
 	"golang.org/x/text/encoding/unicode":      {"node/config"},
 	"golang.org/x/text/transform":             {"node/config"},
-	"golang.org/x/text/unicode/norm":          {"control/wording"},
+	"golang.org/x/text/unicode/norm":          {"control/sanitize"},
 	"golang.org/x/time/rate":                  {"*"},
-	"google.golang.org/grpc":                  {"control/etcdlog"},
+	"google.golang.org/grpc":                  {"control/eventlog/etcd"},
 }
 
 // testOnly may be imported by any test and by nothing else. The simulated network is quic-go's own.
@@ -64,9 +64,9 @@ var testOnly = []string{
 
 // pure packages have no clock, no randomness, no goroutine, no channel and no input or output.
 var pure = []string{
-	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "control/delivery", "control/lobby", "control/room", "control/token", "control/wording", "node/duty", "node/edge", "node/podcast", "node/record", "node/takeover",
-	"prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
-	"node/ingest", "node/jitter", "node/mix", "node/opus/packet", "node/opus/ogg", "node/client/console", "node/pcm", "node/presence", "node/trace", "node/client/vigil", "node/client/nearest", "sim", "sim/chart",
+	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "control/webhook/queue", "control/lobby", "control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/recording/podcast", "node/recording/segment", "node/rooms/failover",
+	"internal/prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
+	"node/media/ingest", "node/audio/jitter", "node/audio/mix", "node/audio/opus/packet", "node/audio/opus/ogg", "node/client/console", "node/audio/pcm", "node/rooms/presence", "node/rooms/trace", "node/client/liveness", "node/client/nearest", "sim", "sim/chart",
 }
 
 // impure names what a pure package may not import or call.

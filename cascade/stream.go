@@ -10,7 +10,7 @@ import (
 	"rotunda/cascade/link"
 	"rotunda/cascade/relay"
 	"rotunda/cascade/wire"
-	"rotunda/prefetch"
+	"rotunda/internal/prefetch"
 )
 
 // Publication is a stream that this node is the origin of.

@@ -23,10 +23,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rotunda"
-	"rotunda/control/disk"
+	"rotunda/control/atomicfile"
 	"rotunda/control/eventlog"
-	"rotunda/control/fence"
-	"rotunda/control/outage"
+	"rotunda/control/outbox"
+	"rotunda/control/residency"
 	"rotunda/control/room"
 	"rotunda/metrics"
 )
@@ -73,12 +73,12 @@ type Config struct {
 	Now     func() time.Time // nil: time.Now
 	Rand    io.Reader        // source of room and event ids; nil: crypto/rand
 	Witness string           // file that remembers across restarts what this node has seen of each room; empty: nothing does
-	Outage  *outage.Config   // nil: nothing is decided while the log is away
+	Outage  *outbox.Config   // nil: nothing is decided while the log is away
 	// Neighbours lend rooms that this node does not know while the log is away; nil: nobody does.
 	Neighbours *Neighbours
 	Chains     map[rotunda.RoomID]Mender // the chains of the log that are no rooms', and that other parts of this node follow
 	Region     rotunda.Region            // where this node stands; fenced rooms that are made here have to include it
-	Fence      *fence.Ring               // nil: this node neither makes nor reads fenced rooms
+	Fence      *residency.Ring           // nil: this node neither makes nor reads fenced rooms
 	Metrics    *metrics.Set              // nil: counts nothing
 	Logger     *slog.Logger              // nil: discards
 	Retention  Retention
@@ -86,7 +86,7 @@ type Config struct {
 	// Wanted reports whether somebody has still to be told of an event of a room, up to the number upTo: its log is not folded then, within
 	// bounds. nil: nobody has.
 	Wanted func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool
-	Disk   *disk.Disk // where Witness and Outage.Dir are; nil: the machine's
+	Disk   *atomicfile.Disk // where Witness and Outage.Dir are; nil: the machine's
 }
 
 // Summary is a room in the directory.
@@ -143,7 +143,7 @@ func New(cfg Config) *Control {
 		cfg.Rand = rand.Reader
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	cfg.Disk = cmp.Or(cfg.Disk, new(disk.Disk))
+	cfg.Disk = cmp.Or(cfg.Disk, new(atomicfile.Disk))
 	if cfg.Metrics == nil {
 		cfg.Metrics = metrics.Discard()
 	}
@@ -181,7 +181,7 @@ func (c *Control) Run(ctx context.Context) error {
 	g.Go(func() error { return c.probe(gctx) })
 	g.Go(func() error { return c.listen(gctx) })
 	g.Go(func() error {
-		return c.outage.outbox.Run(gctx, outage.Log{Lacks: c.outage.lacks, Compare: c.outage.compare})
+		return c.outage.outbox.Run(gctx, outbox.Log{Lacks: c.outage.lacks, Compare: c.outage.compare})
 	})
 	g.Go(func() error { return c.supervise(gctx, g) })
 	err := g.Wait()
@@ -279,7 +279,7 @@ func (c *Control) count(cmd room.Command, began time.Time, err error) {
 	switch {
 	case err == nil:
 		result = "ok"
-	case errors.As(err, new(*Outside)), errors.Is(err, fence.ErrNoKey), errors.Is(err, room.ErrForbidden), errors.Is(err, room.ErrConflict), errors.Is(err, room.ErrInvalid), errors.Is(err, ErrUnknownRoom):
+	case errors.As(err, new(*Outside)), errors.Is(err, residency.ErrNoKey), errors.Is(err, room.ErrForbidden), errors.Is(err, room.ErrConflict), errors.Is(err, room.ErrInvalid), errors.Is(err, ErrUnknownRoom):
 		result = "refused"
 	case errors.Is(err, errContended):
 		result = "conflict"

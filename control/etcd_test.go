@@ -10,15 +10,15 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/disk"
-	"rotunda/control/etcdlog"
+	"rotunda/control/atomicfile"
 	"rotunda/control/eventlog"
+	"rotunda/control/eventlog/etcd"
 	"rotunda/control/room"
 )
 
-func openLog(t testing.TB, dir string) *etcdlog.Log {
+func openLog(t testing.TB, dir string) *etcd.Log {
 	t.Helper()
-	log, err := etcdlog.Open(t.Context(), etcdlog.Config{Name: "one", DataDir: dir})
+	log, err := etcd.Open(t.Context(), etcd.Config{Name: "one", DataDir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +139,7 @@ func BenchmarkOpen(b *testing.B) {
 				time.Sleep(10 * time.Millisecond)
 			}
 			for b.Loop() {
-				c.witness = newWitness(new(disk.Disk), "", nil)
+				c.witness = newWitness(new(atomicfile.Disk), "", nil)
 				f := &follower{id: id, control: c, loaded: make(chan struct{}), changed: newBell()}
 				if err := c.load(b.Context(), f); err != nil || f.state.Seq != events {
 					b.Fatal(err)

@@ -7,7 +7,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
-	"rotunda/control/fence"
+	"rotunda/control/residency"
 	"rotunda/control/room"
 )
 
@@ -53,9 +53,11 @@ type factBody struct {
 }
 
 // sealing is Control.seal or Control.unseal; openly is either for what stays on this node.
-type sealing func(id rotunda.RoomID, k fence.Kind, place uint64, data []byte) ([]byte, error)
+type sealing func(id rotunda.RoomID, k residency.Kind, place uint64, data []byte) ([]byte, error)
 
-func openly(_ rotunda.RoomID, _ fence.Kind, _ uint64, data []byte) ([]byte, error) { return data, nil }
+func openly(_ rotunda.RoomID, _ residency.Kind, _ uint64, data []byte) ([]byte, error) {
+	return data, nil
+}
 
 func (f Fact) encode(sent int64, seal sealing) ([]byte, error) {
 	body := factBody{
@@ -67,7 +69,7 @@ func (f Fact) encode(sent int64, seal sealing) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if body.Sealed, err = seal(f.Room, fence.Fact, 0, events); err != nil {
+		if body.Sealed, err = seal(f.Room, residency.Fact, 0, events); err != nil {
 			return nil, err
 		}
 		body.Events = nil
@@ -89,7 +91,7 @@ func parseFact(b []byte, unseal sealing) (Fact, error) {
 		return Fact{}, fmt.Errorf("%w: %v", errFact, err)
 	}
 	if body.Room.Fenced() {
-		events, err := unseal(body.Room, fence.Fact, 0, body.Sealed)
+		events, err := unseal(body.Room, residency.Fact, 0, body.Sealed)
 		if err != nil {
 			return Fact{}, fmt.Errorf("%w: %w", errFact, err)
 		}

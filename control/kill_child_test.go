@@ -18,10 +18,10 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/disk"
-	"rotunda/control/etcdlog"
+	"rotunda/control/atomicfile"
 	"rotunda/control/eventlog"
-	"rotunda/control/outage"
+	"rotunda/control/eventlog/etcd"
+	"rotunda/control/outbox"
 	"rotunda/control/room"
 )
 
@@ -87,13 +87,13 @@ func (d *dying) Prune(ctx context.Context, id roomID, keep func(eventlog.Entry) 
 }
 
 // step is a step of a file: of the outbox or of the witness.
-func (d *dying) step(s disk.Step, do func() error) (err error) {
+func (d *dying) step(s atomicfile.Step, do func() error) (err error) {
 	place := "witness "
 	if strings.HasPrefix(s.Path, filepath.Join(d.dir, "outbox")) {
 		place = "outbox "
 	}
 	var half func()
-	if s.Name == disk.Write {
+	if s.Name == atomicfile.Write {
 		half = func() {
 			if err := os.WriteFile(s.Path, s.Data[:len(s.Data)/2], 0o600); err != nil {
 				panic(err)
@@ -101,8 +101,8 @@ func (d *dying) step(s disk.Step, do func() error) (err error) {
 		}
 	}
 	d.at(place+s.Name, func() { err = do() }, half)
-	if err == nil && s.Name == disk.SyncFolder && place == "witness " && d.armed.Load() {
-		w := newWitness(new(disk.Disk), filepath.Join(d.dir, "witness", "seen"), slog.New(slog.DiscardHandler))
+	if err == nil && s.Name == atomicfile.SyncFolder && place == "witness " && d.armed.Load() {
+		w := newWitness(new(atomicfile.Disk), filepath.Join(d.dir, "witness", "seen"), slog.New(slog.DiscardHandler))
 		w.load()
 		for _, l := range w.sorted() {
 			fmt.Println(ack{room: l.room, what: ackWitness, id: "-", at: l.at})
@@ -120,17 +120,17 @@ func TestKilledChild(t *testing.T) {
 	if err := json.Unmarshal([]byte(os.Getenv("ROTUNDA_TEST_KILL")), &log.site); err != nil {
 		t.Fatal(err)
 	}
-	store, err := etcdlog.Open(t.Context(), etcdlog.Config{Name: "one", DataDir: filepath.Join(dir, "log")})
+	store, err := etcd.Open(t.Context(), etcd.Config{Name: "one", DataDir: filepath.Join(dir, "log")})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer store.Close()
 	log.Log = store
-	seen := newWitness(new(disk.Disk), filepath.Join(dir, "witness", "seen"), slog.New(slog.DiscardHandler))
+	seen := newWitness(new(atomicfile.Disk), filepath.Join(dir, "witness", "seen"), slog.New(slog.DiscardHandler))
 	seen.load()
 	n := startWith(t, Config{
-		Log: log, Node: "n1", Rand: rand.Reader, Witness: seen.path, Disk: &disk.Disk{Around: log.step},
-		Outage: &outage.Config{
+		Log: log, Node: "n1", Rand: rand.Reader, Witness: seen.path, Disk: &atomicfile.Disk{Around: log.step},
+		Outage: &outbox.Config{
 			Dir:    filepath.Join(dir, "outbox"),
 			Seal:   func(b []byte) ([]byte, error) { return b, nil },
 			Open:   func([]byte) (rotunda.NodeID, []byte, error) { return "", nil, errors.New("there is nobody else") },
@@ -172,7 +172,7 @@ func TestKilledChild(t *testing.T) {
 	g.Wait()
 }
 
-func (n *node) readRooms(store *etcdlog.Log) []roomID {
+func (n *node) readRooms(store *etcd.Log) []roomID {
 	ids, err := store.Rooms(n.t.Context(), "")
 	if err != nil {
 		n.t.Fatal(err)
@@ -267,7 +267,7 @@ type kept struct {
 
 // checkAcks reads from standard input what the processes before have said, and compares it with what is there. It returns what
 // they have begun and not ended.
-func (n *node) checkAcks(store *etcdlog.Log, ids []roomID, seen *witness) (begun []ack) {
+func (n *node) checkAcks(store *etcd.Log, ids []roomID, seen *witness) (begun []ack) {
 	t := n.t
 	if _, err := os.Stat(seen.path + ".damaged"); err == nil {
 		t.Error("the witness was half a file")
@@ -322,7 +322,7 @@ func (n *node) checkAcks(store *etcdlog.Log, ids []roomID, seen *witness) (begun
 	return begun
 }
 
-func readKept(t *testing.T, store *etcdlog.Log, id roomID) kept {
+func readKept(t *testing.T, store *etcd.Log, id roomID) kept {
 	t.Helper()
 	r, err := eventlog.Verify(t.Context(), store, id)
 	if err != nil || r.Err != nil {

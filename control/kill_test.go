@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"rotunda/control/disk"
+	"rotunda/control/atomicfile"
 	"rotunda/control/eventlog"
 )
 
@@ -55,8 +55,8 @@ type kill struct {
 
 // killSites lists each kind of step that changes anything on the disk, before it, during it and after it.
 func killSites() (sites []kill) {
-	kinds := []string{"append", "snapshot", "prune", "outbox " + disk.Remove}
-	for _, step := range []string{disk.Open, disk.Write, disk.Sync, disk.Rename, disk.SyncFolder} {
+	kinds := []string{"append", "snapshot", "prune", "outbox " + atomicfile.Remove}
+	for _, step := range []string{atomicfile.Open, atomicfile.Write, atomicfile.Sync, atomicfile.Rename, atomicfile.SyncFolder} {
 		kinds = append(kinds, "outbox "+step, "witness "+step)
 	}
 	for _, kind := range kinds {

@@ -15,8 +15,8 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/eventlogtest"
-	"rotunda/control/fence"
 	"rotunda/control/people"
+	"rotunda/control/residency"
 	"rotunda/control/room"
 )
 
@@ -230,8 +230,8 @@ func TestOtherChainsAreMended(t *testing.T) {
 				}
 			}
 			synctest.Wait()
-			n := startWith(t, Config{Log: people.Rooms(log), Node: "n1", Chains: map[roomID]Mender{people.Chain: store.Mend, fence.Chain: ring.Mend}})
-			for _, id := range []roomID{people.Chain, fence.Chain} {
+			n := startWith(t, Config{Log: people.Rooms(log), Node: "n1", Chains: map[roomID]Mender{people.Chain: store.Mend, residency.Chain: ring.Mend}})
+			for _, id := range []roomID{people.Chain, residency.Chain} {
 				end := headOf(t, log, id)
 				log.Log.(*eventlog.Memory).Damage(id, func(s *eventlog.Stored) { change.Do(s, 1) })
 				if r, err := eventlog.Verify(ctx, log, id); err != nil || r.Err == nil && r.End == end {

@@ -9,7 +9,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
-	"rotunda/control/outage"
+	"rotunda/control/outbox"
 	"rotunda/control/room"
 )
 
@@ -196,7 +196,7 @@ func (o *overlays) sealed(id rotunda.RoomID) [][]byte {
 }
 
 // sealer makes the messages that spread a fact of this node.
-func (o *overlays) sealer(f Fact) outage.Seal {
+func (o *overlays) sealer(f Fact) outbox.Seal {
 	return func() ([]byte, error) {
 		b, err := f.encode(o.c.cfg.Now().UnixMilli(), o.c.seal)
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/outage"
+	"rotunda/control/outbox"
 	"rotunda/control/room"
 )
 
@@ -16,8 +16,8 @@ import (
 // the log's state, and whoever writes to a room appends them first.
 type overlays struct {
 	c      *Control
-	cfg    *outage.Config // nil: there are none
-	outbox *outage.Outbox
+	cfg    *outbox.Config // nil: there are none
+	outbox *outbox.Outbox
 
 	mu        sync.Mutex // guards what follows
 	awayUntil time.Time
@@ -62,7 +62,7 @@ const settledMax = 2 * factsMax
 
 func newOverlays(c *Control) *overlays {
 	o := &overlays{c: c, cfg: c.cfg.Outage, rooms: map[rotunda.RoomID]*overlay{}, own: map[string]struct{}{}, settled: map[string]struct{}{}}
-	o.outbox = outage.New(o.cfg, c.cfg.Disk, c.cfg.Logger)
+	o.outbox = outbox.New(o.cfg, c.cfg.Disk, c.cfg.Logger)
 	o.outbox.Restore(o.restore)
 	for _, r := range o.rooms {
 		slices.SortFunc(r.facts, func(x, y *held) int { return x.Events[0].At.Compare(y.Events[0].At) })
@@ -71,7 +71,7 @@ func newOverlays(c *Control) *overlays {
 }
 
 // restore takes up what this node had acknowledged and not appended when it ended.
-func (o *overlays) restore(name string, data []byte) (outage.Seal, error) {
+func (o *overlays) restore(name string, data []byte) (outbox.Seal, error) {
 	f, err := parseFact(data, openly)
 	if err != nil {
 		return nil, err

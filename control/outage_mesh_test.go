@@ -19,7 +19,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
-	"rotunda/control/outage"
+	"rotunda/control/outbox"
 	"rotunda/control/room"
 	"rotunda/metrics"
 )
@@ -51,11 +51,11 @@ func newMesh(t *testing.T) *mesh {
 }
 
 // outage is the mesh as a node of control sees it. Messages are signed with keys that all know.
-func (m *mesh) outage(name rotunda.NodeID, dir string) *outage.Config {
+func (m *mesh) outage(name rotunda.NodeID, dir string) *outbox.Config {
 	key := func(n rotunda.NodeID) ed25519.PrivateKey {
 		return ed25519.NewKeyFromSeed([]byte(fmt.Sprintf("%-32.32s", n)))
 	}
-	return &outage.Config{
+	return &outbox.Config{
 		Dir: dir,
 		Seal: func(b []byte) ([]byte, error) {
 			return append(fmt.Appendf(nil, "%-16s", name), append(ed25519.Sign(key(name), b), b...)...), nil

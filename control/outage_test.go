@@ -13,7 +13,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
-	"rotunda/control/outage"
+	"rotunda/control/outbox"
 	"rotunda/control/room"
 )
 
@@ -217,7 +217,7 @@ func TestDecisionsOutliveTheirNode(t *testing.T) {
 				m.start("b", b.dir)
 			}
 			back(a, c)
-			time.Sleep(outage.OthersWait)
+			time.Sleep(outbox.OthersWait)
 			events := m.entries(id)
 			if last := events[len(events)-1]; last.Type != room.EventMuted || last.User != "bob" {
 				t.Errorf("node back %v: the log ends with %+v, want the mute", comesBack, last)

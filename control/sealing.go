@@ -11,7 +11,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
-	"rotunda/control/fence"
+	"rotunda/control/residency"
 	"rotunda/control/room"
 )
 
@@ -21,23 +21,23 @@ const locksMax = 1024
 // locks are what this node knows of fenced rooms: how to open them, or that they are none of its business.
 type locks struct {
 	mu     sync.Mutex // guards what follows
-	inside map[rotunda.RoomID]*fence.Lock
+	inside map[rotunda.RoomID]*residency.Lock
 	made   map[rotunda.RoomID]bool          // of those inside: by this node, and not met in the log yet
 	away   map[rotunda.RoomID]rotunda.Fence // in the directory, and not for this node
 }
 
 func newLocks() *locks {
 	return &locks{
-		inside: map[rotunda.RoomID]*fence.Lock{}, made: map[rotunda.RoomID]bool{}, away: map[rotunda.RoomID]rotunda.Fence{},
+		inside: map[rotunda.RoomID]*residency.Lock{}, made: map[rotunda.RoomID]bool{}, away: map[rotunda.RoomID]rotunda.Fence{},
 	}
 }
 
 // Outside is the error of who asks for a room whose fence this node stands outside of, or cannot read for want of its
 // region's key.
-type Outside = fence.Outside
+type Outside = residency.Outside
 
 // ErrNoFence: this node has no key of its region, so it makes no fenced rooms.
-var ErrNoFence = fence.ErrNoKey
+var ErrNoFence = residency.ErrNoKey
 
 // Fence returns a room's fence as far as this node knows; known is false where it does not know whether there is one.
 func (c *Control) Fence(id rotunda.RoomID) (f rotunda.Fence, known bool) {
@@ -91,9 +91,9 @@ func (c *Control) Enter(ctx context.Context, id rotunda.RoomID) error {
 }
 
 // make makes the lock of a new room.
-func (l *locks) make(ctx context.Context, ring *fence.Ring, id rotunda.RoomID, f rotunda.Fence, region rotunda.Region) error {
+func (l *locks) make(ctx context.Context, ring *residency.Ring, id rotunda.RoomID, f rotunda.Fence, region rotunda.Region) error {
 	if ring == nil {
-		return fence.ErrNoKey
+		return residency.ErrNoKey
 	}
 	if !f.Holds(region) {
 		return fmt.Errorf("regions: %w: this node stands in %s, which is not among them", room.ErrInvalid, region)
@@ -106,7 +106,7 @@ func (l *locks) make(ctx context.Context, ring *fence.Ring, id rotunda.RoomID, f
 	}
 	made, err := ring.Make(ctx, id, f)
 	switch {
-	case errors.Is(err, rotunda.ErrBadID), errors.Is(err, fence.ErrUnknownRegion):
+	case errors.Is(err, rotunda.ErrBadID), errors.Is(err, residency.ErrUnknownRegion):
 		return fmt.Errorf("regions: %w: %v", room.ErrInvalid, err)
 	case err != nil:
 		return err
@@ -127,7 +127,7 @@ func (l *locks) kept(id rotunda.RoomID) {
 // lock returns a room's lock. Where it is not known, the envelope has to have a header. A lock that was met in the log is the
 // room's for ever: public keys being public, a node outside could else write one of its own making, for a fence of its own
 // liking, and have those inside seal with it. The error is *Outside, or wraps eventlog.ErrBroken.
-func (c *Control) lock(id rotunda.RoomID, envelope []byte) (*fence.Lock, error) {
+func (c *Control) lock(id rotunda.RoomID, envelope []byte) (*residency.Lock, error) {
 	if known, err := c.locks.known(id, envelope); known != nil || err != nil {
 		return known, err
 	}
@@ -162,14 +162,14 @@ func errOtherLock(id rotunda.RoomID) error {
 
 // known returns the lock of a room that this node has, if it is the envelope's; nil where it has none, or one that it has made
 // in vain, because another node was faster to make the room. The error wraps eventlog.ErrBroken.
-func (l *locks) known(id rotunda.RoomID, envelope []byte) (*fence.Lock, error) {
+func (l *locks) known(id rotunda.RoomID, envelope []byte) (*residency.Lock, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	k := l.inside[id]
 	if k == nil {
 		return nil, nil
 	}
-	_, header := fence.Regions(envelope)
+	_, header := residency.Regions(envelope)
 	switch {
 	case !header:
 		return k, nil
@@ -183,7 +183,7 @@ func (l *locks) known(id rotunda.RoomID, envelope []byte) (*fence.Lock, error) {
 }
 
 // unseal returns the content of what the log, or another node, has of a room. It undoes the sealing of a fenced room and the prefix of a private one.
-func (c *Control) unseal(id rotunda.RoomID, k fence.Kind, place uint64, data []byte) ([]byte, error) {
+func (c *Control) unseal(id rotunda.RoomID, k residency.Kind, place uint64, data []byte) ([]byte, error) {
 	if !id.Fenced() {
 		return unwrapPrivate(id, data)
 	}
@@ -199,7 +199,7 @@ func (c *Control) unseal(id rotunda.RoomID, k fence.Kind, place uint64, data []b
 }
 
 // seal is the reverse of unseal. The room's lock must be known: whoever has its state has it.
-func (c *Control) seal(id rotunda.RoomID, k fence.Kind, place uint64, content []byte) ([]byte, error) {
+func (c *Control) seal(id rotunda.RoomID, k residency.Kind, place uint64, content []byte) ([]byte, error) {
 	content = wrapPrivate(id, content)
 	if !id.Fenced() {
 		return content, nil
@@ -208,15 +208,15 @@ func (c *Control) seal(id rotunda.RoomID, k fence.Kind, place uint64, content []
 	l := c.locks.inside[id]
 	c.locks.mu.Unlock()
 	if l == nil {
-		return nil, fmt.Errorf("room %s: %w", id, fence.ErrNoKey)
+		return nil, fmt.Errorf("room %s: %w", id, residency.ErrNoKey)
 	}
-	withHeader := k == fence.Snapshot || k == fence.Summary || k == fence.Event && place == 1
+	withHeader := k == residency.Snapshot || k == residency.Summary || k == residency.Event && place == 1
 	return l.Seal(k, place, content, withHeader), nil
 }
 
 // decode reads an event of a room's log, see the function of that name.
 func (c *Control) decode(id rotunda.RoomID, e eventlog.Entry) (event room.Event, understood bool, err error) {
-	if e.Data, err = c.unseal(id, fence.Event, e.Seq, e.Data); err != nil {
+	if e.Data, err = c.unseal(id, residency.Event, e.Seq, e.Data); err != nil {
 		return event, false, err
 	}
 	event, understood = decode(e)
@@ -227,7 +227,7 @@ func (c *Control) decode(id rotunda.RoomID, e eventlog.Entry) (event room.Event,
 func (c *Control) recordOf(id rotunda.RoomID, e room.Event) (eventlog.Record, error) {
 	data, err := json.Marshal(e)
 	if err == nil {
-		data, err = c.seal(id, fence.Event, e.Seq, data)
+		data, err = c.seal(id, residency.Event, e.Seq, data)
 	}
 	if err != nil {
 		return eventlog.Record{}, fmt.Errorf("room %s: event %s: %w", id, e.ID, err)
@@ -241,12 +241,12 @@ func (c *Control) summary(s *room.State) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.seal(s.ID, fence.Summary, 0, b)
+	return c.seal(s.ID, residency.Summary, 0, b)
 }
 
 // readSummary is the reverse of summary.
 func (c *Control) readSummary(id rotunda.RoomID, b []byte) (s Summary, err error) {
-	if b, err = c.unseal(id, fence.Summary, 0, b); err == nil {
+	if b, err = c.unseal(id, residency.Summary, 0, b); err == nil {
 		err = json.Unmarshal(b, &s)
 	}
 	return s, err

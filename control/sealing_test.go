@@ -16,7 +16,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
-	"rotunda/control/fence"
+	"rotunda/control/residency"
 	"rotunda/control/room"
 )
 
@@ -30,7 +30,7 @@ func (k regionKeys) prove(proof []byte) (rotunda.Region, *ecdh.PublicKey, error)
 }
 
 // ring is that of a node in a region, published.
-func (k regionKeys) ring(t *testing.T, log eventlog.Log, region rotunda.Region) *fence.Ring {
+func (k regionKeys) ring(t *testing.T, log eventlog.Log, region rotunda.Region) *residency.Ring {
 	t.Helper()
 	if k[region] == nil {
 		key, err := ecdh.P256().GenerateKey(rand.Reader)
@@ -40,7 +40,7 @@ func (k regionKeys) ring(t *testing.T, log eventlog.Log, region rotunda.Region) 
 		k[region] = key
 	}
 	proof := append([]byte(string(region)+"\x00"), k[region].PublicKey().Bytes()...)
-	r, err := fence.New(fence.Config{Region: region, Keys: []*ecdh.PrivateKey{k[region]}, Proof: proof, Prove: k.prove, Log: log})
+	r, err := residency.New(residency.Config{Region: region, Keys: []*ecdh.PrivateKey{k[region]}, Proof: proof, Prove: k.prove, Log: log})
 	if err == nil {
 		err = r.Publish(t.Context())
 	}
@@ -210,7 +210,7 @@ func fenceIsRefused(t *testing.T, log *faulty) {
 		"not sorted":         {c, rotunda.Fence{"there", "here"}, room.ErrInvalid},
 		"too many":           {c, many, room.ErrInvalid},
 		"no region":          {c, rotunda.Fence{"Here!", "here"}, room.ErrInvalid},
-		"no key":             {keyless, rotunda.Fence{"here"}, fence.ErrNoKey},
+		"no key":             {keyless, rotunda.Fence{"here"}, residency.ErrNoKey},
 	} {
 		if _, _, err := x.c.Create(t.Context(), host, room.Create{Title: "t", Fence: x.f}); !errors.Is(err, x.want) {
 			t.Errorf("%s: %v, want %v", name, err, x.want)
@@ -256,7 +256,7 @@ func TestSealedSizes(t *testing.T) {
 	big := Summary{ID: id, Title: strings.Repeat("𝄞", 120), Tags: tags, HostName: strings.Repeat("𝄞", 64), Regions: f, Barred: bars}
 	data, err := json.Marshal(big)
 	must(t, err)
-	sealed, err := c.seal(id, fence.Summary, 0, data)
+	sealed, err := c.seal(id, residency.Summary, 0, data)
 	if err != nil || len(sealed) > eventlog.SummaryMax {
 		t.Errorf("summary of %d bytes, sealed %d, at most %d: %v", len(data), len(sealed), eventlog.SummaryMax, err)
 	}
@@ -302,7 +302,7 @@ func lockIsNotReplaced(t *testing.T, log *faulty) {
 	must(t, err)
 	forged, err := keys.ring(t, regions, "out").Make(t.Context(), id, rotunda.Fence{"here", "out", "there"})
 	must(t, err)
-	for kind, place := range map[fence.Kind]uint64{fence.Event: 1, fence.Summary: 0, fence.Snapshot: 500} {
+	for kind, place := range map[residency.Kind]uint64{residency.Event: 1, residency.Summary: 0, residency.Snapshot: 500} {
 		envelope := forged.Seal(kind, place, []byte("{}"), true)
 		for _, c := range []*node{here, there} {
 			if got, err := c.unseal(id, kind, place, envelope); !errors.Is(err, eventlog.ErrBroken) {
@@ -314,9 +314,9 @@ func lockIsNotReplaced(t *testing.T, log *faulty) {
 		if f, _ := c.Fence(id); f.Holds("out") {
 			t.Errorf("%s keeps the room in %v", c.cfg.Node, f)
 		}
-		sealed, err := c.seal(id, fence.Event, 7, []byte("what was said"))
+		sealed, err := c.seal(id, residency.Event, 7, []byte("what was said"))
 		must(t, err)
-		if _, err := forged.Open(fence.Event, 7, sealed); err == nil {
+		if _, err := forged.Open(residency.Event, 7, sealed); err == nil {
 			t.Errorf("%s seals with a forged lock", c.cfg.Node)
 		}
 	}

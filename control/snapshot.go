@@ -12,7 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
-	"rotunda/control/fence"
+	"rotunda/control/residency"
 	"rotunda/control/room"
 )
 
@@ -63,12 +63,12 @@ func (c *Control) pack(s *room.State) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.seal(s.ID, fence.Snapshot, s.Seq, data)
+	return c.seal(s.ID, residency.Snapshot, s.Seq, data)
 }
 
 // unpack is the reverse of Control.pack.
 func (c *Control) unpack(id rotunda.RoomID, s eventlog.Snapshot) (*room.State, error) {
-	data, err := c.unseal(id, fence.Snapshot, s.At.Seq, s.Data)
+	data, err := c.unseal(id, residency.Snapshot, s.At.Seq, s.Data)
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/disk"
+	"rotunda/control/atomicfile"
 	"rotunda/control/eventlog"
 )
 
@@ -42,7 +42,7 @@ const (
 //	<seq> <hash, 64 hex digits> <room>
 //	sha256 <64 hex digits>
 type witness struct {
-	disk    *disk.Disk
+	disk    *atomicfile.Disk
 	path    string
 	logger  *slog.Logger
 	loading sync.Once
@@ -60,7 +60,7 @@ type seen struct {
 	note uint64 // grows with every note: the oldest are forgotten first
 }
 
-func newWitness(d *disk.Disk, path string, logger *slog.Logger) *witness {
+func newWitness(d *atomicfile.Disk, path string, logger *slog.Logger) *witness {
 	return &witness{disk: d, path: path, logger: logger, seen: map[rotunda.RoomID]seen{}}
 }
 

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/etcdlog"
 	"rotunda/control/eventlog"
+	"rotunda/control/eventlog/etcd"
 	"rotunda/control/room"
 )
 
@@ -62,7 +62,7 @@ func TestAYearOfRoomsFits(t *testing.T) {
 func yearID(n int) rotunda.RoomID { return rotunda.RoomID(fmt.Sprintf("year%08d", n)) }
 
 // fillYear writes what the first rooms have left for each other room of the year too, by way of a backup.
-func fillYear(t *testing.T, log *etcdlog.Log) {
+func fillYear(t *testing.T, log *etcd.Log) {
 	t.Helper()
 	var sample bytes.Buffer
 	if err := log.Backup(t.Context(), &sample); err != nil {
@@ -124,9 +124,9 @@ func fillYear(t *testing.T, log *etcdlog.Log) {
 }
 
 // onEtcd is a node's control over a real log, until the test ends.
-func onEtcd(t *testing.T) (*etcdlog.Log, *Control) {
+func onEtcd(t *testing.T) (*etcd.Log, *Control) {
 	t.Helper()
-	log, err := etcdlog.Open(t.Context(), etcdlog.Config{Name: "n1", DataDir: t.TempDir()})
+	log, err := etcd.Open(t.Context(), etcd.Config{Name: "n1", DataDir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/token"
+	"rotunda/control/auth/token"
 )
 
 // accessCallers are the columns of testdata/access.txt, which describes them.

@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
-	"rotunda/control/etcdlog"
 	"rotunda/control/eventlog"
-	"rotunda/control/fence"
+	"rotunda/control/eventlog/etcd"
+	"rotunda/control/residency"
 )
 
 // The operator's verbs for the control log, on the admin address. A backup, a restore and a look at every chain take as long
@@ -24,7 +24,7 @@ const restoreMax = 8 << 30
 
 // adminLog adds the verbs to mux.
 func (n *Node) adminLog(mux *http.ServeMux) {
-	for pattern, do := range map[string]func(http.ResponseWriter, *http.Request, *etcdlog.Log) error{
+	for pattern, do := range map[string]func(http.ResponseWriter, *http.Request, *etcd.Log) error{
 		"GET /v1/log/members":           listMembers,
 		"POST /v1/log/members":          n.keptHere(addMember),
 		"DELETE /v1/log/members/{name}": n.keptHere(removeMember),
@@ -42,11 +42,11 @@ func (n *Node) adminLog(mux *http.ServeMux) {
 			}
 			switch err := do(w, q, log); {
 			case err == nil:
-			case errors.Is(err, etcdlog.ErrUnknownMember):
+			case errors.Is(err, etcd.ErrUnknownMember):
 				fail(w, http.StatusNotFound, err)
-			case errors.Is(err, etcdlog.ErrNotEmpty), errors.Is(err, etcdlog.ErrAlone), errors.Is(err, etcdlog.ErrNoKeeper):
+			case errors.Is(err, etcd.ErrNotEmpty), errors.Is(err, etcd.ErrAlone), errors.Is(err, etcd.ErrNoKeeper):
 				fail(w, http.StatusConflict, err)
-			case errors.Is(err, etcdlog.ErrBackup):
+			case errors.Is(err, etcd.ErrBackup):
 				fail(w, http.StatusUnprocessableEntity, err)
 			case errors.Is(err, eventlog.ErrUnavailable):
 				fail(w, http.StatusServiceUnavailable, err)
@@ -58,11 +58,11 @@ func (n *Node) adminLog(mux *http.ServeMux) {
 }
 
 // keptHere refuses to change who keeps the log where that is the operator's own etcd.
-func (n *Node) keptHere(do func(http.ResponseWriter, *http.Request, *etcdlog.Log) error) func(http.ResponseWriter, *http.Request, *etcdlog.Log) error {
+func (n *Node) keptHere(do func(http.ResponseWriter, *http.Request, *etcd.Log) error) func(http.ResponseWriter, *http.Request, *etcd.Log) error {
 	if len(n.cfg.Log.Endpoints) == 0 {
 		return do
 	}
-	return func(w http.ResponseWriter, _ *http.Request, _ *etcdlog.Log) error {
+	return func(w http.ResponseWriter, _ *http.Request, _ *etcd.Log) error {
 		fail(w, http.StatusConflict, errors.New("the control log is in your own etcd (log.endpoints): its members are changed there, with etcdctl"))
 		return nil
 	}
@@ -80,7 +80,7 @@ type Compacted struct {
 	Most   int64 `json:"most"`
 }
 
-func compactLog(w http.ResponseWriter, q *http.Request, log *etcdlog.Log) error {
+func compactLog(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
 	before, after, err := log.Compact(q.Context())
 	if err != nil {
 		return err
@@ -90,7 +90,7 @@ func compactLog(w http.ResponseWriter, q *http.Request, log *etcdlog.Log) error 
 	return nil
 }
 
-func listMembers(w http.ResponseWriter, q *http.Request, log *etcdlog.Log) error {
+func listMembers(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
 	members, err := log.Members(q.Context())
 	if err != nil {
 		return err
@@ -108,7 +108,7 @@ func listMembers(w http.ResponseWriter, q *http.Request, log *etcdlog.Log) error
 	return nil
 }
 
-func addMember(w http.ResponseWriter, q *http.Request, log *etcdlog.Log) error {
+func addMember(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
 	var member struct {
 		Peer string `json:"peer"`
 	}
@@ -123,7 +123,7 @@ func addMember(w http.ResponseWriter, q *http.Request, log *etcdlog.Log) error {
 	return nil
 }
 
-func removeMember(w http.ResponseWriter, q *http.Request, log *etcdlog.Log) error {
+func removeMember(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
 	if err := log.RemoveMember(q.Context(), q.PathValue("name")); err != nil {
 		return err
 	}
@@ -155,12 +155,12 @@ func VerdictOf(r eventlog.Report) Verdict {
 
 // verifyLog answers with a line of JSON for each room, as they are looked at; the connection is cut where the log cannot be
 // read to its end.
-func verifyLog(w http.ResponseWriter, q *http.Request, log *etcdlog.Log) error {
+func verifyLog(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
 	return verify(w, q, log, VerdictOf)
 }
 
 // mendLog is verifyLog, and puts right what is damaged in the rooms that this node has a copy of.
-func (n *Node) mendLog(w http.ResponseWriter, q *http.Request, log *etcdlog.Log) error {
+func (n *Node) mendLog(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
 	c := n.control.Load()
 	if c == nil {
 		fail(w, http.StatusServiceUnavailable, errors.New("this node does not follow any room yet"))
@@ -187,7 +187,7 @@ func (n *Node) mendLog(w http.ResponseWriter, q *http.Request, log *etcdlog.Log)
 // verifyMax is how long the log may take for one room.
 const verifyMax = 15 * time.Second
 
-func verify(w http.ResponseWriter, q *http.Request, log *etcdlog.Log, judge func(eventlog.Report) Verdict) error {
+func verify(w http.ResponseWriter, q *http.Request, log *etcd.Log, judge func(eventlog.Report) Verdict) error {
 	ctx, stop := context.WithCancel(q.Context())
 	defer stop()
 	late := time.AfterFunc(verifyMax, stop)
@@ -213,7 +213,7 @@ const backupTries = 3
 
 // backUp writes the whole backup to the disk before it sends any of it: whoever reads slowly would else still be reading when the log has
 // dropped the moment that the backup is of.
-func (n *Node) backUp(w http.ResponseWriter, q *http.Request, log *etcdlog.Log) error {
+func (n *Node) backUp(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
 	file, remove, err := n.spool()
 	if err != nil {
 		return err
@@ -236,7 +236,7 @@ func (n *Node) backUp(w http.ResponseWriter, q *http.Request, log *etcdlog.Log) 
 			}
 			return nil
 		}
-		if !errors.Is(err, etcdlog.ErrCompacted) || try == backupTries {
+		if !errors.Is(err, etcd.ErrCompacted) || try == backupTries {
 			return err
 		}
 	}
@@ -259,7 +259,7 @@ func (n *Node) backUp(w http.ResponseWriter, q *http.Request, log *etcdlog.Log) 
 const restoreWait = 5 * time.Second
 
 // restore reads the whole backup before anything is written: it is checked first.
-func (n *Node) restore(w http.ResponseWriter, q *http.Request, log *etcdlog.Log) error {
+func (n *Node) restore(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
 	ctx, cancel := context.WithTimeout(q.Context(), restoreWait)
 	defer cancel()
 	if _, err := log.Ping(ctx); err != nil {
@@ -276,8 +276,8 @@ func (n *Node) restore(w http.ResponseWriter, q *http.Request, log *etcdlog.Log)
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	switch err := log.Restore(q.Context(), file, fence.Chain); {
-	case errors.Is(err, etcdlog.ErrNothingMissing): // nodes were faster, which know the rooms
+	switch err := log.Restore(q.Context(), file, residency.Chain); {
+	case errors.Is(err, etcd.ErrNothingMissing): // nodes were faster, which know the rooms
 		_, err = io.WriteString(w, err.Error())
 		return err
 	case err != nil:

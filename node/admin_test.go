@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"rotunda/control/etcdlog"
 	"rotunda/control/eventlog"
+	"rotunda/control/eventlog/etcd"
 	"rotunda/node/config"
 )
 
@@ -53,8 +53,8 @@ func TestBackupsWaitInTheDataFolder(t *testing.T) {
 // A backup is whole, however slowly it is read, and although the log drops old decisions meanwhile.
 func TestBackupOverASlowLine(t *testing.T) {
 	t.Parallel()
-	open := func() *etcdlog.Log {
-		log, err := etcdlog.Open(t.Context(), etcdlog.Config{Name: "one", DataDir: t.TempDir()})
+	open := func() *etcd.Log {
+		log, err := etcd.Open(t.Context(), etcd.Config{Name: "one", DataDir: t.TempDir()})
 		must(t, err)
 		t.Cleanup(func() { must(t, log.Close()) })
 		return log

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"rotunda/node/acme"
 	"rotunda/node/config"
 	"rotunda/node/identity"
+	"rotunda/node/identity/acme"
 )
 
 // CheckFiles reads the files of the page's certificate, of relays and of the node's region as a start does, and says at which it would end.

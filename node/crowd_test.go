@@ -11,7 +11,7 @@ import (
 
 	"rotunda"
 	"rotunda/node/client/rtc"
-	"rotunda/node/presence"
+	"rotunda/node/rooms/presence"
 )
 
 // Who listens and reacts on any node is known to everybody on every node within a second or two, also where nobody

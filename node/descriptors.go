@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rotunda/node/config"
-	"rotunda/node/fdlimit"
+	"rotunda/node/internal/fdlimit"
 )
 
 // refusalsReportedFor is how long health checks mention a refused connection, and how often the log does.

@@ -13,7 +13,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
-	"rotunda/node/recordings"
+	"rotunda/node/recording"
 )
 
 const (
@@ -120,7 +120,7 @@ func (n *Node) remaining() remaining {
 }
 
 // handOverRecordings copies this node's recordings to the bucket or to other nodes until ctx ends.
-func (n *Node) handOverRecordings(ctx context.Context, h *recordings.HandOver) {
+func (n *Node) handOverRecordings(ctx context.Context, h *recording.HandOver) {
 	for {
 		select {
 		case <-ctx.Done():

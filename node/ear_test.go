@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 	"rotunda/node/client/rtc"
-	"rotunda/node/opus"
-	"rotunda/node/pcm"
 )
 
 // ear is a listener's session that decodes what it hears.

@@ -14,8 +14,8 @@ import (
 
 	"rotunda/control/api"
 	"rotunda/control/room"
-	"rotunda/node/mp4"
-	"rotunda/node/podcast"
+	"rotunda/node/audio/mp4"
+	"rotunda/node/recording/podcast"
 )
 
 const (

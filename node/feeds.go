@@ -19,7 +19,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/lobby"
 	"rotunda/control/room"
-	"rotunda/node/podcast"
+	"rotunda/node/recording/podcast"
 )
 
 const (

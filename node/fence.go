@@ -8,15 +8,15 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
-	"rotunda/control/fence"
+	"rotunda/control/residency"
 )
 
 // publishWait is between two attempts to tell the log the key of this node's region.
 const publishWait = 2 * time.Second
 
 // openFences returns what this node opens fenced rooms with.
-func (n *Node) openFences(log eventlog.Log) (*fence.Ring, error) {
-	return fence.New(fence.Config{
+func (n *Node) openFences(log eventlog.Log) (*residency.Ring, error) {
+	return residency.New(residency.Config{
 		Region: n.cfg.Region, Keys: n.regions.Keys, Proof: n.regions.Proof, Log: log,
 		Prove: func(proof []byte) (rotunda.Region, *ecdh.PublicKey, error) {
 			return n.identity.Load().ProveRegion(proof, time.Now())
@@ -28,7 +28,7 @@ func (n *Node) openFences(log eventlog.Log) (*fence.Ring, error) {
 }
 
 // publishRegion has the log know the key of this node's region, so that rooms can be fenced to it from anywhere.
-func (n *Node) publishRegion(ctx context.Context, ring *fence.Ring) error {
+func (n *Node) publishRegion(ctx context.Context, ring *residency.Ring) error {
 	for {
 		err := ring.Publish(ctx)
 		if err == nil || ctx.Err() != nil {

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"rotunda"
-	"rotunda/node/pcm"
+	"rotunda/node/audio/pcm"
 )
 
 // A room that is kept in two of three regions: whoever asks the third node, which keeps the log for all, is sent on and hears;

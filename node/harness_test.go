@@ -19,12 +19,12 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 	"rotunda/node/client/bench/stall"
 	"rotunda/node/client/rtc"
 	"rotunda/node/config"
 	"rotunda/node/identity"
-	"rotunda/node/opus"
-	"rotunda/node/pcm"
 )
 
 // testMesh is nodes in this process: real sockets, real certificates, a real log.

@@ -8,8 +8,8 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
-	"rotunda/node/listen"
-	"rotunda/node/whip"
+	"rotunda/node/media/httpstream"
+	"rotunda/node/media/whip"
 )
 
 // listenHTTP serves a room's program as endless Ogg Opus, to anything that plays a URL. Like every reading call of the API
@@ -21,7 +21,7 @@ func (n *Node) listenHTTP(w http.ResponseWriter, q *http.Request) {
 			api.WriteProblem(w, q, err)
 			return
 		}
-		listen.Head(w.Header())
+		httpstream.Head(w.Header())
 		return
 	}
 	s, err := n.openStream(q.Context(), id)
@@ -36,10 +36,10 @@ func (n *Node) listenHTTP(w http.ResponseWriter, q *http.Request) {
 		return
 	}
 	whip.CountMove(n.metrics, q)
-	s.Serve(q.Context(), w, listen.KindOf(q))
+	s.Serve(q.Context(), w, httpstream.KindOf(q))
 }
 
-func (n *Node) openStream(ctx context.Context, id rotunda.RoomID) (*listen.Stream, error) {
+func (n *Node) openStream(ctx context.Context, id rotunda.RoomID) (*httpstream.Stream, error) {
 	if _, draining := n.drain.deadline(); draining {
 		return nil, fmt.Errorf("the node is being emptied: %w", api.ErrOverloaded)
 	}

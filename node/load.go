@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"time"
 
-	"rotunda/node/usage"
+	"rotunda/node/internal/cputime"
 )
 
 // cpuMeter measures how much of the machine this process uses.
@@ -15,7 +15,7 @@ type cpuMeter struct {
 
 // share is the part of all cores, 0 to 1, that the process has used since the last call; 0 the first time.
 func (m *cpuMeter) share(now time.Time) float32 {
-	used := usage.CPU()
+	used := cputime.CPU()
 	last := *m
 	m.at, m.used = now, used
 	if last.at.IsZero() || !now.After(last.at) {

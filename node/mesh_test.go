@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/opus"
-	"rotunda/node/opus/packet"
-	"rotunda/node/pcm"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/opus/packet"
+	"rotunda/node/audio/pcm"
 )
 
 // The whole voice path and the decisions that rule it, over three nodes of one process.

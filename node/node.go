@@ -26,21 +26,21 @@ import (
 	"rotunda/cascade/gossip"
 	"rotunda/control"
 	"rotunda/control/api"
-	"rotunda/control/etcdlog"
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
-	"rotunda/control/fence"
+	"rotunda/control/eventlog/etcd"
 	"rotunda/control/people"
+	"rotunda/control/residency"
 	"rotunda/control/room"
-	"rotunda/control/token"
 	"rotunda/control/webhook"
 	"rotunda/metrics"
-	"rotunda/node/acme"
-	"rotunda/node/background"
 	"rotunda/node/config"
-	"rotunda/node/geo"
 	"rotunda/node/identity"
+	"rotunda/node/identity/acme"
+	"rotunda/node/internal/geo"
+	"rotunda/node/internal/tasks"
 	"rotunda/node/media"
-	"rotunda/node/recordings"
+	"rotunda/node/recording"
 	"rotunda/node/rooms"
 )
 
@@ -61,20 +61,20 @@ type Node struct {
 	sockets
 	webCertificate atomic.Pointer[tls.Certificate] // of http.cert
 	acme           *acme.Manager                   // nil: the page's certificate comes from no authority by itself
-	log            atomic.Pointer[etcdlog.Log]     // nil while there is none
+	log            atomic.Pointer[etcd.Log]        // nil while there is none
 	logs           logWords                        // of all nodes
 	split          atomic.Pointer[logSplit]        // as it has been for some seconds; nil: not looked at yet
 	waits          atomic.Pointer[string]          // what the log waits for before it opens; nil or empty: nothing
 	begins         atomic.Pointer[bool]            // the log that this node keeps has nothing in it yet; nil: that is not known yet
 	mesh           *cascade.Mesh
 	monitor        *cascade.Monitor
-	audible        atomic.Bool                      // while isolated: an unmuted speaker is connected here
-	media          *media.Server                    // whoever listens or speaks
-	place          place                            // where that is reached; owned by keepOffered once Run has begun
-	control        atomic.Pointer[control.Control]  // nil until there is a log
-	rooms          atomic.Pointer[rooms.Rooms]      // likewise
-	recordings     atomic.Pointer[recordings.Store] // likewise
-	bg             *background.Tasks
+	audible        atomic.Bool                     // while isolated: an unmuted speaker is connected here
+	media          *media.Server                   // whoever listens or speaks
+	place          place                           // where that is reached; owned by keepOffered once Run has begun
+	control        atomic.Pointer[control.Control] // nil until there is a log
+	rooms          atomic.Pointer[rooms.Rooms]     // likewise
+	recordings     atomic.Pointer[recording.Store] // likewise
+	bg             *tasks.Tasks
 
 	began   time.Time
 	drain   drain
@@ -101,7 +101,7 @@ type keys struct {
 func New(cfg config.Config, build Build, logger *slog.Logger) (*Node, error) {
 	n := &Node{
 		cfg: cfg, build: build, logger: logger.With("node", cfg.ID), metrics: metrics.New(build.Version, build.Revision),
-		bg: background.New(), began: time.Now(), ready: make(chan struct{}), drain: drain{orders: make(chan order, 1)},
+		bg: tasks.New(), began: time.Now(), ready: make(chan struct{}), drain: drain{orders: make(chan order, 1)},
 	}
 	id, err := identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now())
 	if err != nil {
@@ -342,13 +342,13 @@ func (n *Node) takePart(ctx context.Context, store *people.Store, here *rooms.Ro
 	return here.Run(ctx)
 }
 
-func (n *Node) controlConfig(log eventlog.Log, store *people.Store, ring *fence.Ring) control.Config {
+func (n *Node) controlConfig(log eventlog.Log, store *people.Store, ring *residency.Ring) control.Config {
 	keep, _ := n.cfg.Rooms.Keep.Duration() // Load has checked both
 	record, _ := n.cfg.Rooms.KeepRecord.Duration()
 	return control.Config{
 		Retention: control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Kept()}, Alike: func() bool { return n.logs.all(n.mesh.Members()) },
 		Now: n.mesh.Now, Log: people.Rooms(log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: ring, Witness: filepath.Join(n.cfg.Data, "witness"), Outage: n.outage("outbox", floodFact),
-		Neighbours: n.neighbours(), Chains: map[rotunda.RoomID]control.Mender{people.Chain: store.Mend, fence.Chain: ring.Mend, webhook.Chain: n.mendWebhooks},
+		Neighbours: n.neighbours(), Chains: map[rotunda.RoomID]control.Mender{people.Chain: store.Mend, residency.Chain: ring.Mend, webhook.Chain: n.mendWebhooks},
 		Wanted: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
 			return n.hooks.Load().Wanted(ctx, id, upTo)
 		}, Metrics: n.metrics, Logger: n.logger,

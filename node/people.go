@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"rotunda/control/api"
+	"rotunda/control/auth/oidc"
 	"rotunda/control/eventlog"
-	"rotunda/control/oidc"
 	"rotunda/control/people"
 	"rotunda/node/config"
 )

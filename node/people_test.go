@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"rotunda/control/token"
+	"rotunda/control/auth/token"
 )
 
 // operator is somebody with an operator's token, at the first node.

@@ -9,8 +9,8 @@ import (
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/node/config"
-	"rotunda/node/geo"
-	"rotunda/node/whip"
+	"rotunda/node/internal/geo"
+	"rotunda/node/media/whip"
 )
 
 // openGeoIP reads the GeoIP file. It returns nil if none is configured.

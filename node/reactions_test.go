@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/presence"
+	"rotunda/node/rooms/presence"
 )
 
 const (

@@ -20,10 +20,10 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/people"
 	"rotunda/control/room"
-	"rotunda/node/bucket"
+	"rotunda/node/audio/opus"
 	"rotunda/node/config"
-	"rotunda/node/opus"
-	"rotunda/node/recordings"
+	"rotunda/node/recording"
+	"rotunda/node/recording/bucket"
 )
 
 // peerTimeout bounds one request to another node about recordings.
@@ -31,7 +31,7 @@ const peerTimeout = 10 * time.Second
 
 // recorded adapts the node's recordings to the API.
 type recorded struct {
-	*recordings.Store
+	*recording.Store
 	allowed bool
 	kept    time.Duration
 }
@@ -61,17 +61,17 @@ func (n *Node) openRecordings(decisions *control.Control, persons *people.Store)
 		return r, err
 	}
 	away := absences{}
-	r.Store, err = recordings.New(recordings.Config{
+	r.Store, err = recording.New(recording.Config{
 		Node: n.cfg.ID, Dir: filepath.Join(n.cfg.Data, "recordings"), Max: n.cfg.Recording.Bytes(), Codecs: opus.Codecs(), Logger: n.logger,
 		Bucket: store, BucketRegion: rotunda.Region(n.cfg.Recording.StoreResidency),
 		Version: func(id rotunda.RoomID) string {
 			_, forgotten := persons.Forgotten("")
 			return recordingVersion(decisions, id, n.mesh.Now(), keep) + forgotten.String()
 		},
-		Room: func(ctx context.Context, id rotunda.RoomID) (recordings.Room, error) {
+		Room: func(ctx context.Context, id rotunda.RoomID) (recording.Room, error) {
 			kept, ended, err := n.rooms.Load().Recordable(ctx, id)
 			if err == nil && kept.Delete == "" && !ended.IsZero() && n.mesh.Now().Sub(ended) > keep {
-				return recordings.Room{Delete: recordings.Expired}, nil
+				return recording.Room{Delete: recording.Expired}, nil
 			}
 			return kept, err
 		},
@@ -83,10 +83,10 @@ func (n *Node) openRecordings(decisions *control.Control, persons *people.Store)
 		TakenOut: func(ctx context.Context, id rotunda.RoomID, voice rotunda.SSRC) {
 			n.rooms.Load().TakeOut(ctx, id, voice)
 		},
-		Peers: func(id rotunda.RoomID, r recordings.Room) []rotunda.NodeID {
+		Peers: func(id rotunda.RoomID, r recording.Room) []rotunda.NodeID {
 			return candidates(id, []rotunda.NodeID{n.cfg.ID}, r.Fence.Within(n.mesh.Members()))
 		},
-		Second: func(id rotunda.RoomID, r recordings.Room) rotunda.NodeID {
+		Second: func(id rotunda.RoomID, r recording.Room) rotunda.NodeID {
 			return away.second(time.Now(), id, append(r.Others, n.cfg.ID), r.Fence.Within(n.mesh.Members()))
 		},
 		Copied: func(ctx context.Context, id rotunda.RoomID) error {
@@ -209,7 +209,7 @@ func recordedFile(f *os.File, err error) (api.RecordedFile, error) {
 	if err != nil {
 		return api.RecordedFile{}, none(err)
 	}
-	etag, complete := recordings.Describe(f)
+	etag, complete := recording.Describe(f)
 	return api.RecordedFile{File: f, ETag: etag, Complete: complete}, nil
 }
 
@@ -220,7 +220,7 @@ func (r recorded) Index(ctx context.Context, id rotunda.RoomID) (api.RecordedInd
 		return api.RecordedIndex{}, err
 	}
 	defer f.File.Close()
-	index, size, err := recordings.IndexOf(f.File)
+	index, size, err := recording.IndexOf(f.File)
 	all := api.RecordedIndex{Began: index.Began, Length: index.Length, Size: size, Complete: f.Complete}
 	for _, t := range index.Turns {
 		all.Turns = append(all.Turns, api.RecordedTurn(t))
@@ -240,9 +240,9 @@ func (r recorded) Kept() time.Duration { return r.kept }
 // none translates the store's errors to those of the API.
 func none(err error) error {
 	switch {
-	case errors.Is(err, recordings.ErrNone):
+	case errors.Is(err, recording.ErrNone):
 		return fs.ErrNotExist
-	case errors.Is(err, recordings.ErrUnavailable):
+	case errors.Is(err, recording.ErrUnavailable):
 		return api.ErrRecordingUnavailable
 	}
 	return err

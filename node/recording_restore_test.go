@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"rotunda/node/opus"
-	"rotunda/node/pcm"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 )
 
 // testdata/c6622a6 has a log backup and the recordings directory of that version: one room, with a tone of two seconds. The node starts with the recordings and an

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"rotunda/control/api"
-	"rotunda/node/acme"
 	"rotunda/node/config"
 	"rotunda/node/identity"
+	"rotunda/node/identity/acme"
 )
 
 // Names of the certificates in rotunda_cert_expiry_timestamp_seconds.

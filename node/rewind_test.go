@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/opus"
-	"rotunda/node/pcm"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 )
 
 // rewind asks for what was missed; into is decoded.

@@ -21,11 +21,11 @@ import (
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/control/room"
-	"rotunda/node/card"
 	"rotunda/node/config"
-	"rotunda/node/frame"
+	"rotunda/node/media/whip"
 	"rotunda/node/web"
-	"rotunda/node/whip"
+	"rotunda/node/web/embedding"
+	"rotunda/node/web/preview"
 )
 
 // Bounds of the HTTP servers: slow clients must not hold connections. Answers that stream set their own write deadlines.
@@ -59,8 +59,8 @@ func (n *Node) serveWeb(ctx context.Context, door *api.API, feeds http.Handler) 
 		Refused: func(r *http.Request, q whip.Refusal) { n.refused(door, r, q) }, Page: n.serves,
 	})
 	mux := http.NewServeMux()
-	cards := card.New(card.Config{URL: strings.TrimSuffix(n.cfg.HTTP.URL, "/"), Look: n.cardOf, Logger: n.logger})
-	frames := frame.Server{Config: frame.Config{URL: strings.TrimSuffix(n.cfg.HTTP.URL, "/"), Pages: n.cfg.HTTP.Embed, Look: n.cardOf, Admitted: n.admittedCardOf, Replay: n.replayCard(door)}}
+	cards := preview.New(preview.Config{URL: strings.TrimSuffix(n.cfg.HTTP.URL, "/"), Look: n.cardOf, Logger: n.logger})
+	frames := embedding.Server{Config: embedding.Config{URL: strings.TrimSuffix(n.cfg.HTTP.URL, "/"), Pages: n.cfg.HTTP.Embed, Look: n.cardOf, Admitted: n.admittedCardOf, Replay: n.replayCard(door)}}
 	mux.Handle("/", web.Handler(func(id rotunda.RoomID) string { return cards.Tags(id) + frames.Discovery(id) }))
 	mux.Handle("GET /embed/{room}", door.Admit(http.HandlerFunc(frames.Player)))
 	mux.HandleFunc("GET /oembed", frames.Describe)
@@ -111,20 +111,20 @@ func openRelays(cfg config.TURN) (whip.Relays, error) {
 }
 
 // cardOf returns a room's link preview. Private rooms and rooms that are restricted to regions have none.
-func (n *Node) cardOf(id rotunda.RoomID) (card.Card, bool) {
+func (n *Node) cardOf(id rotunda.RoomID) (preview.Card, bool) {
 	if id.Private() {
-		return card.Card{}, false
+		return preview.Card{}, false
 	}
 	return n.admittedCardOf(id)
 }
 
 // admittedCardOf is cardOf for a request that a private room has admitted.
-func (n *Node) admittedCardOf(id rotunda.RoomID) (card.Card, bool) {
+func (n *Node) admittedCardOf(id rotunda.RoomID) (preview.Card, bool) {
 	s, ok := n.control.Load().Room(id)
 	if !ok || id.Fenced() || s.State != room.Scheduled && s.State != room.Live && s.State != room.Ended { // a summary that cannot be read has none
-		return card.Card{}, false
+		return preview.Card{}, false
 	}
-	c := card.Card{Room: id, Title: s.Title, Host: s.HostName, State: s.State, Language: s.Language, OnStage: s.Speakers, Locked: s.Locked}
+	c := preview.Card{Room: id, Title: s.Title, Host: s.HostName, State: s.State, Language: s.Language, OnStage: s.Speakers, Locked: s.Locked}
 	if s.StartsAt != nil {
 		c.StartsAt = s.StartsAt.UTC()
 	}
@@ -136,17 +136,17 @@ func (n *Node) admittedCardOf(id rotunda.RoomID) (card.Card, bool) {
 
 // replayCard returns the lookup for embedded replays. A room leaves the directory a week after its end, but its recording may be kept
 // for longer.
-func (n *Node) replayCard(door *api.API) func(*http.Request, rotunda.RoomID) (card.Card, bool) {
-	return func(r *http.Request, id rotunda.RoomID) (card.Card, bool) {
+func (n *Node) replayCard(door *api.API) func(*http.Request, rotunda.RoomID) (preview.Card, bool) {
+	return func(r *http.Request, id rotunda.RoomID) (preview.Card, bool) {
 		if id.Valid() != nil || id.Fenced() || door.AdmitRead(r) != nil {
-			return card.Card{}, false
+			return preview.Card{}, false
 		}
 		s, err := n.control.Load().Get(r.Context(), id)
 		if err != nil || s.Phase != room.Ended || s.Recording.Since.IsZero() || s.Recording.Edition.Access == room.AccessPrivate ||
 			time.Since(s.EndedAt) > n.cfg.Recording.Kept() {
-			return card.Card{}, false
+			return preview.Card{}, false
 		}
-		return card.Card{Room: id, Title: s.Details.Title, Host: s.Summary().HostName, State: room.Ended, Language: s.Details.Language}, true
+		return preview.Card{Room: id, Title: s.Details.Title, Host: s.Summary().HostName, State: room.Ended, Language: s.Details.Language}, true
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
+	"rotunda/node/media/whip"
 	"rotunda/node/rooms"
-	"rotunda/node/whip"
 )
 
 // open opens a media session, or says where else to ask.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rotunda/node/identity"
+	"rotunda/node/internal/cputime"
 	"rotunda/node/media"
-	"rotunda/node/usage"
 )
 
 // sockets holds the node's TCP listeners.
@@ -47,7 +47,7 @@ func (n *Node) openSockets(id *identity.Node) (err error) {
 		n.place.own, err = ownAddresses()
 	}
 	if err == nil {
-		n.media, err = media.New(media.Config{Conn: socket, TCP: streams, Addresses: n.place.offered(), CPU: usage.CPU, Metrics: n.metrics, Logger: n.logger})
+		n.media, err = media.New(media.Config{Conn: socket, TCP: streams, Addresses: n.place.offered(), CPU: cputime.CPU, Metrics: n.metrics, Logger: n.logger})
 	}
 	if err != nil {
 		if streams != nil {

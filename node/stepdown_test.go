@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"rotunda/node/edge"
+	"rotunda/node/media/egress"
 )
 
 // Bob steps down while Ada speaks, and no packet is missing of what his session hears. Nobody has taken the program until
@@ -20,7 +20,7 @@ func testSteppingDownMissesNothing(t *testing.T, m *testMesh) {
 	bob.onStage(room)
 	bob.sayTone(room, 440)
 	m.eventually("Bob has a microphone", func() bool { return ada.view(room).Participants[bob.User].Live })
-	ear := bob.listenHere(room, edge.SlotsMax)
+	ear := bob.listenHere(room, egress.SlotsMax)
 	m.eventually("Bob hears Ada by herself", func() bool { return ear.hears(tone) })
 
 	bob.do("PUT", "/rooms/"+room+"/participants/"+bob.User+"/role", map[string]any{"role": "listener"}, nil, http.StatusOK)

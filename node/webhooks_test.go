@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/token"
+	"rotunda/control/auth/token"
 	"rotunda/control/webhook"
 	"rotunda/node/config"
 )

@@ -9,9 +9,9 @@ import (
 	"strconv"
 
 	"rotunda/node/config"
-	"rotunda/node/portmux"
-	"rotunda/node/turn"
-	"rotunda/node/whip"
+	"rotunda/node/media/portmux"
+	"rotunda/node/media/turn"
+	"rotunda/node/media/whip"
 )
 
 // webPort serves the TCP port of http.listen. If the node terminates TLS, the port also carries ICE-TCP and TURN over TLS. If it

@@ -7,7 +7,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/relay"
-	"rotunda/node/takeover"
+	"rotunda/node/rooms/failover"
 )
 
 // This file is what must hold. It knows the rules, and not how the cores keep them.
@@ -133,7 +133,7 @@ func (w *World) checkHome(n *node, room int, h *home) {
 		h.higher = 0
 	case h.higher == 0:
 		h.higher = w.now
-	case w.now-h.higher > takeover.AfterMax+rotunda.FrameDuration:
+	case w.now-h.higher > failover.AfterMax+rotunda.FrameDuration:
 		w.fail("%s goes on as home of %s in epoch %d though it knows of epoch %d", n.id, w.rooms[room].id, epoch, s.state.Epoch)
 	}
 	if s.epoch > epoch {

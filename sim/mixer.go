@@ -8,8 +8,8 @@ import (
 	"rotunda"
 	"rotunda/cascade/relay"
 	"rotunda/control/room"
-	"rotunda/node/duty"
-	"rotunda/node/takeover"
+	"rotunda/node/rooms/desired"
+	"rotunda/node/rooms/failover"
 )
 
 // This file runs package takeover as package node does. What a frame holds is only whose voice.
@@ -24,7 +24,7 @@ const (
 type home struct {
 	id      rotunda.StreamID
 	stream  *relay.Stream
-	part    takeover.Home
+	part    failover.Home
 	seq     rotunda.Seq
 	mixing  bool // somebody takes the stream
 	ended   bool // it is taken out of the mesh
@@ -49,7 +49,7 @@ func (s *served) mix() {
 		s.retire(old)
 	}
 	if mixes && s.home == nil {
-		h := &home{id: stream, stream: n.core.Publish(stream), part: takeover.New(n.clock(), stream.Epoch, d.Home, new(takeover.Terms).Least(n.clock())), talking: map[rotunda.UserID]time.Duration{}}
+		h := &home{id: stream, stream: n.core.Publish(stream), part: failover.New(n.clock(), stream.Epoch, d.Home, new(failover.Terms).Least(n.clock())), talking: map[rotunda.UserID]time.Duration{}}
 		h.mixing = h.stream.Wanted() || n.w.cfg.broken.sameEpoch
 		s.home = h
 		s.tick(h)
@@ -68,7 +68,7 @@ func (s *served) retire(h *home) {
 		return
 	}
 	s.retired = append(s.retired, h)
-	n.later(takeover.AfterMax, func() { s.end(h) })
+	n.later(failover.AfterMax, func() { s.end(h) })
 }
 
 // end takes a home out of the mesh.
@@ -199,7 +199,7 @@ func (s *served) claim(epoch rotunda.Epoch, try int) {
 			s.taken = 0
 			s.reconcile()
 		default:
-			n.later(takeover.ClaimWait(try), func() {
+			n.later(failover.ClaimWait(try), func() {
 				if s.taken == epoch {
 					s.claim(epoch, try+1)
 				}
@@ -212,13 +212,13 @@ func (s *served) claim(epoch rotunda.Epoch, try int) {
 func (s *served) vouch() {
 	n, w := s.n, s.n.w
 	unknown := func() bool {
-		return duty.Room{Live: s.state.Phase == room.Live, Epoch: s.state.Epoch, Next: s.state.Standby.Epoch}.Unknown(s.epoch)
+		return desired.Room{Live: s.state.Phase == room.Live, Epoch: s.state.Epoch, Next: s.state.Standby.Epoch}.Unknown(s.epoch)
 	}
 	if s.vouches || w.cfg.broken.unknown || !unknown() {
 		return
 	}
 	s.vouches = true
-	n.later(takeover.VouchWait(1, 0), func() {
+	n.later(failover.VouchWait(1, 0), func() {
 		s.vouches = false
 		if unknown() {
 			w.tell("%s vouches for epoch %d of %s", n.id, s.epoch, s.log.id)
@@ -234,7 +234,7 @@ func (s *served) standby() {
 		return
 	}
 	w.request(n, s.log.id, n.index, nil)
-	c := duty.Choice{Room: s.log.id, Home: n.id, Now: s.state.Standby.Node, Members: s.state.Fence.Within(w.members)}
+	c := desired.Choice{Room: s.log.id, Home: n.id, Now: s.state.Standby.Node, Members: s.state.Fence.Within(w.members)}
 	if w.cfg.broken.anyStandby {
 		c.Members = w.members
 	}
@@ -244,7 +244,7 @@ func (s *served) standby() {
 		}
 		c.Attend = append(c.Attend, p.Nodes...)
 	}
-	if id := duty.Choose(c); id != s.state.Standby.Node {
+	if id := desired.Choose(c); id != s.state.Standby.Node {
 		w.command(n, s.log, room.Actor{System: true}, room.StandBy{Node: id, By: n.id}, nil)
 	}
 }

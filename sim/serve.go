@@ -8,8 +8,8 @@ import (
 	"rotunda"
 	"rotunda/cascade/relay"
 	"rotunda/control/room"
-	"rotunda/node/duty"
-	"rotunda/node/edge"
+	"rotunda/node/media/egress"
+	"rotunda/node/rooms/desired"
 )
 
 // served is one node's part in one room: package node's room server, with the real duties and the real edge.
@@ -22,7 +22,7 @@ type served struct {
 
 	mics    map[rotunda.UserID]*mic
 	players []rotunda.UserID
-	duties  duty.Duties
+	duties  desired.Duties
 	keys    []relay.Key // what is pulled
 	home    *home
 	retired []*home       // old ones, that go on until the new one is heard
@@ -30,7 +30,7 @@ type served struct {
 	listen  relay.Key     // the program
 	before  *relay.Key    // the one of before, for a while
 
-	program    *edge.Program
+	program    *egress.Program
 	sent       once           // of what listeners got
 	epoch      rotunda.Epoch  // heard last
 	origin     rotunda.NodeID // whose it is
@@ -53,7 +53,7 @@ const overlapFor = time.Second
 func newServed(n *node, l *roomLog) *served {
 	return &served{
 		n: n, log: l, state: room.New(l.id), ready: n.life == 1, mics: map[rotunda.UserID]*mic{}, names: map[rotunda.SSRC]rotunda.UserID{},
-		program: edge.NewProgram(uint16(n.w.dice.n(1<<16)), uint32(n.w.dice.n(1<<30))),
+		program: egress.NewProgram(uint16(n.w.dice.n(1<<16)), uint32(n.w.dice.n(1<<30))),
 		heard:   map[rotunda.UserID]time.Duration{}, stageHeard: map[rotunda.UserID]time.Duration{},
 	}
 }
@@ -105,15 +105,15 @@ func (s *served) restart() {
 }
 
 // view is a room's state as far as package duty looks at it.
-func (s *served) view() duty.Room {
-	v := duty.Room{
+func (s *served) view() desired.Room {
+	v := desired.Room{
 		ID: s.log.id, Live: s.state.Phase == room.Live, Home: s.state.Home, Epoch: s.state.Epoch,
 		Standby: s.state.Standby.Node, Next: s.state.Standby.Epoch,
 	}
 	for _, p := range s.state.Stage() {
 		s.names[p.SSRC] = p.User
 		if p.Live && s.state.CanSpeak(p.User) {
-			v.Speakers = append(v.Speakers, duty.Speaker{User: p.User, SSRC: p.SSRC, Node: p.Node, Epoch: p.Epoch, Muted: p.Muted})
+			v.Speakers = append(v.Speakers, desired.Speaker{User: p.User, SSRC: p.SSRC, Node: p.Node, Epoch: p.Epoch, Muted: p.Muted})
 		}
 	}
 	return v
@@ -125,11 +125,11 @@ func (s *served) reconcile() {
 	if s.state.Seq == 0 {
 		return
 	}
-	local := duty.Local{Node: n.id, Players: s.players, Taken: s.taken}
+	local := desired.Local{Node: n.id, Players: s.players, Taken: s.taken}
 	for _, u := range slices.Sorted(maps.Keys(s.mics)) {
-		local.Mics = append(local.Mics, duty.Mic{User: u, Epoch: s.mics[u].epoch})
+		local.Mics = append(local.Mics, desired.Mic{User: u, Epoch: s.mics[u].epoch})
 	}
-	s.duties = duty.Of(s.view(), local)
+	s.duties = desired.Of(s.view(), local)
 	s.vouch()
 	for _, u := range slices.Sorted(maps.Keys(s.duties.Mics)) {
 		if m := s.mics[u]; m.stream == nil {
@@ -159,7 +159,7 @@ func (s *served) wantedChanged(k relay.Key) {
 // pull brings the subscriptions into line: new ones first, so that nothing is missed in between.
 func (s *served) pull() {
 	var keys []relay.Key
-	add := func(p duty.Pull) {
+	add := func(p desired.Pull) {
 		if k := (relay.Key{Stream: p.Stream, Origin: p.Origin}); !slices.Contains(keys, k) {
 			keys = append(keys, k)
 		}
@@ -185,7 +185,7 @@ func (s *served) pull() {
 		}
 	}
 	if len(s.retired) > 0 {
-		add(duty.Pull{Stream: s.duties.Program, Origin: s.state.Home})
+		add(desired.Pull{Stream: s.duties.Program, Origin: s.state.Home})
 	}
 	old := s.keys
 	s.keys = keys
@@ -204,7 +204,7 @@ func (s *served) hitless(k relay.Key) bool {
 	if k.Stream.Track == rotunda.Program {
 		return true
 	}
-	return s.home != nil && s.home.mixing && slices.ContainsFunc(s.duties.Mix, func(p duty.Pull) bool { return p.Stream == k.Stream })
+	return s.home != nil && s.home.mixing && slices.ContainsFunc(s.duties.Mix, func(p desired.Pull) bool { return p.Stream == k.Stream })
 }
 
 // overlap keeps the program of before for a while when there is another: what is on its way is heard, and the edge sees to
@@ -248,8 +248,8 @@ func (n *node) take(x *want, p *packet) {
 
 // voice is a frame of one speaker.
 func (s *served) voice(u rotunda.UserID, k relay.Key) {
-	muted := func(ps []duty.Pull) bool {
-		i := slices.IndexFunc(ps, func(p duty.Pull) bool { return p.Stream == k.Stream })
+	muted := func(ps []desired.Pull) bool {
+		i := slices.IndexFunc(ps, func(p desired.Pull) bool { return p.Stream == k.Stream })
 		return i < 0 || ps[i].Muted
 	}
 	leaves := s.n.w.cfg.broken.deafHome && u == s.n.w.people[0].user
@@ -266,10 +266,10 @@ func (s *served) play(k relay.Key, p *packet) {
 	w, n, epoch := s.n.w, s.n, k.Stream.Epoch
 	f := p.frame
 	if w.cfg.broken.oldEpochs && epoch != s.epoch {
-		s.program = edge.NewProgram(0, 0) // the edge forgets what it has sent
+		s.program = egress.NewProgram(0, 0) // the edge forgets what it has sent
 	}
 	pkt, drop := s.program.Frame(start.Add(w.now+n.skew), epoch, &f)
-	if drop != edge.None {
+	if drop != egress.None {
 		return
 	}
 	w.played++

@@ -6,7 +6,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
-	"rotunda/node/takeover"
+	"rotunda/node/rooms/failover"
 )
 
 // backMax is how long a program may be away when its home dies, beside the ways from home to the standby and from there to who
@@ -180,7 +180,7 @@ func TestReplacedStandbyDiesUnheardOf(t *testing.T) {
 }
 
 // backSoon is within what time the log has an epoch above one that it did not know, once those who heard it reach it.
-const backSoon = takeover.VouchAfter + 1500*time.Millisecond
+const backSoon = failover.VouchAfter + 1500*time.Millisecond
 
 // standbyDiesUnheardOf cuts the first room's standby off together with a node that listens, has home name another one, ends the
 // standby, and puts the other node back. heard is whether that node heard a program that the log does not know of, back is

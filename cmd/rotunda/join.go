@@ -18,7 +18,7 @@ import (
 	"rotunda"
 	"rotunda/node/config"
 	"rotunda/node/identity"
-	"rotunda/node/join"
+	"rotunda/node/identity/enroll"
 )
 
 const (
@@ -112,7 +112,7 @@ func joinToken(ctx context.Context, t *terminal, o joinOptions) error {
 		return err
 	}
 	defer l.Close()
-	door, err := join.New(o.at)
+	door, err := enroll.New(o.at)
 	if err != nil {
 		return err
 	}
@@ -121,14 +121,14 @@ func joinToken(ctx context.Context, t *terminal, o joinOptions) error {
 	fmt.Fprintf(t.err, "\nWaiting for it at %s.\n", o.at)
 	ctx, cancel := context.WithTimeout(ctx, o.within)
 	defer cancel()
-	to, err := door.Serve(ctx, l, func(request []byte) (join.Parcel, error) {
+	to, err := door.Serve(ctx, l, func(request []byte) (enroll.Parcel, error) {
 		files, err := a.Sign(request, o.request, believed, time.Now())
 		if err != nil {
-			return join.Parcel{}, err
+			return enroll.Parcel{}, err
 		}
 		maps.Copy(files, shared)
 		files[joinedConfig] = text
-		return join.Parcel{Node: string(o.request.ID), Files: files}, nil
+		return enroll.Parcel{Node: string(o.request.ID), Files: files}, nil
 	})
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("nobody came within %v: the token is good for nothing now", o.within)
@@ -178,7 +178,7 @@ func becomeNode(ctx context.Context, t *terminal, token, dir string) error {
 	if err != nil {
 		return err
 	}
-	p, err := join.Ask(ctx, token, request)
+	p, err := enroll.Ask(ctx, token, request)
 	if err != nil {
 		return err
 	}

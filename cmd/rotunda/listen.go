@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda/node/client/api"
-	"rotunda/node/client/hear"
 	"rotunda/node/client/participant"
+	"rotunda/node/client/sink"
 )
 
 type listenOptions struct {
@@ -77,7 +77,7 @@ func listen(ctx context.Context, t *terminal, link string, o listenOptions) erro
 	if err != nil {
 		return usageError{err}
 	}
-	ear, said := hear.Options{File: o.out, Stdout: t.out, Overwrite: o.force}, t.out
+	ear, said := sink.Options{File: o.out, Stdout: t.out, Overwrite: o.force}, t.out
 	if o.out == "-" {
 		if isTerminal(t.out) {
 			return usagef("--out - writes Ogg Opus, which no terminal shows: pipe it, as in `rotunda listen … --out - | ffplay -`")
@@ -92,7 +92,7 @@ func listen(ctx context.Context, t *terminal, link string, o listenOptions) erro
 		At: at, Name: o.name, Ear: ear, Duration: o.duration, Rewind: o.rewind, Log: t.logger(), Placement: placement(o.pin || at.Pin),
 	})
 	switch {
-	case errors.Is(err, hear.ErrExists):
+	case errors.Is(err, sink.ErrExists):
 		return usagef("%s is there already: name another file, or overwrite it with --force", o.out)
 	case heard == nil:
 		return err

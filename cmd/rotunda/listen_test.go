@@ -11,10 +11,10 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 	"rotunda/node/client/api"
-	"rotunda/node/client/hear"
-	"rotunda/node/opus"
-	"rotunda/node/pcm"
+	"rotunda/node/client/sink"
 )
 
 // toneAmplitude is that of speak --tone.
@@ -54,7 +54,7 @@ func TestSpeakAndListen(t *testing.T) {
 		t.Errorf("the listener's status is %d after the room's end", status)
 	}
 
-	var s hear.Summary
+	var s sink.Summary
 	if err := json.Unmarshal([]byte(ear.stdout.String()), &s); err != nil {
 		t.Fatalf("%q: %v", ear.stdout, err)
 	}

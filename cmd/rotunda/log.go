@@ -17,8 +17,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rotunda/control/etcdlog"
 	"rotunda/control/eventlog"
+	"rotunda/control/eventlog/etcd"
 	"rotunda/node"
 )
 
@@ -97,7 +97,7 @@ func verifyFolder(ctx context.Context, data string, take func(node.Verdict) erro
 	if info, err := os.Stat(filepath.Join(data, "log")); err == nil && info.IsDir() {
 		dir = filepath.Join(data, "log")
 	}
-	err := etcdlog.VerifyDir(ctx, dir, func(r eventlog.Report) error { return take(node.VerdictOf(r)) })
+	err := etcd.VerifyDir(ctx, dir, func(r eventlog.Report) error { return take(node.VerdictOf(r)) })
 	if errors.Is(err, eventlog.ErrBroken) {
 		return nil // the verdicts say so
 	}

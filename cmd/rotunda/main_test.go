@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/token"
+	"rotunda/control/auth/token"
 	"rotunda/node/client/api"
 	"rotunda/node/identity"
 )

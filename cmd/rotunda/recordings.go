@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
-	"rotunda/node/recordings"
+	"rotunda/node/recording"
 )
 
 func newRecordings(t *terminal) *cobra.Command {
@@ -45,7 +45,7 @@ The states are:
 		}
 		return cmp.Or(strings.Join(names, ","), "-")
 	}
-	c.AddCommand(listing(t, list, "/v1/recordings", []string{"ROOM", "STATE", "SIZE", "BUCKET", "NODES", "UNREACHABLE"}, func(l recordings.Location) []string {
+	c.AddCommand(listing(t, list, "/v1/recordings", []string{"ROOM", "STATE", "SIZE", "BUCKET", "NODES", "UNREACHABLE"}, func(l recording.Location) []string {
 		inBucket := "no"
 		if l.Bucket {
 			inBucket = "yes"

@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/client/hear"
+	"rotunda/node/client/sink"
 )
 
 // writeWebCertificate makes a self-signed certificate for this machine as web.crt and web.key in dir, and adds it to roots.crt.
@@ -178,7 +178,7 @@ func TestReload(t *testing.T) {
 	if err := ear.Wait(); err != nil {
 		t.Errorf("the listener: %v", err)
 	}
-	var s hear.Summary
+	var s sink.Summary
 	if err := json.Unmarshal([]byte(heard.String()), &s); err != nil {
 		t.Fatalf("%q: %v", heard, err)
 	}

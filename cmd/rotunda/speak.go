@@ -12,7 +12,7 @@ import (
 
 	"rotunda/node/client/api"
 	"rotunda/node/client/participant"
-	"rotunda/node/client/say"
+	"rotunda/node/client/source"
 )
 
 type speakOptions struct {
@@ -87,11 +87,11 @@ func speak(ctx context.Context, t *terminal, link string, o speakOptions) error 
 	at.Token = cmp.Or(o.token, at.Token)
 	err = participant.Speak(ctx, participant.SpeakOptions{
 		At: at, Name: o.name, Log: t.logger(), Placement: placement(o.pin || at.Pin),
-		Sound: say.Options{File: o.file, Stdin: t.in, Tone: o.tone, Duration: o.duration},
+		Sound: source.Options{File: o.file, Stdin: t.in, Tone: o.tone, Duration: o.duration},
 		Title: o.title, Regions: o.regions, Hitless: o.hitless, Visibility: strings.ToLower(o.visibility), Keep: o.keep, Agree: o.agree,
 		Opened: func(link string) { fmt.Fprintln(t.out, link) },
 	})
-	if errors.Is(err, say.ErrTone) {
+	if errors.Is(err, source.ErrTone) {
 		return usagef("--tone %v: want 20 to 20000 Hz", o.tone)
 	}
 	return err

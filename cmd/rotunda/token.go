@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
-	"rotunda/control/token"
+	"rotunda/control/auth/token"
 	"rotunda/node/identity"
 )
 

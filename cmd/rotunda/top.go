@@ -21,7 +21,7 @@ import (
 	"rotunda/control/room"
 	"rotunda/node/client/api"
 	"rotunda/node/client/console"
-	"rotunda/node/trace"
+	"rotunda/node/rooms/trace"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/auth/token"
 	"rotunda/control/room"
-	"rotunda/control/token"
 )
 
 // KeyParameter is the query parameter that carries the key of a private room's invitation link.

@@ -30,10 +30,10 @@ import (
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/control/oidc"
+	"rotunda/control/auth/oidc"
+	"rotunda/control/auth/token"
 	"rotunda/control/people"
 	"rotunda/control/room"
-	"rotunda/control/token"
 	"rotunda/control/webhook"
 	"rotunda/metrics"
 )

@@ -11,9 +11,9 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/auth/token"
 	"rotunda/control/people"
 	"rotunda/control/room"
-	"rotunda/control/token"
 )
 
 // withdrawalPrefix starts a withdrawal token: "withdraw.USER.KEY". It is not a JWT, so no other route and no older node accepts it.

@@ -16,7 +16,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"rotunda"
-	"rotunda/control/token"
+	"rotunda/control/auth/token"
 )
 
 const (

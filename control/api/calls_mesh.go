@@ -14,7 +14,7 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/room"
-	"rotunda/control/wording"
+	"rotunda/control/sanitize"
 )
 
 type (
@@ -125,12 +125,12 @@ func (a *API) createGuest(ctx context.Context, in *guestCall) (*guestAnswer, err
 	if err != nil {
 		return nil, err
 	}
-	name, err := wording.Line(in.Body.Name, wording.NameMax)
+	name, err := sanitize.Line(in.Body.Name, sanitize.NameMax)
 	if err == nil && name == "" {
-		err = wording.ErrBlank
+		err = sanitize.ErrBlank
 	}
 	if err != nil {
-		return nil, fmt.Errorf("name: %w: %w: 1 to %d characters", room.ErrInvalid, err, wording.NameMax)
+		return nil, fmt.Errorf("name: %w: %w: 1 to %d characters", room.ErrInvalid, err, sanitize.NameMax)
 	}
 	c, err := a.newClaims(guestOf(secret), name)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/control/people"
-	"rotunda/control/token"
 )
 
 // idsMax is how many people one call tells of.

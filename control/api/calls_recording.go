@@ -15,8 +15,8 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/control/room"
-	"rotunda/control/token"
 )
 
 // Recordings are what this node has of rooms that were recorded. Its methods may be called concurrently.

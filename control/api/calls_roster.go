@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/control/room"
-	"rotunda/control/token"
-	"rotunda/control/wording"
+	"rotunda/control/sanitize"
 )
 
 type (
@@ -109,7 +109,7 @@ func (a *API) onStage(s *room.State, in *rosterCall) []rosterEntry {
 	var people []rosterEntry
 	for _, p := range s.Stage() {
 		said, _ := a.cfg.People.Profile(p.User)
-		if in.Role != rotunda.NoRole && p.Role != in.Role || !wording.Holds(in.Query, p.Name, said.Bio) {
+		if in.Role != rotunda.NoRole && p.Role != in.Role || !sanitize.Holds(in.Query, p.Name, said.Bio) {
 			continue
 		}
 		people = append(people, rosterEntry{

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/oidc"
-	"rotunda/control/token"
+	"rotunda/control/auth/oidc"
+	"rotunda/control/auth/token"
 )
 
 const (

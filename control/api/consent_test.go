@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
-	"rotunda/control/token"
 )
 
 // recordedRoom returns a node with a live room that ada records, and the room's path.

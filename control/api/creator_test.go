@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"rotunda"
+	"rotunda/control/auth/oidc/oidctest"
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
-	"rotunda/control/oidc/oidctest"
-	"rotunda/control/token"
 )
 
 // Who may open rooms, by what the operator has set and what the token says. Whoever may not reads a type of its own, and

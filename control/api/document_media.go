@@ -7,7 +7,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 )
 
-// documentMedia adds the media endpoints to the OpenAPI document. Packages node/whip and node/listen serve them.
+// documentMedia adds the media endpoints to the OpenAPI document. Packages node/media/whip and node/media/httpstream serve them.
 func (a *API) documentMedia() {
 	const tag = "Media"
 	text := &huma.Schema{Type: huma.TypeString}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
-	"rotunda/control/token"
 )
 
 // recorded is an event feed that keeps what is written to it.

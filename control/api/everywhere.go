@@ -13,8 +13,8 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/auth/token"
 	"rotunda/control/room"
-	"rotunda/control/token"
 )
 
 type (

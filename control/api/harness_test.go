@@ -18,9 +18,9 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
-	"rotunda/control/token"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

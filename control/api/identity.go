@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/control/room"
-	"rotunda/control/token"
 )
 
 // Authenticate returns what the request's bearer token says (RFC 6750 §2.1), with the name that the person has chosen

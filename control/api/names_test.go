@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
-	"rotunda/control/token"
-	"rotunda/control/wording"
+	"rotunda/control/sanitize"
 )
 
 // names are as people's devices write them, and as others see them.
@@ -55,7 +55,7 @@ func TestNamesInEveryField(t *testing.T) {
 		} {
 			want := c.want
 			if slices.Contains([]string{"description", "rules", "note", "warning"}, field) { // of several lines, in which tabs stay
-				want = wording.Clean(c.name, true)
+				want = sanitize.Clean(c.name, true)
 			}
 			if got != want {
 				t.Errorf("%s: %s is %+q, want %+q", c.why, field, got, want)

@@ -12,12 +12,12 @@ import (
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/control/oidc"
+	"rotunda/control/auth/oidc"
+	"rotunda/control/auth/token"
 	"rotunda/control/people"
 	"rotunda/control/room"
-	"rotunda/control/token"
+	"rotunda/control/sanitize"
 	"rotunda/control/webhook"
-	"rotunda/control/wording"
 )
 
 // problemPrefix starts the type of every problem (RFC 9457 §3.1.1). What follows is stable: programs branch on it.
@@ -51,9 +51,9 @@ type fieldProblem struct {
 // codeOf is what is wrong with a text that somebody has written; "" where something else is.
 func codeOf(err error) string {
 	switch {
-	case errors.Is(err, wording.ErrLong):
+	case errors.Is(err, sanitize.ErrLong):
 		return "too-long"
-	case errors.Is(err, wording.ErrBlank):
+	case errors.Is(err, sanitize.ErrBlank):
 		return "blank"
 	}
 	return ""

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
-	"rotunda/control/token"
 )
 
 // aPicture is a PNG of one colour.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"rotunda/control/token"
+	"rotunda/control/auth/token"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/control/outage"
+	"rotunda/control/outbox"
 	"rotunda/control/people"
 )
 
@@ -21,7 +21,7 @@ func TestReasonsWithoutTheLog(t *testing.T) {
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			log := new(faultyLog)
-			n := newNodeOf(t, control.Config{Log: people.Rooms(log), Node: "n1", Outage: &outage.Config{
+			n := newNodeOf(t, control.Config{Log: people.Rooms(log), Node: "n1", Outage: &outbox.Config{
 				Dir: t.TempDir(), Spread: func([]byte) error { return nil },
 				Seal: func(b []byte) ([]byte, error) { return b, nil },
 				Open: func(b []byte) (rotunda.NodeID, []byte, error) { return "n1", b, nil },

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
-	"rotunda/control/token"
 )
 
 // Every class of error: its status, its type, and the form of all of them.

@@ -11,11 +11,11 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/eventlog"
-	"rotunda/control/fence"
+	"rotunda/control/residency"
 )
 
 // published is a ring of a node in a region, whose key is in the log.
-func published(t *testing.T, log eventlog.Log, region rotunda.Region) *fence.Ring {
+func published(t *testing.T, log eventlog.Log, region rotunda.Region) *residency.Ring {
 	t.Helper()
 	key, err := ecdh.P256().GenerateKey(rand.Reader)
 	if err != nil {
@@ -24,7 +24,7 @@ func published(t *testing.T, log eventlog.Log, region rotunda.Region) *fence.Rin
 	prove := func(proof []byte) (rotunda.Region, *ecdh.PublicKey, error) {
 		return rotunda.Region(proof), key.PublicKey(), nil
 	}
-	ring, err := fence.New(fence.Config{Region: region, Keys: []*ecdh.PrivateKey{key}, Proof: []byte(region), Prove: prove, Log: log})
+	ring, err := residency.New(residency.Config{Region: region, Keys: []*ecdh.PrivateKey{key}, Proof: []byte(region), Prove: prove, Log: log})
 	if err == nil {
 		err = ring.Publish(t.Context())
 	}

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"rotunda/control/token"
+	"rotunda/control/auth/token"
 )
 
 const (

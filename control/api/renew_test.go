@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
-	"rotunda/control/token"
 )
 
 // Whoever follows a room is sent a fresh token before theirs runs out: the same person, id and time of issue, and a later end.

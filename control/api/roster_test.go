@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
-	"rotunda/control/token"
 )
 
 // listed walks through all pages of a roster and returns who is on them, as "user role", and in how many pages.

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"rotunda/control/auth/oidc"
+	"rotunda/control/auth/oidc/oidctest"
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
-	"rotunda/control/oidc"
-	"rotunda/control/oidc/oidctest"
-	"rotunda/control/token"
 )
 
 // withSignIn gives a node an identity provider.

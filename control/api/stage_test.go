@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
-	"rotunda/control/token"
 )
 
 // call is one request and what it should get.

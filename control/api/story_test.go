@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
-	"rotunda/control/token"
 )
 
 // A room's life, as its people see it.

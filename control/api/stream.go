@@ -14,8 +14,8 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/auth/token"
 	"rotunda/control/room"
-	"rotunda/control/token"
 )
 
 const (

@@ -20,9 +20,9 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
-	"rotunda/control/token"
 )
 
 func TestRates(t *testing.T) {

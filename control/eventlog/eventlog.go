@@ -13,7 +13,7 @@
 // nothing else at that number, until it is folded. An implementation that finds otherwise returns ErrBroken and never the
 // entry.
 //
-// Memory is the implementation for tests; control/etcdlog is the one for use. Package eventlogtest is the contract that
+// Memory is the implementation for tests; control/eventlog/etcd is the one for use. Package eventlogtest is the contract that
 // both pass. All methods may be called concurrently.
 package eventlog
 

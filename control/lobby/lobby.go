@@ -14,7 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
-	"rotunda/control/wording"
+	"rotunda/control/sanitize"
 )
 
 // Entry is a room as lists have it.
@@ -32,7 +32,7 @@ func NewEntry(s room.Summary, before *Entry) *Entry {
 	if before != nil && before.Title == s.Title && before.HostName == s.HostName && slices.Equal(before.Tags, s.Tags) {
 		e.words = before.words
 	} else {
-		e.words = wording.Fold(strings.Join(append([]string{s.Title, s.HostName}, s.Tags...), "\n"))
+		e.words = sanitize.Fold(strings.Join(append([]string{s.Title, s.HostName}, s.Tags...), "\n"))
 	}
 	return e
 }
@@ -96,7 +96,7 @@ func (q Query) For(c Caller) Query {
 // NewQuery takes the rooms that have the tag, as room.Tag writes it, and every word of the search in their title, their topics or their
 // host's name, and that a back end has given the id. Each may be empty.
 func NewQuery(tag, search, external string) Query {
-	return Query{tag, strings.Fields(wording.Fold(search)), strings.TrimSpace(external), Caller{}}
+	return Query{tag, strings.Fields(sanitize.Fold(search)), strings.TrimSpace(external), Caller{}}
 }
 
 func (q Query) all() bool { return q.tag == "" && len(q.words) == 0 && q.external == "" }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/outage"
+	"rotunda/control/outbox"
 )
 
 const (
@@ -46,12 +46,12 @@ func (s *Store) withoutLog(f Fact) error {
 }
 
 // sealer makes the messages that spread a refusal of this node.
-func (s *Store) sealer(message []byte) outage.Seal {
+func (s *Store) sealer(message []byte) outbox.Seal {
 	return func() ([]byte, error) { return s.cfg.Outage.Seal(message) }
 }
 
 // restore takes up what this node had acknowledged and not written down when it ended.
-func (s *Store) restore(name string, message []byte) (outage.Seal, error) {
+func (s *Store) restore(name string, message []byte) (outbox.Seal, error) {
 	var f Fact
 	if err := json.Unmarshal(message, &f); err != nil {
 		return nil, err

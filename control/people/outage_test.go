@@ -14,7 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
-	"rotunda/control/outage"
+	"rotunda/control/outbox"
 	"rotunda/control/people"
 )
 
@@ -25,8 +25,8 @@ const sealWord = "sealed:"
 
 var errNoSeal = errors.New("not sealed by a node")
 
-func (l *links) outage(self int) *outage.Config {
-	return &outage.Config{
+func (l *links) outage(self int) *outbox.Config {
+	return &outbox.Config{
 		Seal: func(m []byte) ([]byte, error) { return append([]byte(sealWord), m...), nil },
 		Open: func(b []byte) (rotunda.NodeID, []byte, error) {
 			m, ok := bytes.CutPrefix(b, []byte(sealWord))

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/wording"
+	"rotunda/control/sanitize"
 )
 
 var (
@@ -68,11 +68,11 @@ func (p Profile) checked() (Profile, error) {
 		return p, fmt.Errorf("avatar: %w", ErrInvalid)
 	}
 	said := p.Name
-	if err := clean("name", &p.Name, wording.NameMax, false); err != nil {
+	if err := clean("name", &p.Name, sanitize.NameMax, false); err != nil {
 		return p, err
 	}
 	if p.Name == "" && strings.TrimSpace(said) != "" {
-		return p, fmt.Errorf("name: %w: %w", ErrInvalid, wording.ErrBlank)
+		return p, fmt.Errorf("name: %w: %w", ErrInvalid, sanitize.ErrBlank)
 	}
 	return p, clean("bio", &p.Bio, BioMax, false)
 }
@@ -105,7 +105,7 @@ func (r Report) checked() (Report, error) {
 		return r, err
 	}
 	if r.Reason == "" {
-		return r, fmt.Errorf("reason: %w: %w", ErrInvalid, wording.ErrBlank)
+		return r, fmt.Errorf("reason: %w: %w", ErrInvalid, sanitize.ErrBlank)
 	}
 	return r, clean("note", &r.Note, NoteMax, true)
 }
@@ -119,9 +119,9 @@ type Ban struct {
 
 // clean cleans what somebody wrote in a field and checks its length; lines says whether it may have several.
 func clean(field string, s *string, lenMax int, lines bool) (err error) {
-	in := wording.Line
+	in := sanitize.Line
 	if lines {
-		in = wording.Lines
+		in = sanitize.Lines
 	}
 	if *s, err = in(*s, lenMax); err != nil {
 		return fmt.Errorf("%s: %w: %w", field, ErrInvalid, err)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/token"
+	"rotunda/control/auth/token"
 )
 
 // FactType says what a Fact is.

@@ -15,10 +15,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"rotunda/control/disk"
+	"rotunda/control/atomicfile"
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
-	"rotunda/control/outage"
-	"rotunda/control/token"
+	"rotunda/control/outbox"
 )
 
 // Times and bounds.
@@ -38,8 +38,8 @@ type Config struct {
 	Log    eventlog.Log
 	Now    func() time.Time // nil: time.Now
 	Logger *slog.Logger     // nil: discards
-	Outage *outage.Config   // nil: without the log nobody new is refused
-	Disk   *disk.Disk       // where Outage.Dir is; nil: the machine's
+	Outage *outbox.Config   // nil: without the log nobody new is refused
+	Disk   *atomicfile.Disk // where Outage.Dir is; nil: the machine's
 }
 
 // Store is this node's view of the people's chain and its way to write to it. New makes one; Run makes it work.
@@ -48,7 +48,7 @@ type Store struct {
 	writing chan struct{} // capacity 1: holds a token while one of this node's writes is under way; never closed
 	ready   chan struct{} // closed when the chain has been read
 	changed chan struct{} // capacity 1, one token for one refusal more or several; never closed
-	outbox  *outage.Outbox
+	outbox  *outbox.Outbox
 	copy    eventlog.Replica // of the chain, which makes state; its lock is mu
 
 	mu     sync.RWMutex // guards the rest
@@ -67,7 +67,7 @@ func New(cfg Config) *Store {
 		cfg.Now = time.Now
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	cfg.Disk = cmp.Or(cfg.Disk, new(disk.Disk))
+	cfg.Disk = cmp.Or(cfg.Disk, new(atomicfile.Disk))
 	s := &Store{
 		cfg: cfg, writing: make(chan struct{}, 1), ready: make(chan struct{}), changed: make(chan struct{}, 1), state: NewState(),
 		held: map[string]heldFact{}, over: NewState(),
@@ -86,7 +86,7 @@ func New(cfg Config) *Store {
 			return err
 		},
 	}
-	s.outbox = outage.New(cfg.Outage, cfg.Disk, cfg.Logger)
+	s.outbox = outbox.New(cfg.Outage, cfg.Disk, cfg.Logger)
 	s.outbox.Restore(s.restore)
 	return s
 }
@@ -95,7 +95,7 @@ func New(cfg Config) *Store {
 func (s *Store) Run(ctx context.Context) error {
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.follow(gctx) })
-	g.Go(func() error { return s.outbox.Run(gctx, outage.Log{Lacks: s.lacks, Compare: s.deliver}) })
+	g.Go(func() error { return s.outbox.Run(gctx, outbox.Log{Lacks: s.lacks, Compare: s.deliver}) })
 	return g.Wait()
 }
 

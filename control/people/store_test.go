@@ -13,10 +13,10 @@ import (
 	"go.uber.org/goleak"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
-	"rotunda/control/token"
-	"rotunda/control/wording"
+	"rotunda/control/sanitize"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -266,7 +266,7 @@ func TestProfiles(t *testing.T) {
 			"bio too long":         func(p *people.Profile) { p.Bio = strings.Repeat("x", people.BioMax+1) },
 			"a path":               func(p *people.Profile) { p.Avatar = "../../etc/passwd" },
 			"not hex":              func(p *people.Profile) { p.Avatar = people.Hash(strings.Repeat("G", 64)) },
-			"name too long":        func(p *people.Profile) { p.Name = strings.Repeat("x", wording.NameMax+1) },
+			"name too long":        func(p *people.Profile) { p.Name = strings.Repeat("x", sanitize.NameMax+1) },
 		} {
 			if err := edit("ada", time.Time{}, f); !errors.Is(err, people.ErrInvalid) {
 				t.Errorf("%s: %v, want ErrInvalid", what, err)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/wording"
+	"rotunda/control/sanitize"
 )
 
 // Decide returns the events that carrying out cmd takes, or why it is refused; it changes nothing. No events and no error
@@ -179,7 +179,7 @@ func (c Create) decide(d *draft) error {
 		return err
 	}
 	created := Event{
-		Type: EventCreated, User: d.actor.User, Name: wording.Name(d.actor.Name), SSRC: d.ssrc(d.actor.User), Role: rotunda.Host,
+		Type: EventCreated, User: d.actor.User, Name: sanitize.Name(d.actor.Name), SSRC: d.ssrc(d.actor.User), Role: rotunda.Host,
 		Node: c.Node, Epoch: 1, Details: &details, Fence: c.Fence, Hitless: c.Hitless, External: external,
 	}
 	if admission.Creator != "" { // a public room's event stays as older versions know it

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"rotunda"
-	"rotunda/control/wording"
+	"rotunda/control/sanitize"
 )
 
 func (c Request) decide(d *draft) error {
@@ -36,7 +36,7 @@ func (c Request) decide(d *draft) error {
 	if d.queue.n >= QueueMax {
 		return fmt.Errorf("%d requests wait: %w", QueueMax, ErrFull)
 	}
-	d.emit(Event{Type: EventRequested, User: u, Name: wording.Name(d.actor.Name), Note: note})
+	d.emit(Event{Type: EventRequested, User: u, Name: sanitize.Name(d.actor.Name), Note: note})
 	return nil
 }
 
@@ -321,7 +321,7 @@ func (d *draft) claim() error {
 			return err
 		}
 	}
-	e := Event{Type: EventClaimed, User: u, Name: wording.Name(d.actor.Name), Role: role, SSRC: d.ssrc(u)}
+	e := Event{Type: EventClaimed, User: u, Name: sanitize.Name(d.actor.Name), Role: role, SSRC: d.ssrc(u)}
 	switch role {
 	case rotunda.Cohost:
 		if err := d.placeForCohost(u); err != nil {

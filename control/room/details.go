@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/wording"
+	"rotunda/control/sanitize"
 )
 
 // Hitless is by how many ways a room's program, and what is mixed into it, travels between nodes.
@@ -45,16 +45,16 @@ const (
 	TagsMax        = 8
 	LanguageMax    = 35 // RFC 5646 §4.4.1
 	NoteMax        = 280
-	NameMax        = wording.NameMax
+	NameMax        = sanitize.NameMax
 	AskersMax      = 200 // people
 	ExternalMax    = 128
 )
 
 // text cleans what somebody wrote in a field and checks its length. Line breaks are for texts of several lines only.
 func text(field, s string, lenMax int, lines bool) (string, error) {
-	clean := wording.Line
+	clean := sanitize.Line
 	if lines {
-		clean = wording.Lines
+		clean = sanitize.Lines
 	}
 	s, err := clean(s, lenMax)
 	if err != nil {
@@ -65,7 +65,7 @@ func text(field, s string, lenMax int, lines bool) (string, error) {
 
 // blank is the refusal of a field in which nothing is seen.
 func blank(field string, lenMax int) error {
-	return fmt.Errorf("%s: %w: %w: 1 to %d characters", field, ErrInvalid, wording.ErrBlank, lenMax)
+	return fmt.Errorf("%s: %w: %w: 1 to %d characters", field, ErrInvalid, sanitize.ErrBlank, lenMax)
 }
 
 // checked returns d with its texts normalised, or the first thing that is wrong with it.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/wording"
+	"rotunda/control/sanitize"
 )
 
 // Bounds of a recording's chapters.
@@ -74,7 +74,7 @@ func (c EditRecord) decide(d *draft) error {
 		}
 		next.Chapters = nil
 		for _, chapter := range *c.Chapters {
-			title, err := wording.Line(chapter.Title, ChapterTitleMax)
+			title, err := sanitize.Line(chapter.Title, ChapterTitleMax)
 			if err != nil || title == "" {
 				return fmt.Errorf("chapters: %w: a title of 1 to %d characters each", ErrInvalid, ChapterTitleMax)
 			}

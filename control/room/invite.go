@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/wording"
+	"rotunda/control/sanitize"
 )
 
 // InvitationsMax is how many invitations a room remembers. Answered ones make way for new ones, the oldest first.
@@ -74,7 +74,7 @@ func (c Accept) decide(d *draft) error {
 	if err := d.place(); err != nil {
 		return err
 	}
-	d.emit(Event{Type: EventAccepted, User: u, Name: wording.Name(d.actor.Name), SSRC: d.ssrc(u)})
+	d.emit(Event{Type: EventAccepted, User: u, Name: sanitize.Name(d.actor.Name), SSRC: d.ssrc(u)})
 	return nil
 }
 

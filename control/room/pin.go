@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/wording"
+	"rotunda/control/sanitize"
 )
 
 // Bounds of pins.
@@ -99,7 +99,7 @@ func (c ProposePin) decide(d *draft) error {
 	if slices.ContainsFunc(append(shown, waiting...), func(p Pin) bool { return p.URL == link && p.User == d.actor.User }) {
 		return nil
 	}
-	e := Event{Type: EventPinProposed, Pin: PinID(fmt.Sprintf("p%d", d.pinned+1)), User: d.actor.User, Name: wording.Name(d.actor.Name), URL: link, Note: note}
+	e := Event{Type: EventPinProposed, Pin: PinID(fmt.Sprintf("p%d", d.pinned+1)), User: d.actor.User, Name: sanitize.Name(d.actor.Name), URL: link, Note: note}
 	if d.effective(d.actor).Rank() >= rotunda.Cohost.Rank() {
 		e.Type = EventPinned
 		if len(shown) >= PinsMax {
@@ -131,7 +131,7 @@ func webLink(s string) (string, error) {
 		return "", fmt.Errorf("url: %w: an http or https link", ErrInvalid)
 	}
 	for _, r := range u.Host {
-		if wording.Hidden(r) || r == ' ' {
+		if sanitize.Hidden(r) || r == ' ' {
 			return "", fmt.Errorf("url: %w: character U+%04X in its host", ErrInvalid, r)
 		}
 	}

@@ -28,7 +28,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/wording"
+	"rotunda/control/sanitize"
 )
 
 // The refusals. Every error of Decide wraps ErrForbidden, ErrConflict or ErrInvalid.
@@ -237,7 +237,7 @@ func (*BanError) Unwrap() error { return ErrBanned }
 // called is what the room knows u as, or the name given where it knows none: that of somebody who only listened.
 func (s *State) called(u rotunda.UserID, given string) string {
 	ask, _ := s.queue.get(u)
-	return cmp.Or(s.stage[u].Name, ask.Name, s.voices[u].name, s.removed[u].Name, wording.Name(given))
+	return cmp.Or(s.stage[u].Name, ask.Name, s.voices[u].name, s.removed[u].Name, sanitize.Name(given))
 }
 
 // Banned reports whether u is refused everything in this room.

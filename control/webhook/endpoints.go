@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/delivery"
 	"rotunda/control/room"
+	"rotunda/control/webhook/queue"
 )
 
 var (
@@ -54,7 +54,7 @@ func (h *Hooks) List() []Status {
 		all[id] = Status{ID: id, URL: t.URL, Events: t.Events, From: "configuration"}
 	}
 	h.mu.Unlock()
-	h.store.look(func(s *delivery.State) {
+	h.store.look(func(s *queue.State) {
 		for id, e := range s.Endpoints {
 			all[id] = Status{ID: id, URL: e.URL, Events: e.Events, From: "api"}
 		}
@@ -72,7 +72,7 @@ func (h *Hooks) List() []Status {
 }
 
 // add adds what is known of one of the endpoint's lanes. The first is that of rooms that may be anywhere.
-func (s *Status) add(l delivery.Lane) {
+func (s *Status) add(l queue.Lane) {
 	if s.State == "new" {
 		s.State, s.Sender, s.UpdateAt = "ok", l.Sender, &l.Heard
 	}
@@ -97,12 +97,12 @@ func (h *Hooks) Make(ctx context.Context, by rotunda.UserID, address string, eve
 		return "", "", err
 	}
 	id, secret = "a"+strings.ToLower(rand.Text()[:12]), NewSecret()
-	err = h.store.write(ctx, func(s *delivery.State, now time.Time) (f delivery.Fact, err error) {
-		if len(s.Endpoints) >= delivery.EndpointsMax {
+	err = h.store.write(ctx, func(s *queue.State, now time.Time) (f queue.Fact, err error) {
+		if len(s.Endpoints) >= queue.EndpointsMax {
 			return f, fmt.Errorf("%w: there are %d already: remove one, or name it in the configuration", ErrEndpoint, len(s.Endpoints))
 		}
-		e := delivery.Endpoint{ID: id, URL: address, Events: events, Secrets: []string{secret}, By: by, At: now}
-		return delivery.Fact{Type: delivery.FactMade, Endpoint: &e}, nil
+		e := queue.Endpoint{ID: id, URL: address, Events: events, Secrets: []string{secret}, By: by, At: now}
+		return queue.Fact{Type: queue.FactMade, Endpoint: &e}, nil
 	})
 	return id, secret, err
 }
@@ -136,13 +136,13 @@ func CheckEvents(events []string) error {
 // Renew gives an endpoint that Make made a new secret and returns it. The one before goes on signing too, until the next time. Errors are those of Remove.
 func (h *Hooks) Renew(ctx context.Context, id string) (secret string, err error) {
 	secret = NewSecret()
-	err = h.store.write(ctx, func(s *delivery.State, _ time.Time) (f delivery.Fact, err error) {
+	err = h.store.write(ctx, func(s *queue.State, _ time.Time) (f queue.Fact, err error) {
 		e, made := s.Endpoints[id]
 		if !made {
 			return f, h.notMade(id)
 		}
 		e.Secrets = []string{secret, e.Secrets[0]}
-		return delivery.Fact{Type: delivery.FactMade, Endpoint: &e}, nil
+		return queue.Fact{Type: queue.FactMade, Endpoint: &e}, nil
 	})
 	return secret, err
 }
@@ -159,35 +159,35 @@ func (h *Hooks) notMade(id string) error {
 
 // Remove takes an endpoint away that Make made. Errors: ErrUnknownEndpoint, ErrConfigured, ErrUnavailable.
 func (h *Hooks) Remove(ctx context.Context, id string) error {
-	return h.store.write(ctx, func(s *delivery.State, _ time.Time) (f delivery.Fact, err error) {
+	return h.store.write(ctx, func(s *queue.State, _ time.Time) (f queue.Fact, err error) {
 		if _, made := s.Endpoints[id]; !made {
 			return f, h.notMade(id)
 		}
-		return delivery.Fact{Type: delivery.FactRemoved, Endpoint: &delivery.Endpoint{ID: id}}, nil
+		return queue.Fact{Type: queue.FactRemoved, Endpoint: &queue.Endpoint{ID: id}}, nil
 	})
 }
 
 // Replay has what waits for an endpoint sent now, also where it has answered 410, and with a room that room's events after a number once more: one by
 // one as far as the log has them. Errors: ErrUnknownEndpoint, ErrUnavailable.
 func (h *Hooks) Replay(ctx context.Context, id string, of rotunda.RoomID, after uint64) error {
-	lane := delivery.LaneOf(id, nil)
+	lane := queue.LaneOf(id, nil)
 	if of != "" {
 		if length, err := h.cfg.Rooms.Length(ctx, of); err != nil {
 			return fmt.Errorf("%w: %w", ErrUnavailable, err)
 		} else if length == 0 {
 			return fmt.Errorf("room %.64q: %w: no such room", string(of), ErrUnknownEndpoint)
 		}
-		lane = delivery.LaneOf(id, h.fenceOf(ctx, of))
+		lane = queue.LaneOf(id, h.fenceOf(ctx, of))
 	}
 	made := h.target(id) != nil
-	err := h.store.write(ctx, func(s *delivery.State, _ time.Time) (f delivery.Fact, err error) {
+	err := h.store.write(ctx, func(s *queue.State, _ time.Time) (f queue.Fact, err error) {
 		if _, known := s.Lanes[lane]; !known && of == "" && made {
 			return f, errMoot // it is new: nothing waits
 		} else if !known {
 			return f, ErrUnknownEndpoint
 		}
-		is := delivery.Lane{Again: map[rotunda.RoomID]uint64{of: after}}
-		return delivery.Fact{Type: delivery.FactAgain, Lane: lane, Is: &is}, nil
+		is := queue.Lane{Again: map[rotunda.RoomID]uint64{of: after}}
+		return queue.Fact{Type: queue.FactAgain, Lane: lane, Is: &is}, nil
 	})
 	if errors.Is(err, errMoot) {
 		return nil
@@ -203,7 +203,7 @@ func (h *Hooks) target(id string) *target {
 	if t != nil {
 		return t
 	}
-	h.store.look(func(s *delivery.State) {
+	h.store.look(func(s *queue.State) {
 		if e, ok := s.Endpoints[id]; ok { // it was made a moment ago
 			t = newTarget(id, targetOf(e))
 		}
@@ -231,7 +231,7 @@ func (h *Hooks) Test(ctx context.Context, id string) (Tried, error) {
 		return Tried{}, err
 	}
 	answer, err := t.post(ctx, now, message{id: "test_" + rand.Text(), body: body})
-	out := Tried{Status: answer.Status, Accepted: err == nil && answer.Verdict() == delivery.Accepted, Seconds: h.cfg.Now().Sub(now).Seconds()}
+	out := Tried{Status: answer.Status, Accepted: err == nil && answer.Verdict() == queue.Accepted, Seconds: h.cfg.Now().Sub(now).Seconds()}
 	if !out.Accepted {
 		out.Reason = explain(answer, err)
 	}
@@ -239,7 +239,7 @@ func (h *Hooks) Test(ctx context.Context, id string) (Tried, error) {
 }
 
 // explain says why an endpoint has not taken a message, and what to do about it. err is why there is no answer.
-func explain(a delivery.Answer, err error) string {
+func explain(a queue.Answer, err error) string {
 	var name *net.DNSError
 	var certificate *x509.UnknownAuthorityError
 	var host x509.HostnameError

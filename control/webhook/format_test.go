@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rotunda"
-	"rotunda/control/delivery"
 	"rotunda/control/eventlog"
+	"rotunda/control/webhook/queue"
 )
 
 // What the first version wrote into the chain is read for ever: fact by fact, and as the snapshot that takes their place.
@@ -28,11 +28,11 @@ func TestTheFirstVersionsChainOpens(t *testing.T) {
 		t.Fatal(err)
 	}
 	day := time.Date(2026, 12, 22, 15, 0, 0, 0, time.UTC)
-	want := &delivery.State{
-		Endpoints: map[string]delivery.Endpoint{"a7h2k9m4p3v8": {
+	want := &queue.State{
+		Endpoints: map[string]queue.Endpoint{"a7h2k9m4p3v8": {
 			ID: "a7h2k9m4p3v8", URL: "https://example.org/hooks", Events: []string{"started", "ended"}, Secrets: []string{"whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}, By: "olga", At: day,
 		}},
-		Lanes: map[delivery.LaneID]delivery.Lane{
+		Lanes: map[queue.LaneID]queue.Lane{
 			"a7h2k9m4p3v8": {
 				Sender: "lhr-1", Began: 40, Heard: day.Add(3 * time.Minute), Log: "7f3a", UpTo: 52, Rooms: map[rotunda.RoomID]uint64{"k3v9q7m2x4ab": 7},
 				Again: map[rotunda.RoomID]uint64{"k3v9q7m2x4ab": 3}, Failing: day.Add(30 * time.Second), Reason: "it answers 500: its own log says why", Waiting: 1,
@@ -76,16 +76,16 @@ func append1(t *testing.T, log eventlog.Log, at eventlog.Position, data []byte) 
 }
 
 // opened is the state that a node reads from a log.
-func opened(t *testing.T, log eventlog.Log) (state *delivery.State) {
+func opened(t *testing.T, log eventlog.Log) (state *queue.State) {
 	t.Helper()
 	s := newStore(log, time.Now, func() bool { return true }, func(err error) { t.Error(err) })
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = s.run(ctx) })
 	<-s.ready
-	s.look(func(now *delivery.State) {
+	s.look(func(now *queue.State) {
 		b, err := json.Marshal(now)
-		state = delivery.NewState()
+		state = queue.NewState()
 		if err != nil || json.Unmarshal(b, state) != nil {
 			t.Errorf("%v: %s", err, b)
 		}
@@ -110,8 +110,8 @@ func TestTheChainStaysShort(t *testing.T) {
 	<-reader.ready
 	for i := range 2*foldEvery + 10 {
 		by := []*store{writer, reader}[i%2]
-		if err := by.write(t.Context(), func(*delivery.State, time.Time) (delivery.Fact, error) {
-			return delivery.Fact{Type: delivery.FactTaken, Lane: "e", Is: &delivery.Lane{Heard: time.Now(), UpTo: uint64(i + 1), Sender: rotunda.NodeID(fmt.Sprint("n", i))}}, nil
+		if err := by.write(t.Context(), func(*queue.State, time.Time) (queue.Fact, error) {
+			return queue.Fact{Type: queue.FactTaken, Lane: "e", Is: &queue.Lane{Heard: time.Now(), UpTo: uint64(i + 1), Sender: rotunda.NodeID(fmt.Sprint("n", i))}}, nil
 		}); err != nil {
 			t.Fatal(err)
 		}

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"rotunda/control/delivery"
+	"rotunda/control/webhook/queue"
 )
 
 const (
@@ -66,7 +66,7 @@ func newClient(networks []netip.Prefix) *http.Client {
 		Timeout:       answerMax,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
-			DialContext: dialer.DialContext, TLSHandshakeTimeout: answerMax, MaxIdleConnsPerHost: delivery.ParallelMax, IdleConnTimeout: 90 * time.Second,
+			DialContext: dialer.DialContext, TLSHandshakeTimeout: answerMax, MaxIdleConnsPerHost: queue.ParallelMax, IdleConnTimeout: 90 * time.Second,
 			ForceAttemptHTTP2: true, MaxResponseHeaderBytes: 64 << 10,
 		},
 	}
@@ -79,21 +79,21 @@ type message struct {
 }
 
 // post sends a message once. The error says why there is no answer.
-func (t *target) post(ctx context.Context, now time.Time, m message) (delivery.Answer, error) {
+func (t *target) post(ctx context.Context, now time.Time, m message) (queue.Answer, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, t.URL, bytes.NewReader(m.body))
 	if err != nil {
-		return delivery.Answer{}, err
+		return queue.Answer{}, err
 	}
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("User-Agent", "rotunda-webhooks/1")
 	sign(r.Header, t.secrets, m.id, now, m.body)
 	resp, err := t.client.Do(r)
 	if err != nil {
-		return delivery.Answer{}, err
+		return queue.Answer{}, err
 	}
 	defer resp.Body.Close()
 	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, saidMax)) // what it says besides is nothing to us
-	return delivery.Answer{Status: resp.StatusCode, RetryAfter: retryAfter(resp.Header.Get("Retry-After"), now)}, nil
+	return queue.Answer{Status: resp.StatusCode, RetryAfter: retryAfter(resp.Header.Get("Retry-After"), now)}, nil
 }
 
 // retryAfter reads the header: seconds, or a date (RFC 9110 §10.2.3).

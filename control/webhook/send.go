@@ -14,8 +14,8 @@ import (
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/control/delivery"
 	"rotunda/control/eventlog"
+	"rotunda/control/webhook/queue"
 )
 
 const (
@@ -35,12 +35,12 @@ var errNotTaken = errors.New("not taken")
 // post sends one lane of an endpoint.
 type post struct {
 	hooks *Hooks
-	id    delivery.LaneID
+	id    queue.LaneID
 	to    *target
 	wake  chan struct{} // capacity 1, a token when there may be something to send; never closed
 
 	mu      sync.Mutex // guards the rest
-	queue   *delivery.Queue
+	queue   *queue.Queue
 	reached uint64                    // revision up to which the log was read
 	told    map[rotunda.RoomID]uint64 // how far the endpoint knows rooms, as far as this node remembers
 	log     string
@@ -50,7 +50,7 @@ type post struct {
 }
 
 // send tells an endpoint what happens until ctx ends, another node does, or the log has to be read anew.
-func (h *Hooks) send(ctx context.Context, id delivery.LaneID, of *target) {
+func (h *Hooks) send(ctx context.Context, id queue.LaneID, of *target) {
 	p := &post{hooks: h, id: id, to: of, wake: make(chan struct{}, 1), told: map[rotunda.RoomID]uint64{}}
 	if err := p.begin(ctx); err != nil {
 		if ctx.Err() == nil {
@@ -90,18 +90,18 @@ func (p *post) giveBack(ctx context.Context) {
 	if p.moved && p.mark(last, nil) != nil {
 		return // the others find out by themselves
 	}
-	_ = p.hooks.store.write(last, func(s *delivery.State, _ time.Time) (f delivery.Fact, err error) {
+	_ = p.hooks.store.write(last, func(s *queue.State, _ time.Time) (f queue.Fact, err error) {
 		if s.Lanes[p.id].Sender != p.hooks.cfg.Node {
 			return f, errLost
 		}
-		return delivery.Fact{Type: delivery.FactTaken, Lane: p.id, Is: &delivery.Lane{}}, nil
+		return queue.Fact{Type: queue.FactTaken, Lane: p.id, Is: &queue.Lane{}}, nil
 	})
 }
 
 // begin makes the queue of what the chain says.
 func (p *post) begin(ctx context.Context) error {
-	var lane delivery.Lane
-	p.hooks.store.look(func(s *delivery.State) {
+	var lane queue.Lane
+	p.hooks.store.look(func(s *queue.State) {
 		lane = s.Lanes[p.id]
 		lane.Rooms = maps.Clone(lane.Rooms)
 	})
@@ -131,7 +131,7 @@ func (p *post) begin(ctx context.Context) error {
 			}
 		}
 	}
-	p.queue = delivery.NewQueue(p.reached)
+	p.queue = queue.NewQueue(p.reached)
 	if lane.Ended {
 		p.queue.End()
 	}
@@ -142,7 +142,7 @@ func (p *post) begin(ctx context.Context) error {
 		}
 		after = min(after, want)
 		p.told[room] = after
-		p.queue.Add(delivery.Job{Room: room, After: after, Want: want})
+		p.queue.Add(queue.Job{Room: room, After: after, Want: want})
 	}
 	return nil
 }
@@ -170,7 +170,7 @@ func (p *post) add(ctx context.Context, upTo uint64, heads []eventlog.Head) erro
 				after = 0
 			}
 			p.mu.Lock()
-			p.queue.Add(delivery.Job{Room: head.Room, After: after, Want: head.Position.Seq})
+			p.queue.Add(queue.Job{Room: head.Room, After: after, Want: head.Position.Seq})
 			p.mu.Unlock()
 		}
 		p.nudge()
@@ -193,7 +193,7 @@ func (p *post) more(head eventlog.Head) bool {
 	if !remembered && !p.queue.Knows(head.Room) {
 		return false
 	}
-	p.queue.Add(delivery.Job{Room: head.Room, After: after, Want: head.Position.Seq})
+	p.queue.Add(queue.Job{Room: head.Room, After: after, Want: head.Position.Seq})
 	return true
 }
 
@@ -231,7 +231,7 @@ func (p *post) dispatch(ctx context.Context) error {
 }
 
 // tell sends what has happened in one room, one event after the other, as long as the endpoint takes them.
-func (p *post) tell(ctx context.Context, job delivery.Job) {
+func (p *post) tell(ctx context.Context, job queue.Job) {
 	h := p.hooks
 	err := h.cfg.Rooms.Changes(ctx, job.Room, job.After, job.Want, func(c control.Change) error {
 		if wanted(p.to.Events, c) {
@@ -275,7 +275,7 @@ func messageID(c control.Change) string {
 }
 
 // sendOne sends one message once.
-func (p *post) sendOne(ctx context.Context, job delivery.Job, c control.Change) error {
+func (p *post) sendOne(ctx context.Context, job queue.Job, c control.Change) error {
 	h := p.hooks
 	body, err := h.cfg.Encode(c, BodyMax)
 	if err != nil {
@@ -290,7 +290,7 @@ func (p *post) sendOne(ctx context.Context, job delivery.Job, c control.Change) 
 	now := h.cfg.Now()
 	verdict := p.queue.Answered(now, rand.Float64(), job, answer)
 	h.cfg.Metrics.WebhookTries.With(string(verdict)).Inc()
-	if verdict == delivery.Accepted {
+	if verdict == queue.Accepted {
 		if !c.Event.At.IsZero() {
 			h.cfg.Metrics.WebhookDelay.Observe(max(0, now.Sub(c.Event.At).Seconds()))
 		}
@@ -299,7 +299,7 @@ func (p *post) sendOne(ctx context.Context, job delivery.Job, c control.Change) 
 		return nil
 	}
 	said := explain(answer, err)
-	if p.failing.IsZero() || verdict == delivery.Ended {
+	if p.failing.IsZero() || verdict == queue.Ended {
 		p.failing, p.moved = now.UTC(), true
 		h.cfg.Logger.Warn("webhook: an endpoint does not take a message", "endpoint", p.to.id, "room", job.Room, "verdict", verdict, "reason", said)
 	}
@@ -313,8 +313,8 @@ func (p *post) keepMarks(ctx context.Context) error {
 	defer tick.Stop()
 	written := p.hooks.cfg.Now()
 	for {
-		var lane delivery.Lane
-		p.hooks.store.look(func(s *delivery.State) {
+		var lane queue.Lane
+		p.hooks.store.look(func(s *queue.State) {
 			lane = s.Lanes[p.id]
 			lane.Again = maps.Clone(lane.Again)
 		})
@@ -371,14 +371,14 @@ func (p *post) again(ctx context.Context, rooms map[rotunda.RoomID]uint64) error
 func (p *post) mark(ctx context.Context, done map[rotunda.RoomID]uint64) error {
 	p.mu.Lock()
 	m := p.queue.Mark()
-	is := delivery.Lane{Log: p.log, UpTo: m.UpTo, Rooms: m.Rooms, Failing: p.failing, Reason: p.reason, Waiting: p.queue.Waiting(), Ended: p.queue.Ended()}
+	is := queue.Lane{Log: p.log, UpTo: m.UpTo, Rooms: m.Rooms, Failing: p.failing, Reason: p.reason, Waiting: p.queue.Waiting(), Ended: p.queue.Ended()}
 	p.moved = false
 	p.mu.Unlock()
-	err := p.hooks.store.write(ctx, func(s *delivery.State, _ time.Time) (delivery.Fact, error) {
+	err := p.hooks.store.write(ctx, func(s *queue.State, _ time.Time) (queue.Fact, error) {
 		if s.Lanes[p.id].Sender != p.hooks.cfg.Node {
-			return delivery.Fact{}, errLost
+			return queue.Fact{}, errLost
 		}
-		return delivery.Fact{Type: delivery.FactTold, Lane: p.id, Is: &is, Done: done}, nil
+		return queue.Fact{Type: queue.FactTold, Lane: p.id, Is: &is, Done: done}, nil
 	})
 	if err != nil {
 		p.mu.Lock()

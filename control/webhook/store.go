@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/delivery"
 	"rotunda/control/eventlog"
+	"rotunda/control/webhook/queue"
 )
 
 // Chain is the name of the endpoints' chain in the control log. No room has it: rooms' names hold letters and digits alone.
@@ -50,20 +50,20 @@ type store struct {
 	copy    eventlog.Replica // of the chain, which makes state; its lock is mu
 
 	mu      sync.Mutex // guards the rest
-	state   *delivery.State
+	state   *queue.State
 	loaded  bool
 	changed chan struct{} // closed and replaced with every fact
 }
 
 func newStore(log eventlog.Log, now func() time.Time, alike func() bool, report func(error)) *store {
 	s := &store{
-		now: now, alike: alike, report: report, ready: make(chan struct{}), writing: make(chan struct{}, 1), state: delivery.NewState(), changed: make(chan struct{}),
+		now: now, alike: alike, report: report, ready: make(chan struct{}), writing: make(chan struct{}, 1), state: queue.NewState(), changed: make(chan struct{}),
 	}
 	s.copy = eventlog.Replica{
 		Log: log, Chain: Chain, Summary: []byte("{}"), Every: foldEvery, Keep: func(eventlog.Entry) bool { return false }, Lock: &s.mu, Look: &s.mu, Tail: eventlog.Tail{Chain: Chain},
 		Report: func(what string, err error) { report(fmt.Errorf("%s: %w", what, err)) },
 		Apply: func(e eventlog.Entry) {
-			var f delivery.Fact
+			var f queue.Fact
 			if json.Unmarshal(e.Data, &f) == nil { // else it is of a newer version
 				s.state.Apply(f)
 			}
@@ -100,7 +100,7 @@ func (s *store) run(ctx context.Context) error {
 			s.report(err)
 			wait = brokenWait
 			s.mu.Lock()
-			s.state, s.copy.Tail, s.copy.Folded = delivery.NewState(), eventlog.Tail{Chain: Chain}, 0
+			s.state, s.copy.Tail, s.copy.Folded = queue.NewState(), eventlog.Tail{Chain: Chain}, 0
 			s.mu.Unlock()
 		}
 		select {
@@ -118,7 +118,7 @@ func (s *store) tell() {
 }
 
 // look calls fn with the state, which is only fn's while it runs, and returns what is closed with the next change.
-func (s *store) look(fn func(*delivery.State)) <-chan struct{} {
+func (s *store) look(fn func(*queue.State)) <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	fn(s.state)
@@ -127,7 +127,7 @@ func (s *store) look(fn func(*delivery.State)) <-chan struct{} {
 
 // write has decide make a fact of the newest state that this node knows and appends it; where others were faster, decide is asked again.
 // Errors: decide's, ErrUnavailable, ErrUnknownOutcome.
-func (s *store) write(ctx context.Context, decide func(*delivery.State, time.Time) (delivery.Fact, error)) error {
+func (s *store) write(ctx context.Context, decide func(*queue.State, time.Time) (queue.Fact, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, writeMax)
 	defer cancel()
 	select {
@@ -183,7 +183,7 @@ func (s *store) shrink(ctx context.Context, at eventlog.Position) error {
 }
 
 // encodeState packs a state: gzip of its JSON.
-func encodeState(s *delivery.State) ([]byte, error) {
+func encodeState(s *queue.State) ([]byte, error) {
 	var b bytes.Buffer
 	z := gzip.NewWriter(&b)
 	err := errors.Join(json.NewEncoder(z).Encode(s), z.Close())
@@ -191,12 +191,12 @@ func encodeState(s *delivery.State) ([]byte, error) {
 }
 
 // decodeState is the inverse of encodeState.
-func decodeState(data []byte) (*delivery.State, error) {
+func decodeState(data []byte) (*queue.State, error) {
 	z, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
 		return nil, err
 	}
-	s := delivery.NewState()
+	s := queue.NewState()
 	if err := json.NewDecoder(io.LimitReader(z, stateMax)).Decode(s); err != nil {
 		return nil, err
 	}

@@ -29,8 +29,8 @@ import (
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/control/delivery"
 	"rotunda/control/eventlog"
+	"rotunda/control/webhook/queue"
 	"rotunda/metrics"
 )
 
@@ -82,10 +82,10 @@ type Hooks struct {
 
 	mu      sync.Mutex // guards the rest
 	named   map[string]*target
-	made    map[string]*target        // by the API; as in the chain
-	fences  map[string]rotunda.Fence  // that rooms have in which this node has a part
-	senders map[delivery.LaneID]*post // what this node sends
-	changed chan struct{}             // closed and replaced when named or fences change
+	made    map[string]*target       // by the API; as in the chain
+	fences  map[string]rotunda.Fence // that rooms have in which this node has a part
+	senders map[queue.LaneID]*post   // what this node sends
+	changed chan struct{}            // closed and replaced when named or fences change
 }
 
 // target is an endpoint that this node can send to.
@@ -117,7 +117,7 @@ func New(cfg Config) *Hooks {
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	h := &Hooks{
-		cfg: cfg, named: map[string]*target{}, made: map[string]*target{}, fences: map[string]rotunda.Fence{}, senders: map[delivery.LaneID]*post{},
+		cfg: cfg, named: map[string]*target{}, made: map[string]*target{}, fences: map[string]rotunda.Fence{}, senders: map[queue.LaneID]*post{},
 		changed: make(chan struct{}),
 	}
 	h.store = newStore(cfg.Log, cfg.Now, cfg.Alike, func(err error) { cfg.Logger.Warn("chain of the webhooks", "error", err) })
@@ -173,7 +173,7 @@ func (h *Hooks) supervise(ctx context.Context, g *errgroup.Group) error {
 	case <-ctx.Done():
 		return nil
 	}
-	lanes := map[delivery.LaneID]running{}
+	lanes := map[queue.LaneID]running{}
 	for {
 		want, renamed, changed := h.lanes()
 		for id, r := range lanes {
@@ -207,31 +207,31 @@ func (h *Hooks) supervise(ctx context.Context, g *errgroup.Group) error {
 }
 
 // lanes lists what this node can send, and returns what is closed when that may be something else.
-func (h *Hooks) lanes() (want map[delivery.LaneID]*target, renamed, changed <-chan struct{}) {
-	var made map[string]delivery.Endpoint
-	changed = h.store.look(func(s *delivery.State) { made = maps.Clone(s.Endpoints) })
+func (h *Hooks) lanes() (want map[queue.LaneID]*target, renamed, changed <-chan struct{}) {
+	var made map[string]queue.Endpoint
+	changed = h.store.look(func(s *queue.State) { made = maps.Clone(s.Endpoints) })
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	maps.DeleteFunc(h.made, func(id string, _ *target) bool { _, still := made[id]; return !still })
-	want = map[delivery.LaneID]*target{}
+	want = map[queue.LaneID]*target{}
 	for id, e := range made {
 		if t := h.made[id]; t == nil || !slices.Equal(t.texts, e.Secrets) {
 			h.made[id] = newTarget(id, targetOf(e))
 			h.made[id].texts = e.Secrets
 		}
-		want[delivery.LaneOf(id, nil)] = h.made[id]
+		want[queue.LaneOf(id, nil)] = h.made[id]
 	}
 	for id, t := range h.named {
-		want[delivery.LaneOf(id, nil)] = t
+		want[queue.LaneOf(id, nil)] = t
 		for _, f := range h.fences {
-			want[delivery.LaneOf(id, f)] = t
+			want[queue.LaneOf(id, f)] = t
 		}
 	}
 	return want, h.changed, changed
 }
 
 // targetOf is an endpoint of the API. Its secrets were checked when it was made.
-func targetOf(e delivery.Endpoint) Target {
+func targetOf(e queue.Endpoint) Target {
 	t := Target{URL: e.URL, Events: e.Events}
 	for _, s := range e.Secrets {
 		if secret, err := ParseSecret(s); err == nil {
@@ -283,7 +283,7 @@ func (h *Hooks) fenceOf(ctx context.Context, id rotunda.RoomID) rotunda.Fence {
 }
 
 func (h *Hooks) meet(f rotunda.Fence) {
-	name := string(delivery.LaneOf("", f))
+	name := string(queue.LaneOf("", f))
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.fences[name] == nil {
@@ -306,12 +306,12 @@ func (h *Hooks) up(node rotunda.NodeID) bool {
 }
 
 // attend sees to it that somebody sends a lane, until ctx ends: this node, where it is its turn.
-func (h *Hooks) attend(ctx context.Context, id delivery.LaneID, of *target) {
+func (h *Hooks) attend(ctx context.Context, id queue.LaneID, of *target) {
 	look := time.NewTicker(lookEvery)
 	defer look.Stop()
 	for ctx.Err() == nil {
-		var lane delivery.Lane
-		changed := h.store.look(func(s *delivery.State) { lane = s.Lanes[id] })
+		var lane queue.Lane
+		changed := h.store.look(func(s *queue.State) { lane = s.Lanes[id] })
 		switch {
 		case lane.Sender == h.cfg.Node:
 			h.send(ctx, id, of)
@@ -329,7 +329,7 @@ func (h *Hooks) attend(ctx context.Context, id delivery.LaneID, of *target) {
 }
 
 // takeLane makes this node the sender, unless another one was faster.
-func (h *Hooks) takeLane(ctx context.Context, id delivery.LaneID) error {
+func (h *Hooks) takeLane(ctx context.Context, id queue.LaneID) error {
 	log, err := h.cfg.Rooms.LogID(ctx)
 	if err != nil {
 		return err
@@ -341,20 +341,20 @@ func (h *Hooks) takeLane(ctx context.Context, id delivery.LaneID) error {
 	if revision, err = h.firstRevision(ctx, id, log, revision); err != nil {
 		return err
 	}
-	return h.store.write(ctx, func(s *delivery.State, now time.Time) (f delivery.Fact, err error) {
+	return h.store.write(ctx, func(s *queue.State, now time.Time) (f queue.Fact, err error) {
 		lane, known := s.Lanes[id]
 		if known && !lane.MayTake(now, h.cfg.Node, h.up) {
 			return f, errMoot
 		}
-		is := delivery.Lane{Sender: h.cfg.Node, Heard: now, Log: log, UpTo: revision, Began: revision}
+		is := queue.Lane{Sender: h.cfg.Node, Heard: now, Log: log, UpTo: revision, Began: revision}
 		if len(id.Fence()) > 0 && !known { // its rooms were told of to nobody yet
-			open, there := s.Lanes[delivery.LaneOf(id.Endpoint(), nil)]
+			open, there := s.Lanes[queue.LaneOf(id.Endpoint(), nil)]
 			if !there {
 				return f, errors.New("the endpoint is not known yet")
 			}
 			is.UpTo, is.Began = open.Began, open.Began
 		}
-		return delivery.Fact{Type: delivery.FactTaken, Lane: id, Is: &is}, nil
+		return queue.Fact{Type: queue.FactTaken, Lane: id, Is: &is}, nil
 	})
 }
 
@@ -362,7 +362,7 @@ var errAwaitsRestore = errors.New("the log is empty and may be restored")
 
 // firstRevision returns the revision after which a new lane starts. It fails while a replaced log is still empty, because a backup
 // cannot be restored once the webhook stream has entries. Rooms that are created instead lose no events by the wait.
-func (h *Hooks) firstRevision(ctx context.Context, id delivery.LaneID, log string, revision uint64) (uint64, error) {
+func (h *Hooks) firstRevision(ctx context.Context, id queue.LaneID, log string, revision uint64) (uint64, error) {
 	if h.store.copy.At().Seq == 0 && h.cfg.Rooms.LogReplaced(log) {
 		rooms, err := h.cfg.Rooms.RoomsNow(ctx)
 		if err != nil {
@@ -401,8 +401,8 @@ const forgottenAfter = 24 * time.Hour
 
 // Wanted reports whether an endpoint has still to be told of an event of a room, up to the number upTo. It is for control.Config.
 func (h *Hooks) Wanted(ctx context.Context, room rotunda.RoomID, upTo uint64) bool {
-	lanes := map[delivery.LaneID]delivery.Lane{}
-	h.store.look(func(s *delivery.State) {
+	lanes := map[queue.LaneID]queue.Lane{}
+	h.store.look(func(s *queue.State) {
 		for id, l := range s.Lanes {
 			if room.Fenced() == (len(id.Fence()) > 0) && !l.Ended && h.cfg.Now().Sub(l.Heard) < forgottenAfter {
 				lanes[id] = l

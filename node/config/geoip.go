@@ -1,6 +1,6 @@
 package config
 
-import "rotunda/node/geo"
+import "rotunda/node/internal/geo"
 
 func (c *Config) checkGeoIP(k *checker) {
 	if _, err := geo.ParseRegions(c.GeoIP.Regions); err != nil {

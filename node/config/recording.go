@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/bucket"
+	"rotunda/node/recording/bucket"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"fmt"
 	"strings"
 
-	"rotunda/control/token"
+	"rotunda/control/auth/token"
 )
 
 // GossipKeySize is the length of a gossip key in bytes: AES-256.

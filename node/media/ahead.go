@@ -4,7 +4,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"rotunda/prefetch"
+	"rotunda/internal/prefetch"
 )
 
 // A path lists the objects that a speaker's packet touches on its way to the listeners of a small room. Among hundreds of rooms none of them stays

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"rotunda/internal/prefetch"
 	"rotunda/node/media/srtp"
-	"rotunda/prefetch"
 )
 
 // A path ends at its first zero value. Sessions of the profile CM80 name no keys, and must not end it early.

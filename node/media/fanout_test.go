@@ -8,9 +8,9 @@ import (
 
 	"rotunda"
 	"rotunda/metrics"
-	"rotunda/node/edge"
+	"rotunda/node/audio/opus/packet"
+	"rotunda/node/media/egress"
 	"rotunda/node/media/srtp"
-	"rotunda/node/opus/packet"
 )
 
 // Everybody in a room hears all of it and nothing else, whatever their keys; small rooms stay on one shard, large ones do not.
@@ -391,7 +391,7 @@ func TestQueue(t *testing.T) {
 	payload := []byte{0}
 	for i := range queueMax + 3 {
 		payload[0] = byte(i)
-		if dropped := q.push(jobFor{track: i % 4}, time.Time{}, &edge.Packet{Sequence: uint16(i), Payload: payload}); dropped != (i >= queueMax) {
+		if dropped := q.push(jobFor{track: i % 4}, time.Time{}, &egress.Packet{Sequence: uint16(i), Payload: payload}); dropped != (i >= queueMax) {
 			t.Errorf("push %d: dropped %v", i, dropped)
 		}
 	}
@@ -403,9 +403,9 @@ func TestQueue(t *testing.T) {
 	if q.pop(&j) {
 		t.Error("more than was put in")
 	}
-	q.push(jobFor{}, time.Time{}, &edge.Packet{Payload: []byte{1, 2}})
+	q.push(jobFor{}, time.Time{}, &egress.Packet{Payload: []byte{1, 2}})
 	q.pop(&j)
-	q.push(jobFor{}, time.Time{}, &edge.Packet{Payload: []byte{3, 4}})
+	q.push(jobFor{}, time.Time{}, &egress.Packet{Payload: []byte{3, 4}})
 	if string(j.payload) != "\x01\x02" {
 		t.Errorf("a packet changed under its reader: %x", j.payload)
 	}

@@ -14,7 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/metrics"
-	"rotunda/node/edge"
+	"rotunda/node/media/egress"
 	ours "rotunda/node/media/srtp"
 )
 
@@ -195,8 +195,8 @@ func (e *ear) got() (list []gotPacket) {
 }
 
 // speech is packet i of a program, one frame with its number in it.
-func speech(i int) *edge.Packet {
-	return &edge.Packet{
+func speech(i int) *egress.Packet {
+	return &egress.Packet{
 		Sequence: uint16(i), Timestamp: uint32(i) * rotunda.FrameTicks, Level: uint8(i % 100), Sources: rotunda.SourcesOf(9),
 		Payload: []byte(fmt.Sprintf("\x78%07d", i)),
 	}

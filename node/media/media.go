@@ -37,7 +37,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rotunda/metrics"
-	"rotunda/node/edge"
+	"rotunda/node/media/egress"
 )
 
 // Errors that callers tell apart.
@@ -163,7 +163,7 @@ func New(cfg Config) (*Server, error) {
 		s.logger = slog.New(slog.DiscardHandler)
 	}
 	s.setFrames(1)
-	s.merged.New = func() any { return new(edge.Merged) }
+	s.merged.New = func() any { return new(egress.Merged) }
 	s.streams.listener = cfg.TCP
 	s.losses.gauge = s.metrics.EgressLost
 	n := cfg.Shards

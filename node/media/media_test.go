@@ -18,9 +18,9 @@ import (
 	"rotunda"
 	"rotunda/metrics"
 	"rotunda/node/client/rtc"
-	"rotunda/node/edge"
-	"rotunda/node/ingest"
 	"rotunda/node/media"
+	"rotunda/node/media/egress"
+	"rotunda/node/media/ingest"
 )
 
 // patience is how long a test waits for what must come. It is never slept through.
@@ -111,8 +111,8 @@ func openOn(t testing.TB, conn net.PacketConn, at netip.AddrPort, cfg media.Conf
 func noLeaks(t testing.TB) { t.Cleanup(func() { goleak.VerifyNone(t) }) }
 
 // program is a packet of a room's program.
-func program(i int) *edge.Packet {
-	return &edge.Packet{
+func program(i int) *egress.Packet {
+	return &egress.Packet{
 		Sequence: uint16(i), Timestamp: uint32(i) * rotunda.FrameTicks, Level: 30, Sources: rotunda.SourcesOf(9), Payload: []byte{0xf8, byte(i), byte(i >> 8)},
 	}
 }
@@ -143,7 +143,7 @@ func TestPlay(t *testing.T) {
 	}
 	session.Hear(false)
 	for i := range 3 {
-		session.Send(i, &edge.Packet{
+		session.Send(i, &egress.Packet{
 			Sequence: uint16(7 + i), Timestamp: uint32(7000 + i), Marker: i == 1, Sources: rotunda.SourcesOf(0xabc, rotunda.SSRC(i)), Payload: []byte{0xf8, byte(i)},
 		})
 	}
@@ -171,7 +171,7 @@ func TestPlay(t *testing.T) {
 	}
 	await(t, session.Done(), "end of the session after DELETE")
 	await(t, over, "callback")
-	session.Send(0, &edge.Packet{Payload: []byte{1}}) // does nothing, and does not block
+	session.Send(0, &egress.Packet{Payload: []byte{1}}) // does nothing, and does not block
 }
 
 // The client notices at once when the node ends its session.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/ingest"
+	"rotunda/node/media/ingest"
 	"rotunda/node/media/rtp"
 	"rotunda/node/media/srtp"
 )

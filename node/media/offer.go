@@ -16,7 +16,7 @@ import (
 	"github.com/pion/sdp/v3"
 
 	"rotunda"
-	"rotunda/node/edge"
+	"rotunda/node/media/egress"
 )
 
 // The bounds of an offer.
@@ -24,9 +24,9 @@ const (
 	// OfferMax is the longest offer that is read, in bytes.
 	OfferMax   = 32 << 10
 	linesMax   = 1500
-	mediaMax   = 8             // m-lines of any kind
-	tracksMax  = edge.SlotsMax // audio m-lines
-	midMax     = 32            // bytes of a=mid
+	mediaMax   = 8               // m-lines of any kind
+	tracksMax  = egress.SlotsMax // audio m-lines
+	midMax     = 32              // bytes of a=mid
 	opusFormat = "minptime=10;useinbandfec=1;usedtx=1"
 	// opusUsual is the payload type that nearly all clients use for Opus.
 	opusUsual = 111
@@ -128,7 +128,7 @@ func readOffer(offer string, gives bool) (f offerFacts, err error) {
 	if len(d.MediaDescriptions) > mediaMax {
 		return f, errManyMedia
 	}
-	f.frames, f.gives = edge.MergeMax, gives
+	f.frames, f.gives = egress.MergeMax, gives
 	for _, m := range d.MediaDescriptions {
 		if err := f.read(&d, m); err != nil {
 			return f, err

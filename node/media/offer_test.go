@@ -8,7 +8,7 @@ import (
 
 	"github.com/pion/sdp/v3"
 
-	"rotunda/node/ingest"
+	"rotunda/node/media/ingest"
 )
 
 func audio(lines ...string) string {

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/edge"
+	"rotunda/node/media/egress"
 )
 
 // queueMin is how many jobs may wait for a shard at first, and queueMax at most: a tenth of a second of a thousand rooms. A shard waits for the
@@ -36,7 +36,7 @@ type job struct {
 }
 
 // set makes j a copy of the arguments.
-func (j *job) set(for_ jobFor, now time.Time, p *edge.Packet) {
+func (j *job) set(for_ jobFor, now time.Time, p *egress.Packet) {
 	j.jobFor, j.made = for_, now
 	j.sequence, j.timestamp, j.marker, j.level = p.Sequence, p.Timestamp, p.Marker, p.Level
 	j.sources, j.origin = p.Sources, p.Origin
@@ -59,7 +59,7 @@ type queue struct {
 }
 
 // push copies p into the ring and reports whether it dropped an older job.
-func (q *queue) push(for_ jobFor, now time.Time, p *edge.Packet) (dropped bool) {
+func (q *queue) push(for_ jobFor, now time.Time, p *egress.Packet) (dropped bool) {
 	if q.n == len(q.jobs) && q.n < queueMax {
 		q.grow()
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/edge"
+	"rotunda/node/media/egress"
 	"rotunda/node/media/rtp"
 )
 
@@ -31,10 +31,10 @@ type Room struct {
 	speakers  atomic.Int32  // who are mixed here
 	changes   atomic.Uint32 // counts changes after which sessions may take another rendition
 
-	mu      sync.Mutex   // guards what follows
-	newer   job          // the program's newest packet; without payload: there is none
-	frames  int          // frames that share a packet from the next group on
-	merger  *edge.Merger // nil until it is needed
+	mu      sync.Mutex     // guards what follows
+	newer   job            // the program's newest packet; without payload: there is none
+	frames  int            // frames that share a packet from the next group on
+	merger  *egress.Merger // nil until it is needed
 	merging bool
 	timer   *time.Timer            // of the merger
 	earlier [rtp.BlocksMax]earlier // the newest last
@@ -101,7 +101,7 @@ func framesFor(size, now int) int {
 }
 
 // Program sends a packet of the program to everybody who hears it. It copies p, never blocks and allocates nothing.
-func (r *Room) Program(now time.Time, p *edge.Packet) {
+func (r *Room) Program(now time.Time, p *egress.Packet) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.newer.has() || int16(p.Sequence-r.newer.sequence) > 0 {
@@ -122,16 +122,16 @@ func (r *Room) Program(now time.Time, p *edge.Packet) {
 func (j *job) has() bool { return len(j.payload) > 0 }
 
 // merge sends a packet to those who take single frames, and what it completes to those who take merged ones.
-func (r *Room) merge(now time.Time, p *edge.Packet) {
+func (r *Room) merge(now time.Time, p *egress.Packet) {
 	if r.merger == nil {
-		r.merger = &edge.Merger{}
+		r.merger = &egress.Merger{}
 		r.timer = time.AfterFunc(time.Hour, r.timeout)
 	}
 	if !r.merging {
 		r.merging = true
 		r.merger.Resume(p.Sequence)
 	}
-	out := r.server.merged.Get().(*edge.Merged)
+	out := r.server.merged.Get().(*egress.Merged)
 	defer r.server.merged.Put(out)
 	r.merger.SetFrames(r.frames)
 	begins := r.merger.Begins(p.Sequence)
@@ -154,12 +154,12 @@ func (r *Room) merge(now time.Time, p *edge.Packet) {
 }
 
 // spreadSingle sends a packet to those who take single frames. begins says that it begins a group.
-func (r *Room) spreadSingle(now time.Time, p *edge.Packet, begins bool) {
+func (r *Room) spreadSingle(now time.Time, p *egress.Packet, begins bool) {
 	r.spread(now, jobFor{room: r, rendition: singleFrames, begins: begins, frames: r.frames}, p)
 	r.again(now, p)
 }
 
-func (r *Room) spreadMerged(now time.Time, made []edge.Packet) {
+func (r *Room) spreadMerged(now time.Time, made []egress.Packet) {
 	for i := range made {
 		r.spread(now, jobFor{room: r, rendition: mergedFrames}, &made[i])
 	}
@@ -173,7 +173,7 @@ func (r *Room) timeout() {
 	if !r.merging {
 		return
 	}
-	out := r.server.merged.Get().(*edge.Merged)
+	out := r.server.merged.Get().(*egress.Merged)
 	defer r.server.merged.Put(out)
 	r.merger.Timeout(now, out)
 	r.spreadMerged(now, out.Packets())
@@ -183,7 +183,7 @@ func (r *Room) timeout() {
 }
 
 // again sends the packet, with the ones before it repeated, to listeners who lose packets. It keeps no frames while nobody needs them.
-func (r *Room) again(now time.Time, p *edge.Packet) {
+func (r *Room) again(now time.Time, p *egress.Packet) {
 	if r.taken(redundant) == 0 && !r.unsettled() {
 		for i := range r.earlier {
 			r.earlier[i].payload = r.earlier[i].payload[:0]
@@ -218,7 +218,7 @@ func (r *Room) taken(what rendition) (n int) {
 }
 
 // spread queues a packet for the shards that have somebody for it, or may have soon.
-func (r *Room) spread(now time.Time, for_ jobFor, p *edge.Packet) {
+func (r *Room) spread(now time.Time, for_ jobFor, p *egress.Packet) {
 	for i, st := range r.seats {
 		if st.counts[for_.rendition].Load() > 0 || st.unsettled() {
 			r.server.shards[i].push(for_, now, p)
@@ -240,7 +240,7 @@ func (r *Room) unsettled() bool {
 func (r *Room) newest(now time.Time, j *job) (ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.newer.has() || now.Sub(r.newer.made) > edge.QuietMax {
+	if !r.newer.has() || now.Sub(r.newer.made) > egress.QuietMax {
 		return false
 	}
 	j.copyFrom(&r.newer)

@@ -14,10 +14,10 @@ import (
 	"unsafe"
 
 	"rotunda"
-	"rotunda/node/edge"
+	"rotunda/internal/prefetch"
+	"rotunda/node/media/egress"
 	"rotunda/node/media/rtp"
 	"rotunda/node/media/srtp"
-	"rotunda/prefetch"
 )
 
 // Session is one listener, or one speaker.
@@ -104,15 +104,15 @@ type track struct {
 	payload payloadTypes
 	series  uint16 // packets from here on were sent in the present rendition and may be resent
 	sent    srtp.Sent
-	splice  edge.Splice
+	splice  egress.Splice
 	clock   senderClock
 }
 
 // makers of a track's packets.
 var (
-	singly     = edge.Maker{Clock: 0, Series: 0}
-	merged     = edge.Maker{Clock: 0, Series: 1}
-	separately = edge.Maker{Clock: 1}
+	singly     = egress.Maker{Clock: 0, Series: 0}
+	merged     = egress.Maker{Clock: 0, Series: 1}
+	separately = egress.Maker{Clock: 1}
 )
 
 // Play answers the offer of somebody who receives audio, with a track for each of its audio sections, at most edge.SlotsMax.
@@ -262,7 +262,7 @@ func (n *Session) Hear(program bool) {
 
 // Send sends a copy of p on a track, 0 ≤ track < Tracks, and never blocks or allocates. Before the client is connected it does
 // nothing.
-func (n *Session) Send(track int, p *edge.Packet) {
+func (n *Session) Send(track int, p *egress.Packet) {
 	if len(p.Payload) > rotunda.PayloadMax {
 		panic(fmt.Sprintf("media: a payload of %d bytes; frames have at most %d", len(p.Payload), rotunda.PayloadMax))
 	}

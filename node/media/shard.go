@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rotunda/node/edge"
+	"rotunda/node/media/egress"
 	"rotunda/node/media/rtp"
 	"rotunda/node/media/srtp"
 )
@@ -89,7 +89,7 @@ func (sh *shard) order(o order) {
 }
 
 // push queues a copy of p.
-func (sh *shard) push(for_ jobFor, now time.Time, p *edge.Packet) {
+func (sh *shard) push(for_ jobFor, now time.Time, p *egress.Packet) {
 	sh.mu.Lock()
 	dropped := sh.queue.push(for_, now, p)
 	sh.mu.Unlock()
@@ -373,7 +373,7 @@ const some = 8
 
 // each makes a packet for every session of a list, and asks for the memory of those whose turn comes later, step by step: first for their
 // outlets, then for what these refer to, then for the keys. Nothing of a session is in a cache any more when its turn comes.
-func (sh *shard) each(now time.Time, list []*Session, maker edge.Maker, j *job) {
+func (sh *shard) each(now time.Time, list []*Session, maker egress.Maker, j *job) {
 	part := func(i int) []*Session { return list[min(max(i, 0), len(list)):min(max(i+some, 0), len(list))] }
 	for i := -3 * some; i < len(list); i += some {
 		for _, n := range part(i + 3*some) {
@@ -392,7 +392,7 @@ func (sh *shard) each(now time.Time, list []*Session, maker edge.Maker, j *job) 
 }
 
 // send makes one packet of one session.
-func (sh *shard) send(now time.Time, n *Session, index int, maker edge.Maker, j *job) {
+func (sh *shard) send(now time.Time, n *Session, index int, maker egress.Maker, j *job) {
 	to := n.to.Load()
 	if to == nil || n.sender == nil || n.ended.Load() || n.paused(now, sh.server.patience()) {
 		return

@@ -17,7 +17,7 @@ import (
 	"github.com/pion/srtp/v3"
 	"go.uber.org/goleak"
 
-	"rotunda/node/ingest"
+	"rotunda/node/media/ingest"
 	"rotunda/node/media/stun"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/edge"
+	"rotunda/node/media/egress"
 )
 
 // A node that is short of time puts two or three frames into a packet in every room. Sending takes half of its time, and the kernel charges by the
@@ -36,7 +36,7 @@ func (l load) frames(now int) int {
 	case l.sessions < thriftFrom:
 		return 1
 	case l.busy >= busyForMore:
-		return min(now+1, edge.MergeMax)
+		return min(now+1, egress.MergeMax)
 	}
 	for fewer := 1; fewer < now; fewer++ {
 		if l.busy+l.sending*float64(now-fewer)/float64(fewer) < calmForFewer {

@@ -1,8 +1,8 @@
 package rooms
 
 import (
+	"rotunda/internal/prefetch"
 	"rotunda/node/media"
-	"rotunda/prefetch"
 )
 
 // lookAhead tells each speaker's session which objects its packets pass on their way to this node's listeners. The media server prefetches them.

@@ -16,17 +16,17 @@ import (
 	"rotunda/cascade"
 	"rotunda/cascade/gossip"
 	"rotunda/control"
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
 	"rotunda/control/room"
-	"rotunda/control/token"
 	"rotunda/metrics"
-	"rotunda/node/background"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 	"rotunda/node/identity"
-	"rotunda/node/ingest"
+	"rotunda/node/internal/tasks"
 	"rotunda/node/media"
-	"rotunda/node/opus"
-	"rotunda/node/pcm"
+	"rotunda/node/media/ingest"
 )
 
 // alone is the rooms of a node that is alone in its mesh: real links and sockets, and a log in memory.
@@ -68,7 +68,7 @@ func startAloneOn(t *testing.T, log *eventlog.Memory) *alone {
 	sessions, err := media.New(media.Config{Conn: sound, Addresses: []netip.AddrPort{sound.LocalAddr().(*net.UDPAddr).AddrPort()}, Metrics: set})
 	must(t, err)
 	c := control.New(control.Config{Log: log, Node: self, Region: id.Region, Metrics: set})
-	tasks := background.New()
+	tasks := tasks.New()
 	a := &alone{t: t, log: log, letGo: map[*server]func(){}}
 	a.Rooms = New(Config{
 		Node: self, Region: id.Region, Control: c, Mesh: mesh, Media: sessions, Ways: func(room.Hitless) []cascade.Option { return nil }, Tasks: tasks,

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"rotunda/node/alarm"
+	"rotunda/node/internal/timer"
 )
 
 // clocks do what rooms have to do at a time. There is one for each core, however many rooms there are.
@@ -25,7 +25,7 @@ type clock struct {
 	mu    sync.Mutex // guards what follows
 	due   hands
 	awake bool         // it looks for itself what is due
-	ring  *alarm.Alarm // nil: the clock does not run
+	ring  *timer.Alarm // nil: the clock does not run
 }
 
 // grid is how far apart the times are at which everything is done that need not be done to the millisecond: to wake up costs more than most of it.
@@ -72,7 +72,7 @@ func (all clocks) run(ctx context.Context) error {
 }
 
 func (c *clock) run(ctx context.Context) {
-	ring := alarm.New()
+	ring := timer.New()
 	defer ring.Close()
 	c.mu.Lock()
 	c.ring = ring

@@ -10,8 +10,8 @@ import (
 	"rotunda/control"
 	"rotunda/control/room"
 	"rotunda/metrics"
-	"rotunda/node/duty"
-	"rotunda/node/whip"
+	"rotunda/node/media/whip"
+	"rotunda/node/rooms/desired"
 )
 
 // enforceFor is how long after a decision we look for the person's packets. Everything that was under way has arrived by then.
@@ -264,7 +264,7 @@ func (r *server) enforce(was *room.State, c control.Change) {
 
 // silence makes this node drop all frames of people who were heard here and may no longer be, whoever sends them. The caller
 // holds r.mu.
-func (r *server) silence(view duty.Room) {
+func (r *server) silence(view desired.Room) {
 	audible := map[rotunda.UserID]bool{}
 	for _, s := range view.Speakers {
 		r.voices[s.User] = struct{}{}

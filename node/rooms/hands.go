@@ -7,7 +7,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
-	"rotunda/node/presence"
+	"rotunda/node/rooms/presence"
 )
 
 // lowerHands withdraws the requests and invitations of people who have left, if this node is the room's home.

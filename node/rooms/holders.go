@@ -3,8 +3,8 @@ package rooms
 import (
 	"sync"
 
-	"rotunda/control/token"
-	"rotunda/node/whip"
+	"rotunda/control/auth/token"
+	"rotunda/node/media/whip"
 )
 
 // EndRefused ends the media sessions whose tokens are no longer valid.

@@ -12,12 +12,12 @@ import (
 	"rotunda/cascade"
 	"rotunda/control/room"
 	"rotunda/metrics"
-	"rotunda/node/duty"
-	"rotunda/node/mix"
-	"rotunda/node/opus"
-	"rotunda/node/record"
-	"rotunda/node/recordings"
-	"rotunda/node/takeover"
+	"rotunda/node/audio/mix"
+	"rotunda/node/audio/opus"
+	"rotunda/node/recording"
+	"rotunda/node/recording/segment"
+	"rotunda/node/rooms/desired"
+	"rotunda/node/rooms/failover"
 )
 
 // The mixer has room for everybody on stage: this does not compile if the limits differ.
@@ -40,13 +40,13 @@ type home struct {
 	start    recordingStart            // guarded by server.mu
 
 	mu       sync.Mutex // guards what follows
-	sources  []duty.Pull
+	sources  []desired.Pull
 	mixing   bool
 	closed   bool
 	pulls    pulls
-	other    *duty.Pull  // the stream to watch: the home's, or the standby's; nil: none
-	watching *pulled     // the subscription to other
-	watches  atomic.Bool // there is one
+	other    *desired.Pull // the stream to watch: the home's, or the standby's; nil: none
+	watching *pulled       // the subscription to other
+	watches  atomic.Bool   // there is one
 
 	taping atomic.Pointer[taping] // nil: nothing is recorded
 
@@ -56,7 +56,7 @@ type home struct {
 
 	mixMu    sync.Mutex // guards what follows; taken for each frame
 	mixer    *mix.Mixer
-	part     takeover.Home
+	part     failover.Home
 	rests    bool                             // nobody takes the program
 	now      time.Time                        // of the frame or the step that the mixer is given
 	armed    time.Time                        // when step is called next; zero: it is being called, or nobody takes the program
@@ -74,7 +74,7 @@ func (r *server) openHome(stream rotunda.StreamID, active bool) (*home, error) {
 	now := time.Now()
 	h := &home{
 		stream: stream, pub: pub, mesh: r.cfg.Mesh, metrics: r.cfg.Metrics, logger: r.cfg.Logger, roomTime: r.roomTime,
-		took: func() { r.claim(stream.Epoch) }, doubt: r.doubt, report: r.reportTalk, part: takeover.New(now, stream.Epoch, active, r.terms.Least(now)), patient: r.cfg.Patient, rests: true, reported: now.Add(-rand.N(talkEvery)), // rooms that open together do not report together
+		took: func() { r.claim(stream.Epoch) }, doubt: r.doubt, report: r.reportTalk, part: failover.New(now, stream.Epoch, active, r.terms.Least(now)), patient: r.cfg.Patient, rests: true, reported: now.Add(-rand.N(talkEvery)), // rooms that open together do not report together
 
 		users: map[rotunda.SSRC]rotunda.UserID{}, talk: map[rotunda.UserID]time.Duration{},
 	}
@@ -97,7 +97,7 @@ func (h *home) close() {
 }
 
 // set replaces the people who are mixed and the stream to watch.
-func (h *home) set(sources []duty.Pull, other *duty.Pull) {
+func (h *home) set(sources []desired.Pull, other *desired.Pull) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.sources, h.other = sources, other
@@ -137,7 +137,7 @@ func (h *home) review() {
 func (h *home) only(heard func(rotunda.UserID) bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.sources = slices.DeleteFunc(slices.Clone(h.sources), func(p duty.Pull) bool { return !heard(voiceOf(p).user) })
+	h.sources = slices.DeleteFunc(slices.Clone(h.sources), func(p desired.Pull) bool { return !heard(voiceOf(p).user) })
 	h.pull()
 }
 
@@ -153,7 +153,7 @@ func (h *home) pull() {
 
 // taping is what is recorded of a room.
 type taping struct {
-	tape   *recordings.Tape
+	tape   *recording.Tape
 	from   time.Time             // what is said before is not recorded
 	agreed map[rotunda.SSRC]bool // who is recorded
 }
@@ -177,13 +177,13 @@ func (h *home) record(t *taping) {
 func (h *home) keep(now time.Time, p *pulled, f *rotunda.Frame) {
 	t := h.taping.Load()
 	if t != nil && t.agreed[p.SSRC] && f.Origin >= t.from.UnixMicro() && h.roomTime(now).After(t.from.Add(-recordAfter/2)) && p.voice.audible() {
-		packet := record.Packet{Seq: f.Seq, Timestamp: f.Timestamp, Origin: f.Origin, Level: f.Level, Payload: f.Payload}
-		t.tape.Add(now, record.Voice{SSRC: p.SSRC, Epoch: p.Stream.Epoch}, &packet)
+		packet := segment.Packet{Seq: f.Seq, Timestamp: f.Timestamp, Origin: f.Origin, Level: f.Level, Payload: f.Payload}
+		t.tape.Add(now, segment.Voice{SSRC: p.SSRC, Epoch: p.Stream.Epoch}, &packet)
 	}
 }
 
 // frame receives a speaker's frames. What is heard alone is written at once.
-func (h *home) frame(now time.Time, p duty.Pull, f *rotunda.Frame) {
+func (h *home) frame(now time.Time, p desired.Pull, f *rotunda.Frame) {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
 	if h.rests || !h.part.Writes() {
@@ -210,14 +210,14 @@ func (h *home) rearm(now time.Time) {
 	}
 }
 
-func (h *home) add(p duty.Pull) {
+func (h *home) add(p desired.Pull) {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
 	h.mixer.Add(p.SSRC)
 	h.users[p.SSRC] = voiceOf(p).user
 }
 
-func (h *home) gone(p duty.Pull) {
+func (h *home) gone(p desired.Pull) {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
 	h.mixer.Remove(p.SSRC)

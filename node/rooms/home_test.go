@@ -9,10 +9,10 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
-	"rotunda/node/duty"
-	"rotunda/node/mix"
-	"rotunda/node/opus"
-	"rotunda/node/takeover"
+	"rotunda/node/audio/mix"
+	"rotunda/node/audio/opus"
+	"rotunda/node/rooms/desired"
+	"rotunda/node/rooms/failover"
 )
 
 // A home that the log does not want any more goes on until the next one is heard. Who is muted or removed meanwhile is mixed there
@@ -77,7 +77,7 @@ func TestALeavingHomeObeys(t *testing.T) {
 // asked who is home.
 func TestASoftVoiceAfterSilence(t *testing.T) {
 	now := time.Now()
-	h := &home{hand: newClocks().hand(nil), part: takeover.New(now, 1, true, time.Minute)}
+	h := &home{hand: newClocks().hand(nil), part: failover.New(now, 1, true, time.Minute)}
 	h.mixer = mix.New(mix.Options{}, opus.Codecs(), func(f *rotunda.Frame) { h.part.Worth(h.now, f.Sources.Len() == 0) })
 	h.mixer.Add(1)
 	for end := now.Add(20 * time.Second); now.Before(end); now = h.armed {
@@ -88,7 +88,7 @@ func TestASoftVoiceAfterSilence(t *testing.T) {
 		h.part.Due(h.armed)
 	}
 	now = now.Add(-2 * rotunda.FrameDuration) // long after the last sign of life, and before the next
-	h.frame(now, duty.Pull{SSRC: 1}, &rotunda.Frame{Seq: 1, Timestamp: 960, Level: 60, Payload: []byte{0xf8, 1, 2, 3, 4}})
+	h.frame(now, desired.Pull{SSRC: 1}, &rotunda.Frame{Seq: 1, Timestamp: 960, Level: 60, Payload: []byte{0xf8, 1, 2, 3, 4}})
 	if h.part.Late(now.Add(time.Millisecond)) {
 		t.Error("the home takes itself for one that stood still")
 	}
@@ -202,12 +202,12 @@ func TestSteppingDownWaitsForTheProgram(t *testing.T) {
 	a.speak(r, "ada", 1000)
 	a.speak(r, "bob", 440)
 	bob := a.listen(r, "bob")
-	if bob.hears() != duty.Stage || r.audience.flows(time.Now()) {
+	if bob.hears() != desired.Stage || r.audience.flows(time.Now()) {
 		t.Fatal("the program is at a node where nobody takes it")
 	}
 	a.do(r, "ada", room.SetRole{User: "bob", Role: rotunda.Listener})
 	a.eventually("Bob changes over to the program", func() bool {
-		if bob.hears() == duty.Stage {
+		if bob.hears() == desired.Stage {
 			return false
 		}
 		if !r.audience.flows(time.Now()) {

@@ -8,7 +8,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/api"
 	"rotunda/control/room"
-	"rotunda/node/listen"
+	"rotunda/node/media/httpstream"
 )
 
 // Listenable returns why a room cannot be listened to, or nil.
@@ -34,7 +34,7 @@ func (r *server) live(ctx context.Context) error {
 }
 
 // Listen opens a room's program for a player of its URL.
-func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID) (*listen.Stream, error) {
+func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID) (*httpstream.Stream, error) {
 	if err := id.Valid(); err != nil {
 		return nil, control.ErrUnknownRoom
 	}
@@ -53,7 +53,7 @@ func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID) (*listen.Stream,
 }
 
 // joinStream adds a plain player to the room's audience until its stream ends.
-func (rs *Rooms) joinStream(ctx context.Context, r *server) (*listen.Stream, error) {
+func (rs *Rooms) joinStream(ctx context.Context, r *server) (*httpstream.Stream, error) {
 	if err := r.live(ctx); err != nil {
 		return nil, err
 	}

@@ -8,9 +8,9 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
-	"rotunda/node/ingest"
-	"rotunda/node/opus"
-	"rotunda/node/pcm"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
+	"rotunda/node/media/ingest"
 )
 
 // A live room with a speaker costs 64 KiB at most, without its listeners, and has no goroutine of its own: not in the log, not in the control, not for its sound.

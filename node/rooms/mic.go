@@ -10,11 +10,11 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/metrics"
-	"rotunda/node/duty"
-	"rotunda/node/ingest"
+	"rotunda/node/audio/opus"
 	"rotunda/node/media"
-	"rotunda/node/opus"
-	"rotunda/node/whip"
+	"rotunda/node/media/ingest"
+	"rotunda/node/media/whip"
+	"rotunda/node/rooms/desired"
 )
 
 // mic is one microphone session. It publishes the packets as frames while the log keeps the gate open.
@@ -37,7 +37,7 @@ func newMic(user rotunda.UserID, m *metrics.Set) *mic {
 	return &mic{user: user, metrics: m, gate: *ingest.New(ingest.Config{Reduce: new(opus.Reducer).Reduce})}
 }
 
-func (m *mic) duty() duty.Mic { return duty.Mic{User: m.user, Epoch: m.epoch} }
+func (m *mic) duty() desired.Mic { return desired.Mic{User: m.user, Epoch: m.epoch} }
 
 // packet receives the session's packets.
 func (m *mic) packet(p ingest.Packet) {
@@ -65,7 +65,7 @@ func (m *mic) lastForwarded() time.Time {
 }
 
 // apply opens or shuts the gate as the log says.
-func (m *mic) apply(g duty.Gate, publish func(rotunda.StreamID) (*cascade.Publication, error)) (err error) {
+func (m *mic) apply(g desired.Gate, publish func(rotunda.StreamID) (*cascade.Publication, error)) (err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.pub == nil {
@@ -129,7 +129,7 @@ const replacedMics = 3 * time.Second
 
 // replace ends the sessions that are over. A session that is being replaced ends when nobody takes its stream. The caller
 // holds r.mu.
-func (r *server) replace(d duty.Duties) {
+func (r *server) replace(d desired.Duties) {
 	for _, m := range r.mics {
 		if slices.Contains(d.Replaced, m.duty()) {
 			delete(r.mics, m.user)

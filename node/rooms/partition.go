@@ -11,8 +11,8 @@ import (
 	"rotunda/cascade/plan"
 	"rotunda/control/api"
 	"rotunda/control/room"
-	"rotunda/node/duty"
-	"rotunda/node/whip"
+	"rotunda/node/media/whip"
+	"rotunda/node/rooms/desired"
 )
 
 // claimLook is how often a standby that has taken over checks whether it may record that in the log.
@@ -39,20 +39,20 @@ func (c *Config) partition() plan.Partition {
 }
 
 // side returns this node's side of a partition. The caller holds r.mu, and the room's state is known.
-func (r *server) side() duty.Side {
+func (r *server) side() desired.Side {
 	p := r.cfg.partition()
-	return duty.Side{Partition: p, Fence: r.state.Fence, Log: len(p.Unreachable) == 0 || r.cfg.Control.Available()}
+	return desired.Side{Partition: p, Fence: r.state.Fence, Log: len(p.Unreachable) == 0 || r.cfg.Control.Available()}
 }
 
 // view is audible, with what a partition changes. The caller holds r.mu.
-func (r *server) view() duty.Room {
+func (r *server) view() desired.Room {
 	v := audible(r.state)
 	v.Unmixed = r.unmixed
 	return v
 }
 
 // strands reports whether the room's listeners must go to the other side. The caller holds r.mu.
-func (r *server) strands(side duty.Side) bool {
+func (r *server) strands(side desired.Side) bool {
 	if !side.Isolated {
 		return false
 	}

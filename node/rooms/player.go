@@ -11,15 +11,15 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/metrics"
-	"rotunda/node/duty"
-	"rotunda/node/edge"
-	"rotunda/node/listen"
+	"rotunda/node/media/egress"
+	"rotunda/node/media/httpstream"
+	"rotunda/node/rooms/desired"
 )
 
 // output takes a player's packets: a WebRTC session, or the stream of a plain HTTP player.
 type output interface {
 	Tracks() int
-	Send(track int, p *edge.Packet) // never blocks; copies
+	Send(track int, p *egress.Packet) // never blocks; copies
 	Close()
 }
 
@@ -36,13 +36,13 @@ type player struct {
 	removed time.Time // when the person was last removed before this session began; zero: never. Set by join
 
 	mu      sync.Mutex // guards what follows; held while no other lock of this package is awaited
-	hearing duty.Hearing
-	until   time.Time   // when it stops hearing the stage at the latest; zero: no limit runs
-	slots   *edge.Slots // nil: was never on stage
+	hearing desired.Hearing
+	until   time.Time     // when it stops hearing the stage at the latest; zero: no limit runs
+	slots   *egress.Slots // nil: was never on stage
 }
 
 func newPlayer(user rotunda.UserID, name string, s output) *player {
-	p := &player{user: user, name: name, session: s, hearing: duty.Mixed}
+	p := &player{user: user, name: name, session: s, hearing: desired.Mixed}
 	p.fanned, _ = s.(hearer)
 	return p
 }
@@ -56,7 +56,7 @@ func (p *player) admittedBy(ctx context.Context) *player {
 }
 
 // setHearing sets what the player receives, and reports whether that changed.
-func (p *player) setHearing(h duty.Hearing) (changed bool) {
+func (p *player) setHearing(h desired.Hearing) (changed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.until = time.Time{}
@@ -64,16 +64,16 @@ func (p *player) setHearing(h duty.Hearing) (changed bool) {
 		return false
 	}
 	p.hearing = h
-	if h == duty.Stage && p.slots == nil {
-		p.slots = edge.NewSlots(p.session.Tracks(), 1, 0)
+	if h == desired.Stage && p.slots == nil {
+		p.slots = egress.NewSlots(p.session.Tracks(), 1, 0)
 	}
 	if p.fanned != nil {
-		p.fanned.Hear(h == duty.Mixed)
+		p.fanned.Hear(h == desired.Mixed)
 	}
 	return true
 }
 
-func (p *player) hears() duty.Hearing {
+func (p *player) hears() desired.Hearing {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.hearing
@@ -93,11 +93,11 @@ func (p *player) lingers(now time.Time) bool {
 func (p *player) voice(now time.Time, v voice, f *rotunda.Frame) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.hearing != duty.Stage || v.user == p.user {
+	if p.hearing != desired.Stage || v.user == p.user {
 		return
 	}
 	track, pkt, drop := p.slots.Frame(now, v.ssrc, v.epoch, f)
-	if drop == edge.None {
+	if drop == egress.None {
 		p.session.Send(track, &pkt)
 	}
 }
@@ -120,7 +120,7 @@ type voice struct {
 
 // fanOut sends the program to all WebRTC sessions of a room that hear it.
 type fanOut interface {
-	Program(now time.Time, p *edge.Packet)
+	Program(now time.Time, p *egress.Packet)
 }
 
 // audience is everybody on this node who receives one room's audio. The media path reads the lists without a lock; joining and
@@ -128,7 +128,7 @@ type fanOut interface {
 type audience struct {
 	metrics *metrics.Set
 	fan     fanOut
-	plain   *listen.Broadcast         // the program for plain HTTP players
+	plain   *httpstream.Broadcast     // the program for plain HTTP players
 	players atomic.Pointer[[]*player] // replaced, never changed
 	stage   atomic.Pointer[[]*player] // those who hear the stage; replaced, never changed
 	// enforced records what is sent. Set before the first packet.
@@ -136,8 +136,8 @@ type audience struct {
 	tape     tape
 
 	mu      sync.Mutex          // guards what follows
-	program edge.Program        // makes one packet for all
-	packet  edge.Packet         // the one under way: here it costs no memory of its own
+	program egress.Program      // makes one packet for all
+	packet  egress.Packet       // the one under way: here it costs no memory of its own
 	epoch   rotunda.Epoch       // of the last frame
 	origin  rotunda.NodeID      // the node that sent it
 	newer   chan struct{}       // closed and replaced when a higher epoch arrives
@@ -146,7 +146,7 @@ type audience struct {
 }
 
 func newAudience(m *metrics.Set, fan fanOut, sequence uint16, timestamp uint32) *audience {
-	a := &audience{metrics: m, fan: fan, plain: listen.New(m), program: *edge.NewProgram(sequence, timestamp), newer: make(chan struct{})}
+	a := &audience{metrics: m, fan: fan, plain: httpstream.New(m), program: *egress.NewProgram(sequence, timestamp), newer: make(chan struct{})}
 	for _, list := range []*atomic.Pointer[[]*player]{&a.players, &a.stage} {
 		list.Store(&[]*player{})
 	}
@@ -172,7 +172,7 @@ func without(list *[]*player, p *player) *[]*player {
 func (a *audience) add(p *player) (first bool) {
 	first = len(*a.players.Load()) == len(*a.stage.Load())
 	a.players.Store(with(a.players.Load(), p))
-	if p.hears() == duty.Stage {
+	if p.hears() == desired.Stage {
 		first = len(*a.stage.Load()) == 0
 		a.stage.Store(with(a.stage.Load(), p))
 	}
@@ -183,17 +183,17 @@ func (a *audience) remove(p *player) (last bool) {
 	a.players.Store(without(a.players.Load(), p))
 	a.stage.Store(without(a.stage.Load(), p))
 	onStage := len(*a.stage.Load())
-	if p.hears() == duty.Stage {
+	if p.hears() == desired.Stage {
 		return onStage == 0
 	}
 	return len(*a.players.Load()) == onStage
 }
 
 // set sets what a player receives.
-func (a *audience) set(p *player, h duty.Hearing) {
+func (a *audience) set(p *player, h desired.Hearing) {
 	switch {
 	case !p.setHearing(h):
-	case h == duty.Stage:
+	case h == desired.Stage:
 		a.stage.Store(with(a.stage.Load(), p))
 	default:
 		a.stage.Store(without(a.stage.Load(), p))
@@ -220,9 +220,9 @@ func (a *audience) frame(epoch rotunda.Epoch, origin rotunda.NodeID, f *rotunda.
 	now := time.Now()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	var drop edge.Drop
+	var drop egress.Drop
 	a.packet, drop = a.program.Frame(now, epoch, f)
-	if drop != edge.None {
+	if drop != egress.None {
 		return
 	}
 	if a.since.IsZero() {

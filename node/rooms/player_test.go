@@ -4,15 +4,15 @@ import (
 	"testing"
 	"time"
 
-	"rotunda/node/duty"
-	"rotunda/node/edge"
+	"rotunda/node/media/egress"
+	"rotunda/node/rooms/desired"
 )
 
 // Who left the stage hears it for so long as the program is not there, and not for ever.
 func TestLingering(t *testing.T) {
 	at := time.Unix(1e9, 0)
 	p := newPlayer("bob", "Bob", quiet{})
-	p.setHearing(duty.Stage)
+	p.setHearing(desired.Stage)
 	for _, c := range []struct {
 		after time.Duration
 		want  bool
@@ -21,7 +21,7 @@ func TestLingering(t *testing.T) {
 			t.Errorf("lingers after %v: %v", c.after, got)
 		}
 	}
-	p.setHearing(duty.Stage) // on stage again
+	p.setHearing(desired.Stage) // on stage again
 	if !p.lingers(at.Add(time.Hour)) {
 		t.Error("does not linger the second time")
 	}
@@ -30,6 +30,6 @@ func TestLingering(t *testing.T) {
 // quiet is an output that nothing comes of.
 type quiet struct{}
 
-func (quiet) Tracks() int            { return 1 }
-func (quiet) Send(int, *edge.Packet) {}
-func (quiet) Close()                 {}
+func (quiet) Tracks() int              { return 1 }
+func (quiet) Send(int, *egress.Packet) {}
+func (quiet) Close()                   {}

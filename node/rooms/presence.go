@@ -14,7 +14,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/api"
 	"rotunda/control/room"
-	"rotunda/node/presence"
+	"rotunda/node/rooms/presence"
 )
 
 const (

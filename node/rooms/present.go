@@ -13,7 +13,7 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/control/api"
-	"rotunda/node/presence"
+	"rotunda/node/rooms/presence"
 )
 
 const (

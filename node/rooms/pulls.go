@@ -8,8 +8,8 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
-	"rotunda/node/duty"
-	"rotunda/node/edge"
+	"rotunda/node/media/egress"
+	"rotunda/node/rooms/desired"
 )
 
 const (
@@ -25,17 +25,17 @@ type pulls struct {
 	mesh   *cascade.Mesh
 	ways   []cascade.Option // of each subscription
 	logger *slog.Logger
-	sink   func(now time.Time, p duty.Pull, f *rotunda.Frame) // receives the frames of speakers who are not muted, one at a time for each speaker
-	tap    func(now time.Time, p *pulled, f *rotunda.Frame)   // receives every frame as it was sent, those of muted speakers too; nil: nobody does
-	begin  func(duty.Pull)                                    // called for each speaker who is new or unmuted, before the first frame
-	gone   func(duty.Pull)                                    // called for each speaker who is muted or no longer pulled, after the last frame
+	sink   func(now time.Time, p desired.Pull, f *rotunda.Frame) // receives the frames of speakers who are not muted, one at a time for each speaker
+	tap    func(now time.Time, p *pulled, f *rotunda.Frame)      // receives every frame as it was sent, those of muted speakers too; nil: nobody does
+	begin  func(desired.Pull)                                    // called for each speaker who is new or unmuted, before the first frame
+	gone   func(desired.Pull)                                    // called for each speaker who is muted or no longer pulled, after the last frame
 	have   map[rotunda.StreamID]*pulled
 	old    []*pulled // being replaced by another session
 }
 
 // pulled is a subscription and its purpose.
 type pulled struct {
-	duty.Pull
+	desired.Pull
 	sub    *cascade.Subscription
 	voice  *joined     // nil for the program
 	over   *time.Timer // closes a replaced subscription
@@ -52,22 +52,22 @@ type joined struct {
 	mu    sync.Mutex // guards what follows
 	muted bool       // nothing passes, whatever the session
 	now   time.Time  // when the frame came that is being passed
-	seam  edge.Seam
-	as    duty.Pull   // the session to which the frames are attributed
-	next  duty.Pull   // the next session, if its frames do not continue the old ones
-	old   *time.Timer // timer of the subscription being replaced; nil: none is
+	seam  egress.Seam
+	as    desired.Pull // the session to which the frames are attributed
+	next  desired.Pull // the next session, if its frames do not continue the old ones
+	old   *time.Timer  // timer of the subscription being replaced; nil: none is
 }
 
-func (ps *pulls) join(first duty.Pull) *joined {
+func (ps *pulls) join(first desired.Pull) *joined {
 	j := &joined{muted: first.Muted}
 	ps.start(j, first)
 	return j
 }
 
 // start makes j begin with a session as if nothing had been heard before.
-func (ps *pulls) start(j *joined, first duty.Pull) {
+func (ps *pulls) start(j *joined, first desired.Pull) {
 	j.as, j.old = first, nil
-	j.seam = edge.Seam{
+	j.seam = egress.Seam{
 		Pass: func(f *rotunda.Frame) { ps.sink(j.now, j.as, f) },
 		Fresh: func() {
 			j.as = j.next
@@ -99,7 +99,7 @@ func (j *joined) audible() bool {
 }
 
 // expect announces the session that replaces old.
-func (j *joined) expect(next duty.Pull, old *pulled) {
+func (j *joined) expect(next desired.Pull, old *pulled) {
 	old.over = time.AfterFunc(replacedMax, old.close)
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -108,7 +108,7 @@ func (j *joined) expect(next duty.Pull, old *pulled) {
 }
 
 // set makes want the set of microphones to pull. Subscriptions that stay are not touched.
-func (ps *pulls) set(want []duty.Pull) {
+func (ps *pulls) set(want []desired.Pull) {
 	keep := map[rotunda.StreamID]*pulled{}
 	for _, w := range want {
 		p := ps.have[w.Stream]
@@ -142,7 +142,7 @@ func (ps *pulls) set(want []duty.Pull) {
 }
 
 // pull subscribes to a microphone. If another session of the speaker is heard, the new one replaces it.
-func (ps *pulls) pull(w duty.Pull) *pulled {
+func (ps *pulls) pull(w desired.Pull) *pulled {
 	p := &pulled{Pull: w}
 	var before *pulled
 	for _, q := range ps.have {

@@ -10,7 +10,7 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/room"
-	"rotunda/node/recordings"
+	"rotunda/node/recording"
 )
 
 // recordAfter is the delay between announcing the recording and recording the first packet.
@@ -47,19 +47,19 @@ func recordable(s *room.State) map[rotunda.SSRC]bool {
 
 // Recordable returns the log's record of a room's recording, and when the room ended. A room that the log does not know is reported as unknown, not as deleted:
 // the log may be empty or restored from an older backup.
-func (rs *Rooms) Recordable(ctx context.Context, id rotunda.RoomID) (r recordings.Room, ended time.Time, err error) {
+func (rs *Rooms) Recordable(ctx context.Context, id rotunda.RoomID) (r recording.Room, ended time.Time, err error) {
 	s, err := rs.cfg.Control.Get(ctx, id)
 	switch {
 	case errors.Is(err, control.ErrUnknownRoom):
-		return recordings.Room{Unknown: true}, ended, nil
+		return recording.Room{Unknown: true}, ended, nil
 	case err != nil:
 		return r, ended, err
 	case !s.Erased.At.IsZero():
-		return recordings.Room{Delete: recordings.Erased}, s.EndedAt, nil
+		return recording.Room{Delete: recording.Erased}, s.EndedAt, nil
 	case !s.Recording.DroppedAt.IsZero():
-		return recordings.Room{Delete: recordings.Dropped}, s.EndedAt, nil
+		return recording.Room{Delete: recording.Dropped}, s.EndedAt, nil
 	case s.Recording.Since.IsZero():
-		return recordings.Room{Unknown: true}, s.EndedAt, nil
+		return recording.Room{Unknown: true}, s.EndedAt, nil
 	}
 	r.Voices, r.Agreed, r.Withdrawn = recordable(s), map[rotunda.SSRC]time.Time{}, map[rotunda.SSRC]time.Time{}
 	maps.Copy(r.Withdrawn, s.Recording.Withdrawn)

@@ -14,20 +14,20 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
-	"rotunda/node/opus"
-	"rotunda/node/pcm"
-	"rotunda/node/recordings"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
+	"rotunda/node/recording"
 )
 
 // withRecordings lets rooms be recorded in a folder of the test's.
-func (a *alone) withRecordings(dir string) *recordings.Store {
+func (a *alone) withRecordings(dir string) *recording.Store {
 	a.t.Helper()
-	store, err := recordings.New(recordings.Config{
+	store, err := recording.New(recording.Config{
 		Dir: dir, Max: 1 << 30, Codecs: opus.Codecs(), Used: func(int64) {}, Failed: func(id rotunda.RoomID, _ error) { a.StopRecording(id) }, Logger: slog.New(slog.DiscardHandler),
-		TakenOut: a.TakeOut, Second: func(rotunda.RoomID, recordings.Room) rotunda.NodeID { return "" },
-		Peers: func(rotunda.RoomID, recordings.Room) []rotunda.NodeID { return nil }, Copied: func(context.Context, rotunda.RoomID) error { return nil },
+		TakenOut: a.TakeOut, Second: func(rotunda.RoomID, recording.Room) rotunda.NodeID { return "" },
+		Peers: func(rotunda.RoomID, recording.Room) []rotunda.NodeID { return nil }, Copied: func(context.Context, rotunda.RoomID) error { return nil },
 		Version: func(id rotunda.RoomID) string { s, _ := a.cfg.Control.Room(id); return fmt.Sprint(s.Seq) },
-		Room: func(ctx context.Context, id rotunda.RoomID) (recordings.Room, error) {
+		Room: func(ctx context.Context, id rotunda.RoomID) (recording.Room, error) {
 			r, _, err := a.Recordable(ctx, id)
 			return r, err
 		},
@@ -77,7 +77,7 @@ func TestARoomIsRecorded(t *testing.T) {
 	heard := func() map[rotunda.UserID]bool {
 		t.Helper()
 		f, err := store.File(t.Context(), r.id)
-		if errors.Is(err, recordings.ErrNone) {
+		if errors.Is(err, recording.ErrNone) {
 			return nil
 		}
 		must(t, err)

@@ -11,10 +11,10 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
-	"rotunda/node/edge"
-	"rotunda/node/opus"
-	"rotunda/node/recordings"
-	"rotunda/prefetch"
+	"rotunda/internal/prefetch"
+	"rotunda/node/audio/opus"
+	"rotunda/node/media/egress"
+	"rotunda/node/recording"
 )
 
 const (
@@ -70,14 +70,14 @@ func (r *rewinds) make(ctx context.Context, t *tape, q api.RewindQuery) (api.Rew
 // recorded is a part of a room's recording, for who hears it from its beginning.
 func (rs *Rooms) recorded(ctx context.Context, id rotunda.RoomID, since time.Time) (api.Rewound, error) {
 	e, err := rs.cfg.Recordings.Since(ctx, id, since)
-	if errors.Is(err, recordings.ErrNone) {
+	if errors.Is(err, recording.ErrNone) {
 		return api.Rewound{}, nil
 	}
 	return api.Rewound(e), err
 }
 
 // rewound is the file of what was kept.
-func rewound(kept []edge.Kept) (api.Rewound, error) {
+func rewound(kept []egress.Kept) (api.Rewound, error) {
 	if len(kept) == 0 {
 		return api.Rewound{}, nil
 	}
@@ -87,7 +87,7 @@ func rewound(kept []edge.Kept) (api.Rewound, error) {
 	if err != nil {
 		return api.Rewound{}, err
 	}
-	for _, k := range edge.Replay(kept) {
+	for _, k := range egress.Replay(kept) {
 		if err := w.Write(k.Timestamp, k.Payload); err != nil && err != opus.ErrCorrupt { // from another node: left out
 			return api.Rewound{}, err
 		}
@@ -104,11 +104,11 @@ type tape struct {
 	spare *atomic.Int32 // how many more rings the node may make; nil: none
 
 	mu   sync.Mutex // guards ring; held while a second of sound is copied
-	ring *edge.Ring
+	ring *egress.Ring
 }
 
 // keep stores a packet that goes to the listeners.
-func (t *tape) keep(now time.Time, p *edge.Packet) {
+func (t *tape) keep(now time.Time, p *egress.Packet) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ring == nil {
@@ -119,7 +119,7 @@ func (t *tape) keep(now time.Time, p *edge.Packet) {
 			t.spare.Add(1)
 			return
 		}
-		t.ring = new(edge.Ring)
+		t.ring = new(egress.Ring)
 	}
 	t.ring.Push(now, p)
 }
@@ -154,10 +154,10 @@ func (t *tape) expire(now time.Time, over bool) {
 }
 
 // replay returns what the query asks for, in order of arrival.
-func (t *tape) replay(now time.Time, q api.RewindQuery) (kept []edge.Kept) {
-	since := now.Add(-edge.RewindMax)
+func (t *tape) replay(now time.Time, q api.RewindQuery) (kept []egress.Kept) {
+	since := now.Add(-egress.RewindMax)
 	if q.Since.IsZero() {
-		since = now.Add(-min(q.Last, edge.RewindMax))
+		since = now.Add(-min(q.Last, egress.RewindMax))
 	}
 	for n, ok := uint64(0), true; ok; {
 		kept, n, ok = t.piece(kept, n, since)
@@ -174,7 +174,7 @@ func (t *tape) replay(now time.Time, q api.RewindQuery) (kept []edge.Kept) {
 	return after
 }
 
-func (t *tape) piece(kept []edge.Kept, n uint64, since time.Time) ([]edge.Kept, uint64, bool) {
+func (t *tape) piece(kept []egress.Kept, n uint64, since time.Time) ([]egress.Kept, uint64, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ring == nil {

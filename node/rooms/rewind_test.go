@@ -8,7 +8,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
-	"rotunda/node/edge"
+	"rotunda/node/media/egress"
 )
 
 // A node keeps the last minute of so many rooms, and gives a ring back a minute after the last packet.
@@ -16,7 +16,7 @@ func TestTapesAreBounded(t *testing.T) {
 	var spare atomic.Int32
 	spare.Store(2)
 	now := time.Unix(1_700_000_000, 0)
-	p := edge.Packet{Payload: []byte{0x78, 1}, Sources: rotunda.SourcesOf(7)}
+	p := egress.Packet{Payload: []byte{0x78, 1}, Sources: rotunda.SourcesOf(7)}
 	tapes := make([]tape, 3)
 	for i := range tapes {
 		tapes[i].spare = &spare
@@ -60,11 +60,11 @@ func BenchmarkRewind(b *testing.B) {
 	now := time.Unix(1_700_000_000, 0)
 	for i := range 3000 {
 		now = now.Add(rotunda.FrameDuration)
-		tp.keep(now, &edge.Packet{Timestamp: uint32(i) * rotunda.FrameTicks, Sources: rotunda.SourcesOf(1), Payload: append([]byte{0x78}, fmt.Sprintf("%79d", i)...)})
+		tp.keep(now, &egress.Packet{Timestamp: uint32(i) * rotunda.FrameTicks, Sources: rotunda.SourcesOf(1), Payload: append([]byte{0x78}, fmt.Sprintf("%79d", i)...)})
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		r, err := rewound(tp.replay(now, api.RewindQuery{Last: edge.RewindMax}))
+		r, err := rewound(tp.replay(now, api.RewindQuery{Last: egress.RewindMax}))
 		if err != nil || len(r.Ogg) < 3000*80 {
 			b.Fatal(err, len(r.Ogg))
 		}

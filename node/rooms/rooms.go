@@ -21,16 +21,16 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/control"
+	"rotunda/control/auth/token"
 	"rotunda/control/people"
 	"rotunda/control/room"
-	"rotunda/control/token"
 	"rotunda/metrics"
-	"rotunda/node/background"
-	"rotunda/node/duty"
+	"rotunda/node/internal/tasks"
 	"rotunda/node/media"
-	"rotunda/node/presence"
-	"rotunda/node/recordings"
-	"rotunda/node/takeover"
+	"rotunda/node/recording"
+	"rotunda/node/rooms/desired"
+	"rotunda/node/rooms/failover"
+	"rotunda/node/rooms/presence"
 )
 
 // Config is what rooms need from their node. Every field is required unless its comment has a default.
@@ -42,14 +42,14 @@ type Config struct {
 	Monitor *cascade.Monitor // nil: partitions are not detected
 	Media   *media.Server
 	Ways    func(room.Hitless) []cascade.Option // how a room's program, and what is mixed into it, travels
-	Tasks   *background.Tasks
+	Tasks   *tasks.Tasks
 	Profile func(rotunda.UserID) (people.Profile, bool)
 	// Forgotten is when somebody deleted their profile, and when anybody did last; zero: not lately.
 	Forgotten func(rotunda.UserID) (at, latest time.Time)
 	Refused   func(token.Claims) error // why a token is no longer valid, or nil
 	Players   func() int               // how many players of URLs may be open
 
-	Recordings *recordings.Store // nil: no room is recorded here
+	Recordings *recording.Store // nil: no room is recorded here
 
 	TurnoutKind uint8         // the kind of the floods that report listeners
 	Patient     bool          // also where the node is short of time all voices are mixed, and no room is given away for it
@@ -116,9 +116,9 @@ func (rs *Rooms) newServer(id rotunda.RoomID) *server {
 	r.keep = func() func() { held := rs.hold(id); return func() { rs.release(held) } }
 	r.stage = pulls{
 		mesh: rs.cfg.Mesh, logger: rs.cfg.Logger,
-		sink:  func(now time.Time, p duty.Pull, f *rotunda.Frame) { r.audience.voice(now, voiceOf(p), f) },
-		begin: func(duty.Pull) {},
-		gone:  func(p duty.Pull) { r.audience.voiceGone(voiceOf(p)) },
+		sink:  func(now time.Time, p desired.Pull, f *rotunda.Frame) { r.audience.voice(now, voiceOf(p), f) },
+		begin: func(desired.Pull) {},
+		gone:  func(p desired.Pull) { r.audience.voiceGone(voiceOf(p)) },
 	}
 	return r
 }
@@ -269,7 +269,7 @@ func (rs *Rooms) keepHomes() {
 		if !rs.cfg.Tasks.Start(func(ctx context.Context) {
 			select {
 			case <-ctx.Done():
-			case <-time.After(2 * takeover.AfterMax):
+			case <-time.After(2 * failover.AfterMax):
 			}
 			rs.release(r)
 		}) {

@@ -10,8 +10,8 @@ import (
 	"rotunda/cascade"
 	"rotunda/control/api"
 	"rotunda/control/room"
-	"rotunda/node/presence"
-	"rotunda/node/trace"
+	"rotunda/node/rooms/presence"
+	"rotunda/node/rooms/trace"
 )
 
 // answer answers another node's question about the room: a page of the listeners here, which of some people are here, or this

@@ -8,7 +8,7 @@ import (
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/control/room"
-	"rotunda/node/presence"
+	"rotunda/node/rooms/presence"
 )
 
 // presentOf is a room on a node with n people who follow its events, the first of all and those after.

@@ -12,9 +12,9 @@ import (
 	"rotunda/cascade"
 	"rotunda/control"
 	"rotunda/control/room"
-	"rotunda/node/duty"
 	"rotunda/node/media"
-	"rotunda/node/takeover"
+	"rotunda/node/rooms/desired"
+	"rotunda/node/rooms/failover"
 )
 
 // server is this node's part in one room. It follows the room's log and holds the sessions on this node. After every change of
@@ -45,7 +45,7 @@ type server struct {
 	home    *home                       // nil if this node neither mixes nor stands by
 	leaving map[*home]struct{}          // replaced by the log; they go on until the next home is heard
 	taken   rotunda.Epoch               // the epoch with which this node mixes before the log says so; 0: none
-	terms   takeover.Terms              // how often this node gave the room away
+	terms   failover.Terms              // how often this node gave the room away
 	vouches bool                        // vouch is running
 	unmixed bool                        // listeners receive the speakers' own streams
 	invited []rotunda.UserID            // users on stage who were asked to move during this isolation
@@ -163,7 +163,7 @@ func (r *server) reconcile() {
 	r.unmixed = r.side().Unmixed(audible(r.state))
 	view := r.view()
 	r.silence(view)
-	local := duty.Local{Node: r.cfg.Node, Players: r.audience.users(), Taken: r.taken}
+	local := desired.Local{Node: r.cfg.Node, Players: r.audience.users(), Taken: r.taken}
 	for _, m := range r.mics {
 		local.Mics = append(local.Mics, m.duty())
 	}
@@ -172,7 +172,7 @@ func (r *server) reconcile() {
 	}
 	lingering := r.lingering(view)
 	local.Lingers = len(lingering) > 0
-	d := duty.Of(view, local)
+	d := desired.Of(view, local)
 
 	for user, gate := range d.Mics {
 		if err := r.mics[user].apply(gate, r.cfg.Mesh.Publish); err != nil {
@@ -198,13 +198,13 @@ func (r *server) reconcile() {
 
 // lingering lists the players who left the stage and still hear it because the program has not arrived. The room is reconciled
 // again when it arrives, or after lingerMax.
-func (r *server) lingering(view duty.Room) (who []*player) {
+func (r *server) lingering(view desired.Room) (who []*player) {
 	now := time.Now()
 	if !view.Live || r.audience.flows(now) {
 		return nil
 	}
 	for _, p := range *r.audience.stage.Load() {
-		if view.Hears(p.user) == duty.Mixed && p.lingers(now) {
+		if view.Hears(p.user) == desired.Mixed && p.lingers(now) {
 			who = append(who, p)
 		}
 	}
@@ -223,11 +223,11 @@ func (r *server) lingering(view duty.Room) (who []*player) {
 }
 
 // audible is the part of a room's state that package duty needs.
-func audible(s *room.State) duty.Room {
-	v := duty.Room{ID: s.ID, Live: s.Phase == room.Live, Home: s.Home, Epoch: s.Epoch, Standby: s.Standby.Node, Next: s.Standby.Epoch}
+func audible(s *room.State) desired.Room {
+	v := desired.Room{ID: s.ID, Live: s.Phase == room.Live, Home: s.Home, Epoch: s.Epoch, Standby: s.Standby.Node, Next: s.Standby.Epoch}
 	for _, p := range s.Stage() {
 		if p.Live && s.CanSpeak(p.User) {
-			v.Speakers = append(v.Speakers, duty.Speaker{User: p.User, SSRC: p.SSRC, Node: p.Node, Epoch: p.Epoch, Muted: p.Muted})
+			v.Speakers = append(v.Speakers, desired.Speaker{User: p.User, SSRC: p.SSRC, Node: p.Node, Epoch: p.Epoch, Muted: p.Muted})
 		}
 	}
 	return v
@@ -235,7 +235,7 @@ func audible(s *room.State) duty.Room {
 
 // pullProgram subscribes to the programs that the listeners here need. It keeps an old subscription until the new program is
 // heard, or for takeover.AfterMax: listeners do not hear an overlap, but would hear a gap.
-func (r *server) pullProgram(want []duty.Pull) {
+func (r *server) pullProgram(want []desired.Pull) {
 	var have, old []*pulled
 	for _, w := range want {
 		if i := slices.IndexFunc(r.listen, func(p *pulled) bool { return p.Pull == w }); i >= 0 {
@@ -262,7 +262,7 @@ func (r *server) pullProgram(want []duty.Pull) {
 		}
 	}
 	if len(old) == 0 || len(want) == 0 || !r.cfg.Tasks.Start(func(ctx context.Context) {
-		r.audience.reach(ctx, want[0].Stream.Epoch, takeover.AfterMax)
+		r.audience.reach(ctx, want[0].Stream.Epoch, failover.AfterMax)
 		letGo()
 	}) {
 		letGo()
@@ -272,13 +272,13 @@ func (r *server) pullProgram(want []duty.Pull) {
 	}
 }
 
-func voiceOf(p duty.Pull) voice {
+func voiceOf(p desired.Pull) voice {
 	user, _ := p.Stream.Track.Speaker()
 	return voice{user: user, ssrc: p.SSRC, epoch: p.Stream.Epoch}
 }
 
 // mix makes this node the room's home or standby, or ends that. Homes that are being replaced obey the new state too.
-func (r *server) mix(d duty.Duties) {
+func (r *server) mix(d desired.Duties) {
 	stream, mixes := d.Mixes()
 	if old := r.home; old != nil && (!mixes || old.stream != stream) {
 		r.home = nil

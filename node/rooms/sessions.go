@@ -12,7 +12,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/node/media"
-	"rotunda/node/whip"
+	"rotunda/node/media/whip"
 )
 
 // Open opens a media session for a WHIP or WHEP request. All audio enters and leaves through it.

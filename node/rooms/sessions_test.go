@@ -7,7 +7,7 @@ import (
 
 	"rotunda/control/room"
 	"rotunda/node/media"
-	"rotunda/node/whip"
+	"rotunda/node/media/whip"
 )
 
 // Why an offer is refused is said once.

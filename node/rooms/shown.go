@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/presence"
+	"rotunda/node/rooms/presence"
 )
 
 // countsEvery is the least time between two changes that hold counts alone. In a large room they change all the time.

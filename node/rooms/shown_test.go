@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/presence"
+	"rotunda/node/rooms/presence"
 )
 
 func TestShown(t *testing.T) {

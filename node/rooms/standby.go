@@ -11,8 +11,8 @@ import (
 	"rotunda/cascade/plan"
 	"rotunda/control"
 	"rotunda/control/room"
-	"rotunda/node/duty"
-	"rotunda/node/takeover"
+	"rotunda/node/rooms/desired"
+	"rotunda/node/rooms/failover"
 )
 
 // writes reports whether this node is the room's home and not its standby.
@@ -186,7 +186,7 @@ func (r *server) vouch() {
 				return
 			case <-r.life.Done():
 				return
-			case <-time.After(takeover.VouchWait(try, random)):
+			case <-time.After(failover.VouchWait(try, random)):
 			}
 			r.mu.Lock()
 			unknown := r.unknown()
@@ -212,7 +212,7 @@ func (r *server) unknown() bool {
 
 // retire ends a home that the log has replaced, or whose room is over. If its program is still taken, it goes on until the new one is heard. The
 // caller holds r.mu.
-func (r *server) retire(h *home, d duty.Duties) {
+func (r *server) retire(h *home, d desired.Duties) {
 	if r.state.Phase == room.Ended {
 		h.close()
 		if r.state.Home == r.cfg.Node {
@@ -221,10 +221,10 @@ func (r *server) retire(h *home, d duty.Duties) {
 		return
 	}
 	r.settleTalk(h)
-	next := duty.Pull{Stream: d.Program, Origin: r.state.Home}
+	next := desired.Pull{Stream: d.Program, Origin: r.state.Home}
 	lingers := d.Program != rotunda.StreamID{} && h.pub.Wanted() && h.lingers(d.Program.Epoch)
 	if !lingers || !r.cfg.Tasks.Start(func(ctx context.Context) {
-		r.listenFor(ctx, next, takeover.AfterMax)
+		r.listenFor(ctx, next, failover.AfterMax)
 		r.mu.Lock()
 		delete(r.leaving, h)
 		r.mu.Unlock()
@@ -237,7 +237,7 @@ func (r *server) retire(h *home, d duty.Duties) {
 }
 
 // listenFor waits for a frame of a stream, or until the time is over.
-func (r *server) listenFor(ctx context.Context, p duty.Pull, atMost time.Duration) {
+func (r *server) listenFor(ctx context.Context, p desired.Pull, atMost time.Duration) {
 	heard := make(chan struct{}, 1)
 	sub, err := r.cfg.Mesh.Subscribe(p.Stream, p.Origin, func(*rotunda.Frame) {
 		select {
@@ -260,7 +260,7 @@ func (r *server) listenFor(ctx context.Context, p duty.Pull, atMost time.Duratio
 // doubt asks the log whether h is still home. With handOver the log first gives the room to its standby, if there is one.
 func (r *server) doubt(h *home, handOver bool) {
 	r.cfg.Tasks.Start(func(ctx context.Context) {
-		ctx, cancel := context.WithTimeout(ctx, takeover.AfterMax)
+		ctx, cancel := context.WithTimeout(ctx, failover.AfterMax)
 		defer cancel()
 		if handOver && !r.cfg.Patient {
 			s, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, room.HandOver{By: r.cfg.Node})
@@ -299,7 +299,7 @@ func (r *server) claim(epoch rotunda.Epoch) {
 			select {
 			case <-ctx.Done():
 				return
-			case <-time.After(takeover.ClaimWait(try)):
+			case <-time.After(failover.ClaimWait(try)):
 			}
 		}
 		r.mu.Lock()
@@ -322,14 +322,14 @@ func (r *server) standbyNews(members []rotunda.Member) (cmd room.StandBy, needed
 	members = slices.DeleteFunc(slices.Clone(members), func(m rotunda.Member) bool {
 		return partition.Unreachable[m.ID] == plan.Blocked || !partition.Reaches(m.ID) && m.ID != r.state.Standby.Node
 	})
-	c := duty.Choice{Room: r.id, Home: r.cfg.Node, Now: r.state.Standby.Node, Members: r.state.Fence.Within(members)}
+	c := desired.Choice{Room: r.id, Home: r.cfg.Node, Now: r.state.Standby.Node, Members: r.state.Fence.Within(members)}
 	for _, p := range r.state.Stage() {
 		if p.Live {
 			c.Speak = append(c.Speak, p.Node)
 		}
 		c.Attend = append(c.Attend, p.Nodes...)
 	}
-	cmd = room.StandBy{Node: duty.Choose(c), By: r.cfg.Node}
+	cmd = room.StandBy{Node: desired.Choose(c), By: r.cfg.Node}
 	return cmd, cmd.Node != r.state.Standby.Node
 }
 

@@ -10,8 +10,8 @@ import (
 	"rotunda/cascade"
 	"rotunda/control/room"
 	"rotunda/node/media"
-	"rotunda/node/presence"
-	"rotunda/node/trace"
+	"rotunda/node/rooms/presence"
+	"rotunda/node/rooms/trace"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
-	"rotunda/node/presence"
+	"rotunda/node/rooms/presence"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"rotunda/control/oidc/oidctest"
+	"rotunda/control/auth/oidc/oidctest"
 )
 
 // TestPeopleSignIn is a mesh whose operator has accounts and takes no guests: a person signs in at a real OpenID provider in a real

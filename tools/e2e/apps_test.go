@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/token"
-	"rotunda/node/opus"
-	"rotunda/node/pcm"
+	"rotunda/control/auth/token"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 )
 
 // examples serves the pages of docs/examples from an origin of their own, for a room.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rotunda/node/client/rtc"
-	"rotunda/node/takeover"
+	"rotunda/node/rooms/failover"
 )
 
 // Twenty listeners on a node cost the node that mixes for them no more than one.
@@ -52,7 +52,7 @@ func oneCopyCrosses(t *testing.T, r *trial) {
 	twenty := rate(20)
 	t.Logf("frames that leave the home for each packet that a listener elsewhere gets: %.3f with one listener, %.3f with twenty", one, twenty)
 	if home, _ := ada.placed(room); home != mesh.ids[0] {
-		r.miss(takeover.StallMax, "the home gave the room to %s", home) // as it does when it stands still
+		r.miss(failover.StallMax, "the home gave the room to %s", home) // as it does when it stands still
 		return
 	}
 	// Home speaks to two regions. To each goes one copy of the program, the second way of the other one (ADR 10), and one of the one

@@ -7,7 +7,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"rotunda"
-	"rotunda/control/token"
+	"rotunda/control/auth/token"
 )
 
 // TestOnePersonTwoDevices: a back end gives a speaker a personal link, and they open it on two devices. One tap leads to the stage; who begins to

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"rotunda/node/opus"
+	"rotunda/node/audio/opus"
 )
 
 // fox is a page in Firefox, driven by tools/interop/firefox.mjs.

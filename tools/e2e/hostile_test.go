@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/token"
+	"rotunda/control/auth/token"
 	"rotunda/node/identity"
 )
 

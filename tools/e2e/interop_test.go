@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"rotunda/node/opus"
-	"rotunda/node/pcm"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 )
 
 // stacks are WebRTC implementations that share no code with ours, nor with each other.

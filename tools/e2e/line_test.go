@@ -17,7 +17,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"rotunda"
-	"rotunda/node/pcm"
+	"rotunda/node/audio/pcm"
 )
 
 // lineLength is how many steps of 20 ms a recording has, which is played again and again, and lineSteps how many are listened to.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/opus"
-	"rotunda/node/pcm"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 )
 
 // driftMax is by how much what a speaker says may be moved in time when their node is drained: what is left out or said twice.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 	"rotunda/node/client/rtc"
-	"rotunda/node/opus"
-	"rotunda/node/pcm"
 )
 
 // TestAStreamingProgramIsHeard: a program like OBS connects with a speaker's token, and is heard at another node without anybody pressing

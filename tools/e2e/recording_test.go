@@ -18,9 +18,9 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"rotunda"
-	"rotunda/node/opus"
-	"rotunda/node/pcm"
-	"rotunda/node/record"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
+	"rotunda/node/recording/segment"
 )
 
 // A host records a room. A newcomer hears it from its beginning while it is live. Who agreed is heard again after its end, on a node that had no part in it; who takes the voice out is not, and leaves nothing on any
@@ -324,7 +324,7 @@ func readVoices(t *testing.T, node, room string, said map[rotunda.Seq]bool) {
 		if err := errors.Join(err1, err2); err != nil {
 			t.Fatal(err)
 		}
-		_, packets, err := record.Read([record.KeySize]byte(key), b)
+		_, packets, err := segment.Read([segment.KeySize]byte(key), b)
 		if err != nil && len(b) > 0 { // a piece that begins just now has nothing
 			t.Fatal(err)
 		}

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/client/vigil"
+	"rotunda/node/client/liveness"
 )
 
 // rotation is a mesh whose keys are replaced while it runs.
@@ -153,7 +153,7 @@ func keysAreReplaced(t *testing.T, unheard *trial) {
 	t.Logf("%d packets, %d missing, longest gap %.0f ms", h.Expected, h.Missing, h.LongestGapMS)
 	unheard.whole(t, "keys_replaced", h, 500)
 	if h.Sessions != 1 {
-		unheard.miss(vigil.PatienceMin, "the listener left the node: %+v", h)
+		unheard.miss(liveness.PatienceMin, "the listener left the node: %+v", h)
 	}
 }
 

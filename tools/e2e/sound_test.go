@@ -11,7 +11,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"rotunda/node/pcm"
+	"rotunda/node/audio/pcm"
 )
 
 // voice is what a fake microphone says: two tones that no other voice of the test has, rising and falling three times a

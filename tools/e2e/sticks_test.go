@@ -19,9 +19,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 	"rotunda/node/client/rtc"
-	"rotunda/node/opus"
-	"rotunda/node/pcm"
 )
 
 // at is the same person at another node.

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"rotunda/node/opus"
-	"rotunda/node/pcm"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 )
 
 // caller is somebody without a browser: a guest who uses the API and the terminal.

@@ -14,9 +14,9 @@ import (
 var wanted = []struct {
 	pkg, bench, unit, name, target, how string
 }{
-	{"./node/mix", "BenchmarkRoom/talking=1$", "%core", "mixing: 1 talking of 10 on stage", "≤ 1 %", "processor time of decode, mix and encode"},
-	{"./node/mix", "BenchmarkRoom/passed$", "%core", "mixing: 1 talking of 10 on stage, passed on", "≤ 0.2 %", "the same, where the sender measures levels (RFC 6464)"},
-	{"./node/mix", "BenchmarkRoom/silent$", "%core", "mixing: a silent room of 10", "–", "the same, nobody talking"},
+	{"./node/audio/mix", "BenchmarkRoom/talking=1$", "%core", "mixing: 1 talking of 10 on stage", "≤ 1 %", "processor time of decode, mix and encode"},
+	{"./node/audio/mix", "BenchmarkRoom/passed$", "%core", "mixing: 1 talking of 10 on stage, passed on", "≤ 0.2 %", "the same, where the sender measures levels (RFC 6464)"},
+	{"./node/audio/mix", "BenchmarkRoom/silent$", "%core", "mixing: a silent room of 10", "–", "the same, nobody talking"},
 	{"./cascade", "BenchmarkHop", "ns/op", "cascade: a frame through a relay, without the sockets", "–", "parse, look up, encode"},
 	{"./cascade/link", "BenchmarkBurst", "ns/frame", "cascade: CPU of both ends per frame, in bursts of 20 over a loopback link", "≤ 5 µs", "real QUIC, real sockets; wall clock"},
 	{"./cascade/link", "BenchmarkCopies", "ns/frame", "cascade: CPU per frame and hop at 5,000 frames/s a link that loses 10 %, two copies of each", "≤ 5 µs", "both ends over loopback, processor time"},
@@ -24,7 +24,7 @@ var wanted = []struct {
 	{"./node/media", "BenchmarkFanOut/without-kernel$", "ns/op", "fan-out: a packet to one of 500 listeners, without the kernel", "–", "header, encryption, its place in a batch; the keys of 500 are not in the cache"},
 	{"./node", `BenchmarkRoster/nodes=100/search=""/after=""$`, "ms/page", "roster of 100,000 people on 100 nodes: the first page", "≤ 200 ms", "what all nodes together spend, on one core"},
 	{"./node", `BenchmarkRoster/nodes=100/search="guest_99"/after=""$`, "ms/page", "roster of 100,000 people on 100 nodes: a search", "≤ 300 ms", "the same"},
-	{"./control/etcdlog", "BenchmarkAppendAlone", "ns/op", "log: an append, synced, one node", "–", "compare-and-set"},
+	{"./control/eventlog/etcd", "BenchmarkAppendAlone", "ns/op", "log: an append, synced, one node", "–", "compare-and-set"},
 	{"./control", "BenchmarkDo", "ns/op", "a command, decided and in the log, one node", "–", "over real etcd"},
 }
 

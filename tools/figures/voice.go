@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 	"rotunda/node/client/bench"
 	"rotunda/node/client/rtc"
-	"rotunda/node/opus"
-	"rotunda/node/pcm"
 )
 
 const (

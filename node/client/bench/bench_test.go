@@ -18,8 +18,8 @@ import (
 
 	"rotunda"
 	"rotunda/node/client/bench/stall"
-	"rotunda/node/edge"
 	"rotunda/node/media"
+	"rotunda/node/media/egress"
 )
 
 // room is a WHEP endpoint whose listeners all get the same packets, 50 a second.
@@ -96,7 +96,7 @@ func (r *room) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 func (r *room) talk(stop chan struct{}) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	p := edge.Packet{Payload: make([]byte, 60)}
+	p := egress.Packet{Payload: make([]byte, 60)}
 	for n := 0; ; n++ {
 		select {
 		case <-stop:

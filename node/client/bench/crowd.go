@@ -13,13 +13,13 @@ import (
 	"github.com/pion/rtcp"
 	"github.com/pion/stun/v4"
 
-	"rotunda/node/client/resource"
+	"rotunda/node/client/whip"
 )
 
 // crowd is all listeners and the goroutine that reads for them.
 type crowd struct {
 	cfg       Config
-	http      *resource.Client
+	http      *whip.Client
 	pages     *pages // nil: sound alone
 	rooms     *rooms // nil: there is one, and it is somebody else's
 	identity  identity
@@ -70,7 +70,7 @@ func newCrowd(cfg Config) (*crowd, error) {
 		return nil, err
 	}
 	c := &crowd{
-		cfg: cfg, http: resource.New(cfg.URL, cfg.Token, cfg.HTTP, cfg.Concurrency), pages: newPages(cfg), rooms: newRooms(cfg), identity: id, sockets: s,
+		cfg: cfg, http: whip.New(cfg.URL, cfg.Token, cfg.HTTP, cfg.Concurrency), pages: newPages(cfg), rooms: newRooms(cfg), identity: id, sockets: s,
 		listeners: make([]listener, cfg.speakers()+cfg.Listeners), base: base, asks: make(chan func()), stop: make(chan struct{}), done: make(chan struct{}),
 		pilot: -1, seed: maphash.MakeSeed(), plain: make([]byte, 0, datagramMax),
 	}

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"rotunda/node/client/resource"
+	"rotunda/node/client/whip"
 )
 
 // Limits of a join. Checks are repeated faster than RFC 8445 §14.3 says: a listener tries one pair at a time.
@@ -192,7 +192,7 @@ func (c *crowd) join(ctx context.Context, i int, deferred func()) (time.Duration
 }
 
 // client opens and ends the session of listener i.
-func (c *crowd) client(i int) *resource.Client {
+func (c *crowd) client(i int) *whip.Client {
 	if c.pages == nil && c.rooms == nil {
 		return c.http
 	}
@@ -206,7 +206,7 @@ func (c *crowd) client(i int) *resource.Client {
 }
 
 // request posts the offer, and repeats it when a busy server says so (RFC 9110 §10.2.3).
-func request(ctx context.Context, client *resource.Client, offer string, deferred func()) (opened resource.Opened, err error) {
+func request(ctx context.Context, client *whip.Client, offer string, deferred func()) (opened whip.Opened, err error) {
 	err = patiently(ctx, deferred, func() (err error) {
 		opened, err = client.Open(ctx, offer)
 		return err
@@ -218,7 +218,7 @@ func request(ctx context.Context, client *resource.Client, offer string, deferre
 func patiently(ctx context.Context, deferred func(), ask func() error) error {
 	for n := 0; ; n++ {
 		err := ask()
-		var refusal *resource.Error
+		var refusal *whip.Error
 		if !errors.As(err, &refusal) || refusal.RetryAfter == 0 || n == deferralsMax ||
 			refusal.Status != http.StatusServiceUnavailable && refusal.Status != http.StatusTooManyRequests {
 			return err

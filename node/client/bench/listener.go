@@ -10,7 +10,7 @@ import (
 	"github.com/pion/rtp"
 	"github.com/pion/stun/v4"
 
-	"rotunda/node/opus/packet"
+	"rotunda/node/audio/opus/packet"
 )
 
 // session is what a listener and the server agreed on. It does not change after the socket is open.

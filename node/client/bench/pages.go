@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rotunda/node/client/resource"
+	"rotunda/node/client/whip"
 )
 
 const (
@@ -218,5 +218,5 @@ func (p *pages) send(ctx context.Context, i int, method, target string, body any
 	}
 	defer res.Body.Close()
 	said, err := io.ReadAll(io.LimitReader(res.Body, feedBuffer))
-	return nil, errors.Join(resource.Refusal(res, said), err)
+	return nil, errors.Join(whip.Refusal(res, said), err)
 }

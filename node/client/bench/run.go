@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"rotunda/node/usage"
+	"rotunda/node/internal/cputime"
 )
 
 // run is one load. It belongs to one goroutine.
@@ -149,13 +149,13 @@ func (r *run) listen(ctx context.Context) {
 		r.assault = startAssault(ctx, r.cfg, r.crowd)
 	}
 	r.result.Began = r.began
-	before, own := r.watch.usage(), usage.CPU()
+	before, own := r.watch.usage(), cputime.CPU()
 	fed, said := r.crowd.fed(), r.crowd.rooms.said()
 	life := r.live(ctx)
 	silent := r.hold(ctx)
 	fed = r.crowd.fed() - fed
 	used, took := r.watch.usage().CPU-before.CPU, time.Since(r.began)
-	ownUsed := usage.CPU() - own
+	ownUsed := cputime.CPU() - own
 	life.end(&r.result)
 	r.result.Said = r.crowd.rooms.said() - said
 	if r.crowd.pages != nil {

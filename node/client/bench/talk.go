@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/opus"
-	"rotunda/node/opus/packet"
-	"rotunda/node/pcm"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/opus/packet"
+	"rotunda/node/audio/pcm"
 )
 
 // Said is a packet of speech, and its level as a sender measures it (RFC 6464), -dBov.

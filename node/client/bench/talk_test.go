@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/opus/packet"
+	"rotunda/node/audio/opus/packet"
 )
 
 // The delay of a packet with several frames is that of its oldest.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/trace"
+	"rotunda/node/rooms/trace"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/trace"
+	"rotunda/node/rooms/trace"
 )
 
 // Top is the mesh at one moment, as one node sees it.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"rotunda"
-	"rotunda/node/trace"
+	"rotunda/node/rooms/trace"
 )
 
 // Trace draws one room: who speaks where, and how each voice and the program reach each node.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"rotunda/node/client/api"
+	"rotunda/node/client/liveness"
 	"rotunda/node/client/rtc"
-	"rotunda/node/client/vigil"
 )
 
 const (
@@ -186,10 +186,10 @@ func (c *continuity) step(ctx context.Context, now time.Time) error {
 		return errLost
 	}
 	switch c.sentry.look(now) {
-	case vigil.Silent:
+	case liveness.Silent:
 		c.l.log.Warn("the node has fallen silent: reconnecting", "node", c.l.served(c.cur))
 		c.want(silent)
-	case vigil.Back:
+	case liveness.Back:
 		c.stay()
 	}
 	if now.Sub(c.l.ear.Heard(c.cur.since)) > deafMax {
@@ -218,7 +218,7 @@ func (c *continuity) open(ctx context.Context, now time.Time) {
 	case nearer:
 		base = c.target
 	}
-	nodes := slices.DeleteFunc(l.route.candidates(l.edges), func(n vigil.Node) bool { return n.Base != here && now.Before(c.bad[n.Base]) })
+	nodes := slices.DeleteFunc(l.route.candidates(l.edges), func(n liveness.Node) bool { return n.Base != here && now.Before(c.bad[n.Base]) })
 	again := c.wanted == lost || c.tries > 0 // the node may have restarted and forgotten this session
 	go func() {
 		if base == "" {

@@ -10,8 +10,8 @@ import (
 
 	"rotunda"
 	"rotunda/node/client/api"
+	"rotunda/node/client/liveness"
 	"rotunda/node/client/rtc"
-	"rotunda/node/client/vigil"
 )
 
 const (
@@ -29,7 +29,7 @@ type receiver interface {
 
 // sentry watches one session by package vigil.
 type sentry struct {
-	*vigil.Watch
+	*liveness.Watch
 	over receiver
 	came uint64
 
@@ -42,10 +42,10 @@ type sentry struct {
 // release before this one send a speaker only one report a second.
 const lively = 4
 
-func watchOver(s receiver) *sentry { return &sentry{Watch: vigil.NewWatch(rand.Float64()), over: s} }
+func watchOver(s receiver) *sentry { return &sentry{Watch: liveness.NewWatch(rand.Float64()), over: s} }
 
 // look checks what has come since the last look, and returns vigil's verdict.
-func (s *sentry) look(now time.Time) vigil.Verdict {
+func (s *sentry) look(now time.Time) liveness.Verdict {
 	bytes := s.over.Came()
 	came := bytes != s.came
 	s.came = bytes
@@ -82,7 +82,7 @@ func (s *sentry) untilBack(ctx context.Context, found func()) (back func() bool)
 				was <- false
 				return
 			case now := <-look.C:
-				if s.look(now) == vigil.Back {
+				if s.look(now) == liveness.Back {
 					found()
 					was <- true
 					return
@@ -94,8 +94,8 @@ func (s *sentry) untilBack(ctx context.Context, found func()) (back func() bool)
 }
 
 // another returns the first node other than base that says it has the room, or "" if none does.
-func another(ctx context.Context, c *api.Client, id rotunda.RoomID, nodes []vigil.Node, base string) string {
-	for bases := range slices.Chunk(vigil.Order(nodes, base, rand.Float64), vigil.AskMax) {
+func another(ctx context.Context, c *api.Client, id rotunda.RoomID, nodes []liveness.Node, base string) string {
+	for bases := range slices.Chunk(liveness.Order(nodes, base, rand.Float64), liveness.AskMax) {
 		if found := first(ctx, c, id, bases); found != "" {
 			return found
 		}
@@ -128,11 +128,11 @@ func first(ctx context.Context, c *api.Client, id rotunda.RoomID, bases []string
 }
 
 // pause returns how long to wait before attempt n after a failure. It is at least what the node asks for.
-func pause(n int, err error) time.Duration { return asked(vigil.Wait(n, rand.Float64()), err) }
+func pause(n int, err error) time.Duration { return asked(liveness.Wait(n, rand.Float64()), err) }
 
 // pauseAway returns how long to wait before trying the only node again, which has been away for that long.
 func pauseAway(away time.Duration, err error) time.Duration {
-	return asked(vigil.Again(away, rand.Float64()), err)
+	return asked(liveness.Again(away, rand.Float64()), err)
 }
 
 // asked returns the longer of a wait and what the node asks for.

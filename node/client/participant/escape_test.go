@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"rotunda/node/client/api"
-	"rotunda/node/client/hear"
+	"rotunda/node/client/liveness"
 	"rotunda/node/client/rtc"
-	"rotunda/node/client/vigil"
+	"rotunda/node/client/sink"
 )
 
 // answering starts a node that answers every request with a status, or never answers if that is 0.
@@ -34,9 +34,9 @@ func TestAnotherNode(t *testing.T) {
 	t.Parallel()
 	c := api.New("", &http.Client{})
 	silent, without, has := answering(t, 0), answering(t, http.StatusNotFound), answering(t, http.StatusOK)
-	nodes := func(bases ...string) (all []vigil.Node) {
+	nodes := func(bases ...string) (all []liveness.Node) {
 		for _, b := range bases {
-			all = append(all, vigil.Node{Base: b})
+			all = append(all, liveness.Node{Base: b})
 		}
 		return all
 	}
@@ -69,15 +69,15 @@ func TestSentry(t *testing.T) {
 		name  string
 		every time.Duration // what comes
 		shows bool
-		says  vigil.Verdict // after half a second of nothing
+		says  liveness.Verdict // after half a second of nothing
 	}{
-		{"signs of life", 140 * time.Millisecond, true, vigil.Silent},
-		{"audio", 20 * time.Millisecond, true, vigil.Silent},
+		{"signs of life", 140 * time.Millisecond, true, liveness.Silent},
+		{"audio", 20 * time.Millisecond, true, liveness.Silent},
 		{"a report a second", time.Second, false, ""},
 	} {
 		session, now := &counted{}, time.Unix(1000, 0)
 		s := watchOver(session)
-		pass := func(d time.Duration, comes bool) (said vigil.Verdict) {
+		pass := func(d time.Duration, comes bool) (said liveness.Verdict) {
 			for at := lookEvery; at <= d; at += lookEvery {
 				if now = now.Add(lookEvery); comes && at/c.every != (at-lookEvery)/c.every || comes && c.every < lookEvery {
 					session.bytes++
@@ -98,7 +98,7 @@ func TestSentry(t *testing.T) {
 		if said := pass(500*time.Millisecond, false); said != c.says {
 			t.Errorf("%s, then nothing: says %q, want %q", c.name, said, c.says)
 		}
-		if said := pass(300*time.Millisecond, true); said != vigil.Back {
+		if said := pass(300*time.Millisecond, true); said != liveness.Back {
 			t.Errorf("%s: heard again: says %q", c.name, said)
 		}
 	}
@@ -127,7 +127,7 @@ func TestWant(t *testing.T) {
 // A client waits as long as a node asks for. After a failure it tries other nodes at once, and the only node after a pause.
 func TestFailed(t *testing.T) {
 	now := time.Unix(1000, 0)
-	ear, err := hear.New(hear.Options{})
+	ear, err := sink.New(sink.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,8 +10,8 @@ import (
 
 	"rotunda/control/room"
 	"rotunda/node/client/api"
-	"rotunda/node/client/hear"
 	"rotunda/node/client/rtc"
+	"rotunda/node/client/sink"
 )
 
 // errNobody says that no other node has the room.
@@ -29,7 +29,7 @@ type hearing struct {
 	title   string // of the room, when the session was opened
 	player  *rtc.Player
 	came    chan rtc.Received // never closed
-	session *hear.Session
+	session *sink.Session
 	since   time.Time
 	stop    context.CancelFunc // of the feeds
 	feeds   sync.WaitGroup

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"rotunda/control/disk"
+	"rotunda/control/atomicfile"
 	"rotunda/node/client/nearest"
 )
 
@@ -44,6 +44,6 @@ func saveHint(file, mesh string, h nearest.Hint, now time.Time) {
 	}
 	hints[mesh] = savedHint{Region: h.Region, RTT: h.RTT.Milliseconds(), At: now}
 	if data, err := json.Marshal(hints); err == nil {
-		_ = new(disk.Disk).Replace(file, data)
+		_ = new(atomicfile.Disk).Replace(file, data)
 	}
 }

@@ -18,14 +18,14 @@ import (
 	"rotunda"
 	"rotunda/control/room"
 	"rotunda/node/client/api"
-	"rotunda/node/client/hear"
+	"rotunda/node/client/sink"
 )
 
 // ListenOptions say who listens where, and what becomes of the sound.
 type ListenOptions struct {
 	At       api.Place // a room
 	Name     string    // of a guest, if At has no token
-	Ear      hear.Options
+	Ear      sink.Options
 	Duration time.Duration // 0: until ctx or the room ends
 	Rewind   time.Duration // begin the file with the room's last seconds, at most 60; needs a file
 	Log      *slog.Logger
@@ -34,8 +34,8 @@ type ListenOptions struct {
 
 // Listen hears a room and sums up. The summary is nil if nothing was heard because the listener did not get in. The error for a file that
 // must not be overwritten is hear.ErrExists, for a bad token an api.TokenError.
-func Listen(ctx context.Context, o ListenOptions) (heard *hear.Summary, err error) {
-	e, err := hear.New(o.Ear)
+func Listen(ctx context.Context, o ListenOptions) (heard *sink.Summary, err error) {
+	e, err := sink.New(o.Ear)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ type listener struct {
 	room   rotunda.RoomID
 	rewind time.Duration // how far back the file begins
 	log    *slog.Logger
-	ear    *hear.Ear
+	ear    *sink.Ear
 
 	news     news
 	route    route

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"rotunda/node/client/api"
+	"rotunda/node/client/liveness"
 	"rotunda/node/client/rtc"
-	"rotunda/node/client/say"
-	"rotunda/node/client/vigil"
-	"rotunda/node/whip"
+	"rotunda/node/client/source"
+	"rotunda/node/media/whip"
 )
 
 const (
@@ -121,7 +121,7 @@ func (v *mouth) turn(ctx context.Context, next *rtc.Publisher) bool {
 }
 
 // say says a sound through one session after another.
-func (v *mouth) say(ctx context.Context, s say.Sound) (said time.Duration, err error) {
+func (v *mouth) say(ctx context.Context, s source.Sound) (said time.Duration, err error) {
 	kctx, stop := context.WithCancelCause(ctx)
 	defer v.finder.start(kctx)()
 	kept := make(chan struct{})
@@ -131,7 +131,7 @@ func (v *mouth) say(ctx context.Context, s say.Sound) (said time.Duration, err e
 			stop(err)
 		}
 	}()
-	said, err = say.Play(kctx, s, v)
+	said, err = source.Play(kctx, s, v)
 	cause := context.Cause(kctx)
 	stop(context.Canceled)
 	<-kept
@@ -208,7 +208,7 @@ func (v *mouth) hold(ctx context.Context, at *api.Client, over *sentry) (why wan
 			}
 		case now := <-look.C:
 			switch {
-			case over.look(now) != vigil.Silent:
+			case over.look(now) != liveness.Silent:
 			case over.shows:
 				return silent, "the node has fallen silent"
 			case !alive(ctx, at) && ctx.Err() == nil: // the session is too young to judge, or the node too old to send signs of life
@@ -299,7 +299,7 @@ func (v *mouth) another(ctx context.Context, why want, here string, bad map[stri
 	base = v.route.base()
 	if here != "" {
 		now := time.Now()
-		nodes := slices.DeleteFunc(v.route.candidates(v.edges), func(n vigil.Node) bool { return n.Base != here && now.Before(bad[n.Base]) })
+		nodes := slices.DeleteFunc(v.route.candidates(v.edges), func(n liveness.Node) bool { return n.Base != here && now.Before(bad[n.Base]) })
 		if base = another(ctx, v.p.Client, v.p.room, nodes, here); base == "" {
 			base = here
 		}

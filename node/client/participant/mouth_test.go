@@ -14,12 +14,12 @@ import (
 	"testing"
 	"time"
 
-	"rotunda/control/token"
+	"rotunda/control/auth/token"
 	"rotunda/node/client/api"
-	"rotunda/node/client/vigil"
-	"rotunda/node/ingest"
+	"rotunda/node/client/liveness"
 	"rotunda/node/media"
-	"rotunda/node/whip"
+	"rotunda/node/media/ingest"
+	"rotunda/node/media/whip"
 )
 
 // stage is a node that takes microphones. The test plays the room's log.
@@ -116,7 +116,7 @@ func fallenSilent(t *testing.T, session *pulsing) *sentry {
 	over, began := watchOver(session), time.Now().Add(-4*time.Second)
 	for at := time.Duration(0); at < 4*time.Second; at += lookEvery {
 		session.silent.Store(at > 3*time.Second)
-		if over.look(began.Add(at)) == vigil.Silent {
+		if over.look(began.Add(at)) == liveness.Silent {
 			return over
 		}
 	}

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/node/audio/opus"
 	"rotunda/node/client/api"
-	"rotunda/node/client/hear"
-	"rotunda/node/opus"
+	"rotunda/node/client/sink"
 )
 
 // Bounds on what a node's answer may cost.
@@ -21,7 +21,7 @@ const (
 )
 
 // rewind begins the ear's file with the room's last seconds, as far as the node has kept them.
-func rewind(ctx context.Context, c *api.Client, id rotunda.RoomID, last time.Duration, e *hear.Ear) error {
+func rewind(ctx context.Context, c *api.Client, id rotunda.RoomID, last time.Duration, e *sink.Ear) error {
 	ctx, cancel := context.WithTimeout(ctx, rewindWithin)
 	defer cancel()
 	res, err := c.Send(ctx, http.MethodGet, api.RoomPath(id, fmt.Sprintf("/rewind.opus?seconds=%d", int(last.Seconds()))), nil, "audio/ogg")

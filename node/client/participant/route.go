@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"rotunda/node/client/api"
-	"rotunda/node/client/vigil"
+	"rotunda/node/client/liveness"
 )
 
 // route lists the nodes that serve a room, the one in use first. The zero value knows none. It follows the web client's rule: learn nodes
@@ -32,10 +32,10 @@ func (r *route) learn(bases []string) {
 }
 
 // candidates returns the nodes to fail over to, in the form that package vigil takes.
-func (r *route) candidates(edges []api.Edge) (nodes []vigil.Node) {
+func (r *route) candidates(edges []api.Edge) (nodes []liveness.Node) {
 	for _, e := range edges {
 		if base := originOf(e.URL); base != "" && !r.pinned {
-			nodes = append(nodes, vigil.Node{Base: base, Region: e.Region})
+			nodes = append(nodes, liveness.Node{Base: base, Region: e.Region})
 		}
 	}
 	return nodes

@@ -15,7 +15,7 @@ import (
 	"rotunda/control/room"
 	"rotunda/node/client/api"
 	"rotunda/node/client/rtc"
-	"rotunda/node/client/say"
+	"rotunda/node/client/source"
 )
 
 const (
@@ -28,7 +28,7 @@ const (
 type SpeakOptions struct {
 	At    api.Place // without a room: a node, where the speaker opens a new one
 	Name  string    // of a guest, if At has no token
-	Sound say.Options
+	Sound source.Options
 	Agree bool // consent to be recorded
 	Log   *slog.Logger
 	Placement
@@ -45,7 +45,7 @@ type SpeakOptions struct {
 // Speak says a sound in a room. A speaker who is not on stage asks a host first, or uses the link for speakers. Speak returns at the end of
 // the sound, or without an error when ctx ends. The error for a bad tone is say.ErrTone, for a bad token an api.TokenError.
 func Speak(ctx context.Context, o SpeakOptions) (err error) {
-	s, err := say.Open(ctx, o.Sound)
+	s, err := source.Open(ctx, o.Sound)
 	if err != nil {
 		return unlessAsked(ctx, err)
 	}
@@ -73,7 +73,7 @@ func Speak(ctx context.Context, o SpeakOptions) (err error) {
 }
 
 // speak connects, says the sound, and leaves the stage muted.
-func (p *speaker) speak(ctx context.Context, s say.Sound) error {
+func (p *speaker) speak(ctx context.Context, s source.Sound) error {
 	connection, err := p.connect(ctx)
 	if err != nil {
 		return err

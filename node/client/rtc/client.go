@@ -18,11 +18,11 @@ import (
 	"github.com/pion/transport/v5"
 	"github.com/pion/webrtc/v4"
 
-	"rotunda/node/client/resource"
+	"rotunda/node/client/whip"
 )
 
 // HTTPError is any answer other than the expected one.
-type HTTPError = resource.Error
+type HTTPError = whip.Error
 
 // ClientConfig says where a Publisher or Player connects to, and how.
 type ClientConfig struct {
@@ -41,7 +41,7 @@ const goodbyeMax = 2 * time.Second
 // client is what Publisher and Player share: a peer connection and the HTTP resource of the session.
 type client struct {
 	cfg      ClientConfig
-	http     *resource.Client
+	http     *whip.Client
 	pc       *webrtc.PeerConnection
 	resource string // URL of the session
 	node     string // URL of the endpoint that answered, after redirects
@@ -57,7 +57,7 @@ type client struct {
 // dial connects and returns when DTLS is up. prepare adds tracks to c.pc before the offer is made.
 func dial(ctx context.Context, cfg ClientConfig, prepare func(*client) error) (*client, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	c := &client{cfg: cfg, http: resource.New(cfg.URL, cfg.Token, cfg.HTTP, 1), connected: make(chan struct{}), done: make(chan struct{})}
+	c := &client{cfg: cfg, http: whip.New(cfg.URL, cfg.Token, cfg.HTTP, 1), connected: make(chan struct{}), done: make(chan struct{})}
 	if err := c.connect(ctx, prepare); err != nil {
 		c.close(context.WithoutCancel(ctx))
 		return nil, err

@@ -11,7 +11,7 @@ import (
 	"github.com/pion/webrtc/v4"
 
 	"rotunda"
-	"rotunda/node/edge"
+	"rotunda/node/media/egress"
 )
 
 // Received is an RTP packet that a Player received.
@@ -30,7 +30,7 @@ type Player struct {
 	*client
 
 	mu     sync.Mutex // guards clocks
-	clocks [edge.SlotsMax]clock
+	clocks [egress.SlotsMax]clock
 }
 
 // clock is a track's last sender report.
@@ -71,8 +71,8 @@ func (p *Player) takeClock(track int, datagram []byte) error {
 // bounds the connecting, not the session. Close ends the session.
 func DialPlayer(ctx context.Context, cfg ClientConfig, got func(Received)) (*Player, error) {
 	tracks := max(cfg.Tracks, 1)
-	if tracks > edge.SlotsMax {
-		return nil, fmt.Errorf("rtc: %d tracks, at most %d", tracks, edge.SlotsMax)
+	if tracks > egress.SlotsMax {
+		return nil, fmt.Errorf("rtc: %d tracks, at most %d", tracks, egress.SlotsMax)
 	}
 	p := &Player{}
 	c, err := dial(ctx, cfg, func(c *client) error {

@@ -16,8 +16,8 @@ import (
 	"github.com/pion/rtp"
 	"github.com/pion/webrtc/v4"
 
-	"rotunda/node/ingest"
 	"rotunda/node/media"
+	"rotunda/node/media/ingest"
 )
 
 // recorder is a socket on which nothing ever arrives; it counts what is sent.

@@ -13,8 +13,8 @@ import (
 	"github.com/pion/logging"
 	"github.com/pion/transport/v5/vnet"
 
-	"rotunda/node/ingest"
 	"rotunda/node/media"
+	"rotunda/node/media/ingest"
 )
 
 // world is a simulated network with a server and a place for a client, 20 ms apart, inside a synctest bubble.

@@ -18,8 +18,8 @@ import (
 	"github.com/pion/webrtc/v4"
 
 	"rotunda"
-	"rotunda/node/ingest"
 	"rotunda/node/media"
+	"rotunda/node/media/ingest"
 )
 
 // A sink that panics costs its own session and nothing else.

@@ -14,8 +14,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"rotunda/node/ingest"
 	"rotunda/node/media"
+	"rotunda/node/media/ingest"
 )
 
 // patience is how long a test waits for what must come. It is never slept through.

@@ -1,4 +1,4 @@
-// <rotunda-room src="https://…/r/…"> shows a room in any page: the frame of node/frame, as an element.
+// <rotunda-room src="https://…/r/…"> shows a room in any page: the frame of node/web/embedding, as an element.
 import { isPrivate, placeOf } from "./client/core/place.ts";
 
 class RotundaRoom extends HTMLElement {

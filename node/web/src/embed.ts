@@ -1,4 +1,4 @@
-// The script of the player that other pages frame (node/frame). It works where a page has neither an origin nor storage.
+// The script of the player that other pages frame (node/web/embedding). It works where a page has neither an origin nor storage.
 import type { Room, RoomState } from "./client/client.ts";
 import { connect } from "./client/client.ts";
 import { Api } from "./client/core/api.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import stories from "../../client/vigil/testdata/stories.json";
+import stories from "../../client/liveness/testdata/stories.json";
 import { again, backoff } from "../src/client/core/backoff.ts";
 import { order, receivedOf, Watch } from "../src/client/core/vigil.ts";
 

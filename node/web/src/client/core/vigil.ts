@@ -1,6 +1,6 @@
 /**
  * The clients' rule for a node that has fallen silent: when to doubt it and whom to ask instead. It is that of Go's package
- * node/client/vigil, which says why; both are held to the same stories (node/client/vigil/testdata/stories.json). Times are milliseconds, `random`
+ * node/client/liveness, which says why; both are held to the same stories (node/client/liveness/testdata/stories.json). Times are milliseconds, `random`
  * is uniform in [0, 1).
  */
 

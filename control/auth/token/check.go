@@ -1,0 +1,221 @@
+package token
+
+import (
+	"crypto/ed25519"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+	lru "github.com/hashicorp/golang-lru"
+
+	"rotunda"
+	"rotunda/control/sanitize"
+)
+
+// secondsMax is the last second of the year 9999, the end of RFC 3339.
+const secondsMax = 253402300799
+
+// rememberedMax is how many good tokens a ring remembers, those that it saw last: some 5 MB of them, and 50 where all are as long as SizeMax.
+const rememberedMax = 10_000
+
+// Keyring is the fixed set of keys whose tokens are believed. It checks a token that it has seen lately by its text alone: a person's page
+// shows the same one with each call.
+type Keyring struct {
+	keys map[string]ed25519.PublicKey
+	good *lru.Cache // by the token: good
+}
+
+// good is a token that was good at a time, and so is until it expires.
+type good struct {
+	at     time.Time
+	claims Claims
+}
+
+// NewKeyring returns a ring of keys by kid. An empty ring is allowed and believes nobody.
+func NewKeyring(keys map[string]ed25519.PublicKey) (*Keyring, error) {
+	for kid, key := range keys {
+		if err := validKeyID(kid); err != nil {
+			return nil, err
+		}
+		if len(key) != ed25519.PublicKeySize {
+			return nil, fmt.Errorf("verification key %s: %d bytes, want %d", kid, len(key), ed25519.PublicKeySize)
+		}
+	}
+	remembered, err := lru.New(rememberedMax)
+	if err != nil {
+		return nil, err
+	}
+	return &Keyring{keys: maps.Clone(keys), good: remembered}, nil
+}
+
+// A kid has the alphabet of a user id.
+func validKeyID(kid string) error {
+	if err := rotunda.UserID(kid).Valid(); err != nil {
+		return fmt.Errorf("key id %.80q is malformed", kid)
+	}
+	return nil
+}
+
+// Check returns what raw says if it is a token of this ring that is good at now. Otherwise the error wraps ErrExpired (the
+// signature was right, the time is over) or ErrInvalid (anything else); its text names the header parameter or claim that is
+// wrong, for whoever made the token, and tells a stranger no more than the token's own holder could know.
+func (k *Keyring) Check(now time.Time, raw string) (Claims, error) {
+	if len(raw) > SizeMax {
+		return Claims{}, fmt.Errorf("%w: longer than %d bytes", ErrInvalid, SizeMax)
+	}
+	if known, ok := k.good.Get(raw); ok {
+		if g := known.(good); !now.Before(g.at) && now.Before(g.claims.Expires) {
+			return g.claims, nil
+		}
+	}
+	c, err := k.check(now, raw, Audience)
+	if err == nil {
+		k.good.Add(strings.Clone(raw), good{now, c}) // raw may be a part of something longer
+	}
+	return c, err
+}
+
+// Mint is the signer's, for somebody who is about to show the token to this node: the ring remembers it as one that it has checked.
+func (k *Keyring) Mint(now time.Time, s *Signer, c Claims) (string, error) {
+	raw, err := s.Mint(c)
+	if key, ours := k.keys[s.kid]; err != nil || !ours || !key.Equal(s.key.Public()) {
+		return raw, err
+	}
+	if c.Name, err = sanitize.Line(c.Name, sanitize.NameMax); err != nil {
+		return "", err
+	}
+	c.Expires = c.Expires.UTC().Truncate(time.Second)
+	if !c.Issued.IsZero() {
+		c.Issued = c.Issued.UTC().Truncate(time.Second)
+	}
+	k.good.Add(raw, good{now, c})
+	return raw, nil
+}
+
+func (k *Keyring) check(now time.Time, raw, audience string) (Claims, error) {
+	if err := guard(raw); err != nil {
+		return Claims{}, fmt.Errorf("%w: %v", ErrInvalid, err)
+	}
+	said := payload{}
+	// What the guard leaves to the library: the signature, and iss, aud, exp, nbf, iat.
+	_, err := jwt.NewParser(
+		jwt.WithValidMethods([]string{jwt.SigningMethodEdDSA.Alg()}), jwt.WithStrictDecoding(),
+		jwt.WithIssuer(Issuer), jwt.WithAudience(audience), jwt.WithExpirationRequired(), jwt.WithIssuedAt(),
+		jwt.WithLeeway(Leeway), jwt.WithTimeFunc(func() time.Time { return now }),
+	).ParseWithClaims(raw, &said, k.key)
+	for _, e := range []error{jwt.ErrTokenMalformed, jwt.ErrTokenUnverifiable, jwt.ErrTokenSignatureInvalid} {
+		if errors.Is(err, e) { // nothing that stands in it is worth a word
+			return Claims{}, fmt.Errorf("%w: %v", ErrInvalid, err)
+		}
+	}
+	c, malformed := claims(said.MapClaims)
+	if malformed != nil {
+		return Claims{}, fmt.Errorf("%w: %w", ErrInvalid, malformed)
+	}
+	if err != nil {
+		return Claims{}, refusal(now, c, err)
+	}
+	return c, nil
+}
+
+// payload is the claims of a token without those that say nothing: null is what some programs write for what they leave out.
+type payload struct{ jwt.MapClaims }
+
+// UnmarshalJSON reads an object.
+func (p *payload) UnmarshalJSON(b []byte) error {
+	if err := json.Unmarshal(b, &p.MapClaims); err != nil {
+		return err
+	}
+	maps.DeleteFunc(p.MapClaims, func(_ string, v any) bool { return v == nil })
+	return nil
+}
+
+// refusal says which claim of a token with well-formed ones the library has refused. Only what is wrong with nothing but its age has expired.
+func refusal(now time.Time, c Claims, err error) error {
+	for _, r := range []struct {
+		is  error
+		say string
+	}{
+		{jwt.ErrTokenInvalidIssuer, `iss is not "` + Issuer + `"`},
+		{jwt.ErrTokenInvalidAudience, `aud is not "` + Audience + `", and no list that holds it`},
+		{jwt.ErrTokenUsedBeforeIssued, fmt.Sprintf("iat is %v ahead of this node's clock, at most %v are allowed", c.Issued.Sub(now).Round(time.Second), Leeway)},
+		{jwt.ErrTokenNotValidYet, fmt.Sprintf("nbf is more than %v ahead of this node's clock", Leeway)},
+		{jwt.ErrTokenRequiredClaimMissing, "iss, aud or exp is missing"},
+	} {
+		if errors.Is(err, r.is) {
+			return fmt.Errorf("%w: %s", ErrInvalid, r.say)
+		}
+	}
+	if errors.Is(err, jwt.ErrTokenExpired) {
+		return fmt.Errorf("%w: exp was %v ago by this node's clock", ErrExpired, now.Sub(c.Expires).Round(time.Second))
+	}
+	return fmt.Errorf("%w: %v", ErrInvalid, err)
+}
+
+// key is called once the header is known to be well formed (guard).
+func (k *Keyring) key(t *jwt.Token) (any, error) {
+	kid, _ := t.Header["kid"].(string)
+	key, ok := k.keys[kid]
+	if !ok {
+		return nil, fmt.Errorf("kid %.64q is no key that is believed here", kid)
+	}
+	return key, nil
+}
+
+// claims reads what a token says of a person. An empty text says nothing, as if the claim were not there.
+func claims(said jwt.MapClaims) (c Claims, err error) {
+	wrong := func(name, what string) {
+		if err == nil {
+			err = fmt.Errorf("%s is not %s", name, what)
+		}
+	}
+	text := func(name string) string {
+		v, there := said[name]
+		s, ok := v.(string)
+		if there && !ok {
+			wrong(name, "a text")
+		}
+		return s
+	}
+	moment := func(name string) time.Time {
+		v, there := said[name]
+		if !there {
+			return time.Time{}
+		}
+		f, ok := v.(float64)
+		switch {
+		case !ok:
+			wrong(name, "a number: seconds since 1970, without quotation marks")
+		case !(f >= 1 && f <= secondsMax):
+			wrong(name, "a time in seconds since 1970")
+		default:
+			return time.Unix(int64(f), 0).UTC()
+		}
+		return time.Time{}
+	}
+	if _, there := said["exp"]; !there {
+		return Claims{}, errors.New("exp is missing")
+	}
+	scopes := strings.Split(text("scope"), " ")
+	c = Claims{
+		User: rotunda.UserID(text("sub")), Name: text("name"), Room: rotunda.RoomID(text("room")), Role: rotunda.Role(text("role")),
+		Issued: moment("iat"), Expires: moment("exp"), ID: text("jti"),
+		Operator: slices.Contains(scopes, ScopeOperator), Create: slices.Contains(scopes, ScopeCreate), Manage: slices.Contains(scopes, ScopeManage),
+	}
+	moment("nbf")
+	if err != nil {
+		return Claims{}, err
+	}
+	if c.Name, err = sanitize.Line(c.Name, sanitize.NameMax); err != nil {
+		return Claims{}, fmt.Errorf("name: %w", err)
+	}
+	if err := c.valid(); err != nil {
+		return Claims{}, err
+	}
+	return c, nil
+}

@@ -1,0 +1,287 @@
+package etcd
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+)
+
+// A backup is everything that the log holds at one moment:
+//
+//	22 bytes  "rotunda log backup 1\n" and 0
+//	for each key, ascending: 4 bytes its length, the key, 4 bytes the value's length, the value
+//	 4 bytes  0
+//	32 bytes  SHA-256 of all before
+//
+// It is the log's own form and not etcd's, so it fits a cluster of any size, and its chains are verified on the way back.
+const backupMagic = "rotunda log backup 1\n\x00"
+
+// Bounds of what a backup may hold, and of one transaction of Restore.
+const (
+	backupKeyMax   = 512
+	backupValueMax = 4 << 20
+	restoreOpsMax  = 64
+	restoreBytes   = 1 << 20
+	pageMax        = 15 * time.Second // for one page of a backup, longer than an election takes
+)
+
+var (
+	// ErrBackup: what is to be restored is no backup, or is damaged.
+	ErrBackup = errors.New("not a sound backup of the log")
+	// ErrNotEmpty: the log to restore to holds rooms.
+	ErrNotEmpty = errors.New("the log is not empty")
+	// ErrNothingMissing: the log has all that the backup has.
+	ErrNothingMissing = errors.New("nothing was restored: the log has all that the backup has")
+	// ErrCompacted: etcd has dropped the moment that was being read.
+	ErrCompacted = errors.New("what was being read is too old by now")
+)
+
+// Backup writes everything that the log holds, as it is at one moment, while it goes on. ErrCompacted where w takes so long that etcd has
+// dropped that moment: what was written is of no use then. A member that has lost the majority of the others writes what it has itself.
+func (l *Log) Backup(ctx context.Context, w io.Writer) error {
+	sum := sha256.New()
+	out := bufio.NewWriter(io.MultiWriter(w, sum))
+	if _, err := out.WriteString(backupMagic); err != nil {
+		return err
+	}
+	own := l.server()
+	alone := own != nil && own.Server.Leader() == 0
+	var revision int64
+	for from, more := prefix, true; more; {
+		options := []clientv3.OpOption{clientv3.WithRange(end(prefix)), clientv3.WithLimit(headsMax)}
+		if alone {
+			options = append(options, clientv3.WithSerializable())
+		}
+		if revision > 0 {
+			options = append(options, clientv3.WithRev(revision))
+		}
+		pctx, cancel := context.WithTimeout(ctx, pageMax)
+		resp, err := ask(pctx, l, func(ctx context.Context) (*clientv3.GetResponse, error) {
+			return l.client().Get(ctx, from, options...)
+		})
+		cancel()
+		if err != nil {
+			return fmt.Errorf("backup: %w", err)
+		}
+		revision = cmp.Or(revision, resp.Header.Revision)
+		for _, kv := range resp.Kvs {
+			for _, b := range [][]byte{kv.Key, kv.Value} {
+				if _, err := out.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(b))), b...)); err != nil {
+					return err
+				}
+			}
+			from = string(kv.Key) + "\x00"
+		}
+		more = resp.More
+	}
+	if _, err := out.Write(make([]byte, 4)); err != nil {
+		return err
+	}
+	if err := out.Flush(); err != nil {
+		return err
+	}
+	_, err := w.Write(sum.Sum(nil))
+	return err
+}
+
+// Restore puts a backup into a log that is empty, and then verifies every chain. It looks at the whole backup before it writes anything.
+//
+// Nodes that still know a room put it back by themselves: a chain that the log has already, and that contains what the backup has of it,
+// stays as it is, and so does one that is younger than the backup. ErrNothingMissing where that is so of all; ErrNotEmpty where the log has another history of a chain.
+// A restore that ended half-way can be done again.
+//
+// The chains beside are those that nodes write as soon as they start: what the log has of them stays.
+func (l *Log) Restore(ctx context.Context, r io.ReadSeeker, beside ...rotunda.RoomID) error {
+	start, err := r.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return err
+	}
+	heads := map[rotunda.RoomID]eventlog.Position{}
+	err = readBackup(r, func(key string, value []byte) error {
+		if !strings.HasPrefix(key, headPrefix) {
+			return nil
+		}
+		at, _, err := cutPosition(value)
+		heads[chainOf(key)] = at
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	missing, err := l.missing(ctx, heads, beside)
+	if err != nil {
+		return err
+	}
+	// Until a chain has its head nobody takes it for one. A node may be faster, which knows the chain or begins it: what it writes stays.
+	for _, last := range []bool{false, true} {
+		if _, err := r.Seek(start, io.SeekStart); err != nil {
+			return err
+		}
+		puts := restoring{log: l}
+		err := readBackup(r, func(key string, value []byte) error {
+			if !missing[chainOf(key)] || last != (strings.HasPrefix(key, headPrefix) || strings.HasPrefix(key, summaryPrefix)) {
+				return nil
+			}
+			if last {
+				return puts.put(ctx, key, value, key)
+			}
+			return puts.put(ctx, key, value, headKey(chainOf(key)))
+		})
+		if err == nil {
+			err = puts.flush(ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return eventlog.VerifyAll(ctx, l, func(r eventlog.Report) error { return r.Err })
+}
+
+// missing are the chains of a backup that the log does not have.
+func (l *Log) missing(ctx context.Context, heads map[rotunda.RoomID]eventlog.Position, beside []rotunda.RoomID) (map[rotunda.RoomID]bool, error) {
+	missing := map[rotunda.RoomID]bool{}
+	for id := range heads {
+		missing[id] = true
+	}
+	there := 0
+	for after := rotunda.RoomID(""); ; {
+		rooms, err := l.Rooms(ctx, after)
+		if err != nil {
+			return nil, fmt.Errorf("restore: %w", err)
+		}
+		if len(rooms) == 0 {
+			break
+		}
+		for _, id := range rooms {
+			at, err := l.Head(ctx, id)
+			if err != nil {
+				return nil, fmt.Errorf("restore: %w", err)
+			}
+			if at.Seq == 0 || !missing[id] {
+				continue // a restore ended half-way, or the chain is younger than the backup
+			}
+			delete(missing, id)
+			if slices.Contains(beside, id) {
+				continue
+			}
+			there++
+			_, _, err = l.Read(ctx, id, heads[id], 1)
+			if errors.Is(err, eventlog.ErrBroken) {
+				return nil, fmt.Errorf("%w: it has another history of %s", ErrNotEmpty, id)
+			}
+			if err != nil && !errors.Is(err, eventlog.ErrPruned) {
+				return nil, fmt.Errorf("restore: %w", err)
+			}
+		}
+		after = rooms[len(rooms)-1]
+	}
+	if there > 0 && len(missing) == 0 {
+		return nil, ErrNothingMissing
+	}
+	return missing, nil
+}
+
+// restoring gathers what is put into a log, so that it takes few transactions.
+type restoring struct {
+	log   *Log
+	puts  []clientv3.Op
+	bytes int
+}
+
+// put puts a value, unless the last key has one already.
+func (r *restoring) put(ctx context.Context, key string, value []byte, unless string) error {
+	if len(r.puts) == restoreOpsMax || r.bytes+len(value) > restoreBytes {
+		if err := r.flush(ctx); err != nil {
+			return err
+		}
+	}
+	free := clientv3.Compare(clientv3.CreateRevision(unless), "=", 0)
+	r.puts, r.bytes = append(r.puts, clientv3.OpTxn([]clientv3.Cmp{free}, []clientv3.Op{clientv3.OpPut(key, string(value))}, nil)), r.bytes+len(value)
+	return nil
+}
+
+func (r *restoring) flush(ctx context.Context) error {
+	if len(r.puts) == 0 {
+		return nil
+	}
+	if _, err := r.log.client().Txn(ctx).Then(r.puts...).Commit(); err != nil {
+		return fmt.Errorf("restore: %w", appendError(err))
+	}
+	r.puts, r.bytes = nil, 0
+	return nil
+}
+
+// readBackup calls fn with every key and value. When it returns nil, the backup was sound.
+func readBackup(r io.Reader, fn func(key string, value []byte) error) error {
+	in := &summed{r: bufio.NewReader(r), sum: sha256.New()}
+	if magic, err := in.read(len(backupMagic)); err != nil || string(magic) != backupMagic {
+		return ErrBackup
+	}
+	for before := ""; ; {
+		key, err := in.field(backupKeyMax)
+		if err != nil {
+			return err
+		}
+		if len(key) == 0 {
+			break
+		}
+		value, err := in.field(backupValueMax)
+		if err != nil {
+			return err
+		}
+		if k := string(key); k <= before || !strings.HasPrefix(k, prefix) {
+			return fmt.Errorf("%w: key %.100q", ErrBackup, k)
+		}
+		before = string(key)
+		if err := fn(before, value); err != nil {
+			return err
+		}
+	}
+	want := in.sum.Sum(nil)
+	if got, err := in.read(len(want)); err != nil || !bytes.Equal(got, want) {
+		return fmt.Errorf("%w: its sum does not fit", ErrBackup)
+	}
+	return nil
+}
+
+// summed reads and sums up what it has read.
+type summed struct {
+	r   *bufio.Reader
+	sum hash.Hash
+}
+
+func (s *summed) read(n int) ([]byte, error) {
+	b := make([]byte, n)
+	if _, err := io.ReadFull(s.r, b); err != nil {
+		return nil, fmt.Errorf("%w: it ends early", ErrBackup)
+	}
+	s.sum.Write(b)
+	return b, nil
+}
+
+func (s *summed) field(sizeMax int) ([]byte, error) {
+	size, err := s.read(4)
+	if err != nil {
+		return nil, err
+	}
+	n := binary.BigEndian.Uint32(size)
+	if uint64(n) > uint64(sizeMax) {
+		return nil, fmt.Errorf("%w: a field of %d bytes", ErrBackup, n)
+	}
+	return s.read(int(n))
+}

@@ -1,0 +1,144 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"go.uber.org/zap/zapcore"
+)
+
+// bridge is a zapcore.Core that writes warnings and errors to slog, each kind once in repeatAfter.
+type bridge struct {
+	logger *slog.Logger
+	fields []zapcore.Field
+	told   *told
+}
+
+// repeatAfter is how long etcd is not listened to when it says the same again: without its peers it does twice a second.
+const repeatAfter = time.Minute
+
+// told remembers when each message was written last. There are as many as etcd's source has.
+type told struct {
+	mu sync.Mutex // guards at
+	at map[string]time.Time
+}
+
+// again reports whether the message was written a moment ago.
+func (t *told) again(message string, now time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if last, ok := t.at[message]; ok && now.Sub(last) < repeatAfter {
+		return true
+	}
+	t.at[message] = now
+	return false
+}
+
+// ordinary are warnings of etcd about what is meant to be so here, or passes by itself: a new store has no version yet when
+// etcd looks for the first time, and it looks every five seconds.
+var ordinary = []string{
+	"Failed to detect schema version",
+	"failed to update storage version",
+	"Running http and grpc server on single port. This is not recommended for production.",
+	"simple token is not cryptographically signed",
+	"closed TCP streaming connection with remote peer", // this node ends; the others say that they lost it
+	// Who asks to change the members is told why not, and asks again: nodes that join do it until it is their turn.
+	"Validation on configuration change failed",
+	"rejecting promote learner: learner is not ready",
+	"failed to promote a member",
+	"rejecting member add request; local member has not been connected to majority peers, reconfigure breaks active quorum",
+	"rejecting member remove request; local member has not been connected to all peers, reconfigure breaks active quorum",
+}
+
+// ofClosed reports whether that is the error of a socket which was closed here: the log is being closed, which etcd calls a failure.
+func ofClosed(f zapcore.Field) bool {
+	err, _ := f.Interface.(error)
+	return errors.Is(err, net.ErrClosed) || errors.Is(err, http.ErrServerClosed)
+}
+
+// looked reports whether somebody has only looked whether this node serves (othersServe), which etcd takes for a connection that it refused.
+func looked(message string, f zapcore.Field) bool {
+	err, _ := f.Interface.(error)
+	return strings.HasPrefix(message, "rejected connection on") && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET))
+}
+
+func (b *bridge) Enabled(level zapcore.Level) bool { return level >= zapcore.WarnLevel }
+
+func (b *bridge) With(fields []zapcore.Field) zapcore.Core {
+	return &bridge{logger: b.logger, fields: append(slices.Clip(b.fields), fields...), told: b.told}
+}
+
+func (b *bridge) Check(e zapcore.Entry, c *zapcore.CheckedEntry) *zapcore.CheckedEntry {
+	if !b.Enabled(e.Level) || slices.Contains(ordinary, e.Message) {
+		return c
+	}
+	return c.AddCore(e, b)
+}
+
+func (b *bridge) Write(e zapcore.Entry, fields []zapcore.Field) error {
+	nothing := func(f zapcore.Field) bool { return ofClosed(f) || looked(e.Message, f) }
+	if e.Level < zapcore.DPanicLevel && (slices.ContainsFunc(fields, nothing) || b.told.again(e.Message, e.Time)) {
+		return nil
+	}
+	level := slog.LevelWarn
+	if e.Level > zapcore.WarnLevel {
+		level = slog.LevelError
+	}
+	values := zapcore.NewMapObjectEncoder()
+	for _, f := range slices.Concat(b.fields, fields) {
+		f.AddTo(values)
+	}
+	attrs := make([]slog.Attr, 0, len(values.Fields))
+	for key, value := range values.Fields {
+		attrs = append(attrs, slog.Any(key, value))
+	}
+	slices.SortFunc(attrs, func(a, b slog.Attr) int { return compare(a.Key, b.Key) })
+	b.logger.LogAttrs(context.Background(), level, e.Message, attrs...)
+	return nil
+}
+
+func compare(a, b string) int {
+	if a < b {
+		return -1
+	}
+	return 1
+}
+
+func (b *bridge) Sync() error { return nil }
+
+// endGoroutine is what happens after etcd has logged something fatal. The first time it remembers what that was.
+type endGoroutine struct {
+	last  *atomic.Pointer[string] // nil: nobody asks
+	alone bool                    // the only member of its cluster
+}
+
+// unread is what raft says where it cannot look for changes of members in entries that etcd has applied and dropped from memory, before raft has heard
+// of that. Raft would end for good. Who is alone has no such changes to wait for, and stands for election all the same.
+const unread = "error scanning unapplied entries"
+
+func (g endGoroutine) OnWrite(e *zapcore.CheckedEntry, fields []zapcore.Field) {
+	if g.alone && strings.HasPrefix(e.Message, unread) {
+		return
+	}
+	if g.last != nil {
+		words := e.Message
+		for _, f := range fields {
+			if err, ok := f.Interface.(error); ok {
+				words += ": " + err.Error()
+			}
+		}
+		g.last.CompareAndSwap(nil, &words)
+	}
+	runtime.Goexit()
+}

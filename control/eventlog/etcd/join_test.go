@@ -1,0 +1,190 @@
+package etcd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"rotunda/control/eventlog"
+	"rotunda/control/eventlog/eventlogtest"
+)
+
+// Two nodes have each kept a log alone, and are to keep one together. Rooms are never left out without a word: a log that has some refuses to
+// start, and says what to do. One that has none is set aside.
+func TestTwoLogsBecomeOne(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts several members")
+	}
+	t.Parallel() // most of it is waiting
+	c := newCluster(t, 2)
+	one, two := c.configs[0], c.configs[1]
+	for _, cfg := range []Config{one, two} {
+		alone := open(t, Config{Name: cfg.Name, DataDir: cfg.DataDir})
+		eventlogtest.MustAppend(t, alone, "own-of-"+eventlogtest.Room(), eventlog.Position{}, "a")
+		if err := alone.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	first := open(t, one)
+	at := appendUntilKept(t, first, "r", eventlog.Position{}, "a")
+	far := two // the other one is slow to answer
+	far.Peers = map[string]string{one.Name: "https://" + slowWayTo(t, one.ListenPeer), two.Name: two.Peers[two.Name]}
+	l, err := Open(t.Context(), far)
+	if err == nil {
+		l.Close()
+	}
+	if !errors.Is(err, ErrOtherLog) || !strings.Contains(err.Error(), "stop node-0") || !strings.Contains(err.Error(), "empty "+two.DataDir) {
+		t.Errorf("a log with other rooms: %v", err)
+	}
+	if err := os.RemoveAll(two.DataDir); err != nil { // as it says
+		t.Fatal(err)
+	}
+	alone := open(t, Config{Name: two.Name, DataDir: two.DataDir}) // and this one has none
+	if err := alone.Close(); err != nil {
+		t.Fatal(err)
+	}
+	two.Join = true // a node learns that from gossip
+	second := open(t, two)
+	at = appendUntilKept(t, second, "r", at, "b")
+	eventlogtest.WantRead(t, first, "r", at)
+
+	// It is taken out, and comes back later with the folder that it had.
+	waitUntilAllCount(t, first, 2)
+	eventually(t, "the second goes", func() error { return first.RemoveMember(t.Context(), two.Name) })
+	if err := second.Close(); err != nil {
+		t.Fatal(err)
+	}
+	at = appendUntilKept(t, first, "r", at, "c")
+	again := open(t, two)
+	appendUntilKept(t, again, "r", at, "d")
+}
+
+// slowWayTo returns an address that leads to another one. Each connection waits there for longer than othersWithin.
+func slowWayTo(t *testing.T, address string) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	go func() {
+		for from, err := l.Accept(); err == nil; from, err = l.Accept() {
+			time.AfterFunc(2*othersWithin, func() {
+				defer from.Close()
+				if to, err := net.Dial("tcp", address); err == nil {
+					go func() { _, _ = io.Copy(to, from); to.Close() }() // either end may close first
+					_, _ = io.Copy(from, to)
+				}
+			})
+		}
+	}()
+	return l.Addr().String()
+}
+
+// A list that has shrunk before the others were taken out is refused: the node would wait for them for ever.
+func TestTheListShrinksFirst(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts several members")
+	}
+	t.Parallel() // most of it is waiting
+	c := newCluster(t, 3)
+	for _, l := range c.open(t) {
+		if err := l.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	l, err := Open(t.Context(), Config{Name: "node-0", DataDir: c.configs[0].DataDir})
+	if err == nil {
+		l.Close()
+	}
+	if err == nil || !strings.Contains(err.Error(), "node-1 and node-2 keep the log") {
+		t.Errorf("open: %v", err)
+	}
+}
+
+// A member is removed while it is down, and starts with its old folder before any other member answers. It learns of its removal only when its
+// etcd runs: during Open, or afterwards. Both times it joins anew.
+func TestARemovedMemberStartsFirst(t *testing.T) {
+	t.Parallel()
+	for name, opensFirst := range map[string]bool{"while it opens": false, "after it has opened": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, 3)
+			logs := c.open(t)
+			at := appendUntilKept(t, logs[2], "r", eventlog.Position{}, "a")
+			err := logs[2].Close()
+			eventually(t, "the member goes", func() error { return logs[0].RemoveMember(t.Context(), "node-2") })
+			if err := errors.Join(err, logs[0].Close(), logs[1].Close()); err != nil {
+				t.Fatal(err)
+			}
+
+			var removed *Log
+			var opening sync.WaitGroup
+			opening.Go(func() { removed, err = Open(t.Context(), c.configs[2]) })
+			eventually(t, "its etcd runs", func() error {
+				if !c.configs[0].othersServe(othersWithin) {
+					return errors.New("it does not answer")
+				}
+				return nil
+			})
+			if opensFirst {
+				opening.Wait()
+			}
+			c.configs = c.configs[:2]
+			first := c.open(t)[0]
+			if opening.Wait(); err != nil {
+				t.Fatalf("open: %v", err)
+			}
+			defer removed.Close()
+			waitUntilAllCount(t, first, 3)
+			appendUntilKept(t, removed, "r", at, "b")
+		})
+	}
+}
+
+// A node joins while the others have no leader, so Open returns before the node has any of the log. It counts as a member once it has caught up.
+func TestASlowJoinerCounts(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	joiner := c.configs[2]
+	joiner.Join = true
+	c.configs = c.configs[:2]
+	two := maps.Clone(joiner.Peers)
+	delete(two, joiner.Name)
+	c.configs[0].Peers, c.configs[1].Peers = two, two
+	logs := c.open(t)
+	eventually(t, "the cluster takes a member", func() error { return logs[0].AddMember(t.Context(), joiner.Peers[joiner.Name]) })
+	if err := logs[1].Close(); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the leader steps down", func() error {
+		if logs[0].server().Server.Leader() != 0 {
+			return errors.New("there is a leader")
+		}
+		return nil
+	})
+
+	open(t, joiner)
+	open(t, c.configs[1])
+	waitUntilAllCount(t, logs[0], 3)
+}
+
+// waitUntilAllCount waits until the cluster has n members and no learner.
+func waitUntilAllCount(t *testing.T, l *Log, n int) {
+	t.Helper()
+	eventually(t, "all members count", func() error {
+		members, err := l.Members(t.Context())
+		if err != nil || len(members) != n || slices.ContainsFunc(members, func(m Member) bool { return m.Learner }) {
+			return fmt.Errorf("members %+v, %v", members, err)
+		}
+		return nil
+	})
+}

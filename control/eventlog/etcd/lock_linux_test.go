@@ -1,0 +1,39 @@
+package etcd
+
+import (
+	"os"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"testing"
+)
+
+// A folder can be opened again at once, even while a child that was started meanwhile still has the parent's files.
+func TestUnlockedBesideAChild(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "lock")
+	unlock, err := lock(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	opened, err := os.ReadDir("/proc/self/fd")
+	if err != nil {
+		t.Fatal(err)
+	}
+	inherited := -1
+	for _, f := range opened {
+		if to, _ := os.Readlink("/proc/self/fd/" + f.Name()); to == path {
+			number, _ := strconv.Atoi(f.Name())
+			inherited, err = syscall.Dup(number)
+		}
+	}
+	if inherited < 0 || err != nil {
+		t.Fatalf("the lock's file is not open: %v", err)
+	}
+	defer syscall.Close(inherited)
+	unlock()
+	again, err := lock(path)
+	if err != nil {
+		t.Fatalf("after unlocking: %v", err)
+	}
+	again()
+}

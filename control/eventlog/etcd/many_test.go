@@ -1,0 +1,50 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+	"rotunda/control/eventlog/eventlogtest"
+)
+
+// Hundreds of rooms are followed and let go of at the same moment, again and again, while others change: whoever follows one still is told.
+func TestManyFollowersLeaveAtOnce(t *testing.T) {
+	l := open(t, Config{Name: "one", DataDir: t.TempDir()})
+	const rooms = 400
+	var at [rooms]eventlog.Position
+	name := func(i int) rotunda.RoomID { return rotunda.RoomID(fmt.Sprint("many-", i)) }
+	for i := range at {
+		at[i] = eventlogtest.MustAppend(t, l, name(i), eventlog.Position{}, "first")
+	}
+	for round := range 10 {
+		ctx, leave := context.WithCancel(t.Context())
+		var following, told sync.WaitGroup
+		told.Add(rooms)
+		for i, after := range at {
+			following.Go(func() {
+				err := eventlog.Follow(ctx, l, name(i), after, func(eventlog.Entry) error { told.Done(); return nil })
+				if !errors.Is(err, context.Canceled) {
+					t.Errorf("room %d: %v", i, err)
+				}
+			})
+		}
+		all := make(chan struct{})
+		go func() { told.Wait(); close(all) }()
+		for i := range at {
+			at[i] = eventlogtest.MustAppend(t, l, name(i), at[i], fmt.Sprint("in round ", round))
+		}
+		select {
+		case <-all:
+		case <-time.After(20 * time.Second):
+			t.Fatalf("round %d: not everybody is told", round)
+		}
+		leave()
+		following.Wait()
+	}
+}

@@ -1,0 +1,54 @@
+package etcd
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+)
+
+// A log that has grown to its limit takes appends again when what rooms no longer take was given back.
+func TestCompact(t *testing.T) {
+	l := open(t, Config{Name: "one", DataDir: t.TempDir(), space: 4 << 20})
+	write := func(room int, n int) (at eventlog.Position, err error) {
+		for range n {
+			b := eventlog.Batch{After: at, Records: []eventlog.Record{{ID: "x", Data: make([]byte, eventlog.DataMax)}}}
+			if at, err = l.Append(t.Context(), roomOf(room), b); err != nil {
+				return at, err
+			}
+		}
+		return at, nil
+	}
+	var full error
+	stop := time.Now().Add(20 * time.Second) // etcd looks at the size that is on the disk
+	for room := 0; full == nil; room++ {
+		if time.Now().After(stop) {
+			t.Fatal("the log never is at its limit")
+		}
+		var end eventlog.Position
+		if end, full = write(room, 5); full != nil {
+			break
+		}
+		if full = l.PutSnapshot(t.Context(), roomOf(room), eventlog.NewSnapshot(roomOf(room), end, nil)); full == nil {
+			full = l.Conclude(t.Context(), roomOf(room), end, func(eventlog.Entry) bool { return false })
+		}
+	}
+	if !errors.Is(full, eventlog.ErrUnavailable) {
+		t.Fatalf("at the limit: %v, want ErrUnavailable", full)
+	}
+	before, after, err := l.Compact(t.Context())
+	if err != nil || after > before/2 {
+		t.Errorf("%d bytes before, %d after, %v", before, after, err)
+	}
+	if _, err := write(-1, 5); err != nil {
+		t.Errorf("after that: %v", err)
+	}
+	if err := eventlog.VerifyAll(t.Context(), l, func(eventlog.Report) error { return nil }); err != nil {
+		t.Error(err)
+	}
+}
+
+func roomOf(n int) rotunda.RoomID { return rotunda.RoomID(fmt.Sprint("compacted-", n)) }

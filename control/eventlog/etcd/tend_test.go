@@ -1,0 +1,72 @@
+package etcd
+
+import (
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"rotunda/control/eventlog"
+	"rotunda/control/eventlog/eventlogtest"
+)
+
+// The disk of the node that keeps the log for others fills up: nobody's decisions are kept, wherever they are made, and everybody is told why,
+// until there is space.
+func TestTheKeepersDiskIsFull(t *testing.T) {
+	a := newAuthority(t)
+	address := ports(t, 1)[0]
+	var free atomic.Int64
+	free.Store(1 << 40)
+	keeper := open(t, Config{
+		Name: "one", DataDir: t.TempDir(), ListenClient: address, TLS: a.node(t, "one"), free: func(string) (int64, error) { return free.Load(), nil },
+	})
+	remote := open(t, Config{Endpoints: []string{"https://" + address}, TLS: a.node(t, "two")})
+	at := eventlogtest.MustAppend(t, remote, "r", eventlog.Position{}, "a")
+	for _, low := range []int64{0, diskLow - 1} {
+		free.Store(low)
+		for _, l := range []*Log{keeper, remote} {
+			eventually(t, "the disk is named", func() error {
+				if _, err := l.Ping(t.Context()); err == nil || !strings.Contains(err.Error(), "the disk of one is full") {
+					return errors.New("ping says " + errorText(err))
+				}
+				return nil
+			})
+			if _, err := l.Append(t.Context(), "r", eventlog.Batch{After: at, Records: eventlogtest.Records("b")}); !errors.Is(err, eventlog.ErrUnavailable) {
+				t.Errorf("append: %v, want ErrUnavailable", err)
+			}
+			eventlogtest.WantRead(t, l, "r", eventlog.Position{}, "a")
+		}
+		free.Store(diskGood)
+		for _, l := range []*Log{keeper, remote} {
+			eventually(t, "all is well again", func() error { _, err := l.Ping(t.Context()); return err })
+		}
+	}
+	eventlogtest.MustAppend(t, keeper, "r", eventlogtest.MustAppend(t, remote, "r", at, "b"), "c")
+}
+
+func errorText(err error) string {
+	if err == nil {
+		return "nothing"
+	}
+	return err.Error()
+}
+
+// A member that was cut off never applies its own removal. The others refuse it afterwards, and it becomes their client.
+func TestAMemberMissesItsRemoval(t *testing.T) {
+	t.Parallel()
+	logs := newCluster(t, 3).open(t)
+	at := appendUntilKept(t, logs[0], "r", eventlog.Position{}, "three")
+	removed := logs[2].server().Server
+	removed.PauseSending() // and receiving
+	eventually(t, "a member goes", func() error { return logs[0].RemoveMember(t.Context(), "node-2") })
+	eventually(t, "the removed member becomes a client", func() error {
+		if logs[2].server() != nil {
+			return errors.New("it still has an etcd of its own")
+		}
+		return nil
+	})
+	if removed.Cluster().Member(removed.MemberID()) == nil {
+		t.Error("the member has applied its removal: the test shows nothing")
+	}
+	appendUntilKept(t, logs[2], "r", at, "as a client")
+}

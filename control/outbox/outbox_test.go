@@ -1,0 +1,91 @@
+package outbox_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda"
+	"rotunda/control/atomicfile"
+	"rotunda/control/outbox"
+)
+
+// A decision is on the disk when Put returns, goes out again for nodes that were not there, and is dropped when the log has it. One that
+// a node finds in its folder goes on where it was; one that nobody can read stays there.
+func TestOutbox(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := filepath.Join(t.TempDir(), "outbox")
+		var sent atomic.Int64
+		cfg := &outbox.Config{
+			Seal: func(m []byte) ([]byte, error) { return m, nil },
+			Open: func(b []byte) (rotunda.NodeID, []byte, error) { return "n", b, nil },
+			Spread: func([]byte) error {
+				sent.Add(1)
+				return errors.New("nobody is there")
+			},
+			Dir: dir,
+		}
+		files := func() []string {
+			found, err := filepath.Glob(filepath.Join(dir, "*"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			return found
+		}
+		open := func() (o *outbox.Outbox, names []string) {
+			o = outbox.New(cfg, new(atomicfile.Disk), slog.New(slog.DiscardHandler))
+			o.Restore(func(name string, data []byte) (outbox.Seal, error) {
+				if string(data) != "ban eve" {
+					return nil, errors.New("not a decision")
+				}
+				names = append(names, name)
+				return func() ([]byte, error) { return data, nil }, nil
+			})
+			return o, names
+		}
+		o, _ := open()
+		if err := o.Put("one", []byte("ban eve"), func() ([]byte, error) { return []byte("ban eve"), nil }); err != nil {
+			t.Fatal(err)
+		}
+		if len(files()) != 1 || sent.Load() != 1 {
+			t.Fatalf("files %v, sent %d times, want one of both", files(), sent.Load())
+		}
+		if err := os.WriteFile(filepath.Join(dir, "6f6464.fact"), []byte("?"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		o, names := open()
+		if !slices.Equal(names, []string{"one"}) {
+			t.Fatalf("found %v, want one", names)
+		}
+		var here atomic.Bool
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() {
+			ended <- o.Run(ctx, outbox.Log{
+				Lacks:   func(string) bool { return !here.Load() },
+				Compare: func(context.Context, bool) (bool, bool) { return here.Load(), !here.Load() },
+			})
+		}()
+		o.Wake()
+		time.Sleep(time.Minute + time.Second)
+		if sent.Load() != 3 {
+			t.Errorf("sent %d times in a minute, want 3", sent.Load())
+		}
+		here.Store(true)
+		time.Sleep(time.Second)
+		if left := files(); len(left) != 1 || filepath.Base(left[0]) != "6f6464.fact" {
+			t.Errorf("left %v, want what cannot be read", left)
+		}
+		cancel()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
+}

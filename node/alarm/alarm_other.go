@@ -1,5 +1,0 @@
-//go:build !linux
-
-package alarm
-
-func newClock(ring func()) clock { return newRuntimeClock(ring) }

@@ -1,0 +1,100 @@
+package mix
+
+import (
+	"time"
+
+	"rotunda"
+	"rotunda/node/audio/pcm"
+)
+
+// encode makes the frame of what was mixed.
+func (m *Mixer) encode(now time.Time, active bool) {
+	m.limit.process(m.sum[:])
+	n := copy(m.packet[:], stillness[:])
+	if active || m.enc != nil {
+		if !m.encoder() {
+			return
+		}
+		m.enc.Independent(m.solo.after > 0)
+		m.solo.after = max(0, m.solo.after-1)
+		var err error
+		if n, err = m.enc.Encode(m.sum[:], m.packet[:]); err != nil || n <= 0 {
+			m.enc = nil // a fresh one is in a known state
+			m.stats.EncodeFailed++
+			return
+		}
+	}
+	m.stats.Frames++
+	f := m.frame(now, m.packet[:n])
+	f.Level = pcm.Level(m.sum[:])
+	m.list(&f.Sources)
+	m.out(f)
+}
+
+// still makes a frame without sound, where there is nothing to mix.
+func (m *Mixer) still(now time.Time) {
+	m.stats.Frames++
+	f := m.frame(now, m.packet[:copy(m.packet[:], stillness[:])])
+	f.Level = pcm.Silence
+	m.out(f)
+}
+
+// quiet makes the frame of a silent room: none, or every Refresh one that says that the room is still there.
+func (m *Mixer) quiet(now time.Time) {
+	if !m.sent.IsZero() && m.clock.Sub(m.sent) < m.opt.Refresh-early {
+		return
+	}
+	m.limit.gain = 1 // nobody hears it come back
+	n := copy(m.packet[:], stillness[:])
+	if m.enc != nil {
+		var err error
+		if n, err = m.enc.Encode(m.sum[:], m.packet[:]); err != nil || n <= 0 {
+			m.enc = nil
+			n = copy(m.packet[:], stillness[:])
+		}
+	}
+	m.stats.Refreshes++
+	f := m.frame(now, m.packet[:n])
+	f.Level = pcm.Silence
+	m.out(f)
+}
+
+func (m *Mixer) encoder() bool {
+	if m.enc != nil {
+		return true
+	}
+	enc, err := m.codecs.NewEncoder(m.opt)
+	if err != nil {
+		m.stats.EncodeFailed++
+		return false
+	}
+	m.enc = enc
+	return true
+}
+
+func (m *Mixer) frame(now time.Time, payload []byte) *rotunda.Frame {
+	m.seq++
+	m.sent = m.clock
+	m.made = rotunda.Frame{Seq: m.seq, Timestamp: m.ts, Origin: rotunda.Micros(now), Payload: payload}
+	return &m.made
+}
+
+// list names the active speakers, loudest first; among equals the lower SSRC.
+func (m *Mixer) list(to *rotunda.Sources) {
+	var order [SpeakersMax]*speaker
+	n := 0
+	for _, s := range m.speakers {
+		if !s.active {
+			continue
+		}
+		i := n
+		for ; i > 0 && order[i-1].loud < s.loud; i-- {
+			order[i] = order[i-1]
+		}
+		order[i] = s
+		n++
+	}
+	for _, s := range order[:n] {
+		to.Add(s.ssrc)
+	}
+}

@@ -1,0 +1,92 @@
+package opus
+
+import (
+	"bytes"
+
+	"rotunda/node/audio/opus/ogg"
+	"rotunda/node/audio/opus/packet"
+)
+
+// Pages makes an endless Ogg Opus stream in pieces that many can be sent: whoever comes gets the headers first, and goes on with the
+// next piece. Make it with NewPages.
+type Pages struct {
+	headers []byte
+	page    ogg.Page
+	packets []byte // of the page that is being made
+	lengths []int
+	done    []byte // pages that are full
+	count   int    // packets since the last cut
+}
+
+// NewPages begins a stream with the given serial number. Its headers have so many bytes more than they need, up to 64,000.
+func NewPages(serial uint32, padding int) *Pages {
+	p := &Pages{}
+	p.headers, p.page = appendHeaders(nil, serial, padding, Lookahead)
+	return p
+}
+
+// Headers are the pages that come first.
+func (p *Pages) Headers() []byte { return p.headers }
+
+// Add appends a copy of a packet that plays for so many ticks.
+func (p *Pages) Add(b []byte, ticks int) {
+	if p.lengths = append(p.lengths, len(b)); !ogg.Fits(p.lengths...) {
+		p.lengths = p.lengths[:len(p.lengths)-1]
+		p.end()
+		p.lengths = append(p.lengths, len(b))
+	}
+	p.packets = append(p.packets, b...)
+	p.page.Granule += uint64(ticks)
+	p.count++
+}
+
+// end ends a page. Its granule position is that of its last packet's end.
+func (p *Pages) end() {
+	if len(p.lengths) == 0 {
+		return
+	}
+	packets, rest := make([][]byte, len(p.lengths)), p.packets
+	for i, n := range p.lengths {
+		packets[i], rest = rest[:n], rest[n:]
+	}
+	p.done = p.page.Append(p.done, packets...)
+	p.page.Number++
+	p.packets, p.lengths = p.packets[:0], p.lengths[:0]
+}
+
+// Cut returns all that was added since the last cut, in a copy of its own, and how many packets that is.
+func (p *Pages) Cut() (pages []byte, packets int) {
+	p.end()
+	pages, packets = bytes.Clone(p.done), p.count
+	p.done, p.count = p.done[:0], 0
+	return pages, packets
+}
+
+// Last is the page that ends the stream.
+func (p *Pages) Last() []byte {
+	last := p.page
+	last.Flags = ogg.Last
+	return last.Append(nil)
+}
+
+// AppendFilled appends pages that Cut returned, each padded to 64 kB if it has two packets or more. Sound, times and page numbers stay the same.
+func AppendFilled(dst, pages []byte) []byte {
+	const segmentsMax, growthMax = 255, 128 // players may refuse a packet of more than 61,440 bytes (RFC 7845 §6)
+	r := ogg.NewReader(bytes.NewReader(pages))
+	for page, err := r.Next(); err == nil; page, err = r.Next() {
+		var packets [][]byte
+		length := 0
+		for _, n := range page.Segments {
+			if length += int(n); n < 255 {
+				packets, page.Body, length = append(packets, page.Body[:length]), page.Body[length:], 0
+			}
+		}
+		free := segmentsMax - len(page.Segments)
+		for i, b := range packets {
+			share := min(free/(len(packets)-i), growthMax)
+			packets[i], free = packet.Grow(nil, b, share), free-share
+		}
+		dst = page.Append(dst, packets...)
+	}
+	return dst
+}

@@ -1,0 +1,82 @@
+package opus
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+
+	"github.com/thesyncim/gopus"
+
+	"rotunda"
+	"rotunda/node/audio/opus/packet"
+	"rotunda/node/audio/pcm"
+)
+
+// Unpacker makes 48 kHz mono audio of the packets of an Ogg Opus file, as a player does: as loud as the header says, without what comes
+// before the beginning, both channels mixed. Packets that do not decode are silence. The zero value is ready.
+type Unpacker struct {
+	head *Head
+	dec  *gopus.Decoder
+	skip int // samples of each channel
+	gain float32
+	mix  pcm.Mixdown
+	buf  []float32
+	out  []float32
+}
+
+// Unpack returns the audio of the next packet, valid until the next call. Streams may follow each other.
+func (u *Unpacker) Unpack(p FilePacket) ([]float32, error) {
+	if p.Head != u.head {
+		dec, err := gopus.NewDecoder(gopus.DecoderConfig{
+			SampleRate: rotunda.ClockRate, Channels: p.Head.Channels, MaxPacketSamples: SamplesMax, MaxPacketBytes: packetMax,
+		})
+		if err != nil {
+			return nil, fmt.Errorf("opus decoder: %v", err)
+		}
+		u.head, u.dec, u.skip, u.gain = p.Head, dec, p.Head.PreSkip, float32(math.Pow(10, p.Head.Gain/20))
+		u.mix, u.buf = pcm.Mixdown{}, make([]float32, packet.TicksMax*p.Head.Channels)
+	}
+	n, err := u.dec.Decode(p.Payload, u.buf)
+	if err != nil {
+		n = p.Ticks
+		clear(u.buf)
+	}
+	u.out = u.mix.Mix(u.out[:0], u.buf[:n*u.head.Channels], u.head.Channels)
+	if u.gain != 1 {
+		for i := range u.out {
+			u.out[i] *= u.gain
+		}
+	}
+	skipped := min(u.skip, len(u.out))
+	u.skip -= skipped
+	return u.out[skipped:], nil
+}
+
+// Apart reports whether the two channels of the last packet cancel each other out where they are mixed.
+func (u *Unpacker) Apart() bool { return u.mix.Apart() }
+
+// DecodeFile decodes a whole Ogg Opus file to 48 kHz mono, at most samplesMax samples.
+func DecodeFile(r io.Reader, samplesMax int) ([]float32, error) {
+	in, err := NewReader(r)
+	if err != nil {
+		return nil, err
+	}
+	var out []float32
+	var u Unpacker
+	for len(out) < samplesMax {
+		p, err := in.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return nil, err
+		}
+		x, err := u.Unpack(p)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, x...)
+	}
+	return out[:min(len(out), samplesMax)], nil
+}

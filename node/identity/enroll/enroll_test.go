@@ -1,0 +1,101 @@
+package enroll
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// open opens a door on this machine.
+func open(t *testing.T) (*Door, net.Listener) {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	d, err := New(l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d, l
+}
+
+// Of a hundred who ask with one token at once, one gets the parcel.
+func TestATokenIsGoodOnce(t *testing.T) {
+	d, l := open(t)
+	var served sync.WaitGroup
+	served.Go(func() {
+		to, err := d.Serve(t.Context(), l, func(request []byte) (Parcel, error) {
+			return Parcel{Node: "sin-1", Files: map[string][]byte{"ca.crt": append([]byte("for "), request...)}}, nil
+		})
+		if err != nil || !strings.HasPrefix(to, "127.0.0.1:") {
+			t.Errorf("%q, %v", to, err)
+		}
+	})
+	got := make(chan Parcel, 100)
+	var asking sync.WaitGroup
+	for range cap(got) {
+		asking.Go(func() {
+			if p, err := Ask(t.Context(), d.Token(), []byte("me")); err == nil {
+				got <- p
+			}
+		})
+	}
+	asking.Wait()
+	served.Wait()
+	if len(got) != 1 {
+		t.Fatalf("%d parcels", len(got))
+	}
+	if p := <-got; p.Node != "sin-1" || string(p.Files["ca.crt"]) != "for me" {
+		t.Errorf("%+v", p)
+	}
+	if _, err := Ask(t.Context(), d.Token(), nil); err == nil {
+		t.Error("a used token is good for another parcel")
+	}
+}
+
+// Nothing is given to who has no token, by who has not made it, or after its time.
+func TestWhoGetsNothing(t *testing.T) {
+	d, l := open(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	refuse := errors.New("there is such a node already")
+	go func() {
+		_, err := d.Serve(ctx, l, func([]byte) (Parcel, error) { return Parcel{}, refuse })
+		ended <- err
+	}()
+	other, err := New(l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	forged := *other
+	forged.certificate = d.certificate // the right door with the wrong secret
+	for what, c := range map[string]struct{ token, want string }{
+		"another door's token":         {other.Token(), "somebody else answers"},
+		"a guessed secret":             {forged.Token(), "no token of this door"},
+		"a piece of a token":           {d.Token()[:30], "has to be whole"},
+		"some other text":              {"hello", "that is no token"},
+		"what the authority refuses":   {d.Token(), refuse.Error()},
+		"the same once more, with \\n": {d.Token() + "\n", refuse.Error()},
+	} {
+		if p, err := Ask(t.Context(), c.token, nil); err == nil || !strings.Contains(err.Error(), c.want) || p.Files != nil {
+			t.Errorf("%s: %+v, %v, want %q", what, p, err, c.want)
+		}
+	}
+	cancel()
+	select {
+	case err := <-ended:
+		if !errors.Is(err, context.Canceled) {
+			t.Errorf("closed: %v", err)
+		}
+	case <-time.After(askMax):
+		t.Fatal("the door stays open")
+	}
+	if _, err := Ask(t.Context(), d.Token(), nil); err == nil || !strings.Contains(err.Error(), "still running") {
+		t.Errorf("a closed door: %v", err)
+	}
+}

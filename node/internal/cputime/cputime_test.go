@@ -1,0 +1,18 @@
+package cputime
+
+import (
+	"testing"
+	"time"
+)
+
+func TestCPU(t *testing.T) {
+	before := CPU()
+	for began := time.Now(); CPU() == before; {
+		if time.Since(began) > 10*time.Second {
+			t.Fatalf("ten seconds of work count as nothing: %v", before)
+		}
+	}
+	if now := CPU(); now < before || now > time.Hour {
+		t.Errorf("%v, and then %v", before, now)
+	}
+}

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package timer
+
+func newClock(ring func()) clock { return newRuntimeClock(ring) }

@@ -1,0 +1,164 @@
+package recording
+
+import (
+	"context"
+	"crypto/rand"
+	"time"
+
+	"rotunda"
+	"rotunda/node/recording/segment"
+)
+
+const (
+	// premixEvery is how often live rooms are checked for spans to mix.
+	premixEvery = 5 * time.Second
+	// settled is how long it takes at most until a packet is on the disk.
+	settled = 5 * time.Second
+	// premixPause is the pause after each second of mixed audio, so that live rooms come first.
+	premixPause = 20 * time.Millisecond
+	// remixWindow is how far back a new home starts mixing. The previous home has mixed the earlier spans.
+	remixWindow = time.Minute
+)
+
+// mixAhead premixes the spans of live rooms in which several people speak at once, so that recordings are ready when rooms end.
+func (s *Store) mixAhead(ctx context.Context) {
+	progress := map[rotunda.RoomID]segment.Ticks{} // the first cell of each room that is not mixed yet
+	tick := time.NewTicker(premixEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		next := map[rotunda.RoomID]segment.Ticks{}
+		for _, t := range s.open() {
+			room, err := s.room(ctx, t.id)
+			if now, ok := t.now(time.Now()); ok && err == nil && room.Mixes {
+				next[t.id] = s.mixRoom(ctx, now, t.id, room, progress[t.id])
+			}
+		}
+		progress = next
+	}
+}
+
+// mixRoom premixes the finished spans of a room and returns the first cell that is not done. from is the previous result, or 0 if this
+// node has just become the home. now is on the room's timeline.
+func (s *Store) mixRoom(ctx context.Context, now time.Time, id rotunda.RoomID, room Room, from segment.Ticks) segment.Ticks {
+	last := segment.TicksOf(now.Add(-settled - segment.SpanReach).UnixMicro()).Cell()
+	if from == 0 {
+		from = segment.TicksOf(now.Add(-remixWindow).UnixMicro()).Cell()
+	}
+	if from > last {
+		return from
+	}
+	own, _, err := s.sources(ctx, id, nil, calmly)
+	if err != nil {
+		return from
+	}
+	p := newProgram(own, room.Voices, s.cfg.Codecs)
+	spans := segment.NewSpans(p.voices, from)
+	for span, ok := spans.Next(); ok && span.Cell <= last; span, ok = spans.Next() {
+		if len(span.Speakers()) < 2 {
+			continue
+		}
+		if !span.Complete() {
+			span = s.completeSpan(ctx, id, room, span)
+		}
+		if len(p.premixed[premixName(span)]) > 0 {
+			continue
+		}
+		frames, overlap, err := s.mixSpan(ctx, span)
+		if err != nil {
+			return span.Cell
+		}
+		if !overlap {
+			continue
+		}
+		if err := s.keepMixed(ctx, id, room, span, frames); err != nil {
+			s.cfg.Logger.Warn("cannot store a premixed span; the recording will take longer to be ready", "room", id, "error", err)
+		}
+	}
+	return last.Add(segment.SpanCell)
+}
+
+// completeSpan returns the span with the packets of the other nodes, which may have received what was lost on the way here.
+func (s *Store) completeSpan(ctx context.Context, id rotunda.RoomID, room Room, span segment.Span) segment.Span {
+	if len(room.Others) == 0 {
+		return span
+	}
+	all, _, err := s.sources(ctx, id, room.Others, quickly)
+	if err != nil {
+		return span
+	}
+	if complete, ok := segment.NewSpans(newProgram(all, room.Voices, s.cfg.Codecs).voices, span.Cell).Next(); ok && complete.Cell == span.Cell {
+		return complete
+	}
+	return span
+}
+
+// mixSpan mixes a span at low priority, and reports whether several people spoke at once.
+func (s *Store) mixSpan(ctx context.Context, span segment.Span) (frames []*segment.Packet, overlap bool, err error) {
+	pause := time.NewTimer(0)
+	defer pause.Stop()
+	err = span.Mix(s.cfg.Codecs, func(at segment.Ticks, f *rotunda.Frame) error {
+		overlap = overlap || f.Sources.Len() > 1
+		frames = append(frames, segment.PackFrame(at, f))
+		if len(frames)%50 != 0 {
+			return nil
+		}
+		pause.Reset(premixPause)
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-pause.C:
+			return nil
+		}
+	})
+	return append(frames, segment.PackEnd(span.Until)), overlap, err
+}
+
+// keepMixed stores a mixed span, unless one of its speakers has withdrawn since before was read. It creates a folder for each speaker,
+// because deleting that folder also deletes the premixes.
+func (s *Store) keepMixed(ctx context.Context, id rotunda.RoomID, before Room, span segment.Span, frames []*segment.Packet) error {
+	s.mixing.Lock()
+	defer s.mixing.Unlock()
+	room, err := s.room(ctx, id)
+	if err != nil {
+		return err
+	}
+	for _, ssrc := range span.Speakers() {
+		if !room.Voices[ssrc] || !room.Withdrawn[ssrc].Equal(before.Withdrawn[ssrc]) {
+			return nil
+		}
+		if _, err := s.makeKey(s.voiceDir(id, ssrc)); err != nil {
+			return err
+		}
+	}
+	key, err := s.makeKey(s.voiceDir(id, nobody))
+	if err != nil {
+		return err
+	}
+	return s.seal(id, premixName(span), key, frames)
+}
+
+// seal writes a complete segment.
+func (s *Store) seal(id rotunda.RoomID, p piece, key [segment.KeySize]byte, packets []*segment.Packet) error {
+	var salt [segment.SaltSize]byte
+	rand.Read(salt[:])
+	w := segment.NewWriter(key, salt, p.Voice)
+	var sealed []byte
+	for len(packets) > 0 {
+		var b segment.Block
+		for len(packets) > 0 && b.Size() < blockSize {
+			b.Add(packets[0])
+			packets = packets[1:]
+		}
+		sealed = w.Seal(sealed, &b)
+	}
+	if s.used.Add(int64(len(sealed))) > s.cfg.Max {
+		s.used.Add(-int64(len(sealed)))
+		return ErrFull
+	}
+	return s.disk.Replace(s.path(id, p), sealed)
+}

@@ -1,0 +1,199 @@
+package recording
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"rotunda"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/opus/ogg"
+	"rotunda/node/audio/pcm"
+	"rotunda/node/recording/segment"
+)
+
+// says has a node record packet number n of Ada's, which is said at that time.
+func (s *Store) says(n int, payload []byte) {
+	at := began.Add(time.Duration(n) * rotunda.FrameDuration)
+	s.Tape(room).Add(at, segment.Voice{SSRC: 1, Epoch: 1}, &segment.Packet{
+		Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: 20, Payload: payload,
+	})
+}
+
+// killed is what is left of a node whose process was killed: its folder.
+func (m *mesh) killed(id rotunda.NodeID) {
+	s := m.stores[id]
+	s.mu.Lock()
+	tapes := s.tapes
+	s.tapes = map[rotunda.RoomID]*Tape{}
+	s.mu.Unlock()
+	for _, t := range tapes {
+		for _, v := range t.voices {
+			if v.file != nil {
+				must(m.T, v.file.Close())
+			}
+		}
+	}
+	m.open(id, s.cfg.Dir)
+}
+
+// missing lists which of the first packets are on no node.
+func (m *mesh) missing(packets int) (lost []int) {
+	m.Helper()
+	var others []rotunda.NodeID
+	for id := range m.stores {
+		if id != "a" {
+			others = append(others, id)
+		}
+	}
+	sources, whole, err := m.stores["a"].sources(m.Context(), room, others, calmly)
+	must(m.T, err)
+	said := make([]bool, packets)
+	for _, s := range sources {
+		all, err := s.Read()
+		must(m.T, err)
+		for _, p := range all {
+			said[p.Seq-1] = true
+		}
+	}
+	if !whole {
+		m.Error("a node does not answer")
+	}
+	for n, is := range said {
+		if !is {
+			lost = append(lost, n)
+		}
+	}
+	return lost
+}
+
+const perSecond = int(time.Second / rotunda.FrameDuration)
+
+// Home or standby is killed at any moment, again and again, and another node takes its place: not a packet is missing. Where both are killed at once the last
+// second is, at most.
+func TestKilledAtAnyMoment(t *testing.T) {
+	rapid.Check(t, func(r *rapid.T) {
+		m := newMesh(t, "a", "b", "c")
+		on := []rotunda.NodeID{"a", "b"} // home and standby
+		spare := rotunda.NodeID("c")
+		phase := map[rotunda.NodeID]int{}
+		for id := range m.stores {
+			phase[id] = rapid.IntRange(0, perSecond/2-1).Draw(r, "phase") // of its writing
+		}
+		n := 0
+		talk := func(packets int) {
+			for range packets {
+				for _, id := range on {
+					if id == "" {
+						continue
+					}
+					m.stores[id].says(n, []byte{0xf8, byte(n), byte(n >> 8)})
+					if every := int(writeEvery / rotunda.FrameDuration); n%every == phase[id] {
+						m.stores[id].write(began.Add(time.Duration(n)*rotunda.FrameDuration), false)
+					}
+				}
+				n++
+			}
+		}
+		for range rapid.IntRange(1, 4).Draw(r, "kills") {
+			talk(rapid.IntRange(perSecond, 10*perSecond).Draw(r, "until it is killed"))
+			dies := rapid.IntRange(0, 1).Draw(r, "who")
+			m.killed(on[dies])
+			gone := on[dies]
+			on[dies] = ""
+			talk(rapid.IntRange(0, 5*perSecond).Draw(r, "until another one records"))
+			on[dies], spare = spare, gone
+		}
+		talk(perSecond)
+		m.killed(on[0])
+		m.killed(on[1])
+		if lost := m.missing(n); len(lost) > perSecond || len(lost) > 0 && lost[0] != n-len(lost) {
+			r.Errorf("%d of %d packets are missing, from %d on", len(lost), n, lost[0])
+		}
+	})
+}
+
+// In a recording of three hours a player finds any place within 300 ms, by the ranges of the file.
+func TestAnyPlaceIsFoundSoon(t *testing.T) {
+	const long, soon = 3 * time.Hour, 300 * time.Millisecond
+	enc, err := opus.NewEncoder(opus.EncoderConfig{})
+	must(t, err)
+	tone, samples, buf := pcm.Tone{Hertz: 440, Amplitude: .3}, make([]float32, rotunda.FrameTicks), make([]byte, opus.PacketMax)
+	var second [][]byte
+	for range perSecond {
+		tone.Fill(samples)
+		n, err := enc.Encode(samples, buf)
+		must(t, err)
+		second = append(second, slices.Clone(buf[:n]))
+	}
+	f, err := os.Create(filepath.Join(t.TempDir(), "recording.opus"))
+	must(t, err)
+	defer f.Close()
+	out := bufio.NewWriter(f)
+	w, err := opus.NewWriter(out) // as File does
+	must(t, err)
+	for n := range int(long / rotunda.FrameDuration) {
+		must(t, w.Write(uint32(n*rotunda.FrameTicks), second[n%perSecond]))
+	}
+	must(t, errors.Join(w.Close(), out.Flush()))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) { http.ServeFile(w, q, f.Name()) }))
+	defer server.Close()
+	whole, err := http.Head(server.URL)
+	must(t, err)
+	must(t, whole.Body.Close())
+	var took []time.Duration
+	for range 15 {
+		place := rand.N(long - time.Second)
+		start := time.Now()
+		found := seek(t, server.URL, whole.ContentLength, place)
+		took = append(took, time.Since(start))
+		if off := place - found; off < 0 || off > time.Second {
+			t.Errorf("at %v instead of %v", found, place)
+		}
+	}
+	slices.Sort(took)
+	if median := took[len(took)/2]; median > soon {
+		t.Errorf("a place is found after %v (%v)", median, took)
+	}
+}
+
+// seek halves the file until it has a page less than a second before a place, as players do (RFC 3533), and returns that page's.
+func seek(t *testing.T, url string, size int64, place time.Duration) time.Duration {
+	t.Helper()
+	low, high := int64(0), size
+	for range 40 {
+		middle := (low + high) / 2
+		q, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+		must(t, err)
+		q.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", middle, middle+8<<10))
+		a, err := http.DefaultClient.Do(q)
+		must(t, err)
+		page, err := ogg.NewReader(a.Body).Next()
+		must(t, err)
+		_, err = io.Copy(io.Discard, a.Body)
+		must(t, err)
+		must(t, a.Body.Close())
+		at := time.Duration(page.Granule) * time.Second / rotunda.ClockRate
+		switch {
+		case at > place:
+			high = middle
+		case place-at > time.Second:
+			low = middle
+		default:
+			return at
+		}
+	}
+	t.Fatalf("%v is not found", place)
+	return 0
+}

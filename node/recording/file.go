@@ -1,0 +1,337 @@
+package recording
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"rotunda"
+	"rotunda/node/audio/mp4"
+	"rotunda/node/recording/segment"
+)
+
+// A cached file is named recording-KEY[.part]=HASH, and a file derived from it has +NAME=HASH appended. KEY identifies the consents and trim points, .part marks
+// an incomplete recording, and HASH is the hash of the content.
+const (
+	filePrefix, halfPrefix = "recording-", "making-"
+	partSuffix             = ".part"
+
+	// rebuildPause is how long an incomplete file is served after a read from a holder failed, before it is built again.
+	rebuildPause = 10 * time.Second
+	// stopWait is how long a build waits for holders that have not yet seen the end of the room.
+	stopWait = 2 * time.Second
+)
+
+var (
+	errStopped = errors.New("the node is stopping")
+	errChanged = fmt.Errorf("the recording changed while its file was built: %w", ErrNone)
+)
+
+// file returns the common start of the paths of the room's current cached files.
+func (s *Store) file(id rotunda.RoomID, room Room) string {
+	key := digest(sortedKeys(room.Voices), timesOf(room.Withdrawn), room.Begins.UnixMilli(), room.Ends.UnixMilli(), slices.Sorted(slices.Values(room.Others)), room.Ended)
+	return filepath.Join(s.dir(id), filePrefix+key)
+}
+
+// Describe returns the unquoted entity tag of a file from File, MP4 or Derived, and whether the file has the audio of all holders. The tag depends only on the content.
+func Describe(f *os.File) (etag string, complete bool) {
+	name := filepath.Base(f.Name())
+	key, _, _ := strings.Cut(name, "=")
+	return name[strings.LastIndexByte(name, '=')+1:], !strings.HasSuffix(key, partSuffix)
+}
+
+// IndexOf returns the index and the size of a file from File.
+func IndexOf(f *os.File) (index Index, size int64, err error) {
+	info, err := f.Stat()
+	if err != nil {
+		return index, 0, err
+	}
+	b, err := os.ReadFile(f.Name() + indexSuffix)
+	if err == nil {
+		err = json.Unmarshal(b, &index)
+	}
+	return index, info.Size(), err
+}
+
+// File returns the recording of an ended room as an Ogg Opus file, and builds it if it is not cached. The caller closes it.
+// Errors: ErrNone, ErrUnavailable, and those of Config.Room.
+func (s *Store) File(ctx context.Context, id rotunda.RoomID) (*os.File, error) {
+	for {
+		room, err := s.room(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		if len(room.Voices) == 0 || room.Delete != "" {
+			return nil, ErrNone
+		}
+		stem := s.file(id, room)
+		if f, err := openCached(stem); !errors.Is(err, fs.ErrNotExist) {
+			return f, err
+		}
+		if f, err := openCached(stem + partSuffix); err == nil {
+			if !s.improvable(ctx, id, room) {
+				return f, nil
+			}
+			f.Close()
+		}
+		f, err := s.once(ctx, stem, func() (string, error) { return s.make(context.WithoutCancel(ctx), id, room) })
+		if err == nil || ctx.Err() != nil {
+			return f, err
+		}
+		// Try again only if a trim or a withdrawal has changed the recording meanwhile.
+		if now, late := s.room(ctx, id); late != nil || s.file(id, now) == stem {
+			return nil, err
+		}
+	}
+}
+
+// improvable reports whether rebuilding an incomplete file may add audio.
+func (s *Store) improvable(ctx context.Context, id rotunda.RoomID, room Room) bool {
+	st := s.update(id, nil)
+	if len(st.missing) == 0 {
+		return !time.Now().Before(st.retry)
+	}
+	v, err := s.survey(ctx, id, room, quickly)
+	return err == nil && slices.ContainsFunc(st.missing, func(n rotunda.NodeID) bool { return !slices.Contains(v.missing, n) })
+}
+
+// MP4 is like File, but returns an MP4 file for players that do not support Ogg.
+func (s *Store) MP4(ctx context.Context, id rotunda.RoomID) (*os.File, error) {
+	return s.Derived(ctx, id, "m4a", func(dst io.Writer, src *os.File) error { return mp4.Write(dst, src) })
+}
+
+// Derived returns a file that write makes from the result of File. The file is cached under name, which must identify everything else that write depends on. It is
+// evicted like the recording's file and deleted with it. If write fails, nothing is cached. write may outlive ctx, and must not call the Store.
+func (s *Store) Derived(ctx context.Context, id rotunda.RoomID, name string, write func(dst io.Writer, src *os.File) error) (*os.File, error) {
+	base, err := s.File(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	defer base.Close()
+	stem := base.Name() + "+" + digest(name)
+	if f, err := openCached(stem); !errors.Is(err, fs.ErrNotExist) {
+		return f, err
+	}
+	src, err := os.Open(base.Name()) // opened now, because the build may wait longer than the cache keeps the file
+	if err != nil {
+		return nil, err
+	}
+	built := s.start(stem, func() (string, error) {
+		return s.cache(id, func(w io.Writer) error { return write(w, src) }, func(hash string) (string, error) { return stem + "=" + hash, nil })
+	}, func() { src.Close() })
+	return await(ctx, built)
+}
+
+// built is the outcome of building a cached file.
+type built struct {
+	path string
+	err  error
+}
+
+// start builds a file, or joins the build that is under way for the same stem. The build continues if the caller gives up. done is called when it has ended.
+func (s *Store) start(stem string, build func() (path string, err error), done func()) <-chan built {
+	result := make(chan built, 1)
+	go func() {
+		defer done()
+		path, err, _ := s.making.Do(stem, func() (any, error) {
+			select {
+			case s.makes <- struct{}{}:
+			case <-s.stopped:
+				return "", errStopped
+			}
+			defer func() { <-s.makes }()
+			return build()
+		})
+		result <- built{path.(string), err}
+	}()
+	return result
+}
+
+func await(ctx context.Context, result <-chan built) (*os.File, error) {
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case r := <-result:
+		if r.err != nil {
+			return nil, r.err
+		}
+		return os.Open(r.path)
+	}
+}
+
+// once builds a file and opens it.
+func (s *Store) once(ctx context.Context, stem string, build func() (path string, err error)) (*os.File, error) {
+	return await(ctx, s.start(stem, build, func() {}))
+}
+
+// openCached opens the file whose path is stem followed by a hash, and marks it as recently used.
+func openCached(stem string) (*os.File, error) {
+	dir, prefix := filepath.Dir(stem), filepath.Base(stem)+"="
+	for _, name := range names(dir, prefix) {
+		if !strings.ContainsAny(name[len(prefix):], "+.") {
+			path := filepath.Join(dir, name)
+			_ = os.Chtimes(path, time.Time{}, time.Now()) // it affects only the order of eviction
+			return os.Open(path)
+		}
+	}
+	return nil, fs.ErrNotExist
+}
+
+// cache writes a temporary file. Only if every step succeeds does it rename the file, to the path that place returns for the content's hash.
+func (s *Store) cache(id rotunda.RoomID, write func(io.Writer) error, place func(hash string) (string, error)) (string, error) {
+	if err := os.MkdirAll(s.dir(id), 0o700); err != nil {
+		return "", err
+	}
+	temp, err := os.CreateTemp(s.dir(id), halfPrefix)
+	if err != nil {
+		return "", err
+	}
+	defer os.Remove(temp.Name())
+	defer temp.Close()
+	hash := sha256.New()
+	out := bufio.NewWriterSize(io.MultiWriter(reserveGuard{s}, temp, hash), 1<<16)
+	if err := write(out); err != nil {
+		return "", err
+	}
+	if err := errors.Join(out.Flush(), temp.Sync(), temp.Close()); err != nil {
+		return "", err
+	}
+	path, err := place(hex.EncodeToString(hash.Sum(nil)[:16]))
+	if err != nil {
+		return "", err
+	}
+	defer s.recheck(id) // a withdrawal may have been applied meanwhile
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	_, replaced, _ := measure(path)
+	if err := os.Rename(temp.Name(), path); err != nil {
+		return "", err
+	}
+	_, n, _ := measure(path)
+	s.cached.Add(n - replaced)
+	return path, nil
+}
+
+// reserveGuard is a writer that fails when half of the space reserved for the log is used. Recordings can thus still be played after recording has stopped.
+type reserveGuard struct{ store *Store }
+
+func (g reserveGuard) Write(b []byte) (int, error) {
+	if free, total := g.store.diskSpace(g.store.cfg.Dir); free < min(reserveMax, total/10)/2 {
+		return 0, fmt.Errorf("%w: %w", ErrUnavailable, errDiskLow)
+	}
+	return len(b), nil
+}
+
+// settledView surveys the holders. In an ended room it waits briefly for those that are still recording, and counts them as missing after that.
+func (s *Store) settledView(ctx context.Context, id rotunda.RoomID, room Room) (*view, error) {
+	for deadline := time.Now().Add(stopWait); ; {
+		v, err := s.survey(ctx, id, room, calmly)
+		if err != nil || !room.Ended || !v.recording() {
+			return v, err
+		}
+		if time.Now().After(deadline) {
+			v.failed.Store(true)
+			return v, nil
+		}
+		select {
+		case <-s.stopped:
+			return nil, errStopped
+		case <-time.After(stopWait / 20):
+		}
+	}
+}
+
+// make builds the room's file and its index, and returns the file's path.
+func (s *Store) make(ctx context.Context, id rotunda.RoomID, room Room) (string, error) {
+	v, err := s.settledView(ctx, id, room)
+	if err != nil {
+		return "", err
+	}
+	incomplete := func() bool { return len(v.missing) > 0 || v.failed.Load() }
+	p := part{begins: room.Begins, ends: room.Ends, last: map[rotunda.SSRC]int{}}
+	from := newProgram(s.allSources(ctx, id, v, calmly), room.Voices, s.cfg.Codecs)
+	path, err := "", ErrNone
+	if len(from.voices) > 0 {
+		path, err = s.cache(id, func(w io.Writer) error { return s.play(w, id, from, &p) }, func(hash string) (string, error) {
+			stem := s.file(id, room)
+			if now, err := s.room(ctx, id); err != nil || s.file(id, now) != stem {
+				return "", cmp.Or(err, errChanged)
+			}
+			return s.placeFile(id, stem, hash, !incomplete(), &p)
+		})
+	}
+	if !incomplete() {
+		return path, err
+	}
+	if errors.Is(err, ErrNone) {
+		return "", ErrUnavailable
+	}
+	s.cfg.Logger.Warn("a recording is incomplete", "room", id, "unreachable", v.missing, "read_failed", v.failed.Load())
+	s.update(id, func(st *status) {
+		if st.missing, st.retry = v.missing, time.Now().Add(rebuildPause); v.failed.Load() {
+			st.missing = nil
+		}
+	})
+	return path, err
+}
+
+// placeFile removes incomplete predecessors of a new file, writes its index and returns its path.
+func (s *Store) placeFile(id rotunda.RoomID, stem, hash string, complete bool, p *part) (string, error) {
+	path := stem + "=" + hash
+	if !complete {
+		path = stem + partSuffix + "=" + hash
+	}
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	for _, name := range names(s.dir(id), filepath.Base(stem)+partSuffix) {
+		if old := filepath.Join(s.dir(id), name); !strings.HasPrefix(old, path) {
+			if err := s.remove(old); err != nil {
+				return "", err
+			}
+		}
+	}
+	if _, err := os.Stat(path); err == nil { // the same content is cached, with its index
+		return path, nil
+	}
+	if err := s.remove(path + indexSuffix); err != nil {
+		return "", err
+	}
+	err := p.keep(path)
+	_, n, _ := measure(path + indexSuffix)
+	s.cached.Add(n)
+	return path, err
+}
+
+// play writes the trimmed program to out.
+func (s *Store) play(out io.Writer, id rotunda.RoomID, from *program, p *part) error {
+	unread, err := from.play(p.first(), func(at segment.Ticks, f *rotunda.Frame) error {
+		select {
+		case <-s.stopped:
+			return errStopped
+		default:
+		}
+		return p.frame(out, at, f)
+	})
+	if err != nil && !errors.Is(err, errOver) {
+		return err
+	}
+	if unread > 0 {
+		s.cfg.Logger.Warn("cannot read some segments of a recording", "room", id, "segments", unread)
+	}
+	if p.writer == nil || p.Length == 0 {
+		return ErrNone
+	}
+	return p.writer.Close()
+}

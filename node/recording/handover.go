@@ -1,0 +1,88 @@
+package recording
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"rotunda"
+)
+
+// handOverPatience is how long a draining node waits for one peer before it also asks the next.
+const handOverPatience = 10 * time.Second
+
+// HandOver moves a draining node's recordings to safety. It is not safe for concurrent use.
+type HandOver struct {
+	store *Store
+	began time.Time
+	safe  map[rotunda.RoomID]status // confirmed copies
+}
+
+// HandOver starts a hand-over.
+func (s *Store) HandOver(now time.Time) *HandOver {
+	return &HandOver{store: s, began: now, safe: map[rotunda.RoomID]status{}}
+}
+
+// Step makes one attempt to get each recording into the bucket or onto a node that is not draining. It returns how many recordings are still in transit, and how
+// many have nowhere to go.
+func (h *HandOver) Step(ctx context.Context, now time.Time) (pending, stuck int) {
+	s := h.store
+	for _, id := range s.stored() {
+		own, err := s.pieces(id)
+		room, roomErr := s.room(ctx, id)
+		peers := s.cfg.Peers(id, room)
+		switch {
+		case err == nil && len(speech(own)) == 0 && (roomErr != nil || room.Unknown || room.Unlisted || len(peers) == 0):
+			// There is no audio to lose. A listed holder without audio still hands over if it can, or the recording would count as incomplete.
+		case err != nil || roomErr != nil:
+			pending++
+		case room.Delete != "":
+		case room.Unknown || len(peers) == 0 && !s.usesBucket(room):
+			stuck++
+		case !h.step(ctx, now, id, room, own, peers):
+			pending++
+		}
+	}
+	return pending, stuck
+}
+
+// step reports whether a room's recording is safe without this node.
+func (h *HandOver) step(ctx context.Context, now time.Time, id rotunda.RoomID, room Room, own []piece, peers []rotunda.NodeID) bool {
+	s := h.store
+	if room.Mixes { // this node is still the home
+		return false
+	}
+	// The uploader runs by itself. Peers are used too if the bucket does not keep up.
+	if s.inBucket(id, room) {
+		return true
+	}
+	if s.usesBucket(room) && now.Sub(h.began) < handOverPatience {
+		return false
+	}
+	if st, ok := h.safe[id]; ok && st.digest == digest(speech(own)) && overlap(st.replicas, peers) {
+		return true
+	}
+	if len(peers) == 0 || s.register(ctx, id, room, own) != nil {
+		return false
+	}
+	v, err := s.survey(ctx, id, room.withoutBucket(), quickly)
+	if err != nil {
+		return false
+	}
+	if h.safe[id] = s.noteReplicas(now, id, v); overlap(h.safe[id].replicas, peers) {
+		return true
+	}
+	var holders, others []rotunda.NodeID // holders come first, because they have little to copy
+	for _, node := range peers {
+		if slices.Contains(room.Others, node) {
+			holders = append(holders, node)
+		} else {
+			others = append(others, node)
+		}
+	}
+	targets := append(holders, others...)
+	for _, node := range targets[:min(len(targets), 2, 1+int(now.Sub(h.began)/handOverPatience))] {
+		s.requestCopy(ctx, id, node)
+	}
+	return false
+}

@@ -1,0 +1,146 @@
+package recording
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"rotunda"
+)
+
+// Inventory has the bytes of audio that a node holds on its disk for each room.
+type Inventory map[rotunda.RoomID]int64
+
+// Location says where a recording is stored.
+type Location struct {
+	Room rotunda.RoomID `json:"room"`
+	// State is one of ok, live, single (one copy), incomplete (a holder with audio of its own is unreachable), unavailable (no copy is reachable), unknown (the log
+	// does not know the recording), deleting, and unchecked (the log cannot be read on this node).
+	State       string           `json:"state"`
+	Nodes       []rotunda.NodeID `json:"nodes"`                 // reachable nodes with audio on their disks
+	Unreachable []rotunda.NodeID `json:"unreachable,omitempty"` // holders that did not respond
+	Bucket      bool             `json:"bucket"`
+	Bytes       int64            `json:"bytes"` // of the largest copy
+}
+
+func (s *Store) inventory() Inventory {
+	all := Inventory{}
+	for _, id := range s.stored() {
+		segments, _ := s.scan(id) // a room that cannot be listed is no copy
+		for _, g := range segments {
+			if g.onDisk() && g.SSRC != nobody {
+				all[id] += g.Size
+			}
+		}
+	}
+	return all
+}
+
+// Inventory returns what a node holds on its disk.
+func (s *Store) Inventory(ctx context.Context, node rotunda.NodeID) (all Inventory, err error) {
+	if node == s.cfg.Node {
+		return s.inventory(), nil
+	}
+	err = s.askJSON(ctx, node, request{Inventory: true}, &all)
+	return all, err
+}
+
+// Locate lists the recordings on the given nodes and in the bucket, and those of the given rooms.
+func (s *Store) Locate(ctx context.Context, nodes []rotunda.NodeID, rooms []rotunda.RoomID) []Location {
+	inventories := make([]Inventory, len(nodes))
+	var requests sync.WaitGroup
+	for i, node := range nodes {
+		requests.Go(func() { inventories[i], _ = s.Inventory(ctx, node) }) // locate reports unreachable holders
+	}
+	found := map[rotunda.RoomID]*Location{}
+	at := func(id rotunda.RoomID) *Location {
+		if found[id] == nil {
+			found[id] = &Location{Room: id, Nodes: []rotunda.NodeID{}}
+		}
+		return found[id]
+	}
+	for _, id := range rooms {
+		at(id)
+	}
+	if s.cfg.Bucket != nil {
+		listCtx, cancel := context.WithTimeout(ctx, 2*quickly.list)
+		folders, _ := s.cfg.Bucket.Folders(listCtx) // as above
+		cancel()
+		for _, folder := range folders {
+			if id := rotunda.RoomID(folder); id.Valid() == nil {
+				at(id).Bucket = true
+			}
+		}
+	}
+	requests.Wait()
+	for i, inventory := range inventories {
+		for id, bytes := range inventory {
+			if id.Valid() == nil {
+				l := at(id)
+				l.Nodes, l.Bytes = append(l.Nodes, nodes[i]), max(l.Bytes, bytes)
+			}
+		}
+	}
+	all, slots := []Location{}, make(chan struct{}, 8)
+	for _, l := range found {
+		slots <- struct{}{}
+		requests.Go(func() {
+			defer func() { <-slots }()
+			l.State = s.locate(ctx, l)
+			slices.Sort(l.Nodes)
+		})
+	}
+	requests.Wait()
+	for _, id := range sortedKeys(found) {
+		if found[id].State != "" {
+			all = append(all, *found[id])
+		}
+	}
+	return all
+}
+
+// locate completes l by asking the room's holders, and returns its state. The state is empty if the room has no audio.
+func (s *Store) locate(ctx context.Context, l *Location) string {
+	room, err := s.room(ctx, l.Room)
+	switch stored := len(l.Nodes) > 0 || l.Bucket; {
+	case !stored && (err != nil || room.Delete != "" || room.Unknown):
+		return ""
+	case err != nil:
+		return "unchecked"
+	case room.Delete != "":
+		return "deleting"
+	case room.Unknown:
+		return "unknown"
+	}
+	v, err := s.survey(ctx, l.Room, room, quickly)
+	if err != nil {
+		return "unchecked"
+	}
+	for _, node := range room.withoutBucket().Others {
+		peer, ok := v.peers[node]
+		if !ok {
+			l.Unreachable = append(l.Unreachable, node)
+		} else if peer.State == nil && len(peer.Pieces) > 0 { // earlier versions have no inventory
+			l.Nodes = append(l.Nodes, node)
+		}
+	}
+	uploaded := map[rotunda.NodeID]int64{}
+	for _, o := range v.bucket.objects {
+		uploaded[o.node] += o.Size
+		l.Bytes = max(l.Bytes, uploaded[o.node])
+	}
+	l.Bucket = len(uploaded) > 0
+	switch none := len(l.Nodes) == 0 && !l.Bucket; {
+	case none && len(v.missing) == 0 && v.empty():
+		return ""
+	case none:
+		return "unavailable"
+	case !room.Ended:
+		return "live"
+	case len(v.missing) > 0:
+		return "incomplete"
+	case len(l.Nodes) < 2 && !l.Bucket:
+		return "single"
+	}
+	return "ok"
+}

@@ -1,0 +1,156 @@
+package recording
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/node/audio/opus"
+	"rotunda/node/recording/segment"
+)
+
+const (
+	indexSuffix = ".index"
+	// pauseMax is the longest silence within a turn. Turns shorter than turnMin are not listed.
+	pauseMax, turnMin = 3 * time.Second, time.Second
+	// quietMin is the shortest silence that is listed as a pause.
+	quietMin = 2 * time.Second
+)
+
+// Index describes the contents of a file.
+type Index struct {
+	Began  time.Time     `json:"began"` // time of day at position 0
+	Length time.Duration `json:"length"`
+	Turns  []Turn        `json:"turns"`
+	Pauses []Pause       `json:"pauses"`
+	Skips  []Skip        `json:"skips,omitempty"` // in order of position
+}
+
+// Skip is a span of silence that was removed from the file. The time of day at a position is Index.Began plus the position plus
+// the lengths of all skips at or before it.
+type Skip struct {
+	At     time.Duration `json:"at"` // position in the file
+	Length time.Duration `json:"length"`
+}
+
+// Pause is a time in which nobody is heard.
+type Pause struct {
+	From  time.Duration `json:"from"`
+	Until time.Duration `json:"until"`
+}
+
+// Turn is a time in which somebody talks, counted from the beginning of the file.
+type Turn struct {
+	SSRC  rotunda.SSRC  `json:"ssrc"`
+	From  time.Duration `json:"from"`
+	Until time.Duration `json:"until"`
+}
+
+// errOver ends the writing of a file whose end has come.
+var errOver = errors.New("the rest is not heard")
+
+// part writes what is heard of a recording, and finds out who talks when.
+type part struct {
+	begins, ends time.Time // zero: all of it
+	writer       *opus.Writer
+	last         map[rotunda.SSRC]int // the place of each one's latest turn
+	quiet        time.Duration        // since when nobody is heard
+	end          segment.Ticks        // of the last frame
+	removed      segment.Ticks        // sum of the skips
+	Index
+}
+
+// first is where the program has to be read from; 0: from its beginning.
+func (p *part) first() segment.Ticks {
+	if p.begins.IsZero() {
+		return 0
+	}
+	return segment.TicksOf(p.begins.Add(-opus.RunUp - rotunda.FrameDuration).UnixMicro())
+}
+
+// frame takes the program's next frame.
+func (p *part) frame(out io.Writer, place segment.Ticks, f *rotunda.Frame) (err error) {
+	at := place.Time()
+	if !p.ends.IsZero() && !at.Before(p.ends) {
+		return errOver
+	}
+	if p.writer == nil {
+		early := max(0, p.begins.Sub(at))
+		if early > opus.RunUp {
+			return nil
+		}
+		if p.writer, err = opus.NewCutWriter(out, early); err != nil {
+			return err
+		}
+		p.Began, p.end = at.Add(early), place
+	}
+	if place >= p.end.Add(segment.BreakMin) {
+		p.skip(place - p.end)
+	}
+	p.end = max(p.end, place.Add(rotunda.FrameDuration))
+	place -= p.removed
+	now := place.Time().Sub(p.Began)
+	p.Length = now + rotunda.FrameDuration
+	p.hear(max(0, now), &f.Sources)
+	return but(opus.ErrCorrupt, p.writer.Write(uint32(place), f.Payload)) // the rest is heard
+}
+
+// skip removes the whole frames of a gap that follows the last frame.
+func (p *part) skip(gap segment.Ticks) {
+	frames := gap / rotunda.FrameTicks
+	p.Skips = append(p.Skips, Skip{At: max(0, p.Length), Length: time.Duration(frames) * rotunda.FrameDuration})
+	p.removed += frames * rotunda.FrameTicks
+}
+
+// hear adds the speakers of a frame to the turns and pauses.
+func (p *part) hear(at time.Duration, sources *rotunda.Sources) {
+	if sources.Len() > 0 {
+		if at-p.quiet >= quietMin {
+			p.Pauses = append(p.Pauses, Pause{p.quiet, at})
+		}
+		p.quiet = at + rotunda.FrameDuration
+	}
+	for i := range sources.Len() {
+		ssrc := sources.At(i)
+		n, spoke := p.last[ssrc]
+		if !spoke || at-p.Turns[n].Until > pauseMax {
+			n = len(p.Turns)
+			p.last[ssrc] = n
+			p.Turns = append(p.Turns, Turn{SSRC: ssrc, From: at})
+		}
+		p.Turns[n].Until = at + rotunda.FrameDuration
+	}
+}
+
+// keep writes the index beside a file.
+func (p *part) keep(path string) error {
+	p.Turns = slices.DeleteFunc(p.Turns, func(t Turn) bool { return t.Until-t.From < turnMin })
+	b, err := json.Marshal(p.Index)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path+indexSuffix, b, 0o600)
+}
+
+// Index says what is in what File returns, and how many bytes that has. Errors are those of File.
+func (s *Store) Index(ctx context.Context, id rotunda.RoomID) (i Index, size int64, err error) {
+	f, err := s.File(ctx, id)
+	if err != nil {
+		return i, 0, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return i, 0, err
+	}
+	b, err := os.ReadFile(f.Name() + indexSuffix)
+	if err != nil {
+		return i, 0, err
+	}
+	return i, info.Size(), json.Unmarshal(b, &i)
+}

@@ -1,0 +1,194 @@
+package recording
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/cascade"
+	"rotunda/node/recording/segment"
+)
+
+const (
+	// protocolVersion is the version of requests between nodes. Added fields do not change it.
+	protocolVersion = 1
+	// batchMax is how many segments one request may name, so that the request fits in a call.
+	batchMax = 500
+)
+
+// request asks a node about a room. Without further fields, the response is a listing. With Pieces, it has for each segment the key, the length (4 bytes,
+// big-endian) and the segment; a length of zero means that the segment cannot be read.
+type request struct {
+	Recording int            `json:"recording"` // protocolVersion
+	Room      rotunda.RoomID `json:"room"`
+	Pieces    []piece        `json:"pieces,omitempty"`
+	Copy      bool           `json:"copy,omitempty"`      // replicate the room; the response is empty
+	Inventory bool           `json:"inventory,omitempty"` // list all rooms; the response is an Inventory
+}
+
+// listing describes what a holder has of a room.
+type listing struct {
+	Pieces []piece `json:"pieces"`
+	State  *state  `json:"state,omitempty"` // nil from earlier versions
+	Open   bool    `json:"open,omitempty"`  // the holder is still recording
+}
+
+// held returns the holder's state.
+func (l listing) held() state {
+	if l.State == nil {
+		return state{Legacy: true}
+	}
+	return *l.State
+}
+
+var errResponse = errors.New("invalid response about a recording")
+
+// Answer handles a request that another node sent with Config.Ask. If the request is not about recordings, ours is false. The request may be arbitrary bytes.
+func (s *Store) Answer(ctx context.Context, message []byte) (response []byte, ours bool) {
+	var q request
+	if json.Unmarshal(message, &q) != nil || q.Recording != protocolVersion {
+		return nil, false
+	}
+	switch {
+	case q.Inventory:
+		response, _ = json.Marshal(s.inventory()) // numbers and strings always encode
+	case q.Room.Valid() != nil:
+	case q.Copy:
+		s.queueCopy(q.Room)
+	case len(q.Pieces) == 0:
+		if l, err := s.listing(q.Room); err == nil {
+			response, _ = json.Marshal(l)
+		}
+	default:
+		for _, p := range q.Pieces[:min(len(q.Pieces), batchMax)] {
+			key, sealed, err := s.load(ctx, q.Room, p)
+			if err != nil {
+				sealed = nil
+			}
+			if len(response)+len(key)+4+len(sealed) > cascade.FetchedMax {
+				break
+			}
+			response = binary.BigEndian.AppendUint32(append(response, key[:]...), uint32(len(sealed)))
+			response = append(response, sealed...)
+		}
+	}
+	return response, true
+}
+
+// listing describes this node's part of a room. It reads the state first, so that no segment is older than the state says.
+func (s *Store) listing(id rotunda.RoomID) (listing, error) {
+	held, err := s.readState(id)
+	if err != nil {
+		return listing{}, err
+	}
+	_, open := s.tape(id)
+	pieces, err := s.pieces(id)
+	return listing{pieces, &held, open}, err
+}
+
+func (s *Store) ask(ctx context.Context, node rotunda.NodeID, q request) ([]byte, error) {
+	q.Recording = protocolVersion
+	b, err := json.Marshal(q)
+	if err != nil {
+		return nil, err
+	}
+	return s.cfg.Ask(ctx, node, b)
+}
+
+// askJSON sends a request and decodes the response.
+func (s *Store) askJSON(ctx context.Context, node rotunda.NodeID, q request, into any) error {
+	response, err := s.ask(ctx, node, q)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(response, into); err != nil {
+		return fmt.Errorf("%w: %w", errResponse, err)
+	}
+	return nil
+}
+
+// asking limits requests to other holders.
+type asking struct {
+	atOnce int64         // bytes of segments in one response
+	list   time.Duration // timeout for a listing
+}
+
+// Building a file can wait for slow holders. Rewinding a live room cannot.
+var calmly, quickly = asking{cascade.FetchedMax, time.Minute}, asking{cascade.FetchedMax / 8, 2 * time.Second}
+
+// fetcher reads a peer's segments in batches.
+type fetcher struct {
+	ask     func([]piece) ([]byte, error)
+	atOnce  int64   // bytes
+	pending []piece // not fetched yet, earliest first
+	fetched map[piece]sealedSegment
+}
+
+type sealedSegment struct {
+	key    [segment.KeySize]byte
+	sealed []byte
+}
+
+func (s *Store) newFetcher(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID, pieces []piece, how asking) *fetcher {
+	return &fetcher{
+		ask:     func(batch []piece) ([]byte, error) { return s.ask(ctx, node, request{Room: id, Pieces: batch}) },
+		atOnce:  how.atOnce,
+		pending: slices.SortedStableFunc(slices.Values(pieces), func(a, b piece) int { return cmp.Compare(a.Begun, b.Begun) }),
+		fetched: map[piece]sealedSegment{},
+	}
+}
+
+// read returns a segment. If necessary, it fetches the segment together with those that follow it.
+func (f *fetcher) read(p piece) (key [segment.KeySize]byte, sealed []byte, err error) {
+	if _, ok := f.fetched[p]; !ok {
+		if err := f.fetch(p); err != nil {
+			return key, nil, err
+		}
+	}
+	g := f.fetched[p]
+	delete(f.fetched, p)
+	if len(g.sealed) == 0 {
+		return key, nil, errors.New("the holder cannot read the segment")
+	}
+	return g.key, g.sealed, nil
+}
+
+func (f *fetcher) fetch(first piece) error {
+	batch := []piece{first} // alone, if it is read a second time
+	if from := slices.Index(f.pending, first); from >= 0 {
+		until, left := from, f.atOnce
+		for until < len(f.pending) && until-from < batchMax {
+			if left -= segment.KeySize + 4 + f.pending[until].Size; left < 0 && until > from {
+				break
+			}
+			until++
+		}
+		batch = slices.Clone(f.pending[from:until])
+		f.pending = slices.Delete(f.pending, from, until)
+	}
+	response, err := f.ask(batch)
+	if err != nil {
+		return err
+	}
+	for _, p := range batch {
+		var g sealedSegment
+		if len(response) < len(g.key)+4 {
+			break
+		}
+		copy(g.key[:], response)
+		length := int64(binary.BigEndian.Uint32(response[len(g.key):]))
+		response = response[len(g.key)+4:]
+		if length > int64(len(response)) {
+			return fmt.Errorf("%w: %d bytes of a segment of %d", errResponse, len(response), length)
+		}
+		g.sealed, response = response[:length], response[length:]
+		f.fetched[p] = g
+	}
+	return nil
+}

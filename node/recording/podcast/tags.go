@@ -1,0 +1,150 @@
+package podcast
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+	"unicode"
+
+	"rotunda"
+	"rotunda/node/audio/opus/ogg"
+)
+
+const (
+	// chaptersMax and textMax (in characters) bound the tags, so that they fit into one Ogg page.
+	chaptersMax = 100
+	textMax     = 120
+	// slugMax is the longest title in a file name, in characters. Names stay below 255 bytes.
+	slugMax = 48
+)
+
+// Tags is the metadata that an episode's file carries. Equal tags give equal bytes.
+type Tags struct {
+	Title    string
+	Author   string
+	Date     time.Time
+	Length   time.Duration
+	Chapters []Chapter
+}
+
+// bounded returns the tags cut to the size that every format can hold, without control characters.
+func (t Tags) bounded() Tags {
+	out := Tags{Title: line(t.Title), Author: line(t.Author), Date: t.Date.UTC(), Length: t.Length}
+	for _, c := range t.Chapters[:min(len(t.Chapters), chaptersMax)] {
+		out.Chapters = append(out.Chapters, Chapter{c.From, line(c.Title)})
+	}
+	return out
+}
+
+func line(s string) string {
+	runes := []rune(strings.Join(strings.FieldsFunc(s, unicode.IsControl), " "))
+	return string(runes[:min(len(runes), textMax)])
+}
+
+// FileName returns a name without extension that is unique to the room and safe on every file system: the date, the title's
+// letters and digits, and the room's id.
+func (t Tags) FileName(id rotunda.RoomID) string {
+	return t.name(id, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) || unicode.IsMark(r) })
+}
+
+// URLName is like FileName, but has only ASCII characters. Some podcast clients do not decode escapes in URLs.
+func (t Tags) URLName(id rotunda.RoomID) string {
+	return t.name(id, func(r rune) bool { return r >= 'a' && r <= 'z' || r >= '0' && r <= '9' })
+}
+
+func (t Tags) name(id rotunda.RoomID, keep func(rune) bool) string {
+	slug := []rune(strings.Join(strings.FieldsFunc(strings.ToLower(t.Title), func(r rune) bool { return !keep(r) }), "-"))
+	prefix := t.Date.UTC().Format(time.DateOnly) + "-" + string(slug[:min(len(slug), slugMax)])
+	return strings.TrimSuffix(prefix, "-") + "-" + string(id)
+}
+
+var errNotOpus = errors.New("not an Ogg Opus file with a one-page comment header")
+
+// WriteOgg copies an Ogg Opus file and replaces its comment header (RFC 7845 §5.2). Chapters follow the Vorbis comment chapter
+// extension.
+func (t Tags) WriteOgg(dst io.Writer, src io.Reader) error {
+	head, err := readPage(src)
+	if err != nil {
+		return err
+	}
+	old, err := readPage(src)
+	if err != nil {
+		return err
+	}
+	segments := int(old[26])
+	if !bytes.HasPrefix(old[27+segments:], []byte("OpusTags")) || old[26+segments] == 255 {
+		return errNotOpus
+	}
+	t = t.bounded()
+	comments := []string{"TITLE=" + t.Title, "ARTIST=" + t.Author, "DATE=" + t.Date.Format(time.DateOnly)}
+	for i, c := range t.Chapters {
+		comments = append(comments, fmt.Sprintf("CHAPTER%03d=%s", i, clock(c.From)), fmt.Sprintf("CHAPTER%03dNAME=%s", i, c.Title))
+	}
+	text := func(b []byte, s string) []byte {
+		return append(binary.LittleEndian.AppendUint32(b, uint32(len(s))), s...)
+	}
+	packet := binary.LittleEndian.AppendUint32(text([]byte("OpusTags"), "rotunda"), uint32(len(comments)))
+	for _, c := range comments {
+		packet = text(packet, c)
+	}
+	page := ogg.Page{Serial: binary.LittleEndian.Uint32(old[14:]), Number: 1}
+	if _, err := dst.Write(page.Append(head, packet)); err != nil {
+		return err
+	}
+	_, err = io.Copy(dst, src)
+	return err
+}
+
+// readPage reads exactly one Ogg page (RFC 3533 §6) and returns its bytes.
+func readPage(r io.Reader) ([]byte, error) {
+	var page bytes.Buffer
+	if _, err := io.CopyN(&page, r, 27); err != nil {
+		return nil, fmt.Errorf("ogg header: %w", err)
+	}
+	if !bytes.HasPrefix(page.Bytes(), []byte("OggS")) {
+		return nil, errNotOpus
+	}
+	if _, err := io.CopyN(&page, r, int64(page.Bytes()[26])); err != nil {
+		return nil, fmt.Errorf("ogg segment table: %w", err)
+	}
+	var body int64
+	for _, n := range page.Bytes()[27:] {
+		body += int64(n)
+	}
+	if _, err := io.CopyN(&page, r, body); err != nil {
+		return nil, fmt.Errorf("ogg page: %w", err)
+	}
+	return page.Bytes(), nil
+}
+
+// ID3 returns an ID3v2.4 tag for the start of an MP3 file, with chapters as in the ID3v2 Chapter Frame Addendum.
+func (t Tags) ID3() []byte {
+	t = t.bounded()
+	sized := func(id string, flagsBefore, flagsAfter string, body []byte) []byte {
+		n := len(body) // sizes have seven bits per byte
+		b := append([]byte(id+flagsBefore), byte(n>>21&127), byte(n>>14&127), byte(n>>7&127), byte(n&127))
+		return append(append(b, flagsAfter...), body...)
+	}
+	frame := func(id string, body []byte) []byte { return sized(id, "", "\x00\x00", body) }
+	text := func(id, s string) []byte { return frame(id, []byte("\x03"+s)) } // 3: UTF-8
+	frames := bytes.Join([][]byte{text("TIT2", t.Title), text("TPE1", t.Author), text("TDRC", t.Date.Format(time.DateOnly))}, nil)
+	contents := append([]byte("toc\x00\x03"), byte(len(t.Chapters))) // 3: top-level and ordered
+	for i, c := range t.Chapters {
+		id, end := fmt.Appendf(nil, "ch%d\x00", i), t.Length
+		if i+1 < len(t.Chapters) {
+			end = t.Chapters[i+1].From
+		}
+		contents = append(contents, id...)
+		body := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(id, uint32(c.From.Milliseconds())), uint32(end.Milliseconds()))
+		body = binary.BigEndian.AppendUint64(body, ^uint64(0)) // no byte offsets
+		frames = append(frames, frame("CHAP", append(body, text("TIT2", c.Title)...))...)
+	}
+	if len(t.Chapters) > 0 {
+		frames = append(frames, frame("CTOC", contents)...)
+	}
+	return sized("ID3", "\x04\x00\x00", "", frames)
+}

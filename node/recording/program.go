@@ -1,0 +1,92 @@
+package recording
+
+import (
+	"slices"
+
+	"rotunda"
+	"rotunda/node/audio/mix"
+	"rotunda/node/recording/segment"
+)
+
+// program is a room's recorded program. Its frames depend only on the set of packets in voices; premixed spans only save time.
+// It can be played once.
+type program struct {
+	codecs   mix.Codecs
+	voices   []segment.Source           // segments of the speakers who consented
+	premixed map[piece][]segment.Source // several nodes can have the same span
+}
+
+// newProgram returns the program for the segments of all nodes.
+func newProgram(all []segment.Source, agreed map[rotunda.SSRC]bool, codecs mix.Codecs) *program {
+	p := &program{codecs: codecs, premixed: map[piece][]segment.Source{}}
+	for _, s := range all {
+		switch {
+		case s.SSRC == nobody:
+			name := piece{Voice: s.Voice, Begun: s.Begun}
+			p.premixed[name] = append(p.premixed[name], s)
+		case agreed[s.SSRC]:
+			p.voices = append(p.voices, s)
+		}
+	}
+	return p
+}
+
+// premixName returns the segment in which a mixed span is stored. The name contains the digest of the span's packets, so a premix
+// that lacks a packet, or contains a withdrawn one, is never used.
+func premixName(s segment.Span) piece {
+	return piece{Voice: segment.Voice{SSRC: nobody, Epoch: rotunda.Epoch(s.Digest())}, Begun: s.From.Micros()}
+}
+
+// play sends the frames of the file to out, starting at from; 0 is the beginning. Breaks and initial silence are left out. It returns
+// the number of unreadable segments and the first error of out.
+func (p *program) play(from segment.Ticks, out segment.Sink) (unread int, err error) {
+	short := segment.Shortener{Out: out}
+	if slices.ContainsFunc(p.voices, func(s segment.Source) bool { return s.Begun < from.Micros() }) {
+		short.StartAt(from)
+	}
+	if unread, err = p.frames(from, 0, short.Frame); err != nil {
+		return unread, err
+	}
+	return unread, short.Flush()
+}
+
+// frames sends all frames to out, starting at from. A span without a premix is not mixed before mixFrom. That saves time, but makes the
+// bytes depend on the premixes; with a mixFrom of 0 they do not.
+func (p *program) frames(from, mixFrom segment.Ticks, out segment.Sink) (unread int, err error) {
+	splicer := segment.Splicer{Out: func(at segment.Ticks, f *rotunda.Frame) error {
+		if at < from {
+			return nil
+		}
+		return out(at, f)
+	}}
+	spans := segment.NewSpans(p.voices, max(0, from.Add(-segment.SpanCell)))
+	for span, ok := spans.Next(); ok; span, ok = spans.Next() {
+		if span.Until <= from {
+			continue
+		}
+		splicer.StartSpan()
+		found, err := p.playPremix(span, splicer.Frame)
+		if !found {
+			span.From = max(span.From, mixFrom)
+			err = span.Mix(p.codecs, splicer.Frame)
+		}
+		if err != nil {
+			return spans.Unread, err
+		}
+	}
+	return spans.Unread, nil
+}
+
+// playPremix sends the frames of a span to out if a node has an intact premix of it.
+func (p *program) playPremix(span segment.Span, out segment.Sink) (found bool, err error) {
+	for _, source := range p.premixed[premixName(span)] {
+		packets, err := source.Read()
+		if err != nil {
+			continue // the span can be mixed again
+		}
+		if _, intact, err := segment.UnpackStretch(span.From, packets, out); intact {
+			return true, err
+		}
+	}
+	return false, nil
+}

@@ -1,0 +1,220 @@
+package recording
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"rotunda/node/audio/pcm"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda"
+	"rotunda/node/audio/mix"
+	"rotunda/node/audio/opus"
+	"rotunda/node/recording/segment"
+)
+
+// counted counts what is mixed, in frames.
+type counted struct {
+	mix.Encoder
+	frames *int
+}
+
+func (c counted) Encode(pcm []float32, packet []byte) (int, error) {
+	*c.frames++
+	return c.Encoder.Encode(pcm, packet)
+}
+
+// count has a node count the frames that it mixes.
+func (m *mesh) count(id rotunda.NodeID) (frames *int) {
+	frames = new(int)
+	codecs := opus.Codecs()
+	m.stores[id].cfg.Codecs.NewEncoder = func(o mix.Options) (mix.Encoder, error) {
+		e, err := codecs.NewEncoder(o)
+		return counted{e, frames}, err
+	}
+	return frames
+}
+
+func (m *mesh) mixed(id rotunda.NodeID) (files []string) {
+	files, err := filepath.Glob(filepath.Join(m.stores[id].dir(room), mixedName, "*"+mixedSuffix))
+	must(m.T, err)
+	return files
+}
+
+// drones has a node record a tone for some seconds of the room: one packet, again and again, of a pitch that fits into it.
+func (m *mesh) drones(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, from, until int) {
+	m.Helper()
+	payload, s := tone(m.T, hertz), m.stores[id]
+	for n := from * perSecond; n < until*perSecond; n++ {
+		at := began.Add(time.Duration(n) * rotunda.FrameDuration)
+		s.Tape(room).Add(at, segment.Voice{SSRC: ssrc, Epoch: 1}, &segment.Packet{
+			Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: 20, Payload: payload,
+		})
+		if n%perSecond == 0 {
+			s.write(at, false)
+		}
+	}
+}
+
+// Where two talk at once, the home mixes while the room is live: at its end a few seconds are left to do, on any node, and nothing is missing where the parts
+// meet. Whoever takes their voice out is gone from what was mixed.
+func TestMixedAhead(t *testing.T) {
+	const length = 77
+	m := newMesh(t, "a", "b", "c")
+	m.drones("a", 1, 450, 0, length)
+	m.drones("a", 2, 700, 0, length)
+	a, mixes := m.stores["a"], m.count("a")
+	end := began.Add(length * time.Second)
+	r, err := a.cfg.Room(t.Context(), room)
+	must(t, err)
+	from := segment.Ticks(0)
+	for at := began; !at.After(end); at = at.Add(7 * time.Second) {
+		from = a.mixRoom(t.Context(), at, room, r, from)
+	}
+	if left := end.Sub(from.Time()); left > settled+segment.StretchMax+7*time.Second {
+		t.Errorf("%v are left to mix", left)
+	}
+	if len(m.mixed("a")) < 2 || *mixes < 1000 {
+		t.Fatalf("%d stretches are kept, of %d frames", len(m.mixed("a")), *mixes)
+	}
+	for _, id := range []rotunda.NodeID{"a", "c"} {
+		left := m.count(id)
+		f, err := m.stores[id].File(t.Context(), room)
+		must(t, err)
+		must(t, f.Close())
+		if *left > 50*40 {
+			t.Errorf("%s still has to mix %d frames of %d when the room is over", id, *left, 50*length)
+		}
+	}
+	m.wants("c", 450, 0, length)
+	m.wants("c", 700, 0, length)
+	m.says.Voices, m.says.Withdrawn = map[rotunda.SSRC]bool{1: true}, map[rotunda.SSRC]time.Time{2: end}
+	m.wants("c", 700, 0, 0)
+	a.Compare(t.Context())
+	if left := m.mixed("a"); len(left) > 0 {
+		t.Errorf("there is %v of who took their voice out", left)
+	}
+	a.mixRoom(t.Context(), end, room, r, segment.TicksOf(began.UnixMicro())) // it had begun before that
+	if left := m.mixed("a"); len(left) > 0 {
+		t.Errorf("there is %v again", left)
+	}
+	if _, err := os.Stat(a.voiceDir(room, 2)); err == nil {
+		t.Error("there is a folder of who took their voice out")
+	}
+}
+
+// Who hears a live room from its beginning gets it part by part, on any node and up to the last second, without its pauses and without who did not agree.
+func TestSince(t *testing.T) {
+	m := newMesh(t, "a", "c")
+	m.drones("a", 1, 450, 0, 80)
+	m.drones("a", 2, 700, 95, 100)
+	m.drones("a", 3, 1000, 100, 102)
+	var since time.Time
+	var parts []int
+	heard := map[float64]int{}
+	for {
+		e, err := m.stores["c"].Since(t.Context(), room, since)
+		if errors.Is(err, ErrNone) {
+			break
+		}
+		must(t, err)
+		if off := e.From.Sub(since); !since.IsZero() && (off < 0 || off > 16*time.Second) || !e.Until.After(e.From) {
+			t.Fatalf("from %v until %v, after %v", e.From, e.Until, since)
+		}
+		since = e.Until
+		sound, err := opus.DecodeFile(bytes.NewReader(e.Ogg), 200*pcm.Rate)
+		must(t, err)
+		parts = append(parts, len(sound)/pcm.Rate)
+		for piece := range slices.Chunk(sound, pcm.Rate/10) {
+			for _, hertz := range []float64{450, 700, 1000} {
+				if pcm.ToneAmplitude(piece, hertz) > .2 {
+					heard[hertz]++
+				}
+			}
+		}
+	}
+	near := func(hertz float64, seconds int) bool {
+		return heard[hertz] >= 10*seconds-3 && heard[hertz] <= 10*seconds+3
+	}
+	if len(parts) != 2 || parts[0] < 60 || parts[0]+parts[1] > 88 || !near(450, 80) || !near(700, 5) || heard[1000] > 0 {
+		t.Errorf("parts of %v seconds, in which tones are heard for so many tenths of a second: %v", parts, heard)
+	}
+	if off := began.Add(100 * time.Second).Sub(since); off.Abs() > time.Second {
+		t.Errorf("the last part ends %v before the last word", off)
+	}
+}
+
+// A node that runs mixes by itself, in the rooms whose home it is and only there.
+func TestHomeMixes(t *testing.T) {
+	for _, home := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newMesh(t, "a")
+			m.says.Mixes = home
+			s, ctx := m.stores["a"], t.Context()
+			go s.Run(ctx)
+			payloads := [][]byte{tone(t, 440), tone(t, 700)}
+			for n := range 50 * 50 {
+				now := time.Now()
+				for i, payload := range payloads {
+					s.Tape(room).Add(now, segment.Voice{SSRC: rotunda.SSRC(i + 1), Epoch: 1}, &segment.Packet{
+						Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: now.UnixMicro(), Level: 20, Payload: payload,
+					})
+				}
+				time.Sleep(rotunda.FrameDuration) // in a bubble
+			}
+			if files := m.mixed("a"); len(files) > 0 != home {
+				t.Errorf("home: %v; mixed: %v", home, files)
+			}
+		})
+	}
+}
+
+// tone is a packet of one.
+func tone(t testing.TB, hertz float64) []byte {
+	t.Helper()
+	enc, err := opus.NewEncoder(opus.EncoderConfig{})
+	must(t, err)
+	source, samples, buf := pcm.Tone{Hertz: hertz, Amplitude: .3}, make([]float32, rotunda.FrameTicks), make([]byte, opus.PacketMax)
+	var n int
+	for range 20 { // until it is steady
+		source.Fill(samples)
+		n, err = enc.Encode(samples, buf)
+		must(t, err)
+	}
+	return buf[:n]
+}
+
+// How long it takes until a room of an hour in which two talk all the time can be heard, after its end.
+func BenchmarkReady(b *testing.B) {
+	const length = time.Hour
+	payloads := [][]byte{tone(b, 440), tone(b, 700)}
+	says := Room{Voices: map[rotunda.SSRC]bool{1: true, 2: true}, Mixes: true}
+	s, err := New(Config{Dir: b.TempDir(), Max: 1 << 30, Codecs: opus.Codecs(), Logger: slog.New(slog.DiscardHandler), Room: func(context.Context, rotunda.RoomID) (Room, error) { return says, nil }})
+	must(b, err)
+	place := segment.Ticks(0)
+	for n := range int(length / rotunda.FrameDuration) {
+		now := began.Add(time.Duration(n) * rotunda.FrameDuration)
+		for i, payload := range payloads {
+			s.Tape(room).Add(now, segment.Voice{SSRC: rotunda.SSRC(i + 1), Epoch: 1}, &segment.Packet{
+				Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: now.UnixMicro(), Level: 20, Payload: payload,
+			})
+		}
+		if n%25 == 0 {
+			s.write(now, false)
+		}
+		if n%250 == 0 {
+			place = s.mixRoom(b.Context(), now, room, says, place)
+		}
+	}
+	for b.Loop() {
+		f, err := s.File(b.Context(), room)
+		must(b, err)
+		must(b, errors.Join(f.Close(), os.Remove(f.Name())))
+	}
+}

@@ -1,0 +1,264 @@
+package recording
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"rotunda"
+)
+
+// Reason is a recorded cause for deleting audio.
+type Reason string
+
+// The only reasons for which audio is deleted.
+const (
+	Erased    Reason = "erased"    // the room was erased
+	Dropped   Reason = "dropped"   // the owner deleted the recording
+	Expired   Reason = "expired"   // recording.keep has passed since the room ended
+	Withdrawn Reason = "withdrawn" // a speaker withdrew consent or deleted their profile
+)
+
+// Compare applies the log's erasures, withdrawals and expiries to the stored rooms, and reports audio that the log does not account for.
+func (s *Store) Compare(ctx context.Context) {
+	for _, id := range s.stored() {
+		if ctx.Err() != nil {
+			return
+		}
+		version := s.cfg.Version(id)
+		if st := s.update(id, nil); st.version == version && !st.unknown {
+			continue
+		}
+		s.update(id, func(st *status) { st.version = version }) // set first, so that a concurrent recheck is not lost
+		settled, err := s.compareRoom(ctx, id)
+		if err != nil {
+			s.cfg.Logger.Error("cannot apply the log to a recording", "room", id, "error", err)
+		}
+		if !settled {
+			s.recheck(id)
+		}
+	}
+	s.mu.Lock()
+	known := slices.Collect(maps.Keys(s.rooms))
+	s.mu.Unlock()
+	stored := s.stored()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, id := range known {
+		if _, ok := slices.BinarySearch(stored, id); !ok {
+			delete(s.rooms, id)
+		}
+	}
+}
+
+// recheck makes the next Compare look at the room even if its log has not changed.
+func (s *Store) recheck(id rotunda.RoomID) { s.update(id, func(st *status) { st.version = "" }) }
+
+// compareRoom reports whether the room needs no further comparison until its log changes.
+func (s *Store) compareRoom(ctx context.Context, id rotunda.RoomID) (settled bool, err error) {
+	recorder, _ := s.tape(id)
+	room, outdated, err := s.lookUp(ctx, id)
+	if err != nil {
+		return false, nil // the log is unavailable
+	}
+	if room.Delete != "" {
+		return false, s.deleteRoom(id, room.Delete)
+	}
+	if err := s.adopt(id, room, room.withdrawals()); err != nil {
+		return false, err
+	}
+	if len(outdated) > 0 {
+		s.restoreWithdrawals(ctx, id, room)
+	}
+	own, err := s.pieces(id)
+	if err != nil {
+		return false, err
+	}
+	unknown := slices.ContainsFunc(speech(own), func(p piece) bool { return room.Unknown || !room.Voices[p.SSRC] && recorder == nil })
+	if unknown && !s.update(id, nil).unknown {
+		s.cfg.Logger.Warn("keeping a recording that the log does not account for", "room", id, "room_known", !room.Unknown)
+	}
+	s.update(id, func(st *status) { st.unknown = unknown })
+	if room.Unknown {
+		return false, nil
+	}
+	err = errors.Join(s.removeCached(id, s.file(id, room)), s.editState(id, func(st *state) {
+		for _, node := range room.Recorders { // they have new audio
+			delete(st.Covers, node)
+		}
+	}))
+	return err == nil && recorder == nil && len(outdated) == 0, err
+}
+
+// restoreWithdrawals writes withdrawals that a restored log lacks back to it. A new withdrawal would also delete audio of a later consent, so it
+// waits until every holder has confirmed that there was none. The speaker is not played meanwhile.
+func (s *Store) restoreWithdrawals(ctx context.Context, id rotunda.RoomID, room Room) {
+	// The restored log may not list all holders yet, so all live nodes are asked.
+	room.Others = slices.Compact(slices.Sorted(slices.Values(slices.Concat(room.Others, s.cfg.Peers(id, room)))))
+	v, err := s.survey(ctx, id, room, quickly)
+	if err != nil || len(v.missing) > 0 {
+		return
+	}
+	// A holder whose audio was copied may still know more. Only an active recorder cannot wait for it, because it records without consent.
+	if _, active := s.tape(id); !active && len(v.peers) < len(room.withoutBucket().Others) {
+		return
+	}
+	_, outdated, _ := s.lookUp(ctx, id) // after an error, the next comparison retries
+	for _, ssrc := range outdated {
+		s.cfg.TakenOut(ctx, id, ssrc)
+	}
+}
+
+// Observe reports the withdrawals that the room's recorder has acted on. Call it after the recorder has stopped adding those speakers' packets. It does not block.
+func (s *Store) Observe(id rotunda.RoomID, withdrawn map[rotunda.SSRC]time.Time) {
+	now := timesOf(withdrawn)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if old, ok := s.observed[id]; ok && maps.Equal(old, now) {
+		return
+	}
+	s.observed[id] = now
+	select {
+	case s.observing <- struct{}{}:
+	default:
+	}
+}
+
+// followRecorders applies withdrawals in live rooms at once, so that audio of a renewed consent starts a new generation.
+func (s *Store) followRecorders(ctx context.Context) {
+	retry := time.NewTicker(compareEvery)
+	defer retry.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.observing:
+		case <-retry.C:
+		}
+		s.applyObserved()
+	}
+}
+
+func (s *Store) applyObserved() {
+	s.mu.Lock()
+	maps.DeleteFunc(s.observed, func(id rotunda.RoomID, _ times) bool { return s.tapes[id] == nil })
+	observed := maps.Clone(s.observed)
+	s.mu.Unlock()
+	for id, withdrawn := range observed {
+		// The state file is written even without withdrawals: it marks this node as a holder before there is any audio.
+		if err := errors.Join(s.withdraw(id, state{Withdrawn: withdrawn}, true), s.editState(id, func(*state) {})); err != nil {
+			s.cfg.Logger.Error("cannot delete withdrawn audio", "room", id, "error", err)
+		}
+	}
+}
+
+// adopt applies withdrawals from the log or from other holders. While the room is recorded here, only Observe advances a generation: until the recorder knows of a
+// withdrawal, it still adds audio of the old consent.
+func (s *Store) adopt(id rotunda.RoomID, room Room, known state) error {
+	s.mu.Lock()
+	observed, ok := s.observed[id]
+	s.mu.Unlock()
+	if _, active := s.tape(id); active && ok && !room.Ended {
+		known.Withdrawn = observed
+	}
+	return s.withdraw(id, known, !room.Unknown)
+}
+
+// withdraw deletes the segments that the known withdrawals cover, and then records the withdrawals. If complete is set, known includes those of the log, so legacy
+// segments that remain belong to the current generation.
+func (s *Store) withdraw(id rotunda.RoomID, known state, complete bool) error {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	held, err := s.readState(id)
+	if err != nil {
+		return err
+	}
+	known = held.merge(known)
+	known.Legacy = held.Legacy && !complete
+	changed := !slices.Equal(known.encode(), held.encode())
+	if len(known.Withdrawn)+len(known.Cutoffs) > 0 {
+		if err := s.purge(id, known, held); err != nil {
+			return err
+		}
+	}
+	if !changed {
+		return nil
+	}
+	s.sweepDue.Store(true)
+	return s.writeState(id, known)
+}
+
+// purge deletes the segments that known excludes. The caller holds s.changing.
+func (s *Store) purge(id rotunda.RoomID, known, held state) error {
+	s.mixing.Lock()
+	defer s.mixing.Unlock()
+	t, _ := s.tape(id)
+	if t != nil {
+		t.writing.Lock()
+		defer t.writing.Unlock()
+	}
+	speakers := known.Withdrawn.latest(known.Cutoffs)
+	for _, ssrc := range append([]rotunda.SSRC{nobody}, slices.Sorted(maps.Keys(speakers))...) {
+		all, err := s.scanVoice(id, ssrc)
+		if err != nil {
+			return err
+		}
+		covered := slices.DeleteFunc(slices.Clone(all), func(g segmentFile) bool { return !known.excludes(g.piece, held) })
+		if ssrc != nobody && (len(covered) > 0 || held.Withdrawn[ssrc] < known.Withdrawn[ssrc]) {
+			if t != nil {
+				t.drop(ssrc)
+			}
+			if err := s.removeCached(id, ""); err != nil {
+				return err
+			}
+		}
+		if len(covered) == 0 {
+			continue
+		}
+		var paths []string
+		for _, g := range covered {
+			paths = append(append(paths, s.path(id, g.piece)), g.receipts...)
+		}
+		if dir := s.voiceDir(id, ssrc); len(covered) == len(all) {
+			paths = []string{filepath.Join(dir, keyName), dir} // without the key, the rest is unreadable
+		}
+		if err := s.remove(paths...); err != nil {
+			return err
+		}
+		s.cfg.Logger.Info("deleted recorded audio", "room", id, "reason", Withdrawn, "ssrc", ssrc, "segments", len(covered))
+	}
+	return nil
+}
+
+// deleteRoom deletes everything that this node has of a room.
+func (s *Store) deleteRoom(id rotunda.RoomID, why Reason) error {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	s.mixing.Lock()
+	defer s.mixing.Unlock()
+	all, err := s.scan(id)
+	if err != nil {
+		return err
+	}
+	t, _ := s.tape(id)
+	if t != nil {
+		t.writing.Lock()
+		defer t.writing.Unlock()
+	}
+	var keys []string
+	for _, g := range all {
+		if t != nil {
+			t.drop(g.SSRC)
+		}
+		keys = append(keys, filepath.Join(s.voiceDir(id, g.SSRC), keyName))
+	}
+	if err := s.remove(append(slices.Compact(keys), s.dir(id))...); err != nil {
+		return err
+	}
+	s.sweepDue.Store(true)
+	s.cfg.Logger.Info("deleted recorded audio", "room", id, "reason", why, "segments", len(all))
+	return nil
+}

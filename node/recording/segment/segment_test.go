@@ -1,0 +1,93 @@
+package segment
+
+import (
+	"bytes"
+	"encoding/hex"
+	"errors"
+	"reflect"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"rotunda"
+)
+
+func written(key byte, blocks ...[]Packet) []byte {
+	w := NewWriter([KeySize]byte{key}, [SaltSize]byte{7}, Voice{SSRC: 9, Epoch: 3})
+	var b []byte
+	for _, packets := range blocks {
+		var block Block
+		for i := range packets {
+			block.Add(&packets[i])
+		}
+		b = w.Seal(b, &block)
+	}
+	return b
+}
+
+// Whatever a voice sends comes back as it was, also where it was cut off: up to the last whole block.
+func TestPieces(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		packet := rapid.Custom(func(t *rapid.T) Packet {
+			return Packet{
+				Seq: rotunda.Seq(rapid.Uint64().Draw(t, "seq")), Timestamp: rapid.Uint32().Draw(t, "timestamp"), Origin: rapid.Int64().Draw(t, "origin"),
+				Level: rapid.Uint8().Draw(t, "level"), Payload: rapid.SliceOfN(rapid.Byte(), 1, 40).Draw(t, "payload"),
+			}
+		})
+		blocks := rapid.SliceOfN(rapid.SliceOfN(packet, 1, 5), 1, 4).Draw(t, "blocks")
+		whole := written(1, blocks...)
+		cut := rapid.IntRange(headerSize, len(whole)).Draw(t, "cut")
+		voice, got, err := Read([KeySize]byte{1}, whole[:cut])
+		if err != nil || voice != (Voice{9, 3}) {
+			t.Fatalf("%+v, %v", voice, err)
+		}
+		var want []Packet
+		for n := 1; n <= len(blocks) && len(written(1, blocks[:n]...)) <= cut; n++ {
+			want = append(want, blocks[n-1]...)
+		}
+		if len(got) != len(want) || len(want) > 0 && !reflect.DeepEqual(got, want) {
+			t.Fatalf("%d of %d bytes: %+v, want %+v", cut, len(whole), got, want)
+		}
+	})
+}
+
+// Without its key a voice is noise, and a changed byte is not taken for sound.
+func TestPiecesOfOthers(t *testing.T) {
+	b := written(1, []Packet{{Seq: 1, Payload: []byte("hello, hello")}}, []Packet{{Seq: 2, Payload: []byte("bye")}})
+	if bytes.Contains(b, []byte("hello")) {
+		t.Error("the payload can be read without the key")
+	}
+	if _, _, err := Read([KeySize]byte{2}, b); !errors.Is(err, ErrForeign) {
+		t.Errorf("another key: %v", err)
+	}
+	if _, _, err := Read([KeySize]byte{1}, []byte("RIFF and so on, much longer than a header")); !errors.Is(err, ErrForeign) {
+		t.Errorf("another file: %v", err)
+	}
+	b[len(b)-1]++
+	if _, got, err := Read([KeySize]byte{1}, b); err != nil || len(got) != 1 || got[0].Seq != 1 {
+		t.Errorf("damaged at its end: %+v, %v", got, err)
+	}
+}
+
+func FuzzRead(f *testing.F) {
+	f.Add(written(0, []Packet{{Seq: 1, Payload: []byte{1, 2}}}))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		_, packets, _ := Read([KeySize]byte{}, b)
+		unpack(packets, b)
+	})
+}
+
+// A piece as the first release with recordings has written it.
+func TestFormat1(t *testing.T) {
+	const piece = "726f74756e646120766f69636520310a070000000000000000000009000000000000000300000022225f844e0707836b25b0" +
+		"dfd0d7cad130006b8103389b663ee6cf0672c1fc939ff0820000001e620e15a540242fdfb0d04f2f348fa08ad05be689a0188aa44ba021626ef0"
+	want := []Packet{{Seq: 5, Timestamp: 960, Origin: 1772600767000000, Level: 20, Payload: []byte("hello")}, {Seq: 6, Timestamp: 1920, Origin: 1772600767020000, Level: 127, Payload: []byte{0xf8}}}
+	b, err := hex.DecodeString(piece)
+	if err != nil {
+		t.Fatal(err)
+	}
+	voice, got, err := Read([KeySize]byte{1}, b)
+	if err != nil || voice != (Voice{9, 3}) || !reflect.DeepEqual(got, want) {
+		t.Errorf("%+v %+v, %v", voice, got, err)
+	}
+}

@@ -1,0 +1,229 @@
+package segment
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/node/audio/mix"
+)
+
+// A program is mixed in spans. Each span is a function of the packets around it, so all nodes compute the same frames, whichever
+// spans were mixed in advance. Time is divided into cells of SpanCell; a span starts at the first quiet moment of its cell.
+const (
+	// SpanCell is the mean length of a span.
+	SpanCell = 20 * time.Second
+	// cutSearch is how far into its cell a span may start. If no moment in that time is quiet, the span starts with the cell.
+	cutSearch = 10 * time.Second
+	// cutQuiet is how long nobody speaks before and after a quiet moment.
+	cutQuiet = 80 * time.Millisecond
+	// warmUp is the audio before a span that is mixed and discarded, so that the mixer knows the speakers and their jitter.
+	warmUp = 2 * time.Second
+	// reorderMax is how late a packet can be relative to its successor. Ingest drops later ones.
+	reorderMax = 1500 * time.Millisecond
+	// idleMax is how long after the last packet a span still has frames. It covers two DTX intervals.
+	idleMax = 900 * time.Millisecond
+	// SpanReach is how far beyond the start of its cell packets affect a span.
+	SpanReach = SpanCell + cutSearch + warmUp
+	// SegmentMax is more than the time from a segment's first packet to its last.
+	SegmentMax = 2 * time.Minute
+
+	// spanVersion is part of every span's digest. Change it when the same packets give different frames.
+	spanVersion = "rotunda span 1\n"
+)
+
+// Cell returns the start of the cell that contains t.
+func (t Ticks) Cell() Ticks { return t - t%Ticks(0).Add(SpanCell) }
+
+// Span is a part of a program, with the packets that it is mixed from.
+type Span struct {
+	Cell, From, Until Ticks
+	packets           []said // without duplicates, in order of time
+}
+
+// Spans divides the packets of several nodes into spans. It reads each source at most once, in order of Begun. Make it with NewSpans.
+type Spans struct {
+	Unread int // sources that could not be read
+
+	sources []Source // not read yet, the earliest first
+	packets []said   // read and still needed, in order of time
+	cell    Ticks    // of the next span
+}
+
+// NewSpans returns the spans from the cell that contains from.
+func NewSpans(sources []Source, from Ticks) *Spans {
+	earliest := from.Cell().Add(-SegmentMax).Micros()
+	sources = slices.DeleteFunc(slices.Clone(sources), func(s Source) bool { return s.Begun < earliest })
+	slices.SortStableFunc(sources, func(a, b Source) int { return cmp.Compare(a.Begun, b.Begun) })
+	return &Spans{sources: sources, cell: from.Cell()}
+}
+
+// Next returns the next span that has packets, and false after the last one.
+func (s *Spans) Next() (Span, bool) {
+	for {
+		cell := s.cell
+		s.cell = cell.Add(SpanCell)
+		s.read(cell.Add(SpanReach))
+		s.packets = s.packets[search(s.packets, cell.Add(-warmUp)):]
+		span := Span{Cell: cell, From: cut(s.packets, cell), Until: cut(s.packets, s.cell)}
+		if near := s.packets[search(s.packets, span.From.Add(-warmUp)):search(s.packets, span.Until.Add(warmUp))]; len(near) > 0 {
+			span.packets = reorder(near)
+			return span, true
+		}
+		next := int64(microsMax)
+		if len(s.packets) > 0 {
+			next = s.packets[0].Origin
+		}
+		if len(s.sources) > 0 {
+			next = min(next, s.sources[0].Begun-apart)
+		}
+		if next >= microsMax || s.cell.Micros() >= microsMax {
+			return Span{}, false
+		}
+		s.cell = max(s.cell, TicksOf(next).Add(-SpanReach).Cell())
+	}
+}
+
+// read reads all sources that can have packets before until.
+func (s *Spans) read(until Ticks) {
+	before := len(s.packets)
+	for ; len(s.sources) > 0 && s.sources[0].Begun-apart < until.Micros(); s.sources = s.sources[1:] {
+		source := s.sources[0]
+		packets, err := source.Read()
+		if err != nil {
+			s.Unread++
+			continue
+		}
+		for _, p := range packets {
+			s.packets = append(s.packets, said{source.Voice, p})
+		}
+	}
+	if len(s.packets) > before {
+		slices.SortFunc(s.packets, byTime)
+		s.packets = slices.CompactFunc(s.packets, func(a, b said) bool { return byTime(a, b) == 0 })
+	}
+}
+
+// byTime is a total order. Copies of a packet are equal, because a packet is stamped once, where it enters the mesh.
+func byTime(a, b said) int {
+	if a.Origin != b.Origin {
+		return cmp.Compare(a.Origin, b.Origin)
+	}
+	return bySequence(a, b)
+}
+
+func bySequence(a, b said) int {
+	return cmp.Or(cmp.Compare(a.SSRC, b.SSRC), cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Seq, b.Seq))
+}
+
+// search returns the index of the first packet at or after t.
+func search(packets []said, t Ticks) int {
+	n, _ := slices.BinarySearchFunc(packets, t.Micros(), func(p said, at int64) int { return cmp.Compare(p.Origin, at) })
+	return n
+}
+
+// cut returns where the span of a cell starts.
+func cut(packets []said, cell Ticks) Ticks {
+	at := cell
+	for _, p := range packets[search(packets, cell.Add(-cutQuiet)):] {
+		origin := TicksOf(p.Origin)
+		if origin >= at.Add(cutQuiet) {
+			break
+		}
+		if p.Level < hushed {
+			at = origin.Add(cutQuiet + rotunda.FrameDuration)
+			at -= at % frameTicks
+		}
+		if at >= cell.Add(cutSearch) {
+			return cell
+		}
+	}
+	return at
+}
+
+// reorder returns a copy in which a packet that was overtaken on its way to the mesh has the time of its successor.
+func reorder(packets []said) []said {
+	packets = slices.Clone(packets)
+	slices.SortStableFunc(packets, bySequence)
+	for i := len(packets) - 2; i >= 0; i-- {
+		p, next := &packets[i], &packets[i+1]
+		if late := p.Origin - next.Origin; p.Voice == next.Voice && late > 0 && late <= reorderMax.Microseconds() {
+			p.Origin = next.Origin
+		}
+	}
+	slices.SortStableFunc(packets, byTime)
+	return packets
+}
+
+// Digest identifies the span's bounds and packets in 63 bits. Spans with the same digest have the same frames.
+func (s Span) Digest() uint64 {
+	h := sha256.New()
+	b := binary.BigEndian.AppendUint64([]byte(spanVersion), uint64(s.From))
+	h.Write(binary.BigEndian.AppendUint64(b, uint64(s.Until)))
+	for _, p := range s.packets {
+		b = binary.BigEndian.AppendUint32(b[:0], uint32(p.SSRC))
+		for _, n := range [...]uint64{uint64(p.Epoch), uint64(p.Seq), uint64(p.Origin)} {
+			b = binary.BigEndian.AppendUint64(b, n)
+		}
+		h.Write(b)
+	}
+	return binary.BigEndian.Uint64(h.Sum(nil)) >> 1
+}
+
+// Speakers lists the speakers whose packets the span is mixed from, in ascending order.
+func (s Span) Speakers() []rotunda.SSRC {
+	all := map[rotunda.SSRC]bool{}
+	for _, p := range s.packets {
+		all[p.SSRC] = true
+	}
+	return slices.Sorted(maps.Keys(all))
+}
+
+// Complete reports whether no speaker's sequence numbers have a gap.
+func (s Span) Complete() bool {
+	last := map[Voice]rotunda.Seq{}
+	for _, p := range s.packets {
+		if before, ok := last[p.Voice]; ok && p.Seq > before+1 {
+			return false
+		}
+		last[p.Voice] = p.Seq
+	}
+	return true
+}
+
+var errSpanEnds = errors.New("end of the span")
+
+// Mix calls out with each frame of the span and its position, and returns the first error of out. A frame belongs to the span in which
+// the mixer emits it, so a forwarded packet is in exactly one span. Its position can be slightly outside the span. There are no frames
+// while no packets were recorded. A caller that raises s.From gets the rest of the span sooner, but not the same bytes.
+func (s Span) Mix(codecs mix.Codecs, out func(at Ticks, f *rotunda.Frame) error) error {
+	var zero Ticks // position of timestamp 0
+	from, until := s.From.Time(), s.Until.Time()
+	var p *player
+	p = newPlayer(codecs, func(now time.Time, f *rotunda.Frame) error {
+		if zero == 0 {
+			zero = TicksOf(now.UnixMicro()) - Ticks(f.Timestamp)
+		}
+		switch {
+		case !now.Before(until):
+			return errSpanEnds
+		case now.Before(from) || now.Sub(p.latest) > idleMax:
+			return nil
+		}
+		return out(zero+Ticks(f.Timestamp), f)
+	})
+	for _, packet := range s.packets[search(s.packets, s.From.Add(-warmUp)):] {
+		if p.hear(packet.Voice, packet.Packet); p.err != nil {
+			break
+		}
+	}
+	if err := p.finish(); !errors.Is(err, errSpanEnds) {
+		return err
+	}
+	return nil
+}

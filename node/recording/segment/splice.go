@@ -1,0 +1,111 @@
+package segment
+
+import (
+	"bytes"
+	"time"
+
+	"rotunda"
+)
+
+// Sink receives the frames of a program with their positions. The frame is valid until it returns.
+type Sink = func(at Ticks, f *rotunda.Frame) error
+
+// spliceMax is the longest gap in the audio between two spans that is attributed to jitter and closed.
+const spliceMax = 200 * time.Millisecond
+
+// Splicer joins spans, whose positions differ by the jitter of their first packets, without gaps or overlaps in the audio.
+type Splicer struct {
+	Out Sink
+
+	end     Ticks // of the last frame
+	audible bool  // the last frame had a speaker
+	shift   Ticks // added to the positions of the current span
+	joined  bool  // shift is set
+}
+
+// StartSpan must be called before the first frame of each span.
+func (s *Splicer) StartSpan() { s.joined = false }
+
+// Frame takes the next frame of the current span.
+func (s *Splicer) Frame(at Ticks, f *rotunda.Frame) error {
+	audible := f.Sources.Len() > 0
+	if !s.joined {
+		if at < s.end && !audible {
+			return nil // dropping silence removes the delay that earlier spans have added
+		}
+		s.joined, s.shift = true, 0
+		if at < s.end || s.audible && at < s.end.Add(spliceMax) {
+			s.shift = s.end - at
+		}
+	}
+	at += s.shift
+	s.end, s.audible = max(s.end, at+frameTicks), audible
+	return s.Out(at, f)
+}
+
+const (
+	// BreakMin is the shortest gap between two frames that is a break. In recorded silence, frames are about 400 ms apart.
+	BreakMin = 700 * time.Millisecond
+	// breakMargin is how much silence is kept on each side of a break.
+	breakMargin = 400 * time.Millisecond
+	// silenceMax is the longest silence that is kept. It bounds the frames that a Shortener holds.
+	silenceMax = 10 * time.Minute
+)
+
+// Shortener removes the silence before the first speaker, and silence that contains a break: a time without packets. Other pauses
+// keep their length. Frames keep their positions, so removed silence appears as a gap between them.
+type Shortener struct {
+	Out Sink
+
+	started bool   // a speaker was heard, or StartAt was called
+	since   Ticks  // end of the last frame with a speaker
+	end     Ticks  // of the last frame
+	remove  bool   // the current silence is to be removed
+	held    []held // the current silence
+}
+
+type held struct {
+	at    Ticks
+	frame rotunda.Frame
+}
+
+// StartAt starts the program at a point that the host has chosen. A pause at that point is kept like any other.
+func (s *Shortener) StartAt(at Ticks) { s.started, s.since, s.end = true, at, at }
+
+// Frame takes the next frame of the program.
+func (s *Shortener) Frame(at Ticks, f *rotunda.Frame) error {
+	s.remove = s.remove || !s.started || at >= s.end.Add(BreakMin) || at >= s.since.Add(silenceMax)
+	s.end = at + frameTicks
+	for s.remove && len(s.held) > 0 && s.held[0].at < at.Add(-breakMargin) {
+		h := &s.held[0]
+		s.held = s.held[1:]
+		if s.started && h.at < s.since.Add(breakMargin) {
+			if err := s.Out(h.at, &h.frame); err != nil {
+				return err
+			}
+		}
+	}
+	if f.Sources.Len() == 0 {
+		h := held{at, *f}
+		h.frame.Payload = bytes.Clone(f.Payload)
+		s.held = append(s.held, h)
+		return nil
+	}
+	if err := s.Flush(); err != nil {
+		return err
+	}
+	s.started, s.since, s.remove = true, s.end, false
+	return s.Out(at, f)
+}
+
+// Flush passes on the silence that is held. It must be called after the last frame.
+func (s *Shortener) Flush() error {
+	held := s.held
+	s.held = nil
+	for i := range held {
+		if err := s.Out(held[i].at, &held[i].frame); err != nil {
+			return err
+		}
+	}
+	return nil
+}

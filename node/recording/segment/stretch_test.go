@@ -1,0 +1,48 @@
+package segment
+
+import (
+	"encoding/hex"
+	"fmt"
+	"math"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"rotunda"
+)
+
+// The frames of a stretch come back as they were, and say where the next one begins. What was cut off, or is something else, is none.
+func TestPackedStretch(t *testing.T) {
+	f := rotunda.Frame{Level: 20, Payload: []byte{0xf8, 1}, Sources: rotunda.SourcesOf(7, 0x01020304)}
+	packets := []Packet{*PackFrame(960, &f), *PackFrame(1920, &rotunda.Frame{Payload: []byte{0xf8}}), *PackEnd(2880)}
+	if got := hex.EncodeToString(packets[0].Payload); got != "020000000701020304f801" {
+		t.Errorf("the first frame is %s: nodes that mixed it before would not be understood", got)
+	}
+	said := ""
+	hear := func(at Ticks, f *rotunda.Frame) error {
+		said += fmt.Sprintf("%d %d %d %x %d;", at, f.Timestamp, f.Level, f.Payload, f.Sources.Len())
+		return nil
+	}
+	if until, ok, err := UnpackStretch(960, packets, hear); until != 2880 || !ok || err != nil || said != "960 960 20 f801 2;1920 1920 0 f8 0;" {
+		t.Errorf("%s until %d, %v %v", said, until, ok, err)
+	}
+	for _, broken := range [][]Packet{nil, packets[:2], {{Origin: 960, Payload: []byte{9, 1}}, packets[2]}, {{Origin: 960}, packets[2]}, {packets[0], *PackEnd(1 << 62)}, {{Origin: -1 << 62, Payload: []byte{0, 1}}, packets[2]}} {
+		said = ""
+		if _, ok, _ := UnpackStretch(960, broken, hear); ok || said != "" {
+			t.Errorf("%v is taken for a stretch", broken)
+		}
+	}
+}
+
+// A place survives the way to microseconds and back, in which files are named.
+func TestTicks(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		if at := Ticks(rapid.Int64Range(0, 1<<51).Draw(t, "at")); TicksOf(at.Micros()) != at {
+			t.Fatalf("%d comes back as %d", at, TicksOf(at.Micros()))
+		}
+	})
+	if first, last := TicksOf(math.MinInt64), TicksOf(math.MaxInt64); first != 0 || last.Add(time.Hour).Micros() <= last.Micros() || last.Micros() < time.Now().UnixMicro() {
+		t.Errorf("times that nobody lives to see are at %d and %d", first, last)
+	}
+}

@@ -1,0 +1,147 @@
+package recording
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"rotunda"
+)
+
+// reserveMax is the free disk space that is left for the control log. On a small disk the reserve is a tenth of the disk.
+const reserveMax = 512 << 20
+
+var errDiskLow = errors.New("the disk is nearly full, and the rest is reserved for the control log")
+
+// measure returns the bytes at or below path: those of segments and keys, and those of cached files.
+func measure(path string) (used, cached int64, err error) {
+	err = filepath.WalkDir(path, func(_ string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return but(fs.ErrNotExist, err)
+		}
+		info, err := d.Info()
+		switch name := d.Name(); {
+		case err != nil:
+		case strings.HasPrefix(name, filePrefix):
+			cached += info.Size()
+		case name == keyName || strings.HasSuffix(name, pieceSuffix) || strings.HasSuffix(name, mixedSuffix):
+			used += info.Size()
+		}
+		return but(fs.ErrNotExist, err)
+	})
+	return used, cached, err
+}
+
+// remove deletes files and directories in order. The caller holds s.changing.
+func (s *Store) remove(paths ...string) error {
+	for _, path := range paths {
+		used, cached, err := measure(path)
+		if err = errors.Join(err, os.RemoveAll(path)); err != nil {
+			return err
+		}
+		s.used.Add(-used)
+		s.cached.Add(-cached)
+	}
+	return nil
+}
+
+// removeCached deletes the room's cached files, except those whose path starts with keep. An empty keep deletes all, and then the caller holds s.changing.
+func (s *Store) removeCached(id rotunda.RoomID, keep string) error {
+	if keep != "" {
+		s.changing.Lock()
+		defer s.changing.Unlock()
+	}
+	for _, name := range names(s.dir(id), filePrefix) {
+		if path := filepath.Join(s.dir(id), name); keep == "" || !strings.HasPrefix(path, keep) {
+			if err := s.remove(path); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// shortage returns by how many bytes the free disk space is below the given multiple of the reserve. It is negative if there is more.
+func (s *Store) shortage(reserves int64) int64 {
+	free, total := s.diskSpace(s.cfg.Dir)
+	return reserves*min(reserveMax, total/10) - free
+}
+
+// freeSpace evicts cached files, then segments that are in the bucket. If the disk is still nearly full, it stops all recorders.
+func (s *Store) freeSpace(now time.Time) {
+	if excess := max(s.used.Load()+s.cached.Load()-s.cfg.Max, s.shortage(2)); excess > 0 && s.cached.Load() > 0 {
+		s.evict(s.cachedFiles(now), excess)
+	}
+	// A quarter of the space stays free as a buffer for bucket outages.
+	if excess := max(s.used.Load()-s.cfg.Max/4*3, s.shortage(2)); excess > 0 && s.cfg.Bucket != nil {
+		s.evict(s.uploadedSegments(now), excess)
+	}
+	if s.shortage(1) <= 0 {
+		return
+	}
+	for _, t := range s.open() {
+		t.mu.Lock()
+		if t.failed == nil {
+			t.failed = errDiskLow
+		}
+		t.mu.Unlock()
+	}
+}
+
+// evictable is a set of files that can be restored from elsewhere.
+type evictable struct {
+	paths []string
+	size  int64
+	used  time.Time
+}
+
+// evict removes the least recently used candidates until it has freed the given number of bytes.
+func (s *Store) evict(candidates []evictable, bytes int64) {
+	slices.SortFunc(candidates, func(a, b evictable) int { return a.used.Compare(b.used) })
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	for _, c := range candidates {
+		if bytes <= 0 {
+			return
+		}
+		if err := s.remove(c.paths...); err != nil {
+			s.cfg.Logger.Warn("cannot evict a cached file", "error", err)
+			continue
+		}
+		bytes -= c.size
+	}
+}
+
+// cacheGrace protects a cached file from eviction while the request that built or opened it still needs its path.
+const cacheGrace = 2 * time.Second
+
+// cachedFiles returns the cached recordings, each with its index, and the files derived from them.
+func (s *Store) cachedFiles(now time.Time) (all []evictable) {
+	for _, id := range s.stored() {
+		for _, name := range names(s.dir(id), filePrefix) {
+			path := filepath.Join(s.dir(id), name)
+			if info, err := os.Stat(path); err == nil && !strings.HasSuffix(name, indexSuffix) && now.Sub(info.ModTime()).Abs() > cacheGrace {
+				all = append(all, evictable{[]string{path, path + indexSuffix}, info.Size(), info.ModTime()})
+			}
+		}
+	}
+	return all
+}
+
+// uploadedSegments returns the closed segments that are both on the disk and in the bucket, and the premixes of rooms that are no longer recorded.
+func (s *Store) uploadedSegments(now time.Time) (all []evictable) {
+	for _, id := range s.stored() {
+		t, _ := s.tape(id)
+		segments, _ := s.scan(id) // what cannot be listed stays
+		for _, g := range segments {
+			if g.onDisk() && (g.uploaded || g.SSRC == nobody) && (t == nil || g.uploaded && now.Sub(g.modified) > 2*time.Minute) {
+				all = append(all, evictable{[]string{s.path(id, g.piece)}, g.Size, g.modified})
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,182 @@
+package recording
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"rotunda"
+)
+
+const (
+	stateName = "state.json"
+	// cutoffPrefix starts the names of the files in which earlier versions recorded when they deleted a speaker.
+	cutoffPrefix = "taken-out-"
+	// premixMargin is how long after a withdrawal a premix may start and still contain earlier audio, allowing for clock skew.
+	premixMargin = time.Minute
+)
+
+// times holds a time for each speaker, in microseconds since 1970.
+type times map[rotunda.SSRC]int64
+
+func timesOf(m map[rotunda.SSRC]time.Time) times {
+	t := times{}
+	for ssrc, at := range m {
+		t[ssrc] = at.UnixMicro()
+	}
+	return t
+}
+
+// latest returns a new map with the later time for each speaker.
+func (t times) latest(other times) times {
+	out := times{}
+	maps.Copy(out, t)
+	for ssrc, at := range other {
+		out[ssrc] = max(out[ssrc], at)
+	}
+	return out
+}
+
+// state is what a holder stores beside a room's segments. It outlives a restore of the log, and holders exchange it.
+type state struct {
+	// Withdrawn has the withdrawals that the holder has applied. All its segments of a speaker were recorded after that speaker's entry, so the entry acts as a
+	// generation number and no audio timestamp is compared with another node's clock.
+	Withdrawn times `json:"withdrawn,omitempty"`
+	// Renewed has the withdrawals after which the speaker consented again.
+	Renewed times `json:"renewed,omitempty"`
+	// Cutoffs has the withdrawals that earlier versions applied. They cover the segments that began up to that time.
+	Cutoffs times `json:"cutoffs,omitempty"`
+	// Legacy is set while the segments, written by an earlier version, have no generation. Withdrawals then apply to them by time.
+	Legacy bool `json:"legacy,omitempty"`
+	// Covers lists the nodes whose audio the holder has in full, each with the digest of that node's segments.
+	Covers map[rotunda.NodeID]string `json:"covers,omitempty"`
+}
+
+// merge returns st with the withdrawals of other added.
+func (st state) merge(other state) state {
+	st.Withdrawn, st.Renewed, st.Cutoffs = st.Withdrawn.latest(other.Withdrawn), st.Renewed.latest(other.Renewed), st.Cutoffs.latest(other.Cutoffs)
+	return st
+}
+
+// excludes reports whether a withdrawal in st covers a segment whose holder has the state held.
+func (st state) excludes(p piece, held state) bool {
+	if p.SSRC == nobody {
+		for ssrc, at := range st.Withdrawn.latest(st.Cutoffs) {
+			if held.Withdrawn[ssrc] < st.Withdrawn[ssrc] || p.Begun <= at+premixMargin.Microseconds() {
+				return true
+			}
+		}
+		return false
+	}
+	if at, ok := st.Cutoffs[p.SSRC]; ok && p.Begun <= at {
+		return true
+	}
+	at := st.Withdrawn[p.SSRC]
+	return held.Withdrawn[p.SSRC] < at && (!held.Legacy || p.Begun <= at)
+}
+
+// withdrawals returns the withdrawals in the log's record of a room.
+func (r Room) withdrawals() state {
+	st := state{Withdrawn: timesOf(r.Withdrawn), Renewed: times{}}
+	for ssrc, at := range st.Withdrawn {
+		if r.Voices[ssrc] { // the order of the log counts, not the times of its events
+			st.Renewed[ssrc] = at
+		}
+	}
+	return st
+}
+
+// correct adds to the log's record the withdrawals that a restored log lacks. It also returns the speakers whose consent in the log is outdated.
+func (st state) correct(r Room) (_ Room, outdated []rotunda.SSRC) {
+	logged := timesOf(r.Withdrawn)
+	r.Voices, r.Withdrawn = maps.Clone(r.Voices), map[rotunda.SSRC]time.Time{}
+	for ssrc, at := range logged.latest(st.Withdrawn) {
+		r.Withdrawn[ssrc] = time.UnixMicro(at)
+	}
+	for ssrc, at := range st.Withdrawn.latest(st.Cutoffs) {
+		if r.Voices[ssrc] && logged[ssrc] < at && st.Renewed[ssrc] < at && r.Agreed[ssrc].UnixMicro() <= at {
+			delete(r.Voices, ssrc)
+			outdated = append(outdated, ssrc)
+		}
+	}
+	return r, outdated
+}
+
+// room returns the log's record of a room, corrected by this node's state. Others includes bucketHolder if the bucket may hold the room.
+func (s *Store) room(ctx context.Context, id rotunda.RoomID) (Room, error) {
+	room, _, err := s.lookUp(ctx, id)
+	return room, err
+}
+
+func (s *Store) lookUp(ctx context.Context, id rotunda.RoomID) (room Room, outdated []rotunda.SSRC, err error) {
+	if room, err = s.cfg.Room(ctx, id); err != nil {
+		return room, nil, err
+	}
+	held, err := s.readState(id)
+	if err != nil {
+		return room, nil, err
+	}
+	if s.usesBucket(room) {
+		room.Others = append(slices.Clone(room.Others), bucketHolder)
+	}
+	room, outdated = held.correct(room)
+	return room, outdated, nil
+}
+
+func (s *Store) readState(id rotunda.RoomID) (st state, err error) {
+	b, err := os.ReadFile(filepath.Join(s.dir(id), stateName))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		st.Legacy = s.legacy[id]
+	case err != nil:
+		return st, err
+	case json.Unmarshal(b, &st) != nil:
+		st = state{Legacy: true} // the generations are lost, so withdrawals apply by time
+	default:
+		return st, nil
+	}
+	st.Cutoffs = times{}
+	for _, name := range names(s.dir(id), cutoffPrefix) {
+		ssrc, err1 := strconv.ParseUint(strings.TrimPrefix(name, cutoffPrefix), 10, 32)
+		b, err2 := os.ReadFile(filepath.Join(s.dir(id), name))
+		var at time.Time
+		if err1 == nil && err2 == nil && at.UnmarshalText(b) == nil {
+			st.Cutoffs[rotunda.SSRC(ssrc)] = at.UnixMicro()
+		}
+	}
+	return st, nil
+}
+
+func (st state) encode() []byte {
+	b, _ := json.Marshal(st) // maps of numbers and strings always encode
+	return b
+}
+
+// writeState stores the room's state if it differs from the file. The caller holds s.changing.
+func (s *Store) writeState(id rotunda.RoomID, st state) error {
+	path, b := filepath.Join(s.dir(id), stateName), st.encode()
+	if old, err := os.ReadFile(path); err == nil && slices.Equal(old, b) {
+		return nil
+	}
+	return s.disk.Replace(path, b)
+}
+
+// editState changes the room's state with edit.
+func (s *Store) editState(id rotunda.RoomID, edit func(*state)) error {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	st, err := s.readState(id)
+	if err != nil {
+		return err
+	}
+	edit(&st)
+	return s.writeState(id, st)
+}

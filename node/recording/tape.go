@@ -1,0 +1,335 @@
+package recording
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"rotunda"
+	"rotunda/node/recording/segment"
+)
+
+const (
+	// pieceFor is how long a segment is written. It is closed earlier, quietFor after its last packet.
+	pieceFor, quietFor = time.Minute, 5 * time.Second
+	// waitingMax is how many bytes of one stream may wait for a slow disk: a minute at the usual bitrate, seconds at the highest.
+	waitingMax = 256 << 10
+	// retryFor is how long writes may fail before the recording is reported as failed. Until then no packet is lost.
+	retryFor = 15 * time.Second
+	// abandonAfter is how long writes may fail before the buffered packets are discarded.
+	abandonAfter = 10 * time.Minute
+
+	keyName = "key"
+)
+
+var errSlow = errors.New("the disk is too slow")
+
+// Tape records one room. It may be used concurrently, and Add never waits for the disk.
+type Tape struct {
+	store *Store
+	id    rotunda.RoomID
+	over  bool // Stop was called; guarded by Store.mu
+
+	writing sync.Mutex // held during writes, and guards failing; taken before mu
+	failing time.Time  // since when writes fail; zero if the last ones succeeded
+
+	mu      sync.Mutex // guards what follows
+	voices  map[segment.Voice]*voice
+	closing []*voice  // segments that take no more packets and are not completely written
+	failed  error     // why packets are discarded
+	passing bool      // failed is cleared when a write succeeds
+	told    time.Time // when Config.Failed was last called
+	origin  int64     // of the last packet
+	arrived time.Time // when that packet was added
+}
+
+// voice is a segment that is being written.
+type voice struct {
+	piece
+	block segment.Block // packets since the last write
+	since time.Time
+	last  time.Time // arrival of the last packet
+
+	// The holder of Tape.writing owns the rest.
+	blocks    []segment.Block // not sealed yet
+	unwritten []byte          // sealed, and counted as used space
+	sealing   *segment.Writer // nil until the file is created
+	file      *os.File
+}
+
+// Tape returns the room's tape, until Stop.
+func (s *Store) Tape(id rotunda.RoomID) *Tape {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t := s.tapes[id]
+	if t == nil {
+		t = &Tape{store: s, id: id, voices: map[segment.Voice]*voice{}}
+		s.tapes[id] = t
+	}
+	if t.over {
+		t.over = false
+		t.mu.Lock()
+		t.failed, t.passing, t.told = nil, false, time.Time{}
+		t.mu.Unlock()
+	}
+	return t
+}
+
+// Stop ends the room's tape. Its buffered packets are written soon.
+func (s *Store) Stop(id rotunda.RoomID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t := s.tapes[id]; t != nil {
+		t.over = true
+	}
+}
+
+// Add records a copy of a packet that arrived at now.
+func (t *Tape) Add(now time.Time, id segment.Voice, p *segment.Packet) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.failed != nil {
+		return
+	}
+	v := t.voices[id]
+	if v != nil && p.Origin-v.Begun > (segment.SegmentMax-time.Second).Microseconds() { // the clock was stepped forward
+		t.closing, v = append(t.closing, v), nil
+	}
+	if v == nil {
+		v = &voice{piece: piece{Voice: id, Begun: p.Origin}, since: now}
+		t.voices[id] = v
+	}
+	v.block.Add(p)
+	v.last, t.origin, t.arrived = now, p.Origin, now
+	if v.block.Size() > waitingMax {
+		t.failed = errSlow
+	}
+}
+
+// now converts a reading of time.Now to the timeline of the packets. It reports false before the first packet.
+func (t *Tape) now(now time.Time) (time.Time, bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.UnixMicro(t.origin).Add(now.Sub(t.arrived)), !t.arrived.IsZero()
+}
+
+// write flushes all tapes. With all, it also closes their segments.
+func (s *Store) write(now time.Time, all bool) {
+	for _, t := range s.open() {
+		s.mu.Lock()
+		over := t.over
+		s.mu.Unlock()
+		done := t.write(now, over || all)
+		s.mu.Lock()
+		if done && over && t.over {
+			delete(s.tapes, t.id)
+		}
+		s.mu.Unlock()
+	}
+}
+
+func (s *Store) open() (all []*Tape) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, t := range s.tapes {
+		all = append(all, t)
+	}
+	return all
+}
+
+// tellFailures reports failed recordings, and repeats that until they are stopped.
+func (s *Store) tellFailures(now time.Time) {
+	for _, t := range s.open() {
+		s.mu.Lock()
+		over := t.over
+		s.mu.Unlock()
+		t.mu.Lock()
+		err := t.failed
+		again := !over && now.Sub(t.told) >= compareEvery
+		if err != nil && again {
+			t.told = now
+		}
+		t.mu.Unlock()
+		if err != nil && again {
+			s.cfg.Logger.Error("a room is not recorded any more", "room", t.id, "error", err)
+			s.cfg.Failed(t.id, err)
+		}
+	}
+}
+
+// write writes the buffered packets and closes finished segments; with over, all segments. It reports whether nothing is left to write.
+func (t *Tape) write(now time.Time, over bool) (done bool) {
+	t.writing.Lock()
+	defer t.writing.Unlock()
+	closing, open := t.collect(now, over)
+	abandon := !t.failing.IsZero() && now.Sub(t.failing) >= abandonAfter
+	var failure error
+	finished := map[*voice]bool{}
+	for i, v := range slices.Concat(closing, open) {
+		err := t.flush(v)
+		if errors.Is(err, ErrFull) {
+			failure = err
+		}
+		failure = cmp.Or(failure, err)
+		if i < len(closing) && (err == nil || abandon || errors.Is(err, ErrFull)) {
+			finished[v] = true
+			failure = cmp.Or(failure, t.close(v))
+		}
+	}
+	t.mu.Lock()
+	t.closing = slices.DeleteFunc(t.closing, func(v *voice) bool { return finished[v] })
+	done = len(t.closing) == 0
+	t.mu.Unlock()
+	if len(closing)+len(open) > 0 {
+		t.noteResult(now, failure)
+	}
+	return done
+}
+
+// collect hands the buffered packets to the writer, and returns the segments that are finished and those that stay open.
+func (t *Tape) collect(now time.Time, over bool) (closing, open []*voice) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for id, v := range t.voices {
+		if over || t.failed != nil || now.Sub(v.since) >= pieceFor || now.Sub(v.last) >= quietFor {
+			delete(t.voices, id)
+			t.closing = append(t.closing, v)
+		} else {
+			open = append(open, v)
+		}
+	}
+	for _, v := range slices.Concat(t.closing, open) {
+		if v.block.Size() > 0 {
+			v.blocks, v.block = append(v.blocks, v.block), segment.Block{}
+		}
+	}
+	return slices.Clone(t.closing), open
+}
+
+// noteResult updates the state of the recording after a round of writes. The caller holds t.writing.
+func (t *Tape) noteResult(now time.Time, err error) {
+	full := errors.Is(err, ErrFull)
+	switch {
+	case err == nil && !t.failing.IsZero():
+		t.store.cfg.Logger.Info("a recording can be written again", "room", t.id, "after", now.Sub(t.failing).Round(time.Second))
+		t.failing = time.Time{}
+	case err != nil && !full && t.failing.IsZero():
+		t.store.cfg.Logger.Warn("cannot write a recording; buffering and retrying", "room", t.id, "error", err)
+		t.failing = now
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case full:
+		t.failed, t.passing = err, false
+	case err == nil && t.passing:
+		t.failed, t.passing, t.told = nil, false, time.Time{}
+	case err != nil && t.failed == nil && now.Sub(t.failing) >= retryFor:
+		t.failed, t.passing = err, true
+	}
+}
+
+// flush appends a segment's blocks to its file. After an error other than ErrFull, the next call continues at the byte where this
+// one stopped. The caller holds t.writing.
+func (t *Tape) flush(v *voice) error {
+	s := t.store
+	for len(v.unwritten) > 0 || len(v.blocks) > 0 {
+		if v.sealing == nil {
+			if err := t.create(v); err != nil {
+				return err
+			}
+		}
+		if len(v.unwritten) == 0 {
+			sealed := v.sealing.Seal(nil, &v.blocks[0])
+			if s.used.Add(int64(len(sealed))) > s.cfg.Max {
+				s.used.Add(-int64(len(sealed)))
+				v.blocks = nil
+				return ErrFull
+			}
+			v.unwritten, v.blocks = sealed, v.blocks[1:]
+		}
+		n, err := v.file.Write(v.unwritten)
+		if v.unwritten = v.unwritten[n:]; err != nil {
+			return err
+		}
+	}
+	v.blocks, v.unwritten = nil, nil
+	return nil
+}
+
+// create creates a segment's file. The caller holds t.writing.
+func (t *Tape) create(v *voice) error {
+	s := t.store
+	key, err := s.makeKey(s.voiceDir(t.id, v.SSRC))
+	if err != nil {
+		return err
+	}
+	for name := v.piece; ; name.Begun-- { // a copy of another node's segment can have the same name
+		v.file, err = os.OpenFile(s.path(t.id, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if !errors.Is(err, fs.ErrExist) {
+			break
+		}
+	}
+	if err != nil {
+		return err
+	}
+	var salt [segment.SaltSize]byte
+	rand.Read(salt[:])
+	v.sealing = segment.NewWriter(key, salt, v.Voice)
+	return nil
+}
+
+// close closes a segment's file and discards what is not written. The caller holds t.writing.
+func (t *Tape) close(v *voice) error {
+	t.store.used.Add(-int64(len(v.unwritten)))
+	if v.file == nil {
+		return nil
+	}
+	return v.file.Close()
+}
+
+// drop discards the open segments of a speaker. The caller holds t.writing.
+func (t *Tape) drop(ssrc rotunda.SSRC) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for id, v := range t.voices {
+		if id.SSRC == ssrc {
+			delete(t.voices, id)
+			t.closing = append(t.closing, v)
+		}
+	}
+	t.closing = slices.DeleteFunc(t.closing, func(v *voice) bool {
+		if v.SSRC == ssrc {
+			_ = t.close(v) // the file is about to be deleted
+		}
+		return v.SSRC == ssrc
+	})
+}
+
+// makeKey returns the key in a speaker's folder, and creates it if there is none.
+func (s *Store) makeKey(dir string) (key [segment.KeySize]byte, err error) {
+	if key, err = readKey(dir); !errors.Is(err, fs.ErrNotExist) {
+		return key, err
+	}
+	rand.Read(key[:])
+	if err = s.disk.Replace(filepath.Join(dir, keyName), key[:]); err == nil {
+		s.used.Add(int64(len(key)))
+	}
+	return key, err
+}
+
+func readKey(dir string) (key [segment.KeySize]byte, err error) {
+	b, err := os.ReadFile(filepath.Join(dir, keyName))
+	if err == nil && len(b) != len(key) {
+		err = fmt.Errorf("%s: %d bytes, want %d", filepath.Join(dir, keyName), len(b), len(key))
+	}
+	copy(key[:], b)
+	return key, err
+}

@@ -1,0 +1,40 @@
+package desired
+
+import (
+	"testing"
+
+	"rotunda"
+)
+
+func TestChoose(t *testing.T) {
+	member := func(id rotunda.NodeID, region rotunda.Region, s rotunda.MemberState) rotunda.Member {
+		return rotunda.Member{ID: id, Region: region, State: s}
+	}
+	home, near := member("us-1", "us", rotunda.Alive), member("us-2", "us", rotunda.Alive)
+	eu, ap := member("eu-1", "eu", rotunda.Alive), member("ap-1", "ap", rotunda.Alive)
+	for _, c := range []struct {
+		name    string
+		c       Choice
+		members []rotunda.Member
+		want    rotunda.NodeID
+	}{
+		{"alone", Choice{}, []rotunda.Member{home}, ""},
+		{"nobody knows home", Choice{}, []rotunda.Member{eu}, "eu-1"},
+		{"the same region is better than none", Choice{}, []rotunda.Member{home, near}, "us-2"},
+		{"another region is better, even than a speaker", Choice{Speak: []rotunda.NodeID{"us-2"}}, []rotunda.Member{home, near, eu}, "eu-1"},
+		{"where somebody speaks", Choice{Speak: []rotunda.NodeID{"ap-1"}, Attend: []rotunda.NodeID{"eu-1"}}, []rotunda.Member{home, eu, ap}, "ap-1"},
+		{"and otherwise", Choice{Speak: []rotunda.NodeID{"eu-1"}, Attend: []rotunda.NodeID{"ap-1"}}, []rotunda.Member{home, eu, ap}, "eu-1"},
+		{"where somebody listens", Choice{Attend: []rotunda.NodeID{"ap-1"}}, []rotunda.Member{home, eu, ap}, "ap-1"},
+		{"who stands by stays", Choice{Now: "eu-1", Speak: []rotunda.NodeID{"ap-1"}}, []rotunda.Member{home, eu, ap}, "eu-1"},
+		{"except for another region", Choice{Now: "us-2"}, []rotunda.Member{home, near, ap}, "ap-1"},
+		{"suspect, it stays", Choice{Now: "eu-1"}, []rotunda.Member{home, member("eu-1", "eu", rotunda.Suspect), ap}, "eu-1"},
+		{"suspect, it is not chosen", Choice{Attend: []rotunda.NodeID{"eu-1"}}, []rotunda.Member{home, member("eu-1", "eu", rotunda.Suspect), near}, "us-2"},
+		{"draining, it goes", Choice{Now: "eu-1"}, []rotunda.Member{home, member("eu-1", "eu", rotunda.Draining), ap}, "ap-1"},
+		{"dead, it goes", Choice{Now: "eu-1"}, []rotunda.Member{home, member("eu-1", "eu", rotunda.Dead)}, ""},
+	} {
+		c.c.Room, c.c.Home, c.c.Members = "r", "us-1", c.members
+		if got := Choose(c.c); got != c.want {
+			t.Errorf("%s: %q, want %q", c.name, got, c.want)
+		}
+	}
+}

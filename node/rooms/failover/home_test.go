@@ -1,0 +1,139 @@
+package failover
+
+import (
+	"testing"
+	"time"
+
+	"rotunda"
+)
+
+// clock is the test's: steps happen when Step says so, or later where the process stands still.
+type clock struct {
+	now  time.Time
+	home Home
+}
+
+// until runs the home until a time, with what comes of each step.
+func (c *clock) until(at time.Duration, watching bool, each func(Step)) {
+	for end := time.Unix(1e9, 0).Add(at); c.now.Before(end); {
+		s := c.home.Step(c.now, watching)
+		each(s)
+		if s.Write {
+			s.Next = c.now.Add(rotunda.FrameDuration)
+			c.home.Due(s.Next)
+		}
+		c.now = s.Next
+	}
+}
+
+func begin(home bool) *clock {
+	now := time.Unix(1e9, 0)
+	return &clock{now, New(now, 4, home, termMin)}
+}
+
+// A standby writes nothing while home's frames come, and takes over when they stop; then it writes, but no silence at first.
+func TestStandbyTakesOver(t *testing.T) {
+	c := begin(false)
+	for at := time.Duration(0); at < time.Second; at += rotunda.FrameDuration {
+		c.home.Hear(c.now, 3, true)
+		c.until(at, true, func(s Step) {
+			if s.Claim || s.Write {
+				t.Fatalf("%v: %+v while home is heard", at, s)
+			}
+		})
+	}
+	heard, claimed := c.now, time.Time{}
+	c.until(2*time.Second, true, func(s Step) {
+		if s.Claim {
+			if !claimed.IsZero() {
+				t.Fatal("claimed twice")
+			}
+			claimed = c.now
+		}
+		if s.Write && claimed.IsZero() {
+			t.Fatal("written before it was claimed")
+		}
+	})
+	if after := claimed.Sub(heard); after < 200*time.Millisecond || after > 300*time.Millisecond {
+		t.Errorf("taken over %v after the last frame", after)
+	}
+	if c.home.Worth(claimed.Add(hushMax-1), true) || !c.home.Worth(claimed.Add(hushMax), true) {
+		t.Error("silence is written while the speakers' frames are on their way, or never")
+	}
+	c.home.Hear(c.now, 3, true) // what the old home had on its way
+	if !c.home.Lingers(5) {
+		t.Error("a home stops for an older one")
+	}
+	c.home.Hear(c.now, 5, true)
+	if c.home.Worth(c.now, false) {
+		t.Error("a home goes on beside a newer one")
+	}
+}
+
+// A home that stood still writes nothing until the log says that it is home, or nobody says otherwise for a while. When that happens
+// again and again, also while it waits, it gives the room away.
+func TestHomeThatStandsStill(t *testing.T) {
+	c := begin(true)
+	wrote := 0
+	c.until(6*time.Second, true, func(s Step) {
+		if wrote++; s.Doubt || !s.Write {
+			t.Fatalf("%+v at a home that is well", s)
+		}
+	})
+	c.now = c.now.Add(150 * time.Millisecond)
+	stood := c.now
+	if s := c.home.Step(c.now, true); !s.Doubt || s.HandOver || !c.home.Watches(5) || c.home.Watches(3) {
+		t.Fatalf("%+v after 150 ms, watches the next %v and the last %v", s, c.home.Watches(5), c.home.Watches(3))
+	}
+	var again time.Time
+	c.until(7*time.Second, true, func(s Step) {
+		if s.Write && again.IsZero() {
+			again = c.now
+		}
+	})
+	if after := again.Sub(stood); after != heldMax {
+		t.Errorf("written again after %v, want %v", after, heldMax)
+	}
+	c.now = c.now.Add(150 * time.Millisecond)
+	c.home.Step(c.now, true)
+	c.home.Trust(c.now)
+	if s := c.home.Step(c.now, true); !s.Drop {
+		t.Errorf("%+v after the log says that it is home", s)
+	}
+	c.home.Step(c.now, true)
+	c.home.Due(c.now.Add(rotunda.FrameDuration))
+	c.now = c.now.Add(150 * time.Millisecond)
+	if s := c.home.Step(c.now, true); !s.HandOver {
+		t.Errorf("%+v after it stood still once more", s)
+	}
+	c.now = c.now.Add(rotunda.FrameDuration + StallMax + 1) // while it is held
+	if s := c.home.Step(c.now, true); !s.Doubt {
+		t.Errorf("%+v: what happens while it is held does not count", s)
+	}
+}
+
+func TestWaits(t *testing.T) {
+	for n, want := range map[int]time.Duration{1: 100 * time.Millisecond, 2: 200 * time.Millisecond, 99: 2 * time.Second} {
+		if got := ClaimWait(n); got != want {
+			t.Errorf("claim %d after %v, want %v", n, got, want)
+		}
+	}
+	if first, later := VouchWait(1, .5), VouchWait(99, .5); first != 1500*time.Millisecond || later != vouchMax {
+		t.Errorf("vouched after %v, later %v", first, later)
+	}
+}
+
+// A stall stops a home only while a standby could have taken over.
+func TestAHomeWithoutStandbyWritesThroughStalls(t *testing.T) {
+	c := begin(true)
+	c.until(time.Second, false, func(Step) {})
+	for _, alone := range []bool{true, true, false} {
+		c.home.Alone(alone)
+		c.now = c.now.Add(3 * StallMax)
+		late := c.home.Late(c.now)
+		if s := c.home.Step(c.now, false); late == alone || s.Doubt == alone || s.Write != alone {
+			t.Errorf("alone %t: after a stall Late = %t and Step = %+v", alone, late, s)
+		}
+		c.home.Due(c.now.Add(rotunda.FrameDuration))
+	}
+}

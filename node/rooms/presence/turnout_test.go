@@ -1,0 +1,64 @@
+package presence_test
+
+import (
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"testing"
+
+	"rotunda"
+	"rotunda/node/rooms/presence"
+)
+
+// A change of these octets is a change of the protocol.
+func TestTurnoutIsGolden(t *testing.T) {
+	said := presence.Turnout{"k3v9": 300, "abcd": 0}
+	const want = "01e807" + "0461626364" + "00" + "046b337639" + "ac02"
+	all := said.Encode(1000, 100)
+	if len(all) != 1 || hex.EncodeToString(all[0]) != want {
+		t.Errorf("encodes to %x, want %s", all, want)
+	}
+	if none := (presence.Turnout{}).Encode(1000, 100); len(none) != 0 {
+		t.Errorf("no rooms are %d messages", len(none))
+	}
+}
+
+func TestTurnoutInManyMessages(t *testing.T) {
+	said, heard := presence.Turnout{}, presence.Turnout{}
+	for i := range 5000 {
+		said[rotunda.RoomID(fmt.Sprintf("room%08d", i))] = i
+	}
+	all := said.Encode(1, 12<<10)
+	for _, b := range all {
+		part, err := presence.DecodeTurnout(b)
+		if err != nil || len(b) > 12<<10 {
+			t.Fatalf("a message of %d octets: %v", len(b), err)
+		}
+		maps.Copy(heard, part)
+	}
+	if !maps.Equal(said, heard) || len(all) > 8 {
+		t.Errorf("%d of %d rooms come by %d messages", len(heard), len(said), len(all))
+	}
+}
+
+func TestRoughly(t *testing.T) {
+	for n, want := range map[int]int{0: 0, 7: 7, 99: 99, 100: 100, 109: 100, 123: 120, 9876: 9800, 1_234_567: 1_200_000} {
+		if got := presence.Roughly(n); got != want {
+			t.Errorf("Roughly(%d) = %d, want %d", n, got, want)
+		}
+	}
+}
+
+func FuzzTurnout(f *testing.F) {
+	f.Add(presence.Turnout{"k3v9": 300}.Encode(1000, 100)[0])
+	f.Fuzz(func(t *testing.T, b []byte) {
+		said, err := presence.DecodeTurnout(b)
+		if err != nil || len(said) == 0 {
+			return
+		}
+		again, err := presence.DecodeTurnout(said.Encode(0, len(b)+100)[0])
+		if err != nil || !maps.Equal(said, again) {
+			t.Errorf("%v comes back as %v, %v", said, again, err)
+		}
+	})
+}

@@ -1,0 +1,95 @@
+package embedding
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"rotunda"
+	"rotunda/control/room"
+	"rotunda/node/web/preview"
+)
+
+const node = "https://fra-1.example.org"
+
+// serving is a node whose rooms these pages may frame.
+func serving(pages ...string) http.Handler {
+	rooms := map[rotunda.RoomID]preview.Card{
+		"tides": {Room: "tides", Title: `Tides & "<b>salt"`, Host: "Ada", State: room.Live, Language: "es"}, "over": {Room: "over", Title: "Over", State: room.Ended},
+		"later": {Room: "later", Title: "Later", State: room.Scheduled},
+	}
+	s := Server{Config{URL: node, Pages: pages, Look: func(id rotunda.RoomID) (preview.Card, bool) { c, ok := rooms[id]; return c, ok }}}
+	s.Replay = func(_ *http.Request, id rotunda.RoomID) (preview.Card, bool) {
+		return preview.Card{Room: id, Title: "Old", State: room.Ended}, id == "unlisted"
+	}
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /embed/{room}", s.Player)
+	mux.HandleFunc("GET /oembed", s.Describe)
+	mux.HandleFunc("GET /tags/{room}", func(w http.ResponseWriter, r *http.Request) {
+		_, _ = w.Write([]byte(s.Discovery(rotunda.RoomID(r.PathValue("room")))))
+	})
+	return mux
+}
+
+func get(h http.Handler, path string) *httptest.ResponseRecorder {
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, httptest.NewRequest("GET", path, nil))
+	return w
+}
+
+// Only the operator's pages frame a room, and what people write stays text there.
+func TestPlayer(t *testing.T) {
+	h := serving("https://blog.example.org", "https://*.example.net")
+	for path, wants := range map[string][]string{
+		"/embed/tides":    {`src="/v1/rooms/tides/listen.opus"`, "Tides &amp; &#34;&lt;b&gt;salt&#34;", "En directo", "Ir a la sala", `<html lang="es">`, node + "/r/tides"},
+		"/embed/over":     {`src="/v1/rooms/over/recording.opus"`, `src="/v1/rooms/over/recording.m4a"`, "Go to the room"},
+		"/embed/later":    {"Begins"},
+		"/embed/unlisted": {`src="/v1/rooms/unlisted/recording.opus"`},
+	} {
+		a := get(h, path)
+		for _, want := range wants {
+			if !strings.Contains(a.Body.String(), want) {
+				t.Errorf("%s lacks %s:\n%s", path, want, a.Body)
+			}
+		}
+		if p := a.Header().Get("Content-Security-Policy"); !strings.HasSuffix(p, "frame-ancestors https://blog.example.org https://*.example.net") || !strings.Contains(p, "script-src 'self' "+node+";") {
+			t.Errorf("policy %q", p)
+		}
+	}
+	if a := get(h, "/embed/later"); strings.Contains(a.Body.String(), "<audio") {
+		t.Error("there is a player for a room that has not begun")
+	}
+	for path, h := range map[string]http.Handler{"/embed/none": h, "/embed/tides": serving(), "/embed/unlisted": serving(), "/oembed?url=" + node + "/r/tides": serving(), "/oembed?url=" + node + "/r/none": h, "/oembed": h} {
+		if a := get(h, path); a.Code != http.StatusNotFound {
+			t.Errorf("%s: %d", path, a.Code)
+		}
+	}
+}
+
+// The room's link is enough for pages that ask by oEmbed, also one that a chat has changed.
+func TestDescribe(t *testing.T) {
+	h := serving("*")
+	a := get(h, "/oembed?maxwidth=300&url="+node+"/r/Tides).")
+	var said struct {
+		Version, Type, HTML, Title string
+		Author                     string `json:"author_name"`
+		Width, Height              int
+	}
+	if err := json.Unmarshal(a.Body.Bytes(), &said); err != nil {
+		t.Fatal(err, a.Body)
+	}
+	if said.Version != "1.0" || said.Type != "rich" || said.Author != "Ada" || said.Width != 300 || said.Height != height || said.Title != `Tides & "<b>salt"` {
+		t.Errorf("%+v", said)
+	}
+	if want := `<iframe src="` + node + `/embed/tides" width="300" height="190" style="border: 0" allow="autoplay" title="Tides &amp; &#34;&lt;b&gt;salt&#34;"></iframe>`; said.HTML != want {
+		t.Errorf("%s\nwant %s", said.HTML, want)
+	}
+	if a := get(h, "/oembed?format=xml&url="+node+"/r/tides"); a.Code != http.StatusNotImplemented {
+		t.Errorf("XML: %d", a.Code)
+	}
+	if got := get(h, "/tags/tides").Body.String(); !strings.Contains(got, `href="`+node+`/oembed?url=https%3A%2F%2Ffra-1.example.org%2Fr%2Ftides"`) {
+		t.Errorf("discovery: %s", got)
+	}
+}

@@ -1,0 +1,46 @@
+package embedding
+
+import (
+	"html/template"
+	"time"
+)
+
+// noTime: an answer is as new as what it says.
+var noTime time.Time
+
+// style is the client's, as far as the player has what it is for (node/web/src/style/tokens.css).
+const style = `:root { color-scheme: light dark; font: 16px/1.4 system-ui, sans-serif }
+body { box-sizing: border-box; min-block-size: 100vh; margin: 0; padding: 14px 18px; display: grid; gap: 8px; align-content: center; border: 1px solid light-dark(#e4d8c6, #40322a); border-radius: 18px; background: light-dark(#fffaf2, #171210); color: light-dark(#2a1f18, #f6ebdd) }
+h1 { margin: 0; font: 600 1.15rem/1.25 Georgia, serif; overflow-wrap: anywhere; display: -webkit-box; -webkit-box-orient: vertical; -webkit-line-clamp: 2; overflow: hidden }
+p { margin: 0; font-size: .875rem; color: light-dark(#6b5a4c, #bca997) }
+a { color: light-dark(#a33b1f, #ee8a5f) }
+audio { inline-size: 100%; block-size: 40px }
+div { display: flex; gap: 16px; align-items: center }
+button { min-inline-size: 8rem; min-block-size: 44px; padding: 0 20px; border: 0; border-radius: 22px; font: inherit; font-weight: 600; cursor: pointer; background: light-dark(#a43f24, #ee8a5f); color: light-dark(#fff8ee, #2a0f05) }
+input { inline-size: 100%; max-inline-size: 160px; accent-color: light-dark(#a43f24, #ee8a5f) }
+strong { color: light-dark(#2a1f18, #f6ebdd) }
+:focus-visible { outline: 3px solid light-dark(#a43f24, #ee8a5f); outline-offset: 2px }`
+
+// page is the player. Its script connects to the room (node/web/src/embed.ts); without one the browser's own controls play it.
+var page = template.Must(template.New("player").Parse(`<!doctype html>
+<html lang="{{or .Language "en"}}">
+  <head>
+    <meta charset="utf-8" />
+    <meta name="viewport" content="width=device-width" />
+    <title>{{.Title}}</title>
+    <style>{{.Style}}</style>
+    <script defer src="/embed.js"></script>
+  </head>
+  <body data-room="{{.Room}}" data-state="{{.State}}" data-words="{{.Told}}">
+    <h1 dir="auto">{{.Title}}</h1>
+    <p dir="auto" role="status">{{.Said}}</p>
+    {{if .Live}}<div><button type="button">{{.Words.Listen}}</button><input type="range" min="0" max="1" step="0.05" value="1" aria-label="{{.Words.Volume}}" /></div>
+    <noscript><audio controls preload="none" src="/v1/rooms/{{.Room}}/listen.opus{{.Access}}"></audio></noscript>
+    {{else if .Over}}<audio controls preload="metadata">
+      <source src="/v1/rooms/{{.Room}}/recording.opus{{.Access}}" type="audio/ogg; codecs=opus" />
+      <source src="/v1/rooms/{{.Room}}/recording.m4a{{.Access}}" type="audio/mp4" />
+    </audio>
+    {{end}}<p><a href="{{.Link}}" target="_blank" rel="noopener">{{.Open}}</a></p>
+  </body>
+</html>
+`))
