@@ -12,6 +12,8 @@ import (
 	"crypto/sha256"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"rotunda"
 	"rotunda/cascade/relay"
 	"rotunda/cascade/wire"
@@ -54,8 +56,8 @@ type Core struct {
 	recent []kept // oldest first
 	bytes  int    // of the payloads in recent
 
-	rates map[relay.Port]*bucket
-	own   bucket
+	rates map[relay.Port]*rate.Limiter
+	own   *rate.Limiter
 }
 
 type kept struct {
@@ -64,13 +66,15 @@ type kept struct {
 }
 
 // New makes an empty table.
-func New() *Core { return &Core{seen: map[hash]struct{}{}, rates: map[relay.Port]*bucket{}} }
+func New() *Core {
+	return &Core{seen: map[hash]struct{}{}, rates: map[relay.Port]*rate.Limiter{}, own: rate.NewLimiter(OwnRate, OwnBurst)}
+}
 
 // Start makes a message of this node's own and reports whether it may be sent: not if it was before, or if there have been
 // too many.
 func (c *Core) Start(now time.Time, kind uint8, payload []byte) (m wire.Flood, ok bool) {
 	m = wire.Flood{Kind: kind, Payload: payload}
-	if !c.own.take(now, OwnRate, OwnBurst) || !c.note(now, m) {
+	if !c.own.AllowN(now, 1) || !c.note(now, m) {
 		return m, false
 	}
 	return m, true
@@ -81,10 +85,10 @@ func (c *Core) Start(now time.Time, kind uint8, payload []byte) (m wire.Flood, o
 func (c *Core) Arrive(now time.Time, from relay.Port, m wire.Flood) (next wire.Flood, further bool, d Drop) {
 	b := c.rates[from]
 	if b == nil {
-		b = &bucket{}
+		b = rate.NewLimiter(Rate, Burst)
 		c.rates[from] = b
 	}
-	if !b.take(now, Rate, Burst) {
+	if !b.AllowN(now, 1) {
 		return m, false, DropRate
 	}
 	next = m
@@ -140,23 +144,4 @@ func (c *Core) expire(now time.Time) {
 	if n > 0 {
 		c.recent = append([]kept(nil), c.recent[n:]...)
 	}
-}
-
-// bucket is a token bucket. The zero value is full.
-type bucket struct {
-	spent float64
-	at    time.Time
-}
-
-// take takes a token, of which perSecond come back up to burst, and reports whether there was one.
-func (b *bucket) take(now time.Time, perSecond, burst float64) bool {
-	if now.After(b.at) {
-		b.spent = max(0, b.spent-perSecond*now.Sub(b.at).Seconds())
-		b.at = now
-	}
-	if b.spent+1 > burst {
-		return false
-	}
-	b.spent++
-	return true
 }

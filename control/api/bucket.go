@@ -4,6 +4,8 @@ import (
 	"math"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
 // Rate is a token bucket: Burst at once, and PerSecond after that.
@@ -12,7 +14,7 @@ type Rate struct {
 	Burst     int
 }
 
-// bucketsMax is how many callers one limiter tells apart; a bucket takes about 100 bytes.
+// bucketsMax is how many callers one limiter tells apart; a bucket takes about 150 bytes.
 const bucketsMax = 1 << 16
 
 // buckets limits many callers to one rate each, in bounded memory. When bucketsMax callers are busy at the same time, those
@@ -24,17 +26,21 @@ type buckets struct {
 	mu     sync.Mutex // guards what follows
 	rate   Rate
 	byName map[string]*bucket
-	rest   bucket    // shared by those who found no place
+	rest   *bucket   // shared by those who found no place
 	swept  time.Time // when idle buckets were last thrown out
 }
 
 type bucket struct {
-	level float64 // requests that may pass now
-	at    time.Time
+	limiter *rate.Limiter
+	latest  time.Time // the latest time at which it was used
+}
+
+func newBucket(r Rate) *bucket {
+	return &bucket{limiter: rate.NewLimiter(rate.Limit(r.PerSecond), r.Burst)}
 }
 
 func newBuckets(r Rate, size int) *buckets {
-	return &buckets{rate: r, size: size, byName: map[string]*bucket{}, rest: bucket{level: float64(r.Burst)}}
+	return &buckets{rate: r, size: size, byName: map[string]*bucket{}, rest: newBucket(r)}
 }
 
 // take counts one request of name. wait is 0 when it may pass, else the time until the next one may.
@@ -46,16 +52,14 @@ func (b *buckets) take(now time.Time, name string) (wait time.Duration) {
 		if len(b.byName) >= b.size {
 			b.sweep(now)
 		}
-		if k = &b.rest; len(b.byName) < b.size {
-			k = &bucket{level: float64(b.rate.Burst), at: now}
+		if k = b.rest; len(b.byName) < b.size {
+			k = newBucket(b.rate)
 			b.byName[name] = k
 		}
 	}
-	k.fill(now, b.rate)
-	if k.level < 1 {
-		return time.Duration(math.Ceil((1 - k.level) / b.rate.PerSecond * float64(time.Second)))
+	if tokens := k.tokens(now, b.rate); !k.limiter.AllowN(k.latest, 1) {
+		return time.Duration(math.Ceil((1 - tokens) / b.rate.PerSecond * float64(time.Second)))
 	}
-	k.level--
 	return 0
 }
 
@@ -66,12 +70,16 @@ func (b *buckets) setRate(r Rate) {
 	b.rate = r
 }
 
-// fill adds what time has brought. A clock that goes back brings nothing.
-func (k *bucket) fill(now time.Time, r Rate) {
-	if d := now.Sub(k.at); d > 0 {
-		k.level = min(float64(r.Burst), k.level+d.Seconds()*r.PerSecond)
-		k.at = now
+// tokens applies the current rate to the bucket and returns its tokens. A clock that goes back adds none.
+func (k *bucket) tokens(now time.Time, r Rate) float64 {
+	if k.limiter.Limit() != rate.Limit(r.PerSecond) || k.limiter.Burst() != r.Burst {
+		k.limiter.SetLimitAt(k.latest, rate.Limit(r.PerSecond))
+		k.limiter.SetBurstAt(k.latest, r.Burst)
 	}
+	if now.After(k.latest) {
+		k.latest = now
+	}
+	return k.limiter.TokensAt(k.latest)
 }
 
 // sweep throws out the buckets that are full again, which say nothing that a new one would not; at most once a second,
@@ -82,7 +90,7 @@ func (b *buckets) sweep(now time.Time) {
 	}
 	b.swept = now
 	for name, k := range b.byName {
-		if k.fill(now, b.rate); k.level >= float64(b.rate.Burst) {
+		if k.tokens(now, b.rate) >= float64(b.rate.Burst) {
 			delete(b.byName, name)
 		}
 	}

@@ -10,6 +10,8 @@ package ingest
 import (
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"rotunda"
 	"rotunda/node/audio/opus/packet"
 )
@@ -67,10 +69,8 @@ type Gate struct {
 	shut   Drop // why nothing passes; None when open
 	reduce func([]byte) ([]byte, error)
 
-	// token bucket
-	rate, burst float64
-	tokens      float64
-	filled      time.Time // when tokens was right; zero before the first packet
+	limiter *rate.Limiter
+	latest  time.Time // the latest arrival so far
 
 	// sequence (RFC 3550 §A.1)
 	running bool        // newest and seen are those of the current run
@@ -96,7 +96,7 @@ func New(c Config) *Gate {
 	if c.Burst <= 0 {
 		c.Burst = 50
 	}
-	return &Gate{shut: NotGranted, reduce: c.Reduce, rate: c.RateMax, burst: float64(c.Burst), tokens: float64(c.Burst)}
+	return &Gate{shut: NotGranted, reduce: c.Reduce, limiter: rate.NewLimiter(rate.Limit(c.RateMax), c.Burst)}
 }
 
 // SetOpen opens the gate, or shuts it with Muted.
@@ -167,19 +167,12 @@ func (g *Gate) Packet(p Packet) (rotunda.Frame, Drop) {
 	return f, None
 }
 
-// admit is the token bucket.
+// admit applies the rate limit. A clock that goes back adds no tokens.
 func (g *Gate) admit(now time.Time) bool {
-	if elapsed := now.Sub(g.filled); g.filled.IsZero() || elapsed > 0 {
-		if !g.filled.IsZero() {
-			g.tokens = min(g.burst, g.tokens+elapsed.Seconds()*g.rate)
-		}
-		g.filled = now
+	if now.After(g.latest) {
+		g.latest = now
 	}
-	if g.tokens < 1 {
-		return false
-	}
-	g.tokens--
-	return true
+	return g.limiter.AllowN(g.latest, 1)
 }
 
 // extend gives a packet its number in the stream.
