@@ -10,16 +10,13 @@ import (
 	"rotunda/cascade/link"
 	"rotunda/cascade/nodecert"
 	"rotunda/cascade/relay"
+	"rotunda/cascade/retry"
 	"rotunda/cascade/wire"
 )
 
 const (
 	// dialMax bounds one try to reach a peer.
 	dialMax = 4 * time.Second
-	// A peer whose link failed is no relay for holdFirst, then twice as long each time, up to holdMax, so that a node
-	// that comes and goes does not take streams along; after holdMax of good conduct it begins anew.
-	holdFirst = 10 * time.Second
-	holdMax   = time.Minute
 	// crossingMax is how old a link may be for one from the other end to be taken for its twin, dialled at the same time; after
 	// it, who dials has a reason to, and the newer link stays.
 	crossingMax = 2 * dialMax
@@ -213,12 +210,11 @@ func (m *Mesh) ended(l *link.Link, port relay.Port, err error, now time.Time) {
 
 // hold keeps streams off a peer that failed for a while. Called with m.mu held.
 func (m *Mesh) hold(p *peer, now time.Time) {
-	switch {
-	case p.link != nil && now.Sub(p.upAt) > holdMax, p.hold == 0, now.Sub(p.avoid) > holdMax:
-		p.hold = holdFirst
-	case now.After(p.avoid):
-		p.hold = min(2*p.hold, holdMax)
+	f := retry.Failure{Previous: p.hold, Expired: now.Sub(p.avoid)}
+	if p.link != nil {
+		f.Uptime = now.Sub(p.upAt)
 	}
+	p.hold = retry.Hold(f)
 	p.avoid = now.Add(p.hold)
 }
 

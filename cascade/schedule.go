@@ -11,19 +11,12 @@ import (
 	"rotunda/cascade/link"
 	"rotunda/cascade/plan"
 	"rotunda/cascade/relay"
-	"rotunda/cascade/wire"
+	"rotunda/cascade/retry"
 )
 
 const (
-	// retryFirst is the pause before the second try for a path, doubling; the first is made at once.
-	retryFirst = 50 * time.Millisecond
-	retryMax   = 2 * time.Second
-	// calm is how long a path must have held for the pauses to begin anew.
-	calm = 5 * time.Second
 	// replanEvery is how often all paths are compared with what would be chosen now.
 	replanEvery = 5 * time.Second
-	// avoidRelay is how long a relay is not chosen for a stream that it did not get through.
-	avoidRelay = 10 * time.Second
 	// idleMax is how long a link that carries nothing stays.
 	idleMax = 30 * time.Second
 )
@@ -40,25 +33,25 @@ func (m *Mesh) plan(w *want, now time.Time) {
 	delete(m.due, w)
 	fence, known := m.fence(w.key.Stream.Room)
 	if !known { // yet
-		m.planAt(w, now.Add(retryFirst))
+		m.planAt(w, now.Add(retry.PauseMin))
 		return
 	}
 	q := plan.Request{
 		Self: m.cfg.Self.ID, Members: m.members, Room: w.key.Stream.Room, Origin: w.key.Origin, Fence: fence,
 		Avoid: func(n rotunda.NodeID) bool {
 			p := m.peers[n]
-			return now.Before(w.avoid[n]) || p != nil && (p.suspect || now.Before(p.avoid))
+			return w.retry.Avoids(now, n) || p != nil && (p.suspect || now.Before(p.avoid))
 		},
 	}
 	primary, backup := plan.Paths(q)
 	switch {
 	case primary == nil:
 		if w.stream.Path() == nil {
-			m.planAt(w, now.Add(retryMax)) // or when the members change
+			m.planAt(w, now.Add(retry.PauseMax)) // or when the members change
 		}
 		return
 	case w.hitless:
-	case w.detour && backup != nil:
+	case w.retry.Detour && backup != nil:
 		primary, backup = backup, nil
 	default:
 		m.warm(q, primary, backup, now)
@@ -97,29 +90,10 @@ func (m *Mesh) broke(w *want, a relay.Action, now time.Time) {
 		m.planAt(w, now)
 		return
 	}
-	if now.Sub(w.failedAt) > calm {
-		w.failures = 0
-		clear(w.through)
-	}
-	w.failedAt = now
-	if w.through == nil {
-		w.through, w.avoid = map[rotunda.NodeID]int{}, map[rotunda.NodeID]time.Time{}
-	}
-	switch {
-	case a.Node == w.key.Origin: // who cannot reach the origin, once, may be lucky the next time
-		w.detour = !w.detour
-		if w.through[a.Via]++; a.Via != w.key.Origin && (a.Reason != wire.Unreachable || w.through[a.Via] >= 2) {
-			w.avoid[a.Via] = now.Add(avoidRelay)
-		}
-	case a.Node != a.Via || a.Reason != wire.Unreachable: // that a neighbour does not answer is noted with the peer
-		w.avoid[a.Node] = now.Add(avoidRelay)
-	}
 	at := now
-	if w.failures > 0 {
-		pause := min(retryFirst<<min(w.failures-1, 10), retryMax)
-		at = now.Add(pause*3/4 + rand.N(pause/2)) // spread, so that the edges of a region do not come back all at once
+	if pause := w.retry.Broke(now, w.key.Origin, a); pause > 0 {
+		at = now.Add(pause*3/4 + rand.N(pause/2)) // jitter, so that the edges of a region do not all retry at once
 	}
-	w.failures++
 	m.planAt(w, at)
 }
 
@@ -180,11 +154,11 @@ func (m *Mesh) schedule(ctx context.Context, g *errgroup.Group) error {
 // failed a moment ago stay where they are, but for a node that is being drained and waits for them. Called with m.mu held.
 func (m *Mesh) replan(now time.Time, drained bool) {
 	for _, w := range m.wants {
-		settled := now.Sub(w.failedAt) > calm
+		settled := w.retry.Stable(now)
 		if w.key.Origin == m.cfg.Self.ID || !settled && !drained {
 			continue
 		}
-		w.detour = w.detour && !settled
+		w.retry.Detour = w.retry.Detour && !settled
 		m.plan(w, now)
 	}
 }
@@ -196,7 +170,7 @@ func (m *Mesh) tidy(now time.Time) {
 	defer m.mu.Unlock()
 	for id, p := range m.peers {
 		if p.link == nil {
-			if !p.dialling && !p.wanted && now.After(p.avoid) && now.Sub(p.downAt) > holdMax {
+			if !p.dialling && !p.wanted && now.After(p.avoid) && now.Sub(p.downAt) > retry.HoldMax {
 				delete(m.peers, id)
 			}
 			continue

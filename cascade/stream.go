@@ -9,6 +9,7 @@ import (
 	"rotunda"
 	"rotunda/cascade/link"
 	"rotunda/cascade/relay"
+	"rotunda/cascade/retry"
 	"rotunda/cascade/wire"
 	"rotunda/internal/prefetch"
 )
@@ -129,14 +130,10 @@ type want struct {
 	stream *relay.Stream
 	subs   []*Subscription // replaced, never changed: frames on their way hold the old one
 
-	due      time.Time // when to plan; meaningful while in Mesh.due
-	failures int       // broken paths in a row
-	failedAt time.Time
-	through  map[rotunda.NodeID]int       // how often in a row the path broke behind a relay
-	avoid    map[rotunda.NodeID]time.Time // relays that did not get through to this origin, and until when
+	due   time.Time // when to plan; meaningful while in Mesh.due
+	retry retry.Path
 
 	hitless bool // one of the subscriptions is
-	detour  bool // the primary broke beyond its relay: the backup is the better one for now
 
 	working bool // a way has brought a frame and has not broken since
 }

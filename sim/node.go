@@ -8,19 +8,14 @@ import (
 	"rotunda"
 	"rotunda/cascade/plan"
 	"rotunda/cascade/relay"
+	"rotunda/cascade/retry"
 	"rotunda/cascade/wire"
 )
 
-// The pauses and holds of package cascade's schedule.
+// These intervals match those of package cascade's scheduler.
 const (
-	retryFirst  = 50 * time.Millisecond
-	retryMax    = 2 * time.Second
-	calm        = 5 * time.Second
 	replanEvery = 50 // beats
-	avoidRelay  = 10 * time.Second
 	idleMax     = 30 * time.Second
-	holdFirst   = 10 * time.Second
-	holdMax     = time.Minute
 )
 
 // node is one node: the real routing table, and a model of the shell around it.
@@ -71,16 +66,12 @@ type hold struct {
 
 // want is this node's interest in a stream.
 type want struct {
-	key      relay.Key
-	origin   int
-	stream   *relay.Stream
-	due      uint64 // counts the plans asked for: only the last one is made
-	failures int
-	hitless  bool // two ways
-	detour   bool // the other way is taken where one is to do
-	failedAt time.Duration
-	through  map[rotunda.NodeID]int
-	avoid    map[rotunda.NodeID]time.Duration
+	key     relay.Key
+	origin  int
+	stream  *relay.Stream
+	due     uint64 // counts the plans asked for: only the last one is made
+	hitless bool   // two ways
+	retry   retry.Path
 }
 
 func newNode(w *World, index int, id rotunda.NodeID, place int) *node {
@@ -177,7 +168,7 @@ func (n *node) beat(life int) {
 	}
 	if n.beats%replanEvery == n.index%replanEvery {
 		for _, want := range n.sortedWants() {
-			if want.origin != n.index && w.now-want.failedAt > calm {
+			if want.origin != n.index && want.retry.Stable(time.Time{}.Add(w.now)) {
 				n.plan(want)
 			}
 		}
@@ -244,12 +235,11 @@ func (n *node) hold(peer int) *hold {
 // failed is package cascade's rule for peers that come and go.
 func (n *node) failed(peer int, linked bool) {
 	h, now := n.hold(peer), n.w.now
-	switch {
-	case linked && now-h.upAt > holdMax, h.length == 0, now-h.avoid > holdMax:
-		h.length = holdFirst
-	case now > h.avoid:
-		h.length = min(2*h.length, holdMax)
+	f := retry.Failure{Previous: h.length, Expired: now - h.avoid}
+	if linked {
+		f.Uptime = now - h.upAt
 	}
+	h.length = retry.Hold(f)
 	h.avoid = now + h.length
 }
 
@@ -370,7 +360,7 @@ func (n *node) plan(x *want) {
 	primary, backup := plan.Paths(w.request(n, x.key.Stream.Room, x.origin, func(id rotunda.NodeID) bool {
 		h := n.holds[w.index[id]]
 		e := n.links[w.index[id]]
-		return w.now < x.avoid[id] || h != nil && w.now < h.avoid || e != nil && e.suspect
+		return x.retry.Avoids(time.Time{}.Add(w.now), id) || h != nil && w.now < h.avoid || e != nil && e.suspect
 	}))
 	if w.cfg.broken.paths != nil {
 		primary, backup = w.cfg.broken.paths(w, n, primary, backup)
@@ -380,11 +370,11 @@ func (n *node) plan(x *want) {
 	switch {
 	case primary == nil:
 		if x.stream.Path() == nil {
-			n.planIn(x, retryMax)
+			n.planIn(x, retry.PauseMax)
 		}
 		return
 	case x.hitless:
-	case x.detour && backup != nil:
+	case x.retry.Detour && backup != nil:
 		primary, backup = backup, nil
 	default:
 		backup = nil
@@ -395,30 +385,10 @@ func (n *node) plan(x *want) {
 
 // broke notes that a way failed and has another planned: at once the first time.
 func (n *node) broke(x *want, a relay.Action) {
-	now := n.w.now
-	if now-x.failedAt > calm {
-		x.failures = 0
-		clear(x.through)
-	}
-	x.failedAt = now
-	if x.through == nil {
-		x.through, x.avoid = map[rotunda.NodeID]int{}, map[rotunda.NodeID]time.Duration{}
-	}
-	switch {
-	case a.Node == x.key.Origin:
-		x.detour = !x.detour
-		if x.through[a.Via]++; a.Via != x.key.Origin && (a.Reason != wire.Unreachable || x.through[a.Via] >= 2) {
-			x.avoid[a.Via] = now + avoidRelay
-		}
-	case a.Node != a.Via || a.Reason != wire.Unreachable:
-		x.avoid[a.Node] = now + avoidRelay
-	}
-	var pause time.Duration
-	if x.failures > 0 {
-		pause = min(retryFirst<<min(x.failures-1, 10), retryMax)
+	pause := x.retry.Broke(time.Time{}.Add(n.w.now), x.key.Origin, a)
+	if pause > 0 {
 		pause = pause*3/4 + n.w.dice.time(0, pause/2)
 	}
-	x.failures++
 	n.planIn(x, pause)
 }
 
