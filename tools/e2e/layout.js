@@ -1,4 +1,4 @@
-// What layout_test.go runs in the page.
+// What page_layout_test.go runs in the page.
 (() => {
   const controls = "button, a[href], input, select, textarea, summary";
   const sheet = new CSSStyleSheet(); // the page's policy allows no style element
