@@ -1,14 +1,14 @@
-// Makes one declaration file of a module and of all that its types are made of, for those who use the module without its sources.
+// Bundles a module's type declarations and their dependencies into one .d.ts file.
 import { spawnSync } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 
 const here = import.meta.dirname;
-/** A declaration at the top of a file that tsc wrote, with the comment before it. */
+/** Matches a top-level declaration in tsc's output, with its doc comment. */
 const declaration = /(?:^\/\*\*[^\n]*(?:\n [^\n]*)*\n)?^(?:export )?(?:declare )?(?:interface|type|const|function|class|abstract class) (\w+)[^\n]*(?:\n(?!\/\*\*|export|declare|import)[^\n]*)*/gm;
 
-/** typesOf answers the declarations of src/NAME and of what they name, each once. */
+/** typesOf returns the declarations of src/NAME and of every type that they refer to, without duplicates. */
 export async function typesOf(name) {
   const out = await mkdtemp(path.join(tmpdir(), "rotunda-types-"));
   try {
@@ -20,14 +20,14 @@ export async function typesOf(name) {
   }
 }
 
-/** rolled follows the names from the declarations of a file, which are all wanted, to those of other files. */
+/** bundle collects all declarations of the entry file and follows their references into other files. */
 async function rolled(entry) {
   const files = new Map();
   const read = async (file) => {
     if (!files.has(file)) files.set(file, parsed(await readFile(file, "utf8")));
     return files.get(file);
   };
-  const found = new Map(); // by name: the file and the text
+  const found = new Map(); // the file and text of each declaration, by name
   const wanted = [...(await read(entry)).own.keys(), ...(await read(entry)).again].map((name) => ({ name, file: entry }));
   for (const { name, file } of wanted) {
     const { own, from } = await read(file);
@@ -35,7 +35,7 @@ async function rolled(entry) {
     if (text === undefined) {
       const other = from.get(name);
       if (other !== undefined) wanted.push({ name, file: path.join(path.dirname(file), other.replace(/\.ts$/, ".d.ts")) });
-      continue; // else it is the browser's or the language's own
+      continue; // names that are not imported are built in
     }
     const known = found.get(name);
     if (known?.file === file) continue;
@@ -46,7 +46,7 @@ async function rolled(entry) {
   return [...found.values()].map(({ text }) => (text.includes("export ") ? text : text.replace(/^(declare |interface |type )/m, "export $1"))).join("\n") + "\n";
 }
 
-/** parsed answers what a file declares, what it takes from others, and what it hands on of that. */
+/** parse returns a file's declarations, imports and re-exports. */
 function parsed(text) {
   const from = new Map();
   for (const [, names, file] of text.matchAll(/^import (?:type )?\{([^}]*)\} from "([^"]+)"/gm)) for (const name of names.split(",")) from.set(name.trim(), file);

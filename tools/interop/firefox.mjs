@@ -1,10 +1,12 @@
-// firefox.mjs LINK — somebody in Firefox who listens to a room, asks to speak, speaks and mutes, as the words on standard input say, a line each. After
-// each it prints a line of JSON: how loud the sound that comes in is, and what the page says.
+// Usage: firefox.mjs LINK
+//
+// Drives a room's page in Firefox with one command per line from standard input. After each command it prints a line of
+// JSON with the incoming audio level and the page's state.
 import { createInterface } from "node:readline";
 import puppeteer from "puppeteer-core";
 
 const [link] = process.argv.slice(2);
-/** Reached only where something fails: a busy machine starts a browser in half a minute. */
+/** The timeout is generous because a busy machine needs half a minute to start a browser. */
 const patience = 120_000;
 /** FIREFOX_PROXY is the host:port of an HTTP proxy for all requests. */
 const [proxy, port] = process.env.FIREFOX_PROXY?.split(":") ?? [];
@@ -25,14 +27,14 @@ await page.evaluateOnNewDocument(() => {
   window.RTCPeerConnection = function (config) {
     const made = new Connection(config);
     const close = made.close.bind(made);
-    made.testClosed = new Promise((resolve) => (made.close = () => resolve(close()))); // Firefox then leaves getStats without an answer
+    made.testClosed = new Promise((resolve) => (made.close = () => resolve(close()))); // Firefox never settles a pending getStats after close
     window.testConnections.push(made);
     return made;
   };
   window.RTCPeerConnection.prototype = Connection.prototype;
 });
 
-/** shown is what somebody looks at: the page, or what it has in a frame. */
+/** shown returns the page's last frame, or the page itself if it has no iframe. */
 const shown = () => page.frames().at(-1);
 
 const press = async (name) => {
@@ -40,7 +42,7 @@ const press = async (name) => {
   await (await shown().waitForSelector(button, { visible: true })).click();
 };
 
-/** levels says how loud the loudest track is that comes in, 0…1, so many times and 50 ms apart. */
+/** levels samples the level of the loudest incoming track (0 to 1) the given number of times, 50 ms apart. */
 const levels = (times) =>
   shown().evaluate(async (wanted) => {
     const found = [];

@@ -1,5 +1,7 @@
-// publish.mjs WHIP TOKEN PORT — connects as OBS does: audio and video in one offer, no level of the sound (RFC 6464), and no button to unmute. What comes to
-// the UDP port on the loopback, RTP packets of Opus, is sent to the room.
+// Usage: publish.mjs WHIP TOKEN PORT
+//
+// Publishes like OBS: audio and video in one offer, no audio level extension (RFC 6464), and no unmute request. It
+// forwards the Opus RTP packets that arrive on the loopback UDP port to the room.
 import { createSocket } from "node:dgram";
 import datachannel from "node-datachannel";
 
@@ -19,7 +21,7 @@ peer.setLocalDescription("offer");
 await gathered;
 const headers = { Authorization: `Bearer ${token}`, "Content-Type": "application/sdp" };
 const response = await fetch(whip, { method: "POST", headers, body: peer.localDescription().sdp });
-if (response.status !== 201) throw new Error(`${response.status} ${await response.text()}`); // OBS takes nothing else
+if (response.status !== 201) throw new Error(`${response.status} ${await response.text()}`); // OBS accepts only 201
 peer.setRemoteDescription(await response.text(), "answer");
 createSocket("udp4")
   .on("message", (packet) => track.isOpen() && track.sendMessageBinary(packet))

@@ -1,4 +1,5 @@
-// <rotunda-room src="https://…/r/…"> shows a room in any page: the frame of node/web/embedding, as an element.
+// <rotunda-room src="https://…/r/…"> is a custom element that shows the embedded player (node/web/embedding) in an
+// iframe.
 import { isPrivate, placeOf } from "./client/core/place.ts";
 
 class RotundaRoom extends HTMLElement {
@@ -8,7 +9,7 @@ class RotundaRoom extends HTMLElement {
     const link = new URL(this.getAttribute("src") ?? "", location.href);
     const { room, invitation, token } = placeOf(link.href);
     if (room === null) {
-      this.replaceChildren(); // not a room's link
+      this.replaceChildren(); // not a room link
       return;
     }
     const frame = document.createElement("iframe");

@@ -1,14 +1,16 @@
-// The script of the player that other pages frame (node/web/embedding). It works where a page has neither an origin nor storage.
+// The script of the embedded player (node/web/embedding). It works in a sandboxed iframe, without an origin or storage.
 import type { Room, RoomState } from "./client/client.ts";
 import { connect } from "./client/client.ts";
 import { Api } from "./client/core/api.ts";
 import { placeOf } from "./client/core/place.ts";
 
-/** How often a player that nobody listens to looks whether the room has begun or ended: there may be many on a busy page, so they hold no connection. */
+/**
+ * How often an idle player polls the room's state. A busy page may have many idle players, so they hold no connection.
+ */
 const lookEvery = 15_000;
-/** The players of a room that ends show its recording one after another, within this time. */
+/** When a room starts or ends, its players reload at random times within this window. */
 const spread = 10_000;
-/** How many names there is room for. */
+/** How many names fit in the status line. */
 const namesMax = 6;
 
 const { room: id = "", state: shown = "", words = "{}" } = document.body.dataset;
@@ -30,7 +32,7 @@ function listen(): void {
   opened.setVolume(volume?.valueAsNumber ?? 1);
   opened.on("change", show);
   opened.listen().catch((error: unknown) => {
-    if (room !== opened) return; // it was stopped meanwhile
+    if (room !== opened) return; // it was stopped in the meantime
     stop();
     if (status) status.textContent = error instanceof Error ? error.message : String(error);
   });
@@ -43,7 +45,7 @@ function stop(): void {
   if (status) status.textContent = described;
 }
 
-/** show says who is on stage, and marks who talks. */
+/** show lists the people on stage and highlights the active speakers. */
 function show({ phase, people, needsTap, delayed, room: view }: RoomState): void {
   if (!room || !button || !status) return;
   if (view && view.state !== shown) return renew();
@@ -61,23 +63,23 @@ function named(name: string, speaking: boolean): HTMLElement {
   return element;
 }
 
-/** renew shows the room as it is now: it has begun, or ended. */
+/** reload reloads the player after the room has started or ended. */
 function renew(): void {
   stop();
   setTimeout(() => location.reload(), Math.random() * spread);
 }
 
-/** look asks for the room's state where nothing tells of it. */
+/** poll checks the room's state while the player is not connected. */
 async function look(): Promise<void> {
   if (room || document.visibilityState === "hidden") return;
   try {
     if ((await node.room(id)).state !== shown) location.reload();
   } catch {
-    // it looks again soon
+    // the next poll retries
   }
 }
 
-/** WordPress keeps links of a frame from opening, unless its own script is asked to (wp-embed.js). */
+/** WordPress blocks links in embeds, so its script (wp-embed.js) must be asked to open them. */
 const secret = /secret=([\w-]+)/.exec(location.hash)?.[1];
 const tell = (message: string, value: string | number) => parent.postMessage({ message, value, secret }, "*");
 if (secret !== undefined) {

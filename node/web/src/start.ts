@@ -1,18 +1,18 @@
-// Stands inside the page and runs before everything else. It has the person's language fetched beside the script, which would ask for it later.
-// Where the script, the style or every language does not arrive, because a phone changes networks or a node ends, it waits until a node answers
-// and loads the page again.
+// This script is inlined in the page and runs first. It preloads the user's language in parallel with the main script.
+// If the script, the style sheet or every language fails to load, for example after a network change, it waits until a
+// node responds and then reloads the page.
 
-/** The file of each language; the build fills it in. */
+/** The URL of each language file. The build defines it. */
 declare const LANGUAGES: Record<string, string>;
 
-/** Milliseconds until the first attempt, and between two at most. */
+/** The first and the maximum retry delay, in ms. */
 const first = 500;
 const most = 8000;
 
-/** Asks for the page, less and less often, until it is there. */
+/** Polls the page with exponential backoff and reloads it once it is available. */
 async function loadAgain(): Promise<void> {
   const [navigation] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
-  const repeated = navigation?.type === "reload"; // whatever is missing may be missing for longer
+  const repeated = navigation?.type === "reload"; // a reload has already failed, so wait longer
   const notice = document.createElement("p");
   notice.textContent = "The connection was lost. Trying again…";
   const tell = (): void => (document.querySelector("body") ?? document.documentElement).append(notice);
@@ -42,14 +42,14 @@ window.addEventListener(
     begun = true;
     void loadAgain();
   },
-  true, // such events do not bubble
+  true, // resource errors do not bubble
 );
 
 let chosen: string | null = null;
 try {
   chosen = localStorage.getItem("rotunda.language");
 } catch {
-  // this browser keeps nothing
+  // storage is unavailable
 }
 const spoken = [chosen, ...navigator.languages].map((each) => LANGUAGES[each?.slice(0, 2) ?? ""]).find((file) => file !== undefined);
 document.head.append(Object.assign(document.createElement("link"), { rel: "modulepreload", href: spoken ?? LANGUAGES["en"] }));

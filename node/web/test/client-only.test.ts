@@ -5,23 +5,23 @@ import { test } from "node:test";
 
 const sources = (folder: string) => readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((file) => /\.tsx?$/.test(file));
 
-// What a page of ours can do, other people's pages can: both have src/client and nothing else.
-test("only the client speaks to nodes", () => {
+// Our page reaches nodes only through src/client, so third-party pages can do everything that it does.
+test("only src/client makes network requests", () => {
   const src = path.join(process.cwd(), "src");
   const speaks = /\b(fetch|sendBeacon)\(|\b(EventSource|WebSocket|XMLHttpRequest|RTCPeerConnection)\b/;
   const which = sources(src).filter((file) => speaks.test(readFileSync(path.join(src, file), "utf8")));
   assert.ok(which.some((file) => file.startsWith("client/")));
   const others = which.filter((file) => !file.startsWith("client/"));
-  assert.deepEqual(others, ["start.ts"]); // looks whether the page itself can be had again
+  assert.deepEqual(others, ["start.ts"]); // it polls for the page itself after a failed load
 });
 
-test("our page has its rooms by the class that connect() answers with", () => {
+test("our page uses the same room class as connect()", () => {
   const src = path.join(process.cwd(), "src");
   const files = sources(src).filter((file) => /\bnew (Session|OpenRoom)\b|\bextends Session\b/.test(readFileSync(path.join(src, file), "utf8")));
   assert.deepEqual(files.sort(), ["app.ts", "client/client.ts", "client/room/open-room.ts"]);
 });
 
-test("the client knows nothing of our page", () => {
+test("src/client imports nothing from our page", () => {
   const src = path.join(process.cwd(), "src/client");
   for (const file of sources(src)) {
     for (const [, from = ""] of readFileSync(path.join(src, file), "utf8").matchAll(/ from "(.+?)"/g)) {

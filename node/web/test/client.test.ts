@@ -6,7 +6,7 @@ import { connect } from "../src/client/client.ts";
 
 const web = process.cwd();
 
-/** The types of the client, and what the API's description calls the same. */
+/** Maps the client's types to their OpenAPI schemas. */
 const described: Record<string, string> = {
   View: "Room",
   Participant: "Participant",
@@ -21,7 +21,7 @@ const described: Record<string, string> = {
   Recorded: "RecordingBody",
 };
 
-test("what the client's types say of a room is what the API describes", async () => {
+test("the client's room types match the OpenAPI schemas", async () => {
   const types = await readFile(path.join(web, "dist/client/v1.d.ts"), "utf8");
   const api = JSON.parse(await readFile(path.join(web, "../../docs/reference/openapi.json"), "utf8")) as { components: { schemas: Record<string, { properties: object; required?: string[] }> } };
   for (const [name, schema] of Object.entries(described)) {
@@ -33,7 +33,7 @@ test("what the client's types say of a room is what the API describes", async ()
   }
 });
 
-test("a link that is no room's is refused with a reason", () => {
+test("connect explains an invalid link or token", () => {
   Object.assign(globalThis, { location: { href: "https://blog.example.org/" } });
   assert.throws(() => connect("https://audio.example.org/"), /is not a room's link/);
   assert.throws(() => connect("https://audio.example.org/r/k3v9", { token: "nonsense" }), /does not say who/);

@@ -11,18 +11,18 @@ const page = (ids: string, next = "", total = 0): Page => ({ rooms: ids.split(" 
 const ids = (rooms: readonly Summary[] | null) => rooms?.map(({ id }) => id).join(" ");
 
 describe("pages", () => {
-  test("a room that has moved is shown once", () => {
+  test("a room that moved between pages is listed once", () => {
     assert.equal(ids(roomsOf([page("a b", "2"), page("b c")])), "a b c");
   });
 
-  test("those that somebody sees are found", () => {
+  test("pagesWith finds the pages of the visible rooms", () => {
     const pages = [page("a b", "2"), page("c d", "3"), page("e f")];
     assert.deepEqual(pagesWith(pages, new Set(["d", "e"])), [1, 2]);
     assert.deepEqual(pagesWith(pages, new Set(["gone"])), [0, 0]);
     assert.deepEqual(pagesWith([], new Set()), [0, 0]);
   });
 
-  test("nothing follows the last one", () => {
+  test("pages after a new last page are dropped", () => {
     const pages = [page("a", "2"), page("b", "3"), page("c")];
     assert.equal(ids(roomsOf(replaced(pages, 1, page("x", "3")))), "a x c");
     assert.equal(ids(roomsOf(replaced(pages, 1, page("x")))), "a x");
@@ -30,7 +30,7 @@ describe("pages", () => {
 });
 
 describe("a list of rooms", () => {
-  /** served is a list whose node answers from what there is, by cursor. */
+  /** served returns a list backed by a fake node that serves the given pages by cursor. */
   function served(there: Record<string, Page>): { list: RoomList; asked: string[] } {
     const asked: string[] = [];
     const list = new RoomList(async (cursor, tag) => {
@@ -42,7 +42,7 @@ describe("a list of rooms", () => {
     return { list, asked };
   }
 
-  test("grows page by page, and looks again at what is seen", async () => {
+  test("loads page by page and refreshes the visible pages", async () => {
     const there: Record<string, Page> = { "": page("a b", "2", 5), "2": page("c d", "3", 5), "3": page("e", "", 5) };
     const { list, asked } = served(there);
     await list.look();
@@ -60,7 +60,7 @@ describe("a list of rooms", () => {
     assert.equal(list.state.value.total, 6);
   });
 
-  test("keeps what it has where nobody answers, and says so", async () => {
+  test("keeps its rooms and reports the failure when the node is unreachable", async () => {
     const there: Record<string, Page> = { "": page("a", "2", 2) };
     const { list } = served(there);
     await list.look();
@@ -72,7 +72,7 @@ describe("a list of rooms", () => {
     assert.deepEqual([ids(list.state.value.rooms), list.state.value.failed], ["a b", false]);
   });
 
-  test("is asked for with what is wanted, and nothing comes where nothing has changed", async () => {
+  test("sends the search and uses conditional requests", async () => {
     const asked: Array<[url: string, known: string | undefined]> = [];
     const api = new Api({
       base: () => "http://node",

@@ -5,7 +5,7 @@ import { arrange, empty, frontMax } from "../src/client/core/places.ts";
 
 const people = (n: number) => Array.from({ length: n }, (_, i) => `p${i}`);
 
-/** stage is a stage of n people on which time passes. */
+/** stage returns a stage of n people with a fake clock. */
 function stage(n: number) {
   let places: Places = empty;
   let now = 0;
@@ -16,7 +16,7 @@ function stage(n: number) {
     get order() {
       return places.order;
     },
-    /** talk has people heard for so long, looked at every half second. */
+    /** talk lets these people speak for ms, and updates the order every 500 ms. */
     talk(ms: number, speaking: string[], still = false) {
       for (const end = now + ms; now < end; ) {
         now += 500;
@@ -30,7 +30,7 @@ function stage(n: number) {
   };
 }
 
-test("whoever talks comes to the front, in place of the one who was silent for longest, and nobody else moves", () => {
+test("a speaker swaps with the front person who was silent longest", () => {
   const s = stage(20);
   s.talk(5_000, ["p1"]);
   s.talk(5_000, ["p5"]);
@@ -38,7 +38,7 @@ test("whoever talks comes to the front, in place of the one who was silent for l
   assert.deepEqual(s.order, people(20).map((user) => (user === "p12" ? "p7" : user === "p7" ? "p12" : user)));
 });
 
-test("a word or a laugh moves nobody", () => {
+test("brief speech does not change the order", () => {
   const s = stage(20);
   for (let i = frontMax; i < 20; i++) {
     s.talk(1_000, [`p${i}`]);
@@ -47,7 +47,7 @@ test("a word or a laugh moves nobody", () => {
   assert.deepEqual(s.order, people(20));
 });
 
-test("while everybody talks, there are seconds between two moves", () => {
+test("moves are seconds apart when many people talk", () => {
   const s = stage(20);
   const orders = new Set<readonly string[]>();
   for (let i = 0; i < 40; i++) {
@@ -59,7 +59,7 @@ test("while everybody talks, there are seconds between two moves", () => {
   assert.deepEqual([...s.order.slice(4, frontMax)].sort(), ["p10", "p11", "p12", "p13"]);
 });
 
-test("nobody moves who is in front, or while one of them is about to be pressed, or where all are in front", () => {
+test("the order is stable for front speakers, before a click, and on a small stage", () => {
   const s = stage(20);
   s.talk(9_000, ["p3"]);
   s.talk(9_000, ["p15"], true);
@@ -69,7 +69,7 @@ test("nobody moves who is in front, or while one of them is about to be pressed,
   assert.deepEqual(few.order, people(frontMax));
 });
 
-test("who comes stands at the end, and who goes leaves the others in their order", () => {
+test("newcomers are appended, and departures keep the order", () => {
   const s = stage(10);
   const before = s.order;
   s.talk(3_000, []);

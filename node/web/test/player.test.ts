@@ -4,7 +4,10 @@ import type { Api } from "../src/client/core/api.ts";
 import { Route } from "../src/client/core/route.ts";
 import { Player } from "../src/client/media/player.ts";
 
-/** A connection that is up at once, in a browser like Firefox: it never says what came, if it is closed while it is asked. */
+/**
+ * A fake connection that connects immediately. Its getStats never settles, like Firefox's when the connection closes
+ * during the call.
+ */
 class Connection extends EventTarget {
   static readonly made: Connection[] = [];
   connectionState = "connected";
@@ -24,7 +27,7 @@ class Connection extends EventTarget {
   };
 }
 
-test("who asks what came through a connection has an answer when the connection ends", { timeout: 10_000 }, async () => {
+test("received() resolves when the connection closes", { timeout: 10_000 }, async () => {
   Object.assign(globalThis, { RTCPeerConnection: Connection });
   const api = { offer: async () => ({ answer: "", session: null, relays: [] }) } as unknown as Api;
   const player = await new Promise<Player>((live) => {

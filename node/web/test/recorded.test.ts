@@ -19,7 +19,7 @@ const recorded: Recorded = {
   ],
 };
 
-test("pauses are left out, but for a breath at each end", () => {
+test("pauses are skipped except for a margin at each end", () => {
   assert.equal(afterPause(recorded.pauses, 9), null);
   assert.equal(afterPause(recorded.pauses, 10.2), null);
   assert.equal(afterPause(recorded.pauses, 10.5), 13.6);
@@ -27,7 +27,7 @@ test("pauses are left out, but for a breath at each end", () => {
   assert.equal(afterPause([], 5), null);
 });
 
-test("a link to a moment leads there, also where the recording begins later by now", () => {
+test("a link to a moment still works after the start is trimmed", () => {
   assert.equal(timeOf(recorded, 30), "2026-03-04T05:06:37.500Z");
   const link = momentOf(recorded, 30);
   assert.equal(placeOfMoment(recorded, link), 29.5);
@@ -51,7 +51,7 @@ test("a withdrawal link does not sign anyone in", () => {
   for (const token of [jwt({ ...old, iat: 1 }), jwt({ ...old, sub: "u17" }), "nonsense"]) assert.deepEqual([read(token).token, read(token).withdrawal], [token, undefined]);
 });
 
-test("chapters stand before who talks in them", () => {
+test("a chapter is listed before a turn that starts at the same time", () => {
   assert.deepEqual(linesOf(recorded), [
     { from: 0, chapter: "Tides" },
     { from: 0, talks: "Ada" },

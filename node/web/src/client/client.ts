@@ -1,5 +1,6 @@
-// The client for other people's pages: every node serves it as /client/v1.js, and releases have it as an npm package. It is made of what the page itself is made of,
-// so it survives a node as the page does. What it exports is a promise: names may be added, none may go.
+// The public client for third-party pages. Every node serves it as /client/v1.js, and releases include it as an npm
+// package. It shares its code with our own page, so it fails over in the same way. Its exports are a stable API: names
+// may be added but never removed.
 import type { Identity } from "./core/api.ts";
 import { Api, claimsOf } from "./core/api.ts";
 import type { Phase } from "./core/line.ts";
@@ -16,43 +17,46 @@ import { usual } from "./room/settings.ts";
 
 export { Problem };
 
-/** How somebody comes into a room. Without any of it they listen unnamed, where the node allows that. */
+/**
+ * Options says how the user joins a room. Without a token or a name, the user listens anonymously if the node allows
+ * it.
+ */
 export interface Options {
-  /** token says who they are. A function is asked again when the node no longer takes the token. */
+  /** token identifies the user. If it is a function, it is called again when the node rejects the token. */
   token?: string | (() => string | Promise<string>);
-  /** name makes them a guest of that name, where the node takes guests. */
+  /** name joins as a guest with this name, if the node accepts guests. */
   name?: string;
   /** pin uses only the node that the link names: no search for a nearer one, and no failover. It is meant for tests and probes. */
   pin?: boolean;
 }
 
-/** Person is somebody on stage. */
+/** Person is a participant on stage. */
 export interface Person {
   user: string;
   name: string;
   role: Role;
   muted: boolean;
-  /** In step with the sound. */
+  /** Whether the person is audible now, synchronized with playback. */
   speaking: boolean;
 }
 
-/** RoomState is what a page needs to show a room. Each change makes a new one. */
+/** RoomState holds what a page needs to show a room. Every change creates a new object. */
 export interface RoomState {
-  /** "preview" until somebody listens. */
+  /** The connection phase. It is "preview" until listen() is called. */
   phase: Phase;
-  /** Why there is no such room, or none for this person. */
+  /** Why the room is unavailable to this user, or null if it is available. */
   gone: Gone | null;
   title: string;
-  /** On stage, the host first. */
+  /** The participants on stage, host first. */
   people: readonly Person[];
   listeners: number;
-  /** Of the last two seconds. */
+  /** Reaction counts for the last two seconds. */
   reactions: Partial<Record<Emoji, number>>;
-  /** To speak, the first in line first. */
+  /** Pending requests to speak, in queue order. */
   asking: readonly { user: string; name: string; note: string }[];
-  /** Of this person. */
+  /** The user's own role. */
   role: Role;
-  /** Their microphone is shut, or there is none. */
+  /** Whether the user's microphone is muted or absent. */
   muted: boolean;
   /** The browser plays only after a tap, or the user paused playback, for example by unplugging headphones. Call listen() in a tap. */
   needsTap: boolean;
@@ -61,48 +65,51 @@ export interface RoomState {
   /** The node in use and its region; null until they are known. */
   node: string | null;
   region: string | null;
-  /** All that GET /v1/rooms/{room} says; null until it is known. */
+  /** The full response of GET /v1/rooms/{room}, or null until it has loaded. */
   room: View | null;
 }
 
-/** RoomEvents are what on() listens to. */
+/** RoomEvents maps each event type of on() to its payload. */
 export interface RoomEvents {
-  /** Anything that is shown. */
+  /** The room's state has changed. */
   change: RoomState;
-  /** One entry of the room's record, as GET /v1/rooms/{room}/events sends it. */
+  /** One entry of the room's event log, as sent by GET /v1/rooms/{room}/events. */
   event: Change;
-  /** What a person would be told. */
+  /** A notification to show to the user. */
   news: News;
-  /** What failed without having been asked for. */
+  /** A background operation has failed. */
   error: Error;
 }
 
-/** Room is one person's time in one room. */
+/** Room is one user's session in one room. */
 export interface Room {
   readonly id: string;
-  /** api has everything else that can be done in the room: inviting, approving, muting, ending it, … */
+  /** api provides the remaining room operations, such as inviting, approving, muting and ending the room. */
   readonly api: RoomApi;
   readonly state: RoomState;
-  /** on calls a function each time something happens, until the function that it answers is called. */
+  /** on adds an event listener and returns a function that removes it. */
   on<Type extends keyof RoomEvents>(type: Type, listener: (value: RoomEvents[Type]) => void): () => void;
-  /** listen plays the room. Call it in a tap or a click: browsers play nothing before. It resolves when the room is connected and rejects where that is refused. */
+  /**
+   * listen starts playback. Call it from a tap or click handler, because browsers block autoplay. It resolves when the
+   * room is connected and rejects if the node refuses.
+   */
   listen(): Promise<void>;
-  /** stop ends the sound; the room is still followed. */
+  /** stop stops playback. State updates continue. */
   stop(): void;
-  /** speak opens the microphone of somebody on stage, who is asked for it by the browser the first time. */
+  /** speak unmutes the microphone. The user must be on stage. The first call triggers the browser's permission prompt. */
   speak(): Promise<void>;
-  /** mute shuts the microphone at once. speak() opens it again. */
+  /** mute mutes the microphone immediately. Call speak() to unmute. */
   mute(): Promise<void>;
-  /** ask asks for a place on stage; note says what about. */
+  /** ask requests to speak. The optional note tells the host the topic. */
   ask(note?: string): Promise<void>;
   react(emoji: Emoji): Promise<void>;
-  /** setVolume says how loud the room is here, 0 to 1. Phones leave that to their buttons. */
+  /** setVolume sets the playback volume, from 0 to 1. Phones may ignore it in favour of their volume buttons. */
   setVolume(volume: number): void;
-  /** close ends everything. */
+  /** close closes all connections. */
   close(): void;
 }
 
-/** connect follows a room from its link, which needs no tap. Nothing is heard until listen() is called. */
+/** connect subscribes to the room at a link. It needs no user gesture. No audio plays until listen() is called. */
 export function connect(link: string | URL, options: Options = {}): Room {
   const { href, origin } = new URL(link, location.href);
   const { room, token, pin, invitation, key } = placeOf(href);
@@ -115,7 +122,7 @@ export function connect(link: string | URL, options: Options = {}): Room {
   return opened;
 }
 
-/** Visitor is who comes into a room by what a page says of them. */
+/** Visitor provides the user's identity from the options passed to connect. */
 class Visitor implements Who {
   readonly #api: Api;
   readonly #options: Options;

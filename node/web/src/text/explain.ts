@@ -1,7 +1,7 @@
 import { Problem, Said } from "../client/core/problem.ts";
 import { text } from "./text.ts";
 
-/** explain says in words why something failed, in the person's language: what a node writes is for programs and logs. */
+/** explain returns a translated message for an error. A node's own messages are meant for programs and logs. */
 export function explain(error: unknown): string {
   if (error instanceof Said) return error.message;
   if (error instanceof Problem) return refusal(error);
@@ -22,11 +22,11 @@ export function explain(error: unknown): string {
         return text.trouble.slow;
     }
   }
-  if (error instanceof TypeError) return text.trouble.network; // how fetch says that nobody answered
+  if (error instanceof TypeError) return text.trouble.network; // fetch throws a TypeError on network failure
   return text.trouble.unknown;
 }
 
-/** refusal says why a node refuses, by the type of its problem. */
+/** refusal returns the message for a node's problem type. */
 function refusal({ slug, code }: Problem): string {
   const say = text.refused;
   switch (slug) {

@@ -1,16 +1,16 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useId } from "preact/hooks";
 
-/** What the bar's big button says and does. Whatever else it is given goes to the button itself. */
+/** The props of the dock's main button. Other props are passed to the button element. */
 interface ActProps extends Omit<JSX.IntrinsicElements["button"], "icon" | "label"> {
   icon: ComponentChildren;
   label: string;
-  state?: string; // what holds now, in small letters below the label
+  state?: string; // the current state, in small print below the label
 }
 
 /**
- * Act is the bar's one big button: what this person can do next. Its place is the same whatever it says, in every language. Where the words
- * have no room the sign stands alone.
+ * ActionButton is the dock's main button, which offers the user's next action. Its position does not depend on its
+ * label or the language. If the label does not fit, only the icon is shown.
  */
 export function Act({ icon, label, state = "", class: look = "primary", ...button }: ActProps): JSX.Element {
   const id = useId();
@@ -20,7 +20,7 @@ export function Act({ icon, label, state = "", class: look = "primary", ...butto
       <span class="act-words">
         <span class="act-label">{label}</span>
         {state !== "" && (
-          // It describes the button, and is no part of its name.
+          // This is the button's accessible description, not part of its name.
           <small id={id} class="act-state" aria-hidden="true">
             {state}
           </small>

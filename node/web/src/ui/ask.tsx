@@ -6,7 +6,7 @@ import { Dialog } from "./dialog.tsx";
 import { useBusy } from "./hooks.ts";
 import { Hand } from "./icons.tsx";
 
-/** AskSheet raises the hand with a word to the host. */
+/** AskSheet sends a request to speak with a note for the host. */
 export function AskSheet({ session, close }: { session: Session; close: () => void }): JSX.Element {
   const [note, setNote] = useState("");
   const [busy, run] = useBusy();

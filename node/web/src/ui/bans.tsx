@@ -8,7 +8,7 @@ import { Avatar } from "./avatar.tsx";
 import { Dialog } from "./dialog.tsx";
 import { useApp, useBusy, useNow } from "./hooks.ts";
 
-/** BansSheet is who is kept out of the room for good. Host and co-hosts let them in again here. */
+/** BansSheet lists the banned users. Hosts and co-hosts can lift bans here. */
 export function BansSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
   const app = useApp();
   const now = useNow(20_000);

@@ -7,11 +7,11 @@ import { useApp, useNow } from "./hooks.ts";
 import { Lock } from "./icons.tsx";
 import { Waiting } from "./wait.tsx";
 
-/** RoomLink is the whole card as one link, which is what it is for a reader, a new tab and a share by long press. */
+/** RoomLink makes the whole card one real link, so that screen readers, new tabs and long-press sharing work. */
 function RoomLink({ room, children }: { room: string; children: ComponentChildren }): JSX.Element {
   const app = useApp();
   const open = (event: MouseEvent) => {
-    if (event.metaKey || event.ctrlKey || event.shiftKey || event.button !== 0) return; // a new tab is the browser's business
+    if (event.metaKey || event.ctrlKey || event.shiftKey || event.button !== 0) return; // let the browser open a new tab
     event.preventDefault();
     app.go(`/r/${room}`);
   };
@@ -22,7 +22,7 @@ function RoomLink({ room, children }: { room: string; children: ComponentChildre
   );
 }
 
-/** LiveCard is a room that one can hear now. */
+/** LiveCard shows a live room. */
 export function LiveCard({ room }: { room: Summary }): JSX.Element {
   const now = useNow(30_000);
   const host = room.hostName || room.host;
@@ -62,7 +62,7 @@ export function LiveCard({ room }: { room: Summary }): JSX.Element {
   );
 }
 
-/** ComingCard is a room that is planned. */
+/** ComingCard shows a scheduled room. */
 export function ComingCard({ room }: { room: Summary }): JSX.Element {
   const now = useNow(30_000);
   const host = room.hostName || room.host;
@@ -85,7 +85,7 @@ export function ComingCard({ room }: { room: Summary }): JSX.Element {
   );
 }
 
-/** PastCard is a room that is over. There is nothing to open. */
+/** PastCard shows an ended room. It is not a link. */
 export function PastCard({ room }: { room: Summary }): JSX.Element {
   const now = useNow(30_000);
   return (

@@ -6,7 +6,7 @@ import { useApp, useStore } from "./hooks.ts";
 import { Again } from "./icons.tsx";
 
 
-/** Missed offers what was said in the seconds in which nothing came. */
+/** Missed offers to play the audio that was missed during an outage. */
 export function Missed({ session, seconds }: { session: Session; seconds: number }): JSX.Element {
   const app = useApp();
   const label = text.room.missed({ n: seconds });
@@ -14,7 +14,10 @@ export function Missed({ session, seconds }: { session: Session; seconds: number
   return <Earlier session={session} label={label} />;
 }
 
-/** Earlier plays what was said before, all that was recorded or what was missed, and is the way back from it. */
+/**
+ * Earlier plays the missed audio, or the recording from its start if whole is set. During playback it offers to return
+ * to live.
+ */
 export function Earlier({ session, label, whole }: { session: Session; label: string; whole?: boolean }): JSX.Element {
   const app = useApp();
   const { catchUp } = session;

@@ -6,7 +6,7 @@ import { text } from "../text/text.ts";
 import { Farewell } from "./gone.tsx";
 import { useBusy, useLater } from "./hooks.ts";
 
-/** Ended is the screen of a room that is over: what was recorded can be heard there. Its host sees what the room was, and can delete what is known of it. */
+/** Ended is the screen of an ended room. It plays the recording. The host also sees a summary and can erase the room. */
 export function Ended({ session, view }: { session: Session; view: View }): JSX.Element {
   const { recording } = view;
   const [revision, setRevision] = useState(0);

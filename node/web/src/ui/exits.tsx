@@ -6,7 +6,9 @@ import { text } from "../text/text.ts";
 import { useBusy, useStore } from "./hooks.ts";
 import { Steps, Stop } from "./icons.tsx";
 
-/** Exits are the ways out that nobody is to take by accident: down from the stage and, for the host, the end of the room. */
+/**
+ * Exits holds the actions that must not be triggered by accident: leaving the stage and, for the host, ending the room.
+ */
 export function Exits({ session, close }: { session: Session; close: () => void }): JSX.Element | null {
   const { joined } = useStore(session.shown);
   const [ending, setEnding] = useState(false);

@@ -10,11 +10,11 @@ import { Dialog } from "./dialog.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
 import { Mic } from "./icons.tsx";
 
-/** MicrophoneSettings chooses the device and what the browser does to the voice. */
+/** MicrophoneSettings lets the user choose audio devices and the browser's audio processing. */
 export function MicrophoneSettings({ session, close }: { session: Session; close: () => void }): JSX.Element {
   const { settings } = useStore(session.shown);
   const [devices, setDevices] = useState<MediaDeviceInfo[]>([]);
-  const [, run] = useBusy(); // nothing is disabled meanwhile: that would take the focus away
+  const [, run] = useBusy(); // controls stay enabled while busy, because disabling them would drop the focus
 
   useEffect(() => {
     const list = () =>
@@ -103,8 +103,8 @@ export function MicrophoneSettings({ session, close }: { session: Session; close
 }
 
 /**
- * Meter shows how loud the microphone is. Where it is not on yet it can be tried: nothing is sent, and the device is let go with
- * the sheet.
+ * Meter shows the microphone level. If the microphone is off, it offers a local test that sends nothing. Closing the
+ * dialog releases the device.
  */
 function Meter({ session, settings }: { session: Session; settings: Settings }): JSX.Element {
   const app = useApp();
@@ -120,7 +120,7 @@ function Meter({ session, settings }: { session: Session; settings: Settings }):
       trial.close();
     };
   }, [trial]);
-  useEffect(() => setTrial(null), [settings]); // another device is another try
+  useEffect(() => setTrial(null), [settings]); // changing the settings ends the test
   const shown = microphone === "on" ? own.level : level;
   return microphone === "on" || trial ? (
     <label class="field">

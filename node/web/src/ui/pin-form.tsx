@@ -6,7 +6,7 @@ import { text } from "../text/text.ts";
 import { Dialog } from "./dialog.tsx";
 import { useBusy } from "./hooks.ts";
 
-/** PinForm proposes a link; a host's is shown at once. */
+/** PinForm proposes a link to pin. A host's or co-host's link is pinned immediately. */
 export function PinForm({ session, close }: { session: Session; close: () => void }): JSX.Element {
   const [url, setURL] = useState("");
   const [note, setNote] = useState("");

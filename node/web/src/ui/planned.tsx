@@ -4,7 +4,7 @@ import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
 import { useApp, useBusy } from "./hooks.ts";
 
-/** StartField is the date and time at which a room begins, in the reader's own zone. */
+/** StartField edits a room's start time in the user's time zone. */
 export function StartField({ value, change }: { value: string; change: (value: string) => void }): JSX.Element {
   const { clock } = useApp();
   return (
@@ -15,12 +15,12 @@ export function StartField({ value, change }: { value: string; change: (value: s
   );
 }
 
-/** localTime is a moment as StartField has it: in the viewer's zone, without one. */
+/** localTime formats a timestamp for StartField: local time without a zone suffix. */
 export function localTime(moment: number): string {
   return new Date(moment - new Date(moment).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
 }
 
-/** Cancel calls a scheduled room off, after asking once. */
+/** Cancel cancels a scheduled room after one confirmation. */
 export function Cancel({ session, close }: { session: Session; close: () => void }): JSX.Element {
   const [sure, setSure] = useState(false);
   const [busy, run] = useBusy();

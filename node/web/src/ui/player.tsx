@@ -6,7 +6,7 @@ import { useApp, useStore } from "./hooks.ts";
 import { Cross, Pause, Play } from "./icons.tsx";
 import { useLockScreen } from "./room.tsx";
 
-/** Player is the room that goes on being heard in the lobby, and the way back to it. */
+/** Player is the lobby's mini player for the background room. It links back to the room. */
 export function Player(): JSX.Element | null {
   const { room, session } = useStore(useApp().heard.state);
   return session && <Playing key={room} room={room} session={session} />;
@@ -19,7 +19,7 @@ function Playing({ room, session }: { room: string; session: Session }): JSX.Ele
   const over = gone !== null || view?.state === "ended";
   useEffect(() => {
     if (!over) return;
-    if (gone) app.note(text.gone[gone], true); // that it has ended is news
+    if (gone) app.note(text.gone[gone], true); // the end of a room has its own notification
     app.heard.stop();
   }, [over]);
   const title = view?.title ?? "";

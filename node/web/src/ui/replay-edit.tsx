@@ -13,10 +13,10 @@ interface Props {
   edited: (edit: RecordingEdit) => void;
 }
 
-/** Edition is where the owner trims a recording, names its chapters and says who may hear it. */
+/** RecordingEditor lets the owner trim a recording, name its chapters and set who may play it. */
 export function Edition({ session, recorded, player, edited }: Props): JSX.Element {
   const [busy, run] = useBusy();
-  const [chapters, setChapters] = useState<{ at: string; from: number; title: string }[] | null>(null); // null: they are not being edited
+  const [chapters, setChapters] = useState<{ at: string; from: number; title: string }[] | null>(null); // null until the chapters are edited
   const says = text.recording;
   const now = () => player.current?.currentTime ?? 0;
   const change = (edit: RecordingEdit) =>

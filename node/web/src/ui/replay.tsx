@@ -12,7 +12,7 @@ import { Edition } from "./replay-edit.tsx";
 
 /** Replay plays the recording of a room that has ended. Its owner can edit and delete it. revision changes when the user has removed their voice. */
 export function Replay({ session, view, owns, revision, deleted }: { session: Session; view: View; owns: boolean; revision: number; deleted: () => void }): JSX.Element {
-  const [asking, setAsking] = useState(false); // whether to delete it
+  const [asking, setAsking] = useState(false); // the delete confirmation is open
   const [busy, run] = useBusy();
   const [edits, setEdits] = useState(0);
   const [failure, setFailure] = useState<"none" | "incomplete" | null>(null);
@@ -74,7 +74,7 @@ export function Replay({ session, view, owns, revision, deleted }: { session: Se
 
 const plays = (kind: string): boolean => document.createElement("audio").canPlayType(kind) !== "";
 
-/** hear plays on from a place. */
+/** playFrom starts playback at a position. */
 export function hear(player: RefObject<HTMLAudioElement | null>, from: number): void {
   if (!player.current) return;
   player.current.currentTime = from;
@@ -92,7 +92,10 @@ interface PlayerProps {
   broken: () => void;
 }
 
-/** Player is the sound, and how it is heard: how fast, with pauses or without, from the moment that the page's link names. */
+/**
+ * Player plays the recording, with controls for speed and skipping pauses. It starts at the position in the page's
+ * link.
+ */
 function Player({ sources, player, view, recorded, loaded, broken }: PlayerProps): JSX.Element {
   const copy = useCopy();
   const [speed, setSpeed] = useState(1);
@@ -119,7 +122,7 @@ function Player({ sources, player, view, recorded, loaded, broken }: PlayerProps
     if (next !== undefined) {
       resume.current = { at: audio.currentTime || resume.current.at, playing: !audio.paused };
       setTried([...tried, next]);
-    } else if (audio.error?.code === MediaError.MEDIA_ERR_SRC_NOT_SUPPORTED) broken(); // other errors include a missing loudspeaker
+    } else if (audio.error?.code === MediaError.MEDIA_ERR_SRC_NOT_SUPPORTED) broken(); // other errors, such as a missing output device, are not the file's fault
   };
   const ready = ({ currentTarget: audio }: TargetedEvent<HTMLAudioElement>) => {
     const { at, playing } = resume.current;
@@ -155,7 +158,7 @@ function Player({ sources, player, view, recorded, loaded, broken }: PlayerProps
   );
 }
 
-/** Lines lists chapters and who talks when; each leads there. */
+/** Lines lists the chapters and speaker turns. Clicking one plays from there. */
 function Lines({ recorded, player }: { recorded: Recorded; player: RefObject<HTMLAudioElement | null> }): JSX.Element {
   return (
     <ol class="turns" aria-label={text.recording.chapters}>
@@ -170,10 +173,10 @@ function Lines({ recorded, player }: { recorded: Recorded; player: RefObject<HTM
   );
 }
 
-/** step is how far the lock screen's buttons move, in seconds. */
+/** How far the lock screen's seek buttons move, in seconds. */
 const step = 15;
 
-/** useLockScreen names the room on a phone's lock screen, with buttons for steps and chapters. */
+/** useLockScreen shows the room on a phone's lock screen, with seek and chapter buttons. */
 function useLockScreen(player: RefObject<HTMLAudioElement | null>, view: View, recorded: Recorded | null): void {
   useEffect(() => {
     if (!("mediaSession" in navigator) || !recorded) return;

@@ -6,10 +6,10 @@ import { text } from "../text/text.ts";
 import { Dialog } from "./dialog.tsx";
 import { useBusy } from "./hooks.ts";
 
-/** Lengths of a turn that are offered, in seconds. */
+/** The turn lengths on offer, in seconds. */
 const lengths = [30, 60, 120, 180, 300, 600];
 
-/** TurnsSheet begins, changes and ends the taking of turns. */
+/** TurnsSheet starts, changes and stops timed turns. */
 export function TurnsSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
   const [seconds, setSeconds] = useState(view.rotation?.turnSeconds ?? view.policy?.turnSeconds ?? 120);
   const [busy, run] = useBusy();

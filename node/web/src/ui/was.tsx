@@ -5,10 +5,13 @@ import { span, text } from "../text/text.ts";
 import { useApp } from "./hooks.ts";
 import { TalkList } from "./record.tsx";
 
-/** When the page asks for a room that is over, in ms. Its home tries for a minute to report the last talk times. */
+/** When to refetch an ended room, in ms. Its home retries for a minute to report the final talk times. */
 const asksAfter = [500, 2_000, 5_000, 15_000, 65_000];
 
-/** useSettled returns the view with the last talk times. They reach the log after the room's end, when the page has let go of the feed. */
+/**
+ * useSettled returns the view with the final talk times. They reach the log after the room ends, when the feed is
+ * already closed.
+ */
 function useSettled(view: View): View {
   const app = useApp();
   const [later, setLater] = useState<View | null>(null);
@@ -17,7 +20,7 @@ function useSettled(view: View): View {
     if (settled) return undefined;
     const ask = () =>
       void app.apiIn(view.id).room(view.id).then(setLater, () => {
-        // the figures stay as they are
+        // keep the current values
       });
     const timers = asksAfter.map((ms) => setTimeout(ask, ms));
     return () => {
@@ -27,7 +30,7 @@ function useSettled(view: View): View {
   return settled ? { ...view, talk: later.talk } : view;
 }
 
-/** Was shows its host what a room was: how long, how many listened when, and who talked how much. */
+/** RoomSummary shows the host an ended room's duration, audience over time and talk times. */
 export function Was({ view }: { view: View }): JSX.Element {
   const { startedAt, endedAt, audience = [] } = view;
   const says = text.was;
@@ -52,7 +55,7 @@ export function Was({ view }: { view: View }): JSX.Element {
   );
 }
 
-/** Audience is the picture of how many listened, from the room's beginning to its end. */
+/** Audience charts the number of listeners from the room's start to its end. */
 function Audience({ heads, most, from, until }: { heads: readonly Heads[]; most: number; from: string; until: string }): JSX.Element {
   const began = Date.parse(from);
   const long = Math.max(1, Date.parse(until) - began);

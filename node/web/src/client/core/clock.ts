@@ -1,28 +1,30 @@
-/** Answers tell the time in whole seconds, and take a while: a clock that differs by less is right. */
+/**
+ * Offsets up to this many ms are ignored, because the Date header has whole seconds and responses take time to arrive.
+ */
 const tolerance = 2_000;
 
 /**
- * Clock is the node's: what a room says of turns, starts and tokens goes by it, and a laptop's own may be hours off. Until a node has told
- * the time, it is this device's.
+ * Clock estimates the node's time. Turns, start times and tokens use that time, and the device's clock may be hours
+ * off. Until the first response arrives, Clock returns the device's time.
  */
 export class Clock {
   readonly #device: () => number;
-  #ahead = 0; // of the device's, in ms
+  #ahead = 0; // offset from the device's clock, in ms
 
   constructor(device: () => number = () => Date.now()) {
     this.#device = device;
   }
 
-  /** now is the time in ms since 1970. */
+  /** now is the time in ms since the Unix epoch. */
   get now(): number {
     return this.#device() + this.#ahead;
   }
 
-  /** heard takes the Date of an answer that has just come (RFC 9110 §6.6.1); null where there is none. */
+  /** observe takes the Date header of a response that just arrived (RFC 9110 §6.6.1), or null if it has none. */
   heard(date: string | null): void {
     const told = Date.parse(date ?? "");
     if (Number.isNaN(told)) return;
-    const ahead = told + 500 - this.#device(); // on average half a second has gone
+    const ahead = told + 500 - this.#device(); // the header is truncated to seconds, so it lags by 500 ms on average
     if (Math.abs(ahead - this.#ahead) > tolerance) this.#ahead = Math.abs(ahead) > tolerance ? ahead : 0;
   }
 }

@@ -1,27 +1,27 @@
 import type { Summary } from "./api.ts";
 
-/** A page of a list of rooms, as it came. */
+/** One page of a room listing. */
 export interface Page {
   rooms: readonly Summary[];
-  total: number; // of all pages
-  next: string; // where the page after it begins; "": it is the last
-  tag: string; // the same as long as the page shows the same
+  total: number; // rooms on all pages
+  next: string; // cursor of the next page; "" on the last page
+  tag: string; // ETag of this page
 }
 
-/** roomsOf is every room of the pages, once: while a list is read, a room may move from one page to another. */
+/** roomsOf returns the rooms of all pages without duplicates. A room can move between pages while a listing is read. */
 export function roomsOf(pages: readonly Page[]): Summary[] {
   const rooms = new Map<string, Summary>();
   for (const room of pages.flatMap((page) => page.rooms)) if (!rooms.has(room.id)) rooms.set(room.id, room);
   return [...rooms.values()];
 }
 
-/** pagesWith is the first and the last of the pages that have any of these rooms; the first page where none has. */
+/** pagesWith returns the indexes of the first and last page that contain any of the rooms, or [0, 0] if none does. */
 export function pagesWith(pages: readonly Page[], rooms: ReadonlySet<string>): [first: number, last: number] {
   const having = pages.flatMap((page, i) => (page.rooms.some(({ id }) => rooms.has(id)) ? [i] : []));
   return [having[0] ?? 0, having.at(-1) ?? 0];
 }
 
-/** replaced is the pages with another one in the place of page i. What follows the last page is gone. */
+/** replaced returns the pages with page i replaced. If the new page is the last one, later pages are dropped. */
 export function replaced(pages: readonly Page[], i: number, page: Page): Page[] {
   return [...pages.slice(0, i), page, ...(page.next === "" ? [] : pages.slice(i + 1))];
 }

@@ -1,7 +1,10 @@
-/** Brands of pictures in HEIF files with HEVC inside (ISO/IEC 23008-12), which telephones make and most browsers do not read. */
+/**
+ * The brands of HEIF files that contain HEVC (ISO/IEC 23008-12). Phones produce them, and most browsers cannot decode
+ * them.
+ */
 const brands = /^ftyp(hei[cmsx]|hev[cmsx]|mif1|msf1)/;
 
-/** isHeic reports whether a file that begins with these octets is such a photograph. */
+/** isHeic reports whether a file that starts with these bytes is a HEIC image. */
 export function isHeic(beginning: Uint8Array): boolean {
   return brands.test(String.fromCharCode(...beginning.subarray(4, 12)));
 }

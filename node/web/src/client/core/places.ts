@@ -1,39 +1,40 @@
-/** How many are in front: two rows of a phone. Up to here everybody is, and nobody moves. */
+/** The number of front positions: two rows on a phone. A stage up to this size is never reordered. */
 export const frontMax = 8;
 
-/** How long somebody talks until they come to the front: longer than a laugh or a yes. */
+/** How long a person must talk to move to the front. It is longer than a laugh or a "yes". */
 const talkMs = 1_500;
-/** A pause as long as this is one between two sentences of the same person. */
+/** Pauses up to this length count as continuous speech. */
 const pauseMs = 1_000;
-/** After somebody has moved, nobody else does for so long. */
+/** The minimum time between two moves. */
 const calmMs = 4_000;
 
-/** When somebody was heard, in ms. */
+/** When a person spoke, in ms. */
 interface Heard {
-  since: number; // the words that go on, or the last ones
+  since: number; // start of the current or most recent speech
   last: number;
 }
 
-/** Places is where everybody on stage stands, and what the next change needs to know. */
+/** Places is the order of the people on stage, with the state needed to update it. */
 export interface Places {
-  readonly order: readonly string[]; // of user ids
+  readonly order: readonly string[]; // user IDs
   readonly heard: ReadonlyMap<string, Heard>;
-  readonly moved: number; // when somebody last came to the front, in ms
+  readonly moved: number; // time of the last move to the front, in ms
 }
 
 export const empty: Places = { order: [], heard: new Map(), moved: -Infinity };
 
-/** What is seen on stage at a moment. */
+/** A snapshot of the stage. */
 interface Seen {
-  people: readonly string[]; // in the room's own order, the host first
+  people: readonly string[]; // in the room's order, host first
   speaking: readonly string[];
-  now: number; // ms, on a clock that no one sets
-  still: boolean; // somebody is about to press one of them
+  now: number; // monotonic time in ms
+  still: boolean; // freezes the order because the user is about to click on a person
 }
 
 /**
- * arrange is where everybody stands from now on. Who talks for a while outside the front changes places with the one there who has been silent for
- * longest; nobody else moves, and the first keeps the first place. New people stand at the end. The order is the same array where nothing changes.
+ * arrange returns the new stage order. A person outside the front who talks for a while swaps with the front person who
+ * has been silent longest. Nobody else moves, and the first person stays first. Newcomers are appended. If nothing
+ * changes, the order is the same array as before.
  */
 export function arrange(before: Places, { people, speaking, now, still }: Seen): Places {
   const here = new Set(people);

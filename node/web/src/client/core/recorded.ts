@@ -1,10 +1,10 @@
-/** A time in what was recorded, in seconds from its beginning. */
+/** A time range of a recording, in seconds from its start. */
 interface Span {
   from: number;
   until: number;
 }
 
-/** A time in which somebody talks. */
+/** A time range in which one person talks. */
 export interface Turn extends Span {
   user: string;
   name?: string;
@@ -12,16 +12,16 @@ export interface Turn extends Span {
 
 export interface Chapter {
   from: number;
-  at: string; // the time of day
+  at: string; // wall-clock time
   title: string;
 }
 
-/** Who may hear a recording: whoever has the link, everybody, or its owner. */
+/** Who may play a recording: anyone with the link, everyone, or only its owner. */
 export type Access = "link" | "public" | "private";
 
-/** What is in a recording, as a node says it. */
+/** The metadata of a recording, as returned by a node. */
 export interface Recorded {
-  began: string; // the time of day at its beginning
+  began: string; // wall-clock time of its start
   duration: number;
   access: Access;
   cut: boolean;
@@ -34,7 +34,7 @@ export interface Recorded {
   turns: Turn[];
 }
 
-/** What a host changes of a recording; times are times of day. */
+/** A host's edit of a recording. All times are wall-clock times. */
 export interface RecordingEdit {
   begins?: string;
   ends?: string;
@@ -43,35 +43,41 @@ export interface RecordingEdit {
   chapters?: { at: string; title: string }[];
 }
 
-/** heardAgain is how much of a pause is left at each end: a word does not begin with a bang. */
+/** Seconds kept at each end of a skipped pause, so that speech does not start abruptly. */
 const heardAgain = 0.4;
 
-/** afterPause is the place where somebody is heard next, if nobody is at this one. */
+/** afterPause returns the position to skip to if at is inside a pause, and null otherwise. */
 export function afterPause(pauses: readonly Span[], at: number): number | null {
   const pause = pauses.find(({ from, until }) => at >= from + heardAgain && at < until - heardAgain);
   return pause ? pause.until - heardAgain : null;
 }
 
-/** timeOf is the time of day at a place of a recording; links to a moment go by it, since places move when somebody takes their voice out. */
+/**
+ * timeOf returns the wall-clock time of a position in a recording. Links use it because positions shift when a speaker
+ * withdraws their audio.
+ */
 export function timeOf(recorded: Recorded, place: number): string {
   const removed = (recorded.skips ?? []).reduce((sum, { at, length }) => (at <= place ? sum + length : sum), 0);
   return new Date(Date.parse(recorded.began) + (place + removed) * 1000).toISOString();
 }
 
-/** placeOfMoment is the place that a link to a moment leads to: `?t=` and the seconds since 1970. It is 0 where the link has none, or one outside. */
+/**
+ * placeOfMoment returns the position for a link's `?t=` parameter, which is in Unix seconds. It returns 0 if the
+ * parameter is missing or outside the recording.
+ */
 export function placeOfMoment(recorded: Recorded, search: string): number {
   let place = Number(new URLSearchParams(search).get("t") ?? Number.NaN) - Date.parse(recorded.began) / 1000;
   for (const { at, length } of recorded.skips ?? []) if (place > at) place = Math.max(at, place - length);
   return place > 0 && place < recorded.duration ? place : 0;
 }
 
-/** momentOf is what such a link ends with. */
+/** momentOf returns the query string that links to a position. */
 export const momentOf = (recorded: Recorded, place: number): string => `?t=${Math.floor(Date.parse(timeOf(recorded, place)) / 1000)}`;
 
-/** Line is one line of a recording's list: a chapter, or somebody who begins to talk. */
+/** Line is one entry in a recording's index: a chapter, or the start of a speaker's turn. */
 export type Line = { from: number; chapter: string } | { from: number; talks: string };
 
-/** linesOf lists chapters and turns in the order of time. */
+/** linesOf returns the chapters and turns in chronological order. */
 export function linesOf({ chapters, turns }: Recorded): Line[] {
   const lines: Line[] = [...chapters.map(({ from, title }) => ({ from, chapter: title })), ...turns.map(({ from, name, user }) => ({ from, talks: name ?? user }))];
   return lines.sort((a, b) => a.from - b.from || Number("talks" in a) - Number("talks" in b));

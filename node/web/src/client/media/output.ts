@@ -1,7 +1,7 @@
-/** Speakers hear the loudest few others, each on a track of its own, without the delay of the mix. */
+/** Speakers receive the loudest other speakers on separate tracks, which avoids the mixer's delay. */
 export const speakerTracks = 4;
 
-/** How much of a file is left when it is nearly over. */
+/** A file counts as nearly over when this many seconds remain. */
 const soonSeconds = 5;
 
 /** A WebRTC track, or the URL of a stream or file. */

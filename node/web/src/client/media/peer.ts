@@ -2,7 +2,7 @@ import type { Api } from "../core/api.ts";
 
 /** Longest wait from the offer to the first encrypted packet. */
 const connectMs = 10_000;
-/** How long a connection may be "disconnected" before it is given up: ICE consent comes back by itself from a short hole. */
+/** How long a connection may stay "disconnected" before it is abandoned. ICE recovers from short outages by itself. */
 const disconnectedMs = 2_500;
 
 /** How long a direct connection may take if there are relays to try next. A firewall that drops packets reports no error. */
@@ -13,33 +13,34 @@ const relayMs = 8_000;
 /** Whether the last connection needed a relay. The next one then uses relays from the start. */
 let needsRelay = false;
 
-/** calls reports whether the browser takes part in calls at all. Some are told not to (iPhones in Lockdown Mode, Tor Browser). */
+/** hasWebRTC reports whether the browser supports WebRTC. Lockdown Mode on iPhones and Tor Browser disable it. */
 export function calls(): boolean {
   return "RTCPeerConnection" in globalThis;
 }
 
-/** openPeer makes a connection as every use of it here needs it: one transport, whatever the number of tracks. */
+/** openPeer creates a connection that bundles all tracks on one transport. */
 export function openPeer(): RTCPeerConnection {
   return new RTCPeerConnection({ bundlePolicy: "max-bundle" });
 }
 
 /**
- * negotiate offers the connection to a node's WHIP or WHEP endpoint for the room and answers the session's URL once media can flow. The
- * offer goes out without candidates: the node is ICE-lite, answers from one known address, and learns ours from the first
- * packet (RFC 8445 §7.3.1.3).
+ * negotiate sends an offer to a node's WHIP or WHEP endpoint and resolves once media can flow. It passes the session's
+ * URL to accepted. The offer has no candidates, because the node is ICE-lite, has one known address, and learns ours
+ * from the first packet (RFC 8445 §7.3.1.3).
  *
- * If no direct connection comes up and the node has relays, it opens a second session through them, and calls accepted again.
+ * If no direct connection comes up and the node has relays, it opens a second session through them and calls accepted
+ * again.
  */
 export async function negotiate(options: {
   peer: RTCPeerConnection;
   api: Api;
-  base: string; // of the node
+  base: string; // the node's origin
   room: string;
   kind: "whip" | "whep";
   signal: AbortSignal;
-  pass?: string; // into a locked room
-  moved?: string; // why a listener comes from another node
-  music?: boolean; // sent as it is: in stereo, without pauses, at up to 128 kbit/s
+  pass?: string; // readmits the user to a locked room
+  moved?: string; // why the listener moved here from another node
+  music?: boolean; // send in stereo, without DTX, at up to 128 kbit/s
   accepted: (session: string | null) => void;
 }): Promise<void> {
   const { peer, api, base, room, kind, signal } = options;
@@ -103,7 +104,7 @@ function findsPath(peer: RTCPeerConnection, signal: AbortSignal): Promise<boolea
   });
 }
 
-/** relayed reports whether a connection goes by a relay, as far as the browser says. One that does not has found a network that lets media out. */
+/** relayed reports whether a connection uses a TURN relay. It assumes so if the browser's statistics do not say. */
 async function relayed(peer: RTCPeerConnection): Promise<boolean> {
   const report = new Map(await peer.getStats());
   const used = [...report.values()].map(({ selectedCandidatePairId }) => report.get(selectedCandidatePairId)).find(Boolean);
@@ -128,7 +129,7 @@ function connected(peer: RTCPeerConnection, signal: AbortSignal): Promise<void> 
   });
 }
 
-/** ended resolves when the connection is lost for good or signal aborts. */
+/** ended resolves when the connection is permanently lost or signal aborts. */
 export function ended(peer: RTCPeerConnection, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     let timer: ReturnType<typeof setTimeout> | undefined;
@@ -150,12 +151,12 @@ export function ended(peer: RTCPeerConnection, signal: AbortSignal): Promise<voi
   });
 }
 
-/** inStereo says that what comes in stereo is heard so (RFC 7587 §6.1); browsers play one channel without. */
+/** inStereo asks to receive stereo (RFC 7587 §6.1). Without that parameter, browsers play mono. */
 function inStereo(sdp: string): string {
   return sdp.replace(/^a=fmtp:\d+ (?=.*useinbandfec=1)(?!.*\bstereo=)[^\r\n]*/gm, "$&;stereo=1");
 }
 
-/** asMusic has the browser send both channels, at a rate for music, and every packet of a note that fades. */
+/** asMusic makes the browser send stereo at 128 kbit/s without DTX, which would cut off fading notes. */
 export function asMusic(sdp: string): string {
   return sdp.replace(/^a=fmtp:\d+ (?=.*useinbandfec=1)[^\r\n]*/gm, (line) => `${line.replace(/;?(usedtx|stereo|maxaveragebitrate)=\d+/g, "")};stereo=1;maxaveragebitrate=128000`);
 }

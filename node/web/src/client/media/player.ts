@@ -8,7 +8,7 @@ import { Keeper } from "../room/keeper.ts";
 import { Output } from "./output.ts";
 import { calls, ended, negotiate, openPeer } from "./peer.ts";
 
-/** A listener hears the room's mix on one track. */
+/** A listener receives the room's mix on one track. */
 export const listenerTracks = 1;
 
 /** How long WebRTC may fail to connect to nodes that answer before the player falls back to the HTTP stream. */
@@ -22,25 +22,25 @@ const pauseMs = 120;
 const pauseWaitMs = 1_000;
 const lookMs = 20;
 
-/** What a player needs, and what it reports. */
+/** The dependencies and callbacks of a Player. */
 export interface PlayerOptions {
   api: Api;
   room: string;
   route: Route;
-  /** What lets the listener into a locked room again; "" while there is none. */
+  /** Returns the pass that readmits the listener to a locked room, or "" if there is none. */
   pass: () => string;
   changed: (line: Line, error: unknown) => void;
-  /** Playback waits for a tap, or no longer does. */
+  /** Called when playback starts or stops waiting for a tap. */
   blocked: (blocked: boolean) => void;
-  /** The room plays as an HTTP stream, or no longer does. */
+  /** Called with whether the room plays as an HTTP stream. */
   delayed?: (delayed: boolean) => void;
-  /** WebRTC works again, at this node, and has replaced the HTTP stream. */
+  /** Called when a WebRTC connection to this node has replaced the HTTP stream. */
   recovered?: (base: string) => void;
 }
 
 /** Player receives a room's audio: by WebRTC, or as an HTTP stream where that is not possible. */
 export class Player {
-  /** The node that is heard, or was last. */
+  /** The origin of the node that supplies the audio, or last did. */
   base = "";
   readonly #keeper: Keeper;
   readonly #output: Output;
@@ -64,7 +64,7 @@ export class Player {
     return this.#keeper.line;
   }
 
-  /** peer is the connection that is heard, if there is one. */
+  /** peer is the connection that is playing, if there is one. */
   get peer(): RTCPeerConnection | undefined {
     return this.#heard?.peer;
   }
@@ -92,13 +92,13 @@ export class Player {
     else this.move();
   }
 
-  /** move changes over to the route's node without a gap. */
+  /** move switches to the route's node without an audible gap. */
   move(): void {
     this.#optional?.abort();
     if (this.#keeper.line.at !== "off") this.#keeper.replace();
   }
 
-  /** escape changes over to a node that need not be the route's, if a session there comes up before signal aborts; see Keeper. */
+  /** escape switches to any node, if a session there connects before signal aborts. See Reconnector. */
   escape(base: string, signal: AbortSignal, reason: MoveReason = "failed"): Promise<boolean> {
     this.#optional?.abort();
     this.#starting = reason;
@@ -107,7 +107,10 @@ export class Player {
     return outcome;
   }
 
-  /** approach tries a WebRTC session at a node while the current connection goes on, and reports whether it has replaced that. */
+  /**
+   * approach tries a WebRTC session at a node while the current connection keeps playing. It reports whether it
+   * switched.
+   */
   approach(base: string, reason: MoveReason = "nearer"): Promise<boolean> {
     const optional = new AbortController();
     const outcome = this.escape(base, optional.signal, reason).catch(() => false);
@@ -115,15 +118,15 @@ export class Player {
     return outcome;
   }
 
-  /** received is what has come through the session that is heard; undefined where there is none. */
+  /** received returns the byte count of the connection that is playing, or undefined if there is none. */
   async received(): Promise<Received | undefined> {
     if (!this.#heard) return undefined;
     const { peer, over } = this.#heard;
-    const report = await Promise.race([peer.getStats(), over]); // Firefox never answers for a connection that is closed meanwhile
+    const report = await Promise.race([peer.getStats(), over]); // Firefox never settles getStats if the connection closes meanwhile
     return report ? { session: peer, bytes: receivedOf(report) } : undefined;
   }
 
-  /** kick tries again now. */
+  /** kick retries immediately. */
   kick(): void {
     this.#keeper.kick();
   }
@@ -142,14 +145,14 @@ export class Player {
     this.#output.close();
   }
 
-  /** sources reports who was heard lately on any track: contributing sources of the mix, and of each speaker's own track. */
+  /** sources returns the recent contributing sources of all tracks. */
   sources(): Source[] {
     return this.#receivers.flatMap((receiver) => receiver.getContributingSources());
   }
 
   /**
-   * mix makes each track as loud as the quietest of those who are heard on it now: the mix of the room is one track, so two who
-   * talk at once are as loud as each other. Phones that leave loudness to their buttons take no notice.
+   * mix sets each track's volume to the lowest volume among its active speakers. A listener receives one mixed track,
+   * so simultaneous speakers share a volume. Phones that only allow hardware volume control ignore it.
    */
   mix(active: ReadonlySet<number>, volumeOf: (ssrc: number) => number): void {
     this.#receivers.forEach((receiver, i) => {
@@ -158,12 +161,12 @@ export class Player {
     });
   }
 
-  /** setVolume sets how loud the room is as a whole, 0…1. */
+  /** setVolume sets the volume of the whole room, from 0 to 1. */
   setVolume(volume: number): void {
     this.#output.setVolume(volume);
   }
 
-  /** playOn plays through a loudspeaker of the person's choice; "" is the browser's. */
+  /** playOn selects the output device; "" is the browser's default. */
   playOn(device: string): Promise<void> {
     return this.#output.playOn(device);
   }

@@ -11,7 +11,7 @@ const busyMaxMs = 2_000;
 /** How often the round trip to the current node is measured between searches. */
 const measureMs = 45_000;
 
-/** What a finder needs. */
+/** The dependencies and callbacks of a Finder. */
 export interface FinderOptions {
   api: Api;
   room: string;

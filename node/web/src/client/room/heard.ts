@@ -2,30 +2,33 @@ import type { News } from "../core/news.ts";
 import { Store } from "../core/store.ts";
 import type { Session } from "./session.ts";
 
-/** Heard is the one room that goes on being heard while its screen is gone. Another room that is shown takes its place. */
+/** BackgroundRoom keeps one room playing after the user navigates away from it. Opening another room closes it. */
 export class Heard {
   readonly state = new Store<{ room: string; session: Session | null }>({ room: "", session: null });
   readonly #aside: (news: News) => void;
   #tell: (news: News) => void;
 
-  /** aside is told what happens in the room while its screen is gone. */
+  /** notify receives the room's notifications while it plays in the background. */
   constructor(aside: (news: News) => void) {
     this.#aside = aside;
     this.#tell = aside;
   }
 
-  /** of is the session of a room that is heard already. */
+  /** of returns the room's session if that room is playing in the background. */
   of(room: string): Session | null {
     const { room: heard, session } = this.state.value;
     return heard === room ? session : null;
   }
 
-  /** news hands on what happens in the room. */
+  /** news forwards a notification to the current receiver. */
   news(news: News): void {
     this.#tell(news);
   }
 
-  /** show gives a room its screen, which tell belongs to, until the function that it answers is called. */
+  /**
+   * show brings a room to the foreground and sends its notifications to notify. The returned function moves the room to
+   * the background, or closes it if the user has not joined.
+   */
   show(room: string, session: Session, tell: (news: News) => void): () => void {
     const { session: before } = this.state.value;
     this.#tell = tell;
@@ -42,7 +45,7 @@ export class Heard {
     };
   }
 
-  /** stop ends what is heard. */
+  /** stop closes the background room. */
   stop(): void {
     this.state.value.session?.close();
     this.state.set({ room: "", session: null });

@@ -3,39 +3,42 @@ import type { Page } from "../core/listing.ts";
 import { pagesWith, replaced, roomsOf } from "../core/listing.ts";
 import { Store } from "../core/store.ts";
 
-/** Rooms of a list that are asked for at once, and most of those that are over. */
+/** The page size of a listing, and the smaller one for ended rooms. */
 const pageSize = 30;
 const endedMax = 6;
-/** Lists that are kept for the way back. */
+/** How many lists are cached for back navigation. */
 const listsMax = 8;
 
-/** ListState is what the screen shows of one list. */
+/** ListState is the displayed state of one list. */
 export interface ListState {
-  rooms: readonly Summary[] | null; // null: nothing has come yet
+  rooms: readonly Summary[] | null; // null until the first response
   total: number;
   more: boolean; // there are further pages
-  failed: boolean; // the last try to look
+  failed: boolean; // the last request failed
 }
 
-/** RoomList is one list of rooms, as far as somebody has scrolled. */
+/** RoomList is one list of rooms, loaded as far as the user has scrolled. */
 export class RoomList {
   readonly state = new Store<ListState>({ rooms: null, total: 0, more: false, failed: false });
   readonly #ask: (cursor: string, tag: string) => Promise<Page | null>;
   #pages: Page[] = [];
-  #turn: Promise<void> | undefined; // what is being asked for
+  #turn: Promise<void> | undefined; // the request in flight
 
   constructor(ask: (cursor: string, tag: string) => Promise<Page | null>) {
     this.#ask = ask;
   }
 
-  /** look asks anew for the pages that have these rooms, and for the first where none has. What has not changed is not sent. */
+  /**
+   * refresh reloads the pages that contain these rooms, or the first page if none does. Requests are conditional, so
+   * unchanged pages are not sent again.
+   */
   async look(rooms: ReadonlySet<string> = new Set()): Promise<void> {
     if (this.#turn) return this.#turn;
     const [first, last] = pagesWith(this.#pages, rooms);
     await this.#load(first, last);
   }
 
-  /** grow asks for the next page. */
+  /** loadMore loads the next page. */
   async grow(): Promise<void> {
     await this.#turn;
     if (!this.#turn && this.state.value.more) await this.#load(this.#pages.length, this.#pages.length);
@@ -60,7 +63,7 @@ export class RoomList {
   }
 }
 
-/** Lobby is what somebody looks for among the rooms, and how far they have come: kept for when they come back from a room. */
+/** Lobby keeps the user's search, lists and scroll position, so that they are restored on return from a room. */
 export class Lobby {
   readonly wanted = new Store<{ tag: string; search: string }>({ tag: "", search: "" });
   scrolled = 0;
@@ -71,7 +74,10 @@ export class Lobby {
     this.#api = api;
   }
 
-  /** list is that of the rooms in a state which have what is wanted; languages are the reader's. */
+  /**
+   * list returns the list of rooms in a state that match the current search. languages are the user's preferred
+   * languages.
+   */
   list(state: Listing["state"], languages: readonly string[]): RoomList {
     const { tag, search } = this.wanted.value;
     const listing: Listing = { state, tag, search, limit: state === "ended" ? endedMax : pageSize, ...(state === "live" ? { languages } : {}) };

@@ -3,15 +3,15 @@ import type { Route } from "../core/route.ts";
 import type { Candidate } from "../core/vigil.ts";
 
 /**
- * How often the nodes are listed anew, and the likeliest asked for a sign of life, while the room is heard: a node keeps a connection
- * open for a minute, so the next one that is needed has one. Each page adds up to a third of its own.
+ * How often the node list is refreshed and the best failover candidates are pinged during playback. Nodes keep idle
+ * connections for a minute, so this keeps one open for a failover. Each client adds up to a third as jitter.
  */
 const readyMs = 36_000;
-/** How many of them are kept within reach. */
+/** How many candidates are kept warm. */
 const readyMax = 2;
 const pingMs = 3_000;
 
-/** Nodes is what a page knows of the nodes that serve its room. */
+/** Nodes tracks the nodes that can serve a room. */
 export class Nodes {
   readonly #api: Api;
   readonly #room: string;
@@ -38,7 +38,7 @@ export class Nodes {
     for (const edge of edges) this.#known.set(new URL(edge.url).origin, edge);
   }
 
-  /** candidates are all that could serve, the present one among them. */
+  /** candidates returns all nodes that could serve the room, including the current one. */
   candidates(): Candidate[] {
     return [this.#route.base, ...this.#route.others].map((base) => ({ base, region: this.#known.get(base)?.region ?? "" }));
   }
@@ -48,7 +48,7 @@ export class Nodes {
     return this.#known.get(base);
   }
 
-  /** stayReady keeps what is known new, and the likeliest within reach, until stop. */
+  /** keepWarm periodically refreshes the list and pings the best candidates until stop is called. */
   stayReady(): void {
     this.#ready ??= setInterval(() => void this.#refresh(), readyMs * (1 + Math.random() / 3));
   }

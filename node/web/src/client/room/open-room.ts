@@ -6,16 +6,16 @@ import { onStage } from "../core/view.ts";
 import type { SessionOptions, Who } from "./session.ts";
 import { Session } from "./session.ts";
 
-/** What a room is made of: who comes in, and by which nodes. */
+/** The session options without the callbacks, which OpenRoom turns into events. */
 type OpenRoomOptions = Omit<SessionOptions, "news" | "changed" | "trouble">;
 
-/** OpenRoom is what client.ts promises of a room. Our own page has its rooms by it too. */
+/** OpenRoom implements the public Room interface. Our own page uses it too. */
 export class OpenRoom extends Session implements Room {
   readonly id: string;
   readonly #who: Who;
   readonly #listeners = new Map<keyof RoomEvents, Set<(value: never) => void>>();
   #trouble: unknown;
-  #told = false; // that there is a change
+  #told = false; // a change event is queued
 
   constructor(options: OpenRoomOptions) {
     super({
@@ -97,7 +97,7 @@ export class OpenRoom extends Session implements Room {
     await this.api.react(emoji);
   }
 
-  /** connected waits until the room is heard. */
+  /** connected waits until the room is playing. */
   #connected(): Promise<void> {
     return new Promise((resolve, reject) => {
       const look = () => {
@@ -105,14 +105,14 @@ export class OpenRoom extends Session implements Room {
         if (joined && this.phase !== "live") return;
         off();
         if (joined) resolve();
-        else queueMicrotask(() => reject(this.#trouble ?? new Said(gone === null ? "The sound was stopped." : `The room cannot be heard: ${gone}.`))); // why is said just after
+        else queueMicrotask(() => reject(this.#trouble ?? new Said(gone === null ? "The sound was stopped." : `The room cannot be heard: ${gone}.`))); // the error is reported just after the state change
       };
       const off = this.shown.subscribe(look);
       look();
     });
   }
 
-  /** tell tells of all that has changed until now at once. */
+  /** queueChange emits one change event for all changes made in the current task. */
   #tell(): void {
     if (this.#told || !this.#listeners.has("change")) return;
     this.#told = true;
