@@ -6,7 +6,7 @@ import { isPrivate, placeOf, signInOf, withoutKey, withoutSignIn, withoutToken }
 import { inTurn, Problem } from "./client/core/problem.ts";
 import { Route } from "./client/core/route.ts";
 import { Store } from "./client/core/store.ts";
-import { Heard } from "./client/room/heard.ts";
+import { Heard } from "./client/room/background.ts";
 import { Identities } from "./client/room/identity.ts";
 import { keepInvitation, loadInvitation } from "./client/room/invitations.ts";
 import { keepKey, loadKey } from "./client/room/links.ts";

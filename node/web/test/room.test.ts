@@ -12,7 +12,7 @@ import type { Presence } from "../src/client/core/presence.ts";
 import { asView, bans, beginsTurn, expectedWait, isNext, named } from "../src/client/core/view.ts";
 import { feed } from "../src/client/room/feed.ts";
 import { Identities } from "../src/client/room/identity.ts";
-import { Keeper } from "../src/client/room/keeper.ts";
+import { Keeper } from "../src/client/room/reconnector.ts";
 import { keptOf, nodeFor } from "../src/client/room/kept.ts";
 
 /** One attempt of a Keeper, held by the test. */

@@ -6,7 +6,7 @@ import { mayAsk, mayReact, moderates, onStage, place } from "../client/core/view
 import { calls } from "../client/media/peer.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
-import { Act } from "./act.tsx";
+import { Act } from "./action-button.tsx";
 import { CalendarLink } from "./calendar.tsx";
 import { Dialog } from "./dialog.tsx";
 import { useApp, useBusy, useLater, useStore } from "./hooks.ts";

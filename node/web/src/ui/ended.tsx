@@ -15,7 +15,7 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
   const heard = recording && !deleted && (recording.access !== "private" || owns);
   const speaks = !deleted && recording?.agreed.includes(session.me ?? "");
   const replay = useLater(heard === true, () => import("./replay.tsx"));
-  const was = useLater(view.host === session.me, () => import("./was.tsx"));
+  const was = useLater(view.host === session.me, () => import("./summary.tsx"));
   return (
     <Farewell
       title={text.gone.ended}

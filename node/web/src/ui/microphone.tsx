@@ -3,7 +3,7 @@ import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import type { View } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
-import { Act } from "./act.tsx";
+import { Act } from "./action-button.tsx";
 import { useApp, useStore } from "./hooks.ts";
 import { Mic, MicOff, Sliders } from "./icons.tsx";
 

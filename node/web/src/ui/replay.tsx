@@ -8,7 +8,7 @@ import type { Session } from "../client/room/session.ts";
 import { span, text } from "../text/text.ts";
 import { useDownloadToken } from "./download-token.ts";
 import { useApp, useBusy, useCopy, useStore } from "./hooks.ts";
-import { Edition } from "./replay-edit.tsx";
+import { Edition } from "./recording-editor.tsx";
 
 /** Replay plays the recording of a room that has ended. Its owner can edit and delete it. revision changes when the user has removed their voice. */
 export function Replay({ session, view, owns, revision, deleted }: { session: Session; view: View; owns: boolean; revision: number; deleted: () => void }): JSX.Element {

@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useReducer, useRef } from "preact/hooks";
-import { arrange, empty, frontMax } from "../client/core/places.ts";
+import { arrange, empty, frontMax } from "../client/core/stage-order.ts";
 import type { Participant, View } from "../client/core/view.ts";
 import { stage } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
@@ -42,7 +42,7 @@ const lookMs = 500;
 /** How long somebody takes to their new place. */
 const walkMs = 500;
 
-/** useArranged puts people where core/places.ts has them, and lets them walk there. */
+/** useArranged puts people where core/stage-order.ts has them, and lets them walk there. */
 function useArranged(people: readonly OnStage[], speaking: readonly number[], list: { current: HTMLUListElement | null }): OnStage[] {
   const places = useRef(empty);
   const [, look] = useReducer((n: number) => n + 1, 0);

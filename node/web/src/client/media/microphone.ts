@@ -2,7 +2,7 @@ import type { Api } from "../core/api.ts";
 import type { Line } from "../core/line.ts";
 import { Problem } from "../core/problem.ts";
 import type { Route } from "../core/route.ts";
-import { Keeper } from "../room/keeper.ts";
+import { Keeper } from "../room/reconnector.ts";
 import type { Filters } from "./capture.ts";
 import { capture, Ear } from "./capture.ts";
 import { ended, negotiate, openPeer } from "./peer.ts";

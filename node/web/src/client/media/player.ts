@@ -2,9 +2,9 @@ import type { Api } from "../core/api.ts";
 import type { Line } from "../core/line.ts";
 import type { MoveReason, Route } from "../core/route.ts";
 import type { Source } from "../core/speaking.ts";
-import { receivedOf } from "../core/vigil.ts";
+import { receivedOf } from "../core/liveness.ts";
 import type { Received } from "../room/guard.ts";
-import { Keeper } from "../room/keeper.ts";
+import { Keeper } from "../room/reconnector.ts";
 import { Output } from "./output.ts";
 import { calls, ended, negotiate, openPeer } from "./peer.ts";
 

@@ -5,7 +5,7 @@ import type { Change, View, Waiting } from "../core/view.ts";
 import { asView, follow } from "../core/view.ts";
 import type { Presence } from "../core/presence.ts";
 import { presenceOf } from "../core/presence.ts";
-import type { Attempt } from "./keeper.ts";
+import type { Attempt } from "./reconnector.ts";
 
 /** The node sends a comment every 15 seconds; after two that did not come the connection is dead, whatever TCP thinks. */
 const silenceMs = 35_000;

@@ -1,7 +1,7 @@
 import { again } from "../core/backoff.ts";
 import { Problem } from "../core/problem.ts";
-import type { Candidate } from "../core/vigil.ts";
-import { askMax, lookEvery, order, Watch } from "../core/vigil.ts";
+import type { Candidate } from "../core/liveness.ts";
+import { askMax, lookEvery, order, Watch } from "../core/liveness.ts";
 
 /** How long a node may take to say that it has the room. */
 const askMs = 500;
@@ -40,7 +40,7 @@ export interface GuardOptions {
 }
 
 /**
- * Guard looks after the node that is heard, by core/vigil.ts, and finds another when it falls silent: it asks a few at once and opens a
+ * Guard looks after the node that is heard, by core/liveness.ts, and finds another when it falls silent: it asks a few at once and opens a
  * second session at the first that answers. Should the silent one be heard again before that is up, it is stayed with. Where there is no other,
  * the silent one itself is asked: a node that has started again has forgotten its sessions.
  */

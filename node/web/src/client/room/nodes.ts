@@ -1,6 +1,6 @@
 import type { Api, Edge } from "../core/api.ts";
 import type { Route } from "../core/route.ts";
-import type { Candidate } from "../core/vigil.ts";
+import type { Candidate } from "../core/liveness.ts";
 
 /**
  * How often the node list is refreshed and the best failover candidates are pinged during playback. Nodes keep idle

@@ -22,7 +22,7 @@ import { CatchUp } from "./catch-up.ts";
 import { feed } from "./feed.ts";
 import type { Finder } from "./finder.ts";
 import { Guard } from "./guard.ts";
-import { Keeper } from "./keeper.ts";
+import { Keeper } from "./reconnector.ts";
 import type { Kept } from "./kept.ts";
 import { keptOf } from "./kept.ts";
 import { Nodes } from "./nodes.ts";

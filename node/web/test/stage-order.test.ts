@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Places } from "../src/client/core/places.ts";
-import { arrange, empty, frontMax } from "../src/client/core/places.ts";
+import type { Places } from "../src/client/core/stage-order.ts";
+import { arrange, empty, frontMax } from "../src/client/core/stage-order.ts";
 
 const people = (n: number) => Array.from({ length: n }, (_, i) => `p${i}`);
 

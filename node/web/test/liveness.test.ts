@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import stories from "../../client/liveness/testdata/stories.json";
 import { again, backoff } from "../src/client/core/backoff.ts";
-import { order, receivedOf, Watch } from "../src/client/core/vigil.ts";
+import { order, receivedOf, Watch } from "../src/client/core/liveness.ts";
 
 /** times lists the instants of ranges (from, to, step), in order. */
 const times = (ranges: number[][]) =>
