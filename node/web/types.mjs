@@ -14,21 +14,21 @@ export async function typesOf(name) {
   try {
     const { status, stdout } = spawnSync(path.join(here, "node_modules/.bin/tsc"), ["-p", here, "--rootDir", here, "--noCheck", "--declaration", "--emitDeclarationOnly", "--noEmit", "false", "--outDir", out], { encoding: "utf8" });
     if (status !== 0) throw new Error(`tsc: ${stdout}`);
-    return await rolled(path.join(out, "src", name.replace(/\.ts$/, ".d.ts")));
+    return await bundle(path.join(out, "src", name.replace(/\.ts$/, ".d.ts")));
   } finally {
     await rm(out, { recursive: true, force: true });
   }
 }
 
 /** bundle collects all declarations of the entry file and follows their references into other files. */
-async function rolled(entry) {
+async function bundle(entry) {
   const files = new Map();
   const read = async (file) => {
-    if (!files.has(file)) files.set(file, parsed(await readFile(file, "utf8")));
+    if (!files.has(file)) files.set(file, parse(await readFile(file, "utf8")));
     return files.get(file);
   };
   const found = new Map(); // the file and text of each declaration, by name
-  const wanted = [...(await read(entry)).own.keys(), ...(await read(entry)).again].map((name) => ({ name, file: entry }));
+  const wanted = [...(await read(entry)).own.keys(), ...(await read(entry)).reexports].map((name) => ({ name, file: entry }));
   for (const { name, file } of wanted) {
     const { own, from } = await read(file);
     const text = own.get(name);
@@ -47,9 +47,9 @@ async function rolled(entry) {
 }
 
 /** parse returns a file's declarations, imports and re-exports. */
-function parsed(text) {
+function parse(text) {
   const from = new Map();
   for (const [, names, file] of text.matchAll(/^import (?:type )?\{([^}]*)\} from "([^"]+)"/gm)) for (const name of names.split(",")) from.set(name.trim(), file);
-  const again = [...text.matchAll(/^export \{([^}]*)\};/gm)].flatMap(([, names]) => names.split(",").map((name) => name.trim())).filter((name) => name !== "");
-  return { own: new Map([...text.matchAll(declaration)].map(([whole, name]) => [name, whole.trimEnd()])), from, again };
+  const reexports = [...text.matchAll(/^export \{([^}]*)\};/gm)].flatMap(([, names]) => names.split(",").map((name) => name.trim())).filter((name) => name !== "");
+  return { own: new Map([...text.matchAll(declaration)].map(([whole, name]) => [name, whole.trimEnd()])), from, reexports };
 }

@@ -6,7 +6,7 @@ import { isPrivate, placeOf, signInOf, withoutKey, withoutSignIn, withoutToken }
 import { inTurn, Problem } from "./client/core/problem.ts";
 import { Route } from "./client/core/route.ts";
 import { Store } from "./client/core/store.ts";
-import { Heard } from "./client/room/background.ts";
+import { BackgroundRoom } from "./client/room/background.ts";
 import { Identities } from "./client/room/identity.ts";
 import { keepInvitation, loadInvitation } from "./client/room/invitations.ts";
 import { keepKey, loadKey } from "./client/room/links.ts";
@@ -55,7 +55,7 @@ export class App {
   readonly api: Api;
   readonly profiles: Profiles;
   readonly lobby: Lobby;
-  readonly heard = new Heard((news) => aside.test(news.is) && this.note(tell(news)));
+  readonly background = new BackgroundRoom((news) => aside.test(news.is) && this.note(tell(news)));
   /** What people are called whom this page has met, by user id: an invitation names nobody. */
   readonly names = new Map<string, string>();
   /** A link asked for a microphone without filters; that holds for the whole visit. */
@@ -105,9 +105,9 @@ export class App {
       api: this.apiIn(room),
       route: this.route,
       settings: loadSettings(this.raw),
-      who: { identity: () => this.identityIn(room), identify: async () => undefined, renew: () => this.renew(), renewed: (token) => this.#renewed(token, room) },
+      auth: { identity: () => this.identityIn(room), identify: async () => undefined, renew: () => this.renew(), renewed: (token) => this.#renewed(token, room) },
     });
-    entered.on("news", (news) => this.heard.news(news));
+    entered.on("news", (news) => this.background.news(news));
     entered.on("error", (error) => this.trouble(error));
     return entered;
   }

@@ -7,9 +7,9 @@ import { placeOf } from "./client/core/place.ts";
 /**
  * How often an idle player polls the room's state. A busy page may have many idle players, so they hold no connection.
  */
-const lookEvery = 15_000;
+const pollMs = 15_000;
 /** When a room starts or ends, its players reload at random times within this window. */
-const spread = 10_000;
+const reloadJitterMs = 10_000;
 /** How many names fit in the status line. */
 const namesMax = 6;
 
@@ -48,7 +48,7 @@ function stop(): void {
 /** show lists the people on stage and highlights the active speakers. */
 function show({ phase, people, needsTap, delayed, room: view }: RoomState): void {
   if (!room || !button || !status) return;
-  if (view && view.state !== shown) return renew();
+  if (view && view.state !== shown) return reload();
   document.body.dataset["phase"] = phase;
   button.textContent = needsTap ? says.listen : says.pause;
   if (phase === "connecting" || phase === "reconnecting") status.textContent = says[phase];
@@ -64,13 +64,13 @@ function named(name: string, speaking: boolean): HTMLElement {
 }
 
 /** reload reloads the player after the room has started or ended. */
-function renew(): void {
+function reload(): void {
   stop();
-  setTimeout(() => location.reload(), Math.random() * spread);
+  setTimeout(() => location.reload(), Math.random() * reloadJitterMs);
 }
 
 /** poll checks the room's state while the player is not connected. */
-async function look(): Promise<void> {
+async function poll(): Promise<void> {
   if (room || document.visibilityState === "hidden") return;
   try {
     if ((await node.room(id)).state !== shown) location.reload();
@@ -81,14 +81,14 @@ async function look(): Promise<void> {
 
 /** WordPress blocks links in embeds, so its script (wp-embed.js) must be asked to open them. */
 const secret = /secret=([\w-]+)/.exec(location.hash)?.[1];
-const tell = (message: string, value: string | number) => parent.postMessage({ message, value, secret }, "*");
+const post = (message: string, value: string | number) => parent.postMessage({ message, value, secret }, "*");
 if (secret !== undefined) {
-  tell("height", Math.max(document.documentElement.scrollHeight, 160));
+  post("height", Math.max(document.documentElement.scrollHeight, 160));
   document.addEventListener("click", (event) => {
     const link = event.target instanceof Element ? event.target.closest("a") : null;
     if (!link) return;
     event.preventDefault();
-    tell("link", link.href);
+    post("link", link.href);
   });
 }
 
@@ -103,4 +103,4 @@ if (shown === "ended") {
   // The last source fails if the room was not recorded, possibly before this script runs.
   recorded?.lastElementChild?.addEventListener("error", () => recorded.remove());
   if (recorded?.networkState === HTMLMediaElement.NETWORK_NO_SOURCE && recorded.currentSrc !== "") recorded.remove();
-} else setInterval(() => void look(), lookEvery);
+} else setInterval(() => void poll(), pollMs);

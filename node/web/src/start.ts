@@ -6,32 +6,32 @@
 declare const LANGUAGES: Record<string, string>;
 
 /** The first and the maximum retry delay, in ms. */
-const first = 500;
-const most = 8000;
+const firstMs = 500;
+const maxMs = 8000;
 
 /** Polls the page with exponential backoff and reloads it once it is available. */
-async function loadAgain(): Promise<void> {
+async function reloadWhenAvailable(): Promise<void> {
   const [navigation] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
   const repeated = navigation?.type === "reload"; // a reload has already failed, so wait longer
   const notice = document.createElement("p");
   notice.textContent = "The connection was lost. Trying again…";
-  const tell = (): void => (document.querySelector("body") ?? document.documentElement).append(notice);
-  if (repeated) tell();
-  for (let wait = repeated ? most : first; ; wait = Math.min(2 * wait, most)) {
+  const showNotice = (): void => (document.querySelector("body") ?? document.documentElement).append(notice);
+  if (repeated) showNotice();
+  for (let wait = repeated ? maxMs : firstMs; ; wait = Math.min(2 * wait, maxMs)) {
     await new Promise((done) => setTimeout(done, wait));
-    const there = await fetch(location.pathname, { method: "HEAD", cache: "no-store" }).then(
+    const available = await fetch(location.pathname, { method: "HEAD", cache: "no-store" }).then(
       (answer) => answer.ok,
       () => false,
     );
-    if (there) break;
-    tell();
+    if (available) break;
+    showNotice();
   }
   location.reload();
 }
 
 let begun = false;
 window.addEventListener("unspoken", () => {
-  if (!begun) void loadAgain();
+  if (!begun) void reloadWhenAvailable();
   begun = true;
 });
 window.addEventListener(
@@ -40,7 +40,7 @@ window.addEventListener(
     const needed = target instanceof HTMLScriptElement || (target instanceof HTMLLinkElement && target.rel === "stylesheet");
     if (!needed || begun) return;
     begun = true;
-    void loadAgain();
+    void reloadWhenAvailable();
   },
   true, // resource errors do not bubble
 );

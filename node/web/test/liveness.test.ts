@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import stories from "../../client/liveness/testdata/stories.json";
-import { again, backoff } from "../src/client/core/backoff.ts";
+import { restartDelay, backoff } from "../src/client/core/backoff.ts";
 import { order, receivedOf, Watch } from "../src/client/core/liveness.ts";
 
 /** times lists the instants of ranges (from, to, step), in order. */
@@ -46,7 +46,7 @@ describe("whom to ask, as Go's has it:", () => {
 
 test("how long to wait between tries, as Go's has it", () => {
   for (const { n, random, ms } of stories.wait) assert.equal(backoff(n, random), ms);
-  for (const { away, random, ms } of stories.again) assert.equal(again(away, random), ms);
+  for (const { away, random, ms } of stories.again) assert.equal(restartDelay(away, random), ms);
 });
 
 test("what has come is counted wherever a browser counts it", () => {

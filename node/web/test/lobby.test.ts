@@ -45,16 +45,16 @@ describe("a list of rooms", () => {
   test("loads page by page and refreshes the visible pages", async () => {
     const there: Record<string, Page> = { "": page("a b", "2", 5), "2": page("c d", "3", 5), "3": page("e", "", 5) };
     const { list, asked } = served(there);
-    await list.look();
+    await list.refresh();
     assert.deepEqual({ ...list.state.value, rooms: ids(list.state.value.rooms) }, { rooms: "a b", total: 5, more: true, failed: false });
-    await Promise.all([list.look(), list.grow()]);
-    await list.grow();
-    await list.grow();
+    await Promise.all([list.refresh(), list.loadMore()]);
+    await list.loadMore();
+    await list.loadMore();
     assert.equal(ids(list.state.value.rooms), "a b c d e");
     assert.equal(list.state.value.more, false);
     there["2"] = page("c x", "3", 6);
     asked.length = 0;
-    await list.look(new Set(["d"]));
+    await list.refresh(new Set(["d"]));
     assert.deepEqual(asked, ["2"]);
     assert.equal(ids(list.state.value.rooms), "a b c x e");
     assert.equal(list.state.value.total, 6);
@@ -63,12 +63,12 @@ describe("a list of rooms", () => {
   test("keeps its rooms and reports the failure when the node is unreachable", async () => {
     const there: Record<string, Page> = { "": page("a", "2", 2) };
     const { list } = served(there);
-    await list.look();
-    await list.grow();
+    await list.refresh();
+    await list.loadMore();
     assert.equal(list.state.value.failed, true);
     assert.equal(ids(list.state.value.rooms), "a");
     there["2"] = page("b", "", 2);
-    await list.grow();
+    await list.loadMore();
     assert.deepEqual([ids(list.state.value.rooms), list.state.value.failed], ["a b", false]);
   });
 
@@ -86,8 +86,8 @@ describe("a list of rooms", () => {
     const lobby = new Lobby(api);
     lobby.wanted.set({ search: "old radios" });
     const list = lobby.list("live", ["pt-BR", "en"]);
-    await list.look();
-    await list.look();
+    await list.refresh();
+    await list.refresh();
     assert.equal(lobby.list("live", ["pt-BR", "en"]), list, "the same list is kept for the way back");
     const url = "http://node/v1/rooms?state=live&limit=30&q=old+radios&order=suggested&languages=pt-BR%2Cen";
     assert.deepEqual(asked, [[url, undefined], [url, 'W/"1"']]);

@@ -12,10 +12,10 @@ import type { Presence } from "../src/client/core/presence.ts";
 import { asView, bans, beginsTurn, expectedWait, isNext, named } from "../src/client/core/view.ts";
 import { feed } from "../src/client/room/feed.ts";
 import { Identities } from "../src/client/room/identity.ts";
-import { Keeper } from "../src/client/room/reconnector.ts";
+import { Reconnector } from "../src/client/room/reconnector.ts";
 import { keptOf, nodeFor } from "../src/client/room/kept.ts";
 
-/** One attempt of a Keeper, held by the test. */
+/** One attempt of a Reconnector, held by the test. */
 interface Held {
   opened: () => void;
   signal: AbortSignal;
@@ -33,10 +33,10 @@ describe("the node's clock", () => {
   test("is this device's where that is about right, and the node's where it is not", () => {
     for (const { device, now } of [{ device: at, now: at }, { device: at + 1_900, now: at + 1_900 }, { device: at - 5 * 3_600_000, now: at + 500 }, { device: at + 86_400_000, now: at + 500 }]) {
       const clock = new Clock(() => device);
-      clock.heard(told);
+      clock.observe(told);
       assert.equal(clock.now, now);
-      clock.heard("yesterday");
-      clock.heard(null);
+      clock.observe("yesterday");
+      clock.observe(null);
       assert.equal(clock.now, now);
     }
   });
@@ -44,9 +44,9 @@ describe("the node's clock", () => {
   test("is set right again with the device", () => {
     let device = at - 3_600_000;
     const clock = new Clock(() => device);
-    clock.heard(told);
+    clock.observe(told);
     device = at;
-    clock.heard(told);
+    clock.observe(told);
     assert.equal(clock.now, at);
   });
 
@@ -61,13 +61,13 @@ describe("the node's clock", () => {
   });
 });
 
-describe("keeper", () => {
+describe("reconnector", () => {
   let held: Held[];
   let lines: string[];
   let route: Route;
-  let keeper: Keeper;
+  let reconnector: Reconnector;
   const make = (beside: number) =>
-    new Keeper({
+    new Reconnector({
       route,
       beside,
       changed: (line: Line) => lines.push(line.at),
@@ -84,11 +84,11 @@ describe("keeper", () => {
     held = [];
     lines = [];
     route = new Route("http://a");
-    keeper = make(0);
+    reconnector = make(0);
   });
 
   test("comes back after a loss, and waits longer each time", async () => {
-    keeper.start();
+    reconnector.start();
     held[0]!.opened();
     held[0]!.lose();
     await settled();
@@ -102,21 +102,21 @@ describe("keeper", () => {
     mock.timers.tick(601);
     assert.equal(held.length, 3);
     held[2]!.opened();
-    assert.equal(keeper.line.at, "up");
+    assert.equal(reconnector.line.at, "up");
   });
 
   test("one that is replaced soon after it came up does not end its successor", async () => {
-    keeper = make(4000);
-    keeper.start();
+    reconnector = make(4000);
+    reconnector.start();
     held[0]!.opened();
     mock.timers.tick(3990);
-    keeper.replace();
+    reconnector.replace();
     mock.timers.tick(100);
     assert.equal(held[1]!.signal.aborted, false);
     held[1]!.opened();
     mock.timers.tick(3990);
     assert.equal(held[0]!.signal.aborted, false, "both go for a while");
-    keeper.replace(); // and once more
+    reconnector.replace(); // and once more
     mock.timers.tick(20);
     assert.equal(held[0]!.signal.aborted, true);
     assert.equal(held[2]!.signal.aborted, false);
@@ -124,17 +124,17 @@ describe("keeper", () => {
     mock.timers.tick(4000);
     await settled();
     assert.deepEqual(held.map((each) => each.signal.aborted), [true, true, false]);
-    assert.equal(keeper.line.at, "up");
+    assert.equal(reconnector.line.at, "up");
     held[2]!.lose();
     await settled();
-    assert.equal(keeper.line.at, "waiting", "its loss counts");
+    assert.equal(reconnector.line.at, "waiting", "its loss counts");
   });
 
   test("an older successor that comes up late leaves the newer one alone", async () => {
-    keeper.start();
+    reconnector.start();
     held[0]!.opened();
-    keeper.replace();
-    keeper.replace();
+    reconnector.replace();
+    reconnector.replace();
     held[1]!.opened();
     assert.deepEqual(held.map((each) => each.signal.aborted), [true, false, false]);
     held[2]!.opened();
@@ -160,7 +160,7 @@ describe("keeper", () => {
         return held[0]!;
       },
       "came up after its own successor": async () => {
-        keeper.replace();
+        reconnector.replace();
         held[2]!.opened();
         held[1]!.opened();
         await settled();
@@ -168,10 +168,10 @@ describe("keeper", () => {
       },
     };
     beforeEach(() => {
-      keeper = make(4_000);
-      keeper.start();
+      reconnector = make(4_000);
+      reconnector.start();
       held[0]!.opened();
-      keeper.replace();
+      reconnector.replace();
     });
 
     for (const [how, stray] of Object.entries(strays)) {
@@ -179,18 +179,18 @@ describe("keeper", () => {
         await replaced(await stray());
         assert.equal(held.at(-1)!.signal.aborted, false);
         held.at(-1)!.opened();
-        assert.equal(keeper.line.at, "up");
+        assert.equal(reconnector.line.at, "up");
         await replaced(held.at(-1)!);
-        assert.equal(keeper.line.at, "refused", "the second time it is another device");
+        assert.equal(reconnector.line.at, "refused", "the second time it is another device");
       });
     }
 
     test("yields after a change of nodes that went well", async () => {
       held[1]!.opened();
       await replaced(held[0]!);
-      assert.equal(keeper.line.at, "up");
+      assert.equal(reconnector.line.at, "up");
       await replaced(held[1]!);
-      assert.equal(keeper.line.at, "refused");
+      assert.equal(reconnector.line.at, "refused");
     });
 
     test("yields where its own attempt was long ago", async (t) => {
@@ -198,25 +198,25 @@ describe("keeper", () => {
       const later = performance.now() + 10_001;
       t.mock.method(performance, "now", () => later);
       await replaced(present);
-      assert.equal(keeper.line.at, "refused");
+      assert.equal(reconnector.line.at, "refused");
     });
   });
 
   test("a refusal ends it until it is wanted again", async () => {
-    keeper.start();
+    reconnector.start();
     held[0]!.lose(new Problem(403, "not here"));
     await settled();
-    assert.deepEqual(keeper.line, { at: "refused", status: 403 });
+    assert.deepEqual(reconnector.line, { at: "refused", status: 403 });
     mock.timers.tick(60_000);
     assert.equal(held.length, 1);
-    keeper.start();
+    reconnector.start();
     assert.equal(held.length, 2);
   });
 
   test("replacing keeps the old connection until the new one is of use", async () => {
-    keeper.start();
+    reconnector.start();
     held[0]!.opened();
-    keeper.replace();
+    reconnector.replace();
     assert.equal(held.length, 2);
     assert.equal(held[0]!.signal.aborted, false);
     held[1]!.opened();
@@ -226,16 +226,16 @@ describe("keeper", () => {
   });
 
   test("a voice goes both ways until the old one is let go, or time is up", async () => {
-    keeper = make(4_000);
-    keeper.start();
+    reconnector = make(4_000);
+    reconnector.start();
     held[0]!.opened();
-    keeper.replace();
+    reconnector.replace();
     held[1]!.opened();
     assert.equal(held[0]!.signal.aborted, false);
     held[0]!.lose(); // its node has let go of it
     await settled();
-    assert.equal(keeper.line.at, "up");
-    keeper.replace();
+    assert.equal(reconnector.line.at, "up");
+    reconnector.replace();
     held[2]!.opened();
     mock.timers.tick(3_999);
     assert.equal(held[1]!.signal.aborted, false);
@@ -246,14 +246,14 @@ describe("keeper", () => {
   });
 
   test("and stays where it was if the new one is not taken", async () => {
-    keeper = make(4_000);
-    keeper.start();
+    reconnector = make(4_000);
+    reconnector.start();
     held[0]!.opened();
-    keeper.replace();
+    reconnector.replace();
     held[1]!.opened();
     held[1]!.lose();
     await settled();
-    assert.equal(keeper.line.at, "up");
+    assert.equal(reconnector.line.at, "up");
     mock.timers.tick(400);
     assert.equal(held.length, 3, "it is tried again");
     mock.timers.tick(4_000);
@@ -264,12 +264,12 @@ describe("keeper", () => {
   });
 
   test("a replacement that fails leaves the connection as it is, and is tried again", async () => {
-    keeper.start();
+    reconnector.start();
     held[0]!.opened();
-    keeper.replace();
+    reconnector.replace();
     held[1]!.lose(new TypeError("nobody there"));
     await settled();
-    assert.equal(keeper.line.at, "up");
+    assert.equal(reconnector.line.at, "up");
     assert.equal(held[0]!.signal.aborted, false);
     mock.timers.tick(400);
     assert.equal(held.length, 3);
@@ -279,14 +279,14 @@ describe("keeper", () => {
   });
 
   test("lost while its replacement is waited for, a connection is lost", async () => {
-    keeper.start();
+    reconnector.start();
     held[0]!.opened();
-    keeper.replace();
+    reconnector.replace();
     held[1]!.lose(new TypeError("nobody there"));
     await settled();
     held[0]!.lose();
     await settled();
-    assert.equal(keeper.line.at, "waiting");
+    assert.equal(reconnector.line.at, "waiting");
     mock.timers.tick(400);
     assert.equal(held.length, 3, "one timer, not two");
     mock.timers.tick(60_000);
@@ -294,18 +294,18 @@ describe("keeper", () => {
   });
 
   test("a replacement that is refused for good ends it", async () => {
-    keeper.start();
+    reconnector.start();
     held[0]!.opened();
-    keeper.replace();
+    reconnector.replace();
     held[1]!.lose(new Problem(403, "not you"));
     await settled();
-    assert.deepEqual(keeper.line, { at: "refused", status: 403 });
+    assert.deepEqual(reconnector.line, { at: "refused", status: 403 });
     assert.equal(held[0]!.signal.aborted, true);
   });
 
   test("a node that sends people on is left at once", async () => {
     route.learn(["http://b"]);
-    keeper.start();
+    reconnector.start();
     held[0]!.lose(new Problem(503, "the node is being emptied", "elsewhere"));
     await settled();
     assert.equal(route.base, "http://b");
@@ -315,7 +315,7 @@ describe("keeper", () => {
 
   test("a node that names others is left for the first of them", async () => {
     route.learn(["http://b"]);
-    keeper.start();
+    reconnector.start();
     held[0]!.lose(new Problem(503, "kept in other regions", "elsewhere", ["http://c", "http://d"]));
     await settled();
     assert.equal(route.base, "http://c");
@@ -325,19 +325,19 @@ describe("keeper", () => {
   });
 
   test("the old connection's end is no loss while its successor is under way", async () => {
-    keeper.start();
+    reconnector.start();
     held[0]!.opened();
-    keeper.replace();
+    reconnector.replace();
     held[0]!.lose();
     await settled();
-    assert.equal(keeper.line.at, "up");
+    assert.equal(reconnector.line.at, "up");
     held[1]!.opened();
     assert.equal(held.length, 2);
   });
 
   test("a node that fails twice is left for the next at once", async () => {
     route.learn(["http://b"]);
-    keeper.start();
+    reconnector.start();
     held[0]!.lose();
     await settled();
     mock.timers.tick(400);
@@ -349,9 +349,9 @@ describe("keeper", () => {
   });
 
   test("an escape takes the place of what is open when it is up, wherever it leads", async () => {
-    keeper.start();
+    reconnector.start();
     held[0]!.opened();
-    const escaping = keeper.escape("http://b", new AbortController().signal);
+    const escaping = reconnector.escape("http://b", new AbortController().signal);
     assert.deepEqual([held[1]!.base, held[0]!.signal.aborted], ["http://b", false]);
     held[1]!.opened();
     assert.equal(await escaping, true);
@@ -362,51 +362,51 @@ describe("keeper", () => {
   });
 
   test("an escape that fails, or is called off, leaves all as it was", async () => {
-    keeper.start();
+    reconnector.start();
     held[0]!.opened();
-    const failing = keeper.escape("http://b", new AbortController().signal);
+    const failing = reconnector.escape("http://b", new AbortController().signal);
     held[1]!.lose(new TypeError("nobody there"));
     assert.equal(await failing, false);
     const off = new AbortController();
-    const called = keeper.escape("http://b", off.signal);
+    const called = reconnector.escape("http://b", off.signal);
     off.abort();
     assert.equal(await called, false);
     assert.equal(held[2]!.signal.aborted, true);
-    const refused = keeper.escape("http://b", new AbortController().signal);
+    const refused = reconnector.escape("http://b", new AbortController().signal);
     held[3]!.lose(new Problem(503, "full", "", [], [], 2_000));
     await assert.rejects(refused, Problem);
     mock.timers.tick(60_000);
-    assert.deepEqual([held.length, keeper.line.at, held[0]!.signal.aborted], [4, "up", false]);
+    assert.deepEqual([held.length, reconnector.line.at, held[0]!.signal.aborted], [4, "up", false]);
   });
 
   test("an escape does not wait where the line does, and is not of use to a line that is not wanted", async () => {
-    keeper.start();
+    reconnector.start();
     held[0]!.opened();
     held[0]!.lose();
     await settled();
-    const escaping = keeper.escape("http://b", new AbortController().signal);
+    const escaping = reconnector.escape("http://b", new AbortController().signal);
     held[1]!.opened();
     assert.equal(await escaping, true);
-    assert.equal(keeper.line.at, "up");
+    assert.equal(reconnector.line.at, "up");
     mock.timers.tick(60_000);
     assert.equal(held.length, 2, "the try that was to come is not needed");
-    keeper.stop();
+    reconnector.stop();
     assert.equal(held[1]!.signal.aborted, true);
-    assert.equal(await keeper.escape("http://b", new AbortController().signal), false);
+    assert.equal(await reconnector.escape("http://b", new AbortController().signal), false);
   });
 
   test("a connection that is lost during an escape is lost, and so is the escape", async () => {
-    keeper.start();
+    reconnector.start();
     held[0]!.opened();
-    const escaping = keeper.escape("http://b", new AbortController().signal);
+    const escaping = reconnector.escape("http://b", new AbortController().signal);
     held[0]!.lose();
     await settled();
     assert.equal(await escaping, false);
-    assert.equal(keeper.line.at, "waiting");
+    assert.equal(reconnector.line.at, "waiting");
   });
 
   test("a node that asks for time is given it", async () => {
-    keeper.start();
+    reconnector.start();
     held[0]!.lose(new Problem(503, "full", "", [], [], 2_000));
     await settled();
     mock.timers.tick(1_999);
@@ -416,13 +416,13 @@ describe("keeper", () => {
   });
 
   test("stopping ends what is under way and what waits", async () => {
-    keeper.start();
-    keeper.stop();
+    reconnector.start();
+    reconnector.stop();
     assert.equal(held[0]!.signal.aborted, true);
     held[0]!.opened();
     await settled();
     mock.timers.tick(60_000);
-    assert.deepEqual([keeper.line.at, held.length], ["off", 1]);
+    assert.deepEqual([reconnector.line.at, held.length], ["off", 1]);
   });
 });
 

@@ -12,7 +12,7 @@ import type { RoomApi } from "./core/room-api.ts";
 import { Route } from "./core/route.ts";
 import type { Change, Role, View } from "./core/view.ts";
 import { OpenRoom } from "./room/open-room.ts";
-import type { Gone, Who } from "./room/session.ts";
+import type { Gone, Auth } from "./room/session-state.ts";
 import { usual } from "./room/settings.ts";
 
 export { Problem };
@@ -117,13 +117,13 @@ export function connect(link: string | URL, options: Options = {}): Room {
   const route = new Route(origin, options.pin ?? pin);
   const api: Api = new Api({ base: () => route.base, own: origin, key: () => invitation || key, token: () => visitor.identity()?.token });
   const visitor = new Visitor(api, { ...(token === null ? {} : { token }), ...options });
-  const opened = new OpenRoom({ room, api, route, settings: usual, who: visitor });
+  const opened = new OpenRoom({ room, api, route, settings: usual, auth: visitor });
   opened.open();
   return opened;
 }
 
 /** Visitor provides the user's identity from the options passed to connect. */
-class Visitor implements Who {
+class Visitor implements Auth {
   readonly #api: Api;
   readonly #options: Options;
   #identity: Identity | undefined;

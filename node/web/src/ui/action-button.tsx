@@ -2,7 +2,7 @@ import type { ComponentChildren, JSX } from "preact";
 import { useId } from "preact/hooks";
 
 /** The props of the dock's main button. Other props are passed to the button element. */
-interface ActProps extends Omit<JSX.IntrinsicElements["button"], "icon" | "label"> {
+interface ActionButtonProps extends Omit<JSX.IntrinsicElements["button"], "icon" | "label"> {
   icon: ComponentChildren;
   label: string;
   state?: string; // the current state, in small print below the label
@@ -12,7 +12,7 @@ interface ActProps extends Omit<JSX.IntrinsicElements["button"], "icon" | "label
  * ActionButton is the dock's main button, which offers the user's next action. Its position does not depend on its
  * label or the language. If the label does not fit, only the icon is shown.
  */
-export function Act({ icon, label, state = "", class: look = "primary", ...button }: ActProps): JSX.Element {
+export function ActionButton({ icon, label, state = "", class: look = "primary", ...button }: ActionButtonProps): JSX.Element {
   const id = useId();
   return (
     <button type="button" {...button} class={`act ${String(look)}`} title={label} aria-describedby={state === "" ? undefined : id}>

@@ -3,10 +3,10 @@ import { useState } from "preact/hooks";
 import { grantOf } from "../client/core/api.ts";
 import type { View } from "../client/core/view.ts";
 import { mayAsk, mayReact, moderates, onStage, place } from "../client/core/view.ts";
-import { calls } from "../client/media/peer.ts";
+import { hasWebRTC } from "../client/media/peer.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
-import { Act } from "./action-button.tsx";
+import { ActionButton } from "./action-button.tsx";
 import { CalendarLink } from "./calendar.tsx";
 import { Dialog } from "./dialog.tsx";
 import { useApp, useBusy, useLater, useStore } from "./hooks.ts";
@@ -59,7 +59,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
       {reacting && reacts && <Reactions session={session} />}
       <div class="dock-row">
         {blocked ? (
-          <Act icon={<Play />} label={text.room.tap} onClick={() => session.unlock()} />
+          <ActionButton icon={<Play />} label={text.room.tap} onClick={() => session.unlock()} />
         ) : inviter !== undefined ? (
           <Invitation session={session} />
         ) : onStage(session.role) ? (
@@ -154,7 +154,7 @@ function Join({ session, view }: { session: Session; view: View }): JSX.Element 
           {stage ? text.room.enter : text.room.listen}
         </button>
       </form>
-      {!stage && <p class="soft fine">{calls() ? text.room.noMicrophoneYet : text.mic.listensOnly}</p>}
+      {!stage && <p class="soft fine">{hasWebRTC() ? text.room.noMicrophoneYet : text.mic.listensOnly}</p>}
       {reading && (
         <Rules
           rules={rules}
@@ -192,7 +192,7 @@ function Invitation({ session }: { session: Session }): JSX.Element {
   const me = session.me ?? "";
   return (
     <>
-      <Act icon={<Check />} label={text.room.accept} disabled={busy} onClick={() => void run(() => session.api.accept(me))} />
+      <ActionButton icon={<Check />} label={text.room.accept} disabled={busy} onClick={() => void run(() => session.api.accept(me))} />
       <button
         type="button"
         class="round quiet"
@@ -210,7 +210,7 @@ function Invitation({ session }: { session: Session }): JSX.Element {
 /** HandUp takes the hand down again. */
 function HandUp({ session }: { session: Session }): JSX.Element {
   const [busy, run] = useBusy();
-  return <Act icon={<HandDown />} label={text.room.withdraw} class="plain" disabled={busy} onClick={() => void run(() => session.api.withdraw())} />;
+  return <ActionButton icon={<HandDown />} label={text.room.withdraw} class="plain" disabled={busy} onClick={() => void run(() => session.api.withdraw())} />;
 }
 
 /** Ask raises the hand, with a word on what for where somebody wants to say it. */
@@ -219,7 +219,7 @@ function Ask({ session, view, write }: { session: Session; view: View; write: ()
   if (!mayAsk(view, session.me)) return <p class="dock-closed">{view.policy?.requests === "closed" ? text.room.closed : text.room.invitedOnly}</p>;
   return (
     <>
-      <Act icon={<Hand />} label={text.room.ask} disabled={busy} onClick={() => void run(() => session.ask(""))} />
+      <ActionButton icon={<Hand />} label={text.room.ask} disabled={busy} onClick={() => void run(() => session.ask(""))} />
       <button type="button" class="round quiet" aria-label={text.room.askNote} title={text.room.askNote} onClick={write}>
         <Pencil />
       </button>

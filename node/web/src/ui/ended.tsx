@@ -12,18 +12,18 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
   const [revision, setRevision] = useState(0);
   const [deleted, setDeleted] = useState(false);
   const owns = (recording?.owner ?? view.host) === session.me;
-  const heard = recording && !deleted && (recording.access !== "private" || owns);
+  const playable = recording && !deleted && (recording.access !== "private" || owns);
   const speaks = !deleted && recording?.agreed.includes(session.me ?? "");
-  const replay = useLater(heard === true, () => import("./replay.tsx"));
-  const was = useLater(view.host === session.me, () => import("./summary.tsx"));
+  const replay = useLater(playable === true, () => import("./replay.tsx"));
+  const summary = useLater(view.host === session.me, () => import("./summary.tsx"));
   return (
     <Farewell
       title={text.gone.ended}
       lead={`${view.title}. ${text.gone.endedLead}`}
       below={
         <>
-          {view.host === session.me && was && <was.Was view={view} />}
-          {heard && replay && <replay.Replay session={session} view={view} owns={owns} revision={revision} deleted={() => setDeleted(true)} />}
+          {view.host === session.me && summary && <summary.RoomSummary view={view} />}
+          {playable && replay && <replay.Replay session={session} view={view} owns={owns} revision={revision} deleted={() => setDeleted(true)} />}
           {deleted && <p class="soft">{text.recording.dropped}</p>}
           {speaks && <Voice session={session} room={view.id} removed={() => setRevision(1)} />}
           {view.host === session.me && <Erase session={session} />}

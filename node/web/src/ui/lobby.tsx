@@ -108,7 +108,7 @@ function useRooms(state: Listing["state"], slower: number): Rooms {
   useStore(app.lobby.wanted);
   const list = app.lobby.list(state, [language, ...navigator.languages].slice(0, 8));
   const shown = useStore(list.state);
-  const look = () => void list.look(state === "live" ? inSight() : undefined);
+  const look = () => void list.refresh(state === "live" ? inSight() : undefined);
   useEffect(() => {
     look();
     const timer = setInterval(() => {
@@ -226,13 +226,13 @@ function More({ list }: { list: RoomList }): JSX.Element {
   const button = useRef<HTMLButtonElement>(null);
   useEffect(() => {
     if (!button.current || failed) return;
-    const observer = new IntersectionObserver((seen) => seen.some(({ isIntersecting }) => isIntersecting) && void list.grow(), { rootMargin: "0px 0px 1200px 0px" });
+    const observer = new IntersectionObserver((seen) => seen.some(({ isIntersecting }) => isIntersecting) && void list.loadMore(), { rootMargin: "0px 0px 1200px 0px" });
     observer.observe(button.current);
     return () => observer.disconnect();
   }, [list, rooms, failed]);
   const press = async () => {
     const last = button.current?.parentElement?.querySelector(".rooms > :last-child");
-    await list.grow();
+    await list.loadMore();
     requestAnimationFrame(() => last?.nextElementSibling?.querySelector("a")?.focus());
   };
   return (
@@ -255,7 +255,7 @@ function Upcoming({ folded }: { folded: boolean }): JSX.Element | null {
         ))}
       </ul>
       {more && (
-        <button type="button" class="plain" onClick={() => void list.grow()}>
+        <button type="button" class="plain" onClick={() => void list.loadMore()}>
           {text.lobby.more}
         </button>
       )}

@@ -3,7 +3,7 @@ import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import type { View } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
-import { Act } from "./action-button.tsx";
+import { ActionButton } from "./action-button.tsx";
 import { useApp, useStore } from "./hooks.ts";
 import { Mic, MicOff, Sliders } from "./icons.tsx";
 
@@ -42,7 +42,7 @@ export function MicrophoneButton({ session, view, configure }: { session: Sessio
 
   return (
     <>
-      <Act
+      <ActionButton
         class={connected && !muted ? "mic-button open" : "mic-button shut"}
         icon={
           <>

@@ -58,7 +58,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
 }
 
 function Loudness({ session, user }: { session: Session; user: string }): JSX.Element {
-  const [volume, setVolume] = useState(session.loudnessOf(user));
+  const [volume, setVolume] = useState(session.userVolume(user));
   return (
     <label class="field">
       <span>{text.person.loudness}</span>
@@ -70,7 +70,7 @@ function Loudness({ session, user }: { session: Session; user: string }): JSX.El
         value={volume * 100}
         onInput={(event) => {
           const next = event.currentTarget.valueAsNumber / 100;
-          session.loudness(user, next);
+          session.setUserVolume(user, next);
           setVolume(next);
         }}
       />

@@ -8,7 +8,7 @@ import { useLockScreen } from "./room.tsx";
 
 /** Player is the lobby's mini player for the background room. It links back to the room. */
 export function Player(): JSX.Element | null {
-  const { room, session } = useStore(useApp().heard.state);
+  const { room, session } = useStore(useApp().background.state);
   return session && <Playing key={room} room={room} session={session} />;
 }
 
@@ -20,7 +20,7 @@ function Playing({ room, session }: { room: string; session: Session }): JSX.Ele
   useEffect(() => {
     if (!over) return;
     if (gone) app.note(text.gone[gone], true); // the end of a room has its own notification
-    app.heard.stop();
+    app.background.stop();
   }, [over]);
   const title = view?.title ?? "";
   const plays = joined && !blocked;
@@ -41,7 +41,7 @@ function Playing({ room, session }: { room: string; session: Session }): JSX.Ele
       <button type="button" class="round" aria-label={plays ? text.player.pause : text.player.play} title={plays ? text.player.pause : text.player.play} onClick={press}>
         {plays ? <Pause /> : <Play />}
       </button>
-      <button type="button" class="round quiet" aria-label={text.room.leave} title={text.room.leave} onClick={() => app.heard.stop()}>
+      <button type="button" class="round quiet" aria-label={text.room.leave} title={text.room.leave} onClick={() => app.background.stop()}>
         <Cross />
       </button>
     </section>

@@ -14,7 +14,7 @@ interface Props {
 }
 
 /** RecordingEditor lets the owner trim a recording, name its chapters and set who may play it. */
-export function Edition({ session, recorded, player, edited }: Props): JSX.Element {
+export function RecordingEditor({ session, recorded, player, edited }: Props): JSX.Element {
   const [busy, run] = useBusy();
   const [chapters, setChapters] = useState<{ at: string; from: number; title: string }[] | null>(null); // null until the chapters are edited
   const says = text.recording;

@@ -8,7 +8,7 @@ import type { Session } from "../client/room/session.ts";
 import { span, text } from "../text/text.ts";
 import { useDownloadToken } from "./download-token.ts";
 import { useApp, useBusy, useCopy, useStore } from "./hooks.ts";
-import { Edition } from "./recording-editor.tsx";
+import { RecordingEditor } from "./recording-editor.tsx";
 
 /** Replay plays the recording of a room that has ended. Its owner can edit and delete it. revision changes when the user has removed their voice. */
 export function Replay({ session, view, owns, revision, deleted }: { session: Session; view: View; owns: boolean; revision: number; deleted: () => void }): JSX.Element {
@@ -52,7 +52,7 @@ export function Replay({ session, view, owns, revision, deleted }: { session: Se
       {!failure && token !== undefined && <Player key={edition} sources={sources} player={player} view={view} recorded={recorded} loaded={() => void list().catch(() => undefined)} broken={broken} />}
       {!failure && recorded?.complete === false && <p class="soft">{says.incomplete}</p>}
       {!failure && recorded && <Lines recorded={recorded} player={player} />}
-      {!failure && owns && recorded && <Edition session={session} recorded={recorded} player={player} edited={edited} />}
+      {!failure && owns && recorded && <RecordingEditor session={session} recorded={recorded} player={player} edited={edited} />}
       {asking ? (
         <div class="actions centred">
           {button(text.gone.eraseKeep, () => setAsking(false))}
@@ -75,7 +75,7 @@ export function Replay({ session, view, owns, revision, deleted }: { session: Se
 const plays = (kind: string): boolean => document.createElement("audio").canPlayType(kind) !== "";
 
 /** playFrom starts playback at a position. */
-export function hear(player: RefObject<HTMLAudioElement | null>, from: number): void {
+export function playFrom(player: RefObject<HTMLAudioElement | null>, from: number): void {
   if (!player.current) return;
   player.current.currentTime = from;
   void player.current.play();
@@ -164,7 +164,7 @@ function Lines({ recorded, player }: { recorded: Recorded; player: RefObject<HTM
     <ol class="turns" aria-label={text.recording.chapters}>
       {linesOf(recorded).map((line) => (
         <li key={"chapter" in line ? `${line.from} ${line.chapter}` : `${line.from}  ${line.talks}`}>
-          <button type="button" class="link" onClick={() => hear(player, line.from)}>
+          <button type="button" class="link" onClick={() => playFrom(player, line.from)}>
             {span(line.from)} {"chapter" in line ? <strong dir="auto">{line.chapter}</strong> : <bdi>{line.talks}</bdi>}
           </button>
         </li>

@@ -32,10 +32,10 @@ export function Room({ room }: { room: string }): JSX.Element {
   const app = useApp();
   const { identity, door } = useStore(app.state); // who this person is decides what is shown
   const [sheet, open] = useState<Sheet | null>(null);
-  const session = useMemo(() => app.heard.of(room) ?? app.enter(room), [room]);
+  const session = useMemo(() => app.background.of(room) ?? app.enter(room), [room]);
   useEffect(
     () =>
-      app.heard.show(room, session, (news) => {
+      app.background.show(room, session, (news) => {
         if (news.is === "you-role" && news.role === "host") return open({ is: "host" });
         const words = tell(news);
         if (quiet.has(news.is)) app.say(words);

@@ -6,7 +6,7 @@ import { useApp } from "./hooks.ts";
 import { TalkList } from "./record.tsx";
 
 /** When to refetch an ended room, in ms. Its home retries for a minute to report the final talk times. */
-const asksAfter = [500, 2_000, 5_000, 15_000, 65_000];
+const refetchDelays = [500, 2_000, 5_000, 15_000, 65_000];
 
 /**
  * useSettled returns the view with the final talk times. They reach the log after the room ends, when the feed is
@@ -18,11 +18,11 @@ function useSettled(view: View): View {
   const settled = later?.id === view.id && later.seq >= view.seq && JSON.stringify(later.talk) !== JSON.stringify(view.talk);
   useEffect(() => {
     if (settled) return undefined;
-    const ask = () =>
+    const refetch = () =>
       void app.apiIn(view.id).room(view.id).then(setLater, () => {
         // keep the current values
       });
-    const timers = asksAfter.map((ms) => setTimeout(ask, ms));
+    const timers = refetchDelays.map((ms) => setTimeout(refetch, ms));
     return () => {
       for (const timer of timers) clearTimeout(timer);
     };
@@ -31,7 +31,7 @@ function useSettled(view: View): View {
 }
 
 /** RoomSummary shows the host an ended room's duration, audience over time and talk times. */
-export function Was({ view }: { view: View }): JSX.Element {
+export function RoomSummary({ view }: { view: View }): JSX.Element {
   const { startedAt, endedAt, audience = [] } = view;
   const says = text.was;
   const settled = useSettled(view);
@@ -46,7 +46,7 @@ export function Was({ view }: { view: View }): JSX.Element {
           {audience.length > 0 ? says.most({ n: most }) : says.uncounted}
         </p>
       )}
-      {startedAt && endedAt && most > 0 && audience.length > 1 && <Audience heads={audience} most={most} from={startedAt} until={endedAt} />}
+      {startedAt && endedAt && most > 0 && audience.length > 1 && <Audience samples={audience} most={most} from={startedAt} until={endedAt} />}
       <details class="fold" style={{ textAlign: "start" }}>
         <summary>{text.host.talk}</summary>
         <TalkList view={settled} />
@@ -56,10 +56,10 @@ export function Was({ view }: { view: View }): JSX.Element {
 }
 
 /** Audience charts the number of listeners from the room's start to its end. */
-function Audience({ heads, most, from, until }: { heads: readonly Heads[]; most: number; from: string; until: string }): JSX.Element {
+function Audience({ samples, most, from, until }: { samples: readonly Heads[]; most: number; from: string; until: string }): JSX.Element {
   const began = Date.parse(from);
   const long = Math.max(1, Date.parse(until) - began);
-  const points = heads.map(({ at, listeners }) => [((Date.parse(at) - began) / long) * 300, 60 - (listeners / most) * 58] as const);
+  const points = samples.map(({ at, listeners }) => [((Date.parse(at) - began) / long) * 300, 60 - (listeners / most) * 58] as const);
   const line = [[0, points[0]![1]], ...points, [300, points.at(-1)![1]]].map(([x, y]) => `${x!.toFixed(1)},${y!.toFixed(1)}`).join(" ");
   return (
     <figure dir="ltr" style={{ margin: 0, color: "var(--accent)" }}>

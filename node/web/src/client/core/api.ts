@@ -347,7 +347,7 @@ export class Api {
       ...init,
       headers: { ...(init.headers as Record<string, string> | undefined), ...this.#authorization() },
     });
-    this.#clock?.heard(response.headers.get("Date"));
+    this.#clock?.observe(response.headers.get("Date"));
     if (!response.ok && response.status !== 304) throw await readProblem(response);
     return response;
   }

@@ -1,6 +1,6 @@
-const first = 400;
-const most = 15_000;
-const againMin = 300;
+const firstMs = 400;
+const maxMs = 15_000;
+const restartMinMs = 300;
 
 /**
  * backoff returns the delay in milliseconds before retry n, counting from 1. The delay doubles up to a limit and is
@@ -8,17 +8,17 @@ const againMin = 300;
  * uniform in [0, 1).
  */
 export function backoff(attempt: number, random: number): number {
-  return spread(Math.min(most, first * 2 ** Math.max(0, attempt - 1)), random);
+  return jitter(Math.min(maxMs, firstMs * 2 ** Math.max(0, attempt - 1)), random);
 }
 
 /**
  * restartDelay returns the delay in milliseconds before polling an unavailable node that has no alternative. The delay
  * is about 3 % of the downtime so far, between 0.3 and 15 s before jitter, so clients reconnect soon after a restart.
  */
-export function again(away: number, random: number): number {
-  return spread(Math.min(most, Math.max(againMin, away / 32)), random);
+export function restartDelay(downMs: number, random: number): number {
+  return jitter(Math.min(maxMs, Math.max(restartMinMs, downMs / 32)), random);
 }
 
-function spread(whole: number, random: number): number {
-  return Math.round(whole * (0.5 + random / 2));
+function jitter(ms: number, random: number): number {
+  return Math.round(ms * (0.5 + random / 2));
 }

@@ -9,7 +9,7 @@ const tolerance = 2_000;
  */
 export class Clock {
   readonly #device: () => number;
-  #ahead = 0; // offset from the device's clock, in ms
+  #offset = 0; // offset from the device's clock, in ms
 
   constructor(device: () => number = () => Date.now()) {
     this.#device = device;
@@ -17,14 +17,14 @@ export class Clock {
 
   /** now is the time in ms since the Unix epoch. */
   get now(): number {
-    return this.#device() + this.#ahead;
+    return this.#device() + this.#offset;
   }
 
   /** observe takes the Date header of a response that just arrived (RFC 9110 §6.6.1), or null if it has none. */
-  heard(date: string | null): void {
-    const told = Date.parse(date ?? "");
-    if (Number.isNaN(told)) return;
-    const ahead = told + 500 - this.#device(); // the header is truncated to seconds, so it lags by 500 ms on average
-    if (Math.abs(ahead - this.#ahead) > tolerance) this.#ahead = Math.abs(ahead) > tolerance ? ahead : 0;
+  observe(date: string | null): void {
+    const nodeTime = Date.parse(date ?? "");
+    if (Number.isNaN(nodeTime)) return;
+    const offset = nodeTime + 500 - this.#device(); // the header is truncated to seconds, so it lags by 500 ms on average
+    if (Math.abs(offset - this.#offset) > tolerance) this.#offset = Math.abs(offset) > tolerance ? offset : 0;
   }
 }

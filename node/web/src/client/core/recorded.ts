@@ -44,12 +44,12 @@ export interface RecordingEdit {
 }
 
 /** Seconds kept at each end of a skipped pause, so that speech does not start abruptly. */
-const heardAgain = 0.4;
+const pauseMargin = 0.4;
 
 /** afterPause returns the position to skip to if at is inside a pause, and null otherwise. */
 export function afterPause(pauses: readonly Span[], at: number): number | null {
-  const pause = pauses.find(({ from, until }) => at >= from + heardAgain && at < until - heardAgain);
-  return pause ? pause.until - heardAgain : null;
+  const pause = pauses.find(({ from, until }) => at >= from + pauseMargin && at < until - pauseMargin);
+  return pause ? pause.until - pauseMargin : null;
 }
 
 /**

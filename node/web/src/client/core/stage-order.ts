@@ -6,10 +6,10 @@ const talkMs = 1_500;
 /** Pauses up to this length count as continuous speech. */
 const pauseMs = 1_000;
 /** The minimum time between two moves. */
-const calmMs = 4_000;
+const cooldownMs = 4_000;
 
 /** When a person spoke, in ms. */
-interface Heard {
+interface Speech {
   since: number; // start of the current or most recent speech
   last: number;
 }
@@ -17,14 +17,14 @@ interface Heard {
 /** Places is the order of the people on stage, with the state needed to update it. */
 export interface Places {
   readonly order: readonly string[]; // user IDs
-  readonly heard: ReadonlyMap<string, Heard>;
+  readonly speech: ReadonlyMap<string, Speech>;
   readonly moved: number; // time of the last move to the front, in ms
 }
 
-export const empty: Places = { order: [], heard: new Map(), moved: -Infinity };
+export const empty: Places = { order: [], speech: new Map(), moved: -Infinity };
 
 /** A snapshot of the stage. */
-interface Seen {
+interface Snapshot {
   people: readonly string[]; // in the room's order, host first
   speaking: readonly string[];
   now: number; // monotonic time in ms
@@ -36,22 +36,22 @@ interface Seen {
  * has been silent longest. Nobody else moves, and the first person stays first. Newcomers are appended. If nothing
  * changes, the order is the same array as before.
  */
-export function arrange(before: Places, { people, speaking, now, still }: Seen): Places {
+export function arrange(before: Places, { people, speaking, now, still }: Snapshot): Places {
   const here = new Set(people);
   const stay = before.order.filter((user) => here.delete(user));
   const order = stay.length === before.order.length && here.size === 0 ? before.order : [...stay, ...people.filter((user) => here.has(user))];
-  const heard = new Map([...before.heard].filter(([user]) => order.includes(user)));
+  const speech = new Map([...before.speech].filter(([user]) => order.includes(user)));
   for (const user of speaking) {
-    const last = heard.get(user);
-    heard.set(user, { since: last && now - last.last <= pauseMs ? last.since : now, last: now });
+    const last = speech.get(user);
+    speech.set(user, { since: last && now - last.last <= pauseMs ? last.since : now, last: now });
   }
-  const next = { order, heard, moved: before.moved };
-  if (still || now - before.moved < calmMs) return next;
+  const next = { order, speech, moved: before.moved };
+  if (still || now - before.moved < cooldownMs) return next;
 
-  const begun = (user: string) => heard.get(user)?.since ?? Infinity;
-  const comes = order.slice(frontMax).filter((user) => speaking.includes(user) && now - begun(user) >= talkMs).sort((a, b) => begun(a) - begun(b))[0];
-  const last = (user: string) => heard.get(user)?.last ?? -Infinity;
-  const goes = order.slice(1, frontMax).filter((user) => !speaking.includes(user)).reverse().sort((a, b) => (last(a) < last(b) ? -1 : last(a) > last(b) ? 1 : 0))[0];
-  if (comes === undefined || goes === undefined) return next;
-  return { order: order.map((user) => (user === comes ? goes : user === goes ? comes : user)), heard, moved: now };
+  const begun = (user: string) => speech.get(user)?.since ?? Infinity;
+  const promoted = order.slice(frontMax).filter((user) => speaking.includes(user) && now - begun(user) >= talkMs).sort((a, b) => begun(a) - begun(b))[0];
+  const last = (user: string) => speech.get(user)?.last ?? -Infinity;
+  const demoted = order.slice(1, frontMax).filter((user) => !speaking.includes(user)).reverse().sort((a, b) => (last(a) < last(b) ? -1 : last(a) > last(b) ? 1 : 0))[0];
+  if (promoted === undefined || demoted === undefined) return next;
+  return { order: order.map((user) => (user === promoted ? demoted : user === demoted ? promoted : user)), speech, moved: now };
 }

@@ -2,7 +2,7 @@ import type { Api } from "../core/api.ts";
 import type { Line } from "../core/line.ts";
 import { Problem } from "../core/problem.ts";
 import type { Route } from "../core/route.ts";
-import { Keeper } from "../room/reconnector.ts";
+import { Reconnector } from "../room/reconnector.ts";
 import type { Filters } from "./capture.ts";
 import { capture, Ear } from "./capture.ts";
 import { ended, negotiate, openPeer } from "./peer.ts";
@@ -38,7 +38,7 @@ export interface Sound {
  * here, so that not even silence with breath in it leaves the machine, whatever the room's log says.
  */
 export class Microphone {
-  readonly #keeper: Keeper;
+  readonly #reconnector: Reconnector;
   readonly #options: MicrophoneOptions;
   #track: MediaStreamTrack | undefined;
   #stream: MediaStream | undefined;
@@ -51,7 +51,7 @@ export class Microphone {
   constructor(options: MicrophoneOptions) {
     this.#options = options;
     this.#music = options.sound.music;
-    this.#keeper = new Keeper({
+    this.#reconnector = new Reconnector({
       attempt: (opened, signal, base) => this.#attempt(opened, signal, base),
       changed: options.changed,
       route: options.route,
@@ -66,7 +66,7 @@ export class Microphone {
 
   /** connect begins to send what take has taken. */
   connect(): void {
-    if (!this.#closed) this.#keeper.start();
+    if (!this.#closed) this.#reconnector.start();
   }
 
   /** change takes another device or other filters without hanging up. */
@@ -90,17 +90,17 @@ export class Microphone {
   }
 
   kick(): void {
-    this.#keeper.kick();
+    this.#reconnector.kick();
   }
 
   move(): void {
-    if (this.#keeper.line.at !== "off") this.#keeper.replace();
+    if (this.#reconnector.line.at !== "off") this.#reconnector.replace();
   }
 
   /** close hangs up and lets go of the device. */
   close(): void {
     this.#closed = true;
-    this.#keeper.stop();
+    this.#reconnector.stop();
     this.#release();
   }
 

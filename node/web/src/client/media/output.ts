@@ -23,7 +23,7 @@ export class Output {
   #prepared: readonly Source[] = []; // what the spare elements play
   #device = "";
   #volume = 1;
-  #hushed = false; // a file plays in place of the room
+  #roomMuted = false; // a file plays in place of the room
   #paused = false; // by the user or the system
   #call: { playing: boolean } | undefined; // during a phone call: whether audio played when it began
   #pausedAt = -Infinity;
@@ -118,15 +118,15 @@ export class Output {
   aside(signal: AbortSignal): (sound: Blob, pace: number, soon?: () => void) => Promise<void> {
     const element = this.#element();
     void element.play().catch(() => undefined); // it is empty; this only gets the browser's permission
-    const hush = (hushed: boolean) => {
-      this.#hushed = hushed;
+    const muteRoom = (roomMuted: boolean) => {
+      this.#roomMuted = roomMuted;
       this.#mute();
     };
-    hush(true);
+    muteRoom(true);
     signal.addEventListener("abort", () => {
       element.pause();
       element.remove();
-      hush(false);
+      muteRoom(false);
     });
     return (sound, pace, soon) => {
       element.ontimeupdate = () => element.duration - element.currentTime < soonSeconds && soon?.();
@@ -175,7 +175,7 @@ export class Output {
   }
 
   #mute(): void {
-    for (const element of this.#audible) element.muted = this.#hushed;
+    for (const element of this.#audible) element.muted = this.#roomMuted;
     for (const element of this.#spare) element.muted = true;
   }
 

@@ -14,7 +14,7 @@ const relayMs = 8_000;
 let needsRelay = false;
 
 /** hasWebRTC reports whether the browser supports WebRTC. Lockdown Mode on iPhones and Tor Browser disable it. */
-export function calls(): boolean {
+export function hasWebRTC(): boolean {
   return "RTCPeerConnection" in globalThis;
 }
 
@@ -86,7 +86,7 @@ export async function negotiate(options: {
 function findsPath(peer: RTCPeerConnection, signal: AbortSignal): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => done(() => resolve(false)), directMs);
-    const look = () => {
+    const check = () => {
       const state = peer.iceConnectionState;
       if (signal.aborted) done(() => reject(signal.reason));
       else if (state === "connected" || state === "completed") done(() => resolve(true));
@@ -94,13 +94,13 @@ function findsPath(peer: RTCPeerConnection, signal: AbortSignal): Promise<boolea
     };
     const done = (settle: () => void) => {
       clearTimeout(timer);
-      peer.removeEventListener("iceconnectionstatechange", look);
-      signal.removeEventListener("abort", look);
+      peer.removeEventListener("iceconnectionstatechange", check);
+      signal.removeEventListener("abort", check);
       settle();
     };
-    peer.addEventListener("iceconnectionstatechange", look);
-    signal.addEventListener("abort", look);
-    look();
+    peer.addEventListener("iceconnectionstatechange", check);
+    signal.addEventListener("abort", check);
+    check();
   });
 }
 
@@ -113,19 +113,19 @@ async function relayed(peer: RTCPeerConnection): Promise<boolean> {
 
 function connected(peer: RTCPeerConnection, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
-    const look = () => {
+    const check = () => {
       if (signal.aborted) done(() => reject(signal.reason));
       else if (peer.connectionState === "connected") done(resolve);
       else if (peer.connectionState === "failed" || peer.connectionState === "closed") done(() => reject(new Error("connection failed")));
     };
     const done = (settle: () => void) => {
-      peer.removeEventListener("connectionstatechange", look);
-      signal.removeEventListener("abort", look);
+      peer.removeEventListener("connectionstatechange", check);
+      signal.removeEventListener("abort", check);
       settle();
     };
-    peer.addEventListener("connectionstatechange", look);
-    signal.addEventListener("abort", look);
-    look();
+    peer.addEventListener("connectionstatechange", check);
+    signal.addEventListener("abort", check);
+    check();
   });
 }
 
@@ -133,7 +133,7 @@ function connected(peer: RTCPeerConnection, signal: AbortSignal): Promise<void> 
 export function ended(peer: RTCPeerConnection, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     let timer: ReturnType<typeof setTimeout> | undefined;
-    const look = () => {
+    const check = () => {
       clearTimeout(timer);
       const state = peer.connectionState;
       if (signal.aborted || state === "failed" || state === "closed") done();
@@ -141,13 +141,13 @@ export function ended(peer: RTCPeerConnection, signal: AbortSignal): Promise<voi
     };
     const done = () => {
       clearTimeout(timer);
-      peer.removeEventListener("connectionstatechange", look);
-      signal.removeEventListener("abort", look);
+      peer.removeEventListener("connectionstatechange", check);
+      signal.removeEventListener("abort", check);
       resolve();
     };
-    peer.addEventListener("connectionstatechange", look);
-    signal.addEventListener("abort", look);
-    look();
+    peer.addEventListener("connectionstatechange", check);
+    signal.addEventListener("abort", check);
+    check();
   });
 }
 

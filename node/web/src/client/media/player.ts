@@ -4,9 +4,9 @@ import type { MoveReason, Route } from "../core/route.ts";
 import type { Source } from "../core/speaking.ts";
 import { receivedOf } from "../core/liveness.ts";
 import type { Received } from "../room/guard.ts";
-import { Keeper } from "../room/reconnector.ts";
+import { Reconnector } from "../room/reconnector.ts";
 import { Output } from "./output.ts";
-import { calls, ended, negotiate, openPeer } from "./peer.ts";
+import { hasWebRTC, ended, negotiate, openPeer } from "./peer.ts";
 
 /** A listener receives the room's mix on one track. */
 export const listenerTracks = 1;
@@ -17,10 +17,10 @@ const fallbackMs = 8_000;
 const retryMinMs = 15_000;
 const retryMaxMs = 240_000;
 
-/** A planned move waits for a pause in speech of pauseMs, for at most pauseWaitMs, and looks for one every lookMs. */
+/** A planned move waits for a pause in speech of pauseMs, for at most pauseWaitMs, and looks for one every pollMs. */
 const pauseMs = 120;
 const pauseWaitMs = 1_000;
-const lookMs = 20;
+const pollMs = 20;
 
 /** The dependencies and callbacks of a Player. */
 export interface PlayerOptions {
@@ -42,13 +42,13 @@ export interface PlayerOptions {
 export class Player {
   /** The origin of the node that supplies the audio, or last did. */
   base = "";
-  readonly #keeper: Keeper;
+  readonly #reconnector: Reconnector;
   readonly #output: Output;
   readonly #options: PlayerOptions;
   #over = false; // the room has ended
   #tracks = listenerTracks;
   #receivers: RTCRtpReceiver[] = [];
-  #heard: { peer: RTCPeerConnection; over: Promise<void> } | undefined;
+  #current: { peer: RTCPeerConnection; over: Promise<void> } | undefined;
   #starting: MoveReason | undefined; // set while an attempt outside the route starts
   #optional: AbortController | undefined; // the attempt that may fail without consequence
   #failing: number | undefined; // since when WebRTC has failed to connect to nodes that answer
@@ -57,16 +57,16 @@ export class Player {
   constructor(options: PlayerOptions) {
     this.#options = options;
     this.#output = new Output(options.blocked);
-    this.#keeper = new Keeper({ attempt: (opened, signal, base) => this.#attempt(opened, signal, base), changed: options.changed, route: options.route });
+    this.#reconnector = new Reconnector({ attempt: (opened, signal, base) => this.#attempt(opened, signal, base), changed: options.changed, route: options.route });
   }
 
   get line(): Line {
-    return this.#keeper.line;
+    return this.#reconnector.line;
   }
 
   /** peer is the connection that is playing, if there is one. */
   get peer(): RTCPeerConnection | undefined {
-    return this.#heard?.peer;
+    return this.#current?.peer;
   }
 
   /** unlock must run inside a tap. It starts or resumes playback. */
@@ -84,25 +84,25 @@ export class Player {
    * its connection, because the node sends the mix on the first track to a speaker who has stepped down.
    */
   play(tracks: number): void {
-    const idle = this.#keeper.line.at === "off" || this.#keeper.line.at === "refused";
+    const idle = this.#reconnector.line.at === "off" || this.#reconnector.line.at === "refused";
     if (!idle && tracks <= this.#tracks) return;
     this.#tracks = tracks;
     this.#over = false;
-    if (idle) this.#keeper.start();
+    if (idle) this.#reconnector.start();
     else this.move();
   }
 
   /** move switches to the route's node without an audible gap. */
   move(): void {
     this.#optional?.abort();
-    if (this.#keeper.line.at !== "off") this.#keeper.replace();
+    if (this.#reconnector.line.at !== "off") this.#reconnector.replace();
   }
 
   /** escape switches to any node, if a session there connects before signal aborts. See Reconnector. */
   escape(base: string, signal: AbortSignal, reason: MoveReason = "failed"): Promise<boolean> {
     this.#optional?.abort();
     this.#starting = reason;
-    const outcome = this.#keeper.escape(base, signal); // starts the attempt before it returns
+    const outcome = this.#reconnector.escape(base, signal); // starts the attempt before it returns
     this.#starting = undefined;
     return outcome;
   }
@@ -120,15 +120,15 @@ export class Player {
 
   /** received returns the byte count of the connection that is playing, or undefined if there is none. */
   async received(): Promise<Received | undefined> {
-    if (!this.#heard) return undefined;
-    const { peer, over } = this.#heard;
+    if (!this.#current) return undefined;
+    const { peer, over } = this.#current;
     const report = await Promise.race([peer.getStats(), over]); // Firefox never settles getStats if the connection closes meanwhile
     return report ? { session: peer, bytes: receivedOf(report) } : undefined;
   }
 
   /** kick retries immediately. */
   kick(): void {
-    this.#keeper.kick();
+    this.#reconnector.kick();
   }
 
   /** interrupted reports the start or end of a phone call. */
@@ -139,7 +139,7 @@ export class Player {
   /** close ends the audio until the next unlock and play. If the room is over, the node ends all sessions itself, so none is deleted. */
   close(over = false): void {
     this.#over = over;
-    this.#keeper.stop();
+    this.#reconnector.stop();
     this.#receivers = [];
     this.#failing = undefined;
     this.#output.close();
@@ -172,7 +172,7 @@ export class Player {
   }
 
   #attempt(opened: () => void, signal: AbortSignal, base: string): Promise<void> {
-    const streams = !calls() || (this.#streams && this.#starting === undefined);
+    const streams = !hasWebRTC() || (this.#streams && this.#starting === undefined);
     return streams ? this.#stream(opened, signal, base) : this.#connect(opened, signal, base, this.#starting ?? this.#options.route.reason);
   }
 
@@ -185,21 +185,21 @@ export class Player {
       const receivers = Array.from({ length: this.#tracks }, () => peer.addTransceiver("audio", { direction: "recvonly" }).receiver);
       const moved = base === (this.base || route.own) ? "" : reason;
       await negotiate({ peer, api, base, room, kind: "whep", signal, pass: pass(), moved, accepted: (url) => (session = url) }).catch((error: unknown) => {
-        if (session !== null && !signal.aborted && !this.#heard) this.#failed(began);
+        if (session !== null && !signal.aborted && !this.#current) this.#failed(began);
         throw error;
       });
       this.#failing = undefined;
       const tracks = receivers.map(({ track }) => track);
-      if (this.#heard && moved !== "" && moved !== "failed") await this.#handOver(receivers, signal);
+      if (this.#current && moved !== "" && moved !== "failed") await this.#handOver(receivers, signal);
       else this.#output.play(tracks);
       this.#receivers = receivers;
       const over = ended(peer, signal);
-      this.#heard = { peer, over };
+      this.#current = { peer, over };
       this.#opened(base, false);
       opened();
       await over;
     } finally {
-      if (this.#heard?.peer === peer) this.#heard = undefined;
+      if (this.#current?.peer === peer) this.#current = undefined;
       peer.close();
       if (session !== null && !this.#over) api.hangUp(session);
     }
@@ -213,8 +213,8 @@ export class Player {
     const { swap } = this.#output.prepare(receivers.map(({ track }) => track));
     const began = performance.now();
     let spoken = { at: began, last: 0 };
-    for (let now = began; this.#heard && now - spoken.at < pauseMs && now - began < pauseWaitMs; now = performance.now()) {
-      await new Promise((resolve) => setTimeout(resolve, lookMs));
+    for (let now = began; this.#current && now - spoken.at < pauseMs && now - began < pauseWaitMs; now = performance.now()) {
+      await new Promise((resolve) => setTimeout(resolve, pollMs));
       signal.throwIfAborted();
       const last = Math.max(0, ...[...this.#receivers, ...receivers].flatMap((receiver) => receiver.getContributingSources()).map(({ timestamp }) => timestamp));
       if (last !== spoken.last) spoken = { at: performance.now(), last };
@@ -246,7 +246,7 @@ export class Player {
       this.#receivers = [];
       this.#opened(base, true);
       opened();
-      if (calls()) void this.#recover(listening.signal);
+      if (hasWebRTC()) void this.#recover(listening.signal);
     };
     try {
       await new Promise<void>((resolve, reject) => {

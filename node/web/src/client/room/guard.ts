@@ -1,4 +1,4 @@
-import { again } from "../core/backoff.ts";
+import { restartDelay } from "../core/backoff.ts";
 import { Problem } from "../core/problem.ts";
 import type { Candidate } from "../core/liveness.ts";
 import { askMax, lookEvery, order, Watch } from "../core/liveness.ts";
@@ -137,7 +137,7 @@ export class Guard {
         this.#tell(true);
         if (free(base()) && (await this.#tryOf([base()], flight.signal, backMs))) return;
       }
-      await pause(again(this.#options.now() - began, Math.random()), flight.signal);
+      await pause(restartDelay(this.#options.now() - began, Math.random()), flight.signal);
     }
   }
 

@@ -20,39 +20,39 @@ export interface ListState {
 /** RoomList is one list of rooms, loaded as far as the user has scrolled. */
 export class RoomList {
   readonly state = new Store<ListState>({ rooms: null, total: 0, more: false, failed: false });
-  readonly #ask: (cursor: string, tag: string) => Promise<Page | null>;
+  readonly #fetchPage: (cursor: string, tag: string) => Promise<Page | null>;
   #pages: Page[] = [];
-  #turn: Promise<void> | undefined; // the request in flight
+  #pending: Promise<void> | undefined; // the request in flight
 
-  constructor(ask: (cursor: string, tag: string) => Promise<Page | null>) {
-    this.#ask = ask;
+  constructor(fetchPage: (cursor: string, tag: string) => Promise<Page | null>) {
+    this.#fetchPage = fetchPage;
   }
 
   /**
    * refresh reloads the pages that contain these rooms, or the first page if none does. Requests are conditional, so
    * unchanged pages are not sent again.
    */
-  async look(rooms: ReadonlySet<string> = new Set()): Promise<void> {
-    if (this.#turn) return this.#turn;
+  async refresh(rooms: ReadonlySet<string> = new Set()): Promise<void> {
+    if (this.#pending) return this.#pending;
     const [first, last] = pagesWith(this.#pages, rooms);
     await this.#load(first, last);
   }
 
   /** loadMore loads the next page. */
-  async grow(): Promise<void> {
-    await this.#turn;
-    if (!this.#turn && this.state.value.more) await this.#load(this.#pages.length, this.#pages.length);
+  async loadMore(): Promise<void> {
+    await this.#pending;
+    if (!this.#pending && this.state.value.more) await this.#load(this.#pages.length, this.#pages.length);
   }
 
   #load(first: number, last: number): Promise<void> {
-    this.#turn = this.#fetch(first, last).finally(() => (this.#turn = undefined));
-    return this.#turn;
+    this.#pending = this.#fetch(first, last).finally(() => (this.#pending = undefined));
+    return this.#pending;
   }
 
   async #fetch(first: number, last: number): Promise<void> {
     try {
       for (let i = first; i <= last && (i === 0 || this.#pages[i - 1]?.next); i++) {
-        const page = await this.#ask(this.#pages[i - 1]?.next ?? "", this.#pages[i]?.tag ?? "");
+        const page = await this.#fetchPage(this.#pages[i - 1]?.next ?? "", this.#pages[i]?.tag ?? "");
         if (page) this.#pages = replaced(this.#pages, i, page);
       }
       const newest = this.#pages[first] ?? this.#pages.at(-1);

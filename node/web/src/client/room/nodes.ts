@@ -6,9 +6,9 @@ import type { Candidate } from "../core/liveness.ts";
  * How often the node list is refreshed and the best failover candidates are pinged during playback. Nodes keep idle
  * connections for a minute, so this keeps one open for a failover. Each client adds up to a third as jitter.
  */
-const readyMs = 36_000;
+const refreshMs = 36_000;
 /** How many candidates are kept warm. */
-const readyMax = 2;
+const warmMax = 2;
 const pingMs = 3_000;
 
 /** Nodes tracks the nodes that can serve a room. */
@@ -17,7 +17,7 @@ export class Nodes {
   readonly #room: string;
   readonly #route: Route;
   readonly #known = new Map<string, Edge>(); // by origin
-  #ready: ReturnType<typeof setInterval> | undefined;
+  #timer: ReturnType<typeof setInterval> | undefined;
 
   constructor(api: Api, room: string, route: Route) {
     this.#api = api;
@@ -49,17 +49,17 @@ export class Nodes {
   }
 
   /** keepWarm periodically refreshes the list and pings the best candidates until stop is called. */
-  stayReady(): void {
-    this.#ready ??= setInterval(() => void this.#refresh(), readyMs * (1 + Math.random() / 3));
+  keepWarm(): void {
+    this.#timer ??= setInterval(() => void this.#refresh(), refreshMs * (1 + Math.random() / 3));
   }
 
   stop(): void {
-    clearInterval(this.#ready);
-    this.#ready = undefined;
+    clearInterval(this.#timer);
+    this.#timer = undefined;
   }
 
   async #refresh(): Promise<void> {
     await this.list();
-    await Promise.allSettled(this.#route.others.slice(0, readyMax).map((base) => this.#api.ping(base, AbortSignal.timeout(pingMs))));
+    await Promise.allSettled(this.#route.others.slice(0, warmMax).map((base) => this.#api.ping(base, AbortSignal.timeout(pingMs))));
   }
 }

@@ -3,34 +3,34 @@ import type { Emoji } from "../core/presence.ts";
 import { Said } from "../core/problem.ts";
 import type { Role } from "../core/view.ts";
 import { onStage } from "../core/view.ts";
-import type { SessionOptions, Who } from "./session.ts";
+import type { SessionOptions, Auth } from "./session-state.ts";
 import { Session } from "./session.ts";
 
 /** The session options without the callbacks, which OpenRoom turns into events. */
-type OpenRoomOptions = Omit<SessionOptions, "news" | "changed" | "trouble">;
+type OpenRoomOptions = Omit<SessionOptions, "news" | "changed" | "failed">;
 
 /** OpenRoom implements the public Room interface. Our own page uses it too. */
 export class OpenRoom extends Session implements Room {
   readonly id: string;
-  readonly #who: Who;
+  readonly #auth: Auth;
   readonly #listeners = new Map<keyof RoomEvents, Set<(value: never) => void>>();
-  #trouble: unknown;
-  #told = false; // a change event is queued
+  #lastError: unknown;
+  #changeQueued = false; // a change event is queued
 
   constructor(options: OpenRoomOptions) {
     super({
       ...options,
       changed: (change) => this.#emit("event", change),
       news: (news) => this.#emit("news", news),
-      trouble: (error) => {
-        this.#trouble = error;
+      failed: (error) => {
+        this.#lastError = error;
         this.#emit("error", error instanceof Error ? error : new Error(String(error)));
       },
     });
     this.id = options.room;
-    this.#who = options.who;
-    this.shown.subscribe(() => this.#tell());
-    this.presence.subscribe(() => this.#tell());
+    this.#auth = options.auth;
+    this.shown.subscribe(() => this.#queueChange());
+    this.presence.subscribe(() => this.#queueChange());
   }
 
   get state(): RoomState {
@@ -66,8 +66,8 @@ export class OpenRoom extends Session implements Room {
 
   async listen(): Promise<void> {
     this.unlock();
-    await this.#who.identify();
-    this.#trouble = undefined;
+    await this.#auth.identify();
+    this.#lastError = undefined;
     this.join();
     await this.#connected();
   }
@@ -88,36 +88,36 @@ export class OpenRoom extends Session implements Room {
   }
 
   override async ask(note = ""): Promise<void> {
-    await this.#who.identify();
+    await this.#auth.identify();
     await super.ask(note);
   }
 
   async react(emoji: Emoji): Promise<void> {
-    await this.#who.identify();
+    await this.#auth.identify();
     await this.api.react(emoji);
   }
 
   /** connected waits until the room is playing. */
   #connected(): Promise<void> {
     return new Promise((resolve, reject) => {
-      const look = () => {
+      const check = () => {
         const { joined, gone } = this.shown.value;
         if (joined && this.phase !== "live") return;
         off();
         if (joined) resolve();
-        else queueMicrotask(() => reject(this.#trouble ?? new Said(gone === null ? "The sound was stopped." : `The room cannot be heard: ${gone}.`))); // the error is reported just after the state change
+        else queueMicrotask(() => reject(this.#lastError ?? new Said(gone === null ? "The sound was stopped." : `The room cannot be heard: ${gone}.`))); // the error is reported just after the state change
       };
-      const off = this.shown.subscribe(look);
-      look();
+      const off = this.shown.subscribe(check);
+      check();
     });
   }
 
   /** queueChange emits one change event for all changes made in the current task. */
-  #tell(): void {
-    if (this.#told || !this.#listeners.has("change")) return;
-    this.#told = true;
+  #queueChange(): void {
+    if (this.#changeQueued || !this.#listeners.has("change")) return;
+    this.#changeQueued = true;
     queueMicrotask(() => {
-      this.#told = false;
+      this.#changeQueued = false;
       this.#emit("change", this.state);
     });
   }

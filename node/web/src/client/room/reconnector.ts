@@ -16,8 +16,8 @@ export type Attempt = (opened: () => void, signal: AbortSignal, base: string) =>
  */
 const strayMs = 10_000;
 
-/** What a keeper needs. */
-export interface KeeperOptions {
+/** What a reconnector needs. */
+export interface ReconnectorOptions {
   attempt: Attempt;
   changed: (line: Line, error: unknown) => void;
   route: Route;
@@ -29,10 +29,10 @@ export interface KeeperOptions {
 }
 
 /**
- * Keeper keeps one connection alive while it is wanted: it runs attempts, waits between them as line.ts decides, and tells
+ * Reconnector keeps one connection alive while it is wanted: it runs attempts, waits between them as line.ts decides, and tells
  * the route which node failed. It is the one place with timers for reconnecting.
  */
-export class Keeper {
+export class Reconnector {
   #line: Line = off;
   #timer: ReturnType<typeof setTimeout> | undefined;
   readonly #alive = new Set<AbortController>(); // two while one connection replaces another
@@ -47,7 +47,7 @@ export class Keeper {
   readonly #beside: number;
   #parting: ReturnType<typeof setTimeout> | undefined; // while a connection goes on beside its successor
 
-  constructor(options: KeeperOptions) {
+  constructor(options: ReconnectorOptions) {
     this.#attempt = options.attempt;
     this.#changed = options.changed;
     this.#route = options.route;

@@ -1,0 +1,77 @@
+import { TalkingWhileMuted } from "../core/level.ts";
+import { sameSet, Speaking } from "../core/speaking.ts";
+import type { Player } from "../media/player.ts";
+import type { Publisher } from "./publisher.ts";
+import type { SessionContext } from "./session-state.ts";
+
+/** How often audio activity is sampled. At this rate the indicators have no visible lag. */
+const sampleMs = 50;
+
+/** Activity tracks who is speaking. It also updates the microphone level and applies per-user volumes. */
+export class Activity {
+  readonly #session: SessionContext;
+  readonly #player: Player;
+  readonly #publisher: Publisher;
+  readonly #speaking = new Speaking();
+  readonly #mutedHint = new TalkingWhileMuted();
+  readonly #volumes = new Map<string, number>(); // by user; the default is 1
+  #timer: ReturnType<typeof setInterval> | undefined;
+
+  constructor(session: SessionContext, player: Player, publisher: Publisher) {
+    this.#session = session;
+    this.#player = player;
+    this.#publisher = publisher;
+  }
+
+  start(): void {
+    this.#timer ??= setInterval(() => this.#sample(), sampleMs);
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+    this.reset();
+    this.#session.shown.set({ speaking: [] });
+  }
+
+  /** reset forgets the sources of the previous connection. */
+  reset(): void {
+    this.#speaking.reset();
+  }
+
+  setUserVolume(user: string, volume: number): void {
+    this.#volumes.set(user, Math.min(1, Math.max(0, volume)));
+  }
+
+  userVolume(user: string): number {
+    return this.#volumes.get(user) ?? 1;
+  }
+
+  #sample(): void {
+    const now = performance.now();
+    const { view, microphone, speaking, mutedHint } = this.#session.shown.value;
+    this.#speaking.observe(now, this.#player.sources());
+    const active = new Set(this.#speaking.active(now));
+    if (this.#volumes.size > 0) this.#player.mix(active, (ssrc) => this.#volumeOf(ssrc));
+    const me = this.#session.me;
+    const mine = me === undefined ? undefined : view?.participants[me];
+    if (microphone === "on" && this.#publisher.microphone) {
+      const level = this.#publisher.microphone.level();
+      this.#publisher.level.set({ level: Math.round(level * 50) / 50 });
+      const muted = mine?.muted !== false || this.#publisher.waitsForPush();
+      // Speakers do not receive their own audio, so their indicator uses the local level.
+      if (mine && !muted && level > 0.3) active.add(mine.ssrc);
+      const hint = this.#mutedHint.observe(now, level, muted);
+      if (hint !== mutedHint) this.#session.shown.set({ mutedHint: hint });
+    } else if (mutedHint) this.#session.shown.set({ mutedHint: false });
+    const next = [...active].sort((a, b) => a - b);
+    if (!sameSet(next, speaking)) this.#session.shown.set({ speaking: next });
+  }
+
+  #volumeOf(ssrc: number): number {
+    for (const [user, person] of Object.entries(this.#session.shown.value.view?.participants ?? {})) {
+      if (person.ssrc === ssrc) return this.userVolume(user);
+    }
+    return 1;
+  }
+}

@@ -1,0 +1,268 @@
+import type { Line } from "../core/line.ts";
+import { off } from "../core/line.ts";
+import { Problem } from "../core/problem.ts";
+import { Store } from "../core/store.ts";
+import type { View } from "../core/view.ts";
+import { beginsTurn, isNext, onStage, place } from "../core/view.ts";
+import type { Sound } from "../media/microphone.ts";
+import { Microphone } from "../media/microphone.ts";
+import { hasWebRTC } from "../media/peer.ts";
+import type { Player } from "../media/player.ts";
+import type { SessionContext, SessionOptions } from "./session-state.ts";
+import type { Settings } from "./settings.ts";
+
+/** Publisher controls the user's microphone. It keeps it consistent with the user's role, turn and mute state. */
+export class Publisher {
+  /** level is the microphone level, from 0 to 1. */
+  readonly level = new Store({ level: 0 });
+
+  readonly #session: SessionContext;
+  readonly #options: SessionOptions;
+  readonly #player: Player;
+  #microphone: Microphone | undefined;
+  #acquiring: Promise<void> | undefined; // set while the browser prompts for permission
+  #requesting = false; // a request for a turn is in flight, so the microphone must stay acquired
+  #prepared = false; // acquiring the microphone for the next turn has been attempted
+  #unmuteAfterInterruption = false;
+
+  constructor(session: SessionContext, options: SessionOptions, player: Player) {
+    this.#session = session;
+    this.#options = options;
+    this.#player = player;
+  }
+
+  get microphone(): Microphone | undefined {
+    return this.#microphone;
+  }
+
+  /**
+   * ask requests to speak. In a room with timed turns it acquires the microphone first, because the turn may start
+   * immediately and the permission prompt must not use up its time.
+   */
+  async ask(note: string): Promise<void> {
+    if (!this.#session.shown.value.view?.rotation) return this.#session.api.request(note);
+    this.#requesting = true;
+    try {
+      await this.#acquire();
+      await this.#session.api.request(note);
+    } finally {
+      this.#requesting = false;
+      const { view } = this.#session.shown.value;
+      if (view && place(view, this.#session.me) > 0) this.syncTurn(view, view); // others are ahead in the queue
+    }
+  }
+
+  /**
+   * open acquires the microphone and connects it muted, even if the room still lists the user as unmuted. It rejects
+   * with a DOMException if there is no microphone or permission is denied.
+   */
+  async open(): Promise<void> {
+    const me = this.#session.me;
+    const { microphone, settings, view } = this.#session.shown.value;
+    if (microphone === "on") return;
+    if (me !== undefined && !settings.push && view?.participants[me]?.muted === false) await this.#session.api.mute(me);
+    await this.#acquire();
+    if (this.#session.shown.value.microphone !== "ready") return; // it was closed meanwhile, or another call connected it
+    this.#microphone?.connect();
+    this.#session.shown.set({ microphone: "on" });
+  }
+
+  /** close releases the microphone. */
+  close(): void {
+    if (!this.#microphone) return;
+    this.#microphone.close();
+    this.#microphone = undefined;
+    this.level.set({ level: 0 });
+    this.#session.shown.set({ microphone: "off", voice: off, held: false, mutedHint: false, interrupted: false });
+    this.#unmuteAfterInterruption = false;
+  }
+
+  /**
+   * setMuted updates the user's mute state in the room. Muting applies locally at once; unmuting waits for the room to
+   * confirm.
+   */
+  async setMuted(muted: boolean): Promise<void> {
+    const me = this.#session.me;
+    if (me === undefined) return;
+    if (muted) this.#microphone?.setMuted(true);
+    else this.#unmuteAfterInterruption = false;
+    this.#session.shown.set({ muting: true });
+    try {
+      await (muted ? this.#session.api.mute(me) : this.#session.api.unmute(me));
+    } finally {
+      this.#session.shown.set({ muting: false });
+      this.syncMute();
+    }
+  }
+
+  /**
+   * hold implements push-to-talk. Only the first press unmutes the user in the room. After that, audio is gated
+   * locally, which avoids a round trip to the log for each press.
+   */
+  async hold(held: boolean): Promise<void> {
+    this.#session.shown.set({ held });
+    const me = this.#session.me;
+    const muted = me === undefined || this.#session.shown.value.view?.participants[me]?.muted !== false;
+    if (held && muted) await this.setMuted(false);
+    this.syncMute();
+  }
+
+  /** configure applies new settings, even while the microphone is on. */
+  async configure(settings: Settings): Promise<void> {
+    const before = this.#session.shown.value.settings;
+    const push = settings.push !== before.push;
+    this.#session.shown.set(push ? { settings, held: false } : { settings });
+    // Enabling push-to-talk mutes only locally, because a mute request could arrive after the first press.
+    if (push && settings.push) this.syncMute();
+    else if (push) await this.setMuted(true); // disabling it must not leave the microphone open
+    if (settings.speaker !== before.speaker) await this.#player.playOn(settings.speaker);
+    if (settings.device !== before.device || settings.filters !== before.filters || settings.music !== before.music) await this.#microphone?.change(settings);
+  }
+
+  /**
+   * syncTurn acquires the microphone when the user is next, unmutes it when their turn starts, and releases it when it
+   * is not needed.
+   */
+  syncTurn(before: View | null, view: View): void {
+    const { joined } = this.#session.shown.value;
+    const next = joined && isNext(view, this.#session.me);
+    if (!next) this.#prepared = false;
+    else if (!this.#prepared) {
+      this.#prepared = true;
+      void this.#acquire().then(
+        () => this.#connectIfReady(),
+        () => undefined, // the error is reported when the turn starts
+      );
+    }
+    if (joined && before && beginsTurn(before, view, this.#session.me)) void this.#startTurn();
+    else if (onStage(this.#session.role)) this.#connectIfReady();
+    else if (!next && !this.#requesting) this.close();
+  }
+
+  /** syncMute applies the room's mute state to the track. During an interruption it also mutes the user in the room. */
+  syncMute(): void {
+    const { view, muting, interrupted } = this.#session.shown.value;
+    const me = this.#session.me;
+    const mine = me === undefined ? undefined : view?.participants[me];
+    if (!mine || mine.muted || this.waitsForPush()) this.#microphone?.setMuted(true);
+    else if (muting) return;
+    else if (!interrupted) this.#microphone?.setMuted(false);
+    else if (!this.#unmuteAfterInterruption) void this.#interrupted(true); // the unmute was confirmed after the interruption began
+  }
+
+  /** waitsForPush reports whether push-to-talk is enabled and not pressed. */
+  waitsForPush(): boolean {
+    const { settings, held } = this.#session.shown.value;
+    return settings.push && !held;
+  }
+
+  /**
+   * acquire opens the selected microphone muted, or the default one if that is missing. Concurrent calls share one
+   * attempt.
+   */
+  #acquire(): Promise<void> {
+    return (this.#acquiring ??= this.#acquireOnce().finally(() => (this.#acquiring = undefined)));
+  }
+
+  async #acquireOnce(): Promise<void> {
+    if (this.#microphone) return;
+    if (!hasWebRTC()) throw new DOMException("no WebRTC", "NotSupportedError");
+    const { api, room, route } = this.#options;
+    const { settings } = this.#session.shown.value;
+    const create = (sound: Sound) =>
+      new Microphone({
+        api,
+        room,
+        route,
+        sound,
+        changed: (line, error) => this.#connectionChanged(line, error),
+        unplugged: () => void this.#unplugged(),
+        interrupted: (is) => void this.#interrupted(is),
+      });
+    let microphone = (this.#microphone = create(settings));
+    this.#session.shown.set({ microphone: "asking", elsewhere: false });
+    try {
+      try {
+        await microphone.take();
+      } catch (error) {
+        if (settings.device === "" || !missing(error) || this.#microphone !== microphone) throw error;
+        microphone.close();
+        microphone = this.#microphone = create({ ...settings, device: "" });
+        await microphone.take();
+        this.#options.news({ is: "mic-usual" });
+      }
+      if (this.#microphone === microphone) this.#session.shown.set({ microphone: "ready" });
+    } catch (error) {
+      this.close();
+      throw error;
+    }
+  }
+
+  /**
+   * connectIfReady connects, muted, a microphone that was acquired for a turn if a host has put the user on stage
+   * early.
+   */
+  #connectIfReady(): void {
+    if (!onStage(this.#session.role) || this.#session.shown.value.microphone !== "ready") return;
+    this.open().catch((error: unknown) => this.#options.failed(error));
+  }
+
+  /** startTurn connects and unmutes the microphone without a tap, because the user asked for this turn. */
+  async #startTurn(): Promise<void> {
+    try {
+      await this.open();
+      if (!this.#session.shown.value.settings.push) await this.setMuted(false);
+    } catch (error) {
+      this.#options.failed(error);
+    }
+  }
+
+  #connectionChanged(line: Line, error: unknown): void {
+    this.#session.shown.set({ voice: line });
+    if (line.at !== "refused") return;
+    this.close();
+    if (error instanceof Problem && error.slug === "replaced") this.#session.shown.set({ elsewhere: true });
+    else this.#options.failed(error);
+  }
+
+  /**
+   * unplugged switches to the default microphone and mutes it, so that the user is not picked up by an unexpected
+   * device.
+   */
+  async #unplugged(): Promise<void> {
+    const microphone = this.#microphone;
+    if (!microphone) return;
+    this.#options.news({ is: "mic-gone" });
+    try {
+      await this.setMuted(true);
+      await microphone.change({ ...this.#session.shown.value.settings, device: "" });
+    } catch {
+      if (this.#microphone === microphone) this.close(); // there is no other microphone
+    }
+  }
+
+  /** interrupted mutes the user in the room while the system has the microphone, and unmutes them afterwards. */
+  async #interrupted(is: boolean): Promise<void> {
+    const me = this.#session.me;
+    const open = me !== undefined && this.#session.shown.value.view?.participants[me]?.muted === false;
+    this.#session.shown.set({ interrupted: is });
+    this.#player.interrupted(is);
+    try {
+      if (is && open) {
+        this.#unmuteAfterInterruption = true;
+        this.#options.news({ is: "mic-taken" });
+        await this.setMuted(true);
+      } else if (!is && this.#unmuteAfterInterruption) {
+        this.#unmuteAfterInterruption = false;
+        await this.setMuted(false);
+      }
+    } catch (error) {
+      this.#options.failed(error);
+    }
+  }
+}
+
+/** missing reports whether an error means that the device does not exist. */
+function missing(error: unknown): boolean {
+  return error instanceof DOMException && (error.name === "NotFoundError" || error.name === "OverconstrainedError");
+}

@@ -1,0 +1,100 @@
+import type { Api, Identity } from "../core/api.ts";
+import type { Line } from "../core/line.ts";
+import { off } from "../core/line.ts";
+import type { News } from "../core/news.ts";
+import type { RoomApi } from "../core/room-api.ts";
+import type { Route } from "../core/route.ts";
+import type { Store } from "../core/store.ts";
+import type { Change, Role, View } from "../core/view.ts";
+import type { Kept } from "./kept.ts";
+import type { Settings } from "./settings.ts";
+
+/** Why a room is unavailable. */
+export type Gone = "unknown" | "erased" | "removed" | "banned";
+
+/** SessionState is everything that our page shows of one room. */
+export interface SessionState {
+  view: View | null;
+  gone: Gone | null;
+  kept: Kept | null;
+  goneReason: string; // the host's reason for a removal or ban, or ""
+  feed: Line; // the event stream's connection
+  sound: Line; // the player's connection
+  voice: Line; // the microphone's connection
+  joined: boolean;
+  blocked: boolean; // playback waits for a tap: the browser refuses to play, or the user paused it
+  delayed: boolean; // the room plays as an HTTP stream, a few seconds behind
+  silent: boolean; // no packets arrive, and no other node is available
+  restarts: boolean; // the only node has announced its shutdown
+  speaking: readonly number[]; // SSRCs of the active speakers, synchronized with playback
+  microphone: "off" | "asking" | "ready" | "on"; // ready: acquired but not yet connected
+  muting: boolean; // a mute or unmute request is in flight
+  held: boolean; // the push-to-talk button or key is down
+  node: string | null; // the name of the current node, if known
+  region: string | null; // the region of that node
+  mutedHint: boolean; // the user is talking into a muted microphone
+  elsewhere: boolean; // the same user is speaking from another device
+  interrupted: boolean; // the system has taken the microphone, for example for a phone call
+  settings: Settings;
+}
+
+/** Auth provides the user's identity. */
+export interface Auth {
+  /** Returns the identity, if it is known. */
+  identity(): Identity | undefined;
+  /** Obtains an identity if the page requires one. */
+  identify(): Promise<unknown>;
+  /** Discards an identity that the node has rejected, and reports whether a new one is available. */
+  renew(): Promise<boolean>;
+  /** Stores a refreshed token that the node has issued for the same user. */
+  renewed(token: string): void;
+}
+
+/** The dependencies and callbacks of a Session. */
+export interface SessionOptions {
+  room: string;
+  api: Api;
+  route: Route;
+  settings: Settings;
+  auth: Auth;
+  news: (news: News) => void;
+  /** Called for each entry of the room's event log. */
+  changed: (change: Change) => void;
+  /** Called when a background operation fails. */
+  failed: (error: unknown) => void;
+}
+
+/** SessionContext is the part of a Session that its components share. */
+export interface SessionContext {
+  readonly shown: Store<SessionState>;
+  readonly api: RoomApi;
+  readonly me: string | undefined;
+  readonly role: Role;
+}
+
+export function initialState(settings: Settings): SessionState {
+  return {
+    view: null,
+    gone: null,
+    kept: null,
+    goneReason: "",
+    feed: off,
+    sound: off,
+    voice: off,
+    joined: false,
+    blocked: false,
+    delayed: false,
+    silent: false,
+    restarts: false,
+    speaking: [],
+    microphone: "off",
+    muting: false,
+    held: false,
+    node: null,
+    region: null,
+    mutedHint: false,
+    elsewhere: false,
+    interrupted: false,
+    settings,
+  };
+}
