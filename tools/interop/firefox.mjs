@@ -7,7 +7,7 @@ import puppeteer from "puppeteer-core";
 
 const [link] = process.argv.slice(2);
 /** The timeout is generous because a busy machine needs half a minute to start a browser. */
-const patience = 120_000;
+const timeoutMs = 120_000;
 /** FIREFOX_PROXY is the host:port of an HTTP proxy for all requests. */
 const [proxy, port] = process.env.FIREFOX_PROXY?.split(":") ?? [];
 const proxyPrefs = proxy ? { "network.proxy.type": 1, "network.proxy.http": proxy, "network.proxy.http_port": Number(port), "network.proxy.ssl": proxy, "network.proxy.ssl_port": Number(port) } : {};
@@ -16,11 +16,11 @@ const browser = await puppeteer.launch({
   executablePath: process.env.ROTUNDA_FIREFOX ?? "/usr/bin/firefox-esr",
   headless: true,
   acceptInsecureCerts: true,
-  timeout: patience,
+  timeout: timeoutMs,
   extraPrefsFirefox: { "media.autoplay.default": 0, "media.navigator.permission.disabled": true, "media.navigator.streams.fake": true, "intl.accept_languages": "en", ...proxyPrefs },
 });
 const page = await browser.newPage();
-page.setDefaultTimeout(patience);
+page.setDefaultTimeout(timeoutMs);
 await page.evaluateOnNewDocument(() => {
   const Connection = RTCPeerConnection;
   window.testConnections = [];
