@@ -1,22 +1,23 @@
-// Builds the client into dist/, which the Go package embeds: scripts and one style sheet named by their content, the
-// page that loads them, and what lies in public/. The same sources give the same bytes.
+// Usage: node build.mjs [DIR]
+//
+// Builds the web client into DIR, by default dist/, which the Go package embeds. The output has scripts and a style
+// sheet named by content hash, the page that loads them, and the files in public/. The build is reproducible.
 import { build, transform } from "esbuild";
-import { cp, readFile, readdir, rm, writeFile } from "node:fs/promises";
+import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { gzipSync } from "node:zlib";
 import path from "node:path";
 import { typesOf } from "./types.mjs";
 
 const here = import.meta.dirname;
-const dist = path.join(here, "dist");
+const dist = path.resolve(process.argv[2] ?? path.join(here, "dist"));
 
 /** What a phone on a slow network fetches before anything is shown, at most: script, style and one language, compressed. */
 const packedMax = 64_000;
 /** The same for the client that other people's pages load. */
 const clientMax = 25_000;
 
-for (const name of await readdir(dist)) {
-  if (name !== ".gitkeep") await rm(path.join(dist, name), { recursive: true });
-}
+// Only the default directory is emptied, so a mistyped argument cannot delete anything.
+if (process.argv[2] === undefined) await rm(dist, { recursive: true, force: true });
 
 /** Makes a language one default export. esbuild would export each of its sections by name too. */
 const wholeLanguages = {
@@ -85,7 +86,7 @@ await build({
   target: ["es2022", "chrome105", "firefox110", "safari16"],
   logLevel: "warning",
 });
-// The client for other pages, with its types. Its address is a promise (docs/reference/contract.md).
+// The public client and its types. Its URL is a stable API.
 await build({
   entryPoints: { v1: path.join(here, "src/client/client.ts") },
   outdir: path.join(dist, "client"),

@@ -1,9 +1,9 @@
-// Package web is the client that people open in a browser: the sources of a small TypeScript program, what `npm run build`
-// makes of them embedded in the binary, and the handler that serves it. It knows nothing of rooms but the lines for previews of their links that it is given; the program speaks to
-// the node through /v1 like any other client. A Handler is immutable and safe for concurrent use.
+// Package web serves the browser client. The client is a TypeScript program that uses the node's /v1 API like any other
+// client. This package knows nothing about rooms except for the link preview tags that the caller supplies. A Handler
+// is immutable and safe for concurrent use.
 //
-// The bundle is never committed. A binary built without it still works: the handler then answers every page with 503 and
-// says how to build it, and the API beside it is untouched.
+// The built client is committed in dist and embedded in the binary, so Go alone builds the product. After changing the
+// sources in src, run "make web" and commit the result. "make test" fails if dist is stale.
 package web
 
 import (
@@ -17,6 +17,7 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
+	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -30,10 +31,13 @@ import (
 //go:embed all:dist
 var dist embed.FS
 
-// unbuilt is the answer of a binary that was compiled before the bundle was.
+// devDir is set by the linker in "make dev". If it is not empty, the bundle is served from that directory.
+var devDir string
+
+// unbuilt is the response to page requests if the bundle has no index.html.
 const unbuilt = `The web client is not part of this build.
 
-Run "make build" (or, inside node/web, "npm ci && npm run build") and build the binary again.
+Run "make web" and then "make build".
 The API under /v1 and the terminal client (rotunda speak, rotunda listen) work without it.
 `
 
@@ -65,6 +69,9 @@ type asset struct {
 // Tags answers the lines that the head of the page of a room has for those who show a preview of its link, HTML and already
 // escaped; "" is the lobby's. Nil: there are none.
 func Handler(tags func(room rotunda.RoomID) string) http.Handler {
+	if devDir != "" {
+		return devHandler(os.DirFS(devDir), tags)
+	}
 	files, err := fs.Sub(dist, "dist")
 	if err != nil {
 		panic(err) // the directive above and this name disagree: our bug
@@ -74,6 +81,18 @@ func Handler(tags func(room rotunda.RoomID) string) http.Handler {
 		panic(err) // an embedded file cannot fail to be read
 	}
 	return h
+}
+
+// devHandler reads the bundle again for every request, so a running node serves each new build.
+func devHandler(files fs.FS, tags func(rotunda.RoomID) string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h, err := newHandler(files, tags)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		h.ServeHTTP(w, r)
+	})
 }
 
 // newHandler reads the whole bundle once; it is a few hundred kilobytes.

@@ -119,17 +119,6 @@ func buildImage() (root string, err error) {
 	if err := copyContext(source); err != nil {
 		return "", err
 	}
-	// The page as `make web` has built it, by the same two commands as the stage before.
-	if err := os.CopyFS(filepath.Join(source, "node/web/dist-built"), os.DirFS(filepath.Join(repository, "node/web/dist"))); err != nil {
-		return "", err
-	}
-	dist := filepath.Join(source, "node/web/dist")
-	if err := os.RemoveAll(dist); err != nil {
-		return "", err
-	}
-	if err := os.Rename(dist+"-built", dist); err != nil {
-		return "", err
-	}
 	b, err := os.ReadFile(filepath.Join(repository, "deploy/container/Dockerfile"))
 	if err != nil {
 		return "", err

@@ -9,7 +9,7 @@ import (
 
 // Whoever runs make for the first time waits for minutes, and is told what for before each step that fetches something.
 func TestLongStepsAreAnnounced(t *testing.T) {
-	c := exec.CommandContext(t.Context(), "make", "-C", "../..", "--dry-run", "--always-make", "build")
+	c := exec.CommandContext(t.Context(), "make", "-C", "../..", "--dry-run", "--always-make", "web", "build")
 	c.Env = append(os.Environ(), "MAKEFLAGS=", "MAKELEVEL=")
 	out, err := c.CombinedOutput()
 	if err != nil {
