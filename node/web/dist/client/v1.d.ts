@@ -1,0 +1,534 @@
+/**
+ * Options says how the user joins a room. Without a token or a name, the user listens anonymously if the node allows
+ * it.
+ */
+export interface Options {
+    /** token identifies the user. If it is a function, it is called again when the node rejects the token. */
+    token?: string | (() => string | Promise<string>);
+    /** name joins as a guest with this name, if the node accepts guests. */
+    name?: string;
+    /** pin uses only the node that the link names: no search for a nearer one, and no failover. It is meant for tests and probes. */
+    pin?: boolean;
+}
+/** Person is a participant on stage. */
+export interface Person {
+    user: string;
+    name: string;
+    role: Role;
+    muted: boolean;
+    /** Whether the person is audible now, synchronized with playback. */
+    speaking: boolean;
+}
+/** RoomState holds what a page needs to show a room. Every change creates a new object. */
+export interface RoomState {
+    /** The connection phase. It is "preview" until listen() is called. */
+    phase: Phase;
+    /** Why the room is unavailable to this user, or null if it is available. */
+    gone: Gone | null;
+    title: string;
+    /** The participants on stage, host first. */
+    people: readonly Person[];
+    listeners: number;
+    /** Reaction counts for the last two seconds. */
+    reactions: Partial<Record<Emoji, number>>;
+    /** Pending requests to speak, in queue order. */
+    asking: readonly {
+        user: string;
+        name: string;
+        note: string;
+    }[];
+    /** The user's own role. */
+    role: Role;
+    /** Whether the user's microphone is muted or absent. */
+    muted: boolean;
+    /** The browser plays only after a tap, or the user paused playback, for example by unplugging headphones. Call listen() in a tap. */
+    needsTap: boolean;
+    /** WebRTC is not available, so the room plays as an HTTP stream, a few seconds behind. */
+    delayed: boolean;
+    /** The node in use and its region; null until they are known. */
+    node: string | null;
+    region: string | null;
+    /** The full response of GET /v1/rooms/{room}, or null until it has loaded. */
+    room: View | null;
+}
+/** RoomEvents maps each event type of on() to its payload. */
+export interface RoomEvents {
+    /** The room's state has changed. */
+    change: RoomState;
+    /** One entry of the room's event log, as sent by GET /v1/rooms/{room}/events. */
+    event: Change;
+    /** A notification to show to the user. */
+    news: News;
+    /** A background operation has failed. */
+    error: Error;
+}
+/** Room is one user's session in one room. */
+export interface Room {
+    readonly id: string;
+    /** api provides the remaining room operations, such as inviting, approving, muting and ending the room. */
+    readonly api: RoomApi;
+    readonly state: RoomState;
+    /** on adds an event listener and returns a function that removes it. */
+    on<Type extends keyof RoomEvents>(type: Type, listener: (value: RoomEvents[Type]) => void): () => void;
+    /**
+     * listen starts playback. Call it from a tap or click handler, because browsers block autoplay. It resolves when the
+     * room is connected and rejects if the node refuses.
+     */
+    listen(): Promise<void>;
+    /** stop stops playback. State updates continue. */
+    stop(): void;
+    /** speak unmutes the microphone. The user must be on stage. The first call triggers the browser's permission prompt. */
+    speak(): Promise<void>;
+    /** mute mutes the microphone immediately. Call speak() to unmute. */
+    mute(): Promise<void>;
+    /** ask requests to speak. The optional note tells the host the topic. */
+    ask(note?: string): Promise<void>;
+    react(emoji: Emoji): Promise<void>;
+    /** setVolume sets the playback volume, from 0 to 1. Phones may ignore it in favour of their volume buttons. */
+    setVolume(volume: number): void;
+    /** close closes all connections. */
+    close(): void;
+}
+/** connect subscribes to the room at a link. It needs no user gesture. No audio plays until listen() is called. */
+export declare function connect(link: string | URL, options?: Options): Room;
+/** Problem is a refusal of the node, in its own words. */
+export declare class Problem extends Error {
+    readonly status: number;
+    /** The last part of `type`, for example "forbidden" of "urn:rotunda:problem:forbidden"; "" when there is none. */
+    readonly slug: string;
+    /** Nodes to ask instead, the best first; none where the node names none. */
+    readonly bases: readonly string[];
+    /** The regions that the room is kept in, where the node stands outside of them. */
+    readonly regions: readonly string[];
+    /** How long the node asks not to be asked again, in ms; 0 where it does not say. */
+    readonly after: number;
+    /** Why somebody is banned, in the host's words; "" where they gave none. */
+    readonly reason: string;
+    /** What is wrong with a text that somebody wrote: "too-long" or "blank"; "" where something else is. */
+    readonly code: string;
+    constructor(status: number, message: string, slug?: string, bases?: readonly string[], regions?: readonly string[], after?: number, reason?: string, code?: string);
+    /** full reports whether the node lives and has no place now: who waits gets in. */
+    get full(): boolean;
+    /** final reports whether asking again cannot help: the request itself was refused. */
+    get final(): boolean;
+}
+export type Role = "listener" | "speaker" | "cohost" | "host";
+/** Phase is what a person is told about the connection: one calm word for several lines. */
+export type Phase = "preview" | "connecting" | "live" | "reconnecting" | "ended";
+/** Why a room is unavailable. */
+export type Gone = "unknown" | "erased" | "removed" | "banned";
+export type Emoji = (typeof emojis)[number];
+/** View is what everybody sees of a room: GET /v1/rooms/{room}, and the feed's snapshot. */
+export interface View {
+    id: string;
+    seq: number;
+    state: "scheduled" | "live" | "ended";
+    title: string;
+    description?: string;
+    rules?: string;
+    mode?: string;
+    tags?: string[];
+    language?: string;
+    regions?: string[];
+    createdAt?: string;
+    startedAt?: string | null;
+    endedAt?: string | null;
+    host: string;
+    home?: string;
+    participants: Record<string, Participant>;
+    requests: Record<string, SpeakRequest>;
+    removed: Record<string, Removal>;
+    policy?: {
+        speakersMax?: number;
+        requests?: Asking;
+        reactions?: "everyone" | "stage" | "nobody";
+        turnSeconds?: number;
+    };
+    askers?: string[];
+    startsAt?: string | null;
+    queue?: Waiting;
+    place?: number;
+    rulesVersion?: number;
+    locked?: boolean;
+    heldUntil?: string | null;
+    rotation?: Rotation;
+    refreshed?: {
+        at: string;
+        joined: number;
+    };
+    visibility?: Visibility;
+    admission?: {
+        signedIn: boolean;
+        members: string[];
+        link: string;
+    };
+    speakerLink?: {
+        by: string;
+        at: string;
+    } | null;
+    invitations: Record<string, {
+        by: string;
+        at: string;
+    }>;
+    pins: Record<string, Pin>;
+    warnings: Record<string, Warning>;
+    talk: Record<string, {
+        name?: string;
+        spokeSeconds: number;
+    }>;
+    listeners?: number;
+    audience?: Heads[];
+    recording?: {
+        on: boolean;
+        since: string;
+        agreed: string[];
+        access?: "public" | "private";
+        owner?: string;
+        ownerName?: string;
+    };
+}
+/** A change as the feed sends it. */
+export interface Change {
+    seq: number;
+    type: string;
+    by?: string;
+    user?: string;
+    reason?: string;
+    patch?: Json;
+}
+/** Something that happened in the room and that a person is told, on the screen or by a screen reader. */
+export type News = {
+    is: "raised";
+    name: string;
+} | {
+    is: "on-stage";
+    name: string;
+} | {
+    is: "off-stage";
+    name: string;
+} | {
+    is: "you-on-stage";
+} | {
+    is: "you-off-stage";
+} | {
+    is: "you-denied";
+    reason: string;
+} | {
+    is: "you-muted";
+    reason: string;
+} | {
+    is: "you-invited";
+} | {
+    is: "you-role";
+    role: Role;
+} | {
+    is: "you-warned";
+    reason: string;
+} | {
+    is: "warned";
+    name: string;
+    reason: string;
+} | {
+    is: "your-turn";
+    seconds: number;
+} | {
+    is: "your-turn-ends";
+} | {
+    is: "pin-proposed";
+    name: string;
+} | {
+    is: "started";
+} | {
+    is: "locked";
+} | {
+    is: "unlocked";
+} | {
+    is: "recorded";
+} | {
+    is: "unrecorded";
+} | {
+    is: "refreshed";
+    title: string;
+} | {
+    is: "retitled";
+    title: string;
+} | {
+    is: "ended";
+} | {
+    is: "mic-gone";
+} | {
+    is: "mic-usual";
+} | {
+    is: "mic-taken";
+};
+/**
+ * RoomApi is what people do in one room, as far as the room's record keeps it or answers from it. Each call rejects as Api's do;
+ * what it changed is seen on the feed.
+ */
+export declare class RoomApi {
+    #private;
+    constructor(path: string, call: Call);
+    end: () => Promise<void>;
+    /** erase deletes what is known of a room that is over, for good. */
+    erase: () => Promise<void>;
+    start: () => Promise<void>;
+    edit: (change: RoomDetails) => Promise<void>;
+    muteAll: () => Promise<void>;
+    lock: (locked: boolean) => Promise<void>;
+    /** setRecorded has the room recorded, or not any more. */
+    setRecorded: (on: boolean) => Promise<void>;
+    /** agree lets one's own voice be recorded, or takes it out. */
+    agree: (yes: boolean) => Promise<void>;
+    /** keyToAgreement returns a token that only withdraws the user's consent, from any browser. */
+    keyToAgreement: () => Promise<string>;
+    /** downloadToken returns a token that opens only the recording's audio files, for an hour. */
+    downloadToken: () => Promise<string>;
+    /** recorded answers what is in the recording. */
+    recorded: () => Promise<Recorded>;
+    /** editRecording trims it, names its chapters, or says who may hear it. */
+    editRecording: (change: RecordingEdit) => Promise<void>;
+    /** dropRecording deletes what was recorded, for good. */
+    dropRecording: () => Promise<void>;
+    refresh: () => Promise<void>;
+    /** request asks to speak; note says what about, "" nothing. */
+    request: (note: string) => Promise<void>;
+    withdraw: () => Promise<void>;
+    approve: (user: string) => Promise<void>;
+    deny: (user: string, reason?: string) => Promise<void>;
+    denyAll: () => Promise<void>;
+    /** admit changes who can find and enter the room. */
+    admit: (change: AdmissionEdit) => Promise<void>;
+    /** openLink makes the link for speakers, and answers when: what tells it from the one before. */
+    openLink: (key: string) => Promise<string>;
+    closeLink: () => Promise<void>;
+    takeLink: (key: string) => Promise<void>;
+    invite: (user: string) => Promise<void>;
+    accept: (user: string) => Promise<void>;
+    /** decline says no to an invitation; of another's it takes it back. */
+    decline: (user: string) => Promise<void>;
+    setRole: (user: string, role: Role) => Promise<void>;
+    mute: (user: string, reason?: string) => Promise<void>;
+    /** unmute opens one's own microphone; nobody can open another's. */
+    unmute: (self: string) => Promise<void>;
+    /** warn and remove say what the person is called: the room knows no listeners' names. */
+    warn: ({ user, name }: Named, reason: string, everybody: boolean) => Promise<void>;
+    remove: ({ user, name }: Named, how: {
+        ban: boolean;
+        everywhere: boolean;
+        reason: string;
+    }) => Promise<void>;
+    /** unban lets somebody in again. */
+    unban: (user: string) => Promise<void>;
+    pin: (url: string, note: string) => Promise<void>;
+    approvePin: (pin: string) => Promise<void>;
+    unpin: (pin: string) => Promise<void>;
+    rotate: (turn: number) => Promise<void>;
+    nextTurn: () => Promise<void>;
+    extendTurn: (by: number) => Promise<void>;
+    stopRotation: () => Promise<void>;
+    react: (emoji: string) => Promise<void>;
+    /** report tells the operator about a person, or about the room where user is null. */
+    report: (user: string | null, reason: string, note: string) => Promise<void>;
+    /** participants answers one page of who is in the room and whose name or bio holds the search. */
+    participants(search: string, cursor: string): Promise<{
+        people: Present[];
+        next: string;
+        complete: boolean;
+    }>;
+    /** record answers a page of the moderation record, the oldest first. */
+    record(cursor: string): Promise<{
+        events: Decision[];
+        next: string;
+    }>;
+    /**
+     * rewind is what the node at base has kept of the last minute: so many seconds back, or since an answer before ended, which `until` says; or the next minute of what was
+     * recorded, from the beginning on. `said` is when its end was said, by performance.now(). It is null where there is nothing.
+     */
+    rewind(base: string, from: {
+        seconds: string;
+    } | {
+        since: string;
+    } | {
+        recorded: "true";
+        since?: string;
+    }): Promise<Kept | null>;
+}
+/** What people may react with, in the order in which it is offered. The node takes no other. */
+export declare const emojis: readonly ["👏", "❤️", "😂", "😮", "👍", "👎", "🎉", "💯"];
+/** Somebody on stage. */
+export interface Participant {
+    name: string;
+    role: Role;
+    muted: boolean;
+    ssrc: number;
+    live: boolean;
+    node?: string;
+    since?: string;
+    away?: string | null;
+}
+/** Somebody who asks to speak. */
+export interface SpeakRequest {
+    name: string;
+    at: string;
+    order: number;
+    note?: string;
+}
+/** Somebody who was removed. */
+export interface Removal {
+    at: string;
+    ban: boolean;
+    reason?: string;
+    name?: string;
+}
+/** Who may ask to speak. */
+export type Asking = "everyone" | "list" | "invited" | "closed";
+/** How many ask to speak, and what is known of how long that takes. */
+export interface Waiting {
+    waiting: number;
+    eachSeconds?: number | null;
+    since?: string | null;
+    nextAt?: string | null;
+}
+/** How people take turns, and whose turn it is. */
+export interface Rotation {
+    turnSeconds: number;
+    warnSeconds: number;
+    user: string;
+    began: string | null;
+    until: string | null;
+    warned: boolean;
+}
+/** Who can find and enter a room. */
+export type Visibility = "public" | "unlisted" | "private";
+/** A link that the room shows, or that waits for a host. */
+export interface Pin {
+    url: string;
+    note: string;
+    user: string;
+    name: string;
+    approved: boolean;
+    place: number;
+}
+/** What somebody was warned of. */
+export interface Warning {
+    count: number;
+    reason: string;
+    public: boolean;
+    name?: string;
+}
+/** Heads is how many listened at a time. */
+export interface Heads {
+    at: string;
+    listeners: number;
+}
+/** Call asks the node at base, or the one that is used now. */
+export type Call = (method: string, path: string, body?: unknown, base?: string) => Promise<Response>;
+/** Somebody and what they are called. */
+export interface Named {
+    user: string;
+    name: string;
+}
+/** Somebody on the list of who is in a room. */
+export interface Present {
+    user: string;
+    name: string;
+    role: Role;
+    muted: boolean;
+    bio?: string;
+    avatar?: string;
+}
+/** An entry of the moderation record. */
+export interface Decision {
+    seq: number;
+    at: string;
+    by?: string;
+    type: string;
+    user?: string;
+    users?: string[];
+    name?: string;
+    role?: Role;
+    ban?: boolean;
+    title?: string;
+    url?: string;
+    reason?: string;
+    note?: string;
+}
+/** Kept is a part of what was heard in a room. */
+export interface Kept {
+    sound: Blob;
+    until: string;
+    said: number;
+}
+/** A JSON value. */
+export type Json = null | boolean | number | string | Json[] | {
+    [key: string]: Json;
+};
+/** What a room is made of, or changed to. */
+export interface RoomDetails {
+    title?: string;
+    description?: string;
+    rules?: string;
+    mode?: string;
+    tags?: string[];
+    language?: string;
+    startsAt?: string;
+    policy?: {
+        requests?: Asking;
+        turnSeconds?: number;
+    };
+    regions?: string[];
+    visibility?: Visibility;
+    admission?: Omit<AdmissionEdit, "visibility">;
+}
+/** The metadata of a recording, as returned by a node. */
+export interface Recorded {
+    began: string;
+    duration: number;
+    access: Access;
+    cut: boolean;
+    chapters: Chapter[];
+    pauses: Span[];
+    /** Silence that was removed, in file order: length seconds at the position at. Older nodes do not send it. */
+    skips?: {
+        at: number;
+        length: number;
+    }[];
+    /** False if parts are missing because a node is unreachable. */
+    complete?: boolean;
+    turns: Turn[];
+}
+/** A host's edit of a recording. All times are wall-clock times. */
+export interface RecordingEdit {
+    begins?: string;
+    ends?: string;
+    whole?: boolean;
+    access?: Access;
+    chapters?: {
+        at: string;
+        title: string;
+    }[];
+}
+/** A change of who can find and enter a room. An empty key revokes the invitation link. */
+export interface AdmissionEdit {
+    visibility?: Visibility;
+    signedIn?: boolean;
+    members?: string[];
+    key?: string;
+}
+/** Who may play a recording: anyone with the link, everyone, or only its owner. */
+export type Access = "link" | "public" | "private";
+export interface Chapter {
+    from: number;
+    at: string;
+    title: string;
+}
+/** A time range of a recording, in seconds from its start. */
+export interface Span {
+    from: number;
+    until: number;
+}
+/** A time range in which one person talks. */
+export interface Turn extends Span {
+    user: string;
+    name?: string;
+}
