@@ -11,7 +11,6 @@ import (
 	"rotunda/cascade/relay"
 	"rotunda/cascade/retry"
 	"rotunda/cascade/wire"
-	"rotunda/internal/prefetch"
 )
 
 // Publication is a stream that this node is the origin of.
@@ -74,17 +73,6 @@ func (p *Publication) Write(f *rotunda.Frame) {
 	for _, s := range takers {
 		s.take(f)
 	}
-}
-
-// AppendPath appends the memory that Write touches until it calls the subscribers on this node.
-func (p *Publication) AppendPath(path []prefetch.Memory) []prefetch.Memory {
-	p.m.mu.Lock()
-	defer p.m.mu.Unlock()
-	path = append(path, prefetch.Of(p), prefetch.Of(p.stream), prefetch.Slice(p.subs))
-	for _, s := range p.subs {
-		path = append(path, prefetch.Of(s), prefetch.Closure(s.sink))
-	}
-	return path
 }
 
 // Wanted reports whether anybody, here or elsewhere, takes the stream now.

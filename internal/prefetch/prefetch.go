@@ -35,23 +35,9 @@ func Of(p any) Memory {
 	return linesOf(v.UnsafePointer(), v.Type().Elem().Size())
 }
 
-// Part is the first bytes of what p points to.
-func Part[T any](p *T, bytes uintptr) Memory { return linesOf(unsafe.Pointer(p), bytes) }
-
 // Slice is the memory of the elements of s.
 func Slice[T any](s []T) Memory {
 	return linesOf(unsafe.Pointer(unsafe.SliceData(s)), uintptr(len(s))*unsafe.Sizeof(s[0]))
-}
-
-// closureBytes covers the address of the code and five captured words.
-const closureBytes = 48
-
-// Closure is the memory that a call of the function f reads first: the address of its code, and the first variables that it has captured.
-func Closure[F any](f F) Memory {
-	if reflect.TypeFor[F]().Kind() != reflect.Func {
-		return Memory{}
-	}
-	return linesOf(*(*unsafe.Pointer)(unsafe.Pointer(&f)), closureBytes)
 }
 
 // Fetch has the processor fetch it and does not wait.

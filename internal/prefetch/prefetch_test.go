@@ -3,7 +3,6 @@ package prefetch
 import (
 	"crypto/aes"
 	"crypto/cipher"
-	"slices"
 	"testing"
 	"unsafe"
 )
@@ -51,14 +50,6 @@ func TestOf(t *testing.T) {
 	}
 }
 
-// kept makes closures live on the heap.
-var kept []func() int
-
-func escaped(f func() int) func() int {
-	kept = append(kept, f)
-	return f
-}
-
 // onHeap does not move, as a stack may.
 var onHeap = new([8192]byte)
 
@@ -66,28 +57,19 @@ func TestMemoryCoversWholeLines(t *testing.T) {
 	memory := onHeap[:]
 	aligned := line - uintptr(unsafe.Pointer(&memory[0]))%line
 	for _, c := range []struct{ from, bytes, lines uintptr }{{0, 1, 1}, {0, 64, 1}, {0, 65, 2}, {63, 2, 2}, {10, 300, 5}, {0, 8000, 63}} {
-		m := Part(&memory[aligned+c.from], c.bytes)
+		m := Slice(memory[aligned+c.from:][:c.bytes])
 		if want := uintptr(unsafe.Pointer(&memory[aligned])) + c.lines; m.word != want {
 			t.Errorf("%d bytes from %d are %#x, want %#x", c.bytes, c.from, m.word, want)
 		}
 	}
 }
 
-func TestSlicesAndClosures(t *testing.T) {
-	numbers := make([]uint32, 3, 8)
-	if got, want := Slice(numbers), Part(&numbers[0], 12); got != want {
-		t.Errorf("a slice is %+v, want %+v", got, want)
+func TestSlices(t *testing.T) {
+	numbers := unsafe.Slice((*uint32)(unsafe.Pointer(onHeap)), 8)[:3]
+	if got, want := Slice(numbers), linesOf(unsafe.Pointer(&numbers[0]), 12); got != want {
+		t.Errorf("Slice = %+v, want %+v", got, want)
 	}
-	var closures []Memory
-	for i := range line { // more than fit into one line
-		closures = append(closures, Closure(escaped(func() int { return i })))
-	}
-	if len(slices.Compact(closures)) == 1 {
-		t.Errorf("all closures of one function share the memory %+v", closures[0])
-	}
-	for i, m := range []Memory{Slice([]byte(nil)), Closure((func())(nil)), Closure(7)} {
-		if m != (Memory{}) {
-			t.Errorf("case %d is %+v, want no memory", i, m)
-		}
+	if m := Slice([]byte(nil)); m != (Memory{}) {
+		t.Errorf("Slice(nil) = %+v, want no memory", m)
 	}
 }

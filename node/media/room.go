@@ -142,9 +142,6 @@ func (r *Room) merge(now time.Time, p *egress.Packet) {
 		r.timer.Reset(due.Sub(now) + r.server.grace())
 	}
 	made, older := out.Packets(), 0
-	if len(made) > 0 {
-		r.fetchMerged()
-	}
 	for begins && older < len(made) && int32(made[older].Timestamp-p.Timestamp) < 0 {
 		older++
 	}
@@ -256,9 +253,8 @@ type seats struct {
 	sentAt time.Time // when they last got something
 	pulsed bool      // is among the shard's pulses
 
-	counts [renditions]atomic.Int32                  // lengths of the lists
-	seen   atomic.Uint32                             // changes at the last reseating
-	paths  [renditions]atomic.Pointer[listenersPath] // see notePath
+	counts [renditions]atomic.Int32 // lengths of the lists
+	seen   atomic.Uint32            // changes at the last reseating
 }
 
 // changes counts the changes after which a listener may take another rendition.
@@ -276,7 +272,6 @@ func (st *seats) put(n *Session, what rendition) {
 	n.takes, n.place = what, len(st.lists[what])
 	st.lists[what] = append(st.lists[what], n)
 	st.counts[what].Add(1)
-	st.notePath(what)
 }
 
 func (st *seats) remove(n *Session) {
@@ -293,7 +288,6 @@ func (st *seats) take(n *Session) {
 	list[len(list)-1] = nil
 	st.lists[n.takes] = list[:len(list)-1]
 	st.counts[n.takes].Add(-1)
-	st.notePath(n.takes)
 }
 
 func (st *seats) unsettled() bool {

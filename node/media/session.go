@@ -27,11 +27,10 @@ type Session struct {
 	id     string
 	server *Server
 	shard  *shard
-	seats  *seats               // of its room, in its shard
-	frames int                  // that may share a packet, by the offer
-	mid    string               // of its first track
-	mic    *microphone          // nil: receives audio
-	path   atomic.Pointer[path] // of the microphone's packets
+	seats  *seats      // of its room, in its shard
+	frames int         // that may share a packet, by the offer
+	mid    string      // of its first track
+	mic    *microphone // nil: receives audio
 	asked  time.Time
 
 	up    atomic.Bool   // the handshake is done

@@ -174,7 +174,6 @@ const readPause = 10 * time.Millisecond
 type datagram struct {
 	b    []byte
 	from origin
-	path *path // nil: none is known
 }
 
 // read handles every datagram until the socket is closed.
@@ -191,9 +190,7 @@ func (s *Server) read() error {
 			since = now
 		}
 		s.reading.Store(true)
-		s.findPaths(batch)
 		for _, d := range batch {
-			d.path.fetch()
 			s.received(now, d.b, d.from)
 		}
 		s.reading.Store(false)

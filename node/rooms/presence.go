@@ -162,7 +162,6 @@ func (r *server) attend(now time.Time) time.Time {
 	r.audience.tape.expire(now, false)
 	if !now.Before(a.compare) && r.cfg.Control.Available() && !a.telling.Load() {
 		a.compare = now.Add(stageEvery)
-		r.lookAhead()
 		r.tellStage(r.stageNews(now, &a.news))
 		switch {
 		case a.news.owed && a.release == nil:

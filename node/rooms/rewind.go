@@ -11,7 +11,6 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
-	"rotunda/internal/prefetch"
 	"rotunda/node/audio/opus"
 	"rotunda/node/media/egress"
 	"rotunda/node/recording"
@@ -122,16 +121,6 @@ func (t *tape) keep(now time.Time, p *egress.Packet) {
 		t.ring = new(egress.Ring)
 	}
 	t.ring.Push(now, p)
-}
-
-// appendPath appends the memory that keep reads.
-func (t *tape) appendPath(path []prefetch.Memory) []prefetch.Memory {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.ring == nil {
-		return path
-	}
-	return t.ring.AppendPath(path)
 }
 
 // withhold deletes what somebody said.

@@ -11,7 +11,6 @@ package jitter
 
 import (
 	"time"
-	"unsafe"
 
 	"rotunda"
 	"rotunda/node/audio/opus/packet"
@@ -110,9 +109,6 @@ type Buffer struct {
 	stats      Stats
 	slots      [Slots]slot
 }
-
-// PassedBytes is how many bytes at the start of a Buffer Passed touches.
-const PassedBytes = unsafe.Offsetof(Buffer{}.slots)
 
 // New makes an empty buffer with a target of TargetStart. It grows to what the packets need that it holds.
 func New() *Buffer {

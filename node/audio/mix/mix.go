@@ -14,10 +14,8 @@ package mix
 import (
 	"slices"
 	"time"
-	"unsafe"
 
 	"rotunda"
-	"rotunda/internal/prefetch"
 	"rotunda/node/audio/jitter"
 	"rotunda/node/audio/pcm"
 )
@@ -236,17 +234,6 @@ func (m *Mixer) Push(now time.Time, ssrc rotunda.SSRC, f *rotunda.Frame) {
 		m.stir = now
 	}
 	s.jit.Push(now, f)
-}
-
-// AppendPath appends the memory that Push touches when it passes a speaker's packet on.
-func (m *Mixer) AppendPath(path []prefetch.Memory, ssrc rotunda.SSRC) []prefetch.Memory {
-	i, ok := m.find(ssrc)
-	if !ok {
-		return path
-	}
-	s := m.speakers[i]
-	return append(path, prefetch.Part(m, unsafe.Offsetof(m.solo)+unsafe.Offsetof(m.solo.past)), prefetch.Of(&m.speakers[i]), prefetch.Closure(m.out),
-		prefetch.Part(s, unsafe.Offsetof(s.primer)), prefetch.Part(s.jit, jitter.PassedBytes))
 }
 
 // Next is when the next Tick is due; the zero time means at once. A caller that woke late calls Tick until Next is after now.

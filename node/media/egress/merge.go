@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/internal/prefetch"
 	"rotunda/node/audio/opus/packet"
 )
 
@@ -127,11 +126,6 @@ func (m *Merger) Timeout(now time.Time, out *Merged) {
 	if m.open && !now.Before(m.due) {
 		m.finish(out)
 	}
-}
-
-// AppendPath appends the memory that Push touches.
-func (m *Merger) AppendPath(path []prefetch.Memory) []prefetch.Memory {
-	return append(path, prefetch.Of(m), prefetch.Slice(m.bytes[:cap(m.bytes)]))
 }
 
 // finish ends the group. It makes a packet of each run of frames without a hole or a silence.

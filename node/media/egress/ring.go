@@ -4,10 +4,8 @@ import (
 	"encoding/binary"
 	"slices"
 	"time"
-	"unsafe"
 
 	"rotunda"
-	"rotunda/internal/prefetch"
 )
 
 // RewindMax is how much of a program a Ring keeps.
@@ -31,7 +29,7 @@ const withheldFor = time.Second
 type Ring struct {
 	next     uint64 // number of the piece that will be begun next
 	withheld []withheld
-	open     piece            // the newest; it lies at the start, which the reader prefetches
+	open     piece            // the newest
 	pieces   [piecesMax]piece // the others: n is in pieces[n % piecesMax]
 }
 
@@ -90,11 +88,6 @@ func (r *Ring) newest() *piece {
 		return nil
 	}
 	return &r.open
-}
-
-// AppendPath appends the memory that Push reads.
-func (r *Ring) AppendPath(path []prefetch.Memory) []prefetch.Memory {
-	return append(path, prefetch.Part(r, unsafe.Offsetof(r.pieces)))
 }
 
 func (r *Ring) begin(now time.Time) *piece {

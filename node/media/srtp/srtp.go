@@ -296,13 +296,3 @@ func (s *Sender) RTCP(dst, packet []byte) []byte {
 
 // Fetch asks for the keys that RTP needs, see package prefetch.
 func (s *Sender) Fetch() { s.rtp.keys.Fetch() }
-
-// AppendPath appends the memory that RTP touches.
-func (s *Sender) AppendPath(path []prefetch.Memory) []prefetch.Memory {
-	return append(path, prefetch.Of(s), s.rtp.keys)
-}
-
-// AppendPath appends the memory that RTP touches.
-func (s *Stream) AppendPath(path []prefetch.Memory) []prefetch.Memory {
-	return append(path, prefetch.Of(s), s.rtp.keys)
-}
