@@ -2,7 +2,7 @@ package media
 
 import (
 	"rotunda"
-	"rotunda/internal/prefetch"
+	"rotunda/node/internal/prefetch"
 )
 
 // recentLen is how many packets of a series can be resent: 640 ms of single frames.

@@ -14,7 +14,7 @@ import (
 	"unsafe"
 
 	"rotunda"
-	"rotunda/internal/prefetch"
+	"rotunda/node/internal/prefetch"
 	"rotunda/node/media/egress"
 	"rotunda/node/media/rtp"
 	"rotunda/node/media/srtp"

@@ -19,7 +19,7 @@ import (
 	"fmt"
 	"hash"
 
-	"rotunda/internal/prefetch"
+	"rotunda/node/internal/prefetch"
 )
 
 // Profile is a protection profile by its number in DTLS (RFC 5764 §4.1.2).
