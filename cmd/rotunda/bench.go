@@ -30,8 +30,8 @@ func newBench(t *terminal) *cobra.Command {
 	var o benchOptions
 	c := &cobra.Command{
 		Use:   "bench ROOM_URL|WHEP_URL|NODE_URL",
-		Short: "Thousands of listeners: what they hear, and what they cost the server",
-		Long: `Have thousands of listeners join a live room, or any WHEP endpoint, and measure what they hear and what they cost.
+		Short: "Load-test a room or a WHEP endpoint",
+		Long: `Connect many listeners to a live room or any WHEP endpoint, and measure audio delivery and server load.
 
   rotunda bench http://127.0.0.1:8080/r/k3v9 --listeners 500
   rotunda bench http://127.0.0.1:8080/r/k3v9 --listeners 2000 --ramp 200 --duration 1m --json
@@ -39,29 +39,33 @@ func newBench(t *terminal) *cobra.Command {
   rotunda bench https://example.org/whep --token T --listeners 50
   rotunda bench http://127.0.0.1:8080 --rooms 300 --speakers 1 --listeners 2
 
-Each listener checks its path, shakes hands by DTLS, gets SRTP, keeps up its consent and reports what it receives, as a
-browser does. All packets are counted and timed; one of --sample is decrypted and must be Opus. The words of the result:
-  lost             packets that never came, between the first and the last that did, of each listener
-  join_ms          from the request to the first audio packet
-  age_ms           how old the sound was when it came, by the sender's clock and this machine's
-  spread_ms        how much later than at the earliest listener the same packet came; arrivals are as the kernel noted them
-  server_…         of the process that serves the address, where it is on this machine (or --pid); all it does meanwhile
-                   is in it. Goroutines need --admin
-  ratio_to_raw     server_us_per_packet, and how many times that of a plain loop which encrypts and sends (sendmmsg) as
-                   many packets of that size at that pace to as many sockets, on the server's processors
-  growth           of the server's memory and goroutines: the last quarter of the time against the second
-Each listener of a room is a guest with a page open: an event feed. --churn people a second leave while others come, and
-halfway --hands of them raise their hands at once. --feeds=false is sound alone, as for any other WHEP endpoint.
+Each listener acts like a browser: it completes ICE and DTLS, receives SRTP, and sends consent checks and
+receiver reports. Every packet is counted and timed. One in --sample is decrypted and must be valid Opus.
 
-With --rooms it opens so many rooms of its own at a node. In each --speakers talk, one after another or at once as it comes, and --listeners
-listen. Two more words of the result then:
-  delay_ms         from a speaker's socket to a listener's, of packets that were passed on; the oldest frame counts
-  passed_on        how many of all packets hold a speaker's frames as they were sent, in percent
+In a Rotunda room each listener is also a guest with an event feed. --churn replaces listeners during the
+run, and --hands of them ask to speak at the halfway point. Use --feeds=false to test audio only.
 
-For figures that mean something give server and load a processor each (taskset). --hostile attacks the media port
-meanwhile: wrong-password, replay, unchecked, half-open, or all; do that to your own servers only.
+With --rooms, bench creates that many rooms on a node, each with --speakers speakers and --listeners
+listeners. The speakers take turns and sometimes overlap.
 
-Ctrl-C ends the load and tells what was measured. Exit status 1: nobody could join.`,
+Result fields:
+  lost          packets missing between each listener's first and last packet
+  join_ms       time from the request to the first audio packet
+  age_ms        age of the audio on arrival, by the sender's clock and this machine's
+  spread_ms     delay after the first listener received the same packet, by kernel timestamps
+  server_…      total usage of the server process, if it runs on this machine (see --pid);
+                goroutine counts require --admin
+  ratio_to_raw  server_us_per_packet relative to a bare loop that encrypts and sends (sendmmsg)
+                the same traffic on the server's CPUs
+  growth        the server's memory and goroutines in the last quarter of the run, against the second
+  delay_ms      with --rooms: time from a speaker's socket to a listener's, for the oldest frame of
+                each forwarded packet
+  passed_on     with --rooms: percentage of packets forwarded without re-encoding
+
+For reliable results, pin the server and bench to separate CPUs with taskset.
+--hostile attacks the media port during the run. Use it only against your own servers.
+
+Ctrl-C stops the run and prints the results so far. The exit status is 1 if no listener could join.`,
 		Args: oneArgument,
 		RunE: func(c *cobra.Command, args []string) error {
 			if o.Rooms > 0 && !c.Flags().Changed("listeners") {
@@ -70,23 +74,23 @@ Ctrl-C ends the load and tells what was measured. Exit status 1: nobody could jo
 			return runBench(c.Context(), t, args[0], o)
 		},
 	}
-	c.Flags().IntVar(&o.Listeners, "listeners", 100, "how many listen")
-	c.Flags().IntVar(&o.Rooms, "rooms", 0, "open so many small rooms at a node; --listeners are those of each then (default: 2)")
-	c.Flags().IntVar(&o.Speakers, "speakers", 1, "with --rooms: how many talk in each")
-	c.Flags().DurationVar(&o.Duration, "duration", 10*time.Second, "how long all of them listen, once they have joined")
-	c.Flags().Float64Var(&o.Ramp, "ramp", 0, "joins a second (default: as fast as they are answered)")
-	c.Flags().IntVar(&o.Concurrency, "concurrency", 32, "joins under way at once")
-	c.Flags().DurationVar(&o.JoinWithin, "join-within", 0, "then begin to listen with those who are there (default: a minute, and what --ramp takes)")
-	c.Flags().IntVar(&o.Sample, "sample", 50, "decrypt one packet of so many of each listener")
-	c.Flags().DurationVar(&o.PacketMax, "packet-max", 0, "the most audio that a packet may hold, like 20ms (default: what the server likes)")
-	c.Flags().BoolVar(&o.Raw, "raw", true, "measure the machine's own limit too")
-	c.Flags().StringVar(&o.Token, "token", "", "bearer token for the sound; without one the listeners of a room are guests")
-	c.Flags().BoolVar(&o.feeds, "feeds", true, "give each listener of a room an event feed")
-	c.Flags().Float64Var(&o.Churn, "churn", -1, "people a second who leave while others come (default: one in a thousand)")
-	c.Flags().IntVar(&o.Hands, "hands", -1, "how many raise their hands at once, halfway (default: one in a hundred)")
-	c.Flags().IntVar(&o.Server.PID, "pid", 0, "the server's process (default: whoever serves the address on this machine)")
-	c.Flags().StringVar(&o.admin, "admin", "", "the node's admin address, for its goroutines")
-	c.Flags().StringSliceVar(&o.hostile, "hostile", nil, "attacks meanwhile: wrong-password, replay, unchecked, half-open, all")
+	c.Flags().IntVar(&o.Listeners, "listeners", 100, "number of listeners")
+	c.Flags().IntVar(&o.Rooms, "rooms", 0, "number of rooms to create on a node; --listeners then applies per room and defaults to 2")
+	c.Flags().IntVar(&o.Speakers, "speakers", 1, "speakers per room, with --rooms")
+	c.Flags().DurationVar(&o.Duration, "duration", 10*time.Second, "how long to measure after the listeners have joined")
+	c.Flags().Float64Var(&o.Ramp, "ramp", 0, "joins per second (default: as fast as the server answers)")
+	c.Flags().IntVar(&o.Concurrency, "concurrency", 32, "maximum number of concurrent joins")
+	c.Flags().DurationVar(&o.JoinWithin, "join-within", 0, "start measuring after this time even if joins are pending (default: 1m plus the ramp time)")
+	c.Flags().IntVar(&o.Sample, "sample", 50, "decrypt one in this many packets per listener")
+	c.Flags().DurationVar(&o.PacketMax, "packet-max", 0, "maximum audio per packet, such as 20ms (default: chosen by the server)")
+	c.Flags().BoolVar(&o.Raw, "raw", true, "also measure a bare send loop as a baseline")
+	c.Flags().StringVar(&o.Token, "token", "", "bearer token for the media sessions (default: join as guests)")
+	c.Flags().BoolVar(&o.feeds, "feeds", true, "open an event feed for each listener of a room")
+	c.Flags().Float64Var(&o.Churn, "churn", -1, "listeners replaced per second; -1 means one in a thousand")
+	c.Flags().IntVar(&o.Hands, "hands", -1, "listeners who ask to speak at the halfway point; -1 means one in a hundred")
+	c.Flags().IntVar(&o.Server.PID, "pid", 0, "process ID of the server (default: the local process that listens on the address)")
+	c.Flags().StringVar(&o.admin, "admin", "", "admin address of the node, used to count its goroutines")
+	c.Flags().StringSliceVar(&o.hostile, "hostile", nil, "attacks to run during the test: wrong-password, replay, unchecked, half-open, all")
 	c.Flags().BoolVar(&o.json, "json", false, "print the result as JSON")
 	return c
 }
@@ -151,7 +155,7 @@ func endpointOf(ctx context.Context, link string, o *benchOptions) (*url.URL, er
 	}
 	u, err := url.Parse(link)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" {
-		return nil, usagef("%q is no node's address, like http://127.0.0.1:8080: the load opens rooms of its own there", link)
+		return nil, usagef("%q is not a node URL: --rooms requires one, such as http://127.0.0.1:8080", link)
 	}
 	return u, nil
 }
@@ -163,10 +167,10 @@ func whepOf(ctx context.Context, link string, o *benchOptions) (*url.URL, error)
 	if err != nil || at.Room == "" {
 		u, err := url.Parse(link)
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-			return nil, usagef("%q is neither a room's link, like http://127.0.0.1:8080/r/k3v9, nor a WHEP endpoint", link)
+			return nil, usagef("%q is neither a room link, such as http://127.0.0.1:8080/r/k3v9, nor a WHEP endpoint", link)
 		}
 		if strings.Trim(u.Path, "/") == "" {
-			return nil, usagef("%q is a server's address: which room? (after it comes /r/ and the room)", link)
+			return nil, usagef("%q does not name a room: append /r/ROOM", link)
 		}
 		return u, nil
 	}
@@ -220,31 +224,31 @@ func progressLine(p bench.Progress) string {
 // tellBench prints a result for people.
 func tellBench(t *terminal, r bench.Result) {
 	say := func(name, format string, a ...any) { fmt.Fprintf(t.out, "%-22s %s\n", name, fmt.Sprintf(format, a...)) }
-	say("listeners", "%d of %d joined, %d gone before the end, %d silent", r.Listeners, r.Wanted, r.Gone, r.Silent)
+	say("listeners", "%d of %d joined, %d disconnected early, %d silent", r.Listeners, r.Wanted, r.Gone, r.Silent)
 	for _, at := range slices.Sorted(maps.Keys(r.Failed)) {
 		say("failed: "+at, "%d, for example: %s", r.Failed[at], r.Errors[at])
 	}
 	if r.Deferred > 0 {
-		say("deferred", "%d times the server said to come later", r.Deferred)
+		say("deferred", "%d joins were asked to retry later", r.Deferred)
 	}
-	say("joins", "%.0f a second; %s; %d packets lost meanwhile", r.JoinsPerSecond, spoken(r.Joins), r.LostJoining)
+	say("joins", "%.0f a second; %s; %d packets lost while joining", r.JoinsPerSecond, spoken(r.Joins), r.LostJoining)
 	share := 0.0
 	if n := float64(r.Packets) + float64(r.Lost); n > 0 {
 		share = float64(r.Lost) / n * 100
 	}
-	say("packets", "%d in %.1f s, of %.0f bytes and %.0f ms; %d lost (%.4f %%), %d twice, %d out of order", r.Packets, r.Seconds, r.PacketBytes, r.PacketMs,
+	say("packets", "%d in %.1f s, of %.0f bytes and %.0f ms; %d lost (%.4f %%), %d duplicated, %d out of order", r.Packets, r.Seconds, r.PacketBytes, r.PacketMs,
 		r.Lost, share, r.Duplicates, r.Reordered)
-	say("checked", "%d decrypted and good, %d bad", r.Checked, r.Bad)
+	say("checked", "%d decrypted and valid, %d invalid", r.Checked, r.Bad)
 	say("age", "%s", spoken(r.Ages))
 	if r.FeedBytes != nil {
-		say("feeds", "%.0f bytes a second each; %d cut", *r.FeedBytes, r.FeedsCut)
-		say("came and went", "%d; %d could not come", r.Came, r.CameNot)
+		say("feeds", "%.0f bytes a second each; %d disconnected", *r.FeedBytes, r.FeedsCut)
+		say("churn", "%d joined; %d failed to join", r.Came, r.CameNot)
 		say("hands", "%s; %d refused %s", spoken(r.Hands), r.HandsRefused, r.HandsError)
 	}
 	if r.Delays != nil {
-		say("from a speaker", "%s; %.1f %% passed on as they were", spoken(r.Delays), *r.PassedOn)
+		say("from a speaker", "%s; %.1f %% forwarded without re-encoding", spoken(r.Delays), *r.PassedOn)
 	}
-	say("after the earliest", "%s", spoken(r.Spread))
+	say("spread", "%s", spoken(r.Spread))
 	for _, f := range []struct {
 		name, unit string
 		value      *float64

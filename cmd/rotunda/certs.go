@@ -17,24 +17,25 @@ import (
 func newCerts(t *terminal) *cobra.Command {
 	certs := &cobra.Command{
 		Use:   "certs",
-		Short: "Make the mesh's authority and its nodes' certificates",
-		Long: `Nodes believe each other by certificates that one authority signed.
+		Short: "Create the certificate authority and node certificates",
+		Long: `Create the certificates with which nodes authenticate each other. One certificate authority (CA) signs them all.
 
   rotunda certs init --dir certs
   rotunda certs node fra-1 --region eu-central --host fra-1.example.org --host 192.0.2.7 --dir certs
 
-A further node gets all that it needs, its configuration included, by one token:
+To add a node, use a join token. It transfers the certificate, the keys and a configuration:
 
-  rotunda certs join-token sin-1 --region ap-southeast --host 192.0.2.30 --config node.yaml       here
-  rotunda certs join TOKEN --dir /etc/rotunda                                                     there
+  rotunda certs join-token sin-1 --region ap-southeast --host 192.0.2.30 --config node.yaml   # on this machine
+  rotunda certs join TOKEN --dir /etc/rotunda                                                 # on the new one
 
-Or copy the files: give each node ca.crt and its own .crt, .key and .region, and keep ca.key where no node is.
-The .region is the key of the node's region, the same for all its nodes: with it they read the
-rooms that are kept in the region. A node that has its certificate already gets one with
+You can also copy the files yourself. Each node needs ca.crt and its own .crt, .key and .region files.
+Keep ca.key off the nodes. The .region file holds the key that all nodes of a region share to read
+rooms restricted to that region. To create it for a node that already has a certificate:
 
   rotunda certs region fra-1 --region eu-central --dir certs
 
-Nothing is ever overwritten: a node's next certificate goes to another folder, and docs/rotation.md says how it gets into use.
+Existing files are never overwritten. To renew a certificate, write it to another directory and
+follow docs/operate/key-rotation.md:
 
   rotunda certs node fra-1 --region eu-central --host 192.0.2.7 --authority certs --dir certs-2027`,
 	}
@@ -44,7 +45,7 @@ Nothing is ever overwritten: a node's next certificate goes to another folder, a
 	var region, authority string
 	node := &cobra.Command{
 		Use:   "node NAME --region REGION [--host HOST]…",
-		Short: "Make a node's certificate and keys: NAME.crt, NAME.key and NAME.region",
+		Short: "Create a node's certificate and keys: NAME.crt, NAME.key and NAME.region",
 		Args:  oneArgument,
 		RunE: func(_ *cobra.Command, args []string) error {
 			r.ID, r.Region = rotunda.NodeID(args[0]), rotunda.Region(region)
@@ -53,7 +54,7 @@ Nothing is ever overwritten: a node's next certificate goes to another folder, a
 			}
 			a, err := identity.LoadAuthority(cmp.Or(authority, dir))
 			if err != nil {
-				return fmt.Errorf("no authority to sign with (rotunda certs init makes one): %w", err)
+				return fmt.Errorf("cannot load the CA (create one with `rotunda certs init`): %w", err)
 			}
 			fingerprint, err := a.CreateNode(dir, r, time.Now())
 			if err != nil {
@@ -63,14 +64,14 @@ Nothing is ever overwritten: a node's next certificate goes to another folder, a
 			return nil
 		},
 	}
-	node.Flags().StringVar(&authority, "authority", "", "folder of the authority (default: that of --dir)")
-	node.Flags().StringVar(&region, "region", "", "where the node stands (needed)")
-	node.Flags().StringSliceVar(&r.Hosts, "host", nil, "name or IP address under which others reach the node's control log; may be repeated")
-	node.Flags().DurationVar(&r.Life, "life", identity.NodeLife, "how long the certificate is good for")
+	node.Flags().StringVar(&authority, "authority", "", "directory of the CA (default: --dir)")
+	node.Flags().StringVar(&region, "region", "", "region of the node (required)")
+	node.Flags().StringSliceVar(&r.Hosts, "host", nil, "host name or IP address at which other nodes reach this node's control log; repeatable")
+	node.Flags().DurationVar(&r.Life, "life", identity.NodeLife, "validity period of the certificate")
 	_ = node.MarkFlagRequired("region") // fails for a flag that does not exist
 	key := newCertsRegion(t, &dir)
 	for _, c := range []*cobra.Command{initialise, node, key} {
-		c.Flags().StringVar(&dir, "dir", "certs", "folder of the files")
+		c.Flags().StringVar(&dir, "dir", "certs", "directory of the certificates and keys")
 	}
 	certs.AddCommand(initialise, node, key, newJoinToken(t), newJoin(t))
 	return certs
@@ -81,7 +82,7 @@ func newCertsInit(t *terminal, dir *string) *cobra.Command {
 	var mesh string
 	initialise := &cobra.Command{
 		Use:   "init",
-		Short: "Make the authority: ca.crt and ca.key",
+		Short: "Create the certificate authority: ca.crt and ca.key",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			a, err := identity.CreateAuthority(*dir, mesh, time.Now())
@@ -89,12 +90,12 @@ func newCertsInit(t *terminal, dir *string) *cobra.Command {
 				return err
 			}
 			fmt.Fprintf(t.out, "%s  %s\n", filepath.Join(*dir, identity.AuthorityCert), a.Fingerprint())
-			fmt.Fprintf(t.err, "%s can make a node of anything: move it off this machine when the nodes have their certificates.\n",
+			fmt.Fprintf(t.err, "Anyone with %s can add nodes to the mesh. Move it off this machine once the nodes have their certificates.\n",
 				filepath.Join(*dir, identity.AuthorityKey))
 			return nil
 		},
 	}
-	initialise.Flags().StringVar(&mesh, "name", "rotunda", "name of the mesh, for people")
+	initialise.Flags().StringVar(&mesh, "name", "rotunda", "display name of the mesh")
 	return initialise
 }
 
@@ -103,9 +104,11 @@ func newCertsRegion(t *terminal, dir *string) *cobra.Command {
 	var standing string
 	key := &cobra.Command{
 		Use:   "region NAME --region REGION",
-		Short: "Make the key of a node's region for a node that has its certificate: NAME.region",
-		Long: `After the authority has changed, put the old file's content behind the new one's: the first key
-is for new rooms, the others open those that are there.`,
+		Short: "Create the region key for an existing node: NAME.region",
+		Long: `Create NAME.region, the region key, for a node that already has a certificate.
+
+After you replace the CA, append the old file's content to the new file. The first key encrypts
+new rooms, and the others decrypt existing rooms.`,
 		Args: oneArgument,
 		RunE: func(_ *cobra.Command, args []string) error {
 			id, region := rotunda.NodeID(args[0]), rotunda.Region(standing)
@@ -114,7 +117,7 @@ is for new rooms, the others open those that are there.`,
 			}
 			a, err := identity.LoadAuthority(*dir)
 			if err != nil {
-				return fmt.Errorf("no authority to derive it from (rotunda certs init makes one): %w", err)
+				return fmt.Errorf("cannot load the CA (create one with `rotunda certs init`): %w", err)
 			}
 			if err := a.CreateRegion(*dir, id, region, time.Now()); err != nil {
 				return err
@@ -123,7 +126,7 @@ is for new rooms, the others open those that are there.`,
 			return nil
 		},
 	}
-	key.Flags().StringVar(&standing, "region", "", "where the node stands (needed)")
+	key.Flags().StringVar(&standing, "region", "", "region of the node (required)")
 	_ = key.MarkFlagRequired("region") // fails for a flag that does not exist
 	return key
 }
@@ -132,15 +135,15 @@ func newKeygen(t *terminal) *cobra.Command {
 	var dir string
 	c := &cobra.Command{
 		Use:   "keygen [token|gossip|webhook|webhook-ed25519]",
-		Short: "Make a key: for signing tokens (default), for gossip, or for webhooks",
-		Long: `Make a key in files; the key itself is never shown.
+		Short: "Generate a key for tokens (default), gossip or webhooks",
+		Long: `Generate a key and write it to a file. Secret keys are never printed.
 
-  rotunda keygen                  token.key (private, signs tokens) and token.pub (checks them)
-  rotunda keygen gossip           gossip.key, the same one for all nodes
-  rotunda keygen webhook          webhook.secret, which the receiver has too
-  rotunda keygen webhook-ed25519  webhook.secret, of which the receiver has the public half, which is printed
+  rotunda keygen                  # token.key signs tokens, token.pub verifies them
+  rotunda keygen gossip           # gossip.key, shared by all nodes
+  rotunda keygen webhook          # webhook.secret, shared with the receiver
+  rotunda keygen webhook-ed25519  # webhook.secret; prints the public key for the receiver
 
-Nothing is ever overwritten.`,
+Existing files are never overwritten.`,
 		Args:      cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs),
 		ValidArgs: []string{"token", "gossip", "webhook", "webhook-ed25519"},
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -172,6 +175,6 @@ Nothing is ever overwritten.`,
 			return nil
 		},
 	}
-	c.Flags().StringVar(&dir, "dir", ".", "folder of the files")
+	c.Flags().StringVar(&dir, "dir", ".", "output directory")
 	return c
 }

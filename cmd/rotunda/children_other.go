@@ -4,5 +4,5 @@ package main
 
 import "syscall"
 
-// childAttributes put a node in a process group of its own, so that Ctrl-C reaches it through `up` only.
+// childAttributes puts a node in its own process group, so that Ctrl-C reaches it only through `up`.
 func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -28,20 +28,22 @@ func newDrain(t *terminal) *cobra.Command {
 	var o drainOptions
 	c := &cobra.Command{
 		Use:   "drain NODE|--self [--deadline 60s] [--force]",
-		Short: "Empty a node and stop it, unheard",
-		Long: `Empty a node and stop it: it takes no new sessions, its rooms get another home, those who speak and listen are moved to
-other nodes, and when it is empty, or at the deadline, its process ends. NODE is a node's id; --admin is the admin
-address of that node or of any other.
+		Short: "Move all sessions off a node and stop it",
+		Long: `Drain a node and stop it without interrupting audio. The node refuses new sessions, hands its rooms over,
+and moves its speakers and listeners to other nodes. It exits when it is empty or the deadline passes.
+NODE is a node ID. --admin can be the admin address of any node.
 
-The node first hands its recordings to the bucket or to another node. If a recording would be left without a copy,
-the node refuses to stop and takes sessions again. With --force it stops anyway; keep its data then.
+The node first copies its recordings to the bucket or to another node. If a recording would be left without
+a copy, the node cancels the drain and accepts sessions again. With --force it stops anyway; keep its data
+directory in that case.
 
   rotunda drain eu-west-1
   rotunda drain eu-west-1 --deadline 10m --admin 127.0.0.1:9091
-  rotunda drain eu-west-1 --undo                # it takes sessions again
-  rotunda drain --self --deadline 2m            # the node at --admin: before a container ends
+  rotunda drain eu-west-1 --undo       # cancel the drain
+  rotunda drain --self --deadline 2m   # drain the node at --admin, for example before its container stops
 
-Exit status 0: it was empty when it went. 1: the deadline came first and what was left was cut off, or it refused.`,
+The exit status is 0 if the node was empty when it stopped. It is 1 if sessions were cut off at the deadline
+or the node refused to stop.`,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: completeNodes(&o.admin),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -49,7 +51,7 @@ Exit status 0: it was empty when it went. 1: the deadline came first and what wa
 				return usagef("--deadline %v is negative", o.deadline)
 			}
 			if o.self == (len(args) == 1) {
-				return usagef("which node? Its id, or --self for the one at --admin; `rotunda members` lists them")
+				return usagef("specify either a node ID or --self; `rotunda members` lists the nodes")
 			}
 			if o.self {
 				var err error
@@ -68,11 +70,11 @@ Exit status 0: it was empty when it went. 1: the deadline came first and what wa
 			return drain(c.Context(), t, o)
 		},
 	}
-	c.Flags().DurationVar(&o.deadline, "deadline", time.Minute, "how long it may take")
-	c.Flags().BoolVar(&o.self, "self", false, "the node at --admin, whatever it is called")
+	c.Flags().DurationVar(&o.deadline, "deadline", time.Minute, "maximum time to wait for the node to empty")
+	c.Flags().BoolVar(&o.self, "self", false, "drain the node at --admin")
 	c.Flags().BoolVar(&o.force, "force", false, "stop even if recordings have no other copy")
-	c.Flags().BoolVar(&o.undo, "undo", false, "take it back: the node takes sessions again")
-	c.Flags().BoolVar(&o.json, "json", false, "print the outcome as JSON, for machines")
+	c.Flags().BoolVar(&o.undo, "undo", false, "cancel a drain, so that the node accepts sessions again")
+	c.Flags().BoolVar(&o.json, "json", false, "print the result as JSON")
 	c.Flags().StringVar(&o.admin, "admin", adminDefault, "admin address of any node")
 	return c
 }
@@ -94,7 +96,7 @@ func nodeAt(ctx context.Context, admin string) (rotunda.NodeID, error) {
 		err = nil
 	}
 	if err == nil && said.Node.Valid() != nil {
-		err = fmt.Errorf("the node at %s does not say its id", admin)
+		err = fmt.Errorf("the node at %s did not report its ID", admin)
 	}
 	return said.Node, err
 }
@@ -125,7 +127,7 @@ func drain(ctx context.Context, t *terminal, o drainOptions) error {
 		return err
 	}
 	if o.undo {
-		t.logger().Info("asked to take sessions again", "node", o.node)
+		t.logger().Info("requested to cancel the drain", "node", o.node)
 		return nil
 	}
 	last, err := watchDrain(ctx, t, o, began.Add(o.deadline))
@@ -140,7 +142,7 @@ func drain(ctx context.Context, t *terminal, o drainOptions) error {
 		_, err = fmt.Fprintf(t.out, "%s was empty after %.1f s and has stopped\n", d.Node, d.Seconds)
 	}
 	if err == nil && !d.Empty {
-		return fmt.Errorf("the deadline came first: %s has stopped with about %d listeners and %d speakers", d.Node, last.Listeners, last.Speakers)
+		return fmt.Errorf("deadline exceeded: %s has stopped with about %d listeners and %d speakers", d.Node, last.Listeners, last.Speakers)
 	}
 	return err
 }
@@ -159,12 +161,12 @@ func watchDrain(ctx context.Context, t *terminal, o drainOptions, until time.Tim
 		m, known, err := memberOf(ctx, o)
 		switch {
 		case err != nil && !o.self:
-			return last, fmt.Errorf("%s was told to stop, and what became of it is not known: %w", o.node, err)
+			return last, fmt.Errorf("%s was asked to stop, but its state is unknown: %w", o.node, err)
 		case err != nil, !known, !m.State.Up(): // a node's own address is gone with it
 			return last, nil
 		case m.State == rotunda.Alive && time.Now().After(until.Add(refusalSlack)):
-			return last, fmt.Errorf("%s has not stopped and takes sessions again: its recordings have no other copy, or the drain was undone; "+
-				"see `rotunda recordings list`, then give it a later --deadline, or keep its data and use --force", o.node)
+			return last, fmt.Errorf("%s has not stopped and accepts sessions again: its recordings have no other copy, or the drain was undone; "+
+				"see `rotunda recordings list`, then retry with a longer --deadline, or keep its data and use --force", o.node)
 		case time.Now().After(until.Add(drainSlack)):
 			return last, fmt.Errorf("%s is still %s %v after its deadline", o.node, m.State, drainSlack)
 		}

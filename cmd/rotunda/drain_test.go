@@ -7,7 +7,7 @@ import (
 	"rotunda"
 )
 
-// Whoever drains a node at that node's own address has done it when the address is gone, and not when another node's is.
+// Draining a node through its own admin address succeeds when that address stops answering. An unknown node is an error.
 func TestDrainAtItsOwnAddress(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
@@ -21,12 +21,12 @@ func TestDrainAtItsOwnAddress(t *testing.T) {
 	log.waitFor(t, `"msg":"ready"`)
 	admin := strings.TrimPrefix(m.admin(0), "http://")
 	if status, _, stderr := call(t, "drain", "eu-west-1", "--admin", admin); status != exitFailed || !strings.Contains(stderr, "no node") {
-		t.Errorf("a node that there is not: %d %s", status, stderr)
+		t.Errorf("drain of an unknown node: %d %s", status, stderr)
 	}
 	if status, stdout, stderr := call(t, "drain", "us-east-1", "--admin", admin); status != exitDone || !strings.Contains(stdout, "has stopped") {
 		t.Errorf("%d %s%s", status, stdout, stderr)
 	}
 	if err := node.Wait(); err != nil {
-		t.Errorf("the node: %v", err)
+		t.Errorf("node exited with %v", err)
 	}
 }

@@ -20,14 +20,15 @@ func newHealth(t *terminal) *cobra.Command {
 	var ready bool
 	c := &cobra.Command{
 		Use:   "health [--ready]",
-		Short: "Ask a node whether it lives, or serves people; for images without a shell",
-		Long: `Ask a node whether its process lives, or with --ready whether new people should be sent to it: not while it
-starts or is being drained. What restarts a node must ask the former, what sends people the latter.
+		Short: "Check a node's liveness or readiness",
+		Long: `Check that a node's process is alive. With --ready, check that it accepts new clients, which it does not
+while it starts or drains. Use the first form for liveness probes and the second for readiness probes and
+load balancers. The command needs no shell, so it works in minimal container images.
 
   rotunda health
   rotunda health --ready --admin 127.0.0.1:9091
 
-Exit status 0: it does. 1: it does not, and why.`,
+The exit status is 0 if the check passes. Otherwise it is 1 and the reason is printed.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithTimeout(c.Context(), healthWithin)
@@ -41,7 +42,7 @@ Exit status 0: it does. 1: it does not, and why.`,
 			var refused *api.Error
 			switch {
 			case errors.As(err, &refused) && refused.Status == http.StatusServiceUnavailable && refused.Reason != "":
-				return fmt.Errorf("the node at %s takes nobody: %s", admin, refused.Reason)
+				return fmt.Errorf("the node at %s is not ready: %s", admin, refused.Reason)
 			case err != nil:
 				return err
 			case said.Degraded != "":
@@ -53,6 +54,6 @@ Exit status 0: it does. 1: it does not, and why.`,
 		},
 	}
 	c.Flags().StringVar(&admin, "admin", adminDefault, "admin address of the node")
-	c.Flags().BoolVar(&ready, "ready", false, "whether it serves people, not only whether it lives")
+	c.Flags().BoolVar(&ready, "ready", false, "check readiness instead of liveness")
 	return c
 }

@@ -29,5 +29,5 @@ func TestHealth(t *testing.T) {
 	expect(exitDone, "good, but no new decisions, because the control log is not available", "--ready")
 	ready, status = `{"ready":false,"reason":"draining"}`, http.StatusServiceUnavailable
 	expect(exitDone, "good")
-	expect(exitFailed, "takes nobody: draining", "--ready")
+	expect(exitFailed, "is not ready: draining", "--ready")
 }

@@ -22,11 +22,11 @@ import (
 )
 
 const (
-	// joinWithin is how long a token is good where nothing else is asked for.
+	// joinWithin is the default validity period of a join token.
 	joinWithin = 15 * time.Minute
-	// joinPort is where it is waited for the new machine: the number of the links' port, which is UDP.
+	// joinPort is the default TCP port for enrollment. It has the same number as the cascade's UDP port.
 	joinPort = "7443"
-	// joinedConfig is the file of the new node's configuration.
+	// joinedConfig is the name of the new node's configuration file.
 	joinedConfig = "node.yaml"
 )
 
@@ -41,20 +41,21 @@ func newJoinToken(t *terminal) *cobra.Command {
 	var o joinOptions
 	c := &cobra.Command{
 		Use:   "join-token NODE --region REGION --host HOST --config FILE",
-		Short: "Let one new machine become a node: prints a token, and waits for the machine",
-		Long: `Let one new machine become a node of the mesh. It gets its certificate, the mesh's keys and a configuration like the one in
---config, for which it needs the token that this prints:
+		Short: "Print a join token and wait for the new machine",
+		Long: `Print a single-use token with which a new machine joins the mesh, and wait for that machine. It receives
+its certificate, the mesh's keys and a configuration based on --config.
 
   rotunda certs join-token sin-1 --region ap-southeast --host 192.0.2.30 --page sin-1.example.org --config node.yaml
 
-and on the new machine, while this waits:
+While the command waits, run this on the new machine:
 
   rotunda certs join TOKEN --dir /etc/rotunda
 
-Run it where the authority is (ca.key in --dir). The new machine has to reach this one, at TCP port 7443 of the host in --config or
-at --at. The token is good once, and for a quarter of an hour; whoever has it can become that node, so send it as you send passwords.
+Run join-token on the machine that has the CA (ca.key in --dir). The new machine must be able to reach it on
+TCP port 7443 of the host in --config, or at --at. The token expires after 15 minutes by default. Anyone who
+has it can become that node, so treat it like a password.
 
-Exit status 0: the machine has everything. 1: nobody came in time.`,
+The exit status is 0 if the machine joined, and 1 if the token expired first.`,
 		Args: oneArgument,
 		RunE: func(c *cobra.Command, args []string) error {
 			o.request.ID, o.request.Region = rotunda.NodeID(args[0]), rotunda.Region(o.region)
@@ -64,26 +65,26 @@ Exit status 0: the machine has everything. 1: nobody came in time.`,
 			return joinToken(c.Context(), t, o)
 		},
 	}
-	c.Flags().StringVar(&o.region, "region", "", "where the new node stands (needed)")
-	c.Flags().StringSliceVar(&o.request.Hosts, "host", nil, "name or IP address under which the new node is reached (needed); the first one is its host, all are in its certificate")
-	c.Flags().StringVar(&o.page, "page", "", "name of the new node's page, which gets a certificate by ACME (default: plain HTTP, for a proxy)")
-	c.Flags().StringVar(&o.config, "config", "", "configuration of a node of the mesh, whose keys the new one gets as well (needed)")
-	c.Flags().StringVar(&o.dir, "dir", "certs", "folder of the authority")
+	c.Flags().StringVar(&o.region, "region", "", "region of the new node (required)")
+	c.Flags().StringSliceVar(&o.request.Hosts, "host", nil, "host name or IP address of the new node (required); all values go into its certificate, and the first becomes its host")
+	c.Flags().StringVar(&o.page, "page", "", "domain name of the new node's web page, certified through ACME (default: plain HTTP, for use behind a proxy)")
+	c.Flags().StringVar(&o.config, "config", "", "configuration file of an existing node, whose settings and shared keys are copied (required)")
+	c.Flags().StringVar(&o.dir, "dir", "certs", "directory of the CA")
 	c.Flags().StringVar(&o.at, "at", "", "host:port at which the new machine reaches this one (default: host of --config, port "+joinPort+")")
-	c.Flags().StringVar(&o.listen, "listen", "", "address to wait at (default: every address, the port of --at)")
-	c.Flags().DurationVar(&o.within, "within", joinWithin, "how long the token is good")
-	c.Flags().DurationVar(&o.request.Life, "life", identity.NodeLife, "how long the certificate is good for")
+	c.Flags().StringVar(&o.listen, "listen", "", "address to listen on (default: all interfaces, on the port of --at)")
+	c.Flags().DurationVar(&o.within, "within", joinWithin, "validity period of the token")
+	c.Flags().DurationVar(&o.request.Life, "life", identity.NodeLife, "validity period of the certificate")
 	for _, needed := range []string{"region", "host", "config"} {
-		_ = c.MarkFlagRequired(needed) // fails for a flag that does not exist
+		_ = c.MarkFlagRequired(needed) // fails only if the flag does not exist
 	}
 	return c
 }
 
-// joinToken waits for the machine that is to become a node.
+// joinToken prints a join token and serves the one machine that presents it.
 func joinToken(ctx context.Context, t *terminal, o joinOptions) error {
 	a, err := identity.LoadAuthority(o.dir)
 	if err != nil {
-		return fmt.Errorf("no authority to sign with (--dir): %w", err)
+		return fmt.Errorf("cannot load the CA from --dir: %w", err)
 	}
 	like, err := config.Load(o.config, nil, nil)
 	if err != nil {
@@ -93,7 +94,7 @@ func joinToken(ctx context.Context, t *terminal, o joinOptions) error {
 	if err != nil {
 		return err
 	}
-	believed, err := os.ReadFile(like.TLS.CA)
+	trusted, err := os.ReadFile(like.TLS.CA)
 	if err != nil {
 		return err
 	}
@@ -102,7 +103,7 @@ func joinToken(ctx context.Context, t *terminal, o joinOptions) error {
 	}
 	host, port, err := net.SplitHostPort(o.at)
 	if err != nil || host == "" {
-		return usagef("--at %q is not host:port, where the new machine reaches this one", o.at)
+		return usagef("--at %q is not host:port", o.at)
 	}
 	if o.listen == "" {
 		o.listen = ":" + port
@@ -116,13 +117,13 @@ func joinToken(ctx context.Context, t *terminal, o joinOptions) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(t.err, "On the machine that is to be %s, within %v:\n\n", o.request.ID, o.within)
+	fmt.Fprintf(t.err, "Run this on the new node %s within %v:\n\n", o.request.ID, o.within)
 	fmt.Fprintf(t.out, "  rotunda certs join %s --dir /etc/rotunda\n", door.Token())
-	fmt.Fprintf(t.err, "\nWaiting for it at %s.\n", o.at)
+	fmt.Fprintf(t.err, "\nWaiting for the new node at %s.\n", o.at)
 	ctx, cancel := context.WithTimeout(ctx, o.within)
 	defer cancel()
 	to, err := door.Serve(ctx, l, func(request []byte) (enroll.Parcel, error) {
-		files, err := a.Sign(request, o.request, believed, time.Now())
+		files, err := a.Sign(request, o.request, trusted, time.Now())
 		if err != nil {
 			return enroll.Parcel{}, err
 		}
@@ -131,12 +132,12 @@ func joinToken(ctx context.Context, t *terminal, o joinOptions) error {
 		return enroll.Parcel{Node: string(o.request.ID), Files: files}, nil
 	})
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("nobody came within %v: the token is good for nothing now", o.within)
+		return fmt.Errorf("the token expired: no machine joined within %v", o.within)
 	}
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(t.err, "%s has what it needs; it asked from %s.\n", o.request.ID, to)
+	fmt.Fprintf(t.err, "%s received its files (request from %s).\n", o.request.ID, to)
 	return nil
 }
 
@@ -144,34 +145,35 @@ func newJoin(t *terminal) *cobra.Command {
 	var dir string
 	c := &cobra.Command{
 		Use:   "join [TOKEN]",
-		Short: "Make this machine the node that a token is for: certificate, keys and configuration",
-		Long: `Make this machine the node that a token of ` + "`rotunda certs join-token`" + ` is for, while that still waits. Without TOKEN it is read from stdin.
+		Short: "Set up this machine as a node, using a join token",
+		Long: `Download this machine's certificate, keys and configuration from a waiting "rotunda certs join-token".
+If TOKEN is omitted, it is read from standard input.
 
   rotunda certs join TOKEN --dir /etc/rotunda
   rotunda node --config /etc/rotunda/node.yaml --check
 
-The node's private key is made here and stays here. Nothing is ever overwritten.`,
+The node's private key is generated on this machine and never leaves it. Existing files are never overwritten.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				line, err := bufio.NewReader(t.in).ReadString('\n')
 				if line = strings.TrimSpace(line); line == "" {
-					return usagef("no token: give it behind `join`, or on stdin (%v)", err)
+					return usagef("no token: pass it as an argument or on standard input (%v)", err)
 				}
 				args = []string{line}
 			}
 			return becomeNode(c.Context(), t, args[0], dir)
 		},
 	}
-	c.Flags().StringVar(&dir, "dir", ".", "folder of the files")
+	c.Flags().StringVar(&dir, "dir", ".", "output directory")
 	return c
 }
 
-// becomeNode fetches and keeps what a token is good for.
+// becomeNode redeems a join token and writes the node's files to dir.
 func becomeNode(ctx context.Context, t *terminal, token, dir string) error {
-	for _, name := range []string{joinedConfig, identity.AuthorityCert} { // before the token is used
+	for _, name := range []string{joinedConfig, identity.AuthorityCert} { // check first: the token works only once
 		if _, err := os.Lstat(filepath.Join(dir, name)); !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("%s: there is a node's %s already, and nothing is overwritten", dir, name)
+			return fmt.Errorf("%s: %s already exists and will not be overwritten", dir, name)
 		}
 	}
 	key, request, err := identity.NewRequest()
@@ -182,7 +184,7 @@ func becomeNode(ctx context.Context, t *terminal, token, dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil { // the node may be another user's than who runs this; the keys in it are their owner's
+	if err := os.MkdirAll(dir, 0o755); err != nil { // the node may run as another user; the key files have their own modes
 		return err
 	}
 	p.Files[p.Node+".key"] = key
@@ -190,6 +192,6 @@ func becomeNode(ctx context.Context, t *terminal, token, dir string) error {
 		return err
 	}
 	file := filepath.Join(dir, joinedConfig)
-	fmt.Fprintf(t.out, "This machine is %s now. See whether all is well, and start it:\n\n  rotunda node --config %s --check\n", p.Node, file)
+	fmt.Fprintf(t.out, "This machine is now node %s. Check its configuration, then start it:\n\n  rotunda node --config %s --check\n", p.Node, file)
 	return nil
 }

@@ -27,52 +27,55 @@ func newListen(t *terminal) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "listen ROOM_URL [--out heard.opus]",
 		Short: "Listen to a room from the terminal",
-		Long: `Listen to a room: level, loss and latency while it runs, a summary at the end.
+		Long: `Listen to a room. The command shows level, loss and latency while it runs, and prints a summary at the end.
 
   rotunda listen http://127.0.0.1:8081/r/k3v9 --out heard.opus --duration 30s
   rotunda listen http://127.0.0.1:8081/r/k3v9 --duration 30s --json
   rotunda listen http://127.0.0.1:8081/r/k3v9 --out - | ffplay -
 
-The file begins with the first sound, and keeps time: what was lost or silent is as long in it as it was. One that is
-there already is only overwritten with --force. With --out - the sound goes to stdout and the summary to stderr.
-The summary's words:
-  expected, missing   packets that should have come, and of these those that never did
-  late                came too late for a player that buffers 60 ms, and waits when it has nothing
-  longest_gap_ms      most audio in a row that was missing, late or cut off
-  age_ms              how old audio was when it came, by the sender's and this machine's clocks
-  join_ms             from asking for the session to the first packet
-  sessions            1, and one more for each node that was left or died
+The output file starts with the first audio. Silence and lost audio keep their original length. An existing
+file is overwritten only with --force. With --out -, audio goes to stdout and the summary to stderr.
+
+Summary fields:
+  expected        packets that should have arrived
+  missing         packets that never arrived
+  late            packets too late for a player that buffers 60 ms and pauses when its buffer is empty
+  longest_gap_ms  longest run of missing, late or cut-off audio
+  age_ms          age of the audio on arrival, by the sender's clock and this machine's
+  join_ms         time from the session request to the first packet
+  sessions        1, plus one for each move to another node
+
 Listening starts at the link's node and moves to the nearest one without a gap, unless --pin is given.
-A node that dies or is drained is left for another one; what could not be heard meanwhile counts as missing.
-Without a token, by --token or in the link, you are a guest, where the node takes guests.`,
+If the node fails or is drained, the command switches to another one and counts any gap as missing.
+Without a token in --token or in the link, you join as a guest if the node allows guests.`,
 		Args: oneArgument,
 		RunE: func(c *cobra.Command, args []string) error {
 			switch {
 			case o.duration < 0:
 				return usagef("--duration %v is negative", o.duration)
 			case o.rewind < 0 || o.rewind > time.Minute || o.rewind%time.Second != 0:
-				return usagef("--rewind %v: a node keeps a minute; whole seconds, at most 60", o.rewind)
+				return usagef("--rewind %v: must be whole seconds, at most 60", o.rewind)
 			case o.rewind > 0 && o.out == "":
-				return usagef("--rewind goes into a file: which --out?")
+				return usagef("--rewind requires --out")
 			}
 			return listen(c.Context(), t, args[0], o)
 		},
 	}
-	c.Flags().StringVar(&o.out, "out", "", "Ogg Opus file to write; - is stdout")
-	c.Flags().BoolVar(&o.force, "force", false, "overwrite the file that --out names")
-	c.Flags().DurationVar(&o.duration, "duration", 0, "how long to listen (default: until Ctrl-C, or the room's end)")
-	c.Flags().DurationVar(&o.rewind, "rewind", 0, "begin the file with what was heard in the last seconds, at most 60, where others listen at the node; not in the summary")
+	c.Flags().StringVar(&o.out, "out", "", "Ogg Opus file to write, or - for stdout")
+	c.Flags().BoolVar(&o.force, "force", false, "overwrite the output file")
+	c.Flags().DurationVar(&o.duration, "duration", 0, "how long to listen (default: until Ctrl-C or the end of the room)")
+	c.Flags().DurationVar(&o.rewind, "rewind", 0, "start the file with up to 60s of earlier audio, if the node already has listeners; not counted in the summary")
 	c.Flags().BoolVar(&o.json, "json", false, "print the summary as JSON")
 	c.Flags().BoolVar(&o.pin, "pin", false, pinUsage)
-	c.Flags().StringVar(&o.token, "token", "", "your token; without one you are a guest")
-	c.Flags().StringVar(&o.name, "name", "Terminal", "your name, as a guest")
+	c.Flags().StringVar(&o.token, "token", "", "access token (default: join as a guest)")
+	c.Flags().StringVar(&o.name, "name", "Terminal", "display name when joining as a guest")
 	return c
 }
 
 func listen(ctx context.Context, t *terminal, link string, o listenOptions) error {
 	at, err := api.ReadLink(link)
 	if err == nil && at.Room == "" {
-		err = fmt.Errorf("%q is a node's address: which room? (after it comes /r/ and the room)", link)
+		err = fmt.Errorf("%q does not name a room: append /r/ROOM", link)
 	}
 	if err != nil {
 		return usageError{err}
@@ -80,7 +83,7 @@ func listen(ctx context.Context, t *terminal, link string, o listenOptions) erro
 	ear, said := sink.Options{File: o.out, Stdout: t.out, Overwrite: o.force}, t.out
 	if o.out == "-" {
 		if isTerminal(t.out) {
-			return usagef("--out - writes Ogg Opus, which no terminal shows: pipe it, as in `rotunda listen … --out - | ffplay -`")
+			return usagef("refusing to write Ogg Opus to a terminal: use a pipe, as in `rotunda listen … --out - | ffplay -`")
 		}
 		said = t.err
 	}
@@ -93,7 +96,7 @@ func listen(ctx context.Context, t *terminal, link string, o listenOptions) erro
 	})
 	switch {
 	case errors.Is(err, sink.ErrExists):
-		return usagef("%s is there already: name another file, or overwrite it with --force", o.out)
+		return usagef("%s already exists: choose another file, or overwrite it with --force", o.out)
 	case heard == nil:
 		return err
 	case o.json:

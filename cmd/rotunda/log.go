@@ -27,16 +27,16 @@ func newVerify(t *terminal) *cobra.Command {
 	var asJSON, mend bool
 	c := &cobra.Command{
 		Use:   "verify [--admin ADDRESS [--mend] | --data DIR]",
-		Short: "Check that the record of every room is whole",
-		Long: `Check the control log: every event of every room carries the hash of the one before, so that nothing can
-be lost, changed or put in without showing. The exit status is 1 where a room's record is not whole.
+		Short: "Verify the integrity of the control log",
+		Long: `Verify the control log. Each event of a room includes the hash of the previous one, so any lost, changed or
+inserted event is detected. The exit status is 1 if a room's log is damaged.
 
-Nodes mend what they find damaged in rooms that they follow by themselves, within a minute or so, from their own copy of the
-room's latest events; with --mend the node that is asked does it at once. Nothing is put over another history than its own.
+Within about a minute, nodes automatically repair the rooms that they follow, using their own copy of the
+latest events. --mend makes the node repair them immediately. A repair never overwrites a different history.
 
-  rotunda verify                           ask a running node
-  rotunda verify --mend                    and have it put right what it has a copy of
-  rotunda verify --data /var/lib/rotunda   look into the folder of a node that does not run`,
+  rotunda verify                           # check through a running node
+  rotunda verify --mend                    # also repair what the node has a copy of
+  rotunda verify --data /var/lib/rotunda   # check the data directory of a stopped node`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			var verdicts []node.Verdict
@@ -60,14 +60,14 @@ room's latest events; with --mend the node that is asked does it at once. Nothin
 				}
 			}
 			if broken > 0 {
-				return fmt.Errorf("%d of %d rooms have a record that is not whole", broken, len(verdicts))
+				return fmt.Errorf("%d of %d rooms have a damaged log", broken, len(verdicts))
 			}
 			return nil
 		},
 	}
 	adminFlags(c, &admin, &asJSON)
-	c.Flags().StringVar(&data, "data", "", "data folder of a node that does not run")
-	c.Flags().BoolVar(&mend, "mend", false, "put right what the node has a copy of")
+	c.Flags().StringVar(&data, "data", "", "data directory of a stopped node")
+	c.Flags().BoolVar(&mend, "mend", false, "repair damage from the node's own copy")
 	c.MarkFlagsMutuallyExclusive("admin", "data")
 	c.MarkFlagsMutuallyExclusive("mend", "data")
 	return c
@@ -121,7 +121,7 @@ func verifyNode(ctx context.Context, admin string, mend bool, take func(node.Ver
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
-			return fmt.Errorf("the node broke off: %w", err)
+			return fmt.Errorf("the node's response was interrupted: %w", err)
 		}
 		if err := take(v); err != nil {
 			return err
@@ -132,19 +132,19 @@ func verifyNode(ctx context.Context, admin string, mend bool, take func(node.Ver
 func newLog(t *terminal) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "log",
-		Short: "Back up, restore, grow and shrink the control log",
-		Long: `The control log holds the decisions of every room. Where three or more nodes keep it between them, one
-of them may be lost; a backup is for when more are.
+		Short: "Back up, restore and resize the control log",
+		Long: `Manage the control log, which stores the events of every room. A log replicated on three or more control
+nodes survives the loss of one. Keep backups in case you lose more.
 
   rotunda log backup --out rooms.backup
   rotunda log backup --out - | zstd >rooms.zst
-  rotunda log restore rooms.backup          into a mesh that has lost its log
-  rotunda log compact                       gives the disk back what rooms no longer take, at one control node after another
+  rotunda log restore rooms.backup   # restore into a mesh that has lost its log
+  rotunda log compact                # reclaim disk space, on one control node at a time
   rotunda log members
-  rotunda log remove fra-2                  a node that is dead, or keeps the log no longer
+  rotunda log remove fra-2           # remove a dead or retired control node
 
-Another node keeps the log when it stands in its own log.control and starts with an empty data folder: the
-others take it in, one after the other. In which order they start does not matter.`,
+To add a control node, list it in its own log.control and start it with an empty data directory. The existing
+control nodes admit new ones one at a time, so the start order does not matter.`,
 	}
 	c.AddCommand(newBackup(t), newRestore(t), newLogCompact(t), newLogMembers(t), newLogAdd(t), newLogRemove(t))
 	return c
@@ -155,9 +155,12 @@ func newLogCompact(t *terminal) *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "compact",
-		Short: "Give the disk of a control node back what the log does not use any more",
-		Long: `Rooms that are over shrink by themselves, but the log's file keeps its size. This copies what is left into a new one. The node that
-is asked keeps no decisions meanwhile: some seconds for a gigabyte, while the others go on. Do it at one control node after another.`,
+		Short: "Reclaim unused disk space on a control node",
+		Long: `Reclaim disk space on a control node. Ended rooms are compacted automatically, but the log's file does not
+shrink. This command copies the remaining data to a new file.
+
+The node stores no events during the copy, which takes a few seconds per gigabyte. The other control nodes
+keep working, so run it on one control node at a time.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			body, err := askAdmin(c.Context(), admin, http.MethodPost, "/v1/log/compact", nil)
@@ -184,7 +187,7 @@ func newBackup(t *terminal) *cobra.Command {
 	var admin, out string
 	c := &cobra.Command{
 		Use:   "backup --out FILE",
-		Short: "Write everything that the log holds, while it goes on",
+		Short: "Back up the control log while it is running",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			body, err := askAdmin(c.Context(), admin, http.MethodGet, "/v1/log/backup", nil)
@@ -194,7 +197,7 @@ func newBackup(t *terminal) *cobra.Command {
 			defer body.Close()
 			if out == "-" {
 				if _, err := io.Copy(t.out, body); err != nil {
-					return fmt.Errorf("the backup is not whole: %w", err)
+					return fmt.Errorf("the backup is incomplete: %w", err)
 				}
 				return nil
 			}
@@ -207,7 +210,7 @@ func newBackup(t *terminal) *cobra.Command {
 		},
 	}
 	adminFlag(c, &admin)
-	c.Flags().StringVar(&out, "out", "", "file to write, which must not exist; -: standard output")
+	c.Flags().StringVar(&out, "out", "", "new file to write, or - for stdout")
 	c.MarkFlagRequired("out")
 	return c
 }
@@ -224,7 +227,7 @@ func writeNew(name string, r io.Reader) (n int64, err error) {
 		}
 	}()
 	if n, err = io.Copy(f, r); err != nil {
-		return n, fmt.Errorf("the node broke off: %w", err)
+		return n, fmt.Errorf("the node's response was interrupted: %w", err)
 	}
 	return n, f.Sync()
 }
@@ -233,9 +236,9 @@ func newRestore(t *terminal) *cobra.Command {
 	var admin string
 	c := &cobra.Command{
 		Use:   "restore FILE|-",
-		Short: "Put a backup into a log that is empty, and verify it",
-		Long: `Put a backup into a log that is empty, and verify it. Every node takes up the rooms as they are in it, and
-puts back what it knows of newer decisions.
+		Short: "Restore a backup into an empty log and verify it",
+		Long: `Restore a backup into an empty log and verify it. Every node loads the rooms from the backup and writes
+back any newer events that it still has.
 
   rotunda log restore rooms.backup
   zstd --decompress --stdout rooms.zst | rotunda log restore -`,
@@ -273,10 +276,10 @@ func newLogMembers(t *terminal) *cobra.Command {
 		Peer    string `json:"peer"`
 		Learner bool   `json:"learner"`
 	}
-	c := &cobra.Command{Use: "members", Short: "List the nodes that keep the log"}
+	c := &cobra.Command{Use: "members", Short: "List the control nodes"}
 	return listing(t, c, "/v1/log/members", []string{"NODE", "PEER", "STATE"}, func(m member) []string {
 		if m.Learner {
-			return []string{m.Name, m.Peer, "is taking it over"}
+			return []string{m.Name, m.Peer, "catching up"}
 		}
 		return []string{m.Name, m.Peer, "keeps the log"}
 	})
@@ -286,9 +289,11 @@ func newLogAdd(t *terminal) *cobra.Command {
 	var admin string
 	c := &cobra.Command{
 		Use:   "add PEER",
-		Short: "Prepare the log for one more node, at https://HOST:PORT, before it starts",
-		Long: `Prepare the log for one more node, at https://HOST:PORT, before it starts. A node that is in its own log.control and
-starts with an empty data folder does that by itself.`,
+		Short: "Register a new control node before it starts",
+		Long: `Register a new control node before it starts. PEER has the form https://HOST:PORT.
+
+This is rarely needed: a node that is listed in its own log.control and starts with an empty data directory
+registers itself.`,
 		Args: oneArgument,
 		RunE: func(c *cobra.Command, args []string) error {
 			member, err := json.Marshal(map[string]string{"peer": args[0]})
@@ -311,14 +316,14 @@ func newLogRemove(t *terminal) *cobra.Command {
 	var admin string
 	c := &cobra.Command{
 		Use:   "remove NODE",
-		Short: "Take a node, alive or dead, out of those that keep the log",
+		Short: "Remove a running or dead node from the control nodes",
 		Args:  oneArgument,
 		RunE: func(c *cobra.Command, args []string) error {
 			body, err := askAdmin(c.Context(), admin, http.MethodDelete, "/v1/log/members/"+url.PathEscape(args[0]), nil)
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(t.out, "%s keeps the log no more; take it out of log.control everywhere\n", args[0])
+			fmt.Fprintf(t.out, "%s is no longer a control node; remove it from log.control on every node\n", args[0])
 			return body.Close()
 		},
 	}
@@ -327,5 +332,5 @@ func newLogRemove(t *terminal) *cobra.Command {
 }
 
 func adminFlag(c *cobra.Command, admin *string) {
-	c.Flags().StringVar(admin, "admin", adminDefault, "admin address of any node that keeps the log")
+	c.Flags().StringVar(admin, "admin", adminDefault, "admin address of any control node")
 }

@@ -58,7 +58,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		return exitUsage
 	case !t.began || errors.As(err, new(usageError)) || errors.As(err, new(api.TokenError)): // cobra refuses what it does not understand before a verb begins
 		fmt.Fprintf(t.err, "rotunda: %v\n", err)
-		fmt.Fprintln(t.err, "rotunda: `rotunda help` lists what there is, `rotunda VERB --help` says how")
+		fmt.Fprintln(t.err, "rotunda: run `rotunda help` for a list of commands, or `rotunda COMMAND --help` for usage")
 		return exitUsage
 	}
 	fmt.Fprintf(t.err, "rotunda: %v\n", err)
@@ -80,38 +80,37 @@ func oneArgument(c *cobra.Command, args []string) error {
 	return usagef("want `%s`, got %d arguments", c.UseLine(), len(args))
 }
 
-const completionHelp = `Print a script with which the shell completes commands, flags, live rooms and nodes.
+const completionHelp = `Generate a shell completion script for commands, flags, live rooms and nodes.
 
   source <(rotunda completion bash)
   source <(rotunda completion zsh)
   rotunda completion fish | source
 
-Each one's --help says how to have it in every new shell.`
+Run "rotunda completion SHELL --help" to see how to load it in every new shell.`
 
 func newRoot(t *terminal) *cobra.Command {
 	version, _ := build()
 	root := &cobra.Command{
 		Use:   "rotunda",
 		Short: "Live audio rooms for a global audience, on your own edge nodes",
-		Long: `Rotunda carries live audio rooms: a host speaks on the node nearest to them, people
-everywhere listen on the node nearest to them.
+		Long: `Rotunda runs live audio rooms. Speakers and listeners each connect to their nearest node.
 
-Try it on this machine: a mesh of three regions, with its web page on the first port.
+To try it, run a three-region mesh on this machine and open http://127.0.0.1:8080, or use the terminal:
 
-  rotunda up
-  rotunda speak http://127.0.0.1:8080 --tone 440        opens a room and prints its link
-  rotunda listen LINK --out heard.opus
+  rotunda up                                       # start the mesh
+  rotunda speak http://127.0.0.1:8080 --tone 440   # create a room and print its link
+  rotunda listen LINK --out heard.opus             # save the room's audio
 
-While it runs, from another terminal:
+Inspect the running mesh from another terminal:
 
-  rotunda members                                       the nodes
-  rotunda top                                           all of it, live
-  rotunda trace ROOM                                    one room: who speaks where, age and loss per hop
-  rotunda drain eu-west-1                               empties a node and stops it, unheard
+  rotunda members                                  # list the nodes
+  rotunda top                                      # watch nodes and rooms
+  rotunda trace ROOM                               # show a room's latency and loss per hop
+  rotunda drain eu-west-1                          # move a node's sessions away and stop it
 
-For machines of your own: rotunda certs --help, then rotunda keygen --help, then rotunda node --help.
+To deploy on your own servers, read the help of "rotunda certs", "rotunda keygen" and "rotunda node".
 
-Exit status: 0 done, 1 failed while running, 2 wrong use or configuration.`,
+The exit status is 0 on success, 1 on a runtime error, and 2 on invalid usage or configuration.`,
 		Version:       version,
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -128,7 +127,7 @@ Exit status: 0 done, 1 failed while running, 2 wrong use or configuration.`,
 	root.SetIn(t.in)
 	root.AddGroup(
 		&cobra.Group{ID: "run", Title: "Run:"}, &cobra.Group{ID: "hear", Title: "Speak and listen:"},
-		&cobra.Group{ID: "operate", Title: "Look after a mesh:"}, &cobra.Group{ID: "keys", Title: "Keys and certificates:"},
+		&cobra.Group{ID: "operate", Title: "Operate a mesh:"}, &cobra.Group{ID: "keys", Title: "Keys and certificates:"},
 	)
 	add := func(group string, verbs ...*cobra.Command) {
 		for _, v := range verbs {
@@ -145,7 +144,7 @@ Exit status: 0 done, 1 failed while running, 2 wrong use or configuration.`,
 	root.InitDefaultCompletionCmd()
 	for _, c := range root.Commands() {
 		if c.Name() == "completion" {
-			c.Short, c.Long = "Print what makes TAB complete commands, flags, live rooms and nodes", completionHelp
+			c.Short, c.Long = "Generate a shell completion script", completionHelp
 		}
 		if !c.Runnable() { // it has commands of its own; cobra would take an unknown one for a wish for help
 			c.Args, c.RunE = cobra.NoArgs, func(c *cobra.Command, _ []string) error { return c.Help() }

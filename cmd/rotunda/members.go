@@ -26,8 +26,8 @@ const adminDefault = "127.0.0.1:9090"
 func newMembers(t *terminal) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "members",
-		Short: "List the nodes of a mesh, as one of them sees it",
-		Long: `List the nodes of a mesh, as the node at --admin sees it.
+		Short: "List the nodes of a mesh",
+		Long: `List the nodes of a mesh, as seen by the node at --admin.
 
   rotunda members
   rotunda members --admin 127.0.0.1:9091 --json`,
@@ -44,8 +44,8 @@ func newMembers(t *terminal) *cobra.Command {
 func newRooms(t *terminal) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "rooms",
-		Short: "List the rooms of a mesh, as one of its nodes knows them",
-		Long: `List the rooms of a mesh, as the node at --admin knows them.
+		Short: "List the rooms of a mesh",
+		Long: `List the rooms of a mesh, as seen by the node at --admin.
 
   rotunda rooms
   rotunda rooms --admin 127.0.0.1:9091 --json`,
@@ -80,7 +80,7 @@ func listing[T any](t *terminal, c *cobra.Command, path string, header []string,
 
 func adminFlags(c *cobra.Command, admin *string, asJSON *bool) {
 	c.Flags().StringVar(admin, "admin", adminDefault, "admin address of any node")
-	c.Flags().BoolVar(asJSON, "json", false, "print JSON, for machines")
+	c.Flags().BoolVar(asJSON, "json", false, "print JSON")
 }
 
 // adminOf is a client of a node's admin address, which asks nobody who they are.
@@ -115,7 +115,7 @@ func explain(c *api.Client, err error) error {
 	case errors.As(err, new(*api.Error)): // there is a node, and it says why
 		return fmt.Errorf("the node at %s: %w", c.Base, err)
 	}
-	return fmt.Errorf("%w; --admin says where a node's admin address is: `rotunda up` prints it, and the configuration has it as admin.listen", err)
+	return fmt.Errorf("%w; set --admin to a node's admin address (admin.listen in its configuration; `rotunda up` prints it)", err)
 }
 
 // printJSON writes v for machines, on one line.

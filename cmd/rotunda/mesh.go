@@ -49,7 +49,7 @@ func parseRegions(names []string, wan bool) ([]rotunda.Region, error) {
 			return nil, usagef("--regions: %v", err)
 		}
 		if wan && !slices.Contains(wanRegions, r) {
-			return nil, usagef("--wan knows no distances of %q: `rotunda up --help` lists the regions that it knows", name)
+			return nil, usagef("--wan has no latency data for %q: `rotunda up --help` lists the supported regions", name)
 		}
 		regions = append(regions, r)
 	}
@@ -104,7 +104,7 @@ func newLocalMesh(folder, http string, regions []rotunda.Region, wan, text bool)
 			return nil, fmt.Errorf("%s in %s: %w", meshFileName, folder, err)
 		}
 		if !slices.Equal(before.Regions, regions) {
-			return nil, usagef("%s keeps a mesh of %v: start it with the same --regions, or give another --data", folder, before.Regions)
+			return nil, usagef("%s holds a mesh of %v: use the same --regions or another --data", folder, before.Regions)
 		}
 	}
 	if m.ports, err = pickPorts(len(regions), host, first, before.Ports); err != nil {

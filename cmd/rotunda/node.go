@@ -18,19 +18,19 @@ import (
 // nodeVerb is the verb that runs a node. SIGHUP does not end it.
 const nodeVerb = "node"
 
-const nodeHelp = `Run one node of a mesh. Every setting comes from a flag, else from the environment, else from the
-file, else it has its default. Keys and certificates are always named by file.
+const nodeHelp = `Run one node of a mesh. Flags override environment variables, which override the configuration file.
+Keys and certificates are always given as file paths.
 
   rotunda node --config /etc/rotunda/node.yaml
-  rotunda node --config node.yaml --check              say what is wrong and do not run
+  rotunda node --config node.yaml --check   # validate the configuration and exit
   ROTUNDA_LOG_LEVEL=debug rotunda node --config node.yaml --http-listen :8000
 
-SIGHUP reads the file, certificates and keys again: log level, limits, the page's and the node's
-certificates, the mesh's authorities and the keys of gossip and tokens change at once and nobody is
-dropped; a file with mistakes changes nothing. docs/reference/config.md describes every key,
-docs/rotation.md the order in which keys are replaced.
+SIGHUP reloads the configuration file, certificates and keys without dropping sessions. It applies the
+log level, the limits, the web and node certificates, the CAs, and the gossip and token keys. An invalid
+file changes nothing. See docs/reference/config.md for all settings, and docs/operate/key-rotation.md
+for the order in which to replace keys.
 
-A first configuration (rotunda certs and rotunda keygen make the files that it names):
+A minimal configuration ("rotunda certs" and "rotunda keygen" create the files):
 
   id: fra-1
   region: eu-central
@@ -41,7 +41,7 @@ A first configuration (rotunda certs and rotunda keygen make the files that it n
   tls: {ca: certs/ca.crt, cert: certs/fra-1.crt, key: certs/fra-1.key, region: certs/fra-1.region}
   tokens: {signing_key: token.key, guests: true}
 
-On the next node id, region, host and the names of its files differ; log.control is the same on all.`
+Each node has its own id, region, host and certificate files. log.control is the same on all nodes.`
 
 func newNode(t *terminal) *cobra.Command {
 	var file string
@@ -87,7 +87,7 @@ func newNode(t *terminal) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&file, "config", "", "configuration file (YAML)")
-	c.Flags().BoolVar(&check, "check", false, "check the configuration and the files that it names, and exit")
+	c.Flags().BoolVar(&check, "check", false, "validate the configuration and the files it refers to, then exit")
 	for _, k := range config.Keys() {
 		c.Flags().String(k.Flag, "", k.Help+" ("+k.Env+")")
 	}

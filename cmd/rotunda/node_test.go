@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// The configuration in the help of `rotunda node` is good, and leaves nothing to be said against it.
-func TestTheExampleInTheHelpIsGood(t *testing.T) {
+// The example configuration in `rotunda node --help` passes --check without warnings.
+func TestHelpExampleIsValid(t *testing.T) {
 	dir := t.TempDir()
 	for _, args := range []string{"certs init --dir D/certs", "certs node fra-1 --region eu-central --host 192.0.2.7 --dir D/certs", "keygen gossip --dir D", "keygen token --dir D"} {
 		if status, _, stderr := call(t, strings.Fields(strings.ReplaceAll(args, "D", dir))...); status != exitDone {
@@ -28,7 +28,7 @@ func TestTheExampleInTheHelpIsGood(t *testing.T) {
 		t.Errorf("--check: status %d, %q, %q, want %q", status, stdout, stderr, want)
 	}
 
-	// A provider that calls itself something else would refuse everybody who signs in.
+	// --check warns if the provider reports a different issuer, because every sign-in would fail.
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Write([]byte(`{"issuer":"https://accounts.example.org/realm"}`))
 	}))

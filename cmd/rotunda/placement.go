@@ -7,9 +7,9 @@ import (
 	"rotunda/node/client/participant"
 )
 
-const pinUsage = "use only the node that the link names: no search for a nearer one, and no failover"
+const pinUsage = "stay on the link's node: do not move to a nearer one or fail over"
 
-// placement says how listen and speak choose their node. They remember the nearest region in the user's cache folder.
+// placement returns how listen and speak choose a node. They store the nearest region in the user's cache directory.
 func placement(pin bool) participant.Placement {
 	p := participant.Placement{Pin: pin}
 	if cache, err := os.UserCacheDir(); err == nil {

@@ -62,7 +62,7 @@ func (r *reloader) reload() {
 	r.level.Set(levelOf(cfg.LogLevel))
 	waiting := config.Restart(r.began, cfg)
 	if len(waiting) > 0 {
-		r.log.Warn("configuration reloaded; some keys wait for the next start", "keys", waiting)
+		r.log.Warn("configuration reloaded; some keys require a restart", "keys", waiting)
 		return
 	}
 	r.log.Info("configuration reloaded")

@@ -25,17 +25,18 @@ func newSim(t *terminal) *cobra.Command {
 	o := simOptions{Config: sim.Config{Faults: true}}
 	c := &cobra.Command{
 		Use:   "sim",
-		Short: "Look for broken rules in simulated meshes",
-		Long: `Run the planner, the routing tables, the rooms and the edges of many nodes in simulated meshes, in virtual time:
-nodes crash, hang and drain, links lose packets, flap and are cut in one direction or both, clocks are wrong. What must
-hold is checked after every step, and at the end that everybody hears everybody again. One seed is one world: the same
-on every machine, with the same hash.
+		Short: "Check invariants in simulated meshes with injected faults",
+		Long: `Run the planner, routing tables, rooms and edges of many nodes in a deterministic simulation with virtual time.
+Nodes crash, hang and drain. Links lose packets, flap, and fail in one or both directions. Clocks are skewed.
+
+The simulator checks its invariants after every step, and at the end checks that all audio has recovered.
+Each seed defines one simulated world, which gives the same result and hash on every machine.
 
   rotunda sim --seeds 1000
-  rotunda sim --seed 17                        that world again, with its hash
+  rotunda sim --seed 17   # rerun one world and print its hash
   rotunda sim --seeds 20 --nodes 60 --regions 10 --listeners 200
 
-Exit status 1: a rule was broken; the seed and the story of its world are printed.`,
+If an invariant is violated, the seed and its event trace are printed and the exit status is 1.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			switch {
@@ -54,8 +55,8 @@ Exit status 1: a rule was broken; the seed and the story of its world are printe
 		},
 	}
 	simFlags(c, &o.Config, &o.json)
-	c.Flags().IntVar(&o.seeds, "seeds", 100, "how many worlds, from --seed on")
-	c.Flags().BoolVar(&o.Faults, "faults", true, "whether anything fails")
+	c.Flags().IntVar(&o.seeds, "seeds", 100, "number of seeds to run, starting at --seed")
+	c.Flags().BoolVar(&o.Faults, "faults", true, "inject faults")
 	c.AddCommand(newSimScale(t))
 	return c
 }
@@ -64,11 +65,11 @@ Exit status 1: a rule was broken; the seed and the story of its world are printe
 const simListenersMax = 100_000
 
 func simFlags(c *cobra.Command, cfg *sim.Config, asJSON *bool) {
-	c.Flags().Uint64Var(&cfg.Seed, "seed", 1, "the world's seed")
-	c.Flags().IntVar(&cfg.Nodes, "nodes", cfg.Nodes, "nodes of the mesh; 0: the seed decides")
-	c.Flags().IntVar(&cfg.Regions, "regions", cfg.Regions, "regions that they stand in; 0: the seed decides")
-	c.Flags().IntVar(&cfg.Listeners, "listeners", cfg.Listeners, "people who listen; 0: the seed decides")
-	c.Flags().BoolVar(asJSON, "json", false, "print JSON, for machines")
+	c.Flags().Uint64Var(&cfg.Seed, "seed", 1, "random seed")
+	c.Flags().IntVar(&cfg.Nodes, "nodes", cfg.Nodes, "number of nodes; 0 derives it from the seed")
+	c.Flags().IntVar(&cfg.Regions, "regions", cfg.Regions, "number of regions; 0 derives it from the seed")
+	c.Flags().IntVar(&cfg.Listeners, "listeners", cfg.Listeners, "number of listeners; 0 derives it from the seed")
+	c.Flags().BoolVar(asJSON, "json", false, "print JSON")
 }
 
 // simSummary is what scripts read of many worlds.

@@ -18,21 +18,20 @@ func newSimScale(t *terminal) *cobra.Command {
 	o := scaleOptions{Config: sim.Config{Nodes: 2000, Regions: sim.RegionsMax, Listeners: 1_000_000}}
 	c := &cobra.Command{
 		Use:   "scale",
-		Short: "Measure one large room on paper",
-		Long: `Simulate one room on thousands of nodes and measure it: how old frames are where they are heard, how many copies cross
-from region to region, how many a node sends, and what happens when a region dies. With --out the figures are written
-as a page with pictures: that is how docs/scale.md is made.
+		Short: "Simulate and measure one very large room",
+		Long: `Simulate one room on thousands of nodes. The command measures audio latency, copies between regions, copies
+sent per node, and recovery from the loss of a region. With --out it writes a Markdown report with charts.
 
   rotunda sim scale
-  rotunda sim scale --out docs
+  rotunda sim scale --out report
   rotunda sim scale --nodes 300 --regions 6 --listeners 50000 --json
 
-Exit status 1: a goal is missed.`,
+The exit status is 1 if a goal is missed.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return scale(c.Context(), t, o) },
 	}
 	simFlags(c, &o.Config, &o.json)
-	c.Flags().StringVar(&o.out, "out", "", "folder for the page and its pictures; empty: only the figures, here")
+	c.Flags().StringVar(&o.out, "out", "", "directory for the report and its charts (default: only print the results)")
 	return c
 }
 
@@ -84,7 +83,7 @@ func scale(ctx context.Context, t *terminal, o scaleOptions) error {
 		err = t.printTable(rows)
 	}
 	if err == nil && missed > 0 {
-		err = fmt.Errorf("%d goals are missed", missed)
+		err = fmt.Errorf("%d goals were missed", missed)
 	}
 	return err
 }

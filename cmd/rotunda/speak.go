@@ -30,18 +30,20 @@ func newSpeak(t *terminal) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "speak ROOM_URL (--file talk.wav | --tone 440)",
 		Short: "Speak in a room from the terminal",
-		Long: `Speak in a room: a WAV or Ogg Opus file, a pipe, or a tone.
+		Long: `Send audio to a room from a WAV or Ogg Opus file, a pipe, or a test tone.
 
   rotunda speak http://127.0.0.1:8080/r/k3v9 --file talk.wav --name Ada
   ffmpeg -i talk.mp3 -f wav - | rotunda speak http://127.0.0.1:8080/r/k3v9 --file -
   rotunda speak http://127.0.0.1:8080 --tone 440 --duration 30s
   rotunda speak http://127.0.0.1:8080 --tone 440 --regions eu-west,eu-central
 
-Whoever is not on the room's stage asks to speak and waits for a host's approval; with the room's link
-for speakers (ROOM_URL#speak=KEY) they come on stage at once. With a node's bare address a new room is
-opened, you are its host, its link is printed, and it ends when you are done (unless --keep); with
---regions its sound and its content never leave these. Without a token, by --token or in the link, you
-are a guest, where the node takes guests.
+If you are not on stage, the command asks to speak and waits for a host's approval. A speaker link
+(ROOM_URL#speak=KEY) puts you on stage immediately. Without a token in --token or in the link, you join
+as a guest if the node allows guests.
+
+Given a node's URL instead of a room's, the command creates a room with you as its host and prints its link.
+The room ends when the command exits, unless you pass --keep. With --regions, the room's audio and data
+never leave those regions.
 
 In a recorded room your audio is left out of the recording unless you give --agree.
 
@@ -54,16 +56,16 @@ Speaking starts at the link's node and moves to the nearest one without a gap, u
 			return speak(c.Context(), t, args[0], o)
 		},
 	}
-	c.Flags().StringVar(&o.file, "file", "", "WAV or Ogg Opus file or pipe to say, heard while it comes; - is stdin")
-	c.Flags().Float64Var(&o.tone, "tone", 0, "tone to hold, in Hz")
-	c.Flags().DurationVar(&o.duration, "duration", 0, "how long to speak at most (default: to the end of the file; a tone, until Ctrl-C)")
-	c.Flags().StringVar(&o.token, "token", "", "your token; without one you are a guest")
-	c.Flags().StringVar(&o.name, "name", "Terminal", "your name, as a guest")
+	c.Flags().StringVar(&o.file, "file", "", "WAV or Ogg Opus file or pipe to stream, or - for stdin")
+	c.Flags().Float64Var(&o.tone, "tone", 0, "frequency of a test tone, in Hz")
+	c.Flags().DurationVar(&o.duration, "duration", 0, "maximum time to speak (default: until the file ends, or until Ctrl-C for a tone)")
+	c.Flags().StringVar(&o.token, "token", "", "access token (default: join as a guest)")
+	c.Flags().StringVar(&o.name, "name", "Terminal", "display name when joining as a guest")
 	c.Flags().StringVar(&o.title, "title", "A room from the terminal", "title of a new room")
-	c.Flags().StringVar(&o.hitless, "hitless", "", "program or off: the new room's sound goes by two ways between nodes, or by one (default: as each node is configured)")
-	c.Flags().StringVar(&o.visibility, "visibility", "", "public, unlisted or private, for a new room; a private room's link is its invitation (default: as the mesh is configured)")
-	c.Flags().StringSliceVar(&o.regions, "regions", nil, "regions that a new room is kept in for good, the node's own among them (default: it may be anywhere)")
-	c.Flags().BoolVar(&o.keep, "keep", false, "leave a room that was opened here open at the end")
+	c.Flags().StringVar(&o.hitless, "hitless", "", "program sends a new room's audio over two paths between nodes, off over one (default: each node's cascade.hitless)")
+	c.Flags().StringVar(&o.visibility, "visibility", "", "visibility of a new room: public, unlisted or private; a private room's link is its invitation (default: rooms.visibility)")
+	c.Flags().StringSliceVar(&o.regions, "regions", nil, "permanently restrict a new room to these regions, which must include the node's (default: unrestricted)")
+	c.Flags().BoolVar(&o.keep, "keep", false, "keep a new room open after the command exits")
 	c.Flags().BoolVar(&o.agree, "agree", false, "consent to be recorded; the recording's owner may publish the recording")
 	c.Flags().BoolVar(&o.pin, "pin", false, pinUsage)
 	c.MarkFlagsMutuallyExclusive("file", "tone")
@@ -78,11 +80,11 @@ func speak(ctx context.Context, t *terminal, link string, o speakOptions) error 
 	}
 	switch {
 	case at.Room != "" && len(o.regions) > 0:
-		return usagef("--regions is for a new room: where room %s is kept was decided when it was made", at.Room)
+		return usagef("--regions is for a new room, and %s already exists", at.Room)
 	case at.Room != "" && o.visibility != "":
-		return usagef("--visibility is for a new room, and %s exists", at.Room)
+		return usagef("--visibility is for a new room, and %s already exists", at.Room)
 	case at.Room != "" && o.hitless != "":
-		return usagef("--hitless is for a new room: by how many ways room %s travels was decided when it was made", at.Room)
+		return usagef("--hitless is for a new room, and %s already exists", at.Room)
 	}
 	at.Token = cmp.Or(o.token, at.Token)
 	err = participant.Speak(ctx, participant.SpeakOptions{

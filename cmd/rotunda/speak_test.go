@@ -9,7 +9,7 @@ import (
 	"rotunda/node/client/api"
 )
 
-// A speaker with a token in the link, or with the link for speakers, need not ask a host.
+// A speaker with a token in the link, or with the speaker link, needs no approval from a host.
 func TestSpeakByLink(t *testing.T) {
 	t.Parallel()
 	_, rows := startUp(t, "--regions", "us-east")
@@ -25,14 +25,14 @@ func TestSpeakByLink(t *testing.T) {
 		}
 	}
 	if status, _, stderr := call(t, "speak", link+"#speak="+key+"y", "--tone", "440"); status != exitFailed || !strings.Contains(stderr, "no such link") {
-		t.Errorf("a link that was taken back: status %d, %s", status, stderr)
+		t.Errorf("invalid speaker link: status %d, %s", status, stderr)
 	}
 	if v, err := host.Room(t.Context(), id); err != nil || v.Participants[host.User].Role != rotunda.Host || len(v.Participants) < 2 {
-		t.Errorf("the stage %+v, %v: want the host and who came by the link", v.Participants, err)
+		t.Errorf("the stage %+v, %v: want the host and the speaker who used the link", v.Participants, err)
 	}
 }
 
-// One person speaks from two terminals. The second takes over. The first ends without taking over again, and without muting the person.
+// When one user speaks from two terminals, the second takes over. The first exits without reconnecting or muting the user.
 func TestSpeakFromAnotherDevice(t *testing.T) {
 	t.Parallel()
 	_, rows := startUp(t, "--regions", "us-east")
@@ -47,7 +47,7 @@ func TestSpeakFromAnotherDevice(t *testing.T) {
 	}
 	v, err := host.Room(t.Context(), id)
 	if p := v.Participants[host.User]; err != nil || !p.Live || p.Muted {
-		t.Errorf("the speaker is %+v (%v), want them live and heard", p, err)
+		t.Errorf("the speaker is %+v (%v), want live and unmuted", p, err)
 	}
 	second.cancel()
 	if status := second.ended(t); status != exitDone {

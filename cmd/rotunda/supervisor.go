@@ -6,30 +6,30 @@ import (
 	"strings"
 )
 
-// tellSupervisor says to whoever started this process how it is doing (sd_notify(3)): systemd waits for READY=1 of a unit of Type=notify. Nobody is
-// told where nobody asked.
-func tellSupervisor(state ...string) {
+// notifySupervisor sends a state update to the service manager (sd_notify(3)). systemd waits for READY=1 from a unit
+// of Type=notify. It does nothing if NOTIFY_SOCKET is unset.
+func notifySupervisor(state ...string) {
 	at := os.Getenv("NOTIFY_SOCKET")
 	if at == "" {
 		return
 	}
 	c, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: at, Net: "unixgram"})
 	if err != nil {
-		return // a node is of use without its supervisor's knowledge
+		return // the node works without the notification
 	}
 	defer c.Close()
 	_, _ = c.Write([]byte(strings.Join(state, "\n")))
 }
 
-// reportState tells the supervisor of a node: it has started when its configuration is good and its ports are open, and what it waits for after that is
-// said and no failure. A control log of three nodes cannot be there before the second of them.
+// reportState reports the node's life cycle to the service manager. It sends READY=1 before the control log is
+// available, because a log of three nodes has no quorum until the second one has started.
 func reportState(ready, stop <-chan struct{}) {
-	tellSupervisor("READY=1", "STATUS=waiting for the control log")
+	notifySupervisor("READY=1", "STATUS=waiting for the control log")
 	select {
 	case <-ready:
-		tellSupervisor("STATUS=serving people")
+		notifySupervisor("STATUS=serving clients")
 		<-stop
 	case <-stop:
 	}
-	tellSupervisor("STOPPING=1")
+	notifySupervisor("STOPPING=1")
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// What systemd hears of a node that starts, serves and stops.
-func TestSupervisorIsTold(t *testing.T) {
+// A node notifies systemd when it starts, becomes ready and stops.
+func TestSupervisorNotifications(t *testing.T) {
 	at := filepath.Join(t.TempDir(), "notify")
 	c, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: at, Net: "unixgram"})
 	if err != nil {
@@ -18,20 +18,20 @@ func TestSupervisorIsTold(t *testing.T) {
 	t.Setenv("NOTIFY_SOCKET", at)
 	ready, stop, ended := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	go func() { reportState(ready, stop); close(ended) }()
-	hear := func(want string) {
+	expect := func(want string) {
 		t.Helper()
 		b := make([]byte, 256)
 		if err := c.SetReadDeadline(time.Now().Add(patience)); err != nil {
 			t.Fatal(err)
 		}
 		if n, err := c.Read(b); err != nil || string(b[:n]) != want {
-			t.Fatalf("it says %q, %v, want %q", b[:n], err, want)
+			t.Fatalf("got %q, %v, want %q", b[:n], err, want)
 		}
 	}
-	hear("READY=1\nSTATUS=waiting for the control log")
+	expect("READY=1\nSTATUS=waiting for the control log")
 	close(ready)
-	hear("STATUS=serving people")
+	expect("STATUS=serving clients")
 	close(stop)
-	hear("STOPPING=1")
+	expect("STOPPING=1")
 	<-ended
 }

@@ -9,15 +9,15 @@ import (
 	"unsafe"
 )
 
-// terminalsColour says that terminals here show colours.
+// terminalsColour reports whether terminals on this platform support ANSI colors.
 const terminalsColour = true
 
-// askToEnd asks a child's process to end.
-func askToEnd(p *os.Process) { _ = p.Signal(syscall.SIGTERM) } // it may be gone already
+// askToEnd asks a child process to shut down.
+func askToEnd(p *os.Process) { _ = p.Signal(syscall.SIGTERM) } // it may have exited already
 
-func killGroup(pid int) { _ = syscall.Kill(-pid, syscall.SIGKILL) } // it may be gone already
+func killGroup(pid int) { _ = syscall.Kill(-pid, syscall.SIGKILL) } // it may have exited already
 
-// sizeOf is how many columns and lines the terminal says that it has; zeros where it does not say.
+// sizeOf returns the terminal's size in columns and rows, or zeros if it is unknown.
 func sizeOf(f *os.File) (width, height int) {
 	var size struct{ rows, columns, x, y uint16 } // struct winsize, ioctl_tty(2)
 	_, _, failed := syscall.Syscall(syscall.SYS_IOCTL, f.Fd(), syscall.TIOCGWINSZ, uintptr(unsafe.Pointer(&size)))
@@ -27,5 +27,5 @@ func sizeOf(f *os.File) (width, height int) {
 	return int(size.columns), int(size.rows)
 }
 
-// notifyResize has c told when the terminal has another size.
+// notifyResize sends a signal to c when the terminal is resized.
 func notifyResize(c chan<- os.Signal) { signal.Notify(c, syscall.SIGWINCH) }

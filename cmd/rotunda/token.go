@@ -21,16 +21,16 @@ func newToken(t *terminal) *cobra.Command {
 	var ttl time.Duration
 	c := &cobra.Command{
 		Use:   "token --sub USER [--room ROOM] [--role ROLE]",
-		Short: "Sign a token that lets somebody in",
-		Long: `Sign a token and print it. Its role is the highest its holder may have; together with a room it
-gives the holder that role there. An operator's token, which names neither, opens the operator's calls:
-ending rooms, bans from the whole mesh, the queue of reports. The claims are in docs/reference/tokens.md.
+		Short: "Sign an access token",
+		Long: `Sign an access token and print it. --role is the highest role that the holder may have. Together with --room,
+it grants that role in the room. An operator token has neither, and authorizes the operator API: ending
+rooms, mesh-wide bans and the report queue. See docs/reference/tokens.md for the claims.
 
-  rotunda token --sub ada --name Ada --ttl 12h                      may open rooms where everybody may
-  rotunda token --sub ada --name Ada --ttl 12h --create-rooms       may open rooms (scope room:create)
-  rotunda token --sub bob --name Bob --room k3v9 --role speaker     may speak in one room
-  rotunda token --sub backend --room k3v9 --manage                  may end the room, whoever is its host (scope room:manage)
-  rotunda token --sub olga --operator --ttl 8h                      runs the mesh`,
+  rotunda token --sub ada --name Ada --ttl 12h                    # an ordinary user
+  rotunda token --sub ada --name Ada --ttl 12h --create-rooms     # may create rooms (scope room:create)
+  rotunda token --sub bob --name Bob --room k3v9 --role speaker   # may speak in one room
+  rotunda token --sub backend --room k3v9 --manage                # may end and moderate it (scope room:manage)
+  rotunda token --sub olga --operator --ttl 8h                    # an operator`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			claims := token.Claims{
@@ -41,20 +41,20 @@ ending rooms, bans from the whole mesh, the queue of reports. The claims are in 
 				return usagef("--role %q: want listener, speaker, cohost or host", role)
 			}
 			if operator && (room != "" || role != "") {
-				return usagef("--operator: goes with neither --room nor --role")
+				return usagef("--operator cannot be combined with --room or --role")
 			}
 			if create && room != "" {
-				return usagef("--create-rooms: a token of one room opens no others")
+				return usagef("--create-rooms cannot be combined with --room")
 			}
 			if manage && room == "" {
-				return usagef("--manage: of which --room?")
+				return usagef("--manage requires --room")
 			}
 			if ttl <= 0 || ttl > ttlMax {
-				return usagef("--ttl %v: more than 0, at most %v", ttl, ttlMax)
+				return usagef("--ttl %v: must be positive and at most %v", ttl, ttlMax)
 			}
 			kid, private, err := identity.LoadSigningKey(key)
 			if err != nil {
-				return fmt.Errorf("no key to sign with (rotunda keygen makes one): %w", err)
+				return fmt.Errorf("cannot load the signing key (create one with `rotunda keygen`): %w", err)
 			}
 			signer, err := token.NewSigner(kid, private)
 			if err != nil {
@@ -70,15 +70,15 @@ ending rooms, bans from the whole mesh, the queue of reports. The claims are in 
 			return nil
 		},
 	}
-	c.Flags().StringVar(&sub, "sub", "", "the user's id (needed)")
-	c.Flags().StringVar(&name, "name", "", "the name that others see")
-	c.Flags().StringVar(&room, "room", "", "the only room that the token opens; empty: any")
-	c.Flags().StringVar(&role, "role", "", "the highest role: listener, speaker, cohost or host; empty: no limit")
-	c.Flags().BoolVar(&operator, "operator", false, "make it the token of whoever runs the mesh")
-	c.Flags().BoolVar(&create, "create-rooms", false, "let the holder open rooms on a mesh where not everybody may (tokens.create_rooms)")
-	c.Flags().BoolVar(&manage, "manage", false, "let the holder end and moderate the room, whoever is its host")
-	c.Flags().DurationVar(&ttl, "ttl", time.Hour, "how long the token is good for")
-	c.Flags().StringVar(&key, "key", "token.key", "file of the signing key")
+	c.Flags().StringVar(&sub, "sub", "", "user ID (required)")
+	c.Flags().StringVar(&name, "name", "", "display name")
+	c.Flags().StringVar(&room, "room", "", "restrict the token to this room (default: any room)")
+	c.Flags().StringVar(&role, "role", "", "highest role: listener, speaker, cohost or host (default: no limit)")
+	c.Flags().BoolVar(&operator, "operator", false, "sign an operator token")
+	c.Flags().BoolVar(&create, "create-rooms", false, "allow creating rooms even if tokens.create_rooms restricts it")
+	c.Flags().BoolVar(&manage, "manage", false, "allow ending and moderating the room without being its host")
+	c.Flags().DurationVar(&ttl, "ttl", time.Hour, "validity period of the token")
+	c.Flags().StringVar(&key, "key", "token.key", "path to the signing key")
 	_ = c.MarkFlagRequired("sub") // fails for a flag that does not exist
 	_ = c.RegisterFlagCompletionFunc("role", cobra.FixedCompletions([]cobra.Completion{"listener", "speaker", "cohost", "host"}, cobra.ShellCompDirectiveNoFileComp))
 	return c

@@ -28,7 +28,7 @@ const (
 	// tracedMax is how many live rooms top asks the nodes about each time, and tracesAtOnce how many of them together.
 	tracedMax    = 12
 	tracesAtOnce = 4
-	// topMin is the shortest pause between two looks.
+	// topMin is the shortest refresh interval.
 	topMin = 250 * time.Millisecond
 )
 
@@ -47,16 +47,20 @@ func newTop(t *terminal) *cobra.Command {
 	var every time.Duration
 	c := &cobra.Command{
 		Use:   "top",
-		Short: "Watch a mesh: regions, nodes, live rooms, listeners, age and loss",
-		Long: `Watch a mesh, as the node at --admin sees it, until Ctrl-C.
+		Short: "Watch nodes, rooms, listeners, latency and loss",
+		Long: `Show a live view of the mesh, as seen by the node at --admin. Press Ctrl-C to exit.
 
   rotunda top
-  rotunda top --once                    one look, for a pipe or a note
-  rotunda top --json --every 10s        one JSON object a line
+  rotunda top --once               # print one snapshot
+  rotunda top --json --every 10s   # print one JSON object per line
 
-AGE is how old the program's frames are when they reach a node, by the clocks of both nodes; LOST the share
-that did not reach it by any way, in the last minute. They are asked of the nodes for the first ` + fmt.Sprint(tracedMax) + ` live rooms.
-HOME and STANDBY are how many rooms a node mixes, and would go on to mix. ` + "`rotunda trace ROOM`" + ` shows one room.`,
+Columns:
+  AGE      age of the program's frames when they reach a node, by the clocks of both nodes
+  LOST     share of the last minute's frames that did not reach the node on any path
+  HOME     number of rooms that the node mixes
+  STANDBY  number of rooms that it would take over
+
+AGE and LOST cover the first ` + fmt.Sprint(tracedMax) + ` live rooms. Use "rotunda trace ROOM" to inspect one room.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if every < topMin {
@@ -75,8 +79,8 @@ HOME and STANDBY are how many rooms a node mixes, and would go on to mix. ` + "`
 		},
 	}
 	adminFlags(c, &admin, &asJSON)
-	c.Flags().BoolVar(&once, "once", false, "look once and end")
-	c.Flags().DurationVar(&every, "every", 2*time.Second, "pause between two looks")
+	c.Flags().BoolVar(&once, "once", false, "print one snapshot and exit")
+	c.Flags().DurationVar(&every, "every", 2*time.Second, "refresh interval")
 	return c
 }
 
@@ -157,7 +161,7 @@ func (t *terminal) screen(ctx context.Context, every time.Duration, look func(co
 		case <-resized:
 		case s := <-news:
 			if trouble = ""; s.err != nil {
-				trouble = "no news: " + s.err.Error()
+				trouble = "refresh failed: " + s.err.Error()
 			} else {
 				top = s.top
 			}
@@ -256,23 +260,26 @@ func newTrace(t *terminal) *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "trace ROOM",
-		Short: "Show one room: who speaks where, and how audio gets to each node",
-		Long: `Show one room as all nodes that have a part in it see it: who speaks where, by which ways the program
-and each voice come to each node, how old the frames are there and how many are missing.
+		Short: "Show a room's audio paths, latency and loss",
+		Long: `Show how a room's audio travels through the mesh: where each speaker is connected, which paths the program
+and each speaker's stream take to each node, and the latency and loss there.
 
   rotunda trace k3v9m2
   rotunda trace http://127.0.0.1:8080/r/k3v9m2 --admin 127.0.0.1:9091 --json
 
-PROGRAM   age of the program at the node; OLDEST its worst of late; both by the clocks of two nodes
-LOST      share of the last minute's frames that came by no way, or by this way
-LAST MILE half the round trip to the listeners there, and LOST THERE what they say they miss
-SUM       oldest open voice's age at home + program + last mile; the mixer and the listener's buffer
-          add some 40 to 100 ms to that
-ADDED     what the hop adds to the age
-FIRST     share of frames that came by this way before the other one`,
+Columns:
+  PROGRAM     age of the program at the node, by the clocks of two nodes
+  OLDEST      highest recent value of PROGRAM
+  LOST        share of the last minute's frames lost on all paths, or on this path
+  LAST MILE   half the round-trip time to the node's listeners
+  LOST THERE  loss that those listeners report
+  SUM         age of the oldest unmuted stream at the home + PROGRAM + LAST MILE;
+              the mixer and the listener's buffer add about 40 to 100 ms
+  ADDED       latency that this hop adds
+  FIRST       share of frames that arrived on this path before the other one`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return usagef("which room? `rotunda rooms` lists them, then `rotunda trace ROOM`")
+				return usagef("specify one room; `rotunda rooms` lists them")
 			}
 			return nil
 		},
@@ -282,7 +289,7 @@ FIRST     share of frames that came by this way before the other one`,
 			if strings.Contains(args[0], "://") {
 				named, err := api.ReadLink(args[0])
 				if err != nil || named.Room == "" {
-					return usagef("%q is no link of a room", args[0])
+					return usagef("%q is not a room link", args[0])
 				}
 				id = named.Room
 			}
@@ -293,7 +300,7 @@ FIRST     share of frames that came by this way before the other one`,
 			err := fromAdmin(c.Context(), admin, tracePath(id), &r)
 			switch {
 			case api.Refused(err, http.StatusNotFound):
-				return errors.New("there is no room " + string(id) + " in this mesh: `rotunda rooms` lists those that there are")
+				return errors.New("there is no room " + string(id) + " in this mesh: `rotunda rooms` lists them")
 			case err != nil:
 				return err
 			case asJSON:

@@ -31,35 +31,30 @@ type upOptions struct {
 
 func newUp(t *terminal) *cobra.Command {
 	var o upOptions
-	delayed := "The control log's own traffic is delayed as well."
-	if !processesAreKnown {
-		delayed = "On this system the control log's own traffic is not delayed."
-	}
 	c := &cobra.Command{
 		Use:   "up",
 		Short: "Run a mesh on this machine: one node per region",
-		Long: `Run a mesh on this machine: one node per region, each a process of its own, with keys and
-certificates made on the spot. Ctrl-C stops all of it. A node that dies, or that you kill, is reported,
-and the others go on.
+		Long: `Run a mesh on this machine, with one node process per region. Keys and certificates are generated
+automatically. If a node crashes or is killed, the others keep running. Ctrl-C stops all nodes.
 
   rotunda up
-  rotunda up --wan                                       the regions as far apart as they are
+  rotunda up --wan   # add realistic latency between regions
   rotunda up --regions us-east,eu-west --http 127.0.0.1:9000 --data ~/mesh
 
---wan delays what nodes send to each other by real one-way latencies between these regions:
-` + wrapped(wanRegions) + `
-` + delayed + `
+With one or two regions, the first node stores the control log. With three or four, the first three nodes
+replicate it and tolerate one failure. With five or more, the first five do and tolerate two.
 
-With three or more regions the first three (of five or more, the first five) keep the control log
-between them and outlive one (two) of them; with two the first node keeps it alone.`,
+--wan delays traffic between nodes by the real one-way latencies between these regions:
+` + wrapped(wanRegions) + `
+The control log's own traffic is delayed only on Linux.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return up(c.Context(), t, o) },
 	}
-	c.Flags().StringSliceVar(&o.regions, "regions", []string{"us-east", "eu-west", "ap-south"}, "a node in each of these regions")
+	c.Flags().StringSliceVar(&o.regions, "regions", []string{"us-east", "eu-west", "ap-south"}, "regions to run a node in")
 	_ = c.RegisterFlagCompletionFunc("regions", completeRegions) // fails for a flag that does not exist
-	c.Flags().BoolVar(&o.wan, "wan", false, "delay what the nodes send to each other as the regions are really apart")
-	c.Flags().StringVar(&o.http, "http", "127.0.0.1:8080", "address of the first node's page; the others are on the ports after it (port 0: any)")
-	c.Flags().StringVar(&o.data, "data", "", "folder that keeps keys, certificates and rooms for the next run (default: a temporary one)")
+	c.Flags().BoolVar(&o.wan, "wan", false, "simulate real latencies between the regions")
+	c.Flags().StringVar(&o.http, "http", "127.0.0.1:8080", "HTTP address of the first node; the others use the following ports (port 0 picks free ones)")
+	c.Flags().StringVar(&o.data, "data", "", "directory that keeps keys, certificates and rooms between runs (default: a temporary one)")
 	return c
 }
 
@@ -115,7 +110,7 @@ func up(ctx context.Context, t *terminal, o upOptions) error {
 		fmt.Fprintln(t.out) // after the terminal's own ^C
 	}
 	if o.data == "" {
-		fmt.Fprintln(t.out, "stopped; nothing is kept (with --data DIR rooms, keys and certificates are there the next time)")
+		fmt.Fprintln(t.out, "stopped; nothing is kept (use --data DIR to keep rooms, keys and certificates)")
 	} else {
 		fmt.Fprintf(t.out, "stopped; rooms, keys and certificates are in %s\n", o.data)
 	}
@@ -262,8 +257,8 @@ func (r *runner) tell(t *terminal, took time.Duration) {
 	fmt.Fprintln(t.out)
 	_ = t.printTable(rows) // nobody is there to be told that nobody is there
 	fmt.Fprintf(t.out, `
-Open %s and open a room there; listen to it at %s.
-Without a browser: this opens a room, prints its link and speaks in it, and this listens to it:
+Open %s and start a room. Listen to it from another node at %s.
+Or use the terminal. The first command creates a room and prints its link:
 
   rotunda speak %s --tone 440
   rotunda listen LINK --out heard.opus
@@ -290,7 +285,7 @@ func farthest(regions []rotunda.Region) string {
 	if most == 0 {
 		return "--wan: all nodes are in one region, so nothing is delayed."
 	}
-	return fmt.Sprintf("Distances as in the world: %s to %s takes %v one way.", a, b, most)
+	return fmt.Sprintf("Simulated latency: %s to %s takes %v one way.", a, b, most)
 }
 
 // placedDelay is a delay with the socket that it serves.

@@ -29,9 +29,9 @@ func newVersion(t *terminal) *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "version",
-		Short: "Print the version, the commit, and what the binary speaks with other nodes",
-		Long: `Print the version, the commit, and what the binary speaks with other nodes. Two nodes understand each other
-where each one's revision is at least the other's oldest.
+		Short: "Print the version, commit and protocol revision",
+		Long: `Print the version, the commit, and the revision of the protocol between nodes. Two nodes are compatible if
+each one's revision is at least the oldest revision that the other supports.
 
   rotunda version
   rotunda version --json`,
@@ -48,7 +48,7 @@ where each one's revision is at least the other's oldest.
 			return nil
 		},
 	}
-	c.Flags().BoolVar(&asJSON, "json", false, "print JSON, for machines")
+	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return c
 }
 

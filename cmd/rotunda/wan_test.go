@@ -8,7 +8,7 @@ import (
 	"rotunda"
 )
 
-// Regions are as far apart as the simulator's table says, and nothing is delayed within one.
+// Delays between regions match the simulator's table, and there is no delay within a region.
 func TestWAN(t *testing.T) {
 	for _, c := range []struct {
 		a, b rotunda.Region

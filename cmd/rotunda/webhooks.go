@@ -17,30 +17,30 @@ import (
 func newWebhooks(t *terminal) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "webhooks",
-		Short: "See whether servers take what they are told of rooms, and tell them again",
-		Long: `Servers of your own are told what happens in rooms, by Standard Webhooks: those of the configuration (webhooks) and
-those that were made by the API (/v1/operator/webhooks).
+		Short: "Inspect, test and replay webhooks",
+		Long: `Inspect, test and replay webhooks. Rotunda sends room events in the Standard Webhooks format to the endpoints
+in the configuration (webhooks) and to those created through the API (/v1/operator/webhooks).
 
-  rotunda webhooks list                          which there are, and what is wrong with them
-  rotunda webhooks test ID                       send one a signed test message, from the node at --admin
-  rotunda webhooks replay ID                     send one all that waits, now, also after it has answered 410
-  rotunda webhooks replay ID --room ROOM         send a room's events once more, with the same ids`,
+  rotunda webhooks list                    # list the endpoints and their errors
+  rotunda webhooks test ID                 # send a signed test message from the node at --admin
+  rotunda webhooks replay ID               # send pending events now, even after a 410 response
+  rotunda webhooks replay ID --room ROOM   # resend a room's events with the same IDs`,
 	}
 	c.AddCommand(newWebhooksList(t), newWebhooksTest(t), newWebhooksReplay(t))
 	return c
 }
 
 func newWebhooksList(t *terminal) *cobra.Command {
-	c := &cobra.Command{Use: "list", Short: "List the endpoints, and what keeps them from taking messages"}
+	c := &cobra.Command{Use: "list", Short: "List the endpoints and their delivery status"}
 	return listing(t, c, "/v1/webhooks", []string{"ID", "STATE", "WAITING", "SENDER", "URL", "REASON"}, func(s webhook.Status) []string {
 		return []string{s.ID, s.State, fmt.Sprint(s.Waiting), cmp.Or(string(s.Sender), "-"), s.URL, s.Reason}
 	})
 }
 
-// oneEndpoint wants the id of an endpoint.
+// oneEndpoint requires exactly one argument, an endpoint ID.
 func oneEndpoint(_ *cobra.Command, args []string) error {
 	if len(args) != 1 {
-		return usagef("which endpoint? Its id; `rotunda webhooks list` lists them")
+		return usagef("specify one endpoint ID; `rotunda webhooks list` lists them")
 	}
 	return nil
 }
@@ -50,7 +50,7 @@ func newWebhooksTest(t *terminal) *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "test ID",
-		Short: "Send an endpoint a signed message of type test, once",
+		Short: "Send one signed test message to an endpoint",
 		Args:  oneEndpoint,
 		RunE: func(c *cobra.Command, args []string) error {
 			var tried webhook.Tried
@@ -64,7 +64,7 @@ func newWebhooksTest(t *terminal) *cobra.Command {
 				}
 			}
 			if !tried.Accepted {
-				return fmt.Errorf("the endpoint does not take it: %s", tried.Reason)
+				return fmt.Errorf("the endpoint did not accept the message: %s", tried.Reason)
 			}
 			if !asJSON {
 				fmt.Fprintf(t.out, "accepted with %d after %.0f ms\n", tried.Status, tried.Seconds*1000)
@@ -81,16 +81,18 @@ func newWebhooksReplay(t *terminal) *cobra.Command {
 	var after uint64
 	c := &cobra.Command{
 		Use:   "replay ID [--room ROOM [--after SEQ]]",
-		Short: "Send an endpoint what waits, now, or a room's events once more",
-		Long: `Send an endpoint all that waits for it, now, whatever it has answered before. With --room it gets that room's events once more: one by one as far
-as the log still has them, else the room's whole state.
+		Short: "Send pending events now, or resend a room's events",
+		Long: `Send an endpoint's pending events now, regardless of its earlier responses.
+
+With --room, resend that room's events. If the log no longer has the individual events, the endpoint receives
+the room's full state instead.
 
   rotunda webhooks replay a7h2k9m4p3v8
   rotunda webhooks replay a7h2k9m4p3v8 --room k3v9q7m2x4ab --after 16`,
 		Args: oneEndpoint,
 		RunE: func(c *cobra.Command, args []string) error {
 			if of == "" && after > 0 {
-				return usagef("--after is for one room: name it with --room")
+				return usagef("--after requires --room")
 			}
 			body, err := json.Marshal(map[string]any{"room": rotunda.RoomID(of), "after": after})
 			if err != nil {
@@ -101,12 +103,12 @@ as the log still has them, else the room's whole state.
 				return err
 			}
 			defer res.Close()
-			fmt.Fprintln(t.out, "its sender begins within a second; `rotunda webhooks list` says how it goes")
+			fmt.Fprintln(t.out, "delivery starts within a second; run `rotunda webhooks list` to see its progress")
 			return nil
 		},
 	}
 	c.Flags().StringVar(&admin, "admin", adminDefault, "admin address of any node")
-	c.Flags().StringVar(&of, "room", "", "the room whose events are sent once more")
-	c.Flags().Uint64Var(&after, "after", 0, "only those after this sequence number")
+	c.Flags().StringVar(&of, "room", "", "resend the events of this room")
+	c.Flags().Uint64Var(&after, "after", 0, "resend only the events after this sequence number")
 	return c
 }

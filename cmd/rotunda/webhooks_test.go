@@ -21,7 +21,7 @@ import (
 	"rotunda/control/webhook"
 )
 
-// The operator sees what an endpoint has against a message, what to do about it, and that it has helped.
+// The webhooks commands show why an endpoint rejects a message, suggest a fix, and confirm delivery afterwards.
 func TestWebhooksFromATerminal(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
@@ -63,13 +63,13 @@ func TestWebhooksFromATerminal(t *testing.T) {
 		t.Errorf("replay: %d %s%s", code, stdout, stderr)
 	}
 	if code, _, stderr := call(t, "webhooks", "replay", "nobody", "--admin", admin); code != exitFailed || !strings.Contains(stderr, "no such endpoint") {
-		t.Errorf("replay to nobody: %d %s", code, stderr)
+		t.Errorf("replay to an unknown endpoint: %d %s", code, stderr)
 	}
 }
 
-// Three nodes keep the log, are homes of rooms and send, and are killed one after the other while rooms change: the endpoint, which fails now and then,
-// gets every event, and in each room's order.
-func TestWebhooksOutliveKills(t *testing.T) {
+// Three control nodes are killed and restarted at random while rooms change. An endpoint that fails occasionally
+// still receives every event, in order within each room.
+func TestWebhooksSurviveNodeCrashes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
@@ -121,7 +121,7 @@ func TestWebhooksOutliveKills(t *testing.T) {
 		log.waitFor(t, `"msg":"ready"`)
 	}
 
-	ada := newTalker(t, m)
+	ada := newRetryingClient(t, m)
 	var rooms []string
 	for range 4 {
 		rooms = append(rooms, ada.want("POST", "/v1/rooms", `{"title":"Tides"}`)["id"].(string))
@@ -157,15 +157,15 @@ func TestWebhooksOutliveKills(t *testing.T) {
 	t.Logf("%d messages, %d of them repeated with the same id; the latest came after %v", len(ids), repeated, latest)
 }
 
-// talker asks whichever node answers, as clients do.
-type talker struct {
+// retryingClient is an API client that retries each request on the next node until one answers.
+type retryingClient struct {
 	t     *testing.T
 	bases []string
 	token string
 }
 
-func newTalker(t *testing.T, m *localMesh) *talker {
-	a := &talker{t: t}
+func newRetryingClient(t *testing.T, m *localMesh) *retryingClient {
+	a := &retryingClient{t: t}
 	for i := range m.ids {
 		a.bases = append(a.bases, m.url(i))
 	}
@@ -173,10 +173,10 @@ func newTalker(t *testing.T, m *localMesh) *talker {
 	return a
 }
 
-func (a *talker) want(method, path, body string) (answer map[string]any) {
+func (a *retryingClient) want(method, path, body string) (answer map[string]any) {
 	a.t.Helper()
 	key := fmt.Sprint("once ", rand.Uint64())
-	said := ""
+	last := ""
 	for try, late := 0, time.Now().Add(time.Minute); time.Now().Before(late); try++ {
 		r, err := http.NewRequest(method, a.bases[try%len(a.bases)]+path, strings.NewReader(body))
 		if err != nil {
@@ -189,13 +189,13 @@ func (a *talker) want(method, path, body string) (answer map[string]any) {
 		}
 		res, err := (&http.Client{Timeout: 5 * time.Second}).Do(r)
 		if err != nil {
-			said = err.Error()
-			time.Sleep(20 * time.Millisecond) // nobody is there at the moment
+			last = err.Error()
+			time.Sleep(20 * time.Millisecond) // the node is down
 			continue
 		}
 		b, _ := io.ReadAll(res.Body)
 		res.Body.Close()
-		if said = fmt.Sprint(res.StatusCode, " ", string(b)); res.StatusCode < 300 && json.Unmarshal(b, &answer) == nil {
+		if last = fmt.Sprint(res.StatusCode, " ", string(b)); res.StatusCode < 300 && json.Unmarshal(b, &answer) == nil {
 			return answer
 		}
 		if res.StatusCode < 500 {
@@ -203,6 +203,6 @@ func (a *talker) want(method, path, body string) (answer map[string]any) {
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
-	a.t.Fatalf("%s %s: %.300s", method, path, said)
+	a.t.Fatalf("%s %s: %.300s", method, path, last)
 	return nil
 }
