@@ -11,20 +11,20 @@ import (
 	"rotunda"
 )
 
-// Another says who a further node is.
+// Another describes a node that is to be added to the mesh.
 type Another struct {
 	ID     rotunda.NodeID
 	Region rotunda.Region
-	Host   string // address or name under which it is reached
-	Page   string // name of its page, which gets a certificate by ACME; "": plain HTTP at host
-	Folder string // of the configuration that it is made like
+	Host   string // host name or IP address
+	Page   string // domain name of its web page, certified through ACME; empty for plain HTTP at Host
+	Folder string // directory of the configuration that serves as the template
 }
 
-// Another is the configuration of a further node of c's mesh, which Load has returned: as c is, apart from what belongs to one node alone. All files
-// that it names are beside it; shared has the content of those that the nodes have in common, by name.
+// Another derives a new node's configuration from c, which must come from Load, by replacing the node-specific
+// settings. The result expects all files in its own directory. shared holds the files that all nodes share, by name.
 func (c Config) Another(a Another) (text []byte, shared map[string][]byte, err error) {
 	if len(c.Log.Control)+len(c.Log.Endpoints) == 0 {
-		return nil, nil, fmt.Errorf("log.control: %s keeps the control log for itself alone, and the new node would have one of its own. Write into its configuration, and start it again: log: {control: [{id: %s, client: %q}]}",
+		return nil, nil, fmt.Errorf("log.control: %s has a private control log, which the new node could not use. Add this to its configuration and restart it: log: {control: [{id: %s, client: %q}]}",
 			c.ID, c.ID, advertised(c.Host, ":2379"))
 	}
 	seed, tls := c.Gossip.Advertise, c.HTTP.Cert != "" || len(c.ACME.Hosts) > 0
@@ -43,7 +43,7 @@ func (c Config) Another(a Another) (text []byte, shared map[string][]byte, err e
 	c.Media.Advertise, c.Cascade.Advertise, c.Gossip.Advertise = nil, "", ""
 	for _, listen := range []*string{&c.HTTP.Listen, &c.Media.Listen, &c.Cascade.Listen, &c.Gossip.Listen} {
 		if _, port, err := net.SplitHostPort(*listen); err == nil {
-			*listen = ":" + port // the address is the other machine's
+			*listen = ":" + port // the IP address belongs to the existing node
 		}
 	}
 	c.Log.Join, c.Log.ListenPeer, c.Log.ListenClient = false, "", ""
@@ -66,7 +66,7 @@ func (c Config) Another(a Another) (text []byte, shared map[string][]byte, err e
 		}
 		*name = filepath.Base(*name)
 		if was, taken := shared[*name]; taken && string(was) != string(data) {
-			return nil, nil, fmt.Errorf("two files that the configuration names are called %s: give one another name", *name)
+			return nil, nil, fmt.Errorf("the configuration refers to two different files named %s: rename one", *name)
 		}
 		shared[*name] = data
 	}
@@ -76,11 +76,11 @@ func (c Config) Another(a Another) (text []byte, shared map[string][]byte, err e
 	return text, shared, err
 }
 
-// sparse is c without what is so by default.
+// sparse returns c with every setting that has its default value cleared.
 func (c Config) sparse() Config {
-	usual := Config{}.WithDefaults()
+	defaults := Config{}.WithDefaults()
 	is := leaves(reflect.ValueOf(&c).Elem(), "")
-	for i, f := range leaves(reflect.ValueOf(&usual).Elem(), "") {
+	for i, f := range leaves(reflect.ValueOf(&defaults).Elem(), "") {
 		if reflect.DeepEqual(f.value.Interface(), is[i].value.Interface()) {
 			is[i].value.SetZero()
 		}

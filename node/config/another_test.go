@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// A further node's configuration is like the first one's, without what belongs to that alone and without what is so anyway; it can be run as it is.
+// A new node's configuration copies the first node's, omits node-specific and default values, and loads unchanged.
 func TestAnother(t *testing.T) {
 	path := folder(t, `id: fra-1
 region: eu-central
@@ -55,10 +55,10 @@ webhooks: [{url: "https://example.org/hooks", secret_files: [hook.secret]}]
 		t.Errorf("webhooks %+v, of the first node %+v", w, c.Webhooks)
 	}
 	if strings.Contains(string(text), "192.0.2.7:443") || strings.Contains(string(text), "burst") {
-		t.Errorf("it says what it need not:\n%s", text)
+		t.Errorf("the configuration contains node-specific or default values:\n%s", text)
 	}
 	c.Log.Control = nil
 	if _, _, err := c.Another(Another{ID: "sin-1"}); err == nil || !strings.Contains(err.Error(), `control: [{id: fra-1, client: "192.0.2.7:2379"}]`) {
-		t.Errorf("beside a log of its own: %v", err)
+		t.Errorf("with a private control log: %v", err)
 	}
 }

@@ -128,17 +128,17 @@ log_level: loud
 		t.Fatalf("Load = %v, want Problems", err)
 	}
 	want := []string{
-		`:1:5: id: "Fra_1": 1 to 63 of a–z, 0–9 and '-'`,
+		`:1:5: id: "Fra_1" must be 1 to 63 characters from a–z, 0–9 and '-'`,
 		`:4:1: htpp: unknown key (did you mean "http"?)`,
 		`:7:11: media.listen: port "844x" is not between 0 and 65535`,
-		`:8:26: media.advertise[1]: "nowhere" is neither an IP address nor one with a port`,
+		`:8:26: media.advertise[1]: "nowhere" is not an IP address with an optional port`,
 		`:10:13: gossip.key_file: ` + filepath.Join(filepath.Dir(path), "missing.key") + `: no such file or directory`,
 		`:12:3: gossip.lable: unknown key (did you mean "label"?)`,
-		`:13:1: tls.key: needed: nodes talk to each other by mutual TLS only (make one with: rotunda certs)`,
+		`:13:1: tls.key: required: nodes authenticate each other with mutual TLS (create one with: rotunda certs)`,
 		`:16:11: tokens.guests: "maybe", want true or false`,
 		`:18:12: wan.us-east: "40" is not a duration such as 38ms or 1.5s`,
 		`:19:12: wan.us-west: 1m0s is not between 0 and 2s`,
-		`:20:12: log_level: "loud" is none of debug, info, warn, error`,
+		`:20:12: log_level: "loud" is not one of debug, info, warn, error`,
 	}
 	if d := cmp.Diff(want, strings.Split(strings.ReplaceAll(err.Error(), path, ""), "\n")); d != "" {
 		t.Errorf("problems (-want +got):\n%s", d)
@@ -158,12 +158,12 @@ log_level: loud
 func TestSecureDefaults(t *testing.T) {
 	_, err := Load(folder(t, "id: a\nregion: r\nhost: 192.0.2.7\n"), nil, nil)
 	for _, key := range []string{"gossip.key_file", "gossip.label", "tls.ca", "tls.cert", "tls.key", "tokens.verify"} {
-		if err == nil || !strings.Contains(err.Error(), key+": needed") {
+		if err == nil || !strings.Contains(err.Error(), key+": required") {
 			t.Errorf("nothing about %s in: %v", key, err)
 		}
 	}
 	_, err = Load(folder(t, strings.Replace(good, "signing_key: token.key", "verify: [token.pub]\n  guests: true", 1)), nil, nil)
-	if err == nil || !strings.Contains(err.Error(), "tokens.signing_key: needed, since tokens.guests is on") {
+	if err == nil || !strings.Contains(err.Error(), "tokens.signing_key: required when tokens.guests is on") {
 		t.Errorf("guests without a signing key: %v", err)
 	}
 }
@@ -190,7 +190,7 @@ func TestSecretsAreNeverShown(t *testing.T) {
 	if !errors.As(err, &problems) || len(problems) != 2 {
 		t.Fatalf("Load = %v, want two problems", err)
 	}
-	if out := problems.Explain(); strings.Contains(out, gossip[:12]) || strings.Contains(out, pem[:12]) || strings.Count(out, "never a key itself") != 2 {
+	if out := problems.Explain(); strings.Contains(out, gossip[:12]) || strings.Contains(out, pem[:12]) || strings.Count(out, "not the key itself") != 2 {
 		t.Errorf("Explain = %s", out)
 	}
 }
@@ -219,44 +219,44 @@ func TestRefused(t *testing.T) {
 		return b.String()
 	}
 	for name, tc := range map[string]struct{ yaml, want string }{
-		"too many of them":         {good + control("a", "b", "c", "d", "e", "f", "g", "h"), "log.control: 8 nodes: at most 7 keep a log"},
+		"too many of them":         {good + control("a", "b", "c", "d", "e", "f", "g", "h"), "log.control: has 8 nodes, but the maximum is 7"},
 		"control twice":            {good + control("a", "b", "a"), `log.control[2].id: "a" is in the list twice`},
-		"control and endpoints":    {good + control("a") + "  endpoints: [h:1]\n", "log.endpoints: excludes log.control"},
+		"control and endpoints":    {good + control("a") + "  endpoints: [h:1]\n", "log.endpoints: cannot be combined with log.control"},
 		"control key":              {good + "log:\n  control: [{id: a, clinet: 'h:1'}]\n", `log.control[0].clinet: unknown key (did you mean "client"?)`},
 		"key given twice":          {good + "id: b\n", "id: given twice"},
 		"section given twice":      {good + "tls: {}\n", "tls: given twice"},
 		"two documents":            {good + "---\nid: b\n", "more than one document"},
 		"not YAML":                 {"id: [\n", "rotunda.yaml"},
-		"a list":                   {"- id\n", "want keys with values"},
-		"a text":                   {"hello\n", "want keys with values"},
+		"a list":                   {"- id\n", "want a mapping"},
+		"a text":                   {"hello\n", "want a mapping"},
 		"list for a text":          {good + "data: [a]\n", "data: a list, want a single value"},
-		"map for a list":           {good + "media: {advertise: {a: b}}\n", "media.advertise: keys with values, want a list"},
+		"map for a list":           {good + "media: {advertise: {a: b}}\n", "media.advertise: a mapping, want a list"},
 		"anchor":                   {"id: &x a\nregion: *x\n", "an anchor or alias"},
 		"one way and a half":       {good + "cascade: {hitless: sometimes}\n", "cascade.hitless: \"sometimes\""},
 		"some may open rooms":      {good + "  create_rooms: some\n", "tokens.create_rooms: \"some\""},
-		"no accounts":              {good + "  create_rooms: accounts\n", "tokens.create_rooms: accounts: needs oidc.issuer"},
-		"half of https":            {good + "http: {cert: node.crt}\n", "http.cert and http.key go together"},
-		"a relay, no secret":       {good + "turn: {urls: ['turn:t.example.org']}\n", "turn.secret_file: needed, or username and password_file"},
-		"a secret, no relay":       {good + "turn: {secret_file: node.key}\n", "turn.urls: needed"},
-		"half of a password":       {good + "turn: {urls: ['turn:t.example.org'], username: x}\n", "turn.username and turn.password_file go together"},
-		"no relay's URL":           {good + "turn: {urls: ['stun:s.example.org', 'turn://t.example.org'], secret_file: node.key}\n", "turn.urls[1]: \"turn://t.example.org\" is not like"},
+		"no accounts":              {good + "  create_rooms: accounts\n", "tokens.create_rooms: accounts requires oidc.issuer"},
+		"half of https":            {good + "http: {cert: node.crt}\n", "http.cert and http.key must be set together"},
+		"a relay, no secret":       {good + "turn: {urls: ['turn:t.example.org']}\n", "turn.secret_file: set either this or turn.username and turn.password_file"},
+		"a secret, no relay":       {good + "turn: {secret_file: node.key}\n", "turn.urls: required"},
+		"half of a password":       {good + "turn: {urls: ['turn:t.example.org'], username: x}\n", "turn.username and turn.password_file must be set together"},
+		"no relay's URL":           {good + "turn: {urls: ['stun:s.example.org', 'turn://t.example.org'], secret_file: node.key}\n", "turn.urls[1]: \"turn://t.example.org\" is not a URL like"},
 		"a proxy by name":          {good + "http: {trusted_proxies: [10.0.0.0/8, proxy.example.org]}\n", "http.trusted_proxies[1]: \"proxy.example.org\" is neither an address nor a network"},
-		"everybody is a proxy":     {good + "http: {trusted_proxies: ['::/0']}\n", "http.trusted_proxies[0]: all the world is no proxy"},
-		"URL with a path":          {good + "http: {url: 'https://x.org/rooms'}\n", "has a path: the page needs a name of its own"},
-		"one socket twice":         {good + "http: {listen: ':9000'}\nadmin: {listen: ':9000'}\n", `admin.listen: ":9000" is the address of http.listen as well`},
-		"a port in host":           {strings.Replace(good, "192.0.2.7", "192.0.2.7:443", 1), `host: "192.0.2.7:443" has a port: write 192.0.2.7 here`},
+		"everybody is a proxy":     {good + "http: {trusted_proxies: ['::/0']}\n", "http.trusted_proxies[0]: cannot trust every address"},
+		"URL with a path":          {good + "http: {url: 'https://x.org/rooms'}\n", "has a path: Rotunda must be served at the root"},
+		"one socket twice":         {good + "http: {listen: ':9000'}\nadmin: {listen: ':9000'}\n", `admin.listen: ":9000" conflicts with http.listen`},
+		"a port in host":           {strings.Replace(good, "192.0.2.7", "192.0.2.7:443", 1), `host: "192.0.2.7:443" has a port: use 192.0.2.7 here`},
 		"a URL in host":            {strings.Replace(good, "192.0.2.7", "'https://a.example.org'", 1), "neither a host name nor an IP address"},
-		"a page that is no origin": {good + "http: {embed: ['*', 'blog.example.org']}\n", `http.embed[1]: "blog.example.org" is no origin like`},
+		"a page that is no origin": {good + "http: {embed: ['*', 'blog.example.org']}\n", `http.embed[1]: "blog.example.org" is not an origin like`},
 		"a page with a path":       {good + "http: {embed: ['https://*.example.org', \"https://example.org/'none'\"]}\n", "http.embed[1]: "},
 		"idle for no time":         {good + "http: {idle_timeout: 1s}\n", "http.idle_timeout: 1s is not between 10s and 1h0m0s"},
 		"idle for a number":        {good + "http: {idle_timeout: 120}\n", `http.idle_timeout: "120" is not a duration`},
-		"no way to be reached":     {strings.Replace(good, "host: 192.0.2.7\n", "", 1), "cascade.advertise: needed, or host"},
-		"sign-in, no client":       {good + "oidc: {issuer: 'https://accounts.example'}\n", "oidc.client_id: needed"},
-		"sign-in, no key":          {strings.Replace(good, "signing_key: token.key", "verify: [token.pub]", 1) + "oidc: {issuer: 'https://a.example', client_id: x}\n", "tokens.signing_key: needed, since oidc.issuer is set"},
-		"client without issuer":    {good + "oidc: {client_id: x}\n", "oidc.client_id: does nothing without oidc.issuer"},
-		"issuer is no URL":         {good + "oidc: {issuer: accounts.example, client_id: x}\n", "oidc.issuer: \"accounts.example\" is not like"},
+		"no way to be reached":     {strings.Replace(good, "host: 192.0.2.7\n", "", 1), "cascade.advertise: required: the host:port"},
+		"sign-in, no client":       {good + "oidc: {issuer: 'https://accounts.example'}\n", "oidc.client_id: required"},
+		"sign-in, no key":          {strings.Replace(good, "signing_key: token.key", "verify: [token.pub]", 1) + "oidc: {issuer: 'https://a.example', client_id: x}\n", "tokens.signing_key: required when oidc.issuer is set"},
+		"client without issuer":    {good + "oidc: {client_id: x}\n", "oidc.client_id: has no effect without oidc.issuer"},
+		"issuer is no URL":         {good + "oidc: {issuer: accounts.example, client_id: x}\n", "oidc.issuer: \"accounts.example\" is not a URL like"},
 		"no client secret":         {good + "oidc: {issuer: 'https://a.example', client_id: x, client_secret_file: none}\n", "oidc.client_secret_file: "},
-		"a folder for a key":       {strings.Replace(good, "cert: node.crt", "cert: .", 1), "is a folder"},
+		"a folder for a key":       {strings.Replace(good, "cert: node.crt", "cert: .", 1), "is a directory"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if _, err := Load(folder(t, tc.yaml), nil, nil); err == nil || !strings.Contains(err.Error(), tc.want) {
@@ -391,9 +391,9 @@ func TestLimits(t *testing.T) {
 // Names that no authority certifies, and names that are not the page's, are found before one is asked.
 func TestACME(t *testing.T) {
 	for text, want := range map[string]string{
-		"acme: {email: a@example.org}":                                                                      "acme.hosts: needed",
+		"acme: {email: a@example.org}":                                                                      "acme.hosts: required",
 		"acme: {hosts: [192.0.2.7]}":                                                                        "acme.hosts[0]: 192.0.2.7 is an address",
-		"http: {url: 'https://a.example.org'}\nacme: {hosts: [b.example.org]}":                              "acme.hosts: a.example.org, where browsers go",
+		"http: {url: 'https://a.example.org'}\nacme: {hosts: [b.example.org]}":                              "acme.hosts: must include a.example.org",
 		"http: {url: 'https://a.example.org'}\nacme: {hosts: [a.example.org, '*.c.org']}":                   "acme.hosts[1]: \"*.c.org\" is not a name",
 		"http: {url: 'https://a.example.org', cert: ca.crt, key: node.key}\nacme: {hosts: [a.example.org]}": "not both",
 	} {

@@ -117,7 +117,7 @@ func (l *loader) entries(key string, node ast.Node) []*ast.MappingValueNode {
 	case *ast.MappingValueNode:
 		return []*ast.MappingValueNode{node}
 	}
-	l.add(key, node.GetToken(), "%s, want keys with values", kindOf(node))
+	l.add(key, node.GetToken(), "%s, want a mapping", kindOf(node))
 	return nil
 }
 
@@ -183,7 +183,7 @@ func (l *loader) texts(key string, into *[]string, node ast.Node) {
 		if text, ok := scalar(item); ok {
 			*into = append(*into, text)
 		} else {
-			l.add(at, item.GetToken(), "%s, want a text", kindOf(item))
+			l.add(at, item.GetToken(), "%s, want a string", kindOf(item))
 		}
 	}
 }
@@ -197,7 +197,7 @@ func (l *loader) controlNode(key string, node ast.Node) ControlNode {
 		l.mark(at, entry.Value.GetToken())
 		switch {
 		case !ok:
-			l.add(at, entry.Value.GetToken(), "%s, want a text", kindOf(entry.Value))
+			l.add(at, entry.Value.GetToken(), "%s, want a string", kindOf(entry.Value))
 		case name == "id":
 			n.ID = rotunda.NodeID(text)
 		case name == "peer":
@@ -312,13 +312,13 @@ func scalar(node ast.Node) (string, bool) {
 func kindOf(node ast.Node) string {
 	switch node.(type) {
 	case *ast.MappingNode, *ast.MappingValueNode:
-		return "keys with values"
+		return "a mapping"
 	case *ast.SequenceNode:
 		return "a list"
 	case *ast.AnchorNode, *ast.AliasNode:
-		return "an anchor or alias, which are not used here"
+		return "an anchor or alias, which is not supported"
 	case *ast.TagNode:
-		return "a tag, which are not used here"
+		return "a tag, which is not supported"
 	case *ast.NullNode:
 		return "nothing"
 	}

@@ -9,25 +9,25 @@ import (
 	"rotunda"
 )
 
-// LogClientPort is where a node that keeps the log serves those that keep none, unless it is told otherwise.
+// LogClientPort is the default port on which a control node serves the log to other nodes.
 const LogClientPort = "2379"
 
-// ControlNode is a node that keeps the control log.
+// ControlNode is a node that stores a replica of the control log.
 type ControlNode struct {
 	ID     rotunda.NodeID `yaml:"id"`     // the node's id
 	Peer   string         `yaml:"peer"`   // host:port that other control nodes connect to
 	Client string         `yaml:"client"` // host:port that the other nodes connect to
 }
 
-// controlMax is how many nodes may keep the log: each decision waits for most of them.
+// controlMax limits the number of control nodes, because every write waits for a majority of them.
 const controlMax = 7
 
 func (c *Config) checkLog(k *checker) {
 	if len(c.Log.Control) > 0 && len(c.Log.Endpoints) > 0 {
-		k.fail("log.endpoints", "excludes log.control: the log is kept by nodes or by your own etcd")
+		k.fail("log.endpoints", "cannot be combined with log.control: use either control nodes or an external etcd")
 	}
 	if n := len(c.Log.Control); n > controlMax {
-		k.fail("log.control", "%d nodes: at most %d keep a log", n, controlMax)
+		k.fail("log.control", "has %d nodes, but the maximum is %d", n, controlMax)
 	}
 	seen := map[rotunda.NodeID]bool{}
 	for i, n := range c.Log.Control {
@@ -48,16 +48,16 @@ func (c *Config) checkLog(k *checker) {
 		if !found {
 			address = scheme
 		} else if scheme != "https" && scheme != "http" {
-			k.fail(fmt.Sprintf("log.endpoints[%d]", i), "%.80q is not like etcd-1.example.org:2379, https://… or http://…", e)
+			k.fail(fmt.Sprintf("log.endpoints[%d]", i), "%.80q is not an address like etcd-1.example.org:2379, https://… or http://…", e)
 			continue
 		}
 		k.reach(fmt.Sprintf("log.endpoints[%d]", i), address)
 	}
 	if (c.Log.Cert == "") != (c.Log.Key == "") {
-		k.fail("log.cert", "log.cert and log.key go together: one is missing")
+		k.fail("log.cert", "log.cert and log.key must be set together")
 	}
 	if len(c.Log.Endpoints) == 0 && (c.Log.CA != "" || c.Log.Cert != "") {
-		k.fail("log.endpoints", "needed: log.ca, log.cert and log.key are for an etcd of your own")
+		k.fail("log.endpoints", "required when log.ca, log.cert or log.key is set")
 	}
 	if c.Log.ListenPeer != "" {
 		k.listen("log.listen_peer", c.Log.ListenPeer)
@@ -67,20 +67,20 @@ func (c *Config) checkLog(k *checker) {
 	}
 }
 
-// Doubts are what is no mistake by itself, and rarely meant.
+// Doubts returns warnings about settings that are valid but probably unintended.
 func (c *Config) Doubts() (all []string) {
 	others := slices.ContainsFunc(c.Gossip.Seeds, func(s string) bool { return s != c.Gossip.Advertise && s != c.Gossip.Listen })
 	if others && len(c.Log.Control) == 0 && len(c.Log.Endpoints) == 0 {
-		all = append(all, "log.control is not there, and gossip.seeds names other nodes: each would keep a control log of its own, and the rooms of one would be"+
-			" unknown to the other. Write the same on every node, for example log: "+c.LogSection())
+		all = append(all, "log.control is not set, but gossip.seeds lists other nodes: each node would keep a separate control log and not see"+
+			" the others' rooms. Set the same value on every node, for example log: "+c.LogSection())
 	}
 	if n := len(c.Log.Control); n > 0 && n%2 == 0 {
-		all = append(all, fmt.Sprintf("log.control has %d nodes, which survive no more losses than %d: good for the time it takes to start another one", n, n-1))
+		all = append(all, fmt.Sprintf("log.control has %d nodes, which tolerate no more failures than %d: use an even number only while adding or removing a node", n, n-1))
 	}
 	return all
 }
 
-// LogSection is the section log of a configuration that leads other nodes to the log that this one has, on one line.
+// LogSection returns, as one line of YAML, the log section that other nodes need to use this node's control log.
 func (c *Config) LogSection() string {
 	if len(c.Log.Endpoints) > 0 {
 		quoted := make([]string, len(c.Log.Endpoints))
@@ -90,7 +90,7 @@ func (c *Config) LogSection() string {
 		return fmt.Sprintf("{endpoints: [%s]}", strings.Join(quoted, ", "))
 	}
 	control := c.Log.Control
-	if len(control) == 0 { // a log that nobody else reaches yet
+	if len(control) == 0 { // a private log: suggest this node as the only control node
 		host, _, _ := net.SplitHostPort(c.Gossip.Advertise)
 		control = []ControlNode{{ID: c.ID, Client: net.JoinHostPort(host, LogClientPort)}}
 	}

@@ -7,7 +7,7 @@ import (
 	"rotunda"
 )
 
-// What is no mistake by itself is said all the same, with what to write.
+// Valid but suspicious settings produce a warning that suggests a fix.
 func TestDoubts(t *testing.T) {
 	nodes := func(ids ...rotunda.NodeID) (all []ControlNode) {
 		for _, id := range ids {
@@ -25,7 +25,7 @@ func TestDoubts(t *testing.T) {
 		"seeds and no log":    {[]string{"192.0.2.7:7946", "192.0.2.8:7946"}, Log{}, `log: {control: [{id: fra-1, client: "192.0.2.7:2379"}]}`},
 		"seeds and a log":     {[]string{"192.0.2.8:7946"}, Log{Control: nodes("b")}, ""},
 		"seeds and an etcd":   {[]string{"192.0.2.8:7946"}, Log{Endpoints: []string{"h:1"}}, ""},
-		"two control nodes":   {nil, Log{Control: nodes("a", "b")}, "2 nodes, which survive no more losses than 1"},
+		"two control nodes":   {nil, Log{Control: nodes("a", "b")}, "2 nodes, which tolerate no more failures than 1"},
 		"three control nodes": {nil, Log{Control: nodes("a", "b", "c")}, ""},
 	} {
 		c := Config{ID: "fra-1", Host: "192.0.2.7", Gossip: Gossip{Seeds: tc.seeds}, Log: tc.log}.WithDefaults()
@@ -36,7 +36,7 @@ func TestDoubts(t *testing.T) {
 	}
 }
 
-// Endpoints are taken with and without a scheme, and the files for them only beside them.
+// Endpoints are accepted with or without a scheme. Their TLS files are accepted only if endpoints are set.
 func TestEndpoints(t *testing.T) {
 	for log, want := range map[string]string{
 		"{endpoints: ['etcd-1.example.org:2379', 'https://etcd-2.example.org:2379', 'http://10.0.0.3:2379']}": "",
@@ -44,8 +44,8 @@ func TestEndpoints(t *testing.T) {
 		"{endpoints: ['h:1'], ca: ca.crt, cert: node.crt, key: node.key}":                                     "",
 		"{endpoints: ['ftp://h:1']}":                                                                          "log.endpoints[0]",
 		"{endpoints: ['https://h']}":                                                                          "log.endpoints[0]",
-		"{endpoints: ['h:1'], cert: ca.crt}":                                                                  "log.cert and log.key go together",
-		"{ca: ca.crt}":                                                                                        "log.endpoints: needed",
+		"{endpoints: ['h:1'], cert: ca.crt}":                                                                  "log.cert and log.key must be set together",
+		"{ca: ca.crt}":                                                                                        "log.endpoints: required",
 		"{endpoints: ['h:1'], ca: other.crt}":                                                                 "log.ca",
 	} {
 		_, err := Load(folder(t, good+"log: "+log+"\n"), nil, nil)

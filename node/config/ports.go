@@ -36,7 +36,7 @@ func listenAddress(address string) (_ netip.AddrPort, ok bool) {
 	return netip.AddrPortFrom(ip.Unmap(), uint16(number)), ipErr == nil && portErr == nil
 }
 
-// checkConflicts reports listen addresses that would fail at the start because another one has taken the port.
+// checkConflicts reports listen addresses that would fail at startup because they use the same port.
 func (c *Config) checkConflicts(k *checker) {
 	type socket struct{ key, network, address string }
 	sockets := []socket{
@@ -55,7 +55,7 @@ func (c *Config) checkConflicts(k *checker) {
 		for _, earlier := range sockets[:i] {
 			if s.network == earlier.network && overlap(s.address, earlier.address) && !reported[s.key] {
 				reported[s.key] = true
-				k.fail(s.key, "%q is the address of %s as well", s.address, earlier.key)
+				k.fail(s.key, "%q conflicts with %s", s.address, earlier.key)
 			}
 		}
 	}

@@ -12,7 +12,7 @@ const (
 	recordingSpaceDefault = 10
 )
 
-// Kept is how long recordings are kept.
+// Kept returns the retention period of recordings.
 func (r Recording) Kept() time.Duration {
 	if d, err := r.Keep.Duration(); err == nil && d > 0 {
 		return d
@@ -20,7 +20,7 @@ func (r Recording) Kept() time.Duration {
 	return recordingKeepDefault
 }
 
-// Bytes is how much space recordings may take.
+// Bytes returns the disk space that recordings may use.
 func (r Recording) Bytes() int64 {
 	if r.Space == 0 {
 		return recordingSpaceDefault << 30
@@ -33,7 +33,7 @@ func (c *Config) checkRecording(k *checker) {
 		k.fail("recording.keep", "%v", err)
 	}
 	if c.Recording.Space < 0 || c.Recording.Space > 1<<20 {
-		k.fail("recording.space", "%d: 0 to %d gigabytes", c.Recording.Space, 1<<20)
+		k.fail("recording.space", "%d is not between 0 and %d gigabytes", c.Recording.Space, 1<<20)
 	}
 	c.Recording.checkStore(k)
 }
@@ -41,7 +41,7 @@ func (c *Config) checkRecording(k *checker) {
 func (r Recording) checkStore(k *checker) {
 	if r.Store == "" {
 		if r.StoreKeyID+r.StoreSecretFile+r.StoreRegion+r.StoreResidency != "" {
-			k.fail("recording.store", "missing, but other keys for the bucket are set")
+			k.fail("recording.store", "required when other recording.store_* keys are set")
 		}
 		return
 	}
@@ -49,10 +49,10 @@ func (r Recording) checkStore(k *checker) {
 		k.fail("recording.store", "%v", err)
 	}
 	if r.StoreKeyID == "" {
-		k.fail("recording.store_key_id", "missing: recording.store needs an access key")
+		k.fail("recording.store_key_id", "required when recording.store is set")
 	}
 	if r.StoreSecretFile == "" {
-		k.fail("recording.store_secret_file", "missing: recording.store needs an access key")
+		k.fail("recording.store_secret_file", "required when recording.store is set")
 	}
 	if err := rotunda.Region(r.StoreResidency).Valid(); err != nil && r.StoreResidency != "" {
 		k.fail("recording.store_residency", "%v", err)

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -49,7 +50,7 @@ func comments(t *testing.T) map[string]string {
 		for _, f := range structs[name].Fields.List {
 			key := prefix + reflect.StructTag(strings.Trim(f.Tag.Value, "`")).Get("yaml")
 			if kind, ok := f.Type.(*ast.Ident); ok && structs[kind.Name] != nil {
-				all[key+"."] = strings.TrimPrefix(docs[kind.Name], kind.Name+" is ")
+				all[key+"."] = strings.TrimPrefix(docs[kind.Name], kind.Name+" ")
 				walk(kind.Name, key+".")
 				continue
 			}
@@ -65,25 +66,27 @@ func comments(t *testing.T) map[string]string {
 	return all
 }
 
-// kind says what a setting takes, with its unit.
-func kind(key string, v reflect.Value) string {
+// kind describes the type of a setting.
+func kind(key string, tag reflect.StructTag, v reflect.Value) string {
 	switch v.Interface().(type) {
 	case bool:
-		return "true or false"
+		return "boolean"
 	case int:
-		return "number"
+		return "integer"
 	case Rate:
-		return "rate and what may come at once, like 5/s burst 200"
+		return "rate limit, such as `5/s burst 200`"
 	case Span:
-		return "time, like 36h, 30d, 8w or 1y"
+		return "duration, such as `36h`, `30d`, `8w` or `1y`"
+	case time.Duration:
+		return "duration, such as `90s` or `10m`"
 	case []string:
-		return "list of texts; in a variable or flag separated by commas"
+		return "list of strings, comma-separated in a variable or flag"
 	case []ControlNode:
 		return "list of {id, peer, client}"
 	case []Webhook:
 		return "list of {url, secret_files, events, networks}"
 	case map[rotunda.Region]time.Duration:
-		return "regions with durations (ms, s)"
+		return "map from region to duration"
 	}
 	switch {
 	case strings.HasSuffix(key, ".listen") || strings.HasPrefix(key, "log.listen"):
@@ -91,16 +94,22 @@ func kind(key string, v reflect.Value) string {
 	case strings.HasSuffix(key, "advertise"):
 		return "host:port"
 	case key == "data":
-		return "name of a folder"
-	case fileKeys[key]:
-		return "name of a file"
+		return "directory path"
+	case tag.Get("file") != "":
+		return "file path"
 	}
-	return "text"
+	return "string"
 }
 
-var fileKeys = map[string]bool{
-	"http.cert": true, "acme.roots": true, "http.key": true, "gossip.key_file": true, "tls.ca": true, "tls.cert": true, "tls.key": true, "tls.region": true,
-	"tokens.signing_key": true, "oidc.client_secret_file": true, "turn.secret_file": true, "turn.password_file": true,
+var (
+	leadingVerb   = regexp.MustCompile(`^(is|are) (the )?`)
+	quotedDefault = regexp.MustCompile(`Default: "([^"]*)"`)
+)
+
+// description turns the rest of a field's comment, such as "is the TCP address", into a sentence: "TCP address".
+func description(comment string) string {
+	text := quotedDefault.ReplaceAllString(leadingVerb.ReplaceAllString(comment, ""), "Default: `$1`")
+	return strings.ToUpper(text[:1]) + text[1:]
 }
 
 func reference(t *testing.T) string {
@@ -108,16 +117,17 @@ func reference(t *testing.T) string {
 	var b strings.Builder
 	b.WriteString(`# Configuration
 
-<!-- Made from node/config/config.go by ` + "`make reference`" + `. Change it there. -->
+<!-- Generated from node/config/config.go by "make reference". Do not edit. -->
 
-One YAML file (` + "`rotunda node --config FILE`" + `). Every key can also come from an environment variable or a flag; a flag goes before
-the environment, that before the file, that before the default. An empty variable counts as unset. Keys and secrets are named by file, never given as values; relative names
-are taken from the folder of the configuration file. ` + "`rotunda node --config FILE --check`" + ` prints every mistake with its key and
-line, and runs nothing.
+A node reads one YAML file, given with ` + "`rotunda node --config FILE`" + `. Every key also has an environment variable and a
+flag. Flags override variables, and variables override the file. An empty variable counts as unset.
 
-SIGHUP reads file and certificates again. Keys marked *reload* take effect at once, for whoever comes next; nobody is dropped. A file with
-mistakes changes nothing: they are logged, and the node goes on as before. Other keys that changed are named in the log and wait for the
-next start.
+Keys and secrets are always given as file paths. Relative paths are resolved against the directory of the configuration
+file. To list all errors with their line numbers without starting the node, add ` + "`--check`" + `.
+
+SIGHUP reloads the file and the certificates without dropping sessions. Keys marked *reload* take effect immediately for
+new requests. Changes to other keys are logged and require a restart. If the file is invalid, the node logs the errors
+and keeps its current configuration.
 `)
 	var c Config
 	section := ""
@@ -129,7 +139,7 @@ next start.
 		} else if !nested && section != "the node" {
 			section = "the node"
 			if f.key == "id" {
-				b.WriteString("\n## The node\n")
+				b.WriteString("\n## Node\n")
 			} else { // what stands behind the sections
 				b.WriteString("\n## Other keys\n")
 			}
@@ -139,19 +149,19 @@ next start.
 		if f.tag.Get("reload") != "" {
 			mark = " (*reload*)"
 		}
-		fmt.Fprintf(&b, "\n### `%s`%s\n\n%s\n\n", f.key, mark, strings.ToUpper(said[f.key][:1])+said[f.key][1:])
-		fmt.Fprintf(&b, "- takes: %s\n- example: `%s: %s`\n- variable `%s%s`, flag `--%s`\n", kind(f.key, f.value), f.key[strings.LastIndex(f.key, ".")+1:],
+		fmt.Fprintf(&b, "\n### `%s`%s\n\n%s\n\n", f.key, mark, description(said[f.key]))
+		fmt.Fprintf(&b, "- Type: %s\n- Example: `%s: %s`\n- Variable `%s%s`, flag `--%s`\n", kind(f.key, f.tag, f.value), f.key[strings.LastIndex(f.key, ".")+1:],
 			f.tag.Get("example"), envPrefix, strings.ToUpper(flat), strings.ReplaceAll(flat, "_", "-"))
 	}
 	return b.String()
 }
 
-// docs/reference/config.md is what the Config type says today, and each key in it says its default or that it is needed.
+// docs/reference/config.md is what the Config type says today, and each key in it says its default or that it is required.
 func TestReference(t *testing.T) {
 	want := reference(t)
 	for key, text := range comments(t) {
-		if !strings.HasSuffix(key, ".") && !strings.Contains(text, "Default") && !strings.Contains(text, "Needed") {
-			t.Errorf("%s says neither a default nor that it is needed", key)
+		if !strings.HasSuffix(key, ".") && !strings.Contains(text, "Default") && !strings.Contains(text, "Required") {
+			t.Errorf("%s has no default and is not marked as required", key)
 		}
 	}
 	if *update {
@@ -164,7 +174,7 @@ func TestReference(t *testing.T) {
 		t.Fatal(err)
 	}
 	if d := cmp.Diff(want, string(have)); d != "" {
-		t.Errorf("%s is not what the code says (make reference writes it):\n%s", referenceFile, d)
+		t.Errorf("%s is stale; run make reference:\n%s", referenceFile, d)
 	}
 }
 
@@ -174,10 +184,10 @@ func TestReferenceDefaults(t *testing.T) {
 	c := Config{ID: "a", Host: "192.0.2.7", Log: Log{Control: []ControlNode{{ID: "a"}, {ID: "b"}, {ID: "c"}}}}.WithDefaults()
 	checked := 0
 	for _, f := range leaves(reflect.ValueOf(&c).Elem(), "") {
-		_, named, ok := strings.Cut(said[f.key], `Default "`)
+		_, named, ok := strings.Cut(said[f.key], `Default: "`)
 		end := `"`
 		if strings.HasPrefix(f.key, "limits.") {
-			_, named, ok = strings.Cut(said[f.key], "Default ")
+			_, named, ok = strings.Cut(said[f.key], "Default: ")
 			end = "."
 		}
 		if !ok {

@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// Span is a long time, like 36h, 30d, 8w or 1y.
+// Span is a duration of at least an hour, such as 36h, 30d, 8w or 1y.
 type Span string
 
-// spans are the letters that time.ParseDuration does not know.
+// spans holds the units that time.ParseDuration does not support.
 var spans = map[byte]time.Duration{'d': 24 * time.Hour, 'w': 7 * 24 * time.Hour, 'y': 365 * 24 * time.Hour}
 
-// Duration is how long that is; 0: not given.
+// Duration parses s. It returns 0 if s is empty.
 func (s Span) Duration() (time.Duration, error) {
 	text := strings.ToLower(strings.ReplaceAll(string(s), " ", ""))
 	if text == "" {
@@ -29,7 +29,7 @@ func (s Span) Duration() (time.Duration, error) {
 		}
 	}
 	if err != nil || d < time.Hour {
-		return 0, fmt.Errorf("%.40q is not a time like 36h, 30d, 8w or 1y, of an hour or more", string(s))
+		return 0, fmt.Errorf("%.40q is not a duration of at least an hour, such as 36h, 30d, 8w or 1y", string(s))
 	}
 	return d, nil
 }
@@ -45,6 +45,6 @@ func (c *Config) checkRooms(k *checker) {
 		k.fail("rooms.keep_record", "%v", err)
 	}
 	if keep > 0 && record > 0 && record < keep {
-		k.fail("rooms.keep_record", "%s is shorter than rooms.keep (%s): with its record all of a room goes", c.Rooms.KeepRecord, c.Rooms.Keep)
+		k.fail("rooms.keep_record", "%s is shorter than rooms.keep (%s): erasing the moderation record erases the whole room", c.Rooms.KeepRecord, c.Rooms.Keep)
 	}
 }

@@ -49,7 +49,7 @@ func (k *checker) fail(key, format string, a ...any) {
 func (c Config) check() Problems {
 	k := &checker{}
 	k.name("id", string(c.ID), c.ID.Valid(), "the name of this node")
-	k.name("region", string(c.Region), c.Region.Valid(), `where this node stands, for example "eu-west"`)
+	k.name("region", string(c.Region), c.Region.Valid(), `the region of this node, for example "eu-west"`)
 	k.host(c.Host)
 	c.checkHTTP(k)
 	c.checkACME(k)
@@ -86,18 +86,18 @@ func (c *Config) checkHTTP(k *checker) {
 		}
 	}
 	for i, s := range c.HTTP.Embed {
-		if err := framer(s); err != nil {
+		if err := checkEmbedOrigin(s); err != nil {
 			k.fail(fmt.Sprintf("http.embed[%d]", i), "%v", err)
 		}
 	}
 	if (c.HTTP.Cert == "") != (c.HTTP.Key == "") {
-		k.fail("http.cert", "http.cert and http.key go together: one is missing")
+		k.fail("http.cert", "http.cert and http.key must be set together")
 	}
 	if c.HTTP.IdleTimeout < idleMin || c.HTTP.IdleTimeout > idleMax {
 		k.fail("http.idle_timeout", "%v is not between %v and %v", c.HTTP.IdleTimeout, idleMin, idleMax)
 	}
 	if c.HTTP.URL == "" {
-		k.fail("http.url", "needed, or host: how browsers reach this node")
+		k.fail("http.url", "required unless host is set: the public URL of this node")
 		return
 	}
 	if k.madeOfHost(c.HTTP.URL) {
@@ -106,9 +106,9 @@ func (c *Config) checkHTTP(k *checker) {
 	u, err := url.Parse(c.HTTP.URL)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" ||
 		u.Hostname() == "" {
-		k.fail("http.url", "%.80q is not like https://node.example.org", c.HTTP.URL)
+		k.fail("http.url", "%.80q is not a URL like https://node.example.org", c.HTTP.URL)
 	} else if strings.Trim(u.Path, "/") != "" {
-		k.fail("http.url", "%.80q has a path: the page needs a name of its own, without one; behind a proxy too", c.HTTP.URL)
+		k.fail("http.url", "%.80q has a path: Rotunda must be served at the root of its host name, even behind a proxy", c.HTTP.URL)
 	}
 }
 
@@ -116,22 +116,22 @@ func (c *Config) checkACME(k *checker) {
 	k.url("acme.directory", c.ACME.Directory)
 	if len(c.ACME.Hosts) == 0 {
 		if c.ACME.Email != "" || c.ACME.Roots != "" {
-			k.fail("acme.hosts", "needed: without names there is nothing to certify")
+			k.fail("acme.hosts", "required when acme.email or acme.roots is set")
 		}
 		return
 	}
 	if c.HTTP.Cert != "" {
-		k.fail("acme.hosts", "the page's certificate comes from http.cert or by ACME, not both")
+		k.fail("acme.hosts", "set either http.cert or acme.hosts, not both")
 	}
 	for i, host := range c.ACME.Hosts {
 		if !strings.Contains(host, ".") || strings.ContainsAny(host, "/:* \t") || strings.ToLower(host) != host || strings.Trim(host, ".") != host {
 			k.fail(fmt.Sprintf("acme.hosts[%d]", i), "%.80q is not a name like fra-1.example.org", host)
 		} else if _, err := netip.ParseAddr(host); err == nil {
-			k.fail(fmt.Sprintf("acme.hosts[%d]", i), "%s is an address; names are certified", host)
+			k.fail(fmt.Sprintf("acme.hosts[%d]", i), "%s is an address, but ACME requires a domain name", host)
 		}
 	}
 	if u, err := url.Parse(c.HTTP.URL); err == nil && u.Host != "" && !slices.Contains(c.ACME.Hosts, u.Hostname()) {
-		k.fail("acme.hosts", "%.80s, where browsers go (http.url), is not among them", u.Hostname())
+		k.fail("acme.hosts", "must include %.80s, the host of http.url", u.Hostname())
 	}
 }
 
@@ -148,7 +148,7 @@ func (c *Config) checkPorts(k *checker) {
 			continue
 		}
 		if ap, err := netip.ParseAddrPort(a); err != nil || ap.Port() == 0 {
-			k.fail(fmt.Sprintf("media.advertise[%d]", i), "%.80q is neither an IP address nor one with a port", a)
+			k.fail(fmt.Sprintf("media.advertise[%d]", i), "%.80q is not an IP address with an optional port", a)
 		}
 	}
 	k.reach("cascade.advertise", c.Cascade.Advertise)
@@ -163,29 +163,29 @@ func (c *Config) checkPorts(k *checker) {
 func (c *Config) checkSecrets(k *checker) {
 	for _, f := range c.files() {
 		if inlineSecret(*f.name) {
-			k.fail(f.key, "takes the name of a file, never a key itself")
+			k.fail(f.key, "must be a file path, not the key itself")
 		}
 	}
-	k.needed("gossip.key_file", c.Gossip.KeyFile, "gossip is never sent in clear (make one with: rotunda keygen gossip)")
+	k.needed("gossip.key_file", c.Gossip.KeyFile, "gossip is always encrypted (create one with: rotunda keygen gossip)")
 	if c.Gossip.Label == "" {
-		k.fail("gossip.label", "needed: the name of the mesh, so that two meshes never mix")
+		k.fail("gossip.label", "required: the name of the mesh, the same on all nodes")
 	} else if len(c.Gossip.Label) > labelLenMax || strings.ContainsFunc(c.Gossip.Label, func(r rune) bool { return !unicode.IsPrint(r) }) {
-		k.fail("gossip.label", "not 1 to %d printable characters", labelLenMax)
+		k.fail("gossip.label", "must be 1 to %d printable characters", labelLenMax)
 	}
-	const made = "nodes talk to each other by mutual TLS only (make one with: rotunda certs)"
+	const made = "nodes authenticate each other with mutual TLS (create one with: rotunda certs)"
 	k.needed("tls.ca", c.TLS.CA, made)
 	k.needed("tls.cert", c.TLS.Cert, made)
 	k.needed("tls.key", c.TLS.Key, made)
 	switch {
 	case c.Tokens.SigningKey != "":
 	case c.Tokens.Guests:
-		k.fail("tokens.signing_key", "needed, since tokens.guests is on: guests' tokens are signed with it (make one with: rotunda keygen token)")
+		k.fail("tokens.signing_key", "required when tokens.guests is on, to sign guest tokens (create one with: rotunda keygen token)")
 	case len(c.Tokens.Verify) == 0:
-		k.fail("tokens.verify", "needed, or tokens.signing_key: without a key no token can be accepted (make one with: rotunda keygen token)")
+		k.fail("tokens.verify", "required unless tokens.signing_key is set, to verify tokens (create one with: rotunda keygen token)")
 	}
 	k.oneOf("tokens.create_rooms", c.Tokens.CreateRooms, "everyone", "accounts", "scope")
 	if c.Tokens.CreateRooms == "accounts" && c.OIDC.Issuer == "" {
-		k.fail("tokens.create_rooms", "accounts: needs oidc.issuer, where the accounts are (scope: only tokens with room:create)")
+		k.fail("tokens.create_rooms", "accounts requires oidc.issuer (use scope to allow only tokens with room:create)")
 	}
 }
 
@@ -212,20 +212,20 @@ func (c *Config) checkTURN(k *checker) {
 	for i, s := range t.URLs {
 		u, err := url.Parse(s)
 		if err != nil || u.Scheme != "turn" && u.Scheme != "turns" || u.Opaque == "" || strings.ContainsAny(s, "<>\" \t") {
-			k.fail(fmt.Sprintf("turn.urls[%d]", i), "%.80q is not like turns:turn.example.org:443?transport=tcp", s)
+			k.fail(fmt.Sprintf("turn.urls[%d]", i), "%.80q is not a URL like turns:turn.example.org:443?transport=tcp", s)
 		}
 	}
 	shared, fixed := t.SecretFile != "", t.Username != "" || t.PasswordFile != ""
 	switch {
 	case len(t.URLs) == 0 && (shared || fixed):
-		k.fail("turn.urls", "needed: without relays there is nothing to sign in to")
+		k.fail("turn.urls", "required when TURN credentials are set")
 	case len(t.URLs) == 0:
 	case shared == fixed:
-		k.fail("turn.secret_file", "needed, or username and password_file: one of both, since a relay for everybody is everybody's")
+		k.fail("turn.secret_file", "set either this or turn.username and turn.password_file, but not both")
 	case fixed && (t.Username == "" || t.PasswordFile == ""):
-		k.fail("turn.username", "turn.username and turn.password_file go together: one is missing")
+		k.fail("turn.username", "turn.username and turn.password_file must be set together")
 	case strings.ContainsAny(t.Username, "\"\\"):
-		k.fail("turn.username", "it has a quote or a backslash in it")
+		k.fail("turn.username", "must not contain quotes or backslashes")
 	}
 }
 
@@ -237,7 +237,7 @@ func (c *Config) checkOIDC(k *checker) {
 			"oidc.scopes": len(o.Scopes) > 0,
 		} {
 			if set {
-				k.fail(key, "does nothing without oidc.issuer")
+				k.fail(key, "has no effect without oidc.issuer")
 			}
 		}
 		return
@@ -245,10 +245,10 @@ func (c *Config) checkOIDC(k *checker) {
 	k.url("oidc.issuer", o.Issuer)
 	k.url("oidc.redirect_url", o.RedirectURL)
 	if o.ClientID == "" {
-		k.fail("oidc.client_id", "needed: who the mesh is to the provider")
+		k.fail("oidc.client_id", "required when oidc.issuer is set")
 	}
 	if c.Tokens.SigningKey == "" {
-		k.fail("tokens.signing_key", "needed, since oidc.issuer is set: the tokens of people who sign in are signed with it (make one with: rotunda keygen token)")
+		k.fail("tokens.signing_key", "required when oidc.issuer is set, to sign the tokens of signed-in users (create one with: rotunda keygen token)")
 	}
 }
 
@@ -259,7 +259,7 @@ func (k *checker) url(key, raw string) {
 	}
 	u, err := url.Parse(raw)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		k.fail(key, "%.80q is not like https://accounts.example.org", raw)
+		k.fail(key, "%.80q is not a URL like https://accounts.example.org", raw)
 	}
 }
 
@@ -271,7 +271,7 @@ func (k *checker) host(host string) {
 	k.bad = host
 	name, port, err := net.SplitHostPort(host)
 	if _, number := strconv.ParseUint(port, 10, 16); err == nil && number == nil && reachable(name) {
-		k.fail("host", "%.80q has a port: write %s here, and the port into http.listen (%q) or http.url", host, name, ":"+port)
+		k.fail("host", "%.80q has a port: use %s here, and put the port in http.listen (%q) or http.url", host, name, ":"+port)
 		return
 	}
 	k.fail("host", "%.80q is neither a host name nor an IP address", host)
@@ -292,9 +292,9 @@ func (k *checker) madeOfHost(address string) bool {
 
 func (k *checker) name(key, value string, err error, what string) {
 	if value == "" {
-		k.fail(key, "needed: %s", what)
+		k.fail(key, "required: %s", what)
 	} else if err != nil {
-		k.fail(key, "%.80q: 1 to 63 of a–z, 0–9 and '-'", value)
+		k.fail(key, "%.80q must be 1 to 63 characters from a–z, 0–9 and '-'", value)
 	}
 }
 
@@ -322,7 +322,7 @@ func (k *checker) reach(key, address string) {
 	switch {
 	case k.madeOfHost(address):
 	case address == "":
-		k.fail(key, "needed, or host: the host:port that others connect to")
+		k.fail(key, "required: the host:port that other nodes connect to (host sets it for the advertise keys)")
 	case err != nil || !reachable(host):
 		k.fail(key, "%.80q is not host:port", address)
 	case portErr != nil || n == 0:
@@ -332,13 +332,13 @@ func (k *checker) reach(key, address string) {
 
 func (k *checker) oneOf(key, value string, allowed ...string) {
 	if !slices.Contains(allowed, value) {
-		k.fail(key, "%.40q is none of %s", value, strings.Join(allowed, ", "))
+		k.fail(key, "%.40q is not one of %s", value, strings.Join(allowed, ", "))
 	}
 }
 
 func (k *checker) needed(key, value, why string) {
 	if value == "" {
-		k.fail(key, "needed: %s", why)
+		k.fail(key, "required: %s", why)
 	}
 }
 
@@ -381,9 +381,9 @@ func (k *checker) look(at file) {
 	case err != nil:
 		k.fail(at.key, "%v", err)
 	case info.IsDir():
-		k.fail(at.key, "%s is a folder", name)
+		k.fail(at.key, "%s is a directory", name)
 	case at.secret && !secretEnough(info.Mode()):
-		k.fail(at.key, "%s can be read by others than its owner (mode %04o): chmod 600 %s", name, info.Mode().Perm(), filepath.Base(name))
+		k.fail(at.key, "%s is accessible to other users (mode %04o): run chmod 600 %s", name, info.Mode().Perm(), filepath.Base(name))
 	}
 }
 

@@ -8,18 +8,18 @@ import (
 	"github.com/goccy/go-yaml/ast"
 )
 
-// Webhook is a server of somebody's own that is told what happens in rooms.
+// Webhook is an endpoint that receives room events.
 type Webhook struct {
-	URL         string   `yaml:"url"`                // where it takes POST
-	SecretFiles []string `yaml:"secret_files"`       // files with a secret each (whsec_… or whsk_…), several while they change
-	Events      []string `yaml:"events,omitempty"`   // only these; none: all
-	Networks    []string `yaml:"networks,omitempty"` // private ones that its address may be in
+	URL         string   `yaml:"url"`                // receives the POST requests
+	SecretFiles []string `yaml:"secret_files"`       // one secret per file (whsec_… or whsk_…); several during a rotation
+	Events      []string `yaml:"events,omitempty"`   // event types to send; empty means all
+	Networks    []string `yaml:"networks,omitempty"` // private networks that the URL may resolve to
 }
 
-// webhookKeys are those of one entry.
+// webhookKeys are the keys of one entry in webhooks.
 var webhookKeys = []string{"url", "secret_files", "events", "networks"}
 
-// Prefixes are networks of a configuration without problems.
+// Prefixes returns Networks as prefixes. The configuration must be valid.
 func (w Webhook) Prefixes() []netip.Prefix {
 	var out []netip.Prefix
 	for _, s := range w.Networks {
@@ -41,7 +41,7 @@ func (l *loader) webhook(key string, node ast.Node) (w Webhook) {
 		case name == "url" && single:
 			w.URL = text
 		case name == "url":
-			l.add(at, entry.Value.GetToken(), "%s, want a text", kindOf(entry.Value))
+			l.add(at, entry.Value.GetToken(), "%s, want a string", kindOf(entry.Value))
 		case into != nil:
 			l.texts(at, into, entry.Value)
 		default:
@@ -51,20 +51,20 @@ func (l *loader) webhook(key string, node ast.Node) (w Webhook) {
 	return w
 }
 
-// checkWebhooks leaves addresses, types of events and the secrets themselves to whoever knows them.
+// checkWebhooks checks the structure of the entries. URLs, event types and secrets are validated where they are used.
 func (c *Config) checkWebhooks(k *checker) {
 	seen := map[string]bool{}
 	for i, w := range c.Webhooks {
 		key := fmt.Sprintf("webhooks[%d]", i)
 		switch {
 		case w.URL == "":
-			k.fail(key+".url", "needed: where the messages go")
+			k.fail(key+".url", "required: the URL that receives the events")
 		case seen[w.URL]:
 			k.fail(key+".url", "%.80q is in the list twice", w.URL)
 		}
 		seen[w.URL] = true
 		if len(w.SecretFiles) == 0 {
-			k.fail(key+".secret_files", "needed: a message without a signature proves nothing (make a secret with: rotunda keygen webhook)")
+			k.fail(key+".secret_files", "required: messages are always signed (create a secret with: rotunda keygen webhook)")
 		}
 		for j, s := range w.Networks {
 			if _, err := proxy(s); err != nil {
@@ -74,7 +74,7 @@ func (c *Config) checkWebhooks(k *checker) {
 	}
 }
 
-// secretOfWebhook reports whether a key may stand on one line with a secret that somebody put where the name of its file belongs.
+// secretOfWebhook reports whether the key's line may contain a webhook secret that was pasted in place of a file path.
 func secretOfWebhook(key string) bool {
 	return strings.HasPrefix(key, "webhooks")
 }

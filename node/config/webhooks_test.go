@@ -38,18 +38,18 @@ func TestWebhooks(t *testing.T) {
 		t.Errorf("networks %v", got)
 	}
 	if keys := Restart(Config{}, Config{Webhooks: want}); len(keys) > 0 {
-		t.Errorf("%v wait for a restart", keys)
+		t.Errorf("%v require a restart", keys)
 	}
 }
 
-func TestWebhooksWithMistakes(t *testing.T) {
+func TestInvalidWebhooks(t *testing.T) {
 	const secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
 	for text, want := range map[string]string{
 		`[{url: 'https://a.example', secret: x}]`:                                  `webhooks[0].secret: unknown key`,
-		`[{url: 'https://a.example'}]`:                                             `webhooks[0].secret_files: needed`,
-		`[{secret_files: [node.key]}]`:                                             `webhooks[0].url: needed`,
+		`[{url: 'https://a.example'}]`:                                             `webhooks[0].secret_files: required`,
+		`[{secret_files: [node.key]}]`:                                             `webhooks[0].url: required`,
 		`[{url: 'https://a.example', secret_files: [gone]}]`:                       `webhooks[0].secret_files[0]: `,
-		`[{url: 'https://a.example', secret_files: [` + secret + `]}]`:             `takes the name of a file, never a key itself`,
+		`[{url: 'https://a.example', secret_files: [` + secret + `]}]`:             `must be a file path, not the key itself`,
 		`[{url: 'https://a.example', secret_files: [node.key], networks: [home]}]`: `neither an address nor a network`,
 		`[{url: a, secret_files: [node.key]}, {url: a, secret_files: [node.key]}]`: `webhooks[1].url: "a" is in the list twice`,
 		`https://a.example`: `webhooks: a single value, want a list`,

@@ -1,0 +1,96 @@
+package config
+
+import (
+	"cmp"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+)
+
+// WithDefaults returns c with all defaults filled in. They depend only on other fields, never on the machine.
+func (c Config) WithDefaults() Config {
+	set := func(field *string, value string) {
+		*field = cmp.Or(*field, value)
+	}
+	set(&c.Data, "/var/lib/rotunda")
+	set(&c.HTTP.Listen, ":8080")
+	set(&c.ACME.Directory, "https://acme-v02.api.letsencrypt.org/directory")
+	c.HTTP.IdleTimeout = cmp.Or(c.HTTP.IdleTimeout, 5*time.Minute)
+	set(&c.Media.Listen, ":8081")
+	set(&c.Cascade.Listen, ":7443")
+	set(&c.Gossip.Listen, ":7946")
+	set(&c.Admin.Listen, "127.0.0.1:9090")
+	set(&c.Cascade.Hitless, "program")
+	set(&c.Tokens.CreateRooms, "everyone")
+	c.Rooms.Visibility = strings.ToLower(c.Rooms.Visibility)
+	set(&c.LogLevel, "info")
+	set(&c.LogFormat, "auto")
+	c.Limits = c.Limits.withDefaults()
+	if c.IsControl() {
+		if len(c.Log.Control) > 1 {
+			set(&c.Log.ListenPeer, ":2380")
+		}
+		set(&c.Log.ListenClient, ":"+LogClientPort)
+	}
+	set(&c.Cascade.Advertise, advertised(c.Host, c.Cascade.Listen))
+	set(&c.Gossip.Advertise, advertised(c.Host, c.Gossip.Listen))
+	if address := advertised(c.Host, c.HTTP.Listen); address != "" {
+		scheme := "http://"
+		if c.HTTP.Cert != "" || len(c.ACME.Hosts) > 0 {
+			scheme = "https://"
+		}
+		set(&c.HTTP.URL, scheme+address)
+	}
+	if c.OIDC.Issuer != "" {
+		if c.HTTP.URL != "" {
+			set(&c.OIDC.RedirectURL, strings.TrimSuffix(c.HTTP.URL, "/")+"/v1/sign-in/callback")
+		}
+		if len(c.OIDC.Scopes) == 0 {
+			c.OIDC.Scopes = []string{"profile"}
+		}
+	}
+	return c
+}
+
+func (l Limits) withDefaults() Limits {
+	l.UserStreams = cmp.Or(l.UserStreams, max(256, l.AddressStreams))
+	for _, d := range []struct {
+		field *int
+		usual int
+	}{{&l.Listeners, 20000}, {&l.Speakers, 4000}, {&l.Players, 20000}, {&l.Streams, 16384}, {&l.AddressStreams, 8192}} {
+		*d.field = cmp.Or(*d.field, d.usual)
+	}
+	for _, d := range []struct {
+		field *Rate
+		usual Rate
+	}{
+		{&l.Sessions, "500/s burst 5000"}, {&l.Reads, "2000/s burst 40000"}, {&l.Commands, "1000/s burst 20000"}, {&l.UserCommands, "20/s burst 100"},
+		{&l.Guests, "100/s burst 10000"}, {&l.Rooms, "1/s burst 50"},
+	} {
+		*d.field = cmp.Or(*d.field, d.usual)
+	}
+	return l
+}
+
+// advertised joins host with the port of listen. If host is empty it uses the IP address in listen, and returns ""
+// if that is missing or a wildcard.
+func advertised(host, listen string) string {
+	own, port, err := net.SplitHostPort(listen)
+	if err != nil {
+		return ""
+	}
+	if host == "" {
+		if ip, err := netip.ParseAddr(own); own == "" || err == nil && ip.IsUnspecified() {
+			return ""
+		}
+		host = own
+	}
+	return net.JoinHostPort(strings.Trim(host, "[]"), port)
+}
+
+// IsControl reports whether this node is listed in log.control.
+func (c *Config) IsControl() bool {
+	return slices.ContainsFunc(c.Log.Control, func(n ControlNode) bool { return n.ID == c.ID })
+}
