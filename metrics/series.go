@@ -125,46 +125,46 @@ type Set struct {
 // rotunda_build_info.
 func New(version, revision string) *Set {
 	f := factory{newRegistry()}
-	f.gauge("rotunda_build_info", "Always 1; the labels say what is running.", prometheus.Labels{"version": version, "revision": revision}).Set(1)
+	f.gauge("rotunda_build_info", "Always 1. The labels give the version and commit of the binary.", prometheus.Labels{"version": version, "revision": revision}).Set(1)
 	s := &Set{
 		registry:     f.r,
 		Rooms:        f.gauges("rotunda_rooms", "Rooms in this node's view of the mesh, by state.", "state", roomStates),
-		LogAvailable: f.gauge("rotunda_log_available", "1 while the control log takes appends, 0 while it cannot be reached.", nil),
-		LogMended:    f.counter("rotunda_log_mended_total", "Times that this node found a room's log damaged and put it right from its own copy."),
-		LogDamaged:   f.counter("rotunda_log_damaged_total", "Times that this node found a room's log damaged, or to be another one than before, and had nothing to put it right with."),
-		Enforcement:  f.histogram("rotunda_enforcement_seconds", "From a decision that takes somebody's voice or place to the last packet of theirs that this node forwarded; 0 where none was after it.", enforceBuckets),
-		Reports:      f.gauge("rotunda_reports", "Reports of people and rooms that nobody has answered, in the whole mesh.", nil),
-		ReportAge:    f.gauge("rotunda_report_age_seconds", "Age of the oldest report that nobody has answered; 0 while there is none.", nil),
+		LogAvailable: f.gauge("rotunda_log_available", "1 if the control log accepts writes, 0 if it is unavailable.", nil),
+		LogMended:    f.counter("rotunda_log_mended_total", "Damaged room logs that this node repaired from its own copy."),
+		LogDamaged:   f.counter("rotunda_log_damaged_total", "Damaged or diverged room logs that this node found and could not repair."),
+		Enforcement:  f.histogram("rotunda_enforcement_seconds", "Time from a mute or removal to the last packet of that speaker that this node forwarded; 0 if none followed.", enforceBuckets),
+		Reports:      f.gauge("rotunda_reports", "Open reports about users and rooms in the whole mesh.", nil),
+		ReportAge:    f.gauge("rotunda_report_age_seconds", "Age of the oldest open report; 0 if there is none.", nil),
 
-		CertExpiry:     f.gauges("rotunda_cert_expiry_timestamp_seconds", "When the node's certificates run out, in seconds since 1970: the one that it shows to other nodes (node) and to browsers (web). 0: it has none of this kind.", "cert", certs),
-		CertMissing:    f.gauge("rotunda_cert_missing", "Names of the page (acme.hosts) that have no certificate: browsers are refused there.", nil),
-		ConfigGood:     f.gauge("rotunda_config_reload_successful", "1 where the last reading of the configuration succeeded, 0 where it had mistakes and changed nothing.", nil),
-		ConfigLoaded:   f.gauge("rotunda_config_reload_success_timestamp_seconds", "When the configuration was last read with success, in seconds since 1970.", nil),
-		Listeners:      f.gauge("rotunda_listeners", "Media sessions on this node that take audio.", nil),
-		Speakers:       f.gauge("rotunda_speakers", "Media sessions on this node that give audio.", nil),
-		Joins:          f.counters("rotunda_joins_total", "Requests for a media session, by how they ended.", "result", joinResults),
-		JoinTime:       f.histogram("rotunda_join_seconds", "From the request for a listening session to its first audio packet.", joinBuckets),
+		CertExpiry:     f.gauges("rotunda_cert_expiry_timestamp_seconds", "Expiry of the certificate for other nodes (node) or for browsers (web), as Unix time; 0 if there is no such certificate.", "cert", certs),
+		CertMissing:    f.gauge("rotunda_cert_missing", "Names in acme.hosts that have no certificate. Browsers cannot connect to these names.", nil),
+		ConfigGood:     f.gauge("rotunda_config_reload_successful", "1 if the last configuration load succeeded, 0 if it failed and changed nothing.", nil),
+		ConfigLoaded:   f.gauge("rotunda_config_reload_success_timestamp_seconds", "Time of the last successful configuration load, as Unix time.", nil),
+		Listeners:      f.gauge("rotunda_listeners", "Media sessions on this node that receive audio.", nil),
+		Speakers:       f.gauge("rotunda_speakers", "Media sessions on this node that send audio.", nil),
+		Joins:          f.counters("rotunda_joins_total", "Requests for a media session, by result.", "result", joinResults),
+		JoinTime:       f.histogram("rotunda_join_seconds", "Time from a listener's session request to its first audio packet.", joinBuckets),
 		IngestPackets:  f.counter("rotunda_ingest_packets_total", "RTP packets received from speakers."),
-		IngestDropped:  f.counters("rotunda_ingest_dropped_total", "RTP packets from speakers that went no further, by reason.", "reason", ingestDrops),
-		FrameAge:       f.histogram("rotunda_frame_age_seconds", "Age of a program frame at this edge, since the mixer or the speaker's ingest sent it.", ageBuckets),
-		ProgramGap:     f.histogram("rotunda_program_gap_seconds", "Lengths of silence in the program that nobody meant.", gapBuckets),
+		IngestDropped:  f.counters("rotunda_ingest_dropped_total", "RTP packets from speakers that were dropped, by reason.", "reason", ingestDrops),
+		FrameAge:       f.histogram("rotunda_frame_age_seconds", "Age of program frames on arrival at this node, measured from the mixer or the speaker's ingest node.", ageBuckets),
+		ProgramGap:     f.histogram("rotunda_program_gap_seconds", "Duration of unintended gaps in the program.", gapBuckets),
 		MixedFrames:    f.counter("rotunda_mixed_frames_total", "Program frames that this node mixed and encoded as a home."),
-		DrainRemaining: f.gauge("rotunda_drain_remaining", "Media sessions still here while the node drains; 0 when it does not.", nil),
+		DrainRemaining: f.gauge("rotunda_drain_remaining", "Media sessions left on this node during a drain; 0 if it is not draining.", nil),
 		HTTPResponses:  f.counters("rotunda_http_responses_total", "HTTP responses, by class of status code.", "code", httpCodes),
 
 		CascadeFrames:         f.counters("rotunda_cascade_frames_total", "Frames on the links to other nodes, by direction.", "direction", directions),
-		CascadeDropped:        f.counters("rotunda_cascade_dropped_total", "Frames, datagrams and subscriptions from or for other nodes that went no further, by reason.", "reason", cascadeDrops),
-		CascadeRepaired:       f.counters("rotunda_cascade_repaired_total", "Frames that would have been lost, by what brought them back.", "how", repairs),
-		CascadeCopies:         f.counter("rotunda_cascade_copies_total", "Frames that other nodes sent here, each copy of them; copies per frame taken is the price of two ways."),
-		CascadeTaken:          f.counter("rotunda_cascade_taken_total", "Frames of these that were the first of their copies."),
-		CascadeRepeatedFrames: f.counter("rotunda_cascade_repeated_frames_total", "Copies of frames that were sent to other nodes again, because the link loses some."),
-		CascadeRepeatedBytes:  f.counter("rotunda_cascade_repeated_bytes_total", "Octets of these copies."),
-		CascadeRerequested:    f.counters("rotunda_cascade_rerequested_frames_total", "Frames that were missing and that other nodes were asked for once more (out), or that were sent to them once more because they asked (in).", "direction", directions),
-		CascadeLanes:          f.gauges("rotunda_cascade_lanes", "Connections that links to other nodes have beside their own, for datagrams to them (out) or from them (in): they are opened when packets are lost.", "direction", directions),
-		CascadeAsked:          f.counters("rotunda_cascade_asked_total", "Questions about the people of a room that were asked on this node, by whether every node has answered in time.", "result", asked),
+		CascadeDropped:        f.counters("rotunda_cascade_dropped_total", "Frames, datagrams and subscriptions between nodes that were dropped, by reason.", "reason", cascadeDrops),
+		CascadeRepaired:       f.counters("rotunda_cascade_repaired_total", "Lost frames that were recovered, by recovery method.", "how", repairs),
+		CascadeCopies:         f.counter("rotunda_cascade_copies_total", "Frames received from other nodes, including duplicates. Divide by rotunda_cascade_taken_total for the cost of redundancy."),
+		CascadeTaken:          f.counter("rotunda_cascade_taken_total", "Frames received from other nodes, excluding duplicates."),
+		CascadeRepeatedFrames: f.counter("rotunda_cascade_repeated_frames_total", "Redundant copies of frames sent to other nodes over lossy links."),
+		CascadeRepeatedBytes:  f.counter("rotunda_cascade_repeated_bytes_total", "Bytes of redundant copies sent to other nodes over lossy links."),
+		CascadeRerequested:    f.counters("rotunda_cascade_rerequested_frames_total", "Missing frames that this node requested again (out), or resent at another node's request (in).", "direction", directions),
+		CascadeLanes:          f.gauges("rotunda_cascade_lanes", "Additional parallel connections to (out) or from (in) other nodes. They are opened when a link loses packets.", "direction", directions),
+		CascadeAsked:          f.counters("rotunda_cascade_asked_total", "Queries for a room's participants that started on this node, by whether all nodes answered in time.", "result", asked),
 		CascadeSubscriptions:  f.gauges("rotunda_cascade_subscriptions", "Streams that other nodes pull from this one (out) or this one from others (in).", "direction", directions),
-		CascadeDatagrams:      f.counters("rotunda_cascade_datagrams_total", "Datagrams on the links to other nodes, by direction; frames per datagram is how well they are bundled.", "direction", directions),
-		GossipDropped:         f.counters("rotunda_gossip_dropped_total", "Gossip that was not believed, by reason.", "reason", gossipDrops),
+		CascadeDatagrams:      f.counters("rotunda_cascade_datagrams_total", "Datagrams on the links to other nodes, by direction. Frames per datagram shows how well frames are batched.", "direction", directions),
+		GossipDropped:         f.counters("rotunda_gossip_dropped_total", "Gossip messages that were rejected, by reason.", "reason", gossipDrops),
 	}
 	s.ofEgress(f)
 	s.ofPlacement(f)
@@ -173,7 +173,7 @@ func New(version, revision string) *Set {
 	s.ofWebhooks(f)
 	s.ofTurns(f)
 	s.commandTime = map[string]*HistogramVec{}
-	command := f.histogramVec("rotunda_command_seconds", "Time to decide a command and have it in the log.", commandBuckets, "command", "result")
+	command := f.histogramVec("rotunda_command_seconds", "Time to decide a command and commit it to the control log.", commandBuckets, "command", "result")
 	for _, name := range append([]string{"other"}, commands...) {
 		s.commandTime[name] = newVec(commandResult, func(result string) *Histogram {
 			return &Histogram{command.WithLabelValues(name, result)}
@@ -183,7 +183,7 @@ func New(version, revision string) *Set {
 	s.members = &byRegion[*GaugeVec]{seen: map[string]*GaugeVec{}, make: func(region string) *GaugeVec {
 		return newVec(memberStates, func(state string) *Gauge { return &Gauge{members.WithLabelValues(region, state)} })
 	}}
-	rtt := f.gaugeVec("rotunda_cascade_link_rtt_seconds", "Smoothed round trip of the links to a region, the slowest of them.", "peer_region")
+	rtt := f.gaugeVec("rotunda_cascade_link_rtt_seconds", "Smoothed round-trip time of the slowest link to each region.", "peer_region")
 	s.linkRTT = &byRegion[*Gauge]{seen: map[string]*Gauge{}, make: func(region string) *Gauge {
 		return &Gauge{rtt.WithLabelValues(region)}
 	}}
@@ -196,15 +196,15 @@ func (s *Set) ofEgress(f factory) {
 	s.EgressDropped = f.counters("rotunda_egress_dropped_total", "RTP packets not sent to a listener or speaker, by reason.", "reason", egressDrops)
 	s.EgressLost = f.gauge("rotunda_egress_lost_ratio", "Share of packets lost on the way to listeners, from their latest receiver reports.", nil)
 	s.EgressResent = f.counter("rotunda_egress_resent_total", "RTP packets sent again because a listener missed them.")
-	s.EgressFrames = f.gauge("rotunda_egress_packet_frames", "Fewest frames that share a packet to listeners: 1, or 2 or 3 while the node is short of time.", nil)
-	s.EgressRTT = f.histogram("rotunda_egress_rtt_seconds", "Round trip to listeners, from their receiver reports.", ageBuckets)
+	s.EgressFrames = f.gauge("rotunda_egress_packet_frames", "Minimum number of frames per packet to listeners: normally 1, and 2 or 3 while the node is overloaded.", nil)
+	s.EgressRTT = f.histogram("rotunda_egress_rtt_seconds", "Round-trip time to listeners, from their receiver reports.", ageBuckets)
 	s.EgressJitter = f.histogram("rotunda_egress_jitter_seconds", "Interarrival jitter at listeners, from their receiver reports.", ageBuckets)
 }
 
 // ofPlacement adds the metrics that show how clients reach this node.
 func (s *Set) ofPlacement(f factory) {
 	s.Transports = f.gauges("rotunda_sessions", "Connected media sessions on this node, by transport.", "transport", transports)
-	s.Moves = f.counters("rotunda_moves_total", "Media sessions that moved to this node, by reason: it is nearer, the previous node sent the client here, the previous node failed, or a GeoIP redirect.", "reason", MoveReasons())
+	s.Moves = f.counters("rotunda_moves_total", "Media sessions that moved to this node because it is nearer (nearer), the previous node sent them (sent) or failed (failed), or GeoIP redirected them (geoip).", "reason", MoveReasons())
 	s.region = f.gaugeVec("rotunda_node_info", "Always 1; the label is this node's region.", "region")
 }
 
@@ -216,35 +216,35 @@ func (s *Set) SetRegion(region string) { s.region.WithLabelValues(region).Set(1)
 
 // ofRecordings adds what a node says of the recordings that it has.
 func (s *Set) ofRecordings(f factory) {
-	s.Recorded = f.gauge("rotunda_recordings_bytes", "What recorded rooms take in this node's data.", nil)
+	s.Recorded = f.gauge("rotunda_recordings_bytes", "Disk space that recordings use on this node.", nil)
 	s.RecordingsAtRisk = f.gauge("rotunda_recordings_under_replicated", "Recordings on this node that have no complete copy on another live node or in the bucket.", nil)
 	s.RecordingsUnknown = f.gauge("rotunda_recordings_unknown", "Recordings on this node whose room or consent the control log does not know. They are kept and not served.", nil)
 	s.UploadBacklog = f.gauge("rotunda_recordings_upload_backlog_bytes", "Recorded audio on this node that is not in the bucket yet.", nil)
 	s.BucketFailing = f.gauge("rotunda_recordings_store_failing", "1 while uploads to the bucket or deletions in it fail.", nil)
 	s.ClockSkew = f.gauge("rotunda_clock_skew_seconds", "How far this node's clock is ahead of the median of the other nodes' clocks; negative if it is behind.", nil)
-	s.Unrecorded = f.counter("rotunda_recordings_failed_total", "Rooms that this node could not record any more: their space or the disk is full, or the disk is too slow.")
+	s.Unrecorded = f.counter("rotunda_recordings_failed_total", "Rooms that this node stopped recording because recording.space or the disk was full, or the disk was too slow.")
 }
 
 // ofWebhooks adds what a node says of the endpoints that it sends to.
 func (s *Set) ofWebhooks(f factory) {
-	s.WebhookTries = f.counters("rotunda_webhook_tries_total", "Messages sent to endpoints of webhooks, by what those made of them.", "result", webhookTries)
-	s.WebhookDelay = f.histogram("rotunda_webhook_delay_seconds", "From an event to the endpoint that has taken it.", webhookBuckets)
-	s.WebhookWaiting = f.gauge("rotunda_webhook_waiting_rooms", "Rooms of which endpoints of webhooks have still to be told by this node.", nil)
-	s.WebhookFailing = f.gauge("rotunda_webhook_failing_seconds", "For how long the endpoint that fails longest has taken nothing from this node; 0 while all do.", nil)
+	s.WebhookTries = f.counters("rotunda_webhook_tries_total", "Webhook delivery attempts, by result.", "result", webhookTries)
+	s.WebhookDelay = f.histogram("rotunda_webhook_delay_seconds", "Time from an event to its acceptance by a webhook endpoint.", webhookBuckets)
+	s.WebhookWaiting = f.gauge("rotunda_webhook_waiting_rooms", "Rooms with events that this node has yet to deliver to webhook endpoints.", nil)
+	s.WebhookFailing = f.gauge("rotunda_webhook_failing_seconds", "Longest time for which a webhook endpoint has been failing deliveries from this node; 0 if none is failing.", nil)
 }
 
 // ofTurns adds how long people have spoken in rotation.
 func (s *Set) ofTurns(f factory) {
-	turns := f.histogramVec("rotunda_turn_ratio", "Length of turns in rotation over the time that each was given, by how they ended; counted once, at the room's home. 1: everybody has what is theirs.", turnBuckets, "end")
+	turns := f.histogramVec("rotunda_turn_ratio", "Length of a speaking turn divided by its allotted time, by how the turn ended. Counted once, at the room's home.", turnBuckets, "end")
 	s.Turns = newVec(turnEnds, func(end string) *Histogram { return &Histogram{turns.WithLabelValues(end)} })
 }
 
 // ofLog adds what a node says of the control log that it has.
 func (s *Set) ofLog(f factory) {
-	s.LogOthers = f.gauge("rotunda_log_others", "Nodes of the mesh that have another control log than this one; 0 where all is well.", nil)
-	s.LogSize = f.gauge("rotunda_log_size_bytes", "Size of the control log's file at this node; 0 where it keeps none.", nil)
-	s.LogSizeMax = f.gauge("rotunda_log_size_max_bytes", "The size at which the log takes no more decisions; 0 where this node keeps none.", nil)
-	s.LogDiskFull = f.gauge("rotunda_log_disk_full", "1 while this node cannot keep the control log because its disk is full or fails, else 0.", nil)
+	s.LogOthers = f.gauge("rotunda_log_others", "Nodes in the mesh that use a different control log than this node. Should be 0.", nil)
+	s.LogSize = f.gauge("rotunda_log_size_bytes", "Size of the control log's file on this node; 0 if the node stores no log.", nil)
+	s.LogSizeMax = f.gauge("rotunda_log_size_max_bytes", "Size at which the control log stops accepting writes; 0 if the node stores no log.", nil)
+	s.LogDiskFull = f.gauge("rotunda_log_disk_full", "1 if this node cannot store the control log because its disk is full or failing, otherwise 0.", nil)
 }
 
 // Members is the gauge of members of one region and state.
