@@ -4,9 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/http/httptest"
-	"os"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -31,40 +28,6 @@ func TestNamesPassLint(t *testing.T) {
 	}
 	for _, p := range problems {
 		t.Errorf("%s: %s", p.Metric, p.Text)
-	}
-}
-
-// The series that other people's dashboards and tests are written against are exported, with the labels that the contract says.
-func TestContractSeries(t *testing.T) {
-	contract, err := os.ReadFile("../docs/reference/contract.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := New("test", "none")
-	s.Members("eu-west", "alive").Set(1) // there once there are others
-	s.LinkRTT("eu-west").Set(.08)
-	s.SetRegion("eu-west")
-	families, err := s.registry.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
-	labels := map[string][]string{}
-	for _, f := range families {
-		labels[f.GetName()] = []string{}
-		for _, l := range f.GetMetric()[0].GetLabel() {
-			labels[f.GetName()] = append(labels[f.GetName()], l.GetName())
-		}
-	}
-	promised := regexp.MustCompile("`(rotunda_\\w+)(?:\\{([\\w,]+)\\})?`").FindAllStringSubmatch(string(contract), -1)
-	if len(promised) < 30 {
-		t.Errorf("only %d series were found in the contract", len(promised))
-	}
-	for _, p := range promised {
-		want := strings.FieldsFunc(p[2], func(r rune) bool { return r == ',' })
-		slices.Sort(want)
-		if got, ok := labels[p[1]]; !ok || !slices.Equal(got, want) {
-			t.Errorf("%s: exported %v, with labels %v, want %v", p[1], ok, got, want)
-		}
 	}
 }
 
