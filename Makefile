@@ -48,7 +48,7 @@ release: $(WEB_CHECKED) ## Build reproducible archives, packages, SBOMs and chec
 	cd tools/deploy && $(GO) run . -version '$(VERSION)' -revision '$(REVISION)' -time $$(git log -1 --format=%ct)
 
 reference: ## Regenerate the generated pages in docs/reference
-	$(GO) test ./node/config -count=1 -run '^TestReference$$' -update
+	$(GO) test ./node/config ./cmd/rotunda ./metrics ./control/room -count=1 -run '^TestReference$$' -update
 
 fmt: ## Format the Go code
 	gofmt -w $$(git ls-files '*.go')

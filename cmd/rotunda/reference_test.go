@@ -28,7 +28,7 @@ func writeCommand(b *strings.Builder, c *cobra.Command, heading string) {
 	} else {
 		writeHelp(b, c.Long)
 	}
-	if c.Name() == nodeVerb {
+	if c.CommandPath() == "rotunda "+nodeVerb {
 		for _, k := range config.Keys() {
 			c.Flags().Lookup(k.Flag).Hidden = true
 		}

@@ -124,7 +124,7 @@ func TestReference(t *testing.T) {
 		}
 	}
 	want := b.String()
-	if *update {
+	if update {
 		if err := os.WriteFile(referenceFile, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
