@@ -17,7 +17,7 @@ type NearestOptions struct {
 	Listeners int
 }
 
-// NearestResult says how well listeners found their nearest node.
+// NearestResult reports how well listeners found their nearest node.
 type NearestResult struct {
 	Listeners int
 	Near      int // listeners within NearestSlack of their best node after NearestDeadline
@@ -33,9 +33,9 @@ const (
 const (
 	coldTrips       = 4    // round trips of the first request to a node: DNS, TCP, TLS and the request
 	sessionTrips    = 7    // round trips of a new session: preflight, offer, ICE, DTLS and first audio
-	coordinateError = 0.11 // of network coordinates, as measured after two minutes of gossip
-	stallChance     = 0.03 // that a request waits for a retransmission or a slow name server
-	deadChance      = 0.01 // that a listed node does not answer
+	coordinateError = 0.11 // error of network coordinates, as measured after two minutes of gossip
+	stallChance     = 0.03 // probability that a request waits for a retransmission or a slow name server
+	deadChance      = 0.01 // probability that a listed node does not answer
 )
 
 // nearestNode is a node of the simulated mesh.
@@ -70,7 +70,7 @@ func Nearest(o NearestOptions) NearestResult {
 	return result
 }
 
-// nearestMesh deals nodes out to the regions. Their coordinates are settled, with an error of their own.
+// nearestMesh distributes nodes over the regions. Their network coordinates have converged, each with a random error.
 func nearestMesh(d *dice, nodes int) [][]*nearestNode {
 	places := make([]int, RegionsMax)
 	for i := range places {
@@ -93,7 +93,7 @@ func nearestMesh(d *dice, nodes int) [][]*nearestNode {
 
 func pickNode(d *dice, nodes []*nearestNode) *nearestNode { return nodes[d.n(len(nodes))] }
 
-// seeker is a listener who searches.
+// seeker is a listener that searches for its nearest node.
 type seeker struct {
 	dice     *dice
 	distance [RegionsMax]time.Duration // round trip to each region, with the access delay

@@ -11,24 +11,24 @@ import (
 	"strings"
 )
 
-// entry is a file of a release, by its name in the archive's folder.
+// entry is a file of a release, named relative to the archive's top directory.
 type entry struct {
 	name string
 	data []byte
 	mode fs.FileMode
-	link string // what a symbolic link says; "": it is none
+	link string // target of a symbolic link; empty for a regular file
 }
 
-// pages are what travels with the binary: all that somebody reads who has no more than that, and all that these pages link.
+// pages lists the documentation that ships with the binary, including every file that it links to.
 var pages = []string{"LICENSE", "NOTICE", "README.md", "CHANGELOG.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "SECURITY.md", "docs", "deploy"}
 
-// fromSource builds an image from the sources, which a release does not have, and fromRelease from the binary, which is all that it needs.
+// fromSource builds an image from the sources, which a release does not include. fromRelease needs only the binary.
 const (
 	fromSource  = "deploy/container/Dockerfile"
 	fromRelease = "deploy/container/release.Dockerfile"
 )
 
-// entries are all files of a release but the binary.
+// entries returns all files of a release except the binary.
 func (r release) entries(binary string) ([]entry, error) {
 	licences, err := r.licences(binary)
 	if err != nil {
@@ -50,7 +50,7 @@ func (r release) entries(binary string) ([]entry, error) {
 				return nil
 			case e.name == fromRelease:
 				e.name = fromSource
-			case d.Type()&fs.ModeSymlink != 0: // of the chart, to the rules and dashboards beside it
+			case d.Type()&fs.ModeSymlink != 0: // the chart links to the rules and dashboards
 				e.mode = 0o777
 				e.link, err = os.Readlink(p)
 				all = append(all, e)
@@ -69,7 +69,7 @@ func (r release) entries(binary string) ([]entry, error) {
 	return all, nil
 }
 
-// tarball is an archive for systems that have tar.
+// tarball returns a tar archive of the entries.
 func (r release) tarball(name string, all []entry) ([]byte, error) {
 	var out bytes.Buffer
 	z := gzip.NewWriter(&out)
@@ -90,7 +90,7 @@ func (r release) tarball(name string, all []entry) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// zipped is an archive for Windows. It has no links: the chart is for who has a cluster, and takes another archive.
+// zipped returns a zip archive for Windows. It omits symbolic links, which only the Helm chart uses.
 func (r release) zipped(name string, all []entry) ([]byte, error) {
 	var out bytes.Buffer
 	z := zip.NewWriter(&out)

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// client is the npm package of the client for other people's pages: the module that every node serves, with its types.
+// client returns the npm package of the browser client: the module that every node serves, with its type
+// declarations.
 func (r release) client() ([]byte, error) {
 	about, err := json.MarshalIndent(map[string]any{
 		"name": "rotunda-client", "version": npmVersion(r.version), "description": "Live audio rooms in your own page", "license": "Apache-2.0", "type": "module",
@@ -32,7 +33,7 @@ func (r release) client() ([]byte, error) {
 
 var semantic = regexp.MustCompile(`^\d+\.\d+\.\d+([-+].*)?$`)
 
-// npmVersion is a version as npm takes it; one between releases comes before all of them.
+// npmVersion converts a version to npm's format. A development version sorts before all releases.
 func npmVersion(version string) string {
 	if v := strings.TrimPrefix(version, "v"); semantic.MatchString(v) {
 		return v

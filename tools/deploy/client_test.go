@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// The client's package is installed in an empty folder, its types check, and the usual bundler makes a page's script of it.
+// The client package installs in an empty directory, passes the type check, and can be bundled for a page.
 func TestClientPackage(t *testing.T) {
 	released, _ := released(t)
 	packed, err := filepath.Abs(filepath.Join(released, "rotunda-client-test.tgz"))

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Whoever runs make for the first time waits for minutes, and is told what for before each step that fetches something.
+// The first make takes minutes, so each step that downloads something announces itself.
 func TestLongStepsAreAnnounced(t *testing.T) {
 	c := exec.CommandContext(t.Context(), "make", "-C", "../..", "--dry-run", "--always-make", "web", "build")
 	c.Env = append(os.Environ(), "MAKEFLAGS=", "MAKELEVEL=")

@@ -15,8 +15,8 @@ import (
 type growing struct {
 	*guide
 	first    machine
-	machines map[string]machine // by id
-	rooms    []string           // that were opened, and are to be known on every node
+	machines map[string]machine // by node ID
+	rooms    []string           // rooms created so far; every node must know them
 }
 
 var (
@@ -24,7 +24,8 @@ var (
 	keepers   = regexp.MustCompile(`\{id: (\S+), peer: "([\d.]+):`)
 )
 
-// follow runs the commands of a box on the machines that its comments name, and waits until they say what the page says that they do.
+// follow runs the commands of a code block on the machines that its comments name, and waits for the documented
+// output.
 func (g *growing) follow(begin string) {
 	g.t.Helper()
 	there := []machine{g.first}
@@ -34,7 +35,7 @@ func (g *growing) follow(begin string) {
 			for _, id := range nodeNames.FindAllString(s.line, -1) {
 				there = append(there, g.machines[id])
 			}
-			if there == nil { // on any
+			if there == nil { // any machine will do
 				there = []machine{g.first}
 			}
 			continue
@@ -55,7 +56,7 @@ func (g *growing) follow(begin string) {
 	}
 }
 
-// says is what a command says there; nothing while the node does not answer it.
+// says returns the output of a command on m, or "" while the node does not answer.
 func says(m machine, line string) string {
 	out, err := m.command("/", line).Output()
 	if err != nil {
@@ -64,7 +65,7 @@ func says(m machine, line string) string {
 	return string(out)
 }
 
-// eventually waits until something is so; is says what is so instead.
+// eventually polls is until it reports true. Its first result describes the current state for the failure message.
 func (g *growing) eventually(what string, is func() (instead any, so bool)) {
 	g.t.Helper()
 	deadline := time.Now().Add(time.Minute)
@@ -76,7 +77,7 @@ func (g *growing) eventually(what string, is func() (instead any, so bool)) {
 	}
 }
 
-// keep waits until that many nodes keep the log.
+// keep waits until there are n control nodes.
 func (g *growing) keep(n int) {
 	g.t.Helper()
 	g.eventually(fmt.Sprint(n, " nodes keep the log"), func() (any, bool) {
@@ -85,7 +86,7 @@ func (g *growing) keep(n int) {
 	})
 }
 
-// ask asks a node's page for something, in the name of whom the token is for. The status is 0 while the node does not answer.
+// ask sends an API request to a node with the given token. The status is 0 if the node does not answer.
 func (g *growing) ask(id, method, path, token, body string) (status int, answer map[string]any) {
 	g.t.Helper()
 	q, err := http.NewRequestWithContext(g.t.Context(), method, "http://"+inGuide[id+".example.org"]+":8080/v1"+path, strings.NewReader(body))
@@ -107,7 +108,7 @@ func (g *growing) ask(id, method, path, token, body string) (status int, answer 
 	return a.StatusCode, answer
 }
 
-// know opens a room at each of these nodes, and waits until all of them have every room.
+// know creates a room on each of these nodes, and waits until all of them know every room.
 func (g *growing) know(step string, ids ...string) {
 	g.t.Helper()
 	for _, id := range ids {
@@ -131,7 +132,7 @@ func (g *growing) know(step string, ids ...string) {
 	g.t.Log(step, "good")
 }
 
-// well waits until these nodes have nothing to complain of, and then know.
+// well waits until these nodes are healthy, and then calls know.
 func (g *growing) well(step string, ids ...string) {
 	g.t.Helper()
 	for _, id := range ids {
@@ -140,7 +141,8 @@ func (g *growing) well(step string, ids ...string) {
 	g.know(step, ids...)
 }
 
-// configure writes nodes' configurations: the page's, without names, and with more lines in log.control.
+// configure writes the documented configuration for each node, without domain names and with more appended to
+// log.control.
 func (g *growing) configure(config, more string, ids ...string) {
 	g.t.Helper()
 	for _, id := range ids {
@@ -150,7 +152,7 @@ func (g *growing) configure(config, more string, ids ...string) {
 	}
 }
 
-// begin starts the machines of the guide, those that it has to begin with and those that come later, each with its keys.
+// begin starts the initial machines and those that join later, and gives each its keys.
 func (g *growing) begin(list string) (ids []string) {
 	g.t.Helper()
 	n := newNetwork(g.t)
@@ -215,7 +217,7 @@ func TestAMeshGrows(t *testing.T) {
 	}
 
 	g.configure(config, more, all...)
-	fourth.serve() // both with the folders that they had
+	fourth.serve() // both keep their old data directories
 	fifth.serve()
 	g.keep(5)
 	second.end(syscall.SIGKILL)

@@ -29,11 +29,11 @@ import (
 // inGuide are the machines of docs/guide.md, by the names of their pages.
 var inGuide = map[string]string{"fra-1.example.org": "203.0.113.10", "iad-1.example.org": "198.51.100.20", "sin-1.example.org": "192.0.2.30"}
 
-// letsEncrypt is where the default authority is.
+// letsEncrypt is the host name of the default ACME CA.
 const letsEncrypt = "acme-v02.api.letsencrypt.org"
 
-// serveACME runs Let's Encrypt's own test server at the address of this process, under the name of the real one. The certificates that it and
-// what it signs are believed by are in roots.crt in folder.
+// serveACME runs the Let's Encrypt test server on this process's address, under the real server's name. It writes the
+// roots for the server and for the certificates that it issues to roots.crt in folder.
 func serveACME(t *testing.T, folder string) {
 	t.Helper()
 	t.Setenv("PEBBLE_VA_NOSLEEP", "1")
@@ -51,7 +51,7 @@ func serveACME(t *testing.T, folder string) {
 		if address, ok := inGuide[strings.TrimSuffix(q.Question[0].Name, ".")]; ok && q.Question[0].Qtype == dns.TypeA {
 			a.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: q.Question[0].Name, Rrtype: dns.TypeA, Class: dns.ClassINET}, A: net.ParseIP(address)}}
 		}
-		_ = w.WriteMsg(a) // who asked is gone, or gets it
+		_ = w.WriteMsg(a) // fails only if the client is gone
 	})
 	for _, s := range []*dns.Server{{PacketConn: names, Handler: answer}, {Listener: tcp, Handler: answer}} {
 		go func() { _ = s.ActivateAndServe() }() // ends with the process
@@ -92,7 +92,7 @@ func serveACME(t *testing.T, folder string) {
 type guide struct {
 	t     *testing.T
 	boxes map[string]string
-	room  string // the id of the room that was opened, in place of the page's
+	room  string // ID of the room that the test created, which replaces the documented one
 }
 
 // growth is the section of the guide that TestAMeshGrows follows; TestGuide follows the others.
@@ -125,7 +125,7 @@ func boxesOf(t *testing.T, page string) *guide {
 	return g
 }
 
-// done fails for each box that nobody has run.
+// done fails the test for each code block that was not run.
 func (g *guide) done() {
 	g.t.Helper()
 	for begin := range g.boxes {
@@ -133,7 +133,7 @@ func (g *guide) done() {
 	}
 }
 
-// take is the one box that begins so.
+// take returns the only code block that starts with begin.
 func (g *guide) take(begin string) string {
 	g.t.Helper()
 	for first, box := range g.boxes {
@@ -146,7 +146,7 @@ func (g *guide) take(begin string) string {
 	return ""
 }
 
-// greyBox is what a page has in one.
+// greyBox matches a fenced code block.
 var greyBox = regexp.MustCompile("(?ms)^```(?:yaml)?\n(.*?)^```$")
 
 var (
@@ -155,13 +155,13 @@ var (
 	blanks  = regexp.MustCompile(`[ \t]+`)
 )
 
-// alike is a text without what differs each time: figures, ids, the version, and how wide columns are.
+// alike normalizes the parts of the output that vary between runs: numbers, IDs, the version and column widths.
 func alike(s string) string {
 	s = rooms.ReplaceAllString(strings.ReplaceAll(s, "test", "1.0.0"), "/r/ROOM")
 	return strings.TrimSpace(blanks.ReplaceAllString(figures.ReplaceAllString(s, "0"), " "))
 }
 
-// step is a command of a box, or a comment, and what the page says that it says.
+// step is a command or comment in a code block, with its documented output.
 type step struct{ line, says string }
 
 func steps(box string) (all []step) {
@@ -176,7 +176,7 @@ func steps(box string) (all []step) {
 	return all
 }
 
-// run runs the commands of a box on a machine, one after another, and compares what they say with what the page says that they do, where it does.
+// run runs the commands of a code block on a machine, and compares their output with the documented output, if any.
 func (g *guide) run(m machine, folder, begin string) {
 	g.t.Helper()
 	for _, s := range steps(g.take(begin)) {
@@ -199,7 +199,7 @@ func (g *guide) run(m machine, folder, begin string) {
 	}
 }
 
-// of is the first node's configuration for another one: id, region, host and names differ.
+// of adapts the first node's configuration to another node by replacing the ID, region, host and names.
 func of(config, id, region string) string {
 	var out strings.Builder
 	for line := range strings.Lines(config) {
@@ -212,7 +212,7 @@ func of(config, id, region string) string {
 	return out.String()
 }
 
-// with is a configuration with the keys of a box in the place of its own; without is one without a key.
+// with returns config with its keys replaced by those in a code block.
 func with(config, box string) string {
 	for _, key := range regexp.MustCompile(`(?m)^\w+`).FindAllString(box, -1) {
 		config = without(config, key)

@@ -13,10 +13,11 @@ import (
 	"time"
 )
 
-// isolated is set to the binary under test in a process that has files, processes and a network of its own.
+// isolated is the environment variable that names the binary under test inside the isolated process.
 const isolated = "ISOLATED_ROTUNDA"
 
-// alone runs a test once more in a process with files, processes and a network of its own, as root there, and reports whether this is that process.
+// alone reruns the test as root in new mount, PID and network namespaces. It reports whether the caller is that
+// isolated process.
 func alone(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(isolated) != "" {
@@ -47,14 +48,14 @@ func alone(t *testing.T) bool {
 	return false
 }
 
-// network is machines that reach each other, and a bridge by which this process reaches them.
+// network is a set of simulated machines, connected to each other and to this process by a bridge.
 type network struct {
 	t       *testing.T
 	folder  string   // in memory
-	hosts   string   // what /etc/hosts says on every machine
-	environ []string // of every command
+	hosts   string   // content of /etc/hosts on every machine
+	environ []string // environment of every command
 	cables  int
-	nodes   map[string]*exec.Cmd // by the machines on which they run
+	nodes   map[string]*exec.Cmd // by machine name
 }
 
 // gateway is this process's address.
@@ -78,13 +79,14 @@ func (n *network) do(command string, args ...string) {
 	}
 }
 
-// machine is one with an address and folders of its own where a node and its keys are. It is kept by a process that does nothing.
+// machine is a simulated host with its own address and its own directories for a node's data and keys. An idle
+// process keeps its namespaces alive.
 type machine struct {
 	*network
 	name, pid string
 }
 
-// start begins a machine. Programs of its own are in /usr/local/bin, the binary under test among them.
+// start creates a machine. The binary under test is in its /usr/local/bin.
 func (n *network) start(name, address string) machine {
 	n.t.Helper()
 	const begin = `set -eu
@@ -105,7 +107,7 @@ exec cat`
 	}
 	keeper := exec.Command("unshare", "--mount", "--net", "--", "sh", "-c", begin, own, os.Getenv(isolated))
 	keeper.Stderr = os.Stderr
-	in, err := keeper.StdinPipe() // cat ends with it
+	in, err := keeper.StdinPipe() // cat exits when the pipe closes
 	out, outErr := keeper.StdoutPipe()
 	if err := errorsOf(err, outErr, keeper.Start()); err != nil {
 		n.t.Fatal(err)
@@ -124,14 +126,14 @@ exec cat`
 	return m
 }
 
-// command is a line of a shell that runs there, in that folder.
+// command returns a command that runs a shell line on m, in folder.
 func (m machine) command(folder, line string) *exec.Cmd {
 	c := exec.Command("nsenter", "--target", m.pid, "--mount", "--net", "--", "sh", "-euc", `cd "$0"; `+line, folder)
 	c.Env = m.environ
 	return c
 }
 
-// write puts a text into a file there.
+// write writes text to a file on m.
 func (n *network) write(m machine, file, text string) {
 	n.t.Helper()
 	at := filepath.Join(n.folder, "text")
@@ -141,7 +143,7 @@ func (n *network) write(m machine, file, text string) {
 	m.ok("/", "cp "+at+" "+file)
 }
 
-// ok runs a line of a shell there, which has to succeed, and returns what it says on stdout.
+// ok runs a shell line on m and returns its standard output. The test fails if the command does.
 func (m machine) ok(folder, line string) string {
 	m.t.Helper()
 	c := m.command(folder, line)
@@ -153,7 +155,8 @@ func (m machine) ok(folder, line string) string {
 	return out.String()
 }
 
-// running begins a line of a shell there, and returns its first line of output that is not empty. It is stopped with the test.
+// running starts a shell line on m and returns its first non-empty line of output. The command is stopped when the
+// test ends.
 func (m machine) running(folder, line string) string {
 	m.t.Helper()
 	c := m.command(folder, "exec "+line)
@@ -180,7 +183,7 @@ func (m machine) running(folder, line string) string {
 	return ""
 }
 
-// equip gives a node what the guide copies to it: its own three files, the three that all have, and its configuration.
+// equip copies a node's files to m as documented: its own three, the three shared ones, and its configuration.
 func (m machine) equip(desk machine, config string) {
 	m.t.Helper()
 	copied := filepath.Join(m.folder, "copied")
@@ -189,13 +192,13 @@ func (m machine) equip(desk machine, config string) {
 	m.write(m, "/etc/rotunda/node.yaml", config)
 }
 
-// install makes the user of the unit, to whom the keys belong.
+// install creates the unit's user and makes it the owner of the keys.
 func (m machine) install() {
 	m.t.Helper()
 	m.ok("/", "useradd --system --shell /usr/sbin/nologin rotunda; chown root:rotunda /etc/rotunda/*; chmod 0640 /etc/rotunda/*")
 }
 
-// systemctl stands in for systemd, which these machines have not.
+// systemctl emulates systemd, which these machines do not run.
 func (m machine) systemctl(line string) {
 	m.t.Helper()
 	switch line {
@@ -227,7 +230,7 @@ func (m machine) serve() {
 	m.begin("/", "setpriv --reuid rotunda --regid rotunda --init-groups "+line)
 }
 
-// begin runs a node by a line of a shell until the test ends, or another one begins there.
+// begin runs a node from a shell line until the test ends or another node starts on m.
 func (m machine) begin(folder, line string) {
 	m.t.Helper()
 	log := filepath.Join(m.folder, m.name, "log")
@@ -253,7 +256,7 @@ func (m machine) begin(folder, line string) {
 	m.nodes[m.name] = c
 }
 
-// well waits until a node serves people and has nothing to complain of.
+// well waits until the node is ready and not degraded.
 func (m machine) well() {
 	m.t.Helper()
 	var said []byte

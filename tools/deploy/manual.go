@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// manual are the pages of man(1): rotunda(1) is what the command says of itself, and rotunda.yaml(5) the page of the configuration. They are made of
-// what is there, so that they say the same.
+// manual generates the man pages: rotunda(1) from the command's help, and rotunda.yaml(5) from the configuration
+// reference.
 func (r release) manual(binary string) (map[string][]byte, error) {
 	command, err := r.commandPage(binary)
 	if err != nil {
@@ -23,7 +23,7 @@ func (r release) manual(binary string) (map[string][]byte, error) {
 	return map[string][]byte{"rotunda.1": command, "rotunda.yaml.5": r.configPage(string(config))}, nil
 }
 
-// verb is a line of `rotunda --help` that names a command.
+// verb matches a line of `rotunda --help` that names a command.
 var verb = regexp.MustCompile(`(?m)^  ([a-z]+)  +\S`)
 
 func (r release) commandPage(binary string) ([]byte, error) {
@@ -53,12 +53,12 @@ func (r release) commandPage(binary string) ([]byte, error) {
 	return []byte(b.String()), nil
 }
 
-// head begins a page.
+// head writes the header of a man page.
 func (r release) head(b *strings.Builder, title, section, name, what string) {
 	fmt.Fprintf(b, ".TH %s %s %s \"rotunda %s\"\n.SH NAME\n%s \\- %s\n", title, section, r.at.Format("2006-01-02"), r.version, name, what)
 }
 
-// verbatim is text as it is, in lines as it has them.
+// verbatim formats text as a troff block that keeps its line breaks.
 func verbatim(text string) string {
 	var b strings.Builder
 	b.WriteString(".nf\n")
@@ -68,7 +68,7 @@ func verbatim(text string) string {
 	return b.String() + ".fi\n"
 }
 
-// plain is a line without what troff would take for an order, and with hyphens that can be copied into a shell.
+// plain escapes a line for troff, so that it contains no requests and its hyphens can be copied into a shell.
 func plain(line string) string {
 	line = strings.NewReplacer(`\`, `\e`, "-", `\-`, "“", "\\(lq", "”", "\\(rq", "…", "...", "–", "\\(en").Replace(line)
 	if strings.HasPrefix(line, ".") || strings.HasPrefix(line, "'") {
@@ -84,9 +84,9 @@ var (
 	told     = regexp.MustCompile(`(?s)<!--.*?-->\n`)
 )
 
-// configPage is the configuration's page in troff: it has headings, lists, code and paragraphs.
+// configPage converts the configuration reference to troff. It supports headings, lists, code and paragraphs.
 func (r release) configPage(page string) []byte {
-	_, page, _ = strings.Cut(told.ReplaceAllString(page, ""), "\n") // its title
+	_, page, _ = strings.Cut(told.ReplaceAllString(page, ""), "\n") // drop the title
 	var b strings.Builder
 	r.head(&b, "ROTUNDA.YAML", "5", "rotunda.yaml", "configuration of a node")
 	b.WriteString(".SH DESCRIPTION\n")

@@ -18,7 +18,7 @@ import (
 	_ "github.com/goreleaser/nfpm/v2/rpm"
 )
 
-// Where a package puts things.
+// Installation paths.
 const (
 	packageBinary = "/usr/bin/rotunda"
 	packageUnit   = "/usr/lib/systemd/system/rotunda.service"
@@ -26,11 +26,11 @@ const (
 	packagePages  = "/usr/share/doc/rotunda"
 )
 
-// formats are the packages that are made, with what each calls the one that has useradd.
+// formats maps each package format to the name of the dependency that provides useradd.
 var formats = map[string]string{"deb": "passwd", "rpm": "shadow-utils"}
 
-// packages are those for systems with systemd: the binary with its unit, the user that it runs as, an example of a configuration, man pages,
-// completions, and all pages.
+// packages builds the packages for systemd distributions. Each has the binary, its unit and user, an example
+// configuration, man pages, shell completions and the documentation.
 func (r release) packages(arch, binary string, all []entry) (map[string][]byte, error) {
 	stage, err := os.MkdirTemp("", "rotunda-package-")
 	if err != nil {
@@ -86,10 +86,10 @@ func (r release) packages(arch, binary string, all []entry) (map[string][]byte, 
 	return made, nil
 }
 
-// compression takes a third of the time that the closest one takes, for 1 % more bytes.
+// compression is three times as fast as the highest level, and its output is 1 % larger.
 const compression = "gzip:6"
 
-// placed are the files of a package but the binary, by where they go.
+// placed returns the files of a package except the binary, named by their installation paths.
 func (r release) placed(all []entry) ([]entry, error) {
 	var placed []entry
 	for _, e := range all {
@@ -122,7 +122,7 @@ func (r release) placed(all []entry) ([]entry, error) {
 	return placed, err
 }
 
-// packed is a man page as systems keep them.
+// packed compresses a man page with gzip.
 func packed(page []byte) ([]byte, error) {
 	var out bytes.Buffer
 	z, err := gzip.NewWriterLevel(&out, gzip.BestCompression)
@@ -130,16 +130,17 @@ func packed(page []byte) ([]byte, error) {
 		return nil, err
 	}
 	_, err = z.Write(page)
-	err = errorsOf(err, z.Close()) // which writes the rest
+	err = errorsOf(err, z.Close()) // Close flushes the remaining data
 	return out.Bytes(), err
 }
 
 var candidate = regexp.MustCompile(`-(alpha|beta|rc)`)
 
-// packageVersion is a version as packagers compare them: 1.2.0~rc.1 comes before 1.2.0, and what follows a release after it.
+// packageVersion converts a version for package managers: 1.2.0~rc.1 sorts before 1.2.0, and later commits sort after
+// it.
 func packageVersion(v string) string {
 	v = strings.TrimPrefix(v, "v")
-	if v == "" || v[0] < '0' || v[0] > '9' || !strings.Contains(v, ".") { // a commit without a release before it
+	if v == "" || v[0] < '0' || v[0] > '9' || !strings.Contains(v, ".") { // no release precedes this commit
 		v = "0.0." + v
 	}
 	return strings.ReplaceAll(candidate.ReplaceAllString(v, "~$1"), "-", ".")

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// asRoot runs a script as root of a machine that is this one, in which nothing is kept: files, processes and network are its own.
+// asRoot runs a script as root in new mount, PID and network namespaces, and discards its changes.
 func asRoot(t *testing.T, script string, args ...string) string {
 	t.Helper()
 	const machine = `set -eu
@@ -33,8 +33,8 @@ exec chroot "$1/all" sh -eu -c "$2"`
 	return string(said)
 }
 
-// The package for Debian installs, with a user, and what its unit runs serves people as that user, with keys that were made in the package's folder
-// and the package's example of a configuration. Configuration and keys stay when the package goes.
+// The Debian package installs and creates its user. The unit's command serves clients as that user, with the example
+// configuration and keys generated in the package's directory. Removing the package keeps the configuration and keys.
 func TestDebInstalls(t *testing.T) {
 	folder, _ := released(t)
 	said := asRoot(t, `
@@ -71,8 +71,8 @@ echo all is well
 	}
 }
 
-// The unit leaves /proc/sys to the node, or Go would take 128 connections at once and no more; and systemd never gives the node up,
-// tries it less and less often, and hears when it has started.
+// The unit lets the node read /proc/sys, because Go otherwise limits the listen backlog to 128. systemd restarts the
+// node indefinitely with backoff, and waits for its readiness notification.
 func TestUnit(t *testing.T) {
 	unit, err := os.ReadFile(filepath.Join(repository, "deploy/systemd/rotunda.service"))
 	if err != nil {
@@ -89,7 +89,7 @@ func TestUnit(t *testing.T) {
 	}
 }
 
-// The package for Fedora and its kin is whole, by rpm's own word, and has the same files.
+// The RPM package passes rpm's own verification and has the same files as the Debian package.
 func TestRPMIsWhole(t *testing.T) {
 	folder, _ := released(t)
 	list := func(command string, args ...string) []string {
@@ -123,7 +123,7 @@ func TestRPMIsWhole(t *testing.T) {
 	}
 }
 
-// It installs and goes as the other one does.
+// The RPM package installs and uninstalls like the Debian package.
 func TestRPMInstalls(t *testing.T) {
 	folder, _ := released(t)
 	said := asRoot(t, `

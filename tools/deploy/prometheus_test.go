@@ -19,7 +19,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// ruleFile is what our rules and their tests have of interest here.
+// ruleFile holds the fields of the rule files and their tests that are checked here.
 type ruleFile struct {
 	Groups []struct {
 		Rules []struct{ Record, Alert, Expr string }
@@ -46,8 +46,9 @@ func readRules(t *testing.T, name string) (f ruleFile) {
 
 var selector = regexp.MustCompile(`\brotunda_\w+(\{[^}]*\})?`)
 
-// Prometheus itself, with native histograms on, scrapes a node, and finds every series that a rule looks at, in the shape in which the rule looks at
-// it: an alert whose series are not there never fires. That each fires where it should is what promtool tests with made-up series.
+// A real Prometheus with native histograms enabled scrapes a node and finds every series that a rule uses, in the
+// form that the rule expects. An alert on a missing series would never fire. promtool tests the conditions with
+// synthetic series.
 func TestEveryAlertHasItsSeries(t *testing.T) {
 	admin := runNode(t)
 	port, dir := freePort(t), t.TempDir()
@@ -77,7 +78,7 @@ func TestEveryAlertHasItsSeries(t *testing.T) {
 	ask := func(query string) (found int) {
 		answer, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/api/v1/query?query=%s", port, url.QueryEscape(query)))
 		if err != nil {
-			return 0 // it starts
+			return 0 // still starting
 		}
 		defer answer.Body.Close()
 		var result struct {
@@ -110,7 +111,7 @@ func TestEveryAlertHasItsSeries(t *testing.T) {
 	}
 }
 
-// Every alert fires in what promtool tests, and is silent there where all is well.
+// The promtool tests cover every alert both firing and not firing.
 func TestEveryAlertFires(t *testing.T) {
 	fires, silent := []string{}, []string{}
 	for _, test := range append(readRules(t, "rules_test.yml").Tests, readRules(t, "rules_days_test.yml").Tests...) {
@@ -131,7 +132,7 @@ func TestEveryAlertFires(t *testing.T) {
 	}
 }
 
-// runNode runs a node that keeps its log alone until the test ends, and returns the port of its admin address.
+// runNode runs a standalone node until the test ends, and returns its admin port.
 func runNode(t *testing.T) (admin int) {
 	t.Helper()
 	root, err := image()

@@ -12,8 +12,8 @@ import (
 	"github.com/moby/buildkit/frontend/dockerfile/parser"
 )
 
-// Who has nothing but an unpacked release can build the compose file's image: what its container file copies is there, and makes the image that the
-// sources make.
+// The Compose image can be built from an unpacked release alone. Every file that it copies is in the archive, and the
+// image matches the one built from source.
 func TestComposeFromTheArchive(t *testing.T) {
 	_, files := released(t)
 	unpacked := t.TempDir()
@@ -23,7 +23,7 @@ func TestComposeFromTheArchive(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	build := compose(t).Services["us-east"].Build // its paths are those of the repository
+	build := compose(t).Services["us-east"].Build // its paths refer to the repository
 	within, err := filepath.Rel(composeFolder, build.Context)
 	if abs, absErr := filepath.Abs(composeFolder); err != nil && absErr == nil {
 		within, err = filepath.Rel(abs, build.Context)
@@ -63,10 +63,10 @@ func TestComposeFromTheArchive(t *testing.T) {
 	if said, err := inContainer(t.Context(), t, out, nil, "version"); err != nil || !strings.HasPrefix(said, "rotunda test (test, ") {
 		t.Errorf("%q, %v", said, err)
 	}
-	// Beyond how the binary comes into it, it is the same image.
+	// The images differ only in where the binary comes from.
 	last := func(text []byte) string {
 		_, after, _ := bytes.Cut(text, []byte("FROM scratch\n"))
-		_, after, _ = bytes.Cut(after, []byte("\n")) // what is copied from which stage
+		_, after, _ = bytes.Cut(after, []byte("\n")) // skip the COPY line
 		return string(after)
 	}
 	sources, err := os.ReadFile(filepath.Join(repository, fromSource))

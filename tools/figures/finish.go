@@ -11,13 +11,13 @@ import (
 	"rotunda/node/client/bench"
 )
 
-// A room whose listeners are spread over three nodes, and how long after its end the nodes are looked at.
+// The number of listeners, spread over three nodes, and how long the nodes are observed after the room ends.
 const (
 	finishCrowd = 10_000
 	finishWatch = 10 * time.Second
 )
 
-// finish ends a large room, from which everybody goes at once, and opens the next one meanwhile.
+// finish measures ending a large room, which disconnects all listeners at once, while another room is created.
 func finish(ctx context.Context, root string) (figures []figure, err error) {
 	keepTo(loadCore)
 	defer keepTo("0-1")
@@ -30,7 +30,7 @@ func finish(ctx context.Context, root string) (figures []figure, err error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = stop() }() // the room's end has ended it
+	defer func() { _ = stop() }() // it has already stopped with the room
 	var crowds sync.WaitGroup
 	results, failed := make([]bench.Result, len(m.nodes)), make([]error, len(m.nodes))
 	for i, n := range m.nodes {
@@ -64,7 +64,8 @@ func finish(ctx context.Context, root string) (figures []figure, err error) {
 	}, nil
 }
 
-// ends ends a room, and returns the highest share of a core that a node took in any second after it, and how long opening another room took.
+// ends ends a room. It returns the highest CPU share of any node in any second afterwards, and the time taken to
+// create another room.
 func (m *mesh) ends(ctx context.Context, host *guest, room string, next *guest) (busiest float64, opened time.Duration, err error) {
 	if err := host.call(ctx, "POST", "/v1/rooms/"+room+"/end", nil, nil); err != nil {
 		return 0, 0, err

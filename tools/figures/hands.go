@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// How many raise their hands when somebody says "any questions?", within which time, and how often the host decides meanwhile.
+// How many listeners ask to speak in a burst, over what period, and how often the host decides meanwhile.
 const (
 	handsRaised   = 5000
 	handsWithin   = 2 * time.Second
@@ -18,7 +18,7 @@ const (
 	handsRuns     = 5
 )
 
-// answers collects how long answers took, and the first refusal.
+// answers collects response times and the first error.
 type answers struct {
 	mu      sync.Mutex // guards the rest
 	took    []time.Duration
@@ -39,13 +39,14 @@ func (a *answers) time(ask func() error) {
 	a.took = append(a.took, time.Since(began))
 }
 
-// questions is what came of one "any questions?".
+// questions is the result of one burst of requests to speak.
 type questions struct {
 	raised, decided *answers
-	waiting         int // in line in the end
+	waiting         int // queue length at the end
 }
 
-// hands has thousands ask to speak at once, over three nodes, while the host goes on deciding; several times, each on a mesh of its own.
+// hands measures thousands of simultaneous requests to speak on three nodes while the host keeps deciding. Each run
+// uses a new mesh.
 func hands(ctx context.Context, root string) ([]figure, error) {
 	var runs []questions
 	for range handsRuns {
@@ -130,7 +131,7 @@ func anyQuestions(ctx context.Context, root string) (q questions, err error) {
 	return questions{&raised, &decided, now.Queue.Waiting}, nil
 }
 
-// guests are so many people, spread over the nodes of a mesh, each with a connection that is open already, as a page has it.
+// guests creates n guests spread over the nodes. Each already has an open connection, as a loaded page does.
 func guests(ctx context.Context, m *mesh, n int) ([]*guest, error) {
 	all := make([]*guest, n)
 	for i := range all {
@@ -139,7 +140,7 @@ func guests(ctx context.Context, m *mesh, n int) ([]*guest, error) {
 	return all, each(all, func(g *guest) error { return g.call(ctx, "POST", "/v1/guests", map[string]string{"name": "Person"}, g) })
 }
 
-// each has everybody do something, some of them at once, and returns an error if there was one.
+// each calls do for every guest with limited concurrency, and returns an error if any call fails.
 func each(people []*guest, do func(*guest) error) error {
 	const atOnce = 32
 	var workers sync.WaitGroup

@@ -13,19 +13,20 @@ import (
 
 const (
 	crowdLarge = 10_000
-	crowdShort = 1500 // in packets of 20 ms: the load has to read them all, and the plain loop's
+	crowdShort = 1500 // listeners with 20 ms packets; limited by what the load generator can read
 
-	// crowdLoads is how many processes make the large crowd. Each listener needs two sockets there, one for the sound and one for
-	// the event feed, and many systems allow a process 20,000 open files.
+	// crowdLoads is the number of load generator processes for the large crowd. Each listener needs two sockets, for
+	// audio and the event feed, and many systems limit a process to 20,000 open files.
 	crowdLoads = 2
 
-	// oneAddress people behind one address open a link within a minute.
+	// oneAddress is the number of users behind one address who open a link within a minute.
 	oneAddress = 2000
 
 	onePacket = "20ms" // --packet-max of listeners whose packets hold one frame
 )
 
-// large measures ten thousand listeners with their event feeds, some thousand whose packets hold one frame, and some thousand behind one address.
+// large measures 10,000 listeners with event feeds, a crowd with one frame per packet, and a crowd behind one
+// address.
 func large(ctx context.Context, root string) ([]figure, error) {
 	return pinned(ctx, root, shortPackets, fullHouse, behindOneAddress)
 }
@@ -54,7 +55,7 @@ func shortPackets(ctx context.Context, root string, m *mesh) ([]figure, error) {
 		fmt.Sprintf("by processor time: %.0f a second to %d listeners took %.0f %% of a core; %d of %d lost", float64(r.Packets)/r.Seconds, r.Listeners-r.Gone-r.Silent, *r.ServerCorePercent, r.Lost, r.Packets+uint64(r.Lost))}}, nil
 }
 
-// fullHouse measures a room of ten thousand pages while ten people a second leave and as many come.
+// fullHouse measures a room of 10,000 listeners in which ten are replaced every second.
 func fullHouse(ctx context.Context, root string, m *mesh) ([]figure, error) {
 	room, stop, err := talk(ctx, m.nodes[0].url, 1)
 	if err != nil {
@@ -75,7 +76,7 @@ func fullHouse(ctx context.Context, root string, m *mesh) ([]figure, error) {
 	return ofLoads(loads)
 }
 
-// ofLoads adds up what loads measured that ran side by side. Each of them saw all that the node used.
+// ofLoads combines the results of concurrent load generators. Each of them measured the node's total usage.
 func ofLoads(loads []bench.Result) ([]figure, error) {
 	var listeners, packets, lost, came, feed, joins, joined, memory, goroutines, core float64
 	for _, r := range loads {

@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	// roomsMost is how many small rooms one core is to carry, and roomsUsual how many of them a packet is measured in.
+	// roomsMost is the target number of small rooms per core. The cost per packet is measured with roomsUsual rooms.
 	roomsMost, roomsUsual = 1000, 300
-	// shortFor is for how long others take the node's core, shortOf how many of them, and shortAfter when they begin.
+	// shortOf competing processes use the node's core for shortFor, starting after shortAfter.
 	shortFor, shortOf, shortAfter = 10 * time.Second, 4, 18 * time.Second
-	// backAfter is how long after that everybody is to hear without loss.
+	// backAfter is how soon after the overload all listeners must receive audio without loss.
 	backAfter = 2 * time.Second
 )
 
-// small measures many rooms in each of which one person talks and two listen.
+// small measures many rooms with one speaker and two listeners each.
 func small(ctx context.Context, root string) ([]figure, error) {
 	var usual, most []bench.Result
 	one := func(ctx context.Context, root string, m *mesh) ([]figure, error) {
@@ -60,7 +60,7 @@ func small(ctx context.Context, root string) ([]figure, error) {
 	}, others), nil
 }
 
-// manyRooms says what is in the middle of some nodes that each carried as many rooms as one core is to.
+// manyRooms reports the median of several runs with roomsMost rooms.
 func manyRooms(all []bench.Result) figure {
 	var shares, lost []string
 	for _, r := range all {
@@ -74,7 +74,7 @@ func manyRooms(all []bench.Result) figure {
 			middle(all, func(r bench.Result) float64 { return r.Delays.P50 }), middle(all, func(r bench.Result) float64 { return r.Delays.P99 }))}
 }
 
-// shortOfTime has others take most of a node's core for a while, and looks what listeners miss after that.
+// shortOfTime starves a node of CPU for a while and measures the listeners' loss afterwards.
 func shortOfTime(ctx context.Context, root string, m *mesh) ([]figure, error) {
 	var r bench.Result
 	var err error

@@ -13,7 +13,8 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// TestTheCommandCompiles reads the types of our own code for each system, and of the libraries only what they export. A compiler would take minutes.
+// TestTheCommandCompiles type-checks our code for each platform, and only the declarations of its dependencies.
+// Compiling would take minutes.
 func TestTheCommandCompiles(t *testing.T) {
 	root, err := filepath.Abs("../..")
 	if err != nil {
@@ -51,7 +52,7 @@ func TestTheCommandCompiles(t *testing.T) {
 	}
 }
 
-// exported reads a file without what its functions do.
+// exported parses a file and drops its function bodies.
 func exported(files *token.FileSet, name string, source []byte) (*ast.File, error) {
 	f, err := parser.ParseFile(files, name, source, parser.SkipObjectResolution)
 	if f != nil {
