@@ -1,6 +1,7 @@
 package room
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"strings"
@@ -10,6 +11,8 @@ import (
 )
 
 const referenceFile = "../../docs/reference/events.md"
+
+var updateReference = flag.Bool("update", false, "write "+referenceFile)
 
 const referenceIntro = "# Room events\n\n" +
 	"<!-- Generated from control/room/reference_test.go by \"make reference\". Do not edit. -->\n\n" +
@@ -124,7 +127,7 @@ func TestReference(t *testing.T) {
 		}
 	}
 	want := b.String()
-	if update {
+	if *updateReference {
 		if err := os.WriteFile(referenceFile, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
