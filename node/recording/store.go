@@ -1,7 +1,7 @@
 // Package recording stores the audio of recorded rooms on the node's disk and, optionally, in a bucket. It builds a recording's file on request.
 //
 // Each room has a directory, with a subdirectory for each speaker that holds a key and the segments encrypted with it (package record). The room's home and standby
-// both record. The node that builds the file fetches the other holders' segments. docs/recording-storage.md describes the formats.
+// both record. The node that builds the file fetches the other holders' segments. docs/operate/recording-storage.md describes the formats.
 //
 // The invariant: segments are deleted only because of a recorded erasure, withdrawal or expiry, never because a room is unknown or a node is unreachable.
 // A segment that is in the bucket may also be evicted from the disk.

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// TestReverseProxies runs the configurations in docs/networks.md. Streams must arrive without waiting for a buffer to fill.
+// TestReverseProxies runs the configurations in docs/operate/networks.md. Streams must arrive without waiting for a buffer to fill.
 func TestReverseProxies(t *testing.T) {
 	f := behindFirewall(t, 443)
 	f.startNode(`http: {listen: "127.0.0.1:8080", url: "https://` + publicAddress + `", trusted_proxies: [127.0.0.1]}`)
@@ -39,17 +39,17 @@ func TestReverseProxies(t *testing.T) {
 	}
 }
 
-// networksSnippet returns the code block of a language in docs/networks.md.
+// networksSnippet returns the code block of a language in docs/operate/networks.md.
 func networksSnippet(t *testing.T, language string) string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(root(t), "docs", "networks.md"))
+	page, err := os.ReadFile(filepath.Join(root(t), "docs", "operate", "networks.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, rest, _ := strings.Cut(string(page), "```"+language+"\n")
 	snippet, _, ok := strings.Cut(rest, "```")
 	if !ok {
-		t.Fatalf("docs/networks.md has no %s block", language)
+		t.Fatalf("docs/operate/networks.md has no %s block", language)
 	}
 	return snippet
 }
