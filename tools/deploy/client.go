@@ -20,7 +20,7 @@ func (r release) client() ([]byte, error) {
 	}
 	all := []entry{{name: "package.json", data: append(about, '\n'), mode: 0o644}}
 	for _, f := range []struct{ from, to string }{
-		{"node/web/dist/client/v1.js", "index.js"}, {"node/web/dist/client/v1.d.ts", "index.d.ts"}, {"docs/apps.md", "README.md"}, {"LICENSE", "LICENSE"},
+		{"node/web/dist/client/v1.js", "index.js"}, {"node/web/dist/client/v1.d.ts", "index.d.ts"}, {"docs/develop/client.md", "README.md"}, {"LICENSE", "LICENSE"},
 	} {
 		data, err := os.ReadFile(filepath.Join(r.root, f.from))
 		if err != nil {

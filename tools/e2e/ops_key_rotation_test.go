@@ -93,7 +93,7 @@ func (r rotation) guest(url string) (c *caller, kid string) {
 
 // Everything that a mesh proves itself by is replaced while somebody hears a room on one node that is spoken on another: the gossip
 // key, the key that signs tokens, the nodes' certificates and the authority. Nobody misses a packet or joins again, and what was
-// replaced is good for nothing afterwards. It follows docs/rotation.md.
+// replaced is good for nothing afterwards. It follows docs/operate/key-rotation.md.
 func TestKeysAreReplacedUnheard(t *testing.T) { trials(t, keysAreReplaced) }
 
 func keysAreReplaced(t *testing.T, unheard *trial) {
@@ -157,7 +157,7 @@ func keysAreReplaced(t *testing.T, unheard *trial) {
 	}
 }
 
-// The authority is replaced in a mesh of three nodes that keep the control log and one that does not, as docs/rotation.md says: all
+// The authority is replaced in a mesh of three nodes that keep the control log and one that does not, as docs/operate/key-rotation.md says: all
 // are drained and started again one after another, twice. While each is away somebody decides; whatever was acknowledged is known on all
 // nodes at the end, and a listener is carried from node to node.
 func TestTheLogsAuthorityIsReplaced(t *testing.T) { trials(t, theLogsAuthorityIsReplaced) }
