@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// growing is a mesh that grows and shrinks as docs/guide.md says it.
+// growing is a mesh that grows and shrinks as docs/operate/resize.md says it.
 type growing struct {
 	*guide
 	first    machine
@@ -172,7 +172,7 @@ func (g *growing) begin(list string) (ids []string) {
 	return ids
 }
 
-// TestAMeshGrows does what docs/guide.md says of one node with rooms in it: it becomes three, and then five; a dead one is replaced; then they are
+// TestAMeshGrows does what docs/operate/resize.md says of one node with rooms in it: it becomes three, and then five; a dead one is replaced; then they are
 // three again. Every room is known on every node after each step.
 func TestAMeshGrows(t *testing.T) {
 	if !alone(t) {

@@ -26,7 +26,7 @@ import (
 	"github.com/miekg/dns"
 )
 
-// inGuide are the machines of docs/guide.md, by the names of their pages.
+// inGuide are the machines of docs/operate/cluster.md, by the names of their pages.
 var inGuide = map[string]string{"fra-1.example.org": "203.0.113.10", "iad-1.example.org": "198.51.100.20", "sin-1.example.org": "192.0.2.30"}
 
 // letsEncrypt is the host name of the default ACME CA.
@@ -88,28 +88,29 @@ func serveACME(t *testing.T, folder string) {
 	}
 }
 
-// guide is what docs/guide.md has in its grey boxes, by how each begins. What has been run is taken out: a box that nobody runs fails the test.
+// guide is what docs/operate/cluster.md has in its grey boxes, by how each begins. What has been run is taken out: a box that nobody runs fails the test.
 type guide struct {
 	t     *testing.T
 	boxes map[string]string
 	room  string // ID of the room that the test created, which replaces the documented one
 }
 
-// growth is the section of the guide that TestAMeshGrows follows; TestGuide follows the others.
-const growth = "\n## 9. One node, three, five, and back\n"
-
+// readGuide returns the code blocks of the setup pages, which TestGuide runs, and those of the resizing page, which TestAMeshGrows runs.
 func readGuide(t *testing.T) (guide, grows *guide) {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(repository, "docs/guide.md"))
-	if err != nil {
-		t.Fatal(err)
+	read := func(pages ...string) string {
+		var all []string
+		for _, page := range pages {
+			text, err := os.ReadFile(filepath.Join(repository, "docs", page))
+			if err != nil {
+				t.Fatal(err)
+			}
+			all = append(all, string(text))
+		}
+		return strings.Join(all, "\n")
 	}
-	before, rest, found := strings.Cut(string(page), growth)
-	section, after, more := strings.Cut(rest, "\n## ")
-	if !found || !more {
-		t.Fatalf("the guide has no section %q, or it is the last one", strings.TrimSpace(growth))
-	}
-	return boxesOf(t, before+"\n"+after), boxesOf(t, section)
+	setup := read("operate/cluster.md", "operate/sign-in.md", "operate/restrictive-networks.md", "operate/external-etcd.md", "develop/webhooks.md")
+	return boxesOf(t, setup), boxesOf(t, read("operate/resize.md"))
 }
 
 func boxesOf(t *testing.T, page string) *guide {
@@ -224,7 +225,7 @@ func without(config, key string) string {
 	return regexp.MustCompile(`(?m)^`+key+`:.*\n(?:\s.*\n)*`).ReplaceAllString(config, "")
 }
 
-// TestGuide does what docs/guide.md says: its grey boxes run as they stand, on machines with the addresses and names that it has, which get their pages'
+// TestGuide does what docs/operate/cluster.md says: its grey boxes run as they stand, on machines with the addresses and names that it has, which get their pages'
 // certificates from the authority that is the default.
 func TestGuide(t *testing.T) {
 	if !alone(t) {

@@ -49,7 +49,7 @@ func (r release) commandPage(binary string) ([]byte, error) {
 		}
 		b.WriteString(".SS rotunda " + m[1] + "\n" + verbatim(said))
 	}
-	b.WriteString(".SH SEE ALSO\n.BR rotunda.yaml (5),\n/usr/share/doc/rotunda/docs/guide.md\n")
+	b.WriteString(".SH SEE ALSO\n.BR rotunda.yaml (5),\n/usr/share/doc/rotunda/docs/operate/cluster.md\n")
 	return []byte(b.String()), nil
 }
 

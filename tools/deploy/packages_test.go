@@ -116,7 +116,7 @@ func TestRPMIsWhole(t *testing.T) {
 		t.Errorf("%v: %s", err, out)
 	}
 	there, deb := list("rpm", "--query", "--list", "--package", rpm), list("dpkg", "--contents", filepath.Join(folder, name+".deb"))
-	for _, file := range []string{packageBinary, packageUnit, packageKeys, packageKeys + "/node.yaml.example", packagePages + "/docs/guide.md", "/usr/share/man/man1/rotunda.1.gz"} {
+	for _, file := range []string{packageBinary, packageUnit, packageKeys, packageKeys + "/node.yaml.example", packagePages + "/docs/operate/cluster.md", "/usr/share/man/man1/rotunda.1.gz"} {
 		if !slices.Contains(there, file) || !slices.Contains(deb, file) {
 			t.Errorf("%s is not in both packages", file)
 		}

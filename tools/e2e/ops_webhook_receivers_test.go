@@ -24,9 +24,9 @@ func TestTheGuidesReceivers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	guide, err := os.ReadFile(filepath.Join(root(t), "docs", "guide.md"))
+	guide, err := os.ReadFile(filepath.Join(root(t), "docs", "develop", "webhooks.md"))
 	if err != nil || !strings.Contains(string(guide), "```js\n"+string(receiver)+"```") {
-		t.Errorf("docs/guide.md shows another receiver than tools/interop/webhook.mjs: %v", err)
+		t.Errorf("docs/develop/webhooks.md shows another receiver than tools/interop/webhook.mjs: %v", err)
 	}
 	t.Run("JavaScript", func(t *testing.T) { receives(t, folder, "node", "webhook.mjs") })
 	t.Run("Python", func(t *testing.T) {

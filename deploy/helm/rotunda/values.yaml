@@ -1,4 +1,4 @@
-# The nodes of one region in one cluster: a release for each region. docs/guide.md goes through it; docs/reference/config.md has every key of config.
+# The nodes of one region in one cluster: a release for each region. docs/operate/cluster.md goes through it; docs/reference/config.md has every key of config.
 
 # region is where these nodes stand, for example eu-central. Needed.
 region: ""
