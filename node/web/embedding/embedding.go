@@ -1,8 +1,10 @@
-// Package embedding lets other pages show a room: a player that they put into a frame, and the description by which many of them find it when somebody pastes a room's
-// link (oEmbed). The operator names the pages; without any there is neither.
+// Package embedding lets other websites embed a room. It serves a player for an iframe, and the oEmbed description that
+// many sites fetch when a user pastes a room's link. The operator lists the allowed origins; if there are none, both
+// are disabled.
 //
-// The player asks for nothing: no cookie, no storage, no account. It lives in the strictest sandbox, and whoever wants to speak goes to the room itself, which nobody
-// frames. It says what the lobby says of a room, and of one that is kept in regions nothing.
+// The player needs no cookie, storage or account, and works in the strictest iframe sandbox. To speak, a user opens the
+// room's own page, which cannot be embedded. The player shows the same details as the lobby, and nothing about a room
+// that is restricted to regions.
 package embedding
 
 import (
@@ -21,25 +23,26 @@ import (
 	"rotunda/node/web/preview"
 )
 
-// The size of the player in pixels, where a page does not give it less.
+// The player's size in pixels, unless the embedding page asks for a smaller one.
 const width, height = 480, 190
 
-// Config is what a Server needs.
+// Config configures a Server.
 type Config struct {
-	URL   string                                       // of this node, as browsers have it, without a slash at the end
-	Pages []string                                     // origins that may frame a room, or "*"; none: nobody may
-	Look  func(id rotunda.RoomID) (preview.Card, bool) // false: there is no such room, or it is not to be spoken of
-	// Admitted is Look for the player of a private room. The caller of Player has checked that the room admits the request.
+	URL   string                                       // public URL of this node, without a trailing slash
+	Pages []string                                     // origins that may embed a room, or "*"; empty: embedding is disabled
+	Look  func(id rotunda.RoomID) (preview.Card, bool) // returns false if the room does not exist or must not be disclosed
+	// Admitted replaces Look for the player of a private room. The caller of Player must have checked that the request
+	// has access to the room.
 	Admitted func(id rotunda.RoomID) (preview.Card, bool)
 	// Replay finds a room that Look no longer lists but whose recording can still be played. It may be nil.
 	// It also finds private rooms, which only Player shows.
 	Replay func(r *http.Request, id rotunda.RoomID) (preview.Card, bool)
 }
 
-// Server answers for rooms in other pages. It is immutable.
+// Server serves the embedded player and its oEmbed description. It is immutable.
 type Server struct{ Config }
 
-// Player answers the player of the room that the path's {room} names.
+// Player serves the player for the room named by the path value {room}.
 func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 	id, access := rotunda.RoomID(r.PathValue("room")), url.Values{}
 	if id.Private() && s.Admitted != nil {
@@ -55,10 +58,10 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	said := wordsOf(c.Language)
-	told, err := json.Marshal(said)
+	text := wordsOf(c.Language)
+	textJSON, err := json.Marshal(text)
 	if err != nil {
-		panic(err) // strings alone
+		panic(err) // a struct of strings always marshals
 	}
 	link, query := s.URL+"/r/"+string(c.Room), ""
 	if len(access) > 0 {
@@ -67,12 +70,12 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 	var b bytes.Buffer
 	if err := page.Execute(&b, struct {
 		preview.Card
-		Link, Said, Open, Told string
-		Live, Over             bool
-		Words                  words
-		Style                  template.CSS
-		Access                 template.URL // the query that admits to a private room, with its '?'
-	}{c, link, c.Describe(), c.Invite(), string(told), c.State == room.Live, c.State == room.Ended, said, style, template.URL(query)}); err != nil {
+		Link, Status, Open, WordsJSON string
+		Live, Over                    bool
+		Words                         words
+		Style                         template.CSS
+		Access                        template.URL // query string that grants access to a private room, including the '?'
+	}{c, link, c.Describe(), c.Invite(), string(textJSON), c.State == room.Live, c.State == room.Ended, text, style, template.URL(query)}); err != nil {
 		http.Error(w, "", http.StatusInternalServerError)
 		return
 	}
@@ -81,7 +84,7 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 	h.Set("Cache-Control", "no-cache")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
-	// In a sandbox the page has no origin, and 'self' is nobody: the node's own name stands beside it.
+	// A sandboxed page has an opaque origin that 'self' may not match, so the policy also lists the node's URL.
 	h.Set("Content-Security-Policy", "default-src 'none'; script-src 'self' "+s.URL+"; style-src 'sha256-"+styleHash+"'; media-src 'self' https: http:; connect-src 'self' https: http:; "+
 		"base-uri 'none'; form-action 'none'; frame-ancestors "+strings.Join(s.Pages, " "))
 	http.ServeContent(w, r, "", noTime, bytes.NewReader(b.Bytes()))
@@ -103,26 +106,26 @@ func (s Server) find(r *http.Request, id rotunda.RoomID) (preview.Card, bool) {
 	return s.Replay(r, id)
 }
 
-// embedded is oEmbed's answer (oembed.com, 2.3.4).
-type embedded struct {
-	Version   string `json:"version"`
-	Type      string `json:"type"`
-	Title     string `json:"title"`
-	Author    string `json:"author_name,omitempty"`
-	Provider  string `json:"provider_name"`
-	URL       string `json:"provider_url"`
-	HTML      string `json:"html"`
-	Width     int    `json:"width"`
-	Height    int    `json:"height"`
-	Thumbnail string `json:"thumbnail_url"`
-	Wide      int    `json:"thumbnail_width"`
-	High      int    `json:"thumbnail_height"`
+// oEmbedResponse is the response of the oEmbed endpoint (oembed.com, section 2.3.4).
+type oEmbedResponse struct {
+	Version         string `json:"version"`
+	Type            string `json:"type"`
+	Title           string `json:"title"`
+	Author          string `json:"author_name,omitempty"`
+	Provider        string `json:"provider_name"`
+	URL             string `json:"provider_url"`
+	HTML            string `json:"html"`
+	Width           int    `json:"width"`
+	Height          int    `json:"height"`
+	Thumbnail       string `json:"thumbnail_url"`
+	ThumbnailWidth  int    `json:"thumbnail_width"`
+	ThumbnailHeight int    `json:"thumbnail_height"`
 }
 
-// Describe answers what oEmbed asks of a room's link.
+// Describe serves the oEmbed description of a room's link.
 func (s Server) Describe(w http.ResponseWriter, r *http.Request) {
-	asked := r.URL.Query()
-	link, err := url.Parse(asked.Get("url"))
+	query := r.URL.Query()
+	link, err := url.Parse(query.Get("url"))
 	if err != nil {
 		http.NotFound(w, r)
 		return
@@ -133,14 +136,14 @@ func (s Server) Describe(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	if f := asked.Get("format"); f != "" && f != "json" {
-		http.Error(w, "This node describes rooms in JSON.", http.StatusNotImplemented)
+	if f := query.Get("format"); f != "" && f != "json" {
+		http.Error(w, "Only the JSON format is supported.", http.StatusNotImplemented)
 		return
 	}
 	at := s.URL + "/r/" + string(c.Room)
-	out := embedded{
-		Version: "1.0", Type: "rich", Title: c.Title, Author: c.Host, Provider: "Rotunda", URL: s.URL + "/", Width: least(width, asked.Get("maxwidth")), Height: least(height, asked.Get("maxheight")),
-		Thumbnail: at + "/card.png", Wide: preview.Width, High: preview.Height,
+	out := oEmbedResponse{
+		Version: "1.0", Type: "rich", Title: c.Title, Author: c.Host, Provider: "Rotunda", URL: s.URL + "/", Width: limitSize(width, query.Get("maxwidth")), Height: limitSize(height, query.Get("maxheight")),
+		Thumbnail: at + "/card.png", ThumbnailWidth: preview.Width, ThumbnailHeight: preview.Height,
 	}
 	out.HTML = `<iframe src="` + s.URL + `/embed/` + string(c.Room) + `" width="` + strconv.Itoa(out.Width) + `" height="` + strconv.Itoa(out.Height) +
 		`" style="border: 0" allow="autoplay" title="` + template.HTMLEscapeString(c.Title) + `"></iframe>`
@@ -149,18 +152,18 @@ func (s Server) Describe(w http.ResponseWriter, r *http.Request) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Access-Control-Allow-Origin", "*")
 	h.Set("Cache-Control", "public, max-age=60")
-	_ = json.NewEncoder(w).Encode(out) // the client is gone, or gets it
+	_ = json.NewEncoder(w).Encode(out) // fails only if the client has disconnected
 }
 
-// least is the smaller of a size and of what a page has room for.
-func least(size int, most string) int {
-	if n, err := strconv.Atoi(most); err == nil && n > 0 {
+// limitSize returns size, or limit if that is a smaller positive number.
+func limitSize(size int, limit string) int {
+	if n, err := strconv.Atoi(limit); err == nil && n > 0 {
 		return min(size, n)
 	}
 	return size
 }
 
-// Discovery is the line in the head of a room's page by which others find the description, "" where nobody may frame it.
+// Discovery returns the oEmbed discovery link for the head of a room's page, or "" if the room cannot be embedded.
 func (s Server) Discovery(id rotunda.RoomID) string {
 	if _, ok := s.look(id); !ok {
 		return ""

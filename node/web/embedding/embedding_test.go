@@ -14,8 +14,8 @@ import (
 
 const node = "https://fra-1.example.org"
 
-// serving is a node whose rooms these pages may frame.
-func serving(pages ...string) http.Handler {
+// newHandler returns the routes of a node that allows the given origins to embed its rooms.
+func newHandler(pages ...string) http.Handler {
 	rooms := map[rotunda.RoomID]preview.Card{
 		"tides": {Room: "tides", Title: `Tides & "<b>salt"`, Host: "Ada", State: room.Live, Language: "es"}, "over": {Room: "over", Title: "Over", State: room.Ended},
 		"later": {Room: "later", Title: "Later", State: room.Scheduled},
@@ -39,9 +39,9 @@ func get(h http.Handler, path string) *httptest.ResponseRecorder {
 	return w
 }
 
-// Only the operator's pages frame a room, and what people write stays text there.
+// Only the configured origins may embed a room, and user-supplied text is escaped.
 func TestPlayer(t *testing.T) {
-	h := serving("https://blog.example.org", "https://*.example.net")
+	h := newHandler("https://blog.example.org", "https://*.example.net")
 	for path, wants := range map[string][]string{
 		"/embed/tides":    {`src="/v1/rooms/tides/listen.opus"`, "Tides &amp; &#34;&lt;b&gt;salt&#34;", "En directo", "Ir a la sala", `<html lang="es">`, node + "/r/tides"},
 		"/embed/over":     {`src="/v1/rooms/over/recording.opus"`, `src="/v1/rooms/over/recording.m4a"`, "Go to the room"},
@@ -61,30 +61,30 @@ func TestPlayer(t *testing.T) {
 	if a := get(h, "/embed/later"); strings.Contains(a.Body.String(), "<audio") {
 		t.Error("there is a player for a room that has not begun")
 	}
-	for path, h := range map[string]http.Handler{"/embed/none": h, "/embed/tides": serving(), "/embed/unlisted": serving(), "/oembed?url=" + node + "/r/tides": serving(), "/oembed?url=" + node + "/r/none": h, "/oembed": h} {
+	for path, h := range map[string]http.Handler{"/embed/none": h, "/embed/tides": newHandler(), "/embed/unlisted": newHandler(), "/oembed?url=" + node + "/r/tides": newHandler(), "/oembed?url=" + node + "/r/none": h, "/oembed": h} {
 		if a := get(h, path); a.Code != http.StatusNotFound {
 			t.Errorf("%s: %d", path, a.Code)
 		}
 	}
 }
 
-// The room's link is enough for pages that ask by oEmbed, also one that a chat has changed.
+// oEmbed consumers need only the room's link, even if a chat app has changed its case or appended punctuation.
 func TestDescribe(t *testing.T) {
-	h := serving("*")
+	h := newHandler("*")
 	a := get(h, "/oembed?maxwidth=300&url="+node+"/r/Tides).")
-	var said struct {
+	var got struct {
 		Version, Type, HTML, Title string
 		Author                     string `json:"author_name"`
 		Width, Height              int
 	}
-	if err := json.Unmarshal(a.Body.Bytes(), &said); err != nil {
+	if err := json.Unmarshal(a.Body.Bytes(), &got); err != nil {
 		t.Fatal(err, a.Body)
 	}
-	if said.Version != "1.0" || said.Type != "rich" || said.Author != "Ada" || said.Width != 300 || said.Height != height || said.Title != `Tides & "<b>salt"` {
-		t.Errorf("%+v", said)
+	if got.Version != "1.0" || got.Type != "rich" || got.Author != "Ada" || got.Width != 300 || got.Height != height || got.Title != `Tides & "<b>salt"` {
+		t.Errorf("%+v", got)
 	}
-	if want := `<iframe src="` + node + `/embed/tides" width="300" height="190" style="border: 0" allow="autoplay" title="Tides &amp; &#34;&lt;b&gt;salt&#34;"></iframe>`; said.HTML != want {
-		t.Errorf("%s\nwant %s", said.HTML, want)
+	if want := `<iframe src="` + node + `/embed/tides" width="300" height="190" style="border: 0" allow="autoplay" title="Tides &amp; &#34;&lt;b&gt;salt&#34;"></iframe>`; got.HTML != want {
+		t.Errorf("%s\nwant %s", got.HTML, want)
 	}
 	if a := get(h, "/oembed?format=xml&url="+node+"/r/tides"); a.Code != http.StatusNotImplemented {
 		t.Errorf("XML: %d", a.Code)

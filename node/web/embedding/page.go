@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// noTime: an answer is as new as what it says.
+// noTime makes http.ServeContent omit Last-Modified, because the page changes with the room.
 var noTime time.Time
 
-// style is the client's, as far as the player has what it is for (node/web/src/style/tokens.css).
+// style is the subset of the web client's styles that the player needs (node/web/src/style/tokens.css).
 const style = `:root { color-scheme: light dark; font: 16px/1.4 system-ui, sans-serif }
 body { box-sizing: border-box; min-block-size: 100vh; margin: 0; padding: 14px 18px; display: grid; gap: 8px; align-content: center; border: 1px solid light-dark(#e4d8c6, #40322a); border-radius: 18px; background: light-dark(#fffaf2, #171210); color: light-dark(#2a1f18, #f6ebdd) }
 h1 { margin: 0; font: 600 1.15rem/1.25 Georgia, serif; overflow-wrap: anywhere; display: -webkit-box; -webkit-box-orient: vertical; -webkit-line-clamp: 2; overflow: hidden }
@@ -21,7 +21,8 @@ input { inline-size: 100%; max-inline-size: 160px; accent-color: light-dark(#a43
 strong { color: light-dark(#2a1f18, #f6ebdd) }
 :focus-visible { outline: 3px solid light-dark(#a43f24, #ee8a5f); outline-offset: 2px }`
 
-// page is the player. Its script connects to the room (node/web/src/embed.ts); without one the browser's own controls play it.
+// page is the player's HTML. Its script (node/web/src/embed.ts) connects to the room. Without JavaScript, the browser's
+// audio element plays the room instead.
 var page = template.Must(template.New("player").Parse(`<!doctype html>
 <html lang="{{or .Language "en"}}">
   <head>
@@ -31,9 +32,9 @@ var page = template.Must(template.New("player").Parse(`<!doctype html>
     <style>{{.Style}}</style>
     <script defer src="/embed.js"></script>
   </head>
-  <body data-room="{{.Room}}" data-state="{{.State}}" data-words="{{.Told}}">
+  <body data-room="{{.Room}}" data-state="{{.State}}" data-words="{{.WordsJSON}}">
     <h1 dir="auto">{{.Title}}</h1>
-    <p dir="auto" role="status">{{.Said}}</p>
+    <p dir="auto" role="status">{{.Status}}</p>
     {{if .Live}}<div><button type="button">{{.Words.Listen}}</button><input type="range" min="0" max="1" step="0.05" value="1" aria-label="{{.Words.Volume}}" /></div>
     <noscript><audio controls preload="none" src="/v1/rooms/{{.Room}}/listen.opus{{.Access}}"></audio></noscript>
     {{else if .Over}}<audio controls preload="metadata">

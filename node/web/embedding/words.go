@@ -2,7 +2,7 @@ package embedding
 
 import "strings"
 
-// words are what the player's controls say.
+// words are the labels of the player's controls.
 type words struct {
 	Listen       string `json:"listen"`
 	Pause        string `json:"pause"`
@@ -12,11 +12,11 @@ type words struct {
 	Volume       string `json:"-"`
 }
 
-// english is said where the room's language has no words here.
+// english is the fallback for languages without a translation.
 var english = words{"Listen", "Pause", "Connecting…", "Reconnecting…", "A few seconds behind", "Volume"}
 
-// spoken are the words in the other languages of the web client, by primary subtag.
-var spoken = map[string]words{
+// translations holds the labels in the web client's other languages, by primary language subtag.
+var translations = map[string]words{
 	"es": {"Escuchar", "Pausar", "Conectando…", "Reconectando…", "Con unos segundos de retraso", "Volumen"},
 	"pt": {"Ouvir", "Pausar", "Conectando…", "Reconectando…", "Com alguns segundos de atraso", "Volume"},
 	"fr": {"Écouter", "Mettre en pause", "Connexion…", "Reconnexion…", "Avec quelques secondes de retard", "Volume"},
@@ -25,10 +25,10 @@ var spoken = map[string]words{
 	"hi": {"सुनें", "रोकें", "जुड़ रहा है…", "फिर जुड़ रहा है…", "कुछ सेकंड पीछे", "आवाज़ का स्तर"},
 }
 
-// wordsOf are the words of the language that a room names.
+// wordsOf returns the labels for a room's language.
 func wordsOf(language string) words {
 	primary, _, _ := strings.Cut(strings.ToLower(language), "-")
-	if w, ok := spoken[primary]; ok {
+	if w, ok := translations[primary]; ok {
 		return w
 	}
 	return english

@@ -309,7 +309,7 @@ func encode(m *image.RGBA) ([]byte, error) {
 		return nil, err
 	}
 	if b.Len() > sizeMax {
-		return nil, fmt.Errorf("a picture of %d bytes, more than %d", b.Len(), sizeMax)
+		return nil, fmt.Errorf("the image has %d bytes, more than the limit of %d", b.Len(), sizeMax)
 	}
 	return b.Bytes(), nil
 }

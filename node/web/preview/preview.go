@@ -70,7 +70,7 @@ func (c Card) state(w words) string {
 	case room.Ended:
 		return w.ended
 	}
-	panic("card: a room that is " + string(c.State))
+	panic("preview: unknown room state " + string(c.State))
 }
 
 // people says how many are there; nothing of a room where nobody can be.

@@ -70,7 +70,7 @@ func (s *Server) once(draw func(*painter) ([]byte, error)) func() picture {
 		defer s.drawing.Unlock()
 		b, err := s.draw(draw)
 		if err != nil {
-			s.cfg.Logger.Error("a picture was not drawn", "error", err)
+			s.cfg.Logger.Error("cannot render a static preview image", "error", err)
 			return picture{}
 		}
 		return newPicture(Card{}, b)
@@ -133,7 +133,7 @@ func (s *Server) Cover(w http.ResponseWriter, r *http.Request) {
 // serve answers a picture that others may show for that long without asking again.
 func serve(w http.ResponseWriter, r *http.Request, p picture, fresh time.Duration) {
 	if len(p.png) == 0 {
-		http.Error(w, "the picture could not be drawn", http.StatusInternalServerError)
+		http.Error(w, "the preview image could not be rendered", http.StatusInternalServerError)
 		return
 	}
 	h := w.Header()
@@ -162,7 +162,7 @@ func (s *Server) pictureOf(c Card) picture {
 	}
 	b, err := s.draw(func(p *painter) ([]byte, error) { return p.paint(c) })
 	if err != nil {
-		s.cfg.Logger.Error("a room's picture was not drawn", "room", c.Room, "error", err)
+		s.cfg.Logger.Error("cannot render the room's link preview image", "room", c.Room, "error", err)
 		return known
 	}
 	drawn := newPicture(c, b)
