@@ -46,9 +46,9 @@ func TestListenersAreRefusedWhileTheReaderIsBehind(t *testing.T) {
 		if err := s.read(); err != nil {
 			t.Fatal(err)
 		}
-		s.backlog.judge(time.Now())
+		s.backlog.evaluate(time.Now())
 		if _, _, err := s.Play(t.Context(), s.Room(), offered()); !errors.Is(err, second.want) {
-			t.Errorf("%s: a newcomer gets %v, want %v", second.name, err, second.want)
+			t.Errorf("%s: Play returned %v, want %v", second.name, err, second.want)
 		}
 	}
 }

@@ -20,7 +20,7 @@ func BenchmarkFanOut(b *testing.B) {
 		w.silent = true
 		s.socket = wireSocket{plainSocket{w}, w}
 		s.shards[0].sender = nowhere{}
-		fanOut(b, s, w, func(e *ear) {})
+		fanOut(b, s, w, func(e *testReceiver) {})
 	})
 	b.Run("with-kernel", func(b *testing.B) { fanOutWithKernel(b, netip.Addr{}) })
 	b.Run("with-kernel-and-source", func(b *testing.B) { fanOutWithKernel(b, netip.MustParseAddr("127.0.0.2")) })
@@ -39,7 +39,7 @@ func fanOutWithKernel(b *testing.B, local netip.Addr) {
 		b.Fatal(err)
 	}
 	s.shards[0].sender = out.sender()
-	fanOut(b, s, w, func(e *ear) {
+	fanOut(b, s, w, func(e *testReceiver) {
 		c, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 		if err != nil {
 			b.Fatal(err)
@@ -54,7 +54,7 @@ type nowhere struct{}
 
 func (nowhere) send(*batch) int { return 0 }
 
-func fanOut(b *testing.B, s *Server, w *wire, place func(*ear)) {
+func fanOut(b *testing.B, s *Server, w *wire, place func(*testReceiver)) {
 	const listeners = 500 // who get a packet for each frame
 	r := s.Room()
 	for range listeners {

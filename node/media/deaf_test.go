@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// overflowing is a socket whose datagrams the system drops.
+// overflowing is a socket that reports n datagrams dropped by the kernel.
 type overflowing struct {
 	socket
 	n uint32
@@ -13,20 +13,20 @@ type overflowing struct {
 
 func (s *overflowing) dropped() uint32 { return s.n }
 
-// Where the system has dropped what clients sent, they are not blamed for their silence: their checks may have been among it.
-func TestADeafServerIsPatient(t *testing.T) {
+// After the kernel drops datagrams, silent clients get more time, because their consent checks may have been dropped.
+func TestKernelDropsExtendTheSilenceLimit(t *testing.T) {
 	s, now := &overflowing{}, time.Now()
 	server := &Server{socket: s}
 	after := func(d time.Duration, dropped uint32, want time.Duration) {
 		t.Helper()
 		now = now.Add(d)
 		s.n += dropped
-		if server.hearken(now); server.patience() != want {
-			t.Errorf("it waits for %v, want %v", server.patience(), want)
+		if server.checkDrops(now); server.silenceLimit() != want {
+			t.Errorf("silence limit = %v, want %v", server.silenceLimit(), want)
 		}
 	}
 	after(0, 0, pausedAfter)
 	after(time.Second, 3, goneAfter)
-	after(deafFor-time.Second, 0, goneAfter)
+	after(dropGrace-time.Second, 0, goneAfter)
 	after(time.Second, 0, pausedAfter)
 }

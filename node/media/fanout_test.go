@@ -17,7 +17,7 @@ import (
 func TestEverybodyHears(t *testing.T) {
 	s, w := still(t, nil, 2)
 	rooms := [2]*Room{s.Room(), s.Room()}
-	var ears [2][]*ear
+	var ears [2][]*testReceiver
 	for i := range 150 {
 		p := srtp.GCM
 		if i%5 == 0 {
@@ -143,7 +143,7 @@ func TestRenditions(t *testing.T) {
 		most    int // frames in one packet
 		red     int
 	}
-	ears := map[*ear]*heard{any: {}, short: {}, lossy: {}}
+	ears := map[*testReceiver]*heard{any: {}, short: {}, lossy: {}}
 	i := 1000
 	play := func(frames int) {
 		for range frames {
@@ -181,7 +181,7 @@ func TestRenditions(t *testing.T) {
 			}
 		}
 	}
-	want := func(e *ear, what string, packets, most, red int) {
+	want := func(e *testReceiver, what string, packets, most, red int) {
 		t.Helper()
 		if h := ears[e]; h.packets < packets-1 || h.packets > packets+1 || h.most != most || h.red != red {
 			t.Errorf("%s: %d packets of up to %d frames, %d of them redundant; want %d, %d, %d", what, h.packets, h.most, h.red, packets, most, red)
@@ -220,7 +220,7 @@ func TestRenditions(t *testing.T) {
 	play(60)
 	want(lossy, "one who loses packets", 60, 1, 60)
 	want(any, "the others", 20, 3, 0)
-	var late []*ear
+	var late []*testReceiver
 	for range 3 { // at each place in a group
 		for _, takes := range []string{"a=maxptime:60", "a=maxptime:20"} {
 			e := join(t, s, w, r, offered(takes), srtp.GCM)

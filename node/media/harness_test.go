@@ -111,8 +111,8 @@ func offered(more ...string) string {
 		"a=rtpmap:63 red/48000/2\r\na=fmtp:63 111/111\r\na=rtpmap:9 G722/8000\r\n" + strings.Join(append(more, ""), "\r\n")
 }
 
-// ear is a listener of a still server, and the other end's keys.
-type ear struct {
+// testReceiver is a listener of a still server, and the other end's keys.
+type testReceiver struct {
 	t   testing.TB
 	n   *Session
 	w   *wire
@@ -124,14 +124,14 @@ type ear struct {
 var earPort uint16 = 1000
 
 // join makes a listener who is connected.
-func join(t testing.TB, s *Server, w *wire, r *Room, offer string, p ours.Profile) *ear {
+func join(t testing.TB, s *Server, w *wire, r *Room, offer string, p ours.Profile) *testReceiver {
 	t.Helper()
 	n, _, err := s.Play(t.Context(), r, offer)
 	if err != nil {
 		t.Fatal(err)
 	}
 	earPort++
-	e := &ear{t: t, n: n, w: w, at: netip.AddrPortFrom(netip.MustParseAddr("198.51.100.7"), earPort)}
+	e := &testReceiver{t: t, n: n, w: w, at: netip.AddrPortFrom(netip.MustParseAddr("198.51.100.7"), earPort)}
 	key, salt := make([]byte, ours.KeyLen), make([]byte, p.SaltLen())
 	binary.BigEndian.PutUint16(key, earPort)
 	sender, err := ours.NewSender(p, key, salt)
@@ -169,7 +169,7 @@ type gotPacket struct {
 }
 
 // got opens what came since the last call; reports are left out.
-func (e *ear) got() (list []gotPacket) {
+func (e *testReceiver) got() (list []gotPacket) {
 	e.t.Helper()
 	for _, b := range e.w.take(e.at) {
 		if b[0]>>6 != 2 || b[1] >= 192 && b[1] <= 223 {

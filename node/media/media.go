@@ -1,20 +1,20 @@
-// Package media serves everybody who listens or speaks by WebRTC, on the node's one media socket. It does what they need and
-// nothing else, so that one core serves ten thousand listeners: ICE-lite, DTLS-SRTP, and one track of Opus, or a few for a
-// speaker. A packet of a room's program is built once. For each listener the server writes a header, encrypts the payload into
-// a batch, and gives the batch to the kernel with one call.
+// Package media serves all WebRTC listeners and speakers on the node's single media socket. It implements only what
+// they need, so that one core can serve ten thousand listeners: ICE-lite, DTLS-SRTP, and one Opus track per listener or
+// a few per speaker. Each packet of a room's program is built once. For each listener the server writes a header and
+// encrypts the payload into a batch, which goes to the kernel in one system call.
 //
-// # Who owns what
+// # Ownership
 //
-// A Server has a shard for each core. Each session belongs to one shard, and only that shard's goroutine numbers, encrypts and
-// sends its media. One goroutine reads the socket. A session has goroutines only during its DTLS handshake; after that it is
-// some kilobytes in tables. Sending a packet allocates nothing.
+// A Server has one shard per core. Each session belongs to one shard, and only that shard numbers, encrypts and sends
+// its media. One goroutine reads the socket. A session has goroutines only during its DTLS handshake; after that it is
+// a few kilobytes of state. Sending a packet does not allocate.
 //
 // # Invariants
 //
 //   - Nothing is sent to an address before it passes an authenticated STUN check. Until the handshake begins, a client is sent
-//     less than it has sent.
+//     fewer bytes than it has sent.
 //   - No two different packets of a session have the same index (package srtp).
-//   - A peer can make the server keep a bounded amount only. A full queue drops its oldest packets and counts them.
+//   - The state kept for a peer is bounded. A full queue drops its oldest packets and counts them.
 //   - A datagram that belongs to no session is dropped.
 //
 // All exported methods may be called concurrently.
@@ -40,22 +40,22 @@ import (
 	"rotunda/node/media/egress"
 )
 
-// Errors that callers tell apart.
+// Errors that callers can test for.
 var (
-	// ErrOffer is wrapped by every error that is the offer's fault.
+	// ErrOffer is wrapped by every error caused by an invalid offer.
 	ErrOffer = errors.New("the offer cannot be answered")
-	// ErrBusy says that the node has no room for another session, at least for now.
+	// ErrBusy means that the node currently has no capacity for another session.
 	ErrBusy = errors.New("too many media sessions on this node")
-	// ErrClosed says that the server is closed.
+	// ErrClosed means that the server is closed.
 	ErrClosed = errors.New("the media server is closed")
 )
 
-// The bounds of a server.
+// Server limits.
 const (
-	// listenersMaxDefault and speakersMaxDefault are the most sessions that receive and send audio if the configuration does
-	// not say otherwise. Each takes 16 KiB.
+	// listenersMaxDefault and speakersMaxDefault are the default limits on receiving and sending sessions. Each session
+	// takes 16 KiB.
 	listenersMaxDefault, speakersMaxDefault = 20_000, 4000
-	// pendingMax is how many sessions may be without a finished handshake.
+	// pendingMax limits the sessions that have not finished their handshake.
 	pendingMax = 2048
 	// addressesMax bounds the candidates of an answer.
 	addressesMax = 16
@@ -63,23 +63,24 @@ const (
 	datagramMax = 1500
 )
 
-// How long things take.
+// Timeouts and load thresholds.
 const (
 	connectWithin = 10 * time.Second
-	// pausedAfter: a client checks its path every five seconds or more often (RFC 7675 §5.1, with 20 % of jitter). After a
-	// longer silence nothing is sent until the client is heard again.
+	// pausedAfter is the silence after which the server stops sending to a client, until the client sends again.
+	// Clients check their path at least every five seconds (RFC 7675 §5.1, with 20 % jitter).
 	pausedAfter = 8 * time.Second
-	// deafFor is for how long after the system has dropped what clients sent nobody is paused: their checks may have been among it, several in a row.
-	deafFor = 20 * time.Second
-	// goneAfter is when a silent client's session ends in any case (RFC 7675 §5.1: consent expires after 30 seconds).
+	// dropGrace is how long no session is paused after the kernel has dropped incoming datagrams. Several consecutive
+	// checks of one client may have been among them.
+	dropGrace = 20 * time.Second
+	// goneAfter is the silence after which a session always ends (RFC 7675 §5.1: consent expires after 30 seconds).
 	goneAfter = 30 * time.Second
-	// sweepEvery is how often we look for those.
+	// sweepEvery is the interval between scans for expired sessions.
 	sweepEvery = time.Second
-	// lateMax is how long packets may wait for a shard on average while new sessions are admitted. A node may add 3 ms at the
-	// 99th percentile; an average of 10 ms means that the machine does not keep up.
+	// lateMax is the mean queueing delay of a shard above which new listeners are refused. A node may add 3 ms at the
+	// 99th percentile, so a mean of 10 ms indicates overload.
 	lateMax = 10 * time.Millisecond
-	// busyMax is the share of its time that a shard may be busy while new sessions are admitted. The rest is for sessions that
-	// arrive within the second of the measurement, for the other work of the node, and for catching up after a stall.
+	// busyMax is the utilization of a shard above which new listeners are refused. The headroom covers sessions that
+	// arrive before the next measurement, the node's other work, and catching up after a stall.
 	busyMax = 0.85
 )
 
@@ -89,40 +90,40 @@ type Config struct {
 	Conn net.PacketConn
 	// TCP listens on the same port for clients whose networks block UDP. The server owns it too. It may be nil; see ServeTCP.
 	TCP net.Listener
-	// Addresses are the host candidates to offer, best first: where clients reach Conn. Loopback addresses are allowed. 1 to
-	// 16.
+	// Addresses are the 1 to 16 host candidates at which clients reach Conn, best first. Loopback addresses are
+	// allowed.
 	Addresses    []netip.AddrPort
 	ListenersMax int                  // sessions that receive audio; 0: 20,000
 	SpeakersMax  int                  // sessions that send audio; 0: 4,000
 	Shards       int                  // 0: one for each core
-	CPU          func() time.Duration // the processor time that the process has used; nil: unknown
+	CPU          func() time.Duration // returns the CPU time used by the process; nil: unknown
 	Metrics      *metrics.Set         // nil: not counted
 	Logger       *slog.Logger         // nil: silent
 }
 
 // Server answers the offers of listeners and speakers.
 type Server struct {
-	addresses                 atomic.Pointer[[]netip.AddrPort] // to offer; replaced, never changed
-	tcpAddresses              atomic.Pointer[[]netip.AddrPort] // see OfferTCP; replaced, never changed
+	addresses                 atomic.Pointer[[]netip.AddrPort] // candidates to offer; copy on write
+	tcpAddresses              atomic.Pointer[[]netip.AddrPort] // see OfferTCP; copy on write
 	listenersMax, speakersMax atomic.Int64
 	metrics                   *metrics.Set
 	logger                    *slog.Logger
 	socket                    socket
-	stage                     *Room // the room of all who send audio: no program is sent there
+	stage                     *Room // holds all sending sessions; it has no program
 	streams                   streams
 	shards                    []*shard
 	backlog                   backlog
-	process                   processLoad // used by judge's caller alone
+	process                   processLoad // used only by controlOverload
 	losses                    losses
 	handshakes                handshakes
 	cert                      certificates
-	merged                    sync.Pool // of *edge.Merged
+	merged                    sync.Pool // of *egress.Merged
 
-	frames  atomic.Int32 // the fewest frames that share a packet in any room
-	reading atomic.Bool  // datagrams are being handled, and then small rooms' jobs are done
-	lostAt  atomic.Int64 // when the socket or a shard last dropped packets, ns since 1970
-	deaf    atomic.Bool  // the system has dropped datagrams within deafFor
-	dropped struct {     // used by the caller of hearken and judge alone
+	frames   atomic.Int32 // minimum frames per packet, for all rooms
+	reading  atomic.Bool  // the reader is handling datagrams and will run small rooms' jobs next
+	lostAt   atomic.Int64 // when the socket or a shard last dropped packets, in Unix ns
+	dropping atomic.Bool  // the kernel has dropped datagrams within dropGrace
+	dropped  struct {     // used only by checkDrops and controlOverload
 		count uint32
 		at    time.Time
 	}
@@ -133,16 +134,16 @@ type Server struct {
 	byFragment map[string]*Session
 	byAddress  map[netip.AddrPort]*Session
 	sessions   map[*Session]struct{}
-	speakers   int // of sessions
+	speakers   int // number of sessions that send audio
 	closed     bool
 }
 
-// New makes a server, which serves while Run runs. It takes over cfg.Conn unless it fails.
+// New returns a server, which serves while Run runs. On success it takes ownership of cfg.Conn.
 func New(cfg Config) (*Server, error) {
 	if cfg.Conn == nil {
 		return nil, errors.New("media: no socket")
 	}
-	if err := offerable(cfg.Conn.LocalAddr(), cfg.Addresses); err != nil {
+	if err := checkCandidates(cfg.Conn.LocalAddr(), cfg.Addresses); err != nil {
 		return nil, err
 	}
 	sock, err := newSocket(cfg.Conn)
@@ -181,7 +182,7 @@ func New(cfg Config) (*Server, error) {
 
 // Offer replaces the addresses that new sessions are offered. It may be called concurrently.
 func (s *Server) Offer(addresses []netip.AddrPort) error {
-	if err := offerable(s.socket.localAddr(), addresses); err != nil {
+	if err := checkCandidates(s.socket.localAddr(), addresses); err != nil {
 		return err
 	}
 	s.addresses.Store(&addresses)
@@ -194,17 +195,17 @@ func (s *Server) Addresses() []netip.AddrPort { return *s.addresses.Load() }
 // OfferTCP replaces the additional ICE-TCP candidates, whose connections the caller passes to ServeTCP.
 func (s *Server) OfferTCP(addresses []netip.AddrPort) { s.tcpAddresses.Store(&addresses) }
 
-// offerable returns why an address cannot be a candidate of a socket bound to bound, or nil.
-func offerable(bound net.Addr, addresses []netip.AddrPort) error {
+// checkCandidates returns an error unless all addresses are valid candidates for a socket with the local address bound.
+func checkCandidates(bound net.Addr, addresses []netip.AddrPort) error {
 	if len(addresses) == 0 || len(addresses) > addressesMax {
-		return fmt.Errorf("media: %d addresses to offer, want 1 to %d", len(addresses), addressesMax)
+		return fmt.Errorf("media: got %d candidate addresses, want 1 to %d", len(addresses), addressesMax)
 	}
 	for _, a := range addresses {
 		if !a.IsValid() || a.Addr().IsUnspecified() || a.Port() == 0 {
 			return fmt.Errorf("media: %s cannot be offered as a candidate", a)
 		}
 		if !reachable(bound, a.Addr().Unmap()) {
-			return fmt.Errorf("media: %s cannot be offered for a socket bound to %s: another address family", a, bound)
+			return fmt.Errorf("media: %s cannot be offered for a socket bound to %s: the address families differ", a, bound)
 		}
 	}
 	return nil
@@ -220,7 +221,7 @@ func reachable(bound net.Addr, a netip.Addr) bool {
 	return !v4 && udp.IP.IsUnspecified() || v4 == a.Is4()
 }
 
-// Close closes the socket of a server that does not run.
+// Close closes the socket of a server that is not running.
 func (s *Server) Close() error {
 	s.streams.close()
 	return s.socket.close()
@@ -228,7 +229,7 @@ func (s *Server) Close() error {
 
 // Run serves until ctx ends. It returns after all sessions have ended and the socket is closed.
 func (s *Server) Run(ctx context.Context) error {
-	sctx, stopShards := context.WithCancel(context.WithoutCancel(ctx)) // shards say goodbye after ctx has ended
+	sctx, stopShards := context.WithCancel(context.WithoutCancel(ctx)) // shards still notify clients after ctx has ended
 	defer stopShards()
 	g, gctx := errgroup.WithContext(context.WithoutCancel(ctx))
 	for _, sh := range s.shards {
@@ -243,44 +244,45 @@ func (s *Server) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
-			s.shut()
+			s.closeSessions()
 			stopShards()
 			s.running.Wait()
 			s.handshakes.wait()
 			closing := s.Close()
 			return errors.Join(g.Wait(), closing)
 		case <-gctx.Done():
-			s.shut()
+			s.closeSessions()
 			stopShards()
 			closing := s.Close()
 			return errors.Join(g.Wait(), closing)
 		case now := <-sweeper.C:
-			s.hearken(now)
-			s.judge(now)
+			s.checkDrops(now)
+			s.controlOverload(now)
 			s.sweep(now)
 		}
 	}
 }
 
-// hearken notes whether the system drops what clients send, because this process does not read it in time. It has one caller.
-func (s *Server) hearken(now time.Time) {
+// checkDrops records whether the kernel has dropped datagrams because the process did not read them in time. It must
+// not be called concurrently.
+func (s *Server) checkDrops(now time.Time) {
 	if n := s.socket.dropped(); n != s.dropped.count {
 		s.dropped.count, s.dropped.at = n, now
 		s.lostAt.Store(now.UnixNano())
 	}
-	s.deaf.Store(!s.dropped.at.IsZero() && now.Sub(s.dropped.at) < deafFor)
+	s.dropping.Store(!s.dropped.at.IsZero() && now.Sub(s.dropped.at) < dropGrace)
 }
 
-// patience is how long a client may be silent until nothing is sent to it.
-func (s *Server) patience() time.Duration {
-	if s.deaf.Load() {
+// silenceLimit returns how long a client may be silent before the server stops sending to it.
+func (s *Server) silenceLimit() time.Duration {
+	if s.dropping.Load() {
 		return goneAfter
 	}
 	return pausedAfter
 }
 
-// shut ends all sessions and waits until they have ended.
-func (s *Server) shut() {
+// closeSessions closes all sessions and waits until they have ended.
+func (s *Server) closeSessions() {
 	s.mu.Lock()
 	s.closed = true
 	var all []*Session
@@ -296,18 +298,18 @@ func (s *Server) shut() {
 	}
 }
 
-// sweep ends sessions that never connected and those of clients that are gone, and counts the others by transport.
+// sweep closes sessions that never connected or whose clients have timed out, and counts the others by transport.
 func (s *Server) sweep(now time.Time) {
-	var over []*Session
+	var expired []*Session
 	var connected [len(transportLabels)]int
 	s.mu.RLock()
 	for n := range s.sessions {
-		patience := goneAfter
+		timeout := goneAfter
 		if n.mic != nil {
-			patience = missedAfter
+			timeout = missedAfter
 		}
-		if !n.up.Load() && now.Sub(n.asked) > connectWithin || n.up.Load() && now.UnixNano()-n.heard.Load() > int64(patience) {
-			over = append(over, n)
+		if !n.up.Load() && now.Sub(n.asked) > connectWithin || n.up.Load() && now.UnixNano()-n.heard.Load() > int64(timeout) {
+			expired = append(expired, n)
 		} else if to := n.to.Load(); to != nil && n.up.Load() {
 			connected[to.transport()]++
 		}
@@ -316,22 +318,22 @@ func (s *Server) sweep(now time.Time) {
 	for transport, label := range transportLabels {
 		s.metrics.Transports.With(label).Set(float64(connected[transport]))
 	}
-	for _, n := range over {
+	for _, n := range expired {
 		n.Close()
 	}
 }
 
-// SetMax sets the most sessions that receive and that send audio. Open sessions stay.
+// SetMax sets the limits on receiving and sending sessions. Existing sessions stay open.
 func (s *Server) SetMax(listeners, speakers int) {
 	s.listenersMax.Store(int64(listeners))
 	s.speakersMax.Store(int64(speakers))
 }
 
-// admit adds a session if there is room. Listeners are refused while the node is too slow for those it has. Speakers are not:
-// others listen to them.
+// admit adds a session if the limits allow it. An overloaded node refuses listeners but still admits speakers, because
+// other users depend on their audio.
 func (s *Server) admit(n *Session) error {
 	if n.mic == nil && (s.backlog.behind.Load() || slices.ContainsFunc(s.shards, (*shard).full)) {
-		return fmt.Errorf("%w: it has its hands full", ErrBusy)
+		return fmt.Errorf("%w: the node is overloaded", ErrBusy)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -352,21 +354,21 @@ func (s *Server) admit(n *Session) error {
 	return nil
 }
 
-// byteTakes is roughly how long the reader needs for a byte of the socket's buffer. The kernel counts a kilobyte for a speaker's packet, and passing
-// one on takes 10 µs.
-const byteTakes = 10 * time.Nanosecond
+// readTimePerByte estimates how long the reader needs per byte of the socket buffer. The kernel accounts about a
+// kilobyte for a speaker's packet, and forwarding one takes 10 µs.
+const readTimePerByte = 10 * time.Nanosecond
 
 // late returns how far behind the reader or the slowest shard is.
 func (s *Server) late() time.Duration {
-	most := time.Duration(s.socket.waiting()) * byteTakes
+	most := time.Duration(s.socket.waiting()) * readTimePerByte
 	for _, sh := range s.shards {
 		most = max(most, sh.late())
 	}
 	return most
 }
 
-// forget removes a session from all tables.
-func (s *Server) forget(n *Session) {
+// remove deletes a session from all tables.
+func (s *Server) remove(n *Session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, ok := s.sessions[n]; !ok {

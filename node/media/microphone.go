@@ -78,7 +78,7 @@ func (n *Session) hear(now time.Time, b []byte) {
 	m := n.mic
 	defer func() {
 		if p := recover(); p != nil { // a packet that causes a panic ends only its own session
-			n.server.logger.Error("panic over a packet of a microphone", "session", n.id, "panic", p)
+			n.server.logger.Error("panic while handling a speaker's packet", "session", n.id, "panic", p)
 			n.Close()
 		}
 	}()
@@ -122,7 +122,7 @@ func (m *microphone) count(now time.Time, index uint64, timestamp uint32) {
 // tell appends the report that is due: how the speaker's packets arrived since the last one, or only that the node lives.
 func (m *microphone) tell(dst []byte, now time.Time, ssrc uint32) []byte {
 	if m.received == 0 || now.Sub(m.told) < toldEvery {
-		return rtp.AppendPulse(dst, ssrc)
+		return rtp.AppendKeepalive(dst, ssrc)
 	}
 	m.told = now
 	expected := m.newest - m.first + 1

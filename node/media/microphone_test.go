@@ -12,8 +12,8 @@ import (
 	"rotunda/node/media/srtp"
 )
 
-// mouth is a speaker on a still server, and the other end's keys.
-type mouth struct {
+// testPublisher is a speaker on a still server, and the other end's keys.
+type testPublisher struct {
 	t   testing.TB
 	n   *Session
 	at  netip.AddrPort
@@ -21,14 +21,14 @@ type mouth struct {
 	hum srtp.Sent
 }
 
-func speak(t testing.TB, s *Server, sink func(ingest.Packet)) *mouth {
+func speak(t testing.TB, s *Server, sink func(ingest.Packet)) *testPublisher {
 	t.Helper()
 	n, _, err := s.Publish(t.Context(), chromiumMicrophone, sink)
 	if err != nil {
 		t.Fatal(err)
 	}
 	key, salt := make([]byte, srtp.KeyLen), make([]byte, srtp.GCM.SaltLen())
-	m := &mouth{t: t, n: n, at: netip.MustParseAddrPort("198.51.100.8:8")}
+	m := &testPublisher{t: t, n: n, at: netip.MustParseAddrPort("198.51.100.8:8")}
 	var errs [4]error
 	m.own, errs[0] = srtp.NewSender(srtp.GCM, key, salt)
 	sender, err := srtp.NewSender(srtp.GCM, key, salt)
@@ -52,7 +52,7 @@ func speak(t testing.TB, s *Server, sink func(ingest.Packet)) *mouth {
 var chromiumMicrophone = offerHead + credentialsOffered + audio("a=sendonly", "a=extmap:1 "+audioLevelURI)
 
 // packet is a packet of theirs, sealed.
-func (m *mouth) packet(dst []byte, sequence uint16, timestamp uint32, payload []byte) []byte {
+func (m *testPublisher) packet(dst []byte, sequence uint16, timestamp uint32, payload []byte) []byte {
 	var sources rotunda.Sources
 	h := rtp.Header{PayloadType: 111, Sequence: sequence, Timestamp: timestamp, SSRC: 77, Sources: &sources, LevelID: 1, Level: 33}
 	var head [rtp.HeaderMax]byte

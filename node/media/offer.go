@@ -97,7 +97,7 @@ var (
 	errNoOpus      = errors.New("an audio track does not offer Opus at 48 kHz")
 	errNoMux       = errors.New("RTP and RTCP on one port (a=rtcp-mux) is not offered")
 	errNoBundle    = errors.New("several tracks need a=group:BUNDLE, and a mid each")
-	errFingerprint = errors.New("the certificate is not the one that the offer named")
+	errFingerprint = errors.New("the certificate does not match the offer's fingerprint")
 	errNoPrint     = errors.New("no a=fingerprint of sha-256, sha-384 or sha-512")
 	errNoICE       = errors.New("no a=ice-ufrag and a=ice-pwd")
 )

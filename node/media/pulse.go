@@ -6,91 +6,93 @@ import (
 	"rotunda/node/media/rtp"
 )
 
-// pulseAfter is the silence after which a session gets a sign of life. In silent rooms packets are 400 ms apart, and a room
-// without a home sends none. Clients that follow package vigil doubt a node after 300 ms, so one pulse may get lost.
-const pulseAfter = 140 * time.Millisecond
+// keepaliveAfter is the idle time after which a session is sent a keepalive. Silent rooms send a packet every 400 ms,
+// and a room without a home sends none. Clients that follow package liveness suspect a node after 300 ms, so one
+// keepalive can be lost without a false alarm.
+const keepaliveAfter = 140 * time.Millisecond
 
-// pulseEarly is how much earlier it may be, so that those of many rooms go together: each by itself costs a timer, a look at all of them and a system call.
-const pulseEarly = 20 * time.Millisecond
+// keepaliveEarly is how early a keepalive may be sent, so that the keepalives of many rooms share a batch. Each batch
+// costs a timer, a scan of all entries and a system call.
+const keepaliveEarly = 20 * time.Millisecond
 
-// pulses are the sessions that a shard owes signs of life. The shard makes them itself between its jobs, so a node whose media
-// stand still sends none. Only the shard's goroutine uses it.
-type pulses struct {
-	seats    []owed[*seats]   // listeners of rooms' programs; empty ones are removed when met
-	sessions []owed[*Session] // other sessions; ended ones are removed when met
+// keepalives tracks the sessions to which a shard sends keepalives. The shard sends them between its jobs, so a node
+// whose media path has stalled sends none. It is guarded by shard.turn.
+type keepalives struct {
+	seats    []scheduled[*seats]   // listeners, grouped by room; empty groups are removed lazily
+	sessions []scheduled[*Session] // other sessions; ended ones are removed lazily
 	timer    *time.Timer
 	armed    bool
 }
 
-// owed says who may need a pulse, and from when. Until then the shard does not touch their memory.
-type owed[T any] struct {
+// scheduled is a keepalive target and its due time. The shard does not touch the target's memory before then.
+type scheduled[T any] struct {
 	to  T
 	due time.Time
 }
 
-// visit calls pulse for the entries that are due. pulse returns when its argument last got something, and whether it stays in the list. visit
-// returns the list, and the earliest time that is due, at most next.
-func visit[T any](list []owed[T], now, next time.Time, pulse func(T) (sentAt time.Time, stays bool)) ([]owed[T], time.Time) {
-	kept, soon := list[:0], now.Add(pulseEarly)
+// visit calls send for each entry that is due. send returns when the target was last sent a packet and whether it stays
+// in the list. visit returns the updated list and the earliest due time, which is no later than next.
+func visit[T any](list []scheduled[T], now, next time.Time, send func(T) (sentAt time.Time, stays bool)) ([]scheduled[T], time.Time) {
+	kept, soon := list[:0], now.Add(keepaliveEarly)
 	for _, o := range list {
 		if !o.due.After(soon) {
-			sentAt, stays := pulse(o.to)
+			sentAt, stays := send(o.to)
 			if !stays {
 				continue
 			}
-			o.due = sentAt.Add(pulseAfter)
+			o.due = sentAt.Add(keepaliveAfter)
 		}
-		kept, next = append(kept, o), sooner(next, o.due)
+		kept, next = append(kept, o), earliest(next, o.due)
 	}
 	clear(list[len(kept):])
 	return kept, next
 }
 
-func newPulses() pulses {
+func newKeepalives() keepalives {
 	timer := time.NewTimer(time.Hour)
 	timer.Stop()
-	return pulses{timer: timer}
+	return keepalives{timer: timer}
 }
 
-// among adds the listeners of a room's program.
-func (p *pulses) among(st *seats) {
-	if !st.pulsed {
-		st.pulsed = true
-		p.seats = append(p.seats, owed[*seats]{to: st})
+// addSeats schedules keepalives for the listeners of a room.
+func (p *keepalives) addSeats(st *seats) {
+	if !st.keptAlive {
+		st.keptAlive = true
+		p.seats = append(p.seats, scheduled[*seats]{to: st})
 	}
 }
 
-// apart adds a session that does not hear a program.
-func (p *pulses) apart(n *Session) {
-	if !n.pulsed {
-		n.pulsed = true
-		p.sessions = append(p.sessions, owed[*Session]{to: n})
+// addSession schedules keepalives for a session that does not receive a program.
+func (p *keepalives) addSession(n *Session) {
+	if !n.keptAlive {
+		n.keptAlive = true
+		p.sessions = append(p.sessions, scheduled[*Session]{to: n})
 	}
 }
 
-// pulse sends a sign of life to sessions that got nothing for about pulseAfter, and sets the timer for the next ones.
-func (sh *shard) pulse(now time.Time) {
-	p := &sh.pulses
-	next := now.Add(pulseAfter)
+// sendKeepalives sends a keepalive to each session that has been idle for about keepaliveAfter, and resets the timer.
+func (sh *shard) sendKeepalives(now time.Time) {
+	p := &sh.keepalives
+	next := now.Add(keepaliveAfter)
 	p.seats, next = visit(p.seats, now, next, func(st *seats) (time.Time, bool) {
-		st.pulsed = st.any()
-		if st.pulsed && now.Sub(st.sentAt) >= pulseAfter-pulseEarly {
+		st.keptAlive = st.any()
+		if st.keptAlive && now.Sub(st.sentAt) >= keepaliveAfter-keepaliveEarly {
 			st.sentAt = now
 			for _, list := range st.lists {
 				for _, n := range list {
-					sh.pulseOf(now, n)
+					sh.sendKeepalive(now, n)
 				}
 			}
 		}
-		return st.sentAt, st.pulsed
+		return st.sentAt, st.keptAlive
 	})
 	p.sessions, next = visit(p.sessions, now, next, func(n *Session) (time.Time, bool) {
-		n.pulsed = n.sender != nil && !n.hears && !n.ended.Load()
-		if n.pulsed && now.Sub(n.sentAt) >= pulseAfter-pulseEarly {
+		n.keptAlive = n.sender != nil && !n.hears && !n.ended.Load()
+		if n.keptAlive && now.Sub(n.sentAt) >= keepaliveAfter-keepaliveEarly {
 			n.sentAt = now
-			sh.pulseOf(now, n)
+			sh.sendKeepalive(now, n)
 		}
-		return n.sentAt, n.pulsed
+		return n.sentAt, n.keptAlive
 	})
 	sh.flush()
 	if len(p.seats)+len(p.sessions) > 0 {
@@ -99,14 +101,14 @@ func (sh *shard) pulse(now time.Time) {
 	}
 }
 
-func (sh *shard) pulseOf(now time.Time, n *Session) {
+func (sh *shard) sendKeepalive(now time.Time, n *Session) {
 	to := n.to.Load()
-	if to == nil || n.sender == nil || n.ended.Load() || n.paused(now, sh.server.patience()) {
+	if to == nil || n.sender == nil || n.ended.Load() || n.paused(now, sh.server.silenceLimit()) {
 		return
 	}
 	packet := sh.plain[:0]
 	if n.mic == nil {
-		packet = rtp.AppendPulse(packet, n.tracks[0].ssrc)
+		packet = rtp.AppendKeepalive(packet, n.tracks[0].ssrc)
 	} else {
 		n.mu.Lock()
 		packet = n.mic.tell(packet, now, n.tracks[0].ssrc)
@@ -115,7 +117,7 @@ func (sh *shard) pulseOf(now time.Time, n *Session) {
 	sh.put(to, n.sender.RTCP(sh.report[:0], packet))
 }
 
-func sooner(a, b time.Time) time.Time {
+func earliest(a, b time.Time) time.Time {
 	if b.Before(a) {
 		return b
 	}

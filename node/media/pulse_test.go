@@ -9,8 +9,8 @@ import (
 	"rotunda/node/media/srtp"
 )
 
-// pulsesOf counts the empty reports that came since the last call.
-func (e *ear) pulsesOf() (count int) {
+// keepalives counts the empty reports received since the last call.
+func (e *testReceiver) keepalives() (count int) {
 	e.t.Helper()
 	for _, b := range e.w.take(e.at) {
 		if b[1] < 192 || b[1] > 223 {
@@ -29,18 +29,18 @@ func (e *ear) pulsesOf() (count int) {
 
 // Whoever has been sent nothing for a while is shown that the node lives, whether the room is silent, has no program at all, or the
 // session is a speaker's to whom nobody speaks; and nobody else is.
-func TestPulses(t *testing.T) {
+func TestKeepalives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, w := still(t, nil, 1)
 		silent, loud := s.Room(), s.Room()
 		listener, other := join(t, s, w, silent, offered(), srtp.GCM), join(t, s, w, loud, offered(), srtp.CM80)
 		speaker, heard := join(t, s, w, silent, offered(), srtp.GCM), join(t, s, w, loud, offered(), srtp.GCM)
-		all := []*ear{listener, other, speaker, heard}
+		all := []*testReceiver{listener, other, speaker, heard}
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error, 1)
 		go func() { ended <- s.shards[0].run(ctx) }()
 		second := 0
-		var unheard *ear
+		var unheard *testReceiver
 		counts := func() (got [4]int) {
 			for i := range 50 {
 				loud.Program(time.Now(), speech(50*second+i))
@@ -55,18 +55,18 @@ func TestPulses(t *testing.T) {
 			second++
 			synctest.Wait()
 			for i, e := range all {
-				got[i] = e.pulsesOf()
+				got[i] = e.keepalives()
 			}
 			return got
 		}
 		speaker.n.Hear(false)
 		heard.n.Hear(false)
 		synctest.Wait()
-		const most = int(time.Second/(pulseAfter-pulseEarly)) + 1 // if each goes early, with those of others
-		counts()                                                  // the beginnings, which depend on who came first
+		const most = int(time.Second/(keepaliveAfter-keepaliveEarly)) + 1 // if each goes early, with those of others
+		counts()                                                          // the beginnings, which depend on who came first
 		for _, c := range []struct {
 			what string
-			want [4]int // in a second, of one in pulseAfter: 7
+			want [4]int // in a second, of one in keepaliveAfter: 7
 			does func()
 		}{
 			{"as they are", [4]int{7, 0, 7, 0}, func() {}},
@@ -84,7 +84,7 @@ func TestPulses(t *testing.T) {
 			got := counts()
 			for i, n := range got {
 				if n > most || n < c.want[i]-1 || c.want[i] == 0 && n > 0 {
-					t.Errorf("%s: %d pulses a second, want %d", c.what, got, c.want)
+					t.Errorf("%s: %d keepalives per second, want %d", c.what, got, c.want)
 					break
 				}
 			}
@@ -97,14 +97,14 @@ func TestPulses(t *testing.T) {
 		if err := <-ended; err != nil {
 			t.Error(err)
 		}
-		if p := &s.shards[0].pulses; len(p.seats)+len(p.sessions) > 0 || p.armed {
-			t.Errorf("pulses are left when nobody is: %+v", p)
+		if p := &s.shards[0].keepalives; len(p.seats)+len(p.sessions) > 0 || p.armed {
+			t.Errorf("keepalives remain after all sessions ended: %+v", p)
 		}
 	})
 }
 
-// A pulse allocates nothing.
-func TestPulsesAllocateNothing(t *testing.T) {
+// Sending a keepalive does not allocate.
+func TestKeepalivesAllocateNothing(t *testing.T) {
 	s, w := still(t, nil, 1)
 	r := s.Room()
 	before, now := 0, time.Now()
@@ -116,8 +116,8 @@ func TestPulsesAllocateNothing(t *testing.T) {
 	s.work()
 	w.silent, before, now = true, w.bytes, time.Now()
 	if n := testing.AllocsPerRun(100, func() {
-		now = now.Add(pulseAfter)
-		s.shards[0].pulse(now)
+		now = now.Add(keepaliveAfter)
+		s.shards[0].sendKeepalives(now)
 	}); n != 0 {
 		t.Errorf("%v allocations", n)
 	}

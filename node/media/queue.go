@@ -7,16 +7,17 @@ import (
 	"rotunda/node/media/egress"
 )
 
-// queueMin is how many jobs may wait for a shard at first, and queueMax at most: a tenth of a second of a thousand rooms. A shard waits for the
-// kernel only, so a full queue means that the machine does not keep up. Old audio would help nobody.
+// queueMin and queueMax are the initial and maximum capacity of a shard's queue. The maximum holds at least 100 ms of
+// audio for a thousand rooms. A shard only ever waits for the kernel, so a full queue means that the machine is
+// overloaded, and older audio would arrive too late to be played.
 const queueMin, queueMax = 64, 8192
 
-// jobFor says who receives a packet.
+// jobFor identifies the recipients of a packet.
 type jobFor struct {
-	room      *Room // all listeners of the room who take this rendition
+	room      *Room // all listeners of the room that receive this rendition
 	rendition rendition
 	begins    bool // listeners may change their renditions before this packet
-	frames    int  // frames that share a packet from here on
+	frames    int  // frames per packet from this packet on
 
 	session *Session // or one session
 	track   int
@@ -35,9 +36,9 @@ type job struct {
 	payload   []byte // owned by the job
 }
 
-// set makes j a copy of the arguments.
-func (j *job) set(for_ jobFor, now time.Time, p *egress.Packet) {
-	j.jobFor, j.made = for_, now
+// set fills j from the arguments and copies the payload.
+func (j *job) set(to jobFor, now time.Time, p *egress.Packet) {
+	j.jobFor, j.made = to, now
 	j.sequence, j.timestamp, j.marker, j.level = p.Sequence, p.Timestamp, p.Marker, p.Level
 	j.sources, j.origin = p.Sources, p.Origin
 	j.payload = append(j.payload[:0], p.Payload...)
@@ -50,16 +51,16 @@ func (j *job) copyFrom(o *job) {
 	j.payload = payload
 }
 
-// queue is a ring that grows to queueMax and then drops the oldest job when it is full. Its slots keep their buffers, so it stops allocating when
-// each has held the longest packet. The zero value is empty.
+// queue is a ring buffer that grows to queueMax and then drops the oldest job when it is full. Slots keep their
+// buffers, so it stops allocating once each slot has held the longest packet. The zero value is an empty queue.
 type queue struct {
 	jobs []job
-	head int // the oldest
+	head int // index of the oldest job
 	n    int
 }
 
 // push copies p into the ring and reports whether it dropped an older job.
-func (q *queue) push(for_ jobFor, now time.Time, p *egress.Packet) (dropped bool) {
+func (q *queue) push(to jobFor, now time.Time, p *egress.Packet) (dropped bool) {
 	if q.n == len(q.jobs) && q.n < queueMax {
 		q.grow()
 	}
@@ -68,12 +69,12 @@ func (q *queue) push(for_ jobFor, now time.Time, p *egress.Packet) (dropped bool
 		q.n--
 		dropped = true
 	}
-	q.jobs[(q.head+q.n)%len(q.jobs)].set(for_, now, p)
+	q.jobs[(q.head+q.n)%len(q.jobs)].set(to, now, p)
 	q.n++
 	return dropped
 }
 
-// grow makes room for twice as many.
+// grow doubles the capacity.
 func (q *queue) grow() {
 	jobs := make([]job, max(queueMin, 2*len(q.jobs)))
 	n := copy(jobs, q.jobs[q.head:])
@@ -81,7 +82,7 @@ func (q *queue) grow() {
 	q.jobs, q.head = jobs, 0
 }
 
-// pop takes the oldest job, and gives j's old buffer to the ring. ok is false if the ring is empty.
+// pop moves the oldest job into j and keeps j's old buffer for reuse. It reports false if the queue is empty.
 func (q *queue) pop(j *job) (ok bool) {
 	if q.n == 0 {
 		return false

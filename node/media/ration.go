@@ -2,32 +2,33 @@ package media
 
 import "sync/atomic"
 
-// ration is how many more of a shard's listeners may get single frames while others get merged ones. Single frames with
-// redundancy help a listener who loses packets, and cost up to three times as many packets. A shard that cannot keep up loses
-// packets of all its listeners. Helping each of them would triple its work, and it would never recover.
+// redundancyBudget limits how many more of a shard's listeners may switch from merged packets to single frames. Single
+// frames with redundancy help a listener with packet loss, but cost up to three times as many packets. An overloaded
+// shard causes loss for all of its listeners; giving each of them redundancy would triple its work, and it would never
+// recover.
 //
-// Helping never takes a shard from below rationTo to its limit, and at the limit nobody is helped. A ration begins full and is
-// safe for concurrent use.
-type ration struct {
-	left    atomic.Int32  // withdrawn: nobody may have them, and listeners who do give them back
-	refused atomic.Bool   // somebody was refused since the last renewal
-	changes atomic.Uint32 // counts changes after which sessions may take another rendition
+// One second's budget cannot take a shard from below budgetBusyMax to overload, and an overloaded shard grants no
+// redundancy. A shard starts with a full budget. A redundancyBudget is safe for concurrent use.
+type redundancyBudget struct {
+	left    atomic.Int32  // remaining grants; budgetWithdrawn also revokes the existing ones
+	refused atomic.Bool   // a listener was refused since the last renewal
+	changes atomic.Uint32 // counts changes that may move sessions to another rendition
 }
 
 const (
-	withdrawn = -1
-	// rationLeast, or one in rationShare sessions, may begin each second. With three times the packets for each, the load
-	// grows by an eighth.
-	rationLeast, rationShare = 16, 16
-	// rationTo is the share of its time that a shard may be busy while it helps more listeners.
-	rationTo = 0.7
+	budgetWithdrawn = -1
+	// Each second, budgetMin sessions or one in budgetShare, whichever is more, may switch. Each needs three times as
+	// many packets, so the load grows by an eighth.
+	budgetMin, budgetShare = 16, 16
+	// budgetBusyMax is the utilization at which a shard stops granting redundancy to more listeners.
+	budgetBusyMax = 0.7
 )
 
-func (r *ration) take(has bool) bool {
+func (r *redundancyBudget) take(has bool) bool {
 	for {
 		left := r.left.Load()
 		switch {
-		case left != withdrawn && has:
+		case left != budgetWithdrawn && has:
 			return true
 		case left <= 0:
 			r.refused.Store(true)
@@ -38,18 +39,18 @@ func (r *ration) take(has bool) bool {
 	}
 }
 
-// renew sets the ration for the next second. busy is the share of the last second that the shard was busy; full says that it
-// does not keep up.
-func (r *ration) renew(sessions int, busy float64, full bool) {
+// renew sets the budget for the next second. busy is the shard's utilization in the last second, and full reports that
+// it is overloaded.
+func (r *redundancyBudget) renew(sessions int, busy float64, full bool) {
 	next := int32(0)
 	switch {
 	case full:
-		next = withdrawn
-	case busy < rationTo:
-		next = int32(max(rationLeast, sessions/rationShare))
+		next = budgetWithdrawn
+	case busy < budgetBusyMax:
+		next = int32(max(budgetMin, sessions/budgetShare))
 	}
 	was := r.left.Swap(next)
-	if next == withdrawn && was != withdrawn || next > 0 && r.refused.Swap(false) {
+	if next == budgetWithdrawn && was != budgetWithdrawn || next > 0 && r.refused.Swap(false) {
 		r.changes.Add(1)
 	}
 }

@@ -12,7 +12,7 @@ import (
 func TestAllLosePackets(t *testing.T) {
 	s, w := still(t, nil, 1)
 	r := s.Room()
-	for range 3 * rationLeast {
+	for range 3 * budgetMin {
 		join(t, s, w, r, offered(), srtp.GCM).n.lossy.Store(true)
 	}
 	for range threeFrom {
@@ -30,8 +30,8 @@ func TestAllLosePackets(t *testing.T) {
 		}
 		return r.taken(redundant)
 	}
-	if got := helped(); got != rationLeast {
-		t.Errorf("%d are helped at first, want %d", got, rationLeast)
+	if got := helped(); got != budgetMin {
+		t.Errorf("%d are helped at first, want %d", got, budgetMin)
 	}
 	for _, c := range []struct {
 		what     string
@@ -40,17 +40,17 @@ func TestAllLosePackets(t *testing.T) {
 		sessions int
 		want     int
 	}{
-		{"a second", .5, false, 0, 2 * rationLeast},
-		{"no time for more", .8, false, 0, 2 * rationLeast},
+		{"a second", .5, false, 0, 2 * budgetMin},
+		{"no time for more", .8, false, 0, 2 * budgetMin},
 		{"the shard cannot keep up", 1, true, 0, 0},
 		{"it still cannot", 1, true, 0, 0},
 		{"it can, and no more", .8, false, 0, 0},
-		{"there is time again", .3, false, 0, rationLeast},
-		{"a large shard", .3, false, 2 * rationLeast * rationShare, 3 * rationLeast},
+		{"there is time again", .3, false, 0, budgetMin},
+		{"a large shard", .3, false, 2 * budgetMin * budgetShare, 3 * budgetMin},
 	} {
-		s.shards[0].ration.renew(c.sessions, c.busy, c.full)
-		if got, merged := helped(), r.taken(mergedFrames); got != c.want || got+merged != 3*rationLeast {
-			t.Errorf("%s: %d are helped and %d are not, want %d of %d", c.what, got, merged, c.want, 3*rationLeast)
+		s.shards[0].budget.renew(c.sessions, c.busy, c.full)
+		if got, merged := helped(), r.taken(mergedFrames); got != c.want || got+merged != 3*budgetMin {
+			t.Errorf("%s: %d are helped and %d are not, want %d of %d", c.what, got, merged, c.want, 3*budgetMin)
 		}
 	}
 }

@@ -8,24 +8,24 @@ import (
 // recentLen is how many packets of a series can be resent: 640 ms of single frames.
 const recentLen = 32
 
-// recent keeps the newest packets of one series. It has no pointers for each packet, so the garbage collector need not read it. The zero value is
-// empty.
+// recent keeps the newest packets of one series for retransmission. It holds no per-packet pointers, so the garbage
+// collector does not have to scan it. The zero value is empty.
 type recent struct {
 	heads    *[recentLen]recentHead
-	payloads []byte // a slot for each head, all of one length
+	payloads []byte // one slot per head, all of the same size
 }
 
-// recentHead is what a packet is made of, besides its payload.
+// recentHead holds the fields of a packet other than its payload.
 type recentHead struct {
 	sequence  uint16
-	length    uint16 // of the payload; 0: no packet is here
+	length    uint16 // payload length; 0 if the slot is empty
 	timestamp uint32
 	marker    bool
 	level     uint8
 	sources   rotunda.Sources
 }
 
-// slotStep is by how many bytes slots grow.
+// slotStep is the granularity of the slot size, in bytes.
 const slotStep = 64
 
 func (r *recent) slot(i int) []byte {
@@ -53,7 +53,7 @@ func (r *recent) put(j *job) {
 	r.heads[i] = recentHead{j.sequence, uint16(copy(r.slot(i), j.payload)), j.timestamp, j.marker, j.level, j.sources}
 }
 
-// widen makes every slot hold a payload of that length.
+// widen grows all slots to hold a payload of the given length.
 func (r *recent) widen(length int) {
 	old := *r
 	r.payloads = make([]byte, recentLen*((length+slotStep-1)/slotStep*slotStep))
@@ -62,7 +62,8 @@ func (r *recent) widen(length int) {
 	}
 }
 
-// find returns the packet with that number. Its payload is valid until the next put. ok is false if it is not kept.
+// find returns the packet with the given sequence number, if it is still stored. The payload is valid until the next
+// put.
 func (r *recent) find(sequence uint16) (j job, ok bool) {
 	i := int(sequence % recentLen)
 	if r.heads == nil || r.heads[i].sequence != sequence || r.heads[i].length == 0 {

@@ -10,7 +10,7 @@ import (
 	"rotunda"
 )
 
-// A packet that is sent again must be the same to the bit, also after longer ones have widened the slots.
+// A retransmitted packet must be bit-identical, even after longer packets have widened the slots.
 func TestRecentKeepsPacketsUnchanged(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var r recent
@@ -32,7 +32,7 @@ func TestRecentKeepsPacketsUnchanged(t *testing.T) {
 			}
 		}
 		if _, ok := r.find(first + uint16(len(sent))); ok {
-			t.Fatal("it finds a packet that was not sent")
+			t.Fatal("found a packet that was never sent")
 		}
 	})
 }

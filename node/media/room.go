@@ -51,7 +51,7 @@ type earlier struct {
 func (s *Server) Room() *Room {
 	r := &Room{server: s, home: rand.IntN(len(s.shards)), frames: 1}
 	for _, sh := range s.shards {
-		r.seats = append(r.seats, &seats{room: r, ration: &sh.ration})
+		r.seats = append(r.seats, &seats{room: r, budget: &sh.budget})
 	}
 	return r
 }
@@ -246,19 +246,19 @@ func (r *Room) newest(now time.Time, j *job) (ok bool) {
 
 // seats are the listeners of a room on one shard. Only the shard's goroutine uses them, except for the atomic fields.
 type seats struct {
-	room   *Room
-	ration *ration // the shard's
-	lists  [renditions][]*Session
-	recent [2]recent // by series
-	sentAt time.Time // when they last got something
-	pulsed bool      // is among the shard's pulses
+	room      *Room
+	budget    *redundancyBudget // the shard's
+	lists     [renditions][]*Session
+	recent    [2]recent // by series
+	sentAt    time.Time // when they last got something
+	keptAlive bool      // is in the shard's keepalive list
 
 	counts [renditions]atomic.Int32 // lengths of the lists
 	seen   atomic.Uint32            // changes at the last reseating
 }
 
 // changes counts the changes after which a listener may take another rendition.
-func (st *seats) changes() uint32 { return st.room.changes.Load() + st.ration.changes.Load() }
+func (st *seats) changes() uint32 { return st.room.changes.Load() + st.budget.changes.Load() }
 
 func (st *seats) add(n *Session) {
 	if n.seated {
@@ -331,7 +331,7 @@ func (n *Session) best(frames int) rendition {
 	merges := frames > 1 && n.frames >= frames
 	alone := n.takes == singleFrames || n.takes == redundant
 	switch {
-	case merges && !(n.lossy.Load() && n.seats.ration.take(alone)):
+	case merges && !(n.lossy.Load() && n.seats.budget.take(alone)):
 		return mergedFrames
 	case n.lossy.Load() && n.tracks[0].payload.red != 0:
 		return redundant

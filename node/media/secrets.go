@@ -57,7 +57,7 @@ const (
 // newSecrets derives the keys for records. client says that we are the DTLS client.
 func newSecrets(log keyLog, serverRandom [randomLen]byte, client bool) (*secrets, error) {
 	if len(log.clientRandom) == 0 || len(log.master) == 0 {
-		return nil, errors.New("the DTLS library has not named its keys")
+		return nil, errors.New("the DTLS library did not export its keys")
 	}
 	keys, err := prf.GenerateEncryptionKeys(log.master, log.clientRandom, serverRandom[:], 0, 16, 4, sha256.New)
 	if err != nil {

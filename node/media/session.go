@@ -56,13 +56,13 @@ type Session struct {
 	quality   quality
 
 	// What follows belongs to the shard's goroutine.
-	hears   bool // takes the program
-	place   int  // in its list; meaningful while seated
-	seated  bool
-	takes   rendition
-	greeted bool
-	sentAt  time.Time // when it last got something other than its room's program
-	pulsed  bool      // is among the shard's pulses
+	hears     bool // takes the program
+	place     int  // in its list; meaningful while seated
+	seated    bool
+	takes     rendition
+	greeted   bool
+	sentAt    time.Time // when it last got something other than its room's program
+	keptAlive bool      // is in the shard's keepalive list
 }
 
 // outlet holds everything that a packet to a session needs, side by side: by the next packet nothing of it is in a cache.
@@ -217,7 +217,7 @@ func (n *Session) Close() {
 	if n.ended.Swap(true) {
 		return
 	}
-	n.server.forget(n)
+	n.server.remove(n)
 	n.shard.order(order{kind: orderEnd, session: n})
 }
 

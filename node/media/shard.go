@@ -23,23 +23,23 @@ type shard struct {
 		at   time.Time
 		busy int64
 	}
-	ration ration
+	budget redundancyBudget
 	wake   chan struct{} // a token when there is something to do; never closed
 
 	mu     sync.Mutex // guards what follows
 	queue  queue
 	orders []order // bounded: a few for each session, and ordersMax for those that clients cause
 
-	turn   sync.Mutex // held by whoever works: run, or the socket's reader. It guards what follows
-	pulses pulses
-	sender batchSender
-	batch  batch
-	media  int // packets in the batch that are media
-	head   [rtp.HeaderMax]byte
-	plain  [reportMax]byte
-	report [reportMax]byte
-	doing  []order
-	job    job
+	turn       sync.Mutex // held by whoever works: run, or the socket's reader. It guards what follows
+	keepalives keepalives
+	sender     batchSender
+	batch      batch
+	media      int // packets in the batch that are media
+	head       [rtp.HeaderMax]byte
+	plain      [reportMax]byte
+	report     [reportMax]byte
+	doing      []order
+	job        job
 }
 
 // ordersMax bounds the orders that a client can cause.
@@ -65,8 +65,8 @@ const (
 )
 
 func newShard(s *Server, index int) *shard {
-	sh := &shard{server: s, index: index, wake: make(chan struct{}, 1), pulses: newPulses(), sender: s.socket.sender()}
-	sh.ration.renew(0, 0, false)
+	sh := &shard{server: s, index: index, wake: make(chan struct{}, 1), keepalives: newKeepalives(), sender: s.socket.sender()}
+	sh.budget.renew(0, 0, false)
 	return sh
 }
 
@@ -156,9 +156,9 @@ func (sh *shard) run(ctx context.Context) error {
 			return nil
 		case <-sh.wake:
 			sh.turn.Lock()
-		case <-sh.pulses.timer.C:
+		case <-sh.keepalives.timer.C:
 			sh.turn.Lock()
-			sh.pulses.armed = false
+			sh.keepalives.armed = false
 		}
 		sh.work()
 		sh.turn.Unlock()
@@ -205,8 +205,8 @@ func (sh *shard) work() {
 		now = done
 		sh.obey()
 	}
-	if !sh.pulses.armed {
-		sh.pulse(time.Now())
+	if !sh.keepalives.armed {
+		sh.sendKeepalives(time.Now())
 	}
 }
 
@@ -244,7 +244,7 @@ func (sh *shard) obey() {
 			} else if n.hears {
 				sh.seat(now, n)
 			} else {
-				sh.pulses.apart(n)
+				sh.keepalives.addSession(n)
 			}
 		case orderHear:
 			n.hears = true
@@ -254,7 +254,7 @@ func (sh *shard) obey() {
 		case orderLeave:
 			n.hears = false
 			n.seats.remove(n)
-			sh.pulses.apart(n)
+			sh.keepalives.addSession(n)
 		case orderAgain:
 			sh.again(n, o.track, o.missing)
 		case orderEnd:
@@ -272,7 +272,7 @@ func (sh *shard) seat(now time.Time, n *Session) {
 		return
 	}
 	n.seats.add(n)
-	sh.pulses.among(n.seats)
+	sh.keepalives.addSeats(n.seats)
 	if n.greeted {
 		return
 	}
@@ -394,7 +394,7 @@ func (sh *shard) each(now time.Time, list []*Session, maker egress.Maker, j *job
 // send makes one packet of one session.
 func (sh *shard) send(now time.Time, n *Session, index int, maker egress.Maker, j *job) {
 	to := n.to.Load()
-	if to == nil || n.sender == nil || n.ended.Load() || n.paused(now, sh.server.patience()) {
+	if to == nil || n.sender == nil || n.ended.Load() || n.paused(now, sh.server.silenceLimit()) {
 		return
 	}
 	t := &n.tracks[index]

@@ -7,16 +7,16 @@ import (
 	"time"
 )
 
-// batchLen is how many packets go to the kernel with one call.
+// batchLen is the maximum number of packets sent in one system call.
 const batchLen = 64
 
-// receiveLen is how many datagrams are read with one call.
+// receiveLen is the maximum number of datagrams read in one system call.
 const receiveLen = 16
 
-// readMax is the room for one datagram. Longer ones are cut; they are longer than datagramMax anyway.
+// readMax is the size of a receive buffer. Longer datagrams are truncated, but they exceed datagramMax anyway.
 const readMax = 2048
 
-// slotLen is the room for one packet.
+// slotLen is the size of a send buffer.
 const slotLen = datagramMax
 
 // socket is the node's media socket.
@@ -26,26 +26,26 @@ type socket interface {
 	write(b []byte, to origin) error
 	// peer returns a destination for batches.
 	peer(from origin) *peer
-	// sender returns a sender of batches for one goroutine. It sends packets[i] to peers[i] and returns how many failed.
+	// sender returns a batch sender for one goroutine.
 	sender() batchSender
 	localAddr() net.Addr
-	// dropped counts the datagrams that the system did not keep until they were received.
+	// dropped returns the number of datagrams that the kernel dropped before they were read.
 	dropped() uint32
-	// waiting returns how many bytes of the system's buffer hold datagrams that have not been received.
+	// waiting returns the number of bytes queued in the kernel's receive buffer.
 	waiting() uint32
 	close() error
 }
 
-// receiver gives take up to receiveLen datagrams. Their bytes are valid until the next call. waited reports that the socket may have been empty at
-// first. An error says that nothing was read.
+// receiver reads up to receiveLen datagrams and calls take for each. The bytes are valid until the next call. waited
+// reports that the call may have blocked on an empty socket. After an error, nothing was read.
 type receiver interface {
 	receive(take func(b []byte, from origin)) (waited bool, err error)
 }
 
-// batchSender sends the first n packets of a batch.
+// batchSender sends the packets of a batch and returns how many failed.
 type batchSender interface{ send(b *batch) (failed int) }
 
-// batch is packets on their way to the kernel.
+// batch holds packets to be sent in one system call.
 type batch struct {
 	n       int
 	slots   [batchLen][slotLen]byte
@@ -57,8 +57,9 @@ type batch struct {
 type peer struct {
 	stream *stream  // nil: UDP
 	source *source  // nil: the kernel chooses
-	name   sockaddr // for the kernel
-	// needsSource is false if the kernel chooses source anyway. Naming it makes a packet about 5 % more expensive.
+	name   sockaddr // the address in the kernel's format
+	// needsSource is false if the kernel would choose source by default. Specifying it makes a packet about 5 % more
+	// expensive.
 	needsSource bool
 	at          netip.AddrPort
 }
@@ -69,7 +70,7 @@ type source struct {
 	control []byte // selects addr in sendmsg(2)
 }
 
-// origin returns where the peer's datagrams come from.
+// origin returns the origin of the peer's datagrams.
 func (p *peer) origin() origin {
 	o := origin{at: p.at, stream: p.stream}
 	if p.source != nil {
@@ -78,10 +79,10 @@ func (p *peer) origin() origin {
 	return o
 }
 
-// is reports whether a datagram from there came from the peer.
+// is reports whether from is the peer's origin.
 func (p *peer) is(from origin) bool { return p.origin() == from }
 
-// transport is how a session's packets travel.
+// transport is the protocol that carries a session's packets.
 type transport uint8
 
 const (
@@ -103,7 +104,7 @@ func (p *peer) transport() transport {
 	return transportTCP
 }
 
-// peer returns the destination for answers to a datagram.
+// peer returns the destination for replies to a datagram.
 func (s *Server) peer(from origin) *peer {
 	if from.stream != nil {
 		return &peer{at: from.at, stream: from.stream}
@@ -111,7 +112,7 @@ func (s *Server) peer(from origin) *peer {
 	return s.socket.peer(from)
 }
 
-// reply sends one datagram back to an origin. If the kernel refuses it, it is lost, as on the way.
+// reply sends one datagram to an origin. A send error is treated as ordinary packet loss.
 func (s *Server) reply(to origin, b []byte) {
 	if to.stream != nil {
 		to.stream.put(b)
@@ -120,7 +121,7 @@ func (s *Server) reply(to origin, b []byte) {
 	_ = s.socket.write(b, to)
 }
 
-// plainSocket is any PacketConn, used packet by packet: a simulated network, or a system without sendmmsg.
+// plainSocket adapts any PacketConn, without batching. It serves simulated networks and systems without sendmmsg.
 type plainSocket struct{ net.PacketConn }
 
 // plainReceiver reads a plainSocket datagram by datagram.
@@ -164,13 +165,13 @@ func (s plainSocket) send(b *batch) (failed int) {
 	return failed
 }
 
-// unmapped returns an address as the tables have it: IPv4 in its own form.
+// unmapped converts an IPv4-mapped address to plain IPv4, the form used as a map key.
 func unmapped(a netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(a.Addr().Unmap(), a.Port()) }
 
-// readPause is how long to wait after a socket has failed.
+// readPause is the wait after a read error.
 const readPause = 10 * time.Millisecond
 
-// datagram is one of a batch that the reader has received.
+// datagram is one received packet.
 type datagram struct {
 	b    []byte
 	from origin
@@ -181,7 +182,7 @@ func (s *Server) read() error {
 	r := s.socket.receiver()
 	batch := make([]datagram, 0, receiveLen)
 	take := func(b []byte, from origin) { batch = append(batch, datagram{b: b, from: from}) }
-	since := time.Now() // the reader is busy from then on
+	since := time.Now() // start of the reader's current busy period
 	for {
 		batch = batch[:0]
 		waited, err := r.receive(take)
@@ -199,7 +200,7 @@ func (s *Server) read() error {
 		}
 		took := time.Since(since)
 		since = since.Add(took)
-		s.backlog.read(len(batch), took)
+		s.backlog.record(len(batch), took)
 		switch {
 		case errors.Is(err, net.ErrClosed):
 			return nil
@@ -209,7 +210,7 @@ func (s *Server) read() error {
 	}
 }
 
-// received handles one datagram (RFC 7983 §7 tells the protocols apart). The caller may reuse b afterwards.
+// received handles one datagram, demultiplexed as in RFC 7983 §7. The caller may reuse b afterwards.
 func (s *Server) received(now time.Time, b []byte, from origin) {
 	if len(b) < 12 || len(b) > datagramMax {
 		return
@@ -228,7 +229,7 @@ func (s *Server) received(now time.Time, b []byte, from origin) {
 	}
 }
 
-// at returns the session that has proved an address, or nil.
+// at returns the session that has authenticated from the given origin, or nil.
 func (s *Server) at(from origin) *Session {
 	if from.stream != nil {
 		return from.stream.session

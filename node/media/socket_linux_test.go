@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// Speakers' packets of small rooms wait in the socket, where no shard sees them. Handshakes slow down for them too.
-func TestAFullSocketMakesTheServerLate(t *testing.T) {
+// In small rooms, speakers' packets queue in the socket rather than in a shard. That delay must throttle handshakes
+// too.
+func TestSocketBacklogCountsAsDelay(t *testing.T) {
 	conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		t.Fatal(err)
@@ -29,7 +30,7 @@ func TestAFullSocketMakesTheServerLate(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for began := time.Now(); s.late() < sent*length*byteTakes; runtime.Gosched() { // the kernel may deliver them later
+	for began := time.Now(); s.late() < sent*length*readTimePerByte; runtime.Gosched() { // the kernel may deliver them later
 		if time.Since(began) > time.Minute {
 			t.Fatalf("late by %v while %d datagrams wait", s.late(), sent)
 		}
@@ -56,7 +57,7 @@ func TestRepliesLeaveFromTheContactedAddress(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// A connected socket accepts packets from that address only, as a NAT does.
+		// Like a NAT, a connected socket only accepts packets from the address that it contacted.
 		client, err := net.DialUDP("udp4", nil, &net.UDPAddr{IP: net.IPv4(127, 0, 0, 2), Port: conn.LocalAddr().(*net.UDPAddr).Port})
 		if err != nil {
 			t.Fatal(err)

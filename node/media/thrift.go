@@ -7,47 +7,50 @@ import (
 	"rotunda/node/media/egress"
 )
 
-// A node that is short of time puts two or three frames into a packet in every room. Sending takes half of its time, and the kernel charges by the
-// packet. A second frame delays the first by 20 ms. A full core delays all frames for longer, and then loses them.
+// Overload control: an overloaded node puts two or three frames into each packet, in every room. Sending takes half of
+// its CPU time, and the kernel's cost is per packet. Adding a second frame delays the first by 20 ms, but a saturated
+// core delays all frames for longer and eventually drops them.
 const (
-	// busyForMore is the load from which a packet gets one more frame. The garbage collector takes the last quarter of a core when it runs.
-	busyForMore = 0.75
-	// calmForFewer is the load that a node must expect to stay below with fewer frames, before it goes back to them.
-	calmForFewer = 0.7
-	// processFull is the share of its cores from which a process has no time for redundancy.
+	// mergeMoreAt is the utilization at which packets get one more frame. The garbage collector needs the remaining
+	// quarter of a core when it runs.
+	mergeMoreAt = 0.75
+	// mergeLessBelow is the predicted utilization below which a node returns to fewer frames per packet.
+	mergeLessBelow = 0.7
+	// processFull is the CPU utilization of the process above which redundancy is withdrawn.
 	processFull = 0.92
-	// thriftFrom is the fewest sessions with which a node merges. With fewer, something other than packets takes the time, and merging would not help.
-	thriftFrom = 200
-	// thriftGrace is how much longer such a node waits for the last frames of a group. They are often in its own socket. If it gave them up, it
-	// would send more packets the later it is.
-	thriftGrace = 2 * rotunda.FrameDuration
+	// overloadSessionsMin is the minimum number of sessions for overload control. With fewer, the load does not come
+	// from packets, and merging would not help.
+	overloadSessionsMin = 200
+	// overloadGrace is the extra time that an overloaded node waits for the last frames of a group. They are often
+	// queued in its own socket. Without the wait, the node would send more packets the further it fell behind.
+	overloadGrace = 2 * rotunda.FrameDuration
 )
 
-// load is what a node did in the last second.
+// load describes a node's utilization in the last second.
 type load struct {
-	busy     float64 // share of the time: that of the reader, a shard or the whole process, whichever is highest
+	busy     float64 // highest utilization of the reader, any shard and the whole process
 	sending  float64 // the part of busy that grows with the number of packets
 	sessions int
 }
 
-// frames returns how many frames share a packet at that load. now is the present number.
-func (l load) frames(now int) int {
+// frames returns the number of frames per packet for this load, given the current number.
+func (l load) frames(current int) int {
 	switch {
-	case l.sessions < thriftFrom:
+	case l.sessions < overloadSessionsMin:
 		return 1
-	case l.busy >= busyForMore:
-		return min(now+1, egress.MergeMax)
+	case l.busy >= mergeMoreAt:
+		return min(current+1, egress.MergeMax)
 	}
-	for fewer := 1; fewer < now; fewer++ {
-		if l.busy+l.sending*float64(now-fewer)/float64(fewer) < calmForFewer {
+	for fewer := 1; fewer < current; fewer++ {
+		if l.busy+l.sending*float64(current-fewer)/float64(fewer) < mergeLessBelow {
 			return fewer
 		}
 	}
-	return now
+	return current
 }
 
-// processLoad measures the share of its cores that the whole process uses. On one core the reader and the shard share the time with each other,
-// the rooms' clocks and the control plane, so the core is full before either of them looks busy.
+// processLoad measures the CPU utilization of the whole process. On one core, the reader and the shard compete with
+// each other, the room clocks and the control plane, so the core saturates before either of them looks busy.
 type processLoad struct {
 	cpu   func() time.Duration // nil: unknown
 	cores int
@@ -56,44 +59,47 @@ type processLoad struct {
 	last  float64
 }
 
-// measure returns the lower share of the last two intervals between calls. One second of garbage collection is no load that lasts.
+// measure returns the lower utilization of the last two intervals between calls, so that one second of garbage
+// collection does not count as sustained load.
 func (p *processLoad) measure(now time.Time) float64 {
 	if p.cpu == nil {
 		return 0
 	}
 	used, before := p.cpu(), p.last
-	if past := now.Sub(p.at); past > 0 && !p.at.IsZero() {
-		p.last = float64(used-p.used) / float64(past) / float64(p.cores)
+	if elapsed := now.Sub(p.at); elapsed > 0 && !p.at.IsZero() {
+		p.last = float64(used-p.used) / float64(elapsed) / float64(p.cores)
 	}
 	p.at, p.used = now, used
 	return min(before, p.last)
 }
 
-// judge measures the load, and adapts the renditions to it. Its one caller calls it about once a second, after hearken.
-func (s *Server) judge(now time.Time) {
-	reader, process := s.backlog.judge(now), s.process.measure(now)
+// controlOverload measures the load and adjusts the redundancy budgets and the frames per packet. Run calls it about
+// once a second, after checkDrops.
+func (s *Server) controlOverload(now time.Time) {
+	reader, process := s.backlog.evaluate(now), s.process.measure(now)
 	l := load{busy: max(reader, process)}
-	// Listeners report what the reader loses as their own loss. To help them would put it further behind.
-	loses := s.backlog.behind.Load() || s.dropped.at.Equal(now) || process > processFull
+	// Listeners report packets that the reader drops as their own loss. Sending them redundancy would put the reader
+	// further behind.
+	overloaded := s.backlog.behind.Load() || s.dropped.at.Equal(now) || process > processFull
 	for _, sh := range s.shards {
 		sh.measure(now)
 		n := int(sh.sessions.Load())
-		sh.ration.renew(n, max(reader, process, sh.share()), sh.full() || loses)
+		sh.budget.renew(n, max(reader, process, sh.share()), sh.full() || overloaded)
 		l = load{max(l.busy, sh.share()), l.sending + sh.share(), l.sessions + n}
 	}
 	l.sending = min(l.sending, l.busy) // the reader may do the work of all shards
 	s.setFrames(l.frames(int(s.frames.Load())))
 }
 
-// grace returns how long after its time a group of frames is still kept open.
+// grace returns how long a group of frames stays open after it is due.
 func (s *Server) grace() time.Duration {
 	if s.frames.Load() > 1 {
-		return thriftGrace
+		return overloadGrace
 	}
 	return 0
 }
 
-// setFrames sets the fewest frames that share a packet in any room.
+// setFrames sets the minimum number of frames per packet for all rooms.
 func (s *Server) setFrames(frames int) {
 	s.frames.Store(int32(frames))
 	s.metrics.EgressFrames.Set(float64(frames))

@@ -11,15 +11,15 @@ import (
 	"rotunda/node/media/srtp"
 )
 
-// smallRooms is a server with enough sessions to be short of time, and a listener of a small room.
+// smallRooms is a server with many small rooms, and one observed listener.
 type smallRooms struct {
 	*Server
-	room  *Room
-	ear   *ear
-	now   time.Time
-	sent  int // frames
-	heard int
-	used  time.Duration // the process's processor time
+	room           *Room
+	listener       *testReceiver
+	now            time.Time
+	sent           int // frames
+	framesReceived int
+	used           time.Duration // CPU time of the process
 }
 
 func newSmallRooms(t *testing.T, others int) *smallRooms {
@@ -32,56 +32,57 @@ func newSmallRooms(t *testing.T, others int) *smallRooms {
 	}
 	r := &smallRooms{Server: s, room: s.Room(), now: time.Now()}
 	s.process = processLoad{cpu: func() time.Duration { return r.used }, cores: 2}
-	r.ear = join(t, s, w, r.room, offered(), srtp.GCM)
+	r.listener = join(t, s, w, r.room, offered(), srtp.GCM)
 	s.work()
-	s.judge(r.now)
+	s.controlOverload(r.now)
 	return r
 }
 
-// second plays a second after one in which the reader was that busy. It returns the last packet, and checks that no frame is missing.
+// second reports the given reader utilization and then plays one second of audio. It checks that no frame is missing
+// and returns the last packet.
 func (r *smallRooms) second(t *testing.T, busy float64, batch int) (last gotPacket) {
 	t.Helper()
-	for range backlogLeast {
-		r.backlog.read(batch, time.Duration(busy*float64(time.Second)/backlogLeast))
+	for range backlogMin {
+		r.backlog.record(batch, time.Duration(busy*float64(time.Second)/backlogMin))
 	}
 	r.now = r.now.Add(time.Second)
-	r.hearken(r.now)
-	r.judge(r.now)
+	r.checkDrops(r.now)
+	r.controlOverload(r.now)
 	for range 50 {
 		r.room.Program(time.Now(), speech(r.sent))
 		r.sent++
 		r.work()
 	}
-	for _, last = range r.ear.got() {
+	for _, last = range r.listener.got() {
 		if last.pt == 63 { // redundant
-			r.heard++
+			r.framesReceived++
 			continue
 		}
 		for _, n := range framesOf(t, last) {
-			if n != r.heard {
-				t.Fatalf("frame %d, want %d", n, r.heard)
+			if n != r.framesReceived {
+				t.Fatalf("frame %d, want %d", n, r.framesReceived)
 			}
-			r.heard++
+			r.framesReceived++
 		}
 	}
-	if r.sent-r.heard > 2 {
-		t.Fatalf("%d of %d frames arrived", r.heard, r.sent)
+	if r.sent-r.framesReceived > 2 {
+		t.Fatalf("%d of %d frames arrived", r.framesReceived, r.sent)
 	}
 	return last
 }
 
-// part returns a share of a second.
+// part returns a fraction of a second.
 func part(share float64) time.Duration { return time.Duration(share * float64(time.Second)) }
 
 func TestABusyNodeSendsFewerPackets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newSmallRooms(t, thriftFrom)
+		r := newSmallRooms(t, overloadSessionsMin)
 		for _, c := range []struct {
 			name                     string
 			reader, sending, process float64
 			want                     int
 		}{
-			{"there is time", .65, .4, .7, 1},
+			{"light load", .65, .4, .7, 1},
 			{"the reader is busy", .8, .5, .7, 2},
 			{"single frames would not fit", .45, .3, .5, 2},
 			{"the reader is busy again", .9, .3, .5, 3},
@@ -106,22 +107,22 @@ func TestABusyNodeSendsFewerPackets(t *testing.T) {
 
 func TestABusyNodeWaitsForLateFrames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newSmallRooms(t, thriftFrom)
+		r := newSmallRooms(t, overloadSessionsMin)
 		r.second(t, 1, 1)
-		say := func(after time.Duration) {
+		sendFrame := func(after time.Duration) {
 			r.room.Program(time.Now(), speech(r.sent))
 			r.sent++
 			time.Sleep(after)
 			synctest.Wait()
 			r.work()
 		}
-		say(rotunda.FrameDuration + thriftGrace)
-		say(0)
-		if got := r.ear.got(); len(got) != 1 || len(framesOf(t, got[0])) != 2 {
-			t.Errorf("a frame and a late one made %d packets, want one of both", len(got))
+		sendFrame(rotunda.FrameDuration + overloadGrace)
+		sendFrame(0)
+		if got := r.listener.got(); len(got) != 1 || len(framesOf(t, got[0])) != 2 {
+			t.Errorf("got %d packets for a frame and a late frame, want one packet with both", len(got))
 		}
-		say(2*rotunda.FrameDuration + thriftGrace)
-		if got := r.ear.got(); len(got) != 1 {
+		sendFrame(2*rotunda.FrameDuration + overloadGrace)
+		if got := r.listener.got(); len(got) != 1 {
 			t.Errorf("the last frame before a pause made %d packets, want 1", len(got))
 		}
 	})
@@ -129,19 +130,19 @@ func TestABusyNodeWaitsForLateFrames(t *testing.T) {
 
 func TestFewSessionsKeepSingleFrames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		if got := len(framesOf(t, newSmallRooms(t, thriftFrom/2).second(t, 1, 1))); got != 1 {
+		if got := len(framesOf(t, newSmallRooms(t, overloadSessionsMin/2).second(t, 1, 1))); got != 1 {
 			t.Errorf("%d frames in a packet, want 1", got)
 		}
 	})
 }
 
-// A reader that is behind loses packets of every room, and all listeners report that.
-func TestTheReadersLossBringsNoRedundancy(t *testing.T) {
+// A reader that is behind drops packets of every room, and all listeners report that loss.
+func TestNoRedundancyWhileTheReaderIsBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newSmallRooms(t, thriftFrom)
-		r.ear.n.lossy.Store(true)
+		r := newSmallRooms(t, overloadSessionsMin)
+		r.listener.n.lossy.Store(true)
 		if p := r.second(t, .3, 1); p.pt != 63 {
-			t.Error("a listener who loses packets gets no redundancy from a calm node")
+			t.Error("a lightly loaded node sent no redundancy to a lossy listener")
 		}
 		if p := r.second(t, 1, receiveLen); p.pt == 63 {
 			t.Error("a listener gets redundancy while the reader is behind")
@@ -152,20 +153,20 @@ func TestTheReadersLossBringsNoRedundancy(t *testing.T) {
 	})
 }
 
-// A node that has lost packets itself has listeners who report loss. To help them all would make it lose more.
-func TestANodeShortOfTimeBringsNoRedundancy(t *testing.T) {
+// When the node itself drops packets, its listeners report loss. Sending them all redundancy would make it drop more.
+func TestNoRedundancyUnderOverload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newSmallRooms(t, thriftFrom)
+		r := newSmallRooms(t, overloadSessionsMin)
 		socket := &overflowing{socket: r.socket}
 		r.socket = socket
-		r.ear.n.lossy.Store(true)
+		r.listener.n.lossy.Store(true)
 		for _, c := range []struct {
 			name    string
 			process float64
 			dropped uint32
 			want    bool
 		}{
-			{"there is time", .3, 0, true},
+			{"light load", .3, 0, true},
 			{"the load grows", .8, 0, true},
 			{"the socket overflows", .8, 5, false},
 			{"the load stays", .8, 0, false},
@@ -182,11 +183,11 @@ func TestANodeShortOfTimeBringsNoRedundancy(t *testing.T) {
 	})
 }
 
-func TestTheNodesOwnLossIsNotTheListeners(t *testing.T) {
+func TestLocalDropsDoNotMarkListenersLossy(t *testing.T) {
 	for name, lose := range map[string]func(*smallRooms){
 		"the socket overflows": func(r *smallRooms) {
 			r.socket = &overflowing{socket: r.socket, n: 1}
-			r.hearken(time.Now())
+			r.checkDrops(time.Now())
 		},
 		"a packet waits too long": func(r *smallRooms) {
 			r.room.Program(time.Now().Add(-2*staleAfter), speech(0))
@@ -197,27 +198,27 @@ func TestTheNodesOwnLossIsNotTheListeners(t *testing.T) {
 			r := newSmallRooms(t, 0)
 			lossy := func(lost uint8) bool {
 				for range 20 {
-					r.ear.n.report(time.Now(), rtp.Report{Lost: lost})
+					r.listener.n.report(time.Now(), rtp.Report{Lost: lost})
 				}
-				return r.ear.n.lossy.Load()
+				return r.listener.n.lossy.Load()
 			}
 			lose(r)
 			if lossy(128) {
-				t.Errorf("%s: the listener counts as losing packets", name)
+				t.Errorf("%s: the listener was marked lossy", name)
 			}
 			time.Sleep(ownLossFor)
 			if !lossy(128) {
-				t.Errorf("%s: the listener's own loss does not count afterwards", name)
+				t.Errorf("%s: later loss at the listener was ignored", name)
 			}
 			r.shards[0].lose(time.Now())
 			if lossy(0) {
-				t.Errorf("%s: a listener who loses nothing stays lossy while the node does", name)
+				t.Errorf("%s: a listener without loss stayed lossy while the node dropped packets", name)
 			}
 		})
 	}
 }
 
-// slowSocket takes a millisecond for each of a thousand batches, and has the reader wait for every fourth.
+// slowSocket delivers a thousand batches, one per millisecond, and reports every fourth as a wait.
 type slowSocket struct {
 	socket
 	calls int
@@ -238,11 +239,11 @@ func TestTheReaderIsBusyUnlessItWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := still(t, nil, 1)
 		s.socket = &slowSocket{socket: s.socket}
-		s.backlog.judge(time.Now())
+		s.backlog.evaluate(time.Now())
 		if err := s.read(); err != nil {
 			t.Fatal(err)
 		}
-		if busy := s.backlog.judge(time.Now()); busy != .75 {
+		if busy := s.backlog.evaluate(time.Now()); busy != .75 {
 			t.Errorf("the reader was busy for %v of the time, want 0.75", busy)
 		}
 	})

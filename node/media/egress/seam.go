@@ -9,12 +9,12 @@ import (
 )
 
 const (
-	// seamWait is how long a new session's frames are compared with the old one's before they are placed by their times.
-	seamWait = 250 * time.Millisecond
-	// seamHeld bounds the frames of a new session that wait meanwhile, and those of the old one that they are compared with: 320 ms.
-	seamHeld = 16
-	// seamStall is how long an old session may bring nothing while the new one waits for it.
-	seamStall = 3 * rotunda.FrameDuration
+	// switchoverWait is how long a new session's frames are compared with the old one's before they are placed by their times.
+	switchoverWait = 250 * time.Millisecond
+	// switchoverHeld bounds the frames of a new session that wait meanwhile, and those of the old one that they are compared with: 320 ms.
+	switchoverHeld = 16
+	// switchoverStall is how long an old session may bring nothing while the new one waits for it.
+	switchoverStall = 3 * rotunda.FrameDuration
 	// clocksMax is by how much two origins' clocks may seem to differ; beyond it the times of arrival are gone by.
 	clocksMax = 250 * time.Millisecond
 	// speakingMin is how long a packet is that is worth comparing, in bytes: those of silence are all alike.
@@ -104,9 +104,9 @@ func (s *Seam) Frame(now time.Time, epoch rotunda.Epoch, f *rotunda.Frame) {
 // before reports whether a frame belongs before the first one of the present session.
 func (s *Seam) before(f *rotunda.Frame, by source) bool { return int64(f.Seq+by.seq-s.from) < 0 }
 
-// keep appends to a list of seamHeld at most: the oldest goes.
+// keep appends to a list of switchoverHeld at most: the oldest goes.
 func keep(list []sample, h sample) []sample {
-	if len(list) == seamHeld {
+	if len(list) == switchoverHeld {
 		list = append(list[:0], list[1:]...)
 	}
 	return append(list, h)
@@ -146,7 +146,7 @@ func (s *Seam) join(now time.Time) {
 		s.turn(now, by, 0)
 		return
 	}
-	if now.Sub(s.since) < seamWait && quiet < seamStall {
+	if now.Sub(s.since) < switchoverWait && quiet < switchoverStall {
 		return
 	}
 	shift, step := s.byTime(), max(s.step, rotunda.FrameTicks)
@@ -155,7 +155,7 @@ func (s *Seam) join(now time.Time) {
 		switch {
 		case late < -rotunda.FrameTicks/2: // it has been said
 			continue
-		case late > rotunda.FrameTicks/2 && i == 0 && quiet < seamStall && len(s.wait) < seamHeld:
+		case late > rotunda.FrameTicks/2 && i == 0 && quiet < switchoverStall && len(s.wait) < switchoverHeld:
 			return // the old session has what comes before
 		case late <= rotunda.FrameTicks/2:
 			shift -= uint32(late)

@@ -9,7 +9,7 @@
 // Routing does not depend on SNI. Most TURN clients send no ALPN, and Firefox behind a proxy offers http/1.1.
 //
 // A connection is classified within classifyMax or closed, and at most pendingMax connections wait to be classified. Every
-// connection that is handed on gives access to its socket, directly or through NetConn. A Mux may be used concurrently.
+// connection that is passed to a server gives access to its socket, directly or through NetConn. A Mux may be used concurrently.
 package portmux
 
 import (
@@ -170,7 +170,7 @@ func (m *Mux) Accept() (net.Conn, error) {
 	}
 }
 
-// Close closes the port. Connections that were handed on stay open.
+// Close closes the port. Connections that were already passed to a server stay open.
 func (m *Mux) Close() error { return m.close() }
 
 // Addr returns the address of the port.

@@ -141,7 +141,7 @@ func TestACMEChallenge(t *testing.T) {
 	}
 }
 
-// Clients that stall before, in or after the handshake are closed, and delay nobody else.
+// Clients that stall before, in or after the handshake are closed, and do not delay other clients.
 func TestStalledClientsAreClosed(t *testing.T) {
 	m := testPort(t, true)
 	silent, partial := dial(t, m), dial(t, m)

@@ -49,8 +49,8 @@ func appendName(dst []byte, ssrc uint32, name string) []byte {
 	return dst
 }
 
-// AppendPulse appends an empty receiver report (RFC 3550 §6.4.2) of ssrc: it says nothing but that its sender lives.
-func AppendPulse(dst []byte, ssrc uint32) []byte {
+// AppendKeepalive appends an empty receiver report (RFC 3550 §6.4.2) for ssrc. It only shows that the sender is alive.
+func AppendKeepalive(dst []byte, ssrc uint32) []byte {
 	return binary.BigEndian.AppendUint32(append(dst, 2<<6, TypeReceiverReport, 0, 1), ssrc)
 }
 
@@ -66,7 +66,7 @@ func AppendReport(dst []byte, ssrc uint32, r Report) []byte {
 // AppendBye appends a compound packet that says that a source has ended (RFC 3550 §6.6): an empty receiver report, the
 // source's name, and the goodbye.
 func AppendBye(dst []byte, ssrc uint32, name string) []byte {
-	dst = appendName(AppendPulse(dst, ssrc), ssrc, name)
+	dst = appendName(AppendKeepalive(dst, ssrc), ssrc, name)
 	dst = append(dst, 2<<6|1, typeBye, 0, 1)
 	return binary.BigEndian.AppendUint32(dst, ssrc)
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/pion/logging"
 )
 
-// The bounds on connections. A connection is pending until it has an allocation, which takes two round trips. So many clients
-// behind one proxy can connect at once.
+// Connection limits. A connection is pending only until it has an allocation, which takes two round trips, so the limit
+// per network still lets many clients connect through one proxy.
 const (
 	connectionsMax       = 4096
 	pendingMax           = 1024
@@ -90,7 +90,7 @@ func abort(conn net.Conn) {
 	_ = conn.Close()
 }
 
-// add registers a connection if there is room.
+// add registers a connection if the limits allow it.
 func (s *Server) add(c *client) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

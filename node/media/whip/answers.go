@@ -26,7 +26,7 @@ func options(w http.ResponseWriter, methods string) {
 
 func notAllowed(w http.ResponseWriter, methods string) {
 	w.Header().Set("Allow", methods)
-	problem(w, http.StatusMethodNotAllowed, "method", "the methods here are "+methods)
+	problem(w, http.StatusMethodNotAllowed, "method", "allowed methods: "+methods)
 }
 
 // problem answers with a problem document (RFC 9457).

@@ -7,26 +7,26 @@ import (
 	"testing/synctest"
 )
 
-// The owner of a session learns why the node ends it, before and after the registry hears of the end. Nobody else does.
-func TestWhyASessionEnded(t *testing.T) {
+// Only the owner of a session learns why the node ended it, both before and after the registry has processed the end.
+func TestEndReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBench(t)
 		b.do("POST", "/v1/rooms/r1/whip", "v=0", ada, sdp)
 		b.sessions[0].why = Replaced
 		for _, state := range []string{"ending", "ended"} {
 			if w := b.do("DELETE", "/v1/rooms/r1/whip/s0", "", ada); w.Code != http.StatusOK || w.Header().Get("Rotunda-Ended") != "replaced" {
-				t.Errorf("%s: the owner is answered %d, %q", state, w.Code, w.Header().Get("Rotunda-Ended"))
+				t.Errorf("%s: the owner got %d, %q", state, w.Code, w.Header().Get("Rotunda-Ended"))
 			}
 			synctest.Wait()
 		}
 		if w := b.do("DELETE", "/v1/rooms/r1/whip/s0", "", eve); w.Code != http.StatusNotFound || w.Header().Get("Rotunda-Ended") != "" {
-			t.Errorf("somebody else is answered %d, %q", w.Code, w.Header().Get("Rotunda-Ended"))
+			t.Errorf("another user got %d, %q", w.Code, w.Header().Get("Rotunda-Ended"))
 		}
 	})
 }
 
-// The answer says why nobody hears who publishes.
-func TestSilenceIsInTheAnswer(t *testing.T) {
+// The response tells a publisher why it is muted.
+func TestMuteReasonHeader(t *testing.T) {
 	for _, why := range []Silence{"", SilentOnEntry, SilentBefore} {
 		b := newBench(t, func(c *Config) {
 			open := c.Open
@@ -44,8 +44,9 @@ func TestSilenceIsInTheAnswer(t *testing.T) {
 	}
 }
 
-// A page of the mesh has a button that opens the microphone; a program that only connects, and another site's page, has none.
-func TestWhoBeginsMuted(t *testing.T) {
+// The mesh's own pages have an unmute button, so they start muted by default. Other sites and non-browser clients do
+// not.
+func TestInitialMuteState(t *testing.T) {
 	b := newBench(t, func(c *Config) { c.Page = func(origin string) bool { return origin == "https://fra1.example.org" } })
 	for _, c := range []struct {
 		query, origin string

@@ -27,7 +27,7 @@ func TestRefusalsAreTold(t *testing.T) {
 	b.err = nil
 	b.do("DELETE", at, "", ada)
 	want := []Refusal{
-		{Play, "k3v9q7m2x4ab", "eve", 403, "the session is somebody else's"},
+		{Play, "k3v9q7m2x4ab", "eve", 403, "the session belongs to another user"},
 		{Publish, "k3v9q7m2x4ab", "", 401, "token"},
 		{Play, "k3v9q7m2x4ab", "ada", 403, token.ErrWrongRoom.Error()},
 		{Play, "k3v9q7m2x4ab", "ada", 415, "the body must be application/sdp"},

@@ -88,10 +88,10 @@ const endedHeader = "Rotunda-Ended"
 
 // Errors that Open may wrap to have them answered as RFC 9725 or WHEP says. Config.Problem answers all others.
 var (
-	ErrOffer   = errors.New("the offer cannot be answered")   // 422
-	ErrBusy    = errors.New("no room for another session")    // 503 and Retry-After
-	errUnknown = errors.New("no such media session")          // 404
-	errForeign = errors.New("the session is somebody else's") // 403
+	ErrOffer   = errors.New("the offer cannot be answered")        // 422
+	ErrBusy    = errors.New("no capacity for another session")     // 503 and Retry-After
+	errUnknown = errors.New("no such media session")               // 404
+	errForeign = errors.New("the session belongs to another user") // 403
 )
 
 // Redirect is an error of Open that sends the client to another node (RFC 9725 §4.5). Pages are told with 503 and the address in
@@ -101,7 +101,7 @@ type Redirect struct {
 	Why error  // for people
 }
 
-func (r *Redirect) Error() string { return fmt.Sprintf("%v; %s takes sessions", r.Why, r.URL) }
+func (r *Redirect) Error() string { return fmt.Sprintf("%v; use %s instead", r.Why, r.URL) }
 
 // passed is the parameter with Request.Pass.
 const passed = "pass"
@@ -368,7 +368,7 @@ func (h *handler) patch(w http.ResponseWriter, r *http.Request, e *entry) {
 		return
 	default:
 		if !matches(tag, h.sessions.tag(e)) {
-			problem(w, http.StatusPreconditionFailed, "precondition-failed", "If-Match names another ICE session")
+			problem(w, http.StatusPreconditionFailed, "precondition-failed", "If-Match does not match the current ICE session")
 			return
 		}
 	}
@@ -435,7 +435,7 @@ func body(w http.ResponseWriter, r *http.Request, want string, limit int64) (str
 		problem(w, http.StatusRequestEntityTooLarge, "too-large", fmt.Sprintf("the body has more than %d bytes", limit))
 		return "", false
 	case err != nil:
-		problem(w, http.StatusBadRequest, "unreadable", "the body did not arrive whole")
+		problem(w, http.StatusBadRequest, "unreadable", "the request body is incomplete")
 		return "", false
 	case len(b) == 0:
 		problem(w, http.StatusBadRequest, "empty", "the body is empty")
