@@ -58,7 +58,7 @@ clean: ## Remove build output, npm packages and test artefacts
 
 include tools/test.mk
 
-bench: build ## Run the benchmarks and update docs/performance.md
+bench: build ## Run the benchmarks and update docs/internals/performance.md
 	cd tools && $(GO) run ./figures
 
 SOAKTIME ?= 30m
@@ -71,7 +71,7 @@ mutes: build ## Measure how quickly a mute takes effect
 
 FRAMES ?= 1000000
 loss: ## Measure loss and delay on lossy links and update the tables in the docs
-	$(GO) test ./cascade/link -count=1 -timeout 3h -run '^TestLossTable$$' -loss.table $(CURDIR)/docs/loss.md -loss.frames $(FRAMES)
+	$(GO) test ./cascade/link -count=1 -timeout 3h -run '^TestLossTable$$' -loss.table $(CURDIR)/docs/internals/loss.md -loss.frames $(FRAMES)
 
 scale: ## Simulate a room with a million listeners and update the results in the docs
 	$(GO) run ./cmd/rotunda sim scale --out docs

@@ -113,7 +113,7 @@ func together(t *testing.T, all []row, results []result) string {
 // sent is how many frames are sent: those that count, and those before.
 func (c trial) sent() int { return c.frames + c.streams*c.before() }
 
-// TestLossTable measures docs/loss.md: see `make loss`.
+// TestLossTable measures docs/internals/loss.md: see `make loss`.
 func TestLossTable(t *testing.T) {
 	if *tableTo == "" {
 		t.Skip("without -loss.table")

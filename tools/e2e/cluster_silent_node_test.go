@@ -11,11 +11,11 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// silentTrials is how often each kind of fault is tried. The figures in docs/performance.md are of twenty each.
+// silentTrials is how often each kind of fault is tried. The figures in docs/internals/performance.md are of twenty each.
 var silentTrials = flag.Int("silent", 1, "how often a listener's node is killed, and stopped, under each kind of listener")
 
 // silentMax is the longest silence that a listener may hear in any trial when their node dies or stands still. In nineteen of twenty it is
-// much less, as docs/performance.md says.
+// much less, as docs/internals/performance.md says.
 const silentMax = 3 * time.Second
 
 // faults are what happens to a listener's node.

@@ -1,6 +1,6 @@
 // Command figures measures Rotunda against its goals and prints a line for each: name, value, target. It runs the built
 // binary as real processes on loopback and the Go benchmarks of the checkout, one thing at a time, and writes the table into
-// docs/performance.md. Named groups (idle, nearby, enforcement, crowded, small, large, faraway, hands, finish, reactions, page, benchmarks) are measured alone; the table keeps its other lines.
+// docs/internals/performance.md. Named groups (idle, nearby, enforcement, crowded, small, large, faraway, hands, finish, reactions, page, benchmarks) are measured alone; the table keeps its other lines.
 //
 // Figures are measurements, never tests: a busy machine makes them worse, and nothing fails.
 package main
@@ -56,10 +56,10 @@ func run(ctx context.Context) error {
 		}
 		all = append(all, figures...)
 	}
-	return write(filepath.Join(root, "docs", "performance.md"), all, len(named) > 0)
+	return write(filepath.Join(root, "docs", "internals", "performance.md"), all, len(named) > 0)
 }
 
-// The table stands between these lines of docs/performance.md.
+// The table stands between these lines of docs/internals/performance.md.
 const (
 	tableBegin = "<!-- figures: begin -->"
 	tableEnd   = "<!-- figures: end -->"
