@@ -13,30 +13,30 @@ import (
 	"rotunda/control/room"
 )
 
-func (c *Control) newAsk(ctx context.Context, came time.Time, a room.Actor, cmd room.Command, once string) (w *ask, err error) {
+func (wr *writer) newAsk(ctx context.Context, came time.Time, a room.Actor, cmd room.Command, once string) (w *ask, err error) {
 	w = &ask{ctx: ctx, came: came, actor: a, cmd: cmd, crowd: ofCrowd(cmd), once: once, keyed: once != "", answer: make(chan granted, 1)}
 	if !w.keyed {
-		w.once, err = c.random.letters(20) // 100 bits
+		w.once, err = wr.c.random.letters(20) // 100 bits
 	}
 	return w, err
 }
 
 // join puts asks in line at the room's desk.
-func (c *Control) join(f *follower, asks ...*ask) {
+func (wr *writer) join(f *follower, asks ...*ask) {
 	if f.desk.join(asks...) {
-		c.work(f, func() { c.serve(f) })
+		wr.work(f, func() { wr.serve(f) })
 	}
 }
 
 // serve writes what waits at the room's desk, until nobody does.
-func (c *Control) serve(f *follower) {
+func (wr *writer) serve(f *follower) {
 	for asks := f.desk.take(); len(asks) > 0; asks = f.desk.take() {
-		c.portion(f, c.forward(f, asks))
+		wr.portion(f, wr.forward(f, asks))
 	}
 }
 
 // await returns what became of an ask that is in line. Whoever leaves before that may be told that nobody knows.
-func (c *Control) await(f *follower, w *ask) (*room.State, error) {
+func (wr *writer) await(f *follower, w *ask) (*room.State, error) {
 	most := commandMax
 	if w.crowd {
 		most = crowdMax
@@ -63,7 +63,7 @@ func (c *Control) await(f *follower, w *ask) (*room.State, error) {
 }
 
 // portion keeps the asks that came first in one append, and answers them. The others go back in line.
-func (c *Control) portion(f *follower, asks []*ask) {
+func (wr *writer) portion(f *follower, asks []*ask) {
 	ctx, cancel := context.WithDeadline(context.Background(), f.desk.until(asks...))
 	defer cancel()
 	fresh := false // the state has been read from the log since the asks came
@@ -73,12 +73,12 @@ func (c *Control) portion(f *follower, asks []*ask) {
 			return
 		}
 		if ctx.Err() != nil {
-			c.postpone(f, asks, nil)
+			wr.postpone(f, asks, nil)
 			return
 		}
-		answers, wrote, err := c.write(ctx, f, asks)
+		answers, wrote, err := wr.write(ctx, f, asks)
 		if err == nil && (wrote || fresh || !slices.ContainsFunc(answers, granted.mayChange)) {
-			c.answer(f, asks, answers)
+			wr.answer(f, asks, answers)
 			f.desk.back(asks[len(answers):])
 			return
 		}
@@ -86,7 +86,7 @@ func (c *Control) portion(f *follower, asks []*ask) {
 			if wrote && asks[0].crowd { // let what hosts decide elsewhere go first
 				time.Sleep(rand.N(min(try, 4) * portionEvery / 2))
 			}
-			if err = c.refresh(ctx, f); err == nil {
+			if err = wr.followers.refresh(ctx, f); err == nil {
 				fresh = true
 				continue
 			}
@@ -97,7 +97,7 @@ func (c *Control) portion(f *follower, asks []*ask) {
 			err = translate(f.id, err)
 		}
 		if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknownOutcome) {
-			c.postpone(f, asks, err)
+			wr.postpone(f, asks, err)
 			return
 		}
 		if len(asks) == 1 {
@@ -113,7 +113,7 @@ func (c *Control) portion(f *follower, asks []*ask) {
 func (g granted) mayChange() bool { return !errors.Is(g.err, room.ErrInvalid) }
 
 // answer tells the first of asks what became of them.
-func (c *Control) answer(f *follower, asks []*ask, answers []granted) {
+func (wr *writer) answer(f *follower, asks []*ask, answers []granted) {
 	newest, _ := f.current()
 	for i, got := range answers {
 		if got.err == nil {
@@ -125,11 +125,11 @@ func (c *Control) answer(f *follower, asks []*ask, answers []granted) {
 
 // postpone puts asks that the log did not keep back in line, as far as they have time left: it may keep them soon. Where it is away
 // all who wait are told. Where err is nil they have not been tried again, and what kept them last time stands.
-func (c *Control) postpone(f *follower, asks []*ask, err error) {
+func (wr *writer) postpone(f *follower, asks []*ask, err error) {
 	for _, w := range asks {
 		w.unsure, w.why = w.unsure || errors.Is(err, ErrUnknownOutcome), cmp.Or(err, w.why, ErrUnavailable)
 	}
-	away := !c.Available()
+	away := !wr.c.Available()
 	f.desk.back(slices.DeleteFunc(slices.Concat(asks, f.desk.all()), func(w *ask) bool {
 		if !away && time.Now().Before(f.desk.until(w)) {
 			return false
@@ -149,12 +149,12 @@ func (w *ask) failed(err error) error {
 }
 
 // write decides asks and appends what follows, if anything does.
-func (c *Control) write(ctx context.Context, f *follower, asks []*ask) (answers []granted, wrote bool, err error) {
-	answers, events, next, at := c.weigh(f, asks)
+func (wr *writer) write(ctx context.Context, f *follower, asks []*ask) (answers []granted, wrote bool, err error) {
+	answers, events, next, at := wr.weigh(f, asks)
 	if len(events) == 0 {
 		return answers, false, nil
 	}
-	if err = c.append(ctx, f, next, at, events); err == nil {
+	if err = wr.append(ctx, f, next, at, events); err == nil {
 		f.desk.wrote()
 	}
 	return answers, true, err
@@ -162,7 +162,7 @@ func (c *Control) write(ctx context.Context, f *follower, asks []*ask) (answers 
 
 // weigh decides asks one after another, as many as fit in one append: what is answered to each, the events behind at,
 // and the state that they lead to.
-func (c *Control) weigh(f *follower, asks []*ask) (answers []granted, events []room.Event, next *room.State, at eventlog.Position) {
+func (wr *writer) weigh(f *follower, asks []*ask) (answers []granted, events []room.Event, next *room.State, at eventlog.Position) {
 	s, at, _ := f.look("")
 	next = s
 	for _, w := range asks {
@@ -172,12 +172,12 @@ func (c *Control) weigh(f *follower, asks []*ask) (answers []granted, events []r
 				continue
 			}
 		}
-		more, err := next.Decide(c.cfg.Now(), w.actor, w.cmd)
+		more, err := next.Decide(wr.cfg.Now(), w.actor, w.cmd)
 		if len(events) > 0 && len(events)+len(more) > eventlog.BatchMax {
 			break
 		}
 		if err == nil && len(more) > 0 {
-			err = c.name(w.ctx, more, w.once)
+			err = wr.name(w.ctx, more, w.once)
 		}
 		if err != nil {
 			answers = append(answers, granted{state: s, err: w.failed(err)})

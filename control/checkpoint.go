@@ -247,12 +247,12 @@ func (w *witness) save() error {
 
 // checkWitness compares what this node saw before its restart with the log, room by room, so that a log that was rolled
 // back is said at once and not when somebody opens the room. Rooms are refused when they are opened; here it is only said.
-func (c *Control) checkWitness(ctx context.Context, before []witnessLine) error {
-	broken, logs := 0, c.witness.met()
+func (fs *followers) checkWitness(ctx context.Context, before []witnessLine) error {
+	broken, logs := 0, fs.c.witness.met()
 	for _, l := range before {
 		for {
 			rctx, cancel := context.WithTimeout(ctx, commandMax)
-			_, _, err := c.cfg.Log.Read(rctx, l.room, l.at, 1)
+			_, _, err := fs.cfg.Log.Read(rctx, l.room, l.at, 1)
 			cancel()
 			if ctx.Err() != nil {
 				return ctx.Err()
@@ -266,18 +266,18 @@ func (c *Control) checkWitness(ctx context.Context, before []witnessLine) error 
 				continue
 			}
 			if errors.Is(err, eventlog.ErrBroken) {
-				if c.replaced(ctx, logs) {
+				if fs.replaced(ctx, logs) {
 					return nil
 				}
 				broken++
-				c.cfg.Metrics.LogDamaged.Inc()
-				c.cfg.Logger.Error("the log is not the one that this node knew", "room", l.room, "error", err)
+				fs.cfg.Metrics.LogDamaged.Inc()
+				fs.cfg.Logger.Error("the log is not the one that this node knew", "room", l.room, "error", err)
 			}
 			break
 		}
 	}
 	if broken > 0 {
-		c.cfg.Logger.Error("the log was rolled back or is damaged: these rooms are refused", "rooms", broken, "of", len(before))
+		fs.cfg.Logger.Error("the log was rolled back or is damaged: these rooms are refused", "rooms", broken, "of", len(before))
 	}
 	return nil
 }

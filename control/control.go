@@ -17,7 +17,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -101,33 +100,19 @@ type Change struct {
 	Facts  []room.Event
 }
 
-// Control is this node's way to the rooms. New makes one; Run makes it work.
+// Control is a node's interface to the rooms. Create one with New and start it with Run.
 type Control struct {
 	cfg    Config
 	random *randomness
-	wake   chan struct{} // capacity 1, a token while pending may have followers; never closed
 
-	snapshotEvery uint64        // so many events lie between two snapshots of a room; set before Run
-	heldMax       uint64        // so many more do while somebody has still to be told; set before Run
-	heldFor       time.Duration // see the constant; set before Run
+	writer      *writer      // decides commands and appends their events
+	followers   *followers   // keeps the rooms in use up to date
+	maintenance *maintenance // runs deadlines, compaction and retention
 
-	followed chan struct{} // capacity 1, a token when keepTime has not looked since a room was followed; never closed
-
-	mu        sync.Mutex // guards the rest
-	rooms     map[rotunda.RoomID]*follower
-	pending   []*follower // wait for Run to read for them
-	relisten  func()      // ends listening to the log, which then begins anew
-	available bool        // the log answered the last probe
-	away      error       // why it did not
-	auditing  bool        // a room's log is being compared with this node's copy
-	ended     bool        // Run has: nothing is written any more
-
-	working sync.WaitGroup // goroutines that write to rooms; it grows with mu held, until ended
-
+	// Shared by the three parts. Each has its own lock.
 	directory directory
 	locks     *locks
 	witness   *witness
-	folding   chan *follower // rooms that want a snapshot; never closed
 	outage    *overlays
 }
 
@@ -147,16 +132,11 @@ func New(cfg Config) *Control {
 	if cfg.Metrics == nil {
 		cfg.Metrics = metrics.Discard()
 	}
-	c := &Control{
-		cfg:      cfg,
-		random:   &randomness{source: cfg.Rand},
-		wake:     make(chan struct{}, 1),
-		rooms:    map[rotunda.RoomID]*follower{},
-		relisten: func() {},
-
-		snapshotEvery: snapshotEvery, heldMax: heldMax, heldFor: heldFor, followed: make(chan struct{}, 1),
-	}
-	c.witness, c.folding = newWitness(cfg.Disk, cfg.Witness, cfg.Logger), make(chan *follower, foldingMax)
+	c := &Control{cfg: cfg, random: &randomness{source: cfg.Rand}}
+	c.followers = newFollowers(c)
+	c.writer = newWriter(c)
+	c.maintenance = newMaintenance(c)
+	c.witness = newWitness(cfg.Disk, cfg.Witness, cfg.Logger)
 	c.directory.changed = make(chan struct{}, 1)
 	c.locks = newLocks()
 	c.outage = newOverlays(c)
@@ -170,25 +150,12 @@ func (c *Control) Run(ctx context.Context) error {
 	before := c.witness.sorted()
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return c.witness.run(gctx) })
-	g.Go(func() error { return c.checkWitness(gctx, before) })
-	g.Go(func() error { return c.keepFolding(gctx) })
-	g.Go(func() error { return every(gctx, tidyEvery, func() { c.tidy(gctx) }) })
-	g.Go(func() error { return c.keepShort(gctx) })
-	g.Go(func() error { return c.keepChains(gctx) })
-	g.Go(func() error { return c.keepTime(gctx, g) })
-	g.Go(func() error { return c.visit(gctx) })
 	g.Go(func() error { return c.keepDirectory(gctx) })
-	g.Go(func() error { return c.probe(gctx) })
-	g.Go(func() error { return c.listen(gctx) })
-	g.Go(func() error {
-		return c.outage.outbox.Run(gctx, outbox.Log{Lacks: c.outage.lacks, Compare: c.outage.compare})
-	})
-	g.Go(func() error { return c.supervise(gctx, g) })
+	g.Go(func() error { return c.followers.Run(gctx, before) })
+	g.Go(func() error { return c.writer.Run(gctx) })
+	g.Go(func() error { return c.maintenance.Run(gctx) })
 	err := g.Wait()
-	c.mu.Lock()
-	c.ended = true
-	c.mu.Unlock()
-	c.working.Wait()
+	c.writer.drain()
 	if ctx.Err() != nil {
 		return nil // being asked to stop is not an error
 	}
@@ -212,8 +179,8 @@ func every(ctx context.Context, pause time.Duration, do func()) error {
 // Create makes a room and returns its id and state. Errors: those of Decide, ErrUnavailable, ErrUnknownOutcome.
 func (c *Control) Create(ctx context.Context, a room.Actor, cmd room.Create) (rotunda.RoomID, *room.State, error) {
 	began := time.Now()
-	s, err := c.create(ctx, a, cmd)
-	c.count(cmd, began, err)
+	s, err := c.writer.create(ctx, a, cmd)
+	c.writer.count(cmd, began, err)
 	if err != nil {
 		return "", nil, err
 	}
@@ -224,8 +191,8 @@ func (c *Control) Create(ctx context.Context, a room.Actor, cmd room.Create) (ro
 // Decide, ErrUnavailable, ErrUnknownOutcome.
 func (c *Control) Do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
 	began := time.Now()
-	s, err := c.outage.do(ctx, id, a, cmd)
-	c.count(cmd, began, err)
+	s, err := c.writer.do(ctx, id, a, cmd)
+	c.writer.count(cmd, began, err)
 	if err != nil {
 		return nil, err
 	}
@@ -241,17 +208,17 @@ func (c *Control) Get(ctx context.Context, id rotunda.RoomID) (*room.State, erro
 // Newest is Get, of a state at least as new as the log is now: for a refusal that a decision made elsewhere a moment ago would
 // turn around. It costs a read of the log. Errors: ErrUnknownRoom, ErrUnavailable.
 func (c *Control) Newest(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
-	return c.get(ctx, id, c.refresh)
+	return c.get(ctx, id, c.followers.refresh)
 }
 
 func (c *Control) get(ctx context.Context, id rotunda.RoomID, first func(context.Context, *follower) error) (*room.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
-	f, err := c.acquire(ctx, id)
+	f, err := c.followers.acquire(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	defer c.release(f)
+	defer c.followers.release(f)
 	if err := first(ctx, f); err != nil {
 		return nil, err
 	}
@@ -261,68 +228,14 @@ func (c *Control) get(ctx context.Context, id rotunda.RoomID, first func(context
 
 // Available reports whether the log took appends when Run asked it last.
 func (c *Control) Available() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.available
+	c.followers.mu.Lock()
+	defer c.followers.mu.Unlock()
+	return c.followers.available
 }
 
 // Away is why the log did not take appends when Run asked it last; nil: it did, or was not asked yet.
 func (c *Control) Away() error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.away
-}
-
-// count observes a command's time and result.
-func (c *Control) count(cmd room.Command, began time.Time, err error) {
-	result := "failed"
-	switch {
-	case err == nil:
-		result = "ok"
-	case errors.As(err, new(*Outside)), errors.Is(err, residency.ErrNoKey), errors.Is(err, room.ErrForbidden), errors.Is(err, room.ErrConflict), errors.Is(err, room.ErrInvalid), errors.Is(err, ErrUnknownRoom):
-		result = "refused"
-	case errors.Is(err, errContended):
-		result = "conflict"
-	case errors.Is(err, ErrUnavailable):
-		result = "unavailable"
-	}
-	c.cfg.Metrics.CommandTime(cmd.Name(), result).Observe(time.Since(began).Seconds())
-}
-
-// probe asks the log now and then whether it takes appends, with a pause after each answer, however long that took.
-func (c *Control) probe(ctx context.Context) error {
-	for first := true; ; first = false {
-		pctx, cancel := context.WithTimeout(ctx, commandMax)
-		id, err := c.cfg.Log.Ping(pctx)
-		cancel()
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if err == nil {
-			c.meet(id)
-		}
-		c.setAvailable(err, first)
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(probeEvery):
-		}
-	}
-}
-
-func (c *Control) setAvailable(err error, first bool) {
-	c.mu.Lock()
-	changed := first || c.available != (err == nil)
-	c.available, c.away = err == nil, err
-	c.mu.Unlock()
-	if !changed {
-		return
-	}
-	if err != nil {
-		c.cfg.Metrics.LogAvailable.Set(0)
-		c.cfg.Logger.Warn("control log away", "error", err)
-		return
-	}
-	c.cfg.Metrics.LogAvailable.Set(1)
-	c.cfg.Logger.Info("control log available")
+	c.followers.mu.Lock()
+	defer c.followers.mu.Unlock()
+	return c.followers.away
 }

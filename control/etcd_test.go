@@ -135,13 +135,13 @@ func BenchmarkOpen(b *testing.B) {
 					b.Fatal(err)
 				}
 			}
-			for len(c.folding) > 0 {
+			for len(c.maintenance.folding) > 0 {
 				time.Sleep(10 * time.Millisecond)
 			}
 			for b.Loop() {
 				c.witness = newWitness(new(atomicfile.Disk), "", nil)
 				f := &follower{id: id, control: c, loaded: make(chan struct{}), changed: newBell()}
-				if err := c.load(b.Context(), f); err != nil || f.state.Seq != events {
+				if err := c.followers.load(b.Context(), f); err != nil || f.state.Seq != events {
 					b.Fatal(err)
 				}
 			}

@@ -140,7 +140,7 @@ func startWith(t *testing.T, cfg Config) *node {
 	}
 	cfg.Metrics, cfg.Logger = n.metrics, slog.New(slog.NewTextHandler(n.said, nil))
 	n.Control = New(cfg)
-	n.snapshotEvery, n.heldMax, n.heldFor = foldedEvery, 10*foldedEvery, heldInTests
+	n.maintenance.snapshotEvery, n.maintenance.heldMax, n.maintenance.heldFor = foldedEvery, 10*foldedEvery, heldInTests
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()

@@ -93,7 +93,7 @@ type callerError struct{ error }
 // reader begins to tell fn of a room's changes. Whoever has one ends it, whatever the error is.
 func (c *Control) reader(ctx context.Context, id rotunda.RoomID, after uint64, fn func(Change) error) (*reader, error) {
 	r := &reader{c: c, fn: fn, at: after}
-	f, err := c.acquireSoon(ctx, id)
+	f, err := c.followers.acquireSoon(ctx, id)
 	if err != nil {
 		return r, err
 	}
@@ -101,7 +101,7 @@ func (c *Control) reader(ctx context.Context, id rotunda.RoomID, after uint64, f
 	s, _ := f.current()
 	if after > s.Seq { // from a node that was ahead of this one, or made up
 		rctx, cancel := context.WithTimeout(ctx, commandMax)
-		err := c.refresh(rctx, f)
+		err := c.followers.refresh(rctx, f)
 		cancel()
 		if err != nil {
 			return r, err
@@ -121,7 +121,7 @@ func (r *reader) end(ctx context.Context, err error) error {
 		r.over.close()
 	}
 	if r.f != nil {
-		r.c.release(r.f)
+		r.c.followers.release(r.f)
 	}
 	if own, ok := errors.AsType[callerError](err); ok {
 		return own.error
@@ -147,7 +147,7 @@ func (r *reader) tell(ctx context.Context) (more []context.Context, err error) {
 	for {
 		changes, gap, later := r.f.since(r.at)
 		if gap {
-			if r.at, err = r.c.replay(ctx, r.f, r.at, r.over, r.fn); err != nil {
+			if r.at, err = r.c.followers.replay(ctx, r.f, r.at, r.over, r.fn); err != nil {
 				return nil, err
 			}
 			continue
@@ -178,15 +178,15 @@ func (r *reader) tell(ctx context.Context) (more []context.Context, err error) {
 	}
 }
 
-func (c *Control) acquireSoon(ctx context.Context, id rotunda.RoomID) (*follower, error) {
+func (fs *followers) acquireSoon(ctx context.Context, id rotunda.RoomID) (*follower, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
-	return c.acquire(ctx, id)
+	return fs.acquire(ctx, id)
 }
 
 // replay tells fn of the changes after seq that the follower no longer has, from the log, and returns the last one told. It
 // folds the room from a snapshot before seq. Where the log has folded those changes itself, fn gets the state as a snapshot.
-func (c *Control) replay(ctx context.Context, f *follower, seq uint64, over *lens, fn func(Change) error) (uint64, error) {
+func (fs *followers) replay(ctx context.Context, f *follower, seq uint64, over *lens, fn func(Change) error) (uint64, error) {
 	if s, _ := f.current(); !s.Erased.At.IsZero() { // nobody is told what was before
 		if err := fn(over.change(Change{State: s})); err != nil {
 			return seq, callerError{err}
@@ -194,13 +194,13 @@ func (c *Control) replay(ctx context.Context, f *follower, seq uint64, over *len
 		return s.Seq, nil
 	}
 	rctx, cancel := context.WithTimeout(ctx, commandMax)
-	s, at, err := c.before(rctx, f.id, seq)
+	s, at, err := fs.before(rctx, f.id, seq)
 	cancel()
 	for err == nil {
 		rctx, cancel := context.WithTimeout(ctx, commandMax)
 		var entries []eventlog.Entry
 		var end eventlog.Position
-		entries, end, err = c.cfg.Log.Read(rctx, f.id, at, eventlog.ReadMax)
+		entries, end, err = fs.cfg.Log.Read(rctx, f.id, at, eventlog.ReadMax)
 		cancel()
 		if err != nil {
 			break
@@ -209,7 +209,7 @@ func (c *Control) replay(ctx context.Context, f *follower, seq uint64, over *len
 			if at, err = at.Next(f.id, e); err != nil {
 				return seq, translate(f.id, err)
 			}
-			event, _, err := c.decode(f.id, e)
+			event, _, err := fs.c.decode(f.id, e)
 			if err != nil {
 				return seq, translate(f.id, err)
 			}
@@ -238,8 +238,8 @@ func (c *Control) replay(ctx context.Context, f *follower, seq uint64, over *len
 }
 
 // before returns the latest state at hand that is not after seq: that of a snapshot, or the one before the first event.
-func (c *Control) before(ctx context.Context, id rotunda.RoomID, seq uint64) (*room.State, eventlog.Position, error) {
-	snapshots, err := c.cfg.Log.Snapshots(ctx, id)
+func (fs *followers) before(ctx context.Context, id rotunda.RoomID, seq uint64) (*room.State, eventlog.Position, error) {
+	snapshots, err := fs.cfg.Log.Snapshots(ctx, id)
 	if err != nil {
 		return nil, eventlog.Position{}, err
 	}
@@ -247,7 +247,7 @@ func (c *Control) before(ctx context.Context, id rotunda.RoomID, seq uint64) (*r
 		if snapshot.At.Seq > seq || !snapshot.Sound(id) {
 			continue
 		}
-		if s, err := c.unpack(id, snapshot); err == nil && s.ID == id && s.Seq == snapshot.At.Seq {
+		if s, err := fs.c.unpack(id, snapshot); err == nil && s.ID == id && s.Seq == snapshot.At.Seq {
 			return s, snapshot.At, nil
 		}
 	}

@@ -134,9 +134,9 @@ func TestFollowSlowly(t *testing.T) {
 
 // following is how many rooms the node follows.
 func (n *node) following() int {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return len(n.rooms)
+	n.followers.mu.Lock()
+	defer n.followers.mu.Unlock()
+	return len(n.followers.rooms)
 }
 
 // One follower of the log serves everybody on the node, and ends some time after the last of them.
@@ -189,10 +189,10 @@ func TestNothingIsLeftOfUnknownRooms(t *testing.T) {
 			}
 		}
 		synctest.Wait()
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		if len(n.rooms) != 0 || len(n.pending) != 0 {
-			t.Errorf("%d rooms, %d pending", len(n.rooms), len(n.pending))
+		n.followers.mu.Lock()
+		defer n.followers.mu.Unlock()
+		if len(n.followers.rooms) != 0 || len(n.followers.pending) != 0 {
+			t.Errorf("%d rooms, %d pending", len(n.followers.rooms), len(n.followers.pending))
 		}
 	})
 }

@@ -2,12 +2,8 @@ package control
 
 import (
 	"context"
-	"fmt"
-	"slices"
 	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"rotunda"
 	"rotunda/control/eventlog"
@@ -20,13 +16,13 @@ const retryWait = 100 * time.Millisecond
 // follower keeps one room up to date for everybody on this node who has to do with it.
 type follower struct {
 	id     rotunda.RoomID
-	loaded chan struct{} // closed by Control.follow: state is there, or err says why not
+	loaded chan struct{} // closed by followers.follow: state is there, or err says why not
 	gone   bell          // rung when the room is followed no longer
 
-	// guarded by Control.mu
+	// guarded by followers.mu
 	users     int
 	idleSince time.Time
-	reads     bool        // Control.follow runs, or is about to
+	reads     bool        // followers.follow runs, or is about to
 	missed    bool        // the log may have more than it has read
 	read      time.Time   // when it was done last
 	ticked    time.Time   // when this node last did what was due
@@ -143,175 +139,4 @@ func (f *follower) since(seq uint64) (changes []Change, gap bool, more bell) {
 		return nil, true, f.changed
 	}
 	return f.recent[uint64(len(f.recent))-missing:], false, f.changed
-}
-
-// acquire returns the follower of a room, loaded. The caller releases it.
-func (c *Control) acquire(ctx context.Context, id rotunda.RoomID) (*follower, error) {
-	if err := id.Valid(); err != nil {
-		return nil, fmt.Errorf("%w: %v", ErrUnknownRoom, err)
-	}
-	c.mu.Lock()
-	f := c.rooms[id]
-	if f == nil {
-		f = &follower{id: id, control: c, loaded: make(chan struct{}), gone: newBell(), changed: newBell()}
-		f.desk.came = make(chan struct{}, 1)
-		c.rooms[id] = f
-		nudge(c.followed)
-		c.readOn(f)
-	}
-	f.users++
-	c.mu.Unlock()
-
-	select {
-	case <-f.loaded:
-	case <-ctx.Done():
-		c.release(f)
-		return nil, fmt.Errorf("room %s: %w: %w", id, ErrUnavailable, ctx.Err())
-	}
-	f.mu.Lock()
-	err := f.err
-	f.mu.Unlock()
-	if err != nil {
-		c.release(f)
-		return nil, err
-	}
-	return f, nil
-}
-
-// work runs fn beside the caller, who uses the follower. Run ends after it.
-func (c *Control) work(f *follower, fn func()) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.ended {
-		return
-	}
-	f.users++
-	c.working.Go(func() {
-		defer c.release(f)
-		fn()
-	})
-}
-
-// release gives a follower back.
-func (c *Control) release(f *follower) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if f.users--; f.users > 0 {
-		return
-	}
-	f.idleSince = time.Now()
-	select {
-	case <-f.loaded:
-	default:
-		c.drop(f) // nobody waits for it any more
-	}
-}
-
-// readOn has Run read what the log has of a room. The caller holds c.mu.
-func (c *Control) readOn(f *follower) {
-	f.missed = true
-	if !f.reads {
-		f.reads = true
-		c.pending = append(c.pending, f)
-		nudge(c.wake)
-	}
-}
-
-// drop ends a follower. The caller holds c.mu.
-func (c *Control) drop(f *follower) {
-	f.gone.ring()
-	if c.rooms[f.id] == f {
-		delete(c.rooms, f.id)
-	}
-	if f.cancel != nil {
-		f.cancel()
-	}
-	c.pending = slices.DeleteFunc(c.pending, func(p *follower) bool { return p == f })
-}
-
-// supervise has the log read for the followers that want it, and ends those that nobody has used for a while.
-func (c *Control) supervise(ctx context.Context, g *errgroup.Group) error {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			for _, f := range c.rooms {
-				c.drop(f)
-			}
-			return ctx.Err()
-		case <-tick.C:
-			c.sweep(time.Now())
-			c.check(time.Now())
-			if f := c.toAudit(time.Now()); f != nil {
-				g.Go(func() error {
-					c.audit(ctx, f)
-					return nil
-				})
-			}
-		case <-c.wake:
-			for _, f := range c.takePending(ctx) {
-				g.Go(func() error {
-					c.follow(f.ctx, f)
-					return nil
-				})
-			}
-		}
-	}
-}
-
-func (c *Control) takePending(ctx context.Context) []*follower {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	out := c.pending
-	for _, f := range out {
-		if f.ctx == nil {
-			f.ctx, f.cancel = context.WithCancel(ctx)
-		}
-	}
-	c.pending = nil
-	return out
-}
-
-// check has rooms read that were not for a while, see eventlog.CheckEvery: of many a part each second.
-func (c *Control) check(now time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.available {
-		return
-	}
-	most := len(c.rooms)/int(eventlog.CheckEvery/time.Second) + 1
-	for _, f := range c.rooms {
-		if most > 0 && !f.reads && now.Sub(f.read) >= eventlog.CheckEvery {
-			c.readOn(f)
-			most--
-		}
-	}
-}
-
-// sweep ends idle followers. While the log is away it keeps them: their state is the last there is.
-func (c *Control) sweep(now time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.available {
-		return
-	}
-	idle := 0
-	for _, f := range c.rooms {
-		if f.users > 0 {
-			continue
-		}
-		if idle++; idle > idleRoomsMax || now.Sub(f.idleSince) > idleMax {
-			c.drop(f)
-		}
-	}
-}
-
-// forget takes a follower that ends out of the table.
-func (c *Control) forget(f *follower) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.drop(f)
 }

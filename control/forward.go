@@ -72,16 +72,16 @@ type done struct {
 
 // forward sends the crowd's part of asks to the room's home, where that is another node and it is worth it, and returns what this node writes.
 // What the home refuses comes back in line, and this node refuses it in its own words.
-func (c *Control) forward(f *follower, asks []*ask) (own []*ask) {
+func (wr *writer) forward(f *follower, asks []*ask) (own []*ask) {
 	first := slices.IndexFunc(asks, func(w *ask) bool { return w.crowd && !w.own })
 	home := f.home()
-	if c.cfg.Neighbours == nil || home == c.cfg.Node || home == "" || first < 0 || len(asks)-first < forwardFrom || !f.desk.leaves() {
+	if wr.cfg.Neighbours == nil || home == wr.cfg.Node || home == "" || first < 0 || len(asks)-first < forwardFrom || !f.desk.leaves() {
 		return asks
 	}
-	c.work(f, func() {
-		rest, answered := c.errand(f, home, asks[first:])
+	wr.work(f, func() {
+		rest, answered := wr.errand(f, home, asks[first:])
 		if f.desk.returns(rest, answered) {
-			c.serve(f)
+			wr.serve(f)
 		}
 	})
 	return asks[:first:first]
@@ -108,7 +108,7 @@ func (d *desk) returns(asks []*ask, answered bool) (start bool) {
 }
 
 // errand has the room's home keep asks, and answers those that it kept. It returns the others.
-func (c *Control) errand(f *follower, home rotunda.NodeID, asks []*ask) (rest []*ask, answered bool) {
+func (wr *writer) errand(f *follower, home rotunda.NodeID, asks []*ask) (rest []*ask, answered bool) {
 	e, bytes := errand{Version: forwardVersion, Room: f.id}, 0
 	for i, w := range asks {
 		b, err := json.Marshal(carry(w))
@@ -127,7 +127,7 @@ func (c *Control) errand(f *follower, home rotunda.NodeID, asks []*ask) (rest []
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), forwardMax)
 	defer cancel()
-	answer, err := c.cfg.Neighbours.Ask(ctx, home, question)
+	answer, err := wr.cfg.Neighbours.Ask(ctx, home, question)
 	var d done
 	if err != nil || json.Unmarshal(answer, &d) != nil || d.Version != forwardVersion || len(d.Kept) != len(asks) {
 		for _, w := range asks { // it may have kept them all the same
@@ -168,12 +168,12 @@ func (f *follower) reach(ctx context.Context, seq uint64) *room.State {
 func (c *Control) Answer(ctx context.Context, question []byte) []byte {
 	var e errand
 	if json.Unmarshal(question, &e) != nil || e.Version != forwardVersion {
-		return c.lend(question)
+		return c.followers.lend(question)
 	}
 	if len(e.Commands) > forwardMost || e.Room.Valid() != nil {
 		return nil
 	}
-	d, err := c.keepErrand(ctx, e)
+	d, err := c.writer.keepErrand(ctx, e)
 	if err != nil {
 		return nil
 	}
@@ -185,13 +185,13 @@ func (c *Control) Answer(ctx context.Context, question []byte) []byte {
 }
 
 // keepErrand has the commands of another node kept with those of this one, in their order.
-func (c *Control) keepErrand(ctx context.Context, e errand) (d done, err error) {
-	f, err := c.acquire(ctx, e.Room)
+func (wr *writer) keepErrand(ctx context.Context, e errand) (d done, err error) {
+	f, err := wr.followers.acquire(ctx, e.Room)
 	if err != nil {
 		return d, err
 	}
-	defer c.release(f)
-	if f.home() != c.cfg.Node { // it has moved, and would send them on
+	defer wr.followers.release(f)
+	if f.home() != wr.cfg.Node { // it has moved, and would send them on
 		return d, ErrUnavailable
 	}
 	d = done{Version: forwardVersion, Kept: make([]bool, len(e.Commands))}
@@ -207,17 +207,17 @@ func (c *Control) keepErrand(ctx context.Context, e errand) (d done, err error) 
 		if cmd == nil {
 			return d, room.ErrInvalid
 		}
-		w, err := c.newAsk(WithRequest(ctx, one.Of), time.Now(), one.Actor, cmd, one.Once)
+		w, err := wr.newAsk(WithRequest(ctx, one.Of), time.Now(), one.Actor, cmd, one.Once)
 		if err != nil {
 			return d, err
 		}
 		asks = append(asks, w)
 	}
-	c.join(f, asks...)
+	wr.join(f, asks...)
 	var all sync.WaitGroup
 	for i, w := range asks {
 		all.Go(func() { // ends when ctx does, if not before
-			_, err := c.await(f, w)
+			_, err := wr.await(f, w)
 			d.Kept[i] = err == nil
 		})
 	}

@@ -137,7 +137,7 @@ func TestKilledChild(t *testing.T) {
 			Spread: func([]byte) error { return nil },
 		},
 	})
-	n.setAvailable(nil, false)
+	n.followers.setAvailable(nil, false)
 	for i := len(n.readRooms(store)); i < log.site.Rooms; i++ {
 		if _, _, err := n.Create(WithKey(t.Context(), fmt.Sprint("room ", i)), ada, room.Create{Title: "Talk"}); err != nil {
 			t.Fatal(err)
@@ -197,13 +197,13 @@ func (n *node) decide(log *dying, id roomID, first bool) {
 		switch {
 		case away:
 			log.away.Store(true)
-			n.setAvailable(errAway, false)
+			n.followers.setAvailable(errAway, false)
 			n.say(ctx, id, ada, room.Edit{Title: new(fmt.Sprint("Talk ", i))}) // gives: refused
 			for j := range 3 {
 				n.say(n.t.Context(), id, ada, room.Remove{User: rotunda.UserID(fmt.Sprintf("troll-%d-%d-%d", log.site.Round, i, j))})
 			}
 			log.away.Store(false)
-			n.setAvailable(nil, false)
+			n.followers.setAvailable(nil, false)
 		default:
 			n.ordinary(ctx, id, i)
 		}
@@ -251,9 +251,9 @@ func (n *node) say(ctx context.Context, id roomID, who room.Actor, cmd room.Comm
 			}
 		}
 	}
-	if f, err := n.acquire(n.t.Context(), id); err == nil {
+	if f, err := n.followers.acquire(n.t.Context(), id); err == nil {
 		_, a.at = f.current()
-		n.release(f)
+		n.followers.release(f)
 	}
 	fmt.Println(a)
 }
@@ -304,7 +304,7 @@ func (n *node) checkAcks(store *etcd.Log, ids []roomID, seen *witness) (begun []
 			if at, _ := seen.position(a.room); at.Seq < a.at.Seq {
 				t.Errorf("%v, and the file has %v", a, at)
 			}
-		case a.what == ackFact && (k.times[a.id] > 1 || k.times[a.id] == 0 && readable && !n.peek(a.room).Adopted(a.id)):
+		case a.what == ackFact && (k.times[a.id] > 1 || k.times[a.id] == 0 && readable && !n.followers.peek(a.room).Adopted(a.id)):
 			t.Errorf("%v, and is in the log %d times", a, k.times[a.id])
 		case a.at.Seq > k.end.Seq:
 			t.Errorf("%v, and the log ends at %v", a, k.end)

@@ -17,13 +17,13 @@ import (
 const foldedMax = 3
 
 // listen has the followers told what is appended to their rooms, until ctx ends.
-func (c *Control) listen(ctx context.Context) error {
+func (fs *followers) listen(ctx context.Context) error {
 	for {
 		lctx, cancel := context.WithCancel(ctx)
-		c.mu.Lock()
-		c.relisten = cancel
-		c.mu.Unlock()
-		_ = c.cfg.Log.Listen(lctx, "", c.appended)
+		fs.mu.Lock()
+		fs.relisten = cancel
+		fs.mu.Unlock()
+		_ = fs.cfg.Log.Listen(lctx, "", fs.appended)
 		cancel()
 		select {
 		case <-ctx.Done():
@@ -34,20 +34,20 @@ func (c *Control) listen(ctx context.Context) error {
 }
 
 // appended is told of entries of a room, or that some of it may be missing, or some of any room.
-func (c *Control) appended(id rotunda.RoomID, entries []eventlog.Entry) error {
+func (fs *followers) appended(id rotunda.RoomID, entries []eventlog.Entry) error {
 	var who []*follower
-	c.mu.Lock()
-	if f := c.rooms[id]; f != nil {
+	fs.mu.Lock()
+	if f := fs.rooms[id]; f != nil {
 		who = append(who, f)
 	} else if id == "" {
-		who = slices.Collect(maps.Values(c.rooms))
+		who = slices.Collect(maps.Values(fs.rooms))
 	}
-	c.mu.Unlock()
+	fs.mu.Unlock()
 	for _, f := range who {
 		if !f.told(entries) {
-			c.mu.Lock()
-			c.readOn(f)
-			c.mu.Unlock()
+			fs.mu.Lock()
+			fs.readOn(f)
+			fs.mu.Unlock()
 		}
 	}
 	return nil
@@ -63,42 +63,42 @@ func (f *follower) told(entries []eventlog.Entry) bool {
 
 // follow loads a room, or reads what its follower has missed. It ends where there is nothing more to read: what is appended then
 // the follower is told.
-func (c *Control) follow(ctx context.Context, f *follower) {
+func (fs *followers) follow(ctx context.Context, f *follower) {
 	select {
 	case <-f.loaded:
 	default:
-		f.logs = c.witness.met()
-		if err := c.load(ctx, f); err != nil {
+		f.logs = fs.c.witness.met()
+		if err := fs.load(ctx, f); err != nil {
 			f.mu.Lock()
 			f.err = err
 			f.mu.Unlock()
-			c.forget(f)
+			fs.forget(f)
 			close(f.loaded)
 			return
 		}
 		close(f.loaded)
 	}
-	for ctx.Err() == nil && c.begins(f) {
-		err := c.vouch(ctx, f)
+	for ctx.Err() == nil && fs.begins(f) {
+		err := fs.vouch(ctx, f)
 		if err == nil {
-			err = c.advance(ctx, f)
+			err = fs.advance(ctx, f)
 		}
 		if err == nil || ctx.Err() != nil {
 			continue
 		}
 		wait := retryWait
 		if errors.Is(err, eventlog.ErrBroken) {
-			if err = c.meetBroken(ctx, f, err); errors.Is(err, eventlog.ErrBroken) && c.renewed(ctx, f) {
-				c.forget(f) // whoever asks for the room next gets it as the new log has it
+			if err = fs.meetBroken(ctx, f, err); errors.Is(err, eventlog.ErrBroken) && fs.renewed(ctx, f) {
+				fs.forget(f) // whoever asks for the room next gets it as the new log has it
 				return
 			}
 		}
 		if errors.Is(err, eventlog.ErrBroken) {
 			wait = brokenWait
 		}
-		c.mu.Lock()
+		fs.mu.Lock()
 		f.missed = true
-		c.mu.Unlock()
+		fs.mu.Unlock()
 		select {
 		case <-ctx.Done():
 		case <-time.After(wait):
@@ -107,18 +107,18 @@ func (c *Control) follow(ctx context.Context, f *follower) {
 }
 
 // begins reports whether there may be more to read, and notes that it is being read, or that nobody reads now.
-func (c *Control) begins(f *follower) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (fs *followers) begins(f *follower) bool {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
 	f.reads, f.missed, f.read = f.missed, false, time.Now()
 	return f.reads
 }
 
 // load reads the room for the first time. While the log is away another node's word counts, as that node's own state does: what
 // the log goes on with is held against it like against any state. Without one it waits.
-func (c *Control) load(ctx context.Context, f *follower) error {
+func (fs *followers) load(ctx context.Context, f *follower) error {
 	for {
-		o, err := c.find(ctx, f.id)
+		o, err := fs.find(ctx, f.id)
 		switch {
 		case ctx.Err() != nil:
 			return fmt.Errorf("room %s: %w: %w", f.id, ErrUnavailable, ctx.Err())
@@ -132,14 +132,14 @@ func (c *Control) load(ctx context.Context, f *follower) error {
 			return fmt.Errorf("room %s: %w", f.id, err)
 		case err != nil:
 			if errors.Is(err, eventlog.ErrBroken) {
-				c.cfg.Metrics.LogDamaged.Inc()
+				fs.cfg.Metrics.LogDamaged.Inc()
 			}
-			c.cfg.Logger.Error("room's log cannot be read", "room", f.id, "error", err)
+			fs.cfg.Logger.Error("room's log cannot be read", "room", f.id, "error", err)
 			return translate(f.id, err)
 		case o.tail.At.Seq == 0:
 			return fmt.Errorf("room %s: %w", f.id, ErrUnknownRoom)
 		case o.lender != "":
-			c.cfg.Logger.Info("the log is away: room as another node knows it", "room", f.id, "node", o.lender, "seq", o.tail.At.Seq)
+			fs.cfg.Logger.Info("the log is away: room as another node knows it", "room", f.id, "node", o.lender, "seq", o.tail.At.Seq)
 		}
 		f.jump(o)
 		return nil
@@ -148,21 +148,21 @@ func (c *Control) load(ctx context.Context, f *follower) error {
 
 // find reads a room from the log and, where that does not answer, from another node: from there first if the log is known to be
 // away. Errors are those of the log.
-func (c *Control) find(ctx context.Context, id rotunda.RoomID) (opened, error) {
-	away := !c.Available()
+func (fs *followers) find(ctx context.Context, id rotunda.RoomID) (opened, error) {
+	away := !fs.c.Available()
 	if away {
-		if o, err := c.borrow(ctx, id); err == nil {
+		if o, err := fs.borrow(ctx, id); err == nil {
 			return o, nil
 		}
 	}
 	rctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
-	o, err := c.open(rctx, id)
+	o, err := fs.open(rctx, id)
 	if err == nil {
-		err = c.confirm(rctx, id, o)
+		err = fs.confirm(rctx, id, o)
 	}
 	if errors.Is(err, eventlog.ErrUnavailable) && !away {
-		if lent, failed := c.borrow(ctx, id); failed == nil {
+		if lent, failed := fs.borrow(ctx, id); failed == nil {
 			return lent, nil
 		}
 	}
@@ -170,10 +170,10 @@ func (c *Control) find(ctx context.Context, id rotunda.RoomID) (opened, error) {
 }
 
 // reload brings a follower to a chain that was folded where it stands.
-func (c *Control) reload(ctx context.Context, f *follower) error {
+func (fs *followers) reload(ctx context.Context, f *follower) error {
 	rctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
-	o, err := c.open(rctx, f.id)
+	o, err := fs.open(rctx, f.id)
 	if err == nil {
 		f.jump(o)
 	}
@@ -181,19 +181,19 @@ func (c *Control) reload(ctx context.Context, f *follower) error {
 }
 
 // confirm refuses a log that does not contain what this node has seen of the room, be it before a restart.
-func (c *Control) confirm(ctx context.Context, id rotunda.RoomID, o opened) error {
-	seen, ok := c.witness.position(id)
+func (fs *followers) confirm(ctx context.Context, id rotunda.RoomID, o opened) error {
+	seen, ok := fs.c.witness.position(id)
 	if !ok {
 		return nil
 	}
-	logs := c.witness.met()
+	logs := fs.c.witness.met()
 	var err error
 	if at := o.tail.At; seen.Seq > at.Seq {
 		err = fmt.Errorf("room %s: the log ends at %v, this node has seen %v: %w", id, at, seen, eventlog.ErrBroken)
 	} else {
-		_, _, err = c.cfg.Log.Read(ctx, id, seen, 1)
+		_, _, err = fs.cfg.Log.Read(ctx, id, seen, 1)
 	}
-	if errors.Is(err, eventlog.ErrPruned) || errors.Is(err, eventlog.ErrBroken) && c.replaced(ctx, logs) {
+	if errors.Is(err, eventlog.ErrPruned) || errors.Is(err, eventlog.ErrBroken) && fs.replaced(ctx, logs) {
 		return nil // the position is one of the chain, or of another log
 	}
 	return err
@@ -225,14 +225,14 @@ func (o *opened) take(c *Control, entry eventlog.Entry) (room.Event, error) {
 
 // open reads a room. It begins with the older of its two snapshots, or with the first entry where there are fewer, so that
 // some hundreds of entries are at hand for whoever comes back; and with the newer one where the older is of no use.
-func (c *Control) open(ctx context.Context, id rotunda.RoomID) (opened, error) {
+func (fs *followers) open(ctx context.Context, id rotunda.RoomID) (opened, error) {
 	for range foldedMax {
-		snapshots, err := c.cfg.Log.Snapshots(ctx, id)
+		snapshots, err := fs.cfg.Log.Snapshots(ctx, id)
 		if err != nil {
 			return opened{}, err
 		}
 		if len(snapshots) < eventlog.SnapshotsMax {
-			o, err := c.fold(ctx, begin(room.New(id), eventlog.Position{}))
+			o, err := fs.fold(ctx, begin(room.New(id), eventlog.Position{}))
 			if len(snapshots) > 0 {
 				o.snapshot = snapshots[0].At.Seq
 			}
@@ -242,7 +242,7 @@ func (c *Control) open(ctx context.Context, id rotunda.RoomID) (opened, error) {
 		}
 		var failed error
 		for i := len(snapshots) - 1; i >= 0; i-- {
-			o, err := c.openAt(ctx, id, snapshots[i])
+			o, err := fs.openAt(ctx, id, snapshots[i])
 			if err == nil {
 				o.snapshot = snapshots[0].At.Seq
 				return o, nil
@@ -250,7 +250,7 @@ func (c *Control) open(ctx context.Context, id rotunda.RoomID) (opened, error) {
 			if !errors.Is(err, eventlog.ErrBroken) && !errors.Is(err, eventlog.ErrPruned) {
 				return opened{}, err
 			}
-			c.cfg.Logger.Error("room's snapshot is of no use", "room", id, "seq", snapshots[i].At.Seq, "error", err)
+			fs.cfg.Logger.Error("room's snapshot is of no use", "room", id, "seq", snapshots[i].At.Seq, "error", err)
 			failed = err
 		}
 		if failed != nil {
@@ -262,11 +262,11 @@ func (c *Control) open(ctx context.Context, id rotunda.RoomID) (opened, error) {
 }
 
 // openAt reads a room from a snapshot on.
-func (c *Control) openAt(ctx context.Context, id rotunda.RoomID, s eventlog.Snapshot) (opened, error) {
+func (fs *followers) openAt(ctx context.Context, id rotunda.RoomID, s eventlog.Snapshot) (opened, error) {
 	if !s.Sound(id) {
 		return opened{}, fmt.Errorf("room %s: snapshot at %d is damaged: %w", id, s.At.Seq, eventlog.ErrBroken)
 	}
-	state, err := c.unpack(id, s)
+	state, err := fs.c.unpack(id, s)
 	if errors.As(err, new(*Outside)) {
 		return opened{}, err
 	}
@@ -276,18 +276,18 @@ func (c *Control) openAt(ctx context.Context, id rotunda.RoomID, s eventlog.Snap
 	if err != nil {
 		return opened{}, fmt.Errorf("room %s: snapshot at %d: %w: %w", id, s.At.Seq, err, eventlog.ErrBroken)
 	}
-	return c.fold(ctx, begin(state, s.At))
+	return fs.fold(ctx, begin(state, s.At))
 }
 
 // fold applies what the log has after o.
-func (c *Control) fold(ctx context.Context, o opened) (opened, error) {
+func (fs *followers) fold(ctx context.Context, o opened) (opened, error) {
 	for {
-		entries, end, err := c.cfg.Log.Read(ctx, o.state.ID, o.tail.At, eventlog.ReadMax)
+		entries, end, err := fs.cfg.Log.Read(ctx, o.state.ID, o.tail.At, eventlog.ReadMax)
 		if err != nil {
 			return o, err
 		}
 		for _, e := range entries {
-			event, err := o.take(c, e)
+			event, err := o.take(fs.c, e)
 			if err != nil {
 				return o, err
 			}
@@ -300,21 +300,21 @@ func (c *Control) fold(ctx context.Context, o opened) (opened, error) {
 }
 
 // refresh brings a follower up to what the log has now.
-func (c *Control) refresh(ctx context.Context, f *follower) error {
-	if err := c.advance(ctx, f); err != nil {
+func (fs *followers) refresh(ctx context.Context, f *follower) error {
+	if err := fs.advance(ctx, f); err != nil {
 		return translate(f.id, err)
 	}
 	return nil
 }
 
 // advance is refresh, with the errors of the log.
-func (c *Control) advance(ctx context.Context, f *follower) error {
+func (fs *followers) advance(ctx context.Context, f *follower) error {
 	for {
 		_, at := f.current()
-		entries, end, err := c.cfg.Log.Read(ctx, f.id, at, eventlog.ReadMax)
+		entries, end, err := fs.cfg.Log.Read(ctx, f.id, at, eventlog.ReadMax)
 		switch {
 		case errors.Is(err, eventlog.ErrPruned):
-			err = c.reload(ctx, f)
+			err = fs.reload(ctx, f)
 		case err == nil:
 			err = f.adopt(entries)
 		}

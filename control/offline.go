@@ -26,45 +26,17 @@ const (
 
 var errFull = fmt.Errorf("%d decisions wait for the log: %w", factsOwnMax, ErrUnavailable)
 
-// do carries out a command, without the log where that is possible and has to be.
-func (o *overlays) do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
-	if o.cfg == nil {
-		return o.c.do(ctx, id, a, cmd)
-	}
-	if room.Reconnects(cmd) {
-		return o.reconnect(ctx, id, a, cmd)
-	}
-	if !room.Restricts(cmd) {
-		return o.through(ctx, id, a, cmd)
-	}
-	if !o.away() {
-		pctx, cancel := context.WithTimeout(ctx, patience)
-		s, err := o.through(pctx, id, a, cmd)
-		cancel()
-		if c, removes := cmd.(room.Remove); removes && err == nil {
-			o.announce(s, c.User)
-		}
-		if !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrUnknownOutcome) || ctx.Err() != nil {
-			return s, err
-		}
-		o.setAway()
-	}
-	return o.restrict(ctx, id, a, cmd)
+// allows reports whether cmd may be decided offline: it restricts a user, or opens or closes a microphone session.
+func (o *overlays) allows(cmd room.Command) bool {
+	return o.cfg != nil && (room.Reconnects(cmd) || room.Restricts(cmd))
 }
 
-// through carries out a command by the log. What took effect without it comes first there too: nothing is given to who has
-// been refused it.
-func (o *overlays) through(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
-	if o.pending(id) {
-		if err := o.settleSoon(ctx, id); err != nil {
-			return nil, err
-		}
+// logTimeout returns how long cmd waits for the log before it is decided offline, and whether to try the log at all.
+func (o *overlays) logTimeout(cmd room.Command) (timeout time.Duration, try bool) {
+	if room.Reconnects(cmd) {
+		return reconnectPatience, o.c.Available()
 	}
-	s, err := o.c.do(ctx, id, a, cmd)
-	if err != nil {
-		return nil, err
-	}
-	return o.over(id, s), nil
+	return patience, !o.away()
 }
 
 func (o *overlays) settleSoon(ctx context.Context, id rotunda.RoomID) error {
@@ -81,11 +53,11 @@ func (o *overlays) settleSoon(ctx context.Context, id rotunda.RoomID) error {
 func (o *overlays) restrict(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
-	f, err := o.c.acquire(ctx, id)
+	f, err := o.c.followers.acquire(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	defer o.c.release(f)
+	defer o.c.followers.release(f)
 	s, at := f.current()
 	events, err := o.over(id, s).Restrict(o.decisionTime(id, cmd), a, cmd)
 	switch {
@@ -129,16 +101,16 @@ func (o *overlays) announce(s *room.State, u rotunda.UserID) {
 	f := Fact{ID: name, Room: s.ID, Node: o.c.cfg.Node, Logged: s.Seq}
 	f.Events = []room.Event{{
 		ID: f.eventID(0), At: r.At, By: r.By, Type: room.EventRemoved, User: u, Ban: r.Ban, Bar: r.Bar, Fact: true,
-		Reason: o.c.removalReason(s.ID, u), // where this comes before the log, it is all that they are told
+		Reason: o.c.followers.removalReason(s.ID, u), // where this comes before the log, it is all that they are told
 	}}
 	o.outbox.Spread(o.sealer(f))
 }
 
 // removalReason is why u was removed, if that happened a moment ago; empty: no reason was given.
-func (c *Control) removalReason(id rotunda.RoomID, u rotunda.UserID) string {
-	c.mu.Lock()
-	f := c.rooms[id]
-	c.mu.Unlock()
+func (fs *followers) removalReason(id rotunda.RoomID, u rotunda.UserID) string {
+	fs.mu.Lock()
+	f := fs.rooms[id]
+	fs.mu.Unlock()
 	if f == nil {
 		return ""
 	}
@@ -230,7 +202,7 @@ func (o *overlays) compare(ctx context.Context, late bool) (here, more bool) {
 // settle appends the room's facts to its log; when it returns without an error none of those known when it was called is
 // open any more, unless the log does not have the room.
 func (o *overlays) settle(ctx context.Context, id rotunda.RoomID) error {
-	f, err := o.c.acquire(ctx, id)
+	f, err := o.c.followers.acquire(ctx, id)
 	if err != nil {
 		if errors.Is(err, ErrUnknownRoom) { // the log may be empty and about to be restored
 			o.postpone(id)
@@ -238,10 +210,10 @@ func (o *overlays) settle(ctx context.Context, id rotunda.RoomID) error {
 		}
 		return err
 	}
-	defer o.c.release(f)
+	defer o.c.followers.release(f)
 	facts := o.of(id)
 	for range attemptsMax {
-		if err := o.c.refresh(ctx, f); err != nil {
+		if err := o.c.followers.refresh(ctx, f); err != nil {
 			return err
 		}
 		s, at := f.current()
@@ -252,11 +224,11 @@ func (o *overlays) settle(ctx context.Context, id rotunda.RoomID) error {
 		}
 		events = events[:min(len(events), eventlog.BatchMax)]
 		next := after(s, events)
-		b, err := o.c.batch(next, at, events)
+		b, err := o.c.writer.batch(next, at, events)
 		if err != nil {
 			return err
 		}
-		switch err := o.c.commit(ctx, id, b); {
+		switch err := o.c.writer.commit(ctx, id, b); {
 		case err == nil:
 			entries, _ := b.Entries(id)
 			if err := f.adopt(entries); err != nil {

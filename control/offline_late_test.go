@@ -76,7 +76,7 @@ func TestTheLogIsReadLate(t *testing.T) {
 		time.Sleep(2 * m.delay)
 		synctest.Wait()
 		back(a, b)
-		if s := b.peek(id); !s.Muted("bob") || s.Seq < before+3 || len(b.outage.of(id)) > 0 {
+		if s := b.followers.peek(id); !s.Muted("bob") || s.Seq < before+3 || len(b.outage.of(id)) > 0 {
 			t.Fatalf("the log has not all that was decided: %d, %v", s.Seq, b.outage.of(id))
 		}
 		again := b.tell(id, before, "bob")

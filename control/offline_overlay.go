@@ -138,7 +138,7 @@ func eventsOf(facts []Fact) []room.Event {
 // add takes a fact in; one that is known already changes nothing. It reports whether it is known now.
 func (o *overlays) add(f Fact, own bool) bool {
 	now := time.Now()
-	if s := o.c.peek(f.Room); s != nil && f.adopted(s) {
+	if s := o.c.followers.peek(f.Room); s != nil && f.adopted(s) {
 		return true
 	}
 	o.mu.Lock()
@@ -307,7 +307,7 @@ func (o *overlays) review(now time.Time, here, late bool) []rotunda.RoomID {
 	}
 	o.mu.Unlock()
 	for _, id := range ids {
-		s := o.c.peek(id)
+		s := o.c.followers.peek(id)
 		var gone []Fact
 		own, open := false, false
 		o.mu.Lock()
@@ -341,10 +341,10 @@ func (o *overlays) review(now time.Time, here, late bool) []rotunda.RoomID {
 }
 
 // peek is the newest state of a room that is followed already; nil: it is not.
-func (c *Control) peek(id rotunda.RoomID) *room.State {
-	c.mu.Lock()
-	f := c.rooms[id]
-	c.mu.Unlock()
+func (fs *followers) peek(id rotunda.RoomID) *room.State {
+	fs.mu.Lock()
+	f := fs.rooms[id]
+	fs.mu.Unlock()
 	if f == nil {
 		return nil
 	}

@@ -2,7 +2,6 @@ package control
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -19,17 +18,9 @@ const (
 	reconnectsMax = min(factsOwnMax, factsRoomMax) / 2
 )
 
-// reconnect opens or closes a microphone session through the log, or by an offline decision if the log is unavailable. If the
-// log has accepted the command after all, the offline decision changes nothing.
+// reconnect opens or closes a microphone session by an offline decision. If the log has accepted the command after
+// all, the offline decision changes nothing.
 func (o *overlays) reconnect(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
-	if o.c.Available() {
-		pctx, cancel := context.WithTimeout(ctx, reconnectPatience)
-		s, err := o.through(pctx, id, a, cmd)
-		cancel()
-		if !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrUnknownOutcome) || ctx.Err() != nil {
-			return s, err
-		}
-	}
 	o.mu.Lock()
 	own := len(o.own)
 	o.mu.Unlock()

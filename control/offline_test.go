@@ -134,7 +134,7 @@ func TestBansReachTheCutOff(t *testing.T) {
 		}
 		w.mu.Unlock()
 		a.refused(id, cyd, room.Mute{User: "cyd"}, room.ErrForbidden)
-		if c.outage.over(id, c.get(id)) != c.peek(id) {
+		if c.outage.over(id, c.get(id)) != c.followers.peek(id) {
 			t.Error("a node that has the log lays over it what is there")
 		}
 		back(a)

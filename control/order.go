@@ -30,14 +30,14 @@ var errHeld = errors.New("somebody has still to be told")
 // and nothing else. Where the log has folded changes, fn gets the room's state as a snapshot in their place, and in place of all that
 // was before an erasure. It returns fn's error as it is. Errors: ErrUnknownRoom, ErrUnavailable, *Outside.
 func (c *Control) Changes(ctx context.Context, id rotunda.RoomID, after, upTo uint64, fn func(Change) error) error {
-	f, err := c.acquireSoon(ctx, id)
+	f, err := c.followers.acquireSoon(ctx, id)
 	if err != nil {
 		return err
 	}
-	defer c.release(f)
+	defer c.followers.release(f)
 	if s, _ := f.current(); s.Seq < upTo {
 		rctx, cancel := context.WithTimeout(ctx, commandMax)
-		err := c.refresh(rctx, f)
+		err := c.followers.refresh(rctx, f)
 		cancel()
 		if err != nil {
 			return err
@@ -47,7 +47,7 @@ func (c *Control) Changes(ctx context.Context, id rotunda.RoomID, after, upTo ui
 		changes, gap, _ := f.since(after)
 		switch {
 		case gap:
-			if after, err = c.replay(ctx, f, after, nil, fn); err != nil {
+			if after, err = c.followers.replay(ctx, f, after, nil, fn); err != nil {
 				return unmarked(err)
 			}
 			continue
@@ -101,23 +101,23 @@ func (c *Control) LogID(ctx context.Context) (string, error) {
 
 // holds reports whether a room's log stays as it is because somebody has still to be told of what would be folded, up to before. It
 // remembers that for a while.
-func (c *Control) holds(ctx context.Context, f *follower, before, end uint64) bool {
-	if c.cfg.Wanted == nil || end-before > c.heldMax+c.snapshotEvery || !c.cfg.Wanted(ctx, f.id, before) {
+func (m *maintenance) holds(ctx context.Context, f *follower, before, end uint64) bool {
+	if m.cfg.Wanted == nil || end-before > m.heldMax+m.snapshotEvery || !m.cfg.Wanted(ctx, f.id, before) {
 		return false
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.held = c.cfg.Now().Add(heldAgain)
+	f.held = m.cfg.Now().Add(heldAgain)
 	return true
 }
 
 // holdsEnded is holds for a room that is over. What was erased is kept for nobody.
-func (c *Control) holdsEnded(ctx context.Context, s *room.State) bool {
-	limit := c.heldFor
-	for _, keep := range []time.Duration{c.cfg.Retention.Keep, c.cfg.Retention.Record} {
+func (m *maintenance) holdsEnded(ctx context.Context, s *room.State) bool {
+	limit := m.heldFor
+	for _, keep := range []time.Duration{m.cfg.Retention.Keep, m.cfg.Retention.Record} {
 		if keep > 0 {
 			limit = min(limit, keep)
 		}
 	}
-	return c.cfg.Wanted != nil && s.Erased.At.IsZero() && c.cfg.Now().Sub(s.EndedAt) < limit && c.cfg.Wanted(ctx, s.ID, s.Seq)
+	return m.cfg.Wanted != nil && s.Erased.At.IsZero() && m.cfg.Now().Sub(s.EndedAt) < limit && m.cfg.Wanted(ctx, s.ID, s.Seq)
 }

@@ -54,14 +54,14 @@ type loan struct {
 }
 
 // lend answers the wish of another node for a room: nil where this node does not know the room, or not from the log.
-func (c *Control) lend(question []byte) []byte {
+func (fs *followers) lend(question []byte) []byte {
 	var w wish
 	if json.Unmarshal(question, &w) != nil || w.Version != loanVersion || w.Room.Valid() != nil {
 		return nil
 	}
-	c.mu.Lock()
-	f := c.rooms[w.Room]
-	c.mu.Unlock()
+	fs.mu.Lock()
+	f := fs.rooms[w.Room]
+	fs.mu.Unlock()
 	if f == nil {
 		return nil
 	}
@@ -76,14 +76,14 @@ func (c *Control) lend(question []byte) []byte {
 	if o.state == nil || o.lender != "" || o.odd {
 		return nil
 	}
-	data, err := c.pack(o.state)
+	data, err := fs.c.pack(o.state)
 	if err != nil {
-		c.cfg.Logger.Warn("room is not lent", "room", w.Room, "error", err)
+		fs.cfg.Logger.Warn("room is not lent", "room", w.Room, "error", err)
 		return nil
 	}
 	l := loan{Version: loanVersion, Seq: o.tail.At.Seq, Hash: o.tail.At.Hash[:], Data: data}
 	bytes := len(data)
-	for _, sealed := range c.outage.sealed(w.Room) {
+	for _, sealed := range fs.c.outage.sealed(w.Room) {
 		if bytes += len(sealed); bytes > loanMax/2 { // the encoding takes a third more; the rest is spread again now and then
 			break
 		}
@@ -98,7 +98,7 @@ func (c *Control) lend(question []byte) []byte {
 
 // vouch has the log confirm what this node was lent, if that is how it came by the room: from then on the node vouches for it.
 // Errors are those of the log, ErrBroken where it has nothing of the kind.
-func (c *Control) vouch(ctx context.Context, f *follower) error {
+func (fs *followers) vouch(ctx context.Context, f *follower) error {
 	f.mu.Lock()
 	lent, at := f.lender != "", f.tail.At
 	f.mu.Unlock()
@@ -107,7 +107,7 @@ func (c *Control) vouch(ctx context.Context, f *follower) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
-	_, end, err := c.cfg.Log.Read(ctx, f.id, at, 1)
+	_, end, err := fs.cfg.Log.Read(ctx, f.id, at, 1)
 	switch {
 	case errors.Is(err, eventlog.ErrPruned): // and it is one of the chain
 	case err != nil:
@@ -118,13 +118,13 @@ func (c *Control) vouch(ctx context.Context, f *follower) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.lender = ""
-	c.witness.note(f.id, f.tail.At)
+	fs.c.witness.note(f.id, f.tail.At)
 	return nil
 }
 
 // borrow reads a room from another node. It is what that node last knew from the log: as old as the log has been away, or older.
-func (c *Control) borrow(ctx context.Context, id rotunda.RoomID) (opened, error) {
-	if c.cfg.Neighbours == nil {
+func (fs *followers) borrow(ctx context.Context, id rotunda.RoomID) (opened, error) {
+	if fs.cfg.Neighbours == nil {
 		return opened{}, errNoLoan
 	}
 	question, err := json.Marshal(wish{loanVersion, id})
@@ -137,7 +137,7 @@ func (c *Control) borrow(ctx context.Context, id rotunda.RoomID) (opened, error)
 		o   opened
 		err error
 	}
-	lenders := c.lenders(id)
+	lenders := fs.lenders(id)
 	replies := make(chan reply, len(lenders)) // each puts one
 	next := time.NewTimer(0)
 	defer next.Stop()
@@ -154,10 +154,10 @@ func (c *Control) borrow(ctx context.Context, id rotunda.RoomID) (opened, error)
 			asked++
 			next.Reset(lenderWait)
 			go func() { // ends when ctx does, if not before
-				answer, err := c.cfg.Neighbours.Ask(ctx, lender, question)
+				answer, err := fs.cfg.Neighbours.Ask(ctx, lender, question)
 				var o opened
 				if err == nil {
-					o, err = c.takeLoan(id, answer)
+					o, err = fs.takeLoan(id, answer)
 				}
 				o.lender = lender
 				replies <- reply{o, err}
@@ -176,22 +176,22 @@ func (c *Control) borrow(ctx context.Context, id rotunda.RoomID) (opened, error)
 }
 
 // lenders are the nodes to ask for a room, in that order: its home and its standby, then those of this region, then others.
-func (c *Control) lenders(id rotunda.RoomID) []rotunda.NodeID {
-	s, _ := c.Room(id)
+func (fs *followers) lenders(id rotunda.RoomID) []rotunda.NodeID {
+	s, _ := fs.c.Room(id)
 	rank := func(m rotunda.Member) int {
 		switch {
 		case m.ID == s.Home:
 			return 0
 		case m.ID == s.Standby:
 			return 1
-		case m.Region == c.cfg.Region:
+		case m.Region == fs.cfg.Region:
 			return 2
 		}
 		return 3
 	}
 	var members []rotunda.Member
-	for _, m := range c.cfg.Neighbours.Members() {
-		if m.ID != c.cfg.Node && (m.State == rotunda.Alive || m.State == rotunda.Draining) {
+	for _, m := range fs.cfg.Neighbours.Members() {
+		if m.ID != fs.cfg.Node && (m.State == rotunda.Alive || m.State == rotunda.Draining) {
 			members = append(members, m)
 		}
 	}
@@ -205,7 +205,7 @@ func (c *Control) lenders(id rotunda.RoomID) []rotunda.NodeID {
 
 // takeLoan checks what another node has lent: it is believed only of the room that was asked for, and if it is no older than
 // what this node has seen itself. The decisions in it are taken as if they had been heard.
-func (c *Control) takeLoan(id rotunda.RoomID, answer []byte) (opened, error) {
+func (fs *followers) takeLoan(id rotunda.RoomID, answer []byte) (opened, error) {
 	if len(answer) == 0 {
 		return opened{}, errNoLoan
 	}
@@ -221,11 +221,11 @@ func (c *Control) takeLoan(id rotunda.RoomID, answer []byte) (opened, error) {
 		return opened{}, errors.New("version, position or size of the loan")
 	}
 	copy(at.Hash[:], l.Hash)
-	seen, _ := c.witness.position(id)
+	seen, _ := fs.c.witness.position(id)
 	if seen.Seq > at.Seq || seen.Seq == at.Seq && seen.Hash != at.Hash {
 		return opened{}, fmt.Errorf("it ends at %v, this node has seen %v", at, seen)
 	}
-	state, err := c.unpack(id, eventlog.NewSnapshot(id, at, l.Data))
+	state, err := fs.c.unpack(id, eventlog.NewSnapshot(id, at, l.Data))
 	if err != nil {
 		return opened{}, err
 	}
@@ -233,7 +233,7 @@ func (c *Control) takeLoan(id rotunda.RoomID, answer []byte) (opened, error) {
 		return opened{}, fmt.Errorf("it is of %s at %d", state.ID, state.Seq)
 	}
 	for _, sealed := range l.Facts {
-		if err := c.Heard(sealed); err != nil {
+		if err := fs.c.Heard(sealed); err != nil {
 			return opened{}, err
 		}
 	}

@@ -39,7 +39,7 @@ func TestRoomsAreLent(t *testing.T) {
 		if _, seen := b.witness.position(id); seen {
 			t.Error("a node vouches for what it was lent")
 		}
-		if answer := b.lend(wishFor(t, id)); answer != nil {
+		if answer := b.followers.lend(wishFor(t, id)); answer != nil {
 			t.Error("what was lent is lent on")
 		}
 		w := b.watch(id)
@@ -56,7 +56,7 @@ func TestRoomsAreLent(t *testing.T) {
 		if at, _ := b.witness.position(id); at.Seq != uint64(before+3) {
 			t.Errorf("the node vouches for the log up to %d, want %d", at.Seq, before+3)
 		}
-		if b.lend(wishFor(t, id)) == nil {
+		if b.followers.lend(wishFor(t, id)) == nil {
 			t.Error("what the log has confirmed is not lent")
 		}
 	})
@@ -171,7 +171,7 @@ func TestLoansAreChecked(t *testing.T) {
 		a, _, _ := m.three()
 		id := stage(a.node)
 		for _, q := range []string{"", "{", "[]", `{"v":1}`, `{"v":2,"room":"` + string(id) + `"}`, `{"v":1,"room":"../` + string(id) + `"}`, `{"v":1,"room":"abcdefghij"}`} {
-			if answer := a.lend([]byte(q)); answer != nil {
+			if answer := a.followers.lend([]byte(q)); answer != nil {
 				t.Errorf("%s is answered", q)
 			}
 		}
@@ -219,7 +219,7 @@ func TestWhatNeverWasIsNotVouchedFor(t *testing.T) {
 		away(a, b, c)
 		m.mu.Lock()
 		m.lies["a"] = func(answer []byte) []byte {
-			s := a.peek(id).Clone()
+			s := a.followers.peek(id).Clone()
 			s.Apply(room.Event{ID: "made-up", Seq: s.Seq + 1, At: time.Now(), Type: room.EventLocked})
 			data, err := pack(s)
 			must(t, err)
@@ -228,7 +228,7 @@ func TestWhatNeverWasIsNotVouchedFor(t *testing.T) {
 			return lie
 		}
 		m.mu.Unlock()
-		f, err := c.acquire(t.Context(), id) // somebody there uses it
+		f, err := c.followers.acquire(t.Context(), id) // somebody there uses it
 		must(t, err)
 		if s := c.get(id); s.Seq != uint64(len(before)+1) {
 			t.Fatalf("the room is at %d, want what never was", s.Seq)
@@ -242,7 +242,7 @@ func TestWhatNeverWasIsNotVouchedFor(t *testing.T) {
 		if got := m.entries(id); len(got) != len(before) {
 			t.Errorf("the log has %d events, want %d", len(got), len(before))
 		}
-		c.release(f)
+		c.followers.release(f)
 		time.Sleep(idleMax + time.Minute)
 		if s := c.get(id); s.Seq != uint64(len(before)) {
 			t.Errorf("the room is at %d, the log has %d", s.Seq, len(before))
@@ -263,10 +263,10 @@ func FuzzLoan(f *testing.F) {
 	f.Add([]byte(`{"v":1,"seq":1,"hash":"AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=","data":"AQEAAP//"}`))
 	c := New(Config{Log: new(eventlog.Memory), Node: "a"})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if answer := c.lend(b); answer != nil {
+		if answer := c.followers.lend(b); answer != nil {
 			t.Error("a room is lent that nobody knows")
 		}
-		if o, err := c.takeLoan("abcdefghij", b); err == nil && (o.state == nil || o.state.ID != "abcdefghij" || o.tail.At.Seq != o.state.Seq) {
+		if o, err := c.followers.takeLoan("abcdefghij", b); err == nil && (o.state == nil || o.state.ID != "abcdefghij" || o.tail.At.Seq != o.state.Seq) {
 			t.Errorf("taken: %+v", o)
 		}
 	})

@@ -24,45 +24,45 @@ type Mender func(context.Context) ([]string, error)
 // meetBroken is what a follower does about a log that does not continue what this node has seen: nothing of it is believed
 // and the last state stands. It returns nil where the log was mended from this node's copy, ErrBroken where the copy does not fit,
 // and another error where that is not known yet: the log was written to meanwhile, or did not answer.
-func (c *Control) meetBroken(ctx context.Context, f *follower, found error) error {
+func (fs *followers) meetBroken(ctx context.Context, f *follower, found error) error {
 	_, at := f.current()
-	c.cfg.Logger.Error("room's log is broken: keeping the last state", "room", f.id, "seq", at.Seq, "hash", at.Hash, "error", found)
-	_, err := c.mend(ctx, f.id, f.mend)
+	fs.cfg.Logger.Error("room's log is broken: keeping the last state", "room", f.id, "seq", at.Seq, "hash", at.Hash, "error", found)
+	_, err := fs.c.mend(ctx, f.id, f.mend)
 	return err
 }
 
 // meet notes which log has answered.
-func (c *Control) meet(log string) {
-	if c.witness.meet(log) {
-		c.cfg.Logger.Warn("the control log is another one than before: what this node had seen of that one does not count", "log", log)
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.relisten() // to that one
+func (fs *followers) meet(log string) {
+	if fs.c.witness.meet(log) {
+		fs.cfg.Logger.Warn("the control log is another one than before: what this node had seen of that one does not count", "log", log)
+		fs.mu.Lock()
+		defer fs.mu.Unlock()
+		fs.relisten() // to that one
 	}
 }
 
 // replaced reports whether another log has taken the place of the one that was there when witness.met was logs. It asks the log.
-func (c *Control) replaced(ctx context.Context, logs int) bool {
+func (fs *followers) replaced(ctx context.Context, logs int) bool {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
-	if log, err := c.cfg.Log.Ping(ctx); err == nil {
-		c.meet(log)
+	if log, err := fs.cfg.Log.Ping(ctx); err == nil {
+		fs.meet(log)
 	}
-	return c.witness.met() > logs
+	return fs.c.witness.met() > logs
 }
 
 // renewed reports whether a room that does not continue what this node has is one that a new log has, as it was restored there.
-func (c *Control) renewed(ctx context.Context, f *follower) bool {
-	if !c.replaced(ctx, f.logs) {
+func (fs *followers) renewed(ctx context.Context, f *follower) bool {
+	if !fs.replaced(ctx, f.logs) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
-	head, err := c.cfg.Log.Head(ctx, f.id)
+	head, err := fs.cfg.Log.Head(ctx, f.id)
 	if err != nil || head.Seq == 0 {
 		return false // the last state stands until the room is restored
 	}
-	c.cfg.Logger.Warn("the new log has the room otherwise than this node: the log counts", "room", f.id, "seq", head.Seq)
+	fs.cfg.Logger.Warn("the new log has the room otherwise than this node: the log counts", "room", f.id, "seq", head.Seq)
 	return true
 }
 
@@ -88,7 +88,7 @@ func (c *Control) mend(ctx context.Context, id rotunda.RoomID, by Mender) (names
 // mend is the room's Mender.
 func (f *follower) mend(ctx context.Context) ([]string, error) {
 	c := f.control
-	if err := c.vouch(ctx, f); err != nil { // what is not this node's own knowledge puts nothing right
+	if err := c.followers.vouch(ctx, f); err != nil { // what is not this node's own knowledge puts nothing right
 		return nil, err
 	}
 	f.mu.Lock()
@@ -112,46 +112,46 @@ func (f *follower) mend(ctx context.Context) ([]string, error) {
 }
 
 // keepChains does for the chains that are no rooms' what audit does for those.
-func (c *Control) keepChains(ctx context.Context) error {
+func (m *maintenance) keepChains(ctx context.Context) error {
 	return every(ctx, auditEvery, func() {
-		for id, by := range c.cfg.Chains {
-			_, _ = c.mend(ctx, id, by) // which says what there is to say
+		for id, by := range m.cfg.Chains {
+			_, _ = m.c.mend(ctx, id, by) // which says what there is to say
 		}
 	})
 }
 
 // toAudit chooses the followed room that has not been compared for longest, if it is time; nil: none.
-func (c *Control) toAudit(now time.Time) (next *follower) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.available || c.auditing {
+func (fs *followers) toAudit(now time.Time) (next *follower) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	if !fs.available || fs.auditing {
 		return nil
 	}
-	for _, f := range c.rooms {
+	for _, f := range fs.rooms {
 		select {
 		case <-f.loaded:
 		default:
 			continue
 		}
 		if f.audited.IsZero() {
-			f.audited = now.Add(-c.share(f.id, auditEvery)) // the nodes begin at different times
+			f.audited = now.Add(-fs.c.share(f.id, auditEvery)) // the nodes begin at different times
 		}
 		if now.Sub(f.audited) >= auditEvery && (next == nil || f.audited.Before(next.audited)) {
 			next = f
 		}
 	}
 	if next != nil {
-		next.audited, c.auditing = now, true
+		next.audited, fs.auditing = now, true
 	}
 	return next
 }
 
 // audit compares one room's log with this node's copy.
-func (c *Control) audit(ctx context.Context, f *follower) {
-	_, _ = c.mend(ctx, f.id, f.mend) // which says what there is to say
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.auditing = false
+func (fs *followers) audit(ctx context.Context, f *follower) {
+	_, _ = fs.c.mend(ctx, f.id, f.mend) // which says what there is to say
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	fs.auditing = false
 }
 
 // Mend compares a chain of the log with this node's copy at once, as every node does of itself now and then with those that it
@@ -160,10 +160,10 @@ func (c *Control) audit(ctx context.Context, f *follower) {
 func (c *Control) Mend(ctx context.Context, id rotunda.RoomID) ([]string, error) {
 	by := c.cfg.Chains[id]
 	if by == nil {
-		c.mu.Lock()
-		f := c.rooms[id]
-		c.mu.Unlock()
-		if f == nil || c.peek(id) == nil {
+		c.followers.mu.Lock()
+		f := c.followers.rooms[id]
+		c.followers.mu.Unlock()
+		if f == nil || c.followers.peek(id) == nil {
 			return nil, fmt.Errorf("room %s: this node has no copy of it: %w", id, ErrUnknownRoom)
 		}
 		by = f.mend

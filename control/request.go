@@ -20,17 +20,17 @@ func Request(ctx context.Context) string {
 }
 
 // told logs the beginning and the end of a room, at the one node that has decided it.
-func (c *Control) told(s *room.State, events []room.Event) {
+func (wr *writer) told(s *room.State, events []room.Event) {
 	for _, e := range events {
 		switch e.Type {
 		case room.EventCreated:
-			c.cfg.Logger.Info("room created", "room", s.ID, "by", e.By, "home", e.Node, "request", e.Request)
+			wr.cfg.Logger.Info("room created", "room", s.ID, "by", e.By, "home", e.Node, "request", e.Request)
 		case room.EventStarted:
-			c.cfg.Logger.Info("room started", "room", s.ID, "by", e.By, "request", e.Request)
+			wr.cfg.Logger.Info("room started", "room", s.ID, "by", e.By, "request", e.Request)
 		case room.EventErased:
-			c.cfg.Logger.Info("room erased", "room", s.ID, "by", e.By, "record", e.Note != "", "request", e.Request)
+			wr.cfg.Logger.Info("room erased", "room", s.ID, "by", e.By, "record", e.Note != "", "request", e.Request)
 		case room.EventEnded:
-			c.cfg.Logger.Info("room ended", "room", s.ID, "by", e.By, "reason", e.Reason, "request", e.Request)
+			wr.cfg.Logger.Info("room ended", "room", s.ID, "by", e.By, "reason", e.Reason, "request", e.Request)
 		}
 	}
 }

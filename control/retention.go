@@ -41,32 +41,32 @@ type retainer struct {
 }
 
 // keepShort folds rooms that are over for good, and erases those whose time is over, until ctx ends.
-func (c *Control) keepShort(ctx context.Context) error {
+func (m *maintenance) keepShort(ctx context.Context) error {
 	r := retainer{concluded: map[rotunda.RoomID]uint64{}, held: map[rotunda.RoomID]time.Time{}}
 	return every(ctx, retainEvery, func() {
-		if !c.Available() || c.cfg.Alike != nil && !c.cfg.Alike() {
+		if !m.c.Available() || m.cfg.Alike != nil && !m.cfg.Alike() {
 			return
 		}
-		c.concludeEnded(ctx, &r)
-		if c.cfg.Retention != (Retention{}) {
-			c.eraseAged(ctx, &r)
+		m.concludeEnded(ctx, &r)
+		if m.cfg.Retention != (Retention{}) {
+			m.eraseAged(ctx, &r)
 		}
 	})
 }
 
 // mine says whether this node is the one that looks after a room that is over. While nodes disagree on who there is, two may do it.
-func (c *Control) mine(id rotunda.RoomID) bool {
+func (m *maintenance) mine(id rotunda.RoomID) bool {
 	weight := func(node rotunda.NodeID) uint64 {
 		h := fnv.New64a()
 		fmt.Fprintf(h, "%s %s", node, id)
 		return h.Sum64()
 	}
-	if c.cfg.Neighbours == nil || id.Fenced() { // whoever cannot read a fenced room leaves it
+	if m.cfg.Neighbours == nil || id.Fenced() { // whoever cannot read a fenced room leaves it
 		return true
 	}
-	own := weight(c.cfg.Node)
-	for _, m := range c.cfg.Neighbours.Members() {
-		if m.ID != c.cfg.Node && m.State.Up() && weight(m.ID) > own {
+	own := weight(m.cfg.Node)
+	for _, peer := range m.cfg.Neighbours.Members() {
+		if peer.ID != m.cfg.Node && peer.State.Up() && weight(peer.ID) > own {
 			return false
 		}
 	}
@@ -74,24 +74,24 @@ func (c *Control) mine(id rotunda.RoomID) bool {
 }
 
 // concludeEnded folds the rooms of the directory that are over.
-func (c *Control) concludeEnded(ctx context.Context, r *retainer) {
+func (m *maintenance) concludeEnded(ctx context.Context, r *retainer) {
 	listed, n := map[rotunda.RoomID]uint64{}, 0
-	for _, s := range c.Rooms() {
-		if s.State != room.Ended || s.EndedAt == nil || c.cfg.Now().Before(r.held[s.ID]) {
+	for _, s := range m.c.Rooms() {
+		if s.State != room.Ended || s.EndedAt == nil || m.cfg.Now().Before(r.held[s.ID]) {
 			continue
 		}
 		delete(r.held, s.ID)
 		done := r.concluded[s.ID] == s.Seq
-		if !done && n < concludeMax && ctx.Err() == nil && !c.cfg.Now().Before(s.EndedAt.Add(concludeAfter)) && c.mine(s.ID) {
+		if !done && n < concludeMax && ctx.Err() == nil && !m.cfg.Now().Before(s.EndedAt.Add(concludeAfter)) && m.mine(s.ID) {
 			n++
-			err := c.conclude(ctx, s.ID)
+			err := m.conclude(ctx, s.ID)
 			done = err == nil
 			if errors.Is(err, errHeld) {
-				r.held[s.ID] = c.cfg.Now().Add(heldEndedAgain)
+				r.held[s.ID] = m.cfg.Now().Add(heldEndedAgain)
 				continue
 			}
 			if err != nil && !errors.Is(err, eventlog.ErrConflict) && !errors.As(err, new(*Outside)) && ctx.Err() == nil {
-				c.cfg.Logger.Warn("a room that is over is not folded for good, this time", "room", s.ID, "error", err)
+				m.cfg.Logger.Warn("a room that is over is not folded for good, this time", "room", s.ID, "error", err)
 			}
 		}
 		if done {
@@ -102,15 +102,15 @@ func (c *Control) concludeEnded(ctx context.Context, r *retainer) {
 }
 
 // conclude folds a room that is over to its last state and its record. One that was erased leaves the directory.
-func (c *Control) conclude(ctx context.Context, id rotunda.RoomID) error {
+func (m *maintenance) conclude(ctx context.Context, id rotunda.RoomID) error {
 	ctx, cancel := context.WithTimeout(ctx, foldMax)
 	defer cancel()
-	f, err := c.acquireSoon(ctx, id)
+	f, err := m.followers.acquireSoon(ctx, id)
 	if err != nil {
 		return err
 	}
-	defer c.release(f)
-	if err := c.refresh(ctx, f); err != nil {
+	defer m.followers.release(f)
+	if err := m.followers.refresh(ctx, f); err != nil {
 		return err
 	}
 	f.mu.Lock()
@@ -119,26 +119,26 @@ func (c *Control) conclude(ctx context.Context, id rotunda.RoomID) error {
 	if o.state.Phase != room.Ended || o.odd || o.lender != "" { // odd: it is for a node of a newer version
 		return nil
 	}
-	if c.holdsEnded(ctx, o.state) {
+	if m.holdsEnded(ctx, o.state) {
 		return errHeld
 	}
-	s, err := c.snapshotOf(o)
+	s, err := m.c.snapshotOf(o)
 	if err == nil {
-		err = c.cfg.Log.PutSnapshot(ctx, id, s)
+		err = m.cfg.Log.PutSnapshot(ctx, id, s)
 	}
-	keep := c.keeps(id)
+	keep := m.c.keeps(id)
 	if erased := o.state.Erased; !erased.At.IsZero() && !erased.Record {
 		keep = func(entry eventlog.Entry) bool {
-			e, _, err := c.decode(id, entry)
+			e, _, err := m.c.decode(id, entry)
 			return err == nil && e.Type == room.EventErased
 		}
 	}
 	if err == nil {
-		err = c.cfg.Log.Conclude(ctx, id, o.tail.At, keep)
+		err = m.cfg.Log.Conclude(ctx, id, o.tail.At, keep)
 	}
 	if err == nil && !o.state.Erased.At.IsZero() && len(o.state.Summary().Barred) == 0 {
-		if err = c.cfg.Log.Retire(ctx, id, o.tail.At); err == nil {
-			c.directory.take(c, false, []eventlog.Head{{Room: id, Retired: true}}) // a watch may not see a head that came and went
+		if err = m.cfg.Log.Retire(ctx, id, o.tail.At); err == nil {
+			m.c.directory.take(m.c, false, []eventlog.Head{{Room: id, Retired: true}}) // a watch may not see a head that came and went
 		}
 	}
 	return err
@@ -153,25 +153,25 @@ func (c *Control) Erase(ctx context.Context, id rotunda.RoomID, a room.Actor) er
 	if c.cfg.Alike != nil && !c.cfg.Alike() {
 		return nil // keepShort does it once all nodes can read what is left
 	}
-	if err := c.conclude(ctx, id); err != nil {
+	if err := c.maintenance.conclude(ctx, id); err != nil {
 		c.cfg.Logger.Warn("an erased room is not folded yet: later", "room", id, "error", err)
 	}
 	return nil
 }
 
 // eraseAged looks at some rooms of the log, and erases those whose time is over.
-func (c *Control) eraseAged(ctx context.Context, r *retainer) {
-	if c.cfg.Now().Before(r.next) {
+func (m *maintenance) eraseAged(ctx context.Context, r *retainer) {
+	if m.cfg.Now().Before(r.next) {
 		return
 	}
 	rctx, cancel := context.WithTimeout(ctx, commandMax)
-	ids, err := c.cfg.Log.Rooms(rctx, r.after)
+	ids, err := m.cfg.Log.Rooms(rctx, r.after)
 	cancel()
 	if err != nil {
 		return // looked at again soon
 	}
 	if len(ids) == 0 {
-		r.after, r.next = "", c.cfg.Now().Add(agedEvery)
+		r.after, r.next = "", m.cfg.Now().Add(agedEvery)
 		return
 	}
 	for _, id := range ids[:min(len(ids), agedMax)] {
@@ -179,39 +179,39 @@ func (c *Control) eraseAged(ctx context.Context, r *retainer) {
 			return
 		}
 		r.after = id
-		if !c.mine(id) {
+		if !m.mine(id) {
 			continue
 		}
-		if err := c.eraseIfAged(ctx, id); err != nil && !errors.As(err, new(*Outside)) && ctx.Err() == nil {
-			c.cfg.Logger.Warn("a room whose time is over is not erased, this time", "room", id, "error", err)
+		if err := m.eraseIfAged(ctx, id); err != nil && !errors.As(err, new(*Outside)) && ctx.Err() == nil {
+			m.cfg.Logger.Warn("a room whose time is over is not erased, this time", "room", id, "error", err)
 		}
 	}
 }
 
-func (c *Control) eraseIfAged(ctx context.Context, id rotunda.RoomID) error {
-	if s, listed := c.Room(id); listed && s.State != room.Ended {
+func (m *maintenance) eraseIfAged(ctx context.Context, id rotunda.RoomID) error {
+	if s, listed := m.c.Room(id); listed && s.State != room.Ended {
 		return nil
 	}
 	rctx, cancel := context.WithTimeout(ctx, commandMax)
-	snapshots, err := c.cfg.Log.Snapshots(rctx, id)
+	snapshots, err := m.cfg.Log.Snapshots(rctx, id)
 	cancel()
 	if err != nil || len(snapshots) == 0 {
 		return err // one that goes on, or is not folded yet
 	}
-	s, err := c.unpack(id, snapshots[0])
+	s, err := m.c.unpack(id, snapshots[0])
 	if err != nil || s.Phase != room.Ended {
 		return err
 	}
-	over := func(keep time.Duration) bool { return keep > 0 && c.cfg.Now().Sub(s.EndedAt) > keep }
-	erase := room.Erase{Record: !over(c.cfg.Retention.Record)}
+	over := func(keep time.Duration) bool { return keep > 0 && m.cfg.Now().Sub(s.EndedAt) > keep }
+	erase := room.Erase{Record: !over(m.cfg.Retention.Record)}
 	switch {
-	case !over(c.cfg.Retention.Keep) && erase.Record:
+	case !over(m.cfg.Retention.Keep) && erase.Record:
 		return nil
 	case !s.Erased.At.IsZero() && (erase.Record || !s.Erased.Record):
 		return nil
 	}
-	if _, err := c.Do(ctx, id, room.Actor{System: true}, erase); err != nil {
+	if _, err := m.c.Do(ctx, id, room.Actor{System: true}, erase); err != nil {
 		return err
 	}
-	return c.conclude(ctx, id)
+	return m.conclude(ctx, id)
 }

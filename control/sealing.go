@@ -284,9 +284,9 @@ func (l *locks) tidy(needed func(rotunda.RoomID) bool) {
 
 // needsLock reports whether a room is in the directory or followed.
 func (c *Control) needsLock(id rotunda.RoomID) bool {
-	c.mu.Lock()
-	_, followed := c.rooms[id]
-	c.mu.Unlock()
+	c.followers.mu.Lock()
+	_, followed := c.followers.rooms[id]
+	c.followers.mu.Unlock()
 	c.directory.mu.Lock()
 	defer c.directory.mu.Unlock()
 	_, listed := c.directory.rooms[id]

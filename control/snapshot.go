@@ -91,39 +91,39 @@ func unpack(data []byte) (*room.State, error) {
 }
 
 // wantSnapshot asks for a snapshot of a room where one is due. It does not wait.
-func (c *Control) wantSnapshot(f *follower) {
+func (m *maintenance) wantSnapshot(f *follower) {
 	f.mu.Lock()
-	due := f.tail.At.Seq >= f.snapshot+c.snapshotEvery && !c.cfg.Now().Before(f.held)
+	due := f.tail.At.Seq >= f.snapshot+m.snapshotEvery && !m.cfg.Now().Before(f.held)
 	f.mu.Unlock()
 	if !due {
 		return
 	}
 	select {
-	case c.folding <- f:
+	case m.folding <- f:
 	default: // the next event asks again
 	}
 }
 
 // keepFolding makes snapshots that are due and folds behind them until ctx ends.
-func (c *Control) keepFolding(ctx context.Context) error {
+func (m *maintenance) keepFolding(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case f := <-c.folding:
+		case f := <-m.folding:
 			fctx, cancel := context.WithTimeout(ctx, foldMax)
-			err := c.takeSnapshot(fctx, f)
+			err := m.takeSnapshot(fctx, f)
 			cancel()
 			if err != nil && ctx.Err() == nil {
-				c.cfg.Logger.Warn("room's log is not folded", "room", f.id, "error", err)
+				m.cfg.Logger.Warn("room's log is not folded", "room", f.id, "error", err)
 			}
 		}
 	}
 }
 
 // takeSnapshot makes one snapshot, unless somebody else has made one meanwhile, and folds what is behind the one before.
-func (c *Control) takeSnapshot(ctx context.Context, f *follower) error {
-	kept, err := c.cfg.Log.Snapshots(ctx, f.id)
+func (m *maintenance) takeSnapshot(ctx context.Context, f *follower) error {
+	kept, err := m.cfg.Log.Snapshots(ctx, f.id)
 	if err != nil {
 		return err
 	}
@@ -133,18 +133,18 @@ func (c *Control) takeSnapshot(ctx context.Context, f *follower) error {
 	}
 	o, at := f.opened, f.tail.At
 	f.mu.Unlock()
-	if at.Seq < o.snapshot+c.snapshotEvery || o.odd {
+	if at.Seq < o.snapshot+m.snapshotEvery || o.odd {
 		return nil // odd: it is for a node of the newer version that writes such events
 	}
-	if len(kept) > 0 && c.holds(ctx, f, kept[0].At.Seq, at.Seq) {
+	if len(kept) > 0 && m.holds(ctx, f, kept[0].At.Seq, at.Seq) {
 		return nil
 	}
-	s, err := c.snapshotOf(o)
+	s, err := m.c.snapshotOf(o)
 	if err == nil {
-		err = c.cfg.Log.PutSnapshot(ctx, f.id, s)
+		err = m.cfg.Log.PutSnapshot(ctx, f.id, s)
 	}
 	if err == nil {
-		err = c.cfg.Log.Prune(ctx, f.id, c.keeps(f.id))
+		err = m.cfg.Log.Prune(ctx, f.id, m.c.keeps(f.id))
 	}
 	if err != nil {
 		return err
@@ -161,30 +161,30 @@ func (c *Control) snapshotOf(o opened) (eventlog.Snapshot, error) {
 }
 
 // tidy takes rooms that have been over for long out of the directory.
-func (c *Control) tidy(ctx context.Context) {
-	c.locks.tidy(c.needsLock)
-	now, n := c.cfg.Now(), 0
-	for _, s := range c.Rooms() {
-		if s.State != room.Ended || s.EndedAt == nil || now.Before(s.EndedAt.Add(retiredAfter+c.share(s.ID, retireSpread))) {
+func (m *maintenance) tidy(ctx context.Context) {
+	m.c.locks.tidy(m.c.needsLock)
+	now, n := m.cfg.Now(), 0
+	for _, s := range m.c.Rooms() {
+		if s.State != room.Ended || s.EndedAt == nil || now.Before(s.EndedAt.Add(retiredAfter+m.c.share(s.ID, retireSpread))) {
 			continue
 		}
 		if len(s.Barred) > 0 { // bans that hold in the host's other rooms too are read from here
 			continue
 		}
-		if s.Replay && now.Before(s.EndedAt.Add(c.cfg.Retention.Replays)) {
+		if s.Replay && now.Before(s.EndedAt.Add(m.cfg.Retention.Replays)) {
 			continue
 		}
-		if n++; n > tidyMax || !c.Available() {
+		if n++; n > tidyMax || !m.c.Available() {
 			return
 		}
 		rctx, cancel := context.WithTimeout(ctx, commandMax)
-		head, err := c.cfg.Log.Head(rctx, s.ID)
+		head, err := m.cfg.Log.Head(rctx, s.ID)
 		if err == nil && head.Seq == s.Seq {
-			err = c.cfg.Log.Retire(rctx, s.ID, head)
+			err = m.cfg.Log.Retire(rctx, s.ID, head)
 		}
 		cancel()
 		if err != nil && ctx.Err() == nil {
-			c.cfg.Logger.Warn("room that is over stays in the directory", "room", s.ID, "error", err)
+			m.cfg.Logger.Warn("room that is over stays in the directory", "room", s.ID, "error", err)
 		}
 	}
 }

@@ -33,23 +33,23 @@ const (
 
 // keepTime says Tick in the rooms that this node follows when something is due there, until ctx ends. The log lets one node
 // be first; the others find nothing to do.
-func (c *Control) keepTime(ctx context.Context, g *errgroup.Group) error {
+func (m *maintenance) keepTime(ctx context.Context, g *errgroup.Group) error {
 	tick := time.NewTicker(dueEvery)
 	defer tick.Stop()
 	places := make(chan struct{}, dueMax)
 	for {
 		var look <-chan time.Time // never, as long as no room is followed
-		if c.follows() {
+		if m.followers.follows() {
 			look = tick.C
 		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-c.followed:
+		case <-m.followers.followed:
 			continue
 		case <-look:
 		}
-		for _, id := range c.due() {
+		for _, id := range m.followers.due() {
 			select {
 			case places <- struct{}{}:
 			default:
@@ -57,8 +57,8 @@ func (c *Control) keepTime(ctx context.Context, g *errgroup.Group) error {
 			}
 			g.Go(func() error {
 				defer func() { <-places }()
-				if _, err := c.Do(ctx, id, room.Actor{System: true}, room.Tick{}); err != nil && ctx.Err() == nil {
-					c.cfg.Logger.Warn("what is due in a room is not done", "room", id, "error", err)
+				if _, err := m.c.Do(ctx, id, room.Actor{System: true}, room.Tick{}); err != nil && ctx.Err() == nil {
+					m.cfg.Logger.Warn("what is due in a room is not done", "room", id, "error", err)
 				}
 				return nil
 			})
@@ -66,28 +66,28 @@ func (c *Control) keepTime(ctx context.Context, g *errgroup.Group) error {
 	}
 }
 
-func (c *Control) follows() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return len(c.rooms) > 0
+func (fs *followers) follows() bool {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	return len(fs.rooms) > 0
 }
 
 // due lists the followed rooms in which it is this node's turn to say Tick, and remembers that it was.
-func (c *Control) due() []rotunda.RoomID {
-	now := c.cfg.Now()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.available {
+func (fs *followers) due() []rotunda.RoomID {
+	now := fs.cfg.Now()
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	if !fs.available {
 		return nil
 	}
 	var out []rotunda.RoomID
-	for id, f := range c.rooms {
+	for id, f := range fs.rooms {
 		at := f.deadline()
 		if at.IsZero() || f.ticked.After(now.Add(-dueAgain)) {
 			continue
 		}
-		if f.home() != c.cfg.Node {
-			at = at.Add(dueLate + c.share(id, dueSpread))
+		if f.home() != fs.cfg.Node {
+			at = at.Add(dueLate + fs.c.share(id, dueSpread))
 		}
 		if !now.Before(at) {
 			f.ticked = now
@@ -98,7 +98,7 @@ func (c *Control) due() []rotunda.RoomID {
 	return out
 }
 
-// deadline returns that of the newest state, or zero if there is none yet. It works each state's out once. The caller holds Control.mu.
+// deadline returns that of the newest state, or zero if there is none yet. It works each state's out once. The caller holds followers.mu.
 func (f *follower) deadline() time.Time {
 	if s, _ := f.current(); s != nil && s != f.dueIn {
 		f.dueIn, f.dueAt = s, s.Deadline()
@@ -116,13 +116,13 @@ func (f *follower) home() rotunda.NodeID {
 
 // visit looks now and then at rooms that are not over and that this node does not follow, until ctx ends: whoever followed
 // them may be dead, and a room must not stay without a host because nobody is left to notice.
-func (c *Control) visit(ctx context.Context) error {
+func (m *maintenance) visit(ctx context.Context) error {
 	next := map[rotunda.RoomID]time.Time{}
 	return every(ctx, visitPause, func() {
-		for _, id := range c.toVisit(next) {
-			now := c.cfg.Now()
+		for _, id := range m.toVisit(next) {
+			now := m.cfg.Now()
 			next[id] = now.Add(visitEvery)
-			s, err := c.Get(ctx, id) // and it is followed for a while, in which keepTime sees to it
+			s, err := m.c.Get(ctx, id) // and it is followed for a while, in which keepTime sees to it
 			if err != nil {
 				continue
 			}
@@ -134,27 +134,27 @@ func (c *Control) visit(ctx context.Context) error {
 }
 
 // toVisit chooses the rooms whose time has come longest ago. It forgets those that are over.
-func (c *Control) toVisit(next map[rotunda.RoomID]time.Time) []rotunda.RoomID {
-	now := c.cfg.Now()
+func (m *maintenance) toVisit(next map[rotunda.RoomID]time.Time) []rotunda.RoomID {
+	now := m.cfg.Now()
 	open := map[rotunda.RoomID]bool{}
-	for _, s := range c.Rooms() {
+	for _, s := range m.c.Rooms() {
 		if s.State == room.Ended {
 			continue
 		}
 		open[s.ID] = true
 		if _, known := next[s.ID]; !known {
-			next[s.ID] = now.Add(c.share(s.ID, visitEvery)) // the nodes begin at different rooms
+			next[s.ID] = now.Add(m.c.share(s.ID, visitEvery)) // the nodes begin at different rooms
 		}
 	}
 	maps.DeleteFunc(next, func(id rotunda.RoomID, _ time.Time) bool { return !open[id] })
 	var out []rotunda.RoomID
-	c.mu.Lock()
+	m.followers.mu.Lock()
 	for id, at := range next {
-		if c.rooms[id] == nil && !now.Before(at) && c.available {
+		if m.followers.rooms[id] == nil && !now.Before(at) && m.followers.available {
 			out = append(out, id)
 		}
 	}
-	c.mu.Unlock()
+	m.followers.mu.Unlock()
 	slices.SortFunc(out, func(a, b rotunda.RoomID) int { return cmp.Or(next[a].Compare(next[b]), cmp.Compare(a, b)) })
 	return out[:min(len(out), visitsMax)]
 }

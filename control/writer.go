@@ -4,22 +4,107 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/control/outbox"
+	"rotunda/control/residency"
 	"rotunda/control/room"
 )
 
-func (c *Control) create(ctx context.Context, a room.Actor, cmd room.Create) (*room.State, error) {
+// writer decides commands and appends their events to the log. A command passes through do, submit, the room's
+// batcher, portion and append.
+type writer struct {
+	c         *Control
+	cfg       *Config
+	followers *followers
+
+	ended   bool           // no more goroutines may start; guarded by followers.mu
+	working sync.WaitGroup // goroutines that write to rooms; incremented with followers.mu held, until ended
+}
+
+func newWriter(c *Control) *writer {
+	return &writer{c: c, cfg: &c.cfg, followers: c.followers}
+}
+
+// Run broadcasts offline decisions and appends them once the log is available, until ctx ends. Other commands need no
+// loop: each room's batcher has a goroutine only while commands are queued.
+func (wr *writer) Run(ctx context.Context) error {
+	offline := wr.c.outage
+	return offline.outbox.Run(ctx, outbox.Log{Lacks: offline.lacks, Compare: offline.compare})
+}
+
+// do executes a command through the log. If the log is unavailable, the commands that allow it fall back to an offline
+// decision.
+func (wr *writer) do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
+	offline := wr.c.outage
+	if !offline.allows(cmd) {
+		return wr.submit(ctx, id, a, cmd)
+	}
+	if timeout, try := offline.logTimeout(cmd); try {
+		lctx, cancel := context.WithTimeout(ctx, timeout)
+		s, err := wr.submit(lctx, id, a, cmd)
+		cancel()
+		if remove, ok := cmd.(room.Remove); ok && err == nil {
+			offline.announce(s, remove.User)
+		}
+		if !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrUnknownOutcome) || ctx.Err() != nil {
+			return s, err
+		}
+		if !room.Reconnects(cmd) {
+			offline.setAway()
+		}
+	}
+	if room.Reconnects(cmd) {
+		return offline.reconnect(ctx, id, a, cmd)
+	}
+	return offline.restrict(ctx, id, a, cmd)
+}
+
+// submit queues a command in the room's batcher and waits for the result. Pending offline decisions are appended
+// first, so that the command cannot grant what one of them has revoked.
+func (wr *writer) submit(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
+	offline := wr.c.outage
+	if offline.pending(id) {
+		if err := offline.settleSoon(ctx, id); err != nil {
+			return nil, err
+		}
+	}
+	came, caller := time.Now(), ctx
+	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	defer cancel()
+	if _, creating := cmd.(room.Create); creating {
+		return nil, fmt.Errorf("create: %w: a new room has no id yet", room.ErrInvalid)
+	}
+	f, err := wr.followers.acquire(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	defer wr.followers.release(f)
+	w, err := wr.newAsk(caller, came, a, cmd, onceID(ctx, id, a, cmd, 0))
+	if err != nil {
+		return nil, err
+	}
+	wr.join(f, w)
+	s, err := wr.await(f, w)
+	if err != nil {
+		return nil, err
+	}
+	return offline.over(id, s), nil
+}
+
+// create appends the first events of a new room. It retries with another ID if the ID is taken.
+func (wr *writer) create(ctx context.Context, a room.Actor, cmd room.Create) (*room.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
 	if cmd.Node == "" {
-		cmd.Node = c.cfg.Node
+		cmd.Node = wr.cfg.Node
 	}
 	for try := range attemptsMax {
 		once := onceID(ctx, "", a, cmd, try)
-		id, err := c.random.letters(12)
+		id, err := wr.c.random.letters(12)
 		if err != nil {
 			return nil, err
 		}
@@ -32,25 +117,25 @@ func (c *Control) create(ctx context.Context, a room.Actor, cmd room.Create) (*r
 		s := room.New(rotunda.RoomID(id))
 		if len(cmd.Fence) > 0 {
 			s.ID = rotunda.FencedID(id)
-			if err := c.locks.make(ctx, c.cfg.Fence, s.ID, cmd.Fence, c.cfg.Region); err != nil {
+			if err := wr.c.locks.make(ctx, wr.cfg.Fence, s.ID, cmd.Fence, wr.cfg.Region); err != nil {
 				return nil, translate(s.ID, err)
 			}
 		}
-		events, err := s.Decide(c.cfg.Now(), a, cmd)
+		events, err := s.Decide(wr.cfg.Now(), a, cmd)
 		if err != nil {
 			return nil, err
 		}
-		if err := c.name(ctx, events, once); err != nil {
+		if err := wr.name(ctx, events, once); err != nil {
 			return nil, err
 		}
 		next := after(s, events)
-		b, err := c.batch(next, eventlog.Position{}, events)
+		b, err := wr.batch(next, eventlog.Position{}, events)
 		if err != nil {
 			return nil, err
 		}
-		err = c.commit(ctx, s.ID, b)
+		err = wr.commit(ctx, s.ID, b)
 		if errors.Is(err, eventlog.ErrConflict) {
-			if before, err := c.created(ctx, s.ID, once); before != nil || err != nil {
+			if before, err := wr.created(ctx, s.ID, once); before != nil || err != nil {
 				return before, err
 			}
 			continue // the id is taken
@@ -58,25 +143,25 @@ func (c *Control) create(ctx context.Context, a room.Actor, cmd room.Create) (*r
 		if err != nil {
 			return nil, translate(s.ID, err)
 		}
-		c.locks.kept(s.ID)
-		c.told(s, events)
-		c.directory.note(c, next.Summary())
+		wr.c.locks.kept(s.ID)
+		wr.told(s, events)
+		wr.c.directory.note(wr.c, next.Summary())
 		return next, nil
 	}
 	return nil, errContended
 }
 
 // created returns the room that was made under the same key before, if that is the one.
-func (c *Control) created(ctx context.Context, id rotunda.RoomID, once string) (*room.State, error) {
+func (wr *writer) created(ctx context.Context, id rotunda.RoomID, once string) (*room.State, error) {
 	if once == "" {
 		return nil, nil
 	}
-	f, err := c.acquire(ctx, id)
+	f, err := wr.followers.acquire(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	defer c.release(f)
-	entries, _, err := c.cfg.Log.Read(ctx, id, eventlog.Position{}, 1)
+	defer wr.followers.release(f)
+	entries, _, err := wr.cfg.Log.Read(ctx, id, eventlog.Position{}, 1)
 	if err != nil && !errors.Is(err, eventlog.ErrPruned) {
 		return nil, translate(id, err)
 	}
@@ -85,26 +170,6 @@ func (c *Control) created(ctx context.Context, id rotunda.RoomID, once string) (
 	}
 	s, _ := f.current() // one that is so old that it is folded: 60 bits of its id agree
 	return s, nil
-}
-
-func (c *Control) do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
-	came, caller := time.Now(), ctx
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
-	defer cancel()
-	if _, creating := cmd.(room.Create); creating {
-		return nil, fmt.Errorf("create: %w: a new room has no id yet", room.ErrInvalid)
-	}
-	f, err := c.acquire(ctx, id)
-	if err != nil {
-		return nil, err
-	}
-	defer c.release(f)
-	w, err := c.newAsk(caller, came, a, cmd, onceID(ctx, id, a, cmd, 0))
-	if err != nil {
-		return nil, err
-	}
-	c.join(f, w)
-	return c.await(f, w)
 }
 
 // after is the state that events make of s.
@@ -117,19 +182,19 @@ func after(s *room.State, events []room.Event) *room.State {
 }
 
 // append keeps the events behind at, which lead to next. Errors are those of the log.
-func (c *Control) append(ctx context.Context, f *follower, next *room.State, at eventlog.Position, events []room.Event) error {
-	b, err := c.batch(next, at, events)
+func (wr *writer) append(ctx context.Context, f *follower, next *room.State, at eventlog.Position, events []room.Event) error {
+	b, err := wr.batch(next, at, events)
 	if err != nil {
 		return err
 	}
-	if err := c.commit(ctx, f.id, b); err != nil {
+	if err := wr.commit(ctx, f.id, b); err != nil {
 		return err
 	}
 	entries, _ := b.Entries(f.id)
 	f.adopt(entries)
-	c.told(next, events)
-	c.directory.note(c, next.Summary())
-	c.wantSnapshot(f)
+	wr.told(next, events)
+	wr.c.directory.note(wr.c, next.Summary())
+	wr.c.maintenance.wantSnapshot(f)
 	return nil
 }
 
@@ -145,9 +210,9 @@ func eventID(command string, i int) string { return fmt.Sprintf("%s-%d", command
 
 // name gives the events of a command their ids and that of the request that ctx belongs to. The command's is once, or where that is
 // empty a new one.
-func (c *Control) name(ctx context.Context, events []room.Event, once string) (err error) {
+func (wr *writer) name(ctx context.Context, events []room.Event, once string) (err error) {
 	if once == "" {
-		once, err = c.random.letters(20) // 100 bits
+		once, err = wr.c.random.letters(20) // 100 bits
 	}
 	for i := range events {
 		events[i].ID, events[i].Request = eventID(once, i), Request(ctx)
@@ -156,24 +221,24 @@ func (c *Control) name(ctx context.Context, events []room.Event, once string) (e
 }
 
 // batch makes the append of events that lead to next.
-func (c *Control) batch(next *room.State, at eventlog.Position, events []room.Event) (eventlog.Batch, error) {
+func (wr *writer) batch(next *room.State, at eventlog.Position, events []room.Event) (eventlog.Batch, error) {
 	b := eventlog.Batch{After: at}
 	for _, e := range events {
-		r, err := c.recordOf(next.ID, e)
+		r, err := wr.c.recordOf(next.ID, e)
 		if err != nil {
 			return b, err
 		}
 		b.Records = append(b.Records, r)
 	}
 	var err error
-	b.Summary, err = c.summary(next)
+	b.Summary, err = wr.c.summary(next)
 	return b, err
 }
 
 // commit is eventlog.Commit, and waits for a log that is away until ctx ends.
-func (c *Control) commit(ctx context.Context, id rotunda.RoomID, b eventlog.Batch) error {
+func (wr *writer) commit(ctx context.Context, id rotunda.RoomID, b eventlog.Batch) error {
 	for {
-		err := eventlog.Commit(ctx, c.cfg.Log, id, b)
+		err := eventlog.Commit(ctx, wr.cfg.Log, id, b)
 		if !errors.Is(err, eventlog.ErrUnavailable) {
 			return err
 		}
@@ -196,4 +261,42 @@ func translate(id rotunda.RoomID, err error) error {
 		return fmt.Errorf("room %s: %w: %w", id, ErrUnavailable, err)
 	}
 	return fmt.Errorf("room %s: %w", id, err)
+}
+
+// work runs fn in a goroutine that holds its own reference to f. The caller must hold one too. After drain it does nothing.
+func (wr *writer) work(f *follower, fn func()) {
+	wr.followers.mu.Lock()
+	defer wr.followers.mu.Unlock()
+	if wr.ended {
+		return
+	}
+	f.users++
+	wr.working.Go(func() {
+		defer wr.followers.release(f)
+		fn()
+	})
+}
+
+// drain prevents new writing goroutines and waits for the running ones.
+func (wr *writer) drain() {
+	wr.followers.mu.Lock()
+	wr.ended = true
+	wr.followers.mu.Unlock()
+	wr.working.Wait()
+}
+
+// count observes a command's time and result.
+func (wr *writer) count(cmd room.Command, began time.Time, err error) {
+	result := "failed"
+	switch {
+	case err == nil:
+		result = "ok"
+	case errors.As(err, new(*Outside)), errors.Is(err, residency.ErrNoKey), errors.Is(err, room.ErrForbidden), errors.Is(err, room.ErrConflict), errors.Is(err, room.ErrInvalid), errors.Is(err, ErrUnknownRoom):
+		result = "refused"
+	case errors.Is(err, errContended):
+		result = "conflict"
+	case errors.Is(err, ErrUnavailable):
+		result = "unavailable"
+	}
+	wr.cfg.Metrics.CommandTime(cmd.Name(), result).Observe(time.Since(began).Seconds())
 }

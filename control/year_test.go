@@ -151,7 +151,7 @@ func liveThrough(t *testing.T, c *Control, n int) error {
 	was := s
 	keep := func() error {
 		was = after(was, events)
-		b, err := c.batch(was, at, events)
+		b, err := c.writer.batch(was, at, events)
 		if err != nil {
 			return err
 		}
@@ -174,7 +174,7 @@ func liveThrough(t *testing.T, c *Control, n int) error {
 		if err != nil || len(more) == 0 {
 			return
 		}
-		if err := c.name(t.Context(), more, ""); err != nil {
+		if err := c.writer.name(t.Context(), more, ""); err != nil {
 			t.Fatal(err)
 		}
 		s = s.Clone()
@@ -214,5 +214,5 @@ func liveThrough(t *testing.T, c *Control, n int) error {
 	if err := keep(); err != nil {
 		return err
 	}
-	return c.conclude(t.Context(), id)
+	return c.maintenance.conclude(t.Context(), id)
 }

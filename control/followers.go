@@ -1,0 +1,246 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+)
+
+// followers is the table of the rooms in use on this node. It loads them on demand, keeps them up to date, audits them
+// against the log and evicts idle ones. It also tracks whether the log is available.
+//
+// Lock order: followers.mu, then follower.mu.
+type followers struct {
+	c   *Control
+	cfg *Config
+
+	wake     chan struct{} // capacity 1; signals that pending may be non-empty; never closed
+	followed chan struct{} // capacity 1; signals to maintenance that a room was added; never closed
+
+	mu        sync.Mutex // guards the rest
+	rooms     map[rotunda.RoomID]*follower
+	pending   []*follower // waiting for supervise to start their read
+	relisten  func()      // restarts the subscription to the log
+	available bool        // the last probe succeeded
+	away      error       // the error of the last probe
+	auditing  bool        // an audit is running
+}
+
+func newFollowers(c *Control) *followers {
+	return &followers{
+		c: c, cfg: &c.cfg, wake: make(chan struct{}, 1), followed: make(chan struct{}, 1),
+		rooms: map[rotunda.RoomID]*follower{}, relisten: func() {},
+	}
+}
+
+// Run follows rooms until ctx ends. It also verifies saved, the checkpoints from before the restart, against the log.
+func (fs *followers) Run(ctx context.Context, saved []witnessLine) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return fs.checkWitness(ctx, saved) })
+	g.Go(func() error { return fs.probe(ctx) })
+	g.Go(func() error { return fs.listen(ctx) })
+	g.Go(func() error { return fs.supervise(ctx, g) })
+	return g.Wait()
+}
+
+// acquire returns the follower of a room, loaded. The caller releases it.
+func (fs *followers) acquire(ctx context.Context, id rotunda.RoomID) (*follower, error) {
+	if err := id.Valid(); err != nil {
+		return nil, fmt.Errorf("%w: %v", ErrUnknownRoom, err)
+	}
+	fs.mu.Lock()
+	f := fs.rooms[id]
+	if f == nil {
+		f = &follower{id: id, control: fs.c, loaded: make(chan struct{}), gone: newBell(), changed: newBell()}
+		f.desk.came = make(chan struct{}, 1)
+		fs.rooms[id] = f
+		nudge(fs.followed)
+		fs.readOn(f)
+	}
+	f.users++
+	fs.mu.Unlock()
+
+	select {
+	case <-f.loaded:
+	case <-ctx.Done():
+		fs.release(f)
+		return nil, fmt.Errorf("room %s: %w: %w", id, ErrUnavailable, ctx.Err())
+	}
+	f.mu.Lock()
+	err := f.err
+	f.mu.Unlock()
+	if err != nil {
+		fs.release(f)
+		return nil, err
+	}
+	return f, nil
+}
+
+// release gives a follower back.
+func (fs *followers) release(f *follower) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	if f.users--; f.users > 0 {
+		return
+	}
+	f.idleSince = time.Now()
+	select {
+	case <-f.loaded:
+	default:
+		fs.drop(f) // nobody waits for it any more
+	}
+}
+
+// readOn has Run read what the log has of a room. The caller holds fs.mu.
+func (fs *followers) readOn(f *follower) {
+	f.missed = true
+	if !f.reads {
+		f.reads = true
+		fs.pending = append(fs.pending, f)
+		nudge(fs.wake)
+	}
+}
+
+// drop ends a follower. The caller holds fs.mu.
+func (fs *followers) drop(f *follower) {
+	f.gone.ring()
+	if fs.rooms[f.id] == f {
+		delete(fs.rooms, f.id)
+	}
+	if f.cancel != nil {
+		f.cancel()
+	}
+	fs.pending = slices.DeleteFunc(fs.pending, func(p *follower) bool { return p == f })
+}
+
+// supervise has the log read for the followers that want it, and ends those that nobody has used for a while.
+func (fs *followers) supervise(ctx context.Context, g *errgroup.Group) error {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			fs.mu.Lock()
+			defer fs.mu.Unlock()
+			for _, f := range fs.rooms {
+				fs.drop(f)
+			}
+			return ctx.Err()
+		case <-tick.C:
+			fs.sweep(time.Now())
+			fs.check(time.Now())
+			if f := fs.toAudit(time.Now()); f != nil {
+				g.Go(func() error {
+					fs.audit(ctx, f)
+					return nil
+				})
+			}
+		case <-fs.wake:
+			for _, f := range fs.takePending(ctx) {
+				g.Go(func() error {
+					fs.follow(f.ctx, f)
+					return nil
+				})
+			}
+		}
+	}
+}
+
+func (fs *followers) takePending(ctx context.Context) []*follower {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	out := fs.pending
+	for _, f := range out {
+		if f.ctx == nil {
+			f.ctx, f.cancel = context.WithCancel(ctx)
+		}
+	}
+	fs.pending = nil
+	return out
+}
+
+// check has rooms read that were not for a while, see eventlog.CheckEvery: of many a part each second.
+func (fs *followers) check(now time.Time) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	if !fs.available {
+		return
+	}
+	most := len(fs.rooms)/int(eventlog.CheckEvery/time.Second) + 1
+	for _, f := range fs.rooms {
+		if most > 0 && !f.reads && now.Sub(f.read) >= eventlog.CheckEvery {
+			fs.readOn(f)
+			most--
+		}
+	}
+}
+
+// sweep ends idle followers. While the log is away it keeps them: their state is the last there is.
+func (fs *followers) sweep(now time.Time) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	if !fs.available {
+		return
+	}
+	idle := 0
+	for _, f := range fs.rooms {
+		if f.users > 0 {
+			continue
+		}
+		if idle++; idle > idleRoomsMax || now.Sub(f.idleSince) > idleMax {
+			fs.drop(f)
+		}
+	}
+}
+
+// forget takes a follower that ends out of the table.
+func (fs *followers) forget(f *follower) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	fs.drop(f)
+}
+
+// probe asks the log now and then whether it takes appends, with a pause after each answer, however long that took.
+func (fs *followers) probe(ctx context.Context) error {
+	for first := true; ; first = false {
+		pctx, cancel := context.WithTimeout(ctx, commandMax)
+		id, err := fs.cfg.Log.Ping(pctx)
+		cancel()
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err == nil {
+			fs.meet(id)
+		}
+		fs.setAvailable(err, first)
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(probeEvery):
+		}
+	}
+}
+
+func (fs *followers) setAvailable(err error, first bool) {
+	fs.mu.Lock()
+	changed := first || fs.available != (err == nil)
+	fs.available, fs.away = err == nil, err
+	fs.mu.Unlock()
+	if !changed {
+		return
+	}
+	if err != nil {
+		fs.cfg.Metrics.LogAvailable.Set(0)
+		fs.cfg.Logger.Warn("control log away", "error", err)
+		return
+	}
+	fs.cfg.Metrics.LogAvailable.Set(1)
+	fs.cfg.Logger.Info("control log available")
+}
