@@ -13,62 +13,62 @@ import (
 	"rotunda/control/room"
 )
 
-func (wr *writer) newAsk(ctx context.Context, came time.Time, a room.Actor, cmd room.Command, once string) (w *ask, err error) {
-	w = &ask{ctx: ctx, came: came, actor: a, cmd: cmd, crowd: ofCrowd(cmd), once: once, keyed: once != "", answer: make(chan granted, 1)}
+func (wr *writer) newPending(ctx context.Context, came time.Time, a room.Actor, cmd room.Command, once string) (w *pendingCommand, err error) {
+	w = &pendingCommand{ctx: ctx, arrived: came, actor: a, cmd: cmd, crowd: isCrowdCommand(cmd), id: once, keyed: once != "", result: make(chan commandResult, 1)}
 	if !w.keyed {
-		w.once, err = wr.c.random.letters(20) // 100 bits
+		w.id, err = wr.c.random.letters(20) // 100 bits
 	}
 	return w, err
 }
 
-// join puts asks in line at the room's desk.
-func (wr *writer) join(f *follower, asks ...*ask) {
-	if f.desk.join(asks...) {
+// enqueue puts asks in line at the room's desk.
+func (wr *writer) enqueue(f *follower, asks ...*pendingCommand) {
+	if f.batcher.enqueue(asks...) {
 		wr.work(f, func() { wr.serve(f) })
 	}
 }
 
 // serve writes what waits at the room's desk, until nobody does.
 func (wr *writer) serve(f *follower) {
-	for asks := f.desk.take(); len(asks) > 0; asks = f.desk.take() {
-		wr.portion(f, wr.forward(f, asks))
+	for asks := f.batcher.take(); len(asks) > 0; asks = f.batcher.take() {
+		wr.commitBatch(f, wr.forward(f, asks))
 	}
 }
 
 // await returns what became of an ask that is in line. Whoever leaves before that may be told that nobody knows.
-func (wr *writer) await(f *follower, w *ask) (*room.State, error) {
+func (wr *writer) await(f *follower, w *pendingCommand) (*room.State, error) {
 	most := commandMax
 	if w.crowd {
-		most = crowdMax
+		most = crowdTimeout
 	}
-	over := time.NewTimer(time.Until(w.came.Add(most)))
+	over := time.NewTimer(time.Until(w.arrived.Add(most)))
 	defer over.Stop()
 	why := context.DeadlineExceeded
 	select {
-	case got := <-w.answer:
+	case got := <-w.result:
 		return got.state, got.err
 	case <-w.ctx.Done():
 		why = w.ctx.Err()
 	case <-over.C:
 	}
-	if f.desk.leave(w) {
-		return nil, w.failed(fmt.Errorf("room %s: %w: %w", f.id, cmp.Or(w.why, ErrUnavailable), why))
+	if f.batcher.remove(w) {
+		return nil, w.failure(fmt.Errorf("room %s: %w: %w", f.id, cmp.Or(w.lastErr, ErrUnavailable), why))
 	}
 	select { // it is being kept, which takes no longer than until
-	case got := <-w.answer:
+	case got := <-w.result:
 		return got.state, got.err
 	case <-w.ctx.Done():
 		return nil, fmt.Errorf("room %s: %w: %w", f.id, ErrUnknownOutcome, w.ctx.Err())
 	}
 }
 
-// portion keeps the asks that came first in one append, and answers them. The others go back in line.
-func (wr *writer) portion(f *follower, asks []*ask) {
-	ctx, cancel := context.WithDeadline(context.Background(), f.desk.until(asks...))
+// commitBatch keeps the asks that came first in one append, and answers them. The others go back in line.
+func (wr *writer) commitBatch(f *follower, asks []*pendingCommand) {
+	ctx, cancel := context.WithDeadline(context.Background(), f.batcher.deadline(asks...))
 	defer cancel()
 	fresh := false // the state has been read from the log since the asks came
 	for try := time.Duration(1); ; try++ {
-		asks = slices.DeleteFunc(asks, func(w *ask) bool { return w.ctx.Err() != nil }) // they have left
+		asks = slices.DeleteFunc(asks, func(w *pendingCommand) bool { return w.ctx.Err() != nil }) // they have left
 		if len(asks) == 0 {
 			return
 		}
@@ -77,21 +77,21 @@ func (wr *writer) portion(f *follower, asks []*ask) {
 			return
 		}
 		answers, wrote, err := wr.write(ctx, f, asks)
-		if err == nil && (wrote || fresh || !slices.ContainsFunc(answers, granted.mayChange)) {
-			wr.answer(f, asks, answers)
-			f.desk.back(asks[len(answers):])
+		if err == nil && (wrote || fresh || !slices.ContainsFunc(answers, commandResult.mayChange)) {
+			wr.reply(f, asks, answers)
+			f.batcher.requeue(asks[len(answers):])
 			return
 		}
 		if err == nil || errors.Is(err, eventlog.ErrConflict) {
 			if wrote && asks[0].crowd { // let what hosts decide elsewhere go first
-				time.Sleep(rand.N(min(try, 4) * portionEvery / 2))
+				time.Sleep(rand.N(min(try, 4) * batchInterval / 2))
 			}
 			if err = wr.followers.refresh(ctx, f); err == nil {
 				fresh = true
 				continue
 			}
 			if wrote && ctx.Err() != nil {
-				err = cmp.Or(asks[0].why, errContended)
+				err = cmp.Or(asks[0].lastErr, errContended)
 			}
 		} else {
 			err = translate(f.id, err)
@@ -101,47 +101,47 @@ func (wr *writer) portion(f *follower, asks []*ask) {
 			return
 		}
 		if len(asks) == 1 {
-			asks[0].answer <- granted{err: err}
+			asks[0].result <- commandResult{err: err}
 			return
 		}
-		f.desk.back(asks[1:]) // one of them is the cause: each is tried by itself
+		f.batcher.requeue(asks[1:]) // one of them is the cause: each is tried by itself
 		asks = asks[:1]
 	}
 }
 
 // mayChange reports whether an answer can be another one where the room has changed.
-func (g granted) mayChange() bool { return !errors.Is(g.err, room.ErrInvalid) }
+func (g commandResult) mayChange() bool { return !errors.Is(g.err, room.ErrInvalid) }
 
-// answer tells the first of asks what became of them.
-func (wr *writer) answer(f *follower, asks []*ask, answers []granted) {
+// reply tells the first of asks what became of them.
+func (wr *writer) reply(f *follower, asks []*pendingCommand, answers []commandResult) {
 	newest, _ := f.current()
 	for i, got := range answers {
 		if got.err == nil {
 			got.state = newest
 		}
-		asks[i].answer <- got
+		asks[i].result <- got
 	}
 }
 
 // postpone puts asks that the log did not keep back in line, as far as they have time left: it may keep them soon. Where it is away
 // all who wait are told. Where err is nil they have not been tried again, and what kept them last time stands.
-func (wr *writer) postpone(f *follower, asks []*ask, err error) {
+func (wr *writer) postpone(f *follower, asks []*pendingCommand, err error) {
 	for _, w := range asks {
-		w.unsure, w.why = w.unsure || errors.Is(err, ErrUnknownOutcome), cmp.Or(err, w.why, ErrUnavailable)
+		w.unsure, w.lastErr = w.unsure || errors.Is(err, ErrUnknownOutcome), cmp.Or(err, w.lastErr, ErrUnavailable)
 	}
 	away := !wr.c.Available()
-	f.desk.back(slices.DeleteFunc(slices.Concat(asks, f.desk.all()), func(w *ask) bool {
-		if !away && time.Now().Before(f.desk.until(w)) {
+	f.batcher.requeue(slices.DeleteFunc(slices.Concat(asks, f.batcher.takeAll()), func(w *pendingCommand) bool {
+		if !away && time.Now().Before(f.batcher.deadline(w)) {
 			return false
 		}
-		w.answer <- granted{err: w.failed(cmp.Or(w.why, ErrUnavailable))}
+		w.result <- commandResult{err: w.failure(cmp.Or(w.lastErr, ErrUnavailable))}
 		return true
 	}))
-	time.Sleep(portionEvery) // a log that refuses at once is not asked without a pause
+	time.Sleep(batchInterval) // a log that refuses at once is not asked without a pause
 }
 
-// failed is why an ask was not kept, err, or that nobody knows whether it was.
-func (w *ask) failed(err error) error {
+// failure is why an ask was not kept, err, or that nobody knows whether it was.
+func (w *pendingCommand) failure(err error) error {
 	if w.unsure && !errors.Is(err, ErrUnknownOutcome) {
 		return fmt.Errorf("%w: %v", ErrUnknownOutcome, err)
 	}
@@ -149,26 +149,26 @@ func (w *ask) failed(err error) error {
 }
 
 // write decides asks and appends what follows, if anything does.
-func (wr *writer) write(ctx context.Context, f *follower, asks []*ask) (answers []granted, wrote bool, err error) {
-	answers, events, next, at := wr.weigh(f, asks)
+func (wr *writer) write(ctx context.Context, f *follower, asks []*pendingCommand) (answers []commandResult, wrote bool, err error) {
+	answers, events, next, at := wr.decideBatch(f, asks)
 	if len(events) == 0 {
 		return answers, false, nil
 	}
 	if err = wr.append(ctx, f, next, at, events); err == nil {
-		f.desk.wrote()
+		f.batcher.noteAppend()
 	}
 	return answers, true, err
 }
 
-// weigh decides asks one after another, as many as fit in one append: what is answered to each, the events behind at,
+// decideBatch decides asks one after another, as many as fit in one append: what is answered to each, the events behind at,
 // and the state that they lead to.
-func (wr *writer) weigh(f *follower, asks []*ask) (answers []granted, events []room.Event, next *room.State, at eventlog.Position) {
+func (wr *writer) decideBatch(f *follower, asks []*pendingCommand) (answers []commandResult, events []room.Event, next *room.State, at eventlog.Position) {
 	s, at, _ := f.look("")
 	next = s
 	for _, w := range asks {
 		if w.keyed || w.unsure {
-			if _, _, done := f.look(w.once); done {
-				answers = append(answers, granted{})
+			if _, _, done := f.look(w.id); done {
+				answers = append(answers, commandResult{})
 				continue
 			}
 		}
@@ -177,10 +177,10 @@ func (wr *writer) weigh(f *follower, asks []*ask) (answers []granted, events []r
 			break
 		}
 		if err == nil && len(more) > 0 {
-			err = wr.name(w.ctx, more, w.once)
+			err = wr.assignIDs(w.ctx, more, w.id)
 		}
 		if err != nil {
-			answers = append(answers, granted{state: s, err: w.failed(err)})
+			answers = append(answers, commandResult{state: s, err: w.failure(err)})
 			continue
 		}
 		if len(more) > 0 && next == s {
@@ -189,7 +189,7 @@ func (wr *writer) weigh(f *follower, asks []*ask) (answers []granted, events []r
 		for _, e := range more {
 			next.Apply(e)
 		}
-		answers, events = append(answers, granted{}), append(events, more...)
+		answers, events = append(answers, commandResult{}), append(events, more...)
 	}
 	return answers, events, next, at
 }

@@ -32,7 +32,7 @@ const (
 	logIDMax = 64
 )
 
-// witness is the last position that this node has seen of each room, also before a restart: a log that does not contain it
+// checkpoints is the last position that this node has seen of each room, also before a restart: a log that does not contain it
 // has lost something. Of a log with another id it says nothing. Without a path it is this process's memory only.
 //
 // The file has the log's id, a line for each room, the latest last, and a sum over the lines before. Files of the first release
@@ -41,7 +41,7 @@ const (
 //	log <id>
 //	<seq> <hash, 64 hex digits> <room>
 //	sha256 <64 hex digits>
-type witness struct {
+type checkpoints struct {
 	disk    *atomicfile.Disk
 	path    string
 	logger  *slog.Logger
@@ -60,12 +60,12 @@ type seen struct {
 	note uint64 // grows with every note: the oldest are forgotten first
 }
 
-func newWitness(d *atomicfile.Disk, path string, logger *slog.Logger) *witness {
-	return &witness{disk: d, path: path, logger: logger, seen: map[rotunda.RoomID]seen{}}
+func newCheckpoints(d *atomicfile.Disk, path string, logger *slog.Logger) *checkpoints {
+	return &checkpoints{disk: d, path: path, logger: logger, seen: map[rotunda.RoomID]seen{}}
 }
 
 // note remembers a position, unless a later one is known.
-func (w *witness) note(id rotunda.RoomID, at eventlog.Position) {
+func (w *checkpoints) note(id rotunda.RoomID, at eventlog.Position) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if at.Seq <= w.seen[id].at.Seq {
@@ -83,7 +83,7 @@ func (w *witness) note(id rotunda.RoomID, at eventlog.Position) {
 }
 
 // meet says which log has answered, and reports whether that is another one than before. What was seen of the one before is forgotten.
-func (w *witness) meet(log string) (another bool) {
+func (w *checkpoints) meet(log string) (another bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if log == w.log || log == "" || len(log) > logIDMax {
@@ -99,38 +99,38 @@ func (w *witness) meet(log string) (another bool) {
 }
 
 // met is how many logs have taken the place of another.
-func (w *witness) met() int {
+func (w *checkpoints) met() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.logs
 }
 
 // position is the last position known of a room.
-func (w *witness) position(id rotunda.RoomID) (eventlog.Position, bool) {
+func (w *checkpoints) position(id rotunda.RoomID) (eventlog.Position, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s, ok := w.seen[id]
 	return s.at, ok
 }
 
-type witnessLine struct {
+type checkpointLine struct {
 	room rotunda.RoomID
 	seen
 }
 
 // sorted lists what is known, the oldest notes first. The caller holds w.mu.
-func (w *witness) sorted() []witnessLine {
-	lines := make([]witnessLine, 0, len(w.seen))
+func (w *checkpoints) sorted() []checkpointLine {
+	lines := make([]checkpointLine, 0, len(w.seen))
 	for id, s := range w.seen {
-		lines = append(lines, witnessLine{id, s})
+		lines = append(lines, checkpointLine{id, s})
 	}
-	slices.SortFunc(lines, func(a, b witnessLine) int { return cmp.Compare(a.note, b.note) })
+	slices.SortFunc(lines, func(a, b checkpointLine) int { return cmp.Compare(a.note, b.note) })
 	return lines
 }
 
 // LogReplaced reports whether this node has used another log than the one with the given id, since it started or just before.
 func (c *Control) LogReplaced(log string) bool {
-	w := c.witness
+	w := c.checkpoints
 	w.load()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -138,9 +138,9 @@ func (c *Control) LogReplaced(log string) bool {
 }
 
 // load reads the file once. A damaged file is renamed and reported.
-func (w *witness) load() { w.loading.Do(w.read) }
+func (w *checkpoints) load() { w.loading.Do(w.read) }
 
-func (w *witness) read() {
+func (w *checkpoints) read() {
 	if w.path == "" {
 		return
 	}
@@ -162,7 +162,7 @@ func (w *witness) read() {
 var errWitness = errors.New("damaged")
 
 // parse takes over what a file says, all or nothing.
-func (w *witness) parse(b []byte) error {
+func (w *checkpoints) parse(b []byte) error {
 	body := bytes.LastIndexByte(bytes.TrimSuffix(b, []byte("\n")), '\n') + 1
 	if len(b) > witnessBytesMax || string(b[body:]) != witnessSum(b[:body]) {
 		return errWitness
@@ -197,7 +197,7 @@ func witnessSum(body []byte) string {
 }
 
 // run writes what is new until ctx ends, and once more then.
-func (w *witness) run(ctx context.Context) error {
+func (w *checkpoints) run(ctx context.Context) error {
 	tick := time.NewTicker(witnessEvery)
 	defer tick.Stop()
 	for failing := false; ; {
@@ -219,7 +219,7 @@ func (w *witness) run(ctx context.Context) error {
 }
 
 // save writes the file where there is something new: whole, synced and then in its place.
-func (w *witness) save() error {
+func (w *checkpoints) save() error {
 	w.mu.Lock()
 	if w.path == "" || !w.dirty {
 		w.mu.Unlock()
@@ -245,10 +245,10 @@ func (w *witness) save() error {
 	return err
 }
 
-// checkWitness compares what this node saw before its restart with the log, room by room, so that a log that was rolled
+// verifyCheckpoints compares what this node saw before its restart with the log, room by room, so that a log that was rolled
 // back is said at once and not when somebody opens the room. Rooms are refused when they are opened; here it is only said.
-func (fs *followers) checkWitness(ctx context.Context, before []witnessLine) error {
-	broken, logs := 0, fs.c.witness.met()
+func (fs *followers) verifyCheckpoints(ctx context.Context, before []checkpointLine) error {
+	broken, logs := 0, fs.c.checkpoints.met()
 	for _, l := range before {
 		for {
 			rctx, cancel := context.WithTimeout(ctx, commandMax)

@@ -20,7 +20,7 @@ func position(seq uint64) eventlog.Position {
 
 func TestWitnessFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "folder", "witness")
-	w := newWitness(new(atomicfile.Disk), path, slog.New(slog.DiscardHandler))
+	w := newCheckpoints(new(atomicfile.Disk), path, slog.New(slog.DiscardHandler))
 	w.load() // there is none
 	w.note("a", position(5))
 	w.note("b", position(300))
@@ -33,7 +33,7 @@ func TestWitnessFile(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	again := newWitness(new(atomicfile.Disk), path, w.logger)
+	again := newCheckpoints(new(atomicfile.Disk), path, w.logger)
 	again.load()
 	for id, want := range map[rotunda.RoomID]eventlog.Position{"a": position(5), "b": position(300)} {
 		if got, ok := again.position(id); !ok || got != want {
@@ -51,10 +51,10 @@ func TestWitnessFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range whole { // every byte counts
-		if err := newWitness(new(atomicfile.Disk), "", w.logger).parse(flipped(whole, i)); !errors.Is(err, errWitness) {
+		if err := newCheckpoints(new(atomicfile.Disk), "", w.logger).parse(flipped(whole, i)); !errors.Is(err, errWitness) {
 			t.Errorf("byte %d flipped: %v", i, err)
 		}
-		if err := newWitness(new(atomicfile.Disk), "", w.logger).parse(whole[:i]); !errors.Is(err, errWitness) {
+		if err := newCheckpoints(new(atomicfile.Disk), "", w.logger).parse(whole[:i]); !errors.Is(err, errWitness) {
 			t.Errorf("cut to %d bytes: %v", i, err)
 		}
 	}
@@ -62,7 +62,7 @@ func TestWitnessFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	var said bytes.Buffer
-	damaged := newWitness(new(atomicfile.Disk), path, slog.New(slog.NewTextHandler(&said, nil)))
+	damaged := newCheckpoints(new(atomicfile.Disk), path, slog.New(slog.NewTextHandler(&said, nil)))
 	damaged.load()
 	if _, ok := damaged.position("a"); ok || !bytes.Contains(said.Bytes(), []byte("level=ERROR")) {
 		t.Errorf("a damaged file vouches for something, or nothing is said: %s", said.String())
@@ -80,7 +80,7 @@ func flipped(b []byte, at int) []byte {
 
 // A node that has seen more rooms than it may remember forgets those that it has had nothing to do with for longest.
 func TestWitnessIsBounded(t *testing.T) {
-	w := newWitness(new(atomicfile.Disk), filepath.Join(t.TempDir(), "witness"), slog.New(slog.DiscardHandler))
+	w := newCheckpoints(new(atomicfile.Disk), filepath.Join(t.TempDir(), "witness"), slog.New(slog.DiscardHandler))
 	w.note("first", position(1))
 	for i := range witnessMax + 3000 {
 		w.note(rotunda.RoomID(fmt.Sprintf("%064d", i)), eventlog.Position{Seq: ^uint64(0)})
@@ -100,7 +100,7 @@ func TestWitnessIsBounded(t *testing.T) {
 	if err := w.save(); err != nil {
 		t.Fatal(err)
 	}
-	again := newWitness(new(atomicfile.Disk), w.path, w.logger)
+	again := newCheckpoints(new(atomicfile.Disk), w.path, w.logger)
 	again.load()
 	if len(again.seen) != len(w.seen) {
 		t.Errorf("%d rooms come back of %d", len(again.seen), len(w.seen))
@@ -114,7 +114,7 @@ func TestWitnessOfTheFirstRelease(t *testing.T) {
 	if err := os.WriteFile(path, []byte(line+witnessSum([]byte(line))), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	w := newWitness(new(atomicfile.Disk), path, slog.New(slog.DiscardHandler))
+	w := newCheckpoints(new(atomicfile.Disk), path, slog.New(slog.DiscardHandler))
 	w.load()
 	w.meet("LOG")
 	if at, ok := w.position("a"); !ok || at != position(5) {
@@ -124,7 +124,7 @@ func TestWitnessOfTheFirstRelease(t *testing.T) {
 
 // What was seen of one log says nothing of another.
 func TestWitnessOfAnotherLog(t *testing.T) {
-	w := newWitness(new(atomicfile.Disk), "", slog.New(slog.DiscardHandler))
+	w := newCheckpoints(new(atomicfile.Disk), "", slog.New(slog.DiscardHandler))
 	w.meet("ONE")
 	w.note("a", position(5))
 	if !w.meet("TWO") || w.met() != 1 {

@@ -110,10 +110,10 @@ type Control struct {
 	maintenance *maintenance // runs deadlines, compaction and retention
 
 	// Shared by the three parts. Each has its own lock.
-	directory directory
-	locks     *locks
-	witness   *witness
-	outage    *overlays
+	directory   directory
+	locks       *locks
+	checkpoints *checkpoints
+	offline     *overlays
 }
 
 // New returns a Control. It panics where Log or Node is missing.
@@ -136,20 +136,20 @@ func New(cfg Config) *Control {
 	c.followers = newFollowers(c)
 	c.writer = newWriter(c)
 	c.maintenance = newMaintenance(c)
-	c.witness = newWitness(cfg.Disk, cfg.Witness, cfg.Logger)
+	c.checkpoints = newCheckpoints(cfg.Disk, cfg.Witness, cfg.Logger)
 	c.directory.changed = make(chan struct{}, 1)
 	c.locks = newLocks()
-	c.outage = newOverlays(c)
+	c.offline = newOverlays(c)
 	return c
 }
 
 // Run follows the rooms that are asked for and keeps the directory until ctx ends; it returns after all of its goroutines
 // have. It may be called once.
 func (c *Control) Run(ctx context.Context) error {
-	c.witness.load() // before anything is served
-	before := c.witness.sorted()
+	c.checkpoints.load() // before anything is served
+	before := c.checkpoints.sorted()
 	g, gctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return c.witness.run(gctx) })
+	g.Go(func() error { return c.checkpoints.run(gctx) })
 	g.Go(func() error { return c.keepDirectory(gctx) })
 	g.Go(func() error { return c.followers.Run(gctx, before) })
 	g.Go(func() error { return c.writer.Run(gctx) })
@@ -223,7 +223,7 @@ func (c *Control) get(ctx context.Context, id rotunda.RoomID, first func(context
 		return nil, err
 	}
 	s, _ := f.current()
-	return c.outage.over(id, s), nil
+	return c.offline.over(id, s), nil
 }
 
 // Available reports whether the log took appends when Run asked it last.

@@ -135,11 +135,11 @@ func BenchmarkOpen(b *testing.B) {
 					b.Fatal(err)
 				}
 			}
-			for len(c.maintenance.folding) > 0 {
+			for len(c.maintenance.snapshotQueue) > 0 {
 				time.Sleep(10 * time.Millisecond)
 			}
 			for b.Loop() {
-				c.witness = newWitness(new(atomicfile.Disk), "", nil)
+				c.checkpoints = newCheckpoints(new(atomicfile.Disk), "", nil)
 				f := &follower{id: id, control: c, loaded: make(chan struct{}), changed: newBell()}
 				if err := c.followers.load(b.Context(), f); err != nil || f.state.Seq != events {
 					b.Fatal(err)

@@ -108,7 +108,7 @@ func (c *Control) reader(ctx context.Context, id rotunda.RoomID, after uint64, f
 		}
 		s, _ = f.current()
 	}
-	r.over = c.outage.lens(id)
+	r.over = c.offline.lens(id)
 	if after == 0 || after > s.Seq {
 		return r, r.say(Change{State: s})
 	}

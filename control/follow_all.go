@@ -54,11 +54,11 @@ func (c *Control) FollowAll(ctx context.Context, at Place, begun func(Place) err
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	r := &everywhere{c: c, fn: fn, begun: begun, at: Place{Log: log}, told: map[rotunda.RoomID]uint64{}}
+	r := &allRoomsReader{c: c, fn: fn, begun: begun, at: Place{Log: log}, delivered: map[rotunda.RoomID]uint64{}}
 	after := uint64(eventlog.Newest)
 	switch {
 	case at.Log == log:
-		after, r.at.Revision, r.told[at.Room] = at.Revision, at.Revision, at.Seq
+		after, r.at.Revision, r.delivered[at.Room] = at.Revision, at.Revision, at.Seq
 	case at != Place{}:
 		r.lost = true
 	}
@@ -72,18 +72,18 @@ func (c *Control) FollowAll(ctx context.Context, at Place, begun func(Place) err
 	return fmt.Errorf("%w: %w", ErrUnavailable, err)
 }
 
-// everywhere is one reader of all rooms.
-type everywhere struct {
-	c     *Control
-	begun func(Place) error // nil: it was called
-	fn    func(Place, Change) error
-	at    Place
-	told  map[rotunda.RoomID]uint64 // beyond the revision, or exactly
-	lost  bool                      // the reader's place was in another log
+// allRoomsReader is one reader of all rooms.
+type allRoomsReader struct {
+	c         *Control
+	begun     func(Place) error // nil: it was called
+	fn        func(Place, Change) error
+	at        Place
+	delivered map[rotunda.RoomID]uint64 // beyond the revision, or exactly
+	lost      bool                      // the reader's place was in another log
 }
 
 // take tells of what was appended up to a revision.
-func (r *everywhere) take(ctx context.Context, upTo uint64, heads []eventlog.Head) error {
+func (r *allRoomsReader) take(ctx context.Context, upTo uint64, heads []eventlog.Head) error {
 	if r.begun != nil {
 		if r.at.Revision == 0 {
 			r.at.Revision = upTo
@@ -106,15 +106,15 @@ func (r *everywhere) take(ctx context.Context, upTo uint64, heads []eventlog.Hea
 		}
 	}
 	r.lost, r.at = false, Place{Log: r.at.Log, Revision: upTo}
-	if len(r.told) > placesMax {
-		clear(r.told)
+	if len(r.delivered) > placesMax {
+		clear(r.delivered)
 	}
 	return nil
 }
 
 // room tells of one room up to its head.
-func (r *everywhere) room(ctx context.Context, head eventlog.Head) error {
-	after, known := r.told[head.Room]
+func (r *allRoomsReader) room(ctx context.Context, head eventlog.Head) error {
+	after, known := r.delivered[head.Room]
 	if r.c.Enter(ctx, head.Room) != nil {
 		return nil // it is kept elsewhere
 	}
@@ -123,7 +123,7 @@ func (r *everywhere) room(ctx context.Context, head eventlog.Head) error {
 		if err != nil {
 			return err
 		}
-		return r.tell(Change{State: s})
+		return r.deliver(Change{State: s})
 	}
 	if !known {
 		seq, sure, err := r.c.At(ctx, head.Room, r.at.Revision)
@@ -134,19 +134,19 @@ func (r *everywhere) room(ctx context.Context, head eventlog.Head) error {
 			after = seq
 		}
 	}
-	err := r.c.Changes(ctx, head.Room, after, head.Position.Seq, r.tell)
+	err := r.c.Changes(ctx, head.Room, after, head.Position.Seq, r.deliver)
 	if errors.Is(err, ErrUnknownRoom) {
 		return nil
 	}
 	return err
 }
 
-func (r *everywhere) tell(change Change) error {
+func (r *allRoomsReader) deliver(change Change) error {
 	s := change.State
 	r.at.Room, r.at.Seq = s.ID, s.Seq
 	if err := r.fn(r.at, change); err != nil {
 		return callerError{err}
 	}
-	r.told[s.ID] = s.Seq
+	r.delivered[s.ID] = s.Seq
 	return nil
 }

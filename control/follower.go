@@ -33,7 +33,7 @@ type follower struct {
 	cancel    context.CancelFunc // of ctx
 
 	control *Control
-	desk    desk
+	batcher batcher
 	logs    int // witness.met when it was loaded
 
 	mu      sync.Mutex // guards the rest
@@ -81,7 +81,7 @@ func (f *follower) adopt(entries []eventlog.Entry) error {
 			return err
 		}
 		change := step(f.state, event)
-		f.state, f.lender, changed = change.State, "", true
+		f.state, f.peer, changed = change.State, "", true
 		f.recent = append(f.recent[f.old():], change) // readers hold slices, and never look behind their end
 		if event.Type == room.EventErased {           // nobody is told what was before
 			f.recent = []Change{{State: change.State}}
@@ -101,8 +101,8 @@ func (f *follower) old() (n int) {
 
 // tell says that there is something new. The caller holds f.mu.
 func (f *follower) tell() {
-	if f.lender == "" { // this node vouches for what it has from the log
-		f.control.witness.note(f.id, f.tail.At)
+	if f.peer == "" { // this node vouches for what it has from the log
+		f.control.checkpoints.note(f.id, f.tail.At)
 	}
 	f.changed.ring()
 	f.changed = newBell()

@@ -41,9 +41,9 @@ func newFollowers(c *Control) *followers {
 }
 
 // Run follows rooms until ctx ends. It also verifies saved, the checkpoints from before the restart, against the log.
-func (fs *followers) Run(ctx context.Context, saved []witnessLine) error {
+func (fs *followers) Run(ctx context.Context, saved []checkpointLine) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return fs.checkWitness(ctx, saved) })
+	g.Go(func() error { return fs.verifyCheckpoints(ctx, saved) })
 	g.Go(func() error { return fs.probe(ctx) })
 	g.Go(func() error { return fs.listen(ctx) })
 	g.Go(func() error { return fs.supervise(ctx, g) })
@@ -59,10 +59,10 @@ func (fs *followers) acquire(ctx context.Context, id rotunda.RoomID) (*follower,
 	f := fs.rooms[id]
 	if f == nil {
 		f = &follower{id: id, control: fs.c, loaded: make(chan struct{}), gone: newBell(), changed: newBell()}
-		f.desk.came = make(chan struct{}, 1)
+		f.batcher.priorityAdded = make(chan struct{}, 1)
 		fs.rooms[id] = f
 		nudge(fs.followed)
-		fs.readOn(f)
+		fs.scheduleRead(f)
 	}
 	f.users++
 	fs.mu.Unlock()
@@ -98,8 +98,8 @@ func (fs *followers) release(f *follower) {
 	}
 }
 
-// readOn has Run read what the log has of a room. The caller holds fs.mu.
-func (fs *followers) readOn(f *follower) {
+// scheduleRead has Run read what the log has of a room. The caller holds fs.mu.
+func (fs *followers) scheduleRead(f *follower) {
 	f.missed = true
 	if !f.reads {
 		f.reads = true
@@ -176,7 +176,7 @@ func (fs *followers) check(now time.Time) {
 	most := len(fs.rooms)/int(eventlog.CheckEvery/time.Second) + 1
 	for _, f := range fs.rooms {
 		if most > 0 && !f.reads && now.Sub(f.read) >= eventlog.CheckEvery {
-			fs.readOn(f)
+			fs.scheduleRead(f)
 			most--
 		}
 	}

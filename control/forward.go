@@ -17,23 +17,23 @@ import (
 const (
 	// forwardVersion is another one than that of a wish for a loan: nodes of the first release answer nothing, and the asking node writes itself.
 	forwardVersion = 2
-	// forwardFrom is from how many commands on that is worth a handshake with the home, and forwardMost how many go at once.
-	forwardFrom, forwardMost = 8, 800
+	// forwardMinCommands is from how many commands on that is worth a handshake with the home, and forwardMaxCommands how many go at once.
+	forwardMinCommands, forwardMaxCommands = 8, 800
 	// forwardBytes is how long the question may be: cascade.QuestionMax, less the room's id.
 	forwardBytes = 127 << 10
-	// forwardMax is how long the home may take, and forwardAgain how long it is not asked after it did not answer.
-	forwardMax, forwardAgain = 3 * time.Second, 10 * time.Second
+	// forwardTimeout is how long the home may take, and forwardBackoff how long it is not asked after it did not answer.
+	forwardTimeout, forwardBackoff = 3 * time.Second, 10 * time.Second
 )
 
-// errand is the question to a room's home: keep these commands of the crowd.
-type errand struct {
+// forwardRequest is the question to a room's home: keep these commands of the crowd.
+type forwardRequest struct {
 	Version  int               `json:"v"`
 	Room     rotunda.RoomID    `json:"room"`
 	Commands []json.RawMessage `json:"commands"` // carried
 }
 
-// carried is one command of the crowd on its way to the room's home.
-type carried struct {
+// forwardedCommand is one command of the crowd on its way to the room's home.
+type forwardedCommand struct {
 	Actor    room.Actor     `json:"actor"`
 	Request  *room.Request  `json:"request,omitempty"`  // or
 	Withdraw *room.Withdraw `json:"withdraw,omitempty"` // this
@@ -41,8 +41,8 @@ type carried struct {
 	Of       string         `json:"of,omitempty"`       // the request that it belongs to
 }
 
-func carry(w *ask) carried {
-	c := carried{Actor: w.actor, Once: w.once, Of: Request(w.ctx)}
+func newForwardedCommand(w *pendingCommand) forwardedCommand {
+	c := forwardedCommand{Actor: w.actor, Once: w.id, Of: Request(w.ctx)}
 	switch cmd := w.cmd.(type) {
 	case room.Request:
 		c.Request = &cmd
@@ -53,7 +53,7 @@ func carry(w *ask) carried {
 }
 
 // command is nil where there is none.
-func (c carried) command() room.Command {
+func (c forwardedCommand) command() room.Command {
 	switch {
 	case c.Request != nil:
 		return *c.Request
@@ -63,8 +63,8 @@ func (c carried) command() room.Command {
 	return nil
 }
 
-// done is the answer: which of the commands took effect, and how far the room's log goes with them.
-type done struct {
+// forwardResponse is the answer: which of the commands took effect, and how far the room's log goes with them.
+type forwardResponse struct {
 	Version int    `json:"v"`
 	Seq     uint64 `json:"seq"`
 	Kept    []bool `json:"kept"`
@@ -72,46 +72,46 @@ type done struct {
 
 // forward sends the crowd's part of asks to the room's home, where that is another node and it is worth it, and returns what this node writes.
 // What the home refuses comes back in line, and this node refuses it in its own words.
-func (wr *writer) forward(f *follower, asks []*ask) (own []*ask) {
-	first := slices.IndexFunc(asks, func(w *ask) bool { return w.crowd && !w.own })
+func (wr *writer) forward(f *follower, asks []*pendingCommand) (own []*pendingCommand) {
+	first := slices.IndexFunc(asks, func(w *pendingCommand) bool { return w.crowd && !w.local })
 	home := f.home()
-	if wr.cfg.Neighbours == nil || home == wr.cfg.Node || home == "" || first < 0 || len(asks)-first < forwardFrom || !f.desk.leaves() {
+	if wr.cfg.Neighbours == nil || home == wr.cfg.Node || home == "" || first < 0 || len(asks)-first < forwardMinCommands || !f.batcher.beginForward() {
 		return asks
 	}
 	wr.work(f, func() {
-		rest, answered := wr.errand(f, home, asks[first:])
-		if f.desk.returns(rest, answered) {
+		rest, answered := wr.sendToHome(f, home, asks[first:])
+		if f.batcher.endForward(rest, answered) {
 			wr.serve(f)
 		}
 	})
 	return asks[:first:first]
 }
 
-// leaves notes that the room's home is asked, unless it did not answer a moment ago.
-func (d *desk) leaves() bool {
+// beginForward notes that the room's home is asked, unless it did not answer a moment ago.
+func (d *batcher) beginForward() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.errand = time.Now().After(d.alone)
-	return d.errand
+	d.forwarding = time.Now().After(d.noForwardUntil)
+	return d.forwarding
 }
 
-// returns puts back in line what the room's home has not kept. Where start is true the caller starts the goroutine that writes.
-func (d *desk) returns(asks []*ask, answered bool) (start bool) {
-	d.back(asks)
+// endForward puts back in line what the room's home has not kept. Where start is true the caller starts the goroutine that writes.
+func (d *batcher) endForward(asks []*pendingCommand, answered bool) (start bool) {
+	d.requeue(asks)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.errand, d.kept = false, time.Now() // they have waited for the home, not for the log
+	d.forwarding, d.lastAppend = false, time.Now() // they have waited for the home, not for the log
 	if !answered {
-		d.alone = time.Now().Add(forwardAgain)
+		d.noForwardUntil = time.Now().Add(forwardBackoff)
 	}
 	return d.start()
 }
 
-// errand has the room's home keep asks, and answers those that it kept. It returns the others.
-func (wr *writer) errand(f *follower, home rotunda.NodeID, asks []*ask) (rest []*ask, answered bool) {
-	e, bytes := errand{Version: forwardVersion, Room: f.id}, 0
+// sendToHome has the room's home keep asks, and answers those that it kept. It returns the others.
+func (wr *writer) sendToHome(f *follower, home rotunda.NodeID, asks []*pendingCommand) (rest []*pendingCommand, answered bool) {
+	e, bytes := forwardRequest{Version: forwardVersion, Room: f.id}, 0
 	for i, w := range asks {
-		b, err := json.Marshal(carry(w))
+		b, err := json.Marshal(newForwardedCommand(w))
 		if bytes += len(b) + 1; err != nil || bytes > forwardBytes {
 			asks, rest = asks[:i], asks[i:]
 			break
@@ -119,27 +119,27 @@ func (wr *writer) errand(f *follower, home rotunda.NodeID, asks []*ask) (rest []
 		e.Commands = append(e.Commands, b)
 	}
 	for _, w := range asks {
-		w.own = true // unless the home keeps it
+		w.local = true // unless the home keeps it
 	}
 	question, err := json.Marshal(e)
 	if err != nil {
 		return slices.Concat(asks, rest), false
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), forwardMax)
+	ctx, cancel := context.WithTimeout(context.Background(), forwardTimeout)
 	defer cancel()
 	answer, err := wr.cfg.Neighbours.Ask(ctx, home, question)
-	var d done
+	var d forwardResponse
 	if err != nil || json.Unmarshal(answer, &d) != nil || d.Version != forwardVersion || len(d.Kept) != len(asks) {
 		for _, w := range asks { // it may have kept them all the same
 			w.unsure = true
 		}
 		return slices.Concat(asks, rest), false
 	}
-	s := f.reach(ctx, d.Seq)
-	var refused []*ask
+	s := f.waitForSeq(ctx, d.Seq)
+	var refused []*pendingCommand
 	for i, w := range asks {
 		if d.Kept[i] {
-			w.answer <- granted{state: s}
+			w.result <- commandResult{state: s}
 		} else {
 			refused = append(refused, w)
 		}
@@ -147,8 +147,8 @@ func (wr *writer) errand(f *follower, home rotunda.NodeID, asks []*ask) (rest []
 	return slices.Concat(refused, rest), true
 }
 
-// reach waits until the follower knows the log as far as seq, or ctx ends, and returns what it knows.
-func (f *follower) reach(ctx context.Context, seq uint64) *room.State {
+// waitForSeq waits until the follower knows the log as far as seq, or ctx ends, and returns what it knows.
+func (f *follower) waitForSeq(ctx context.Context, seq uint64) *room.State {
 	for {
 		f.mu.Lock()
 		s, changed := f.state, f.changed
@@ -166,14 +166,14 @@ func (f *follower) reach(ctx context.Context, seq uint64) *room.State {
 
 // Answer answers what another node asks by Neighbours.Ask, nil where there is nothing to say. What comes from outside may be anything.
 func (c *Control) Answer(ctx context.Context, question []byte) []byte {
-	var e errand
+	var e forwardRequest
 	if json.Unmarshal(question, &e) != nil || e.Version != forwardVersion {
-		return c.followers.lend(question)
+		return c.followers.serveState(question)
 	}
-	if len(e.Commands) > forwardMost || e.Room.Valid() != nil {
+	if len(e.Commands) > forwardMaxCommands || e.Room.Valid() != nil {
 		return nil
 	}
-	d, err := c.writer.keepErrand(ctx, e)
+	d, err := c.writer.commitForwarded(ctx, e)
 	if err != nil {
 		return nil
 	}
@@ -184,8 +184,8 @@ func (c *Control) Answer(ctx context.Context, question []byte) []byte {
 	return b
 }
 
-// keepErrand has the commands of another node kept with those of this one, in their order.
-func (wr *writer) keepErrand(ctx context.Context, e errand) (d done, err error) {
+// commitForwarded has the commands of another node kept with those of this one, in their order.
+func (wr *writer) commitForwarded(ctx context.Context, e forwardRequest) (d forwardResponse, err error) {
 	f, err := wr.followers.acquire(ctx, e.Room)
 	if err != nil {
 		return d, err
@@ -194,12 +194,12 @@ func (wr *writer) keepErrand(ctx context.Context, e errand) (d done, err error) 
 	if f.home() != wr.cfg.Node { // it has moved, and would send them on
 		return d, ErrUnavailable
 	}
-	d = done{Version: forwardVersion, Kept: make([]bool, len(e.Commands))}
-	ctx, cancel := context.WithTimeout(ctx, forwardMax)
+	d = forwardResponse{Version: forwardVersion, Kept: make([]bool, len(e.Commands))}
+	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 	defer cancel()
-	asks := make([]*ask, 0, len(e.Commands))
+	asks := make([]*pendingCommand, 0, len(e.Commands))
 	for _, b := range e.Commands {
-		var one carried
+		var one forwardedCommand
 		if err := json.Unmarshal(b, &one); err != nil {
 			return d, err
 		}
@@ -207,13 +207,13 @@ func (wr *writer) keepErrand(ctx context.Context, e errand) (d done, err error) 
 		if cmd == nil {
 			return d, room.ErrInvalid
 		}
-		w, err := wr.newAsk(WithRequest(ctx, one.Of), time.Now(), one.Actor, cmd, one.Once)
+		w, err := wr.newPending(WithRequest(ctx, one.Of), time.Now(), one.Actor, cmd, one.Once)
 		if err != nil {
 			return d, err
 		}
 		asks = append(asks, w)
 	}
-	wr.join(f, asks...)
+	wr.enqueue(f, asks...)
 	var all sync.WaitGroup
 	for i, w := range asks {
 		all.Go(func() { // ends when ctx does, if not before

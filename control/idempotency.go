@@ -9,19 +9,19 @@ import (
 	"rotunda/control/room"
 )
 
-type keyOf struct{}
+type idempotencyKey struct{}
 
 // WithKey makes commands with that context happen once: a command of the same kind and person under the same key, at this
 // node or another, that is already in the log is not carried out again, and its caller gets the room's state. It is found
 // among the room's latest events, some hundreds at least. Commands of different kinds may share a key.
 func WithKey(ctx context.Context, key string) context.Context {
-	return context.WithValue(ctx, keyOf{}, key)
+	return context.WithValue(ctx, idempotencyKey{}, key)
 }
 
-// onceID is the id of a command under the context's key, and empty where it has none. The try is for a second id where the
+// idempotentID is the id of a command under the context's key, and empty where it has none. The try is for a second id where the
 // first turns out to be taken.
-func onceID(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command, try int) string {
-	key, _ := ctx.Value(keyOf{}).(string)
+func idempotentID(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command, try int) string {
+	key, _ := ctx.Value(idempotencyKey{}).(string)
 	if key == "" {
 		return ""
 	}

@@ -102,7 +102,7 @@ func (d *dying) step(s atomicfile.Step, do func() error) (err error) {
 	}
 	d.at(place+s.Name, func() { err = do() }, half)
 	if err == nil && s.Name == atomicfile.SyncFolder && place == "witness " && d.armed.Load() {
-		w := newWitness(new(atomicfile.Disk), filepath.Join(d.dir, "witness", "seen"), slog.New(slog.DiscardHandler))
+		w := newCheckpoints(new(atomicfile.Disk), filepath.Join(d.dir, "witness", "seen"), slog.New(slog.DiscardHandler))
 		w.load()
 		for _, l := range w.sorted() {
 			fmt.Println(ack{room: l.room, what: ackWitness, id: "-", at: l.at})
@@ -126,7 +126,7 @@ func TestKilledChild(t *testing.T) {
 	}
 	defer store.Close()
 	log.Log = store
-	seen := newWitness(new(atomicfile.Disk), filepath.Join(dir, "witness", "seen"), slog.New(slog.DiscardHandler))
+	seen := newCheckpoints(new(atomicfile.Disk), filepath.Join(dir, "witness", "seen"), slog.New(slog.DiscardHandler))
 	seen.load()
 	n := startWith(t, Config{
 		Log: log, Node: "n1", Rand: rand.Reader, Witness: seen.path, Disk: &atomicfile.Disk{Around: log.step},
@@ -232,7 +232,7 @@ func (n *node) again(begun ack) {
 func (n *node) say(ctx context.Context, id roomID, who room.Actor, cmd room.Command) {
 	_, err := n.Do(ctx, id, who, cmd)
 	a := ack{room: id, what: ackKept, id: "-"}
-	if once := onceID(ctx, id, who, cmd, 0); once != "" {
+	if once := idempotentID(ctx, id, who, cmd, 0); once != "" {
 		a.id = eventID(once, 0)
 	}
 	switch {
@@ -245,7 +245,7 @@ func (n *node) say(ctx context.Context, id roomID, who room.Actor, cmd room.Comm
 		os.Exit(1)
 	}
 	if remove, is := cmd.(room.Remove); is && err == nil {
-		for _, f := range n.outage.of(id) {
+		for _, f := range n.offline.of(id) {
 			if f.Events[0].User == remove.User {
 				a.what, a.id = ackFact, f.eventID(0)
 			}
@@ -267,14 +267,14 @@ type kept struct {
 
 // checkAcks reads from standard input what the processes before have said, and compares it with what is there. It returns what
 // they have begun and not ended.
-func (n *node) checkAcks(store *etcd.Log, ids []roomID, seen *witness) (begun []ack) {
+func (n *node) checkAcks(store *etcd.Log, ids []roomID, seen *checkpoints) (begun []ack) {
 	t := n.t
 	if _, err := os.Stat(seen.path + ".damaged"); err == nil {
 		t.Error("the witness was half a file")
 	}
 	rooms := map[roomID]kept{}
 	for _, id := range ids {
-		if err := n.outage.settleSoon(t.Context(), id); err != nil {
+		if err := n.offline.appendPendingNow(t.Context(), id); err != nil {
 			t.Fatal(err)
 		}
 		if err := n.get(id).CheckInvariants(); err != nil {

@@ -46,7 +46,7 @@ func (fs *followers) appended(id rotunda.RoomID, entries []eventlog.Entry) error
 	for _, f := range who {
 		if !f.told(entries) {
 			fs.mu.Lock()
-			fs.readOn(f)
+			fs.scheduleRead(f)
 			fs.mu.Unlock()
 		}
 	}
@@ -56,7 +56,7 @@ func (fs *followers) appended(id rotunda.RoomID, entries []eventlog.Entry) error
 // told takes entries that the log has told of, and reports whether it could: it knows the room from the log, up to the first of them.
 func (f *follower) told(entries []eventlog.Entry) bool {
 	f.mu.Lock()
-	knows := f.state != nil && f.lender == "" && len(entries) > 0
+	knows := f.state != nil && f.peer == "" && len(entries) > 0
 	f.mu.Unlock()
 	return knows && f.adopt(entries) == nil
 }
@@ -67,7 +67,7 @@ func (fs *followers) follow(ctx context.Context, f *follower) {
 	select {
 	case <-f.loaded:
 	default:
-		f.logs = fs.c.witness.met()
+		f.logs = fs.c.checkpoints.met()
 		if err := fs.load(ctx, f); err != nil {
 			f.mu.Lock()
 			f.err = err
@@ -79,7 +79,7 @@ func (fs *followers) follow(ctx context.Context, f *follower) {
 		close(f.loaded)
 	}
 	for ctx.Err() == nil && fs.begins(f) {
-		err := fs.vouch(ctx, f)
+		err := fs.confirmPeerState(ctx, f)
 		if err == nil {
 			err = fs.advance(ctx, f)
 		}
@@ -138,8 +138,8 @@ func (fs *followers) load(ctx context.Context, f *follower) error {
 			return translate(f.id, err)
 		case o.tail.At.Seq == 0:
 			return fmt.Errorf("room %s: %w", f.id, ErrUnknownRoom)
-		case o.lender != "":
-			fs.cfg.Logger.Info("the log is away: room as another node knows it", "room", f.id, "node", o.lender, "seq", o.tail.At.Seq)
+		case o.peer != "":
+			fs.cfg.Logger.Info("the log is away: room as another node knows it", "room", f.id, "node", o.peer, "seq", o.tail.At.Seq)
 		}
 		f.jump(o)
 		return nil
@@ -151,7 +151,7 @@ func (fs *followers) load(ctx context.Context, f *follower) error {
 func (fs *followers) find(ctx context.Context, id rotunda.RoomID) (opened, error) {
 	away := !fs.c.Available()
 	if away {
-		if o, err := fs.borrow(ctx, id); err == nil {
+		if o, err := fs.loadFromPeer(ctx, id); err == nil {
 			return o, nil
 		}
 	}
@@ -162,7 +162,7 @@ func (fs *followers) find(ctx context.Context, id rotunda.RoomID) (opened, error
 		err = fs.confirm(rctx, id, o)
 	}
 	if errors.Is(err, eventlog.ErrUnavailable) && !away {
-		if lent, failed := fs.borrow(ctx, id); failed == nil {
+		if lent, failed := fs.loadFromPeer(ctx, id); failed == nil {
 			return lent, nil
 		}
 	}
@@ -182,11 +182,11 @@ func (fs *followers) reload(ctx context.Context, f *follower) error {
 
 // confirm refuses a log that does not contain what this node has seen of the room, be it before a restart.
 func (fs *followers) confirm(ctx context.Context, id rotunda.RoomID, o opened) error {
-	seen, ok := fs.c.witness.position(id)
+	seen, ok := fs.c.checkpoints.position(id)
 	if !ok {
 		return nil
 	}
-	logs := fs.c.witness.met()
+	logs := fs.c.checkpoints.met()
 	var err error
 	if at := o.tail.At; seen.Seq > at.Seq {
 		err = fmt.Errorf("room %s: the log ends at %v, this node has seen %v: %w", id, at, seen, eventlog.ErrBroken)
@@ -205,7 +205,7 @@ type opened struct {
 	tail     eventlog.Tail  // of the log that leads to state
 	odd      bool           // since the snapshot that this began with there was something that this version does not understand
 	snapshot uint64         // number of the latest snapshot in the log that this node knows of
-	lender   rotunda.NodeID // whose word it is, and the log has not confirmed it yet; empty: the log's
+	peer     rotunda.NodeID // whose word it is, and the log has not confirmed it yet; empty: the log's
 }
 
 // begin is a room of which nothing after at is known.
@@ -232,7 +232,7 @@ func (fs *followers) open(ctx context.Context, id rotunda.RoomID) (opened, error
 			return opened{}, err
 		}
 		if len(snapshots) < eventlog.SnapshotsMax {
-			o, err := fs.fold(ctx, begin(room.New(id), eventlog.Position{}))
+			o, err := fs.applyLog(ctx, begin(room.New(id), eventlog.Position{}))
 			if len(snapshots) > 0 {
 				o.snapshot = snapshots[0].At.Seq
 			}
@@ -276,11 +276,11 @@ func (fs *followers) openAt(ctx context.Context, id rotunda.RoomID, s eventlog.S
 	if err != nil {
 		return opened{}, fmt.Errorf("room %s: snapshot at %d: %w: %w", id, s.At.Seq, err, eventlog.ErrBroken)
 	}
-	return fs.fold(ctx, begin(state, s.At))
+	return fs.applyLog(ctx, begin(state, s.At))
 }
 
-// fold applies what the log has after o.
-func (fs *followers) fold(ctx context.Context, o opened) (opened, error) {
+// applyLog applies what the log has after o.
+func (fs *followers) applyLog(ctx context.Context, o opened) (opened, error) {
 	for {
 		entries, end, err := fs.cfg.Log.Read(ctx, o.state.ID, o.tail.At, eventlog.ReadMax)
 		if err != nil {

@@ -14,7 +14,7 @@ type maintenance struct {
 	cfg       *Config
 	followers *followers
 
-	folding chan *follower // rooms that are due for a snapshot; never closed
+	snapshotQueue chan *follower // rooms that are due for a snapshot; never closed
 
 	// These default to the constants of the same names. Tests change them before Run.
 	snapshotEvery uint64
@@ -24,7 +24,7 @@ type maintenance struct {
 
 func newMaintenance(c *Control) *maintenance {
 	return &maintenance{
-		c: c, cfg: &c.cfg, followers: c.followers, folding: make(chan *follower, foldingMax),
+		c: c, cfg: &c.cfg, followers: c.followers, snapshotQueue: make(chan *follower, snapshotQueueMax),
 		snapshotEvery: snapshotEvery, heldMax: heldMax, heldFor: heldFor,
 	}
 }
@@ -32,11 +32,11 @@ func newMaintenance(c *Control) *maintenance {
 // Run runs the maintenance loops until ctx ends.
 func (m *maintenance) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return m.keepFolding(ctx) })
-	g.Go(func() error { return every(ctx, tidyEvery, func() { m.tidy(ctx) }) })
-	g.Go(func() error { return m.keepShort(ctx) })
-	g.Go(func() error { return m.keepChains(ctx) })
-	g.Go(func() error { return m.keepTime(ctx, g) })
+	g.Go(func() error { return m.runCompaction(ctx) })
+	g.Go(func() error { return every(ctx, tidyEvery, func() { m.retireEnded(ctx) }) })
+	g.Go(func() error { return m.runRetention(ctx) })
+	g.Go(func() error { return m.auditStreams(ctx) })
+	g.Go(func() error { return m.runDeadlines(ctx, g) })
 	g.Go(func() error { return m.visit(ctx) })
 	return g.Wait()
 }

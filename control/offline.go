@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// patience is how long a decision that restricts waits for the log before it takes effect without it.
-	patience = 150 * time.Millisecond
+	// restrictTimeout is how long a decision that restricts waits for the log before it takes effect without it.
+	restrictTimeout = 150 * time.Millisecond
 	// awayFor is how long the next ones do not wait after that: until Run's probe has found out for itself.
 	awayFor = probeEvery + commandMax
 	// otherMax is how long another node's fact is kept, in a room that this node has no part in, after it was heard last.
@@ -34,23 +34,23 @@ func (o *overlays) allows(cmd room.Command) bool {
 // logTimeout returns how long cmd waits for the log before it is decided offline, and whether to try the log at all.
 func (o *overlays) logTimeout(cmd room.Command) (timeout time.Duration, try bool) {
 	if room.Reconnects(cmd) {
-		return reconnectPatience, o.c.Available()
+		return reconnectTimeout, o.c.Available()
 	}
-	return patience, !o.away()
+	return restrictTimeout, !o.away()
 }
 
-func (o *overlays) settleSoon(ctx context.Context, id rotunda.RoomID) error {
+func (o *overlays) appendPendingNow(ctx context.Context, id rotunda.RoomID) error {
 	if !o.c.Available() {
 		return fmt.Errorf("room %s: %w", id, ErrUnavailable)
 	}
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
-	return o.settle(ctx, id)
+	return o.appendPending(ctx, id)
 }
 
-// restrict decides against the last known state. Whatever becomes of the disk and the network, the decision is in effect on
+// decide decides against the last known state. Whatever becomes of the disk and the network, the decision is in effect on
 // this node before anything else happens.
-func (o *overlays) restrict(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
+func (o *overlays) decide(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
 	f, err := o.c.followers.acquire(ctx, id)
@@ -127,7 +127,7 @@ func (fs *followers) removalReason(id rotunda.RoomID, u rotunda.UserID) string {
 // Heard takes a message that another node has spread. What no node of the mesh has sealed, or is no fact, is left out and
 // said in the error. It does not block.
 func (c *Control) Heard(sealed []byte) error {
-	o := c.outage
+	o := c.offline
 	if o.cfg == nil {
 		return nil
 	}
@@ -179,14 +179,14 @@ func (o *overlays) sealer(f Fact) outbox.Seal {
 }
 
 // Over is s, of this node's room, with the decisions that are in effect and not in the log yet.
-func (c *Control) Over(s *room.State) *room.State { return c.outage.over(s.ID, s) }
+func (c *Control) Over(s *room.State) *room.State { return c.offline.over(s.ID, s) }
 
 // compare appends what is not in the log yet, where the log is here.
 func (o *overlays) compare(ctx context.Context, late bool) (here, more bool) {
 	here = !o.away()
 	for _, id := range o.review(time.Now(), here, late) {
 		sctx, cancel := context.WithTimeout(ctx, commandMax)
-		err := o.settle(sctx, id)
+		err := o.appendPending(sctx, id)
 		cancel()
 		if err != nil && ctx.Err() == nil {
 			o.c.cfg.Logger.Warn("decisions wait for the log", "room", id, "error", err)
@@ -199,9 +199,9 @@ func (o *overlays) compare(ctx context.Context, late bool) (here, more bool) {
 	return here, len(o.rooms) > 0
 }
 
-// settle appends the room's facts to its log; when it returns without an error none of those known when it was called is
+// appendPending appends the room's facts to its log; when it returns without an error none of those known when it was called is
 // open any more, unless the log does not have the room.
-func (o *overlays) settle(ctx context.Context, id rotunda.RoomID) error {
+func (o *overlays) appendPending(ctx context.Context, id rotunda.RoomID) error {
 	f, err := o.c.followers.acquire(ctx, id)
 	if err != nil {
 		if errors.Is(err, ErrUnknownRoom) { // the log may be empty and about to be restored

@@ -76,8 +76,8 @@ func TestTheLogIsReadLate(t *testing.T) {
 		time.Sleep(2 * m.delay)
 		synctest.Wait()
 		back(a, b)
-		if s := b.followers.peek(id); !s.Muted("bob") || s.Seq < before+3 || len(b.outage.of(id)) > 0 {
-			t.Fatalf("the log has not all that was decided: %d, %v", s.Seq, b.outage.of(id))
+		if s := b.followers.peek(id); !s.Muted("bob") || s.Seq < before+3 || len(b.offline.of(id)) > 0 {
+			t.Fatalf("the log has not all that was decided: %d, %v", s.Seq, b.offline.of(id))
 		}
 		again := b.tell(id, before, "bob")
 		close(w.let)
@@ -113,13 +113,13 @@ func TestTheLogIsReadLate(t *testing.T) {
 		}
 		time.Sleep(2 * settledKeep)
 		for _, n := range []*meshNode{a, b, c} {
-			n.outage.mu.Lock()
-			for _, r := range n.outage.rooms {
+			n.offline.mu.Lock()
+			for _, r := range n.offline.rooms {
 				if len(r.gone) > 0 {
 					t.Errorf("%s: %d facts are kept for ever", n.cfg.Node, len(r.gone))
 				}
 			}
-			n.outage.mu.Unlock()
+			n.offline.mu.Unlock()
 		}
 	})
 }
@@ -132,7 +132,7 @@ func TestFirstReleasesDecisions(t *testing.T) {
 			`"events":[{"seq":8,"id":"wvp6d6xyqghn7639f3r2-0","at":"2000-01-01T00:00:04Z","by":"ada","type":"removed","user":"cyd","ban":true,"fact":true,"reason":"noise"}],"sent":0}`
 		must(t, os.WriteFile(filepath.Join(dir, "77767036643678797167686e3736333966337232.fact"), []byte(fact), 0o600))
 		c := New(Config{Log: m.log, Node: "a", Outage: m.outage("a", dir)})
-		facts := c.outage.of("wbs6ct5b35x8")
+		facts := c.offline.of("wbs6ct5b35x8")
 		if len(facts) != 1 || facts[0].Events[0].User != "cyd" || !facts[0].Events[0].Ban || facts[0].Node != "a" {
 			t.Errorf("taken up: %+v", facts)
 		}

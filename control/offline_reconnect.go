@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// reconnectPatience is how long a microphone session waits for a log that was available at the last probe. It allows for a
+	// reconnectTimeout is how long a microphone session waits for a log that was available at the last probe. It allows for a
 	// commit across continents.
-	reconnectPatience = 1500 * time.Millisecond
+	reconnectTimeout = 1500 * time.Millisecond
 	// reconnectsMax is the number of pending offline decisions, of this node or of one room, from which microphone sessions are
 	// refused. The remaining capacity is reserved for moderation.
 	reconnectsMax = min(factsOwnMax, factsRoomMax) / 2
@@ -27,7 +27,7 @@ func (o *overlays) reconnect(ctx context.Context, id rotunda.RoomID, a room.Acto
 	if pending := max(own, len(o.of(id))); pending >= reconnectsMax {
 		return nil, fmt.Errorf("room %s: %d decisions wait for the log: %w", id, pending, ErrUnavailable)
 	}
-	return o.restrict(ctx, id, a, cmd)
+	return o.decide(ctx, id, a, cmd)
 }
 
 // decisionTime returns the time of an offline decision. Decisions are applied in the order of their times, so one about a

@@ -64,7 +64,7 @@ func TestRestrictingGoesOn(t *testing.T) {
 			t.Fatalf("the log has %+v, want one mute and one ban", events)
 		}
 		for _, n := range []*meshNode{a, b, c} {
-			if n.outage.pending(id) {
+			if n.offline.pending(id) {
 				t.Errorf("%s: facts are still open", n.cfg.Node)
 			}
 			if files, _ := os.ReadDir(n.dir); len(files) != 0 {
@@ -105,7 +105,7 @@ func TestOneNodeCutOff(t *testing.T) {
 		if again := m.entries(id); len(again) != len(events) {
 			t.Errorf("the ban is in the log again: %+v", again[len(events):])
 		}
-		if a.outage.pending(id) {
+		if a.offline.pending(id) {
 			t.Error("still open where it was decided")
 		}
 	})
@@ -134,7 +134,7 @@ func TestBansReachTheCutOff(t *testing.T) {
 		}
 		w.mu.Unlock()
 		a.refused(id, cyd, room.Mute{User: "cyd"}, room.ErrForbidden)
-		if c.outage.over(id, c.get(id)) != c.followers.peek(id) {
+		if c.offline.over(id, c.get(id)) != c.followers.peek(id) {
 			t.Error("a node that has the log lays over it what is there")
 		}
 		back(a)
@@ -147,11 +147,11 @@ func TestBansReachTheCutOff(t *testing.T) {
 			if s := node.get(id); s.Banned("cyd") {
 				t.Errorf("%s: still banned after the ban was lifted", node.cfg.Node)
 			}
-			node.outage.mu.Lock()
-			if node.outage.all != 0 {
-				t.Errorf("%s: %d facts are kept", node.cfg.Node, node.outage.all)
+			node.offline.mu.Lock()
+			if node.offline.all != 0 {
+				t.Errorf("%s: %d facts are kept", node.cfg.Node, node.offline.all)
 			}
-			node.outage.mu.Unlock()
+			node.offline.mu.Unlock()
 		}
 	})
 }
@@ -177,7 +177,7 @@ func TestSlowLogMutesOnce(t *testing.T) {
 		synctest.Wait()
 		a.log.onAppend(nil)
 		a.log.setAway(false)
-		if !b.outage.pending(id) {
+		if !b.offline.pending(id) {
 			t.Fatal("no fact was told: the test shows nothing")
 		}
 		b.do(id, bob, room.Unmute{User: "bob"})
@@ -185,7 +185,7 @@ func TestSlowLogMutesOnce(t *testing.T) {
 		if s := w.now(); s.Muted("bob") {
 			t.Errorf("bob is muted again: %+v", m.entries(id))
 		}
-		if b.outage.pending(id) || c.outage.pending(id) {
+		if b.offline.pending(id) || c.offline.pending(id) {
 			t.Error("the fact is still open")
 		}
 	})
@@ -241,8 +241,8 @@ func TestPatience(t *testing.T) {
 		for _, n := range []*meshNode{a, b, c} {
 			n.log.setAway(true)
 		}
-		if d := took(func() { a.do(id, ada, room.Mute{User: "bob"}) }); d > patience+10*time.Millisecond {
-			t.Errorf("the first took %v, want %v", d, patience)
+		if d := took(func() { a.do(id, ada, room.Mute{User: "bob"}) }); d > restrictTimeout+10*time.Millisecond {
+			t.Errorf("the first took %v, want %v", d, restrictTimeout)
 		}
 		if d := took(func() { a.do(id, ada, room.Mute{User: "cyd"}) }); d > 10*time.Millisecond {
 			t.Errorf("the second took %v", d)
@@ -315,7 +315,7 @@ func TestAnHourAway(t *testing.T) {
 			}
 		}
 		for _, n := range nodes {
-			if n.outage.pending(id) {
+			if n.offline.pending(id) {
 				t.Errorf("%s: facts are still open", n.cfg.Node)
 			}
 		}
@@ -356,7 +356,7 @@ func TestFactsOfOthers(t *testing.T) {
 				t.Errorf("%s: believed", name)
 			}
 		}
-		if a.outage.pending(id) || a.get(id).Muted("bob") {
+		if a.offline.pending(id) || a.get(id).Muted("bob") {
 			t.Error("bob is muted by nobody")
 		}
 		// An event that gives is sealed by a node: it changes nothing all the same.
@@ -408,7 +408,7 @@ func TestFactsAreBounded(t *testing.T) {
 		}
 		taken := 0
 		for i := range factsRoomMax + 100 {
-			if a.outage.add(fact(id, i), false) {
+			if a.offline.add(fact(id, i), false) {
 				taken++
 			}
 		}
@@ -416,7 +416,7 @@ func TestFactsAreBounded(t *testing.T) {
 			t.Errorf("%d facts of one room are taken, want %d", taken, factsRoomMax)
 		}
 		for i := range factsMax + 100 {
-			if a.outage.add(fact(rotunda.RoomID(fmt.Sprint("r", i)), 10_000+i), false) {
+			if a.offline.add(fact(rotunda.RoomID(fmt.Sprint("r", i)), 10_000+i), false) {
 				taken++
 			}
 		}

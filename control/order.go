@@ -48,7 +48,7 @@ func (c *Control) Changes(ctx context.Context, id rotunda.RoomID, after, upTo ui
 		switch {
 		case gap:
 			if after, err = c.followers.replay(ctx, f, after, nil, fn); err != nil {
-				return unmarked(err)
+				return unwrapCallerError(err)
 			}
 			continue
 		case len(changes) == 0:
@@ -64,8 +64,8 @@ func (c *Control) Changes(ctx context.Context, id rotunda.RoomID, after, upTo ui
 	return nil
 }
 
-// unmarked is the caller's own error, where it is one.
-func unmarked(err error) error {
+// unwrapCallerError is the caller's own error, where it is one.
+func unwrapCallerError(err error) error {
 	if own, ok := errors.AsType[callerError](err); ok {
 		return own.error
 	}

@@ -37,15 +37,15 @@ const (
 // errNoLoan is why nobody has lent a room.
 var errNoLoan = errors.New("no other node lends the room")
 
-// wish is the question for a room.
-type wish struct {
+// stateRequest is the question for a room.
+type stateRequest struct {
 	Version int            `json:"v"`
 	Room    rotunda.RoomID `json:"room"`
 }
 
-// loan is the answer: a room as a node knows it, in the form of a snapshot, and the decisions that lie over it and are not in
+// stateResponse is the answer: a room as a node knows it, in the form of a snapshot, and the decisions that lie over it and are not in
 // the log, sealed by those who made them.
-type loan struct {
+type stateResponse struct {
 	Version int      `json:"v"`
 	Seq     uint64   `json:"seq"`
 	Hash    []byte   `json:"hash"`
@@ -53,9 +53,9 @@ type loan struct {
 	Facts   [][]byte `json:"facts,omitempty"`
 }
 
-// lend answers the wish of another node for a room: nil where this node does not know the room, or not from the log.
-func (fs *followers) lend(question []byte) []byte {
-	var w wish
+// serveState answers the wish of another node for a room: nil where this node does not know the room, or not from the log.
+func (fs *followers) serveState(question []byte) []byte {
+	var w stateRequest
 	if json.Unmarshal(question, &w) != nil || w.Version != loanVersion || w.Room.Valid() != nil {
 		return nil
 	}
@@ -73,7 +73,7 @@ func (fs *followers) lend(question []byte) []byte {
 	f.mu.Lock()
 	o := f.opened
 	f.mu.Unlock()
-	if o.state == nil || o.lender != "" || o.odd {
+	if o.state == nil || o.peer != "" || o.odd {
 		return nil
 	}
 	data, err := fs.c.pack(o.state)
@@ -81,9 +81,9 @@ func (fs *followers) lend(question []byte) []byte {
 		fs.cfg.Logger.Warn("room is not lent", "room", w.Room, "error", err)
 		return nil
 	}
-	l := loan{Version: loanVersion, Seq: o.tail.At.Seq, Hash: o.tail.At.Hash[:], Data: data}
+	l := stateResponse{Version: loanVersion, Seq: o.tail.At.Seq, Hash: o.tail.At.Hash[:], Data: data}
 	bytes := len(data)
-	for _, sealed := range fs.c.outage.sealed(w.Room) {
+	for _, sealed := range fs.c.offline.sealed(w.Room) {
 		if bytes += len(sealed); bytes > loanMax/2 { // the encoding takes a third more; the rest is spread again now and then
 			break
 		}
@@ -96,11 +96,11 @@ func (fs *followers) lend(question []byte) []byte {
 	return b
 }
 
-// vouch has the log confirm what this node was lent, if that is how it came by the room: from then on the node vouches for it.
+// confirmPeerState has the log confirm what this node was lent, if that is how it came by the room: from then on the node vouches for it.
 // Errors are those of the log, ErrBroken where it has nothing of the kind.
-func (fs *followers) vouch(ctx context.Context, f *follower) error {
+func (fs *followers) confirmPeerState(ctx context.Context, f *follower) error {
 	f.mu.Lock()
-	lent, at := f.lender != "", f.tail.At
+	lent, at := f.peer != "", f.tail.At
 	f.mu.Unlock()
 	if !lent {
 		return nil
@@ -117,17 +117,17 @@ func (fs *followers) vouch(ctx context.Context, f *follower) error {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.lender = ""
-	fs.c.witness.note(f.id, f.tail.At)
+	f.peer = ""
+	fs.c.checkpoints.note(f.id, f.tail.At)
 	return nil
 }
 
-// borrow reads a room from another node. It is what that node last knew from the log: as old as the log has been away, or older.
-func (fs *followers) borrow(ctx context.Context, id rotunda.RoomID) (opened, error) {
+// loadFromPeer reads a room from another node. It is what that node last knew from the log: as old as the log has been away, or older.
+func (fs *followers) loadFromPeer(ctx context.Context, id rotunda.RoomID) (opened, error) {
 	if fs.cfg.Neighbours == nil {
 		return opened{}, errNoLoan
 	}
-	question, err := json.Marshal(wish{loanVersion, id})
+	question, err := json.Marshal(stateRequest{loanVersion, id})
 	if err != nil {
 		return opened{}, err
 	}
@@ -137,7 +137,7 @@ func (fs *followers) borrow(ctx context.Context, id rotunda.RoomID) (opened, err
 		o   opened
 		err error
 	}
-	lenders := fs.lenders(id)
+	lenders := fs.candidatePeers(id)
 	replies := make(chan reply, len(lenders)) // each puts one
 	next := time.NewTimer(0)
 	defer next.Stop()
@@ -157,9 +157,9 @@ func (fs *followers) borrow(ctx context.Context, id rotunda.RoomID) (opened, err
 				answer, err := fs.cfg.Neighbours.Ask(ctx, lender, question)
 				var o opened
 				if err == nil {
-					o, err = fs.takeLoan(id, answer)
+					o, err = fs.acceptPeerState(id, answer)
 				}
-				o.lender = lender
+				o.peer = lender
 				replies <- reply{o, err}
 			}()
 		case r := <-replies:
@@ -167,7 +167,7 @@ func (fs *followers) borrow(ctx context.Context, id rotunda.RoomID) (opened, err
 				return r.o, nil
 			}
 			if !errors.Is(r.err, errNoLoan) {
-				failed = fmt.Errorf("%w: %s: %w", errNoLoan, r.o.lender, r.err)
+				failed = fmt.Errorf("%w: %s: %w", errNoLoan, r.o.peer, r.err)
 			}
 			next.Reset(0)
 		}
@@ -175,8 +175,8 @@ func (fs *followers) borrow(ctx context.Context, id rotunda.RoomID) (opened, err
 	return opened{}, failed
 }
 
-// lenders are the nodes to ask for a room, in that order: its home and its standby, then those of this region, then others.
-func (fs *followers) lenders(id rotunda.RoomID) []rotunda.NodeID {
+// candidatePeers are the nodes to ask for a room, in that order: its home and its standby, then those of this region, then others.
+func (fs *followers) candidatePeers(id rotunda.RoomID) []rotunda.NodeID {
 	s, _ := fs.c.Room(id)
 	rank := func(m rotunda.Member) int {
 		switch {
@@ -203,13 +203,13 @@ func (fs *followers) lenders(id rotunda.RoomID) []rotunda.NodeID {
 	return lenders
 }
 
-// takeLoan checks what another node has lent: it is believed only of the room that was asked for, and if it is no older than
+// acceptPeerState checks what another node has lent: it is believed only of the room that was asked for, and if it is no older than
 // what this node has seen itself. The decisions in it are taken as if they had been heard.
-func (fs *followers) takeLoan(id rotunda.RoomID, answer []byte) (opened, error) {
+func (fs *followers) acceptPeerState(id rotunda.RoomID, answer []byte) (opened, error) {
 	if len(answer) == 0 {
 		return opened{}, errNoLoan
 	}
-	var l loan
+	var l stateResponse
 	if len(answer) > loanMax {
 		return opened{}, fmt.Errorf("a loan of %d bytes, at most %d", len(answer), loanMax)
 	}
@@ -221,7 +221,7 @@ func (fs *followers) takeLoan(id rotunda.RoomID, answer []byte) (opened, error) 
 		return opened{}, errors.New("version, position or size of the loan")
 	}
 	copy(at.Hash[:], l.Hash)
-	seen, _ := fs.c.witness.position(id)
+	seen, _ := fs.c.checkpoints.position(id)
 	if seen.Seq > at.Seq || seen.Seq == at.Seq && seen.Hash != at.Hash {
 		return opened{}, fmt.Errorf("it ends at %v, this node has seen %v", at, seen)
 	}

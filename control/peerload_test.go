@@ -36,10 +36,10 @@ func TestRoomsAreLent(t *testing.T) {
 		if _, err := b.Do(t.Context(), id, bob, room.Unmute{User: "bob"}); !errors.Is(err, ErrUnavailable) {
 			t.Errorf("a grant: %v, want ErrUnavailable", err)
 		}
-		if _, seen := b.witness.position(id); seen {
+		if _, seen := b.checkpoints.position(id); seen {
 			t.Error("a node vouches for what it was lent")
 		}
-		if answer := b.followers.lend(wishFor(t, id)); answer != nil {
+		if answer := b.followers.serveState(wishFor(t, id)); answer != nil {
 			t.Error("what was lent is lent on")
 		}
 		w := b.watch(id)
@@ -53,10 +53,10 @@ func TestRoomsAreLent(t *testing.T) {
 		if w.now().Summary().Title != "Later" {
 			t.Error("who was lent the room does not follow the log")
 		}
-		if at, _ := b.witness.position(id); at.Seq != uint64(before+3) {
+		if at, _ := b.checkpoints.position(id); at.Seq != uint64(before+3) {
 			t.Errorf("the node vouches for the log up to %d, want %d", at.Seq, before+3)
 		}
-		if b.followers.lend(wishFor(t, id)) == nil {
+		if b.followers.serveState(wishFor(t, id)) == nil {
 			t.Error("what the log has confirmed is not lent")
 		}
 	})
@@ -125,9 +125,9 @@ func TestAnotherOneLends(t *testing.T) {
 
 // What is lent wrongly is not believed: another node is asked. What is nonsense is no question.
 func TestLoansAreChecked(t *testing.T) {
-	edit := func(f func(*loan)) func([]byte) []byte {
+	edit := func(f func(*stateResponse)) func([]byte) []byte {
 		return func(answer []byte) []byte {
-			var l loan
+			var l stateResponse
 			if err := json.Unmarshal(answer, &l); err != nil {
 				return answer
 			}
@@ -140,14 +140,14 @@ func TestLoansAreChecked(t *testing.T) {
 		"nothing":          func([]byte) []byte { return nil },
 		"nonsense":         func([]byte) []byte { return []byte("{") },
 		"too long":         func([]byte) []byte { return bytes.Repeat([]byte(" "), loanMax+1) },
-		"another version":  edit(func(l *loan) { l.Version = 2 }),
-		"another place":    edit(func(l *loan) { l.Seq++ }),
-		"no place":         edit(func(l *loan) { l.Seq = 0 }),
-		"a short hash":     edit(func(l *loan) { l.Hash = l.Hash[1:] }),
-		"no state":         edit(func(l *loan) { l.Data = nil }),
-		"a changed state":  edit(func(l *loan) { l.Data[len(l.Data)/2] ^= 1 }),
-		"a forged fact":    edit(func(l *loan) { l.Facts = append(l.Facts, bytes.Repeat([]byte("x"), 100)) }),
-		"a state too long": edit(func(l *loan) { l.Data = make([]byte, eventlog.SnapshotMax+1) }),
+		"another version":  edit(func(l *stateResponse) { l.Version = 2 }),
+		"another place":    edit(func(l *stateResponse) { l.Seq++ }),
+		"no place":         edit(func(l *stateResponse) { l.Seq = 0 }),
+		"a short hash":     edit(func(l *stateResponse) { l.Hash = l.Hash[1:] }),
+		"no state":         edit(func(l *stateResponse) { l.Data = nil }),
+		"a changed state":  edit(func(l *stateResponse) { l.Data[len(l.Data)/2] ^= 1 }),
+		"a forged fact":    edit(func(l *stateResponse) { l.Facts = append(l.Facts, bytes.Repeat([]byte("x"), 100)) }),
+		"a state too long": edit(func(l *stateResponse) { l.Data = make([]byte, eventlog.SnapshotMax+1) }),
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -171,7 +171,7 @@ func TestLoansAreChecked(t *testing.T) {
 		a, _, _ := m.three()
 		id := stage(a.node)
 		for _, q := range []string{"", "{", "[]", `{"v":1}`, `{"v":2,"room":"` + string(id) + `"}`, `{"v":1,"room":"../` + string(id) + `"}`, `{"v":1,"room":"abcdefghij"}`} {
-			if answer := a.followers.lend([]byte(q)); answer != nil {
+			if answer := a.followers.serveState([]byte(q)); answer != nil {
 				t.Errorf("%s is answered", q)
 			}
 		}
@@ -196,13 +196,13 @@ func TestNothingOlderIsBorrowed(t *testing.T) {
 		m.mu.Unlock()
 		away(a, c)
 		for name, seen := range map[string]eventlog.Position{"more": later, "something else": {Seq: at.Seq}} {
-			c.witness.note(id, seen)
+			c.checkpoints.note(id, seen)
 			if _, err := c.Get(t.Context(), id); !errors.Is(err, ErrUnavailable) {
 				t.Errorf("the node has seen %s: %v, want ErrUnavailable", name, err)
 			}
-			c.witness.mu.Lock()
-			delete(c.witness.seen, id)
-			c.witness.mu.Unlock()
+			c.checkpoints.mu.Lock()
+			delete(c.checkpoints.seen, id)
+			c.checkpoints.mu.Unlock()
 		}
 		c.get(id) // as far as it knows this is the newest there is
 		back(a, b, c)
@@ -223,7 +223,7 @@ func TestWhatNeverWasIsNotVouchedFor(t *testing.T) {
 			s.Apply(room.Event{ID: "made-up", Seq: s.Seq + 1, At: time.Now(), Type: room.EventLocked})
 			data, err := pack(s)
 			must(t, err)
-			lie, err := json.Marshal(loan{Version: loanVersion, Seq: s.Seq, Hash: make([]byte, 32), Data: data})
+			lie, err := json.Marshal(stateResponse{Version: loanVersion, Seq: s.Seq, Hash: make([]byte, 32), Data: data})
 			must(t, err)
 			return lie
 		}
@@ -235,7 +235,7 @@ func TestWhatNeverWasIsNotVouchedFor(t *testing.T) {
 		}
 		back(a, b, c)
 		time.Sleep(2 * auditEvery)
-		if _, seen := c.witness.position(id); seen {
+		if _, seen := c.checkpoints.position(id); seen {
 			t.Error("the node vouches for what never was")
 		}
 		c.refused(id, ada, room.Edit{Title: new(string("Later"))}, ErrUnavailable)
@@ -251,7 +251,7 @@ func TestWhatNeverWasIsNotVouchedFor(t *testing.T) {
 }
 
 func wishFor(t *testing.T, id rotunda.RoomID) []byte {
-	b, err := json.Marshal(wish{loanVersion, id})
+	b, err := json.Marshal(stateRequest{loanVersion, id})
 	must(t, err)
 	return b
 }
@@ -263,10 +263,10 @@ func FuzzLoan(f *testing.F) {
 	f.Add([]byte(`{"v":1,"seq":1,"hash":"AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=","data":"AQEAAP//"}`))
 	c := New(Config{Log: new(eventlog.Memory), Node: "a"})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if answer := c.followers.lend(b); answer != nil {
+		if answer := c.followers.serveState(b); answer != nil {
 			t.Error("a room is lent that nobody knows")
 		}
-		if o, err := c.followers.takeLoan("abcdefghij", b); err == nil && (o.state == nil || o.state.ID != "abcdefghij" || o.tail.At.Seq != o.state.Seq) {
+		if o, err := c.followers.acceptPeerState("abcdefghij", b); err == nil && (o.state == nil || o.state.ID != "abcdefghij" || o.tail.At.Seq != o.state.Seq) {
 			t.Errorf("taken: %+v", o)
 		}
 	})

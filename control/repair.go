@@ -27,13 +27,13 @@ type Mender func(context.Context) ([]string, error)
 func (fs *followers) meetBroken(ctx context.Context, f *follower, found error) error {
 	_, at := f.current()
 	fs.cfg.Logger.Error("room's log is broken: keeping the last state", "room", f.id, "seq", at.Seq, "hash", at.Hash, "error", found)
-	_, err := fs.c.mend(ctx, f.id, f.mend)
+	_, err := fs.c.repair(ctx, f.id, f.repair)
 	return err
 }
 
 // meet notes which log has answered.
 func (fs *followers) meet(log string) {
-	if fs.c.witness.meet(log) {
+	if fs.c.checkpoints.meet(log) {
 		fs.cfg.Logger.Warn("the control log is another one than before: what this node had seen of that one does not count", "log", log)
 		fs.mu.Lock()
 		defer fs.mu.Unlock()
@@ -48,7 +48,7 @@ func (fs *followers) replaced(ctx context.Context, logs int) bool {
 	if log, err := fs.cfg.Log.Ping(ctx); err == nil {
 		fs.meet(log)
 	}
-	return fs.c.witness.met() > logs
+	return fs.c.checkpoints.met() > logs
 }
 
 // renewed reports whether a room that does not continue what this node has is one that a new log has, as it was restored there.
@@ -66,8 +66,8 @@ func (fs *followers) renewed(ctx context.Context, f *follower) bool {
 	return true
 }
 
-// mend has a chain mended and says what there is to say of it.
-func (c *Control) mend(ctx context.Context, id rotunda.RoomID, by Mender) (names []string, err error) {
+// repair has a chain mended and says what there is to say of it.
+func (c *Control) repair(ctx context.Context, id rotunda.RoomID, by Mender) (names []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, auditMax)
 	defer cancel()
 	names, err = by(ctx)
@@ -85,16 +85,16 @@ func (c *Control) mend(ctx context.Context, id rotunda.RoomID, by Mender) (names
 	return names, err
 }
 
-// mend is the room's Mender.
-func (f *follower) mend(ctx context.Context) ([]string, error) {
+// repair is the room's Mender.
+func (f *follower) repair(ctx context.Context) ([]string, error) {
 	c := f.control
-	if err := c.followers.vouch(ctx, f); err != nil { // what is not this node's own knowledge puts nothing right
+	if err := c.followers.confirmPeerState(ctx, f); err != nil { // what is not this node's own knowledge puts nothing right
 		return nil, err
 	}
 	f.mu.Lock()
 	o := f.opened
 	f.mu.Unlock()
-	if seen, ok := c.witness.position(f.id); ok && seen != o.tail.At {
+	if seen, ok := c.checkpoints.position(f.id); ok && seen != o.tail.At {
 		return nil, fmt.Errorf("room %s: this node's copy ends at %v, it has seen %v: %w", f.id, o.tail.At, seen, eventlog.ErrConflict)
 	}
 	if !o.state.Erased.At.IsZero() { // this node's copy still has what was erased
@@ -111,11 +111,11 @@ func (f *follower) mend(ctx context.Context) ([]string, error) {
 	return o.tail.Mend(ctx, c.cfg.Log, u)
 }
 
-// keepChains does for the chains that are no rooms' what audit does for those.
-func (m *maintenance) keepChains(ctx context.Context) error {
+// auditStreams does for the chains that are no rooms' what audit does for those.
+func (m *maintenance) auditStreams(ctx context.Context) error {
 	return every(ctx, auditEvery, func() {
 		for id, by := range m.cfg.Chains {
-			_, _ = m.c.mend(ctx, id, by) // which says what there is to say
+			_, _ = m.c.repair(ctx, id, by) // which says what there is to say
 		}
 	})
 }
@@ -148,7 +148,7 @@ func (fs *followers) toAudit(now time.Time) (next *follower) {
 
 // audit compares one room's log with this node's copy.
 func (fs *followers) audit(ctx context.Context, f *follower) {
-	_, _ = fs.c.mend(ctx, f.id, f.mend) // which says what there is to say
+	_, _ = fs.c.repair(ctx, f.id, f.repair) // which says what there is to say
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	fs.auditing = false
@@ -166,7 +166,7 @@ func (c *Control) Mend(ctx context.Context, id rotunda.RoomID) ([]string, error)
 		if f == nil || c.followers.peek(id) == nil {
 			return nil, fmt.Errorf("room %s: this node has no copy of it: %w", id, ErrUnknownRoom)
 		}
-		by = f.mend
+		by = f.repair
 	}
-	return c.mend(ctx, id, by)
+	return c.repair(ctx, id, by)
 }

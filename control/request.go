@@ -19,8 +19,8 @@ func Request(ctx context.Context) string {
 	return id
 }
 
-// told logs the beginning and the end of a room, at the one node that has decided it.
-func (wr *writer) told(s *room.State, events []room.Event) {
+// logLifecycle logs the beginning and the end of a room, at the one node that has decided it.
+func (wr *writer) logLifecycle(s *room.State, events []room.Event) {
 	for _, e := range events {
 		switch e.Type {
 		case room.EventCreated:

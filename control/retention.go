@@ -40,8 +40,8 @@ type retainer struct {
 	next      time.Time                    // when to begin with the first again
 }
 
-// keepShort folds rooms that are over for good, and erases those whose time is over, until ctx ends.
-func (m *maintenance) keepShort(ctx context.Context) error {
+// runRetention folds rooms that are over for good, and erases those whose time is over, until ctx ends.
+func (m *maintenance) runRetention(ctx context.Context) error {
 	r := retainer{concluded: map[rotunda.RoomID]uint64{}, held: map[rotunda.RoomID]time.Time{}}
 	return every(ctx, retainEvery, func() {
 		if !m.c.Available() || m.cfg.Alike != nil && !m.cfg.Alike() {
@@ -54,8 +54,8 @@ func (m *maintenance) keepShort(ctx context.Context) error {
 	})
 }
 
-// mine says whether this node is the one that looks after a room that is over. While nodes disagree on who there is, two may do it.
-func (m *maintenance) mine(id rotunda.RoomID) bool {
+// responsibleFor says whether this node is the one that looks after a room that is over. While nodes disagree on who there is, two may do it.
+func (m *maintenance) responsibleFor(id rotunda.RoomID) bool {
 	weight := func(node rotunda.NodeID) uint64 {
 		h := fnv.New64a()
 		fmt.Fprintf(h, "%s %s", node, id)
@@ -82,7 +82,7 @@ func (m *maintenance) concludeEnded(ctx context.Context, r *retainer) {
 		}
 		delete(r.held, s.ID)
 		done := r.concluded[s.ID] == s.Seq
-		if !done && n < concludeMax && ctx.Err() == nil && !m.cfg.Now().Before(s.EndedAt.Add(concludeAfter)) && m.mine(s.ID) {
+		if !done && n < concludeMax && ctx.Err() == nil && !m.cfg.Now().Before(s.EndedAt.Add(concludeAfter)) && m.responsibleFor(s.ID) {
 			n++
 			err := m.conclude(ctx, s.ID)
 			done = err == nil
@@ -103,7 +103,7 @@ func (m *maintenance) concludeEnded(ctx context.Context, r *retainer) {
 
 // conclude folds a room that is over to its last state and its record. One that was erased leaves the directory.
 func (m *maintenance) conclude(ctx context.Context, id rotunda.RoomID) error {
-	ctx, cancel := context.WithTimeout(ctx, foldMax)
+	ctx, cancel := context.WithTimeout(ctx, compactTimeout)
 	defer cancel()
 	f, err := m.followers.acquireSoon(ctx, id)
 	if err != nil {
@@ -116,7 +116,7 @@ func (m *maintenance) conclude(ctx context.Context, id rotunda.RoomID) error {
 	f.mu.Lock()
 	o := f.opened
 	f.mu.Unlock()
-	if o.state.Phase != room.Ended || o.odd || o.lender != "" { // odd: it is for a node of a newer version
+	if o.state.Phase != room.Ended || o.odd || o.peer != "" { // odd: it is for a node of a newer version
 		return nil
 	}
 	if m.holdsEnded(ctx, o.state) {
@@ -151,7 +151,7 @@ func (c *Control) Erase(ctx context.Context, id rotunda.RoomID, a room.Actor) er
 		return err
 	}
 	if c.cfg.Alike != nil && !c.cfg.Alike() {
-		return nil // keepShort does it once all nodes can read what is left
+		return nil // runRetention does it once all nodes can read what is left
 	}
 	if err := c.maintenance.conclude(ctx, id); err != nil {
 		c.cfg.Logger.Warn("an erased room is not folded yet: later", "room", id, "error", err)
@@ -179,7 +179,7 @@ func (m *maintenance) eraseAged(ctx context.Context, r *retainer) {
 			return
 		}
 		r.after = id
-		if !m.mine(id) {
+		if !m.responsibleFor(id) {
 			continue
 		}
 		if err := m.eraseIfAged(ctx, id); err != nil && !errors.As(err, new(*Outside)) && ctx.Err() == nil {

@@ -21,10 +21,10 @@ const (
 	snapshotEvery = 500
 	// packedMax is how large a state may be when it is unpacked, in bytes.
 	packedMax = 32 << 20
-	// foldingMax is how many rooms may wait for a snapshot. Those that find no place are asked for again with their next event.
-	foldingMax = 64
-	// foldMax is how long making one snapshot and folding behind it may take.
-	foldMax = 30 * time.Second
+	// snapshotQueueMax is how many rooms may wait for a snapshot. Those that find no place are asked for again with their next event.
+	snapshotQueueMax = 64
+	// compactTimeout is how long making one snapshot and folding behind it may take.
+	compactTimeout = 30 * time.Second
 	// retiredAfter is how long a room that is over stays in the directory. Its record stays in the log.
 	retiredAfter = 7 * 24 * time.Hour
 	// retireSpread is by how much the nodes differ in when they look, so that usually one does it.
@@ -99,19 +99,19 @@ func (m *maintenance) wantSnapshot(f *follower) {
 		return
 	}
 	select {
-	case m.folding <- f:
+	case m.snapshotQueue <- f:
 	default: // the next event asks again
 	}
 }
 
-// keepFolding makes snapshots that are due and folds behind them until ctx ends.
-func (m *maintenance) keepFolding(ctx context.Context) error {
+// runCompaction makes snapshots that are due and folds behind them until ctx ends.
+func (m *maintenance) runCompaction(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case f := <-m.folding:
-			fctx, cancel := context.WithTimeout(ctx, foldMax)
+		case f := <-m.snapshotQueue:
+			fctx, cancel := context.WithTimeout(ctx, compactTimeout)
 			err := m.takeSnapshot(fctx, f)
 			cancel()
 			if err != nil && ctx.Err() == nil {
@@ -160,8 +160,8 @@ func (c *Control) snapshotOf(o opened) (eventlog.Snapshot, error) {
 	return eventlog.NewSnapshot(o.tail.Chain, o.tail.At, data), err
 }
 
-// tidy takes rooms that have been over for long out of the directory.
-func (m *maintenance) tidy(ctx context.Context) {
+// retireEnded takes rooms that have been over for long out of the directory.
+func (m *maintenance) retireEnded(ctx context.Context) {
 	m.c.locks.tidy(m.c.needsLock)
 	now, n := m.cfg.Now(), 0
 	for _, s := range m.c.Rooms() {

@@ -31,9 +31,9 @@ const (
 	visitPause = 10 * time.Second
 )
 
-// keepTime says Tick in the rooms that this node follows when something is due there, until ctx ends. The log lets one node
+// runDeadlines says Tick in the rooms that this node follows when something is due there, until ctx ends. The log lets one node
 // be first; the others find nothing to do.
-func (m *maintenance) keepTime(ctx context.Context, g *errgroup.Group) error {
+func (m *maintenance) runDeadlines(ctx context.Context, g *errgroup.Group) error {
 	tick := time.NewTicker(dueEvery)
 	defer tick.Stop()
 	places := make(chan struct{}, dueMax)
@@ -122,7 +122,7 @@ func (m *maintenance) visit(ctx context.Context) error {
 		for _, id := range m.toVisit(next) {
 			now := m.cfg.Now()
 			next[id] = now.Add(visitEvery)
-			s, err := m.c.Get(ctx, id) // and it is followed for a while, in which keepTime sees to it
+			s, err := m.c.Get(ctx, id) // and it is followed for a while, in which runDeadlines sees to it
 			if err != nil {
 				continue
 			}

@@ -32,14 +32,14 @@ func newWriter(c *Control) *writer {
 // Run broadcasts offline decisions and appends them once the log is available, until ctx ends. Other commands need no
 // loop: each room's batcher has a goroutine only while commands are queued.
 func (wr *writer) Run(ctx context.Context) error {
-	offline := wr.c.outage
+	offline := wr.c.offline
 	return offline.outbox.Run(ctx, outbox.Log{Lacks: offline.lacks, Compare: offline.compare})
 }
 
 // do executes a command through the log. If the log is unavailable, the commands that allow it fall back to an offline
 // decision.
 func (wr *writer) do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
-	offline := wr.c.outage
+	offline := wr.c.offline
 	if !offline.allows(cmd) {
 		return wr.submit(ctx, id, a, cmd)
 	}
@@ -60,15 +60,15 @@ func (wr *writer) do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd r
 	if room.Reconnects(cmd) {
 		return offline.reconnect(ctx, id, a, cmd)
 	}
-	return offline.restrict(ctx, id, a, cmd)
+	return offline.decide(ctx, id, a, cmd)
 }
 
 // submit queues a command in the room's batcher and waits for the result. Pending offline decisions are appended
 // first, so that the command cannot grant what one of them has revoked.
 func (wr *writer) submit(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
-	offline := wr.c.outage
+	offline := wr.c.offline
 	if offline.pending(id) {
-		if err := offline.settleSoon(ctx, id); err != nil {
+		if err := offline.appendPendingNow(ctx, id); err != nil {
 			return nil, err
 		}
 	}
@@ -83,11 +83,11 @@ func (wr *writer) submit(ctx context.Context, id rotunda.RoomID, a room.Actor, c
 		return nil, err
 	}
 	defer wr.followers.release(f)
-	w, err := wr.newAsk(caller, came, a, cmd, onceID(ctx, id, a, cmd, 0))
+	w, err := wr.newPending(caller, came, a, cmd, idempotentID(ctx, id, a, cmd, 0))
 	if err != nil {
 		return nil, err
 	}
-	wr.join(f, w)
+	wr.enqueue(f, w)
 	s, err := wr.await(f, w)
 	if err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func (wr *writer) create(ctx context.Context, a room.Actor, cmd room.Create) (*r
 		cmd.Node = wr.cfg.Node
 	}
 	for try := range attemptsMax {
-		once := onceID(ctx, "", a, cmd, try)
+		once := idempotentID(ctx, "", a, cmd, try)
 		id, err := wr.c.random.letters(12)
 		if err != nil {
 			return nil, err
@@ -125,7 +125,7 @@ func (wr *writer) create(ctx context.Context, a room.Actor, cmd room.Create) (*r
 		if err != nil {
 			return nil, err
 		}
-		if err := wr.name(ctx, events, once); err != nil {
+		if err := wr.assignIDs(ctx, events, once); err != nil {
 			return nil, err
 		}
 		next := after(s, events)
@@ -144,7 +144,7 @@ func (wr *writer) create(ctx context.Context, a room.Actor, cmd room.Create) (*r
 			return nil, translate(s.ID, err)
 		}
 		wr.c.locks.kept(s.ID)
-		wr.told(s, events)
+		wr.logLifecycle(s, events)
 		wr.c.directory.note(wr.c, next.Summary())
 		return next, nil
 	}
@@ -192,7 +192,7 @@ func (wr *writer) append(ctx context.Context, f *follower, next *room.State, at 
 	}
 	entries, _ := b.Entries(f.id)
 	f.adopt(entries)
-	wr.told(next, events)
+	wr.logLifecycle(next, events)
 	wr.c.directory.note(wr.c, next.Summary())
 	wr.c.maintenance.wantSnapshot(f)
 	return nil
@@ -208,9 +208,9 @@ func (f *follower) look(once string) (s *room.State, at eventlog.Position, done 
 // eventID is the id of a command's event number i.
 func eventID(command string, i int) string { return fmt.Sprintf("%s-%d", command, i) }
 
-// name gives the events of a command their ids and that of the request that ctx belongs to. The command's is once, or where that is
+// assignIDs gives the events of a command their ids and that of the request that ctx belongs to. The command's is once, or where that is
 // empty a new one.
-func (wr *writer) name(ctx context.Context, events []room.Event, once string) (err error) {
+func (wr *writer) assignIDs(ctx context.Context, events []room.Event, once string) (err error) {
 	if once == "" {
 		once, err = wr.c.random.letters(20) // 100 bits
 	}

@@ -174,7 +174,7 @@ func liveThrough(t *testing.T, c *Control, n int) error {
 		if err != nil || len(more) == 0 {
 			return
 		}
-		if err := c.writer.name(t.Context(), more, ""); err != nil {
+		if err := c.writer.assignIDs(t.Context(), more, ""); err != nil {
 			t.Fatal(err)
 		}
 		s = s.Clone()
