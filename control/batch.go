@@ -21,21 +21,22 @@ func (wr *writer) newPending(ctx context.Context, came time.Time, a room.Actor, 
 	return w, err
 }
 
-// enqueue puts asks in line at the room's desk.
+// enqueue adds commands to the room's batcher and starts its writing goroutine if needed.
 func (wr *writer) enqueue(f *follower, asks ...*pendingCommand) {
 	if f.batcher.enqueue(asks...) {
 		wr.work(f, func() { wr.serve(f) })
 	}
 }
 
-// serve writes what waits at the room's desk, until nobody does.
+// serve forwards or commits the room's queued commands until none is left.
 func (wr *writer) serve(f *follower) {
 	for asks := f.batcher.take(); len(asks) > 0; asks = f.batcher.take() {
 		wr.commitBatch(f, wr.forward(f, asks))
 	}
 }
 
-// await returns what became of an ask that is in line. Whoever leaves before that may be told that nobody knows.
+// await waits for the result of a queued command. A caller that cancels while it is being committed gets
+// ErrUnknownOutcome.
 func (wr *writer) await(f *follower, w *pendingCommand) (*room.State, error) {
 	most := commandMax
 	if w.crowd {
@@ -54,7 +55,7 @@ func (wr *writer) await(f *follower, w *pendingCommand) (*room.State, error) {
 	if f.batcher.remove(w) {
 		return nil, w.failure(fmt.Errorf("room %s: %w: %w", f.id, cmp.Or(w.lastErr, ErrUnavailable), why))
 	}
-	select { // it is being kept, which takes no longer than until
+	select { // it is being committed, which ends by its deadline
 	case got := <-w.result:
 		return got.state, got.err
 	case <-w.ctx.Done():
@@ -62,13 +63,14 @@ func (wr *writer) await(f *follower, w *pendingCommand) (*room.State, error) {
 	}
 }
 
-// commitBatch keeps the asks that came first in one append, and answers them. The others go back in line.
+// commitBatch commits as many commands as fit in one append, replies to them and requeues the rest. After a conflict,
+// or before a refusal, it refreshes the state and decides again.
 func (wr *writer) commitBatch(f *follower, asks []*pendingCommand) {
 	ctx, cancel := context.WithDeadline(context.Background(), f.batcher.deadline(asks...))
 	defer cancel()
 	fresh := false // the state has been read from the log since the asks came
 	for try := time.Duration(1); ; try++ {
-		asks = slices.DeleteFunc(asks, func(w *pendingCommand) bool { return w.ctx.Err() != nil }) // they have left
+		asks = slices.DeleteFunc(asks, func(w *pendingCommand) bool { return w.ctx.Err() != nil }) // canceled by the caller
 		if len(asks) == 0 {
 			return
 		}
@@ -83,7 +85,7 @@ func (wr *writer) commitBatch(f *follower, asks []*pendingCommand) {
 			return
 		}
 		if err == nil || errors.Is(err, eventlog.ErrConflict) {
-			if wrote && asks[0].crowd { // let what hosts decide elsewhere go first
+			if wrote && asks[0].crowd { // back off, so that priority commands on other nodes win
 				time.Sleep(rand.N(min(try, 4) * batchInterval / 2))
 			}
 			if err = wr.followers.refresh(ctx, f); err == nil {
@@ -104,15 +106,15 @@ func (wr *writer) commitBatch(f *follower, asks []*pendingCommand) {
 			asks[0].result <- commandResult{err: err}
 			return
 		}
-		f.batcher.requeue(asks[1:]) // one of them is the cause: each is tried by itself
+		f.batcher.requeue(asks[1:]) // one command caused the error, so try the first alone
 		asks = asks[:1]
 	}
 }
 
-// mayChange reports whether an answer can be another one where the room has changed.
+// mayChange reports whether a newer state could change the result.
 func (g commandResult) mayChange() bool { return !errors.Is(g.err, room.ErrInvalid) }
 
-// reply tells the first of asks what became of them.
+// reply sends each result to the command with the same index.
 func (wr *writer) reply(f *follower, asks []*pendingCommand, answers []commandResult) {
 	newest, _ := f.current()
 	for i, got := range answers {
@@ -123,8 +125,8 @@ func (wr *writer) reply(f *follower, asks []*pendingCommand, answers []commandRe
 	}
 }
 
-// postpone puts asks that the log did not keep back in line, as far as they have time left: it may keep them soon. Where it is away
-// all who wait are told. Where err is nil they have not been tried again, and what kept them last time stands.
+// postpone requeues uncommitted commands that have time left and fails the others. If the log is unavailable, it fails
+// all queued commands. A nil err means that there was no new attempt, so the previous error stands.
 func (wr *writer) postpone(f *follower, asks []*pendingCommand, err error) {
 	for _, w := range asks {
 		w.unsure, w.lastErr = w.unsure || errors.Is(err, ErrUnknownOutcome), cmp.Or(err, w.lastErr, ErrUnavailable)
@@ -137,10 +139,10 @@ func (wr *writer) postpone(f *follower, asks []*pendingCommand, err error) {
 		w.result <- commandResult{err: w.failure(cmp.Or(w.lastErr, ErrUnavailable))}
 		return true
 	}))
-	time.Sleep(batchInterval) // a log that refuses at once is not asked without a pause
+	time.Sleep(batchInterval) // avoid a busy loop if the log fails immediately
 }
 
-// failure is why an ask was not kept, err, or that nobody knows whether it was.
+// failure returns err, or ErrUnknownOutcome if an earlier attempt may have committed the command.
 func (w *pendingCommand) failure(err error) error {
 	if w.unsure && !errors.Is(err, ErrUnknownOutcome) {
 		return fmt.Errorf("%w: %v", ErrUnknownOutcome, err)
@@ -148,7 +150,7 @@ func (w *pendingCommand) failure(err error) error {
 	return err
 }
 
-// write decides asks and appends what follows, if anything does.
+// write decides a batch and appends its events, if there are any.
 func (wr *writer) write(ctx context.Context, f *follower, asks []*pendingCommand) (answers []commandResult, wrote bool, err error) {
 	answers, events, next, at := wr.decideBatch(f, asks)
 	if len(events) == 0 {
@@ -160,8 +162,8 @@ func (wr *writer) write(ctx context.Context, f *follower, asks []*pendingCommand
 	return answers, true, err
 }
 
-// decideBatch decides asks one after another, as many as fit in one append: what is answered to each, the events behind at,
-// and the state that they lead to.
+// decideBatch decides commands in order until one append is full. It returns their results, their events, the resulting
+// state and the position to append after.
 func (wr *writer) decideBatch(f *follower, asks []*pendingCommand) (answers []commandResult, events []room.Event, next *room.State, at eventlog.Position) {
 	s, at, _ := f.look("")
 	next = s

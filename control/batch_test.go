@@ -15,8 +15,8 @@ import (
 	"rotunda/control/room"
 )
 
-// "Any questions?": hundreds raise their hands on three nodes at once, and some take them down again. All are in line, in the order in which
-// they came to each node, and what the host decides meanwhile does not wait for them.
+// Thousands of listeners raise their hands on three nodes, and some lower them again. The queue keeps each node's
+// arrival order, and the host's commands do not wait behind them.
 func TestHandsGoUpAtOnce(t *testing.T) {
 	const people, within, appendTakes = 5000, 2 * time.Second, 6 * time.Millisecond
 	bubble(t, func(t *testing.T, log *faulty) {
@@ -82,7 +82,7 @@ func TestHandsGoUpAtOnce(t *testing.T) {
 	})
 }
 
-// The log does not say what became of an append, or has no leader for a moment. Everybody is in line all the same, once.
+// Every listener is queued exactly once despite a brief loss of the leader or appends with an unknown outcome.
 func TestHandsOutliveAMomentWithoutTheLog(t *testing.T) {
 	const people = 500
 	for what, fault := range map[string]error{"outcome unknown": eventlog.ErrUnknown, "no leader": eventlog.ErrUnavailable} {
@@ -115,7 +115,7 @@ func TestHandsOutliveAMomentWithoutTheLog(t *testing.T) {
 	}
 }
 
-// Where the log is away for longer, people are told, and in time. Whoever may be in line all the same is told that.
+// During a longer outage, commands fail within commandMax. Those that may have been committed get ErrUnknownOutcome.
 func TestHandsWhileTheLogIsAway(t *testing.T) {
 	const people = 50
 	for what, fault := range map[string]error{"outcome unknown": eventlog.ErrUnknown, "no leader": eventlog.ErrUnavailable} {
@@ -166,7 +166,7 @@ func TestHandsWhileTheLogIsAway(t *testing.T) {
 	}
 }
 
-// Whoever gives up waiting is not in the way of the others, nor is whoever makes the portion for them.
+// A caller that cancels does not block the other commands of its batch.
 func TestACallerOfTheCrowdLeaves(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		n := start(t, log, "n1")

@@ -11,15 +11,16 @@ import (
 )
 
 const (
-	// batchInterval is the least time between two appends that hold nothing but the crowd's commands.
+	// batchInterval is the minimum time between two appends that contain only crowd commands.
 	batchInterval = 25 * time.Millisecond
-	// crowdTimeout is how long a command of the crowd waits in line while the log keeps others: thousands may have come before it.
+	// crowdTimeout is how long a crowd command may wait while the log commits others. Thousands may be ahead of it.
 	crowdTimeout = 10 * time.Second
-	// replyMargin is how long before the end of its time a command gets the log's answer, so that the caller hears that and not "unknown".
+	// replyMargin ends an append this long before the command's timeout, so that the caller gets the log's answer
+	// instead of an unknown outcome.
 	replyMargin = 50 * time.Millisecond
 )
 
-// isCrowdCommand reports whether a command is one that hundreds of people give at once, when somebody says "any questions?".
+// isCrowdCommand reports whether hundreds of listeners may send cmd at once: raising or lowering a hand.
 func isCrowdCommand(cmd room.Command) bool {
 	switch cmd.(type) {
 	case room.Request, room.Withdraw:
@@ -28,45 +29,45 @@ func isCrowdCommand(cmd room.Command) bool {
 	return false
 }
 
-// pendingCommand is a command that waits to be kept.
+// pendingCommand is a command waiting to be committed.
 type pendingCommand struct {
-	ctx     context.Context // of the caller: who has left is not waited for, and it has the id of the request
+	ctx     context.Context // the caller's context; cancels the command and carries the request ID
 	arrived time.Time
 	actor   room.Actor
 	cmd     room.Command
 	crowd   bool               // see isCrowdCommand
-	id      string             // the id of its events
-	keyed   bool               // it came with a key (see WithKey), and may be in the log already
+	id      string             // prefix of its event IDs
+	keyed   bool               // has an idempotency key (see WithKey), so it may already be in the log
 	result  chan commandResult // capacity 1
 
-	// Whoever has taken it from the desk owns the rest.
-	local   bool  // the room's home has not kept it, and this node writes it
+	// The goroutine that took the command from the batcher owns the remaining fields.
+	local   bool  // forwarding was tried, so this node writes it
 	unsure  bool  // it was in an append of unknown outcome
-	lastErr error // what kept it from being kept last time
+	lastErr error // error of the last attempt
 }
 
-// commandResult is what became of one.
+// commandResult is the outcome of a pendingCommand.
 type commandResult struct {
 	state *room.State
 	err   error
 }
 
-// batcher collects the commands for a room at this node. One goroutine writes them to the log, many in one append: of two that write at once one
-// would find that the log has moved on, and of twenty nearly all. What hosts and operators decide goes first, and takes the crowd's along.
+// batcher queues a room's commands on this node. One goroutine writes them, many per append, because concurrent appends
+// to one room conflict. All other commands have priority over crowd commands, which join their batch.
 type batcher struct {
-	priorityAdded chan struct{} // capacity 1, a token when a decision has come; never closed
+	priorityAdded chan struct{} // capacity 1; signals a new priority command; never closed
 
 	mu             sync.Mutex // guards the rest
 	priority       []*pendingCommand
 	crowd          []*pendingCommand
-	busy           bool      // the goroutine runs
-	next           time.Time // of the next append for the crowd alone, at the earliest
-	lastAppend     time.Time // of the last append
-	forwarding     bool      // the room's home has commands of the crowd; those who came later wait for its answer
-	noForwardUntil time.Time // until then the room's home is not asked
+	busy           bool      // the writing goroutine is running
+	next           time.Time // earliest time of the next crowd-only append
+	lastAppend     time.Time // time of the last append
+	forwarding     bool      // a forwarded request is in flight; later crowd commands wait for it
+	noForwardUntil time.Time // nothing is forwarded before this time
 }
 
-// enqueue puts asks in line. Where start is true the caller starts the goroutine that writes.
+// enqueue adds commands to the queues. If start is true, the caller must start the writing goroutine.
 func (d *batcher) enqueue(asks ...*pendingCommand) (start bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -81,7 +82,8 @@ func (d *batcher) enqueue(asks ...*pendingCommand) (start bool) {
 	return d.start()
 }
 
-// start reports whether somebody waits for whom nobody writes. The caller holds d.mu, and starts the goroutine.
+// start marks the batcher busy and returns true if it has work and no writing goroutine. The caller holds d.mu and must
+// then start the goroutine.
 func (d *batcher) start() bool {
 	if d.busy || d.idle() {
 		return false
@@ -93,8 +95,8 @@ func (d *batcher) start() bool {
 // idle reports whether there is nothing to write. The caller holds d.mu.
 func (d *batcher) idle() bool { return len(d.priority) == 0 && (d.forwarding || len(d.crowd) == 0) }
 
-// take waits until an append is due, and returns the asks for it, decisions first. It returns none when nobody waits; then the caller's
-// goroutine ends.
+// take waits until an append is due and returns its commands, priority commands first. If there is nothing to write it
+// returns nil, and the writing goroutine must exit.
 func (d *batcher) take() []*pendingCommand {
 	for {
 		d.mu.Lock()
@@ -124,7 +126,7 @@ func (d *batcher) take() []*pendingCommand {
 	return asks
 }
 
-// remove takes back what nobody has begun to keep, and reports whether it could.
+// remove removes w from its queue and reports whether it was still queued.
 func (d *batcher) remove(w *pendingCommand) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -140,7 +142,7 @@ func (d *batcher) remove(w *pendingCommand) bool {
 	return true
 }
 
-// requeue returns asks to the head of their lines: there was no room for them, or the log did not keep them.
+// requeue puts commands that did not fit or were not committed back at the front of their queues.
 func (d *batcher) requeue(asks []*pendingCommand) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -156,7 +158,7 @@ func (d *batcher) requeue(asks []*pendingCommand) {
 	d.priority, d.crowd = append(deciding, d.priority...), append(crowd, d.crowd...)
 }
 
-// takeAll takes everybody out of the lines.
+// takeAll empties both queues and returns their commands.
 func (d *batcher) takeAll() []*pendingCommand {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -165,14 +167,14 @@ func (d *batcher) takeAll() []*pendingCommand {
 	return all
 }
 
-// noteAppend notes that the log keeps what it is given.
+// noteAppend records a successful append.
 func (d *batcher) noteAppend() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.lastAppend = time.Now()
 }
 
-// deadline is when the first of asks has to have its answer. The crowd waits on as long as the log keeps what others want.
+// deadline returns the earliest deadline of the commands. Each successful append extends that of crowd commands.
 func (d *batcher) deadline(asks ...*pendingCommand) (first time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -7,8 +7,7 @@ import (
 	"rotunda/control/room"
 )
 
-// A node that still follows a room that was folded for good finds nothing to mend, and brings
-// nothing back that was erased.
+// A node that still follows a fully compacted room finds nothing to repair and does not restore erased data.
 func TestConcludedRoomsAreWhole(t *testing.T) {
 	log, c := onEtcd(t)
 	const id = "year00000001"

@@ -1,11 +1,11 @@
-// Package control takes commands about rooms, decides them against the room's state, appends what was decided to the
-// room's log and follows the logs of the rooms that this node has to do with.
+// Package control decides commands against a room's state, appends the resulting events to the room's log, and follows
+// the logs of the rooms that this node uses.
 //
-// The invariant: a state that was handed out is never changed again, and the states of one room that a caller sees never go
-// back, unless another log has taken the place of the one that they came from. A command that returned without an error is in the log. A refusal is based on a state that was the newest after
-// the command came in, unless the log is away.
+// A returned state is immutable. The states of a room that a caller sees never go backwards, unless the log itself was
+// replaced. A command that returns no error is in the log, or is an offline decision that will be appended. A refusal
+// is based on a state that was current after the command arrived, unless the log is unavailable.
 //
-// Control may be used from any goroutine. Its own goroutines end with Run; without it nothing is followed and commands fail
+// Control is safe for concurrent use. Its goroutines end with Run. Without Run no room is followed, and commands fail
 // with ErrUnavailable.
 package control
 
@@ -33,10 +33,10 @@ import (
 var (
 	// ErrUnknownRoom: no room of that id was ever created.
 	ErrUnknownRoom = errors.New("unknown room")
-	// ErrUnavailable: the log cannot be reached, or too many others write to the room at once; nothing has happened. Try
-	// again later.
+	// ErrUnavailable means that the log is unreachable or the room has too many concurrent writers. The command had no
+	// effect and can be retried.
 	ErrUnavailable = errors.New("the room's log is not available")
-	// ErrUnknownOutcome: the log did not answer; the command may have been carried out. Look before trying again.
+	// ErrUnknownOutcome means that the log did not answer. The command may have been applied; check before retrying.
 	ErrUnknownOutcome = errors.New("the outcome is not known")
 )
 
@@ -47,16 +47,14 @@ var errContended = fmt.Errorf("others were faster each time: %w", ErrUnavailable
 const (
 	// commandMax is how long a command or a read waits for the log.
 	commandMax = 2 * time.Second
-	// attemptsMax is how often a command is decided again because others were faster. Each conflict means that somebody
-	// else's command was kept.
+	// attemptsMax limits the retries after a conflict. Each conflict means that another command was committed.
 	attemptsMax = 16
-	// idleMax is how long a room that nobody uses is followed on, so that people who look at it one after the other do not
-	// each read its log from the start.
+	// idleMax is how long an unused room stays loaded, so that successive requests do not each reload it.
 	idleMax = 30 * time.Second
 	// idleRoomsMax is how many such rooms a node keeps.
 	idleRoomsMax = 256
-	// recentMax is how many changes of a room a node keeps for followers that come back. Those of the last recentFor it keeps too, up to
-	// recentMost: hundreds of hands go up at once, and a follower that falls behind has to read the log.
+	// A node keeps a room's last recentMax changes for readers that resume. It also keeps those younger than recentFor,
+	// up to recentMost, so that a burst of raised hands does not force readers to read the log.
 	recentMax, recentMost = 64, 2048
 	recentFor             = 2 * time.Second
 	// brokenWait is how long a follower waits before it looks at a broken log again.
@@ -71,28 +69,28 @@ type Config struct {
 	Node    rotunda.NodeID   // home of rooms created here
 	Now     func() time.Time // nil: time.Now
 	Rand    io.Reader        // source of room and event ids; nil: crypto/rand
-	Witness string           // file that remembers across restarts what this node has seen of each room; empty: nothing does
-	Outage  *outbox.Config   // nil: nothing is decided while the log is away
-	// Neighbours lend rooms that this node does not know while the log is away; nil: nobody does.
+	Witness string           // checkpoint file with the last position seen of each room; empty: memory only
+	Outage  *outbox.Config   // nil disables offline decisions
+	// Neighbours loads rooms from peers while the log is unavailable, and forwards commands. nil disables both.
 	Neighbours *Neighbours
-	Chains     map[rotunda.RoomID]Mender // the chains of the log that are no rooms', and that other parts of this node follow
-	Region     rotunda.Region            // where this node stands; fenced rooms that are made here have to include it
-	Fence      *residency.Ring           // nil: this node neither makes nor reads fenced rooms
+	Chains     map[rotunda.RoomID]Mender // repair functions for the log's streams that are not rooms
+	Region     rotunda.Region            // this node's region; residency-restricted rooms created here must include it
+	Fence      *residency.Ring           // nil: this node cannot create or read residency-restricted rooms
 	Metrics    *metrics.Set              // nil: counts nothing
 	Logger     *slog.Logger              // nil: discards
 	Retention  Retention
-	Alike      func() bool // whether all nodes of the mesh can read what this version folds; nil: they can
-	// Wanted reports whether somebody has still to be told of an event of a room, up to the number upTo: its log is not folded then, within
-	// bounds. nil: nobody has.
+	Alike      func() bool // reports whether all nodes can read this version's compacted logs; nil: they can
+	// Wanted reports whether any event of a room up to upTo still awaits delivery. That delays compaction, within
+	// limits. nil never delays it.
 	Wanted func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool
-	Disk   *atomicfile.Disk // where Witness and Outage.Dir are; nil: the machine's
+	Disk   *atomicfile.Disk // holds Witness and Outage.Dir; nil: the real file system
 }
 
 // Summary is a room in the directory.
 type Summary = room.Summary
 
-// Change is one step of a room: a snapshot (Event.Type is empty, Before nil) or an event with the states around it. A
-// snapshot may come at any time: when the state has changed without the log (see package outage), Facts are the events that did it.
+// Change is a snapshot (Event.Type is empty, Before is nil) or an event with the states before and after it. A snapshot
+// may come at any time. If offline decisions changed the state, Facts holds their events.
 type Change struct {
 	State  *room.State
 	Event  room.Event
@@ -143,8 +141,8 @@ func New(cfg Config) *Control {
 	return c
 }
 
-// Run follows the rooms that are asked for and keeps the directory until ctx ends; it returns after all of its goroutines
-// have. It may be called once.
+// Run runs the writer, the followers, maintenance and the directory until ctx ends, and waits for their goroutines. It
+// may be called once.
 func (c *Control) Run(ctx context.Context) error {
 	c.checkpoints.load() // before anything is served
 	before := c.checkpoints.sorted()
@@ -187,8 +185,8 @@ func (c *Control) Create(ctx context.Context, a room.Actor, cmd room.Create) (ro
 	return s.ID, s, nil
 }
 
-// Do carries out a command and returns the state after it, or one that is newer still. Errors: ErrUnknownRoom, those of
-// Decide, ErrUnavailable, ErrUnknownOutcome.
+// Do executes a command and returns the resulting state or a newer one. Errors: ErrUnknownRoom, those of Decide,
+// ErrUnavailable, ErrUnknownOutcome.
 func (c *Control) Do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
 	began := time.Now()
 	s, err := c.writer.do(ctx, id, a, cmd)
@@ -199,14 +197,14 @@ func (c *Control) Do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd r
 	return s, nil
 }
 
-// Get returns the newest state of a room that this node knows, which may be some milliseconds behind the log. Errors:
-// ErrUnknownRoom, ErrUnavailable where the room is not followed, the log is away and no other node lends it.
+// Get returns this node's latest state of a room, which may lag the log by milliseconds. It returns ErrUnknownRoom, or
+// ErrUnavailable if the room cannot be loaded from the log or from a peer.
 func (c *Control) Get(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
 	return c.get(ctx, id, func(context.Context, *follower) error { return nil })
 }
 
-// Newest is Get, of a state at least as new as the log is now: for a refusal that a decision made elsewhere a moment ago would
-// turn around. It costs a read of the log. Errors: ErrUnknownRoom, ErrUnavailable.
+// Newest is like Get but reads the log first. Use it before a refusal that a recent decision on another node could
+// reverse. Errors: ErrUnknownRoom, ErrUnavailable.
 func (c *Control) Newest(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
 	return c.get(ctx, id, c.followers.refresh)
 }
@@ -226,14 +224,14 @@ func (c *Control) get(ctx context.Context, id rotunda.RoomID, first func(context
 	return c.offline.over(id, s), nil
 }
 
-// Available reports whether the log took appends when Run asked it last.
+// Available reports whether the log accepted appends at the last probe.
 func (c *Control) Available() bool {
 	c.followers.mu.Lock()
 	defer c.followers.mu.Unlock()
 	return c.followers.available
 }
 
-// Away is why the log did not take appends when Run asked it last; nil: it did, or was not asked yet.
+// Away returns the error of the last probe, or nil if it succeeded or none has run.
 func (c *Control) Away() error {
 	c.followers.mu.Lock()
 	defer c.followers.mu.Unlock()

@@ -11,16 +11,16 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// placesMax is how many rooms whose place it knows a reader of all rooms remembers. Of others it asks the log.
+// placesMax is how many room positions a reader of all rooms caches. It looks up the others in the log.
 const placesMax = 10_000
 
-// ErrPlace: the text is no Place.
+// ErrPlace means that a string is not a valid Place.
 var ErrPlace = errors.New("not a place in the log")
 
-// Place is how far a reader of all rooms is: the reader knows what the log had at Revision, and besides Room up to Seq. The zero Place is the end of the
-// log, whenever that is.
+// Place is the cursor of a reader of all rooms. The reader has seen the log up to Revision, and also Room up to Seq.
+// The zero Place means the current end of the log.
 type Place struct {
-	Log      string // that the revision is of
+	Log      string // ID of the log that Revision refers to
 	Revision uint64
 	Room     rotunda.RoomID
 	Seq      uint64
@@ -45,10 +45,10 @@ func ParsePlace(s string) (p Place, err error) {
 	return p, nil
 }
 
-// FollowAll calls fn with what happens in all rooms that this node may read, after a place, until ctx ends (and then returns nil) or fn fails (that
-// error): in each room in its order, and only what is in the log. begun is called first, with the place where it begins. What the log has folded since
-// is told as a snapshot of the room. Where another log has taken the place of the one that the Place is of, each room that is not over is told as a snapshot.
-// Who goes on after a longer absence may be told something twice. Errors: ErrUnavailable.
+// FollowAll calls fn with the committed changes after at of all rooms that this node may read, in order within each
+// room. It first calls begun with the starting cursor. A snapshot replaces compacted changes. If at refers to a log
+// that was replaced, every room that has not ended is delivered as a snapshot. A reader that resumes after a long time
+// may get duplicates. FollowAll returns nil when ctx ends, the error of a callback, or ErrUnavailable.
 func (c *Control) FollowAll(ctx context.Context, at Place, begun func(Place) error, fn func(Place, Change) error) error {
 	log, err := c.LogID(ctx)
 	if err != nil {
@@ -72,17 +72,17 @@ func (c *Control) FollowAll(ctx context.Context, at Place, begun func(Place) err
 	return fmt.Errorf("%w: %w", ErrUnavailable, err)
 }
 
-// allRoomsReader is one reader of all rooms.
+// allRoomsReader is the state of one FollowAll call.
 type allRoomsReader struct {
 	c         *Control
-	begun     func(Place) error // nil: it was called
+	begun     func(Place) error // nil once called
 	fn        func(Place, Change) error
 	at        Place
-	delivered map[rotunda.RoomID]uint64 // beyond the revision, or exactly
-	lost      bool                      // the reader's place was in another log
+	delivered map[rotunda.RoomID]uint64 // last sequence number delivered for each room
+	lost      bool                      // the cursor refers to another log
 }
 
-// take tells of what was appended up to a revision.
+// take delivers the changes up to a revision.
 func (r *allRoomsReader) take(ctx context.Context, upTo uint64, heads []eventlog.Head) error {
 	if r.begun != nil {
 		if r.at.Revision == 0 {
@@ -112,11 +112,11 @@ func (r *allRoomsReader) take(ctx context.Context, upTo uint64, heads []eventlog
 	return nil
 }
 
-// room tells of one room up to its head.
+// room delivers one room's changes up to head.
 func (r *allRoomsReader) room(ctx context.Context, head eventlog.Head) error {
 	after, known := r.delivered[head.Room]
 	if r.c.Enter(ctx, head.Room) != nil {
-		return nil // it is kept elsewhere
+		return nil // the room is restricted to other regions
 	}
 	if r.lost {
 		s, err := r.c.Get(ctx, head.Room)

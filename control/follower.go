@@ -13,10 +13,10 @@ import (
 // retryWait is how long to wait before asking a log again that did not answer.
 const retryWait = 100 * time.Millisecond
 
-// follower keeps one room up to date for everybody on this node who has to do with it.
+// follower keeps one room's state up to date for all its users on this node.
 type follower struct {
 	id     rotunda.RoomID
-	loaded chan struct{} // closed by followers.follow: state is there, or err says why not
+	loaded chan struct{} // closed by followers.follow once state or err is set
 	gone   bell          // rung when the room is followed no longer
 
 	// guarded by followers.mu
@@ -24,27 +24,27 @@ type follower struct {
 	idleSince time.Time
 	reads     bool        // followers.follow runs, or is about to
 	missed    bool        // the log may have more than it has read
-	read      time.Time   // when it was done last
-	ticked    time.Time   // when this node last did what was due
+	read      time.Time   // time of the last read
+	ticked    time.Time   // time of this node's last Tick
 	dueIn     *room.State // the state whose deadline is dueAt
 	dueAt     time.Time
 	audited   time.Time          // when this node last compared the log with its copy
-	ctx       context.Context    // of what is done for it; nil before Run has begun with it
+	ctx       context.Context    // context of its reads; nil until supervise starts the first
 	cancel    context.CancelFunc // of ctx
 
 	control *Control
 	batcher batcher
-	logs    int // witness.met when it was loaded
+	logs    int // checkpoints.met at load time
 
 	mu      sync.Mutex // guards the rest
-	opened             // as the room is now; zero before it is loaded
+	opened             // the current state; zero until loaded
 	err     error      // final, where loading failed
-	held    time.Time  // until then the log is not folded
+	held    time.Time  // compaction is delayed until this time
 	recent  []Change   // the latest changes, the last one leads to state
 	changed bell       // rung and replaced with every change
 }
 
-// bell rings once. Whoever waits for that has a channel, or is called: context.AfterFunc needs no goroutine until then.
+// bell is a one-shot signal. It is a context so that waiters can use context.AfterFunc instead of a goroutine.
 type bell struct {
 	context.Context
 	ring context.CancelFunc
@@ -62,7 +62,7 @@ func (f *follower) current() (*room.State, eventlog.Position) {
 	return f.state, f.tail.At
 }
 
-// adopt takes entries that may be known already. It ends at the first that does not continue what is known.
+// adopt applies entries, skipping known ones. It fails at the first entry that does not continue the stream.
 func (f *follower) adopt(entries []eventlog.Entry) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -82,15 +82,15 @@ func (f *follower) adopt(entries []eventlog.Entry) error {
 		}
 		change := step(f.state, event)
 		f.state, f.peer, changed = change.State, "", true
-		f.recent = append(f.recent[f.old():], change) // readers hold slices, and never look behind their end
-		if event.Type == room.EventErased {           // nobody is told what was before
+		f.recent = append(f.recent[f.old():], change) // readers hold slices but never read past their end
+		if event.Type == room.EventErased {           // do not deliver changes from before an erasure
 			f.recent = []Change{{State: change.State}}
 		}
 	}
 	return nil
 }
 
-// old is how many of the recent changes are kept no longer. The caller holds f.mu.
+// old returns the number of recent changes to discard. The caller holds f.mu.
 func (f *follower) old() (n int) {
 	soon := f.control.cfg.Now().Add(-recentFor)
 	for n < len(f.recent) && len(f.recent)-n >= recentMax && (len(f.recent)-n >= recentMost || f.recent[n].Event.At.Before(soon)) {
@@ -99,16 +99,16 @@ func (f *follower) old() (n int) {
 	return n
 }
 
-// tell says that there is something new. The caller holds f.mu.
+// tell updates the checkpoint and wakes the readers. The caller holds f.mu.
 func (f *follower) tell() {
-	if f.peer == "" { // this node vouches for what it has from the log
+	if f.peer == "" { // checkpoint only what came from the log
 		f.control.checkpoints.note(f.id, f.tail.At)
 	}
 	f.changed.ring()
 	f.changed = newBell()
 }
 
-// jump goes to what was read anew, where that is ahead. Whoever follows gets a snapshot.
+// jump replaces the state with a reloaded one if that is newer. Readers get a snapshot.
 func (f *follower) jump(o opened) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -119,15 +119,15 @@ func (f *follower) jump(o opened) {
 	f.tell()
 }
 
-// step is the change that e makes of s.
+// step returns the change that results from applying e to s.
 func step(s *room.State, e room.Event) Change {
 	next := s.Clone()
 	next.Apply(e)
 	return Change{State: next, Event: e, Before: s}
 }
 
-// since returns the changes after seq that are known; gap says that older ones than those kept are missing. more rings with
-// the next change.
+// since returns the cached changes after seq. gap is true if the cache does not reach back that far. more fires on the
+// next change.
 func (f *follower) since(seq uint64) (changes []Change, gap bool, more bell) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -50,7 +50,7 @@ func (fs *followers) Run(ctx context.Context, saved []checkpointLine) error {
 	return g.Wait()
 }
 
-// acquire returns the follower of a room, loaded. The caller releases it.
+// acquire returns a room's follower once it is loaded. The caller must release it.
 func (fs *followers) acquire(ctx context.Context, id rotunda.RoomID) (*follower, error) {
 	if err := id.Valid(); err != nil {
 		return nil, fmt.Errorf("%w: %v", ErrUnknownRoom, err)
@@ -83,7 +83,7 @@ func (fs *followers) acquire(ctx context.Context, id rotunda.RoomID) (*follower,
 	return f, nil
 }
 
-// release gives a follower back.
+// release drops a reference to a follower.
 func (fs *followers) release(f *follower) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -94,11 +94,11 @@ func (fs *followers) release(f *follower) {
 	select {
 	case <-f.loaded:
 	default:
-		fs.drop(f) // nobody waits for it any more
+		fs.drop(f) // no caller is waiting for the load
 	}
 }
 
-// scheduleRead has Run read what the log has of a room. The caller holds fs.mu.
+// scheduleRead asks supervise to read the room's log. The caller holds fs.mu.
 func (fs *followers) scheduleRead(f *follower) {
 	f.missed = true
 	if !f.reads {
@@ -120,7 +120,7 @@ func (fs *followers) drop(f *follower) {
 	fs.pending = slices.DeleteFunc(fs.pending, func(p *follower) bool { return p == f })
 }
 
-// supervise has the log read for the followers that want it, and ends those that nobody has used for a while.
+// supervise starts scheduled reads and audits, and evicts idle followers.
 func (fs *followers) supervise(ctx context.Context, g *errgroup.Group) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -166,7 +166,7 @@ func (fs *followers) takePending(ctx context.Context) []*follower {
 	return out
 }
 
-// check has rooms read that were not for a while, see eventlog.CheckEvery: of many a part each second.
+// check schedules a read of the rooms not read for eventlog.CheckEvery, a fraction of them each second.
 func (fs *followers) check(now time.Time) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -182,7 +182,7 @@ func (fs *followers) check(now time.Time) {
 	}
 }
 
-// sweep ends idle followers. While the log is away it keeps them: their state is the last there is.
+// sweep evicts idle followers. While the log is unavailable it keeps them, because they could not be reloaded.
 func (fs *followers) sweep(now time.Time) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -200,14 +200,14 @@ func (fs *followers) sweep(now time.Time) {
 	}
 }
 
-// forget takes a follower that ends out of the table.
+// forget is like drop but takes fs.mu.
 func (fs *followers) forget(f *follower) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	fs.drop(f)
 }
 
-// probe asks the log now and then whether it takes appends, with a pause after each answer, however long that took.
+// probe checks whether the log accepts appends, and pauses for probeEvery after each check.
 func (fs *followers) probe(ctx context.Context) error {
 	for first := true; ; first = false {
 		pctx, cancel := context.WithTimeout(ctx, commandMax)

@@ -11,34 +11,35 @@ import (
 	"rotunda/control/room"
 )
 
-// A room's home keeps the crowd's commands of all nodes. Where each node writes for itself, of several that write at once one succeeds, and the
-// others read the log again and try again.
+// Nodes forward crowd commands to the room's home. If each node appended its own, most appends would conflict and need
+// a retry.
 
 const (
-	// forwardVersion is another one than that of a wish for a loan: nodes of the first release answer nothing, and the asking node writes itself.
+	// forwardVersion differs from loanVersion. Nodes of the first release return no answer, and the sender then writes
+	// the commands itself.
 	forwardVersion = 2
-	// forwardMinCommands is from how many commands on that is worth a handshake with the home, and forwardMaxCommands how many go at once.
+	// forwardMinCommands is the smallest batch worth a call to the home, and forwardMaxCommands the largest sent.
 	forwardMinCommands, forwardMaxCommands = 8, 800
-	// forwardBytes is how long the question may be: cascade.QuestionMax, less the room's id.
+	// forwardBytes limits the request size: cascade.QuestionMax minus space for the room ID.
 	forwardBytes = 127 << 10
-	// forwardTimeout is how long the home may take, and forwardBackoff how long it is not asked after it did not answer.
+	// forwardTimeout limits a call to the home. forwardBackoff is how long forwarding pauses after a failed call.
 	forwardTimeout, forwardBackoff = 3 * time.Second, 10 * time.Second
 )
 
-// forwardRequest is the question to a room's home: keep these commands of the crowd.
+// forwardRequest asks a room's home to commit crowd commands.
 type forwardRequest struct {
 	Version  int               `json:"v"`
 	Room     rotunda.RoomID    `json:"room"`
-	Commands []json.RawMessage `json:"commands"` // carried
+	Commands []json.RawMessage `json:"commands"` // each is a forwardedCommand
 }
 
-// forwardedCommand is one command of the crowd on its way to the room's home.
+// forwardedCommand is one command of a forwardRequest.
 type forwardedCommand struct {
 	Actor    room.Actor     `json:"actor"`
-	Request  *room.Request  `json:"request,omitempty"`  // or
-	Withdraw *room.Withdraw `json:"withdraw,omitempty"` // this
-	Once     string         `json:"once"`               // the id of its events
-	Of       string         `json:"of,omitempty"`       // the request that it belongs to
+	Request  *room.Request  `json:"request,omitempty"`  // either this
+	Withdraw *room.Withdraw `json:"withdraw,omitempty"` // or this
+	Once     string         `json:"once"`               // prefix of its event IDs
+	Of       string         `json:"of,omitempty"`       // request ID
 }
 
 func newForwardedCommand(w *pendingCommand) forwardedCommand {
@@ -52,7 +53,7 @@ func newForwardedCommand(w *pendingCommand) forwardedCommand {
 	return c
 }
 
-// command is nil where there is none.
+// command returns the command, or nil if none is set.
 func (c forwardedCommand) command() room.Command {
 	switch {
 	case c.Request != nil:
@@ -63,15 +64,16 @@ func (c forwardedCommand) command() room.Command {
 	return nil
 }
 
-// forwardResponse is the answer: which of the commands took effect, and how far the room's log goes with them.
+// forwardResponse reports which commands succeeded, and a sequence number that includes them.
 type forwardResponse struct {
 	Version int    `json:"v"`
 	Seq     uint64 `json:"seq"`
 	Kept    []bool `json:"kept"`
 }
 
-// forward sends the crowd's part of asks to the room's home, where that is another node and it is worth it, and returns what this node writes.
-// What the home refuses comes back in line, and this node refuses it in its own words.
+// forward sends the crowd commands to the room's home if that is another node and there are enough of them. It returns
+// the commands to write locally. Commands that the home refuses are requeued and decided locally, which yields the
+// error.
 func (wr *writer) forward(f *follower, asks []*pendingCommand) (own []*pendingCommand) {
 	first := slices.IndexFunc(asks, func(w *pendingCommand) bool { return w.crowd && !w.local })
 	home := f.home()
@@ -87,7 +89,7 @@ func (wr *writer) forward(f *follower, asks []*pendingCommand) (own []*pendingCo
 	return asks[:first:first]
 }
 
-// beginForward notes that the room's home is asked, unless it did not answer a moment ago.
+// beginForward marks a forwarded request as in flight. It returns false during the backoff after a failed one.
 func (d *batcher) beginForward() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -95,19 +97,20 @@ func (d *batcher) beginForward() bool {
 	return d.forwarding
 }
 
-// endForward puts back in line what the room's home has not kept. Where start is true the caller starts the goroutine that writes.
+// endForward requeues the commands that the home did not commit. If start is true, the caller must start the writing
+// goroutine.
 func (d *batcher) endForward(asks []*pendingCommand, answered bool) (start bool) {
 	d.requeue(asks)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.forwarding, d.lastAppend = false, time.Now() // they have waited for the home, not for the log
+	d.forwarding, d.lastAppend = false, time.Now() // time spent waiting for the home does not count against the deadline
 	if !answered {
 		d.noForwardUntil = time.Now().Add(forwardBackoff)
 	}
 	return d.start()
 }
 
-// sendToHome has the room's home keep asks, and answers those that it kept. It returns the others.
+// sendToHome forwards commands, replies to those that the home committed, and returns the rest.
 func (wr *writer) sendToHome(f *follower, home rotunda.NodeID, asks []*pendingCommand) (rest []*pendingCommand, answered bool) {
 	e, bytes := forwardRequest{Version: forwardVersion, Room: f.id}, 0
 	for i, w := range asks {
@@ -119,7 +122,7 @@ func (wr *writer) sendToHome(f *follower, home rotunda.NodeID, asks []*pendingCo
 		e.Commands = append(e.Commands, b)
 	}
 	for _, w := range asks {
-		w.local = true // unless the home keeps it
+		w.local = true // forward each command at most once
 	}
 	question, err := json.Marshal(e)
 	if err != nil {
@@ -130,7 +133,7 @@ func (wr *writer) sendToHome(f *follower, home rotunda.NodeID, asks []*pendingCo
 	answer, err := wr.cfg.Neighbours.Ask(ctx, home, question)
 	var d forwardResponse
 	if err != nil || json.Unmarshal(answer, &d) != nil || d.Version != forwardVersion || len(d.Kept) != len(asks) {
-		for _, w := range asks { // it may have kept them all the same
+		for _, w := range asks { // the home may still have committed them
 			w.unsure = true
 		}
 		return slices.Concat(asks, rest), false
@@ -147,7 +150,7 @@ func (wr *writer) sendToHome(f *follower, home rotunda.NodeID, asks []*pendingCo
 	return slices.Concat(refused, rest), true
 }
 
-// waitForSeq waits until the follower knows the log as far as seq, or ctx ends, and returns what it knows.
+// waitForSeq waits until the follower reaches seq or ctx ends, and returns its state.
 func (f *follower) waitForSeq(ctx context.Context, seq uint64) *room.State {
 	for {
 		f.mu.Lock()
@@ -164,7 +167,8 @@ func (f *follower) waitForSeq(ctx context.Context, seq uint64) *room.State {
 	}
 }
 
-// Answer answers what another node asks by Neighbours.Ask, nil where there is nothing to say. What comes from outside may be anything.
+// Answer handles a request that a peer sent with Neighbours.Ask. It returns nil if it has no answer. The request is
+// untrusted input.
 func (c *Control) Answer(ctx context.Context, question []byte) []byte {
 	var e forwardRequest
 	if json.Unmarshal(question, &e) != nil || e.Version != forwardVersion {
@@ -184,14 +188,14 @@ func (c *Control) Answer(ctx context.Context, question []byte) []byte {
 	return b
 }
 
-// commitForwarded has the commands of another node kept with those of this one, in their order.
+// commitForwarded queues a peer's commands in order and waits for their results.
 func (wr *writer) commitForwarded(ctx context.Context, e forwardRequest) (d forwardResponse, err error) {
 	f, err := wr.followers.acquire(ctx, e.Room)
 	if err != nil {
 		return d, err
 	}
 	defer wr.followers.release(f)
-	if f.home() != wr.cfg.Node { // it has moved, and would send them on
+	if f.home() != wr.cfg.Node { // the home has moved; do not forward them again
 		return d, ErrUnavailable
 	}
 	d = forwardResponse{Version: forwardVersion, Kept: make([]bool, len(e.Commands))}

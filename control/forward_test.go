@@ -17,13 +17,13 @@ import (
 	"rotunda/control/room"
 )
 
-// The room's home keeps the hands that go up at other nodes, in their order. A node whose home does not answer, or answers nonsense, keeps them itself.
+// The home commits the hands raised on other nodes. If it gives no valid answer, each node commits its own.
 func TestTheHomeKeepsTheHandsOfAll(t *testing.T) {
 	const people, within, appendTakes = 600, time.Second, 20 * time.Millisecond
 	for _, c := range []struct {
 		what   string
 		change func(m *mesh)
-		own    int32 // hands that other nodes try to write, at most; 0: as many as they need
+		own    int32 // maximum number of events that other nodes try to append; 0: no limit
 	}{
 		{"all is well", func(*mesh) {}, 100}, // of their 400; a node writes a few hands itself
 		{"the home is cut off", func(m *mesh) { m.cut["a"] = true }, 0},
@@ -63,7 +63,7 @@ func TestTheHomeKeepsTheHandsOfAll(t *testing.T) {
 					})
 				}
 				all.Wait()
-				synctest.Wait() // what others have kept comes to this node a moment later
+				synctest.Wait() // wait for the other nodes' events to arrive
 				queue := a.get(id).Queue()
 				if len(queue) != people {
 					t.Errorf("%d are in line, want %d", len(queue), people)
@@ -80,7 +80,7 @@ func someone(i int) room.Actor {
 	return room.Actor{User: rotunda.UserID(fmt.Sprintf("p%04d", i)), Name: "P"}
 }
 
-// What the home refuses is refused in the same words at every node.
+// A command that the home refuses fails with the same error on the forwarding node.
 func TestHandsThatTheHomeRefuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)

@@ -18,8 +18,8 @@ const (
 	reconnectsMax = min(factsOwnMax, factsRoomMax) / 2
 )
 
-// reconnect opens or closes a microphone session by an offline decision. If the log has accepted the command after
-// all, the offline decision changes nothing.
+// reconnect opens or closes a microphone session by an offline decision. If the log has accepted the command after all,
+// the offline decision changes nothing.
 func (o *overlays) reconnect(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
 	o.mu.Lock()
 	own := len(o.own)

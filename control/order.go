@@ -12,23 +12,23 @@ import (
 )
 
 const (
-	// heldMax is how many events a room's log grows beyond what is usual, for somebody who has still to be told of them. Who opens the room
-	// has to read them.
+	// heldMax is how many extra events a room's log may keep for pending deliveries. Loading the room reads them all.
 	heldMax = 5000
-	// heldFor is how long a room that is over is not folded for good for such a reason. It is less than retiredAfter.
+	// heldFor is how long pending deliveries may delay the final compaction of an ended room. It is less than
+	// retiredAfter.
 	heldFor = 5 * 24 * time.Hour
-	// heldAgain is how long after it was held a room is looked at again.
+	// heldAgain is the time before a delayed compaction is tried again.
 	heldAgain = 10 * time.Second
-	// heldEndedAgain is the same for rooms that are over, of which there are many.
+	// heldEndedAgain is heldAgain for ended rooms, which are more numerous.
 	heldEndedAgain = 10 * time.Minute
 )
 
-// errHeld: a room that is over is not folded yet, because somebody has still to be told of it.
+// errHeld means that pending deliveries delay the compaction of an ended room.
 var errHeld = errors.New("somebody has still to be told")
 
-// Changes calls fn with what happened in a room after a sequence number, up to the number upTo at least. It tells what is in the log,
-// and nothing else. Where the log has folded changes, fn gets the room's state as a snapshot in their place, and in place of all that
-// was before an erasure. It returns fn's error as it is. Errors: ErrUnknownRoom, ErrUnavailable, *Outside.
+// Changes calls fn with a room's changes after sequence number after, at least up to upTo. Offline decisions are not
+// included until they are in the log. A snapshot replaces changes that were compacted or precede an erasure. Errors:
+// fn's error unchanged, ErrUnknownRoom, ErrUnavailable, *Outside.
 func (c *Control) Changes(ctx context.Context, id rotunda.RoomID, after, upTo uint64, fn func(Change) error) error {
 	f, err := c.followers.acquireSoon(ctx, id)
 	if err != nil {
@@ -64,7 +64,7 @@ func (c *Control) Changes(ctx context.Context, id rotunda.RoomID, after, upTo ui
 	return nil
 }
 
-// unwrapCallerError is the caller's own error, where it is one.
+// unwrapCallerError returns the error inside a callerError, or err itself.
 func unwrapCallerError(err error) error {
 	if own, ok := errors.AsType[callerError](err); ok {
 		return own.error
@@ -72,19 +72,19 @@ func unwrapCallerError(err error) error {
 	return err
 }
 
-// Order is that of the log for rooms, see eventlog.Log.
+// Order calls eventlog.Log.Order on this node's log.
 func (c *Control) Order(ctx context.Context, after uint64, fn func(upTo uint64, heads []eventlog.Head) error) error {
 	return c.cfg.Log.Order(ctx, after, fn)
 }
 
-// At is how long a room's log was at a revision, see eventlog.Log.
+// At returns the length of a room's log at a revision; see eventlog.Log.
 func (c *Control) At(ctx context.Context, id rotunda.RoomID, revision uint64) (seq uint64, sure bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
 	return c.cfg.Log.At(ctx, id, revision)
 }
 
-// Length is how many events a room's log has.
+// Length returns the number of events in a room's log.
 func (c *Control) Length(ctx context.Context, id rotunda.RoomID) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
@@ -92,15 +92,15 @@ func (c *Control) Length(ctx context.Context, id rotunda.RoomID) (uint64, error)
 	return head.Seq, err
 }
 
-// LogID names the log that revisions are of.
+// LogID returns the ID of the log, which revisions are relative to.
 func (c *Control) LogID(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
 	return c.cfg.Log.Ping(ctx)
 }
 
-// holds reports whether a room's log stays as it is because somebody has still to be told of what would be folded, up to before. It
-// remembers that for a while.
+// holds reports whether pending deliveries of events up to before delay a room's compaction. If so, it suspends
+// compaction for heldAgain.
 func (m *maintenance) holds(ctx context.Context, f *follower, before, end uint64) bool {
 	if m.cfg.Wanted == nil || end-before > m.heldMax+m.snapshotEvery || !m.cfg.Wanted(ctx, f.id, before) {
 		return false
@@ -111,7 +111,7 @@ func (m *maintenance) holds(ctx context.Context, f *follower, before, end uint64
 	return true
 }
 
-// holdsEnded is holds for a room that is over. What was erased is kept for nobody.
+// holdsEnded is like holds for an ended room. Compaction of an erased room is never delayed.
 func (m *maintenance) holdsEnded(ctx context.Context, s *room.State) bool {
 	limit := m.heldFor
 	for _, keep := range []time.Duration{m.cfg.Retention.Keep, m.cfg.Retention.Record} {

@@ -13,7 +13,7 @@ import (
 	"rotunda/control/room"
 )
 
-// told is what Changes says of a room: numbers, and S before that of a snapshot.
+// told formats the sequence numbers that Changes delivers, with the prefix S for snapshots.
 func (n *node) told(id rotunda.RoomID, after, upTo uint64) string {
 	n.t.Helper()
 	var out []string
@@ -33,16 +33,16 @@ func (n *node) told(id rotunda.RoomID, after, upTo uint64) string {
 	return strings.Join(out, " ")
 }
 
-// ask has many people ask to speak and take it back.
+// ask raises and lowers a hand the given number of times.
 func (n *node) ask(id rotunda.RoomID, times int) {
 	for range times {
 		n.do(id, bob, room.Request{})
 		n.do(id, bob, room.Withdraw{})
 	}
-	synctest.Wait() // until it is folded
+	synctest.Wait() // wait for compaction
 }
 
-// heldInTests is heldFor in virtual time: nodes do much in five days.
+// heldInTests replaces heldFor, because simulating five days is slow.
 const heldInTests = 2 * time.Hour
 
 func TestWhatSomebodyHasStillToBeToldIsNotFolded(t *testing.T) {
@@ -76,14 +76,14 @@ func TestWhatSomebodyHasStillToBeToldIsNotFolded(t *testing.T) {
 		if got := n.told(id, 400, 402); got != "401 402" {
 			t.Errorf("after 400 of a room that is over: %s", got)
 		}
-		time.Sleep(heldInTests) // nobody is waited for longer
+		time.Sleep(heldInTests) // the delay expires
 		if got := n.told(id, 400, 402); got != "S402" {
 			t.Errorf("after 400, folded for good: %s", got)
 		}
 	})
 }
 
-// Whoever opens a room has to read what is held, so that has a bound.
+// Loading a room reads all uncompacted events, so the delay of compaction is bounded.
 func TestALogIsNotHeldForEver(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		n := startWith(t, Config{Log: log, Node: "n1", Wanted: func(context.Context, rotunda.RoomID, uint64) bool { return true }})

@@ -13,34 +13,33 @@ import (
 )
 
 const (
-	// retainEvery is how often a node looks for rooms that are over and not folded for good, and concludeMax how many it folds then.
+	// retainEvery is the interval between scans for ended rooms to compact, and concludeMax the limit per scan.
 	retainEvery = 30 * time.Second
 	concludeMax = 50
-	// concludeAfter is how long after a room's end that is: sessions end, and people report what they heard.
+	// concludeAfter delays the final compaction after a room ends, to allow for closing sessions and late reports.
 	concludeAfter = time.Minute
-	// agedMax is how many rooms of the whole log a node looks at each time for those whose time is over, and agedEvery how long
-	// it rests after the last of them.
+	// agedMax is how many rooms each scan checks for expiry. agedEvery is the pause after a full pass over the log.
 	agedMax   = 100
 	agedEvery = 6 * time.Hour
 )
 
-// Retention is how long rooms are remembered that are over. Zero: for ever.
+// Retention says how long ended rooms are kept. Zero means forever.
 type Retention struct {
-	Keep   time.Duration // what was said of them, who was there, what people wrote
-	Record time.Duration // the moderation record, and all that is left
+	Keep   time.Duration // descriptions, participants and user-written text
+	Record time.Duration // the moderation record and everything else
 
-	Replays time.Duration // how long rooms whose recording is public are listed; 0: as long as others
+	Replays time.Duration // how long rooms with a public recording stay listed; 0: as long as other rooms
 }
 
-// retainer is what one node remembers of its looking.
+// retainer is the state of the retention loop.
 type retainer struct {
-	concluded map[rotunda.RoomID]uint64    // rooms of the directory that are folded for good, up to that event
-	held      map[rotunda.RoomID]time.Time // those that are not looked at before
-	after     rotunda.RoomID               // the room of the log that was looked at last
-	next      time.Time                    // when to begin with the first again
+	concluded map[rotunda.RoomID]uint64    // listed rooms that are fully compacted, and up to which event
+	held      map[rotunda.RoomID]time.Time // rooms to skip until the given time
+	after     rotunda.RoomID               // the last room checked for expiry
+	next      time.Time                    // start of the next pass
 }
 
-// runRetention folds rooms that are over for good, and erases those whose time is over, until ctx ends.
+// runRetention compacts ended rooms and erases expired ones until ctx ends.
 func (m *maintenance) runRetention(ctx context.Context) error {
 	r := retainer{concluded: map[rotunda.RoomID]uint64{}, held: map[rotunda.RoomID]time.Time{}}
 	return every(ctx, retainEvery, func() {
@@ -54,14 +53,15 @@ func (m *maintenance) runRetention(ctx context.Context) error {
 	})
 }
 
-// responsibleFor says whether this node is the one that looks after a room that is over. While nodes disagree on who there is, two may do it.
+// responsibleFor reports whether this node maintains an ended room, by rendezvous hashing. Two nodes may both do so
+// while their member lists differ.
 func (m *maintenance) responsibleFor(id rotunda.RoomID) bool {
 	weight := func(node rotunda.NodeID) uint64 {
 		h := fnv.New64a()
 		fmt.Fprintf(h, "%s %s", node, id)
 		return h.Sum64()
 	}
-	if m.cfg.Neighbours == nil || id.Fenced() { // whoever cannot read a fenced room leaves it
+	if m.cfg.Neighbours == nil || id.Fenced() { // nodes that cannot read a residency-restricted room skip it
 		return true
 	}
 	own := weight(m.cfg.Node)
@@ -73,7 +73,7 @@ func (m *maintenance) responsibleFor(id rotunda.RoomID) bool {
 	return true
 }
 
-// concludeEnded folds the rooms of the directory that are over.
+// concludeEnded compacts the ended rooms in the directory.
 func (m *maintenance) concludeEnded(ctx context.Context, r *retainer) {
 	listed, n := map[rotunda.RoomID]uint64{}, 0
 	for _, s := range m.c.Rooms() {
@@ -101,7 +101,8 @@ func (m *maintenance) concludeEnded(ctx context.Context, r *retainer) {
 	r.concluded = listed
 }
 
-// conclude folds a room that is over to its last state and its record. One that was erased leaves the directory.
+// conclude compacts an ended room to its final state and moderation record. An erased room also leaves the directory,
+// unless it holds bans for the host's other rooms.
 func (m *maintenance) conclude(ctx context.Context, id rotunda.RoomID) error {
 	ctx, cancel := context.WithTimeout(ctx, compactTimeout)
 	defer cancel()
@@ -116,7 +117,7 @@ func (m *maintenance) conclude(ctx context.Context, id rotunda.RoomID) error {
 	f.mu.Lock()
 	o := f.opened
 	f.mu.Unlock()
-	if o.state.Phase != room.Ended || o.odd || o.peer != "" { // odd: it is for a node of a newer version
+	if o.state.Phase != room.Ended || o.odd || o.peer != "" { // odd: leave it to a node of a newer version
 		return nil
 	}
 	if m.holdsEnded(ctx, o.state) {
@@ -144,8 +145,8 @@ func (m *maintenance) conclude(ctx context.Context, id rotunda.RoomID) error {
 	return err
 }
 
-// Erase takes names and words out of a room, for good: on every node at once, and out of the log as soon as it is folded.
-// Errors are those of Do.
+// Erase permanently removes names and text from a room: from every node's state at once, and from the log when it is
+// compacted. It returns the errors of Do.
 func (c *Control) Erase(ctx context.Context, id rotunda.RoomID, a room.Actor) error {
 	if _, err := c.Do(ctx, id, a, room.Erase{}); err != nil {
 		return err
@@ -159,7 +160,7 @@ func (c *Control) Erase(ctx context.Context, id rotunda.RoomID, a room.Actor) er
 	return nil
 }
 
-// eraseAged looks at some rooms of the log, and erases those whose time is over.
+// eraseAged checks the next agedMax rooms of the log and erases the expired ones.
 func (m *maintenance) eraseAged(ctx context.Context, r *retainer) {
 	if m.cfg.Now().Before(r.next) {
 		return
@@ -168,7 +169,7 @@ func (m *maintenance) eraseAged(ctx context.Context, r *retainer) {
 	ids, err := m.cfg.Log.Rooms(rctx, r.after)
 	cancel()
 	if err != nil {
-		return // looked at again soon
+		return // retried in the next scan
 	}
 	if len(ids) == 0 {
 		r.after, r.next = "", m.cfg.Now().Add(agedEvery)
@@ -196,7 +197,7 @@ func (m *maintenance) eraseIfAged(ctx context.Context, id rotunda.RoomID) error 
 	snapshots, err := m.cfg.Log.Snapshots(rctx, id)
 	cancel()
 	if err != nil || len(snapshots) == 0 {
-		return err // one that goes on, or is not folded yet
+		return err // still open, or not compacted yet
 	}
 	s, err := m.c.unpack(id, snapshots[0])
 	if err != nil || s.Phase != room.Ended {

@@ -15,10 +15,10 @@ import (
 	"rotunda/control/room"
 )
 
-// words is everything that the log has of a room, as text.
+// words returns everything that the log stores for a room, as text.
 func words(t *testing.T, log eventlog.Log, id rotunda.RoomID) string {
 	t.Helper()
-	synctest.Wait() // until nobody folds it
+	synctest.Wait() // wait for compaction
 	var all bytes.Buffer
 	snapshots, err := log.Snapshots(t.Context(), id)
 	if err != nil {
@@ -58,7 +58,7 @@ func words(t *testing.T, log eventlog.Log, id rotunda.RoomID) string {
 	return all.String()
 }
 
-// A room that is over is folded for good a minute later, by one of the nodes. After its time its words go and then its record.
+// One node compacts an ended room after a minute. Its text expires first, and its moderation record later.
 func TestRoomsHaveAnEnd(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		keep := Retention{Keep: agedEvery, Record: 3 * agedEvery}
@@ -117,7 +117,7 @@ func TestRoomsAreKept(t *testing.T) {
 	})
 }
 
-// Who erases a room takes its words out of every node and of the log at once, also while it goes on.
+// Erasing a room, even a live one, immediately removes its text from every node and from the log.
 func TestErase(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		here, there := start(t, log, "n1"), start(t, log, "n2")

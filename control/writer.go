@@ -14,8 +14,8 @@ import (
 	"rotunda/control/room"
 )
 
-// writer decides commands and appends their events to the log. A command passes through do, submit, the room's
-// batcher, portion and append.
+// writer decides commands and appends their events to the log. A command passes through do, submit, the room's batcher,
+// commitBatch and append.
 type writer struct {
 	c         *Control
 	cfg       *Config
@@ -151,7 +151,7 @@ func (wr *writer) create(ctx context.Context, a room.Actor, cmd room.Create) (*r
 	return nil, errContended
 }
 
-// created returns the room that was made under the same key before, if that is the one.
+// created returns the room if it was created earlier with the same idempotency key, and nil otherwise.
 func (wr *writer) created(ctx context.Context, id rotunda.RoomID, once string) (*room.State, error) {
 	if once == "" {
 		return nil, nil
@@ -168,11 +168,11 @@ func (wr *writer) created(ctx context.Context, id rotunda.RoomID, once string) (
 	if err == nil && entries[0].ID != eventID(once, 0) {
 		return nil, nil
 	}
-	s, _ := f.current() // one that is so old that it is folded: 60 bits of its id agree
+	s, _ := f.current() // if the first event was compacted, the 60 matching bits of the ID suffice
 	return s, nil
 }
 
-// after is the state that events make of s.
+// after returns a copy of s with events applied.
 func after(s *room.State, events []room.Event) *room.State {
 	next := s.Clone()
 	for _, e := range events {
@@ -181,7 +181,8 @@ func after(s *room.State, events []room.Event) *room.State {
 	return next
 }
 
-// append keeps the events behind at, which lead to next. Errors are those of the log.
+// append commits events after position at and updates the follower. next is the resulting state. It returns the log's
+// errors.
 func (wr *writer) append(ctx context.Context, f *follower, next *room.State, at eventlog.Position, events []room.Event) error {
 	b, err := wr.batch(next, at, events)
 	if err != nil {
@@ -198,7 +199,7 @@ func (wr *writer) append(ctx context.Context, f *follower, next *room.State, at 
 	return nil
 }
 
-// look is current, and whether the command with the id once (none: empty) is among the latest entries that lead to it.
+// look is like current, and also reports whether the command with ID once (if not empty) is among the recent entries.
 func (f *follower) look(once string) (s *room.State, at eventlog.Position, done bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -208,8 +209,8 @@ func (f *follower) look(once string) (s *room.State, at eventlog.Position, done 
 // eventID is the id of a command's event number i.
 func eventID(command string, i int) string { return fmt.Sprintf("%s-%d", command, i) }
 
-// assignIDs gives the events of a command their ids and that of the request that ctx belongs to. The command's is once, or where that is
-// empty a new one.
+// assignIDs sets the event IDs and the request ID of a command's events. once is the command's ID; if it is empty, a
+// random one is used.
 func (wr *writer) assignIDs(ctx context.Context, events []room.Event, once string) (err error) {
 	if once == "" {
 		once, err = wr.c.random.letters(20) // 100 bits
@@ -220,7 +221,7 @@ func (wr *writer) assignIDs(ctx context.Context, events []room.Event, once strin
 	return err
 }
 
-// batch makes the append of events that lead to next.
+// batch encodes events, and the summary of the resulting state next, for one append.
 func (wr *writer) batch(next *room.State, at eventlog.Position, events []room.Event) (eventlog.Batch, error) {
 	b := eventlog.Batch{After: at}
 	for _, e := range events {
@@ -235,7 +236,7 @@ func (wr *writer) batch(next *room.State, at eventlog.Position, events []room.Ev
 	return b, err
 }
 
-// commit is eventlog.Commit, and waits for a log that is away until ctx ends.
+// commit calls eventlog.Commit and retries while the log is unavailable, until ctx ends.
 func (wr *writer) commit(ctx context.Context, id rotunda.RoomID, b eventlog.Batch) error {
 	for {
 		err := eventlog.Commit(ctx, wr.cfg.Log, id, b)
@@ -250,7 +251,7 @@ func (wr *writer) commit(ctx context.Context, id rotunda.RoomID, b eventlog.Batc
 	}
 }
 
-// translate says in this package's words what the log answered.
+// translate maps an error of the log to this package's errors.
 func translate(id rotunda.RoomID, err error) error {
 	switch {
 	case errors.Is(err, eventlog.ErrUnknown):

@@ -22,15 +22,15 @@ import (
 	"rotunda/control/room"
 )
 
-// A year of rooms, as goals say it: 300 a day with 300 events each.
+// The target load is 300 rooms a day with 300 events each.
 const (
 	yearRooms  = 365 * 300
 	yearEvents = 300
 	yearMax    = 1 << 30 // bytes of the log's file
-	yearSample = 20      // rooms that are lived through; ROTUNDA_THOROUGH fills the log with as many like them as a year has
+	yearSample = 20      // rooms to simulate; ROTUNDA_THOROUGH fills the log with a year of copies
 )
 
-// What a year of rooms leaves behind stays below a gigabyte, by what some of them leave in a real log.
+// A year of rooms takes less than a gigabyte, extrapolated from a sample in a real log.
 func TestAYearOfRoomsFits(t *testing.T) {
 	log, c := onEtcd(t)
 	size := func() int64 {
@@ -61,7 +61,7 @@ func TestAYearOfRoomsFits(t *testing.T) {
 
 func yearID(n int) rotunda.RoomID { return rotunda.RoomID(fmt.Sprintf("year%08d", n)) }
 
-// fillYear writes what the first rooms have left for each other room of the year too, by way of a backup.
+// fillYear copies the sample rooms to a year's worth of room IDs by restoring a generated backup.
 func fillYear(t *testing.T, log *etcd.Log) {
 	t.Helper()
 	var sample bytes.Buffer
@@ -73,8 +73,8 @@ func fillYear(t *testing.T, log *etcd.Log) {
 	if at := bytes.Index(magic, []byte(first)) - 4; at > 0 {
 		magic, rest = magic[:at], magic[at:]
 	}
-	var kinds []string            // what comes before the room in a key, in the backup's order
-	left := map[string][][]byte{} // by that and by room: keys and values as they stand in the backup
+	var kinds []string            // key prefixes before the room ID, in backup order
+	left := map[string][][]byte{} // encoded keys and values, by prefix and room
 	field := func() []byte {
 		n := 4 + binary.BigEndian.Uint32(rest)
 		b := rest[:n]
@@ -117,13 +117,13 @@ func fillYear(t *testing.T, log *etcd.Log) {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		t.Fatal(err)
 	}
-	// When all is written each chain is checked. These were made for other rooms.
+	// Restore verifies the streams after writing them. The copies fail, because their hashes belong to other room IDs.
 	if err := log.Restore(t.Context(), file); err != nil && !errors.Is(err, eventlog.ErrBroken) {
 		t.Fatal(err)
 	}
 }
 
-// onEtcd is a node's control over a real log, until the test ends.
+// onEtcd runs a Control on a real etcd log until the test ends.
 func onEtcd(t *testing.T) (*etcd.Log, *Control) {
 	t.Helper()
 	log, err := etcd.Open(t.Context(), etcd.Config{Name: "n1", DataDir: t.TempDir()})
@@ -142,7 +142,7 @@ func onEtcd(t *testing.T) (*etcd.Log, *Control) {
 	return log, c
 }
 
-// liveThrough writes a room from its beginning to its end: some come on stage and speak, many ask, a few are declined or removed.
+// liveThrough simulates a room from creation to its end, with speakers, raised hands, denials and removals.
 func liveThrough(t *testing.T, c *Control, n int) error {
 	id, s, now := yearID(n), (*room.State)(nil), time.Unix(1_790_000_000, 0).Add(time.Duration(n)*time.Hour)
 	s = room.New(id)
@@ -156,10 +156,10 @@ func liveThrough(t *testing.T, c *Control, n int) error {
 			return err
 		}
 		events = nil
-		for tries := 0; ; tries++ { // the machine may have other things to do
+		for tries := 0; ; tries++ { // retry timeouts on a loaded machine
 			next, err := c.cfg.Log.Append(t.Context(), id, b)
 			switch {
-			case errors.Is(err, eventlog.ErrConflict) && tries > 0: // the answer was late, and not the log
+			case errors.Is(err, eventlog.ErrConflict) && tries > 0: // an earlier attempt succeeded
 				_, at = b.Entries(id)
 				return nil
 			case err == nil || tries == 20 || !errors.Is(err, eventlog.ErrUnavailable) && !errors.Is(err, eventlog.ErrUnknown):
