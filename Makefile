@@ -74,4 +74,4 @@ loss: ## Measure loss and delay on lossy links and update the tables in the docs
 	$(GO) test ./cascade/link -count=1 -timeout 3h -run '^TestLossTable$$' -loss.table $(CURDIR)/docs/internals/loss.md -loss.frames $(FRAMES)
 
 scale: ## Simulate a room with a million listeners and update the results in the docs
-	$(GO) run ./cmd/rotunda sim scale --out docs
+	$(GO) run ./cmd/rotunda sim scale --out docs/internals

@@ -86,7 +86,7 @@ func (r *Report) lostPicture() string {
 	}, []chart.Series{{Name: "hear again, at a node elsewhere", Points: r.gapCurve}}, []chart.Mark{{At: 2000, Name: "goal: p95"}})
 }
 
-// page is docs/scale.md.
+// page is docs/internals/scale.md.
 func (r *Report) page() string {
 	var b strings.Builder
 	p := func(format string, a ...any) { fmt.Fprintf(&b, format+"\n", a...) }
