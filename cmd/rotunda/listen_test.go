@@ -157,7 +157,7 @@ func TestHostSaysNo(t *testing.T) {
 	if err := host.Call(t.Context(), http.MethodDelete, api.RoomPath(id, "/participants/"+string(eve.User)), nil, nil); err != nil {
 		t.Fatal(err)
 	}
-	if status := ear.ended(t); status != exitFailed || !strings.Contains(ear.stderr.String(), "a host has taken you out of the room") {
+	if status := ear.ended(t); status != exitFailed || !strings.Contains(ear.stderr.String(), "a host removed you from the room") {
 		t.Errorf("a listener who was removed: status %d, %s", status, ear.stderr)
 	}
 	if status, _, stderr := call(t, "listen", rows[0].url+"/r/nosuchroom"); status != exitFailed || !strings.Contains(stderr, "there is no room nosuchroom") {

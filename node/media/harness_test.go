@@ -156,7 +156,7 @@ func join(t testing.TB, s *Server, w *wire, r *Room, offer string, p ours.Profil
 	return e
 }
 
-// gotPacket is an RTP packet that an ear got.
+// gotPacket is an RTP packet that a testReceiver received.
 type gotPacket struct {
 	pt        byte
 	marker    bool

@@ -1,7 +1,8 @@
-// Package api calls a node's HTTP API for one person: as a guest, or as the holder of a token.
+// Package api is a client for a node's HTTP API. It acts for one user, either as a guest or with a token.
 //
-// A Client reads a bounded part of every answer and never sends its token from https to http. Nodes renew the token of whoever
-// watches a room; all copies of a Client share the new one. A Client may be used concurrently.
+// A Client limits the size of the responses that it reads, and never follows a redirect from https to http. Nodes renew
+// the token of a user who watches a room; all copies of a Client share the renewed token. A Client is safe for
+// concurrent use.
 package api
 
 import (
@@ -23,39 +24,39 @@ import (
 	"rotunda/control/room"
 )
 
-// Bounds on what a node's answers may cost this process.
+// Limits on responses.
 const (
-	answerMax     = 4 << 20 // bytes of one answer; a room with a long queue has some hundred kilobytes
-	feedLineMax   = 1 << 20 // bytes of one line of the event feed
-	answerWithin  = 15 * time.Second
-	feedRetryWait = time.Second
+	responseMax     = 4 << 20 // bytes per response; a room with a long queue has a few hundred kilobytes
+	feedLineMax     = 1 << 20 // bytes per line of the event feed
+	responseTimeout = 15 * time.Second
+	feedRetryWait   = time.Second
 )
 
-// Client calls one node. Make it with New or Enter.
+// Client calls one node. Create it with New or Enter.
 type Client struct {
-	Base   string         // the node's address, without a slash at the end
-	User   rotunda.UserID // empty: nobody in particular
-	Key    string         // admits to a private room; empty: none
+	Base   string         // the node's URL, without a trailing slash
+	User   rotunda.UserID // empty: anonymous
+	Key    string         // grants access to a private room; empty: none
 	bearer *bearer
 	http   *http.Client
 }
 
-// bearer is the person's token, shared by all copies of their client.
-type bearer struct{ held atomic.Pointer[string] }
+// bearer holds the user's token. All copies of a client share it.
+type bearer struct{ token atomic.Pointer[string] }
 
-func (b *bearer) set(token string) { b.held.Store(&token) }
+func (b *bearer) set(token string) { b.token.Store(&token) }
 
-// New returns a client without a token, as for a node's admin address.
+// New returns a client without a token, for example for a node's admin address.
 func New(base string, h *http.Client) *Client {
 	c := &Client{Base: base, bearer: &bearer{}, http: h}
 	c.bearer.set("")
 	return c
 }
 
-// Token returns the newest token that the person has; empty: none.
-func (c *Client) Token() string { return *c.bearer.held.Load() }
+// Token returns the user's current token, or "" if there is none.
+func (c *Client) Token() string { return *c.bearer.token.Load() }
 
-// At returns a client of the same person at another node.
+// At returns a client for the same user at another node.
 func (c *Client) At(base string) *Client {
 	other := *c
 	other.Base = base
@@ -69,7 +70,8 @@ func (c *Client) Edges(ctx context.Context, id rotunda.RoomID) (edges []Edge, er
 	return body.Edges, err
 }
 
-// RegionEdges returns the node that answers, and one node for each region that may serve a room. An older node lists only its neighbours.
+// RegionEdges returns the responding node and one node for each region that may serve a room. For an older node it
+// falls back to Edges, which lists only that node's neighbours.
 func (c *Client) RegionEdges(ctx context.Context, id rotunda.RoomID) (self Edge, edges []Edge, err error) {
 	var body struct {
 		Self  Edge
@@ -82,20 +84,20 @@ func (c *Client) RegionEdges(ctx context.Context, id rotunda.RoomID) (self Edge,
 	return body.Self, body.Edges, err
 }
 
-// Edge is a node that can be tried.
+// Edge is a node that a client can connect to.
 type Edge struct {
 	Node, Region, URL string
-	Load              int   // percent of its CPU; only from RegionEdges
+	Load              int   // CPU utilization in percent; only from RegionEdges
 	Position          []int // network coordinates in milliseconds; only from RegionEdges
 }
 
-// Error is a node's refusal (RFC 9457).
+// Error is an error response from a node (RFC 9457).
 type Error struct {
 	Status        int
 	Title, Detail string
-	Said          string `json:"error"` // an admin address's way
+	Said          string `json:"error"` // the admin API's error format
 	Reason        string // why a node is not ready
-	Body          []byte `json:"-"` // the start of the answer
+	Body          []byte `json:"-"` // the start of the response body
 }
 
 func (e *Error) Error() string {
@@ -106,16 +108,16 @@ func (e *Error) Error() string {
 	return text
 }
 
-// Refused reports whether err is a node's answer with that status.
+// Refused reports whether err is an error response with the given status.
 func Refused(err error, status int) bool {
 	var e *Error
 	return errors.As(err, &e) && e.Status == status
 }
 
-// Enter returns a client that acts with the place's token. If there is none, it acts as a new guest called name. A bad token is
-// a TokenError.
+// Enter returns a client that uses the token in at. Without a token, it signs in as a new guest with the given name.
+// For a malformed token it returns a TokenError.
 func Enter(ctx context.Context, at Place, name string) (*Client, error) {
-	c := New(at.Base, &http.Client{CheckRedirect: sentOn})
+	c := New(at.Base, &http.Client{CheckRedirect: checkRedirect})
 	c.bearer.set(at.Token)
 	if at.Room.Private() {
 		c.Key = cmp.Or(at.Invitation, at.Key)
@@ -124,7 +126,7 @@ func Enter(ctx context.Context, at Place, name string) (*Client, error) {
 		var guest struct{ Token string }
 		if err := c.Call(ctx, http.MethodPost, "/v1/guests", map[string]string{"name": name}, &guest); err != nil {
 			if Refused(err, http.StatusForbidden) || Refused(err, http.StatusUnauthorized) {
-				return nil, fmt.Errorf("%s takes no guests (%w): give a --token", c.Base, err)
+				return nil, fmt.Errorf("%s does not allow guests (%w): pass a token with --token", c.Base, err)
 			}
 			return nil, err
 		}
@@ -138,13 +140,13 @@ func Enter(ctx context.Context, at Place, name string) (*Client, error) {
 	return c, nil
 }
 
-// sentOnMax is how many redirects a request follows.
-const sentOnMax = 5
+// redirectsMax is how many redirects a request follows.
+const redirectsMax = 5
 
-// sentOn follows a redirect to another node and takes the token along, as media sessions do (RFC 9725 §4.5).
-func sentOn(next *http.Request, before []*http.Request) error {
+// checkRedirect allows a redirect to another node and forwards the token, as media sessions do (RFC 9725 §4.5).
+func checkRedirect(next *http.Request, before []*http.Request) error {
 	first := before[0]
-	if len(before) > sentOnMax || first.URL.Scheme == "https" && next.URL.Scheme != "https" {
+	if len(before) > redirectsMax || first.URL.Scheme == "https" && next.URL.Scheme != "https" {
 		return http.ErrUseLastResponse
 	}
 	if token := first.Header.Get("Authorization"); token != "" {
@@ -153,20 +155,20 @@ func sentOn(next *http.Request, before []*http.Request) error {
 	return nil
 }
 
-// Claims are what a token says about its holder. Only nodes check it.
+// Claims are the claims of a token. The client does not verify them.
 type Claims struct {
 	User rotunda.UserID `json:"sub"`
 	Room rotunda.RoomID `json:"room"`
 	Role rotunda.Role   `json:"role"`
 }
 
-// Claims returns what the person's token says.
+// Claims returns the claims of the user's token.
 func (c *Client) Claims() Claims {
-	claims, _ := readClaims(c.Token()) // a token that says nothing claims nothing
+	claims, _ := readClaims(c.Token()) // a malformed token has no claims
 	return claims
 }
 
-// TokenError says that a token cannot be one of Rotunda's.
+// TokenError reports a malformed token.
 type TokenError string
 
 func (e TokenError) Error() string { return string(e) }
@@ -174,21 +176,22 @@ func (e TokenError) Error() string { return string(e) }
 func readClaims(token string) (c Claims, err error) {
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 {
-		return c, TokenError("the token is not a token: three parts with dots between")
+		return c, TokenError("the value is not a token: expected a JWT with three dot-separated parts")
 	}
 	payload, err := base64.RawURLEncoding.DecodeString(parts[1])
 	if err == nil {
 		err = json.Unmarshal(payload, &c)
 	}
 	if err != nil || c.User.Valid() != nil {
-		return c, TokenError("the token is not one of Rotunda's: it names no user")
+		return c, TokenError("the token is not a Rotunda token: it has no valid subject")
 	}
 	return c, nil
 }
 
-// Call sends one request and decodes the answer. Body and into may be nil. A refusal is an *Error.
+// Call sends one request and decodes the JSON response. Both body and into may be nil. An error response is returned as
+// an *Error.
 func (c *Client) Call(ctx context.Context, method, path string, body, into any) error {
-	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	var payload io.Reader
 	if body != nil {
@@ -203,7 +206,7 @@ func (c *Client) Call(ctx context.Context, method, path string, body, into any) 
 		return err
 	}
 	defer res.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(res.Body, answerMax))
+	answer, err := io.ReadAll(io.LimitReader(res.Body, responseMax))
 	if err != nil {
 		return fmt.Errorf("%s: %w", c.Base, err)
 	}
@@ -211,12 +214,13 @@ func (c *Client) Call(ctx context.Context, method, path string, body, into any) 
 		return nil
 	}
 	if err := json.Unmarshal(answer, into); err != nil {
-		return fmt.Errorf("%s%s did not answer in JSON; is it a node of Rotunda?", c.Base, path)
+		return fmt.Errorf("%s%s did not return JSON; is it a Rotunda node?", c.Base, path)
 	}
 	return nil
 }
 
-// Send returns an answer of success. The caller closes its body. A refusal is an *Error.
+// Send sends one request and returns a successful response, whose body the caller must close. An error response is
+// returned as an *Error.
 func (c *Client) Send(ctx context.Context, method, path string, body io.Reader, accept string) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, method, c.URL(path), body)
 	if err != nil {
@@ -231,7 +235,7 @@ func (c *Client) Send(ctx context.Context, method, path string, body io.Reader, 
 	}
 	res, err := c.http.Do(req)
 	if failed, ok := errors.AsType[*url.Error](err); ok {
-		return nil, fmt.Errorf("no node answers at %s: %w", c.Base, failed.Err) // the rest of it says the address again
+		return nil, fmt.Errorf("no node answers at %s: %w", c.Base, failed.Err) // the url.Error would repeat the address
 	}
 	if err != nil {
 		return nil, err
@@ -241,8 +245,8 @@ func (c *Client) Send(ctx context.Context, method, path string, body io.Reader, 
 	}
 	defer res.Body.Close()
 	refusal := &Error{Status: res.StatusCode}
-	text, _ := io.ReadAll(io.LimitReader(res.Body, 64<<10)) // what is cut off is only shown
-	_ = json.Unmarshal(text, refusal)                       // a proxy's HTML leaves the status
+	text, _ := io.ReadAll(io.LimitReader(res.Body, 64<<10)) // only for display, so truncation is harmless
+	_ = json.Unmarshal(text, refusal)                       // if it is not JSON, only the status is set
 	refusal.Status, refusal.Body = res.StatusCode, text
 	return nil, refusal
 }
@@ -262,7 +266,7 @@ func (c *Client) URL(path string) string {
 // RoomPath returns the path of a room's resource; rest is empty for the room itself.
 func RoomPath(id rotunda.RoomID, rest string) string { return "/v1/rooms/" + string(id) + rest }
 
-// Link returns the room's address for people.
+// Link returns the URL of the room's web page.
 func (c *Client) Link(id rotunda.RoomID) string { return c.Base + "/r/" + string(id) }
 
 // ErrPrivate means that a private room does not admit the caller, or does not exist. Nodes answer both cases in the same way.

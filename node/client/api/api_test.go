@@ -7,11 +7,11 @@ import (
 	"testing"
 )
 
-// The room's event feed brings a fresh token, and the person has it at every other node too.
+// A token renewed through the event feed is also used by the client's copies for other nodes.
 func TestTokenIsRenewed(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if got := r.Header.Get("Authorization"); got != "Bearer first" {
-			t.Errorf("asked with %q", got)
+			t.Errorf("Authorization = %q", got)
 		}
 		fmt.Fprint(w, "event: token\ndata: {\"token\":\"second\"}\n\nevent: token\ndata: {}\n\n")
 	}))

@@ -13,16 +13,17 @@ import (
 	"rotunda/control/room"
 )
 
-// Events is what Watch calls, all from its own goroutine. Functions that are nil are left out; Changed is needed.
+// Events holds the callbacks of Watch, which calls them on the caller's goroutine. Changed is required; the others may
+// be nil.
 type Events struct {
-	Changed func(room.View) (more bool, err error) // with the room as it is now, then after every change
-	Moved   func(to []Edge)                        // the node is being emptied and names others
-	Pass    func(pass string)                      // it lets the person into their locked room at another node
-	Broken  func()                                 // the feed broke off; Watch opens it again
+	Changed func(room.View) (more bool, err error) // called with the current room, and after every change
+	Moved   func(to []Edge)                        // the node is draining and suggests other nodes
+	Pass    func(pass string)                      // delivers a pass to rejoin a locked room at another node
+	Broken  func()                                 // the feed was interrupted; Watch reconnects
 }
 
-// Watch follows a room's event feed until Changed returns false or an error, the node refuses, or ctx ends. It opens a broken feed
-// again.
+// Watch follows a room's event feed until Changed returns false or an error, the node refuses the request, or ctx ends.
+// It reconnects if the feed is interrupted.
 func (c *Client) Watch(ctx context.Context, id rotunda.RoomID, on Events) error {
 	for {
 		more, err := c.feed(ctx, id, on)
@@ -44,8 +45,8 @@ func (c *Client) Watch(ctx context.Context, id rotunda.RoomID, on Events) error 
 	}
 }
 
-// feed is one connection to the room's event feed. After each change it fetches the room again: applying a merge patch would save
-// little here and cost a parser.
+// feed reads one connection to the room's event feed. It fetches the room again after each change, because applying the
+// merge patch would save little here and need more code.
 func (c *Client) feed(ctx context.Context, id rotunda.RoomID, on Events) (more bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -62,7 +63,7 @@ func (c *Client) feed(ctx context.Context, id rotunda.RoomID, on Events) (more b
 			event = strings.TrimSpace(name)
 		}
 		data, ok := strings.CutPrefix(lines.Text(), "data:")
-		if !ok || c.aside(event, []byte(data), on) {
+		if !ok || c.handleSideEvent(event, []byte(data), on) {
 			continue
 		}
 		v, err := c.Room(ctx, id)
@@ -76,25 +77,25 @@ func (c *Client) feed(ctx context.Context, id rotunda.RoomID, on Events) (more b
 	return true, lines.Err()
 }
 
-// aside takes an event that does not change the room, and reports whether it was one.
-func (c *Client) aside(event string, data []byte, on Events) bool {
-	var said struct {
+// handleSideEvent handles an event that does not change the room, and reports whether the event was of that kind.
+func (c *Client) handleSideEvent(event string, data []byte, on Events) bool {
+	var payload struct {
 		Edges       []Edge
 		Token, Pass string
 	}
 	switch event {
 	case "presence":
 	case "move":
-		if json.Unmarshal(data, &said) == nil && on.Moved != nil {
-			on.Moved(said.Edges)
+		if json.Unmarshal(data, &payload) == nil && on.Moved != nil {
+			on.Moved(payload.Edges)
 		}
 	case "token":
-		if json.Unmarshal(data, &said) == nil && said.Token != "" {
-			c.bearer.set(said.Token)
+		if json.Unmarshal(data, &payload) == nil && payload.Token != "" {
+			c.bearer.set(payload.Token)
 		}
 	case "stay":
-		if json.Unmarshal(data, &said) == nil && on.Pass != nil {
-			on.Pass(said.Pass)
+		if json.Unmarshal(data, &payload) == nil && on.Pass != nil {
+			on.Pass(payload.Pass)
 		}
 	default:
 		return false

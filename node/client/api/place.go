@@ -10,26 +10,26 @@ import (
 	"rotunda/control/room"
 )
 
-// Place is what a link says. The page reads links in the same way (node/web/src/client/core/place.ts).
+// Place is a parsed link. The web client parses links in the same way (node/web/src/client/core/place.ts).
 type Place struct {
-	Base       string         // the node's address, without a slash at the end
+	Base       string         // the node's URL, without a trailing slash
 	Room       rotunda.RoomID // empty: the link is a node's address
-	Token      string         // of the person that the link was made for; empty: none
-	Key        string         // of the room's link for speakers; empty: it is another link
+	Token      string         // token of the user that the link was made for; empty: none
+	Key        string         // key of the room's speaker link; empty: none
 	Invitation string         // key of a private room's invitation link; empty: none
 	Pin        bool           // the link has ?pin: use only this node
 }
 
-// ReadLink reads a node's address or a room's link: /r/{room}, ?token=… or #token=…, #speak=…, #key=…, ?pin.
+// ReadLink parses a node's address or a room's link: /r/{room}, ?token=… or #token=…, #speak=…, #key=…, ?pin.
 func ReadLink(link string) (Place, error) {
 	u, err := url.Parse(strings.TrimSpace(link))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return Place{}, fmt.Errorf("%q is not a room's link, like http://127.0.0.1:8080/r/k3v9, nor a node's address", link)
+		return Place{}, fmt.Errorf("%q is not a room's link or a node's address: expected a URL like http://127.0.0.1:8080/r/k3v9", link)
 	}
 	p := Place{Base: u.Scheme + "://" + u.Host}
 	fragment, err := url.ParseQuery(u.Fragment)
 	if err != nil {
-		fragment = url.Values{} // as for the page, it says nothing then
+		fragment = url.Values{} // like the web client, ignore a malformed fragment
 	}
 	p.Pin = u.Query().Has("pin") && u.Query().Get("pin") != "0" && u.Query().Get("pin") != "false"
 	p.Token = cmp.Or(fragment.Get("token"), u.Query().Get("token"))
@@ -48,7 +48,7 @@ func ReadLink(link string) (Place, error) {
 	name, ok := strings.CutPrefix(path, "v1/rooms/")
 	p.Room = rotunda.RoomID(name)
 	if !ok || p.Room.Valid() != nil {
-		return Place{}, fmt.Errorf("%q is not a room's link: after the node's address comes /r/ and the room", link)
+		return Place{}, fmt.Errorf("%q is not a room's link: expected the path /r/ROOM", link)
 	}
 	return p, nil
 }

@@ -2,7 +2,7 @@ package api
 
 import "testing"
 
-// The terminal reads links as the page does.
+// The command line parses links in the same way as the web client.
 func TestReadLink(t *testing.T) {
 	const key = "abcdefghijklmnopqrstuvwx"
 	for link, want := range map[string]Place{

@@ -84,38 +84,38 @@ func (c Config) Validate() error {
 		errs = append(errs, errors.New("no WHEP endpoint"))
 	}
 	if c.Listeners < 1 || c.Listeners > ListenersMax {
-		errs = append(errs, fmt.Errorf("%d listeners: 1 to %d", c.Listeners, ListenersMax))
+		errs = append(errs, fmt.Errorf("invalid number of listeners %d: must be between 1 and %d", c.Listeners, ListenersMax))
 	}
 	if c.Rooms < 0 || c.Rooms > 0 && (c.Speakers < 1 || len(c.Voice) == 0 || c.Listeners%c.Rooms != 0) {
-		errs = append(errs, fmt.Errorf("%d rooms: 0 or more, with something to say, speakers, and as many listeners in each", c.Rooms))
+		errs = append(errs, fmt.Errorf("invalid number of rooms %d: must not be negative, and each room needs audio, a speaker and an equal share of the listeners", c.Rooms))
 	}
 	if c.speakers()+c.Listeners > ListenersMax {
-		errs = append(errs, fmt.Errorf("%d speakers and %d listeners: %d together", c.speakers(), c.Listeners, ListenersMax))
+		errs = append(errs, fmt.Errorf("%d speakers and %d listeners exceed the limit of %d sessions", c.speakers(), c.Listeners, ListenersMax))
 	}
 	if c.Duration < holdMin {
-		errs = append(errs, fmt.Errorf("a duration of %v: at least %v", c.Duration, holdMin))
+		errs = append(errs, fmt.Errorf("invalid duration %v: must be at least %v", c.Duration, holdMin))
 	}
 	if c.Ramp < 0 {
-		errs = append(errs, fmt.Errorf("%v joins a second: 0 or more", c.Ramp))
+		errs = append(errs, fmt.Errorf("invalid ramp %v: must not be negative", c.Ramp))
 	}
 	if c.Concurrency < 0 || c.Concurrency > ConcurrencyMax {
-		errs = append(errs, fmt.Errorf("%d joins at once: 1 to %d", c.Concurrency, ConcurrencyMax))
+		errs = append(errs, fmt.Errorf("invalid concurrency %d: must be between 1 and %d", c.Concurrency, ConcurrencyMax))
 	}
 	if c.JoinWithin < 0 {
-		errs = append(errs, fmt.Errorf("joining within %v: 0 or more", c.JoinWithin))
+		errs = append(errs, fmt.Errorf("invalid join timeout %v: must not be negative", c.JoinWithin))
 	}
 	if c.Churn < 0 || c.Hands < 0 || c.Hands > max(0, c.Listeners) {
-		errs = append(errs, fmt.Errorf("%v people a second who come, %d hands: 0 or more, and no more hands than listeners", c.Churn, c.Hands))
+		errs = append(errs, fmt.Errorf("invalid churn %v or hands %d: neither may be negative, and hands must not exceed listeners", c.Churn, c.Hands))
 	}
 	if c.Sample < 0 {
-		errs = append(errs, fmt.Errorf("one packet of %d: 1 or more", c.Sample))
+		errs = append(errs, fmt.Errorf("invalid sampling interval %d: must be at least 1", c.Sample))
 	}
 	if c.PacketMax < 0 || c.PacketMax%time.Millisecond != 0 {
-		errs = append(errs, fmt.Errorf("packets of %v at most: whole milliseconds", c.PacketMax))
+		errs = append(errs, fmt.Errorf("invalid maximum packet duration %v: must be a positive whole number of milliseconds", c.PacketMax))
 	}
 	for _, a := range c.Hostile {
 		if _, ok := attacks[a]; !ok {
-			errs = append(errs, fmt.Errorf("no attack is called %q", a))
+			errs = append(errs, fmt.Errorf("unknown attack %q", a))
 		}
 	}
 	return errors.Join(errs...)

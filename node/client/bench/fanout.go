@@ -2,57 +2,58 @@ package bench
 
 import "time"
 
-// fanout measures how much later a packet reaches each listener than the earliest one: the time that a server takes to go
-// through its listeners. Sessions number packets as they like, so fanout first learns which timestamps of two listeners mean
-// the same sound. One listener is the pilot, and all its packets are decrypted. If another's decrypted payload equals one of
-// the pilot's, the difference of their timestamps holds for the rest of the session. The zero value is ready.
+// fanout measures how much later a packet reaches each listener than the earliest one, which is the time that a server
+// needs to iterate over its listeners. Each session has its own timestamps, so fanout first has to align them. One
+// listener is the pilot, and all of its packets are decrypted. When another listener's payload equals one of the
+// pilot's, the difference of their timestamps is the offset for the rest of the session. The zero value is ready to
+// use.
 type fanout struct {
-	frames [frameSlots]frame
-	sounds [soundSlots]sound
-	next   int // index in sounds
-	spread histogram
+	frames       [frameSlots]frame
+	fingerprints [fingerprintSlots]fingerprint
+	next         int // index in sounds
+	spread       histogram
 }
 
 const (
-	frameSlots = 512 // ten seconds of 20 ms packets
-	soundSlots = 128
-	frameTicks = 960 // 20 ms at 48 kHz: the shortest packet that has a slot of its own
+	frameSlots       = 512 // ten seconds of 20 ms packets
+	fingerprintSlots = 128
+	frameTicks       = 960 // 20 ms at 48 kHz: the shortest packet that has a slot of its own
 )
 
-// frame is a packet in the pilot's numbering, and when the earliest listener received it.
+// frame is a packet, identified by the pilot's timestamp, and its earliest arrival time.
 type frame struct {
 	timestamp uint32
 	first     time.Duration
 	used      bool
 }
 
-// sound is what the pilot heard at a timestamp.
-type sound struct {
-	hash      uint64 // 0: nothing
+// fingerprint identifies the payload that the pilot received at a timestamp.
+type fingerprint struct {
+	hash      uint64 // 0: empty
 	timestamp uint32
-	repeated  bool // heard more than once, like silence and steady tones: it tells no time
+	repeated  bool // received more than once, like silence or a steady tone, so it is ambiguous
 }
 
-// heard takes a payload of the pilot's. A repeated one becomes the newest again: if it were forgotten, its next time would
-// seem unique.
-func (f *fanout) heard(hash uint64, timestamp uint32) {
+// addPilot records a payload that the pilot received. A repeated payload becomes the newest entry again; if it were
+// evicted, its next occurrence would look unique.
+func (f *fanout) addPilot(hash uint64, timestamp uint32) {
 	repeated := false
-	for i := range f.sounds {
-		if s := &f.sounds[i]; s.hash == hash {
-			*s, repeated = sound{}, true
+	for i := range f.fingerprints {
+		if s := &f.fingerprints[i]; s.hash == hash {
+			*s, repeated = fingerprint{}, true
 		}
 	}
-	f.sounds[f.next] = sound{hash, timestamp, repeated}
-	f.next = (f.next + 1) % soundSlots
+	f.fingerprints[f.next] = fingerprint{hash, timestamp, repeated}
+	f.next = (f.next + 1) % fingerprintSlots
 }
 
-// when returns the pilot's timestamp for a payload.
-func (f *fanout) when(hash uint64) (timestamp uint32, ok bool) {
+// lookup returns the pilot's timestamp for a payload. ok is false if the payload is unknown or ambiguous.
+func (f *fanout) lookup(hash uint64) (timestamp uint32, ok bool) {
 	if hash == 0 {
 		return 0, false
 	}
-	for i := range f.sounds {
-		if s := &f.sounds[i]; s.hash == hash {
+	for i := range f.fingerprints {
+		if s := &f.fingerprints[i]; s.hash == hash {
 			return s.timestamp, !s.repeated
 		}
 	}
@@ -64,7 +65,7 @@ func (f *fanout) arrived(now time.Duration, timestamp uint32) {
 	s := &f.frames[timestamp/frameTicks%frameSlots]
 	switch {
 	case s.used && s.timestamp == timestamp:
-		s.first = min(s.first, now) // a late reader does not read in the order of arrival
+		s.first = min(s.first, now) // a reader that is behind sees packets out of arrival order
 		f.spread.add(now - s.first)
 	case s.used && int32(timestamp-s.timestamp) < 0: // ten seconds old, or packets are shorter than slots
 	default:

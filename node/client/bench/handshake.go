@@ -58,7 +58,7 @@ func fingerprintOf(der []byte) string {
 	return b.String()
 }
 
-var errFingerprint = errors.New("the server's certificate is not the one of its answer")
+var errFingerprint = errors.New("the server's certificate does not match the fingerprint in its SDP answer")
 
 // keys are the result of a handshake: the contexts of both directions. They belong to the crowd's reader.
 type keys struct{ in, out *srtp.Context }
@@ -68,7 +68,7 @@ func newKeys(c *dtls.Conn, client bool) (*keys, error) {
 	state, ok := c.ConnectionState()
 	profile, ok2 := c.SelectedSRTPProtectionProfile()
 	if !ok || !ok2 {
-		return nil, errors.New("the server agreed to no SRTP profile")
+		return nil, errors.New("no SRTP profile was negotiated")
 	}
 	cfg := &srtp.Config{Profile: srtp.ProtectionProfile(profile)}
 	if err := cfg.ExtractSessionKeysFromDTLS(&state, client); err != nil {
@@ -153,7 +153,7 @@ func (w *wire) ReadFrom(p []byte) (int, net.Addr, error) {
 	}
 }
 
-var errMoved = errors.New("the deadline has been set anew")
+var errMoved = errors.New("the deadline was reset")
 
 func (w *wire) read(p []byte, deadline time.Time, moved <-chan struct{}) (int, error) {
 	var over <-chan time.Time

@@ -97,7 +97,7 @@ func (j *joins) run(stopped context.Context, first, number int) {
 	close(next)
 	workers.Wait()
 	if left := number - turns; left > 0 {
-		j.fail(j.end(stopped), fmt.Errorf("no turn within %v", cfg.JoinWithin), left)
+		j.fail(j.end(stopped), fmt.Errorf("the join did not start within %v", cfg.JoinWithin), left)
 	}
 }
 

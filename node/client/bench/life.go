@@ -6,23 +6,23 @@ import (
 	"time"
 )
 
-// life is what happens in a room while others listen: people leave, others come, and many raise their hands at once.
-type life struct {
+// activity simulates audience behaviour during a run: listeners leave and join, and many raise their hands at once.
+type activity struct {
 	crowd *crowd
 	stop  context.CancelFunc
 	done  sync.WaitGroup
 
 	mu      sync.Mutex // guards what follows
-	came    int
+	joined  int
 	failed  int
 	hands   histogram
 	refused int
-	example error // of a refused hand
+	example error // error of one refused request to speak
 }
 
-// live starts it if the load has a room.
-func (r *run) live(ctx context.Context) *life {
-	l := &life{crowd: r.crowd}
+// startActivity starts the configured activity. It does nothing unless Config.Room is set.
+func (r *run) startActivity(ctx context.Context) *activity {
+	l := &activity{crowd: r.crowd}
 	ctx, l.stop = context.WithCancel(ctx)
 	if r.crowd.pages == nil {
 		return l
@@ -46,13 +46,13 @@ func (r *run) live(ctx context.Context) *life {
 	return l
 }
 
-// churn replaces listeners at a rate, the earliest first.
-func (l *life) churn(ctx context.Context, perSecond float64, atOnce int) {
+// churn replaces listeners at the given rate, oldest first.
+func (l *activity) churn(ctx context.Context, perSecond float64, atOnce int) {
 	tick := time.NewTicker(time.Duration(float64(time.Second) / perSecond))
 	defer tick.Stop()
 	var moving sync.WaitGroup
 	defer moving.Wait()
-	places := make(chan struct{}, atOnce)
+	slots := make(chan struct{}, atOnce)
 	for i := 0; ; i = (i + 1) % len(l.crowd.listeners) {
 		select {
 		case <-ctx.Done():
@@ -60,17 +60,17 @@ func (l *life) churn(ctx context.Context, perSecond float64, atOnce int) {
 		case <-tick.C:
 		}
 		select {
-		case places <- struct{}{}:
+		case slots <- struct{}{}:
 		default:
-			continue // the server does not keep up; the result says how many came
+			continue // the server is too slow; the result reports how many joined
 		}
 		moving.Go(func() {
-			defer func() { <-places }()
+			defer func() { <-slots }()
 			ok := l.crowd.replace(context.WithoutCancel(ctx), i)
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			if ok {
-				l.came++
+				l.joined++
 			} else {
 				l.failed++
 			}
@@ -78,18 +78,18 @@ func (l *life) churn(ctx context.Context, perSecond float64, atOnce int) {
 	}
 }
 
-// end stops it and records the results.
-func (l *life) end(res *Result) {
+// end stops the activity and records its results.
+func (l *activity) end(res *Result) {
 	l.stop()
 	l.done.Wait()
-	res.Came, res.CameNot = l.came, l.failed
+	res.Came, res.CameNot = l.joined, l.failed
 	res.Hands, res.HandsRefused = l.hands.percentiles(), l.refused
 	if l.example != nil {
 		res.HandsError = l.example.Error()
 	}
 }
 
-// replace has listener i leave and another one join. It reports whether the new one hears the room.
+// replace disconnects listener i and joins a new one in its place. It reports false if either step fails.
 func (c *crowd) replace(ctx context.Context, i int) bool {
 	ctx, cancel := context.WithTimeout(ctx, joinMax)
 	defer cancel()
@@ -101,7 +101,7 @@ func (c *crowd) replace(ctx context.Context, i int) bool {
 		}
 	})
 	if session == "" {
-		return true // there is nobody to replace
+		return true // there is no listener to replace
 	}
 	err := c.client(i).Delete(ctx, session)
 	c.pages.exit(i)
@@ -111,7 +111,7 @@ func (c *crowd) replace(ctx context.Context, i int) bool {
 	return err == nil
 }
 
-// retire frees a listener's place. The reader runs it.
+// retire adds a listener's counts to the totals and frees its slot. It runs on the reader goroutine.
 func (c *crowd) retire(l *listener) {
 	n := l.tally.counts()
 	c.past.expected += n.expected - l.then.expected

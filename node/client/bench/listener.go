@@ -196,7 +196,7 @@ func (c *crowd) inspect(i int, l *listener, b []byte, timestamp uint32, now time
 		c.captured = true
 	}
 	if c.rooms != nil {
-		if c.rooms.own(payload) {
+		if c.rooms.forwarded(payload) {
 			c.stats.Passed++
 		}
 		if d, ok := c.rooms.delay(i, payload, now); ok {
@@ -206,11 +206,11 @@ func (c *crowd) inspect(i int, l *listener, b []byte, timestamp uint32, now time
 	}
 	hash := maphash.Bytes(c.seed, payload)
 	if i == c.pilot {
-		c.fanout.heard(hash, timestamp)
+		c.fanout.addPilot(hash, timestamp)
 		return
 	}
 	// Match the previous sample: by now the pilot has heard it too, and knows whether it repeats, like a pause.
-	if when, ok := c.fanout.when(l.sampled); ok {
+	if when, ok := c.fanout.lookup(l.sampled); ok {
 		l.shift, l.matched, l.sampled = l.at-when, true, 0
 		return
 	}

@@ -58,8 +58,8 @@ const (
 var (
 	errNoICE         = errors.New("the answer has no ice-ufrag and ice-pwd")
 	errNoFingerprint = errors.New("the answer has no SHA-256 fingerprint")
-	errNoCandidate   = errors.New("the answer names no UDP candidate")
-	errRejected      = errors.New("the answer takes no audio track")
+	errNoCandidate   = errors.New("the answer has no UDP candidate")
+	errRejected      = errors.New("the answer accepts no audio track")
 )
 
 // parseAnswer reads an answer. It returns the candidates in the order to try them: those at the endpoint's host first, then by

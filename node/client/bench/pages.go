@@ -19,20 +19,21 @@ import (
 )
 
 const (
-	// homeMax is how many pages use one address of this machine: a node limits what one address may have.
-	homeMax = 4000
-	// feedBuffer is how much of a feed is read at a time.
+	// pagesPerAddress is how many pages share one source address, because a node applies limits per address.
+	pagesPerAddress = 4000
+	// feedBuffer is the size of a feed's read buffer.
 	feedBuffer = 2 << 10
 )
 
-// roomOver is in the feed when the room ends.
-var roomOver = []byte("event: ended\n")
+// endedEvent appears in the feed when the room ends.
+var endedEvent = []byte("event: ended\n")
 
-// pages are the listeners' web pages. Each is a guest who follows the room's events in brief, as the real page does.
+// pages simulates the listeners' web pages. Like the real page, each signs in as a guest and follows the room's brief
+// event feed.
 type pages struct {
-	room string // its URL in the API
+	room string // the room's API URL
 	http []*http.Client
-	open []page // by listener; used by whoever has that listener join
+	open []page // indexed by listener; owned by the goroutine that joins that listener
 
 	octets atomic.Int64 // received by all feeds so far
 	cut    atomic.Int64 // feeds that the server ended
@@ -44,21 +45,22 @@ type page struct {
 	leave context.CancelFunc // nil: the page is closed
 }
 
-// newPages returns nil if the load has no room of ours.
+// newPages returns nil unless cfg.Room is set.
 func newPages(cfg Config) *pages {
 	if cfg.Room == "" {
 		return nil
 	}
 	p := &pages{room: cfg.Room, open: make([]page, cfg.Listeners)}
-	for home := range (cfg.Listeners + homeMax - 1) / homeMax {
-		p.http = append(p.http, clientFrom(home))
+	for n := range (cfg.Listeners + pagesPerAddress - 1) / pagesPerAddress {
+		p.http = append(p.http, clientFrom(n))
 	}
 	return p
 }
 
-// clientFrom makes a client with its own address on this machine: 127.0.1.x stands for different homes.
-func clientFrom(home int) *http.Client {
-	far, near := &net.Dialer{}, &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(home+1))}}
+// clientFrom returns the nth HTTP client. Connections to a loopback server come from 127.0.1.(n+1), so that the server
+// sees different client addresses.
+func clientFrom(n int) *http.Client {
+	far, near := &net.Dialer{}, &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(n+1))}}
 	return &http.Client{Transport: &http.Transport{
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			if at, err := netip.ParseAddrPort(address); err == nil && at.Addr().Is4() && at.Addr().IsLoopback() {
@@ -70,7 +72,7 @@ func clientFrom(home int) *http.Client {
 	}}
 }
 
-func (p *pages) client(i int) *http.Client { return p.http[i/homeMax] }
+func (p *pages) client(i int) *http.Client { return p.http[i/pagesPerAddress] }
 
 // enter opens the page of listener i.
 func (p *pages) enter(ctx context.Context, i int, deferred func()) error {
@@ -124,8 +126,8 @@ func (p *pages) follow(ctx context.Context, i int) error {
 		for {
 			n, err := res.Body.Read(buffer)
 			p.octets.Add(int64(n))
-			if bytes.Contains(buffer[:n], roomOver) {
-				return // the room is over: the page leaves
+			if bytes.Contains(buffer[:n], endedEvent) {
+				return // the room has ended, so the page closes
 			}
 			if err != nil {
 				if ctx.Err() == nil {
@@ -138,15 +140,16 @@ func (p *pages) follow(ctx context.Context, i int) error {
 	return nil
 }
 
-// fed returns how many bytes all feeds have received.
-func (c *crowd) fed() int64 {
+// feedBytes returns how many bytes all feeds have received.
+func (c *crowd) feedBytes() int64 {
 	if c.pages == nil {
 		return 0
 	}
 	return c.pages.octets.Load()
 }
 
-// raise has n pages raise their hands at once. It returns how long the answers took, and the refusals.
+// raise sends a request to speak from n pages at once. It returns the response times, the number of failures and one of
+// the errors.
 func (p *pages) raise(ctx context.Context, n int) (took histogram, refused int, example error) {
 	var mu sync.Mutex
 	var hands sync.WaitGroup
@@ -175,7 +178,7 @@ func (p *pages) raise(ctx context.Context, n int) (took histogram, refused int, 
 	return took, refused, example
 }
 
-// call sends a request whose answer is small.
+// call sends a request and reads its small response.
 func (p *pages) call(ctx context.Context, i int, method, target string, body, answer any) error {
 	res, err := p.send(ctx, i, method, target, body)
 	if err != nil {
@@ -189,7 +192,7 @@ func (p *pages) call(ctx context.Context, i int, method, target string, body, an
 	return err
 }
 
-// send returns an answer that is not a refusal. Its body is open.
+// send sends a request and returns a successful response, whose body the caller must close.
 func (p *pages) send(ctx context.Context, i int, method, target string, body any) (*http.Response, error) {
 	var content io.Reader
 	if body != nil {
@@ -217,6 +220,6 @@ func (p *pages) send(ctx context.Context, i int, method, target string, body any
 		return res, nil
 	}
 	defer res.Body.Close()
-	said, err := io.ReadAll(io.LimitReader(res.Body, feedBuffer))
-	return nil, errors.Join(whip.Refusal(res, said), err)
+	text, err := io.ReadAll(io.LimitReader(res.Body, feedBuffer))
+	return nil, errors.Join(whip.Refusal(res, text), err)
 }

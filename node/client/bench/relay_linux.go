@@ -11,9 +11,9 @@ import (
 	"unsafe"
 )
 
-// relayLimit measures a loop that does only what small rooms make unavoidable: it receives the packets of cfg.speakers people, 16 at a time,
-// decrypts each, and sends it on to as many listeners as a speaker has, as rawLimit's does. It returns the processor time of the loop's thread for a packet
-// sent, in microseconds.
+// relayLimit measures a baseline loop that does only the unavoidable work of small rooms. It receives the packets of
+// cfg.speakers speakers in batches of 16, decrypts each, and sends it to that speaker's listeners in the same way as
+// rawLimit. It returns the CPU time of the loop's thread per packet sent, in microseconds.
 func relayLimit(ctx context.Context, cfg rawConfig) (perPacket float64, err error) {
 	if sendmmsg == 0 || recvmmsg == 0 {
 		return 0, fmt.Errorf("no sendmmsg on %s", runtime.GOARCH)
@@ -39,7 +39,7 @@ func relayLimit(ctx context.Context, cfg rawConfig) (perPacket float64, err erro
 		err       error
 	}
 	result := make(chan outcome, 1)
-	ready := make(chan []byte, 1) // what every speaker says
+	ready := make(chan []byte, 1) // the packet that every speaker sends
 	go func() {
 		runtime.LockOSThread() // never unlocked: the thread and its affinity end with the goroutine
 		likeProcess(cfg.likePID)
@@ -53,8 +53,8 @@ func relayLimit(ctx context.Context, cfg rawConfig) (perPacket float64, err erro
 		perPacket, err := newRelay(s, cfg, to).run(ctx)
 		result <- outcome{perPacket, err}
 	}()
-	if said, ok := <-ready; ok {
-		speak(ctx, in.fds[:cfg.speakers], said, cfg.every)
+	if packet, ok := <-ready; ok {
+		speak(ctx, in.fds[:cfg.speakers], packet, cfg.every)
 	}
 	o := <-result
 	close(stop)
@@ -62,18 +62,18 @@ func relayLimit(ctx context.Context, cfg rawConfig) (perPacket float64, err erro
 	return o.perPacket, o.err
 }
 
-// speak sends a packet from each socket at each interval, spread over it, until ctx ends.
-func speak(ctx context.Context, fds []int, said []byte, every time.Duration) {
+// speak sends packet from each socket once per interval until ctx ends. The sockets are staggered across the interval.
+func speak(ctx context.Context, fds []int, packet []byte, every time.Duration) {
 	began := time.Now()
-	for turn := 0; ctx.Err() == nil; turn++ {
-		time.Sleep(time.Until(began.Add(time.Duration(turn) * every / moments)))
-		for i := turn % moments; i < len(fds); i += moments {
-			_, _ = syscall.Write(fds[i], said)
+	for tick := 0; ctx.Err() == nil; tick++ {
+		time.Sleep(time.Until(began.Add(time.Duration(tick) * every / phases)))
+		for i := tick % phases; i < len(fds); i += phases {
+			_, _ = syscall.Write(fds[i], packet)
 		}
 	}
 }
 
-// recvmmsg is the number of the system call, which package syscall lacks on some systems; 0: unknown.
+// recvmmsg is the system call number, which package syscall lacks on some architectures. It is 0 if unknown.
 var recvmmsg = map[string]uintptr{"amd64": 299, "arm64": 243, "riscv64": 243, "loong64": 243}[runtime.GOARCH]
 
 const relayBatch = 16
@@ -114,7 +114,7 @@ func (r *relay) run(ctx context.Context) (perPacket float64, err error) {
 		if errno != 0 {
 			return 0, fmt.Errorf("recvmmsg: %w", errno)
 		}
-		if err := r.pass(int(n)); err != nil {
+		if err := r.forward(int(n)); err != nil {
 			return 0, err
 		}
 	}
@@ -126,8 +126,8 @@ func (r *relay) run(ctx context.Context) (perPacket float64, err error) {
 
 const msgWaitForOne = 0x10000
 
-// pass sends on what was received.
-func (r *relay) pass(received int) error {
+// forward decrypts the received packets and sends them to their listeners.
+func (r *relay) forward(received int) error {
 	n := 0
 	for i := range received {
 		b := r.bufs[i][:r.heads[i].length]
@@ -138,7 +138,7 @@ func (r *relay) pass(received int) error {
 		clear(r.nonce[10:])
 		plain, err := r.seals[0].Open(r.open[:0], r.nonce[:], b[rtpMin:], b[:rtpMin])
 		if err != nil {
-			return fmt.Errorf("a packet of the loop's own: %w", err)
+			return fmt.Errorf("decrypt a packet of the baseline loop: %w", err)
 		}
 		for k := who; k < r.cfg.listeners; k += r.cfg.speakers {
 			to, out := r.cfg.speakers+k, r.out[n]

@@ -11,13 +11,13 @@ import (
 	"rotunda/node/client/api"
 )
 
-// rooms are the small rooms of a load. The crowd's first members speak in them, the others listen: number i is in room i modulo the number of
-// rooms.
+// rooms holds the small rooms that a run creates. The first members of the crowd are speakers, and the rest are
+// listeners. Member i is in room i modulo the number of rooms.
 type rooms struct {
 	*talk
 	base     string
 	all      []smallRoom
-	audience *api.Client // in whose name everybody listens
+	audience *api.Client // the guest identity that all listeners share
 }
 
 type smallRoom struct {
@@ -25,7 +25,7 @@ type smallRoom struct {
 	speakers []*api.Client // the first one is the host
 }
 
-// newRooms returns nil if the load has a room of somebody else's.
+// newRooms returns nil if the run targets an existing room.
 func newRooms(cfg Config) *rooms {
 	if cfg.Rooms == 0 {
 		return nil
@@ -36,7 +36,7 @@ func newRooms(cfg Config) *rooms {
 // speakers returns how many members of the crowd speak.
 func (c Config) speakers() int { return c.Rooms * c.Speakers }
 
-// open opens the rooms, and lets everybody on stage who is to speak.
+// open creates the rooms and puts their speakers on stage.
 func (r *rooms) open(ctx context.Context, atOnce int) (err error) {
 	if r.audience, err = api.Enter(ctx, api.Place{Base: r.base}, "Listener"); err != nil {
 		return err
@@ -89,14 +89,14 @@ func (r *rooms) openOne(ctx context.Context, room *smallRoom) error {
 			err = host.Call(ctx, http.MethodPost, api.RoomPath(room.id, "/requests/"+string(guest.User)+"/approve"), nil, nil)
 		}
 		if err != nil {
-			return fmt.Errorf("a speaker comes on stage: %w", err)
+			return fmt.Errorf("put a speaker on stage: %w", err)
 		}
 		room.speakers = append(room.speakers, guest)
 	}
 	return nil
 }
 
-// endpoint is where member i of the crowd opens a session, and with which token.
+// endpoint returns the URL and token with which member i of the crowd opens a session.
 func (r *rooms) endpoint(i int) (url, token string) {
 	room := &r.all[i%len(r.all)]
 	if !r.speaks(i) {
@@ -108,7 +108,7 @@ func (r *rooms) endpoint(i int) (url, token string) {
 // speaks reports whether member i of the crowd speaks.
 func (r *rooms) speaks(i int) bool { return r != nil && i < len(r.all)*r.each }
 
-// begin has a speaker who has joined unmute and talk.
+// begin unmutes a connected speaker and starts sending its audio.
 func (r *rooms) begin(ctx context.Context, i int, l *listener) error {
 	room := &r.all[i%len(r.all)]
 	who := room.speakers[i/len(r.all)]

@@ -53,7 +53,7 @@ func (r *run) all(ctx context.Context) (Result, error) {
 	var err error
 	if r.cfg.Raw && ctx.Err() == nil {
 		if err = r.beside(ctx); err != nil {
-			err = fmt.Errorf("the machine's own limit: %w", err)
+			err = fmt.Errorf("measure the baseline: %w", err)
 		}
 	}
 	r.leave(ctx)
@@ -70,7 +70,7 @@ func (r *run) open(ctx context.Context) (stop func(), err error) {
 		close(over)
 		<-done
 		if failed, err := rooms.end(context.WithoutCancel(ctx)); failed > 0 {
-			r.cfg.Logger.Warn("rooms that could not be ended", "rooms", failed, "error", err)
+			r.cfg.Logger.Warn("cannot end some rooms", "rooms", failed, "error", err)
 		}
 	}
 	if err := rooms.open(ctx, r.cfg.Concurrency); err != nil {
@@ -150,14 +150,14 @@ func (r *run) listen(ctx context.Context) {
 	}
 	r.result.Began = r.began
 	before, own := r.watch.usage(), cputime.CPU()
-	fed, said := r.crowd.fed(), r.crowd.rooms.said()
-	life := r.live(ctx)
+	fed, said := r.crowd.feedBytes(), r.crowd.rooms.packetsSent()
+	life := r.startActivity(ctx)
 	silent := r.hold(ctx)
-	fed = r.crowd.fed() - fed
+	fed = r.crowd.feedBytes() - fed
 	used, took := r.watch.usage().CPU-before.CPU, time.Since(r.began)
 	ownUsed := cputime.CPU() - own
 	life.end(&r.result)
-	r.result.Said = r.crowd.rooms.said() - said
+	r.result.Said = r.crowd.rooms.packetsSent() - said
 	if r.crowd.pages != nil {
 		r.result.FeedBytes = figure(float64(fed) / took.Seconds() / float64(r.result.Listeners))
 		r.result.FeedsCut = int(r.crowd.pages.cut.Load())
@@ -276,7 +276,7 @@ func (r *run) take(took time.Duration, silent func(*listener) bool) {
 func (r *run) leave(ctx context.Context) {
 	r.enter(Leaving, 0)
 	if failed, err := r.crowd.leave(context.WithoutCancel(ctx)); failed > 0 {
-		r.cfg.Logger.Warn("goodbyes that failed", "sessions", failed, "error", err)
+		r.cfg.Logger.Warn("cannot close some sessions", "sessions", failed, "error", err)
 	}
 }
 
@@ -293,7 +293,7 @@ func (r *run) beside(ctx context.Context) error {
 	r.enter(Raw, 0)
 	res := &r.result
 	if res.Packets == 0 || res.PacketMs == 0 {
-		return errors.New("there were no packets to go by")
+		return errors.New("no packets were received")
 	}
 	sent := func() (n int64) {
 		r.crowd.ask(func() { all, _, _ := r.crowd.sum(); n = all.expected })
@@ -315,7 +315,7 @@ func (r *run) beside(ctx context.Context) error {
 	packets, used = sent()-packets, r.watch.usage().CPU-used
 	res.RawPerPacket = figure(perPacket)
 	if before := float64(res.Packets) / res.Seconds; float64(packets) < keptUp*before*took {
-		r.cfg.Logger.Warn("fewer packets came beside the plain loop than before: there was a pause, or this process cannot read both; there is no ratio",
+		r.cfg.Logger.Warn("no ratio to the plain loop: the packet rate fell while it ran, because the audio paused or this process is overloaded",
 			"packets/s", int(float64(packets)/took), "before", int(before))
 		return nil
 	}

@@ -13,7 +13,7 @@ type sockets struct{}
 
 var (
 	errNothing = errors.New("nothing to read")
-	errSystem  = errors.New("thousands of listeners in one process need Linux")
+	errSystem  = errors.New("the load generator requires Linux")
 )
 
 func newSockets() (*sockets, error)                   { return nil, errSystem }

@@ -13,16 +13,17 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// Said is a packet of speech, and its level as a sender measures it (RFC 6464), -dBov.
+// Said is an Opus packet with its audio level in -dBov (RFC 6464).
 type Said struct {
 	Packet []byte
 	Level  uint8
 }
 
-// speechFrames is how long Speech talks before it begins again, in packets: twelve seconds, longer than this package remembers a sound.
+// speechFrames is the length of Speech in packets. Twelve seconds is longer than fanout remembers a payload.
 const speechFrames = 600
 
-// Speech is somebody who talks, with pauses, encoded beforehand: speakers are to cost the load next to nothing.
+// Speech returns synthetic speech with pauses. It is encoded in advance, so that speakers cost the load generator
+// almost nothing.
 func Speech(seed uint64) (all []Said, err error) {
 	enc, err := opus.NewEncoder(opus.EncoderConfig{})
 	if err != nil {
@@ -40,34 +41,34 @@ func Speech(seed uint64) (all []Said, err error) {
 	return all, nil
 }
 
-// moments is at how many moments of a frame speakers send: people do not begin at the same time.
-const moments = 20
+// phases is the number of send times within a frame. Real speakers are not synchronized either.
+const phases = 20
 
-// silentLevel is the level, in -dBov, from which a sender says that a packet is no voice.
+// silentLevel is the level, in -dBov, from which a packet's voice activity flag is cleared.
 const silentLevel = 60
 
-// talk is everybody who speaks in the rooms of a load. One goroutine sends for all of them.
+// talk sends the audio of all speakers in a run, from one goroutine.
 type talk struct {
 	each  int // speakers in a room
 	rooms int
 	voice []Said
 	seed  maphash.Seed
-	place map[uint64]int // in voice, by a packet's hash; -1: several are alike
+	place map[uint64]int // index in voice, by payload hash; -1: ambiguous
 	sent  atomic.Int64   // packets
 
 	mu       sync.Mutex // guards what follows
-	speakers [moments][]*speaker
-	by       []atomic.Pointer[speaker] // number in the crowd; set once
+	speakers [phases][]*speaker
+	by       []atomic.Pointer[speaker] // indexed by crowd member; each is set once
 }
 
-// speaker is one of them. It belongs to the goroutine that sends, but for when.
+// speaker is the state of one sender. Except for sentAt, it belongs to the sending goroutine.
 type speaker struct {
 	*listener
 	level     uint8 // id of the header extension; 0: none
 	sequence  uint16
 	timestamp uint32
-	next      int            // in voice
-	when      []atomic.Int64 // each packet of voice was sent last, since the crowd's base
+	next      int            // index in voice
+	sentAt    []atomic.Int64 // when each packet of voice was last sent, on the crowd's clock
 }
 
 func newTalk(cfg Config) *talk {
@@ -76,7 +77,7 @@ func newTalk(cfg Config) *talk {
 	}
 	for i := range t.voice {
 		var frames [][]byte
-		for n := range packet.MergeMax { // a node that is short of time puts several frames into a packet
+		for n := range packet.MergeMax { // an overloaded node merges frames into one packet
 			frames = append(frames, t.voice[(i+n)%len(t.voice)].Packet)
 			if merged, ok := packet.Merge(nil, frames); ok {
 				t.note(merged, i)
@@ -95,21 +96,21 @@ func (t *talk) note(payload []byte, i int) {
 	t.place[hash] = i
 }
 
-// said returns how many packets all speakers have sent.
-func (r *rooms) said() int64 {
+// packetsSent returns how many packets all speakers have sent.
+func (r *rooms) packetsSent() int64 {
 	if r == nil {
 		return 0
 	}
 	return r.sent.Load()
 }
 
-// start has a member of the crowd talk.
+// start makes member i of the crowd send audio.
 func (t *talk) start(i int, l *listener) {
-	s := &speaker{listener: l, level: l.session.remote.level, next: i * 37 % len(t.voice), when: make([]atomic.Int64, len(t.voice))}
+	s := &speaker{listener: l, level: l.session.remote.level, next: i * 37 % len(t.voice), sentAt: make([]atomic.Int64, len(t.voice))}
 	t.by[i].Store(s)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.speakers[i%moments] = append(t.speakers[i%moments], s)
+	t.speakers[i%phases] = append(t.speakers[i%phases], s)
 }
 
 // run sends until stop is closed.
@@ -117,8 +118,8 @@ func (t *talk) run(c *crowd, stop, done chan struct{}) {
 	defer close(done)
 	plain, cipher := make([]byte, 0, datagramMax), make([]byte, 0, datagramMax)
 	began := time.Now()
-	for turn := 0; ; turn++ {
-		if wait := time.Until(began.Add(time.Duration(turn) * rotunda.FrameDuration / moments)); wait > 0 {
+	for tick := 0; ; tick++ {
+		if wait := time.Until(began.Add(time.Duration(tick) * rotunda.FrameDuration / phases)); wait > 0 {
 			time.Sleep(wait)
 		}
 		select {
@@ -127,11 +128,11 @@ func (t *talk) run(c *crowd, stop, done chan struct{}) {
 		default:
 		}
 		t.mu.Lock()
-		now := t.speakers[turn%moments]
+		now := t.speakers[tick%phases]
 		t.mu.Unlock()
 		for _, s := range now {
 			plain = s.packet(plain[:0], t.voice[s.next])
-			s.when[s.next].Store(int64(c.now()))
+			s.sentAt[s.next].Store(int64(c.now()))
 			b, err := s.keys.Load().out.EncryptRTP(cipher[:0], plain, nil)
 			if err == nil {
 				err = c.sockets.write(s.fd, b)
@@ -147,7 +148,7 @@ func (t *talk) run(c *crowd, stop, done chan struct{}) {
 }
 
 // packet appends the speaker's next RTP packet.
-func (s *speaker) packet(b []byte, said Said) []byte {
+func (s *speaker) packet(b []byte, p Said) []byte {
 	first := byte(0x80)
 	if s.level != 0 {
 		first |= 0x10 // an extension follows
@@ -157,23 +158,23 @@ func (s *speaker) packet(b []byte, said Said) []byte {
 	b = binary.BigEndian.AppendUint32(b, s.timestamp)
 	b = binary.BigEndian.AppendUint32(b, s.session.ssrc)
 	if s.level != 0 { // RFC 8285 §4.2, RFC 6464 §3
-		level := said.Level
+		level := p.Level
 		if level < silentLevel {
 			level |= 0x80
 		}
 		b = append(b, 0xbe, 0xde, 0, 1, s.level<<4, level, 0, 0)
 	}
-	return append(b, said.Packet...)
+	return append(b, p.Packet...)
 }
 
-// own reports whether a payload holds a speaker's frames as they were sent.
-func (t *talk) own(payload []byte) bool {
+// forwarded reports whether a payload consists of a speaker's frames without re-encoding.
+func (t *talk) forwarded(payload []byte) bool {
 	_, ok := t.place[maphash.Bytes(t.seed, payload)]
 	return ok
 }
 
-// delay returns how long ago a speaker of the same room sent the first frame of the payload that member i has just received. ok is false if the
-// frames are no speaker's own, or are like others.
+// delay returns how long ago a speaker in the same room sent the first frame of the payload that member i just
+// received. ok is false if the payload was re-encoded or is ambiguous.
 func (t *talk) delay(i int, payload []byte, now time.Duration) (d time.Duration, ok bool) {
 	place, ok := t.place[maphash.Bytes(t.seed, payload)]
 	if !ok || place < 0 {
@@ -184,12 +185,12 @@ func (t *talk) delay(i int, payload []byte, now time.Duration) (d time.Duration,
 		if s == nil {
 			continue
 		}
-		if was := now - time.Duration(s.when[place].Load()); d == 0 || was < d {
+		if was := now - time.Duration(s.sentAt[place].Load()); d == 0 || was < d {
 			d = was
 		}
 	}
 	return d, d > 0 && d < delayMax
 }
 
-// delayMax is longer than any packet is on its way, and shorter than a speaker takes to say the same again.
+// delayMax is longer than any packet's transit time, and shorter than the period at which a speaker's audio repeats.
 const delayMax = 5 * time.Second

@@ -17,7 +17,7 @@ func TestDelayOfMergedFrames(t *testing.T) {
 	talk := newTalk(Config{Rooms: 1, Speakers: 1, Voice: voice})
 	talk.start(0, &listener{})
 	for i := range voice {
-		talk.by[0].Load().when[i].Store(int64(time.Duration(i) * rotunda.FrameDuration))
+		talk.by[0].Load().sentAt[i].Store(int64(time.Duration(i) * rotunda.FrameDuration))
 	}
 	var frames [][]byte
 	for n := range packet.MergeMax {
@@ -29,15 +29,15 @@ func TestDelayOfMergedFrames(t *testing.T) {
 	}
 }
 
-// The packets of a pause are all alike. They cannot be timed, but they are passed on.
-func TestEqualFramesArePassedOn(t *testing.T) {
+// The packets of a pause are identical. Their delay cannot be measured, but they count as forwarded.
+func TestIdenticalFramesCountAsForwarded(t *testing.T) {
 	pause := Said{Packet: []byte{0x78, 1}}
 	talk := newTalk(Config{Rooms: 1, Speakers: 1, Voice: []Said{pause, pause, {Packet: []byte{0x78, 2}}}})
 	talk.start(0, &listener{})
-	if _, timed := talk.delay(1, pause.Packet, time.Second); timed || !talk.own(pause.Packet) {
-		t.Errorf("a pause is timed: %v, and passed on: %v; want false and true", timed, talk.own(pause.Packet))
+	if _, timed := talk.delay(1, pause.Packet, time.Second); timed || !talk.forwarded(pause.Packet) {
+		t.Errorf("pause: timed = %v, forwarded = %v; want false and true", timed, talk.forwarded(pause.Packet))
 	}
-	if talk.own([]byte{0x78, 3}) {
-		t.Error("a packet that nobody sent counts as passed on")
+	if talk.forwarded([]byte{0x78, 3}) {
+		t.Error("a packet that was never sent counts as forwarded")
 	}
 }

@@ -73,23 +73,23 @@ func TestHistogram(t *testing.T) {
 
 func TestFanout(t *testing.T) {
 	var f fanout
-	f.heard(7, 960)
-	f.heard(8, 1920)
-	f.heard(8, 2880) // silence: of no use
-	f.heard(8, 3840)
-	if at, ok := f.when(7); !ok || at != 960 {
+	f.addPilot(7, 960)
+	f.addPilot(8, 1920)
+	f.addPilot(8, 2880) // silence: of no use
+	f.addPilot(8, 3840)
+	if at, ok := f.lookup(7); !ok || at != 960 {
 		t.Errorf("when = %d, %v; want 960", at, ok)
 	}
-	if _, ok := f.when(8); ok {
+	if _, ok := f.lookup(8); ok {
 		t.Error("a sound that was heard twice tells a time")
 	}
-	for i := range uint32(soundSlots - 1) {
-		f.heard(uint64(100+i), 4800+960*i)
+	for i := range uint32(fingerprintSlots - 1) {
+		f.addPilot(uint64(100+i), 4800+960*i)
 	}
 	for i, hash := range []uint64{8, 9, 8} {
-		f.heard(hash, 4800+960*(soundSlots+uint32(i)))
+		f.addPilot(hash, 4800+960*(fingerprintSlots+uint32(i)))
 	}
-	if _, ok := f.when(8); ok {
+	if _, ok := f.lookup(8); ok {
 		t.Error("a sound that is heard every few seconds tells a time")
 	}
 	f.arrived(10*time.Millisecond, 960)

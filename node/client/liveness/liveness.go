@@ -1,12 +1,14 @@
-// Package liveness is the clients' rule for a silent node: when to doubt it, which nodes to ask instead, and how long to wait between
-// tries. The web page has the same rule in src/core/vigil.ts and src/core/backoff.ts; testdata/stories.json tests both.
+// Package liveness is the clients' failure detector. It decides when to suspect a silent node, which nodes to try
+// instead, and how long to wait between attempts. The web client has the same rules in
+// node/web/src/client/core/liveness.ts and backoff.ts; testdata/stories.json tests both.
 //
-// A live node sends something every 140 ms, if only a sign of life. A client doubts a node that was silent for 300 to 400 ms. It
-// asks a few other nodes at once and opens a second session at the first that answers. It leaves the silent node only when the
-// new session is heard. If the silent node is heard again first, the client stays, and waits twice as long next time. So on a
-// network with holes a false alarm costs a few small requests, and happens less and less often.
+// A live node sends audio or a keepalive every 140 ms. A client suspects a node after 300 to 400 ms of silence. It then
+// queries a few other nodes in parallel and opens a second session at the first that responds. It leaves the silent
+// node only when the new session delivers packets. If the silent node recovers first, the client stays and doubles its
+// timeout. On an unreliable network a false alarm therefore costs a few small requests, and becomes less and less
+// frequent.
 //
-// Everything here is pure: time and randomness are arguments. A Watch belongs to one goroutine.
+// The package is pure: time and randomness are arguments. A Watch is not safe for concurrent use.
 package liveness
 
 import (
@@ -15,82 +17,83 @@ import (
 )
 
 const (
-	// PatienceMin is the least silence after which a node is doubted: two signs of life and the network's delay. Each session
-	// adds up to a third of its own, so that a node's listeners do not all act at once.
+	// PatienceMin is the shortest silence after which a node is suspected: two keepalive intervals plus network delay.
+	// Each session adds up to a third as jitter, so that a node's listeners do not all react at once.
 	PatienceMin = 300 * time.Millisecond
-	// PatienceMax bounds how patient false alarms make a session.
-	PatienceMax = 16 * PatienceMin
-	// calmAfter is how long after its last false alarm a session is as impatient as at the start.
-	calmAfter = time.Minute
-	// lookMax is the most silence that one look counts. If looks are further apart, the client itself stood still.
-	lookMax = 150 * time.Millisecond
+	// TimeoutMax limits how far false alarms raise the timeout.
+	TimeoutMax = 16 * PatienceMin
+	// resetAfter is the time after the last false alarm at which the timeout returns to [PatienceMin].
+	resetAfter = time.Minute
+	// checkGapMax is the most silence that one check can add. A longer gap between checks means that the client itself
+	// stalled.
+	checkGapMax = 150 * time.Millisecond
 )
 
-// Verdict is the result of a look.
+// Verdict is the result of a check.
 type Verdict string
 
-// A Watch returns each of these once; most looks return "".
+// A Watch returns each verdict once, when its state changes. Other checks return "".
 const (
-	Silent Verdict = "silent" // doubt the node: find another
-	Back   Verdict = "back"   // a false alarm: stay
+	Silent Verdict = "silent" // the node is suspected: look for another
+	Back   Verdict = "back"   // false alarm: stay at the node
 )
 
-// Watch watches one session. Make it with NewWatch.
+// Watch monitors one session. Create it with NewWatch.
 type Watch struct {
-	spread   float64 // 0 to 1, drawn for the session
-	patience time.Duration
-	quiet    time.Duration // silence seen so far
-	looked   time.Time
-	alarmed  time.Time // time of the last false alarm
-	silent   bool
+	jitter  float64 // 0 to 1, chosen at random for the session
+	timeout time.Duration
+	quiet   time.Duration // silence seen so far
+	checked time.Time
+	alarmed time.Time // time of the last false alarm
+	silent  bool
 }
 
-// NewWatch watches a session that begins now. random is uniform in [0, 1).
-func NewWatch(random float64) *Watch { return &Watch{spread: random, patience: PatienceMin} }
+// NewWatch returns a Watch for a new session. random is uniform in [0, 1).
+func NewWatch(random float64) *Watch { return &Watch{jitter: random, timeout: PatienceMin} }
 
-// Look returns what follows from whether something arrived since the last look. Call it every 50 ms.
-func (w *Watch) Look(now time.Time, came bool) Verdict {
-	passed := now.Sub(w.looked)
-	if w.looked.IsZero() {
-		passed = 0
+// Check records whether anything was received since the last check, and returns the verdict. Call it every 50 ms.
+func (w *Watch) Check(now time.Time, received bool) Verdict {
+	elapsed := now.Sub(w.checked)
+	if w.checked.IsZero() {
+		elapsed = 0
 	}
-	w.looked = now
-	if !w.alarmed.IsZero() && now.Sub(w.alarmed) >= calmAfter {
-		w.patience, w.alarmed = PatienceMin, time.Time{}
+	w.checked = now
+	if !w.alarmed.IsZero() && now.Sub(w.alarmed) >= resetAfter {
+		w.timeout, w.alarmed = PatienceMin, time.Time{}
 	}
-	if came {
+	if received {
 		w.quiet = 0
 		if !w.silent {
 			return ""
 		}
 		w.silent, w.alarmed = false, now
-		w.patience = min(2*w.patience, PatienceMax)
+		w.timeout = min(2*w.timeout, TimeoutMax)
 		return Back
 	}
-	w.quiet += min(passed, lookMax)
-	if w.silent || w.quiet < w.patience+time.Duration(w.spread*float64(w.patience)/3) {
+	w.quiet += min(elapsed, checkGapMax)
+	if w.silent || w.quiet < w.timeout+time.Duration(w.jitter*float64(w.timeout)/3) {
 		return ""
 	}
 	w.silent = true
 	return Silent
 }
 
-// Silent reports whether the node is doubted.
+// Silent reports whether the node is suspected.
 func (w *Watch) Silent() bool { return w.silent }
 
-// AskMax is how many nodes are asked at once.
-const AskMax = 3
+// ParallelMax is how many nodes are queried at once.
+const ParallelMax = 3
 
-// Node is a node that could serve.
+// Node is a failover candidate.
 type Node struct {
 	Base   string // its origin
 	Region string // empty: not known
 }
 
-// Order returns the order in which to ask the nodes when base falls silent: the best guesses first, AskMax at a time. Each
-// client draws its own order, in which better guesses are likelier to come early, so that the listeners of a lost node do not
-// all go to one. One of the first AskMax is in another region if there is one, because a whole region may be lost. randoms are
-// uniform in [0, 1), one for each node.
+// Order returns the order in which to query the nodes, ParallelMax at a time, when base falls silent. nodes lists the
+// best guesses first. The order is random but favours better guesses, so that the listeners of a failed node do not all
+// move to the same one. Because a whole region can fail, the first ParallelMax include a node in another region if
+// there is one. randoms returns values uniform in [0, 1) and is called once per node.
 func Order(nodes []Node, base string, randoms func() float64) (bases []string) {
 	var left []Node
 	region := ""
@@ -111,10 +114,10 @@ func Order(nodes []Node, base string, randoms func() float64) (bases []string) {
 		order = append(order, left[i])
 		left = slices.Delete(left, i, i+1)
 	}
-	away := slices.IndexFunc(order, func(n Node) bool { return n.Region != region })
-	if away >= AskMax {
-		n := order[away]
-		order = slices.Insert(slices.Delete(order, away, away+1), AskMax-1, n)
+	remote := slices.IndexFunc(order, func(n Node) bool { return n.Region != region })
+	if remote >= ParallelMax {
+		n := order[remote]
+		order = slices.Insert(slices.Delete(order, remote, remote+1), ParallelMax-1, n)
 	}
 	for _, n := range order {
 		bases = append(bases, n.Base)
@@ -122,26 +125,26 @@ func Order(nodes []Node, base string, randoms func() float64) (bases []string) {
 	return bases
 }
 
-// Again is how long to wait before a node that has gone, and in whose place there is no other, is asked again: within some 3 % of the time that it
-// has been away, and 0.3 to 15 s. So whoever waits for a restart is back soon after it, and a node that stays away is asked less and less often. random is
-// uniform in [0, 1).
-func Again(away time.Duration, random float64) time.Duration {
-	return spread(min(max(away/32, againMin), waitMax), random)
+// OutageBackoff returns how long to wait before retrying a failed node that has no alternative. The wait is about 3 %
+// of the outage so far, limited to between 0.3 and 15 s, and then shortened by jitter. Clients thus return soon after a
+// restart, and retry less often during a long outage. random is uniform in [0, 1).
+func OutageBackoff(outage time.Duration, random float64) time.Duration {
+	return withJitter(min(max(outage/32, outageWaitMin), waitMax), random)
 }
 
 const (
-	waitFirst = 400 * time.Millisecond
-	againMin  = 300 * time.Millisecond
-	waitMax   = 15 * time.Second
+	waitFirst     = 400 * time.Millisecond
+	outageWaitMin = 300 * time.Millisecond
+	waitMax       = 15 * time.Second
 )
 
-// Wait is how long to wait before try n (1 is the first retry): twice as long each time up to a bound, and anywhere in the upper half
-// of that, so that ten thousand listeners of a dead node do not come back together. random is uniform in [0, 1).
-func Wait(n int, random float64) time.Duration {
-	return spread(min(waitFirst<<min(max(0, n-1), 10), waitMax), random)
+// Backoff returns how long to wait before retry n, counting from 1. It uses capped exponential backoff with jitter, so
+// that ten thousand listeners of a failed node do not reconnect together. random is uniform in [0, 1).
+func Backoff(n int, random float64) time.Duration {
+	return withJitter(min(waitFirst<<min(max(0, n-1), 10), waitMax), random)
 }
 
-// spread returns a time in the upper half of whole.
-func spread(whole time.Duration, random float64) time.Duration {
+// withJitter returns a duration between whole/2 and whole.
+func withJitter(whole time.Duration, random float64) time.Duration {
 	return (whole/2 + time.Duration(random*float64(whole)/2)).Round(time.Millisecond)
 }

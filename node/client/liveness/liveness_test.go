@@ -72,7 +72,7 @@ func TestWatch(t *testing.T) {
 			for len(packets) > 0 && packets[0] <= at {
 				packets, came = packets[1:], true
 			}
-			if v := w.Look(start.Add(time.Duration(at)*time.Millisecond), came); v != "" {
+			if v := w.Check(start.Add(time.Duration(at)*time.Millisecond), came); v != "" {
 				said = append(said, [2]any{at, string(v)})
 			}
 		}
@@ -99,12 +99,12 @@ func TestOrder(t *testing.T) {
 
 func TestWait(t *testing.T) {
 	for _, c := range read(t).Wait {
-		if got := Wait(c.N, c.Random); got != time.Duration(c.MS)*time.Millisecond {
+		if got := Backoff(c.N, c.Random); got != time.Duration(c.MS)*time.Millisecond {
 			t.Errorf("Wait(%d, %v) = %v, want %d ms", c.N, c.Random, got, c.MS)
 		}
 	}
 	for _, c := range read(t).Again {
-		if got := Again(time.Duration(c.Away)*time.Millisecond, c.Random); got != time.Duration(c.MS)*time.Millisecond {
+		if got := OutageBackoff(time.Duration(c.Away)*time.Millisecond, c.Random); got != time.Duration(c.MS)*time.Millisecond {
 			t.Errorf("Again(%d ms, %v) = %v, want %d ms", c.Away, c.Random, got, c.MS)
 		}
 	}

@@ -16,7 +16,7 @@ const (
 	settle = 3 * time.Second
 	// gapMin is the least time between the end of one search and the start of the next.
 	gapMin = 10 * time.Second
-	// avoidMin is how long a node that failed or sent the client away is left out. It triples each time, up to period.
+	// avoidMin is how long a node that failed or redirected the client is excluded. It triples each time, up to period.
 	avoidMin = time.Minute
 	// driftMin is the least change of the round trip that counts as a new network path.
 	driftMin = 30 * time.Millisecond
@@ -29,8 +29,8 @@ const HintAgeMax = 24 * time.Hour
 type Policy struct {
 	due      time.Time
 	searched time.Time     // when the last search ended
-	rtt      time.Duration // that it measured; 0: unknown
-	retry    time.Duration // the last wait after an unsure search; 0: it was sure
+	rtt      time.Duration // measured by the last search; 0: unknown
+	retry    time.Duration // wait after the last search if it was unsure, otherwise 0
 	moves    []time.Time
 	avoided  map[string]avoidance // by base
 }
@@ -82,7 +82,8 @@ func (p *Policy) NetworkChanged(now time.Time) {
 	p.soon(now)
 }
 
-// Avoid records that a node failed, refused the client or sent it away. The node that replaces it may be far, so a search follows.
+// Avoid records that a node failed, or refused or redirected the client. Its replacement may be far away, so a search
+// follows.
 func (p *Policy) Avoid(now time.Time, base string) {
 	if p.avoided == nil {
 		p.avoided = map[string]avoidance{}

@@ -33,7 +33,7 @@ const (
 type Node struct {
 	Base     string // origin of its HTTP API
 	Region   string
-	Load     int   // percent of its CPU
+	Load     int   // CPU utilization in percent
 	Position []int // network coordinates in milliseconds; only a hint for which node to probe next, and may be empty
 }
 
@@ -77,7 +77,7 @@ var (
 	confirm = []step{{(*Search).leaders, 5, 2}, {(*Search).leaders, 3, 2}}
 )
 
-// candidate is a node and what was measured of it.
+// candidate is a node with its measurements.
 type candidate struct {
 	Node
 	probed bool
@@ -102,8 +102,8 @@ func (c *candidate) noisy() bool { return len(c.times) < 2 || c.times[1]-c.times
 type Search struct {
 	all   []*candidate // the current node first
 	hint  Hint
-	steps []step       // that have not started
-	round []*candidate // of the last step that started
+	steps []step       // steps that have not started
+	round []*candidate // nodes probed by the latest step
 	// checksHint is set while the first round finds out whether the hint still holds.
 	checksHint bool
 }

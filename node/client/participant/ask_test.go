@@ -11,9 +11,9 @@ import (
 	"rotunda/node/client/api"
 )
 
-// A host who says no before the speaker has looked at the room again is understood all the same.
+// The speaker notices a denial even if it happens before the speaker first fetches the room.
 func TestDeniedAtOnce(t *testing.T) {
-	looked := 0
+	fetches := 0
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case strings.HasSuffix(r.URL.Path, "/requests"):
@@ -21,16 +21,16 @@ func TestDeniedAtOnce(t *testing.T) {
 		case strings.HasSuffix(r.URL.Path, "/events"):
 			w.Header().Set("Content-Type", "text/event-stream")
 			fmt.Fprint(w, "event: snapshot\ndata: {}\n\nevent: denied\ndata: {}\n\n")
-		default: // a view that is older says nothing
-			looked++
-			fmt.Fprintf(w, `{"seq":%d,"state":"live"}`, 2*looked-1)
+		default: // the first view predates the request and must be ignored
+			fetches++
+			fmt.Fprintf(w, `{"seq":%d,"state":"live"}`, 2*fetches-1)
 		}
 	}))
 	defer s.Close()
 	c := api.New(s.URL, s.Client())
 	c.User = "bob"
 	p := speaker{Client: c, room: "k3v9q7m2x4ab", log: slog.New(slog.DiscardHandler)}
-	if err := p.ask(t.Context()); err == nil || err.Error() != "the host declined" || looked != 2 {
-		t.Errorf("after %d looks: %v", looked, err)
+	if err := p.requestToSpeak(t.Context()); err == nil || err.Error() != "the host declined" || fetches != 2 {
+		t.Errorf("after %d fetches: %v", fetches, err)
 	}
 }

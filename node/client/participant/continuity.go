@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	// deafMax is how long a live node may send nothing before the client tries another one. The node's program may have lost its home,
-	// and the mesh mends that by itself.
-	deafMax = 5 * time.Second
-	// uselessMax is how long the next session may take to open, and then how long it may bring nothing. A node sends whoever connects
-	// the newest packet at once.
-	uselessMax = 3 * time.Second
-	// stoodMax is how long this process may stand still, as in a closed laptop, before it opens a new session. A node stops sending to a
-	// client after 8 s of silence, and ends the session after 30.
-	stoodMax = 5 * time.Second
+	// noAudioMax is how long a live node may send no audio before the client tries another one. It is long because the
+	// room may have lost its home, which the mesh repairs by itself.
+	noAudioMax = 5 * time.Second
+	// nextSessionMax is how long the next session may take to open, and then again to take over. A node sends the
+	// newest packet as soon as a client connects.
+	nextSessionMax = 3 * time.Second
+	// suspendMax is how long this process may be suspended, as in a closed laptop, before it opens a new session. A
+	// node stops sending to a client after 8 s of silence, and ends the session after 30 s.
+	suspendMax = 5 * time.Second
 	// lostMax is how long a client without a session keeps trying.
 	lostMax = 30 * time.Second
 )
@@ -29,12 +29,12 @@ const (
 // opened is the outcome of an attempt to open a session.
 type opened struct {
 	base string
-	h    *hearing
+	h    *playback
 	err  error
 }
 
-// final reports whether another attempt, here or at another node, would fail in the same way.
-func final(err error) bool {
+// permanent reports whether a retry, at this or another node, would fail in the same way.
+func permanent(err error) bool {
 	var media *rtc.HTTPError
 	var refusal *api.Error
 	switch {
@@ -48,61 +48,62 @@ func final(err error) bool {
 	return false
 }
 
-// want is the reason for another session.
-type want string
+// reason is why a client needs another session.
+type reason string
 
 const (
-	content   want = ""          // none: the present session is good
-	silent    want = "silent"    // the node sends nothing; if it is heard again first, the client stays
-	lost      want = "lost"      // the node is gone, or useless
-	moved     want = "moved"     // the node named another one, which is the route's first now
-	nearer    want = "nearer"    // the finder proposes a nearer node; if that fails, the client stays
-	elsewhere want = "elsewhere" // none: the same person speaks from another device now
+	healthy   reason = ""          // the current session is healthy
+	silent    reason = "silent"    // the node sends nothing; if it recovers first, the client stays
+	lost      reason = "lost"      // the session has ended, or the node is unreachable or sends no audio
+	moved     reason = "moved"     // the node is draining; the route now starts with its replacement
+	nearer    reason = "nearer"    // the finder proposes a nearer node; if that fails, the client stays
+	elsewhere reason = "elsewhere" // the user now speaks from another device, so the client stops
 )
 
-// continuity keeps a listener at a live node. It owns the session that is heard and the one that is to take its place. It belongs to one
-// goroutine. Attempts to open a session or to reach a node run on others and answer through openings and checked.
-type continuity struct {
+// reconnector keeps a listener connected to a live node. It owns the current session and its replacement, and belongs
+// to one goroutine. Connection attempts and health checks run on other goroutines and report through openings and
+// checked.
+type reconnector struct {
 	l        *listener
-	cur      *hearing
-	sentry   *sentry  // watches cur
-	next     *hearing // open, but its packets are not joined to cur's yet; nil: none
+	cur      *playback
+	monitor  *monitor  // watches cur
+	next     *playback // open, but not yet spliced onto cur; nil: none
 	done     <-chan struct{}
-	wanted   want
-	target   string               // the nearer node, while wanted is nearer
-	bad      map[string]time.Time // nodes that failed since a session was heard, and when they may be tried again
+	reason   reason
+	target   string               // the nearer node, while reason is nearer
+	bad      map[string]time.Time // nodes that failed since the last switchover, and when to retry them
 	opening  bool
 	checking bool
-	looked   time.Time // when step was called last
+	stepped  time.Time // time of the last call to step
 	tries    int
 	retryAt  time.Time
-	lostAt   time.Time // when the session ended; zero: there is one
+	lostAt   time.Time // when the current session ended; zero while it is open
 	openings chan opened
 	checked  chan bool
 	leaving  sync.WaitGroup
 }
 
-func newContinuity(l *listener, first *hearing) *continuity {
-	first.session = l.ear.Follow(first.player)
-	return &continuity{
-		l: l, cur: first, sentry: watchOver(first.player), done: first.player.Done(), bad: map[string]time.Time{},
+func newReconnector(l *listener, first *playback) *reconnector {
+	first.session = l.sink.AddSession(first.player)
+	return &reconnector{
+		l: l, cur: first, monitor: newMonitor(first.player), done: first.player.Done(), bad: map[string]time.Time{},
 		openings: make(chan opened, 1), checked: make(chan bool, 1),
 	}
 }
 
-// coming returns the channel of the next session's packets; nil if there is none.
-func (c *continuity) coming() <-chan rtc.Received {
+// nextPackets returns the next session's packet channel, or nil if there is no next session.
+func (c *reconnector) nextPackets() <-chan rtc.Received {
 	if c.next == nil {
 		return nil
 	}
-	return c.next.came
+	return c.next.packets
 }
 
-// leave ends a session without waiting for the node's answer.
-func (c *continuity) leave(h *hearing) { c.leaving.Go(h.close) }
+// leave closes a session in the background.
+func (c *reconnector) leave(h *playback) { c.leaving.Go(h.close) }
 
-// end ends everything and waits.
-func (c *continuity) end() {
+// end closes all sessions and waits for background work.
+func (c *reconnector) end() {
 	if c.opening {
 		if o := <-c.openings; o.h != nil {
 			c.leave(o.h)
@@ -111,7 +112,7 @@ func (c *continuity) end() {
 	if c.checking {
 		<-c.checked
 	}
-	for _, h := range []*hearing{c.cur, c.next} {
+	for _, h := range []*playback{c.cur, c.next} {
 		if h != nil {
 			c.leave(h)
 		}
@@ -119,99 +120,101 @@ func (c *continuity) end() {
 	c.leaving.Wait()
 }
 
-// take takes a packet of the present session or of the next one.
-func (c *continuity) take(h *hearing, r rtc.Received) {
-	if c.l.ear.Take(h.session, r) {
-		c.turn()
-		c.l.log.Info("listening", "room", c.l.room, "title", c.cur.title, "node", c.l.served(c.cur))
+// take processes a packet of the current or the next session.
+func (c *reconnector) take(h *playback, r rtc.Received) {
+	if c.l.sink.Receive(h.session, r) {
+		c.switchOver()
+		c.l.log.Info("listening", "room", c.l.room, "title", c.cur.title, "node", c.l.nodeName(c.cur))
 	}
 }
 
-// turn puts the next session in the place of the present one and leaves that.
-func (c *continuity) turn() {
+// switchOver makes the next session the current one and closes the old one.
+func (c *reconnector) switchOver() {
 	c.leave(c.cur)
 	c.cur, c.next, c.done = c.next, nil, c.next.player.Done()
-	c.sentry = watchOver(c.cur.player)
-	c.l.finder.arrived(c.cur.at.Base, c.wanted)
-	c.wanted, c.tries, c.lostAt, c.bad = content, 0, time.Time{}, map[string]time.Time{}
+	c.monitor = newMonitor(c.cur.player)
+	c.l.finder.arrived(c.cur.at.Base, c.reason)
+	c.reason, c.tries, c.lostAt, c.bad = healthy, 0, time.Time{}, map[string]time.Time{}
 	c.l.route.move([]string{c.cur.at.Base})
 	c.l.sessions++
 }
 
-// gone notes that the present session has ended.
-func (c *continuity) gone(now time.Time) {
+// sessionEnded records that the current session has ended.
+func (c *reconnector) sessionEnded(now time.Time) {
 	c.done, c.lostAt = nil, now
-	c.want(lost)
+	c.request(lost)
 }
 
-// want asks for another session. A reason stays until that session is heard; only silence and a nearer node give way to a worse one.
-func (c *continuity) want(why want) {
-	if c.wanted == content || c.wanted == silent || c.wanted == nearer {
-		c.wanted = why
+// request asks for another session. The reason stays until the switchover, except that a later reason replaces silent
+// and nearer.
+func (c *reconnector) request(why reason) {
+	if c.reason == healthy || c.reason == silent || c.reason == nearer {
+		c.reason = why
 	}
 }
 
-// approach asks for a session at a nearer node, unless the client is changing nodes already.
-func (c *continuity) approach(to api.Edge) {
-	if c.wanted == content && !c.opening && c.next == nil {
+// moveNearer requests a session at a nearer node, unless the client is already changing nodes.
+func (c *reconnector) moveNearer(to api.Edge) {
+	if c.reason == healthy && !c.opening && c.next == nil {
 		c.l.log.Info("moving to a nearer node", "node", to.Node, "region", to.Region)
-		c.wanted, c.target, c.l.edges = nearer, originOf(to.URL), append(c.l.edges, to)
+		c.reason, c.target, c.l.edges = nearer, originOf(to.URL), append(c.l.edges, to)
 	}
 }
 
-// stay ends the search for another node, because the silent one is heard again.
-func (c *continuity) stay() {
-	if c.wanted != silent {
+// stay cancels the search for another node, because the silent node has recovered.
+func (c *reconnector) stay() {
+	if c.reason != silent {
 		return
 	}
-	c.wanted = content
+	c.reason = healthy
 	if c.next != nil {
 		c.leave(c.next)
 		c.next = nil
 	}
 }
 
-// step does what is due. It asks for another session if the node is silent or useless, and opens the one that is wanted.
-func (c *continuity) step(ctx context.Context, now time.Time) error {
-	stood := now.Round(0).Sub(c.looked.Round(0)) // the wall clock goes on while a machine sleeps
-	if stood > stoodMax && !c.looked.IsZero() {
-		c.l.log.Warn("this machine stood still: connecting anew", "seconds", int(stood.Seconds()))
-		c.want(lost)
+// step runs the periodic checks. It requests another session if the node is silent or sends no audio, and starts a
+// connection attempt when one is due.
+func (c *reconnector) step(ctx context.Context, now time.Time) error {
+	gap := now.Round(0).Sub(c.stepped.Round(0)) // the wall clock keeps running while a machine sleeps
+	if gap > suspendMax && !c.stepped.IsZero() {
+		c.l.log.Warn("the process was suspended: reconnecting", "seconds", int(gap.Seconds()))
+		c.request(lost)
 		if !c.lostAt.IsZero() {
 			c.lostAt = now // nothing was tried meanwhile
 		}
 	}
-	c.looked = now
+	c.stepped = now
 	if !c.lostAt.IsZero() && now.Sub(c.lostAt) > lostMax {
 		return errLost
 	}
-	switch c.sentry.look(now) {
+	switch c.monitor.poll(now) {
 	case liveness.Silent:
-		c.l.log.Warn("the node has fallen silent: reconnecting", "node", c.l.served(c.cur))
-		c.want(silent)
+		c.l.log.Warn("the node stopped sending: reconnecting", "node", c.l.nodeName(c.cur))
+		c.request(silent)
 	case liveness.Back:
 		c.stay()
 	}
-	if now.Sub(c.l.ear.Heard(c.cur.since)) > deafMax {
-		c.want(lost)
+	if now.Sub(c.l.sink.LastReceived(c.cur.since)) > noAudioMax {
+		c.request(lost)
 	}
-	if c.next != nil && now.Sub(c.next.since) > uselessMax {
+	if c.next != nil && now.Sub(c.next.since) > nextSessionMax {
 		c.leave(c.next)
 		c.failed(c.next.at.Base, now, nil)
 		c.next = nil
 	}
-	if c.wanted != content && c.next == nil && !c.opening && !now.Before(c.retryAt) {
+	if c.reason != healthy && c.next == nil && !c.opening && !now.Before(c.retryAt) {
 		c.open(ctx, now)
 	}
 	return nil
 }
 
-// open opens a session: at the route's node if the present one named it, else at another node that has the room. The present node is the
-// last resort.
-func (c *continuity) open(ctx context.Context, now time.Time) {
+// open starts a connection attempt. After a drain notice or a finder's proposal it uses that node; otherwise it looks
+// for another node that has the room. The current node is the last resort.
+func (c *reconnector) open(ctx context.Context, now time.Time) {
 	c.opening = true
 	l, base, here := c.l, "", c.cur.at.Base
-	why, pinned := c.wanted, l.route.pinned
+	why, pinned := c.reason, l.route.pinned
 	switch why {
 	case moved:
 		base = l.route.base()
@@ -219,26 +222,26 @@ func (c *continuity) open(ctx context.Context, now time.Time) {
 		base = c.target
 	}
 	nodes := slices.DeleteFunc(l.route.candidates(l.edges), func(n liveness.Node) bool { return n.Base != here && now.Before(c.bad[n.Base]) })
-	again := c.wanted == lost || c.tries > 0 // the node may have restarted and forgotten this session
+	again := c.reason == lost || c.tries > 0 // the node may have restarted and forgotten this session
 	go func() {
 		if base == "" {
-			base = another(ctx, l.Client, l.room, nodes, here)
+			base = findNode(ctx, l.Client, l.room, nodes, here)
 		}
 		if base == "" && again {
 			base = here
 		}
 		if base == "" {
-			c.openings <- opened{err: errNobody}
+			c.openings <- opened{err: errNoNode}
 			return
 		}
-		h, err := l.open(ctx, base, sessionQuery(pinned, why, here, base), uselessMax)
+		h, err := l.open(ctx, base, sessionQuery(pinned, why, here, base), nextSessionMax)
 		c.openings <- opened{base, h, err}
 	}()
 }
 
-// check asks the node whether it lives, unless a check is under way.
-func (c *continuity) check(ctx context.Context) {
-	if c.checking || c.wanted != content && c.wanted != nearer {
+// check starts a health check of the current node, unless one is running or a failover has already begun.
+func (c *reconnector) check(ctx context.Context) {
+	if c.checking || c.reason != healthy && c.reason != nearer {
 		return
 	}
 	c.checking = true
@@ -246,40 +249,40 @@ func (c *continuity) check(ctx context.Context) {
 	go func() { c.checked <- alive(ctx, at) }()
 }
 
-// answered takes the outcome of an attempt to open a session.
-func (c *continuity) answered(o opened, now time.Time) error {
+// handleOpened processes the outcome of a connection attempt.
+func (c *reconnector) handleOpened(o opened, now time.Time) error {
 	c.opening = false
 	switch {
-	case o.err == nil && c.wanted == content: // the old one is good again
+	case o.err == nil && c.reason == healthy: // the current session has recovered
 		c.leave(o.h)
 		return nil
 	case o.err == nil:
 		c.next = o.h
-		c.next.session = c.l.ear.Follow(c.next.player)
+		c.next.session = c.l.sink.AddSession(c.next.player)
 		return nil
-	case final(o.err) && !c.lostAt.IsZero(), c.l.route.pinned && c.wanted == lost:
+	case permanent(o.err) && !c.lostAt.IsZero(), c.l.route.pinned && c.reason == lost:
 		return o.err
 	}
 	c.failed(o.base, now, o.err)
 	return nil
 }
 
-// failed notes that a node was of no use, and says when to try again: at once if there are other nodes, else after a pause.
-func (c *continuity) failed(base string, now time.Time, err error) {
-	if c.wanted == nearer {
+// failed records a failed attempt and schedules the next: at once if other nodes remain, otherwise after a backoff.
+func (c *reconnector) failed(base string, now time.Time, err error) {
+	if c.reason == nearer {
 		c.l.log.Info("the nearer node cannot serve the room: staying", "node", base, "error", err)
-		c.wanted = content
+		c.reason = healthy
 		return
 	}
 	c.l.route.failed(base)
 	c.tries++
-	again := now.Add(pause(c.tries, err))
+	again := now.Add(backoff(c.tries, err))
 	c.bad[base] = again
 	c.retryAt = now
 	switch {
-	case c.wanted == moved:
+	case c.reason == moved:
 		c.retryAt = again
 	case base == "" || base == c.cur.at.Base:
-		c.retryAt = now.Add(pauseAway(now.Sub(c.l.ear.Heard(c.cur.since)), err))
+		c.retryAt = now.Add(outageBackoff(now.Sub(c.l.sink.LastReceived(c.cur.since)), err))
 	}
 }

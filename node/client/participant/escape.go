@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// lookEvery is how often a client looks whether its session brings anything.
-	lookEvery = 50 * time.Millisecond
-	// askMax is how long a node may take to say that it has a room.
-	askMax = 500 * time.Millisecond
+	// checkEvery is how often a client checks whether its session has received anything.
+	checkEvery = 50 * time.Millisecond
+	// queryTimeout is how long a node may take to confirm that it has a room.
+	queryTimeout = 500 * time.Millisecond
 )
 
 // receiver is a media session that counts what it receives.
@@ -27,54 +27,56 @@ type receiver interface {
 	Done() <-chan struct{}
 }
 
-// sentry watches one session by package vigil.
-type sentry struct {
+// monitor applies package liveness to one session.
+type monitor struct {
 	*liveness.Watch
-	over receiver
-	came uint64
+	session receiver
+	bytes   uint64
 
-	since time.Time // the start of the present second
-	finds int       // looks in it that found something new
-	shows bool      // the node sends signs of life
+	since      time.Time // start of the current one-second window
+	active     int       // checks in that window that saw new data
+	keepalives bool      // the node is known to send keepalives
 }
 
-// lively is how many looks in a second must find something new for a node that sends signs of life. It sends seven a second. Nodes of the
-// release before this one send a speaker only one report a second.
-const lively = 4
+// keepaliveChecksMin is how many checks per second must see new data to conclude that a node sends keepalives. Such a
+// node sends seven per second. Nodes of the previous release send a speaker only one report per second.
+const keepaliveChecksMin = 4
 
-func watchOver(s receiver) *sentry { return &sentry{Watch: liveness.NewWatch(rand.Float64()), over: s} }
+func newMonitor(s receiver) *monitor {
+	return &monitor{Watch: liveness.NewWatch(rand.Float64()), session: s}
+}
 
-// look checks what has come since the last look, and returns vigil's verdict.
-func (s *sentry) look(now time.Time) liveness.Verdict {
-	bytes := s.over.Came()
-	came := bytes != s.came
-	s.came = bytes
+// poll checks whether the session has received data since the last call, and returns the verdict.
+func (s *monitor) poll(now time.Time) liveness.Verdict {
+	bytes := s.session.Came()
+	came := bytes != s.bytes
+	s.bytes = bytes
 	if now.Sub(s.since) > time.Second {
-		s.since, s.finds = now, 0
+		s.since, s.active = now, 0
 	}
 	if came {
-		s.finds++
+		s.active++
 	}
-	s.shows = s.shows || s.finds >= lively
-	return s.Look(now, came)
+	s.keepalives = s.keepalives || s.active >= keepaliveChecksMin
+	return s.Check(now, came)
 }
 
 // ended reports whether the session has ended.
-func (s *sentry) ended() bool {
+func (s *monitor) ended() bool {
 	select {
-	case <-s.over.Done():
+	case <-s.session.Done():
 		return true
 	default:
 		return false
 	}
 }
 
-// untilBack watches a silent session until ctx ends, and calls found if it is heard again. back waits for the end of the watch and reports
-// whether the session was heard.
-func (s *sentry) untilBack(ctx context.Context, found func()) (back func() bool) {
+// watchRecovery monitors a silent session until ctx ends, and calls found if the session recovers. The returned
+// function waits for the monitoring to end and reports whether the session recovered.
+func (s *monitor) watchRecovery(ctx context.Context, found func()) (back func() bool) {
 	was := make(chan bool, 1)
 	go func() {
-		look := time.NewTicker(lookEvery)
+		look := time.NewTicker(checkEvery)
 		defer look.Stop()
 		for {
 			select {
@@ -82,7 +84,7 @@ func (s *sentry) untilBack(ctx context.Context, found func()) (back func() bool)
 				was <- false
 				return
 			case now := <-look.C:
-				if s.look(now) == liveness.Back {
+				if s.poll(now) == liveness.Back {
 					found()
 					was <- true
 					return
@@ -93,22 +95,22 @@ func (s *sentry) untilBack(ctx context.Context, found func()) (back func() bool)
 	return func() bool { return <-was }
 }
 
-// another returns the first node other than base that says it has the room, or "" if none does.
-func another(ctx context.Context, c *api.Client, id rotunda.RoomID, nodes []liveness.Node, base string) string {
-	for bases := range slices.Chunk(liveness.Order(nodes, base, rand.Float64), liveness.AskMax) {
-		if found := first(ctx, c, id, bases); found != "" {
+// findNode returns the first node other than base that confirms that it has the room, or "" if none does.
+func findNode(ctx context.Context, c *api.Client, id rotunda.RoomID, nodes []liveness.Node, base string) string {
+	for bases := range slices.Chunk(liveness.Order(nodes, base, rand.Float64), liveness.ParallelMax) {
+		if found := firstWithRoom(ctx, c, id, bases); found != "" {
 			return found
 		}
 	}
 	return ""
 }
 
-// first asks several nodes at the same time whether they have a room, and returns the first that does. A node that has not had the room
-// fetches it, so the next question finds it there.
-func first(ctx context.Context, c *api.Client, id rotunda.RoomID, bases []string) string {
+// firstWithRoom queries several nodes in parallel and returns the first that has the room. The query also makes a node
+// load the room, so a later query finds it there.
+func firstWithRoom(ctx context.Context, c *api.Client, id rotunda.RoomID, bases []string) string {
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	ctx, cancel := context.WithTimeout(ctx, askMax)
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	answers := make(chan string, len(bases))
 	for _, base := range bases {
@@ -127,16 +129,18 @@ func first(ctx context.Context, c *api.Client, id rotunda.RoomID, bases []string
 	return ""
 }
 
-// pause returns how long to wait before attempt n after a failure. It is at least what the node asks for.
-func pause(n int, err error) time.Duration { return asked(liveness.Wait(n, rand.Float64()), err) }
-
-// pauseAway returns how long to wait before trying the only node again, which has been away for that long.
-func pauseAway(away time.Duration, err error) time.Duration {
-	return asked(liveness.Again(away, rand.Float64()), err)
+// backoff returns how long to wait before retry n. It honours the node's Retry-After.
+func backoff(n int, err error) time.Duration {
+	return withRetryAfter(liveness.Backoff(n, rand.Float64()), err)
 }
 
-// asked returns the longer of a wait and what the node asks for.
-func asked(wait time.Duration, err error) time.Duration {
+// outageBackoff returns how long to wait before retrying the only node, given the length of its outage so far.
+func outageBackoff(outage time.Duration, err error) time.Duration {
+	return withRetryAfter(liveness.OutageBackoff(outage, rand.Float64()), err)
+}
+
+// withRetryAfter returns wait, or the Retry-After of err (at most a minute) if that is longer.
+func withRetryAfter(wait time.Duration, err error) time.Duration {
 	if refusal, ok := errors.AsType[*rtc.HTTPError](err); ok {
 		wait = max(wait, min(refusal.RetryAfter, time.Minute))
 	}

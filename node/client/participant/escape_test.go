@@ -42,14 +42,14 @@ func TestAnotherNode(t *testing.T) {
 	}
 	for range 10 { // in whatever order they are asked
 		began := time.Now()
-		if got := another(t.Context(), c, "r", nodes("http://here", silent, without, has), "http://here"); got != has {
+		if got := findNode(t.Context(), c, "r", nodes("http://here", silent, without, has), "http://here"); got != has {
 			t.Fatalf("gone to %q, want %q", got, has)
 		}
-		if took := time.Since(began); took >= askMax {
+		if took := time.Since(began); took >= queryTimeout {
 			t.Errorf("it took %v: the node that does not answer was waited for", took)
 		}
 	}
-	if got := another(t.Context(), c, "r", nodes(has, silent, without), has); got != "" {
+	if got := findNode(t.Context(), c, "r", nodes(has, silent, without), has); got != "" {
 		t.Errorf("gone to %q, want to nobody: only the node that is left has the room", got)
 	}
 }
@@ -63,8 +63,8 @@ type counted struct {
 func (c *counted) Came() uint64          { return c.bytes }
 func (c *counted) Done() <-chan struct{} { return c.done }
 
-// A sentry tells a node that sends signs of life from one of the release before, which sends a speaker one report a second.
-func TestSentry(t *testing.T) {
+// A monitor distinguishes a node that sends keepalives from an older one, which sends a speaker one report per second.
+func TestMonitor(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		every time.Duration // what comes
@@ -76,21 +76,21 @@ func TestSentry(t *testing.T) {
 		{"a report a second", time.Second, false, ""},
 	} {
 		session, now := &counted{}, time.Unix(1000, 0)
-		s := watchOver(session)
+		s := newMonitor(session)
 		pass := func(d time.Duration, comes bool) (said liveness.Verdict) {
-			for at := lookEvery; at <= d; at += lookEvery {
-				if now = now.Add(lookEvery); comes && at/c.every != (at-lookEvery)/c.every || comes && c.every < lookEvery {
+			for at := checkEvery; at <= d; at += checkEvery {
+				if now = now.Add(checkEvery); comes && at/c.every != (at-checkEvery)/c.every || comes && c.every < checkEvery {
 					session.bytes++
 				}
-				if v := s.look(now); v != "" {
+				if v := s.poll(now); v != "" {
 					said = v
 				}
 			}
 			return said
 		}
 		pass(3*time.Second, true)
-		if s.shows != c.shows {
-			t.Errorf("%s: shows that it lives: %v", c.name, s.shows)
+		if s.keepalives != c.shows {
+			t.Errorf("%s: shows that it lives: %v", c.name, s.keepalives)
 		}
 		if !c.shows {
 			continue
@@ -105,21 +105,21 @@ func TestSentry(t *testing.T) {
 }
 
 // A reason worse than silence stays. Only a silent node is forgiven.
-func TestWant(t *testing.T) {
-	c := &continuity{}
+func TestRequestReason(t *testing.T) {
+	c := &reconnector{}
 	for _, step := range []struct {
 		do   func()
-		want want
+		want reason
 	}{
-		{func() { c.want(silent) }, silent},
-		{c.stay, content},
-		{func() { c.want(silent) }, silent},
-		{func() { c.want(lost) }, lost},
+		{func() { c.request(silent) }, silent},
+		{c.stay, healthy},
+		{func() { c.request(silent) }, silent},
+		{func() { c.request(lost) }, lost},
 		{c.stay, lost},
-		{func() { c.want(silent) }, lost},
+		{func() { c.request(silent) }, lost},
 	} {
-		if step.do(); c.wanted != step.want {
-			t.Errorf("wanted: %q, want %q", c.wanted, step.want)
+		if step.do(); c.reason != step.want {
+			t.Errorf("wanted: %q, want %q", c.reason, step.want)
 		}
 	}
 }
@@ -131,7 +131,7 @@ func TestFailed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &continuity{l: &listener{ear: ear}, cur: &hearing{at: api.New("http://here", nil), since: now.Add(-time.Minute)}, bad: map[string]time.Time{}}
+	c := &reconnector{l: &listener{sink: ear}, cur: &playback{at: api.New("http://here", nil), since: now.Add(-time.Minute)}, bad: map[string]time.Time{}}
 	c.failed("http://b", now, &rtc.HTTPError{Status: http.StatusServiceUnavailable, RetryAfter: 5 * time.Second})
 	if wait := c.bad["http://b"].Sub(now); wait < 5*time.Second || !c.retryAt.Equal(now) {
 		t.Errorf("it is left alone for %v, others are tried after %v", wait, c.retryAt.Sub(now))
@@ -140,7 +140,7 @@ func TestFailed(t *testing.T) {
 	if wait := c.retryAt.Sub(now); wait < time.Minute/64 || wait > time.Minute/32 {
 		t.Errorf("the only node, away for a minute, is waited for %v", wait)
 	}
-	c.failed("", now, errNobody)
+	c.failed("", now, errNoNode)
 	if wait := c.retryAt.Sub(now); wait < 800*time.Millisecond {
 		t.Errorf("the third is waited for %v", wait)
 	}

@@ -22,7 +22,7 @@ const (
 	approachMax = 10 * time.Second
 )
 
-// Placement says how a client chooses its node. The zero value searches for the nearest one and remembers nothing.
+// Placement configures how a client chooses its node. The zero value searches for the nearest node and caches nothing.
 type Placement struct {
 	Pin   bool   // use only the node that the link names: no search, and an error if that node is lost
 	Hints string // file that remembers the nearest region of each mesh; empty: none
@@ -45,7 +45,7 @@ func newFinder(c *api.Client, room rotunda.RoomID, p Placement, current string) 
 }
 
 // arrived records that the client uses base now. Unless it moved there because base is nearer, the previous node is avoided for a while.
-func (f *finder) arrived(base string, why want) {
+func (f *finder) arrived(base string, why reason) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if base != f.current && why != nearer {
@@ -54,7 +54,7 @@ func (f *finder) arrived(base string, why want) {
 	f.current = base
 }
 
-// locked runs do with the policy and returns the current node.
+// locked calls do, if it is not nil, with the policy locked. It returns the current node.
 func (f *finder) locked(do func(p *nearest.Policy, now time.Time)) (current string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -114,7 +114,7 @@ func (f *finder) search(ctx context.Context, current string, hint nearest.Hint) 
 	if ctx.Err() != nil || f.locked(nil) != current {
 		return // the result is about another node, so the search is still due
 	}
-	if r.Move && !f.approach(ctx, edges[slices.IndexFunc(edges, func(e api.Edge) bool { return originOf(e.URL) == r.Node.Base })]) {
+	if r.Move && !f.moveNearer(ctx, edges[slices.IndexFunc(edges, func(e api.Edge) bool { return originOf(e.URL) == r.Node.Base })]) {
 		f.locked(func(p *nearest.Policy, now time.Time) {
 			p.Searched(now, nearest.Result{})
 			p.Avoid(now, r.Node.Base)
@@ -163,9 +163,9 @@ func (f *finder) probe(ctx context.Context, p nearest.Probe) (times []time.Durat
 	return times
 }
 
-// approach proposes a move and reports whether the client has made it.
-func (f *finder) approach(ctx context.Context, to api.Edge) bool {
-	newest(f.nearer, to)
+// moveNearer proposes a move and reports whether the client has made it.
+func (f *finder) moveNearer(ctx context.Context, to api.Edge) bool {
+	sendLatest(f.nearer, to)
 	for began := time.Now(); time.Since(began) < approachMax && wait(ctx, finderTick); {
 		if f.locked(nil) == originOf(to.URL) {
 			return true

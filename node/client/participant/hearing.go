@@ -14,24 +14,24 @@ import (
 	"rotunda/node/client/sink"
 )
 
-// errNobody says that no other node has the room.
-var errNobody = errors.New("no other node answers")
+// errNoNode means that no other node has the room.
+var errNoNode = errors.New("no other node answers")
 
-// errEnded says that the room has ended.
+// errEnded means that the room has ended.
 var errEnded = errors.New("the room has ended")
 
-// errRemoved says that a host removed the listener. They may come back, but the client does not bring them back by itself.
-var errRemoved = errors.New("a host has taken you out of the room")
+// errRemoved means that a host removed the listener. The user may rejoin, but the client does not do so automatically.
+var errRemoved = errors.New("a host removed you from the room")
 
-// hearing is one listening session at one node, with the room's event feed there.
-type hearing struct {
+// playback is one WHEP session at one node, together with the room's event feed from that node.
+type playback struct {
 	at      *api.Client
 	title   string // of the room, when the session was opened
 	player  *rtc.Player
-	came    chan rtc.Received // never closed
+	packets chan rtc.Received // never closed
 	session *sink.Session
 	since   time.Time
-	stop    context.CancelFunc // of the feeds
+	stop    context.CancelFunc // stops the feeds
 	feeds   sync.WaitGroup
 }
 
@@ -43,7 +43,7 @@ func (l *listener) removed(v room.View) bool {
 }
 
 // open opens a session at base. It fails with errEnded if the room has ended, and with errRemoved if a host removed the listener.
-func (l *listener) open(ctx context.Context, base string, query url.Values, within time.Duration) (*hearing, error) {
+func (l *listener) open(ctx context.Context, base string, query url.Values, within time.Duration) (*playback, error) {
 	at := l.Client.At(base)
 	dctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -57,18 +57,18 @@ func (l *listener) open(ctx context.Context, base string, query url.Values, with
 		return nil, errRemoved
 	}
 	select {
-	case l.pass = <-l.news.stays:
+	case l.pass = <-l.updates.passes:
 	default:
 	}
 	if l.pass != "" {
 		query.Set("pass", l.pass)
 	}
 	whep := at.URL(withQuery(api.RoomPath(l.room, "/whep"), query))
-	h := &hearing{at: at, title: v.Title, came: make(chan rtc.Received, receivedMax), since: time.Now()}
+	h := &playback{at: at, title: v.Title, packets: make(chan rtc.Received, receivedMax), since: time.Now()}
 	h.player, err = rtc.DialPlayer(dctx, rtc.ClientConfig{URL: whep, Token: at.Token(), Logger: l.log}, func(r rtc.Received) {
-		r.Payload = bytes.Clone(r.Payload) // it is kept past this call
+		r.Payload = bytes.Clone(r.Payload) // the payload outlives this call
 		select {
-		case h.came <- r:
+		case h.packets <- r:
 		default:
 		}
 	})
@@ -81,16 +81,16 @@ func (l *listener) open(ctx context.Context, base string, query url.Values, with
 	h.at = at.At(originOf(h.player.NodeURL())) // the node may have redirected the session
 	fctx, stop := context.WithCancel(ctx)
 	h.stop = stop
-	h.feeds.Go(func() { l.news.follow(fctx, h.at, l.room) }) // names come by it, audio does not
-	h.feeds.Go(func() { l.news.relist(fctx, h.at, l.room) })
+	h.feeds.Go(func() { l.updates.follow(fctx, h.at, l.room) }) // the feed carries room state, not audio
+	h.feeds.Go(func() { l.updates.relist(fctx, h.at, l.room) })
 	return h, nil
 }
 
 // close ends the session at the node and frees it.
-func (h *hearing) close() {
-	ctx, cancel := context.WithTimeout(context.Background(), goodbye)
+func (h *playback) close() {
+	ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 	defer cancel()
 	h.stop()
-	_ = h.player.Close(ctx) // the node notices
+	_ = h.player.Close(ctx) // on failure, the node times the session out
 	h.feeds.Wait()
 }

@@ -1,10 +1,11 @@
-// Package participant puts one person into a room from a terminal: they speak or they listen. If their node dies, falls silent or is being
-// emptied, they go on at another one.
+// Package participant joins a room from the command line, as a speaker or a listener. If the node fails, stops sending
+// or is drained, the client continues at another node.
 //
 // A client starts at the node that its link names, searches for the nearest one in the background, and moves there.
 //
-// A change of nodes opens the new session before it leaves the old one, so it loses nothing while both nodes live. The package decides
-// when to change by package vigil, as the web page does. Speak and Listen may run concurrently.
+// When it changes nodes, a client opens the new session before it closes the old one, so no audio is lost while both
+// nodes are up. Like the web client, it detects failures with the rules of package liveness. Speak and Listen may run
+// concurrently.
 package participant
 
 import (
@@ -21,20 +22,21 @@ import (
 	"rotunda/node/client/sink"
 )
 
-// ListenOptions say who listens where, and what becomes of the sound.
+// ListenOptions configure Listen.
 type ListenOptions struct {
-	At       api.Place // a room
-	Name     string    // of a guest, if At has no token
+	At       api.Place // must name a room
+	Name     string    // guest name, used if At has no token
 	Ear      sink.Options
 	Duration time.Duration // 0: until ctx or the room ends
-	Rewind   time.Duration // begin the file with the room's last seconds, at most 60; needs a file
+	Rewind   time.Duration // start the file with this much earlier audio, at most 60 s; requires a file
 	Log      *slog.Logger
 	Placement
 }
 
-// Listen hears a room and sums up. The summary is nil if nothing was heard because the listener did not get in. The error for a file that
-// must not be overwritten is hear.ErrExists, for a bad token an api.TokenError.
-func Listen(ctx context.Context, o ListenOptions) (heard *sink.Summary, err error) {
+// Listen receives a room's audio and returns a summary. The summary is nil if the listener failed before receiving any
+// audio. Listen returns [sink.ErrExists] if the file must not be overwritten, and an [api.TokenError] for a malformed
+// token.
+func Listen(ctx context.Context, o ListenOptions) (summary *sink.Summary, err error) {
 	e, err := sink.New(o.Ear)
 	if err != nil {
 		return nil, err
@@ -44,120 +46,120 @@ func Listen(ctx context.Context, o ListenOptions) (heard *sink.Summary, err erro
 	if err != nil {
 		return nil, err
 	}
-	l := &listener{Client: c, room: o.At.Room, rewind: o.Rewind, log: o.Log, ear: e}
-	asked := time.Now()
+	l := &listener{Client: c, room: o.At.Room, rewind: o.Rewind, log: o.Log, sink: e}
+	requested := time.Now()
 	node, err := l.listen(ctx, o.Duration, o.Placement)
-	s := e.Finish(asked)
+	s := e.Finish(requested)
 	if err != nil && s.Join == nil {
-		return nil, unlessAsked(ctx, err)
+		return nil, unlessCanceled(ctx, err)
 	}
 	s.Node, s.Sessions = node, l.sessions
 	return &s, err
 }
 
-// listener is a person listening to a room.
+// listener is the state of one call to Listen.
 type listener struct {
 	*api.Client
 	room   rotunda.RoomID
 	rewind time.Duration // how far back the file begins
 	log    *slog.Logger
-	ear    *sink.Ear
+	sink   *sink.Sink
 
-	news     news
+	updates  updates
 	route    route
 	finder   *finder
 	edges    []api.Edge                // the nodes that serve the room
-	removal  atomic.Pointer[time.Time] // when a host last removed the listener before they came; zero: never. The first open sets it
-	pass     string                    // into the locked room; owned by open, which runs once at a time
+	removal  atomic.Pointer[time.Time] // time of the last removal before joining, or zero; set by the first open
+	pass     string                    // pass to rejoin a locked room; owned by open, which never runs concurrently
 	sessions int
 }
 
-// errLost says that the audio ended although nobody asked for that.
+// errLost means that the media connection ended unexpectedly.
 var errLost = errors.New("the media connection was lost")
 
 // receivedMax is how many packets may wait between the network and the file: two seconds. If the disk is slower, packets are dropped and
 // count as missing.
 const receivedMax = 100
 
-// listen hears the room until ctx, the duration or the room ends. It returns the last node that served.
+// listen receives the room's audio until ctx, the duration or the room ends. It returns the last node used.
 func (l *listener) listen(ctx context.Context, duration time.Duration, p Placement) (node string, err error) {
-	l.news, l.sessions = newNews(), 1
-	first, err := l.open(ctx, l.Base, sessionQuery(p.Pin, content, "", l.Base), connectTime)
+	l.updates, l.sessions = newUpdates(), 1
+	first, err := l.open(ctx, l.Base, sessionQuery(p.Pin, healthy, "", l.Base), connectTimeout)
 	if err != nil {
 		return "", err
 	}
 	l.route = route{bases: []string{first.at.Base}, pinned: p.Pin}
 	l.finder = newFinder(l.Client, l.room, p, first.at.Base)
 	defer l.finder.start(ctx)()
-	if edges, err := first.at.Edges(ctx, l.room); err == nil { // without an answer there is one node
+	if edges, err := first.at.Edges(ctx, l.room); err == nil { // on error, only this node is known
 		l.edges = edges
 		l.route.learn(basesOf(edges))
 	}
-	l.log.Info("listening", "room", l.room, "title", first.title, "node", l.served(first))
-	if l.rewind > 0 { // new packets wait meanwhile
-		if err := rewind(ctx, first.at, l.room, l.rewind, l.ear); err != nil {
-			l.log.Warn("the last seconds cannot be heard again", "error", err)
+	l.log.Info("listening", "room", l.room, "title", first.title, "node", l.nodeName(first))
+	if l.rewind > 0 { // live packets are queued meanwhile
+		if err := rewind(ctx, first.at, l.room, l.rewind, l.sink); err != nil {
+			l.log.Warn("cannot fetch the audio for --rewind", "error", err)
 		}
 	}
-	c := newContinuity(l, first)
-	err = l.hear(ctx, c, duration)
-	node = l.served(c.cur)
+	c := newReconnector(l, first)
+	err = l.receive(ctx, c, duration)
+	node = l.nodeName(c.cur)
 	c.end()
 	return node, err
 }
 
-// hear takes the packets of one session after another. It owns the ear and the sessions while it runs.
-func (l *listener) hear(ctx context.Context, c *continuity, duration time.Duration) error {
+// receive is the listener's event loop. It owns the sink and the sessions while it runs.
+func (l *listener) receive(ctx context.Context, c *reconnector, duration time.Duration) error {
 	var over <-chan time.Time
 	if duration > 0 {
 		t := time.NewTimer(duration)
 		defer t.Stop()
 		over = t.C
 	}
-	look := time.NewTicker(lookEvery)
+	look := time.NewTicker(checkEvery)
 	defer look.Stop()
-	defer l.ear.Clear()
+	defer l.sink.Clear()
 	var v room.View
 	for {
 		select {
-		case r := <-c.cur.came:
+		case r := <-c.cur.packets:
 			c.take(c.cur, r)
-		case r := <-c.coming():
+		case r := <-c.nextPackets():
 			c.take(c.next, r)
-		case v = <-l.news.views:
+		case v = <-l.updates.views:
 			if l.removed(v) {
 				return errRemoved
 			}
-		case bases := <-l.news.moves:
+		case bases := <-l.updates.moves:
 			if l.route.move(bases) {
-				l.log.Info("the node is being emptied: going on at another", "node", l.route.base())
-				c.want(moved)
+				l.log.Info("the node is draining: moving to another node", "node", l.route.base())
+				c.request(moved)
 			}
 		case to := <-l.finder.nearer:
-			c.approach(to)
-		case base := <-l.news.lost:
+			c.moveNearer(to)
+		case base := <-l.updates.lost:
 			if base == c.cur.at.Base {
 				c.check(ctx)
 			}
 		case alive := <-c.checked:
 			if c.checking = false; !alive {
-				l.log.Warn("the node does not answer: reconnecting", "node", l.served(c.cur))
-				c.want(lost)
+				l.log.Warn("the node does not answer: reconnecting", "node", l.nodeName(c.cur))
+				c.request(lost)
 			}
 		case o := <-c.openings:
-			if err := c.answered(o, time.Now()); err != nil {
-				return l.whyDone(err)
+			if err := c.handleOpened(o, time.Now()); err != nil {
+				return l.exitError(err)
 			}
 		case <-c.done:
-			c.gone(time.Now())
-		case l.edges = <-l.news.edges:
+			c.sessionEnded(time.Now())
+		case l.edges = <-l.updates.edges:
 			l.route.learn(basesOf(l.edges))
 		case <-over:
 			return nil
 		case <-ctx.Done():
 			return nil
 		case now := <-look.C:
-			l.ear.Show(v)
+			l.sink.Show(v)
 			if err := c.step(ctx, now); err != nil {
 				return err
 			}
@@ -165,8 +167,8 @@ func (l *listener) hear(ctx context.Context, c *continuity, duration time.Durati
 	}
 }
 
-// whyDone returns the error that a refused session ends with: none if the room has ended.
-func (l *listener) whyDone(err error) error {
+// exitError converts the error of a refused session to the result of Listen. It returns nil if the room has ended.
+func (l *listener) exitError(err error) error {
 	switch {
 	case errors.Is(err, errEnded):
 		l.log.Info("the room has ended")
@@ -179,8 +181,8 @@ func (l *listener) whyDone(err error) error {
 	return fmt.Errorf("%w: %w", errLost, err)
 }
 
-// served returns the id of a session's node, or its address if the mesh has not named it.
-func (l *listener) served(h *hearing) string {
+// nodeName returns the ID of a session's node, or its URL if the ID is unknown.
+func (l *listener) nodeName(h *playback) string {
 	for _, e := range l.edges {
 		if originOf(e.URL) == h.at.Base {
 			return e.Node

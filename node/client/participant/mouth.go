@@ -17,55 +17,56 @@ import (
 )
 
 const (
-	// besideMax is how long a speaker sends into two sessions while one takes the other's place. The old node ends its session when the new
-	// one is heard. The new node ends its own if the room's log does not take it.
-	besideMax = 4 * time.Second
-	// strayMax is how long an attempt that the speaker gave up can still end their session. The room's log has 3 s to take it, and the
-	// session that it replaces goes on for up to 3 s.
-	strayMax = 10 * time.Second
+	// overlapMax is how long a speaker sends to both sessions during a switchover. The old node ends its session once
+	// the new one delivers audio. The new node ends its session if the room's log does not accept it.
+	overlapMax = 4 * time.Second
+	// abandonedMax is how long an abandoned connection attempt can still replace the current session. The room's log
+	// has 3 s to accept the attempt, and the replaced session continues for up to 3 s.
+	abandonedMax = 10 * time.Second
 )
 
-// errNotTaken says that the room's log did not take a session that was open.
-var errNotTaken = errors.New("the microphone was not taken")
+// errNotAccepted means that a session connected, but the room's log did not accept it.
+var errNotAccepted = errors.New("the room did not accept the new connection")
 
-// errElsewhere says that the same person speaks from another device now.
-var errElsewhere = errors.New("you speak from another device now; start this again to speak from here")
+// errElsewhere means that the same user now speaks from another device.
+var errElsewhere = errors.New("you speak from another device now; run the command again to speak from here")
 
-// mouth is a say.Microphone that keeps a speaker's session at a live node. During a change it sends every packet into both sessions, so that
-// nothing is missing. It keeps no speech: what is said while there is no session is lost.
-type mouth struct {
-	p       *speaker
-	news    news
-	finder  *finder
-	target  api.Edge   // the nearer node that the finder proposed; owned by keep
-	route   route      // owned by keep
-	edges   []api.Edge // owned by keep
-	strayed time.Time  // when an attempt was last given up that the room's log may have taken; owned by keep
-	leaving sync.WaitGroup
+// publisher is a [source.Publisher] that keeps a speaker connected to a live node. During a switchover it sends each
+// packet to both sessions, so that none is lost. It does not buffer: audio written while there is no session is
+// dropped.
+type publisher struct {
+	p         *speaker
+	updates   updates
+	finder    *finder
+	target    api.Edge   // the nearer node that the finder proposed; owned by maintain
+	route     route      // owned by maintain
+	edges     []api.Edge // owned by maintain
+	abandoned time.Time  // when the last attempt that may have reached the log was abandoned; owned by maintain
+	leaving   sync.WaitGroup
 
 	mu   sync.Mutex // guards pub and next
 	pub  *rtc.Publisher
-	next *rtc.Publisher // is taking pub's place; nil: none
+	next *rtc.Publisher // is replacing pub; nil: none
 }
 
-func newMouth(ctx context.Context, p *speaker, first *rtc.Publisher) *mouth {
-	v := &mouth{p: p, news: newNews(), pub: first, route: route{bases: origins([]string{first.NodeURL()}), pinned: p.placement.Pin}}
+func newPublisher(ctx context.Context, p *speaker, first *rtc.Publisher) *publisher {
+	v := &publisher{p: p, updates: newUpdates(), pub: first, route: route{bases: origins([]string{first.NodeURL()}), pinned: p.placement.Pin}}
 	v.finder = newFinder(p.Client, p.room, p.placement, v.route.base())
-	if edges, err := p.Edges(ctx, p.room); err == nil { // without an answer there is one node
+	if edges, err := p.Edges(ctx, p.room); err == nil { // on error, only this node is known
 		v.edges = edges
 		v.route.learn(basesOf(edges))
 	}
 	return v
 }
 
-func (v *mouth) session() *rtc.Publisher {
+func (v *publisher) session() *rtc.Publisher {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.pub
 }
 
 // Write sends a packet, or drops it if there is no session.
-func (v *mouth) Write(opus []byte, duration time.Duration, level uint8, speech bool) error {
+func (v *publisher) Write(opus []byte, duration time.Duration, level uint8, speech bool) error {
 	for _, pub := range v.sessions() {
 		if pub == nil {
 			continue
@@ -77,8 +78,8 @@ func (v *mouth) Write(opus []byte, duration time.Duration, level uint8, speech b
 	return nil
 }
 
-// Skip lets time pass without a packet.
-func (v *mouth) Skip(duration time.Duration) {
+// Skip advances the sessions' clocks without sending a packet.
+func (v *publisher) Skip(duration time.Duration) {
 	for _, pub := range v.sessions() {
 		if pub != nil {
 			pub.Skip(duration)
@@ -86,31 +87,31 @@ func (v *mouth) Skip(duration time.Duration) {
 	}
 }
 
-func (v *mouth) sessions() [2]*rtc.Publisher {
+func (v *publisher) sessions() [2]*rtc.Publisher {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return [...]*rtc.Publisher{v.pub, v.next}
 }
 
-func (v *mouth) set(pub, next *rtc.Publisher) {
+func (v *publisher) set(pub, next *rtc.Publisher) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.pub, v.next = pub, next
 }
 
-// turn puts next in the place of the present session and reports whether the room's log took it. It sends into both until one of them ends,
-// and leaves one open.
-func (v *mouth) turn(ctx context.Context, next *rtc.Publisher) bool {
+// switchOver replaces the current session with next, and reports whether the room's log accepted next. It sends to both
+// sessions until one ends or overlapMax passes, and leaves exactly one open.
+func (v *publisher) switchOver(ctx context.Context, next *rtc.Publisher) bool {
 	old := v.session()
 	v.set(old, next)
-	limit := time.NewTimer(besideMax)
+	limit := time.NewTimer(overlapMax)
 	defer limit.Stop()
 	select {
 	case <-old.Done():
 	case <-next.Done():
 		v.set(old, nil)
 		v.leave(next)
-		v.strayed = time.Now()
+		v.abandoned = time.Now()
 		return false
 	case <-limit.C:
 	case <-ctx.Done():
@@ -120,76 +121,78 @@ func (v *mouth) turn(ctx context.Context, next *rtc.Publisher) bool {
 	return true
 }
 
-// say says a sound through one session after another.
-func (v *mouth) say(ctx context.Context, s source.Sound) (said time.Duration, err error) {
+// play sends s, reconnecting as needed, and returns the duration sent.
+func (v *publisher) play(ctx context.Context, s source.Source) (sent time.Duration, err error) {
 	kctx, stop := context.WithCancelCause(ctx)
 	defer v.finder.start(kctx)()
 	kept := make(chan struct{})
 	go func() {
 		defer close(kept)
-		if err := v.keep(kctx); err != nil {
+		if err := v.maintain(kctx); err != nil {
 			stop(err)
 		}
 	}()
-	said, err = source.Play(kctx, s, v)
+	sent, err = source.Play(kctx, s, v)
 	cause := context.Cause(kctx)
 	stop(context.Canceled)
 	<-kept
 	if err == nil && ctx.Err() == nil && cause != nil {
 		err = cause
 	}
-	return said, err
+	return sent, err
 }
 
-// keep replaces the session whenever that is due, until ctx ends. It fails when no node lets the speaker in.
-func (v *mouth) keep(ctx context.Context) error {
-	var over *sentry
+// maintain replaces the session whenever necessary, until ctx ends. It fails if no node admits the speaker or another
+// device takes over.
+func (v *publisher) maintain(ctx context.Context) error {
+	var mon *monitor
 	for ctx.Err() == nil {
 		at := v.p.At(v.route.base())
-		if session := v.session(); over == nil || over.over != session { // the same session keeps its sentry, which remembers false alarms
-			over = watchOver(session)
+		if session := v.session(); mon == nil || mon.session != session { // keep a session's monitor, which remembers false alarms
+			mon = newMonitor(session)
 		}
 		fctx, stop := context.WithCancel(ctx)
 		var feeds sync.WaitGroup
-		feeds.Go(func() { v.news.follow(fctx, at, v.p.room) })
-		feeds.Go(func() { v.news.relist(fctx, at, v.p.room) })
-		why, what := v.hold(ctx, at, over)
+		feeds.Go(func() { v.updates.follow(fctx, at, v.p.room) })
+		feeds.Go(func() { v.updates.relist(fctx, at, v.p.room) })
+		why, what := v.awaitChange(ctx, at, mon)
 		stop()
 		feeds.Wait()
-		if why == content {
+		if why == healthy {
 			return nil
 		}
 		if why == elsewhere {
 			return errElsewhere
 		}
 		if why == nearer {
-			v.approach(ctx)
+			v.moveNearer(ctx)
 			continue
 		}
 		v.p.log.Warn(what+": reconnecting", "node", at.Base)
-		if err := v.replace(ctx, why, over); err != nil {
+		if err := v.replace(ctx, why, mon); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// hold waits until the session must be replaced and says why. The reason is content when ctx has ended.
-func (v *mouth) hold(ctx context.Context, at *api.Client, over *sentry) (why want, what string) {
-	look := time.NewTicker(lookEvery)
+// awaitChange waits until the session must be replaced, and returns the reason and a log message. The reason is healthy
+// if ctx has ended.
+func (v *publisher) awaitChange(ctx context.Context, at *api.Client, mon *monitor) (why reason, what string) {
+	look := time.NewTicker(checkEvery)
 	defer look.Stop()
 	session := v.session()
 	for {
 		select {
 		case <-ctx.Done():
-			return content, ""
-		case view := <-v.news.views:
+			return healthy, ""
+		case view := <-v.updates.views:
 			v.p.warnIfLeftOut(view)
-		case v.edges = <-v.news.edges:
+		case v.edges = <-v.updates.edges:
 			v.route.learn(basesOf(v.edges))
-		case bases := <-v.news.moves:
+		case bases := <-v.updates.moves:
 			if v.route.move(bases) {
-				return moved, "the node is being emptied"
+				return moved, "the node is draining"
 			}
 		case v.target = <-v.finder.nearer:
 			return nearer, ""
@@ -197,29 +200,30 @@ func (v *mouth) hold(ctx context.Context, at *api.Client, over *sentry) (why wan
 			if session.Why(ctx) != whip.Replaced {
 				return lost, "the media connection was lost"
 			}
-			if time.Since(v.strayed) > strayMax {
+			if time.Since(v.abandoned) > abandonedMax {
 				return elsewhere, ""
 			}
-			v.strayed = time.Time{} // one attempt explains one end, so two devices cannot fight for ever
-			return lost, "an abandoned connection replaced the present one"
-		case <-v.news.lost:
+			v.abandoned = time.Time{} // one retry per attempt, so two devices cannot replace each other forever
+			return lost, "an abandoned connection replaced the current one"
+		case <-v.updates.lost:
 			if !alive(ctx, at) && ctx.Err() == nil {
 				return lost, "the node does not answer"
 			}
 		case now := <-look.C:
 			switch {
-			case over.look(now) != liveness.Silent:
-			case over.shows:
-				return silent, "the node has fallen silent"
-			case !alive(ctx, at) && ctx.Err() == nil: // the session is too young to judge, or the node too old to send signs of life
+			case mon.poll(now) != liveness.Silent:
+			case mon.keepalives:
+				return silent, "the node stopped sending"
+			case !alive(ctx, at) && ctx.Err() == nil: // the session is too new to judge, or the node predates keepalives
 				return lost, "the node does not answer"
 			}
 		}
 	}
 }
 
-// approach moves the speaker to the nearer node. If that fails, the speaker stays. A host's room moves its home along.
-func (v *mouth) approach(ctx context.Context) {
+// moveNearer moves the speaker to the nearer node. If that fails, the speaker stays. The room's home follows a host who
+// moves.
+func (v *publisher) moveNearer(ctx context.Context) {
 	v.p.log.Info("moving to a nearer node", "node", v.target.Node, "region", v.target.Region)
 	var pub *rtc.Publisher
 	base := originOf(v.target.URL)
@@ -228,8 +232,8 @@ func (v *mouth) approach(ctx context.Context) {
 	if err == nil {
 		pub, err = v.publish(ctx, base, nearer)
 	}
-	if err == nil && !v.turn(ctx, pub) {
-		err = errNotTaken
+	if err == nil && !v.switchOver(ctx, pub) {
+		err = errNotAccepted
 	}
 	switch {
 	case err == nil:
@@ -240,50 +244,51 @@ func (v *mouth) approach(ctx context.Context) {
 }
 
 // arrived records that pub has replaced the previous session.
-func (v *mouth) arrived(pub *rtc.Publisher, why want) {
+func (v *publisher) arrived(pub *rtc.Publisher, why reason) {
 	v.route.move([]string{pub.NodeURL()})
 	v.finder.arrived(v.route.base(), why)
 	v.p.log.Info("speaking", "room", v.p.room, "node", pub.NodeURL())
 }
 
-// replace opens a session at another node and leaves the old one. If a silent node is heard again first, the speaker stays there.
-func (v *mouth) replace(ctx context.Context, why want, over *sentry) error {
+// replace opens a session at another node and closes the old one. If a silent node recovers first, the speaker stays
+// there.
+func (v *publisher) replace(ctx context.Context, why reason, mon *monitor) error {
 	began, here := time.Now(), v.route.base()
 	if why == moved {
-		here = "" // the route has gone on
+		here = "" // the route already starts with the new node
 	}
 	bad := map[string]time.Time{}
 	for n := 1; ; n++ {
 		tctx, stop := context.WithCancel(ctx)
 		back := func() bool { return false }
 		if why == silent {
-			back = over.untilBack(tctx, stop)
+			back = mon.watchRecovery(tctx, stop)
 		}
-		pub, base, err := v.another(tctx, why, here, bad)
+		pub, base, err := v.publishElsewhere(tctx, why, here, bad)
 		stop()
 		stayed := back()
 		switch {
 		case ctx.Err() != nil && err != nil, stayed && err != nil:
 			return nil
-		case err == nil && v.turn(ctx, pub):
+		case err == nil && v.switchOver(ctx, pub):
 			v.arrived(pub, why)
 			return nil
 		case err == nil:
-			err = errNotTaken
-		case final(err):
-			return fmt.Errorf("the stage is closed: %w", err)
-		case v.route.pinned, (why != silent || over.ended()) && time.Since(began) > lostMax:
+			err = errNotAccepted
+		case permanent(err):
+			return fmt.Errorf("cannot continue speaking: %w", err)
+		case v.route.pinned, (why != silent || mon.ended()) && time.Since(began) > lostMax:
 			return fmt.Errorf("%w: %w", errLost, err)
 		}
 		v.route.failed(base)
-		wait := pause(n, err)
+		wait := backoff(n, err)
 		bad[base] = time.Now().Add(wait)
 		switch {
 		case why == moved:
 		case base != "" && base != here:
-			wait = 0 // others are tried meanwhile
+			wait = 0 // try the other nodes without waiting
 		default:
-			wait = pauseAway(time.Since(began), err)
+			wait = outageBackoff(time.Since(began), err)
 		}
 		select {
 		case <-ctx.Done():
@@ -293,14 +298,14 @@ func (v *mouth) replace(ctx context.Context, why want, over *sentry) error {
 	}
 }
 
-// another opens a session at a node other than here that has the room. If there is none, it tries here again. If here is "", it uses the
-// route's node.
-func (v *mouth) another(ctx context.Context, why want, here string, bad map[string]time.Time) (pub *rtc.Publisher, base string, err error) {
+// publishElsewhere opens a session at a node other than here that has the room. If there is none, it retries here. If
+// here is "", it uses the route's current node.
+func (v *publisher) publishElsewhere(ctx context.Context, why reason, here string, bad map[string]time.Time) (pub *rtc.Publisher, base string, err error) {
 	base = v.route.base()
 	if here != "" {
 		now := time.Now()
 		nodes := slices.DeleteFunc(v.route.candidates(v.edges), func(n liveness.Node) bool { return n.Base != here && now.Before(bad[n.Base]) })
-		if base = another(ctx, v.p.Client, v.p.room, nodes, here); base == "" {
+		if base = findNode(ctx, v.p.Client, v.p.room, nodes, here); base == "" {
 			base = here
 		}
 	}
@@ -308,22 +313,22 @@ func (v *mouth) another(ctx context.Context, why want, here string, bad map[stri
 	return pub, base, err
 }
 
-// publish opens a session at base that is to replace the present one.
-func (v *mouth) publish(ctx context.Context, base string, why want) (*rtc.Publisher, error) {
-	ctx, cancel := context.WithTimeout(ctx, besideMax)
+// publish opens a session at base to replace the current one.
+func (v *publisher) publish(ctx context.Context, base string, why reason) (*rtc.Publisher, error) {
+	ctx, cancel := context.WithTimeout(ctx, overlapMax)
 	defer cancel()
 	pub, err := v.p.publish(ctx, base, sessionQuery(v.route.pinned, why, originOf(v.session().NodeURL()), base))
 	if _, refused := errors.AsType[*rtc.HTTPError](err); err != nil && !refused {
-		v.strayed = time.Now()
+		v.abandoned = time.Now()
 	}
 	return pub, err
 }
 
-// leave ends a session without waiting for the node's answer.
-func (v *mouth) leave(pub *rtc.Publisher) {
+// leave closes a session in the background.
+func (v *publisher) leave(pub *rtc.Publisher) {
 	v.leaving.Go(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), goodbye)
+		ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 		defer cancel()
-		_ = pub.Close(ctx) // the node notices
+		_ = pub.Close(ctx) // on failure, the node times the session out
 	})
 }

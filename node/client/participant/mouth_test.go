@@ -22,11 +22,11 @@ import (
 	"rotunda/node/media/whip"
 )
 
-// stage is a node that takes microphones. The test plays the room's log.
+// stage is a node that accepts WHIP sessions. The test acts as the room's log.
 type stage struct {
 	url      string
 	sessions chan *media.Session
-	hold     atomic.Pointer[func(context.Context)] // runs instead of the answer to the next offer
+	hold     atomic.Pointer[func(context.Context)] // runs instead of answering the next offer
 }
 
 func newStage(t *testing.T) *stage {
@@ -66,13 +66,13 @@ func newStage(t *testing.T) *stage {
 	mux.Handle("/v1/rooms/{room}/whip", sessions)
 	mux.Handle("/v1/rooms/{room}/whip/", sessions)
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{}`) })
-	door := httptest.NewServer(mux)
-	t.Cleanup(door.Close)
-	s.url = door.URL
+	front := httptest.NewServer(mux)
+	t.Cleanup(front.Close)
+	s.url = front.URL
 	return s
 }
 
-// replace ends the node's next session as the log does when it takes a newer one.
+// replace ends the oldest remaining session, as a node does when the log accepts a newer one.
 func (s *stage) replace() {
 	session := <-s.sessions
 	session.Because(whip.Replaced)
@@ -80,14 +80,14 @@ func (s *stage) replace() {
 }
 
 // speakAt opens a speaker's session at a node.
-func speakAt(t *testing.T, s *stage) *mouth {
+func speakAt(t *testing.T, s *stage) *publisher {
 	t.Helper()
 	p := &speaker{Client: api.New(s.url, &http.Client{}), room: "k3v9q7m2x4ab", log: slog.New(slog.DiscardHandler)}
 	first, err := p.publish(t.Context(), p.Base, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := newMouth(t.Context(), p, first)
+	v := newPublisher(t.Context(), p, first)
 	t.Cleanup(func() {
 		v.leave(v.session())
 		v.leaving.Wait()
@@ -95,59 +95,59 @@ func speakAt(t *testing.T, s *stage) *mouth {
 	return v
 }
 
-// pulsing is a session that receives something between any two looks, unless it is silent.
-type pulsing struct {
+// fakeSession receives data between any two checks, unless it is silent.
+type fakeSession struct {
 	silent atomic.Bool
 	bytes  uint64
 }
 
-func (p *pulsing) Came() uint64 {
+func (p *fakeSession) Came() uint64 {
 	if !p.silent.Load() {
 		p.bytes++
 	}
 	return p.bytes
 }
 
-func (*pulsing) Done() <-chan struct{} { return nil }
+func (*fakeSession) Done() <-chan struct{} { return nil }
 
-// fallenSilent returns the sentry of a session that was heard for three seconds and has just been found silent.
-func fallenSilent(t *testing.T, session *pulsing) *sentry {
+// silentMonitor returns the monitor of a session that received data for three seconds and was then found silent.
+func silentMonitor(t *testing.T, session *fakeSession) *monitor {
 	t.Helper()
-	over, began := watchOver(session), time.Now().Add(-4*time.Second)
-	for at := time.Duration(0); at < 4*time.Second; at += lookEvery {
+	mon, began := newMonitor(session), time.Now().Add(-4*time.Second)
+	for at := time.Duration(0); at < 4*time.Second; at += checkEvery {
 		session.silent.Store(at > 3*time.Second)
-		if over.look(began.Add(at)) == liveness.Silent {
-			return over
+		if mon.poll(began.Add(at)) == liveness.Silent {
+			return mon
 		}
 	}
 	t.Fatal("the session was not found silent")
 	return nil
 }
 
-// A speaker gives up a change of nodes because the old node is heard again, but the log has taken the new session. The old session then
-// ends as replaced. The speaker connects again, and still yields to another device afterwards.
+// A speaker abandons a switchover because the old node recovers, but the log has already accepted the new session. The
+// old session then ends as replaced. The speaker must reconnect, and must still yield to another device afterwards.
 func TestReplacedByItsOwnAttempt(t *testing.T) {
 	t.Parallel()
-	s, old := newStage(t), &pulsing{}
+	s, old := newStage(t), &fakeSession{}
 	v := speakAt(t, s)
-	heardAgain := func(ctx context.Context) {
+	recoverOld := func(ctx context.Context) {
 		old.silent.Store(false)
 		<-ctx.Done()
 	}
-	s.hold.Store(&heardAgain)
+	s.hold.Store(&recoverOld)
 	first := v.session()
-	if err := v.replace(t.Context(), silent, fallenSilent(t, old)); err != nil || v.session() != first {
+	if err := v.replace(t.Context(), silent, silentMonitor(t, old)); err != nil || v.session() != first {
 		t.Fatalf("the speaker did not stay: %v", err)
 	}
 	s.replace()
-	if why, _ := v.hold(t.Context(), v.p.Client, watchOver(old)); why != lost {
+	if why, _ := v.awaitChange(t.Context(), v.p.Client, newMonitor(old)); why != lost {
 		t.Fatalf("after its own attempt the session is %q, want %q", why, lost)
 	}
-	if err := v.replace(t.Context(), lost, watchOver(first)); err != nil {
+	if err := v.replace(t.Context(), lost, newMonitor(first)); err != nil {
 		t.Fatal(err)
 	}
 	s.replace()
-	if err := v.keep(t.Context()); !errors.Is(err, errElsewhere) {
+	if err := v.maintain(t.Context()); !errors.Is(err, errElsewhere) {
 		t.Errorf("replaced by another device: %v", err)
 	}
 }

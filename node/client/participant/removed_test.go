@@ -10,7 +10,7 @@ import (
 	"rotunda/node/client/api"
 )
 
-// Whoever was removed before they came is not removed now; and what a new session and the room's feed say may come at once.
+// A removal from before the listener joined is ignored. A new session and the event feed may report it concurrently.
 func TestRemoved(t *testing.T) {
 	l := &listener{Client: &api.Client{User: "eve"}}
 	at := time.Unix(1_700_000_000, 0)
@@ -21,12 +21,12 @@ func TestRemoved(t *testing.T) {
 	for range 2 {
 		both.Go(func() {
 			if l.removed(view(at)) {
-				t.Error("removed before they came")
+				t.Error("a removal from before joining was not ignored")
 			}
 		})
 	}
 	both.Wait()
 	if !l.removed(view(at.Add(time.Minute))) {
-		t.Error("not removed")
+		t.Error("a later removal was ignored")
 	}
 }

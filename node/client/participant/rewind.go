@@ -14,19 +14,19 @@ import (
 	"rotunda/node/client/sink"
 )
 
-// Bounds on what a node's answer may cost.
+// Limits on the rewind response.
 const (
-	rewindMax    = 4 << 20 // bytes; a minute has some hundred kilobytes
+	rewindMax    = 4 << 20 // bytes; one minute is a few hundred kilobytes
 	rewindWithin = 15 * time.Second
 )
 
-// rewind begins the ear's file with the room's last seconds, as far as the node has kept them.
-func rewind(ctx context.Context, c *api.Client, id rotunda.RoomID, last time.Duration, e *sink.Ear) error {
+// rewind writes the room's most recent audio to the sink's file, as far back as the node has buffered it.
+func rewind(ctx context.Context, c *api.Client, id rotunda.RoomID, last time.Duration, e *sink.Sink) error {
 	ctx, cancel := context.WithTimeout(ctx, rewindWithin)
 	defer cancel()
 	res, err := c.Send(ctx, http.MethodGet, api.RoomPath(id, fmt.Sprintf("/rewind.opus?seconds=%d", int(last.Seconds()))), nil, "audio/ogg")
 	if api.Refused(err, http.StatusNotFound) {
-		return nil // nobody listened at that node
+		return nil // the node has no buffered audio
 	}
 	if err != nil {
 		return err

@@ -9,8 +9,8 @@ import (
 	"rotunda/node/client/liveness"
 )
 
-// route lists the nodes that serve a room, the one in use first. The zero value knows none. It follows the web client's rule: learn nodes
-// while all is well, because a dead one cannot be asked, and never go back unasked.
+// route lists the nodes that serve a room, the current one first. The zero value is empty. Like the web client, it
+// learns nodes in advance, because a failed node cannot list them, and it does not return to an earlier node by itself.
 type route struct {
 	bases  []string
 	pinned bool // the route never leaves its first node
@@ -24,14 +24,14 @@ func (r *route) base() string {
 	return r.bases[0]
 }
 
-// learn takes the nodes that a node named, best guess first. The one in use stays first.
+// learn replaces the alternative nodes, best guess first. The current node stays first.
 func (r *route) learn(bases []string) {
 	if !r.pinned {
 		r.bases = origins(append([]string{r.base()}, bases...))
 	}
 }
 
-// candidates returns the nodes to fail over to, in the form that package vigil takes.
+// candidates returns the nodes to fail over to, in the form that package liveness expects.
 func (r *route) candidates(edges []api.Edge) (nodes []liveness.Node) {
 	for _, e := range edges {
 		if base := originOf(e.URL); base != "" && !r.pinned {
@@ -41,8 +41,8 @@ func (r *route) candidates(edges []api.Edge) (nodes []liveness.Node) {
 	return nodes
 }
 
-// move goes to the first of the named nodes and reports whether it did. It stays if the present node is among them. The present node
-// becomes the last resort.
+// move switches to the first of the given nodes and reports whether it did. It stays if the current node is among them.
+// Otherwise the current node becomes the last resort.
 func (r *route) move(bases []string) bool {
 	named := origins(bases)
 	if r.pinned || len(named) == 0 || slices.Contains(named, r.base()) {
@@ -52,20 +52,20 @@ func (r *route) move(bases []string) bool {
 	return true
 }
 
-// failed goes on to the next node if base is the one in use and there is another.
+// failed advances to the next node if base is the current one and there is another.
 func (r *route) failed(base string) {
 	if base == r.base() && len(r.bases) > 1 {
 		r.bases = append(slices.Clone(r.bases[1:]), base)
 	}
 }
 
-// sessionQuery returns the parameters of a request for a media session that follows one at the node from. They tell the node why the client
-// has moved, and that it has chosen its node itself, so no GeoIP redirect applies.
-func sessionQuery(pinned bool, why want, from, to string) url.Values {
+// sessionQuery returns the query parameters for a session at node to that replaces one at node from. They report why
+// the client moved, and that it chose the node itself, so no GeoIP redirect applies.
+func sessionQuery(pinned bool, why reason, from, to string) url.Values {
 	switch {
 	case pinned:
 		return url.Values{"pin": {""}}
-	case why == content:
+	case why == healthy:
 		return url.Values{}
 	case from == to:
 		return url.Values{"moved": {"no"}}
@@ -101,7 +101,7 @@ func basesOf(edges []api.Edge) (bases []string) {
 	return bases
 }
 
-// origins returns the scheme and host of each http or https URL, once each.
+// origins returns the distinct origins of the http and https URLs in urls.
 func origins(urls []string) []string {
 	var all []string
 	for _, s := range urls {

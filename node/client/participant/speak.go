@@ -19,35 +19,36 @@ import (
 )
 
 const (
-	lastWords   = time.Second      // from the end of the sound to the end of the room, so that everybody hears all of it
-	goodbye     = 3 * time.Second  // for everything that is owed to the node at the end
-	connectTime = 15 * time.Second // for a media connection to come up
+	endDelay       = time.Second      // wait before ending the room, so that listeners hear all of the audio
+	cleanupTimeout = 3 * time.Second  // timeout for cleanup requests
+	connectTimeout = 15 * time.Second // timeout for establishing a media connection
 )
 
-// SpeakOptions say who speaks where, and what.
+// SpeakOptions configure Speak.
 type SpeakOptions struct {
-	At    api.Place // without a room: a node, where the speaker opens a new one
-	Name  string    // of a guest, if At has no token
+	At    api.Place // if it names no room, Speak creates one at that node
+	Name  string    // guest name, used if At has no token
 	Sound source.Options
 	Agree bool // consent to be recorded
 	Log   *slog.Logger
 	Placement
 
-	// What follows is for a new room only.
+	// The remaining fields apply only to a new room.
 	Title      string
-	Regions    []string          // that it stays in; none: it may be anywhere
+	Regions    []string          // regions that the room is restricted to; empty: no restriction
 	Hitless    string            // "program" or "off"; empty: as each node is configured
 	Visibility string            // public, unlisted or private; empty: the mesh's default
-	Keep       bool              // leave it open at the end
-	Opened     func(link string) // called with its link before anything is said
+	Keep       bool              // leave the room open at the end
+	Opened     func(link string) // called with the room's link before any audio is sent
 }
 
-// Speak says a sound in a room. A speaker who is not on stage asks a host first, or uses the link for speakers. Speak returns at the end of
-// the sound, or without an error when ctx ends. The error for a bad tone is say.ErrTone, for a bad token an api.TokenError.
+// Speak sends audio to a room. A speaker who is not on stage first asks a host or uses the speaker link. Speak returns
+// at the end of the audio, or with a nil error when ctx ends. It returns [source.ErrTone] for an invalid tone, and an
+// [api.TokenError] for a malformed token.
 func Speak(ctx context.Context, o SpeakOptions) (err error) {
 	s, err := source.Open(ctx, o.Sound)
 	if err != nil {
-		return unlessAsked(ctx, err)
+		return unlessCanceled(ctx, err)
 	}
 	c, err := api.Enter(ctx, o.At, o.Name)
 	if err != nil {
@@ -66,20 +67,20 @@ func Speak(ctx context.Context, o SpeakOptions) (err error) {
 	}
 	if o.Agree {
 		if err := p.Call(ctx, http.MethodPut, api.RoomPath(p.room, "/recording/agreement"), nil, nil); err != nil {
-			return unlessAsked(ctx, fmt.Errorf("consent to be recorded: %w", err))
+			return unlessCanceled(ctx, fmt.Errorf("consent to be recorded: %w", err))
 		}
 	}
-	return unlessAsked(ctx, p.speak(ctx, s))
+	return unlessCanceled(ctx, p.speak(ctx, s))
 }
 
-// speak connects, says the sound, and leaves the stage muted.
-func (p *speaker) speak(ctx context.Context, s source.Sound) error {
+// speak connects, sends the audio, and then mutes the speaker and disconnects.
+func (p *speaker) speak(ctx context.Context, s source.Source) error {
 	connection, err := p.connect(ctx)
 	if err != nil {
 		return err
 	}
-	v := newMouth(ctx, p, connection)
-	muted, err := p.taken(ctx)
+	v := newPublisher(ctx, p, connection)
+	muted, err := p.awaitLive(ctx)
 	if err == nil && muted { // the room mutes newcomers, or a host muted the speaker earlier
 		err = p.setMuted(ctx, false)
 	}
@@ -89,25 +90,25 @@ func (p *speaker) speak(ctx context.Context, s source.Sound) error {
 		return fmt.Errorf("unmute: %w", err)
 	}
 	p.log.Info("speaking", "room", p.room, "node", connection.NodeURL())
-	said, err := v.say(ctx, s)
+	sent, err := v.play(ctx, s)
 	p.Client = p.At(v.route.base())
-	gctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), goodbye)
+	gctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
-	if !errors.Is(err, errElsewhere) { // muting would silence the person's other device too
-		_ = p.setMuted(gctx, true) // leaving mutes as well
+	if !errors.Is(err, errElsewhere) { // muting would silence the user's other device too
+		_ = p.setMuted(gctx, true) // disconnecting mutes as well
 	}
 	v.leave(v.session())
 	v.leaving.Wait()
 	if err == nil {
-		p.log.Info("done", "said", said.String())
+		p.log.Info("done", "said", sent.String())
 	}
 	return err
 }
 
-// taken waits until the room's log has the microphone, and reports whether the speaker is muted. A room that mutes newcomers has done it by
-// then.
-func (p *speaker) taken(ctx context.Context) (muted bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, connectTime)
+// awaitLive waits until the room's log has accepted the session, and reports whether the speaker is muted. A room that
+// mutes new speakers has done so by then.
+func (p *speaker) awaitLive(ctx context.Context) (muted bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	err = p.Watch(ctx, p.room, api.Events{Changed: func(v room.View) (more bool, err error) {
 		if v.State == room.Ended {
@@ -128,19 +129,19 @@ func (p *speaker) setMuted(ctx context.Context, muted bool) error {
 	return p.Call(ctx, method, api.RoomPath(p.room, "/participants/"+string(p.User)+"/mute"), nil, nil)
 }
 
-// unlessAsked returns err, or nil if ctx has ended: being asked to stop is no error.
-func unlessAsked(ctx context.Context, err error) error {
+// unlessCanceled returns err, or nil if ctx has ended, because a requested stop is not an error.
+func unlessCanceled(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return nil
 	}
 	return err
 }
 
-// speaker is a person who wants to speak in a room.
+// speaker is the state of one call to Speak.
 type speaker struct {
 	*api.Client
 	room rotunda.RoomID
-	key  string // of the room's link for speakers; empty: they have another link
+	key  string // key of the room's speaker link; empty: none
 	log  *slog.Logger
 
 	placement Placement
@@ -179,13 +180,13 @@ func (p *speaker) open(ctx context.Context, o SpeakOptions) (link string, err er
 	return p.Link(p.room) + "#key=" + key, nil
 }
 
-// end ends the room after everybody has heard its last words.
+// end ends the room after listeners have had time to hear the last audio.
 func (p *speaker) end(ctx context.Context) error {
 	select {
-	case <-time.After(lastWords):
-	case <-ctx.Done(): // the person does not want to wait
+	case <-time.After(endDelay):
+	case <-ctx.Done(): // the user interrupted the wait
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), goodbye)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	if err := p.Call(ctx, http.MethodPost, api.RoomPath(p.room, "/end"), nil, nil); err != nil {
 		return fmt.Errorf("end the room: %w", err)
@@ -193,21 +194,21 @@ func (p *speaker) end(ctx context.Context) error {
 	return nil
 }
 
-// connect opens the speaker's media connection. It brings them on stage first if they are not there.
+// connect opens the speaker's media connection, after joining the stage if necessary.
 func (p *speaker) connect(ctx context.Context) (*rtc.Publisher, error) {
 	v, err := p.Room(ctx, p.room)
 	if err != nil {
 		return nil, err
 	}
-	if says := p.Claims(); !v.Participants[p.User].Role.OnStage() && !(says.Room == p.room && says.Role.OnStage()) {
-		if err := p.come(ctx); err != nil {
+	if claims := p.Claims(); !v.Participants[p.User].Role.OnStage() && !(claims.Room == p.room && claims.Role.OnStage()) {
+		if err := p.joinStage(ctx); err != nil {
 			return nil, err
 		}
 	}
-	query := sessionQuery(p.placement.Pin, content, "", p.Base)
+	query := sessionQuery(p.placement.Pin, healthy, "", p.Base)
 	connection, err := p.publish(ctx, p.Base, query)
-	if refusal, ok := errors.AsType[*rtc.HTTPError](err); ok && refusal.Status == http.StatusForbidden { // the token says speaker, but a host has decided otherwise
-		if err := p.come(ctx); err != nil {
+	if refusal, ok := errors.AsType[*rtc.HTTPError](err); ok && refusal.Status == http.StatusForbidden { // a host has overridden the token's speaker role
+		if err := p.joinStage(ctx); err != nil {
 			return nil, err
 		}
 		return p.publish(ctx, p.Base, query)
@@ -217,7 +218,7 @@ func (p *speaker) connect(ctx context.Context) (*rtc.Publisher, error) {
 
 // publish opens a WHIP session at base.
 func (p *speaker) publish(ctx context.Context, base string, query url.Values) (*rtc.Publisher, error) {
-	ctx, cancel := context.WithTimeout(ctx, connectTime)
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	pub, err := rtc.DialPublisher(ctx, rtc.ClientConfig{URL: p.At(base).URL(withQuery(api.RoomPath(p.room, "/whip"), query)), Token: p.Token(), Logger: p.log})
 	if err != nil {
@@ -229,23 +230,23 @@ func (p *speaker) publish(ctx context.Context, base string, query url.Values) (*
 	return pub, nil
 }
 
-// come brings the speaker on stage, by the room's link for speakers or by asking a host.
-func (p *speaker) come(ctx context.Context) error {
+// joinStage puts the speaker on stage, with the speaker link or by asking a host.
+func (p *speaker) joinStage(ctx context.Context) error {
 	if p.key == "" {
-		return p.ask(ctx)
+		return p.requestToSpeak(ctx)
 	}
 	if err := p.Call(ctx, http.MethodPost, api.RoomPath(p.room, "/speaker-link"), map[string]string{"key": p.key}, nil); err != nil {
-		return fmt.Errorf("come by the link for speakers: %w", err)
+		return fmt.Errorf("use the speaker link: %w", err)
 	}
 	if err := p.Call(ctx, http.MethodPost, api.RoomPath(p.room, "/invitations/"+string(p.User)+"/accept"), struct{}{}, nil); err != nil {
-		return fmt.Errorf("accept the invitation of the link for speakers: %w", err)
+		return fmt.Errorf("accept the speaker link's invitation: %w", err)
 	}
 	return nil
 }
 
-// ask asks to speak and waits for a host's answer.
-func (p *speaker) ask(ctx context.Context) error {
-	var asked room.View // with the request in it; a view that is older says nothing of the answer
+// requestToSpeak asks to speak and waits for a host's decision.
+func (p *speaker) requestToSpeak(ctx context.Context) error {
+	var asked room.View // includes the request; older views cannot show the decision
 	if err := p.Call(ctx, http.MethodPost, api.RoomPath(p.room, "/requests"), struct{}{}, &asked); err != nil {
 		return fmt.Errorf("ask to speak: %w", err)
 	}
@@ -262,8 +263,8 @@ func (p *speaker) ask(ctx context.Context) error {
 		}
 		return true, nil
 	}})
-	if ctx.Err() != nil { // take the request back
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), goodbye)
+	if ctx.Err() != nil { // withdraw the request
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 		defer cancel()
 		_ = p.Call(ctx, http.MethodDelete, api.RoomPath(p.room, "/requests"), nil, nil) // the host may have answered meanwhile
 	}

@@ -100,7 +100,7 @@ func (c *client) connect(ctx context.Context, prepare func(*client) error) (err 
 	c.resource, c.node = opened.Resource, opened.Endpoint
 	answer, tcp := splitTCP(opened.Answer)
 	if err := c.pc.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeAnswer, SDP: answer}); err != nil {
-		return fmt.Errorf("the answer of %s: %v", c.node, err)
+		return fmt.Errorf("invalid SDP answer from %s: %v", c.node, err)
 	}
 	return c.awaitMedia(ctx, answer, tcp)
 }

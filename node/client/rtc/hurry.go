@@ -24,7 +24,7 @@ func (c *client) hurry(answer string, n int) {
 		return // the answer has no address to check
 	}
 	if err := c.pc.AddICECandidate(webrtc.ICECandidateInit{Candidate: again}); err != nil {
-		c.cfg.Logger.Debug("the server's candidate under another name", "error", err)
+		c.cfg.Logger.Debug("cannot add a duplicate of the server's candidate", "error", err)
 	}
 }
 

@@ -1,8 +1,8 @@
-// Package sink takes the packets that a listener receives: it counts what came, was lost or late, writes an Ogg Opus file, and draws
-// a meter.
+// Package sink processes the packets that a listener receives. It counts received, lost and late packets, writes an Ogg
+// Opus file, and draws a level meter.
 //
-// A listener may change nodes. The packets of all their sessions are one stream here: nothing counts twice, and what could not be
-// heard during a change counts as missing. An Ear belongs to one goroutine.
+// A listener may change nodes. The packets of all its sessions form one stream: no packet counts twice, and audio lost
+// during a switchover counts as missing. A Sink is not safe for concurrent use.
 package sink
 
 import (
@@ -18,27 +18,27 @@ import (
 	"rotunda/node/client/rtc"
 )
 
-// Options say where the sound goes.
+// Options configure the outputs of a Sink.
 type Options struct {
 	File      string    // Ogg Opus file to write; "-": Stdout; empty: none
 	Stdout    io.Writer // needed for "-"
-	Overwrite bool      // File may be one that has something in it
-	Meter     io.Writer // terminal that shows level, loss, latency and who speaks; nil: none
+	Overwrite bool      // allow overwriting a non-empty File
+	Meter     io.Writer // terminal for the level, loss, latency and speakers; nil: none
 }
 
-// Ear takes a listener's packets. Make it with New, and close it.
-type Ear struct {
-	first   time.Time // when the first packet came
-	turn    *turn
+// Sink consumes a listener's packets. Create it with New, and close it after use.
+type Sink struct {
+	first   time.Time // arrival time of the first packet
+	splicer *splicer
 	order   sequencer
 	tally   tally
 	decoder *opus.Decoder
 	file    *recording // nil: none
 	meter   *meter     // nil: none
-	rewound uint32     // ticks at the start of the file that others heard before
-	shift   uint32     // from the packets' times to the file's
-	begun   bool       // the file has a packet of this listener
-	err     error      // the first from writing the file
+	rewound uint32     // ticks at the start of the file that were written by Rewind
+	shift   uint32     // offset from stream timestamps to file timestamps
+	begun   bool       // a live packet has been written to the file
+	err     error      // first error from writing the file
 	samples [opus.SamplesMax]float32
 
 	level   uint8 // of the newest packet, in -dBov
@@ -46,9 +46,9 @@ type Ear struct {
 	sources rotunda.Sources
 }
 
-// New returns an ear and opens its file. The error for a file that must not be overwritten is ErrExists.
-func New(o Options) (*Ear, error) {
-	e := &Ear{level: pcm.Silence, turn: newTurn()}
+// New returns a Sink and opens its file. It returns ErrExists if the file must not be overwritten.
+func New(o Options) (*Sink, error) {
+	e := &Sink{level: pcm.Silence, splicer: newSplicer()}
 	if o.Meter != nil {
 		e.meter = &meter{to: o.Meter}
 	}
@@ -62,33 +62,33 @@ func New(o Options) (*Ear, error) {
 	return e, err
 }
 
-// SenderClock ties RTP timestamps to the sender's clock, as sender reports do (RFC 3550 §6.4.1): the sound of the instant at has that
-// timestamp. ok is false before the first report.
+// SenderClock maps RTP timestamps to the sender's clock, as sender reports do (RFC 3550 §6.4.1): the audio captured at
+// time at has the given timestamp. ok is false before the first report.
 type SenderClock interface {
 	SenderClock(track int) (at time.Time, timestamp uint32, ok bool)
 }
 
-// ageOf returns how old a packet's sound was when it came.
+// ageOf returns the age of a packet's audio on arrival.
 func ageOf(r rtc.Received, sender SenderClock) (age time.Duration, ok bool) {
 	at, timestamp, ok := sender.SenderClock(r.Track)
 	return r.Arrival.Sub(at.Add(ticksToDuration(int64(int32(r.Timestamp - timestamp))))), ok
 }
 
-// Follow begins a session: the first one, or one that is to take the present one's place.
-func (e *Ear) Follow(sender SenderClock) *Session {
-	s := e.turn.follow()
+// AddSession registers the first session, or one that will replace the current session.
+func (e *Sink) AddSession(sender SenderClock) *Session {
+	s := e.splicer.addSession()
 	s.sender = sender
 	return s
 }
 
-// Take takes a session's packet and keeps its payload. It reports whether one session has just taken the other's place; the old one can
-// end then.
-func (e *Ear) Take(s *Session, r rtc.Received) (joined bool) {
+// Receive processes a session's packet and retains its payload. It reports whether a switchover to the new session has
+// just completed; the caller can then close the old one.
+func (e *Sink) Receive(s *Session, r rtc.Received) (joined bool) {
 	if e.first.IsZero() {
 		e.first = r.Arrival
 	}
 	taken := false
-	joined = e.turn.take(s, r, e.level < quietLevel, func(p packet) {
+	joined = e.splicer.take(s, r, e.level < quietLevel, func(p packet) {
 		p.late = e.tally.arrived(r.Arrival, p.at, p.duration)
 		taken = e.order.push(p, e.play) || taken
 	})
@@ -114,16 +114,16 @@ func durationOf(payload []byte) time.Duration {
 	return ticksToDuration(int64(in.Ticks()))
 }
 
-// Heard returns when the newest packet came, or since if that is later.
-func (e *Ear) Heard(since time.Time) time.Time {
-	if e.turn.heard.Before(since) {
+// LastReceived returns the arrival time of the newest packet, or since if that is later.
+func (e *Sink) LastReceived(since time.Time) time.Time {
+	if e.splicer.lastArrival.Before(since) {
 		return since
 	}
-	return e.turn.heard
+	return e.splicer.lastArrival
 }
 
-// play takes the packets in their order.
-func (e *Ear) play(p packet) {
+// play decodes and records a packet. Packets arrive here in sequence order.
+func (e *Sink) play(p packet) {
 	p.level = pcm.Silence
 	if n, err := e.decoder.Decode(p.payload, e.samples[:]); err == nil {
 		p.level, p.duration = pcm.Level(e.samples[:n]), ticksToDuration(int64(n))
@@ -131,15 +131,15 @@ func (e *Ear) play(p packet) {
 	e.level = p.level
 	e.tally.played(p)
 	if e.file != nil && e.err == nil {
-		if !e.begun { // the file may begin with what others heard
+		if !e.begun { // the file may start with rewound audio
 			e.begun, e.shift = true, e.rewound-uint32(p.at)
 		}
 		e.err = e.file.write(uint32(p.at)+e.shift, p.payload)
 	}
 }
 
-// Rewind writes a packet that others heard earlier. Call it before the first Take.
-func (e *Ear) Rewind(p opus.FilePacket) error {
+// Rewind writes a packet from before the listener joined. Call it before the first Receive.
+func (e *Sink) Rewind(p opus.FilePacket) error {
 	if err := e.file.write(e.rewound, p.Payload); err != nil {
 		return err
 	}
@@ -147,20 +147,20 @@ func (e *Ear) Rewind(p opus.FilePacket) error {
 	return nil
 }
 
-// Show draws the meter. v says who the speakers are.
-func (e *Ear) Show(v room.View) { e.meter.show(e, v) }
+// Show draws the meter, with the speakers' names from v.
+func (e *Sink) Show(v room.View) { e.meter.show(e, v) }
 
 // Clear removes the meter from the terminal.
-func (e *Ear) Clear() { e.meter.clear() }
+func (e *Sink) Clear() { e.meter.clear() }
 
-// Finish plays the packets that still wait and sums up. asked is when the listener asked for the first session.
-func (e *Ear) Finish(asked time.Time) Summary {
+// Finish flushes the buffered packets and returns the summary. requested is when the first session was requested.
+func (e *Sink) Finish(requested time.Time) Summary {
 	e.order.flush(e.play)
-	return e.tally.summary(e.first.Sub(asked))
+	return e.tally.summary(e.first.Sub(requested))
 }
 
-// Close ends the file. Its error includes the first one from writing.
-func (e *Ear) Close() error {
+// Close closes the file. Its error includes the first write error.
+func (e *Sink) Close() error {
 	if e.file == nil {
 		return nil
 	}

@@ -10,7 +10,7 @@ import (
 	"rotunda/node/client/rtc"
 )
 
-// reports is a player whose sender reports say when the sound of timestamp 0 was.
+// reports is a SenderClock that maps timestamp 0 to a fixed time.
 type reports struct {
 	at    time.Time
 	known bool
@@ -18,7 +18,7 @@ type reports struct {
 
 func (r *reports) SenderClock(int) (time.Time, uint32, bool) { return r.at, 0, r.known }
 
-// Age counts from the instant that the sender ties to a packet's timestamp.
+// A packet's age is measured from the capture time that the sender reports for its timestamp.
 func TestAge(t *testing.T) {
 	start := time.Unix(1000, 0)
 	e, err := New(Options{})
@@ -26,11 +26,11 @@ func TestAge(t *testing.T) {
 		t.Fatal(err)
 	}
 	sender := &reports{at: start}
-	session := e.Follow(sender)
+	session := e.AddSession(sender)
 	for i := range 100 {
 		ts := uint32(i * rotunda.FrameTicks)
 		sender.known = i >= 50
-		e.Take(session, rtc.Received{Sequence: uint16(i), Timestamp: ts, Payload: []byte{15 << 3}, Arrival: start.Add(time.Duration(i)*rotunda.FrameDuration + 80*time.Millisecond)})
+		e.Receive(session, rtc.Received{Sequence: uint16(i), Timestamp: ts, Payload: []byte{15 << 3}, Arrival: start.Add(time.Duration(i)*rotunda.FrameDuration + 80*time.Millisecond)})
 	}
 	s := e.Finish(start)
 	if s.Age.P50 == nil || *s.Age.P50 != 80 || *s.Age.P99 != 80 || e.tally.ages.count != 50 {
@@ -42,7 +42,7 @@ func TestAge(t *testing.T) {
 }
 
 func TestMeterLine(t *testing.T) {
-	e := &Ear{tally: *play(append(steady(0, 0, 0, 10), steady(11, 11, 220, 89)...)), level: 23, sources: rotunda.SourcesOf(7, 9)}
+	e := &Sink{tally: *play(append(steady(0, 0, 0, 10), steady(11, 11, 220, 89)...)), level: 23, sources: rotunda.SourcesOf(7, 9)}
 	var v struct {
 		Participants map[string]any `json:"participants"`
 	}
@@ -52,7 +52,7 @@ func TestMeterLine(t *testing.T) {
 	}
 }
 
-// view returns the room that what is in JSON.
+// view converts a value to a room.View through JSON.
 func view(t *testing.T, what any) (v room.View) {
 	t.Helper()
 	data, err := json.Marshal(what)

@@ -21,7 +21,7 @@ type meter struct {
 }
 
 // show draws the line.
-func (m *meter) show(e *Ear, v room.View) {
+func (m *meter) show(e *Sink, v room.View) {
 	if m == nil {
 		return
 	}
@@ -37,7 +37,7 @@ func (m *meter) clear() {
 }
 
 // meterLine says level, loss, latency and who speaks.
-func meterLine(e *Ear, v room.View) string {
+func meterLine(e *Sink, v room.View) string {
 	loss := 0.0
 	if n := e.tally.expected(); n > 0 {
 		loss = float64(e.tally.missing) / float64(n) * 100

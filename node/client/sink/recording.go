@@ -9,19 +9,20 @@ import (
 	"rotunda/node/audio/opus"
 )
 
-// ErrExists says that the file to write has something in it already.
-var ErrExists = errors.New("the file is there already")
+// ErrExists means that the output file exists and is not empty.
+var ErrExists = errors.New("the file already exists")
 
-// recording writes what is heard. It leaves an old file as it was until the first sound comes, so a mistyped link costs nothing.
+// recording writes the received audio. It leaves an existing file untouched until the first packet arrives, so a
+// mistyped link destroys nothing.
 type recording struct {
 	out     io.Writer
 	file    *os.File // nil: out belongs to the caller
 	regular bool
-	made    bool // the file was not there before
+	created bool // the file did not exist before
 	ogg     *opus.Writer
 }
 
-// newRecording opens the file of o.
+// newRecording opens o.File.
 func newRecording(o Options) (*recording, error) {
 	if o.File == "-" {
 		return &recording{out: o.Stdout}, nil
@@ -31,7 +32,7 @@ func newRecording(o Options) (*recording, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &recording{out: f, file: f, made: errors.Is(missing, os.ErrNotExist)}
+	r := &recording{out: f, file: f, created: errors.Is(missing, os.ErrNotExist)}
 	info, err := f.Stat()
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -57,12 +58,12 @@ func (r *recording) write(timestamp uint32, packet []byte) error {
 		}
 	}
 	if err := r.ogg.Write(timestamp, packet); err != nil && !errors.Is(err, opus.ErrCorrupt) {
-		return fmt.Errorf("write what was heard: %w", err)
+		return fmt.Errorf("write the audio file: %w", err)
 	}
 	return nil
 }
 
-// close ends the recording. If nothing was heard, it removes the file that it made.
+// close ends the recording. If no audio was written, it removes a file that it created.
 func (r *recording) close() (err error) {
 	if r.ogg != nil {
 		err = r.ogg.Close()
@@ -71,7 +72,7 @@ func (r *recording) close() (err error) {
 		return err
 	}
 	err = errors.Join(err, r.file.Close())
-	if r.ogg == nil && r.made {
+	if r.ogg == nil && r.created {
 		err = errors.Join(err, os.Remove(r.file.Name()))
 	}
 	return err

@@ -11,7 +11,7 @@ import (
 	"rotunda/node/audio/opus"
 )
 
-// A recording changes no file before the first sound, and overwrites one only if it may.
+// A recording changes no file before the first packet, and overwrites one only with Overwrite.
 func TestRecording(t *testing.T) {
 	dir := t.TempDir()
 	name := filepath.Join(dir, "talk.opus")
@@ -40,7 +40,7 @@ func TestRecording(t *testing.T) {
 		return info.Size()
 	}
 	if err := record(false); err != nil || size() != -1 {
-		t.Errorf("nothing was heard: %v, a file of %d bytes", err, size())
+		t.Errorf("no audio was received: %v, a file of %d bytes", err, size())
 	}
 	packet := []byte{15 << 3, 1, 2, 3}
 	if err := record(false, packet, packet, packet); err != nil || size() < 100 {
@@ -51,7 +51,7 @@ func TestRecording(t *testing.T) {
 		t.Errorf("a second time: %v, a file of %d bytes, want %d", err, size(), first)
 	}
 	if err := record(true); err != nil || size() != first {
-		t.Errorf("a second time, and nothing was heard: %v, a file of %d bytes, want %d", err, size(), first)
+		t.Errorf("a second time, and no audio was received: %v, a file of %d bytes, want %d", err, size(), first)
 	}
 	if err := record(true, packet); err != nil || size() >= first || size() < 100 {
 		t.Errorf("overwritten: %v, a file of %d bytes, want fewer than %d", err, size(), first)
@@ -60,6 +60,6 @@ func TestRecording(t *testing.T) {
 		t.Errorf("to stdout: %q", out.Bytes())
 	}
 	if name = filepath.Join(dir, "none", "talk.opus"); record(false) == nil {
-		t.Error("a folder that is not there")
+		t.Error("no error for a missing directory")
 	}
 }

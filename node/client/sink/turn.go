@@ -5,32 +5,32 @@ import (
 
 	"rotunda"
 	"rotunda/node/client/rtc"
-	streams "rotunda/node/media/egress"
+	"rotunda/node/media/egress"
 )
 
-// turn joins the packets of one session after another into one stream. While two sessions are open it compares their packets (package
-// edge, Seam). So a change loses nothing that either session brought and repeats nothing, whatever their delays are. If the old session
-// ended before the new one was heard, the stream has a hole as long as the silence.
-type turn struct {
-	seam   streams.Seam
-	latest rotunda.Epoch   // the newest session; they count from 1
-	frames []rotunda.Frame // that the present packet makes due
-	joined bool            // with it one session took another's place
-	fresh  bool            // and had nothing in common with what was heard
+// splicer joins the packets of consecutive sessions into one stream. While two sessions are open, [egress.Seam]
+// compares their packets, so a switchover neither loses nor repeats audio, whatever their delays are. If the old
+// session ends before the new one delivers packets, the stream has a gap of that length.
+type splicer struct {
+	switchover egress.Seam
+	latest     rotunda.Epoch   // number of the newest session, counting from 1
+	frames     []rotunda.Frame // frames released by the current packet
+	joined     bool            // the current packet completed a switchover
+	fresh      bool            // the new session does not overlap the old one
 
 	begun bool
-	seq   uint64   // added to the seam's numbers
-	at    uint32   // and to its times
+	seq   uint64   // offset added to the switchover's sequence numbers
+	at    uint32   // offset added to its timestamps
 	next  struct { // expected after the newest packet
 		seq uint64
 		at  int64
 	}
-	heard time.Time // when the newest came
+	lastArrival time.Time // arrival time of the newest packet
 }
 
-func newTurn() *turn {
-	u := &turn{}
-	u.seam = streams.Seam{
+func newSplicer() *splicer {
+	u := &splicer{}
+	u.switchover = egress.Seam{
 		Pass:   func(f *rotunda.Frame) { u.frames = append(u.frames, *f) },
 		Fresh:  func() { u.fresh = true },
 		Joined: func() { u.joined = true },
@@ -38,20 +38,20 @@ func newTurn() *turn {
 	return u
 }
 
-// Session is one of a listener's sessions. Ear.Follow makes it.
+// Session is one of a listener's sessions. [Sink.AddSession] creates it.
 type Session struct {
 	sender   SenderClock
 	number   rotunda.Epoch
 	counters unwrapper
-	began    time.Time // when the sound of time 0 would have come with the least delay seen; zero: nothing has come
+	began    time.Time // arrival time of timestamp 0 at the lowest delay seen; zero before the first packet
 }
 
-// staleMin is the least extra delay of a packet that the system kept while this machine stood still.
+// staleMin is the extra delay above which a packet is assumed to have been buffered while this machine was suspended.
 const staleMin = time.Second
 
-// came returns when a packet came, or when it should have come if the system had kept it. It uses the wall clock, which goes on while a
-// machine sleeps.
-func (s *Session) came(arrival time.Time, at int64) time.Time {
+// arrivalTime returns a packet's arrival time, or its expected arrival time if it was buffered during a suspension. It
+// uses the wall clock, which keeps running while a machine sleeps.
+func (s *Session) arrivalTime(arrival time.Time, at int64) time.Time {
 	now := arrival.Round(0)
 	began := now.Add(-ticksToDuration(at))
 	if s.began.IsZero() || began.Before(s.began) {
@@ -63,34 +63,35 @@ func (s *Session) came(arrival time.Time, at int64) time.Time {
 	return now
 }
 
-// follow begins the first session, or one that is to take the present one's place.
-func (u *turn) follow() *Session {
+// addSession registers the first session, or one that will replace the current session.
+func (u *splicer) addSession() *Session {
 	u.latest++
-	u.seam.Expect(u.latest)
+	u.switchover.Expect(u.latest)
 	return &Session{number: u.latest}
 }
 
-// take takes a session's packet and calls play with the packets of the stream that it makes due. joined reports whether one session has
-// just taken the other's place. speech says that the stream was not silent before: in silence packets are rare by design.
-func (u *turn) take(s *Session, r rtc.Received, speech bool, play func(packet)) (joined bool) {
+// take processes a session's packet and calls play for each packet of the stream that it releases. joined reports that
+// a switchover has just completed. speech reports that the stream was not silent before; during silence, gaps between
+// packets are normal and do not count as loss.
+func (u *splicer) take(s *Session, r rtc.Received, speech bool, play func(packet)) (joined bool) {
 	seq, at := s.counters.unwrap(r.Sequence, r.Timestamp)
-	came := s.came(r.Arrival, at)
+	arrived := s.arrivalTime(r.Arrival, at)
 	u.frames, u.joined = u.frames[:0], false
-	u.seam.Frame(came, s.number, &rotunda.Frame{Seq: rotunda.Seq(seq), Timestamp: r.Timestamp, Origin: came.UnixMicro(), Payload: r.Payload})
+	u.switchover.Frame(arrived, s.number, &rotunda.Frame{Seq: rotunda.Seq(seq), Timestamp: r.Timestamp, Origin: arrived.UnixMicro(), Payload: r.Payload})
 	for _, f := range u.frames {
-		play(u.place(came, f, speech))
+		play(u.place(arrived, f, speech))
 	}
 	return u.joined
 }
 
-// place numbers and times a packet in the stream.
-func (u *turn) place(now time.Time, f rotunda.Frame, speech bool) packet {
+// place assigns a packet its sequence number and timestamp in the stream.
+func (u *splicer) place(now time.Time, f rotunda.Frame, speech bool) packet {
 	p := packet{payload: f.Payload, duration: durationOf(f.Payload)}
 	switch {
 	case !u.begun:
 		u.begun, u.next.seq, u.next.at = true, uint64(f.Seq), int64(f.Timestamp)
 	case u.fresh:
-		silent := max(0, now.Sub(u.heard)-p.duration).Round(rotunda.FrameDuration)
+		silent := max(0, now.Sub(u.lastArrival)-p.duration).Round(rotunda.FrameDuration)
 		u.seq, u.at = u.next.seq-uint64(f.Seq), uint32(u.next.at+durationToTicks(silent))-f.Timestamp
 	}
 	u.fresh = false
@@ -100,7 +101,7 @@ func (u *turn) place(now time.Time, f rotunda.Frame, speech bool) packet {
 	}
 	p.seq = uint64(f.Seq) + u.seq
 	if p.seq >= u.next.seq {
-		u.next.seq, u.next.at, u.heard = p.seq+1, p.at+durationToTicks(p.duration), now
+		u.next.seq, u.next.at, u.lastArrival = p.seq+1, p.at+durationToTicks(p.duration), now
 	}
 	return p
 }

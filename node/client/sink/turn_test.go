@@ -22,8 +22,8 @@ type arriving struct {
 func take(t *testing.T, all []arriving, speech bool, period int) (frames []int, missing uint64, last packet) {
 	t.Helper()
 	slices.SortStableFunc(all, func(a, b arriving) int { return int(a.at - b.at) })
-	u, start := newTurn(), time.Unix(1000, 0)
-	first, next := u.follow(), (*Session)(nil)
+	u, start := newSplicer(), time.Unix(1000, 0)
+	first, next := u.addSession(), (*Session)(nil)
 	heard := map[uint64]packet{}
 	joined := 0
 	for _, a := range all {
@@ -32,7 +32,7 @@ func take(t *testing.T, all []arriving, speech bool, period int) (frames []int, 
 		r.Sequence, r.Timestamp = 65530+uint16(a.frame), 4294967000+uint32(a.frame*rotunda.FrameTicks)
 		if a.next {
 			if next == nil {
-				next = u.follow()
+				next = u.addSession()
 			}
 			session, r.Sequence, r.Timestamp = next, 7+uint16(a.frame), 99+uint32(a.frame*rotunda.FrameTicks)
 		}

@@ -17,19 +17,19 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// fileEncoding is for files that cannot be sent as they are. It suits music too. Its packets are small enough for a room in which nobody
-// else speaks to forward them without re-encoding.
+// fileEncoding is used for files that need encoding, and also suits music. Its packets are small enough to be forwarded
+// without re-encoding while there is only one speaker.
 var fileEncoding = opus.EncoderConfig{Application: opus.Music, Bitrate: 40000, LossPercent: -1}
 
-// openSound opens a file, a named pipe, or stdin ("-"). The sound is read while it is said, so it need not be complete yet.
-func openSound(ctx context.Context, stdin io.Reader, path string) (Sound, error) {
+// openFile opens a file, a named pipe, or stdin ("-"). The input is streamed, so it need not be complete yet.
+func openFile(ctx context.Context, stdin io.Reader, path string) (Source, error) {
 	type opened struct {
-		s   Sound
+		s   Source
 		err error
 	}
 	done := make(chan opened, 1)
 	go func() { // a read that waits for a pipe's first bytes cannot be interrupted
-		s, err := readSound(stdin, path)
+		s, err := readHeader(stdin, path)
 		done <- opened{s, err}
 	}()
 	select {
@@ -40,7 +40,7 @@ func openSound(ctx context.Context, stdin io.Reader, path string) (Sound, error)
 	}
 }
 
-func readSound(stdin io.Reader, path string) (Sound, error) {
+func readHeader(stdin io.Reader, path string) (Source, error) {
 	in, name := stdin, "stdin"
 	if path != "-" {
 		f, err := os.Open(path)
@@ -54,36 +54,36 @@ func readSound(stdin io.Reader, path string) (Sound, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	var s Sound
+	var s Source
 	switch string(start) {
 	case "OggS":
-		s, err = newPackets(buffered)
+		s, err = newOggOpus(buffered)
 	case "RIFF", "RF64", "BW64":
-		s, err = newSamples(buffered)
+		s, err = newWAV(buffered)
 	case "":
-		return nil, fmt.Errorf("there is nothing in %s", name)
+		return nil, fmt.Errorf("%s is empty", name)
 	default:
 		err = errors.New("it is neither WAV nor Ogg Opus")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s cannot be read: %w\n%s", name, err, conversion(path))
+		return nil, fmt.Errorf("%s cannot be read: %w\n%s", name, err, conversionHint(path))
 	}
 	return s, nil
 }
 
-// conversion names the command that converts a file to a format that is read here.
-func conversion(path string) string {
+// conversionHint suggests a command that converts a file to a supported format.
+func conversionHint(path string) string {
 	if path == "-" {
-		return "ffmpeg converts it on the way: … | ffmpeg -i - -f wav - | rotunda speak … --file -"
+		return "convert it with ffmpeg: … | ffmpeg -i - -f wav - | rotunda speak … --file -"
 	}
 	to := strings.TrimSuffix(path, filepath.Ext(path)) + ".opus"
 	if to == path {
 		to = strings.TrimSuffix(path, ".opus") + "-new.opus"
 	}
-	return fmt.Sprintf("ffmpeg converts it: ffmpeg -i %s %s", quoted(path), quoted(to))
+	return fmt.Sprintf("convert it with: ffmpeg -i %s %s", quoted(path), quoted(to))
 }
 
-// quoted returns a file's name for a shell.
+// quoted quotes a file name for a shell.
 func quoted(name string) string {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r > 0x7f || strings.ContainsRune("/._-+,:@%", r)
@@ -97,19 +97,19 @@ func quoted(name string) string {
 	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 }
 
-// closing closes a file after its last byte was read.
+// closing is a file that closes itself at EOF or after a read error.
 type closing struct{ *os.File }
 
 func (c closing) Read(b []byte) (int, error) {
 	n, err := c.File.Read(b)
 	if err != nil {
-		_ = c.Close() // nothing was written
+		_ = c.Close() // the file is read-only
 	}
 	return n, err
 }
 
-// samples reads a WAV file of one channel.
-type samples struct {
+// monoWAV reads a mono WAV file.
+type monoWAV struct {
 	in    *pcm.WAV
 	to48k *pcm.Resampler
 	piece []float32
@@ -117,26 +117,26 @@ type samples struct {
 	ended bool
 }
 
-// newSamples reads the beginning of a WAV file.
-func newSamples(r io.Reader) (Sound, error) {
+// newWAV reads the header of a WAV file.
+func newWAV(r io.Reader) (Source, error) {
 	in, err := pcm.NewWAV(r)
 	if err != nil {
 		return nil, err
 	}
-	s := samples{in: in, to48k: pcm.NewResampler(in.Rate(), pcm.Rate)}
+	s := monoWAV{in: in, to48k: pcm.NewResampler(in.Rate(), pcm.Rate)}
 	if in.Stereo() {
-		return newPairs(s)
+		return newStereoWAV(s)
 	}
 	return newEncoded(fileEncoding, s.fill)
 }
 
-// pieces is how many pieces of a WAV file are read for each second. A short piece keeps the delay of a live pipe small.
-const pieces = 50
+// readsPerSecond is the number of reads per second of WAV audio. Short reads keep the delay of a live pipe low.
+const readsPerSecond = 50
 
-func (s *samples) fill(out []float32) (int, error) {
+func (s *monoWAV) fill(out []float32) (int, error) {
 	for len(s.ready) < len(out) && !s.ended {
 		var err error
-		s.piece, err = s.in.Read(s.piece[:0], s.in.Rate()/pieces)
+		s.piece, err = s.in.Read(s.piece[:0], s.in.Rate()/readsPerSecond)
 		s.ready = s.to48k.Add(s.ready, s.piece)
 		switch {
 		case errors.Is(err, io.EOF):
@@ -149,15 +149,16 @@ func (s *samples) fill(out []float32) (int, error) {
 }
 
 // take moves ready samples to out, as many as fit.
-func (s *samples) take(out []float32) int {
+func (s *monoWAV) take(out []float32) int {
 	n := copy(out, s.ready)
 	s.ready = s.ready[:copy(s.ready, s.ready[n:])]
 	return n
 }
 
-// pairs reads a WAV file of two channels. It sends two only while they differ: many talks are one voice recorded in stereo.
-type pairs struct {
-	samples
+// stereoWAV reads a stereo WAV file. It sends stereo only while the channels differ, because many talks are one voice
+// recorded in stereo.
+type stereoWAV struct {
+	monoWAV
 	right   *pcm.Resampler
 	mix     pcm.Mixdown
 	encoder *opus.Encoder
@@ -166,8 +167,8 @@ type pairs struct {
 	sides   [2][]float32
 }
 
-func newPairs(s samples) (Sound, error) {
-	p := &pairs{samples: s, right: pcm.NewResampler(s.in.Rate(), pcm.Rate)}
+func newStereoWAV(s monoWAV) (Source, error) {
+	p := &stereoWAV{monoWAV: s, right: pcm.NewResampler(s.in.Rate(), pcm.Rate)}
 	encoding := fileEncoding
 	encoding.Stereo, encoding.Bitrate = true, 2*fileEncoding.Bitrate
 	e, err := newEncoded(encoding, p.fill)
@@ -178,17 +179,17 @@ func newPairs(s samples) (Sound, error) {
 	return e, p.encoder.Spread(false)
 }
 
-func (p *pairs) fill(out []float32) (int, error) {
+func (p *stereoWAV) fill(out []float32) (int, error) {
 	for len(p.ready) < len(out) && !p.ended {
 		var err error
-		p.piece, err = p.in.Read(p.piece[:0], p.in.Rate()/pieces)
+		p.piece, err = p.in.Read(p.piece[:0], p.in.Rate()/readsPerSecond)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return 0, err
 		}
 		p.mono = p.mix.Mix(p.mono[:0], p.piece, 2)
 		left, right := p.sides[0][:0], p.sides[1][:0]
 		for i, v := range p.mono {
-			if p.mix.Apart() { // a room with two voices mixes both channels
+			if p.mix.Apart() { // the channels would cancel out in a room's mono mix
 				p.piece[2*i], p.piece[2*i+1] = v, v
 			}
 			left, right = append(left, p.piece[2*i]), append(right, p.piece[2*i+1])
@@ -209,28 +210,28 @@ func (p *pairs) fill(out []float32) (int, error) {
 	return p.take(out), err
 }
 
-// packets reads an Opus file. It sends packets unchanged if the mesh carries them and they sound the same there. It encodes all other
-// packets again. Of the empty packets of a pause it sends the first, as browsers do: players then fill the gap with the noise of the room, and do
-// not take it for a loss.
-type packets struct {
-	in       *opus.Reader
-	unpacker opus.Unpacker
-	ready    []float32        // samples to encode again
-	anew     *encoded         // encodes them
-	stream   *opus.Head       // the stream that is encoded again
-	held     *opus.FilePacket // is sent after the ready samples
-	pauses   bool             // the packet before was an empty one
-	ended    bool
+// oggOpus reads an Ogg Opus file. It sends packets unchanged if the mesh can carry them and they would sound the same;
+// it re-encodes all others. Like a browser, it sends only the first DTX packet of a pause, so that players fill the gap
+// with comfort noise and do not treat it as loss.
+type oggOpus struct {
+	in        *opus.Reader
+	unpacker  opus.Unpacker
+	ready     []float32        // samples to re-encode
+	reencoder *encoded         // encodes them
+	stream    *opus.Head       // the logical stream that is being re-encoded
+	held      *opus.FilePacket // is sent after the ready samples
+	pauses    bool             // the previous packet was DTX
+	ended     bool
 }
 
-// newPackets reads the beginning of an Opus file.
-func newPackets(r io.Reader) (Sound, error) {
+// newOggOpus reads the header of an Ogg Opus file.
+func newOggOpus(r io.Reader) (Source, error) {
 	in, err := opus.NewReader(r)
 	if err != nil {
 		return nil, err
 	}
-	p := &packets{in: in}
-	p.anew, err = newEncoded(fileEncoding, func(out []float32) (int, error) {
+	p := &oggOpus{in: in}
+	p.reencoder, err = newEncoded(fileEncoding, func(out []float32) (int, error) {
 		n := copy(out, p.ready)
 		p.ready = p.ready[:copy(p.ready, p.ready[n:])]
 		return n, nil
@@ -238,20 +239,21 @@ func newPackets(r io.Reader) (Sound, error) {
 	return p, err
 }
 
-// travels reports whether the mesh carries a packet unchanged: it has 20, 40 or 60 ms and is small enough.
-func travels(p opus.FilePacket) bool {
+// forwardable reports whether the mesh can carry a packet unchanged: it needs no gain, lasts 20, 40 or 60 ms and is
+// small enough.
+func forwardable(p opus.FilePacket) bool {
 	return p.Head.Gain == 0 && p.Ticks%rotunda.FrameTicks == 0 && p.Ticks <= 3*rotunda.FrameTicks && len(p.Payload) <= rotunda.PayloadMax
 }
 
-func (p *packets) next() (utterance, error) {
+func (p *oggOpus) next() (chunk, error) {
 	for {
 		if len(p.ready) >= opus.FrameSamples || len(p.ready) > 0 && (p.held != nil || p.ended) {
-			return p.anew.next()
+			return p.reencoder.next()
 		}
 		packet := p.held
 		if p.held = nil; packet == nil {
 			if p.ended {
-				return utterance{}, io.EOF
+				return chunk{}, io.EOF
 			}
 			next, err := p.in.Next()
 			if errors.Is(err, io.EOF) {
@@ -259,24 +261,24 @@ func (p *packets) next() (utterance, error) {
 				continue
 			}
 			if err != nil {
-				return utterance{}, err
+				return chunk{}, err
 			}
 			packet = &next
-			if p.stream != next.Head && travels(next) && len(p.ready) > 0 {
+			if p.stream != next.Head && forwardable(next) && len(p.ready) > 0 {
 				p.held = packet
 				continue
 			}
 		}
-		heard, err := p.unpacker.Unpack(*packet)
+		decoded, err := p.unpacker.Unpack(*packet)
 		if err != nil {
-			return utterance{}, err
+			return chunk{}, err
 		}
-		if p.stream == packet.Head || !travels(*packet) || p.unpacker.Apart() { // a room with two voices mixes both channels
+		if p.stream == packet.Head || !forwardable(*packet) || p.unpacker.Apart() { // the channels would cancel out in a room's mono mix
 			p.stream = packet.Head
-			p.ready = append(p.ready, heard...)
+			p.ready = append(p.ready, decoded...)
 			continue
 		}
-		u := utterance{payload: packet.Payload, duration: time.Duration(packet.Ticks) * time.Second / rotunda.ClockRate, level: pcm.Level(heard)}
+		u := chunk{payload: packet.Payload, duration: time.Duration(packet.Ticks) * time.Second / rotunda.ClockRate, level: pcm.Level(decoded)}
 		empty := len(packet.Payload) <= dtxMax
 		if empty && p.pauses {
 			u.payload = nil
@@ -286,19 +288,20 @@ func (p *packets) next() (utterance, error) {
 	}
 }
 
-// aheadMax is how many packets are read before they are due. They bridge a slow disk, or a pause of the program at the other end of a
-// pipe.
-const aheadMax = 10
+// readAheadMax is how many packets are read before they are due. They cover a slow disk or a short pause of a pipe's
+// writer.
+const readAheadMax = 10
 
-// ahead reads a sound on a goroutine of its own until the sound or ctx ends, because a read from a pipe cannot be interrupted.
-func ahead(ctx context.Context, s Sound) <-chan made {
-	out := make(chan made, aheadMax)
+// readAhead reads s until it or ctx ends. It uses a separate goroutine, because a read from a pipe cannot be
+// interrupted.
+func readAhead(ctx context.Context, s Source) <-chan result {
+	out := make(chan result, readAheadMax)
 	go func() {
 		for {
 			u, err := s.next()
 			u.payload = bytes.Clone(u.payload)
 			select {
-			case out <- made{u, err}:
+			case out <- result{u, err}:
 			case <-ctx.Done():
 				return
 			}
@@ -310,8 +313,8 @@ func ahead(ctx context.Context, s Sound) <-chan made {
 	return out
 }
 
-// made is one result of next.
-type made struct {
-	utterance
+// result is the outcome of one call to next.
+type result struct {
+	chunk
 	err error
 }

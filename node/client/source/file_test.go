@@ -19,7 +19,7 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// pipedWAV returns the start of what ffmpeg writes to a pipe: one channel of 16 bits and unknown length.
+// pipedWAV returns the header that ffmpeg writes to a pipe: mono, 16 bits, unknown length.
 func pipedWAV(rate int) []byte {
 	var b bytes.Buffer
 	if err := pcm.WriteWAV(&b, rate, nil); err != nil {
@@ -40,10 +40,10 @@ func (e *endless) Read(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// A long file is said at once, and only a moment of it is read ahead.
-func TestAFileIsReadWhileItIsSaid(t *testing.T) {
+// A long file starts playing at once, and only a little of it is read ahead.
+func TestFileIsStreamed(t *testing.T) {
 	var rest endless
-	s, err := openSound(t.Context(), io.MultiReader(bytes.NewReader(pipedWAV(44100)), &rest), "-")
+	s, err := openFile(t.Context(), io.MultiReader(bytes.NewReader(pipedWAV(44100)), &rest), "-")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +61,7 @@ func TestAFileIsReadWhileItIsSaid(t *testing.T) {
 		t.Fatal(err)
 	}
 	left := bytes.NewReader(minute)
-	if s, err = openSound(t.Context(), left, "-"); err != nil {
+	if s, err = openFile(t.Context(), left, "-"); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 100 {
@@ -74,8 +74,8 @@ func TestAFileIsReadWhileItIsSaid(t *testing.T) {
 	}
 }
 
-// A named pipe, such as the shell's <(…), is heard while it is written.
-func TestAFifoIsHeardWhileItIsWritten(t *testing.T) {
+// A named pipe, such as the shell's <(…), plays while it is being written.
+func TestFIFOIsStreamed(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "talk.wav")
 	if err := syscall.Mkfifo(name, 0o600); err != nil {
 		t.Fatal(err)
@@ -87,13 +87,13 @@ func TestAFifoIsHeardWhileItIsWritten(t *testing.T) {
 			written <- err
 			return
 		}
-		half := make([]byte, pcm.Rate) // of a second, in 16 bits
+		half := make([]byte, pcm.Rate) // half a second of 16-bit samples
 		_, first := f.Write(append(pipedWAV(pcm.Rate), half...))
 		<-heard
 		_, second := f.Write(half)
 		written <- errors.Join(first, second, f.Close())
 	}()
-	s, err := openSound(t.Context(), nil, name)
+	s, err := openFile(t.Context(), nil, name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,15 +104,15 @@ func TestAFifoIsHeardWhileItIsWritten(t *testing.T) {
 	}
 	close(heard)
 	if got := lengthOf(all(t, s)); got != 800*time.Millisecond {
-		t.Errorf("after the first 0.2 s %v are heard, want 0.8 s", got)
+		t.Errorf("got %v after the first 0.2 s, want 0.8 s", got)
 	}
 	if err := <-written; err != nil {
 		t.Error(err)
 	}
 }
 
-// A pipe is heard while it is written, and its pauses are heard too.
-func TestAPipeIsHeardWhileItIsWritten(t *testing.T) {
+// A pipe plays while it is being written, and its pauses are preserved.
+func TestPipeIsStreamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		in, out := io.Pipe()
 		go func() {
@@ -120,7 +120,7 @@ func TestAPipeIsHeardWhileItIsWritten(t *testing.T) {
 			for i := range len(piece) / 2 {
 				binary.LittleEndian.PutUint16(piece[2*i:], uint16(int16(8000*math.Sin(2*math.Pi*440*float64(i)/pcm.Rate))))
 			}
-			_, _ = out.Write(pipedWAV(pcm.Rate)) // the sound says so if nobody reads
+			_, _ = out.Write(pipedWAV(pcm.Rate)) // a failure shows up on the reading side
 			for range 10 {
 				_, _ = out.Write(piece)
 				time.Sleep(100 * time.Millisecond)
@@ -132,17 +132,17 @@ func TestAPipeIsHeardWhileItIsWritten(t *testing.T) {
 			}
 			_ = out.Close()
 		}()
-		s, err := openSound(t.Context(), in, "-")
+		s, err := openFile(t.Context(), in, "-")
 		if err != nil {
 			t.Fatal(err)
 		}
 		m := &tape{begun: time.Now()}
-		said, err := Play(t.Context(), s, m)
-		if err != nil || said != 1500*time.Millisecond {
-			t.Errorf("said %v, %v, want 1.5 s", said, err)
+		sent, err := Play(t.Context(), s, m)
+		if err != nil || sent != 1500*time.Millisecond {
+			t.Errorf("sent %v, %v, want 1.5 s", sent, err)
 		}
 		if first, last := m.at[0], m.at[len(m.at)-1]; first > 100*time.Millisecond || last < 4*time.Second || last > 4700*time.Millisecond {
-			t.Errorf("heard from %v to %v, written from 0 to 4.5 s", first, last)
+			t.Errorf("played from %v to %v, written from 0 to 4.5 s", first, last)
 		}
 		if m.skipped < 2500*time.Millisecond || m.skipped > 3200*time.Millisecond {
 			t.Errorf("a pause of three seconds is %v long", m.skipped)
@@ -150,7 +150,7 @@ func TestAPipeIsHeardWhileItIsWritten(t *testing.T) {
 	})
 }
 
-// Several Opus files in a row are one sound, even if their streams differ.
+// Concatenated Opus files play as one source, even if their streams differ.
 func TestJoinedFiles(t *testing.T) {
 	packet := speechPacket(t)
 	long := append([]byte{packet[0] | 3, 6}, bytes.Repeat(packet[1:], 6)...) // 120 ms, which the mesh does not carry
@@ -164,7 +164,7 @@ func TestJoinedFiles(t *testing.T) {
 		}
 		joined = append(joined, b...)
 	}
-	s, err := openSound(t.Context(), bytes.NewReader(joined), "-")
+	s, err := openFile(t.Context(), bytes.NewReader(joined), "-")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,12 +173,12 @@ func TestJoinedFiles(t *testing.T) {
 		t.Errorf("%v of sound, want 0.2 + 0.6 + 0.2 s", got)
 	}
 	if !bytes.Equal(us[9].payload, packet) || !bytes.Equal(us[len(us)-1].payload, packet) || bytes.Equal(us[20].payload, packet) {
-		t.Error("the first and the last stream are to be sent as they are, the other one is not")
+		t.Error("want the first and last streams unchanged and the middle one re-encoded")
 	}
 }
 
-// A fading note is sent to its end. An encoder that may leave out silence would leave out parts of it.
-func TestAHeldNoteHasNoHoles(t *testing.T) {
+// A fading note is sent to its end. An encoder with DTX would drop parts of it.
+func TestFadingNoteHasNoGaps(t *testing.T) {
 	note := make([]float32, 4*pcm.Rate)
 	for i := range note {
 		at := float64(i) / pcm.Rate
@@ -186,7 +186,7 @@ func TestAHeldNoteHasNoHoles(t *testing.T) {
 	}
 	path := filepath.Join(t.TempDir(), "string.wav")
 	writeWAV(t, path, pcm.Rate, note)
-	s, err := openSound(t.Context(), nil, path)
+	s, err := openFile(t.Context(), nil, path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -214,8 +214,8 @@ func TestAHeldNoteHasNoHoles(t *testing.T) {
 	}
 }
 
-// The refusal of another format names the command that converts it.
-func TestConversionIsNamed(t *testing.T) {
+// The error for an unsupported format suggests a conversion command.
+func TestConversionHint(t *testing.T) {
 	dir := t.TempDir()
 	for name, want := range map[string]string{
 		"talk.mp3": "ffmpeg -i " + dir + "/talk.mp3 " + dir + "/talk.opus", "it's mine.m4a": `'` + dir + `/it'\''s mine.m4a' '` + dir + `/it'\''s mine.opus'`,
@@ -225,16 +225,16 @@ func TestConversionIsNamed(t *testing.T) {
 		if err := os.WriteFile(path, []byte("ID3 and so on"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := openSound(t.Context(), nil, path); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := openFile(t.Context(), nil, path); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q in it", name, err, want)
 		}
 	}
-	if _, err := openSound(t.Context(), strings.NewReader("ID3 and so on"), "-"); err == nil || !strings.Contains(err.Error(), "| ffmpeg -i - -f wav - |") {
-		t.Errorf("of a pipe: %v", err)
+	if _, err := openFile(t.Context(), strings.NewReader("ID3 and so on"), "-"); err == nil || !strings.Contains(err.Error(), "| ffmpeg -i - -f wav - |") {
+		t.Errorf("pipe: %v", err)
 	}
 	broken := errors.New("the disk is gone")
-	if _, err := openSound(t.Context(), failing{broken}, "-"); !errors.Is(err, broken) {
-		t.Errorf("of a pipe that cannot be read: %v", err)
+	if _, err := openFile(t.Context(), failing{broken}, "-"); !errors.Is(err, broken) {
+		t.Errorf("unreadable pipe: %v", err)
 	}
 }
 
@@ -249,7 +249,7 @@ func TestStereoFiles(t *testing.T) {
 		right func(i int) float32
 		wide  bool
 	}{
-		"the same": {func(i int) float32 { return speech[i] }, false}, "upside down": {func(i int) float32 { return -speech[i] }, false},
+		"the same": {func(i int) float32 { return speech[i] }, false}, "inverted": {func(i int) float32 { return -speech[i] }, false},
 		"another": {func(i int) float32 { return speech[len(speech)-1-i] }, true},
 	} {
 		var b bytes.Buffer
@@ -262,11 +262,11 @@ func TestStereoFiles(t *testing.T) {
 			file = binary.LittleEndian.AppendUint16(file, uint16(int16(v*32000)))
 			file = binary.LittleEndian.AppendUint16(file, uint16(int16(c.right(i)*32000)))
 		}
-		s, err := openSound(t.Context(), bytes.NewReader(file), "-")
+		s, err := openFile(t.Context(), bytes.NewReader(file), "-")
 		if err != nil {
 			t.Fatal(err)
 		}
-		decoder, err := opus.NewDecoder() // which mixes both
+		decoder, err := opus.NewDecoder() // downmixes to mono
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -2,12 +2,12 @@ package source
 
 import "time"
 
-// lagMax is how far a stream may fall behind before the pacer gives up the lost time. A laptop that slept must not send everything
-// it missed at once.
+// lagMax is how far a stream may fall behind before the pacer skips the lost time. A laptop that wakes from sleep must
+// not send everything that it missed in one burst.
 const lagMax = 200 * time.Millisecond
 
-// pacer says when the packets of a stream are due. It does not drift, because it counts each due time from the start and not from
-// the packet before. The zero pacer starts with its first packet.
+// pacer schedules the packets of a stream. It does not drift, because each due time is relative to the start and not to
+// when the previous packet was sent. The zero value starts at its first packet.
 type pacer struct {
 	next time.Time // when the next packet is due
 }
@@ -22,7 +22,7 @@ func (p *pacer) wait(now time.Time, d time.Duration) time.Duration {
 	return max(0, w)
 }
 
-// behind returns how much time the pacer is about to give up. It is 0 while the stream keeps up.
+// behind returns how much time the pacer is about to skip. It is 0 while the stream keeps up.
 func (p *pacer) behind(now time.Time) time.Duration {
 	if late := now.Sub(p.next); !p.next.IsZero() && late > lagMax {
 		return late

@@ -22,7 +22,7 @@ func TestPacer(t *testing.T) {
 		{130, 0, "still 30 ms late"},
 		{130, 0, "10 ms late"},
 		{130, 10, "caught up"},
-		{1000, 0, "asleep: the lost time is given up"},
+		{1000, 0, "after a sleep, the lost time is skipped"},
 		{1000, 20, "and not sent all at once"},
 	} {
 		if got := p.wait(at(step.now), 20*time.Millisecond); got != time.Duration(step.wait)*time.Millisecond {

@@ -15,29 +15,29 @@ import (
 const (
 	// voiceLevel is the audio level, in -dBov, of the quietest packet that counts as voice (RFC 6464 §3, flag V).
 	voiceLevel = 50
-	// dtxMax is the size of the largest packet that stands for silence (RFC 6716 §2.1.9).
+	// dtxMax is the size of the largest DTX packet, which represents silence (RFC 6716 §2.1.9).
 	dtxMax = 2
-	// toneAmplitude makes a tone as loud as somebody talking, -9 dBov.
+	// toneAmplitude makes a tone as loud as speech, -9 dBov.
 	toneAmplitude = 0.5
 )
 
-// utterance is one packet to send.
-type utterance struct {
+// chunk is one packet to send.
+type chunk struct {
 	payload  []byte // empty: silence, which is not sent; valid until the next call
 	duration time.Duration
 	level    uint8 // -dBov, 0 (loudest) to 127 (RFC 6464 §3)
 }
 
-// Sound is something to say. next returns io.EOF at its end.
-type Sound interface {
-	next() (utterance, error)
+// Source is a stream of audio packets. next returns io.EOF at the end.
+type Source interface {
+	next() (chunk, error)
 }
 
-// ErrTone says that a tone is too low or too high.
-var ErrTone = errors.New("a tone has 20 to 20000 Hz")
+// ErrTone means that a tone's frequency is out of range.
+var ErrTone = errors.New("the tone must be between 20 and 20000 Hz")
 
 // newTone returns an endless sine wave.
-func newTone(hertz float64) (Sound, error) {
+func newTone(hertz float64) (Source, error) {
 	if !(hertz >= 20 && hertz <= 20000) { // NaN is refused too
 		return nil, ErrTone
 	}
@@ -48,7 +48,7 @@ func newTone(hertz float64) (Sound, error) {
 	})
 }
 
-// newEncoded encodes the samples of fill. Fill returns fewer than it is asked for only at the end.
+// newEncoded encodes the samples that fill produces. fill may return fewer samples than requested only at the end.
 func newEncoded(c opus.EncoderConfig, fill func(out []float32) (int, error)) (*encoded, error) {
 	encoder, err := opus.NewEncoder(c)
 	if err != nil {
@@ -61,7 +61,7 @@ func newEncoded(c opus.EncoderConfig, fill func(out []float32) (int, error)) (*e
 	return &encoded{fill: fill, encoder: encoder, samples: make([]float32, size)}, nil
 }
 
-// encoded encodes samples while they are said. It sends every packet: what an encoder takes for silence may be the end of a note.
+// encoded encodes samples on demand. It does not use DTX, because an encoder can mistake a fading note for silence.
 type encoded struct {
 	fill    func(out []float32) (int, error)
 	encoder *opus.Encoder
@@ -69,46 +69,46 @@ type encoded struct {
 	packet  [opus.PacketMax]byte
 }
 
-func (v *encoded) next() (utterance, error) {
+func (v *encoded) next() (chunk, error) {
 	n, err := v.fill(v.samples)
 	if err != nil {
-		return utterance{}, err
+		return chunk{}, err
 	}
 	if n == 0 {
-		return utterance{}, io.EOF
+		return chunk{}, io.EOF
 	}
 	clear(v.samples[n:])
 	size, err := v.encoder.Encode(v.samples, v.packet[:])
 	if err != nil {
-		return utterance{}, err
+		return chunk{}, err
 	}
-	return utterance{payload: v.packet[:size], duration: rotunda.FrameDuration, level: pcm.Level(v.samples)}, nil
+	return chunk{payload: v.packet[:size], duration: rotunda.FrameDuration, level: pcm.Level(v.samples)}, nil
 }
 
-// framed puts silence before and after a sound. The first gives the mesh time to open its gates, the second lets listeners hear the
-// sound's end.
-type framed struct {
-	Sound
+// padded adds silence before and after a source. The leading silence gives the mesh time to open its voice gates, and
+// the trailing silence lets listeners hear the end.
+type padded struct {
+	Source
 	before, after time.Duration
-	hush          Sound // silence, encoded when it is needed
+	silence       Source // encoded on demand
 	ended         bool
-	left          time.Duration // that the sound may still last
+	left          time.Duration // remaining duration allowed for the source
 }
 
-// newFramed says at most length of s; 0 means all of it.
-func newFramed(s Sound, before, length, after time.Duration) (*framed, error) {
+// newPadded pads s and truncates it to length. A length of 0 means no limit.
+func newPadded(s Source, before, length, after time.Duration) (*padded, error) {
 	length = cmp.Or(length, math.MaxInt64)
-	hush, err := newEncoded(opus.EncoderConfig{Application: opus.Music}, func(out []float32) (int, error) { clear(out); return len(out), nil })
-	return &framed{Sound: s, before: before, after: after, hush: hush, left: length}, err
+	silence, err := newEncoded(opus.EncoderConfig{Application: opus.Music}, func(out []float32) (int, error) { clear(out); return len(out), nil })
+	return &padded{Source: s, before: before, after: after, silence: silence, left: length}, err
 }
 
-func (f *framed) next() (utterance, error) {
+func (f *padded) next() (chunk, error) {
 	if f.before > 0 {
 		f.before -= rotunda.FrameDuration
-		return f.hush.next()
+		return f.silence.next()
 	}
 	if !f.ended && f.left > 0 {
-		u, err := f.Sound.next()
+		u, err := f.Source.next()
 		if !errors.Is(err, io.EOF) {
 			f.left -= u.duration
 			return u, err
@@ -117,7 +117,7 @@ func (f *framed) next() (utterance, error) {
 	f.ended = true
 	if f.after > 0 {
 		f.after -= rotunda.FrameDuration
-		return f.hush.next()
+		return f.silence.next()
 	}
-	return utterance{}, io.EOF
+	return chunk{}, io.EOF
 }

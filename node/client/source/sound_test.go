@@ -33,7 +33,7 @@ func writeWAV(t *testing.T, path string, rate int, samples []float32) {
 }
 
 // all reads a sound to its end.
-func all(t *testing.T, s Sound) (us []utterance) {
+func all(t *testing.T, s Source) (us []chunk) {
 	t.Helper()
 	for {
 		u, err := s.next()
@@ -48,7 +48,7 @@ func all(t *testing.T, s Sound) (us []utterance) {
 	}
 }
 
-func lengthOf(us []utterance) (d time.Duration) {
+func lengthOf(us []chunk) (d time.Duration) {
 	for _, u := range us {
 		d += u.duration
 	}
@@ -58,7 +58,7 @@ func lengthOf(us []utterance) (d time.Duration) {
 func TestWAVIsEncoded(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "talk.wav")
 	writeWAV(t, path, 44100, pcm.Resample(pcm.Speech(1, pcm.Rate), pcm.Rate, 44100))
-	s, err := openSound(t.Context(), nil, path)
+	s, err := openFile(t.Context(), nil, path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,8 +66,8 @@ func TestWAVIsEncoded(t *testing.T) {
 	if got := lengthOf(us); got != time.Second {
 		t.Errorf("a second of sound lasts %v", got)
 	}
-	loud := slices.ContainsFunc(us, func(u utterance) bool { return u.level < 40 })
-	if !loud || slices.ContainsFunc(us, func(u utterance) bool { return len(u.payload) > rotunda.PayloadMax }) {
+	loud := slices.ContainsFunc(us, func(u chunk) bool { return u.level < 40 })
+	if !loud || slices.ContainsFunc(us, func(u chunk) bool { return len(u.payload) > rotunda.PayloadMax }) {
 		t.Errorf("utterances %+v", us)
 	}
 }
@@ -114,7 +114,7 @@ func speechPacket(t *testing.T) []byte {
 // The packets of an Opus file are sent unchanged if the mesh carries them, and encoded again if not.
 func TestOpusFiles(t *testing.T) {
 	packet := speechPacket(t)
-	s, err := openSound(t.Context(), nil, oggOf(t, packet, rotunda.FrameTicks, 10))
+	s, err := openFile(t.Context(), nil, oggOf(t, packet, rotunda.FrameTicks, 10))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +122,7 @@ func TestOpusFiles(t *testing.T) {
 	if len(us) != 10 || !bytes.Equal(us[3].payload, packet) || us[3].duration != rotunda.FrameDuration {
 		t.Errorf("20 ms packets: %d utterances, the fourth %+v", len(us), us[3])
 	}
-	s, err = openSound(t.Context(), nil, oggOf(t, packet[:1], rotunda.FrameTicks, 3))
+	s, err = openFile(t.Context(), nil, oggOf(t, packet[:1], rotunda.FrameTicks, 3))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +131,7 @@ func TestOpusFiles(t *testing.T) {
 	}
 	// RFC 6716 §3.2.5: configuration 15, code 3, six frames of the same size: 120 ms in one packet.
 	long := append([]byte{packet[0] | 3, 6}, bytes.Repeat(packet[1:], 6)...)
-	s, err = openSound(t.Context(), nil, oggOf(t, long, 6*rotunda.FrameTicks, 5))
+	s, err = openFile(t.Context(), nil, oggOf(t, long, 6*rotunda.FrameTicks, 5))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func TestNotSound(t *testing.T) {
 		if err := os.WriteFile(path, []byte(data), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := openSound(t.Context(), nil, path); err == nil {
+		if _, err := openFile(t.Context(), nil, path); err == nil {
 			t.Errorf("%s is taken for sound", name)
 		}
 	}
@@ -164,7 +164,7 @@ func TestFramed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f, err := newFramed(tone, 100*time.Millisecond, 200*time.Millisecond, 60*time.Millisecond)
+	f, err := newPadded(tone, 100*time.Millisecond, 200*time.Millisecond, 60*time.Millisecond)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -202,7 +202,7 @@ func TestPlayKeepsTime(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f, err := newFramed(tone, 0, time.Second, 0)
+		f, err := newPadded(tone, 0, time.Second, 0)
 		if err != nil {
 			t.Fatal(err)
 		}

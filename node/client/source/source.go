@@ -1,8 +1,7 @@
-// Package source turns what is said from a terminal into Opus packets, sent as fast as they play: a WAV or Ogg Opus file, a pipe, or a
-// tone.
+// Package source produces Opus packets in real time from a WAV or Ogg Opus file, a pipe or a tone.
 //
-// A sound is read while it is said, so a pipe is heard while somebody writes to it, and a long file takes no memory. A Sound belongs
-// to one goroutine at a time.
+// The input is streamed, so a pipe plays while it is being written and a long file needs little memory. A Source is not
+// safe for concurrent use.
 package source
 
 import (
@@ -13,60 +12,61 @@ import (
 )
 
 const (
-	leadIn  = 200 * time.Millisecond // silence before the sound, while the gates along the way open
-	leadOut = 200 * time.Millisecond // silence after it, so that no decoder stops in the middle of a word
+	leadIn  = 200 * time.Millisecond // leading silence, while the voice gates along the path open
+	leadOut = 200 * time.Millisecond // trailing silence, so that no decoder stops in the middle of a word
 )
 
-// Options say what to say.
+// Options select the audio to send.
 type Options struct {
 	File     string        // WAV or Ogg Opus; "-": Stdin; empty: a tone
 	Stdin    io.Reader     // needed for "-"
 	Tone     float64       // Hz, 20 to 20000
-	Duration time.Duration // at most; 0: to the sound's end
+	Duration time.Duration // maximum length; 0: until the input ends
 }
 
-// Open opens a sound, with some silence around it. It waits for the first bytes of a pipe. The error for a bad tone is ErrTone.
-func Open(ctx context.Context, o Options) (Sound, error) {
-	var s Sound
+// Open opens a source and pads it with silence at both ends. For a pipe, it waits for the first bytes. It returns
+// ErrTone for an invalid frequency.
+func Open(ctx context.Context, o Options) (Source, error) {
+	var s Source
 	var err error
 	if o.File != "" {
-		s, err = openSound(ctx, o.Stdin, o.File)
+		s, err = openFile(ctx, o.Stdin, o.File)
 	} else {
 		s, err = newTone(o.Tone)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return newFramed(s, leadIn, o.Duration, leadOut)
+	return newPadded(s, leadIn, o.Duration, leadOut)
 }
 
-// Microphone takes packets in real time. Skip says that time passes without one.
-type Microphone interface {
+// Publisher accepts packets in real time. Skip advances the stream's clock without sending a packet.
+type Publisher interface {
 	Write(opus []byte, duration time.Duration, level uint8, voice bool) error
 	Skip(duration time.Duration)
 }
 
-// Play sends a sound as fast as it plays, and returns how much of it was sent. If a live source pauses, listeners hear the pause.
-func Play(ctx context.Context, s Sound, to Microphone) (said time.Duration, err error) {
+// Play sends a source in real time and returns the duration sent. If a live source pauses, listeners hear the pause.
+func Play(ctx context.Context, s Source, to Publisher) (sent time.Duration, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var pace pacer
 	wait := time.NewTimer(0)
 	defer wait.Stop()
 	<-wait.C
-	in := ahead(ctx, s)
+	in := readAhead(ctx, s)
 	for {
-		var u made
+		var u result
 		select {
 		case <-ctx.Done():
-			return said, nil
+			return sent, nil
 		case u = <-in:
 		}
 		if errors.Is(u.err, io.EOF) {
-			return said, nil
+			return sent, nil
 		}
 		if u.err != nil {
-			return said, u.err
+			return sent, u.err
 		}
 		now := time.Now()
 		if pause := pace.behind(now); pause > 0 {
@@ -75,14 +75,14 @@ func Play(ctx context.Context, s Sound, to Microphone) (said time.Duration, err 
 		wait.Reset(pace.wait(now, u.duration))
 		select {
 		case <-ctx.Done():
-			return said, nil
+			return sent, nil
 		case <-wait.C:
 		}
 		if len(u.payload) == 0 {
 			to.Skip(u.duration)
 		} else if err := to.Write(u.payload, u.duration, u.level, u.level <= voiceLevel); err != nil {
-			return said, err
+			return sent, err
 		}
-		said += u.duration
+		sent += u.duration
 	}
 }

@@ -93,10 +93,10 @@ func (c *Client) Open(ctx context.Context, offer string) (Opened, error) {
 		switch res.StatusCode {
 		case http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
 			if err != nil {
-				return Opened{}, fmt.Errorf("POST %s: %d without a place to go to", target, res.StatusCode)
+				return Opened{}, fmt.Errorf("POST %s: redirect %d has no Location header", target, res.StatusCode)
 			}
 			if res.Request.URL.Scheme == "https" && location.Scheme != "https" {
-				return Opened{}, fmt.Errorf("POST %s: will not carry the token on to %s, which is not https", target, location)
+				return Opened{}, fmt.Errorf("POST %s: refusing to send the token to %s, which is not https", target, location)
 			}
 			target = location.String()
 			continue
