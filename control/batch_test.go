@@ -83,7 +83,7 @@ func TestHandsGoUpAtOnce(t *testing.T) {
 }
 
 // Every listener is queued exactly once despite a brief loss of the leader or appends with an unknown outcome.
-func TestHandsOutliveAMomentWithoutTheLog(t *testing.T) {
+func TestBatchSurvivesBriefOutage(t *testing.T) {
 	const people = 500
 	for what, fault := range map[string]error{"outcome unknown": eventlog.ErrUnknown, "no leader": eventlog.ErrUnavailable} {
 		t.Run(what, func(t *testing.T) {
@@ -116,7 +116,7 @@ func TestHandsOutliveAMomentWithoutTheLog(t *testing.T) {
 }
 
 // During a longer outage, commands fail within commandMax. Those that may have been committed get ErrUnknownOutcome.
-func TestHandsWhileTheLogIsAway(t *testing.T) {
+func TestBatchFailsDuringOutage(t *testing.T) {
 	const people = 50
 	for what, fault := range map[string]error{"outcome unknown": eventlog.ErrUnknown, "no leader": eventlog.ErrUnavailable} {
 		t.Run(what, func(t *testing.T) {
@@ -167,7 +167,7 @@ func TestHandsWhileTheLogIsAway(t *testing.T) {
 }
 
 // A caller that cancels does not block the other commands of its batch.
-func TestACallerOfTheCrowdLeaves(t *testing.T) {
+func TestCanceledCallerDoesNotBlockBatch(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		n := start(t, log, "n1")
 		id := n.create("Questions")

@@ -21,10 +21,9 @@ import (
 )
 
 const (
-	// witnessMax is how many rooms a node remembers the latest position of, those that it has had to do with last.
+	// witnessMax is how many rooms have a checkpoint. The least recently updated are evicted.
 	witnessMax = 10_000
-	// witnessEvery is how often what is new is written and synced. What is lost with a node's power are the last seconds of
-	// its memory: it then vouches for a little less.
+	// witnessEvery is how often the file is written and synced. A power failure loses only the latest checkpoints.
 	witnessEvery = time.Second
 	// witnessBytesMax bounds the file: a line has at most 20 + 64 + 64 bytes and 3 more.
 	witnessBytesMax = (witnessMax + 3) * 151
@@ -32,8 +31,8 @@ const (
 	logIDMax = 64
 )
 
-// checkpoints is the last position that this node has seen of each room, also before a restart: a log that does not contain it
-// has lost something. Of a log with another id it says nothing. Without a path it is this process's memory only.
+// checkpoints records the last position that this node has seen of each room, across restarts. A log with the same ID
+// that lacks such a position has lost data. Without a path, checkpoints are kept in memory only.
 //
 // The file has the log's id, a line for each room, the latest last, and a sum over the lines before. Files of the first release
 // have no id:
@@ -49,7 +48,7 @@ type checkpoints struct {
 
 	mu    sync.Mutex // guards the rest
 	log   string     // the log's id; empty: not known yet
-	logs  int        // how often another one has taken its place
+	logs  int        // how often the log was replaced
 	seen  map[rotunda.RoomID]seen
 	count uint64 // of notes
 	dirty bool
@@ -82,7 +81,7 @@ func (w *checkpoints) note(id rotunda.RoomID, at eventlog.Position) {
 	}
 }
 
-// meet says which log has answered, and reports whether that is another one than before. What was seen of the one before is forgotten.
+// meet records the log's ID and reports whether it replaces another. If so, all checkpoints are discarded.
 func (w *checkpoints) meet(log string) (another bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -98,7 +97,7 @@ func (w *checkpoints) meet(log string) (another bool) {
 	return another
 }
 
-// met is how many logs have taken the place of another.
+// met returns how often the log was replaced.
 func (w *checkpoints) met() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -161,7 +160,7 @@ func (w *checkpoints) read() {
 
 var errWitness = errors.New("damaged")
 
-// parse takes over what a file says, all or nothing.
+// parse loads the file's content. On error it changes nothing.
 func (w *checkpoints) parse(b []byte) error {
 	body := bytes.LastIndexByte(bytes.TrimSuffix(b, []byte("\n")), '\n') + 1
 	if len(b) > witnessBytesMax || string(b[body:]) != witnessSum(b[:body]) {
@@ -196,7 +195,7 @@ func witnessSum(body []byte) string {
 	return "sha256 " + hex.EncodeToString(sum[:]) + "\n"
 }
 
-// run writes what is new until ctx ends, and once more then.
+// run saves changes periodically, and once more when ctx ends.
 func (w *checkpoints) run(ctx context.Context) error {
 	tick := time.NewTicker(witnessEvery)
 	defer tick.Stop()
@@ -208,7 +207,7 @@ func (w *checkpoints) run(ctx context.Context) error {
 		case <-tick.C:
 		}
 		err := w.save()
-		if err != nil && !failing { // a full disk is one for a while
+		if err != nil && !failing { // log a persistent failure only once
 			w.logger.Error("witness of the control log is not written", "file", w.path, "error", err)
 		}
 		failing = err != nil
@@ -218,7 +217,7 @@ func (w *checkpoints) run(ctx context.Context) error {
 	}
 }
 
-// save writes the file where there is something new: whole, synced and then in its place.
+// save atomically replaces the file if anything changed.
 func (w *checkpoints) save() error {
 	w.mu.Lock()
 	if w.path == "" || !w.dirty {
@@ -245,8 +244,8 @@ func (w *checkpoints) save() error {
 	return err
 }
 
-// verifyCheckpoints compares what this node saw before its restart with the log, room by room, so that a log that was rolled
-// back is said at once and not when somebody opens the room. Rooms are refused when they are opened; here it is only said.
+// verifyCheckpoints compares the saved checkpoints with the log, so that a rollback is reported at startup. It only
+// reports; affected rooms are refused when they are loaded.
 func (fs *followers) verifyCheckpoints(ctx context.Context, before []checkpointLine) error {
 	broken, logs := 0, fs.c.checkpoints.met()
 	for _, l := range before {

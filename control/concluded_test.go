@@ -8,7 +8,7 @@ import (
 )
 
 // A node that still follows a fully compacted room finds nothing to repair and does not restore erased data.
-func TestConcludedRoomsAreWhole(t *testing.T) {
+func TestCompactedRoomsNeedNoRepair(t *testing.T) {
 	log, c := onEtcd(t)
 	const id = "year00000001"
 	if err := liveThrough(t, c, 1); err != nil {

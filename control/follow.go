@@ -11,12 +11,13 @@ import (
 	"rotunda/control/room"
 )
 
-// Follow calls fn with the changes of a room until ctx ends (and then returns nil) or fn fails (that error). With after == 0,
-// or where the room has never reached after, the first Change is a snapshot; else the changes go on after that sequence
-// number without a gap. Whoever is behind by more than the log keeps of single events gets a snapshot instead of them. fn is called from one goroutine; while it takes its time nobody else waits, and it misses nothing.
+// Follow calls fn with a room's changes until ctx ends, when it returns nil, or fn returns an error. If after is 0 or
+// beyond the end of the log, the first Change is a snapshot. Otherwise changes continue after that sequence number
+// without a gap, except that a snapshot replaces compacted events. Calls of fn are sequential. A slow fn blocks no
+// other reader and misses nothing.
 //
-// Errors: ErrUnknownRoom; ErrUnavailable where the room cannot be loaded, or where changes that fn missed are no longer at
-// hand and the log is away, or when Run ends. While the log is away Follow otherwise goes on waiting.
+// Errors: ErrUnknownRoom; ErrUnavailable if the room cannot be loaded, if Run ends, or if missed changes are no longer
+// cached and the log is unavailable. Otherwise Follow keeps waiting during an outage.
 func (c *Control) Follow(ctx context.Context, id rotunda.RoomID, after uint64, fn func(Change) error) error {
 	r, err := c.reader(ctx, id, after, fn)
 	for err == nil {
@@ -33,8 +34,8 @@ func (c *Control) Follow(ctx context.Context, id rotunda.RoomID, after uint64, f
 	return r.end(ctx, err)
 }
 
-// Attend is Follow for whoever has no goroutine to wait in: there is one only while there are changes. ended is called last, once, with what Follow would
-// return.
+// Attend is like Follow but returns at once, and uses a goroutine only while there are changes. It calls ended once,
+// last, with Follow's result.
 func (c *Control) Attend(ctx context.Context, id rotunda.RoomID, after uint64, fn func(Change) error, ended func(error)) {
 	go func() {
 		r, err := c.reader(ctx, id, after, fn)
@@ -78,19 +79,19 @@ func afterAny(fn func(), of ...context.Context) {
 	}
 }
 
-// reader is how far somebody is who is told of a room's changes.
+// reader is the state of one Follow or Attend call.
 type reader struct {
 	c    *Control
 	f    *follower
 	fn   func(Change) error
-	at   uint64 // the last change that was told
+	at   uint64 // sequence number of the last delivered change
 	over *lens
 }
 
 // callerError marks an error of the caller's own function.
 type callerError struct{ error }
 
-// reader begins to tell fn of a room's changes. Whoever has one ends it, whatever the error is.
+// reader starts a reader. The caller must call end, even after an error.
 func (c *Control) reader(ctx context.Context, id rotunda.RoomID, after uint64, fn func(Change) error) (*reader, error) {
 	r := &reader{c: c, fn: fn, at: after}
 	f, err := c.followers.acquireSoon(ctx, id)
@@ -115,7 +116,7 @@ func (c *Control) reader(ctx context.Context, id rotunda.RoomID, after uint64, f
 	return r, nil
 }
 
-// end ends a reader and returns what Follow says of its error.
+// end releases the reader and returns Follow's result for err.
 func (r *reader) end(ctx context.Context, err error) error {
 	if r.over != nil {
 		r.over.close()
@@ -132,7 +133,7 @@ func (r *reader) end(ctx context.Context, err error) error {
 	return err
 }
 
-// say passes a change of the log on.
+// say delivers one change from the log.
 func (r *reader) say(c Change) error {
 	at := c.State.Seq
 	if err := r.fn(r.over.change(c)); err != nil {
@@ -142,7 +143,7 @@ func (r *reader) say(c Change) error {
 	return nil
 }
 
-// tell passes on all that there is, and returns what there may be more after.
+// tell delivers all available changes, and returns contexts that are done when there may be more.
 func (r *reader) tell(ctx context.Context) (more []context.Context, err error) {
 	for {
 		changes, gap, later := r.f.since(r.at)
@@ -184,10 +185,10 @@ func (fs *followers) acquireSoon(ctx context.Context, id rotunda.RoomID) (*follo
 	return fs.acquire(ctx, id)
 }
 
-// replay tells fn of the changes after seq that the follower no longer has, from the log, and returns the last one told. It
-// folds the room from a snapshot before seq. Where the log has folded those changes itself, fn gets the state as a snapshot.
+// replay reads the changes after seq from the log, starting at an earlier snapshot, and delivers them. It returns the
+// last sequence number delivered. If they were compacted, fn gets the current state as a snapshot.
 func (fs *followers) replay(ctx context.Context, f *follower, seq uint64, over *lens, fn func(Change) error) (uint64, error) {
-	if s, _ := f.current(); !s.Erased.At.IsZero() { // nobody is told what was before
+	if s, _ := f.current(); !s.Erased.At.IsZero() { // do not deliver changes from before an erasure
 		if err := fn(over.change(Change{State: s})); err != nil {
 			return seq, callerError{err}
 		}
@@ -214,7 +215,7 @@ func (fs *followers) replay(ctx context.Context, f *follower, seq uint64, over *
 				return seq, translate(f.id, err)
 			}
 			if e.Seq <= seq {
-				s.Apply(event) // nobody has seen this state
+				s.Apply(event) // s is not shared yet
 				continue
 			}
 			change := step(s, event)

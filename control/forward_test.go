@@ -18,7 +18,7 @@ import (
 )
 
 // The home commits the hands raised on other nodes. If it gives no valid answer, each node commits its own.
-func TestTheHomeKeepsTheHandsOfAll(t *testing.T) {
+func TestHomeCommitsForwardedCommands(t *testing.T) {
 	const people, within, appendTakes = 600, time.Second, 20 * time.Millisecond
 	for _, c := range []struct {
 		what   string
@@ -81,7 +81,7 @@ func someone(i int) room.Actor {
 }
 
 // A command that the home refuses fails with the same error on the forwarding node.
-func TestHandsThatTheHomeRefuses(t *testing.T) {
+func TestForwardedCommandRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
 		a, b, _ := m.three()

@@ -11,15 +11,15 @@ import (
 
 type idempotencyKey struct{}
 
-// WithKey makes commands with that context happen once: a command of the same kind and person under the same key, at this
-// node or another, that is already in the log is not carried out again, and its caller gets the room's state. It is found
-// among the room's latest events, some hundreds at least. Commands of different kinds may share a key.
+// WithKey returns a context that makes commands idempotent. If the log already has a command of the same kind, user and
+// key, from any node, it is not executed again and the caller gets the room's state. At least the last few hundred
+// events are searched. Commands of different kinds may share a key.
 func WithKey(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, idempotencyKey{}, key)
 }
 
-// idempotentID is the id of a command under the context's key, and empty where it has none. The try is for a second id where the
-// first turns out to be taken.
+// idempotentID derives a command's ID from the context's key, or returns "" if there is none. try selects another ID
+// after a collision.
 func idempotentID(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command, try int) string {
 	key, _ := ctx.Value(idempotencyKey{}).(string)
 	if key == "" {

@@ -13,10 +13,10 @@ import (
 	"rotunda/control/room"
 )
 
-// foldedMax is how often a room that is folded faster than it is read is read again.
+// foldedMax limits the attempts to read a room that is compacted during the read.
 const foldedMax = 3
 
-// listen has the followers told what is appended to their rooms, until ctx ends.
+// listen subscribes to the log and passes new entries to the followers until ctx ends.
 func (fs *followers) listen(ctx context.Context) error {
 	for {
 		lctx, cancel := context.WithCancel(ctx)
@@ -33,7 +33,8 @@ func (fs *followers) listen(ctx context.Context) error {
 	}
 }
 
-// appended is told of entries of a room, or that some of it may be missing, or some of any room.
+// appended receives a room's new entries. No entries means that some may have been missed; an empty id means in any
+// room.
 func (fs *followers) appended(id rotunda.RoomID, entries []eventlog.Entry) error {
 	var who []*follower
 	fs.mu.Lock()
@@ -53,7 +54,7 @@ func (fs *followers) appended(id rotunda.RoomID, entries []eventlog.Entry) error
 	return nil
 }
 
-// told takes entries that the log has told of, and reports whether it could: it knows the room from the log, up to the first of them.
+// told applies pushed entries and reports whether it could. The state must come from the log and reach the first entry.
 func (f *follower) told(entries []eventlog.Entry) bool {
 	f.mu.Lock()
 	knows := f.state != nil && f.peer == "" && len(entries) > 0
@@ -61,8 +62,8 @@ func (f *follower) told(entries []eventlog.Entry) bool {
 	return knows && f.adopt(entries) == nil
 }
 
-// follow loads a room, or reads what its follower has missed. It ends where there is nothing more to read: what is appended then
-// the follower is told.
+// follow loads a room or reads the entries that its follower missed. It returns once caught up; listen delivers later
+// entries.
 func (fs *followers) follow(ctx context.Context, f *follower) {
 	select {
 	case <-f.loaded:
@@ -89,7 +90,7 @@ func (fs *followers) follow(ctx context.Context, f *follower) {
 		wait := retryWait
 		if errors.Is(err, eventlog.ErrBroken) {
 			if err = fs.meetBroken(ctx, f, err); errors.Is(err, eventlog.ErrBroken) && fs.renewed(ctx, f) {
-				fs.forget(f) // whoever asks for the room next gets it as the new log has it
+				fs.forget(f) // the next request loads the room from the new log
 				return
 			}
 		}
@@ -106,7 +107,7 @@ func (fs *followers) follow(ctx context.Context, f *follower) {
 	}
 }
 
-// begins reports whether there may be more to read, and notes that it is being read, or that nobody reads now.
+// begins reports whether another read is needed, and records whether one is running.
 func (fs *followers) begins(f *follower) bool {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -114,8 +115,8 @@ func (fs *followers) begins(f *follower) bool {
 	return f.reads
 }
 
-// load reads the room for the first time. While the log is away another node's word counts, as that node's own state does: what
-// the log goes on with is held against it like against any state. Without one it waits.
+// load loads a room for the first time. If the log is unavailable it uses a peer's state, which is verified later. It
+// retries until one of them answers.
 func (fs *followers) load(ctx context.Context, f *follower) error {
 	for {
 		o, err := fs.find(ctx, f.id)
@@ -146,8 +147,8 @@ func (fs *followers) load(ctx context.Context, f *follower) error {
 	}
 }
 
-// find reads a room from the log and, where that does not answer, from another node: from there first if the log is known to be
-// away. Errors are those of the log.
+// find reads a room from the log and falls back to a peer. It tries peers first if the log is known to be unavailable.
+// It returns the log's errors.
 func (fs *followers) find(ctx context.Context, id rotunda.RoomID) (opened, error) {
 	away := !fs.c.Available()
 	if away {
@@ -169,7 +170,7 @@ func (fs *followers) find(ctx context.Context, id rotunda.RoomID) (opened, error
 	return o, err
 }
 
-// reload brings a follower to a chain that was folded where it stands.
+// reload reloads a follower whose position was compacted.
 func (fs *followers) reload(ctx context.Context, f *follower) error {
 	rctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
@@ -180,7 +181,7 @@ func (fs *followers) reload(ctx context.Context, f *follower) error {
 	return err
 }
 
-// confirm refuses a log that does not contain what this node has seen of the room, be it before a restart.
+// confirm returns an error if the log does not contain this node's checkpoint of the room.
 func (fs *followers) confirm(ctx context.Context, id rotunda.RoomID, o opened) error {
 	seen, ok := fs.c.checkpoints.position(id)
 	if !ok {
@@ -194,7 +195,7 @@ func (fs *followers) confirm(ctx context.Context, id rotunda.RoomID, o opened) e
 		_, _, err = fs.cfg.Log.Read(ctx, id, seen, 1)
 	}
 	if errors.Is(err, eventlog.ErrPruned) || errors.Is(err, eventlog.ErrBroken) && fs.replaced(ctx, logs) {
-		return nil // the position is one of the chain, or of another log
+		return nil // the position was compacted, or belongs to a replaced log
 	}
 	return err
 }
@@ -203,17 +204,17 @@ func (fs *followers) confirm(ctx context.Context, id rotunda.RoomID, o opened) e
 type opened struct {
 	state    *room.State
 	tail     eventlog.Tail  // of the log that leads to state
-	odd      bool           // since the snapshot that this began with there was something that this version does not understand
+	odd      bool           // an event since the initial snapshot was not understood by this version
 	snapshot uint64         // number of the latest snapshot in the log that this node knows of
-	peer     rotunda.NodeID // whose word it is, and the log has not confirmed it yet; empty: the log's
+	peer     rotunda.NodeID // the peer that supplied the state, until the log confirms it
 }
 
-// begin is a room of which nothing after at is known.
+// begin returns a room with state s at position at.
 func begin(s *room.State, at eventlog.Position) opened {
 	return opened{state: s, tail: eventlog.Tail{Chain: s.ID, At: at}}
 }
 
-// take takes the log's next entry and returns the event, which is the caller's to apply.
+// take advances the tail by one entry and returns its event, which the caller applies.
 func (o *opened) take(c *Control, entry eventlog.Entry) (room.Event, error) {
 	e, understood, err := c.decode(o.tail.Chain, entry)
 	if err == nil {
@@ -223,8 +224,8 @@ func (o *opened) take(c *Control, entry eventlog.Entry) (room.Event, error) {
 	return e, err
 }
 
-// open reads a room. It begins with the older of its two snapshots, or with the first entry where there are fewer, so that
-// some hundreds of entries are at hand for whoever comes back; and with the newer one where the older is of no use.
+// open reads a room from the older of its two snapshots, or from the first entry if it has fewer, so that the tail
+// holds some hundreds of entries. It falls back to the newer snapshot.
 func (fs *followers) open(ctx context.Context, id rotunda.RoomID) (opened, error) {
 	for range foldedMax {
 		snapshots, err := fs.cfg.Log.Snapshots(ctx, id)
@@ -256,7 +257,7 @@ func (fs *followers) open(ctx context.Context, id rotunda.RoomID) (opened, error
 		if failed != nil {
 			return opened{}, failed
 		}
-		// It was folded for the first time just now, or has no snapshot any more.
+		// The room was just compacted for the first time, or has lost its snapshots.
 	}
 	return opened{}, fmt.Errorf("room %s: folded, and no snapshot: %w", id, eventlog.ErrBroken)
 }

@@ -14,11 +14,12 @@ import (
 )
 
 const (
-	// restrictTimeout is how long a decision that restricts waits for the log before it takes effect without it.
+	// restrictTimeout is how long a restricting command waits for the log before it is decided offline.
 	restrictTimeout = 150 * time.Millisecond
-	// awayFor is how long the next ones do not wait after that: until Run's probe has found out for itself.
+	// awayFor is how long later commands skip that wait. By then the probe has detected the outage.
 	awayFor = probeEvery + commandMax
-	// otherMax is how long another node's fact is kept, in a room that this node has no part in, after it was heard last.
+	// otherMax is how long a peer's decision about a room that this node does not follow is kept after its last
+	// receipt.
 	otherMax = 10 * time.Minute
 	// unknownRetry is how often a room is looked up again that has offline decisions and is not in the log.
 	unknownRetry = 5 * time.Second
@@ -48,8 +49,8 @@ func (o *overlays) appendPendingNow(ctx context.Context, id rotunda.RoomID) erro
 	return o.appendPending(ctx, id)
 }
 
-// decide decides against the last known state. Whatever becomes of the disk and the network, the decision is in effect on
-// this node before anything else happens.
+// decide makes an offline decision against the last known state. It takes effect on this node before it is stored or
+// broadcast, even if those steps fail.
 func (o *overlays) decide(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
@@ -90,8 +91,7 @@ func (o *overlays) decide(ctx context.Context, id rotunda.RoomID, a room.Actor, 
 	return o.over(id, s), nil
 }
 
-// announce tells nodes that are cut off from the log of somebody who was removed by it: they refuse them too. Nodes that
-// have the log have it from there.
+// announce broadcasts a committed removal, so that nodes without access to the log also refuse the user.
 func (o *overlays) announce(s *room.State, u rotunda.UserID) {
 	r, ok := s.Removed(u)
 	name, err := o.c.random.letters(20)
@@ -101,12 +101,12 @@ func (o *overlays) announce(s *room.State, u rotunda.UserID) {
 	f := Fact{ID: name, Room: s.ID, Node: o.c.cfg.Node, Logged: s.Seq}
 	f.Events = []room.Event{{
 		ID: f.eventID(0), At: r.At, By: r.By, Type: room.EventRemoved, User: u, Ban: r.Ban, Bar: r.Bar, Fact: true,
-		Reason: o.c.followers.removalReason(s.ID, u), // where this comes before the log, it is all that they are told
+		Reason: o.c.followers.removalReason(s.ID, u), // the only source of the reason if this arrives before the log entry
 	}}
 	o.outbox.Spread(o.sealer(f))
 }
 
-// removalReason is why u was removed, if that happened a moment ago; empty: no reason was given.
+// removalReason returns the reason of u's removal if it is among the recent changes, and "" otherwise.
 func (fs *followers) removalReason(id rotunda.RoomID, u rotunda.UserID) string {
 	fs.mu.Lock()
 	f := fs.rooms[id]
@@ -124,8 +124,8 @@ func (fs *followers) removalReason(id rotunda.RoomID, u rotunda.UserID) string {
 	return ""
 }
 
-// Heard takes a message that another node has spread. What no node of the mesh has sealed, or is no fact, is left out and
-// said in the error. It does not block.
+// Heard accepts an offline decision that a peer broadcast. It returns an error if the message is malformed or was not
+// sealed by a member of the mesh. It does not block.
 func (c *Control) Heard(sealed []byte) error {
 	o := c.offline
 	if o.cfg == nil {
@@ -137,7 +137,7 @@ func (c *Control) Heard(sealed []byte) error {
 	}
 	f, err := parseFact(message, c.unseal)
 	if errors.As(err, new(*Outside)) {
-		return nil // it is for others, to whom the mesh hands it on
+		return nil // the room is restricted to other regions; the mesh still relays the message
 	}
 	if err != nil {
 		return err
@@ -150,7 +150,7 @@ func (c *Control) Heard(sealed []byte) error {
 	return nil
 }
 
-// sealed are the room's decisions that are not in the log yet, each as its node spreads it.
+// sealed returns the room's pending offline decisions as sealed messages.
 func (o *overlays) sealed(id rotunda.RoomID) [][]byte {
 	var all [][]byte
 	for _, f := range o.of(id) {
@@ -167,7 +167,7 @@ func (o *overlays) sealed(id rotunda.RoomID) [][]byte {
 	return all
 }
 
-// sealer makes the messages that spread a fact of this node.
+// sealer returns a function that seals one of this node's decisions for broadcast.
 func (o *overlays) sealer(f Fact) outbox.Seal {
 	return func() ([]byte, error) {
 		b, err := f.encode(o.c.cfg.Now().UnixMilli(), o.c.seal)
@@ -178,10 +178,10 @@ func (o *overlays) sealer(f Fact) outbox.Seal {
 	}
 }
 
-// Over is s, of this node's room, with the decisions that are in effect and not in the log yet.
+// Over returns s with the room's pending offline decisions applied.
 func (c *Control) Over(s *room.State) *room.State { return c.offline.over(s.ID, s) }
 
-// compare appends what is not in the log yet, where the log is here.
+// compare appends pending decisions if the log is available (here). more reports whether any room still has an overlay.
 func (o *overlays) compare(ctx context.Context, late bool) (here, more bool) {
 	here = !o.away()
 	for _, id := range o.review(time.Now(), here, late) {
@@ -199,8 +199,8 @@ func (o *overlays) compare(ctx context.Context, late bool) (here, more bool) {
 	return here, len(o.rooms) > 0
 }
 
-// appendPending appends the room's facts to its log; when it returns without an error none of those known when it was called is
-// open any more, unless the log does not have the room.
+// appendPending appends the room's offline decisions. If it returns nil, all that were pending at the call are settled,
+// unless the log does not have the room.
 func (o *overlays) appendPending(ctx context.Context, id rotunda.RoomID) error {
 	f, err := o.c.followers.acquire(ctx, id)
 	if err != nil {
@@ -257,9 +257,8 @@ func (o *overlays) postpone(id rotunda.RoomID) {
 	}
 }
 
-// settling is what has to be appended for all of the facts to be in the log of s. A fact that changes nothing by now, because
-// what it says is so already or can be no more, is settled by name: no node that still holds it shall take it for open when
-// the same means something again.
+// settling returns the events that put the decisions into the log of s. A decision that no longer has an effect is
+// recorded by ID as EventSettled, so that no node applies it later when it would have an effect again.
 func settling(s *room.State, facts []Fact) []room.Event {
 	if s.Phase == room.Ended {
 		return nil
@@ -277,6 +276,6 @@ func settling(s *room.State, facts []Fact) []room.Event {
 func nudge(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
-	default: // there is one
+	default: // already signaled
 	}
 }

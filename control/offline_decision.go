@@ -11,21 +11,21 @@ import (
 	"rotunda/control/room"
 )
 
-// Fact is a decision that took effect without the log: what one node decided at once, to be appended when the log is back.
-// Its events take something away, or move a speaker's microphone to another session.
+// Fact is an offline decision: one that a node made without the log, to be appended when the log is back. Its events
+// revoke something or move a speaker's microphone to another session.
 type Fact struct {
-	sealed []byte            // as its node has spread it; nil: this node's own
-	ID     string            // unique; its events have it as the start of theirs
+	sealed []byte            // the message as received; nil if decided on this node
+	ID     string            // unique; the prefix of its event IDs
 	Room   rotunda.RoomID    //
 	Node   rotunda.NodeID    // who decided
 	After  eventlog.Position // the room's log as that node knew it
 	Events []room.Event      // 1 to factEventsMax
-	// Logged is the number in the room's log by which it was there already: the fact is for nodes that are cut off from the
-	// log, and nobody has to append it. 0: it is not in the log.
+	// Logged, if not 0, is a sequence number at which the room's log already contains the decision. It is then only for
+	// nodes without access to the log, and is not appended.
 	Logged uint64
 }
 
-// Bounds of facts.
+// Limits for offline decisions.
 const (
 	factVersion   = 1
 	factEventsMax = 8        // one command makes one, or a few
@@ -38,7 +38,7 @@ const (
 
 var errFact = errors.New("malformed fact")
 
-// factBody is a fact as it is sealed. Sent tells copies that are sent again from the first: a mesh carries each message once.
+// factBody is the encoding of a Fact. Sent makes each retransmission unique, because the mesh drops duplicates.
 type factBody struct {
 	Version int            `json:"v"`
 	ID      string         `json:"id"`
@@ -47,12 +47,12 @@ type factBody struct {
 	Seq     uint64         `json:"seq"`
 	Hash    []byte         `json:"hash"`
 	Events  []room.Event   `json:"events,omitempty"`
-	Sealed  []byte         `json:"sealed,omitempty"` // the events of a fenced room, in place of Events
+	Sealed  []byte         `json:"sealed,omitempty"` // replaces Events in a residency-restricted room
 	Logged  uint64         `json:"logged,omitempty"`
 	Sent    int64          `json:"sent"` // ms since 1970
 }
 
-// sealing is Control.seal or Control.unseal; openly is either for what stays on this node.
+// sealing is Control.seal or Control.unseal. openly replaces both for data that stays on this node.
 type sealing func(id rotunda.RoomID, k residency.Kind, place uint64, data []byte) ([]byte, error)
 
 func openly(_ rotunda.RoomID, _ residency.Kind, _ uint64, data []byte) ([]byte, error) {
@@ -81,7 +81,7 @@ func (f Fact) encode(sent int64, seal sealing) ([]byte, error) {
 	return b, err
 }
 
-// parseFact reads what encode wrote. Errors wrap errFact, or *Outside where its room is none of this node's.
+// parseFact is the inverse of encode. Errors wrap errFact, and also *Outside if this node may not read the room.
 func parseFact(b []byte, unseal sealing) (Fact, error) {
 	var body factBody
 	if len(b) > factBytesMax {

@@ -12,27 +12,27 @@ import (
 	"rotunda/control/room"
 )
 
-// overlays are the decisions that a Control knows of and that are not in the log yet. Rooms are shown with these facts laid over
-// the log's state, and whoever writes to a room appends them first.
+// overlays holds the offline decisions that are not in the log yet. Readers see them applied on top of the log's state,
+// and writers append them first.
 type overlays struct {
 	c      *Control
-	cfg    *outbox.Config // nil: there are none
+	cfg    *outbox.Config // nil disables offline decisions
 	outbox *outbox.Outbox
 
 	mu        sync.Mutex // guards what follows
 	awayUntil time.Time
 	rooms     map[rotunda.RoomID]*overlay
-	own       map[string]struct{} // facts of this node
+	own       map[string]struct{} // IDs of this node's decisions
 	all       int
-	settled   map[string]struct{} // facts that are in the log or are nothing there; the latest ones
+	settled   map[string]struct{} // IDs of recent decisions that were appended or became obsolete
 	order     []string            // of settled, the oldest first
 }
 
-// overlay is what lies over one room's log.
+// overlay holds one room's offline decisions.
 type overlay struct {
 	users   int       // lenses
 	facts   []*held   // replaced or longer, never changed in place
-	gone    []*held   // settled, a while ago at most: they lie over states of before still; as facts
+	gone    []*held   // recently settled; still applied to older states; copy-on-write like facts
 	version uint64    // grows with every change of facts
 	changed bell      // rung and replaced with every change
 	retryAt time.Time // when to look for the room in the log again; zero unless it was missing
@@ -43,21 +43,21 @@ type overlay struct {
 	over *room.State
 }
 
-// held is a fact and what is known about it here.
+// held is an offline decision with its local bookkeeping.
 type held struct {
 	Fact           // never changed
 	own     bool   // never changed
 	version uint64 // of the overlay, when it came; never changed
 
 	heard   time.Time // guarded by overlays.mu
-	settled uint64    // of gone: the state of this number has it, or it is nothing there; never changed then
+	settled uint64    // in gone: the sequence number at which it was settled; immutable
 	dropped time.Time // of gone; never changed then
 }
 
-// settledKeep is how long a fact that the log has is laid over states of before all the same.
+// settledKeep is how long a settled decision is still applied to older states.
 const settledKeep = time.Minute
 
-// settledMax is how many settled facts are remembered, so that late copies of them are nothing new.
+// settledMax is how many settled IDs are remembered in order to ignore late duplicates.
 const settledMax = 2 * factsMax
 
 func newOverlays(c *Control) *overlays {
@@ -70,7 +70,7 @@ func newOverlays(c *Control) *overlays {
 	return o
 }
 
-// restore takes up what this node had acknowledged and not appended when it ended.
+// restore reloads a decision that this node acknowledged but did not append before it stopped.
 func (o *overlays) restore(name string, data []byte) (outbox.Seal, error) {
 	f, err := parseFact(data, openly)
 	if err != nil {
@@ -86,7 +86,7 @@ func (o *overlays) restore(name string, data []byte) (outbox.Seal, error) {
 	return o.sealer(f), nil
 }
 
-// away reports whether a decision had better not wait for the log.
+// away reports whether restricting commands should skip the log.
 func (o *overlays) away() bool {
 	if !o.c.Available() {
 		return true
@@ -109,7 +109,7 @@ func (o *overlays) pending(id rotunda.RoomID) bool {
 	return r != nil && slices.ContainsFunc(r.facts, func(h *held) bool { return h.Logged == 0 })
 }
 
-// of lists the room's facts.
+// of returns the room's pending decisions.
 func (o *overlays) of(id rotunda.RoomID) []Fact {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -124,7 +124,7 @@ func (o *overlays) of(id rotunda.RoomID) []Fact {
 	return facts
 }
 
-// eventsOf lists what of the facts may not be in the log.
+// eventsOf returns the events of the decisions that may not be in the log yet.
 func eventsOf(facts []Fact) []room.Event {
 	var events []room.Event
 	for _, f := range facts {
@@ -135,7 +135,7 @@ func eventsOf(facts []Fact) []room.Event {
 	return events
 }
 
-// add takes a fact in; one that is known already changes nothing. It reports whether it is known now.
+// add records a decision and ignores duplicates. It returns false if a limit is reached.
 func (o *overlays) add(f Fact, own bool) bool {
 	now := time.Now()
 	if s := o.c.followers.peek(f.Room); s != nil && f.adopted(s) {
@@ -167,7 +167,7 @@ func (o *overlays) add(f Fact, own bool) bool {
 	return true
 }
 
-// lacks reports whether a fact of this node is not in the log yet.
+// lacks reports whether one of this node's decisions is still pending.
 func (o *overlays) lacks(name string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -186,7 +186,7 @@ func (o *overlays) overlay(id rotunda.RoomID) *overlay {
 	return r
 }
 
-// lies lists the facts that lie over a state of the log. The caller holds o.mu.
+// lies returns the decisions that apply on top of s. The caller holds o.mu.
 func (r *overlay) lies(s *room.State) (over []*held) {
 	for _, h := range r.facts {
 		if h.Logged == 0 || h.Logged > s.Seq {
@@ -201,7 +201,7 @@ func (r *overlay) lies(s *room.State) (over []*held) {
 	return over
 }
 
-// change replaces the facts and tells who waits. The caller holds o.mu.
+// change replaces the decisions and wakes the readers. The caller holds o.mu.
 func (r *overlay) change(facts []*held) {
 	r.facts, r.base, r.over = facts, nil, nil
 	r.version++
@@ -209,9 +209,8 @@ func (r *overlay) change(facts []*held) {
 	r.changed = newBell()
 }
 
-// drop forgets facts that are in the room's log, as of a state of that number, or are nothing there. Who reads the log later than
-// this node's newest state, because they were busy or begin again, gets them over what was before for a while: nobody who
-// was told of a decision is told otherwise by older news.
+// drop settles decisions that were appended or obsolete as of seq. They still apply to older states for settledKeep, so
+// that a lagging reader never sees a decision undone.
 func (o *overlays) drop(id rotunda.RoomID, facts []Fact, seq uint64) {
 	gone := map[string]bool{}
 	for _, f := range facts {
@@ -241,7 +240,7 @@ func (o *overlays) drop(id rotunda.RoomID, facts []Fact, seq uint64) {
 	o.forget(id, r)
 }
 
-// settle1 remembers that a fact is settled. The caller holds o.mu.
+// settle1 records a decision's ID as settled. The caller holds o.mu.
 func (o *overlays) settle1(id string) {
 	o.settled[id] = struct{}{}
 	o.order = append(o.order, id)
@@ -251,14 +250,14 @@ func (o *overlays) settle1(id string) {
 	}
 }
 
-// forget lets go of an entry that nobody needs. The caller holds o.mu.
+// forget deletes a room's overlay if it is unused. The caller holds o.mu.
 func (o *overlays) forget(id rotunda.RoomID, r *overlay) {
 	if r.users == 0 && len(r.facts) == 0 && len(r.gone) == 0 {
 		delete(o.rooms, id)
 	}
 }
 
-// over is a state with the decisions that are not in the log yet: s itself where there are none.
+// over returns s with the pending decisions applied, or s itself if there are none.
 func (o *overlays) over(id rotunda.RoomID, s *room.State) *room.State {
 	over, _ := o.overAt(id, s)
 	return over
@@ -289,15 +288,15 @@ func (o *overlays) overAt(id rotunda.RoomID, s *room.State) (*room.State, uint64
 	defer o.mu.Unlock()
 	if r.version == version {
 		if r.base == s {
-			return r.over, version // somebody else was faster: all shall have the same
+			return r.over, version // a concurrent call cached it first; return the same pointer
 		}
 		r.base, r.at, r.over = s, version, over
 	}
 	return over, version
 }
 
-// review forgets facts that the log has, as far as this node has seen it, and lists the rooms whose facts this node is to
-// append: those with facts of its own if the log is here, and those that it follows if their nodes have not done it (late).
+// review drops the decisions that this node has seen in the log. If the log is available (here), it returns the rooms
+// to append to: those with decisions of this node and, if late, followed rooms with decisions of other nodes.
 func (o *overlays) review(now time.Time, here, late bool) []rotunda.RoomID {
 	var todo []rotunda.RoomID
 	o.mu.Lock()
@@ -326,7 +325,7 @@ func (o *overlays) review(now time.Time, here, late bool) []rotunda.RoomID {
 		}
 		o.mu.Unlock()
 		if len(gone) > 0 {
-			var seq uint64 // nobody follows the room: nobody is told anything
+			var seq uint64 // 0 if the room is not followed, since it then has no readers
 			if s != nil {
 				seq = s.Seq
 			}
@@ -340,7 +339,7 @@ func (o *overlays) review(now time.Time, here, late bool) []rotunda.RoomID {
 	return todo
 }
 
-// peek is the newest state of a room that is followed already; nil: it is not.
+// peek returns the state of a room that is already loaded, or nil.
 func (fs *followers) peek(id rotunda.RoomID) *room.State {
 	fs.mu.Lock()
 	f := fs.rooms[id]
@@ -357,17 +356,17 @@ func (fs *followers) peek(id rotunda.RoomID) *room.State {
 	}
 }
 
-// lens is how one follower of a room sees the decisions that are not in the log yet. It is owned by the follower.
+// lens applies offline decisions to the changes that one reader receives. That reader owns it.
 type lens struct {
 	o       *overlays
 	id      rotunda.RoomID
 	entry   *overlay
-	version uint64      // of the facts that the follower knows
-	base    *room.State // of the log, told last
-	last    *room.State // what it was told as; nil: nothing yet
+	version uint64      // overlay version last delivered
+	base    *room.State // log state last delivered
+	last    *room.State // base with the decisions applied; nil before the first delivery
 }
 
-// lens begins; who has one closes it.
+// lens returns a new lens for a room. The caller must close it.
 func (o *overlays) lens(id rotunda.RoomID) *lens {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -383,9 +382,9 @@ func (l *lens) close() {
 	l.o.forget(l.id, l.entry)
 }
 
-// change is a change of the log as it is to be told.
+// change applies the pending decisions to a change from the log.
 func (l *lens) change(c Change) Change {
-	if l == nil { // of who wants to know of the log alone
+	if l == nil { // the reader wants committed changes only
 		return c
 	}
 	facts := l.since(c.State)
@@ -400,8 +399,8 @@ func (l *lens) change(c Change) Change {
 	return c
 }
 
-// news is the change that decisions which are not in the log have made since the last one, if any; s is the log's newest
-// state. more rings with the next.
+// news returns the change caused by offline decisions since the last delivery, if any. s is the latest log state. more
+// fires when the decisions change again.
 func (l *lens) news(s *room.State) (c Change, changed bool, more bell) {
 	l.o.mu.Lock()
 	version, more := l.entry.version, l.entry.changed
@@ -412,11 +411,11 @@ func (l *lens) news(s *room.State) (c Change, changed bool, more bell) {
 	facts, before := l.since(s), l.last
 	over, version := l.o.overAt(l.id, s)
 	l.base, l.last, l.version = s, over, version
-	changed = over != before && !(before == nil && over == s) // who resumes has seen the log's own state
+	changed = over != before && !(before == nil && over == s) // a resuming reader has already seen the log's state
 	return Change{State: over, Facts: facts}, changed, more
 }
 
-// since lists what has been decided without the log and was not told yet; s is the state that is told with it.
+// since returns the undelivered events of offline decisions. s is the state delivered with them.
 func (l *lens) since(s *room.State) []room.Event {
 	l.o.mu.Lock()
 	defer l.o.mu.Unlock()

@@ -45,7 +45,7 @@ func (n *node) ask(id rotunda.RoomID, times int) {
 // heldInTests replaces heldFor, because simulating five days is slow.
 const heldInTests = 2 * time.Hour
 
-func TestWhatSomebodyHasStillToBeToldIsNotFolded(t *testing.T) {
+func TestPendingDeliveriesDelayCompaction(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		var knows atomic.Uint64
 		wanted := func(_ context.Context, _ rotunda.RoomID, upTo uint64) bool { return knows.Load() < upTo }
@@ -84,7 +84,7 @@ func TestWhatSomebodyHasStillToBeToldIsNotFolded(t *testing.T) {
 }
 
 // Loading a room reads all uncompacted events, so the delay of compaction is bounded.
-func TestALogIsNotHeldForEver(t *testing.T) {
+func TestCompactionDelayIsBounded(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		n := startWith(t, Config{Log: log, Node: "n1", Wanted: func(context.Context, rotunda.RoomID, uint64) bool { return true }})
 		id := n.create("Talk")
@@ -105,7 +105,7 @@ func TestALogIsNotHeldForEver(t *testing.T) {
 	})
 }
 
-func TestErasedRoomsAreHeldForNobody(t *testing.T) {
+func TestErasureIgnoresPendingDeliveries(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		n := startWith(t, Config{Log: log, Node: "n1", Wanted: func(context.Context, rotunda.RoomID, uint64) bool { return true }})
 		id := n.create("Whispers")

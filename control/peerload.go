@@ -13,38 +13,36 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// Neighbours is how a Control comes by a room that it does not know while the log is away: other nodes that know it lend it
-// what they know. The home of a room also keeps what the crowd of other nodes wants. All fields are required.
+// Neighbours gives access to peers. A Control uses it to load rooms while the log is unavailable, and to forward crowd
+// commands to a room's home. All fields are required.
 type Neighbours struct {
-	// Members is whom there is to ask. It must not block.
+	// Members returns the nodes of the mesh. It must not block.
 	Members func() []rotunda.Member
-	// Ask carries a question to one node, there to Control.Answer, and brings back what that returned. It returns when ctx ends
-	// at the latest.
+	// Ask calls Control.Answer on another node and returns the result. It must return when ctx ends.
 	Ask func(ctx context.Context, node rotunda.NodeID, question []byte) (answer []byte, err error)
 }
 
 const (
 	loanVersion = 1
-	// loanMax bounds a loan, in bytes: a room's largest snapshot, and decisions that wait for the log.
+	// loanMax limits a stateResponse, in bytes: the largest snapshot plus pending offline decisions.
 	loanMax = 3 << 20
-	// lendersMax is how many nodes are asked, borrowMax for how long in all; the next one begins when the one before has nothing
-	// to say, or after lenderWait.
+	// lendersMax is how many peers are tried, and borrowMax the total timeout. The next peer is tried when the previous
+	// one fails or after lenderWait.
 	lendersMax = 8
 	borrowMax  = 1500 * time.Millisecond
 	lenderWait = 300 * time.Millisecond
 )
 
-// errNoLoan is why nobody has lent a room.
+// errNoLoan means that no peer returned the room.
 var errNoLoan = errors.New("no other node lends the room")
 
-// stateRequest is the question for a room.
+// stateRequest asks a peer for a room's state.
 type stateRequest struct {
 	Version int            `json:"v"`
 	Room    rotunda.RoomID `json:"room"`
 }
 
-// stateResponse is the answer: a room as a node knows it, in the form of a snapshot, and the decisions that lie over it and are not in
-// the log, sealed by those who made them.
+// stateResponse holds a room's snapshot and its pending offline decisions, each sealed by the node that made it.
 type stateResponse struct {
 	Version int      `json:"v"`
 	Seq     uint64   `json:"seq"`
@@ -53,7 +51,8 @@ type stateResponse struct {
 	Facts   [][]byte `json:"facts,omitempty"`
 }
 
-// serveState answers the wish of another node for a room: nil where this node does not know the room, or not from the log.
+// serveState answers a stateRequest. It returns nil unless this node has loaded the room from the log and understands
+// all its events.
 func (fs *followers) serveState(question []byte) []byte {
 	var w stateRequest
 	if json.Unmarshal(question, &w) != nil || w.Version != loanVersion || w.Room.Valid() != nil {
@@ -84,7 +83,7 @@ func (fs *followers) serveState(question []byte) []byte {
 	l := stateResponse{Version: loanVersion, Seq: o.tail.At.Seq, Hash: o.tail.At.Hash[:], Data: data}
 	bytes := len(data)
 	for _, sealed := range fs.c.offline.sealed(w.Room) {
-		if bytes += len(sealed); bytes > loanMax/2 { // the encoding takes a third more; the rest is spread again now and then
+		if bytes += len(sealed); bytes > loanMax/2 { // base64 adds a third; the remaining decisions are rebroadcast anyway
 			break
 		}
 		l.Facts = append(l.Facts, sealed)
@@ -96,8 +95,8 @@ func (fs *followers) serveState(question []byte) []byte {
 	return b
 }
 
-// confirmPeerState has the log confirm what this node was lent, if that is how it came by the room: from then on the node vouches for it.
-// Errors are those of the log, ErrBroken where it has nothing of the kind.
+// confirmPeerState verifies state that was loaded from a peer against the log, and then checkpoints it. It returns the
+// log's errors, or ErrBroken if the log does not contain that position.
 func (fs *followers) confirmPeerState(ctx context.Context, f *follower) error {
 	f.mu.Lock()
 	lent, at := f.peer != "", f.tail.At
@@ -109,7 +108,7 @@ func (fs *followers) confirmPeerState(ctx context.Context, f *follower) error {
 	defer cancel()
 	_, end, err := fs.cfg.Log.Read(ctx, f.id, at, 1)
 	switch {
-	case errors.Is(err, eventlog.ErrPruned): // and it is one of the chain
+	case errors.Is(err, eventlog.ErrPruned): // the position is valid but compacted
 	case err != nil:
 		return err
 	case end.Seq < at.Seq:
@@ -122,7 +121,7 @@ func (fs *followers) confirmPeerState(ctx context.Context, f *follower) error {
 	return nil
 }
 
-// loadFromPeer reads a room from another node. It is what that node last knew from the log: as old as the log has been away, or older.
+// loadFromPeer loads a room from another node. The state is at least as old as the outage.
 func (fs *followers) loadFromPeer(ctx context.Context, id rotunda.RoomID) (opened, error) {
 	if fs.cfg.Neighbours == nil {
 		return opened{}, errNoLoan
@@ -175,7 +174,8 @@ func (fs *followers) loadFromPeer(ctx context.Context, id rotunda.RoomID) (opene
 	return opened{}, failed
 }
 
-// candidatePeers are the nodes to ask for a room, in that order: its home and its standby, then those of this region, then others.
+// candidatePeers returns the peers to try, in order: the room's home, its standby, this region's nodes, then the
+// others.
 func (fs *followers) candidatePeers(id rotunda.RoomID) []rotunda.NodeID {
 	s, _ := fs.c.Room(id)
 	rank := func(m rotunda.Member) int {
@@ -203,8 +203,8 @@ func (fs *followers) candidatePeers(id rotunda.RoomID) []rotunda.NodeID {
 	return lenders
 }
 
-// acceptPeerState checks what another node has lent: it is believed only of the room that was asked for, and if it is no older than
-// what this node has seen itself. The decisions in it are taken as if they had been heard.
+// acceptPeerState validates a stateResponse: it must be for the requested room and no older than this node's
+// checkpoint. Its offline decisions are passed to Heard.
 func (fs *followers) acceptPeerState(id rotunda.RoomID, answer []byte) (opened, error) {
 	if len(answer) == 0 {
 		return opened{}, errNoLoan

@@ -11,19 +11,19 @@ import (
 )
 
 const (
-	// auditEvery is how often a node compares the log of a room that it follows with its own copy: whoever follows reads only
-	// what is new, and would not meet what is damaged before that.
+	// auditEvery is how often a node compares a followed room's log with its own copy. Following reads only new
+	// entries, so it would miss damage to older ones.
 	auditEvery = time.Minute
-	// auditMax is how long that, and mending, may take.
+	// auditMax limits one audit, including the repair.
 	auditMax = 10 * time.Second
 )
 
-// Mender compares a chain of the log with this node's copy and puts right what it can, see eventlog.Tail.Mend.
+// Mender compares a stream of the log with this node's copy and repairs what it can; see eventlog.Tail.Mend.
 type Mender func(context.Context) ([]string, error)
 
-// meetBroken is what a follower does about a log that does not continue what this node has seen: nothing of it is believed
-// and the last state stands. It returns nil where the log was mended from this node's copy, ErrBroken where the copy does not fit,
-// and another error where that is not known yet: the log was written to meanwhile, or did not answer.
+// meetBroken handles a log that does not continue this node's copy. The follower keeps its last state. It returns nil
+// if the log was repaired, ErrBroken if the copy cannot repair it, and another error if the log changed or did not
+// answer.
 func (fs *followers) meetBroken(ctx context.Context, f *follower, found error) error {
 	_, at := f.current()
 	fs.cfg.Logger.Error("room's log is broken: keeping the last state", "room", f.id, "seq", at.Seq, "hash", at.Hash, "error", found)
@@ -31,17 +31,17 @@ func (fs *followers) meetBroken(ctx context.Context, f *follower, found error) e
 	return err
 }
 
-// meet notes which log has answered.
+// meet records the ID of the log that answered.
 func (fs *followers) meet(log string) {
 	if fs.c.checkpoints.meet(log) {
 		fs.cfg.Logger.Warn("the control log is another one than before: what this node had seen of that one does not count", "log", log)
 		fs.mu.Lock()
 		defer fs.mu.Unlock()
-		fs.relisten() // to that one
+		fs.relisten() // subscribe to the new log
 	}
 }
 
-// replaced reports whether another log has taken the place of the one that was there when witness.met was logs. It asks the log.
+// replaced pings the log and reports whether it was replaced since checkpoints.met returned logs.
 func (fs *followers) replaced(ctx context.Context, logs int) bool {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
@@ -51,7 +51,7 @@ func (fs *followers) replaced(ctx context.Context, logs int) bool {
 	return fs.c.checkpoints.met() > logs
 }
 
-// renewed reports whether a room that does not continue what this node has is one that a new log has, as it was restored there.
+// renewed reports whether a room diverges from this node's copy because it was restored into a new log.
 func (fs *followers) renewed(ctx context.Context, f *follower) bool {
 	if !fs.replaced(ctx, f.logs) {
 		return false
@@ -66,7 +66,7 @@ func (fs *followers) renewed(ctx context.Context, f *follower) bool {
 	return true
 }
 
-// repair has a chain mended and says what there is to say of it.
+// repair runs a Mender, and logs and counts the result.
 func (c *Control) repair(ctx context.Context, id rotunda.RoomID, by Mender) (names []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, auditMax)
 	defer cancel()
@@ -88,7 +88,7 @@ func (c *Control) repair(ctx context.Context, id rotunda.RoomID, by Mender) (nam
 // repair is the room's Mender.
 func (f *follower) repair(ctx context.Context) ([]string, error) {
 	c := f.control
-	if err := c.followers.confirmPeerState(ctx, f); err != nil { // what is not this node's own knowledge puts nothing right
+	if err := c.followers.confirmPeerState(ctx, f); err != nil { // never repair from a peer's unconfirmed state
 		return nil, err
 	}
 	f.mu.Lock()
@@ -111,16 +111,16 @@ func (f *follower) repair(ctx context.Context) ([]string, error) {
 	return o.tail.Mend(ctx, c.cfg.Log, u)
 }
 
-// auditStreams does for the chains that are no rooms' what audit does for those.
+// auditStreams periodically audits the streams that are not rooms.
 func (m *maintenance) auditStreams(ctx context.Context) error {
 	return every(ctx, auditEvery, func() {
 		for id, by := range m.cfg.Chains {
-			_, _ = m.c.repair(ctx, id, by) // which says what there is to say
+			_, _ = m.c.repair(ctx, id, by) // repair logs the result
 		}
 	})
 }
 
-// toAudit chooses the followed room that has not been compared for longest, if it is time; nil: none.
+// toAudit returns the followed room whose audit is most overdue, or nil.
 func (fs *followers) toAudit(now time.Time) (next *follower) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -148,15 +148,14 @@ func (fs *followers) toAudit(now time.Time) (next *follower) {
 
 // audit compares one room's log with this node's copy.
 func (fs *followers) audit(ctx context.Context, f *follower) {
-	_, _ = fs.c.repair(ctx, f.id, f.repair) // which says what there is to say
+	_, _ = fs.c.repair(ctx, f.id, f.repair) // repair logs the result
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	fs.auditing = false
 }
 
-// Mend compares a chain of the log with this node's copy at once, as every node does of itself now and then with those that it
-// follows, and returns what it put right. ErrUnknownRoom where this node has no copy. The error wraps eventlog.ErrBroken where
-// damage is left.
+// Mend audits a stream now and returns what it repaired. It returns ErrUnknownRoom if this node has no copy, and an
+// error wrapping eventlog.ErrBroken if damage remains.
 func (c *Control) Mend(ctx context.Context, id rotunda.RoomID) ([]string, error) {
 	by := c.cfg.Chains[id]
 	if by == nil {

@@ -8,7 +8,7 @@ import (
 
 type requestOf struct{}
 
-// WithRequest has the events of commands with that context say which request they come from.
+// WithRequest returns a context whose commands record the request ID in their events.
 func WithRequest(ctx context.Context, id string) context.Context {
 	return context.WithValue(ctx, requestOf{}, id)
 }
@@ -19,7 +19,7 @@ func Request(ctx context.Context) string {
 	return id
 }
 
-// logLifecycle logs the beginning and the end of a room, at the one node that has decided it.
+// logLifecycle logs a room's creation, start, end and erasure, on the node that decided them.
 func (wr *writer) logLifecycle(s *room.State, events []room.Event) {
 	for _, e := range events {
 		switch e.Type {

@@ -59,7 +59,7 @@ func words(t *testing.T, log eventlog.Log, id rotunda.RoomID) string {
 }
 
 // One node compacts an ended room after a minute. Its text expires first, and its moderation record later.
-func TestRoomsHaveAnEnd(t *testing.T) {
+func TestRetention(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		keep := Retention{Keep: agedEvery, Record: 3 * agedEvery}
 		nodes := []*node{startWith(t, Config{Log: log, Node: "n1", Retention: keep}), startWith(t, Config{Log: log, Node: "n2", Retention: keep})}

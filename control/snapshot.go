@@ -17,17 +17,17 @@ import (
 )
 
 const (
-	// snapshotEvery is how many events lie between two snapshots of a room: so many and as many again are read to open it.
+	// snapshotEvery is the number of events between two snapshots. Loading a room reads up to twice as many.
 	snapshotEvery = 500
 	// packedMax is how large a state may be when it is unpacked, in bytes.
 	packedMax = 32 << 20
-	// snapshotQueueMax is how many rooms may wait for a snapshot. Those that find no place are asked for again with their next event.
+	// snapshotQueueMax is how many rooms may wait for a snapshot. A room that does not fit retries with its next event.
 	snapshotQueueMax = 64
-	// compactTimeout is how long making one snapshot and folding behind it may take.
+	// compactTimeout limits one snapshot and the compaction that follows it.
 	compactTimeout = 30 * time.Second
 	// retiredAfter is how long a room that is over stays in the directory. Its record stays in the log.
 	retiredAfter = 7 * 24 * time.Hour
-	// retireSpread is by how much the nodes differ in when they look, so that usually one does it.
+	// retireSpread staggers the nodes, so that usually only one retires a room.
 	retireSpread = time.Hour
 	// tidyEvery is how often a node looks for rooms to take out of the directory, tidyMax how many it takes at a time.
 	tidyEvery = 10 * time.Minute
@@ -104,7 +104,7 @@ func (m *maintenance) wantSnapshot(f *follower) {
 	}
 }
 
-// runCompaction makes snapshots that are due and folds behind them until ctx ends.
+// runCompaction takes the queued snapshots and compacts the logs until ctx ends.
 func (m *maintenance) runCompaction(ctx context.Context) error {
 	for {
 		select {
@@ -121,7 +121,7 @@ func (m *maintenance) runCompaction(ctx context.Context) error {
 	}
 }
 
-// takeSnapshot makes one snapshot, unless somebody else has made one meanwhile, and folds what is behind the one before.
+// takeSnapshot takes a snapshot unless another node has just done so, and compacts the log up to the previous one.
 func (m *maintenance) takeSnapshot(ctx context.Context, f *follower) error {
 	kept, err := m.cfg.Log.Snapshots(ctx, f.id)
 	if err != nil {
@@ -134,7 +134,7 @@ func (m *maintenance) takeSnapshot(ctx context.Context, f *follower) error {
 	o, at := f.opened, f.tail.At
 	f.mu.Unlock()
 	if at.Seq < o.snapshot+m.snapshotEvery || o.odd {
-		return nil // odd: it is for a node of the newer version that writes such events
+		return nil // odd: leave it to a node of a newer version
 	}
 	if len(kept) > 0 && m.holds(ctx, f, kept[0].At.Seq, at.Seq) {
 		return nil
@@ -160,7 +160,7 @@ func (c *Control) snapshotOf(o opened) (eventlog.Snapshot, error) {
 	return eventlog.NewSnapshot(o.tail.Chain, o.tail.At, data), err
 }
 
-// retireEnded takes rooms that have been over for long out of the directory.
+// retireEnded removes long-ended rooms from the directory.
 func (m *maintenance) retireEnded(ctx context.Context) {
 	m.c.locks.tidy(m.c.needsLock)
 	now, n := m.cfg.Now(), 0
@@ -189,7 +189,7 @@ func (m *maintenance) retireEnded(ctx context.Context) {
 	}
 }
 
-// share is a part of d, from 0 to d, which differs from node to node and from room to room and is always the same.
+// share returns a deterministic jitter between 0 and d that differs by node and room.
 func (c *Control) share(id rotunda.RoomID, d time.Duration) time.Duration {
 	h := fnv.New32a()
 	h.Write([]byte(c.cfg.Node))

@@ -14,25 +14,24 @@ import (
 )
 
 const (
-	// dueEvery is how often a node looks whether something is due in the rooms that it follows.
+	// dueEvery is how often the deadlines of followed rooms are checked.
 	dueEvery = 200 * time.Millisecond
-	// dueLate and dueSpread are how much later than the room's home the other nodes act, so that usually one does: dueLate and
-	// a part of dueSpread that differs from node to node.
+	// Nodes other than the home wait dueLate plus a jitter of up to dueSpread, so that usually only one node acts.
 	dueLate   = 500 * time.Millisecond
 	dueSpread = 5 * time.Second
 	// dueAgain is how long after a try a node tries again.
 	dueAgain = time.Second
-	// dueMax is how many rooms a node does this for at the same time.
+	// dueMax limits concurrent Tick commands.
 	dueMax = 16
-	// visitEvery is how often a node looks at a room that it does not follow, since perhaps nobody does, whether something is
-	// due; earlier where it knows when something will be. visitsMax is how many it looks at every visitPause.
+	// visitEvery is how often a node checks the deadline of a room that it does not follow, or sooner if it knows the
+	// deadline. It checks up to visitsMax rooms every visitPause.
 	visitEvery = 5 * time.Minute
 	visitsMax  = 8
 	visitPause = 10 * time.Second
 )
 
-// runDeadlines says Tick in the rooms that this node follows when something is due there, until ctx ends. The log lets one node
-// be first; the others find nothing to do.
+// runDeadlines sends Tick to followed rooms whose deadline has passed, until ctx ends. If several nodes do, only the
+// first has an effect.
 func (m *maintenance) runDeadlines(ctx context.Context, g *errgroup.Group) error {
 	tick := time.NewTicker(dueEvery)
 	defer tick.Stop()
@@ -72,7 +71,7 @@ func (fs *followers) follows() bool {
 	return len(fs.rooms) > 0
 }
 
-// due lists the followed rooms in which it is this node's turn to say Tick, and remembers that it was.
+// due returns the followed rooms that this node should tick now, and records the attempt.
 func (fs *followers) due() []rotunda.RoomID {
 	now := fs.cfg.Now()
 	fs.mu.Lock()
@@ -98,7 +97,8 @@ func (fs *followers) due() []rotunda.RoomID {
 	return out
 }
 
-// deadline returns that of the newest state, or zero if there is none yet. It works each state's out once. The caller holds followers.mu.
+// deadline returns the current state's deadline, computed once per state, or zero before loading. The caller holds
+// followers.mu.
 func (f *follower) deadline() time.Time {
 	if s, _ := f.current(); s != nil && s != f.dueIn {
 		f.dueIn, f.dueAt = s, s.Deadline()
@@ -106,7 +106,7 @@ func (f *follower) deadline() time.Time {
 	return f.dueAt
 }
 
-// home is that of the newest state; empty where there is none yet.
+// home returns the room's home, or "" before loading.
 func (f *follower) home() rotunda.NodeID {
 	if s, _ := f.current(); s != nil {
 		return s.Home
@@ -114,15 +114,15 @@ func (f *follower) home() rotunda.NodeID {
 	return ""
 }
 
-// visit looks now and then at rooms that are not over and that this node does not follow, until ctx ends: whoever followed
-// them may be dead, and a room must not stay without a host because nobody is left to notice.
+// visit periodically loads open rooms that this node does not follow, until ctx ends. Their deadlines, such as host
+// succession, must run even if every node that followed them has failed.
 func (m *maintenance) visit(ctx context.Context) error {
 	next := map[rotunda.RoomID]time.Time{}
 	return every(ctx, visitPause, func() {
 		for _, id := range m.toVisit(next) {
 			now := m.cfg.Now()
 			next[id] = now.Add(visitEvery)
-			s, err := m.c.Get(ctx, id) // and it is followed for a while, in which runDeadlines sees to it
+			s, err := m.c.Get(ctx, id) // it stays followed for a while, so runDeadlines handles it
 			if err != nil {
 				continue
 			}
@@ -133,7 +133,7 @@ func (m *maintenance) visit(ctx context.Context) error {
 	})
 }
 
-// toVisit chooses the rooms whose time has come longest ago. It forgets those that are over.
+// toVisit returns the most overdue rooms, and removes ended rooms from next.
 func (m *maintenance) toVisit(next map[rotunda.RoomID]time.Time) []rotunda.RoomID {
 	now := m.cfg.Now()
 	open := map[rotunda.RoomID]bool{}
