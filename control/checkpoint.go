@@ -151,9 +151,9 @@ func (w *checkpoints) read() {
 		err = w.parse(b)
 	}
 	if err != nil {
-		w.logger.Error("witness of the control log cannot be read: set aside", "file", w.path, "error", err)
+		w.logger.Error("cannot read the checkpoint file; moving it aside", "file", w.path, "error", err)
 		if err := os.Rename(w.path, w.path+".damaged"); err != nil {
-			w.logger.Error("witness of the control log", "error", err)
+			w.logger.Error("failed to move the checkpoint file aside", "error", err)
 		}
 	}
 }
@@ -208,7 +208,7 @@ func (w *checkpoints) run(ctx context.Context) error {
 		}
 		err := w.save()
 		if err != nil && !failing { // log a persistent failure only once
-			w.logger.Error("witness of the control log is not written", "file", w.path, "error", err)
+			w.logger.Error("failed to write the checkpoint file", "file", w.path, "error", err)
 		}
 		failing = err != nil
 		if ended != nil {

@@ -158,7 +158,7 @@ func (o *overlays) sealed(id rotunda.RoomID) [][]byte {
 		if b == nil {
 			var err error
 			if b, err = o.sealer(f)(); err != nil {
-				o.c.cfg.Logger.Warn("a decision without the log cannot be handed on", "room", id, "error", err)
+				o.c.cfg.Logger.Warn("failed to seal offline decision for a peer", "room", id, "error", err)
 				continue
 			}
 		}
@@ -235,7 +235,7 @@ func (o *overlays) appendPending(ctx context.Context, id rotunda.RoomID) error {
 				return translate(id, err)
 			}
 			o.c.directory.note(o.c, next.Summary())
-			o.c.cfg.Logger.Info("decided without the log and appended now", "room", id, "events", len(entries))
+			o.c.cfg.Logger.Info("appended offline decisions to the log", "room", id, "events", len(entries))
 		case !errors.Is(err, eventlog.ErrConflict):
 			return translate(id, err)
 		}

@@ -24,7 +24,7 @@ const (
 )
 
 // errHeld means that pending deliveries delay the compaction of an ended room.
-var errHeld = errors.New("somebody has still to be told")
+var errHeld = errors.New("events are awaiting delivery")
 
 // Changes calls fn with a room's changes after sequence number after, at least up to upTo. Offline decisions are not
 // included until they are in the log. A snapshot replaces changes that were compacted or precede an erasure. Errors:

@@ -51,7 +51,7 @@ func (c *Control) Record(ctx context.Context, id rotunda.RoomID, after uint64) (
 		}
 		return events, err
 	}
-	return nil, fmt.Errorf("room %s: folded faster than it is read: %w", id, ErrUnavailable)
+	return nil, fmt.Errorf("room %s: the log was compacted repeatedly during the read: %w", id, ErrUnavailable)
 }
 
 func (c *Control) record(ctx context.Context, id rotunda.RoomID, after uint64) (out []room.Event, err error) {

@@ -62,7 +62,7 @@ func (fs *followers) renewed(ctx context.Context, f *follower) bool {
 	if err != nil || head.Seq == 0 {
 		return false // the last state stands until the room is restored
 	}
-	fs.cfg.Logger.Warn("the new log has the room otherwise than this node: the log counts", "room", f.id, "seq", head.Seq)
+	fs.cfg.Logger.Warn("room differs in the new log; discarding the local copy", "room", f.id, "seq", head.Seq)
 	return true
 }
 
@@ -80,7 +80,7 @@ func (c *Control) repair(ctx context.Context, id rotunda.RoomID, by Mender) (nam
 		c.cfg.Metrics.LogDamaged.Inc()
 		c.cfg.Logger.Error("room's log is damaged and not mended", "room", id, "error", err)
 	case err != nil && ctx.Err() == nil:
-		c.cfg.Logger.Info("room's log is not compared with this node's copy, this time", "room", id, "error", err)
+		c.cfg.Logger.Info("room log audit did not complete; will retry", "room", id, "error", err)
 	}
 	return names, err
 }

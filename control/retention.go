@@ -91,7 +91,7 @@ func (m *maintenance) concludeEnded(ctx context.Context, r *retainer) {
 				continue
 			}
 			if err != nil && !errors.Is(err, eventlog.ErrConflict) && !errors.As(err, new(*Outside)) && ctx.Err() == nil {
-				m.cfg.Logger.Warn("a room that is over is not folded for good, this time", "room", s.ID, "error", err)
+				m.cfg.Logger.Warn("failed to compact ended room; will retry", "room", s.ID, "error", err)
 			}
 		}
 		if done {
@@ -155,7 +155,7 @@ func (c *Control) Erase(ctx context.Context, id rotunda.RoomID, a room.Actor) er
 		return nil // runRetention does it once all nodes can read what is left
 	}
 	if err := c.maintenance.conclude(ctx, id); err != nil {
-		c.cfg.Logger.Warn("an erased room is not folded yet: later", "room", id, "error", err)
+		c.cfg.Logger.Warn("failed to compact erased room; will retry", "room", id, "error", err)
 	}
 	return nil
 }
@@ -184,7 +184,7 @@ func (m *maintenance) eraseAged(ctx context.Context, r *retainer) {
 			continue
 		}
 		if err := m.eraseIfAged(ctx, id); err != nil && !errors.As(err, new(*Outside)) && ctx.Err() == nil {
-			m.cfg.Logger.Warn("a room whose time is over is not erased, this time", "room", id, "error", err)
+			m.cfg.Logger.Warn("failed to erase expired room; will retry", "room", id, "error", err)
 		}
 	}
 }

@@ -25,7 +25,7 @@ const (
 	snapshotQueueMax = 64
 	// compactTimeout limits one snapshot and the compaction that follows it.
 	compactTimeout = 30 * time.Second
-	// retiredAfter is how long a room that is over stays in the directory. Its record stays in the log.
+	// retiredAfter is how long a failed to remove ended room from the directory. Its record stays in the log.
 	retiredAfter = 7 * 24 * time.Hour
 	// retireSpread staggers the nodes, so that usually only one retires a room.
 	retireSpread = time.Hour

@@ -57,7 +57,7 @@ func (m *maintenance) runDeadlines(ctx context.Context, g *errgroup.Group) error
 			g.Go(func() error {
 				defer func() { <-places }()
 				if _, err := m.c.Do(ctx, id, room.Actor{System: true}, room.Tick{}); err != nil && ctx.Err() == nil {
-					m.cfg.Logger.Warn("what is due in a room is not done", "room", id, "error", err)
+					m.cfg.Logger.Warn("failed to process room deadline", "room", id, "error", err)
 				}
 				return nil
 			})
