@@ -12,16 +12,16 @@ import (
 const (
 	// premixEvery is how often live rooms are checked for spans to mix.
 	premixEvery = 5 * time.Second
-	// settled is how long it takes at most until a packet is on the disk.
-	settled = 5 * time.Second
+	// flushDelayMax is how long it takes at most until a packet is on the disk.
+	flushDelayMax = 5 * time.Second
 	// premixPause is the pause after each second of mixed audio, so that live rooms come first.
 	premixPause = 20 * time.Millisecond
 	// remixWindow is how far back a new home starts mixing. The previous home has mixed the earlier spans.
 	remixWindow = time.Minute
 )
 
-// mixAhead premixes the spans of live rooms in which several people speak at once, so that recordings are ready when rooms end.
-func (s *Store) mixAhead(ctx context.Context) {
+// premixLoop premixes the spans of live rooms in which several people speak at once, so that recordings are ready when rooms end.
+func (s *Store) premixLoop(ctx context.Context) {
 	progress := map[rotunda.RoomID]segment.Ticks{} // the first cell of each room that is not mixed yet
 	tick := time.NewTicker(premixEvery)
 	defer tick.Stop()
@@ -32,32 +32,32 @@ func (s *Store) mixAhead(ctx context.Context) {
 		case <-tick.C:
 		}
 		next := map[rotunda.RoomID]segment.Ticks{}
-		for _, t := range s.open() {
+		for _, t := range s.allRecorders() {
 			room, err := s.room(ctx, t.id)
 			if now, ok := t.now(time.Now()); ok && err == nil && room.Mixes {
-				next[t.id] = s.mixRoom(ctx, now, t.id, room, progress[t.id])
+				next[t.id] = s.premixRoom(ctx, now, t.id, room, progress[t.id])
 			}
 		}
 		progress = next
 	}
 }
 
-// mixRoom premixes the finished spans of a room and returns the first cell that is not done. from is the previous result, or 0 if this
+// premixRoom premixes the finished spans of a room and returns the first cell that is not done. from is the previous result, or 0 if this
 // node has just become the home. now is on the room's timeline.
-func (s *Store) mixRoom(ctx context.Context, now time.Time, id rotunda.RoomID, room Room, from segment.Ticks) segment.Ticks {
-	last := segment.TicksOf(now.Add(-settled - segment.SpanReach).UnixMicro()).Cell()
+func (s *Store) premixRoom(ctx context.Context, now time.Time, id rotunda.RoomID, room Room, from segment.Ticks) segment.Ticks {
+	last := segment.TicksOf(now.Add(-flushDelayMax - segment.SpanReach).UnixMicro()).Cell()
 	if from == 0 {
 		from = segment.TicksOf(now.Add(-remixWindow).UnixMicro()).Cell()
 	}
 	if from > last {
 		return from
 	}
-	own, _, err := s.sources(ctx, id, nil, calmly)
+	own, _, err := s.sources(ctx, id, nil, patientLimits)
 	if err != nil {
 		return from
 	}
 	p := newProgram(own, room.Voices, s.cfg.Codecs)
-	spans := segment.NewSpans(p.voices, from)
+	spans := segment.NewSpans(p.tracks, from)
 	for span, ok := spans.Next(); ok && span.Cell <= last; span, ok = spans.Next() {
 		if len(span.Speakers()) < 2 {
 			continue
@@ -75,7 +75,7 @@ func (s *Store) mixRoom(ctx context.Context, now time.Time, id rotunda.RoomID, r
 		if !overlap {
 			continue
 		}
-		if err := s.keepMixed(ctx, id, room, span, frames); err != nil {
+		if err := s.storePremix(ctx, id, room, span, frames); err != nil {
 			s.cfg.Logger.Warn("cannot store a premixed span; the recording will take longer to be ready", "room", id, "error", err)
 		}
 	}
@@ -87,11 +87,11 @@ func (s *Store) completeSpan(ctx context.Context, id rotunda.RoomID, room Room, 
 	if len(room.Others) == 0 {
 		return span
 	}
-	all, _, err := s.sources(ctx, id, room.Others, quickly)
+	all, _, err := s.sources(ctx, id, room.Others, fastLimits)
 	if err != nil {
 		return span
 	}
-	if complete, ok := segment.NewSpans(newProgram(all, room.Voices, s.cfg.Codecs).voices, span.Cell).Next(); ok && complete.Cell == span.Cell {
+	if complete, ok := segment.NewSpans(newProgram(all, room.Voices, s.cfg.Codecs).tracks, span.Cell).Next(); ok && complete.Cell == span.Cell {
 		return complete
 	}
 	return span
@@ -118,9 +118,9 @@ func (s *Store) mixSpan(ctx context.Context, span segment.Span) (frames []*segme
 	return append(frames, segment.PackEnd(span.Until)), overlap, err
 }
 
-// keepMixed stores a mixed span, unless one of its speakers has withdrawn since before was read. It creates a folder for each speaker,
+// storePremix stores a mixed span, unless one of its speakers has withdrawn since before was read. It creates a folder for each speaker,
 // because deleting that folder also deletes the premixes.
-func (s *Store) keepMixed(ctx context.Context, id rotunda.RoomID, before Room, span segment.Span, frames []*segment.Packet) error {
+func (s *Store) storePremix(ctx context.Context, id rotunda.RoomID, before Room, span segment.Span, frames []*segment.Packet) error {
 	s.mixing.Lock()
 	defer s.mixing.Unlock()
 	room, err := s.room(ctx, id)
@@ -131,11 +131,11 @@ func (s *Store) keepMixed(ctx context.Context, id rotunda.RoomID, before Room, s
 		if !room.Voices[ssrc] || !room.Withdrawn[ssrc].Equal(before.Withdrawn[ssrc]) {
 			return nil
 		}
-		if _, err := s.makeKey(s.voiceDir(id, ssrc)); err != nil {
+		if _, err := s.makeKey(s.speakerDir(id, ssrc)); err != nil {
 			return err
 		}
 	}
-	key, err := s.makeKey(s.voiceDir(id, nobody))
+	key, err := s.makeKey(s.speakerDir(id, premixSSRC))
 	if err != nil {
 		return err
 	}
@@ -143,7 +143,7 @@ func (s *Store) keepMixed(ctx context.Context, id rotunda.RoomID, before Room, s
 }
 
 // seal writes a complete segment.
-func (s *Store) seal(id rotunda.RoomID, p piece, key [segment.KeySize]byte, packets []*segment.Packet) error {
+func (s *Store) seal(id rotunda.RoomID, p segmentInfo, key [segment.KeySize]byte, packets []*segment.Packet) error {
 	var salt [segment.SaltSize]byte
 	rand.Read(salt[:])
 	w := segment.NewWriter(key, salt, p.Voice)

@@ -34,16 +34,16 @@ import (
 
 // roomLog models what the control log knows of the test's room.
 type roomLog struct {
-	agreed, withdrawn map[rotunda.SSRC]time.Time
-	holders           []rotunda.NodeID
-	fence             rotunda.Fence
-	ended             bool
-	unknown, down     bool
-	delete            Reason
+	consented, withdrawn map[rotunda.SSRC]time.Time
+	holders              []rotunda.NodeID
+	residency            rotunda.Fence
+	ended                bool
+	unknown, down        bool
+	delete               Reason
 }
 
 func (l roomLog) clone() roomLog {
-	l.agreed, l.withdrawn, l.holders = maps.Clone(l.agreed), maps.Clone(l.withdrawn), slices.Clone(l.holders)
+	l.consented, l.withdrawn, l.holders = maps.Clone(l.consented), maps.Clone(l.withdrawn), slices.Clone(l.holders)
 	return l
 }
 
@@ -66,7 +66,7 @@ type cluster struct {
 func newCluster(t *testing.T, nodes ...rotunda.NodeID) *cluster {
 	c := &cluster{T: t, stores: map[rotunda.NodeID]*Store{}, cut: map[rotunda.NodeID]bool{}, clock: began}
 	c.logger = slog.New(slog.NewTextHandler(&c.output, nil))
-	c.log = roomLog{agreed: map[rotunda.SSRC]time.Time{1: began, 2: began}, withdrawn: map[rotunda.SSRC]time.Time{}}
+	c.log = roomLog{consented: map[rotunda.SSRC]time.Time{1: began, 2: began}, withdrawn: map[rotunda.SSRC]time.Time{}}
 	for _, id := range nodes {
 		c.start(id)
 	}
@@ -123,8 +123,8 @@ func (c *cluster) room(at rotunda.NodeID) (Room, error) {
 	case l.delete != "":
 		return Room{Delete: l.delete}, nil
 	}
-	r := Room{Voices: map[rotunda.SSRC]bool{}, Agreed: l.agreed, Withdrawn: l.withdrawn, Ended: l.ended, Fence: l.fence, Unlisted: !slices.Contains(l.holders, at)}
-	for ssrc := range l.agreed {
+	r := Room{Voices: map[rotunda.SSRC]bool{}, Agreed: l.consented, Withdrawn: l.withdrawn, Ended: l.ended, Fence: l.residency, Unlisted: !slices.Contains(l.holders, at)}
+	for ssrc := range l.consented {
 		r.Voices[ssrc] = true
 	}
 	r.Others = slices.DeleteFunc(l.holders, func(n rotunda.NodeID) bool { return n == at })
@@ -143,13 +143,13 @@ func (c *cluster) withdraw(ssrc rotunda.SSRC) {
 	if next := c.log.withdrawn[ssrc].Add(time.Millisecond); next.After(at) {
 		at = next
 	}
-	delete(c.log.agreed, ssrc)
+	delete(c.log.consented, ssrc)
 	c.log.withdrawn[ssrc] = at
 }
 
-func (c *cluster) agree(ssrc rotunda.SSRC) {
+func (c *cluster) grantConsent(ssrc rotunda.SSRC) {
 	c.clock = c.clock.Add(time.Second)
-	c.log.agreed[ssrc] = c.clock
+	c.log.consented[ssrc] = c.clock
 }
 
 const turnFrames = 25
@@ -240,7 +240,7 @@ func (c *cluster) drain(id rotunda.NodeID) bool {
 			_ = s.upload(c.Context(), now) // it fails during an outage
 		}
 		c.runCopies()
-		now = now.Add(handOverPatience)
+		now = now.Add(handOverTimeout)
 	}
 	return false
 }
@@ -267,7 +267,7 @@ func (c *cluster) held() []int {
 		must(c.T, err)
 		for _, g := range segments {
 			if g.onDisk() {
-				add(s.sealed(room, g.piece))
+				add(s.sealed(room, g.segmentInfo))
 			}
 		}
 	}

@@ -23,23 +23,23 @@ import (
 	"rotunda/node/recording/segment"
 )
 
-// says has a node record packet number n of Ada's, which is said at that time.
-func (s *Store) says(n int, payload []byte) {
+// addPacket has a node record packet number n of Ada's, which is said at that time.
+func (s *Store) addPacket(n int, payload []byte) {
 	at := began.Add(time.Duration(n) * rotunda.FrameDuration)
 	s.Tape(room).Add(at, segment.Voice{SSRC: 1, Epoch: 1}, &segment.Packet{
 		Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: 20, Payload: payload,
 	})
 }
 
-// killed is what is left of a node whose process was killed: its folder.
-func (m *mesh) killed(id rotunda.NodeID) {
+// kill is what is left of a node whose process was killed: its folder.
+func (m *mesh) kill(id rotunda.NodeID) {
 	s := m.stores[id]
 	s.mu.Lock()
-	tapes := s.tapes
-	s.tapes = map[rotunda.RoomID]*Tape{}
+	tapes := s.recorders
+	s.recorders = map[rotunda.RoomID]*Tape{}
 	s.mu.Unlock()
 	for _, t := range tapes {
-		for _, v := range t.voices {
+		for _, v := range t.segments {
 			if v.file != nil {
 				must(m.T, v.file.Close())
 			}
@@ -57,7 +57,7 @@ func (m *mesh) missing(packets int) (lost []int) {
 			others = append(others, id)
 		}
 	}
-	sources, whole, err := m.stores["a"].sources(m.Context(), room, others, calmly)
+	sources, whole, err := m.stores["a"].sources(m.Context(), room, others, patientLimits)
 	must(m.T, err)
 	said := make([]bool, packets)
 	for _, s := range sources {
@@ -98,7 +98,7 @@ func TestKilledAtAnyMoment(t *testing.T) {
 					if id == "" {
 						continue
 					}
-					m.stores[id].says(n, []byte{0xf8, byte(n), byte(n >> 8)})
+					m.stores[id].addPacket(n, []byte{0xf8, byte(n), byte(n >> 8)})
 					if every := int(writeEvery / rotunda.FrameDuration); n%every == phase[id] {
 						m.stores[id].write(began.Add(time.Duration(n)*rotunda.FrameDuration), false)
 					}
@@ -109,15 +109,15 @@ func TestKilledAtAnyMoment(t *testing.T) {
 		for range rapid.IntRange(1, 4).Draw(r, "kills") {
 			talk(rapid.IntRange(perSecond, 10*perSecond).Draw(r, "until it is killed"))
 			dies := rapid.IntRange(0, 1).Draw(r, "who")
-			m.killed(on[dies])
+			m.kill(on[dies])
 			gone := on[dies]
 			on[dies] = ""
 			talk(rapid.IntRange(0, 5*perSecond).Draw(r, "until another one records"))
 			on[dies], spare = spare, gone
 		}
 		talk(perSecond)
-		m.killed(on[0])
-		m.killed(on[1])
+		m.kill(on[0])
+		m.kill(on[1])
 		if lost := m.missing(n); len(lost) > perSecond || len(lost) > 0 && lost[0] != n-len(lost) {
 			r.Errorf("%d of %d packets are missing, from %d on", len(lost), n, lost[0])
 		}

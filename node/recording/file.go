@@ -25,7 +25,7 @@ import (
 // A cached file is named recording-KEY[.part]=HASH, and a file derived from it has +NAME=HASH appended. KEY identifies the consents and trim points, .part marks
 // an incomplete recording, and HASH is the hash of the content.
 const (
-	filePrefix, halfPrefix = "recording-", "making-"
+	filePrefix, tempPrefix = "recording-", "making-"
 	partSuffix             = ".part"
 
 	// rebuildPause is how long an incomplete file is served after a read from a holder failed, before it is built again.
@@ -39,8 +39,8 @@ var (
 	errChanged = fmt.Errorf("the recording changed while its file was built: %w", ErrNone)
 )
 
-// file returns the common start of the paths of the room's current cached files.
-func (s *Store) file(id rotunda.RoomID, room Room) string {
+// cacheStem returns the common start of the paths of the room's current cached files.
+func (s *Store) cacheStem(id rotunda.RoomID, room Room) string {
 	key := digest(sortedKeys(room.Voices), timesOf(room.Withdrawn), room.Begins.UnixMilli(), room.Ends.UnixMilli(), slices.Sorted(slices.Values(room.Others)), room.Ended)
 	return filepath.Join(s.dir(id), filePrefix+key)
 }
@@ -76,7 +76,7 @@ func (s *Store) File(ctx context.Context, id rotunda.RoomID) (*os.File, error) {
 		if len(room.Voices) == 0 || room.Delete != "" {
 			return nil, ErrNone
 		}
-		stem := s.file(id, room)
+		stem := s.cacheStem(id, room)
 		if f, err := openCached(stem); !errors.Is(err, fs.ErrNotExist) {
 			return f, err
 		}
@@ -86,12 +86,12 @@ func (s *Store) File(ctx context.Context, id rotunda.RoomID) (*os.File, error) {
 			}
 			f.Close()
 		}
-		f, err := s.once(ctx, stem, func() (string, error) { return s.make(context.WithoutCancel(ctx), id, room) })
+		f, err := s.buildAndOpen(ctx, stem, func() (string, error) { return s.buildFile(context.WithoutCancel(ctx), id, room) })
 		if err == nil || ctx.Err() != nil {
 			return f, err
 		}
 		// Try again only if a trim or a withdrawal has changed the recording meanwhile.
-		if now, late := s.room(ctx, id); late != nil || s.file(id, now) == stem {
+		if now, late := s.room(ctx, id); late != nil || s.cacheStem(id, now) == stem {
 			return nil, err
 		}
 	}
@@ -103,7 +103,7 @@ func (s *Store) improvable(ctx context.Context, id rotunda.RoomID, room Room) bo
 	if len(st.missing) == 0 {
 		return !time.Now().Before(st.retry)
 	}
-	v, err := s.survey(ctx, id, room, quickly)
+	v, err := s.survey(ctx, id, room, fastLimits)
 	return err == nil && slices.ContainsFunc(st.missing, func(n rotunda.NodeID) bool { return !slices.Contains(v.missing, n) })
 }
 
@@ -145,13 +145,13 @@ func (s *Store) start(stem string, build func() (path string, err error), done f
 	result := make(chan built, 1)
 	go func() {
 		defer done()
-		path, err, _ := s.making.Do(stem, func() (any, error) {
+		path, err, _ := s.builds.Do(stem, func() (any, error) {
 			select {
-			case s.makes <- struct{}{}:
+			case s.buildSlot <- struct{}{}:
 			case <-s.stopped:
 				return "", errStopped
 			}
-			defer func() { <-s.makes }()
+			defer func() { <-s.buildSlot }()
 			return build()
 		})
 		result <- built{path.(string), err}
@@ -171,8 +171,8 @@ func await(ctx context.Context, result <-chan built) (*os.File, error) {
 	}
 }
 
-// once builds a file and opens it.
-func (s *Store) once(ctx context.Context, stem string, build func() (path string, err error)) (*os.File, error) {
+// buildAndOpen builds a file and opens it.
+func (s *Store) buildAndOpen(ctx context.Context, stem string, build func() (path string, err error)) (*os.File, error) {
 	return await(ctx, s.start(stem, build, func() {}))
 }
 
@@ -194,7 +194,7 @@ func (s *Store) cache(id rotunda.RoomID, write func(io.Writer) error, place func
 	if err := os.MkdirAll(s.dir(id), 0o700); err != nil {
 		return "", err
 	}
-	temp, err := os.CreateTemp(s.dir(id), halfPrefix)
+	temp, err := os.CreateTemp(s.dir(id), tempPrefix)
 	if err != nil {
 		return "", err
 	}
@@ -237,7 +237,7 @@ func (g reserveGuard) Write(b []byte) (int, error) {
 // settledView surveys the holders. In an ended room it waits briefly for those that are still recording, and counts them as missing after that.
 func (s *Store) settledView(ctx context.Context, id rotunda.RoomID, room Room) (*view, error) {
 	for deadline := time.Now().Add(stopWait); ; {
-		v, err := s.survey(ctx, id, room, calmly)
+		v, err := s.survey(ctx, id, room, patientLimits)
 		if err != nil || !room.Ended || !v.recording() {
 			return v, err
 		}
@@ -253,20 +253,20 @@ func (s *Store) settledView(ctx context.Context, id rotunda.RoomID, room Room) (
 	}
 }
 
-// make builds the room's file and its index, and returns the file's path.
-func (s *Store) make(ctx context.Context, id rotunda.RoomID, room Room) (string, error) {
+// buildFile builds the room's file and its index, and returns the file's path.
+func (s *Store) buildFile(ctx context.Context, id rotunda.RoomID, room Room) (string, error) {
 	v, err := s.settledView(ctx, id, room)
 	if err != nil {
 		return "", err
 	}
 	incomplete := func() bool { return len(v.missing) > 0 || v.failed.Load() }
-	p := part{begins: room.Begins, ends: room.Ends, last: map[rotunda.SSRC]int{}}
-	from := newProgram(s.allSources(ctx, id, v, calmly), room.Voices, s.cfg.Codecs)
+	p := fileWriter{begins: room.Begins, ends: room.Ends, last: map[rotunda.SSRC]int{}}
+	from := newProgram(s.allSources(ctx, id, v, patientLimits), room.Voices, s.cfg.Codecs)
 	path, err := "", ErrNone
-	if len(from.voices) > 0 {
+	if len(from.tracks) > 0 {
 		path, err = s.cache(id, func(w io.Writer) error { return s.play(w, id, from, &p) }, func(hash string) (string, error) {
-			stem := s.file(id, room)
-			if now, err := s.room(ctx, id); err != nil || s.file(id, now) != stem {
+			stem := s.cacheStem(id, room)
+			if now, err := s.room(ctx, id); err != nil || s.cacheStem(id, now) != stem {
 				return "", cmp.Or(err, errChanged)
 			}
 			return s.placeFile(id, stem, hash, !incomplete(), &p)
@@ -288,7 +288,7 @@ func (s *Store) make(ctx context.Context, id rotunda.RoomID, room Room) (string,
 }
 
 // placeFile removes incomplete predecessors of a new file, writes its index and returns its path.
-func (s *Store) placeFile(id rotunda.RoomID, stem, hash string, complete bool, p *part) (string, error) {
+func (s *Store) placeFile(id rotunda.RoomID, stem, hash string, complete bool, p *fileWriter) (string, error) {
 	path := stem + "=" + hash
 	if !complete {
 		path = stem + partSuffix + "=" + hash
@@ -308,14 +308,14 @@ func (s *Store) placeFile(id rotunda.RoomID, stem, hash string, complete bool, p
 	if err := s.remove(path + indexSuffix); err != nil {
 		return "", err
 	}
-	err := p.keep(path)
+	err := p.writeIndex(path)
 	_, n, _ := measure(path + indexSuffix)
 	s.cached.Add(n)
 	return path, err
 }
 
 // play writes the trimmed program to out.
-func (s *Store) play(out io.Writer, id rotunda.RoomID, from *program, p *part) error {
+func (s *Store) play(out io.Writer, id rotunda.RoomID, from *program, p *fileWriter) error {
 	unread, err := from.play(p.first(), func(at segment.Ticks, f *rotunda.Frame) error {
 		select {
 		case <-s.stopped:
@@ -324,7 +324,7 @@ func (s *Store) play(out io.Writer, id rotunda.RoomID, from *program, p *part) e
 		}
 		return p.frame(out, at, f)
 	})
-	if err != nil && !errors.Is(err, errOver) {
+	if err != nil && !errors.Is(err, errEndReached) {
 		return err
 	}
 	if unread > 0 {

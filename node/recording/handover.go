@@ -8,8 +8,8 @@ import (
 	"rotunda"
 )
 
-// handOverPatience is how long a draining node waits for one peer before it also asks the next.
-const handOverPatience = 10 * time.Second
+// handOverTimeout is how long a draining node waits for one peer before it also asks the next.
+const handOverTimeout = 10 * time.Second
 
 // HandOver moves a draining node's recordings to safety. It is not safe for concurrent use.
 type HandOver struct {
@@ -28,7 +28,7 @@ func (s *Store) HandOver(now time.Time) *HandOver {
 func (h *HandOver) Step(ctx context.Context, now time.Time) (pending, stuck int) {
 	s := h.store
 	for _, id := range s.stored() {
-		own, err := s.pieces(id)
+		own, err := s.listSegments(id)
 		room, roomErr := s.room(ctx, id)
 		peers := s.cfg.Peers(id, room)
 		switch {
@@ -47,7 +47,7 @@ func (h *HandOver) Step(ctx context.Context, now time.Time) (pending, stuck int)
 }
 
 // step reports whether a room's recording is safe without this node.
-func (h *HandOver) step(ctx context.Context, now time.Time, id rotunda.RoomID, room Room, own []piece, peers []rotunda.NodeID) bool {
+func (h *HandOver) step(ctx context.Context, now time.Time, id rotunda.RoomID, room Room, own []segmentInfo, peers []rotunda.NodeID) bool {
 	s := h.store
 	if room.Mixes { // this node is still the home
 		return false
@@ -56,7 +56,7 @@ func (h *HandOver) step(ctx context.Context, now time.Time, id rotunda.RoomID, r
 	if s.inBucket(id, room) {
 		return true
 	}
-	if s.usesBucket(room) && now.Sub(h.began) < handOverPatience {
+	if s.usesBucket(room) && now.Sub(h.began) < handOverTimeout {
 		return false
 	}
 	if st, ok := h.safe[id]; ok && st.digest == digest(speech(own)) && overlap(st.replicas, peers) {
@@ -65,7 +65,7 @@ func (h *HandOver) step(ctx context.Context, now time.Time, id rotunda.RoomID, r
 	if len(peers) == 0 || s.register(ctx, id, room, own) != nil {
 		return false
 	}
-	v, err := s.survey(ctx, id, room.withoutBucket(), quickly)
+	v, err := s.survey(ctx, id, room.withoutBucket(), fastLimits)
 	if err != nil {
 		return false
 	}
@@ -81,7 +81,7 @@ func (h *HandOver) step(ctx context.Context, now time.Time, id rotunda.RoomID, r
 		}
 	}
 	targets := append(holders, others...)
-	for _, node := range targets[:min(len(targets), 2, 1+int(now.Sub(h.began)/handOverPatience))] {
+	for _, node := range targets[:min(len(targets), 2, 1+int(now.Sub(h.began)/handOverTimeout))] {
 		s.requestCopy(ctx, id, node)
 	}
 	return false

@@ -28,7 +28,7 @@ func (s *Store) inventory() Inventory {
 	for _, id := range s.stored() {
 		segments, _ := s.scan(id) // a room that cannot be listed is no copy
 		for _, g := range segments {
-			if g.onDisk() && g.SSRC != nobody {
+			if g.onDisk() && g.SSRC != premixSSRC {
 				all[id] += g.Size
 			}
 		}
@@ -41,7 +41,7 @@ func (s *Store) Inventory(ctx context.Context, node rotunda.NodeID) (all Invento
 	if node == s.cfg.Node {
 		return s.inventory(), nil
 	}
-	err = s.askJSON(ctx, node, request{Inventory: true}, &all)
+	err = s.callJSON(ctx, node, request{Inventory: true}, &all)
 	return all, err
 }
 
@@ -63,7 +63,7 @@ func (s *Store) Locate(ctx context.Context, nodes []rotunda.NodeID, rooms []rotu
 		at(id)
 	}
 	if s.cfg.Bucket != nil {
-		listCtx, cancel := context.WithTimeout(ctx, 2*quickly.list)
+		listCtx, cancel := context.WithTimeout(ctx, 2*fastLimits.listTimeout)
 		folders, _ := s.cfg.Bucket.Folders(listCtx) // as above
 		cancel()
 		for _, folder := range folders {
@@ -112,7 +112,7 @@ func (s *Store) locate(ctx context.Context, l *Location) string {
 	case room.Unknown:
 		return "unknown"
 	}
-	v, err := s.survey(ctx, l.Room, room, quickly)
+	v, err := s.survey(ctx, l.Room, room, fastLimits)
 	if err != nil {
 		return "unchecked"
 	}
@@ -120,7 +120,7 @@ func (s *Store) locate(ctx context.Context, l *Location) string {
 		peer, ok := v.peers[node]
 		if !ok {
 			l.Unreachable = append(l.Unreachable, node)
-		} else if peer.State == nil && len(peer.Pieces) > 0 { // earlier versions have no inventory
+		} else if peer.State == nil && len(peer.Segments) > 0 { // earlier versions have no inventory
 			l.Nodes = append(l.Nodes, node)
 		}
 	}

@@ -51,22 +51,22 @@ type Turn struct {
 	Until time.Duration `json:"until"`
 }
 
-// errOver ends the writing of a file whose end has come.
-var errOver = errors.New("the rest is not heard")
+// errEndReached ends the writing of a file whose end has come.
+var errEndReached = errors.New("the rest is not heard")
 
-// part writes what is heard of a recording, and finds out who talks when.
-type part struct {
+// fileWriter writes what is heard of a recording, and finds out who talks when.
+type fileWriter struct {
 	begins, ends time.Time // zero: all of it
 	writer       *opus.Writer
 	last         map[rotunda.SSRC]int // the place of each one's latest turn
-	quiet        time.Duration        // since when nobody is heard
+	silentSince  time.Duration        // since when nobody is heard
 	end          segment.Ticks        // of the last frame
 	removed      segment.Ticks        // sum of the skips
 	Index
 }
 
 // first is where the program has to be read from; 0: from its beginning.
-func (p *part) first() segment.Ticks {
+func (p *fileWriter) first() segment.Ticks {
 	if p.begins.IsZero() {
 		return 0
 	}
@@ -74,10 +74,10 @@ func (p *part) first() segment.Ticks {
 }
 
 // frame takes the program's next frame.
-func (p *part) frame(out io.Writer, place segment.Ticks, f *rotunda.Frame) (err error) {
+func (p *fileWriter) frame(out io.Writer, place segment.Ticks, f *rotunda.Frame) (err error) {
 	at := place.Time()
 	if !p.ends.IsZero() && !at.Before(p.ends) {
-		return errOver
+		return errEndReached
 	}
 	if p.writer == nil {
 		early := max(0, p.begins.Sub(at))
@@ -96,24 +96,24 @@ func (p *part) frame(out io.Writer, place segment.Ticks, f *rotunda.Frame) (err 
 	place -= p.removed
 	now := place.Time().Sub(p.Began)
 	p.Length = now + rotunda.FrameDuration
-	p.hear(max(0, now), &f.Sources)
-	return but(opus.ErrCorrupt, p.writer.Write(uint32(place), f.Payload)) // the rest is heard
+	p.indexSpeakers(max(0, now), &f.Sources)
+	return ignoreError(opus.ErrCorrupt, p.writer.Write(uint32(place), f.Payload)) // the rest is heard
 }
 
 // skip removes the whole frames of a gap that follows the last frame.
-func (p *part) skip(gap segment.Ticks) {
+func (p *fileWriter) skip(gap segment.Ticks) {
 	frames := gap / rotunda.FrameTicks
 	p.Skips = append(p.Skips, Skip{At: max(0, p.Length), Length: time.Duration(frames) * rotunda.FrameDuration})
 	p.removed += frames * rotunda.FrameTicks
 }
 
-// hear adds the speakers of a frame to the turns and pauses.
-func (p *part) hear(at time.Duration, sources *rotunda.Sources) {
+// indexSpeakers adds the speakers of a frame to the turns and pauses.
+func (p *fileWriter) indexSpeakers(at time.Duration, sources *rotunda.Sources) {
 	if sources.Len() > 0 {
-		if at-p.quiet >= quietMin {
-			p.Pauses = append(p.Pauses, Pause{p.quiet, at})
+		if at-p.silentSince >= quietMin {
+			p.Pauses = append(p.Pauses, Pause{p.silentSince, at})
 		}
-		p.quiet = at + rotunda.FrameDuration
+		p.silentSince = at + rotunda.FrameDuration
 	}
 	for i := range sources.Len() {
 		ssrc := sources.At(i)
@@ -127,8 +127,8 @@ func (p *part) hear(at time.Duration, sources *rotunda.Sources) {
 	}
 }
 
-// keep writes the index beside a file.
-func (p *part) keep(path string) error {
+// writeIndex writes the index beside a file.
+func (p *fileWriter) writeIndex(path string) error {
 	p.Turns = slices.DeleteFunc(p.Turns, func(t Turn) bool { return t.Until-t.From < turnMin })
 	b, err := json.Marshal(p.Index)
 	if err != nil {

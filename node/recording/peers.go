@@ -27,16 +27,16 @@ const (
 type request struct {
 	Recording int            `json:"recording"` // protocolVersion
 	Room      rotunda.RoomID `json:"room"`
-	Pieces    []piece        `json:"pieces,omitempty"`
+	Segments  []segmentInfo  `json:"pieces,omitempty"`
 	Copy      bool           `json:"copy,omitempty"`      // replicate the room; the response is empty
 	Inventory bool           `json:"inventory,omitempty"` // list all rooms; the response is an Inventory
 }
 
 // listing describes what a holder has of a room.
 type listing struct {
-	Pieces []piece `json:"pieces"`
-	State  *state  `json:"state,omitempty"` // nil from earlier versions
-	Open   bool    `json:"open,omitempty"`  // the holder is still recording
+	Segments []segmentInfo `json:"pieces"`
+	State    *state        `json:"state,omitempty"` // nil from earlier versions
+	Open     bool          `json:"open,omitempty"`  // the holder is still recording
 }
 
 // held returns the holder's state.
@@ -61,12 +61,12 @@ func (s *Store) Answer(ctx context.Context, message []byte) (response []byte, ou
 	case q.Room.Valid() != nil:
 	case q.Copy:
 		s.queueCopy(q.Room)
-	case len(q.Pieces) == 0:
+	case len(q.Segments) == 0:
 		if l, err := s.listing(q.Room); err == nil {
 			response, _ = json.Marshal(l)
 		}
 	default:
-		for _, p := range q.Pieces[:min(len(q.Pieces), batchMax)] {
+		for _, p := range q.Segments[:min(len(q.Segments), batchMax)] {
 			key, sealed, err := s.load(ctx, q.Room, p)
 			if err != nil {
 				sealed = nil
@@ -87,12 +87,12 @@ func (s *Store) listing(id rotunda.RoomID) (listing, error) {
 	if err != nil {
 		return listing{}, err
 	}
-	_, open := s.tape(id)
-	pieces, err := s.pieces(id)
+	_, open := s.recorder(id)
+	pieces, err := s.listSegments(id)
 	return listing{pieces, &held, open}, err
 }
 
-func (s *Store) ask(ctx context.Context, node rotunda.NodeID, q request) ([]byte, error) {
+func (s *Store) call(ctx context.Context, node rotunda.NodeID, q request) ([]byte, error) {
 	q.Recording = protocolVersion
 	b, err := json.Marshal(q)
 	if err != nil {
@@ -101,9 +101,9 @@ func (s *Store) ask(ctx context.Context, node rotunda.NodeID, q request) ([]byte
 	return s.cfg.Ask(ctx, node, b)
 }
 
-// askJSON sends a request and decodes the response.
-func (s *Store) askJSON(ctx context.Context, node rotunda.NodeID, q request, into any) error {
-	response, err := s.ask(ctx, node, q)
+// callJSON sends a request and decodes the response.
+func (s *Store) callJSON(ctx context.Context, node rotunda.NodeID, q request, into any) error {
+	response, err := s.call(ctx, node, q)
 	if err != nil {
 		return err
 	}
@@ -113,21 +113,21 @@ func (s *Store) askJSON(ctx context.Context, node rotunda.NodeID, q request, int
 	return nil
 }
 
-// asking limits requests to other holders.
-type asking struct {
-	atOnce int64         // bytes of segments in one response
-	list   time.Duration // timeout for a listing
+// fetchLimits limits requests to other holders.
+type fetchLimits struct {
+	batchBytes  int64         // bytes of segments in one response
+	listTimeout time.Duration // timeout for a listing
 }
 
 // Building a file can wait for slow holders. Rewinding a live room cannot.
-var calmly, quickly = asking{cascade.FetchedMax, time.Minute}, asking{cascade.FetchedMax / 8, 2 * time.Second}
+var patientLimits, fastLimits = fetchLimits{cascade.FetchedMax, time.Minute}, fetchLimits{cascade.FetchedMax / 8, 2 * time.Second}
 
 // fetcher reads a peer's segments in batches.
 type fetcher struct {
-	ask     func([]piece) ([]byte, error)
-	atOnce  int64   // bytes
-	pending []piece // not fetched yet, earliest first
-	fetched map[piece]sealedSegment
+	call       func([]segmentInfo) ([]byte, error)
+	batchBytes int64         // bytes
+	pending    []segmentInfo // not fetched yet, earliest first
+	fetched    map[segmentInfo]sealedSegment
 }
 
 type sealedSegment struct {
@@ -135,17 +135,19 @@ type sealedSegment struct {
 	sealed []byte
 }
 
-func (s *Store) newFetcher(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID, pieces []piece, how asking) *fetcher {
+func (s *Store) newFetcher(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID, pieces []segmentInfo, how fetchLimits) *fetcher {
 	return &fetcher{
-		ask:     func(batch []piece) ([]byte, error) { return s.ask(ctx, node, request{Room: id, Pieces: batch}) },
-		atOnce:  how.atOnce,
-		pending: slices.SortedStableFunc(slices.Values(pieces), func(a, b piece) int { return cmp.Compare(a.Begun, b.Begun) }),
-		fetched: map[piece]sealedSegment{},
+		call: func(batch []segmentInfo) ([]byte, error) {
+			return s.call(ctx, node, request{Room: id, Segments: batch})
+		},
+		batchBytes: how.batchBytes,
+		pending:    slices.SortedStableFunc(slices.Values(pieces), func(a, b segmentInfo) int { return cmp.Compare(a.Begun, b.Begun) }),
+		fetched:    map[segmentInfo]sealedSegment{},
 	}
 }
 
 // read returns a segment. If necessary, it fetches the segment together with those that follow it.
-func (f *fetcher) read(p piece) (key [segment.KeySize]byte, sealed []byte, err error) {
+func (f *fetcher) read(p segmentInfo) (key [segment.KeySize]byte, sealed []byte, err error) {
 	if _, ok := f.fetched[p]; !ok {
 		if err := f.fetch(p); err != nil {
 			return key, nil, err
@@ -159,10 +161,10 @@ func (f *fetcher) read(p piece) (key [segment.KeySize]byte, sealed []byte, err e
 	return g.key, g.sealed, nil
 }
 
-func (f *fetcher) fetch(first piece) error {
-	batch := []piece{first} // alone, if it is read a second time
+func (f *fetcher) fetch(first segmentInfo) error {
+	batch := []segmentInfo{first} // alone, if it is read a second time
 	if from := slices.Index(f.pending, first); from >= 0 {
-		until, left := from, f.atOnce
+		until, left := from, f.batchBytes
 		for until < len(f.pending) && until-from < batchMax {
 			if left -= segment.KeySize + 4 + f.pending[until].Size; left < 0 && until > from {
 				break
@@ -172,7 +174,7 @@ func (f *fetcher) fetch(first piece) error {
 		batch = slices.Clone(f.pending[from:until])
 		f.pending = slices.Delete(f.pending, from, until)
 	}
-	response, err := f.ask(batch)
+	response, err := f.call(batch)
 	if err != nil {
 		return err
 	}

@@ -12,20 +12,20 @@ import (
 // It can be played once.
 type program struct {
 	codecs   mix.Codecs
-	voices   []segment.Source           // segments of the speakers who consented
-	premixed map[piece][]segment.Source // several nodes can have the same span
+	tracks   []segment.Source                 // segments of the speakers who consented
+	premixed map[segmentInfo][]segment.Source // several nodes can have the same span
 }
 
 // newProgram returns the program for the segments of all nodes.
 func newProgram(all []segment.Source, agreed map[rotunda.SSRC]bool, codecs mix.Codecs) *program {
-	p := &program{codecs: codecs, premixed: map[piece][]segment.Source{}}
+	p := &program{codecs: codecs, premixed: map[segmentInfo][]segment.Source{}}
 	for _, s := range all {
 		switch {
-		case s.SSRC == nobody:
-			name := piece{Voice: s.Voice, Begun: s.Begun}
+		case s.SSRC == premixSSRC:
+			name := segmentInfo{Voice: s.Voice, Begun: s.Begun}
 			p.premixed[name] = append(p.premixed[name], s)
 		case agreed[s.SSRC]:
-			p.voices = append(p.voices, s)
+			p.tracks = append(p.tracks, s)
 		}
 	}
 	return p
@@ -33,15 +33,15 @@ func newProgram(all []segment.Source, agreed map[rotunda.SSRC]bool, codecs mix.C
 
 // premixName returns the segment in which a mixed span is stored. The name contains the digest of the span's packets, so a premix
 // that lacks a packet, or contains a withdrawn one, is never used.
-func premixName(s segment.Span) piece {
-	return piece{Voice: segment.Voice{SSRC: nobody, Epoch: rotunda.Epoch(s.Digest())}, Begun: s.From.Micros()}
+func premixName(s segment.Span) segmentInfo {
+	return segmentInfo{Voice: segment.Voice{SSRC: premixSSRC, Epoch: rotunda.Epoch(s.Digest())}, Begun: s.From.Micros()}
 }
 
 // play sends the frames of the file to out, starting at from; 0 is the beginning. Breaks and initial silence are left out. It returns
 // the number of unreadable segments and the first error of out.
 func (p *program) play(from segment.Ticks, out segment.Sink) (unread int, err error) {
 	short := segment.Shortener{Out: out}
-	if slices.ContainsFunc(p.voices, func(s segment.Source) bool { return s.Begun < from.Micros() }) {
+	if slices.ContainsFunc(p.tracks, func(s segment.Source) bool { return s.Begun < from.Micros() }) {
 		short.StartAt(from)
 	}
 	if unread, err = p.frames(from, 0, short.Frame); err != nil {
@@ -59,7 +59,7 @@ func (p *program) frames(from, mixFrom segment.Ticks, out segment.Sink) (unread 
 		}
 		return out(at, f)
 	}}
-	spans := segment.NewSpans(p.voices, max(0, from.Add(-segment.SpanCell)))
+	spans := segment.NewSpans(p.tracks, max(0, from.Add(-segment.SpanCell)))
 	for span, ok := spans.Next(); ok; span, ok = spans.Next() {
 		if span.Until <= from {
 			continue
@@ -84,7 +84,7 @@ func (p *program) playPremix(span segment.Span, out segment.Sink) (found bool, e
 		if err != nil {
 			continue // the span can be mixed again
 		}
-		if _, intact, err := segment.UnpackStretch(span.From, packets, out); intact {
+		if _, intact, err := segment.UnpackSpan(span.From, packets, out); intact {
 			return true, err
 		}
 	}

@@ -19,36 +19,36 @@ import (
 	"rotunda/node/recording/segment"
 )
 
-// counted counts what is mixed, in frames.
-type counted struct {
+// countingEncoder counts what is mixed, in frames.
+type countingEncoder struct {
 	mix.Encoder
 	frames *int
 }
 
-func (c counted) Encode(pcm []float32, packet []byte) (int, error) {
+func (c countingEncoder) Encode(pcm []float32, packet []byte) (int, error) {
 	*c.frames++
 	return c.Encoder.Encode(pcm, packet)
 }
 
-// count has a node count the frames that it mixes.
-func (m *mesh) count(id rotunda.NodeID) (frames *int) {
+// countMixes has a node count the frames that it mixes.
+func (m *mesh) countMixes(id rotunda.NodeID) (frames *int) {
 	frames = new(int)
 	codecs := opus.Codecs()
 	m.stores[id].cfg.Codecs.NewEncoder = func(o mix.Options) (mix.Encoder, error) {
 		e, err := codecs.NewEncoder(o)
-		return counted{e, frames}, err
+		return countingEncoder{e, frames}, err
 	}
 	return frames
 }
 
-func (m *mesh) mixed(id rotunda.NodeID) (files []string) {
+func (m *mesh) premixFiles(id rotunda.NodeID) (files []string) {
 	files, err := filepath.Glob(filepath.Join(m.stores[id].dir(room), mixedName, "*"+mixedSuffix))
 	must(m.T, err)
 	return files
 }
 
-// drones has a node record a tone for some seconds of the room: one packet, again and again, of a pitch that fits into it.
-func (m *mesh) drones(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, from, until int) {
+// recordLoop has a node record a tone for some seconds of the room: one packet, again and again, of a pitch that fits into it.
+func (m *mesh) recordLoop(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, from, until int) {
 	m.Helper()
 	payload, s := tone(m.T, hertz), m.stores[id]
 	for n := from * perSecond; n < until*perSecond; n++ {
@@ -67,24 +67,24 @@ func (m *mesh) drones(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, from,
 func TestMixedAhead(t *testing.T) {
 	const length = 77
 	m := newMesh(t, "a", "b", "c")
-	m.drones("a", 1, 450, 0, length)
-	m.drones("a", 2, 700, 0, length)
-	a, mixes := m.stores["a"], m.count("a")
+	m.recordLoop("a", 1, 450, 0, length)
+	m.recordLoop("a", 2, 700, 0, length)
+	a, mixes := m.stores["a"], m.countMixes("a")
 	end := began.Add(length * time.Second)
 	r, err := a.cfg.Room(t.Context(), room)
 	must(t, err)
 	from := segment.Ticks(0)
 	for at := began; !at.After(end); at = at.Add(7 * time.Second) {
-		from = a.mixRoom(t.Context(), at, room, r, from)
+		from = a.premixRoom(t.Context(), at, room, r, from)
 	}
-	if left := end.Sub(from.Time()); left > settled+segment.StretchMax+7*time.Second {
+	if left := end.Sub(from.Time()); left > flushDelayMax+segment.SpanMax+7*time.Second {
 		t.Errorf("%v are left to mix", left)
 	}
-	if len(m.mixed("a")) < 2 || *mixes < 1000 {
-		t.Fatalf("%d stretches are kept, of %d frames", len(m.mixed("a")), *mixes)
+	if len(m.premixFiles("a")) < 2 || *mixes < 1000 {
+		t.Fatalf("%d stretches are kept, of %d frames", len(m.premixFiles("a")), *mixes)
 	}
 	for _, id := range []rotunda.NodeID{"a", "c"} {
-		left := m.count(id)
+		left := m.countMixes(id)
 		f, err := m.stores[id].File(t.Context(), room)
 		must(t, err)
 		must(t, f.Close())
@@ -92,19 +92,19 @@ func TestMixedAhead(t *testing.T) {
 			t.Errorf("%s still has to mix %d frames of %d when the room is over", id, *left, 50*length)
 		}
 	}
-	m.wants("c", 450, 0, length)
-	m.wants("c", 700, 0, length)
-	m.says.Voices, m.says.Withdrawn = map[rotunda.SSRC]bool{1: true}, map[rotunda.SSRC]time.Time{2: end}
-	m.wants("c", 700, 0, 0)
+	m.expectTone("c", 450, 0, length)
+	m.expectTone("c", 700, 0, length)
+	m.logged.Voices, m.logged.Withdrawn = map[rotunda.SSRC]bool{1: true}, map[rotunda.SSRC]time.Time{2: end}
+	m.expectTone("c", 700, 0, 0)
 	a.Compare(t.Context())
-	if left := m.mixed("a"); len(left) > 0 {
+	if left := m.premixFiles("a"); len(left) > 0 {
 		t.Errorf("there is %v of who took their voice out", left)
 	}
-	a.mixRoom(t.Context(), end, room, r, segment.TicksOf(began.UnixMicro())) // it had begun before that
-	if left := m.mixed("a"); len(left) > 0 {
+	a.premixRoom(t.Context(), end, room, r, segment.TicksOf(began.UnixMicro())) // it had begun before that
+	if left := m.premixFiles("a"); len(left) > 0 {
 		t.Errorf("there is %v again", left)
 	}
-	if _, err := os.Stat(a.voiceDir(room, 2)); err == nil {
+	if _, err := os.Stat(a.speakerDir(room, 2)); err == nil {
 		t.Error("there is a folder of who took their voice out")
 	}
 }
@@ -112,9 +112,9 @@ func TestMixedAhead(t *testing.T) {
 // Who hears a live room from its beginning gets it part by part, on any node and up to the last second, without its pauses and without who did not agree.
 func TestSince(t *testing.T) {
 	m := newMesh(t, "a", "c")
-	m.drones("a", 1, 450, 0, 80)
-	m.drones("a", 2, 700, 95, 100)
-	m.drones("a", 3, 1000, 100, 102)
+	m.recordLoop("a", 1, 450, 0, 80)
+	m.recordLoop("a", 2, 700, 95, 100)
+	m.recordLoop("a", 3, 1000, 100, 102)
 	var since time.Time
 	var parts []int
 	heard := map[float64]int{}
@@ -155,7 +155,7 @@ func TestHomeMixes(t *testing.T) {
 	for _, home := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newMesh(t, "a")
-			m.says.Mixes = home
+			m.logged.Mixes = home
 			s, ctx := m.stores["a"], t.Context()
 			go s.Run(ctx)
 			payloads := [][]byte{tone(t, 440), tone(t, 700)}
@@ -168,7 +168,7 @@ func TestHomeMixes(t *testing.T) {
 				}
 				time.Sleep(rotunda.FrameDuration) // in a bubble
 			}
-			if files := m.mixed("a"); len(files) > 0 != home {
+			if files := m.premixFiles("a"); len(files) > 0 != home {
 				t.Errorf("home: %v; mixed: %v", home, files)
 			}
 		})
@@ -209,7 +209,7 @@ func BenchmarkReady(b *testing.B) {
 			s.write(now, false)
 		}
 		if n%250 == 0 {
-			place = s.mixRoom(b.Context(), now, room, says, place)
+			place = s.premixRoom(b.Context(), now, room, says, place)
 		}
 	}
 	for b.Loop() {

@@ -29,7 +29,7 @@ func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps
 // replicate asks other nodes to copy the recordings that lack a complete second copy.
 func (s *Store) replicate(ctx context.Context, now time.Time) {
 	for _, id := range s.stored() {
-		if t, _ := s.tape(id); t != nil || ctx.Err() != nil {
+		if t, _ := s.recorder(id); t != nil || ctx.Err() != nil {
 			continue
 		}
 		room, err := s.room(ctx, id)
@@ -43,7 +43,7 @@ func (s *Store) replicate(ctx context.Context, now time.Time) {
 }
 
 func (s *Store) replicateRoom(ctx context.Context, now time.Time, id rotunda.RoomID, room Room) error {
-	own, err := s.pieces(id)
+	own, err := s.listSegments(id)
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (s *Store) replicateRoom(ctx context.Context, now time.Time, id rotunda.Roo
 	needless := len(speech(own)) == 0 || s.inBucket(id, room)
 	safe := needless || st.digest == digest(speech(own)) && overlap(st.replicas, peers)
 	if !safe || now.Sub(st.surveyed) >= surveyEvery {
-		v, err := s.survey(ctx, id, room, calmly)
+		v, err := s.survey(ctx, id, room, patientLimits)
 		if err != nil {
 			return err
 		}
@@ -73,7 +73,7 @@ func (s *Store) replicateRoom(ctx context.Context, now time.Time, id rotunda.Roo
 	}
 	// A single node that has never had a peer cannot do better than one copy.
 	lacking := !safe && room.Ended && len(peers)+len(room.withoutBucket().Others) > 0
-	s.update(id, func(st *status) { st.lacking = lacking })
+	s.update(id, func(st *status) { st.underReplicated = lacking })
 	return nil
 }
 
@@ -82,7 +82,7 @@ func overlap(a, b []rotunda.NodeID) bool {
 }
 
 // register records this node as a holder if it has audio and the log, after a restore, does not list it.
-func (s *Store) register(ctx context.Context, id rotunda.RoomID, room Room, own []piece) error {
+func (s *Store) register(ctx context.Context, id rotunda.RoomID, room Room, own []segmentInfo) error {
 	if !room.Unlisted || len(speech(own)) == 0 {
 		return nil
 	}
@@ -91,11 +91,11 @@ func (s *Store) register(ctx context.Context, id rotunda.RoomID, room Room, own 
 
 // noteReplicas records which peers have all of this node's audio.
 func (s *Store) noteReplicas(now time.Time, id rotunda.RoomID, v *view) status {
-	own := speech(v.own.Pieces)
+	own := speech(v.own.Segments)
 	sum := digest(own)
 	var replicas []rotunda.NodeID
 	for node, l := range v.peers {
-		if l.held().Covers[s.cfg.Node] == sum || l.State == nil && hasNames(l.Pieces, own) {
+		if l.held().Covers[s.cfg.Node] == sum || l.State == nil && hasNames(l.Segments, own) {
 			replicas = append(replicas, node)
 		}
 	}
@@ -103,16 +103,16 @@ func (s *Store) noteReplicas(now time.Time, id rotunda.RoomID, v *view) status {
 }
 
 // hasNames reports whether all wanted segments are among have. Earlier versions confirm a copy in no other way.
-func hasNames(have, wanted []piece) bool {
-	found := map[piece]bool{}
+func hasNames(have, wanted []segmentInfo) bool {
+	found := map[segmentInfo]bool{}
 	for _, p := range have {
-		found[piece{Voice: p.Voice, Begun: p.Begun}] = true
+		found[segmentInfo{Voice: p.Voice, Begun: p.Begun}] = true
 	}
-	return !slices.ContainsFunc(wanted, func(p piece) bool { return !found[piece{Voice: p.Voice, Begun: p.Begun}] })
+	return !slices.ContainsFunc(wanted, func(p segmentInfo) bool { return !found[segmentInfo{Voice: p.Voice, Begun: p.Begun}] })
 }
 
 func (s *Store) requestCopy(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID) {
-	if _, err := s.ask(ctx, node, request{Room: id, Copy: true}); err != nil && ctx.Err() == nil {
+	if _, err := s.call(ctx, node, request{Room: id, Copy: true}); err != nil && ctx.Err() == nil {
 		s.cfg.Logger.Info("cannot request a copy of a recording", "room", id, "peer", node, "error", err)
 	}
 }
@@ -154,14 +154,14 @@ func (s *Store) copyRoom(ctx context.Context, id rotunda.RoomID) error {
 	if err != nil || room.Delete != "" || room.Unknown {
 		return err
 	}
-	v, err := s.survey(ctx, id, room.withoutBucket(), calmly)
+	v, err := s.survey(ctx, id, room.withoutBucket(), patientLimits)
 	if err != nil {
 		return err
 	}
 	for _, node := range sortedKeys(v.peers) {
 		l := v.peers[node]
 		theirs := speech(v.valid(l))
-		if sum := digest(speech(l.Pieces)); v.own.held().Covers[node] != sum {
+		if sum := digest(speech(l.Segments)); v.own.held().Covers[node] != sum {
 			if err := s.copyFrom(ctx, id, v, node, theirs); err != nil {
 				return fmt.Errorf("from %s: %w", node, err)
 			}
@@ -185,36 +185,36 @@ func (s *Store) copyRoom(ctx context.Context, id rotunda.RoomID) error {
 }
 
 // copyFrom copies those of a peer's segments that have a packet which this node lacks.
-func (s *Store) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, node rotunda.NodeID, theirs []piece) error {
+func (s *Store) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, node rotunda.NodeID, theirs []segmentInfo) error {
 	type packetID struct {
 		epoch  rotunda.Epoch
 		seq    rotunda.Seq
 		origin int64
 	}
-	speakers := map[rotunda.SSRC][]piece{}
+	speakers := map[rotunda.SSRC][]segmentInfo{}
 	for _, p := range theirs {
 		speakers[p.SSRC] = append(speakers[p.SSRC], p)
 	}
 	for ssrc, pieces := range speakers {
-		own, err := s.scanVoice(id, ssrc)
+		own, err := s.scanSpeaker(id, ssrc)
 		if err != nil {
 			return err
 		}
 		have := map[packetID]bool{}
 		for _, g := range own {
-			key, sealed, _ := s.load(ctx, id, g.piece) // an unreadable segment contributes nothing, so its packets are copied
+			key, sealed, _ := s.load(ctx, id, g.segmentInfo) // an unreadable segment contributes nothing, so its packets are copied
 			_, packets, _ := segment.Read(key, sealed)
 			for _, p := range packets {
 				have[packetID{g.Epoch, p.Seq, p.Origin}] = true
 			}
 		}
-		for _, from := range s.peerSources(ctx, id, v, node, pieces, calmly) {
+		for _, from := range s.peerSources(ctx, id, v, node, pieces, patientLimits) {
 			packets, err := from.Read()
 			if err != nil && !damaged(err) {
 				return err
 			}
 			if slices.ContainsFunc(packets, func(p segment.Packet) bool { return !have[packetID{from.Epoch, p.Seq, p.Origin}] }) {
-				if err := s.storeCopy(id, v.known, piece{Voice: from.Voice, Begun: from.Begun}, packets); err != nil {
+				if err := s.storeCopy(id, v.known, segmentInfo{Voice: from.Voice, Begun: from.Begun}, packets); err != nil {
 					return err
 				}
 			}
@@ -224,7 +224,7 @@ func (s *Store) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, node r
 }
 
 // storeCopy encrypts a peer's segment with this node's key. The segment was valid under the withdrawals in known.
-func (s *Store) storeCopy(id rotunda.RoomID, known state, p piece, packets []segment.Packet) error {
+func (s *Store) storeCopy(id rotunda.RoomID, known state, p segmentInfo, packets []segment.Packet) error {
 	if s.shortage(1) > 0 {
 		return errDiskLow
 	}
@@ -237,11 +237,11 @@ func (s *Store) storeCopy(id rotunda.RoomID, known state, p piece, packets []seg
 	if held.Withdrawn[p.SSRC] != known.Withdrawn[p.SSRC] {
 		return errors.New("a speaker withdrew consent during the copy")
 	}
-	if t, _ := s.tape(id); t != nil { // the recorder creates keys and segments too
+	if t, _ := s.recorder(id); t != nil { // the recorder creates keys and segments too
 		t.writing.Lock()
 		defer t.writing.Unlock()
 	}
-	dir := s.voiceDir(id, p.SSRC)
+	dir := s.speakerDir(id, p.SSRC)
 	key, err := s.makeKey(dir)
 	if err != nil {
 		return err

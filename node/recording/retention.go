@@ -18,7 +18,7 @@ type Reason string
 const (
 	Erased    Reason = "erased"    // the room was erased
 	Dropped   Reason = "dropped"   // the owner deleted the recording
-	Expired   Reason = "expired"   // recording.keep has passed since the room ended
+	Expired   Reason = "expired"   // recording.writeIndex has passed since the room ended
 	Withdrawn Reason = "withdrawn" // a speaker withdrew consent or deleted their profile
 )
 
@@ -59,7 +59,7 @@ func (s *Store) recheck(id rotunda.RoomID) { s.update(id, func(st *status) { st.
 
 // compareRoom reports whether the room needs no further comparison until its log changes.
 func (s *Store) compareRoom(ctx context.Context, id rotunda.RoomID) (settled bool, err error) {
-	recorder, _ := s.tape(id)
+	recorder, _ := s.recorder(id)
 	room, outdated, err := s.lookUp(ctx, id)
 	if err != nil {
 		return false, nil // the log is unavailable
@@ -73,11 +73,11 @@ func (s *Store) compareRoom(ctx context.Context, id rotunda.RoomID) (settled boo
 	if len(outdated) > 0 {
 		s.restoreWithdrawals(ctx, id, room)
 	}
-	own, err := s.pieces(id)
+	own, err := s.listSegments(id)
 	if err != nil {
 		return false, err
 	}
-	unknown := slices.ContainsFunc(speech(own), func(p piece) bool { return room.Unknown || !room.Voices[p.SSRC] && recorder == nil })
+	unknown := slices.ContainsFunc(speech(own), func(p segmentInfo) bool { return room.Unknown || !room.Voices[p.SSRC] && recorder == nil })
 	if unknown && !s.update(id, nil).unknown {
 		s.cfg.Logger.Warn("keeping a recording that the log does not account for", "room", id, "room_known", !room.Unknown)
 	}
@@ -85,7 +85,7 @@ func (s *Store) compareRoom(ctx context.Context, id rotunda.RoomID) (settled boo
 	if room.Unknown {
 		return false, nil
 	}
-	err = errors.Join(s.removeCached(id, s.file(id, room)), s.editState(id, func(st *state) {
+	err = errors.Join(s.removeCached(id, s.cacheStem(id, room)), s.editState(id, func(st *state) {
 		for _, node := range room.Recorders { // they have new audio
 			delete(st.Covers, node)
 		}
@@ -98,12 +98,12 @@ func (s *Store) compareRoom(ctx context.Context, id rotunda.RoomID) (settled boo
 func (s *Store) restoreWithdrawals(ctx context.Context, id rotunda.RoomID, room Room) {
 	// The restored log may not list all holders yet, so all live nodes are asked.
 	room.Others = slices.Compact(slices.Sorted(slices.Values(slices.Concat(room.Others, s.cfg.Peers(id, room)))))
-	v, err := s.survey(ctx, id, room, quickly)
+	v, err := s.survey(ctx, id, room, fastLimits)
 	if err != nil || len(v.missing) > 0 {
 		return
 	}
 	// A holder whose audio was copied may still know more. Only an active recorder cannot wait for it, because it records without consent.
-	if _, active := s.tape(id); !active && len(v.peers) < len(room.withoutBucket().Others) {
+	if _, active := s.recorder(id); !active && len(v.peers) < len(room.withoutBucket().Others) {
 		return
 	}
 	_, outdated, _ := s.lookUp(ctx, id) // after an error, the next comparison retries
@@ -144,7 +144,7 @@ func (s *Store) followRecorders(ctx context.Context) {
 
 func (s *Store) applyObserved() {
 	s.mu.Lock()
-	maps.DeleteFunc(s.observed, func(id rotunda.RoomID, _ times) bool { return s.tapes[id] == nil })
+	maps.DeleteFunc(s.observed, func(id rotunda.RoomID, _ times) bool { return s.recorders[id] == nil })
 	observed := maps.Clone(s.observed)
 	s.mu.Unlock()
 	for id, withdrawn := range observed {
@@ -161,7 +161,7 @@ func (s *Store) adopt(id rotunda.RoomID, room Room, known state) error {
 	s.mu.Lock()
 	observed, ok := s.observed[id]
 	s.mu.Unlock()
-	if _, active := s.tape(id); active && ok && !room.Ended {
+	if _, active := s.recorder(id); active && ok && !room.Ended {
 		known.Withdrawn = observed
 	}
 	return s.withdraw(id, known, !room.Unknown)
@@ -195,19 +195,19 @@ func (s *Store) withdraw(id rotunda.RoomID, known state, complete bool) error {
 func (s *Store) purge(id rotunda.RoomID, known, held state) error {
 	s.mixing.Lock()
 	defer s.mixing.Unlock()
-	t, _ := s.tape(id)
+	t, _ := s.recorder(id)
 	if t != nil {
 		t.writing.Lock()
 		defer t.writing.Unlock()
 	}
 	speakers := known.Withdrawn.latest(known.Cutoffs)
-	for _, ssrc := range append([]rotunda.SSRC{nobody}, slices.Sorted(maps.Keys(speakers))...) {
-		all, err := s.scanVoice(id, ssrc)
+	for _, ssrc := range append([]rotunda.SSRC{premixSSRC}, slices.Sorted(maps.Keys(speakers))...) {
+		all, err := s.scanSpeaker(id, ssrc)
 		if err != nil {
 			return err
 		}
-		covered := slices.DeleteFunc(slices.Clone(all), func(g segmentFile) bool { return !known.excludes(g.piece, held) })
-		if ssrc != nobody && (len(covered) > 0 || held.Withdrawn[ssrc] < known.Withdrawn[ssrc]) {
+		covered := slices.DeleteFunc(slices.Clone(all), func(g segmentFile) bool { return !known.excludes(g.segmentInfo, held) })
+		if ssrc != premixSSRC && (len(covered) > 0 || held.Withdrawn[ssrc] < known.Withdrawn[ssrc]) {
 			if t != nil {
 				t.drop(ssrc)
 			}
@@ -220,9 +220,9 @@ func (s *Store) purge(id rotunda.RoomID, known, held state) error {
 		}
 		var paths []string
 		for _, g := range covered {
-			paths = append(append(paths, s.path(id, g.piece)), g.receipts...)
+			paths = append(append(paths, s.path(id, g.segmentInfo)), g.receipts...)
 		}
-		if dir := s.voiceDir(id, ssrc); len(covered) == len(all) {
+		if dir := s.speakerDir(id, ssrc); len(covered) == len(all) {
 			paths = []string{filepath.Join(dir, keyName), dir} // without the key, the rest is unreadable
 		}
 		if err := s.remove(paths...); err != nil {
@@ -243,7 +243,7 @@ func (s *Store) deleteRoom(id rotunda.RoomID, why Reason) error {
 	if err != nil {
 		return err
 	}
-	t, _ := s.tape(id)
+	t, _ := s.recorder(id)
 	if t != nil {
 		t.writing.Lock()
 		defer t.writing.Unlock()
@@ -253,7 +253,7 @@ func (s *Store) deleteRoom(id rotunda.RoomID, why Reason) error {
 		if t != nil {
 			t.drop(g.SSRC)
 		}
-		keys = append(keys, filepath.Join(s.voiceDir(id, g.SSRC), keyName))
+		keys = append(keys, filepath.Join(s.speakerDir(id, g.SSRC), keyName))
 	}
 	if err := s.remove(append(slices.Compact(keys), s.dir(id))...); err != nil {
 		return err

@@ -36,7 +36,7 @@ func TestOnlyRecordedReasonsDelete(t *testing.T) {
 				case 2, 3:
 					c.log.down = true
 				case 4, 5:
-					delete(c.log.agreed, ssrc)
+					delete(c.log.consented, ssrc)
 				case 6, 7:
 					c.log.holders = nil
 				case 8, 9:
@@ -79,7 +79,7 @@ func TestUnknownAudioIsKeptAndReported(t *testing.T) {
 	first, second := c.speak(1, "a"), c.speak(2, "a")
 	c.log.ended = true
 	backup := c.log.clone()
-	for _, lose := range []func(){func() { c.log.unknown = true }, func() { delete(c.log.agreed, 2) }} {
+	for _, lose := range []func(){func() { c.log.unknown = true }, func() { delete(c.log.consented, 2) }} {
 		lose()
 		c.maintain()
 		if got := c.fetch("a").frames; c.stores["a"].Stats().Unknown != 1 || slices.Contains(got, second[0]) {
@@ -101,7 +101,7 @@ func TestWithdrawalThenConsent(t *testing.T) {
 		c.speak(1, "a", "b")
 		other := c.speak(2, "a", "b")
 		c.withdraw(1)
-		c.agree(1)
+		c.grantConsent(1)
 		later := c.speak(1, "a")
 		c.log.ended = true
 		c.expect("c", true, other, later) // b still lists the withdrawn segment
@@ -117,7 +117,7 @@ func TestWithdrawalOfAnEarlierVersion(t *testing.T) {
 	c.speak(1, "b")
 	other := c.speak(2, "a", "b")
 	c.log.ended = true
-	delete(c.log.agreed, 1)
+	delete(c.log.consented, 1)
 	at, err := began.Add(time.Minute).MarshalText()
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(c.stores["a"].dir(room), cutoffPrefix+"1"), at, 0o600))
@@ -159,10 +159,10 @@ func (h *history) step() {
 		}
 		h.maintain(node)
 	case 4:
-		if _, agreed := h.log.agreed[ssrc]; agreed && len(h.log.holders) > 0 {
+		if _, agreed := h.log.consented[ssrc]; agreed && len(h.log.holders) > 0 {
 			h.withdraw(ssrc)
 			h.want[ssrc], h.consent[ssrc] = nil, false
-			h.maintain(slices.DeleteFunc(sortedKeys(h.stores), func(n rotunda.NodeID) bool { return h.cut[n] && h.stores[n] != h.witness() })...)
+			h.maintain(slices.DeleteFunc(sortedKeys(h.stores), func(n rotunda.NodeID) bool { return h.cut[n] && h.stores[n] != h.anyHolder() })...)
 		}
 	case 5:
 		h.start(node)
@@ -189,7 +189,7 @@ func (h *history) step() {
 		h.maintain()
 	case 11:
 		// An isolated node without audio may stop, but cannot tell the others that they miss nothing.
-		if own, _ := h.stores[node].pieces(room); (len(own) > 0 || len(h.stores[node].cfg.Peers(room, Room{})) > 0) && h.drain(node) {
+		if own, _ := h.stores[node].listSegments(room); (len(own) > 0 || len(h.stores[node].cfg.Peers(room, Room{})) > 0) && h.drain(node) {
 			h.added++
 			h.start(rotunda.NodeID(fmt.Sprint("new", h.added)))
 		}
@@ -200,8 +200,8 @@ func (h *history) step() {
 	}
 }
 
-// witness returns a holder. At least one must learn of a withdrawal before the log is lost.
-func (h *history) witness() *Store {
+// anyHolder returns a holder. At least one must learn of a withdrawal before the log is lost.
+func (h *history) anyHolder() *Store {
 	for _, id := range sortedKeys(h.stores) {
 		if len(h.stores[id].stored()) > 0 && slices.Contains(h.log.holders, id) {
 			return h.stores[id]
@@ -212,12 +212,12 @@ func (h *history) witness() *Store {
 
 // renew lets a speaker consent, unless the log already has their current consent.
 func (h *history) renew(ssrc rotunda.SSRC) {
-	_, logged := h.log.agreed[ssrc]
+	_, logged := h.log.consented[ssrc]
 	if logged && !h.consent[ssrc] { // a restore has brought an old consent back, so the speaker must withdraw it first
 		h.withdraw(ssrc)
 	}
 	if !logged || !h.consent[ssrc] {
-		h.agree(ssrc)
+		h.grantConsent(ssrc)
 	}
 	h.consent[ssrc] = true
 }

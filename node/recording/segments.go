@@ -23,7 +23,7 @@ const receiptInfix = ".stored-"
 
 // segmentFile is one of this node's segments.
 type segmentFile struct {
-	piece
+	segmentInfo
 	modified time.Time // zero: evicted, so it is only in the bucket
 	uploaded bool      // the configured bucket has all of it
 	receipts []string  // paths
@@ -35,14 +35,14 @@ func (g segmentFile) onDisk() bool { return !g.modified.IsZero() }
 func (s *Store) scan(id rotunda.RoomID) (all []segmentFile, err error) {
 	entries, err := os.ReadDir(s.dir(id))
 	if err != nil {
-		return nil, but(fs.ErrNotExist, err)
+		return nil, ignoreError(fs.ErrNotExist, err)
 	}
 	for _, e := range entries {
 		ssrc, err := strconv.ParseUint(e.Name(), 10, 32)
 		if !e.IsDir() || err != nil && e.Name() != mixedName {
 			continue
 		}
-		some, err := s.scanVoice(id, rotunda.SSRC(ssrc))
+		some, err := s.scanSpeaker(id, rotunda.SSRC(ssrc))
 		if err != nil {
 			return nil, err
 		}
@@ -51,20 +51,20 @@ func (s *Store) scan(id rotunda.RoomID) (all []segmentFile, err error) {
 	return all, nil
 }
 
-func (s *Store) scanVoice(id rotunda.RoomID, ssrc rotunda.SSRC) (all []segmentFile, err error) {
-	dir := s.voiceDir(id, ssrc)
+func (s *Store) scanSpeaker(id rotunda.RoomID, ssrc rotunda.SSRC) (all []segmentFile, err error) {
+	dir := s.speakerDir(id, ssrc)
 	entries, err := os.ReadDir(dir) // sorted, so a segment comes directly before its receipts
 	if err != nil {
-		return nil, but(fs.ErrNotExist, err)
+		return nil, ignoreError(fs.ErrNotExist, err)
 	}
 	for _, e := range entries {
 		name, receipt, isReceipt := strings.Cut(e.Name(), receiptInfix)
-		p, ok := parsePiece(ssrc, name)
+		p, ok := parseSegmentName(ssrc, name)
 		if !ok {
 			continue
 		}
 		if len(all) == 0 || all[len(all)-1].name() != name {
-			all = append(all, segmentFile{piece: p})
+			all = append(all, segmentFile{segmentInfo: p})
 		}
 		g := &all[len(all)-1]
 		if !isReceipt {
@@ -87,28 +87,28 @@ func (s *Store) scanVoice(id rotunda.RoomID, ssrc rotunda.SSRC) (all []segmentFi
 	return all, nil
 }
 
-// pieces flushes the room's recorder and lists this node's segments that are not empty.
-func (s *Store) pieces(id rotunda.RoomID) (all []piece, err error) {
-	if t, _ := s.tape(id); t != nil {
+// listSegments flushes the room's recorder and lists this node's segments that are not empty.
+func (s *Store) listSegments(id rotunda.RoomID) (all []segmentInfo, err error) {
+	if t, _ := s.recorder(id); t != nil {
 		t.write(time.Now(), false)
 	}
 	segments, err := s.scan(id)
 	for _, g := range segments {
 		if g.Size > 0 {
-			all = append(all, g.piece)
+			all = append(all, g.segmentInfo)
 		}
 	}
 	return all, err
 }
 
 // speech returns the segments that are not premixes. Only they are replicated, because premixes can be rebuilt.
-func speech(all []piece) []piece {
-	return slices.DeleteFunc(slices.Clone(all), func(p piece) bool { return p.SSRC == nobody })
+func speech(all []segmentInfo) []segmentInfo {
+	return slices.DeleteFunc(slices.Clone(all), func(p segmentInfo) bool { return p.SSRC == premixSSRC })
 }
 
 // sealed reads a segment and its key from the disk.
-func (s *Store) sealed(id rotunda.RoomID, p piece) (key [segment.KeySize]byte, sealed []byte, err error) {
-	if key, err = readKey(s.voiceDir(id, p.SSRC)); err != nil {
+func (s *Store) sealed(id rotunda.RoomID, p segmentInfo) (key [segment.KeySize]byte, sealed []byte, err error) {
+	if key, err = readKey(s.speakerDir(id, p.SSRC)); err != nil {
 		return key, nil, err
 	}
 	sealed, err = os.ReadFile(s.path(id, p))
@@ -116,9 +116,9 @@ func (s *Store) sealed(id rotunda.RoomID, p piece) (key [segment.KeySize]byte, s
 }
 
 // load is like sealed, but downloads a segment that was evicted.
-func (s *Store) load(ctx context.Context, id rotunda.RoomID, p piece) (key [segment.KeySize]byte, sealed []byte, err error) {
+func (s *Store) load(ctx context.Context, id rotunda.RoomID, p segmentInfo) (key [segment.KeySize]byte, sealed []byte, err error) {
 	key, sealed, err = s.sealed(id, p)
-	if !errors.Is(err, fs.ErrNotExist) || s.cfg.Bucket == nil || p.SSRC == nobody {
+	if !errors.Is(err, fs.ErrNotExist) || s.cfg.Bucket == nil || p.SSRC == premixSSRC {
 		return key, sealed, err
 	}
 	held, err := s.readState(id)

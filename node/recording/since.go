@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	// sinceMin is how much of a recording is given at once to who hears a live room from its beginning: it ends with the next pause, and after sinceMax at the latest.
-	sinceMin, sinceMax = time.Minute, 90 * time.Second
-	// restMax is what is left of a pause.
-	restMax = time.Second
-	// sinceFor is how long it is made, at most, where several talk at once and it is not mixed yet: somebody waits. It has sinceLeast then, or more.
-	sinceFor, sinceLeast = time.Second, 5 * time.Second
+	// excerptMin is how much of a recording is given at once to who hears a live room from its beginning: it ends with the next pause, and after excerptMax at the latest.
+	excerptMin, excerptMax = time.Minute, 90 * time.Second
+	// excerptPauseMax is what is left of a pause.
+	excerptPauseMax = time.Second
+	// excerptBudget is how long it is made, at most, where several talk at once and it is not mixed yet: somebody waits. It has excerptRushedMin then, or more.
+	excerptBudget, excerptRushedMin = time.Second, 5 * time.Second
 )
 
 // Excerpt is a part of a recording.
@@ -30,7 +30,7 @@ type Excerpt struct {
 // Since is what was recorded from a time on, a minute or so of it, also while the room is live; the zero time is the beginning. Longer pauses are cut short. Errors: ErrNone,
 // and those of Config.Room.
 func (s *Store) Since(ctx context.Context, id rotunda.RoomID, since time.Time) (Excerpt, error) {
-	e, err, _ := s.making.Do(fmt.Sprintf("%s since %d", id, since.UnixMicro()), func() (any, error) { // many who come at once begin alike
+	e, err, _ := s.builds.Do(fmt.Sprintf("%s since %d", id, since.UnixMicro()), func() (any, error) { // many who come at once begin alike
 		return s.since(context.WithoutCancel(ctx), id, since)
 	})
 	if err != nil {
@@ -44,19 +44,19 @@ func (s *Store) since(ctx context.Context, id rotunda.RoomID, since time.Time) (
 	if err != nil {
 		return Excerpt{}, err
 	}
-	sources, _, err := s.sources(ctx, id, room.Others, quickly)
+	sources, _, err := s.sources(ctx, id, room.Others, fastLimits)
 	if err != nil {
 		return Excerpt{}, err
 	}
 	if since.Before(room.Begins) {
 		since = room.Begins
 	}
-	e := excerpt{ends: room.Ends, began: time.Now()}
+	e := excerptWriter{ends: room.Ends, began: time.Now()}
 	from := segment.Ticks(0)
 	if !since.IsZero() {
 		from = segment.TicksOf(since.UnixMicro())
 	}
-	if _, err := newProgram(sources, room.Voices, s.cfg.Codecs).frames(from, from, e.frame); err != nil && !errors.Is(err, errOver) {
+	if _, err := newProgram(sources, room.Voices, s.cfg.Codecs).frames(from, from, e.frame); err != nil && !errors.Is(err, errEndReached) {
 		return Excerpt{}, err
 	}
 	if e.writer == nil {
@@ -66,27 +66,27 @@ func (s *Store) since(ctx context.Context, id rotunda.RoomID, since time.Time) (
 	return Excerpt{e.out.Bytes(), e.from.Time(), e.until.Time()}, err
 }
 
-// excerpt writes one. It begins with a word, so that a decoder needs nothing before it.
-type excerpt struct {
-	ends   time.Time // of what may be heard; zero: all of it
-	began  time.Time // when the making did
-	out    bytes.Buffer
-	writer *opus.Writer
-	from   segment.Ticks
-	until  segment.Ticks
-	talk   segment.Ticks // when somebody was heard last
-	cut    segment.Ticks // how much was left out
+// excerptWriter writes one. It begins with a word, so that a decoder needs nothing before it.
+type excerptWriter struct {
+	ends       time.Time // of what may be heard; zero: all of it
+	began      time.Time // when the making did
+	out        bytes.Buffer
+	writer     *opus.Writer
+	from       segment.Ticks
+	until      segment.Ticks
+	lastSpeech segment.Ticks // when somebody was heard last
+	removed    segment.Ticks // how much was left out
 }
 
-func (e *excerpt) frame(at segment.Ticks, f *rotunda.Frame) (err error) {
+func (e *excerptWriter) frame(at segment.Ticks, f *rotunda.Frame) (err error) {
 	if !e.ends.IsZero() && !at.Time().Before(e.ends) {
-		return errOver
+		return errEndReached
 	}
 	if f.Sources.Len() > 0 {
-		e.talk = at
+		e.lastSpeech = at
 	}
 	if e.writer == nil {
-		if e.talk == 0 {
+		if e.lastSpeech == 0 {
 			return nil
 		}
 		e.from, e.until = at, at
@@ -94,21 +94,21 @@ func (e *excerpt) frame(at segment.Ticks, f *rotunda.Frame) (err error) {
 			return err
 		}
 	}
-	long, late := at-e.cut, time.Since(e.began) > sinceFor
-	if long >= e.from.Add(sinceMin) && segment.Quiet(f) || long >= e.from.Add(sinceMax) || late && long >= e.from.Add(sinceLeast) {
+	long, late := at-e.removed, time.Since(e.began) > excerptBudget
+	if long >= e.from.Add(excerptMin) && segment.Quiet(f) || long >= e.from.Add(excerptMax) || late && long >= e.from.Add(excerptRushedMin) {
 		e.until = at
-		return errOver
+		return errEndReached
 	}
-	if at > e.talk.Add(restMax) {
+	if at > e.lastSpeech.Add(excerptPauseMax) {
 		return nil
 	}
-	e.cut += max(0, at-e.until.Add(restMax))
+	e.removed += max(0, at-e.until.Add(excerptPauseMax))
 	e.until = at.Add(rotunda.FrameDuration)
-	return but(opus.ErrCorrupt, e.writer.Write(uint32(at-e.cut), f.Payload)) // the rest is heard
+	return ignoreError(opus.ErrCorrupt, e.writer.Write(uint32(at-e.removed), f.Payload)) // the rest is heard
 }
 
-// but is err, and nil where that is the one that does not matter.
-func but(none, err error) error {
+// ignoreError is err, and nil where that is the one that does not matter.
+func ignoreError(none, err error) error {
 	if errors.Is(err, none) {
 		return nil
 	}

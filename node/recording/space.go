@@ -21,17 +21,17 @@ var errDiskLow = errors.New("the disk is nearly full, and the rest is reserved f
 func measure(path string) (used, cached int64, err error) {
 	err = filepath.WalkDir(path, func(_ string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
-			return but(fs.ErrNotExist, err)
+			return ignoreError(fs.ErrNotExist, err)
 		}
 		info, err := d.Info()
 		switch name := d.Name(); {
 		case err != nil:
 		case strings.HasPrefix(name, filePrefix):
 			cached += info.Size()
-		case name == keyName || strings.HasSuffix(name, pieceSuffix) || strings.HasSuffix(name, mixedSuffix):
+		case name == keyName || strings.HasSuffix(name, segmentSuffix) || strings.HasSuffix(name, mixedSuffix):
 			used += info.Size()
 		}
-		return but(fs.ErrNotExist, err)
+		return ignoreError(fs.ErrNotExist, err)
 	})
 	return used, cached, err
 }
@@ -83,7 +83,7 @@ func (s *Store) freeSpace(now time.Time) {
 	if s.shortage(1) <= 0 {
 		return
 	}
-	for _, t := range s.open() {
+	for _, t := range s.allRecorders() {
 		t.mu.Lock()
 		if t.failed == nil {
 			t.failed = errDiskLow
@@ -135,11 +135,11 @@ func (s *Store) cachedFiles(now time.Time) (all []evictable) {
 // uploadedSegments returns the closed segments that are both on the disk and in the bucket, and the premixes of rooms that are no longer recorded.
 func (s *Store) uploadedSegments(now time.Time) (all []evictable) {
 	for _, id := range s.stored() {
-		t, _ := s.tape(id)
+		t, _ := s.recorder(id)
 		segments, _ := s.scan(id) // what cannot be listed stays
 		for _, g := range segments {
-			if g.onDisk() && (g.uploaded || g.SSRC == nobody) && (t == nil || g.uploaded && now.Sub(g.modified) > 2*time.Minute) {
-				all = append(all, evictable{[]string{s.path(id, g.piece)}, g.Size, g.modified})
+			if g.onDisk() && (g.uploaded || g.SSRC == premixSSRC) && (t == nil || g.uploaded && now.Sub(g.modified) > 2*time.Minute) {
+				all = append(all, evictable{[]string{s.path(id, g.segmentInfo)}, g.Size, g.modified})
 			}
 		}
 	}

@@ -67,8 +67,8 @@ func (st state) merge(other state) state {
 }
 
 // excludes reports whether a withdrawal in st covers a segment whose holder has the state held.
-func (st state) excludes(p piece, held state) bool {
-	if p.SSRC == nobody {
+func (st state) excludes(p segmentInfo, held state) bool {
+	if p.SSRC == premixSSRC {
 		for ssrc, at := range st.Withdrawn.latest(st.Cutoffs) {
 			if held.Withdrawn[ssrc] < st.Withdrawn[ssrc] || p.Begun <= at+premixMargin.Microseconds() {
 				return true

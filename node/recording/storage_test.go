@@ -110,7 +110,7 @@ func TestCachesAreEvictedBeforeRecordingStops(t *testing.T) {
 	s.diskSpace = func(string) (free, total int64) { return reserveMax - 1, 1 << 40 }
 	s.Tape(room)
 	s.freeSpace(time.Now())
-	if s.tellFailures(time.Now()); !errors.Is(failure, errDiskLow) {
+	if s.reportFailures(time.Now()); !errors.Is(failure, errDiskLow) {
 		t.Errorf("on a nearly full disk: %v", failure)
 	}
 	c.expectHeld(frames)
@@ -206,7 +206,7 @@ func TestBucketResidency(t *testing.T) {
 		}{{rotunda.Fence{"us"}, "eu", false}, {rotunda.Fence{"eu"}, "", false}, {rotunda.Fence{"eu", "us"}, "eu", true}, {nil, "", true}} {
 			c := newCluster(t, "a")
 			c.useBucket(h, path)
-			c.stores["a"].cfg.BucketRegion, c.log.fence = tc.bucketIn, tc.fence
+			c.stores["a"].cfg.BucketRegion, c.log.residency = tc.bucketIn, tc.fence
 			c.speak(1, "a")
 			c.maintain()
 			if objects, err := c.bucket.List(t.Context(), ""); err != nil || len(objects) > 0 != tc.uploaded {
@@ -229,8 +229,8 @@ func FuzzPeerInput(f *testing.F) {
 		if o, ok := parseObject(string(b)); ok && (o.key() != string(b) || filepath.Base(o.name()) != o.name()) {
 			t.Errorf("%q parses as %+v", b, o)
 		}
-		from := &fetcher{ask: func([]piece) ([]byte, error) { return b, nil }, atOnce: 1 << 20, pending: []piece{{Begun: 1}, {Begun: 2}}, fetched: map[piece]sealedSegment{}}
-		if _, sealed, err := from.read(piece{Begun: 1}); err == nil && (len(sealed) == 0 || len(sealed) > len(b)) {
+		from := &fetcher{call: func([]segmentInfo) ([]byte, error) { return b, nil }, batchBytes: 1 << 20, pending: []segmentInfo{{Begun: 1}, {Begun: 2}}, fetched: map[segmentInfo]sealedSegment{}}
+		if _, sealed, err := from.read(segmentInfo{Begun: 1}); err == nil && (len(sealed) == 0 || len(sealed) > len(b)) {
 			t.Errorf("a segment of %d bytes from a response of %d", len(sealed), len(b))
 		}
 	})

@@ -108,8 +108,8 @@ type Store struct {
 	legacy    map[rotunda.RoomID]bool // directories that had no state file at startup; read-only
 	used      atomic.Int64            // bytes of segments and keys
 	cached    atomic.Int64            // bytes of files that can be rebuilt
-	making    singleflight.Group      // keyed by the file's path
-	makes     chan struct{}           // semaphore: one file is built at a time, which leaves CPU time for live rooms
+	builds    singleflight.Group      // keyed by the file's path
+	buildSlot chan struct{}           // semaphore: one file is built at a time, which leaves CPU time for live rooms
 	stopped   chan struct{}           // closed when Run ends
 	copying   chan rotunda.RoomID     // rooms to replicate; requests are dropped when it is full, and peers repeat them
 	observing chan struct{}           // signals a change of observed; never closed
@@ -118,28 +118,28 @@ type Store struct {
 	changing sync.Mutex // serializes changes of state files and deletions; taken before mixing and Tape.writing
 	mixing   sync.Mutex // held while a premix is stored or deleted
 
-	mu       sync.Mutex // guards what follows
-	tapes    map[rotunda.RoomID]*Tape
-	observed map[rotunda.RoomID]times // the withdrawals that the room's recorder has acted on
-	rooms    map[rotunda.RoomID]*status
-	enforced map[rotunda.RoomID]string // the withdrawals that were last applied to the bucket
-	failing  bool                      // see Stats.BucketFailing
+	mu        sync.Mutex // guards what follows
+	recorders map[rotunda.RoomID]*Tape
+	observed  map[rotunda.RoomID]times // the withdrawals that the room's recorder has acted on
+	rooms     map[rotunda.RoomID]*status
+	enforced  map[rotunda.RoomID]string // the withdrawals that were last applied to the bucket
+	failing   bool                      // see Stats.BucketFailing
 }
 
 // status is what the Store remembers about a room's directory while it runs.
 type status struct {
-	version  string // Config.Version at the last comparison
-	unknown  bool
-	queued   bool             // the room is in Store.copying
-	surveyed time.Time        // when the other holders were last asked
-	digest   string           // of the local segments at that time
-	replicas []rotunda.NodeID // the nodes that had all of them
-	lacking  bool             // see Stats.UnderReplicated
-	backlog  int64
-	uploaded string           // the state file that was last uploaded
-	synced   string           // Config.Version when the room last had nothing to upload
-	missing  []rotunda.NodeID // holders that were unreachable when the cached file was built
-	retry    time.Time        // an incomplete file is not rebuilt before this time
+	version         string // Config.Version at the last comparison
+	unknown         bool
+	queued          bool             // the room is in Store.copying
+	surveyed        time.Time        // when the other holders were last asked
+	digest          string           // of the local segments at that time
+	replicas        []rotunda.NodeID // the nodes that had all of them
+	underReplicated bool             // see Stats.UnderReplicated
+	backlog         int64
+	uploaded        string           // the state file that was last uploaded
+	synced          string           // Config.Version when the room last had nothing to upload
+	missing         []rotunda.NodeID // holders that were unreachable when the cached file was built
+	retry           time.Time        // an incomplete file is not rebuilt before this time
 }
 
 // update calls f with the room's status, under the lock, and returns a copy of the result. A nil f only reads.
@@ -160,15 +160,15 @@ func (s *Store) update(id rotunda.RoomID, f func(*status)) status {
 // New opens the recordings in cfg.Dir. The directory is created when it is first needed.
 func New(cfg Config) (*Store, error) {
 	s := &Store{
-		cfg: cfg, diskSpace: diskSpace, legacy: map[rotunda.RoomID]bool{}, makes: make(chan struct{}, 1), stopped: make(chan struct{}),
-		copying: make(chan rotunda.RoomID, 64), observing: make(chan struct{}, 1), tapes: map[rotunda.RoomID]*Tape{},
+		cfg: cfg, diskSpace: diskSpace, legacy: map[rotunda.RoomID]bool{}, buildSlot: make(chan struct{}, 1), stopped: make(chan struct{}),
+		copying: make(chan rotunda.RoomID, 64), observing: make(chan struct{}, 1), recorders: map[rotunda.RoomID]*Tape{},
 		observed: map[rotunda.RoomID]times{}, rooms: map[rotunda.RoomID]*status{}, enforced: map[rotunda.RoomID]string{},
 	}
 	if _, err := os.ReadDir(cfg.Dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	for _, id := range s.stored() {
-		for _, name := range names(s.dir(id), halfPrefix) { // left by a crash
+		for _, name := range names(s.dir(id), tempPrefix) { // left by a crash
 			if err := os.Remove(filepath.Join(s.dir(id), name)); err != nil {
 				return nil, err
 			}
@@ -191,7 +191,7 @@ func (s *Store) Run(ctx context.Context) error {
 	defer close(s.stopped)
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
-	jobs.Go(func() { s.mixAhead(ctx) })
+	jobs.Go(func() { s.premixLoop(ctx) })
 	jobs.Go(func() { s.followRecorders(ctx) })
 	jobs.Go(func() { s.serveCopies(ctx) })
 	jobs.Go(func() { repeat(ctx, writeEvery, compareEvery, func() { s.Compare(ctx) }) })
@@ -203,7 +203,7 @@ func (s *Store) Run(ctx context.Context) error {
 	repeat(ctx, writeEvery, writeEvery, func() {
 		now := time.Now()
 		s.write(now, false)
-		s.tellFailures(now)
+		s.reportFailures(now)
 		s.cfg.Used(s.used.Load() + s.cached.Load())
 	})
 	s.write(time.Now(), true)
@@ -231,7 +231,7 @@ func (s *Store) Stats() Stats {
 	defer s.mu.Unlock()
 	stats := Stats{BucketFailing: s.failing}
 	for _, st := range s.rooms {
-		if st.lacking {
+		if st.underReplicated {
 			stats.UnderReplicated++
 		}
 		if st.unknown {
@@ -242,12 +242,12 @@ func (s *Store) Stats() Stats {
 	return stats
 }
 
-// tape returns the room's recorder, if any, and whether it still accepts audio.
-func (s *Store) tape(id rotunda.RoomID) (t *Tape, active bool) {
+// recorder returns the room's recorder, if any, and whether it still accepts audio.
+func (s *Store) recorder(id rotunda.RoomID) (t *Tape, active bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t = s.tapes[id]
-	return t, t != nil && !t.over
+	t = s.recorders[id]
+	return t, t != nil && !t.stopped
 }
 
 // names returns the names in dir that start with prefix. A directory that cannot be read has none.
@@ -274,44 +274,44 @@ func (s *Store) stored() (all []rotunda.RoomID) {
 
 func (s *Store) dir(id rotunda.RoomID) string { return filepath.Join(s.cfg.Dir, string(id)) }
 
-// nobody is the SSRC of premixed segments.
-const nobody rotunda.SSRC = 0
+// premixSSRC is the SSRC of premixed segments.
+const premixSSRC rotunda.SSRC = 0
 
-const mixedName, mixedSuffix, pieceSuffix = "mixed", ".mix", ".voice"
+const mixedName, mixedSuffix, segmentSuffix = "mixed", ".mix", ".voice"
 
-// voiceDir is the directory of a speaker's segments, or of the premixed ones.
-func (s *Store) voiceDir(id rotunda.RoomID, ssrc rotunda.SSRC) string {
-	if ssrc == nobody {
+// speakerDir is the directory of a speaker's segments, or of the premixed ones.
+func (s *Store) speakerDir(id rotunda.RoomID, ssrc rotunda.SSRC) string {
+	if ssrc == premixSSRC {
 		return filepath.Join(s.dir(id), mixedName)
 	}
 	return filepath.Join(s.dir(id), strconv.FormatUint(uint64(ssrc), 10))
 }
 
-// piece identifies a segment.
-type piece struct {
+// segmentInfo identifies a segment.
+type segmentInfo struct {
 	segment.Voice
 	Begun int64 `json:"begun"` // Origin of its first packet, or slightly earlier
 	Size  int64 `json:"size"`
 }
 
 // name is the segment's file name.
-func (p piece) name() string {
-	suffix := pieceSuffix
-	if p.SSRC == nobody {
+func (p segmentInfo) name() string {
+	suffix := segmentSuffix
+	if p.SSRC == premixSSRC {
 		suffix = mixedSuffix
 	}
 	return strconv.FormatUint(uint64(p.Epoch), 10) + "-" + strconv.FormatInt(p.Begun, 10) + suffix
 }
 
-// parsePiece is the inverse of piece.name.
-func parsePiece(ssrc rotunda.SSRC, name string) (piece, bool) {
+// parseSegmentName is the inverse of piece.name.
+func parseSegmentName(ssrc rotunda.SSRC, name string) (segmentInfo, bool) {
 	epoch, begun, _ := strings.Cut(strings.TrimSuffix(name, filepath.Ext(name)), "-")
 	e, err1 := strconv.ParseUint(epoch, 10, 64)
 	at, err2 := strconv.ParseInt(begun, 10, 64)
-	p := piece{Voice: segment.Voice{SSRC: ssrc, Epoch: rotunda.Epoch(e)}, Begun: at}
+	p := segmentInfo{Voice: segment.Voice{SSRC: ssrc, Epoch: rotunda.Epoch(e)}, Begun: at}
 	return p, err1 == nil && err2 == nil && p.name() == name
 }
 
-func (s *Store) path(id rotunda.RoomID, p piece) string {
-	return filepath.Join(s.voiceDir(id, p.SSRC), p.name())
+func (s *Store) path(id rotunda.RoomID, p segmentInfo) string {
+	return filepath.Join(s.speakerDir(id, p.SSRC), p.name())
 }

@@ -32,17 +32,17 @@ func must(t testing.TB, err error) {
 type mesh struct {
 	*testing.T
 	stores map[rotunda.NodeID]*Store
-	away   map[rotunda.NodeID]bool
-	says   Room // what the room's log says; Others is filled in
+	down   map[rotunda.NodeID]bool
+	logged Room // what the room's log says; Others is filled in
 	failed []error
 
-	second rotunda.NodeID // is to have a copy
-	copied []rotunda.NodeID
-	taken  []rotunda.SSRC // of whom the log is told
+	second   rotunda.NodeID // is to have a copy
+	copied   []rotunda.NodeID
+	restored []rotunda.SSRC // of whom the log is told
 }
 
 func newMesh(t *testing.T, nodes ...rotunda.NodeID) *mesh {
-	m := &mesh{T: t, stores: map[rotunda.NodeID]*Store{}, away: map[rotunda.NodeID]bool{}, says: Room{Voices: map[rotunda.SSRC]bool{1: true, 2: true}}}
+	m := &mesh{T: t, stores: map[rotunda.NodeID]*Store{}, down: map[rotunda.NodeID]bool{}, logged: Room{Voices: map[rotunda.SSRC]bool{1: true, 2: true}}}
 	for _, id := range nodes {
 		m.open(id, t.TempDir())
 	}
@@ -57,7 +57,7 @@ func (m *mesh) open(id rotunda.NodeID, dir string) {
 		Dir: dir, Max: 8 << 20, Codecs: opus.Codecs(), Logger: slog.New(slog.DiscardHandler), Used: func(int64) {},
 		Version: func(rotunda.RoomID) string { return time.Now().String() },
 		Room: func(context.Context, rotunda.RoomID) (Room, error) {
-			r := m.says
+			r := m.logged
 			for other := range m.stores {
 				if other != id {
 					r.Others = append(r.Others, other)
@@ -66,7 +66,7 @@ func (m *mesh) open(id rotunda.NodeID, dir string) {
 			return r, nil
 		},
 		Ask: func(ctx context.Context, node rotunda.NodeID, question []byte) ([]byte, error) {
-			if m.away[node] {
+			if m.down[node] {
 				return nil, errors.New("no answer")
 			}
 			answer, ours := m.stores[node].Answer(ctx, question)
@@ -76,7 +76,7 @@ func (m *mesh) open(id rotunda.NodeID, dir string) {
 			return answer, nil
 		},
 		Failed:   func(_ rotunda.RoomID, err error) { m.failed = append(m.failed, err) },
-		TakenOut: func(_ context.Context, _ rotunda.RoomID, voice rotunda.SSRC) { m.taken = append(m.taken, voice) },
+		TakenOut: func(_ context.Context, _ rotunda.RoomID, voice rotunda.SSRC) { m.restored = append(m.restored, voice) },
 		Second:   func(rotunda.RoomID, Room) rotunda.NodeID { return m.second },
 		Copied:   func(context.Context, rotunda.RoomID) error { m.copied = append(m.copied, id); return nil },
 	})
@@ -88,7 +88,7 @@ func (m *mesh) open(id rotunda.NodeID, dir string) {
 var began = time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)
 
 // says has a node record somebody's tone, for some seconds of the room.
-func (m *mesh) hears(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, from, until int) {
+func (m *mesh) recordTone(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, from, until int) {
 	m.Helper()
 	enc, err := opus.NewEncoder(opus.EncoderConfig{})
 	must(m.T, err)
@@ -110,8 +110,8 @@ func (m *mesh) hears(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, from, 
 	}
 }
 
-// plays is in which seconds of the recording, from a node, a tone is heard.
-func (m *mesh) plays(id rotunda.NodeID, hertz float64) (seconds []int) {
+// audibleSeconds is in which seconds of the recording, from a node, a tone is heard.
+func (m *mesh) audibleSeconds(id rotunda.NodeID, hertz float64) (seconds []int) {
 	m.Helper()
 	f, err := m.stores[id].File(m.Context(), room)
 	must(m.T, err)
@@ -127,9 +127,9 @@ func (m *mesh) plays(id rotunda.NodeID, hertz float64) (seconds []int) {
 	return seconds
 }
 
-func (m *mesh) wants(id rotunda.NodeID, hertz float64, from, until int) {
+func (m *mesh) expectTone(id rotunda.NodeID, hertz float64, from, until int) {
 	m.Helper()
-	got := m.plays(id, hertz)
+	got := m.audibleSeconds(id, hertz)
 	if len(got) != until-from || len(got) > 0 && (got[0] != from || got[len(got)-1] != until-1) {
 		m.Errorf("at %s %v Hz is heard in the seconds %v, want %d to %d", id, hertz, got, from, until)
 	}
@@ -138,11 +138,11 @@ func (m *mesh) wants(id rotunda.NodeID, hertz float64, from, until int) {
 // What the nodes of a room have recorded one after another, and at once, is one recording on any node; also where one of them was away at first.
 func TestPartsMakeAWhole(t *testing.T) {
 	m := newMesh(t, "a", "b", "c")
-	m.hears("a", 1, 440, 0, 5) // home, until it moved
-	m.hears("b", 1, 440, 3, 8) // its standby, which took over
-	m.hears("b", 2, 700, 5, 8)
-	m.wants("c", 440, 0, 8)
-	m.wants("c", 700, 5, 8)
+	m.recordTone("a", 1, 440, 0, 5) // home, until it moved
+	m.recordTone("b", 1, 440, 3, 8) // its standby, which took over
+	m.recordTone("b", 2, 700, 5, 8)
+	m.expectTone("c", 440, 0, 8)
+	m.expectTone("c", 700, 5, 8)
 	index, _, err := m.stores["c"].Index(t.Context(), room)
 	must(t, err)
 	turns := index.Turns
@@ -164,24 +164,24 @@ func TestPartsMakeAWhole(t *testing.T) {
 	}
 
 	m.open("d", t.TempDir())
-	m.away["b"] = true
-	m.wants("d", 440, 0, 5)
-	m.away["b"] = false
-	m.wants("d", 440, 0, 8)
+	m.down["b"] = true
+	m.expectTone("d", 440, 0, 5)
+	m.down["b"] = false
+	m.expectTone("d", 440, 0, 8)
 }
 
 // A voice whose owner takes the consent back is gone from the sound at once, and from every disk with the next comparison. So is a room that was erased.
 func TestWithdrawn(t *testing.T) {
 	m := newMesh(t, "a", "b")
-	m.hears("a", 1, 440, 0, 3)
-	m.hears("a", 2, 700, 0, 3)
-	m.wants("b", 700, 0, 3)
-	m.says.Voices, m.says.Withdrawn = map[rotunda.SSRC]bool{1: true}, map[rotunda.SSRC]time.Time{2: began.Add(time.Minute)}
-	m.wants("b", 700, 0, 0)
-	m.wants("b", 440, 0, 3)
+	m.recordTone("a", 1, 440, 0, 3)
+	m.recordTone("a", 2, 700, 0, 3)
+	m.expectTone("b", 700, 0, 3)
+	m.logged.Voices, m.logged.Withdrawn = map[rotunda.SSRC]bool{1: true}, map[rotunda.SSRC]time.Time{2: began.Add(time.Minute)}
+	m.expectTone("b", 700, 0, 0)
+	m.expectTone("b", 440, 0, 3)
 	for id, s := range m.stores {
 		s.Compare(t.Context())
-		if _, err := os.Stat(s.voiceDir(room, 2)); !errors.Is(err, os.ErrNotExist) {
+		if _, err := os.Stat(s.speakerDir(room, 2)); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("%s has the folder of who took the consent back: %v", id, err)
 		}
 		if files, _ := filepath.Glob(filepath.Join(s.dir(room), filePrefix+"*")); id == "b" && len(files) != 2 {
@@ -192,15 +192,15 @@ func TestWithdrawn(t *testing.T) {
 		agreed time.Time
 		heard  bool
 	}{{began, false}, {time.Now().Add(time.Minute), true}} {
-		m.says = Room{Voices: map[rotunda.SSRC]bool{1: true, 2: true}, Agreed: map[rotunda.SSRC]time.Time{2: c.agreed}}
+		m.logged = Room{Voices: map[rotunda.SSRC]bool{1: true, 2: true}, Agreed: map[rotunda.SSRC]time.Time{2: c.agreed}}
 		m.open("a", m.stores["a"].cfg.Dir) // it has started since
-		m.taken = nil
+		m.restored = nil
 		m.stores["a"].Compare(t.Context())
-		if room, err := m.stores["a"].room(t.Context(), room); err != nil || room.Voices[2] != c.heard || !room.Voices[1] || (len(m.taken) == 0) != c.heard {
-			t.Errorf("agreed at %v: %v may be heard, and the log is told of %v (%v)", c.agreed, room.Voices, m.taken, err)
+		if room, err := m.stores["a"].room(t.Context(), room); err != nil || room.Voices[2] != c.heard || !room.Voices[1] || (len(m.restored) == 0) != c.heard {
+			t.Errorf("agreed at %v: %v may be heard, and the log is told of %v (%v)", c.agreed, room.Voices, m.restored, err)
 		}
 	}
-	m.says = Room{Delete: Erased}
+	m.logged = Room{Delete: Erased}
 	for id, s := range m.stores {
 		s.Compare(t.Context())
 		if left, err := os.ReadDir(s.cfg.Dir); err != nil || len(left) > 0 || s.used.Load() != 0 {
@@ -217,9 +217,9 @@ func TestFull(t *testing.T) {
 	m := newMesh(t, "a")
 	s := m.stores["a"]
 	s.cfg.Max = 12_000
-	m.hears("a", 1, 440, 0, 10)
+	m.recordTone("a", 1, 440, 0, 10)
 	for _, at := range []time.Duration{0, time.Second, compareEvery} {
-		s.tellFailures(began.Add(at))
+		s.reportFailures(began.Add(at))
 	}
 	if len(m.failed) != 2 || !errors.Is(m.failed[0], ErrFull) {
 		t.Errorf("the node was told %v, want twice that there is no space", m.failed)
@@ -232,17 +232,17 @@ func TestFull(t *testing.T) {
 	if used, _, err := measure(s.cfg.Dir); err != nil || used > s.cfg.Max+segment.KeySize || used < s.cfg.Max/2 {
 		t.Errorf("%d bytes are used, of %d (%v)", used, s.cfg.Max, err)
 	}
-	pieces, err := filepath.Glob(filepath.Join(s.dir(room), "*", "*"+pieceSuffix))
+	pieces, err := filepath.Glob(filepath.Join(s.dir(room), "*", "*"+segmentSuffix))
 	must(t, err)
 	b, err := os.ReadFile(pieces[0])
 	must(t, err)
 	must(t, os.WriteFile(pieces[0], b[:len(b)-100], 0o600))
-	must(t, os.WriteFile(filepath.Join(s.dir(room), halfPrefix+"1"), []byte("half"), 0o600))
+	must(t, os.WriteFile(filepath.Join(s.dir(room), tempPrefix+"1"), []byte("half"), 0o600))
 	m.open("a", s.cfg.Dir)
-	if heard := m.plays("a", 440); len(heard) < 1 {
+	if heard := m.audibleSeconds("a", 440); len(heard) < 1 {
 		t.Errorf("heard in the seconds %v", heard)
 	}
-	if _, err := os.Stat(filepath.Join(s.dir(room), halfPrefix+"1")); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(s.dir(room), tempPrefix+"1")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("half a file is left: %v", err)
 	}
 }
@@ -282,59 +282,59 @@ func BenchmarkTapes(b *testing.B) {
 // What is trimmed is not heard, to the packet, on any node, and comes back. Times go by the day: they hold when somebody takes their voice out.
 func TestTrimmed(t *testing.T) {
 	m := newMesh(t, "a", "b")
-	m.hears("a", 1, 440, 0, 8)
-	m.hears("a", 2, 700, 3, 6)
-	m.says.Begins, m.says.Ends = began.Add(2*time.Second), began.Add(7100*time.Millisecond)
-	m.wants("a", 440, 0, 5)
-	m.wants("b", 700, 1, 4)
+	m.recordTone("a", 1, 440, 0, 8)
+	m.recordTone("a", 2, 700, 3, 6)
+	m.logged.Begins, m.logged.Ends = began.Add(2*time.Second), began.Add(7100*time.Millisecond)
+	m.expectTone("a", 440, 0, 5)
+	m.expectTone("b", 700, 1, 4)
 	index, size, err := m.stores["b"].Index(t.Context(), room)
 	must(t, err)
-	if off := index.Began.Sub(m.says.Begins).Abs(); off > rotunda.FrameDuration || index.Length.Round(100*time.Millisecond) != 5100*time.Millisecond || size == 0 {
+	if off := index.Began.Sub(m.logged.Begins).Abs(); off > rotunda.FrameDuration || index.Length.Round(100*time.Millisecond) != 5100*time.Millisecond || size == 0 {
 		t.Errorf("%v long from %v on, and %d bytes", index.Length, index.Began, size)
 	}
-	m.says.Voices = map[rotunda.SSRC]bool{2: true}
-	m.wants("b", 700, 0, 3)
-	m.says.Ends = time.Time{}
+	m.logged.Voices = map[rotunda.SSRC]bool{2: true}
+	m.expectTone("b", 700, 0, 3)
+	m.logged.Ends = time.Time{}
 	for _, late := range []time.Time{began.Add(time.Hour), time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)} {
-		m.says.Begins = late
+		m.logged.Begins = late
 		_, err1 := m.stores["a"].File(t.Context(), room)
 		_, err2 := m.stores["a"].Since(t.Context(), room, late)
 		if !errors.Is(err1, ErrNone) || !errors.Is(err2, ErrNone) {
 			t.Errorf("from %v on nothing is left to hear: %v, %v", late, err1, err2)
 		}
 	}
-	m.says.Begins = time.Time{}
-	m.wants("a", 700, 0, 3)
+	m.logged.Begins = time.Time{}
+	m.expectTone("a", 700, 0, 3)
 }
 
 // What a node has outlives it: another one makes a copy of what the last one has, but not of who took their voice out.
 func TestALostCopyIsReplaced(t *testing.T) {
 	m := newMesh(t, "a", "b", "c")
-	m.hears("a", 1, 440, 0, 4)
-	m.hears("a", 2, 700, 0, 4)
-	m.hears("b", 1, 440, 2, 6)
+	m.recordTone("a", 1, 440, 0, 4)
+	m.recordTone("a", 2, 700, 0, 4)
+	m.recordTone("b", 1, 440, 2, 6)
 	m.stores["a"].write(time.Now(), true)
 	m.stores["b"].write(time.Now(), true)
 	for _, id := range []rotunda.NodeID{"a", "b"} {
 		m.stores[id].Stop(room)
 		m.stores[id].write(time.Now(), true)
 	}
-	m.says.Voices = map[rotunda.SSRC]bool{1: true}
-	m.says.Withdrawn = map[rotunda.SSRC]time.Time{2: began.Add(time.Minute)}
+	m.logged.Voices = map[rotunda.SSRC]bool{1: true}
+	m.logged.Withdrawn = map[rotunda.SSRC]time.Time{2: began.Add(time.Minute)}
 	m.second = "c"
 	m.stores["a"].replicate(t.Context(), time.Now())
 	m.stores["c"].copy(t.Context(), <-m.stores["c"].copying)
 	if len(m.copied) != 1 || m.copied[0] != "c" {
 		t.Errorf("who says that it has a copy: %v", m.copied)
 	}
-	m.away["a"], m.away["b"] = true, true
-	m.wants("c", 440, 0, 6)
-	m.wants("c", 700, 0, 0)
-	if _, err := os.Stat(m.stores["c"].voiceDir(room, 2)); !errors.Is(err, fs.ErrNotExist) {
+	m.down["a"], m.down["b"] = true, true
+	m.expectTone("c", 440, 0, 6)
+	m.expectTone("c", 700, 0, 0)
+	if _, err := os.Stat(m.stores["c"].speakerDir(room, 2)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("there is something of who took their voice out: %v", err)
 	}
 	m.stores["c"].copy(t.Context(), room) // nobody answers: what is here stays, and nobody is told of a copy
-	m.wants("c", 440, 0, 6)
+	m.expectTone("c", 440, 0, 6)
 	if len(m.copied) != 1 {
 		t.Errorf("a copy of nothing is one: %v", m.copied)
 	}
@@ -343,8 +343,8 @@ func TestALostCopyIsReplaced(t *testing.T) {
 // Whoever asks for a recording while somebody takes their voice out of it gets the one without that voice, and not that there is none.
 func TestChangedWhileItIsMade(t *testing.T) {
 	m := newMesh(t, "a", "c")
-	m.drones("a", 1, 450, 0, 5)
-	m.drones("a", 2, 700, 0, 5)
+	m.recordLoop("a", 1, 450, 0, 5)
+	m.recordLoop("a", 2, 700, 0, 5)
 	c := m.stores["c"]
 	room0, asked := c.cfg.Room, 0
 	c.cfg.Room = func(ctx context.Context, id rotunda.RoomID) (Room, error) {
@@ -354,6 +354,6 @@ func TestChangedWhileItIsMade(t *testing.T) {
 		}
 		return r, err
 	}
-	m.wants("c", 450, 0, 5)
-	m.wants("c", 700, 0, 0)
+	m.expectTone("c", 450, 0, 5)
+	m.expectTone("c", 700, 0, 0)
 }

@@ -22,10 +22,10 @@ type view struct {
 }
 
 // survey lists the segments on this node and at room.Others. It applies withdrawals that only other holders know of.
-func (s *Store) survey(ctx context.Context, id rotunda.RoomID, room Room, how asking) (*view, error) {
+func (s *Store) survey(ctx context.Context, id rotunda.RoomID, room Room, how fetchLimits) (*view, error) {
 	v := &view{peers: map[rotunda.NodeID]listing{}, known: room.withdrawals()}
 	listings, errs := make([]listing, len(room.Others)), make([]error, len(room.Others))
-	listCtx, cancel := context.WithTimeout(ctx, how.list)
+	listCtx, cancel := context.WithTimeout(ctx, how.listTimeout)
 	defer cancel()
 	var requests sync.WaitGroup
 	for i, node := range room.Others {
@@ -33,7 +33,7 @@ func (s *Store) survey(ctx context.Context, id rotunda.RoomID, room Room, how as
 			if node == bucketHolder {
 				v.bucket, errs[i] = s.listBucket(listCtx, id)
 			} else {
-				errs[i] = s.askJSON(listCtx, node, request{Room: id}, &listings[i])
+				errs[i] = s.callJSON(listCtx, node, request{Room: id}, &listings[i])
 			}
 		})
 	}
@@ -73,9 +73,9 @@ func (s *Store) survey(ctx context.Context, id rotunda.RoomID, room Room, how as
 
 // empty reports whether no reachable node has a segment.
 func (v *view) empty() bool {
-	n := len(v.own.Pieces)
+	n := len(v.own.Segments)
 	for _, l := range v.peers {
-		n += len(l.Pieces)
+		n += len(l.Segments)
 	}
 	return n == 0
 }
@@ -90,16 +90,16 @@ func (v *view) recording() bool {
 }
 
 // valid returns a holder's segments that no withdrawal covers.
-func (v *view) valid(l listing) []piece {
-	return slices.DeleteFunc(slices.Clone(l.Pieces), func(p piece) bool { return v.known.excludes(p, l.held()) })
+func (v *view) valid(l listing) []segmentInfo {
+	return slices.DeleteFunc(slices.Clone(l.Segments), func(p segmentInfo) bool { return v.known.excludes(p, l.held()) })
 }
 
 // source returns a segment that is fetched when it is read.
-func (v *view) source(p piece, load func() (key [segment.KeySize]byte, sealed []byte, err error)) segment.Source {
+func (v *view) source(p segmentInfo, load func() (key [segment.KeySize]byte, sealed []byte, err error)) segment.Source {
 	return segment.Source{Voice: p.Voice, Begun: p.Begun, Read: func() ([]segment.Packet, error) {
 		key, sealed, err := load()
 		if err != nil {
-			if p.SSRC != nobody { // a premix can be mixed again
+			if p.SSRC != premixSSRC { // a premix can be mixed again
 				v.failed.Store(true)
 			}
 			return nil, err
@@ -118,13 +118,13 @@ func (s *Store) ownSources(ctx context.Context, id rotunda.RoomID, v *view) (all
 }
 
 // peerSources returns the given segments of a peer.
-func (s *Store) peerSources(ctx context.Context, id rotunda.RoomID, v *view, node rotunda.NodeID, pieces []piece, how asking) (all []segment.Source) {
+func (s *Store) peerSources(ctx context.Context, id rotunda.RoomID, v *view, node rotunda.NodeID, pieces []segmentInfo, how fetchLimits) (all []segment.Source) {
 	// Speech and premixes are fetched separately, because only one of them is read for any span.
 	voices := s.newFetcher(ctx, id, node, speech(pieces), how)
-	premixes := s.newFetcher(ctx, id, node, slices.DeleteFunc(slices.Clone(pieces), func(p piece) bool { return p.SSRC != nobody }), how)
+	premixes := s.newFetcher(ctx, id, node, slices.DeleteFunc(slices.Clone(pieces), func(p segmentInfo) bool { return p.SSRC != premixSSRC }), how)
 	for _, p := range pieces {
 		from := voices
-		if p.SSRC == nobody {
+		if p.SSRC == premixSSRC {
 			from = premixes
 		}
 		all = append(all, v.source(p, func() ([segment.KeySize]byte, []byte, error) { return from.read(p) }))
@@ -133,17 +133,17 @@ func (s *Store) peerSources(ctx context.Context, id rotunda.RoomID, v *view, nod
 }
 
 // allSources returns the valid segments of all reachable holders. It reads a segment from the bucket only if the node that uploaded it does not list it.
-func (s *Store) allSources(ctx context.Context, id rotunda.RoomID, v *view, how asking) []segment.Source {
+func (s *Store) allSources(ctx context.Context, id rotunda.RoomID, v *view, how fetchLimits) []segment.Source {
 	type heldBy struct {
 		node rotunda.NodeID
-		piece
+		segmentInfo
 	}
 	all, listed := s.ownSources(ctx, id, v), map[heldBy]bool{}
-	for _, p := range v.own.Pieces {
+	for _, p := range v.own.Segments {
 		listed[heldBy{s.cfg.Node, p}] = true
 	}
 	for node, l := range v.peers {
-		for _, p := range l.Pieces {
+		for _, p := range l.Segments {
 			listed[heldBy{node, p}] = true
 		}
 	}
@@ -151,15 +151,15 @@ func (s *Store) allSources(ctx context.Context, id rotunda.RoomID, v *view, how 
 		all = append(all, s.peerSources(ctx, id, v, node, v.valid(v.peers[node]), how)...)
 	}
 	for _, o := range v.bucket.objects {
-		if !listed[heldBy{o.node, o.piece}] && !o.excludedBy(v.known) {
-			all = append(all, v.source(o.piece, func() ([segment.KeySize]byte, []byte, error) { return s.download(ctx, o) }))
+		if !listed[heldBy{o.node, o.segmentInfo}] && !o.excludedBy(v.known) {
+			all = append(all, v.source(o.segmentInfo, func() ([segment.KeySize]byte, []byte, error) { return s.download(ctx, o) }))
 		}
 	}
 	return all
 }
 
 // sources returns the room's segments on this node and at others, without withdrawn ones. If a holder is missing, complete is false.
-func (s *Store) sources(ctx context.Context, id rotunda.RoomID, others []rotunda.NodeID, how asking) (all []segment.Source, complete bool, err error) {
+func (s *Store) sources(ctx context.Context, id rotunda.RoomID, others []rotunda.NodeID, how fetchLimits) (all []segment.Source, complete bool, err error) {
 	room, err := s.room(ctx, id)
 	if err != nil {
 		return nil, false, err

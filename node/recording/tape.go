@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// pieceFor is how long a segment is written. It is closed earlier, quietFor after its last packet.
-	pieceFor, quietFor = time.Minute, 5 * time.Second
+	// segmentDuration is how long a segment is written. It is closed earlier, segmentIdleTimeout after its last packet.
+	segmentDuration, segmentIdleTimeout = time.Minute, 5 * time.Second
 	// waitingMax is how many bytes of one stream may wait for a slow disk: a minute at the usual bitrate, seconds at the highest.
 	waitingMax = 256 << 10
 	// retryFor is how long writes may fail before the recording is reported as failed. Until then no packet is lost.
@@ -33,26 +33,26 @@ var errSlow = errors.New("the disk is too slow")
 
 // Tape records one room. It may be used concurrently, and Add never waits for the disk.
 type Tape struct {
-	store *Store
-	id    rotunda.RoomID
-	over  bool // Stop was called; guarded by Store.mu
+	store   *Store
+	id      rotunda.RoomID
+	stopped bool // Stop was called; guarded by Store.mu
 
 	writing sync.Mutex // held during writes, and guards failing; taken before mu
 	failing time.Time  // since when writes fail; zero if the last ones succeeded
 
-	mu      sync.Mutex // guards what follows
-	voices  map[segment.Voice]*voice
-	closing []*voice  // segments that take no more packets and are not completely written
-	failed  error     // why packets are discarded
-	passing bool      // failed is cleared when a write succeeds
-	told    time.Time // when Config.Failed was last called
-	origin  int64     // of the last packet
-	arrived time.Time // when that packet was added
+	mu        sync.Mutex // guards what follows
+	segments  map[segment.Voice]*openSegment
+	closing   []*openSegment // segments that take no more packets and are not completely written
+	failed    error          // why packets are discarded
+	transient bool           // failed is cleared when a write succeeds
+	reported  time.Time      // when Config.Failed was last called
+	origin    int64          // of the last packet
+	arrived   time.Time      // when that packet was added
 }
 
-// voice is a segment that is being written.
-type voice struct {
-	piece
+// openSegment is a segment that is being written.
+type openSegment struct {
+	segmentInfo
 	block segment.Block // packets since the last write
 	since time.Time
 	last  time.Time // arrival of the last packet
@@ -68,15 +68,15 @@ type voice struct {
 func (s *Store) Tape(id rotunda.RoomID) *Tape {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t := s.tapes[id]
+	t := s.recorders[id]
 	if t == nil {
-		t = &Tape{store: s, id: id, voices: map[segment.Voice]*voice{}}
-		s.tapes[id] = t
+		t = &Tape{store: s, id: id, segments: map[segment.Voice]*openSegment{}}
+		s.recorders[id] = t
 	}
-	if t.over {
-		t.over = false
+	if t.stopped {
+		t.stopped = false
 		t.mu.Lock()
-		t.failed, t.passing, t.told = nil, false, time.Time{}
+		t.failed, t.transient, t.reported = nil, false, time.Time{}
 		t.mu.Unlock()
 	}
 	return t
@@ -86,8 +86,8 @@ func (s *Store) Tape(id rotunda.RoomID) *Tape {
 func (s *Store) Stop(id rotunda.RoomID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if t := s.tapes[id]; t != nil {
-		t.over = true
+	if t := s.recorders[id]; t != nil {
+		t.stopped = true
 	}
 }
 
@@ -98,13 +98,13 @@ func (t *Tape) Add(now time.Time, id segment.Voice, p *segment.Packet) {
 	if t.failed != nil {
 		return
 	}
-	v := t.voices[id]
+	v := t.segments[id]
 	if v != nil && p.Origin-v.Begun > (segment.SegmentMax-time.Second).Microseconds() { // the clock was stepped forward
 		t.closing, v = append(t.closing, v), nil
 	}
 	if v == nil {
-		v = &voice{piece: piece{Voice: id, Begun: p.Origin}, since: now}
-		t.voices[id] = v
+		v = &openSegment{segmentInfo: segmentInfo{Voice: id, Begun: p.Origin}, since: now}
+		t.segments[id] = v
 	}
 	v.block.Add(p)
 	v.last, t.origin, t.arrived = now, p.Origin, now
@@ -122,39 +122,39 @@ func (t *Tape) now(now time.Time) (time.Time, bool) {
 
 // write flushes all tapes. With all, it also closes their segments.
 func (s *Store) write(now time.Time, all bool) {
-	for _, t := range s.open() {
+	for _, t := range s.allRecorders() {
 		s.mu.Lock()
-		over := t.over
+		over := t.stopped
 		s.mu.Unlock()
 		done := t.write(now, over || all)
 		s.mu.Lock()
-		if done && over && t.over {
-			delete(s.tapes, t.id)
+		if done && over && t.stopped {
+			delete(s.recorders, t.id)
 		}
 		s.mu.Unlock()
 	}
 }
 
-func (s *Store) open() (all []*Tape) {
+func (s *Store) allRecorders() (all []*Tape) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, t := range s.tapes {
+	for _, t := range s.recorders {
 		all = append(all, t)
 	}
 	return all
 }
 
-// tellFailures reports failed recordings, and repeats that until they are stopped.
-func (s *Store) tellFailures(now time.Time) {
-	for _, t := range s.open() {
+// reportFailures reports failed recordings, and repeats that until they are stopped.
+func (s *Store) reportFailures(now time.Time) {
+	for _, t := range s.allRecorders() {
 		s.mu.Lock()
-		over := t.over
+		over := t.stopped
 		s.mu.Unlock()
 		t.mu.Lock()
 		err := t.failed
-		again := !over && now.Sub(t.told) >= compareEvery
+		again := !over && now.Sub(t.reported) >= compareEvery
 		if err != nil && again {
-			t.told = now
+			t.reported = now
 		}
 		t.mu.Unlock()
 		if err != nil && again {
@@ -171,7 +171,7 @@ func (t *Tape) write(now time.Time, over bool) (done bool) {
 	closing, open := t.collect(now, over)
 	abandon := !t.failing.IsZero() && now.Sub(t.failing) >= abandonAfter
 	var failure error
-	finished := map[*voice]bool{}
+	finished := map[*openSegment]bool{}
 	for i, v := range slices.Concat(closing, open) {
 		err := t.flush(v)
 		if errors.Is(err, ErrFull) {
@@ -184,7 +184,7 @@ func (t *Tape) write(now time.Time, over bool) (done bool) {
 		}
 	}
 	t.mu.Lock()
-	t.closing = slices.DeleteFunc(t.closing, func(v *voice) bool { return finished[v] })
+	t.closing = slices.DeleteFunc(t.closing, func(v *openSegment) bool { return finished[v] })
 	done = len(t.closing) == 0
 	t.mu.Unlock()
 	if len(closing)+len(open) > 0 {
@@ -194,12 +194,12 @@ func (t *Tape) write(now time.Time, over bool) (done bool) {
 }
 
 // collect hands the buffered packets to the writer, and returns the segments that are finished and those that stay open.
-func (t *Tape) collect(now time.Time, over bool) (closing, open []*voice) {
+func (t *Tape) collect(now time.Time, over bool) (closing, open []*openSegment) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for id, v := range t.voices {
-		if over || t.failed != nil || now.Sub(v.since) >= pieceFor || now.Sub(v.last) >= quietFor {
-			delete(t.voices, id)
+	for id, v := range t.segments {
+		if over || t.failed != nil || now.Sub(v.since) >= segmentDuration || now.Sub(v.last) >= segmentIdleTimeout {
+			delete(t.segments, id)
 			t.closing = append(t.closing, v)
 		} else {
 			open = append(open, v)
@@ -228,17 +228,17 @@ func (t *Tape) noteResult(now time.Time, err error) {
 	defer t.mu.Unlock()
 	switch {
 	case full:
-		t.failed, t.passing = err, false
-	case err == nil && t.passing:
-		t.failed, t.passing, t.told = nil, false, time.Time{}
+		t.failed, t.transient = err, false
+	case err == nil && t.transient:
+		t.failed, t.transient, t.reported = nil, false, time.Time{}
 	case err != nil && t.failed == nil && now.Sub(t.failing) >= retryFor:
-		t.failed, t.passing = err, true
+		t.failed, t.transient = err, true
 	}
 }
 
 // flush appends a segment's blocks to its file. After an error other than ErrFull, the next call continues at the byte where this
 // one stopped. The caller holds t.writing.
-func (t *Tape) flush(v *voice) error {
+func (t *Tape) flush(v *openSegment) error {
 	s := t.store
 	for len(v.unwritten) > 0 || len(v.blocks) > 0 {
 		if v.sealing == nil {
@@ -265,13 +265,13 @@ func (t *Tape) flush(v *voice) error {
 }
 
 // create creates a segment's file. The caller holds t.writing.
-func (t *Tape) create(v *voice) error {
+func (t *Tape) create(v *openSegment) error {
 	s := t.store
-	key, err := s.makeKey(s.voiceDir(t.id, v.SSRC))
+	key, err := s.makeKey(s.speakerDir(t.id, v.SSRC))
 	if err != nil {
 		return err
 	}
-	for name := v.piece; ; name.Begun-- { // a copy of another node's segment can have the same name
+	for name := v.segmentInfo; ; name.Begun-- { // a copy of another node's segment can have the same name
 		v.file, err = os.OpenFile(s.path(t.id, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if !errors.Is(err, fs.ErrExist) {
 			break
@@ -287,7 +287,7 @@ func (t *Tape) create(v *voice) error {
 }
 
 // close closes a segment's file and discards what is not written. The caller holds t.writing.
-func (t *Tape) close(v *voice) error {
+func (t *Tape) close(v *openSegment) error {
 	t.store.used.Add(-int64(len(v.unwritten)))
 	if v.file == nil {
 		return nil
@@ -299,13 +299,13 @@ func (t *Tape) close(v *voice) error {
 func (t *Tape) drop(ssrc rotunda.SSRC) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for id, v := range t.voices {
+	for id, v := range t.segments {
 		if id.SSRC == ssrc {
-			delete(t.voices, id)
+			delete(t.segments, id)
 			t.closing = append(t.closing, v)
 		}
 	}
-	t.closing = slices.DeleteFunc(t.closing, func(v *voice) bool {
+	t.closing = slices.DeleteFunc(t.closing, func(v *openSegment) bool {
 		if v.SSRC == ssrc {
 			_ = t.close(v) // the file is about to be deleted
 		}

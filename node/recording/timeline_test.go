@@ -21,17 +21,17 @@ import (
 
 // premix lets a node mix ahead, as the home of a room that has lasted so many seconds.
 func (m *mesh) premix(id rotunda.NodeID, seconds int) {
-	m.stores[id].mixRoom(m.Context(), began.Add(time.Duration(seconds)*time.Second), room, m.says, segment.TicksOf(began.UnixMicro()).Cell())
+	m.stores[id].premixRoom(m.Context(), began.Add(time.Duration(seconds)*time.Second), room, m.logged, segment.TicksOf(began.UnixMicro()).Cell())
 }
 
 // frames returns the program that a node makes of the given nodes' segments, with or without their premixes.
 func (m *mesh) frames(id rotunda.NodeID, premixes bool, others ...rotunda.NodeID) (frames []*segment.Packet) {
 	m.Helper()
 	s := m.stores[id]
-	sources, _, err := s.sources(m.Context(), room, others, calmly)
+	sources, _, err := s.sources(m.Context(), room, others, patientLimits)
 	must(m.T, err)
-	sources = slices.DeleteFunc(sources, func(s segment.Source) bool { return !premixes && s.SSRC == nobody })
-	_, err = newProgram(sources, m.says.Voices, s.cfg.Codecs).play(0, func(at segment.Ticks, f *rotunda.Frame) error {
+	sources = slices.DeleteFunc(sources, func(s segment.Source) bool { return !premixes && s.SSRC == premixSSRC })
+	_, err = newProgram(sources, m.logged.Voices, s.cfg.Codecs).play(0, func(at segment.Ticks, f *rotunda.Frame) error {
 		frames = append(frames, segment.PackFrame(at, f))
 		return nil
 	})
@@ -52,26 +52,26 @@ func (m *mesh) fileBytes(id rotunda.NodeID) []byte {
 // depend neither on the node nor on the premixes.
 func TestPartitionedHomes(t *testing.T) {
 	m := newMesh(t, "a", "b")
-	m.drones("a", 1, 450, 0, 5)
-	m.drones("a", 2, 700, 0, 2)
-	m.drones("b", 1, 450, 0, 2)
-	m.drones("b", 2, 700, 0, 5)
+	m.recordLoop("a", 1, 450, 0, 5)
+	m.recordLoop("a", 2, 700, 0, 2)
+	m.recordLoop("b", 1, 450, 0, 2)
+	m.recordLoop("b", 2, 700, 0, 5)
 	m.premix("a", 60)
 	m.premix("b", 60)
-	if a, b := m.mixed("a"), m.mixed("b"); len(a) != 1 || len(b) != 1 {
+	if a, b := m.premixFiles("a"), m.premixFiles("b"); len(a) != 1 || len(b) != 1 {
 		t.Fatalf("premixes %v and %v, want one on each node", a, b)
 	}
-	m.wants("a", 450, 0, 5)
-	m.wants("a", 700, 0, 5)
+	m.expectTone("a", 450, 0, 5)
+	m.expectTone("a", 700, 0, 5)
 
 	if !bytes.Equal(m.fileBytes("a"), m.fileBytes("b")) {
 		t.Error("the nodes serve different bytes")
 	}
 
 	want := m.frames("a", false, "b")
-	m.drones("a", 2, 700, 2, 5) // a has all packets now
+	m.recordLoop("a", 2, 700, 2, 5) // a has all packets now
 	m.premix("a", 60)
-	mixed := m.count("b")
+	mixed := m.countMixes("b")
 	if diff := cmp.Diff(want, m.frames("b", true, "a")); diff != "" || *mixed > 0 {
 		t.Errorf("with a complete premix, %d frames are mixed again, and the frames differ by:\n%.1000s", *mixed, diff)
 	}
@@ -80,18 +80,18 @@ func TestPartitionedHomes(t *testing.T) {
 // A span is not stored if a speaker withdraws and consents again while it is mixed.
 func TestWithdrawalDuringPremix(t *testing.T) {
 	m := newMesh(t, "a")
-	m.drones("a", 1, 450, 0, 1)
-	m.drones("a", 2, 700, 0, 1)
+	m.recordLoop("a", 1, 450, 0, 1)
+	m.recordLoop("a", 2, 700, 0, 1)
 	codecs := &m.stores["a"].cfg.Codecs
 	newEncoder, withdrew := codecs.NewEncoder, false
 	codecs.NewEncoder = func(o mix.Options) (mix.Encoder, error) {
 		withdrew = true
-		m.says.Withdrawn = map[rotunda.SSRC]time.Time{2: began.Add(2 * time.Second)}
-		m.says.Agreed = map[rotunda.SSRC]time.Time{2: began.Add(3 * time.Second)}
+		m.logged.Withdrawn = map[rotunda.SSRC]time.Time{2: began.Add(2 * time.Second)}
+		m.logged.Agreed = map[rotunda.SSRC]time.Time{2: began.Add(3 * time.Second)}
 		return newEncoder(o)
 	}
 	m.premix("a", 60)
-	if left := m.mixed("a"); len(left) > 0 || !withdrew {
+	if left := m.premixFiles("a"); len(left) > 0 || !withdrew {
 		t.Errorf("premixes %v; withdrew during mixing: %v", left, withdrew)
 	}
 }
@@ -112,12 +112,12 @@ func (m *mesh) silence(id rotunda.NodeID, ssrc rotunda.SSRC, from, until int) {
 func TestSilenceIsRemoved(t *testing.T) {
 	m := newMesh(t, "a")
 	m.silence("a", 1, 0, 180)
-	m.drones("a", 1, 450, 180, 183)
+	m.recordLoop("a", 1, 450, 180, 183)
 	m.silence("a", 1, 183, 191) // a pause
-	m.drones("a", 1, 450, 191, 194)
+	m.recordLoop("a", 1, 450, 191, 194)
 	m.silence("a", 1, 194, 200)
 	m.silence("a", 1, 500, 510) // after a break
-	m.drones("a", 2, 700, 510, 513)
+	m.recordLoop("a", 2, 700, 510, 513)
 	m.silence("a", 2, 900, 930) // after another break, nobody speaks
 	for _, c := range []struct {
 		begins int
@@ -125,7 +125,7 @@ func TestSilenceIsRemoved(t *testing.T) {
 		pauses int
 		length time.Duration // of speech and pauses
 	}{{0, []int{180, 191, 510}, 1, 17 * time.Second}, {186, []int{191, 510}, 1, 11 * time.Second}, {192, []int{192, 510}, 0, 5 * time.Second}, {300, []int{510}, 0, 3 * time.Second}} {
-		m.says.Begins = began.Add(time.Duration(c.begins) * time.Second)
+		m.logged.Begins = began.Add(time.Duration(c.begins) * time.Second)
 		index, _, err := m.stores["a"].Index(t.Context(), room)
 		must(t, err)
 		var turns []int
@@ -144,7 +144,7 @@ func TestSilenceIsRemoved(t *testing.T) {
 		if extra := index.Length - c.length; !slices.Equal(turns, c.turns) || len(index.Pauses) != c.pauses || extra < 0 || extra > 4*time.Second {
 			t.Errorf("from %d s: turns at %v, want %v; index %+v", c.begins, turns, c.turns, index)
 		}
-		if heard := m.plays("a", 700); len(heard) < 2 || time.Duration(heard[0])*time.Second > index.Turns[len(turns)-1].From+time.Second {
+		if heard := m.audibleSeconds("a", 700); len(heard) < 2 || time.Duration(heard[0])*time.Second > index.Turns[len(turns)-1].From+time.Second {
 			t.Errorf("from %d s: the last speaker is heard in the seconds %v; index %+v", c.begins, heard, index)
 		}
 	}
@@ -174,11 +174,11 @@ func TestWriteErrors(t *testing.T) {
 				if c.stop && len(m.failed) > 0 {
 					s.Stop(room)
 				} else {
-					s.says(n, payload)
+					s.addPacket(n, payload)
 				}
 				if n%25 == 0 {
 					s.write(now, false)
-					s.tellFailures(now)
+					s.reportFailures(now)
 				}
 			}
 			s.write(began.Add(time.Minute), true)
@@ -198,8 +198,8 @@ func TestFailedAppendIsContinued(t *testing.T) {
 	s, payload := m.stores["a"], tone(t, 450)
 	var writable *os.File
 	for n := range 150 {
-		s.says(n, payload)
-		v := s.Tape(room).voices[segment.Voice{SSRC: 1, Epoch: 1}]
+		s.addPacket(n, payload)
+		v := s.Tape(room).segments[segment.Voice{SSRC: 1, Epoch: 1}]
 		switch n {
 		case 50:
 			readOnly, err := os.Open(v.file.Name())
@@ -227,6 +227,6 @@ func TestClockSteppedForward(t *testing.T) {
 			Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: origin.UnixMicro(), Level: 20, Payload: payload,
 		})
 	}
-	m.says.Begins = began.Add(time.Hour)
-	m.wants("a", 450, 0, 2)
+	m.logged.Begins = began.Add(time.Hour)
+	m.expectTone("a", 450, 0, 2)
 }

@@ -36,7 +36,7 @@ type object struct {
 	room       rotunda.RoomID
 	node       rotunda.NodeID // the uploader
 	generation int64          // the speaker's entry in the uploader's state.Withdrawn
-	piece
+	segmentInfo
 }
 
 func (o object) key() string {
@@ -52,12 +52,12 @@ func parseObject(key string) (o object, ok bool) {
 	ssrc, _ := strconv.ParseUint(parts[2], 10, 32) // the comparison below catches errors
 	o.generation, _ = strconv.ParseInt(parts[3], 10, 64)
 	o.room, o.node = rotunda.RoomID(parts[0]), rotunda.NodeID(parts[1])
-	o.piece, ok = parsePiece(rotunda.SSRC(ssrc), parts[4])
-	return o, ok && o.SSRC != nobody && o.key() == key
+	o.segmentInfo, ok = parseSegmentName(rotunda.SSRC(ssrc), parts[4])
+	return o, ok && o.SSRC != premixSSRC && o.key() == key
 }
 
 func (o object) excludedBy(known state) bool {
-	return known.excludes(o.piece, state{Withdrawn: times{o.SSRC: o.generation}})
+	return known.excludes(o.segmentInfo, state{Withdrawn: times{o.SSRC: o.generation}})
 }
 
 // usesBucket reports whether the room may be stored in the bucket.
@@ -161,7 +161,7 @@ func (s *Store) syncBucket(ctx context.Context) {
 func (s *Store) upload(ctx context.Context, now time.Time) (failure error) {
 	for _, id := range s.stored() {
 		version := s.cfg.Version(id)
-		t, _ := s.tape(id)
+		t, _ := s.recorder(id)
 		if t == nil && s.update(id, nil).synced == version {
 			continue
 		}
@@ -182,11 +182,13 @@ func (s *Store) upload(ctx context.Context, now time.Time) (failure error) {
 	return failure
 }
 
-func (g segmentFile) waits() bool { return g.SSRC != nobody && g.Size > 0 && g.onDisk() && !g.uploaded }
+func (g segmentFile) needsUpload() bool {
+	return g.SSRC != premixSSRC && g.Size > 0 && g.onDisk() && !g.uploaded
+}
 
 func backlog(segments []segmentFile) (bytes int64) {
 	for _, g := range segments {
-		if g.waits() {
+		if g.needsUpload() {
 			bytes += g.Size
 		}
 	}
@@ -201,15 +203,15 @@ func (s *Store) uploadRoom(ctx context.Context, now time.Time, id rotunda.RoomID
 	if err != nil {
 		return err
 	}
-	t, _ := s.tape(id)
+	t, _ := s.recorder(id)
 	segments, err := s.scan(id)
 	if err != nil {
 		return err
 	}
 	for _, g := range segments {
 		closed := t == nil || now.Sub(g.modified).Abs() >= uploadAfter
-		if g.waits() && closed && !room.withdrawals().excludes(g.piece, held) {
-			if err := s.uploadSegment(ctx, object{id, s.cfg.Node, held.Withdrawn[g.SSRC], g.piece}); err != nil {
+		if g.needsUpload() && closed && !room.withdrawals().excludes(g.segmentInfo, held) {
+			if err := s.uploadSegment(ctx, object{id, s.cfg.Node, held.Withdrawn[g.SSRC], g.segmentInfo}); err != nil {
 				return err
 			}
 		}
@@ -230,9 +232,9 @@ func (s *Store) uploadRoom(ctx context.Context, now time.Time, id rotunda.RoomID
 
 // uploadSegment uploads a segment and writes its receipt.
 func (s *Store) uploadSegment(ctx context.Context, o object) error {
-	key, sealed, err := s.sealed(o.room, o.piece)
+	key, sealed, err := s.sealed(o.room, o.segmentInfo)
 	if err != nil {
-		return but(fs.ErrNotExist, err) // it was withdrawn meanwhile
+		return ignoreError(fs.ErrNotExist, err) // it was withdrawn meanwhile
 	}
 	if err := s.cfg.Bucket.Put(ctx, o.key(), append(key[:], sealed...)); err != nil {
 		return err
@@ -243,8 +245,8 @@ func (s *Store) uploadSegment(ctx context.Context, o object) error {
 	if err != nil || held.Withdrawn[o.SSRC] != o.generation {
 		return err
 	}
-	receipt := s.path(o.room, o.piece) + receiptInfix + strconv.Itoa(len(sealed)) + "-" + s.bucketID()
-	return but(fs.ErrNotExist, os.WriteFile(receipt, nil, 0o600))
+	receipt := s.path(o.room, o.segmentInfo) + receiptInfix + strconv.Itoa(len(sealed)) + "-" + s.bucketID()
+	return ignoreError(fs.ErrNotExist, os.WriteFile(receipt, nil, 0o600))
 }
 
 // bucketState returns the state file that belongs in the bucket. It covers this node only if all its segments are uploaded.
@@ -253,7 +255,7 @@ func (s *Store) bucketState(id rotunda.RoomID) (b []byte, complete bool, err err
 	if err != nil {
 		return nil, false, err
 	}
-	t, _ := s.tape(id)
+	t, _ := s.recorder(id)
 	segments, err := s.scan(id)
 	if err != nil {
 		return nil, false, err

@@ -268,11 +268,11 @@ func (m *Mixer) Tick(now time.Time) {
 		m.release(m.clock)
 		m.work = nil
 		if m.rest == 0 {
-			m.quiet(now)
+			m.emitRefresh(now)
 			return
 		}
 		m.rest--
-		m.still(now)
+		m.emitSilence(now)
 		return
 	}
 	if m.spare && m.loudest(now) {
@@ -292,7 +292,7 @@ func (m *Mixer) Tick(now time.Time) {
 	case active:
 		m.encoded = m.clock
 	case m.rest == 0:
-		m.quiet(now)
+		m.emitRefresh(now)
 		return
 	default:
 		m.rest--
@@ -328,7 +328,7 @@ func (m *Mixer) Pause() {
 // Active appends the speakers heard in the last frame, loudest first, to dst.
 func (m *Mixer) Active(dst []rotunda.SSRC) []rotunda.SSRC {
 	var s rotunda.Sources
-	m.list(&s)
+	m.listSpeakers(&s)
 	for i := range s.Len() {
 		dst = append(dst, s.At(i))
 	}

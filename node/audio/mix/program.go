@@ -12,7 +12,7 @@ func (m *Mixer) encode(now time.Time, active bool) {
 	m.limit.process(m.sum[:])
 	n := copy(m.packet[:], stillness[:])
 	if active || m.enc != nil {
-		if !m.encoder() {
+		if !m.ensureEncoder() {
 			return
 		}
 		m.enc.Independent(m.solo.after > 0)
@@ -27,20 +27,20 @@ func (m *Mixer) encode(now time.Time, active bool) {
 	m.stats.Frames++
 	f := m.frame(now, m.packet[:n])
 	f.Level = pcm.Level(m.sum[:])
-	m.list(&f.Sources)
+	m.listSpeakers(&f.Sources)
 	m.out(f)
 }
 
-// still makes a frame without sound, where there is nothing to mix.
-func (m *Mixer) still(now time.Time) {
+// emitSilence makes a frame without sound, where there is nothing to mix.
+func (m *Mixer) emitSilence(now time.Time) {
 	m.stats.Frames++
 	f := m.frame(now, m.packet[:copy(m.packet[:], stillness[:])])
 	f.Level = pcm.Silence
 	m.out(f)
 }
 
-// quiet makes the frame of a silent room: none, or every Refresh one that says that the room is still there.
-func (m *Mixer) quiet(now time.Time) {
+// emitRefresh makes the frame of a silent room: none, or every Refresh one that says that the room is still there.
+func (m *Mixer) emitRefresh(now time.Time) {
 	if !m.sent.IsZero() && m.clock.Sub(m.sent) < m.opt.Refresh-early {
 		return
 	}
@@ -59,7 +59,7 @@ func (m *Mixer) quiet(now time.Time) {
 	m.out(f)
 }
 
-func (m *Mixer) encoder() bool {
+func (m *Mixer) ensureEncoder() bool {
 	if m.enc != nil {
 		return true
 	}
@@ -79,8 +79,8 @@ func (m *Mixer) frame(now time.Time, payload []byte) *rotunda.Frame {
 	return &m.made
 }
 
-// list names the active speakers, loudest first; among equals the lower SSRC.
-func (m *Mixer) list(to *rotunda.Sources) {
+// listSpeakers names the active speakers, loudest first; among equals the lower SSRC.
+func (m *Mixer) listSpeakers(to *rotunda.Sources) {
 	var order [SpeakersMax]*speaker
 	n := 0
 	for _, s := range m.speakers {

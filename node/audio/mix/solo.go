@@ -272,7 +272,7 @@ func (m *Mixer) mingle(now time.Time) {
 	p.end(m, now)
 	s.gain, s.plain, s.n, s.primerN = 1, s.comes, 0, 0
 	m.stir, m.crowd, m.heard, m.rest = now, now, m.clock, tail
-	if p.count == 0 || !m.decoder(s) || !m.encoder() {
+	if p.count == 0 || !m.decoder(s) || !m.ensureEncoder() {
 		return
 	}
 	m.begin()

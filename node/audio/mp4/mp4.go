@@ -14,8 +14,8 @@ import (
 	"rotunda/node/audio/opus"
 )
 
-// ErrLong says that there is more sound than such a file has room for: about a day.
-var ErrLong = errors.New("too long for an MP4 file")
+// ErrTooLong says that there is more sound than such a file has room for: about a day.
+var ErrTooLong = errors.New("too long for an MP4 file")
 
 // Write writes what an Ogg Opus file has. It reads that twice: first for the table.
 func Write(w io.Writer, sound io.ReadSeeker) error {
@@ -38,7 +38,7 @@ func Write(w io.Writer, sound io.ReadSeeker) error {
 			return err
 		}
 		if ticks += int64(p.Ticks); ticks > math.MaxUint32 {
-			return ErrLong
+			return ErrTooLong
 		}
 		track.Samples = append(track.Samples, &pmp4.Sample{Duration: uint32(p.Ticks), PayloadSize: uint32(len(p.Payload)), GetPayload: payload})
 	}

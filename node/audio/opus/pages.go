@@ -32,7 +32,7 @@ func (p *Pages) Headers() []byte { return p.headers }
 func (p *Pages) Add(b []byte, ticks int) {
 	if p.lengths = append(p.lengths, len(b)); !ogg.Fits(p.lengths...) {
 		p.lengths = p.lengths[:len(p.lengths)-1]
-		p.end()
+		p.finishPage()
 		p.lengths = append(p.lengths, len(b))
 	}
 	p.packets = append(p.packets, b...)
@@ -40,8 +40,8 @@ func (p *Pages) Add(b []byte, ticks int) {
 	p.count++
 }
 
-// end ends a page. Its granule position is that of its last packet's end.
-func (p *Pages) end() {
+// finishPage ends a page. Its granule position is that of its last packet's end.
+func (p *Pages) finishPage() {
 	if len(p.lengths) == 0 {
 		return
 	}
@@ -56,7 +56,7 @@ func (p *Pages) end() {
 
 // Cut returns all that was added since the last cut, in a copy of its own, and how many packets that is.
 func (p *Pages) Cut() (pages []byte, packets int) {
-	p.end()
+	p.finishPage()
 	pages, packets = bytes.Clone(p.done), p.count
 	p.done, p.count = p.done[:0], 0
 	return pages, packets

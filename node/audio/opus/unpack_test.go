@@ -15,9 +15,9 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// recorded is an Opus file of a tone, with what the header says of channels and gain (in 1/256 dB); a stereo one has it upside down on
+// toneFile is an Opus file of a tone, with what the header says of channels and gain (in 1/256 dB); a stereo one has it upside down on
 // the right.
-func recorded(t *testing.T, hertz float64, channels byte, gain int16) []byte {
+func toneFile(t *testing.T, hertz float64, channels byte, gain int16) []byte {
 	t.Helper()
 	enc, err := gopus.NewEncoder(gopus.EncoderConfig{SampleRate: rotunda.ClockRate, Channels: int(channels), Application: gopus.ApplicationAudio})
 	if err != nil {
@@ -55,7 +55,7 @@ func recorded(t *testing.T, hertz float64, channels byte, gain int16) []byte {
 
 // Files that were joined play one after the other, as loud as their headers say, and both sides of a stereo one are heard.
 func TestChain(t *testing.T) {
-	file := bytes.Join([][]byte{recorded(t, 440, 1, 0), recorded(t, 880, 2, 0), recorded(t, 660, 1, -20*256), recorded(t, 550, 1, 6*256)}, nil)
+	file := bytes.Join([][]byte{toneFile(t, 440, 1, 0), toneFile(t, 880, 2, 0), toneFile(t, 660, 1, -20*256), toneFile(t, 550, 1, 6*256)}, nil)
 	x, err := DecodeFile(bytes.NewReader(file), 10*pcm.Rate)
 	if err != nil || len(x) < 4*pcm.Rate*97/100 {
 		t.Fatalf("%d samples, %v, want four seconds", len(x), err)
@@ -70,7 +70,7 @@ func TestChain(t *testing.T) {
 
 // Of a file that is damaged in the middle the rest is played, and what lies beside the sound is passed over.
 func TestDamagedFile(t *testing.T) {
-	file := recorded(t, 440, 1, 0)
+	file := toneFile(t, 440, 1, 0)
 	beside := (&ogg.Page{Flags: ogg.First, Serial: 7}).Append(nil, []byte("\x80theora"))
 	file = append(beside, file...)
 	for i := range 200 {

@@ -10,14 +10,14 @@ var (
 		1878, 2066, 2272, 2499, 2749, 3024, 3327, 3660, 4026, 4428, 4871, 5358, 5894, 6484, 7132, 7845, 8630, 9493, 10442, 11487, 12635,
 		13899, 15289, 16818, 18500, 20350, 22385, 24623, 27086, 29794, 32767,
 	}
-	imaMoves = [8]int{-1, -1, -1, -1, 2, 4, 6, 8}
+	imaIndexDeltas = [8]int{-1, -1, -1, -1, 2, 4, 6, 8}
 )
 
 // imaChannel is one channel's state.
-type imaChannel struct{ value, place int }
+type imaChannel struct{ value, index int }
 
 func (c *imaChannel) next(nibble byte) float32 {
-	step := imaSteps[c.place]
+	step := imaSteps[c.index]
 	d := step >> 3
 	for i := range 3 {
 		if nibble>>i&1 != 0 {
@@ -28,7 +28,7 @@ func (c *imaChannel) next(nibble byte) float32 {
 		d = -d
 	}
 	c.value = clamp16(c.value + d)
-	c.place = max(0, min(len(imaSteps)-1, c.place+imaMoves[nibble&7]))
+	c.index = max(0, min(len(imaSteps)-1, c.index+imaIndexDeltas[nibble&7]))
 	return float32(c.value) / (1 << 15)
 }
 
@@ -55,8 +55,8 @@ func (f *wavFormat) imaBlock(dst []float32, b []byte) []float32 {
 	return dst
 }
 
-// msSteps is by how much of 256 the step of Microsoft ADPCM changes.
-var msSteps = [16]int{230, 230, 230, 230, 307, 409, 512, 614, 768, 614, 512, 409, 307, 230, 230, 230}
+// msAdaptation is by how much of 256 the step of Microsoft ADPCM changes.
+var msAdaptation = [16]int{230, 230, 230, 230, 307, 409, 512, 614, 768, 614, 512, 409, 307, 230, 230, 230}
 
 // readPredictors reads those of a format chunk for Microsoft ADPCM: each is two numbers, of 256.
 func readPredictors(b []byte) (fits [][2]int) {
@@ -70,7 +70,7 @@ func readPredictors(b []byte) (fits [][2]int) {
 }
 
 type msChannel struct {
-	fit             [2]int
+	coefficients    [2]int
 	step, last, old int
 }
 
@@ -79,9 +79,9 @@ func (c *msChannel) next(nibble byte) float32 {
 	if d >= 8 {
 		d -= 16
 	}
-	v := clamp16((c.last*c.fit[0]+c.old*c.fit[1])/256 + d*c.step)
+	v := clamp16((c.last*c.coefficients[0]+c.old*c.coefficients[1])/256 + d*c.step)
 	c.old, c.last = c.last, v
-	c.step = max(16, min(1<<20, c.step*msSteps[nibble]/256))
+	c.step = max(16, min(1<<20, c.step*msAdaptation[nibble]/256))
 	return float32(v) / (1 << 15)
 }
 
@@ -95,7 +95,7 @@ func (f *wavFormat) msBlock(dst []float32, b []byte) []float32 {
 	var state [2]msChannel
 	value := func(i int) int { return int(int16(binary.LittleEndian.Uint16(b[i:]))) }
 	for c := range n {
-		state[c] = msChannel{f.fits[min(int(b[c]), len(f.fits)-1)], value(n + 2*c), value(3*n + 2*c), value(5*n + 2*c)}
+		state[c] = msChannel{f.predictors[min(int(b[c]), len(f.predictors)-1)], value(n + 2*c), value(3*n + 2*c), value(5*n + 2*c)}
 	}
 	for c := range n {
 		dst = append(dst, float32(state[c].old)/(1<<15))

@@ -25,7 +25,7 @@ type wavFormat struct {
 	tag                   uint16
 	channels, rate, bytes int      // bytes of one sample, where each has its own
 	block, frames         int      // bytes of a block, and how many samples of each channel it has
-	fits                  [][2]int // predictors of Microsoft ADPCM
+	predictors            [][2]int // predictors of Microsoft ADPCM
 }
 
 // readFormat reads a format chunk of at least 16 bytes.
@@ -55,8 +55,8 @@ func readFormat(b []byte) (wavFormat, error) {
 		ok = bits == 4 && f.block%(4*f.channels) == 0 && f.frames > 1
 	case tagMSADPCM:
 		f.frames = (f.block/f.channels-7)*2 + 2
-		f.fits = readPredictors(b)
-		ok = bits == 4 && f.channels <= 2 && f.frames > 2 && len(f.fits) > 0
+		f.predictors = readPredictors(b)
+		ok = bits == 4 && f.channels <= 2 && f.frames > 2 && len(f.predictors) > 0
 	}
 	if name := tagNames[tag]; name != "" {
 		return wavFormat{}, fmt.Errorf("%w: it holds %s", ErrNotWAV, name)

@@ -6,17 +6,17 @@ import "math"
 // round, one of them is turned over: what a player with two loudspeakers makes heard is heard. The zero value is ready.
 type Mixdown struct {
 	sum, difference float64 // mean squares of the pair's, lately
-	turned          float32 // share of the second channel's sign that is turned over: 0 to 1
+	inverted        float32 // share of the second channel's sign that is turned over: 0 to 1
 	begun           bool
 }
 
 const (
-	// mixdownPiece is how many samples are judged together: 10 ms at 48 kHz.
-	mixdownPiece = 480
+	// mixdownWindow is how many samples are judged together: 10 ms at 48 kHz.
+	mixdownWindow = 480
 	// mixdownWeight is the share of the newest piece in the running means.
 	mixdownWeight = .1
-	// mixdownApart is how much weaker the sum of the pair must be than their difference before one is turned over: 9 dB.
-	mixdownApart = 8
+	// mixdownInvertRatio is how much weaker the sum of the pair must be than their difference before one is turned over: 9 dB.
+	mixdownInvertRatio = 8
 )
 
 // Mix appends the mean of the channels to dst; x holds a sample of each, one after another. What is not a number is silence, and what is
@@ -28,23 +28,23 @@ func (m *Mixdown) Mix(dst, x []float32, channels int) []float32 {
 			for _, v := range x[:channels] {
 				sum += v
 			}
-			dst = append(dst, tame(sum/float32(channels)))
+			dst = append(dst, clampSample(sum/float32(channels)))
 		}
 		return dst
 	}
 	for len(x) >= 2 {
-		n := min(len(x)/2, mixdownPiece)
-		dst = m.pair(dst, x[:2*n])
+		n := min(len(x)/2, mixdownWindow)
+		dst = m.mixStereo(dst, x[:2*n])
 		x = x[2*n:]
 	}
 	return dst
 }
 
-// pair mixes a piece of two channels.
-func (m *Mixdown) pair(dst, x []float32) []float32 {
+// mixStereo mixes a piece of two channels.
+func (m *Mixdown) mixStereo(dst, x []float32) []float32 {
 	var sum, difference float64
 	for i := 0; i < len(x); i += 2 {
-		a, b := float64(tame(x[i])), float64(tame(x[i+1]))
+		a, b := float64(clampSample(x[i])), float64(clampSample(x[i+1]))
 		sum += (a + b) * (a + b)
 		difference += (a - b) * (a - b)
 	}
@@ -55,32 +55,32 @@ func (m *Mixdown) pair(dst, x []float32) []float32 {
 	n := float64(len(x) / 2)
 	m.sum += (sum/n - m.sum) * weight
 	m.difference += (difference/n - m.difference) * weight
-	to := m.turned
+	to := m.inverted
 	switch {
-	case m.difference > mixdownApart*m.sum:
+	case m.difference > mixdownInvertRatio*m.sum:
 		to = 1
 	case m.sum >= m.difference:
 		to = 0
 	}
 	if !m.begun {
-		m.begun, m.turned = sum+difference > 0, to
+		m.begun, m.inverted = sum+difference > 0, to
 	}
-	from, step := m.turned, (to-m.turned)/float32(len(x)/2)
+	from, step := m.inverted, (to-m.inverted)/float32(len(x)/2)
 	for i := 0; i < len(x); i += 2 {
 		from += step
-		dst = append(dst, (tame(x[i])+(1-2*from)*tame(x[i+1]))/2)
+		dst = append(dst, (clampSample(x[i])+(1-2*from)*clampSample(x[i+1]))/2)
 	}
-	m.turned = to
+	m.inverted = to
 	return dst
 }
 
 // Apart reports whether the two of a pair cancel each other out at present.
-func (m *Mixdown) Apart() bool { return m.turned > 0 }
+func (m *Mixdown) Apart() bool { return m.inverted > 0 }
 
 // Wide reports whether the two of a pair differ so much that they are worth two channels: by more than a thousandth of their power.
 func (m *Mixdown) Wide() bool { return m.difference > m.sum/1000 && !m.Apart() }
 
-func tame(v float32) float32 {
+func clampSample(v float32) float32 {
 	if math.IsNaN(float64(v)) {
 		return 0
 	}

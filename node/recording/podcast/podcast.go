@@ -48,11 +48,11 @@ func Write(w io.Writer, base string, s Show) error {
 		name = "Rotunda"
 	}
 	self := base + "/feeds/" + url.PathEscape(string(s.Host)) + ".xml"
-	cover := picture{Href: base + "/cover.png"}
+	cover := itunesImage{Href: base + "/cover.png"}
 	out := rss{
 		Version: "2.0", ITunes: "http://www.itunes.com/dtds/podcast-1.0.dtd", Atom: "http://www.w3.org/2005/Atom", Podlove: "http://podlove.org/simple-chapters",
 		Channel: channel{
-			Self: ownLink{Href: self, Rel: "self", Type: "application/rss+xml"}, Title: name, Link: base + "/", Description: description, Language: s.Language,
+			Self: selfLink{Href: self, Rel: "self", Type: "application/rss+xml"}, Title: name, Link: base + "/", Description: description, Language: s.Language,
 			Author: name, Image: cover, Explicit: "false", Category: category{"Society & Culture"}, Picture: image{cover.Href, name, base + "/"},
 		},
 	}
@@ -69,7 +69,7 @@ func Write(w io.Writer, base string, s Show) error {
 		if len(e.Chapters) > 0 {
 			i.Chapters = &chapters{Version: "1.2"}
 			for _, c := range e.Chapters {
-				i.Chapters.All = append(i.Chapters.All, chapter{clock(c.From), c.Title})
+				i.Chapters.All = append(i.Chapters.All, chapter{formatTime(c.From), c.Title})
 			}
 		}
 		out.Channel.Items = append(out.Channel.Items, i)
@@ -87,7 +87,7 @@ func asHTML(text string) string {
 	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "\n", "<br>").Replace(text)
 }
 
-func clock(d time.Duration) string {
+func formatTime(d time.Duration) string {
 	ms := d.Milliseconds()
 	return fmt.Sprintf("%02d:%02d:%02d.%03d", ms/3_600_000, ms/60_000%60, ms/1000%60, ms%1000)
 }
@@ -102,24 +102,24 @@ type (
 		Channel channel  `xml:"channel"`
 	}
 	channel struct {
-		Self        ownLink  `xml:"atom:link"`
-		Title       string   `xml:"title"`
-		Link        string   `xml:"link"`
-		Description string   `xml:"description"`
-		Language    string   `xml:"language"`
-		Picture     image    `xml:"image"`
-		Author      string   `xml:"itunes:author"`
-		Image       picture  `xml:"itunes:image"`
-		Explicit    string   `xml:"itunes:explicit"`
-		Category    category `xml:"itunes:category"`
-		Items       []item   `xml:"item"`
+		Self        selfLink    `xml:"atom:link"`
+		Title       string      `xml:"title"`
+		Link        string      `xml:"link"`
+		Description string      `xml:"description"`
+		Language    string      `xml:"language"`
+		Picture     image       `xml:"image"`
+		Author      string      `xml:"itunes:author"`
+		Image       itunesImage `xml:"itunes:image"`
+		Explicit    string      `xml:"itunes:explicit"`
+		Category    category    `xml:"itunes:category"`
+		Items       []item      `xml:"item"`
 	}
-	ownLink struct {
+	selfLink struct {
 		Href string `xml:"href,attr"`
 		Rel  string `xml:"rel,attr"`
 		Type string `xml:"type,attr"`
 	}
-	picture struct {
+	itunesImage struct {
 		Href string `xml:"href,attr"`
 	}
 	category struct {

@@ -36,7 +36,7 @@ func TestFeed(t *testing.T) {
 			t.Errorf("the feed lacks %s", want)
 		}
 	}
-	keepsRules(t, b.Bytes())
+	checkFeedRules(t, b.Bytes())
 }
 
 // feed is what readers take from one.
@@ -62,18 +62,18 @@ type feed struct {
 				Length int    `xml:"length,attr"`
 				Type   string `xml:"type,attr"`
 			} `xml:"enclosure"`
-			Chapters []begins `xml:"chapters>chapter"`
+			Chapters []chapterStart `xml:"chapters>chapter"`
 		} `xml:"item"`
 	} `xml:"channel"`
 }
 
-// begins is a chapter.
-type begins struct {
+// chapterStart is a chapter.
+type chapterStart struct {
 	Start string `xml:"start,attr"`
 }
 
-// keepsRules checks what RSS 2.0 and podcast apps ask of a feed. It is no feed checker.
-func keepsRules(t *testing.T, text []byte) {
+// checkFeedRules checks what RSS 2.0 and podcast apps ask of a feed. It is no feed checker.
+func checkFeedRules(t *testing.T, text []byte) {
 	t.Helper()
 	var f feed
 	if err := xml.Unmarshal(text, &f); err != nil {
@@ -101,6 +101,6 @@ func keepsRules(t *testing.T, text []byte) {
 			at, err := url.Parse(s.URL)
 			rule(err == nil && at.IsAbs() && s.Length > 0 && strings.HasPrefix(s.Type, "audio/"), "a file has a whole address, a size and a type", s)
 		}
-		rule(slices.IsSortedFunc(i.Chapters, func(a, b begins) int { return strings.Compare(a.Start, b.Start) }), "chapters come in order", i.Chapters)
+		rule(slices.IsSortedFunc(i.Chapters, func(a, b chapterStart) int { return strings.Compare(a.Start, b.Start) }), "chapters come in order", i.Chapters)
 	}
 }

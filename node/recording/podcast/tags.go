@@ -82,7 +82,7 @@ func (t Tags) WriteOgg(dst io.Writer, src io.Reader) error {
 	t = t.bounded()
 	comments := []string{"TITLE=" + t.Title, "ARTIST=" + t.Author, "DATE=" + t.Date.Format(time.DateOnly)}
 	for i, c := range t.Chapters {
-		comments = append(comments, fmt.Sprintf("CHAPTER%03d=%s", i, clock(c.From)), fmt.Sprintf("CHAPTER%03dNAME=%s", i, c.Title))
+		comments = append(comments, fmt.Sprintf("CHAPTER%03d=%s", i, formatTime(c.From)), fmt.Sprintf("CHAPTER%03dNAME=%s", i, c.Title))
 	}
 	text := func(b []byte, s string) []byte {
 		return append(binary.LittleEndian.AppendUint32(b, uint32(len(s))), s...)

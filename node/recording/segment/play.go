@@ -8,12 +8,12 @@ import (
 )
 
 const (
-	// apart is how much earlier than a segment's first packet its other packets can be stamped, in microseconds.
-	apart = int64(2 * time.Second / time.Microsecond)
-	// voiceGone is the pause after which a speaker's stream is treated as a new one.
-	voiceGone = 10 * time.Second
-	// mixedAfter is how long the mixer runs after the last packet.
-	mixedAfter = 500 * time.Millisecond
+	// originSkewMax is how much earlier than a segment's first packet its other packets can be stamped, in microseconds.
+	originSkewMax = int64(2 * time.Second / time.Microsecond)
+	// streamTimeout is the pause after which a speaker's stream is treated as a new one.
+	streamTimeout = 10 * time.Second
+	// mixTail is how long the mixer runs after the last packet.
+	mixTail = 500 * time.Millisecond
 )
 
 // Source is a segment that can be read.
@@ -23,8 +23,8 @@ type Source struct {
 	Read  func() ([]Packet, error)
 }
 
-// said is a packet and its stream.
-type said struct {
+// trackPacket is a packet and its stream.
+type trackPacket struct {
 	Voice
 	Packet
 }
@@ -35,18 +35,18 @@ type player struct {
 	err    error // the first error of the output
 	now    time.Time
 	latest time.Time             // of the last packet
-	heard  map[Voice]rotunda.Seq // the newest packet of each stream
-	last   map[rotunda.SSRC]spoken
+	newest map[Voice]rotunda.Seq // the newest packet of each stream
+	last   map[rotunda.SSRC]lastPacket
 }
 
-type spoken struct {
+type lastPacket struct {
 	epoch rotunda.Epoch
 	at    time.Time
 }
 
 // newPlayer returns a player that calls out with each frame and the time at which it was mixed, until out returns an error.
 func newPlayer(codecs mix.Codecs, out func(now time.Time, f *rotunda.Frame) error) *player {
-	p := &player{heard: map[Voice]rotunda.Seq{}, last: map[rotunda.SSRC]spoken{}}
+	p := &player{newest: map[Voice]rotunda.Seq{}, last: map[rotunda.SSRC]lastPacket{}}
 	p.mixer = mix.New(mix.Options{}, codecs, func(f *rotunda.Frame) {
 		if p.err == nil {
 			p.err = out(p.now, f)
@@ -55,34 +55,34 @@ func newPlayer(codecs mix.Codecs, out func(now time.Time, f *rotunda.Frame) erro
 	return p
 }
 
-// hear advances to the time of a packet and passes it to the mixer.
-func (p *player) hear(v Voice, packet Packet) {
-	if newest, ok := p.heard[v]; ok && packet.Seq <= newest {
+// push advances to the time of a packet and passes it to the mixer.
+func (p *player) push(v Voice, packet Packet) {
+	if newest, ok := p.newest[v]; ok && packet.Seq <= newest {
 		return
 	}
-	p.heard[v] = packet.Seq
+	p.newest[v] = packet.Seq
 	at := time.UnixMicro(packet.Origin)
 	if p.now.IsZero() {
 		p.now = at
 	}
-	p.until(at)
-	if last, ok := p.last[v.SSRC]; !ok || last.epoch != v.Epoch || at.Sub(last.at) > voiceGone {
+	p.advance(at)
+	if last, ok := p.last[v.SSRC]; !ok || last.epoch != v.Epoch || at.Sub(last.at) > streamTimeout {
 		p.mixer.Add(v.SSRC)
 	}
-	p.last[v.SSRC], p.latest = spoken{v.Epoch, at}, at
+	p.last[v.SSRC], p.latest = lastPacket{v.Epoch, at}, at
 	p.mixer.Push(p.now, v.SSRC, &rotunda.Frame{Seq: packet.Seq, Timestamp: packet.Timestamp, Origin: packet.Origin, Level: packet.Level, Payload: packet.Payload})
 }
 
 // finish mixes the frames that follow the last packet, and returns the first error of the output.
 func (p *player) finish() error {
 	if !p.now.IsZero() {
-		p.until(p.now.Add(mixedAfter))
+		p.advance(p.now.Add(mixTail))
 	}
 	return p.err
 }
 
-// until runs the mixer up to a time.
-func (p *player) until(at time.Time) {
+// advance runs the mixer up to a time.
+func (p *player) advance(at time.Time) {
 	for next := p.mixer.Next(); !next.After(at) && p.err == nil; next = p.mixer.Next() {
 		if next.After(p.now) {
 			p.now = next

@@ -12,7 +12,7 @@ import (
 	"rotunda"
 )
 
-func written(key byte, blocks ...[]Packet) []byte {
+func encodeSegment(key byte, blocks ...[]Packet) []byte {
 	w := NewWriter([KeySize]byte{key}, [SaltSize]byte{7}, Voice{SSRC: 9, Epoch: 3})
 	var b []byte
 	for _, packets := range blocks {
@@ -35,14 +35,14 @@ func TestPieces(t *testing.T) {
 			}
 		})
 		blocks := rapid.SliceOfN(rapid.SliceOfN(packet, 1, 5), 1, 4).Draw(t, "blocks")
-		whole := written(1, blocks...)
+		whole := encodeSegment(1, blocks...)
 		cut := rapid.IntRange(headerSize, len(whole)).Draw(t, "cut")
 		voice, got, err := Read([KeySize]byte{1}, whole[:cut])
 		if err != nil || voice != (Voice{9, 3}) {
 			t.Fatalf("%+v, %v", voice, err)
 		}
 		var want []Packet
-		for n := 1; n <= len(blocks) && len(written(1, blocks[:n]...)) <= cut; n++ {
+		for n := 1; n <= len(blocks) && len(encodeSegment(1, blocks[:n]...)) <= cut; n++ {
 			want = append(want, blocks[n-1]...)
 		}
 		if len(got) != len(want) || len(want) > 0 && !reflect.DeepEqual(got, want) {
@@ -53,7 +53,7 @@ func TestPieces(t *testing.T) {
 
 // Without its key a voice is noise, and a changed byte is not taken for sound.
 func TestPiecesOfOthers(t *testing.T) {
-	b := written(1, []Packet{{Seq: 1, Payload: []byte("hello, hello")}}, []Packet{{Seq: 2, Payload: []byte("bye")}})
+	b := encodeSegment(1, []Packet{{Seq: 1, Payload: []byte("hello, hello")}}, []Packet{{Seq: 2, Payload: []byte("bye")}})
 	if bytes.Contains(b, []byte("hello")) {
 		t.Error("the payload can be read without the key")
 	}
@@ -70,7 +70,7 @@ func TestPiecesOfOthers(t *testing.T) {
 }
 
 func FuzzRead(f *testing.F) {
-	f.Add(written(0, []Packet{{Seq: 1, Payload: []byte{1, 2}}}))
+	f.Add(encodeSegment(0, []Packet{{Seq: 1, Payload: []byte{1, 2}}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		_, packets, _ := Read([KeySize]byte{}, b)
 		unpack(packets, b)

@@ -43,16 +43,16 @@ func (t Ticks) Cell() Ticks { return t - t%Ticks(0).Add(SpanCell) }
 // Span is a part of a program, with the packets that it is mixed from.
 type Span struct {
 	Cell, From, Until Ticks
-	packets           []said // without duplicates, in order of time
+	packets           []trackPacket // without duplicates, in order of time
 }
 
 // Spans divides the packets of several nodes into spans. It reads each source at most once, in order of Begun. Make it with NewSpans.
 type Spans struct {
 	Unread int // sources that could not be read
 
-	sources []Source // not read yet, the earliest first
-	packets []said   // read and still needed, in order of time
-	cell    Ticks    // of the next span
+	sources []Source      // not read yet, the earliest first
+	packets []trackPacket // read and still needed, in order of time
+	cell    Ticks         // of the next span
 }
 
 // NewSpans returns the spans from the cell that contains from.
@@ -80,7 +80,7 @@ func (s *Spans) Next() (Span, bool) {
 			next = s.packets[0].Origin
 		}
 		if len(s.sources) > 0 {
-			next = min(next, s.sources[0].Begun-apart)
+			next = min(next, s.sources[0].Begun-originSkewMax)
 		}
 		if next >= microsMax || s.cell.Micros() >= microsMax {
 			return Span{}, false
@@ -92,7 +92,7 @@ func (s *Spans) Next() (Span, bool) {
 // read reads all sources that can have packets before until.
 func (s *Spans) read(until Ticks) {
 	before := len(s.packets)
-	for ; len(s.sources) > 0 && s.sources[0].Begun-apart < until.Micros(); s.sources = s.sources[1:] {
+	for ; len(s.sources) > 0 && s.sources[0].Begun-originSkewMax < until.Micros(); s.sources = s.sources[1:] {
 		source := s.sources[0]
 		packets, err := source.Read()
 		if err != nil {
@@ -100,42 +100,42 @@ func (s *Spans) read(until Ticks) {
 			continue
 		}
 		for _, p := range packets {
-			s.packets = append(s.packets, said{source.Voice, p})
+			s.packets = append(s.packets, trackPacket{source.Voice, p})
 		}
 	}
 	if len(s.packets) > before {
 		slices.SortFunc(s.packets, byTime)
-		s.packets = slices.CompactFunc(s.packets, func(a, b said) bool { return byTime(a, b) == 0 })
+		s.packets = slices.CompactFunc(s.packets, func(a, b trackPacket) bool { return byTime(a, b) == 0 })
 	}
 }
 
 // byTime is a total order. Copies of a packet are equal, because a packet is stamped once, where it enters the mesh.
-func byTime(a, b said) int {
+func byTime(a, b trackPacket) int {
 	if a.Origin != b.Origin {
 		return cmp.Compare(a.Origin, b.Origin)
 	}
 	return bySequence(a, b)
 }
 
-func bySequence(a, b said) int {
+func bySequence(a, b trackPacket) int {
 	return cmp.Or(cmp.Compare(a.SSRC, b.SSRC), cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Seq, b.Seq))
 }
 
 // search returns the index of the first packet at or after t.
-func search(packets []said, t Ticks) int {
-	n, _ := slices.BinarySearchFunc(packets, t.Micros(), func(p said, at int64) int { return cmp.Compare(p.Origin, at) })
+func search(packets []trackPacket, t Ticks) int {
+	n, _ := slices.BinarySearchFunc(packets, t.Micros(), func(p trackPacket, at int64) int { return cmp.Compare(p.Origin, at) })
 	return n
 }
 
 // cut returns where the span of a cell starts.
-func cut(packets []said, cell Ticks) Ticks {
+func cut(packets []trackPacket, cell Ticks) Ticks {
 	at := cell
 	for _, p := range packets[search(packets, cell.Add(-cutQuiet)):] {
 		origin := TicksOf(p.Origin)
 		if origin >= at.Add(cutQuiet) {
 			break
 		}
-		if p.Level < hushed {
+		if p.Level < quietLevel {
 			at = origin.Add(cutQuiet + rotunda.FrameDuration)
 			at -= at % frameTicks
 		}
@@ -147,7 +147,7 @@ func cut(packets []said, cell Ticks) Ticks {
 }
 
 // reorder returns a copy in which a packet that was overtaken on its way to the mesh has the time of its successor.
-func reorder(packets []said) []said {
+func reorder(packets []trackPacket) []trackPacket {
 	packets = slices.Clone(packets)
 	slices.SortStableFunc(packets, bySequence)
 	for i := len(packets) - 2; i >= 0; i-- {
@@ -218,7 +218,7 @@ func (s Span) Mix(codecs mix.Codecs, out func(at Ticks, f *rotunda.Frame) error)
 		return out(zero+Ticks(f.Timestamp), f)
 	})
 	for _, packet := range s.packets[search(s.packets, s.From.Add(-warmUp)):] {
-		if p.hear(packet.Voice, packet.Packet); p.err != nil {
+		if p.push(packet.Voice, packet.Packet); p.err != nil {
 			break
 		}
 	}

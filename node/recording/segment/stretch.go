@@ -28,14 +28,14 @@ func (t Ticks) Time() time.Time { return time.UnixMicro(t.Micros()) }
 func (t Ticks) Add(d time.Duration) Ticks { return t + Ticks(d*rotunda.ClockRate/time.Second) }
 
 const (
-	// StretchMax is the length of the longest span.
-	StretchMax = SpanCell + cutSearch
-	// hushed is the level, in -dBov, at which a change of mixer is inaudible, as between two words.
-	hushed = 50
+	// SpanMax is the length of the longest span.
+	SpanMax = SpanCell + cutSearch
+	// quietLevel is the level, in -dBov, at which a change of mixer is inaudible, as between two words.
+	quietLevel = 50
 )
 
 // Quiet reports whether the program may be cut before a frame.
-func Quiet(f *rotunda.Frame) bool { return f.Sources.Len() == 0 || f.Level >= hushed }
+func Quiet(f *rotunda.Frame) bool { return f.Sources.Len() == 0 || f.Level >= quietLevel }
 
 // A stretch is kept as a piece of SSRC 0, which is nobody's. Its packets are the program's frames: the payload is the number of those who are heard, their SSRCs (4 each),
 // and the Opus packet; Origin is the frame's place. The last one has no payload and says where the next stretch begins: without it the stretch is not whole.
@@ -52,15 +52,15 @@ func PackFrame(at Ticks, f *rotunda.Frame) *Packet {
 // PackEnd is the last packet of a stretch.
 func PackEnd(until Ticks) *Packet { return &Packet{Origin: int64(until)} }
 
-// UnpackStretch gives the frames of the stretch that begins at a place to out, and returns where the next one begins. ok is false, and out is not called, where the
+// UnpackSpan gives the frames of the stretch that begins at a place to out, and returns where the next one begins. ok is false, and out is not called, where the
 // packets are no whole stretch from there: other nodes may send anything.
-func UnpackStretch(from Ticks, packets []Packet, out func(at Ticks, f *rotunda.Frame) error) (until Ticks, ok bool, err error) {
+func UnpackSpan(from Ticks, packets []Packet, out func(at Ticks, f *rotunda.Frame) error) (until Ticks, ok bool, err error) {
 	end := len(packets) - 1
 	if end < 0 || len(packets[end].Payload) > 0 || packets[end].Origin <= int64(from) {
 		return 0, false, nil
 	}
 	for i, p := range packets {
-		if at := Ticks(p.Origin); at < from.Add(-StretchMax) || at > from.Add(2*StretchMax) {
+		if at := Ticks(p.Origin); at < from.Add(-SpanMax) || at > from.Add(2*SpanMax) {
 			return 0, false, nil
 		}
 		if i < end && (len(p.Payload) == 0 || len(p.Payload) <= 1+4*int(p.Payload[0])) {

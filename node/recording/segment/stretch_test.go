@@ -24,12 +24,12 @@ func TestPackedStretch(t *testing.T) {
 		said += fmt.Sprintf("%d %d %d %x %d;", at, f.Timestamp, f.Level, f.Payload, f.Sources.Len())
 		return nil
 	}
-	if until, ok, err := UnpackStretch(960, packets, hear); until != 2880 || !ok || err != nil || said != "960 960 20 f801 2;1920 1920 0 f8 0;" {
+	if until, ok, err := UnpackSpan(960, packets, hear); until != 2880 || !ok || err != nil || said != "960 960 20 f801 2;1920 1920 0 f8 0;" {
 		t.Errorf("%s until %d, %v %v", said, until, ok, err)
 	}
 	for _, broken := range [][]Packet{nil, packets[:2], {{Origin: 960, Payload: []byte{9, 1}}, packets[2]}, {{Origin: 960}, packets[2]}, {packets[0], *PackEnd(1 << 62)}, {{Origin: -1 << 62, Payload: []byte{0, 1}}, packets[2]}} {
 		said = ""
-		if _, ok, _ := UnpackStretch(960, broken, hear); ok || said != "" {
+		if _, ok, _ := UnpackSpan(960, broken, hear); ok || said != "" {
 			t.Errorf("%v is taken for a stretch", broken)
 		}
 	}

@@ -101,10 +101,10 @@ func (r *Reader) Next() (Page, error) {
 	for range skipMax {
 		head, err := r.r.Peek(headLen)
 		if err != nil {
-			return Page{}, end(err)
+			return Page{}, normalizeEOF(err)
 		}
 		if string(head[:5]) == "OggS\x00" {
-			if p, ok, err := r.whole(int(head[26])); ok || err != nil {
+			if p, ok, err := r.readPage(int(head[26])); ok || err != nil {
 				return p, err
 			}
 		}
@@ -113,11 +113,11 @@ func (r *Reader) Next() (Page, error) {
 	return Page{}, ErrNoPage
 }
 
-// whole reads the page that begins here; ok is false where its checksum is another, and nothing is read then.
-func (r *Reader) whole(segments int) (p Page, ok bool, err error) {
+// readPage reads the page that begins here; ok is false where its checksum is another, and nothing is read then.
+func (r *Reader) readPage(segments int) (p Page, ok bool, err error) {
 	head, err := r.r.Peek(headLen + segments)
 	if err != nil {
-		return Page{}, false, end(err)
+		return Page{}, false, normalizeEOF(err)
 	}
 	length := len(head)
 	for _, n := range head[headLen:] {
@@ -125,7 +125,7 @@ func (r *Reader) whole(segments int) (p Page, ok bool, err error) {
 	}
 	b, err := r.r.Peek(length)
 	if err != nil {
-		return Page{}, false, end(err)
+		return Page{}, false, normalizeEOF(err)
 	}
 	r.page = append(r.page[:0], b...)
 	b = r.page
@@ -141,15 +141,15 @@ func (r *Reader) whole(segments int) (p Page, ok bool, err error) {
 	}, true, nil
 }
 
-func end(err error) error {
+func normalizeEOF(err error) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return io.EOF
 	}
 	return err
 }
 
-// table is that of the checksum: CRC-32 with the polynomial 04c11db7, not reflected, begun with 0.
-var table = func() (t [256]uint32) {
+// crcTable is that of the checksum: CRC-32 with the polynomial 04c11db7, not reflected, begun with 0.
+var crcTable = func() (t [256]uint32) {
 	for i := range t {
 		c := uint32(i) << 24
 		for range 8 {
@@ -166,7 +166,7 @@ var table = func() (t [256]uint32) {
 
 func checksum(b []byte) (c uint32) {
 	for _, v := range b {
-		c = c<<8 ^ table[byte(c>>24)^v]
+		c = c<<8 ^ crcTable[byte(c>>24)^v]
 	}
 	return c
 }

@@ -1,8 +1,8 @@
 package packet
 
-const padded, lengths = 0x40, 0x80 // flags of the byte that counts the frames
+const paddingFlag, vbrFlag = 0x40, 0x80 // flags of the byte that counts the frames
 
-func hasPadding(b []byte) bool { return b[0]&3 == 3 && b[1]&padded != 0 }
+func hasPadding(b []byte) bool { return b[0]&3 == 3 && b[1]&paddingFlag != 0 }
 
 // Pad appends b to dst, made at least so many bytes long by padding, which decoders pass over (RFC 6716 §3.2.5). b is a packet; one that has
 // padding stays as it is.
@@ -17,11 +17,11 @@ func Pad(dst, b []byte, least int) []byte {
 	case 1:
 		count = 2
 	case 2:
-		count = 2 | lengths
+		count = 2 | vbrFlag
 	case 3:
 		count, rest = b[1], b[2:]
 	}
-	dst = append(dst, b[0]|3, count|padded)
+	dst = append(dst, b[0]|3, count|paddingFlag)
 	n := max(0, least-3-len(rest))
 	zeros := n
 	for ; n >= 255; n -= 255 { // a byte that stands for 254 of padding, and is one itself
