@@ -12,15 +12,16 @@ import (
 const (
 	// premixEvery is how often live rooms are checked for spans to mix.
 	premixEvery = 5 * time.Second
-	// flushDelayMax is how long it takes at most until a packet is on the disk.
+	// flushDelayMax is the longest time that a packet takes to reach the disk.
 	flushDelayMax = 5 * time.Second
-	// premixPause is the pause after each second of mixed audio, so that live rooms come first.
+	// premixPause is the pause after each second of mixed audio, which leaves CPU time for live rooms.
 	premixPause = 20 * time.Millisecond
 	// remixWindow is how far back a new home starts mixing. The previous home has mixed the earlier spans.
 	remixWindow = time.Minute
 )
 
-// premixLoop premixes the spans of live rooms in which several people speak at once, so that recordings are ready when rooms end.
+// premixLoop premixes the spans of live rooms in which speakers overlap, so that a recording is ready soon after its
+// room ends.
 func (s *Store) premixLoop(ctx context.Context) {
 	progress := map[rotunda.RoomID]segment.Ticks{} // the first cell of each room that is not mixed yet
 	tick := time.NewTicker(premixEvery)
@@ -42,8 +43,8 @@ func (s *Store) premixLoop(ctx context.Context) {
 	}
 }
 
-// premixRoom premixes the finished spans of a room and returns the first cell that is not done. from is the previous result, or 0 if this
-// node has just become the home. now is on the room's timeline.
+// premixRoom premixes the finished spans of a room and returns the first cell that is not done. from is the previous
+// result, or 0 if this node has just become the home. now is on the room's timeline.
 func (s *Store) premixRoom(ctx context.Context, now time.Time, id rotunda.RoomID, room Room, from segment.Ticks) segment.Ticks {
 	last := segment.TicksOf(now.Add(-flushDelayMax - segment.SpanReach).UnixMicro()).Cell()
 	if from == 0 {
@@ -82,7 +83,8 @@ func (s *Store) premixRoom(ctx context.Context, now time.Time, id rotunda.RoomID
 	return last.Add(segment.SpanCell)
 }
 
-// completeSpan returns the span with the packets of the other nodes, which may have received what was lost on the way here.
+// completeSpan returns the span with the other holders' packets added. They may have received packets that this node
+// lost.
 func (s *Store) completeSpan(ctx context.Context, id rotunda.RoomID, room Room, span segment.Span) segment.Span {
 	if len(room.Others) == 0 {
 		return span
@@ -97,7 +99,7 @@ func (s *Store) completeSpan(ctx context.Context, id rotunda.RoomID, room Room, 
 	return span
 }
 
-// mixSpan mixes a span at low priority, and reports whether several people spoke at once.
+// mixSpan mixes a span at low priority, and reports whether speakers overlap in it.
 func (s *Store) mixSpan(ctx context.Context, span segment.Span) (frames []*segment.Packet, overlap bool, err error) {
 	pause := time.NewTimer(0)
 	defer pause.Stop()
@@ -118,8 +120,8 @@ func (s *Store) mixSpan(ctx context.Context, span segment.Span) (frames []*segme
 	return append(frames, segment.PackEnd(span.Until)), overlap, err
 }
 
-// storePremix stores a mixed span, unless one of its speakers has withdrawn since before was read. It creates a folder for each speaker,
-// because deleting that folder also deletes the premixes.
+// storePremix stores a mixed span, unless one of its speakers has withdrawn consent since before was read. It creates a
+// directory for each speaker, because deleting that directory also deletes the premixes.
 func (s *Store) storePremix(ctx context.Context, id rotunda.RoomID, before Room, span segment.Span, frames []*segment.Packet) error {
 	s.mixing.Lock()
 	defer s.mixing.Unlock()

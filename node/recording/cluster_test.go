@@ -173,7 +173,8 @@ var payloads = sync.OnceValue(func() (all [][]byte) {
 	return all
 })
 
-// speak records half a second of a speaker on the given nodes, in a segment of its own, and returns the numbers of its frames.
+// speak records half a second of a speaker on the given nodes, in a segment of its own, and returns the numbers of its
+// frames.
 func (c *cluster) speak(ssrc rotunda.SSRC, recorders ...rotunda.NodeID) (frames []int) {
 	for i := range turnFrames {
 		frames = append(frames, c.frames+i)
@@ -182,13 +183,13 @@ func (c *cluster) speak(ssrc rotunda.SSRC, recorders ...rotunda.NodeID) (frames 
 	for _, id := range recorders {
 		s := c.stores[id]
 		c.list(id)
-		tape := s.Tape(room)
+		recorder := s.Tape(room)
 		s.Observe(room, c.log.withdrawn)
 		s.applyObserved()
 		for _, n := range frames {
 			position := n + n/turnFrames*150 // three seconds pass between turns
 			at := began.Add(time.Duration(position) * rotunda.FrameDuration)
-			tape.Add(at, segment.Voice{SSRC: ssrc, Epoch: 1}, &segment.Packet{
+			recorder.Add(at, segment.Voice{SSRC: ssrc, Epoch: 1}, &segment.Packet{
 				Seq: rotunda.Seq(n + 1), Timestamp: uint32(position * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: 14, Payload: payloads()[n],
 			})
 		}
@@ -249,7 +250,8 @@ func frameOf(payload []byte) int {
 	return slices.IndexFunc(payloads(), func(p []byte) bool { return bytes.Equal(p, payload) })
 }
 
-// held returns the frames on all disks and in the bucket, read without regard to the log. It fails if the bucket has old versions of deleted objects.
+// held returns the frames on all disks and in the bucket, read without regard to the log. It fails if the bucket has
+// old versions of deleted objects.
 func (c *cluster) held() []int {
 	c.Helper()
 	found := map[int]bool{}
@@ -363,7 +365,8 @@ func fakeBucket(t *testing.T, versioned bool) (h http.Handler, path string) {
 	return gofakes3.New(backend).Server(), "/test"
 }
 
-// eachBucket runs a test with a plain and a versioned bucket: those in ROTUNDA_TEST_BUCKETS (see tools/seaweedfs), or else those of gofakes3.
+// eachBucket runs a test with a plain and a versioned bucket: those in ROTUNDA_TEST_BUCKETS (see tools/seaweedfs), or
+// else those of gofakes3.
 func eachBucket(t *testing.T, test func(t *testing.T, h http.Handler, path string)) {
 	external := strings.Fields(os.Getenv("ROTUNDA_TEST_BUCKETS"))
 	for i, name := range []string{"plain", "versioned"} {

@@ -23,7 +23,7 @@ import (
 	"rotunda/node/recording/segment"
 )
 
-// addPacket has a node record packet number n of Ada's, which is said at that time.
+// addPacket records packet number n of speaker 1, stamped n frames after the start of the room.
 func (s *Store) addPacket(n int, payload []byte) {
 	at := began.Add(time.Duration(n) * rotunda.FrameDuration)
 	s.Tape(room).Add(at, segment.Voice{SSRC: 1, Epoch: 1}, &segment.Packet{
@@ -31,14 +31,14 @@ func (s *Store) addPacket(n int, payload []byte) {
 	})
 }
 
-// kill is what is left of a node whose process was killed: its folder.
+// kill simulates a crash and restart of a node. Only its directory survives.
 func (m *mesh) kill(id rotunda.NodeID) {
 	s := m.stores[id]
 	s.mu.Lock()
-	tapes := s.recorders
+	recorders := s.recorders
 	s.recorders = map[rotunda.RoomID]*Tape{}
 	s.mu.Unlock()
-	for _, t := range tapes {
+	for _, t := range recorders {
 		for _, v := range t.segments {
 			if v.file != nil {
 				must(m.T, v.file.Close())
@@ -48,7 +48,7 @@ func (m *mesh) kill(id rotunda.NodeID) {
 	m.open(id, s.cfg.Dir)
 }
 
-// missing lists which of the first packets are on no node.
+// missing returns the numbers below packets that no node has stored.
 func (m *mesh) missing(packets int) (lost []int) {
 	m.Helper()
 	var others []rotunda.NodeID
@@ -59,18 +59,18 @@ func (m *mesh) missing(packets int) (lost []int) {
 	}
 	sources, whole, err := m.stores["a"].sources(m.Context(), room, others, patientLimits)
 	must(m.T, err)
-	said := make([]bool, packets)
+	stored := make([]bool, packets)
 	for _, s := range sources {
 		all, err := s.Read()
 		must(m.T, err)
 		for _, p := range all {
-			said[p.Seq-1] = true
+			stored[p.Seq-1] = true
 		}
 	}
 	if !whole {
-		m.Error("a node does not answer")
+		m.Error("a holder is unreachable")
 	}
-	for n, is := range said {
+	for n, is := range stored {
 		if !is {
 			lost = append(lost, n)
 		}
@@ -80,8 +80,8 @@ func (m *mesh) missing(packets int) (lost []int) {
 
 const perSecond = int(time.Second / rotunda.FrameDuration)
 
-// Home or standby is killed at any moment, again and again, and another node takes its place: not a packet is missing. Where both are killed at once the last
-// second is, at most.
+// No packet is lost when the home or the standby is repeatedly killed and replaced. If both are killed at once, at most
+// the last second is lost.
 func TestKilledAtAnyMoment(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		m := newMesh(t, "a", "b", "c")
@@ -89,7 +89,7 @@ func TestKilledAtAnyMoment(t *testing.T) {
 		spare := rotunda.NodeID("c")
 		phase := map[rotunda.NodeID]int{}
 		for id := range m.stores {
-			phase[id] = rapid.IntRange(0, perSecond/2-1).Draw(r, "phase") // of its writing
+			phase[id] = rapid.IntRange(0, perSecond/2-1).Draw(r, "phase") // offset of the node's periodic writes
 		}
 		n := 0
 		talk := func(packets int) {
@@ -124,8 +124,8 @@ func TestKilledAtAnyMoment(t *testing.T) {
 	})
 }
 
-// In a recording of three hours a player finds any place within 300 ms, by the ranges of the file.
-func TestAnyPlaceIsFoundSoon(t *testing.T) {
+// A player can seek to any position of a three-hour recording within 300 ms, using range requests.
+func TestSeekLatency(t *testing.T) {
 	const long, soon = 3 * time.Hour, 300 * time.Millisecond
 	enc, err := opus.NewEncoder(opus.EncoderConfig{})
 	must(t, err)
@@ -154,22 +154,23 @@ func TestAnyPlaceIsFoundSoon(t *testing.T) {
 	must(t, whole.Body.Close())
 	var took []time.Duration
 	for range 15 {
-		place := rand.N(long - time.Second)
+		position := rand.N(long - time.Second)
 		start := time.Now()
-		found := seek(t, server.URL, whole.ContentLength, place)
+		found := seek(t, server.URL, whole.ContentLength, position)
 		took = append(took, time.Since(start))
-		if off := place - found; off < 0 || off > time.Second {
-			t.Errorf("at %v instead of %v", found, place)
+		if off := position - found; off < 0 || off > time.Second {
+			t.Errorf("seek reached %v, want %v", found, position)
 		}
 	}
 	slices.Sort(took)
 	if median := took[len(took)/2]; median > soon {
-		t.Errorf("a place is found after %v (%v)", median, took)
+		t.Errorf("median seek time is %v (all: %v)", median, took)
 	}
 }
 
-// seek halves the file until it has a page less than a second before a place, as players do (RFC 3533), and returns that page's.
-func seek(t *testing.T, url string, size int64, place time.Duration) time.Duration {
+// seek bisects the file as players do (RFC 3533) until it finds a page at most one second before position, and returns
+// that page's position.
+func seek(t *testing.T, url string, size int64, position time.Duration) time.Duration {
 	t.Helper()
 	low, high := int64(0), size
 	for range 40 {
@@ -186,14 +187,14 @@ func seek(t *testing.T, url string, size int64, place time.Duration) time.Durati
 		must(t, a.Body.Close())
 		at := time.Duration(page.Granule) * time.Second / rotunda.ClockRate
 		switch {
-		case at > place:
+		case at > position:
 			high = middle
-		case place-at > time.Second:
+		case position-at > time.Second:
 			low = middle
 		default:
 			return at
 		}
 	}
-	t.Fatalf("%v is not found", place)
+	t.Fatalf("position %v not found", position)
 	return 0
 }

@@ -22,8 +22,8 @@ import (
 	"rotunda/node/recording/segment"
 )
 
-// A cached file is named recording-KEY[.part]=HASH, and a file derived from it has +NAME=HASH appended. KEY identifies the consents and trim points, .part marks
-// an incomplete recording, and HASH is the hash of the content.
+// A cached file is named recording-KEY[.part]=HASH, and a file derived from it has +NAME=HASH appended. KEY identifies
+// the consents and trim points, .part marks an incomplete recording, and HASH is the hash of the content.
 const (
 	filePrefix, tempPrefix = "recording-", "making-"
 	partSuffix             = ".part"
@@ -36,7 +36,7 @@ const (
 
 var (
 	errStopped = errors.New("the node is stopping")
-	errChanged = fmt.Errorf("the recording changed while its file was built: %w", ErrNone)
+	errChanged = fmt.Errorf("the recording changed while its file was being built: %w", ErrNone)
 )
 
 // cacheStem returns the common start of the paths of the room's current cached files.
@@ -45,7 +45,8 @@ func (s *Store) cacheStem(id rotunda.RoomID, room Room) string {
 	return filepath.Join(s.dir(id), filePrefix+key)
 }
 
-// Describe returns the unquoted entity tag of a file from File, MP4 or Derived, and whether the file has the audio of all holders. The tag depends only on the content.
+// Describe returns the unquoted entity tag of a file from File, MP4 or Derived, and whether the file has the audio of
+// all holders. The tag depends only on the content.
 func Describe(f *os.File) (etag string, complete bool) {
 	name := filepath.Base(f.Name())
 	key, _, _ := strings.Cut(name, "=")
@@ -112,8 +113,9 @@ func (s *Store) MP4(ctx context.Context, id rotunda.RoomID) (*os.File, error) {
 	return s.Derived(ctx, id, "m4a", func(dst io.Writer, src *os.File) error { return mp4.Write(dst, src) })
 }
 
-// Derived returns a file that write makes from the result of File. The file is cached under name, which must identify everything else that write depends on. It is
-// evicted like the recording's file and deleted with it. If write fails, nothing is cached. write may outlive ctx, and must not call the Store.
+// Derived returns a file that write makes from the result of File. The file is cached under name, which must identify
+// everything else that write depends on. It is evicted like the recording's file and deleted with it. If write fails,
+// nothing is cached. write may outlive ctx, and must not call the Store.
 func (s *Store) Derived(ctx context.Context, id rotunda.RoomID, name string, write func(dst io.Writer, src *os.File) error) (*os.File, error) {
 	base, err := s.File(ctx, id)
 	if err != nil {
@@ -140,7 +142,8 @@ type built struct {
 	err  error
 }
 
-// start builds a file, or joins the build that is under way for the same stem. The build continues if the caller gives up. done is called when it has ended.
+// start builds a file, or joins the build in progress for the same stem. The build continues if the caller stops
+// waiting. done is called when the build has ended.
 func (s *Store) start(stem string, build func() (path string, err error), done func()) <-chan built {
 	result := make(chan built, 1)
 	go func() {
@@ -189,7 +192,8 @@ func openCached(stem string) (*os.File, error) {
 	return nil, fs.ErrNotExist
 }
 
-// cache writes a temporary file. Only if every step succeeds does it rename the file, to the path that place returns for the content's hash.
+// cache writes a temporary file. Only if every step succeeds does it rename the file, to the path that place returns
+// for the content's hash.
 func (s *Store) cache(id rotunda.RoomID, write func(io.Writer) error, place func(hash string) (string, error)) (string, error) {
 	if err := os.MkdirAll(s.dir(id), 0o700); err != nil {
 		return "", err
@@ -224,7 +228,8 @@ func (s *Store) cache(id rotunda.RoomID, write func(io.Writer) error, place func
 	return path, nil
 }
 
-// reserveGuard is a writer that fails when half of the space reserved for the log is used. Recordings can thus still be played after recording has stopped.
+// reserveGuard is a writer that fails when half of the space reserved for the log is used. Recordings can thus still be
+// played after recording has stopped.
 type reserveGuard struct{ store *Store }
 
 func (g reserveGuard) Write(b []byte) (int, error) {
@@ -234,7 +239,8 @@ func (g reserveGuard) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// settledView surveys the holders. In an ended room it waits briefly for those that are still recording, and counts them as missing after that.
+// settledView surveys the holders. In an ended room it waits briefly for those that are still recording, and counts
+// them as missing after that.
 func (s *Store) settledView(ctx context.Context, id rotunda.RoomID, room Room) (*view, error) {
 	for deadline := time.Now().Add(stopWait); ; {
 		v, err := s.survey(ctx, id, room, patientLimits)

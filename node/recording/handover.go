@@ -11,7 +11,7 @@ import (
 // handOverTimeout is how long a draining node waits for one peer before it also asks the next.
 const handOverTimeout = 10 * time.Second
 
-// HandOver moves a draining node's recordings to safety. It is not safe for concurrent use.
+// HandOver copies a draining node's recordings to the bucket or to other nodes. It is not safe for concurrent use.
 type HandOver struct {
 	store *Store
 	began time.Time
@@ -23,8 +23,8 @@ func (s *Store) HandOver(now time.Time) *HandOver {
 	return &HandOver{store: s, began: now, safe: map[rotunda.RoomID]status{}}
 }
 
-// Step makes one attempt to get each recording into the bucket or onto a node that is not draining. It returns how many recordings are still in transit, and how
-// many have nowhere to go.
+// Step makes one attempt to get each recording into the bucket or onto a node that is not draining. It returns how many
+// recordings are still in transit, and how many have no possible destination.
 func (h *HandOver) Step(ctx context.Context, now time.Time) (pending, stuck int) {
 	s := h.store
 	for _, id := range s.stored() {
@@ -33,7 +33,8 @@ func (h *HandOver) Step(ctx context.Context, now time.Time) (pending, stuck int)
 		peers := s.cfg.Peers(id, room)
 		switch {
 		case err == nil && len(speech(own)) == 0 && (roomErr != nil || room.Unknown || room.Unlisted || len(peers) == 0):
-			// There is no audio to lose. A listed holder without audio still hands over if it can, or the recording would count as incomplete.
+			// There is no audio to lose. A listed holder without audio still hands over if it can, or the recording
+			// would count as incomplete.
 		case err != nil || roomErr != nil:
 			pending++
 		case room.Delete != "":
@@ -52,7 +53,7 @@ func (h *HandOver) step(ctx context.Context, now time.Time, id rotunda.RoomID, r
 	if room.Mixes { // this node is still the home
 		return false
 	}
-	// The uploader runs by itself. Peers are used too if the bucket does not keep up.
+	// Uploads run in the background. Peers are used too if the upload takes too long.
 	if s.inBucket(id, room) {
 		return true
 	}

@@ -8,14 +8,15 @@ import (
 	"rotunda"
 )
 
-// Inventory has the bytes of audio that a node holds on its disk for each room.
+// Inventory maps each room to the bytes of audio that a node holds on its disk.
 type Inventory map[rotunda.RoomID]int64
 
 // Location says where a recording is stored.
 type Location struct {
 	Room rotunda.RoomID `json:"room"`
-	// State is one of ok, live, single (one copy), incomplete (a holder with audio of its own is unreachable), unavailable (no copy is reachable), unknown (the log
-	// does not know the recording), deleting, and unchecked (the log cannot be read on this node).
+	// State is one of ok, live, single (one copy), incomplete (a holder with audio of its own is unreachable),
+	// unavailable (no copy is reachable), unknown (the log does not know the recording), deleting, and unchecked (the
+	// log cannot be read on this node).
 	State       string           `json:"state"`
 	Nodes       []rotunda.NodeID `json:"nodes"`                 // reachable nodes with audio on their disks
 	Unreachable []rotunda.NodeID `json:"unreachable,omitempty"` // holders that did not respond
@@ -26,7 +27,7 @@ type Location struct {
 func (s *Store) inventory() Inventory {
 	all := Inventory{}
 	for _, id := range s.stored() {
-		segments, _ := s.scan(id) // a room that cannot be listed is no copy
+		segments, _ := s.scan(id) // a room that cannot be listed does not count as a copy
 		for _, g := range segments {
 			if g.onDisk() && g.SSRC != premixSSRC {
 				all[id] += g.Size

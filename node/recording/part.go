@@ -24,48 +24,48 @@ const (
 
 // Index describes the contents of a file.
 type Index struct {
-	Began  time.Time     `json:"began"` // time of day at position 0
+	Began  time.Time     `json:"began"` // wall-clock time at position 0
 	Length time.Duration `json:"length"`
 	Turns  []Turn        `json:"turns"`
 	Pauses []Pause       `json:"pauses"`
 	Skips  []Skip        `json:"skips,omitempty"` // in order of position
 }
 
-// Skip is a span of silence that was removed from the file. The time of day at a position is Index.Began plus the position plus
-// the lengths of all skips at or before it.
+// Skip is a period of silence that was removed from the file. The wall-clock time at a position is Index.Began plus the
+// position plus the lengths of all skips at or before it.
 type Skip struct {
 	At     time.Duration `json:"at"` // position in the file
 	Length time.Duration `json:"length"`
 }
 
-// Pause is a time in which nobody is heard.
+// Pause is an interval without an active speaker, measured from the start of the file.
 type Pause struct {
 	From  time.Duration `json:"from"`
 	Until time.Duration `json:"until"`
 }
 
-// Turn is a time in which somebody talks, counted from the beginning of the file.
+// Turn is an interval in which one speaker talks, measured from the start of the file.
 type Turn struct {
 	SSRC  rotunda.SSRC  `json:"ssrc"`
 	From  time.Duration `json:"from"`
 	Until time.Duration `json:"until"`
 }
 
-// errEndReached ends the writing of a file whose end has come.
-var errEndReached = errors.New("the rest is not heard")
+// errEndReached stops playback when a file or an excerpt is complete. It is not a failure.
+var errEndReached = errors.New("end of the requested range")
 
-// fileWriter writes what is heard of a recording, and finds out who talks when.
+// fileWriter writes the trimmed program as Ogg Opus and builds its index.
 type fileWriter struct {
-	begins, ends time.Time // zero: all of it
+	begins, ends time.Time // the trim points; zero: not trimmed
 	writer       *opus.Writer
-	last         map[rotunda.SSRC]int // the place of each one's latest turn
-	silentSince  time.Duration        // since when nobody is heard
+	last         map[rotunda.SSRC]int // index in Turns of each speaker's latest turn
+	silentSince  time.Duration        // end of the last frame with a speaker
 	end          segment.Ticks        // of the last frame
 	removed      segment.Ticks        // sum of the skips
 	Index
 }
 
-// first is where the program has to be read from; 0: from its beginning.
+// first returns the position from which the program must be read, or 0 for its beginning.
 func (p *fileWriter) first() segment.Ticks {
 	if p.begins.IsZero() {
 		return 0
@@ -73,9 +73,9 @@ func (p *fileWriter) first() segment.Ticks {
 	return segment.TicksOf(p.begins.Add(-opus.RunUp - rotunda.FrameDuration).UnixMicro())
 }
 
-// frame takes the program's next frame.
-func (p *fileWriter) frame(out io.Writer, place segment.Ticks, f *rotunda.Frame) (err error) {
-	at := place.Time()
+// frame writes the program's next frame.
+func (p *fileWriter) frame(out io.Writer, position segment.Ticks, f *rotunda.Frame) (err error) {
+	at := position.Time()
 	if !p.ends.IsZero() && !at.Before(p.ends) {
 		return errEndReached
 	}
@@ -87,17 +87,17 @@ func (p *fileWriter) frame(out io.Writer, place segment.Ticks, f *rotunda.Frame)
 		if p.writer, err = opus.NewCutWriter(out, early); err != nil {
 			return err
 		}
-		p.Began, p.end = at.Add(early), place
+		p.Began, p.end = at.Add(early), position
 	}
-	if place >= p.end.Add(segment.BreakMin) {
-		p.skip(place - p.end)
+	if position >= p.end.Add(segment.BreakMin) {
+		p.skip(position - p.end)
 	}
-	p.end = max(p.end, place.Add(rotunda.FrameDuration))
-	place -= p.removed
-	now := place.Time().Sub(p.Began)
+	p.end = max(p.end, position.Add(rotunda.FrameDuration))
+	position -= p.removed
+	now := position.Time().Sub(p.Began)
 	p.Length = now + rotunda.FrameDuration
 	p.indexSpeakers(max(0, now), &f.Sources)
-	return ignoreError(opus.ErrCorrupt, p.writer.Write(uint32(place), f.Payload)) // the rest is heard
+	return ignoreError(opus.ErrCorrupt, p.writer.Write(uint32(position), f.Payload)) // a corrupt packet is skipped
 }
 
 // skip removes the whole frames of a gap that follows the last frame.
@@ -127,7 +127,7 @@ func (p *fileWriter) indexSpeakers(at time.Duration, sources *rotunda.Sources) {
 	}
 }
 
-// writeIndex writes the index beside a file.
+// writeIndex writes the index next to the file at path.
 func (p *fileWriter) writeIndex(path string) error {
 	p.Turns = slices.DeleteFunc(p.Turns, func(t Turn) bool { return t.Until-t.From < turnMin })
 	b, err := json.Marshal(p.Index)
@@ -137,7 +137,7 @@ func (p *fileWriter) writeIndex(path string) error {
 	return os.WriteFile(path+indexSuffix, b, 0o600)
 }
 
-// Index says what is in what File returns, and how many bytes that has. Errors are those of File.
+// Index returns the index and the size in bytes of the file that File returns. Its errors are those of File.
 func (s *Store) Index(ctx context.Context, id rotunda.RoomID) (i Index, size int64, err error) {
 	f, err := s.File(ctx, id)
 	if err != nil {

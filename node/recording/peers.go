@@ -22,8 +22,9 @@ const (
 	batchMax = 500
 )
 
-// request asks a node about a room. Without further fields, the response is a listing. With Pieces, it has for each segment the key, the length (4 bytes,
-// big-endian) and the segment; a length of zero means that the segment cannot be read.
+// request queries a node about a room. Without further fields, the response is a listing. With Segments, it contains
+// for each segment the key, the length (4 bytes, big-endian) and the segment; a length of zero means that the segment
+// cannot be read.
 type request struct {
 	Recording int            `json:"recording"` // protocolVersion
 	Room      rotunda.RoomID `json:"room"`
@@ -49,7 +50,8 @@ func (l listing) held() state {
 
 var errResponse = errors.New("invalid response about a recording")
 
-// Answer handles a request that another node sent with Config.Ask. If the request is not about recordings, ours is false. The request may be arbitrary bytes.
+// Answer handles a request that another node sent with [Config.Ask]. If the request is not about recordings, ours is
+// false. The request may be arbitrary bytes.
 func (s *Store) Answer(ctx context.Context, message []byte) (response []byte, ours bool) {
 	var q request
 	if json.Unmarshal(message, &q) != nil || q.Recording != protocolVersion {
@@ -88,8 +90,8 @@ func (s *Store) listing(id rotunda.RoomID) (listing, error) {
 		return listing{}, err
 	}
 	_, open := s.recorder(id)
-	pieces, err := s.listSegments(id)
-	return listing{pieces, &held, open}, err
+	segments, err := s.listSegments(id)
+	return listing{segments, &held, open}, err
 }
 
 func (s *Store) call(ctx context.Context, node rotunda.NodeID, q request) ([]byte, error) {
@@ -135,13 +137,13 @@ type sealedSegment struct {
 	sealed []byte
 }
 
-func (s *Store) newFetcher(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID, pieces []segmentInfo, how fetchLimits) *fetcher {
+func (s *Store) newFetcher(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID, segments []segmentInfo, limits fetchLimits) *fetcher {
 	return &fetcher{
 		call: func(batch []segmentInfo) ([]byte, error) {
 			return s.call(ctx, node, request{Room: id, Segments: batch})
 		},
-		batchBytes: how.batchBytes,
-		pending:    slices.SortedStableFunc(slices.Values(pieces), func(a, b segmentInfo) int { return cmp.Compare(a.Begun, b.Begun) }),
+		batchBytes: limits.batchBytes,
+		pending:    slices.SortedStableFunc(slices.Values(segments), func(a, b segmentInfo) int { return cmp.Compare(a.Begun, b.Begun) }),
 		fetched:    map[segmentInfo]sealedSegment{},
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"rotunda/node/recording/segment"
 )
 
-// program is a room's recorded program. Its frames depend only on the set of packets in voices; premixed spans only save time.
-// It can be played once.
+// program is a room's recorded program. Its frames depend only on the set of packets in voices; premixed spans only
+// save time. It can be played once.
 type program struct {
 	codecs   mix.Codecs
 	tracks   []segment.Source                 // segments of the speakers who consented
@@ -17,28 +17,28 @@ type program struct {
 }
 
 // newProgram returns the program for the segments of all nodes.
-func newProgram(all []segment.Source, agreed map[rotunda.SSRC]bool, codecs mix.Codecs) *program {
+func newProgram(all []segment.Source, consenting map[rotunda.SSRC]bool, codecs mix.Codecs) *program {
 	p := &program{codecs: codecs, premixed: map[segmentInfo][]segment.Source{}}
 	for _, s := range all {
 		switch {
 		case s.SSRC == premixSSRC:
 			name := segmentInfo{Voice: s.Voice, Begun: s.Begun}
 			p.premixed[name] = append(p.premixed[name], s)
-		case agreed[s.SSRC]:
+		case consenting[s.SSRC]:
 			p.tracks = append(p.tracks, s)
 		}
 	}
 	return p
 }
 
-// premixName returns the segment in which a mixed span is stored. The name contains the digest of the span's packets, so a premix
-// that lacks a packet, or contains a withdrawn one, is never used.
+// premixName returns the segment in which a mixed span is stored. The name contains the digest of the span's packets,
+// so a premix that lacks a packet, or contains a withdrawn one, is never used.
 func premixName(s segment.Span) segmentInfo {
 	return segmentInfo{Voice: segment.Voice{SSRC: premixSSRC, Epoch: rotunda.Epoch(s.Digest())}, Begun: s.From.Micros()}
 }
 
-// play sends the frames of the file to out, starting at from; 0 is the beginning. Breaks and initial silence are left out. It returns
-// the number of unreadable segments and the first error of out.
+// play sends the frames of the file to out, starting at from; 0 is the beginning. Breaks and initial silence are
+// removed. It returns the number of unreadable segments and the first error of out.
 func (p *program) play(from segment.Ticks, out segment.Sink) (unread int, err error) {
 	short := segment.Shortener{Out: out}
 	if slices.ContainsFunc(p.tracks, func(s segment.Source) bool { return s.Begun < from.Micros() }) {
@@ -50,8 +50,8 @@ func (p *program) play(from segment.Ticks, out segment.Sink) (unread int, err er
 	return unread, short.Flush()
 }
 
-// frames sends all frames to out, starting at from. A span without a premix is not mixed before mixFrom. That saves time, but makes the
-// bytes depend on the premixes; with a mixFrom of 0 they do not.
+// frames sends all frames to out, starting at from. A span without a premix is not mixed before mixFrom. That saves
+// time, but makes the bytes depend on the premixes; with a mixFrom of 0 they do not.
 func (p *program) frames(from, mixFrom segment.Ticks, out segment.Sink) (unread int, err error) {
 	splicer := segment.Splicer{Out: func(at segment.Ticks, f *rotunda.Frame) error {
 		if at < from {

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"rotunda/node/audio/pcm"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -16,10 +15,11 @@ import (
 	"rotunda"
 	"rotunda/node/audio/mix"
 	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 	"rotunda/node/recording/segment"
 )
 
-// countingEncoder counts what is mixed, in frames.
+// countingEncoder counts the frames that it encodes.
 type countingEncoder struct {
 	mix.Encoder
 	frames *int
@@ -30,7 +30,7 @@ func (c countingEncoder) Encode(pcm []float32, packet []byte) (int, error) {
 	return c.Encoder.Encode(pcm, packet)
 }
 
-// countMixes has a node count the frames that it mixes.
+// countMixes returns a counter of the frames that a node mixes.
 func (m *mesh) countMixes(id rotunda.NodeID) (frames *int) {
 	frames = new(int)
 	codecs := opus.Codecs()
@@ -47,7 +47,7 @@ func (m *mesh) premixFiles(id rotunda.NodeID) (files []string) {
 	return files
 }
 
-// recordLoop has a node record a tone for some seconds of the room: one packet, again and again, of a pitch that fits into it.
+// recordLoop is like recordTone, but repeats one packet. A whole number of the tone's periods must fit in a frame.
 func (m *mesh) recordLoop(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, from, until int) {
 	m.Helper()
 	payload, s := tone(m.T, hertz), m.stores[id]
@@ -62,9 +62,9 @@ func (m *mesh) recordLoop(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, f
 	}
 }
 
-// Where two talk at once, the home mixes while the room is live: at its end a few seconds are left to do, on any node, and nothing is missing where the parts
-// meet. Whoever takes their voice out is gone from what was mixed.
-func TestMixedAhead(t *testing.T) {
+// The home premixes overlapping speech while the room is live. At the end, any node has only a short remainder to mix,
+// and no audio is missing between spans. A withdrawal deletes the premixes that contain the speaker.
+func TestPremix(t *testing.T) {
 	const length = 77
 	m := newMesh(t, "a", "b", "c")
 	m.recordLoop("a", 1, 450, 0, length)
@@ -81,7 +81,7 @@ func TestMixedAhead(t *testing.T) {
 		t.Errorf("%v are left to mix", left)
 	}
 	if len(m.premixFiles("a")) < 2 || *mixes < 1000 {
-		t.Fatalf("%d stretches are kept, of %d frames", len(m.premixFiles("a")), *mixes)
+		t.Fatalf("%d premixes stored and %d frames mixed, want at least 2 and 1000", len(m.premixFiles("a")), *mixes)
 	}
 	for _, id := range []rotunda.NodeID{"a", "c"} {
 		left := m.countMixes(id)
@@ -98,18 +98,19 @@ func TestMixedAhead(t *testing.T) {
 	m.expectTone("c", 700, 0, 0)
 	a.Compare(t.Context())
 	if left := m.premixFiles("a"); len(left) > 0 {
-		t.Errorf("there is %v of who took their voice out", left)
+		t.Errorf("premixes %v remain after the withdrawal", left)
 	}
-	a.premixRoom(t.Context(), end, room, r, segment.TicksOf(began.UnixMicro())) // it had begun before that
+	a.premixRoom(t.Context(), end, room, r, segment.TicksOf(began.UnixMicro())) // with the room's state from before the withdrawal
 	if left := m.premixFiles("a"); len(left) > 0 {
-		t.Errorf("there is %v again", left)
+		t.Errorf("premixes %v were stored again after the withdrawal", left)
 	}
 	if _, err := os.Stat(a.speakerDir(room, 2)); err == nil {
-		t.Error("there is a folder of who took their voice out")
+		t.Error("the withdrawn speaker's directory exists")
 	}
 }
 
-// Who hears a live room from its beginning gets it part by part, on any node and up to the last second, without its pauses and without who did not agree.
+// Any node serves a live room from its beginning to its last second as a series of excerpts, without long pauses or
+// speakers who did not consent.
 func TestSince(t *testing.T) {
 	m := newMesh(t, "a", "c")
 	m.recordLoop("a", 1, 450, 0, 80)
@@ -128,12 +129,12 @@ func TestSince(t *testing.T) {
 			t.Fatalf("from %v until %v, after %v", e.From, e.Until, since)
 		}
 		since = e.Until
-		sound, err := opus.DecodeFile(bytes.NewReader(e.Ogg), 200*pcm.Rate)
+		audio, err := opus.DecodeFile(bytes.NewReader(e.Ogg), 200*pcm.Rate)
 		must(t, err)
-		parts = append(parts, len(sound)/pcm.Rate)
-		for piece := range slices.Chunk(sound, pcm.Rate/10) {
+		parts = append(parts, len(audio)/pcm.Rate)
+		for window := range slices.Chunk(audio, pcm.Rate/10) {
 			for _, hertz := range []float64{450, 700, 1000} {
-				if pcm.ToneAmplitude(piece, hertz) > .2 {
+				if pcm.ToneAmplitude(window, hertz) > .2 {
 					heard[hertz]++
 				}
 			}
@@ -143,15 +144,15 @@ func TestSince(t *testing.T) {
 		return heard[hertz] >= 10*seconds-3 && heard[hertz] <= 10*seconds+3
 	}
 	if len(parts) != 2 || parts[0] < 60 || parts[0]+parts[1] > 88 || !near(450, 80) || !near(700, 5) || heard[1000] > 0 {
-		t.Errorf("parts of %v seconds, in which tones are heard for so many tenths of a second: %v", parts, heard)
+		t.Errorf("excerpt lengths in seconds: %v; tenths of a second per tone: %v", parts, heard)
 	}
 	if off := began.Add(100 * time.Second).Sub(since); off.Abs() > time.Second {
-		t.Errorf("the last part ends %v before the last word", off)
+		t.Errorf("the last excerpt ends %v before the end of speech", off)
 	}
 }
 
-// A node that runs mixes by itself, in the rooms whose home it is and only there.
-func TestHomeMixes(t *testing.T) {
+// Run premixes a room only on its home.
+func TestOnlyHomePremixes(t *testing.T) {
 	for _, home := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newMesh(t, "a")
@@ -166,7 +167,7 @@ func TestHomeMixes(t *testing.T) {
 						Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: now.UnixMicro(), Level: 20, Payload: payload,
 					})
 				}
-				time.Sleep(rotunda.FrameDuration) // in a bubble
+				time.Sleep(rotunda.FrameDuration) // simulated time
 			}
 			if files := m.premixFiles("a"); len(files) > 0 != home {
 				t.Errorf("home: %v; mixed: %v", home, files)
@@ -175,14 +176,14 @@ func TestHomeMixes(t *testing.T) {
 	}
 }
 
-// tone is a packet of one.
+// tone returns one Opus packet of a steady tone.
 func tone(t testing.TB, hertz float64) []byte {
 	t.Helper()
 	enc, err := opus.NewEncoder(opus.EncoderConfig{})
 	must(t, err)
 	source, samples, buf := pcm.Tone{Hertz: hertz, Amplitude: .3}, make([]float32, rotunda.FrameTicks), make([]byte, opus.PacketMax)
 	var n int
-	for range 20 { // until it is steady
+	for range 20 { // until the encoder has settled
 		source.Fill(samples)
 		n, err = enc.Encode(samples, buf)
 		must(t, err)
@@ -190,14 +191,14 @@ func tone(t testing.TB, hertz float64) []byte {
 	return buf[:n]
 }
 
-// How long it takes until a room of an hour in which two talk all the time can be heard, after its end.
+// BenchmarkReady measures how long after its end a one-hour room with two constantly overlapping speakers is playable.
 func BenchmarkReady(b *testing.B) {
 	const length = time.Hour
 	payloads := [][]byte{tone(b, 440), tone(b, 700)}
-	says := Room{Voices: map[rotunda.SSRC]bool{1: true, 2: true}, Mixes: true}
-	s, err := New(Config{Dir: b.TempDir(), Max: 1 << 30, Codecs: opus.Codecs(), Logger: slog.New(slog.DiscardHandler), Room: func(context.Context, rotunda.RoomID) (Room, error) { return says, nil }})
+	logged := Room{Voices: map[rotunda.SSRC]bool{1: true, 2: true}, Mixes: true}
+	s, err := New(Config{Dir: b.TempDir(), Max: 1 << 30, Codecs: opus.Codecs(), Logger: slog.New(slog.DiscardHandler), Room: func(context.Context, rotunda.RoomID) (Room, error) { return logged, nil }})
 	must(b, err)
-	place := segment.Ticks(0)
+	position := segment.Ticks(0)
 	for n := range int(length / rotunda.FrameDuration) {
 		now := began.Add(time.Duration(n) * rotunda.FrameDuration)
 		for i, payload := range payloads {
@@ -209,7 +210,7 @@ func BenchmarkReady(b *testing.B) {
 			s.write(now, false)
 		}
 		if n%250 == 0 {
-			place = s.premixRoom(b.Context(), now, room, says, place)
+			position = s.premixRoom(b.Context(), now, room, logged, position)
 		}
 	}
 	for b.Loop() {

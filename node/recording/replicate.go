@@ -16,7 +16,7 @@ import (
 const (
 	// replicateEvery is how often a node checks that its recordings have a second copy.
 	replicateEvery = time.Minute
-	// surveyEvery is how long a confirmed copy on a live node is trusted without asking again.
+	// surveyEvery is how long a confirmed copy on a live node is trusted without another check.
 	surveyEvery = time.Hour
 	// blockSize is roughly how many bytes of a rewritten segment are encrypted together.
 	blockSize = 16 << 10
@@ -195,7 +195,7 @@ func (s *Store) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, node r
 	for _, p := range theirs {
 		speakers[p.SSRC] = append(speakers[p.SSRC], p)
 	}
-	for ssrc, pieces := range speakers {
+	for ssrc, segments := range speakers {
 		own, err := s.scanSpeaker(id, ssrc)
 		if err != nil {
 			return err
@@ -208,7 +208,7 @@ func (s *Store) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, node r
 				have[packetID{g.Epoch, p.Seq, p.Origin}] = true
 			}
 		}
-		for _, from := range s.peerSources(ctx, id, v, node, pieces, patientLimits) {
+		for _, from := range s.peerSources(ctx, id, v, node, segments, patientLimits) {
 			packets, err := from.Read()
 			if err != nil && !damaged(err) {
 				return err

@@ -22,7 +22,8 @@ const (
 	Withdrawn Reason = "withdrawn" // a speaker withdrew consent or deleted their profile
 )
 
-// Compare applies the log's erasures, withdrawals and expiries to the stored rooms, and reports audio that the log does not account for.
+// Compare applies the log's erasures, withdrawals and expiries to the stored rooms, and reports audio that the log does
+// not account for.
 func (s *Store) Compare(ctx context.Context) {
 	for _, id := range s.stored() {
 		if ctx.Err() != nil {
@@ -93,8 +94,9 @@ func (s *Store) compareRoom(ctx context.Context, id rotunda.RoomID) (settled boo
 	return err == nil && recorder == nil && len(outdated) == 0, err
 }
 
-// restoreWithdrawals writes withdrawals that a restored log lacks back to it. A new withdrawal would also delete audio of a later consent, so it
-// waits until every holder has confirmed that there was none. The speaker is not played meanwhile.
+// restoreWithdrawals writes withdrawals that a restored log lacks back to it. A new withdrawal would also delete audio
+// of a later consent, so it waits until every holder has confirmed that there was none. The speaker is not played
+// meanwhile.
 func (s *Store) restoreWithdrawals(ctx context.Context, id rotunda.RoomID, room Room) {
 	// The restored log may not list all holders yet, so all live nodes are asked.
 	room.Others = slices.Compact(slices.Sorted(slices.Values(slices.Concat(room.Others, s.cfg.Peers(id, room)))))
@@ -102,7 +104,8 @@ func (s *Store) restoreWithdrawals(ctx context.Context, id rotunda.RoomID, room 
 	if err != nil || len(v.missing) > 0 {
 		return
 	}
-	// A holder whose audio was copied may still know more. Only an active recorder cannot wait for it, because it records without consent.
+	// A holder whose audio was copied may still know of a later consent. Only an active recorder cannot wait for that
+	// holder, because it is recording without consent.
 	if _, active := s.recorder(id); !active && len(v.peers) < len(room.withoutBucket().Others) {
 		return
 	}
@@ -112,7 +115,8 @@ func (s *Store) restoreWithdrawals(ctx context.Context, id rotunda.RoomID, room 
 	}
 }
 
-// Observe reports the withdrawals that the room's recorder has acted on. Call it after the recorder has stopped adding those speakers' packets. It does not block.
+// Observe reports the withdrawals that the room's recorder has acted on. Call it after the recorder has stopped adding
+// those speakers' packets. It does not block.
 func (s *Store) Observe(id rotunda.RoomID, withdrawn map[rotunda.SSRC]time.Time) {
 	now := timesOf(withdrawn)
 	s.mu.Lock()
@@ -155,8 +159,8 @@ func (s *Store) applyObserved() {
 	}
 }
 
-// adopt applies withdrawals from the log or from other holders. While the room is recorded here, only Observe advances a generation: until the recorder knows of a
-// withdrawal, it still adds audio of the old consent.
+// adopt applies withdrawals from the log or from other holders. While the room is recorded here, only Observe advances
+// a generation: until the recorder knows of a withdrawal, it still adds audio of the old consent.
 func (s *Store) adopt(id rotunda.RoomID, room Room, known state) error {
 	s.mu.Lock()
 	observed, ok := s.observed[id]
@@ -167,8 +171,8 @@ func (s *Store) adopt(id rotunda.RoomID, room Room, known state) error {
 	return s.withdraw(id, known, !room.Unknown)
 }
 
-// withdraw deletes the segments that the known withdrawals cover, and then records the withdrawals. If complete is set, known includes those of the log, so legacy
-// segments that remain belong to the current generation.
+// withdraw deletes the segments that the known withdrawals cover, and then records the withdrawals. If complete is set,
+// known includes those of the log, so legacy segments that remain belong to the current generation.
 func (s *Store) withdraw(id rotunda.RoomID, known state, complete bool) error {
 	s.changing.Lock()
 	defer s.changing.Unlock()

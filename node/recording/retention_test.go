@@ -111,7 +111,8 @@ func TestWithdrawalThenConsent(t *testing.T) {
 	}
 }
 
-// Snapshots of earlier versions have no withdrawals. A node that missed one learns it from the marker file on another holder.
+// Snapshots of earlier versions have no withdrawals. A node that missed one learns it from the marker file on another
+// holder.
 func TestWithdrawalOfAnEarlierVersion(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	c.speak(1, "b")
@@ -136,8 +137,9 @@ type history struct {
 	want    map[rotunda.SSRC][]int
 	consent map[rotunda.SSRC]bool // the speakers' wishes, which a restored log may not know
 	backup  roomLog
-	// lost has the speakers whose withdrawal a restore removed from the log. A recorder that does not know that withdrawal deletes their later audio too once it
-	// learns of it. The test accepts the loss of those frames, in optional, and of no others.
+	// lost has the speakers whose withdrawal a restore removed from the log. A recorder that does not know that
+	// withdrawal deletes their later audio too once it learns of it. The test accepts the loss of those frames, in
+	// optional, and of no others.
 	lost     map[rotunda.SSRC]bool
 	optional map[int]bool
 	added    int
@@ -183,12 +185,12 @@ func (h *history) step() {
 		ended := h.log.ended
 		h.log, h.clock = h.backup.clone(), h.clock.Add(10*time.Minute)
 		h.log.ended = ended
-		for id := range h.cut { // nobody could know to wait for a holder that is both unlisted and unreachable
+		for id := range h.cut { // an unlisted, unreachable holder cannot be waited for
 			h.cut[id] = h.cut[id] && slices.Contains(h.log.holders, id)
 		}
 		h.maintain()
 	case 11:
-		// An isolated node without audio may stop, but cannot tell the others that they miss nothing.
+		// An isolated node without audio may stop, but cannot report to the others that they miss nothing.
 		if own, _ := h.stores[node].listSegments(room); (len(own) > 0 || len(h.stores[node].cfg.Peers(room, Room{})) > 0) && h.drain(node) {
 			h.added++
 			h.start(rotunda.NodeID(fmt.Sprint("new", h.added)))
@@ -255,8 +257,9 @@ func runHistory(t *testing.T, seed uint64, bucket http.Handler, path string) {
 	}
 }
 
-// After restarts, drains, partitions, clock steps, log restores, withdrawals, evictions and bucket outages, every consented frame is in the file once, no withdrawn
-// frame is stored anywhere, and all nodes serve the same bytes. See history.lost for the one exception.
+// After restarts, drains, partitions, clock steps, log restores, withdrawals, evictions and bucket outages, every
+// consented frame is in the file once, no withdrawn frame is stored anywhere, and all nodes serve the same bytes. See
+// history.lost for the one exception.
 func TestRandomFailures(t *testing.T) {
 	for seed := range uint64(seeds(20)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { runHistory(t, seed, nil, "") })

@@ -13,24 +13,25 @@ import (
 )
 
 const (
-	// excerptMin is how much of a recording is given at once to who hears a live room from its beginning: it ends with the next pause, and after excerptMax at the latest.
+	// An excerpt ends at the first quiet frame after excerptMin, and after excerptMax at the latest.
 	excerptMin, excerptMax = time.Minute, 90 * time.Second
-	// excerptPauseMax is what is left of a pause.
+	// excerptPauseMax is the length to which longer pauses are shortened.
 	excerptPauseMax = time.Second
-	// excerptBudget is how long it is made, at most, where several talk at once and it is not mixed yet: somebody waits. It has excerptRushedMin then, or more.
+	// excerptBudget limits the time spent on building an excerpt, because a listener is waiting and overlapping speech
+	// may still need mixing. An excerpt that exceeds it ends as soon as it is excerptRushedMin long.
 	excerptBudget, excerptRushedMin = time.Second, 5 * time.Second
 )
 
 // Excerpt is a part of a recording.
 type Excerpt struct {
 	Ogg         []byte
-	From, Until time.Time // Until is where the next one begins
+	From, Until time.Time // Until is the start of the next excerpt
 }
 
-// Since is what was recorded from a time on, a minute or so of it, also while the room is live; the zero time is the beginning. Longer pauses are cut short. Errors: ErrNone,
-// and those of Config.Room.
+// Since returns about a minute of the recording, starting at since; the zero time means the beginning. It also works
+// while the room is live. Long pauses are shortened. Errors: ErrNone, and those of Config.Room.
 func (s *Store) Since(ctx context.Context, id rotunda.RoomID, since time.Time) (Excerpt, error) {
-	e, err, _ := s.builds.Do(fmt.Sprintf("%s since %d", id, since.UnixMicro()), func() (any, error) { // many who come at once begin alike
+	e, err, _ := s.builds.Do(fmt.Sprintf("%s since %d", id, since.UnixMicro()), func() (any, error) { // listeners who join together request the same excerpt
 		return s.since(context.WithoutCancel(ctx), id, since)
 	})
 	if err != nil {
@@ -66,16 +67,16 @@ func (s *Store) since(ctx context.Context, id rotunda.RoomID, since time.Time) (
 	return Excerpt{e.out.Bytes(), e.from.Time(), e.until.Time()}, err
 }
 
-// excerptWriter writes one. It begins with a word, so that a decoder needs nothing before it.
+// excerptWriter writes an Excerpt. It starts with speech, so that a decoder needs no earlier packets.
 type excerptWriter struct {
-	ends       time.Time // of what may be heard; zero: all of it
-	began      time.Time // when the making did
+	ends       time.Time // the trim point; zero: not trimmed
+	began      time.Time // when the build started
 	out        bytes.Buffer
 	writer     *opus.Writer
 	from       segment.Ticks
 	until      segment.Ticks
-	lastSpeech segment.Ticks // when somebody was heard last
-	removed    segment.Ticks // how much was left out
+	lastSpeech segment.Ticks // position of the last frame with a speaker
+	removed    segment.Ticks // total length of the removed silence
 }
 
 func (e *excerptWriter) frame(at segment.Ticks, f *rotunda.Frame) (err error) {
@@ -104,12 +105,12 @@ func (e *excerptWriter) frame(at segment.Ticks, f *rotunda.Frame) (err error) {
 	}
 	e.removed += max(0, at-e.until.Add(excerptPauseMax))
 	e.until = at.Add(rotunda.FrameDuration)
-	return ignoreError(opus.ErrCorrupt, e.writer.Write(uint32(at-e.removed), f.Payload)) // the rest is heard
+	return ignoreError(opus.ErrCorrupt, e.writer.Write(uint32(at-e.removed), f.Payload)) // a corrupt packet is skipped
 }
 
-// ignoreError is err, and nil where that is the one that does not matter.
-func ignoreError(none, err error) error {
-	if errors.Is(err, none) {
+// ignoreError returns nil if err matches ignored, and err otherwise.
+func ignoreError(ignored, err error) error {
+	if errors.Is(err, ignored) {
 		return nil
 	}
 	return err

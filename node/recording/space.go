@@ -15,7 +15,7 @@ import (
 // reserveMax is the free disk space that is left for the control log. On a small disk the reserve is a tenth of the disk.
 const reserveMax = 512 << 20
 
-var errDiskLow = errors.New("the disk is nearly full, and the rest is reserved for the control log")
+var errDiskLow = errors.New("the disk is nearly full; the remaining space is reserved for the control log")
 
 // measure returns the bytes at or below path: those of segments and keys, and those of cached files.
 func measure(path string) (used, cached int64, err error) {
@@ -49,7 +49,8 @@ func (s *Store) remove(paths ...string) error {
 	return nil
 }
 
-// removeCached deletes the room's cached files, except those whose path starts with keep. An empty keep deletes all, and then the caller holds s.changing.
+// removeCached deletes the room's cached files, except those whose path starts with keep. An empty keep deletes all,
+// and then the caller holds s.changing.
 func (s *Store) removeCached(id rotunda.RoomID, keep string) error {
 	if keep != "" {
 		s.changing.Lock()
@@ -65,13 +66,15 @@ func (s *Store) removeCached(id rotunda.RoomID, keep string) error {
 	return nil
 }
 
-// shortage returns by how many bytes the free disk space is below the given multiple of the reserve. It is negative if there is more.
+// shortage returns by how many bytes the free disk space is below the given multiple of the reserve. It is negative if
+// there is more.
 func (s *Store) shortage(reserves int64) int64 {
 	free, total := s.diskSpace(s.cfg.Dir)
 	return reserves*min(reserveMax, total/10) - free
 }
 
-// freeSpace evicts cached files, then segments that are in the bucket. If the disk is still nearly full, it stops all recorders.
+// freeSpace evicts cached files, then segments that are in the bucket. If the disk is still nearly full, it stops all
+// recorders.
 func (s *Store) freeSpace(now time.Time) {
 	if excess := max(s.used.Load()+s.cached.Load()-s.cfg.Max, s.shortage(2)); excess > 0 && s.cached.Load() > 0 {
 		s.evict(s.cachedFiles(now), excess)
@@ -132,11 +135,12 @@ func (s *Store) cachedFiles(now time.Time) (all []evictable) {
 	return all
 }
 
-// uploadedSegments returns the closed segments that are both on the disk and in the bucket, and the premixes of rooms that are no longer recorded.
+// uploadedSegments returns the closed segments that are both on the disk and in the bucket, and the premixes of rooms
+// that are no longer recorded.
 func (s *Store) uploadedSegments(now time.Time) (all []evictable) {
 	for _, id := range s.stored() {
 		t, _ := s.recorder(id)
-		segments, _ := s.scan(id) // what cannot be listed stays
+		segments, _ := s.scan(id) // segments that cannot be listed are not evicted
 		for _, g := range segments {
 			if g.onDisk() && (g.uploaded || g.SSRC == premixSSRC) && (t == nil || g.uploaded && now.Sub(g.modified) > 2*time.Minute) {
 				all = append(all, evictable{[]string{s.path(id, g.segmentInfo)}, g.Size, g.modified})

@@ -20,7 +20,8 @@ const (
 	stateName = "state.json"
 	// cutoffPrefix starts the names of the files in which earlier versions recorded when they deleted a speaker.
 	cutoffPrefix = "taken-out-"
-	// premixMargin is how long after a withdrawal a premix may start and still contain earlier audio, allowing for clock skew.
+	// premixMargin is how long after a withdrawal a premix may start and still contain earlier audio, allowing for
+	// clock skew.
 	premixMargin = time.Minute
 )
 
@@ -47,14 +48,16 @@ func (t times) latest(other times) times {
 
 // state is what a holder stores beside a room's segments. It outlives a restore of the log, and holders exchange it.
 type state struct {
-	// Withdrawn has the withdrawals that the holder has applied. All its segments of a speaker were recorded after that speaker's entry, so the entry acts as a
-	// generation number and no audio timestamp is compared with another node's clock.
+	// Withdrawn has the withdrawals that the holder has applied. All its segments of a speaker were recorded after that
+	// speaker's entry, so the entry acts as a generation number and no audio timestamp is compared with another node's
+	// clock.
 	Withdrawn times `json:"withdrawn,omitempty"`
 	// Renewed has the withdrawals after which the speaker consented again.
 	Renewed times `json:"renewed,omitempty"`
 	// Cutoffs has the withdrawals that earlier versions applied. They cover the segments that began up to that time.
 	Cutoffs times `json:"cutoffs,omitempty"`
-	// Legacy is set while the segments, written by an earlier version, have no generation. Withdrawals then apply to them by time.
+	// Legacy is set while the segments, written by an earlier version, have no generation. Withdrawals then apply to
+	// them by time.
 	Legacy bool `json:"legacy,omitempty"`
 	// Covers lists the nodes whose audio the holder has in full, each with the digest of that node's segments.
 	Covers map[rotunda.NodeID]string `json:"covers,omitempty"`
@@ -94,7 +97,8 @@ func (r Room) withdrawals() state {
 	return st
 }
 
-// correct adds to the log's record the withdrawals that a restored log lacks. It also returns the speakers whose consent in the log is outdated.
+// correct adds the withdrawals that a restored log lacks to the log's record. It also returns the speakers whose
+// consent in the log is outdated.
 func (st state) correct(r Room) (_ Room, outdated []rotunda.SSRC) {
 	logged := timesOf(r.Withdrawn)
 	r.Voices, r.Withdrawn = maps.Clone(r.Voices), map[rotunda.SSRC]time.Time{}
@@ -110,7 +114,8 @@ func (st state) correct(r Room) (_ Room, outdated []rotunda.SSRC) {
 	return r, outdated
 }
 
-// room returns the log's record of a room, corrected by this node's state. Others includes bucketHolder if the bucket may hold the room.
+// room returns the log's record of a room, corrected by this node's state. Others includes bucketHolder if the bucket
+// may hold the room.
 func (s *Store) room(ctx context.Context, id rotunda.RoomID) (Room, error) {
 	room, _, err := s.lookUp(ctx, id)
 	return room, err

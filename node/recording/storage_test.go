@@ -135,7 +135,8 @@ func TestDirectoryIsALinkToAMount(t *testing.T) {
 	}
 }
 
-// A recording from before the bucket was configured is uploaded, survives the loss of all holders, and is still subject to withdrawal and expiry.
+// A recording from before the bucket was configured is uploaded, survives the loss of all holders, and is still subject
+// to withdrawal and expiry.
 func TestBucketOutlivesHolders(t *testing.T) {
 	eachBucket(t, func(t *testing.T, h http.Handler, path string) {
 		c := newCluster(t, "a", "b", "c")
@@ -171,7 +172,8 @@ func TestBucketOutlivesHolders(t *testing.T) {
 	})
 }
 
-// Segments are uploaded while the room is live and evicted only after that. A node without the bucket, as in a rolling upgrade, reads them through the holder.
+// Segments are uploaded while the room is live and evicted only after that. A node without the bucket, as in a rolling
+// upgrade, reads them through the holder.
 func TestBucketOutageAndEviction(t *testing.T) {
 	eachBucket(t, func(t *testing.T, h http.Handler, path string) {
 		c := newCluster(t, "a", "b")

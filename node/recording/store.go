@@ -1,10 +1,12 @@
-// Package recording stores the audio of recorded rooms on the node's disk and, optionally, in a bucket. It builds a recording's file on request.
+// Package recording stores the audio of recorded rooms on the node's disk and, optionally, in a bucket. It builds a
+// recording's file on request.
 //
-// Each room has a directory, with a subdirectory for each speaker that holds a key and the segments encrypted with it (package record). The room's home and standby
-// both record. The node that builds the file fetches the other holders' segments. docs/operate/recording-storage.md describes the formats.
+// Each room has a directory, with a subdirectory for each speaker that holds a key and the segments encrypted with it
+// (package segment). The room's home and standby both record. The node that builds the file fetches the other holders'
+// segments. docs/operate/recording-storage.md describes the formats.
 //
-// The invariant: segments are deleted only because of a recorded erasure, withdrawal or expiry, never because a room is unknown or a node is unreachable.
-// A segment that is in the bucket may also be evicted from the disk.
+// The invariant: segments are deleted only because of a recorded erasure, withdrawal or expiry, never because a room is
+// unknown or a node is unreachable. A segment that is in the bucket may also be evicted from the disk.
 //
 // A Store may be used concurrently.
 package recording
@@ -40,8 +42,8 @@ const (
 
 // Errors that callers distinguish.
 var (
-	ErrNone        = errors.New("nothing of this room is recorded")
-	ErrFull        = errors.New("recordings take all the space that they may")
+	ErrNone        = errors.New("the room has no recorded audio")
+	ErrFull        = errors.New("the storage limit for recordings is reached")
 	ErrUnavailable = errors.New("no holder of the recording is reachable")
 )
 
@@ -58,13 +60,15 @@ type Config struct {
 	// Room returns the log's record of a room. Version changes whenever that may have changed.
 	Room    func(context.Context, rotunda.RoomID) (Room, error)
 	Version func(rotunda.RoomID) string
-	// TakenOut is called repeatedly while the log has a consent that the speaker has since withdrawn. That happens after a restore.
+	// TakenOut is called repeatedly while the log has a consent that the speaker has since withdrawn. That happens
+	// after a restore.
 	TakenOut func(context.Context, rotunda.RoomID, rotunda.SSRC)
 	// Ask sends a request to another node's Answer method.
 	Ask func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error)
 	// Peers returns the other nodes that are alive, not draining and allowed to hold the room, in order of preference.
 	Peers func(rotunda.RoomID, Room) []rotunda.NodeID
-	// Second returns the node that should replace a lost holder, or "". Copied records in the log that this node is a holder.
+	// Second returns the node that should replace a lost holder, or "". Copied records in the log that this node is a
+	// holder.
 	Second func(rotunda.RoomID, Room) rotunda.NodeID
 	Copied func(context.Context, rotunda.RoomID) error
 
@@ -115,7 +119,7 @@ type Store struct {
 	observing chan struct{}           // signals a change of observed; never closed
 	sweepDue  atomic.Bool             // a deletion has not reached the bucket yet
 
-	changing sync.Mutex // serializes changes of state files and deletions; taken before mixing and Tape.writing
+	changing sync.Mutex // serializes state file changes and deletions; taken before mixing and a recorder's writing
 	mixing   sync.Mutex // held while a premix is stored or deleted
 
 	mu        sync.Mutex // guards what follows
@@ -131,7 +135,7 @@ type status struct {
 	version         string // Config.Version at the last comparison
 	unknown         bool
 	queued          bool             // the room is in Store.copying
-	surveyed        time.Time        // when the other holders were last asked
+	surveyed        time.Time        // when the other holders were last queried
 	digest          string           // of the local segments at that time
 	replicas        []rotunda.NodeID // the nodes that had all of them
 	underReplicated bool             // see Stats.UnderReplicated
@@ -186,7 +190,8 @@ func New(cfg Config) (*Store, error) {
 	return s, nil
 }
 
-// Run writes, deletes, replicates and uploads recordings until ctx ends. Each job has its own goroutine, so a slow log, peer or bucket never delays writing.
+// Run writes, deletes, replicates and uploads recordings until ctx ends. Each job has its own goroutine, so a slow log,
+// peer or bucket never delays writing.
 func (s *Store) Run(ctx context.Context) error {
 	defer close(s.stopped)
 	var jobs sync.WaitGroup
@@ -303,7 +308,7 @@ func (p segmentInfo) name() string {
 	return strconv.FormatUint(uint64(p.Epoch), 10) + "-" + strconv.FormatInt(p.Begun, 10) + suffix
 }
 
-// parseSegmentName is the inverse of piece.name.
+// parseSegmentName is the inverse of segmentInfo.name.
 func parseSegmentName(ssrc rotunda.SSRC, name string) (segmentInfo, bool) {
 	epoch, begun, _ := strings.Cut(strings.TrimSuffix(name, filepath.Ext(name)), "-")
 	e, err1 := strconv.ParseUint(epoch, 10, 64)

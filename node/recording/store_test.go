@@ -28,17 +28,17 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// mesh is several nodes' stores, which ask each other.
+// mesh is a set of stores that call each other directly.
 type mesh struct {
 	*testing.T
 	stores map[rotunda.NodeID]*Store
 	down   map[rotunda.NodeID]bool
-	logged Room // what the room's log says; Others is filled in
+	logged Room // the log's record of the room; Others is filled in per node
 	failed []error
 
-	second   rotunda.NodeID // is to have a copy
+	second   rotunda.NodeID // the result of Config.Second
 	copied   []rotunda.NodeID
-	restored []rotunda.SSRC // of whom the log is told
+	restored []rotunda.SSRC // speakers whose withdrawal was written back to the log
 }
 
 func newMesh(t *testing.T, nodes ...rotunda.NodeID) *mesh {
@@ -49,7 +49,7 @@ func newMesh(t *testing.T, nodes ...rotunda.NodeID) *mesh {
 	return m
 }
 
-// open starts a node with what is in its folder.
+// open starts a node with the contents of dir.
 func (m *mesh) open(id rotunda.NodeID, dir string) {
 	m.Helper()
 	s, err := New(Config{
@@ -65,15 +65,15 @@ func (m *mesh) open(id rotunda.NodeID, dir string) {
 			}
 			return r, nil
 		},
-		Ask: func(ctx context.Context, node rotunda.NodeID, question []byte) ([]byte, error) {
+		Ask: func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error) {
 			if m.down[node] {
-				return nil, errors.New("no answer")
+				return nil, errors.New("unreachable")
 			}
-			answer, ours := m.stores[node].Answer(ctx, question)
+			response, ours := m.stores[node].Answer(ctx, request)
 			if !ours {
-				m.Errorf("not taken for a question about recordings: %s", question)
+				m.Errorf("request was not recognized: %s", request)
 			}
-			return answer, nil
+			return response, nil
 		},
 		Failed:   func(_ rotunda.RoomID, err error) { m.failed = append(m.failed, err) },
 		TakenOut: func(_ context.Context, _ rotunda.RoomID, voice rotunda.SSRC) { m.restored = append(m.restored, voice) },
@@ -87,20 +87,20 @@ func (m *mesh) open(id rotunda.NodeID, dir string) {
 
 var began = time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)
 
-// says has a node record somebody's tone, for some seconds of the room.
+// recordTone records a speaker's tone on a node. from and until are seconds since the start of the room.
 func (m *mesh) recordTone(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, from, until int) {
 	m.Helper()
 	enc, err := opus.NewEncoder(opus.EncoderConfig{})
 	must(m.T, err)
 	tone, samples, buf := pcm.Tone{Hertz: hertz, Amplitude: .3}, make([]float32, rotunda.FrameTicks), make([]byte, opus.PacketMax)
-	tape := m.stores[id].Tape(room)
+	recorder := m.stores[id].Tape(room)
 	for i := range 50 * until {
 		tone.Fill(samples)
 		n, err := enc.Encode(samples, buf)
 		must(m.T, err)
 		at := began.Add(time.Duration(i) * rotunda.FrameDuration)
 		if i >= 50*from {
-			tape.Add(at, segment.Voice{SSRC: ssrc, Epoch: 1}, &segment.Packet{
+			recorder.Add(at, segment.Voice{SSRC: ssrc, Epoch: 1}, &segment.Packet{
 				Seq: rotunda.Seq(i + 1), Timestamp: uint32(i * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: pcm.Level(samples), Payload: buf[:n],
 			})
 		}
@@ -110,19 +110,19 @@ func (m *mesh) recordTone(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, f
 	}
 }
 
-// audibleSeconds is in which seconds of the recording, from a node, a tone is heard.
+// audibleSeconds returns the seconds of a node's file in which a tone is audible.
 func (m *mesh) audibleSeconds(id rotunda.NodeID, hertz float64) (seconds []int) {
 	m.Helper()
 	f, err := m.stores[id].File(m.Context(), room)
 	must(m.T, err)
 	defer f.Close()
-	sound, err := opus.DecodeFile(f, 200*pcm.Rate)
+	audio, err := opus.DecodeFile(f, 200*pcm.Rate)
 	must(m.T, err)
-	for i := 0; len(sound) >= pcm.Rate; i++ {
-		if pcm.ToneAmplitude(sound[:pcm.Rate], hertz) > .2 {
+	for i := 0; len(audio) >= pcm.Rate; i++ {
+		if pcm.ToneAmplitude(audio[:pcm.Rate], hertz) > .2 {
 			seconds = append(seconds, i)
 		}
-		sound = sound[pcm.Rate:]
+		audio = audio[pcm.Rate:]
 	}
 	return seconds
 }
@@ -131,12 +131,13 @@ func (m *mesh) expectTone(id rotunda.NodeID, hertz float64, from, until int) {
 	m.Helper()
 	got := m.audibleSeconds(id, hertz)
 	if len(got) != until-from || len(got) > 0 && (got[0] != from || got[len(got)-1] != until-1) {
-		m.Errorf("at %s %v Hz is heard in the seconds %v, want %d to %d", id, hertz, got, from, until)
+		m.Errorf("node %s: %v Hz is audible in seconds %v, want %d to %d", id, hertz, got, from, until)
 	}
 }
 
-// What the nodes of a room have recorded one after another, and at once, is one recording on any node; also where one of them was away at first.
-func TestPartsMakeAWhole(t *testing.T) {
+// Consecutive and overlapping segments from several nodes form one recording on any node, even if a holder was
+// unreachable during the first build.
+func TestSegmentsOfAllHoldersAreMerged(t *testing.T) {
 	m := newMesh(t, "a", "b", "c")
 	m.recordTone("a", 1, 440, 0, 5) // home, until it moved
 	m.recordTone("b", 1, 440, 3, 8) // its standby, which took over
@@ -146,14 +147,14 @@ func TestPartsMakeAWhole(t *testing.T) {
 	index, _, err := m.stores["c"].Index(t.Context(), room)
 	must(t, err)
 	turns := index.Turns
-	for range 2 { // the second time it is there
+	for range 2 { // the second call is served from the cache
 		f, err := m.stores["c"].MP4(t.Context(), room)
 		must(t, err)
 		head := make([]byte, 8)
 		_, err = io.ReadFull(f, head)
 		must(t, errors.Join(err, f.Close()))
 		if string(head[4:]) != "ftyp" {
-			t.Errorf("begins with %q", head)
+			t.Errorf("MP4 file starts with %q, want an ftyp box", head)
 		}
 	}
 	for i, want := range []Turn{{1, 0, 8 * time.Second}, {2, 5 * time.Second, 8 * time.Second}} {
@@ -170,7 +171,8 @@ func TestPartsMakeAWhole(t *testing.T) {
 	m.expectTone("d", 440, 0, 8)
 }
 
-// A voice whose owner takes the consent back is gone from the sound at once, and from every disk with the next comparison. So is a room that was erased.
+// A withdrawn speaker is removed from the file at once, and from every disk by the next Compare. The same holds for an
+// erased room.
 func TestWithdrawn(t *testing.T) {
 	m := newMesh(t, "a", "b")
 	m.recordTone("a", 1, 440, 0, 3)
@@ -182,37 +184,38 @@ func TestWithdrawn(t *testing.T) {
 	for id, s := range m.stores {
 		s.Compare(t.Context())
 		if _, err := os.Stat(s.speakerDir(room, 2)); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("%s has the folder of who took the consent back: %v", id, err)
+			t.Errorf("%s still has the withdrawn speaker's directory: %v", id, err)
 		}
 		if files, _ := filepath.Glob(filepath.Join(s.dir(room), filePrefix+"*")); id == "b" && len(files) != 2 {
-			t.Errorf("%s has the files %v, want that without the voice, and its turns", id, files)
+			t.Errorf("%s has the files %v, want only the new file and its index", id, files)
 		}
 	}
-	for _, c := range []struct { // an old backup of the log has the consent still; who agrees anew is recorded
-		agreed time.Time
-		heard  bool
+	for _, c := range []struct { // a restored log still has the old consent; only a later consent counts
+		consented time.Time
+		heard     bool
 	}{{began, false}, {time.Now().Add(time.Minute), true}} {
-		m.logged = Room{Voices: map[rotunda.SSRC]bool{1: true, 2: true}, Agreed: map[rotunda.SSRC]time.Time{2: c.agreed}}
-		m.open("a", m.stores["a"].cfg.Dir) // it has started since
+		m.logged = Room{Voices: map[rotunda.SSRC]bool{1: true, 2: true}, Agreed: map[rotunda.SSRC]time.Time{2: c.consented}}
+		m.open("a", m.stores["a"].cfg.Dir) // restart
 		m.restored = nil
 		m.stores["a"].Compare(t.Context())
 		if room, err := m.stores["a"].room(t.Context(), room); err != nil || room.Voices[2] != c.heard || !room.Voices[1] || (len(m.restored) == 0) != c.heard {
-			t.Errorf("agreed at %v: %v may be heard, and the log is told of %v (%v)", c.agreed, room.Voices, m.restored, err)
+			t.Errorf("consent at %v: playable speakers %v, restored withdrawals %v (%v)", c.consented, room.Voices, m.restored, err)
 		}
 	}
 	m.logged = Room{Delete: Erased}
 	for id, s := range m.stores {
 		s.Compare(t.Context())
 		if left, err := os.ReadDir(s.cfg.Dir); err != nil || len(left) > 0 || s.used.Load() != 0 {
-			t.Errorf("%s has %v of an erased room, and counts %d bytes (%v)", id, left, s.used.Load(), err)
+			t.Errorf("%s still has %v of an erased room and counts %d bytes (%v)", id, left, s.used.Load(), err)
 		}
 	}
 	if _, err := m.stores["b"].File(t.Context(), room); !errors.Is(err, ErrNone) {
-		t.Errorf("an erased room: %v", err)
+		t.Errorf("File of an erased room: %v, want ErrNone", err)
 	}
 }
 
-// Where there is no more space the room is recorded no more, and the node says so. What was recorded is heard, also after a restart that cut the last write off.
+// At the storage limit, recording stops and the failure is reported. The recorded audio stays playable, even after a
+// restart that truncated the last write.
 func TestFull(t *testing.T) {
 	m := newMesh(t, "a")
 	s := m.stores["a"]
@@ -222,33 +225,33 @@ func TestFull(t *testing.T) {
 		s.reportFailures(began.Add(at))
 	}
 	if len(m.failed) != 2 || !errors.Is(m.failed[0], ErrFull) {
-		t.Errorf("the node was told %v, want twice that there is no space", m.failed)
+		t.Errorf("reported failures: %v, want ErrFull twice", m.failed)
 	}
 	s.Stop(room)
 	s.write(began.Add(time.Minute), false)
 	if err := s.Tape(room).failed; err != nil {
-		t.Errorf("the host cannot begin again: %v", err)
+		t.Errorf("the restarted recorder still fails: %v", err)
 	}
 	if used, _, err := measure(s.cfg.Dir); err != nil || used > s.cfg.Max+segment.KeySize || used < s.cfg.Max/2 {
 		t.Errorf("%d bytes are used, of %d (%v)", used, s.cfg.Max, err)
 	}
-	pieces, err := filepath.Glob(filepath.Join(s.dir(room), "*", "*"+segmentSuffix))
+	segments, err := filepath.Glob(filepath.Join(s.dir(room), "*", "*"+segmentSuffix))
 	must(t, err)
-	b, err := os.ReadFile(pieces[0])
+	b, err := os.ReadFile(segments[0])
 	must(t, err)
-	must(t, os.WriteFile(pieces[0], b[:len(b)-100], 0o600))
+	must(t, os.WriteFile(segments[0], b[:len(b)-100], 0o600))
 	must(t, os.WriteFile(filepath.Join(s.dir(room), tempPrefix+"1"), []byte("half"), 0o600))
 	m.open("a", s.cfg.Dir)
 	if heard := m.audibleSeconds("a", 440); len(heard) < 1 {
-		t.Errorf("heard in the seconds %v", heard)
+		t.Errorf("audible seconds: %v, want at least one", heard)
 	}
 	if _, err := os.Stat(filepath.Join(s.dir(room), tempPrefix+"1")); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("half a file is left: %v", err)
+		t.Errorf("the temporary file was not removed: %v", err)
 	}
 }
 
-// What recording costs a room with one speaker, for each second of it and as long as it goes on.
-func BenchmarkTapes(b *testing.B) {
+// BenchmarkRecorders measures the CPU time per second and the memory needed to record a room with one speaker.
+func BenchmarkRecorders(b *testing.B) {
 	const rooms, seconds = 200, 60
 	s, err := New(Config{Dir: b.TempDir(), Max: 1 << 40, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -279,7 +282,8 @@ func BenchmarkTapes(b *testing.B) {
 	b.ReportMetric(float64(after-before)/rooms/1024, "KiB/room")
 }
 
-// What is trimmed is not heard, to the packet, on any node, and comes back. Times go by the day: they hold when somebody takes their voice out.
+// Trimming is packet-accurate, applies on every node and can be undone. Trim points are wall-clock times, so they stay
+// valid after a withdrawal.
 func TestTrimmed(t *testing.T) {
 	m := newMesh(t, "a", "b")
 	m.recordTone("a", 1, 440, 0, 8)
@@ -290,7 +294,7 @@ func TestTrimmed(t *testing.T) {
 	index, size, err := m.stores["b"].Index(t.Context(), room)
 	must(t, err)
 	if off := index.Began.Sub(m.logged.Begins).Abs(); off > rotunda.FrameDuration || index.Length.Round(100*time.Millisecond) != 5100*time.Millisecond || size == 0 {
-		t.Errorf("%v long from %v on, and %d bytes", index.Length, index.Began, size)
+		t.Errorf("length %v, start %v, size %d bytes", index.Length, index.Began, size)
 	}
 	m.logged.Voices = map[rotunda.SSRC]bool{2: true}
 	m.expectTone("b", 700, 0, 3)
@@ -300,15 +304,16 @@ func TestTrimmed(t *testing.T) {
 		_, err1 := m.stores["a"].File(t.Context(), room)
 		_, err2 := m.stores["a"].Since(t.Context(), room, late)
 		if !errors.Is(err1, ErrNone) || !errors.Is(err2, ErrNone) {
-			t.Errorf("from %v on nothing is left to hear: %v, %v", late, err1, err2)
+			t.Errorf("trimmed to start at %v: File and Since returned %v, %v, want ErrNone", late, err1, err2)
 		}
 	}
 	m.logged.Begins = time.Time{}
 	m.expectTone("a", 700, 0, 3)
 }
 
-// What a node has outlives it: another one makes a copy of what the last one has, but not of who took their voice out.
-func TestALostCopyIsReplaced(t *testing.T) {
+// Another node copies the remaining holders' audio, except that of withdrawn speakers, and serves it after those
+// holders are lost.
+func TestLostCopyIsReplaced(t *testing.T) {
 	m := newMesh(t, "a", "b", "c")
 	m.recordTone("a", 1, 440, 0, 4)
 	m.recordTone("a", 2, 700, 0, 4)
@@ -325,23 +330,23 @@ func TestALostCopyIsReplaced(t *testing.T) {
 	m.stores["a"].replicate(t.Context(), time.Now())
 	m.stores["c"].copy(t.Context(), <-m.stores["c"].copying)
 	if len(m.copied) != 1 || m.copied[0] != "c" {
-		t.Errorf("who says that it has a copy: %v", m.copied)
+		t.Errorf("nodes that reported a copy: %v, want [c]", m.copied)
 	}
 	m.down["a"], m.down["b"] = true, true
 	m.expectTone("c", 440, 0, 6)
 	m.expectTone("c", 700, 0, 0)
 	if _, err := os.Stat(m.stores["c"].speakerDir(room, 2)); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("there is something of who took their voice out: %v", err)
+		t.Errorf("the withdrawn speaker's directory was copied: %v", err)
 	}
-	m.stores["c"].copy(t.Context(), room) // nobody answers: what is here stays, and nobody is told of a copy
+	m.stores["c"].copy(t.Context(), room) // no holder responds: local audio is kept and no copy is reported
 	m.expectTone("c", 440, 0, 6)
 	if len(m.copied) != 1 {
-		t.Errorf("a copy of nothing is one: %v", m.copied)
+		t.Errorf("a failed copy was reported: %v", m.copied)
 	}
 }
 
-// Whoever asks for a recording while somebody takes their voice out of it gets the one without that voice, and not that there is none.
-func TestChangedWhileItIsMade(t *testing.T) {
+// If a speaker withdraws consent during a build, File returns the recording without that speaker instead of ErrNone.
+func TestWithdrawalDuringBuild(t *testing.T) {
 	m := newMesh(t, "a", "c")
 	m.recordLoop("a", 1, 450, 0, 5)
 	m.recordLoop("a", 2, 700, 0, 5)

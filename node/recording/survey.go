@@ -22,10 +22,10 @@ type view struct {
 }
 
 // survey lists the segments on this node and at room.Others. It applies withdrawals that only other holders know of.
-func (s *Store) survey(ctx context.Context, id rotunda.RoomID, room Room, how fetchLimits) (*view, error) {
+func (s *Store) survey(ctx context.Context, id rotunda.RoomID, room Room, limits fetchLimits) (*view, error) {
 	v := &view{peers: map[rotunda.NodeID]listing{}, known: room.withdrawals()}
 	listings, errs := make([]listing, len(room.Others)), make([]error, len(room.Others))
-	listCtx, cancel := context.WithTimeout(ctx, how.listTimeout)
+	listCtx, cancel := context.WithTimeout(ctx, limits.listTimeout)
 	defer cancel()
 	var requests sync.WaitGroup
 	for i, node := range room.Others {
@@ -64,7 +64,8 @@ func (s *Store) survey(ctx context.Context, id rotunda.RoomID, room Room, how fe
 			v.missing = append(v.missing, node)
 		}
 	}
-	// Holders serve their own segments, even evicted ones, so the bucket is missed only where a holder is.
+	// Holders serve their own segments, even evicted ones, so an unreachable bucket matters only if a holder is missing
+	// too or no holder has a segment.
 	if i := slices.Index(room.Others, bucketHolder); i >= 0 && errs[i] != nil && (len(v.missing) > 0 || v.empty()) {
 		v.missing = append(v.missing, bucketHolder)
 	}
@@ -118,11 +119,11 @@ func (s *Store) ownSources(ctx context.Context, id rotunda.RoomID, v *view) (all
 }
 
 // peerSources returns the given segments of a peer.
-func (s *Store) peerSources(ctx context.Context, id rotunda.RoomID, v *view, node rotunda.NodeID, pieces []segmentInfo, how fetchLimits) (all []segment.Source) {
+func (s *Store) peerSources(ctx context.Context, id rotunda.RoomID, v *view, node rotunda.NodeID, segments []segmentInfo, limits fetchLimits) (all []segment.Source) {
 	// Speech and premixes are fetched separately, because only one of them is read for any span.
-	voices := s.newFetcher(ctx, id, node, speech(pieces), how)
-	premixes := s.newFetcher(ctx, id, node, slices.DeleteFunc(slices.Clone(pieces), func(p segmentInfo) bool { return p.SSRC != premixSSRC }), how)
-	for _, p := range pieces {
+	voices := s.newFetcher(ctx, id, node, speech(segments), limits)
+	premixes := s.newFetcher(ctx, id, node, slices.DeleteFunc(slices.Clone(segments), func(p segmentInfo) bool { return p.SSRC != premixSSRC }), limits)
+	for _, p := range segments {
 		from := voices
 		if p.SSRC == premixSSRC {
 			from = premixes
@@ -132,8 +133,9 @@ func (s *Store) peerSources(ctx context.Context, id rotunda.RoomID, v *view, nod
 	return all
 }
 
-// allSources returns the valid segments of all reachable holders. It reads a segment from the bucket only if the node that uploaded it does not list it.
-func (s *Store) allSources(ctx context.Context, id rotunda.RoomID, v *view, how fetchLimits) []segment.Source {
+// allSources returns the valid segments of all reachable holders. It reads a segment from the bucket only if the node
+// that uploaded it does not list it.
+func (s *Store) allSources(ctx context.Context, id rotunda.RoomID, v *view, limits fetchLimits) []segment.Source {
 	type heldBy struct {
 		node rotunda.NodeID
 		segmentInfo
@@ -148,7 +150,7 @@ func (s *Store) allSources(ctx context.Context, id rotunda.RoomID, v *view, how 
 		}
 	}
 	for _, node := range sortedKeys(v.peers) {
-		all = append(all, s.peerSources(ctx, id, v, node, v.valid(v.peers[node]), how)...)
+		all = append(all, s.peerSources(ctx, id, v, node, v.valid(v.peers[node]), limits)...)
 	}
 	for _, o := range v.bucket.objects {
 		if !listed[heldBy{o.node, o.segmentInfo}] && !o.excludedBy(v.known) {
@@ -158,18 +160,19 @@ func (s *Store) allSources(ctx context.Context, id rotunda.RoomID, v *view, how 
 	return all
 }
 
-// sources returns the room's segments on this node and at others, without withdrawn ones. If a holder is missing, complete is false.
-func (s *Store) sources(ctx context.Context, id rotunda.RoomID, others []rotunda.NodeID, how fetchLimits) (all []segment.Source, complete bool, err error) {
+// sources returns the room's segments on this node and at others, without withdrawn ones. If a holder is missing,
+// complete is false.
+func (s *Store) sources(ctx context.Context, id rotunda.RoomID, others []rotunda.NodeID, limits fetchLimits) (all []segment.Source, complete bool, err error) {
 	room, err := s.room(ctx, id)
 	if err != nil {
 		return nil, false, err
 	}
 	room.Others = others
-	v, err := s.survey(ctx, id, room, how)
+	v, err := s.survey(ctx, id, room, limits)
 	if err != nil {
 		return nil, false, err
 	}
-	return s.allSources(ctx, id, v, how), len(v.missing) == 0, nil
+	return s.allSources(ctx, id, v, limits), len(v.missing) == 0, nil
 }
 
 // damaged reports whether a read failed because of the segment's content, so that a retry cannot help.

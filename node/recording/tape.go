@@ -17,9 +17,10 @@ import (
 )
 
 const (
-	// segmentDuration is how long a segment is written. It is closed earlier, segmentIdleTimeout after its last packet.
+	// A segment is closed after segmentDuration, or earlier if it receives no packet for segmentIdleTimeout.
 	segmentDuration, segmentIdleTimeout = time.Minute, 5 * time.Second
-	// waitingMax is how many bytes of one stream may wait for a slow disk: a minute at the usual bitrate, seconds at the highest.
+	// waitingMax is how many bytes of one stream may wait for a slow disk: a minute at the usual bitrate, seconds at
+	// the highest.
 	waitingMax = 256 << 10
 	// retryFor is how long writes may fail before the recording is reported as failed. Until then no packet is lost.
 	retryFor = 15 * time.Second
@@ -38,11 +39,11 @@ type Tape struct {
 	stopped bool // Stop was called; guarded by Store.mu
 
 	writing sync.Mutex // held during writes, and guards failing; taken before mu
-	failing time.Time  // since when writes fail; zero if the last ones succeeded
+	failing time.Time  // when writes started to fail; zero if the last ones succeeded
 
 	mu        sync.Mutex // guards what follows
 	segments  map[segment.Voice]*openSegment
-	closing   []*openSegment // segments that take no more packets and are not completely written
+	closing   []*openSegment // segments that accept no more packets and are not completely written
 	failed    error          // why packets are discarded
 	transient bool           // failed is cleared when a write succeeds
 	reported  time.Time      // when Config.Failed was last called
@@ -57,14 +58,14 @@ type openSegment struct {
 	since time.Time
 	last  time.Time // arrival of the last packet
 
-	// The holder of Tape.writing owns the rest.
+	// The recorder's writing mutex guards the rest.
 	blocks    []segment.Block // not sealed yet
 	unwritten []byte          // sealed, and counted as used space
 	sealing   *segment.Writer // nil until the file is created
 	file      *os.File
 }
 
-// Tape returns the room's tape, until Stop.
+// Tape returns the room's recorder, creating or restarting it if necessary. It is valid until Stop.
 func (s *Store) Tape(id rotunda.RoomID) *Tape {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -82,7 +83,7 @@ func (s *Store) Tape(id rotunda.RoomID) *Tape {
 	return t
 }
 
-// Stop ends the room's tape. Its buffered packets are written soon.
+// Stop stops the room's recorder. Its buffered packets are written in the background.
 func (s *Store) Stop(id rotunda.RoomID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -120,7 +121,7 @@ func (t *Tape) now(now time.Time) (time.Time, bool) {
 	return time.UnixMicro(t.origin).Add(now.Sub(t.arrived)), !t.arrived.IsZero()
 }
 
-// write flushes all tapes. With all, it also closes their segments.
+// write flushes all recorders. If all is set, it also closes their segments.
 func (s *Store) write(now time.Time, all bool) {
 	for _, t := range s.allRecorders() {
 		s.mu.Lock()
@@ -158,13 +159,14 @@ func (s *Store) reportFailures(now time.Time) {
 		}
 		t.mu.Unlock()
 		if err != nil && again {
-			s.cfg.Logger.Error("a room is not recorded any more", "room", t.id, "error", err)
+			s.cfg.Logger.Error("recording of a room failed", "room", t.id, "error", err)
 			s.cfg.Failed(t.id, err)
 		}
 	}
 }
 
-// write writes the buffered packets and closes finished segments; with over, all segments. It reports whether nothing is left to write.
+// write writes the buffered packets and closes finished segments, or all segments if over is set. It reports whether
+// nothing is left to write.
 func (t *Tape) write(now time.Time, over bool) (done bool) {
 	t.writing.Lock()
 	defer t.writing.Unlock()
@@ -218,7 +220,7 @@ func (t *Tape) noteResult(now time.Time, err error) {
 	full := errors.Is(err, ErrFull)
 	switch {
 	case err == nil && !t.failing.IsZero():
-		t.store.cfg.Logger.Info("a recording can be written again", "room", t.id, "after", now.Sub(t.failing).Round(time.Second))
+		t.store.cfg.Logger.Info("writes to a recording have recovered", "room", t.id, "after", now.Sub(t.failing).Round(time.Second))
 		t.failing = time.Time{}
 	case err != nil && !full && t.failing.IsZero():
 		t.store.cfg.Logger.Warn("cannot write a recording; buffering and retrying", "room", t.id, "error", err)
@@ -236,8 +238,8 @@ func (t *Tape) noteResult(now time.Time, err error) {
 	}
 }
 
-// flush appends a segment's blocks to its file. After an error other than ErrFull, the next call continues at the byte where this
-// one stopped. The caller holds t.writing.
+// flush appends a segment's blocks to its file. After an error other than ErrFull, the next call continues at the byte
+// where this one stopped. The caller holds t.writing.
 func (t *Tape) flush(v *openSegment) error {
 	s := t.store
 	for len(v.unwritten) > 0 || len(v.blocks) > 0 {
@@ -313,7 +315,7 @@ func (t *Tape) drop(ssrc rotunda.SSRC) {
 	})
 }
 
-// makeKey returns the key in a speaker's folder, and creates it if there is none.
+// makeKey returns the key in a speaker's directory, and creates it if there is none.
 func (s *Store) makeKey(dir string) (key [segment.KeySize]byte, err error) {
 	if key, err = readKey(dir); !errors.Is(err, fs.ErrNotExist) {
 		return key, err

@@ -19,7 +19,7 @@ import (
 	"rotunda/node/recording/segment"
 )
 
-// premix lets a node mix ahead, as the home of a room that has lasted so many seconds.
+// premix runs the premixer on a node, as the home of a room that has lasted the given number of seconds.
 func (m *mesh) premix(id rotunda.NodeID, seconds int) {
 	m.stores[id].premixRoom(m.Context(), began.Add(time.Duration(seconds)*time.Second), room, m.logged, segment.TicksOf(began.UnixMicro()).Cell())
 }
@@ -48,8 +48,8 @@ func (m *mesh) fileBytes(id rotunda.NodeID) []byte {
 	return b
 }
 
-// During a partition, two homes premix the same spans from different packets. The file has the packets of both, and its frames
-// depend neither on the node nor on the premixes.
+// During a partition, two homes premix the same spans from different packets. The file has the packets of both, and its
+// frames depend neither on the node nor on the premixes.
 func TestPartitionedHomes(t *testing.T) {
 	m := newMesh(t, "a", "b")
 	m.recordLoop("a", 1, 450, 0, 5)
@@ -108,7 +108,8 @@ func (m *mesh) silence(id rotunda.NodeID, ssrc rotunda.SSRC, from, until int) {
 	}
 }
 
-// The wait for the first speaker and a recording break are removed. A pause in the conversation stays, and every turn still has its time of day.
+// The wait for the first speaker and a recording break are removed. A pause in the conversation stays, and every turn
+// keeps its wall-clock time.
 func TestSilenceIsRemoved(t *testing.T) {
 	m := newMesh(t, "a")
 	m.silence("a", 1, 0, 180)
@@ -145,12 +146,12 @@ func TestSilenceIsRemoved(t *testing.T) {
 			t.Errorf("from %d s: turns at %v, want %v; index %+v", c.begins, turns, c.turns, index)
 		}
 		if heard := m.audibleSeconds("a", 700); len(heard) < 2 || time.Duration(heard[0])*time.Second > index.Turns[len(turns)-1].From+time.Second {
-			t.Errorf("from %d s: the last speaker is heard in the seconds %v; index %+v", c.begins, heard, index)
+			t.Errorf("from %d s: the last speaker is audible in seconds %v; index %+v", c.begins, heard, index)
 		}
 	}
 }
 
-// A write error that passes loses no packet. One that lasts is reported, and the recording resumes if nobody has stopped it.
+// A transient write error loses no packet. A lasting one is reported, and the recording resumes unless it was stopped.
 func TestWriteErrors(t *testing.T) {
 	for _, c := range []struct {
 		name           string

@@ -25,7 +25,8 @@ const (
 	uploadEvery = 2 * time.Second
 	// uploadAfter is how long a segment of a live room must be unchanged before it is uploaded.
 	uploadAfter = 6 * time.Second
-	// sweepEvery is how often all rooms in the bucket are compared with the log. A deletion on this node starts a sweep within compareEvery.
+	// sweepEvery is how often all rooms in the bucket are compared with the log. A deletion on this node starts a sweep
+	// within compareEvery.
 	sweepEvery = 5 * time.Minute
 	// resweepEvery is how often withdrawals are applied again, in case a node uploaded late and then failed.
 	resweepEvery = 6 * time.Hour
@@ -278,7 +279,8 @@ func (s *Store) inBucket(id rotunda.RoomID, room Room) bool {
 	return err == nil && complete && s.update(id, nil).uploaded == string(b)
 }
 
-// sweep applies erasures, withdrawals and expiries to all rooms in the bucket, including those whose holders no longer exist.
+// sweep applies erasures, withdrawals and expiries to all rooms in the bucket, including those whose holders no longer
+// exist.
 func (s *Store) sweep(ctx context.Context) error {
 	folders, err := s.cfg.Bucket.Folders(ctx)
 	if err != nil {

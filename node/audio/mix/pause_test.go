@@ -11,11 +11,11 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// step is the length of the pieces whose levels are compared.
+// step is the length of the windows whose levels are compared, in samples.
 const step = pcm.Rate / 10
 
-// roomy is speech with pauses of a second and a half, and a quiet room behind it all.
-func roomy(seed uint64) []float32 {
+// speechWithNoise returns speech with pauses of 1.5 s over quiet background noise.
+func speechWithNoise(seed uint64) []float32 {
 	var x []float32
 	for i := range uint64(3) {
 		x = slices.Concat(x, pcm.Speech(seed+i, 2*pcm.Rate), make([]float32, 3*pcm.Rate/2))
@@ -27,7 +27,7 @@ func roomy(seed uint64) []float32 {
 	return x
 }
 
-// levels are those of the pieces of x, in dB, from a sample on.
+// levels returns the level in dB of each window of x, starting at sample from.
 func levels(x []float32, from int) (out []float64) {
 	for ; from+step <= len(x); from += step {
 		out = append(out, 10*math.Log10(pcm.Power(x[from:from+step])+1e-12))
@@ -35,20 +35,20 @@ func levels(x []float32, from int) (out []float64) {
 	return out
 }
 
-// direct is what a player makes of a talker's own packets.
+// direct decodes a talker's packets without the mixer.
 func (k talker) direct(t testing.TB) []float32 {
 	var h heard
 	for _, a := range k.arrivals(t, rand.New(rand.NewPCG(1, 2))) {
-		a.frame.Timestamp -= 4_294_900_000 // as arrivals begins
+		a.frame.Timestamp -= 4_294_900_000 // the first timestamp that arrivals uses
 		h.frames = append(h.frames, a.frame)
 	}
 	h.decode(t)
 	return h.audio
 }
 
-// unlike is the share of pieces of a that are more than 3 dB louder or softer than b at the same time, give or take 30 ms, and the widest
-// difference. b may be late as a whole.
-func unlike(a, b []float32) (share, widest float64) {
+// levelMismatch returns the share of windows in which a and b differ by more than 3 dB, and the largest difference. It
+// allows 30 ms of misalignment per window and a constant delay of b.
+func levelMismatch(a, b []float32) (share, widest float64) {
 	share = 1
 	for lag := 0; lag < pcm.Rate/5; lag += pcm.Rate / 200 {
 		apart, most, n := 0, 0., 0
@@ -69,36 +69,36 @@ func unlike(a, b []float32) (share, widest float64) {
 	return share, widest
 }
 
-// Between two sentences the room behind a speaker is heard as it is directly, with and without DTX, for one speaker and for two who pause at
-// the same time, and also where packets are lost on the way to the mixer.
-func TestPausesSoundAsTheyAre(t *testing.T) {
+// Background noise in pauses keeps its level through the mixer: with and without DTX, for one speaker and for two who
+// pause together, and with packet loss before the mixer.
+func TestPausesKeepBackgroundNoise(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string
 		dtx  bool
 		loss float64
 		two  bool
-		most float64 // of the pieces
+		most float64 // share of windows that may differ
 	}{
 		{"dtx", true, 0, false, 0}, {"no dtx", false, 0, false, 0}, {"loss", true, .03, false, .05},
 		{"two", true, 0, true, 0}, {"two without dtx", false, 0, true, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			ada := talker{ssrc: 1, audio: roomy(20), dtx: c.dtx}
+			ada := talker{ssrc: 1, audio: speechWithNoise(20), dtx: c.dtx}
 			want := ada.direct(t)
 			ada.delay = jittery(0, 0, c.loss)
 			all := []talker{ada}
 			if c.two {
-				bob := talker{ssrc: 2, audio: roomy(40), dtx: c.dtx}
+				bob := talker{ssrc: 2, audio: speechWithNoise(40), dtx: c.dtx}
 				for i, v := range bob.direct(t)[:len(want)] {
 					want[i] += v
 				}
 				all = append(all, bob)
 			}
 			h := play(t, time.Duration(len(ada.audio))*time.Second/pcm.Rate, mix.Options{}, all...)
-			share, widest := unlike(want, h.audio)
-			t.Logf("%.1f %% of the pieces differ by more than 3 dB, the widest by %.1f dB; %+v", 100*share, widest, h.mixer.Stats())
+			share, widest := levelMismatch(want, h.audio)
+			t.Logf("%.1f %% of the windows differ by more than 3 dB, at most by %.1f dB; %+v", 100*share, widest, h.mixer.Stats())
 			if share > c.most {
 				t.Errorf("want %.0f %% at most\n%.0f\n%.0f", 100*c.most, levels(want, 0), levels(h.audio, 0))
 			}
@@ -106,8 +106,9 @@ func TestPausesSoundAsTheyAre(t *testing.T) {
 	}
 }
 
-// While a frame names somebody, the next one follows within 40 ms. A room's standby takes a longer gap in speech for the end of its home.
-func TestWhoIsNamedIsFollowed(t *testing.T) {
+// A frame that lists a speaker is followed by another within 40 ms. The standby treats a longer gap in speech as a
+// failure of the home.
+func TestNoFrameGapDuringSpeech(t *testing.T) {
 	t.Parallel()
 	fading := make([]float32, 4*pcm.Rate)
 	for i := range fading {
@@ -115,15 +116,15 @@ func TestWhoIsNamedIsFollowed(t *testing.T) {
 		fading[i] = float32(.5 * math.Sin(2*math.Pi*440*at) * math.Exp(-at/.75))
 	}
 	for name, ada := range map[string]talker{
-		"pauses": {ssrc: 1, audio: roomy(20), dtx: true}, "a note fades": {ssrc: 1, audio: slices.Concat(fading, fading), dtx: true},
+		"pauses": {ssrc: 1, audio: speechWithNoise(20), dtx: true}, "a note fades": {ssrc: 1, audio: slices.Concat(fading, fading), dtx: true},
 	} {
 		h := play(t, time.Duration(len(ada.audio))*time.Second/pcm.Rate, mix.Options{}, ada)
 		if h.mixer.Stats().Passed == 0 {
-			t.Errorf("%s: nothing was passed on", name)
+			t.Errorf("%s: no packet was forwarded", name)
 		}
 		for i, f := range h.frames[:len(h.frames)-1] {
 			if gap := h.times[i+1] - h.times[i]; f.Sources.Len() > 0 && gap > 40*time.Millisecond {
-				t.Errorf("%s: after %v, where a frame of %d bytes names somebody, none comes for %v", name, h.times[i], len(f.Payload), gap)
+				t.Errorf("%s: at %v, a frame of %d bytes lists a speaker and is followed by a gap of %v", name, h.times[i], len(f.Payload), gap)
 			}
 		}
 	}

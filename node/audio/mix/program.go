@@ -7,7 +7,7 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// encode makes the frame of what was mixed.
+// encode encodes the current mix and emits it as a frame.
 func (m *Mixer) encode(now time.Time, active bool) {
 	m.limit.process(m.sum[:])
 	n := copy(m.packet[:], stillness[:])
@@ -19,7 +19,7 @@ func (m *Mixer) encode(now time.Time, active bool) {
 		m.solo.after = max(0, m.solo.after-1)
 		var err error
 		if n, err = m.enc.Encode(m.sum[:], m.packet[:]); err != nil || n <= 0 {
-			m.enc = nil // a fresh one is in a known state
+			m.enc = nil // a new encoder starts in a known state
 			m.stats.EncodeFailed++
 			return
 		}
@@ -31,7 +31,7 @@ func (m *Mixer) encode(now time.Time, active bool) {
 	m.out(f)
 }
 
-// emitSilence makes a frame without sound, where there is nothing to mix.
+// emitSilence emits a silent frame when there is nothing to mix.
 func (m *Mixer) emitSilence(now time.Time) {
 	m.stats.Frames++
 	f := m.frame(now, m.packet[:copy(m.packet[:], stillness[:])])
@@ -39,12 +39,12 @@ func (m *Mixer) emitSilence(now time.Time) {
 	m.out(f)
 }
 
-// emitRefresh makes the frame of a silent room: none, or every Refresh one that says that the room is still there.
+// emitRefresh emits one frame per Options.Refresh while the room is silent, to show that the program is still running.
 func (m *Mixer) emitRefresh(now time.Time) {
 	if !m.sent.IsZero() && m.clock.Sub(m.sent) < m.opt.Refresh-early {
 		return
 	}
-	m.limit.gain = 1 // nobody hears it come back
+	m.limit.gain = 1 // the reset is inaudible during silence
 	n := copy(m.packet[:], stillness[:])
 	if m.enc != nil {
 		var err error
@@ -79,7 +79,7 @@ func (m *Mixer) frame(now time.Time, payload []byte) *rotunda.Frame {
 	return &m.made
 }
 
-// listSpeakers names the active speakers, loudest first; among equals the lower SSRC.
+// listSpeakers adds the active speakers to the list, loudest first. The lower SSRC wins a tie.
 func (m *Mixer) listSpeakers(to *rotunda.Sources) {
 	var order [SpeakersMax]*speaker
 	n := 0

@@ -9,9 +9,9 @@ import (
 	"rotunda/node/audio/opus"
 )
 
-// Where a node is short of time, of several voices the loudest is passed on alone, and nothing is decoded. Somebody much louder takes its place. As soon as there is
-// time, all are mixed again.
-func TestShortOfTimeTheLoudestIsHeard(t *testing.T) {
+// An overloaded mixer forwards only the loudest speaker and decodes nothing. A much louder speaker takes over. When the
+// overload ends, all speakers are mixed again.
+func TestOverloadForwardsLoudestSpeaker(t *testing.T) {
 	t.Parallel()
 	const length = 6 * time.Second
 	soft, loud, louder := talker{ssrc: 1, audio: tone(300, .01, length)}, talker{ssrc: 2, audio: tone(500, .1, length)}, talker{ssrc: 3, audio: tone(700, .6, time.Second)}
@@ -33,7 +33,7 @@ func TestShortOfTimeTheLoudestIsHeard(t *testing.T) {
 			decoded = m.Stats().Decoded
 		case 200:
 			if n := m.Stats().Decoded - decoded; n > 0 {
-				t.Errorf("%d packets were decoded while there was no time", n)
+				t.Errorf("%d packets were decoded during overload", n)
 			}
 			m.Spare(false)
 		}
@@ -60,7 +60,7 @@ func TestShortOfTimeTheLoudestIsHeard(t *testing.T) {
 			continue
 		}
 		if f.Sources != want {
-			t.Fatalf("packet %d: %v are heard, want %v", i, f.Sources, want)
+			t.Fatalf("packet %d: sources = %v, want %v", i, f.Sources, want)
 		}
 	}
 }

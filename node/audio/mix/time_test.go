@@ -10,9 +10,9 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// However often people talk over each other, mute and come again, the program is in its time after ten minutes: neither do players fall behind, nor is a
-// recording out of step.
-func TestTheProgramKeepsItsTime(t *testing.T) {
+// The program's timestamps do not drift over ten minutes of overlapping speech, mutes and rejoins. Drift would delay
+// players and put recordings out of sync.
+func TestProgramDoesNotDrift(t *testing.T) {
 	t.Parallel()
 	m := tap(mix.Options{}, mix.Codecs{
 		NewDecoder: func() (mix.Decoder, error) { return &hum{pcm.Tone{Hertz: 300, Amplitude: .1}}, nil },
@@ -44,7 +44,7 @@ func TestTheProgramKeepsItsTime(t *testing.T) {
 		}
 		for _, f := range m.frames {
 			if off := int(f.Timestamp) - i*frame; off < -2*frame || off > 2*frame {
-				t.Fatalf("after %v the program is %d ticks from its time", now.Sub(start), off)
+				t.Fatalf("after %v the program has drifted by %d ticks", now.Sub(start), off)
 			}
 		}
 		m.frames = nil

@@ -1,4 +1,5 @@
-// Package mp4 writes sound for players that do not take Ogg: the same Opus packets in an MP4 file. Its table comes first, so that it plays while it is fetched.
+// Package mp4 remuxes Ogg Opus files to MP4 for players that do not support Ogg. The sample table precedes the audio,
+// so playback can start during the download.
 package mp4
 
 import (
@@ -14,12 +15,12 @@ import (
 	"rotunda/node/audio/opus"
 )
 
-// ErrTooLong says that there is more sound than such a file has room for: about a day.
-var ErrTooLong = errors.New("too long for an MP4 file")
+// ErrTooLong reports that the audio exceeds the 32-bit duration of an MP4 track, about one day.
+var ErrTooLong = errors.New("the audio is too long for an MP4 file")
 
-// Write writes what an Ogg Opus file has. It reads that twice: first for the table.
-func Write(w io.Writer, sound io.ReadSeeker) error {
-	in, err := opus.NewReader(sound)
+// Write copies the packets of the Ogg Opus file src to w as MP4. It reads src twice, first to build the sample table.
+func Write(w io.Writer, src io.ReadSeeker) error {
+	in, err := opus.NewReader(src)
 	if err != nil {
 		return err
 	}
@@ -42,10 +43,10 @@ func Write(w io.Writer, sound io.ReadSeeker) error {
 		}
 		track.Samples = append(track.Samples, &pmp4.Sample{Duration: uint32(p.Ticks), PayloadSize: uint32(len(p.Payload)), GetPayload: payload})
 	}
-	if _, err := sound.Seek(0, io.SeekStart); err != nil {
+	if _, err := src.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	if again, err = opus.NewReader(sound); err != nil {
+	if again, err = opus.NewReader(src); err != nil {
 		return err
 	}
 	if err := (pmp4.Presentation{Tracks: []*pmp4.Track{track}}).Marshal(w); err != nil {

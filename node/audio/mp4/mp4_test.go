@@ -13,7 +13,7 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// Every packet is in the file, in its order, after a table that says where.
+// The file contains every packet in order, after the sample table.
 func TestWrite(t *testing.T) {
 	var ogg, out bytes.Buffer
 	w, err := opus.NewWriter(&ogg)
@@ -44,14 +44,14 @@ func TestWrite(t *testing.T) {
 		t.Fatal(err)
 	}
 	if table, data := bytes.Index(out.Bytes(), []byte("moov")), bytes.Index(out.Bytes(), []byte("mdat")); table < 0 || data < table {
-		t.Errorf("the table is at %d, the sound at %d", table, data)
+		t.Errorf("moov is at %d and mdat at %d, want moov first", table, data)
 	}
 	var file pmp4.Presentation
 	if err := file.Unmarshal(bytes.NewReader(out.Bytes())); err != nil || len(file.Tracks) != 1 || len(file.Tracks[0].Samples) != len(sent) {
 		t.Fatalf("%v, %+v", err, file)
 	}
 	if file.Tracks[0].TimeOffset != -opus.Lookahead {
-		t.Errorf("begins at %d, want %d", file.Tracks[0].TimeOffset, -opus.Lookahead)
+		t.Errorf("time offset = %d, want %d", file.Tracks[0].TimeOffset, -opus.Lookahead)
 	}
 	for i, s := range file.Tracks[0].Samples {
 		if got, err := s.GetPayload(); err != nil || !bytes.Equal(got, sent[i]) || s.Duration != rotunda.FrameTicks {
@@ -59,6 +59,6 @@ func TestWrite(t *testing.T) {
 		}
 	}
 	if err := Write(io.Discard, bytes.NewReader([]byte("no sound"))); !errors.Is(err, opus.ErrNotOpus) {
-		t.Errorf("something else: %v", err)
+		t.Errorf("Write of invalid input: %v, want ErrNotOpus", err)
 	}
 }

@@ -40,7 +40,7 @@ type Reader struct {
 }
 
 // ErrNotOpus is wrapped by the error for a file that is not Ogg Opus, or is of a shape that the mesh does not carry.
-var ErrNotOpus = errors.New("not an ogg opus file that can be sent")
+var ErrNotOpus = errors.New("not a supported ogg opus file")
 
 // packetMax is the longest packet that is held in memory. Comments may hold a picture (RFC 7845 §5.2): of them the beginning is enough.
 const packetMax = 1 << 16

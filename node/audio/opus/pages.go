@@ -7,28 +7,29 @@ import (
 	"rotunda/node/audio/opus/packet"
 )
 
-// Pages makes an endless Ogg Opus stream in pieces that many can be sent: whoever comes gets the headers first, and goes on with the
-// next piece. Make it with NewPages.
+// Pages produces an endless Ogg Opus stream in chunks that many listeners can share. A new listener receives the
+// headers and then continues with the next chunk. Create it with NewPages.
 type Pages struct {
 	headers []byte
 	page    ogg.Page
-	packets []byte // of the page that is being made
+	packets []byte // of the current page
 	lengths []int
-	done    []byte // pages that are full
+	done    []byte // finished pages
 	count   int    // packets since the last cut
 }
 
-// NewPages begins a stream with the given serial number. Its headers have so many bytes more than they need, up to 64,000.
+// NewPages starts a stream with the given serial number. padding is the number of bytes added to its headers, up to
+// 64,000.
 func NewPages(serial uint32, padding int) *Pages {
 	p := &Pages{}
 	p.headers, p.page = appendHeaders(nil, serial, padding, Lookahead)
 	return p
 }
 
-// Headers are the pages that come first.
+// Headers returns the header pages of the stream.
 func (p *Pages) Headers() []byte { return p.headers }
 
-// Add appends a copy of a packet that plays for so many ticks.
+// Add appends a copy of a packet with a duration of ticks.
 func (p *Pages) Add(b []byte, ticks int) {
 	if p.lengths = append(p.lengths, len(b)); !ogg.Fits(p.lengths...) {
 		p.lengths = p.lengths[:len(p.lengths)-1]
@@ -40,7 +41,7 @@ func (p *Pages) Add(b []byte, ticks int) {
 	p.count++
 }
 
-// finishPage ends a page. Its granule position is that of its last packet's end.
+// finishPage completes the current page. Its granule position is the end of its last packet.
 func (p *Pages) finishPage() {
 	if len(p.lengths) == 0 {
 		return
@@ -54,7 +55,7 @@ func (p *Pages) finishPage() {
 	p.packets, p.lengths = p.packets[:0], p.lengths[:0]
 }
 
-// Cut returns all that was added since the last cut, in a copy of its own, and how many packets that is.
+// Cut returns a copy of the pages added since the last cut, and the number of packets in them.
 func (p *Pages) Cut() (pages []byte, packets int) {
 	p.finishPage()
 	pages, packets = bytes.Clone(p.done), p.count
@@ -62,14 +63,15 @@ func (p *Pages) Cut() (pages []byte, packets int) {
 	return pages, packets
 }
 
-// Last is the page that ends the stream.
+// Last returns the page that ends the stream.
 func (p *Pages) Last() []byte {
 	last := p.page
 	last.Flags = ogg.Last
 	return last.Append(nil)
 }
 
-// AppendFilled appends pages that Cut returned, each padded to 64 kB if it has two packets or more. Sound, times and page numbers stay the same.
+// AppendFilled appends pages that Cut returned, each padded to 64 kB if it has two packets or more. The audio, granule
+// positions and page numbers do not change.
 func AppendFilled(dst, pages []byte) []byte {
 	const segmentsMax, growthMax = 255, 128 // players may refuse a packet of more than 61,440 bytes (RFC 7845 §6)
 	r := ogg.NewReader(bytes.NewReader(pages))

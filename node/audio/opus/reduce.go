@@ -10,11 +10,12 @@ import (
 	"rotunda/node/audio/opus/packet"
 )
 
-// reducedBitrate is that of what was too large: music sounds as it did, and 60 ms of it are short enough.
+// reducedBitrate is the bitrate of re-encoded packets. It preserves the quality of music, and 60 ms still fit in one
+// packet.
 const reducedBitrate = 96000
 
-// Reducer makes packets that are too long for the mesh shorter, by encoding their sound anew: Opus goes up to 510 kbit/s. The zero value is
-// ready and costs nothing before the first such packet.
+// Reducer re-encodes packets that are too large for the mesh; Opus allows up to 510 kbit/s. The zero value is ready to
+// use and allocates nothing before the first such packet.
 type Reducer struct {
 	stereo  bool
 	dec     *gopus.Decoder
@@ -24,7 +25,8 @@ type Reducer struct {
 	out     []byte
 }
 
-// Reduce returns a packet that sounds like b and has at most PacketMax bytes, valid until the next call. It takes packets of 20, 40 and 60 ms.
+// Reduce re-encodes b as a packet of at most PacketMax bytes, which is valid until the next call. It accepts packets of
+// 20, 40 and 60 ms.
 func (r *Reducer) Reduce(b []byte) ([]byte, error) {
 	info, err := packet.Parse(b)
 	if err != nil {
@@ -41,7 +43,7 @@ func (r *Reducer) Reduce(b []byte) ([]byte, error) {
 	}
 	frames := n / FrameSamples
 	if n%FrameSamples != 0 || frames < 1 || frames > len(r.parts) {
-		return nil, fmt.Errorf("opus: %d samples do not fit the mesh's frames", n)
+		return nil, fmt.Errorf("opus: packet has %d samples, want a duration of 20, 40 or 60 ms", n)
 	}
 	for i := range frames {
 		if r.parts[i] == nil {
@@ -56,7 +58,7 @@ func (r *Reducer) Reduce(b []byte) ([]byte, error) {
 	}
 	var ok bool
 	if r.out, ok = packet.Merge(r.out[:0], r.parts[:frames]); !ok || len(r.out) > rotunda.PayloadMax {
-		return nil, errors.New("opus: the shorter frames do not share a packet")
+		return nil, errors.New("opus: cannot merge the re-encoded frames into one packet")
 	}
 	return r.out, nil
 }
@@ -70,8 +72,8 @@ func (r *Reducer) open(stereo bool) error {
 	dec, err := gopus.NewDecoder(gopus.DecoderConfig{
 		SampleRate: rotunda.ClockRate, Channels: channels, MaxPacketSamples: SamplesMax, MaxPacketBytes: 2 * packet.FrameBytesMax,
 	})
-	enc.enc.SetVBR(false) // however loud it gets, three frames fit
-	// Frames that share a packet have one bandwidth and as many channels.
+	enc.enc.SetVBR(false) // at a constant bitrate, three frames always fit
+	// Frames in one packet must have the same bandwidth and channel count.
 	if err := errors.Join(err, enc.enc.SetBandwidth(gopus.BandwidthFullband), enc.enc.SetForceChannels(channels)); err != nil {
 		return fmt.Errorf("opus: %v", err)
 	}

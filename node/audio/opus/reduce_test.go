@@ -10,7 +10,7 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// What is encoded at 510 kbit/s, or in long packets, is heard, in packets that the mesh carries.
+// Packets that are too large because of their bitrate or duration are re-encoded to fit the mesh, and keep their audio.
 func TestReduce(t *testing.T) {
 	const seconds = 2
 	for _, c := range []struct{ channels, frames, bitrate int }{{1, 1, 510000}, {2, 1, 510000}, {2, 3, 180000}, {1, 2, 510000}} {
@@ -48,7 +48,7 @@ func TestReduce(t *testing.T) {
 			}
 			b, ok := packet.Merge(nil, parts)
 			if parts = parts[:0]; !ok || len(b) <= PacketMax {
-				t.Fatalf("%+v: a packet of %d bytes is nothing to reduce", c, len(b))
+				t.Fatalf("%+v: a packet of %d bytes does not need reducing", c, len(b))
 			}
 			short, err := r.Reduce(b)
 			if err != nil || len(short) > PacketMax {
@@ -86,11 +86,11 @@ func TestReduce(t *testing.T) {
 		parts = append(parts, b[:n])
 	}
 	if long, ok := packet.Merge(nil, parts); !ok {
-		t.Error("three frames of noise do not share a packet")
+		t.Error("cannot merge three frames of noise")
 	} else if short, err := r.Reduce(long); err != nil || len(short) > PacketMax {
 		t.Errorf("noise: %d bytes, %v", len(short), err)
 	}
 	if _, err := new(Reducer).Reduce(nil); err == nil {
-		t.Error("nothing is made shorter")
+		t.Error("Reduce(nil) succeeded, want an error")
 	}
 }

@@ -13,19 +13,19 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// Unpacker makes 48 kHz mono audio of the packets of an Ogg Opus file, as a player does: as loud as the header says, without what comes
-// before the beginning, both channels mixed. Packets that do not decode are silence. The zero value is ready.
+// Unpacker decodes the packets of an Ogg Opus file to 48 kHz mono. Like a player, it applies the header's gain and
+// pre-skip. Stereo is mixed down, and packets that cannot be decoded become silence. The zero value is ready to use.
 type Unpacker struct {
 	head *Head
 	dec  *gopus.Decoder
-	skip int // samples of each channel
+	skip int // remaining pre-skip, in samples per channel
 	gain float32
 	mix  pcm.Mixdown
 	buf  []float32
 	out  []float32
 }
 
-// Unpack returns the audio of the next packet, valid until the next call. Streams may follow each other.
+// Unpack returns the audio of the next packet, valid until the next call. It supports chained streams.
 func (u *Unpacker) Unpack(p FilePacket) ([]float32, error) {
 	if p.Head != u.head {
 		dec, err := gopus.NewDecoder(gopus.DecoderConfig{
@@ -53,7 +53,8 @@ func (u *Unpacker) Unpack(p FilePacket) ([]float32, error) {
 	return u.out[skipped:], nil
 }
 
-// Apart reports whether the two channels of the last packet cancel each other out where they are mixed.
+// Apart reports whether the two channels of the last packet are out of phase, so that a plain downmix would cancel
+// them.
 func (u *Unpacker) Apart() bool { return u.mix.Apart() }
 
 // DecodeFile decodes a whole Ogg Opus file to 48 kHz mono, at most samplesMax samples.

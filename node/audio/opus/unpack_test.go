@@ -15,8 +15,8 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// toneFile is an Opus file of a tone, with what the header says of channels and gain (in 1/256 dB); a stereo one has it upside down on
-// the right.
+// toneFile returns an Ogg Opus file of a tone, with the given channel count and header gain (in 1/256 dB). In stereo,
+// the right channel is inverted.
 func toneFile(t *testing.T, hertz float64, channels byte, gain int16) []byte {
 	t.Helper()
 	enc, err := gopus.NewEncoder(gopus.EncoderConfig{SampleRate: rotunda.ClockRate, Channels: int(channels), Application: gopus.ApplicationAudio})
@@ -53,7 +53,7 @@ func toneFile(t *testing.T, hertz float64, channels byte, gain int16) []byte {
 	return file
 }
 
-// Files that were joined play one after the other, as loud as their headers say, and both sides of a stereo one are heard.
+// Chained streams play in order, each with its header's gain, and out-of-phase stereo stays audible.
 func TestChain(t *testing.T) {
 	file := bytes.Join([][]byte{toneFile(t, 440, 1, 0), toneFile(t, 880, 2, 0), toneFile(t, 660, 1, -20*256), toneFile(t, 550, 1, 6*256)}, nil)
 	x, err := DecodeFile(bytes.NewReader(file), 10*pcm.Rate)
@@ -68,7 +68,7 @@ func TestChain(t *testing.T) {
 	}
 }
 
-// Of a file that is damaged in the middle the rest is played, and what lies beside the sound is passed over.
+// Damaged pages and pages of other streams are skipped, and the rest of the file is read.
 func TestDamagedFile(t *testing.T) {
 	file := toneFile(t, 440, 1, 0)
 	beside := (&ogg.Page{Flags: ogg.First, Serial: 7}).Append(nil, []byte("\x80theora"))
@@ -92,6 +92,6 @@ func TestDamagedFile(t *testing.T) {
 		n++
 	}
 	if n < 45 || n == 50 {
-		t.Errorf("%d packets of 50, of which some are damaged", n)
+		t.Errorf("read %d of 50 packets, want 45 to 49", n)
 	}
 }

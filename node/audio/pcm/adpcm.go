@@ -2,7 +2,7 @@ package pcm
 
 import "encoding/binary"
 
-// The tables of IMA ADPCM: sizes of a step, and by how many places the next one's is further on.
+// The IMA ADPCM tables: the step sizes, and the change of the step index after each sample.
 var (
 	imaSteps = [89]int{
 		7, 8, 9, 10, 11, 12, 13, 14, 16, 17, 19, 21, 23, 25, 28, 31, 34, 37, 41, 45, 50, 55, 60, 66, 73, 80, 88, 97, 107, 118, 130, 143, 157,
@@ -32,8 +32,8 @@ func (c *imaChannel) next(nibble byte) float32 {
 	return float32(c.value) / (1 << 15)
 }
 
-// imaBlock reads a block: for each channel its first sample (2 bytes), its place among the steps and an empty byte; then eight samples of
-// each channel in turn, four bits each, the lower ones first.
+// imaBlock decodes an IMA ADPCM block. For each channel, the header has the first sample (2 bytes), the step index and
+// a reserved byte. The channels then alternate in groups of eight 4-bit samples, low nibble first.
 func (f *wavFormat) imaBlock(dst []float32, b []byte) []float32 {
 	if len(b) < 4*f.channels {
 		return dst
@@ -55,18 +55,19 @@ func (f *wavFormat) imaBlock(dst []float32, b []byte) []float32 {
 	return dst
 }
 
-// msAdaptation is by how much of 256 the step of Microsoft ADPCM changes.
+// msAdaptation holds the factors by which the step of Microsoft ADPCM changes, in units of 1/256.
 var msAdaptation = [16]int{230, 230, 230, 230, 307, 409, 512, 614, 768, 614, 512, 409, 307, 230, 230, 230}
 
-// readPredictors reads those of a format chunk for Microsoft ADPCM: each is two numbers, of 256.
-func readPredictors(b []byte) (fits [][2]int) {
+// readPredictors reads the predictors from a Microsoft ADPCM format chunk. Each has two coefficients, in units of
+// 1/256.
+func readPredictors(b []byte) (predictors [][2]int) {
 	if len(b) < 22 {
 		return nil
 	}
 	for b, n := b[22:], int(binary.LittleEndian.Uint16(b[20:])); n > 0 && len(b) >= 4; b, n = b[4:], n-1 {
-		fits = append(fits, [2]int{int(int16(binary.LittleEndian.Uint16(b))), int(int16(binary.LittleEndian.Uint16(b[2:])))})
+		predictors = append(predictors, [2]int{int(int16(binary.LittleEndian.Uint16(b))), int(int16(binary.LittleEndian.Uint16(b[2:])))})
 	}
-	return fits
+	return predictors
 }
 
 type msChannel struct {
@@ -85,8 +86,8 @@ func (c *msChannel) next(nibble byte) float32 {
 	return float32(v) / (1 << 15)
 }
 
-// msBlock reads a block: the channels' predictors (a byte each), steps, second and first samples (2 bytes each); then the channels in
-// turn, four bits a sample, the upper ones first.
+// msBlock decodes a Microsoft ADPCM block. The header has the channels' predictor indexes (1 byte each), then their
+// steps, second samples and first samples (2 bytes each). Interleaved 4-bit samples follow, high nibble first.
 func (f *wavFormat) msBlock(dst []float32, b []byte) []float32 {
 	n := f.channels
 	if len(b) < 7*n {

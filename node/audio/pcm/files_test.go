@@ -10,8 +10,9 @@ import (
 	"testing/iotest"
 )
 
-// Files as ffmpeg writes them: a tone of 440 Hz, in stereo half as loud on the right but in rf64.wav.
-func TestFilesOfOthers(t *testing.T) {
+// The files were written by ffmpeg and contain a 440 Hz tone. Except in rf64.wav, the right channel has half the
+// amplitude.
+func TestReadFFmpegFiles(t *testing.T) {
 	for name, want := range map[string]float64{"adpcm_ima_wav": .375, "adpcm_ms": .375, "mulaw": .375, "alaw": .375, "rf64": .5} {
 		b, err := os.ReadFile(filepath.Join("testdata", name+".wav"))
 		if err != nil {
@@ -34,17 +35,17 @@ func TestFilesOfOthers(t *testing.T) {
 			rest[i] -= float32(want * math.Sin(2*math.Pi*440*float64(i)/Rate))
 		}
 		if noise := Power(rest[Rate/100:Rate/11]) / Power(x[Rate/100:Rate/11]); noise > .01 {
-			t.Errorf("%s: %.1f %% of it is no tone", name, 100*noise)
+			t.Errorf("%s: %.1f %% of the power is noise", name, 100*noise)
 		}
-		pieces, err := ReadWAV(iotest.OneByteReader(bytes.NewReader(b)), Rate)
-		if err != nil || !slices.Equal(pieces.Samples, whole.Samples) {
-			t.Errorf("%s: read byte by byte it is another, %v", name, err)
+		bytewise, err := ReadWAV(iotest.OneByteReader(bytes.NewReader(b)), Rate)
+		if err != nil || !slices.Equal(bytewise.Samples, whole.Samples) {
+			t.Errorf("%s: reading byte by byte gives different samples, error %v", name, err)
 		}
 	}
 }
 
-// Sound that comes in pieces is converted as it is in one piece.
-func TestResamplerTakesPieces(t *testing.T) {
+// Resampling in chunks gives the same result as resampling all at once.
+func TestResamplerAcceptsChunks(t *testing.T) {
 	x := Speech(2, Rate/4)
 	for _, rates := range [][2]int{{44100, Rate}, {8000, Rate}, {96000, Rate}, {Rate, 16000}, {11025, Rate}, {Rate, Rate}} {
 		want := Resample(x, rates[0], rates[1])
@@ -57,27 +58,27 @@ func TestResamplerTakesPieces(t *testing.T) {
 			got = r.Add(got, x[i:min(i+n, len(x))])
 		}
 		if got = r.End(got); !slices.Equal(got, want) {
-			t.Errorf("%v: in pieces it is another: %d samples, want %d", rates, len(got), len(want))
+			t.Errorf("%v: chunked output differs: %d samples, want %d", rates, len(got), len(want))
 		}
 		if cap(r.in) > 8192 {
-			t.Errorf("%v: %d samples are held", rates, cap(r.in))
+			t.Errorf("%v: %d samples are buffered", rates, cap(r.in))
 		}
 	}
 }
 
-// A channel that is upside down does not silence the other one, and two that agree are as loud as before.
+// An inverted channel does not cancel the other one, and identical channels keep their level.
 func TestMixdown(t *testing.T) {
 	left := Speech(3, 2*Rate)
 	for name, c := range map[string]struct {
 		right func(i int) float32
-		want  float64 // power, of the left channel's
+		want  float64 // power relative to the left channel
 	}{
 		"the same":         {func(i int) float32 { return left[i] }, 1},
-		"upside down":      {func(i int) float32 { return -left[i] }, 1},
-		"nearly so":        {func(i int) float32 { return -.9 * left[i] }, .9},
+		"inverted":         {func(i int) float32 { return -left[i] }, 1},
+		"nearly inverted":  {func(i int) float32 { return -.9 * left[i] }, .9},
 		"silent":           {func(int) float32 { return 0 }, .25},
 		"another voice":    {func(i int) float32 { return left[len(left)-1-i] }, .5},
-		"turned over once": {func(i int) float32 { return left[i] * float32(1-i/Rate*2) }, .85}, // it takes a fifth of a second
+		"inverted halfway": {func(i int) float32 { return left[i] * float32(1-i/Rate*2) }, .85}, // adapting takes 200 ms
 	} {
 		var x []float32
 		for i, v := range left {

@@ -17,14 +17,15 @@ const (
 	tagExtensible = 0xfffe
 )
 
-// tagNames are those of sound that is not read here, for the error.
+// tagNames names unsupported formats for error messages.
 var tagNames = map[uint16]string{0x31: "GSM 6.10", 0x50: "MPEG audio", 0x55: "MP3", 0xff: "AAC", 0x160: "Windows Media", 0x161: "Windows Media", 0x2000: "AC-3"}
 
-// wavFormat is how the samples of a WAV file are coded: in blocks, each of which stands on its own.
+// wavFormat describes the sample encoding of a WAV file. Samples are stored in blocks that can be decoded
+// independently.
 type wavFormat struct {
 	tag                   uint16
-	channels, rate, bytes int      // bytes of one sample, where each has its own
-	block, frames         int      // bytes of a block, and how many samples of each channel it has
+	channels, rate, bytes int      // bytes is the size of one sample; unused for ADPCM
+	block, frames         int      // bytes per block, and samples per channel in a block
 	predictors            [][2]int // predictors of Microsoft ADPCM
 }
 
@@ -59,7 +60,7 @@ func readFormat(b []byte) (wavFormat, error) {
 		ok = bits == 4 && f.channels <= 2 && f.frames > 2 && len(f.predictors) > 0
 	}
 	if name := tagNames[tag]; name != "" {
-		return wavFormat{}, fmt.Errorf("%w: it holds %s", ErrNotWAV, name)
+		return wavFormat{}, fmt.Errorf("%w: it contains %s", ErrNotWAV, name)
 	}
 	if !ok {
 		return wavFormat{}, fmt.Errorf("%w: format %d with %d bits", ErrNotWAV, tag, bits)
@@ -70,8 +71,8 @@ func readFormat(b []byte) (wavFormat, error) {
 	return f, nil
 }
 
-// decode appends the samples of the blocks in b to dst, those of all channels one after another. Of a block that is cut off it takes what
-// there is.
+// decode appends the interleaved samples of the blocks in b to dst. It decodes as much of a truncated block as
+// possible.
 func (f *wavFormat) decode(dst []float32, b []byte) []float32 {
 	switch f.tag {
 	case tagIMAADPCM:

@@ -2,25 +2,25 @@ package pcm
 
 import "math"
 
-// Mixdown makes one channel of several. Where the two of a stereo pair cancel each other out, as with a cable that is wired the wrong way
-// round, one of them is turned over: what a player with two loudspeakers makes heard is heard. The zero value is ready.
+// Mixdown mixes several channels down to mono. If the channels of a stereo pair cancel each other, as with a miswired
+// cable, it inverts one of them, so that audio that is audible in stereo stays audible. The zero value is ready to use.
 type Mixdown struct {
-	sum, difference float64 // mean squares of the pair's, lately
-	inverted        float32 // share of the second channel's sign that is turned over: 0 to 1
+	sum, difference float64 // running mean squares of left+right and left-right
+	inverted        float32 // how far the second channel is inverted: 0 to 1
 	begun           bool
 }
 
 const (
-	// mixdownWindow is how many samples are judged together: 10 ms at 48 kHz.
+	// mixdownWindow is the number of samples that are analyzed together: 10 ms at 48 kHz.
 	mixdownWindow = 480
-	// mixdownWeight is the share of the newest piece in the running means.
+	// mixdownWeight is the weight of the newest window in the running means.
 	mixdownWeight = .1
-	// mixdownInvertRatio is how much weaker the sum of the pair must be than their difference before one is turned over: 9 dB.
+	// mixdownInvertRatio is the power ratio of difference to sum above which a channel is inverted: 9 dB.
 	mixdownInvertRatio = 8
 )
 
-// Mix appends the mean of the channels to dst; x holds a sample of each, one after another. What is not a number is silence, and what is
-// far off scale is cut.
+// Mix appends the mean of the interleaved channels in x to dst. NaN becomes silence, and values far out of range are
+// clamped.
 func (m *Mixdown) Mix(dst, x []float32, channels int) []float32 {
 	if channels != 2 {
 		for ; len(x) >= channels; x = x[channels:] {
@@ -40,7 +40,7 @@ func (m *Mixdown) Mix(dst, x []float32, channels int) []float32 {
 	return dst
 }
 
-// mixStereo mixes a piece of two channels.
+// mixStereo mixes down one window of stereo samples.
 func (m *Mixdown) mixStereo(dst, x []float32) []float32 {
 	var sum, difference float64
 	for i := 0; i < len(x); i += 2 {
@@ -74,10 +74,11 @@ func (m *Mixdown) mixStereo(dst, x []float32) []float32 {
 	return dst
 }
 
-// Apart reports whether the two of a pair cancel each other out at present.
+// Apart reports whether the stereo channels are currently out of phase and would cancel each other.
 func (m *Mixdown) Apart() bool { return m.inverted > 0 }
 
-// Wide reports whether the two of a pair differ so much that they are worth two channels: by more than a thousandth of their power.
+// Wide reports whether the channels differ enough to be worth encoding in stereo: by more than a thousandth of their
+// power.
 func (m *Mixdown) Wide() bool { return m.difference > m.sum/1000 && !m.Apart() }
 
 func clampSample(v float32) float32 {

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrNotWAV is wrapped by the error for every file that is not a WAV file, or one of a kind that is not read here.
-var ErrNotWAV = errors.New("not a wav file that can be read")
+var ErrNotWAV = errors.New("not a supported wav file")
 
 // Limits of a WAV file.
 const (

@@ -1,7 +1,7 @@
 // Package bucket is a client for one S3-compatible bucket.
 //
-// It contacts only the configured endpoint, follows no redirects and never looks for credentials elsewhere. Delete removes every version of an object, so deleted
-// data does not survive in a versioned bucket.
+// It contacts only the configured endpoint, follows no redirects and never looks for credentials elsewhere. Delete
+// removes every version of an object, so deleted data does not survive in a versioned bucket.
 //
 // A Bucket may be used concurrently.
 package bucket
@@ -106,7 +106,8 @@ type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// client returns a client whose requests end with ctx. The library has no contexts, bounds or typed errors, so the transport adds them.
+// client returns a client whose requests end with ctx. The library has no contexts, bounds or typed errors, so the
+// transport adds them.
 func (b *Bucket) client(ctx context.Context) *simples3.S3 {
 	send := func(r *http.Request) (*http.Response, error) {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -195,7 +196,8 @@ func (b *Bucket) pages(ctx context.Context, prefix, delimiter string, each func(
 	}
 }
 
-// Delete removes all versions of the objects below prefix for which match returns true. It returns how many versions it removed.
+// Delete removes all versions of the objects below prefix for which match returns true. It returns how many versions it
+// removed.
 func (b *Bucket) Delete(ctx context.Context, prefix string, match func(key string) bool) (n int, err error) {
 	versions, err := b.versions(ctx, prefix)
 	if err != nil {
@@ -213,7 +215,8 @@ func (b *Bucket) Delete(ctx context.Context, prefix string, match func(key strin
 	return n, nil
 }
 
-// versions lists all versions and delete markers below prefix. If the store does not implement versioning, it lists the objects.
+// versions lists all versions and delete markers below prefix. If the store does not implement versioning, it lists the
+// objects.
 func (b *Bucket) versions(ctx context.Context, prefix string) (all []simples3.DeleteInput, err error) {
 	add := func(key, version string) {
 		all = append(all, simples3.DeleteInput{Bucket: b.name, ObjectKey: key, VersionId: version})

@@ -1,5 +1,5 @@
-// Package podcast writes the feed of a user's public recordings (RSS 2.0 with the elements that podcast apps read), and the tags and
-// names of their files. It is pure.
+// Package podcast writes the feed of a user's public recordings (RSS 2.0 with the elements that podcast apps read), and
+// the tags and names of their files. It is pure.
 package podcast
 
 import (
@@ -14,11 +14,11 @@ import (
 	"rotunda"
 )
 
-// Show is what a host has published, the newest episode first.
+// Show holds a host's published episodes, newest first.
 type Show struct {
 	Host     rotunda.UserID
-	Name     string // of the host; empty: not known
-	Language string // of the newest episode; empty: not said
+	Name     string // of the host; empty if unknown
+	Language string // of the newest episode; empty if unspecified
 	Episodes []Episode
 }
 
@@ -32,16 +32,16 @@ type Episode struct {
 	Size        int64  // bytes
 }
 
-// Chapter begins at a place of the recording.
+// Chapter is a titled position in a recording.
 type Chapter struct {
 	From  time.Duration
 	Title string
 }
 
-// description contains nothing that users write, because many apps show it as HTML.
+// description is constant and contains no user input, because many apps render it as HTML.
 const description = "Recordings of live audio rooms"
 
-// Write writes the feed. base is the node's address as apps have it, without a slash at the end.
+// Write writes the feed. base is the node's public URL, without a trailing slash.
 func Write(w io.Writer, base string, s Show) error {
 	name := s.Name
 	if name == "" {

@@ -31,7 +31,7 @@ type Tags struct {
 	Chapters []Chapter
 }
 
-// bounded returns the tags cut to the size that every format can hold, without control characters.
+// bounded returns the tags truncated to a size that every format can hold, without control characters.
 func (t Tags) bounded() Tags {
 	out := Tags{Title: line(t.Title), Author: line(t.Author), Date: t.Date.UTC(), Length: t.Length}
 	for _, c := range t.Chapters[:min(len(t.Chapters), chaptersMax)] {
@@ -64,8 +64,8 @@ func (t Tags) name(id rotunda.RoomID, keep func(rune) bool) string {
 
 var errNotOpus = errors.New("not an Ogg Opus file with a one-page comment header")
 
-// WriteOgg copies an Ogg Opus file and replaces its comment header (RFC 7845 §5.2). Chapters follow the Vorbis comment chapter
-// extension.
+// WriteOgg copies an Ogg Opus file and replaces its comment header (RFC 7845 §5.2). Chapters follow the Vorbis comment
+// chapter extension.
 func (t Tags) WriteOgg(dst io.Writer, src io.Reader) error {
 	head, err := readPage(src)
 	if err != nil {

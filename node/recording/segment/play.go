@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// originSkewMax is how much earlier than a segment's first packet its other packets can be stamped, in microseconds.
+	// originSkewMax is how much earlier than a segment's first packet its other packets can be stamped, in
+	// microseconds.
 	originSkewMax = int64(2 * time.Second / time.Microsecond)
 	// streamTimeout is the pause after which a speaker's stream is treated as a new one.
 	streamTimeout = 10 * time.Second

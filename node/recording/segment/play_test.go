@@ -16,7 +16,7 @@ import (
 
 var began = time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)
 
-// tone is what somebody says: a pitch, from a time on, in packets of 20 ms.
+// tone returns 20 ms packets of a tone that starts at from.
 func tone(t testing.TB, hertz float64, from, length time.Duration) []segment.Packet {
 	t.Helper()
 	enc, err := opus.NewEncoder(opus.EncoderConfig{})
@@ -39,7 +39,7 @@ func tone(t testing.TB, hertz float64, from, length time.Duration) []segment.Pac
 	return out
 }
 
-func piece(ssrc rotunda.SSRC, epoch rotunda.Epoch, packets []segment.Packet) segment.Source {
+func sourceOf(ssrc rotunda.SSRC, epoch rotunda.Epoch, packets []segment.Packet) segment.Source {
 	return segment.Source{Voice: segment.Voice{SSRC: ssrc, Epoch: epoch}, Begun: packets[0].Origin, Read: func() ([]segment.Packet, error) { return packets, nil }}
 }
 
@@ -54,8 +54,8 @@ func play(sources []segment.Source, codecs mix.Codecs, out func(at time.Time, f 
 	return spans.Unread, err
 }
 
-// heard plays pieces, and returns how loud a pitch is in each second, 1 for as loud as it was said.
-func heard(t *testing.T, hertz float64, sources ...segment.Source) (loud []float64) {
+// toneLevels plays the sources and returns a tone's amplitude in each second, relative to its original amplitude.
+func toneLevels(t *testing.T, hertz float64, sources ...segment.Source) (loud []float64) {
 	t.Helper()
 	dec, err := opus.NewDecoder()
 	if err != nil {
@@ -77,7 +77,7 @@ func heard(t *testing.T, hertz float64, sources ...segment.Source) (loud []float
 		return err
 	})
 	if err != nil || unread > 0 {
-		t.Fatalf("%d pieces are not read; %v", unread, err)
+		t.Fatalf("%d unreadable segments, error %v", unread, err)
 	}
 	for ; len(sound) >= pcm.Rate; sound = sound[pcm.Rate:] {
 		loud = append(loud, pcm.ToneAmplitude(sound[:pcm.Rate], hertz)/.3)
@@ -85,12 +85,12 @@ func heard(t *testing.T, hertz float64, sources ...segment.Source) (loud []float
 	return loud
 }
 
-// Everybody is heard at their time, for the length of it, one alone and two at once; whose pieces are not there is not heard, and copies are heard
-// once.
+// Each speaker is audible at the right time, alone or overlapping. A speaker without segments is not audible, and
+// duplicate packets are played once.
 func TestPlay(t *testing.T) {
 	ada, bob, cyd := tone(t, 440, 0, 4*time.Second), tone(t, 700, 2*time.Second, 4*time.Second), tone(t, 1000, 6*time.Second, 2*time.Second)
-	first, second := piece(1, 1, ada[:120]), piece(1, 1, ada[80:]) // two nodes wrote, each a part
-	again := piece(2, 1, bob)
+	first, second := sourceOf(1, 1, ada[:120]), sourceOf(1, 1, ada[80:]) // two nodes each recorded a part
+	again := sourceOf(2, 1, bob)
 	for _, c := range []struct {
 		who     string
 		hertz   float64
@@ -99,34 +99,34 @@ func TestPlay(t *testing.T) {
 	}{
 		{"Ada", 440, []segment.Source{second, again, first, again}, []bool{true, true, true, true, false, false}},
 		{"Bob", 700, []segment.Source{first, again, second}, []bool{false, false, true, true, true, true}},
-		{"Bob, who took it back", 700, []segment.Source{first, second, piece(3, 1, cyd)}, []bool{false, false, false, false, false, false, false}},
-		{"Cyd, after a pause", 1000, []segment.Source{first, piece(3, 1, cyd)}, []bool{false, false, false, false, false, false, true, true}},
+		{"Bob, withdrawn", 700, []segment.Source{first, second, sourceOf(3, 1, cyd)}, []bool{false, false, false, false, false, false, false}},
+		{"Cyd, after a pause", 1000, []segment.Source{first, sourceOf(3, 1, cyd)}, []bool{false, false, false, false, false, false, true, true}},
 	} {
-		loud := heard(t, c.hertz, c.sources...)
+		loud := toneLevels(t, c.hertz, c.sources...)
 		if len(loud) < len(c.when) {
 			t.Errorf("%s: %d seconds, want %d", c.who, len(loud), len(c.when))
 			continue
 		}
 		for i, want := range c.when {
 			if is := loud[i] > .75; is != want || !is && loud[i] > .2 {
-				t.Errorf("%s in second %d: %.2f of what was said, want to hear it: %v", c.who, i, loud[i], want)
+				t.Errorf("%s in second %d: relative amplitude %.2f, want audible = %v", c.who, i, loud[i], want)
 			}
 		}
 	}
 }
 
-// A piece that cannot be read costs its own sound.
-func TestPlayWithoutOne(t *testing.T) {
-	broken := piece(1, 1, tone(t, 440, 0, time.Second))
+// An unreadable segment does not affect the other segments.
+func TestPlaySkipsUnreadableSegment(t *testing.T) {
+	broken := sourceOf(1, 1, tone(t, 440, 0, time.Second))
 	broken.Read = func() ([]segment.Packet, error) { return nil, errors.New("damaged") }
 	frames := 0
-	unread, err := play([]segment.Source{broken, piece(2, 1, tone(t, 700, 0, time.Second))}, opus.Codecs(), func(time.Time, *rotunda.Frame) error { frames++; return nil })
+	unread, err := play([]segment.Source{broken, sourceOf(2, 1, tone(t, 700, 0, time.Second))}, opus.Codecs(), func(time.Time, *rotunda.Frame) error { frames++; return nil })
 	if unread != 1 || err != nil || frames < 45 {
-		t.Errorf("%d frames, %d pieces not read, %v", frames, unread, err)
+		t.Errorf("%d frames, %d unreadable segments, error %v", frames, unread, err)
 	}
 }
 
-// An hour is made into the room's program: of one voice at a time, and of two at once.
+// BenchmarkHour builds one hour of program, with one speaker and with two overlapping speakers.
 func BenchmarkHour(b *testing.B) {
 	minute := func(hertz float64) []segment.Packet { return tone(b, hertz, 0, time.Minute) }
 	voices := [][]segment.Packet{minute(440), minute(700)}
@@ -136,7 +136,7 @@ func BenchmarkHour(b *testing.B) {
 				var sources []segment.Source
 				for v := range many {
 					for m := range 60 {
-						sources = append(sources, piece(rotunda.SSRC(v+1), 1, later(voices[v], m)))
+						sources = append(sources, sourceOf(rotunda.SSRC(v+1), 1, later(voices[v], m)))
 					}
 				}
 				if unread, err := play(sources, opus.Codecs(), func(time.Time, *rotunda.Frame) error { return nil }); err != nil || unread > 0 {
@@ -147,7 +147,7 @@ func BenchmarkHour(b *testing.B) {
 	}
 }
 
-// later is the same said so many minutes later.
+// later returns a copy of one minute of packets, shifted by the given number of minutes.
 func later(packets []segment.Packet, minutes int) []segment.Packet {
 	all := slices.Clone(packets)
 	for i := range all {
@@ -159,9 +159,10 @@ func later(packets []segment.Packet, minutes int) []segment.Packet {
 	return all
 }
 
-// After three hours the replay is in step with what was said: with pauses, mutes, new sessions that count anew, a sender whose clock is wrong, and a second voice
-// now and then. The short form plays half an hour, in which that clock drifts by 144 ms.
-func TestThreeHoursInStep(t *testing.T) {
+// Playback stays in sync for three hours despite pauses, mutes, new sessions that restart their sequence numbers, a
+// drifting sender clock and an occasional second speaker. The short form plays half an hour, in which that clock drifts
+// by 144 ms.
+func TestLongRecordingStaysInSync(t *testing.T) {
 	const ppm, most = 80, 40 * time.Millisecond
 	minutes := 30
 	if os.Getenv("ROTUNDA_THOROUGH") != "" {
@@ -173,7 +174,7 @@ func TestThreeHoursInStep(t *testing.T) {
 		var all []segment.Packet
 		for i, p := range packets {
 			second := i / 50 % 60
-			if ssrc == 1 && (second >= 20 && second < 25 && i%20 > 0 || second >= 40 && second < 50) { // a pause, of which DTX sends one packet of 20, and a mute
+			if ssrc == 1 && (second >= 20 && second < 25 && i%20 > 0 || second >= 40 && second < 50) { // a pause, in which DTX sends one packet in 20, and a mute
 				continue
 			}
 			at := from + time.Duration(i)*rotunda.FrameDuration
@@ -184,7 +185,7 @@ func TestThreeHoursInStep(t *testing.T) {
 			}
 			all = append(all, p)
 		}
-		sources = append(sources, piece(ssrc, epoch, all))
+		sources = append(sources, sourceOf(ssrc, epoch, all))
 	}
 	for minute := range minutes {
 		session := uint32(minute / 7)
@@ -203,6 +204,6 @@ func TestThreeHoursInStep(t *testing.T) {
 		return nil
 	})
 	if err != nil || unread > 0 || frames < minutes*300_000/180 || worst > most {
-		t.Errorf("%d frames, up to %v out of step, want %v at most; %d pieces not read, %v", frames, worst, most, unread, err)
+		t.Errorf("%d frames, up to %v out of sync, want at most %v; %d unreadable segments, error %v", frames, worst, most, unread, err)
 	}
 }

@@ -1,15 +1,16 @@
-// Package segment keeps what is said in a room: each voice by itself, as Opus as it came, in pieces that are sealed with a key of the voice's
-// own. Whoever deletes the key has deleted the voice. The room's program is made of the pieces when somebody wants to hear it.
+// Package segment defines the storage format of recordings and rebuilds a room's program from it. Each speaker's Opus
+// packets are stored unchanged, in segments that are encrypted with that speaker's key. Deleting the key makes the
+// speaker's audio unreadable.
 //
-// The invariant: a piece is readable up to its last whole block, wherever writing was cut off; and nobody makes a block that a reader takes for
-// genuine without the key.
+// The invariant: a truncated segment is readable up to its last complete block, and a block cannot be forged without
+// the key.
 //
-// A piece is a header, and then blocks:
+// A segment is a header followed by blocks:
 //
 //	header  "rotunda voice 1\n", 8 random bytes, SSRC (4), epoch (8); numbers are big-endian
 //	block   length of what follows (4), packets sealed with AES-256-GCM: the nonce is the random bytes and the block's number (4), the header is
 //	        authenticated with each
-//	packet  sequence number, timestamp and time as differences from the packet before (varints), level (1), length (uvarint), payload
+//	packet  sequence number, timestamp and time as differences from the previous packet (varints), level (1), length (uvarint), payload
 //
 // The package is pure. Nothing in it is safe for concurrent use.
 package segment
@@ -26,19 +27,20 @@ import (
 )
 
 const (
-	// KeySize is the length of a voice's key, and SaltSize that of the random bytes of each of its pieces.
+	// KeySize is the length of a speaker's key and SaltSize the length of a segment's random salt, in bytes.
 	KeySize, SaltSize = 32, 8
 
 	magic      = "rotunda voice 1\n"
 	headerSize = len(magic) + SaltSize + 4 + 8
-	// blockMax bounds what a reader takes for a block: a second of the largest packets takes a twentieth.
+	// blockMax is the largest block that Read accepts, in bytes. One second of the largest packets needs a twentieth of
+	// it.
 	blockMax = 1 << 20
 )
 
-// ErrForeign is wrapped by the error for what is no piece, or one of another key.
-var ErrForeign = errors.New("not a piece of this voice")
+// ErrForeign reports data that is not a segment, or that was encrypted with another key.
+var ErrForeign = errors.New("not a segment, or encrypted with another key")
 
-// Packet is one packet of a voice.
+// Packet is one recorded packet of a speaker.
 type Packet struct {
 	Seq       rotunda.Seq
 	Timestamp uint32
@@ -47,26 +49,26 @@ type Packet struct {
 	Payload   []byte
 }
 
-// Voice is whose packets a piece holds.
+// Voice identifies the track whose packets a segment holds.
 type Voice struct {
 	SSRC  rotunda.SSRC  `json:"ssrc"`
-	Epoch rotunda.Epoch `json:"epoch"` // of the microphone's session: each counts its packets anew
+	Epoch rotunda.Epoch `json:"epoch"` // of the microphone session; each session has its own sequence numbers
 }
 
-// Block is packets that will be sealed together. Its zero value is empty.
+// Block holds packets that are encrypted together. The zero value is an empty block.
 type Block struct {
 	last  Packet // without its payload
 	plain []byte
 }
 
-// Writer makes a piece. Make it with NewWriter.
+// Writer encodes one segment. Create it with NewWriter.
 type Writer struct {
 	seal   cipher.AEAD
 	header []byte
 	number uint32 // of the next block
 }
 
-// NewWriter begins a piece. No two pieces of a key may have the same salt.
+// NewWriter starts a segment. Segments with the same key must have different salts.
 func NewWriter(key [KeySize]byte, salt [SaltSize]byte, v Voice) *Writer {
 	h := append([]byte(magic), salt[:]...)
 	h = binary.BigEndian.AppendUint32(h, uint32(v.SSRC))
@@ -77,7 +79,7 @@ func NewWriter(key [KeySize]byte, salt [SaltSize]byte, v Voice) *Writer {
 func sealer(key [KeySize]byte) cipher.AEAD {
 	block, err := aes.NewCipher(key[:])
 	if err != nil {
-		panic(err) // the length is right
+		panic(err) // unreachable: the key length is valid
 	}
 	gcm, err := cipher.NewGCM(block)
 	if err != nil {
@@ -97,10 +99,11 @@ func (b *Block) Add(p *Packet) {
 	b.last = Packet{Seq: p.Seq, Timestamp: p.Timestamp, Origin: p.Origin}
 }
 
-// Size is how many bytes the packets take.
+// Size returns the encoded size of the packets in bytes.
 func (b *Block) Size() int { return len(b.plain) }
 
-// Seal appends to dst what is to be written at the piece's end for a block, which has packets: before the first one the header.
+// Seal encrypts a non-empty block and appends it to dst, preceded by the header if it is the first block. The caller
+// appends the result to the segment.
 func (w *Writer) Seal(dst []byte, b *Block) []byte {
 	if w.number == 0 {
 		dst = append(dst, w.header...)
@@ -115,12 +118,13 @@ func nonce(header []byte, number uint32) []byte {
 	return binary.BigEndian.AppendUint32(bytes.Clone(header[len(magic):len(magic)+SaltSize]), number)
 }
 
-// Read returns a piece's packets, in the order in which they were added. A block that was cut off, and what follows a damaged one, is left out.
-func Read(key [KeySize]byte, piece []byte) (v Voice, packets []Packet, err error) {
-	if len(piece) < headerSize || string(piece[:len(magic)]) != magic {
+// Read returns a segment's packets in the order in which they were added. It stops at the first truncated or damaged
+// block.
+func Read(key [KeySize]byte, data []byte) (v Voice, packets []Packet, err error) {
+	if len(data) < headerSize || string(data[:len(magic)]) != magic {
 		return v, nil, ErrForeign
 	}
-	header, rest := piece[:headerSize], piece[headerSize:]
+	header, rest := data[:headerSize], data[headerSize:]
 	v.SSRC = rotunda.SSRC(binary.BigEndian.Uint32(header[len(magic)+SaltSize:]))
 	v.Epoch = rotunda.Epoch(binary.BigEndian.Uint64(header[len(magic)+SaltSize+4:]))
 	open := sealer(key)
@@ -142,7 +146,8 @@ func Read(key [KeySize]byte, piece []byte) (v Voice, packets []Packet, err error
 	return v, packets, nil
 }
 
-// unpack appends a block's packets. The key has proved them, so that what does not parse was not written by this package: it is left out.
+// unpack appends the packets of a decrypted block. The block is authenticated, so malformed data was not written by
+// this package. It is dropped.
 func unpack(packets []Packet, b []byte) []Packet {
 	var last Packet
 	for len(b) > 0 {

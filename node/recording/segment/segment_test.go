@@ -25,8 +25,8 @@ func encodeSegment(key byte, blocks ...[]Packet) []byte {
 	return b
 }
 
-// Whatever a voice sends comes back as it was, also where it was cut off: up to the last whole block.
-func TestPieces(t *testing.T) {
+// Packets survive a round trip. A truncated segment is readable up to its last complete block.
+func TestSegmentRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		packet := rapid.Custom(func(t *rapid.T) Packet {
 			return Packet{
@@ -51,8 +51,8 @@ func TestPieces(t *testing.T) {
 	})
 }
 
-// Without its key a voice is noise, and a changed byte is not taken for sound.
-func TestPiecesOfOthers(t *testing.T) {
+// A segment cannot be read without its key, and a modified block is rejected.
+func TestReadRejectsForeignData(t *testing.T) {
 	b := encodeSegment(1, []Packet{{Seq: 1, Payload: []byte("hello, hello")}}, []Packet{{Seq: 2, Payload: []byte("bye")}})
 	if bytes.Contains(b, []byte("hello")) {
 		t.Error("the payload can be read without the key")
@@ -77,12 +77,12 @@ func FuzzRead(f *testing.F) {
 	})
 }
 
-// A piece as the first release with recordings has written it.
+// A segment written by the first release with recordings stays readable.
 func TestFormat1(t *testing.T) {
-	const piece = "726f74756e646120766f69636520310a070000000000000000000009000000000000000300000022225f844e0707836b25b0" +
+	const golden = "726f74756e646120766f69636520310a070000000000000000000009000000000000000300000022225f844e0707836b25b0" +
 		"dfd0d7cad130006b8103389b663ee6cf0672c1fc939ff0820000001e620e15a540242fdfb0d04f2f348fa08ad05be689a0188aa44ba021626ef0"
 	want := []Packet{{Seq: 5, Timestamp: 960, Origin: 1772600767000000, Level: 20, Payload: []byte("hello")}, {Seq: 6, Timestamp: 1920, Origin: 1772600767020000, Level: 127, Payload: []byte{0xf8}}}
-	b, err := hex.DecodeString(piece)
+	b, err := hex.DecodeString(golden)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,14 +13,16 @@ import (
 	"rotunda/node/audio/mix"
 )
 
-// A program is mixed in spans. Each span is a function of the packets around it, so all nodes compute the same frames, whichever
-// spans were mixed in advance. Time is divided into cells of SpanCell; a span starts at the first quiet moment of its cell.
+// A program is mixed in spans. Each span is a function of the packets around it, so all nodes compute the same frames,
+// whichever spans were mixed in advance. Time is divided into cells of SpanCell; a span starts at the first quiet
+// moment of its cell.
 const (
 	// SpanCell is the mean length of a span.
 	SpanCell = 20 * time.Second
-	// cutSearch is how far into its cell a span may start. If no moment in that time is quiet, the span starts with the cell.
+	// cutSearch is how far into its cell a span may start. If no moment in that time is quiet, the span starts with the
+	// cell.
 	cutSearch = 10 * time.Second
-	// cutQuiet is how long nobody speaks before and after a quiet moment.
+	// cutQuiet is the silence required before and after a quiet moment.
 	cutQuiet = 80 * time.Millisecond
 	// warmUp is the audio before a span that is mixed and discarded, so that the mixer knows the speakers and their jitter.
 	warmUp = 2 * time.Second
@@ -30,7 +32,7 @@ const (
 	idleMax = 900 * time.Millisecond
 	// SpanReach is how far beyond the start of its cell packets affect a span.
 	SpanReach = SpanCell + cutSearch + warmUp
-	// SegmentMax is more than the time from a segment's first packet to its last.
+	// SegmentMax is an upper bound on the time from a segment's first packet to its last.
 	SegmentMax = 2 * time.Minute
 
 	// spanVersion is part of every span's digest. Change it when the same packets give different frames.
@@ -46,7 +48,8 @@ type Span struct {
 	packets           []trackPacket // without duplicates, in order of time
 }
 
-// Spans divides the packets of several nodes into spans. It reads each source at most once, in order of Begun. Make it with NewSpans.
+// Spans divides the packets of several nodes into spans. It reads each source at most once, in order of Begun. Create
+// it with NewSpans.
 type Spans struct {
 	Unread int // sources that could not be read
 
@@ -198,9 +201,10 @@ func (s Span) Complete() bool {
 
 var errSpanEnds = errors.New("end of the span")
 
-// Mix calls out with each frame of the span and its position, and returns the first error of out. A frame belongs to the span in which
-// the mixer emits it, so a forwarded packet is in exactly one span. Its position can be slightly outside the span. There are no frames
-// while no packets were recorded. A caller that raises s.From gets the rest of the span sooner, but not the same bytes.
+// Mix calls out with each frame of the span and its position, and returns the first error of out. A frame belongs to
+// the span in which the mixer emits it, so a forwarded packet is in exactly one span. Its position can be slightly
+// outside the span. There are no frames while no packets were recorded. A caller that raises s.From gets the rest of
+// the span sooner, but not the same bytes.
 func (s Span) Mix(codecs mix.Codecs, out func(at Ticks, f *rotunda.Frame) error) error {
 	var zero Ticks // position of timestamp 0
 	from, until := s.From.Time(), s.Until.Time()

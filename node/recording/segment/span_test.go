@@ -14,7 +14,8 @@ import (
 	"rotunda/node/recording/segment"
 )
 
-// With jitter, reordering, drift and any division among nodes, each packet of a single speaker is played once, in order and without gaps.
+// With jitter, reordering, drift and any division among nodes, each packet of a single speaker is played once, in order
+// and without gaps.
 func TestEveryPacketOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		random := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
@@ -42,7 +43,7 @@ func TestEveryPacketOnce(t *testing.T) {
 		var sources []segment.Source
 		for _, all := range held {
 			for segment := range slices.Chunk(all, 300+random.IntN(2000)) {
-				sources = append(sources, piece(1, 1, segment))
+				sources = append(sources, sourceOf(1, 1, segment))
 			}
 		}
 		random.Shuffle(len(sources), func(i, j int) { sources[i], sources[j] = sources[j], sources[i] })

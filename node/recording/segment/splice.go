@@ -26,7 +26,7 @@ type Splicer struct {
 // StartSpan must be called before the first frame of each span.
 func (s *Splicer) StartSpan() { s.joined = false }
 
-// Frame takes the next frame of the current span.
+// Frame processes the next frame of the current span.
 func (s *Splicer) Frame(at Ticks, f *rotunda.Frame) error {
 	audible := f.Sources.Len() > 0
 	if !s.joined {
@@ -52,12 +52,12 @@ const (
 	silenceMax = 10 * time.Minute
 )
 
-// Shortener removes the silence before the first speaker, and silence that contains a break: a time without packets. Other pauses
-// keep their length. Frames keep their positions, so removed silence appears as a gap between them.
+// Shortener removes the silence before the first speaker, and silence that contains a break: a time without packets.
+// Other pauses keep their length. Frames keep their positions, so removed silence appears as a gap between them.
 type Shortener struct {
 	Out Sink
 
-	started bool   // a speaker was heard, or StartAt was called
+	started bool   // a frame had a speaker, or StartAt was called
 	since   Ticks  // end of the last frame with a speaker
 	end     Ticks  // of the last frame
 	remove  bool   // the current silence is to be removed
@@ -72,7 +72,7 @@ type held struct {
 // StartAt starts the program at a point that the host has chosen. A pause at that point is kept like any other.
 func (s *Shortener) StartAt(at Ticks) { s.started, s.since, s.end = true, at, at }
 
-// Frame takes the next frame of the program.
+// Frame processes the next frame of the program.
 func (s *Shortener) Frame(at Ticks, f *rotunda.Frame) error {
 	s.remove = s.remove || !s.started || at >= s.end.Add(BreakMin) || at >= s.since.Add(silenceMax)
 	s.end = at + frameTicks
@@ -98,7 +98,7 @@ func (s *Shortener) Frame(at Ticks, f *rotunda.Frame) error {
 	return s.Out(at, f)
 }
 
-// Flush passes on the silence that is held. It must be called after the last frame.
+// Flush sends the buffered silence to Out. It must be called after the last frame.
 func (s *Shortener) Flush() error {
 	held := s.held
 	s.held = nil

@@ -7,24 +7,24 @@ import (
 	"rotunda"
 )
 
-// Ticks is a place in a room's program: by the day, in ticks of 48 kHz since 1970.
+// Ticks is a position in a room's program: wall-clock time in 48 kHz ticks since 1970.
 type Ticks int64
 
 const frameTicks = Ticks(rotunda.FrameTicks)
 
-// microsMax is a time in the year 4253. People may write later ones.
+// microsMax is a time in the year 4253. Later times, which user input can contain, are clamped to it.
 const microsMax = 1 << 56
 
-// TicksOf is the place at so many microseconds since 1970, and Micros the way back.
+// TicksOf converts microseconds since 1970 to a position. It is the inverse of Ticks.Micros.
 func TicksOf(micros int64) Ticks { return Ticks((max(0, min(micros, microsMax))*48 + 500) / 1000) }
 
-// Micros is the place's time in microseconds since 1970.
+// Micros returns t in microseconds since 1970.
 func (t Ticks) Micros() int64 { return (int64(t)*1000 + 24) / 48 }
 
-// Time is the place's time of day.
+// Time returns t as a wall-clock time.
 func (t Ticks) Time() time.Time { return time.UnixMicro(t.Micros()) }
 
-// Add is the place so much later.
+// Add returns t+d.
 func (t Ticks) Add(d time.Duration) Ticks { return t + Ticks(d*rotunda.ClockRate/time.Second) }
 
 const (
@@ -37,10 +37,12 @@ const (
 // Quiet reports whether the program may be cut before a frame.
 func Quiet(f *rotunda.Frame) bool { return f.Sources.Len() == 0 || f.Level >= quietLevel }
 
-// A stretch is kept as a piece of SSRC 0, which is nobody's. Its packets are the program's frames: the payload is the number of those who are heard, their SSRCs (4 each),
-// and the Opus packet; Origin is the frame's place. The last one has no payload and says where the next stretch begins: without it the stretch is not whole.
+// A mixed span is stored as a segment with SSRC 0, which no speaker has. Each packet holds one frame of the program.
+// Its Origin is the frame's position, and its payload is the number of active speakers (1 byte), their SSRCs (4 bytes
+// each) and the Opus packet. The last packet has no payload and marks the start of the next span. A span without it is
+// incomplete.
 
-// PackFrame is a frame of a stretch as a packet.
+// PackFrame encodes a frame of a mixed span as a packet.
 func PackFrame(at Ticks, f *rotunda.Frame) *Packet {
 	b := []byte{byte(f.Sources.Len())}
 	for i := range f.Sources.Len() {
@@ -49,11 +51,12 @@ func PackFrame(at Ticks, f *rotunda.Frame) *Packet {
 	return &Packet{Origin: int64(at), Level: f.Level, Payload: append(b, f.Payload...)}
 }
 
-// PackEnd is the last packet of a stretch.
+// PackEnd returns the last packet of a mixed span.
 func PackEnd(until Ticks) *Packet { return &Packet{Origin: int64(until)} }
 
-// UnpackSpan gives the frames of the stretch that begins at a place to out, and returns where the next one begins. ok is false, and out is not called, where the
-// packets are no whole stretch from there: other nodes may send anything.
+// UnpackSpan sends the frames of the mixed span that starts at from to out, and returns the start of the next span. The
+// packets may come from a peer, so they are validated first: if they are not a complete span at that position, ok is
+// false and out is not called.
 func UnpackSpan(from Ticks, packets []Packet, out func(at Ticks, f *rotunda.Frame) error) (until Ticks, ok bool, err error) {
 	end := len(packets) - 1
 	if end < 0 || len(packets[end].Payload) > 0 || packets[end].Origin <= int64(from) {

@@ -12,12 +12,12 @@ import (
 	"rotunda"
 )
 
-// The frames of a stretch come back as they were, and say where the next one begins. What was cut off, or is something else, is none.
-func TestPackedStretch(t *testing.T) {
+// The frames and the end of a mixed span survive a round trip. Truncated or malformed spans are rejected.
+func TestMixedSpanRoundTrip(t *testing.T) {
 	f := rotunda.Frame{Level: 20, Payload: []byte{0xf8, 1}, Sources: rotunda.SourcesOf(7, 0x01020304)}
 	packets := []Packet{*PackFrame(960, &f), *PackFrame(1920, &rotunda.Frame{Payload: []byte{0xf8}}), *PackEnd(2880)}
 	if got := hex.EncodeToString(packets[0].Payload); got != "020000000701020304f801" {
-		t.Errorf("the first frame is %s: nodes that mixed it before would not be understood", got)
+		t.Errorf("the first frame is encoded as %s, which is incompatible with stored premixes", got)
 	}
 	said := ""
 	hear := func(at Ticks, f *rotunda.Frame) error {
@@ -30,19 +30,19 @@ func TestPackedStretch(t *testing.T) {
 	for _, broken := range [][]Packet{nil, packets[:2], {{Origin: 960, Payload: []byte{9, 1}}, packets[2]}, {{Origin: 960}, packets[2]}, {packets[0], *PackEnd(1 << 62)}, {{Origin: -1 << 62, Payload: []byte{0, 1}}, packets[2]}} {
 		said = ""
 		if _, ok, _ := UnpackSpan(960, broken, hear); ok || said != "" {
-			t.Errorf("%v is taken for a stretch", broken)
+			t.Errorf("%v was accepted as a mixed span", broken)
 		}
 	}
 }
 
-// A place survives the way to microseconds and back, in which files are named.
+// A position survives the round trip through microseconds, which file names use.
 func TestTicks(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		if at := Ticks(rapid.Int64Range(0, 1<<51).Draw(t, "at")); TicksOf(at.Micros()) != at {
-			t.Fatalf("%d comes back as %d", at, TicksOf(at.Micros()))
+			t.Fatalf("round trip of %d = %d", at, TicksOf(at.Micros()))
 		}
 	})
 	if first, last := TicksOf(math.MinInt64), TicksOf(math.MaxInt64); first != 0 || last.Add(time.Hour).Micros() <= last.Micros() || last.Micros() < time.Now().UnixMicro() {
-		t.Errorf("times that nobody lives to see are at %d and %d", first, last)
+		t.Errorf("extreme times are clamped to %d and %d", first, last)
 	}
 }

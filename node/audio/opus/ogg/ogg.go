@@ -1,13 +1,15 @@
 // Package ogg reads and writes the pages of Ogg streams (RFC 3533 §6):
 //
-//	0  "OggS", version 0           18  page's number, 4 bytes
+//	0  "OggS", version 0           18  page number, 4 bytes
 //	5  flags                       22  checksum, 4 bytes
-//	6  granule position, 8 bytes   26  how many segments, 1 byte, and the length of each
-//	14 stream's serial, 4 bytes    27+n the segments
+//	6  granule position, 8 bytes   26  segment count n, 1 byte, then n segment lengths
+//	14 stream serial, 4 bytes      27+n the segments
 //
-// A packet is as many segments as it takes: those of 255 bytes are followed by more of it. Numbers are little-endian.
+// A packet is split into segments. A segment of 255 bytes is followed by more of the same packet. Numbers are
+// little-endian.
 //
-// Its invariant: no byte makes it panic, and a Reader holds one page. The package is pure; a Reader belongs to one goroutine.
+// The invariant: no input causes a panic, and a Reader holds one page at a time. The package is pure. A Reader is not
+// safe for concurrent use.
 package ogg
 
 import (
@@ -20,9 +22,9 @@ import (
 
 // Flags of a page.
 const (
-	Continued = 1 // it begins with the rest of a packet
-	First     = 2 // of its stream
-	Last      = 4 // of its stream
+	Continued = 1 // the page starts with the rest of a packet
+	First     = 2 // first page of its stream
+	Last      = 4 // last page of its stream
 )
 
 const (
@@ -34,16 +36,16 @@ const (
 	NoGranule = ^uint64(0)
 )
 
-// Page is one page. Segments and Body alias the reader's buffer, until the next page is read.
+// Page is one Ogg page. Segments and Body alias the reader's buffer and are valid until the next page is read.
 type Page struct {
 	Flags          byte
 	Granule        uint64
 	Serial, Number uint32
-	Segments       []byte // the length of each
+	Segments       []byte // the length of each segment
 	Body           []byte
 }
 
-// Fits reports whether packets of these lengths, all whole, fit into one page.
+// Fits reports whether complete packets of the given lengths fit into one page.
 func Fits(lengths ...int) bool {
 	n := 0
 	for _, l := range lengths {
@@ -52,7 +54,8 @@ func Fits(lengths ...int) bool {
 	return n <= segmentsMax
 }
 
-// Append appends a page that holds whole packets, which fit; Segments and Body of p are not looked at.
+// Append appends a page with the given packets to dst. It panics if they do not fit (see Fits). It ignores p.Segments
+// and p.Body.
 func (p *Page) Append(dst []byte, packets ...[]byte) []byte {
 	start := len(dst)
 	dst = append(dst, "OggS\x00"...)
@@ -79,24 +82,25 @@ func (p *Page) Append(dst []byte, packets ...[]byte) []byte {
 	return dst
 }
 
-// Reader reads pages. Make it with NewReader.
+// Reader reads pages. Create it with NewReader.
 type Reader struct {
 	r    *bufio.Reader
 	page []byte
 }
 
-// NewReader reads the pages of r, and of r no more than it needs for the next one.
+// NewReader returns a Reader for r. The Reader never waits for more input than the next page needs.
 func NewReader(r io.Reader) *Reader {
 	return &Reader{r: bufio.NewReaderSize(r, PageMax), page: make([]byte, 0, PageMax)}
 }
 
-// ErrNoPage says that nothing that was read for a long while was a page.
-var ErrNoPage = errors.New("no ogg page")
+// ErrNoPage reports that no valid page was found within 1 MiB of input.
+var ErrNoPage = errors.New("no ogg page found")
 
 // skipMax is how many bytes may lie between two pages.
 const skipMax = 1 << 20
 
-// Next returns the next page. What is damaged or is no page is passed over. io.EOF says that there is none; a page that is cut off is none.
+// Next returns the next page, skipping damaged pages and other data. It returns io.EOF at the end of the input, also if
+// the last page is truncated.
 func (r *Reader) Next() (Page, error) {
 	for range skipMax {
 		head, err := r.r.Peek(headLen)
@@ -108,12 +112,13 @@ func (r *Reader) Next() (Page, error) {
 				return p, err
 			}
 		}
-		_, _ = r.r.Discard(1) // it has been peeked at
+		_, _ = r.r.Discard(1) // cannot fail after Peek
 	}
 	return Page{}, ErrNoPage
 }
 
-// readPage reads the page that begins here; ok is false where its checksum is another, and nothing is read then.
+// readPage reads the page at the current position. If the checksum does not match, ok is false and no input is
+// consumed.
 func (r *Reader) readPage(segments int) (p Page, ok bool, err error) {
 	head, err := r.r.Peek(headLen + segments)
 	if err != nil {
@@ -148,7 +153,7 @@ func normalizeEOF(err error) error {
 	return err
 }
 
-// crcTable is that of the checksum: CRC-32 with the polynomial 04c11db7, not reflected, begun with 0.
+// crcTable is the lookup table for the checksum: CRC-32 with polynomial 0x04c11db7, not reflected, initial value 0.
 var crcTable = func() (t [256]uint32) {
 	for i := range t {
 		c := uint32(i) << 24

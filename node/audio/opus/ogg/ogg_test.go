@@ -9,7 +9,7 @@ import (
 	"testing/iotest"
 )
 
-// golden is a page as libogg writes it: the first of an Opus stream by ffmpeg.
+// golden is the first page of an Opus stream from ffmpeg, in the form that libogg writes.
 const golden = "4f676753000200000000000000007d36792d000000007ec2579d01134f707573486561640101380180bb0000000000"
 
 func TestPage(t *testing.T) {
@@ -26,7 +26,7 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// What is written is read, whole, in pieces, and behind damage.
+// Written pages can be read back, one byte at a time and after damaged data.
 func TestReader(t *testing.T) {
 	long := bytes.Repeat([]byte{7}, 255*3)
 	p := Page{Granule: 960, Serial: 5, Number: 9}
@@ -49,7 +49,7 @@ func TestReader(t *testing.T) {
 		t.Errorf("after the last page: %v", err)
 	}
 	if _, err := NewReader(zeros{}).Next(); !errors.Is(err, ErrNoPage) {
-		t.Errorf("of nothing but zeros: %v", err)
+		t.Errorf("endless zeros: %v, want ErrNoPage", err)
 	}
 }
 
@@ -57,7 +57,7 @@ type zeros struct{}
 
 func (zeros) Read(b []byte) (int, error) { clear(b); return len(b), nil }
 
-// Whatever is read, written again, is the same.
+// Every page that is read encodes to the same bytes again.
 func FuzzReader(f *testing.F) {
 	p := Page{Granule: 960, Serial: 5, Number: 9}
 	f.Add(p.Append(nil, []byte("ab"), []byte("c")))
@@ -77,7 +77,7 @@ func FuzzReader(f *testing.F) {
 				}
 			}
 			if len(packet) > 0 || len(p.Segments) > 0 && p.Segments[len(p.Segments)-1] == 255 {
-				continue // the packet goes on in the next page
+				continue // the packet continues on the next page
 			}
 			if again := p.Append(nil, packets...); !bytes.Contains(b, again) {
 				t.Fatalf("%x is not in %x", again, b)

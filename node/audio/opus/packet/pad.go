@@ -1,11 +1,11 @@
 package packet
 
-const paddingFlag, vbrFlag = 0x40, 0x80 // flags of the byte that counts the frames
+const paddingFlag, vbrFlag = 0x40, 0x80 // flags in the frame count byte
 
 func hasPadding(b []byte) bool { return b[0]&3 == 3 && b[1]&paddingFlag != 0 }
 
-// Pad appends b to dst, made at least so many bytes long by padding, which decoders pass over (RFC 6716 §3.2.5). b is a packet; one that has
-// padding stays as it is.
+// Pad appends the valid packet b to dst, padded to a length of least bytes or more. Decoders ignore padding (RFC 6716
+// §3.2.5). A packet that already has padding is appended unchanged.
 func Pad(dst, b []byte, least int) []byte {
 	if len(b) >= least || hasPadding(b) {
 		return append(dst, b...)
@@ -24,7 +24,7 @@ func Pad(dst, b []byte, least int) []byte {
 	dst = append(dst, b[0]|3, count|paddingFlag)
 	n := max(0, least-3-len(rest))
 	zeros := n
-	for ; n >= 255; n -= 255 { // a byte that stands for 254 of padding, and is one itself
+	for ; n >= 255; n -= 255 { // each length byte of 255 adds itself and 254 bytes of padding
 		dst = append(dst, 255)
 		zeros--
 	}
@@ -35,7 +35,7 @@ func Pad(dst, b []byte, least int) []byte {
 	return dst
 }
 
-// Grow appends the packet b to dst, made longer by n times 255 bytes of padding. b may have padding already.
+// Grow appends the packet b to dst, extended by n*255 bytes of padding. b may already have padding.
 func Grow(dst, b []byte, n int) []byte {
 	if !hasPadding(b) {
 		return Pad(dst, b, len(b)+255*n)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// A padded packet is as long as was asked for and has the same frames.
+// A padded packet has the requested length and the same frames.
 func TestPad(t *testing.T) {
 	for name, b := range map[string][]byte{
 		"one frame": {15 << 3, 1, 2, 3}, "no byte": {15 << 3}, "two alike": {15<<3 | 1, 1, 2, 3, 4}, "two": {15<<3 | 2, 1, 1, 2, 3},
@@ -33,7 +33,7 @@ func TestPad(t *testing.T) {
 	}
 }
 
-// bodyOf is what follows the table of contents and the count of frames.
+// bodyOf returns the bytes after the TOC byte and the frame count.
 func bodyOf(b []byte) []byte {
 	if b[0]&3 == 3 {
 		return b[2:]
