@@ -6,9 +6,9 @@ import (
 	"rotunda"
 )
 
-// Conclude makes of all segments of a chain, in their order, those of one that is over: they hold the entries that keep names
-// and where they end. What is between them cannot be checked any more, so a store keeps a sum with each. There are several
-// where what is kept is over KeptMax.
+// Conclude compacts all segments of a finished stream, given in order. The result holds only the entries that keep
+// selects and each segment's end position. The hash chain can no longer be verified across the gaps, so stores save a
+// checksum with each segment. The result has several segments if the kept entries exceed KeptMax.
 func Conclude(room rotunda.RoomID, parts []Segment, keep func(Entry) bool) (out []Segment, err error) {
 	var s Segment
 	bytes := 0
@@ -21,7 +21,7 @@ func Conclude(room rotunda.RoomID, parts []Segment, keep func(Entry) bool) (out 
 		}
 		for _, e := range part.Kept {
 			if keep(e) {
-				e.Prev = Hash{} // nobody can tell any more what it was
+				e.Prev = Hash{} // the previous hash can no longer be verified
 				s.Kept = append(s.Kept, e)
 				bytes += len(e.Data)
 			}

@@ -7,14 +7,14 @@ import (
 	"rotunda"
 )
 
-// CheckEvery is how often whoever follows a chain compares what they have with the log even though nothing happens: they find a log that was put
-// back from a backup, of which no listener is told anything, and leave a server that hangs.
+// CheckEvery is how often an idle follower compares its position with the log. This detects a restore from backup,
+// which watchers are not notified of, and a server that hangs.
 const CheckEvery = 10 * time.Second
 
-// Follow calls fn with every entry of a chain after a position, those that exist and those to come, each once and in order, until
-// ctx ends or fn fails, and returns that error. Where the log is away it waits for its return and goes on without a
-// gap. It returns an error that wraps ErrBroken where the log no longer continues what it has passed on, and one that
-// wraps ErrPruned where it does, but the next entries are folded.
+// Follow calls fn once for each existing and future entry of a stream after the given position, in order. It runs
+// until ctx ends or fn fails, and returns that error. If the log is unavailable, Follow waits and resumes without a
+// gap. The error wraps ErrBroken if the log no longer continues the entries already delivered, and ErrPruned if the
+// next entries have been compacted.
 func Follow(ctx context.Context, log Log, room rotunda.RoomID, after Position, fn func(Entry) error) error {
 	f := follower{log: log, room: room, at: after, fn: fn}
 	for {
@@ -28,7 +28,7 @@ func Follow(ctx context.Context, log Log, room rotunda.RoomID, after Position, f
 	}
 }
 
-// follower is how far a chain is followed.
+// follower tracks a position in a stream.
 type follower struct {
 	log    Log
 	room   rotunda.RoomID
@@ -37,7 +37,7 @@ type follower struct {
 	failed bool
 }
 
-// told passes on what was appended. Where that does not continue what was passed on before, reading decides what is so.
+// told delivers newly appended entries. If they do not continue the delivered ones, it reads the log instead.
 func (f *follower) told(ctx context.Context, entries []Entry) (err error) {
 	defer func() { f.failed = err != nil }()
 	follows := len(entries) > 0

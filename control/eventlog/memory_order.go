@@ -9,13 +9,13 @@ import (
 	"rotunda"
 )
 
-// mark says how long a chain was after an append.
+// mark records a stream's length after an append.
 type mark struct {
 	revision uint64
 	end      Position
 }
 
-// at is how long the chain was at a revision.
+// at returns the stream's length at a revision.
 func (c *chain) at(revision uint64) uint64 {
 	later, _ := slices.BinarySearchFunc(c.marks, revision+1, func(k mark, r uint64) int { return cmp.Compare(k.revision, r) })
 	if later == 0 {
@@ -24,7 +24,7 @@ func (c *chain) at(revision uint64) uint64 {
 	return c.marks[later-1].end.Seq
 }
 
-// Order implements Log. It tells of each append by itself, but for the first ones.
+// Order implements Log. After the initial batch, it reports each append separately.
 func (m *Memory) Order(ctx context.Context, after uint64, fn func(upTo uint64, heads []Head) error) error {
 	upTo, appends, more := m.since(after)
 	if after != Newest && upTo < after {
@@ -58,7 +58,7 @@ func (m *Memory) Order(ctx context.Context, after uint64, fn func(upTo uint64, h
 	}
 }
 
-// since returns the heads that the appends after a revision left, in their order.
+// since returns the head after each append since the given revision, in order.
 func (m *Memory) since(after uint64) (upTo uint64, appends []Head, more <-chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

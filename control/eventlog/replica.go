@@ -9,34 +9,34 @@ import (
 	"rotunda"
 )
 
-// Replica is a node's copy of a chain that is no room's: its entries are facts, which make a state. The state is the caller's. One lock guards it and the
-// place in the chain that it is of.
+// Replica maintains a node's copy of a stream that does not belong to a room. The caller owns the state built from the
+// entries. One lock guards both that state and the replica's position.
 type Replica struct {
 	Log     Log
 	Chain   rotunda.RoomID
 	Summary []byte
-	Every   uint64              // after so many entries the chain is folded
-	Keep    func(Entry) bool    // which entries stay whole then
-	Report  func(string, error) // of what is wrong and does not stop anything
+	Every   uint64              // number of entries between compactions
+	Keep    func(Entry) bool    // selects the entries that survive compaction
+	Report  func(string, error) // reports non-fatal errors
 
-	Lock  sync.Locker            // held where Apply and Load are called, and guards what comes after them
-	Look  sync.Locker            // the same for who changes nothing, as Pack
-	Apply func(Entry)            // takes the next entry into the state
-	Load  func([]byte) error     // puts the state of a snapshot in the place of the present one; where that cannot be read nothing changes
-	Pack  func() ([]byte, error) // makes the data of a snapshot of the state
+	Lock  sync.Locker            // held during Apply and Load; also guards the fields after the callbacks
+	Look  sync.Locker            // the read side of Lock, held during Pack
+	Apply func(Entry)            // applies the next entry to the state
+	Load  func([]byte) error     // replaces the state with a snapshot; changes nothing on error
+	Pack  func() ([]byte, error) // encodes the state as snapshot data
 
 	Tail   Tail
-	Folded uint64 // where the last snapshot is that this node knows of
+	Folded uint64 // position of the latest known snapshot
 }
 
-// At is how far the copy is.
+// At returns the replica's position.
 func (r *Replica) At() Position {
 	r.Look.Lock()
 	defer r.Look.Unlock()
 	return r.Tail.At
 }
 
-// Take applies an entry that follows what was applied, and passes over those that were.
+// Take applies the next entry. It skips entries that were already applied.
 func (r *Replica) Take(e Entry) error {
 	r.Lock.Lock()
 	defer r.Lock.Unlock()
@@ -50,7 +50,7 @@ func (r *Replica) Take(e Entry) error {
 	return nil
 }
 
-// CatchUp reads what the log has more.
+// CatchUp reads and applies the entries that the replica is missing.
 func (r *Replica) CatchUp(ctx context.Context) error {
 	for loaded := 0; ; {
 		entries, end, err := r.Log.Read(ctx, r.Chain, r.At(), ReadMax)
@@ -74,7 +74,7 @@ func (r *Replica) CatchUp(ctx context.Context) error {
 	}
 }
 
-// load takes over the latest sound snapshot.
+// load restores the latest valid snapshot.
 func (r *Replica) load(ctx context.Context) error {
 	snapshots, err := r.Log.Snapshots(ctx, r.Chain)
 	if err != nil {
@@ -84,7 +84,7 @@ func (r *Replica) load(ctx context.Context) error {
 	defer r.Lock.Unlock()
 	for _, s := range snapshots {
 		if s.At.Seq <= r.Tail.At.Seq {
-			return nil // there is nothing newer: somebody else has read on meanwhile
+			return nil // another goroutine has already caught up
 		}
 		err := fmt.Errorf("it is damaged: %w", ErrBroken)
 		if s.Sound(r.Chain) {
@@ -99,7 +99,7 @@ func (r *Replica) load(ctx context.Context) error {
 	return fmt.Errorf("chain %s is folded after %v and has no snapshot: %w", r.Chain, r.Tail.At, ErrBroken)
 }
 
-// Snapshot makes one of the state.
+// Snapshot returns a snapshot of the current state.
 func (r *Replica) Snapshot() (Snapshot, error) {
 	r.Look.Lock()
 	defer r.Look.Unlock()
@@ -107,7 +107,8 @@ func (r *Replica) Snapshot() (Snapshot, error) {
 	return NewSnapshot(r.Chain, r.Tail.At, data), err
 }
 
-// Fold keeps a snapshot where the last one is far behind, and has the log shrink what was before it. What fails is reported: the next call tries again.
+// Fold saves a snapshot if the last one is far behind, and calls shrink to compact the entries before it. Failures go
+// to Report, and the next call retries.
 func (r *Replica) Fold(ctx context.Context, shrink func(ctx context.Context, at Position) error) {
 	r.Look.Lock()
 	due := r.Tail.At.Seq >= r.Folded+r.Every
@@ -134,7 +135,7 @@ func (r *Replica) Fold(ctx context.Context, shrink func(ctx context.Context, at 
 	r.Folded = max(r.Folded, made.At.Seq)
 }
 
-// Mend compares the chain in the log with this copy and puts right what it can, see Tail.Mend.
+// Mend compares the stream in the log with this replica and repairs what it can. See Tail.Mend.
 func (r *Replica) Mend(ctx context.Context) ([]string, error) {
 	r.Look.Lock()
 	tail := r.Tail

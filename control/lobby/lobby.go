@@ -1,9 +1,9 @@
-// Package lobby decides which rooms a list shows, and in which order.
+// Package lobby filters, sorts and paginates room lists.
 //
-// The invariant: whoever goes through a list page by page meets every room once that is in it from the first page to the last, however
-// many come and go meanwhile. A place in a list says what the order goes by, not how many rooms were before it.
+// Invariant: a client that pages through a list sees each room that stays in the list exactly once, even while other
+// rooms are added or removed. To achieve this, a cursor holds a sort key, not an offset.
 //
-// All functions are pure. An Entry is never changed, so it may be read by anybody; a Shelf has one owner.
+// All functions are pure. An Entry is immutable and safe to share; a Shelf has a single owner.
 package lobby
 
 import (
@@ -17,16 +17,16 @@ import (
 	"rotunda/control/sanitize"
 )
 
-// Entry is a room as lists have it.
+// Entry is a room in a list.
 type Entry struct {
 	room.Summary
 
-	start    int64  // when it began or, before that, was made, in Unix milliseconds
-	language string // without script and region: "pt" of pt-BR; empty: the room does not say
-	words    string // title, host and topics, as searches compare them
+	start    int64  // start time, or creation time if not started, in Unix milliseconds
+	language string // primary language, such as "pt" for pt-BR; empty if unset
+	words    string // title, host name and tags, normalized for search
 }
 
-// NewEntry makes the entry of a room. before is the one that it replaces, nil for none, and saves work where little has changed.
+// NewEntry returns the entry for a room. before is the entry that it replaces, or nil; unchanged parts are reused.
 func NewEntry(s room.Summary, before *Entry) *Entry {
 	e := &Entry{Summary: s, start: startOf(&s).UnixMilli(), language: primary(s.Language)}
 	if before != nil && before.Title == s.Title && before.HostName == s.HostName && slices.Equal(before.Tags, s.Tags) {
@@ -44,13 +44,13 @@ func startOf(s *room.Summary) time.Time {
 	return s.CreatedAt
 }
 
-// primary is the language of a language tag (RFC 5646 §2.2.1).
+// primary returns the primary subtag of a language tag (RFC 5646 §2.2.1).
 func primary(tag string) string {
 	tag, _, _ = strings.Cut(strings.ToLower(strings.TrimSpace(tag)), "-")
 	return tag
 }
 
-// Place is where a room stands in a list's own order.
+// Place is a room's sort key in a list's default order.
 type Place struct {
 	Rank int64
 	ID   rotunda.RoomID
@@ -60,7 +60,8 @@ func (p Place) compare(o Place) int {
 	return cmp.Or(cmp.Compare(p.Rank, o.Rank), cmp.Compare(p.ID, o.ID))
 }
 
-// place is that of a room in the list of a phase, "" for that of all rooms: of scheduled rooms the soonest is first, else the newest.
+// place returns the room's sort key in the list of a phase, or of all rooms for "". Scheduled rooms sort soonest
+// first, and other lists newest first.
 func (e *Entry) place(list room.Phase) Place {
 	if list == room.Scheduled && e.StartsAt != nil {
 		return Place{e.StartsAt.UnixMilli(), e.ID}
@@ -78,8 +79,8 @@ type Query struct {
 
 // Caller is who asks for a list. Rooms that are not listed appear only for their host and creator, for tokens that name them, and for operators.
 type Caller struct {
-	User     rotunda.UserID // empty: a stranger
-	Room     rotunda.RoomID // the only room that the token is good for; empty: any
+	User     rotunda.UserID // empty if anonymous
+	Room     rotunda.RoomID // the room that the token is limited to, if any
 	Operator bool
 }
 
@@ -87,14 +88,14 @@ func (c Caller) sees(e *Entry) bool {
 	return e.Listed() || c.Operator || c.Room == e.ID || c.Room == "" && c.User != "" && (c.User == e.Host || c.User == e.Creator)
 }
 
-// For returns the query as a caller asks it.
+// For returns the query with c as its caller.
 func (q Query) For(c Caller) Query {
 	q.reader = c
 	return q
 }
 
-// NewQuery takes the rooms that have the tag, as room.Tag writes it, and every word of the search in their title, their topics or their
-// host's name, and that a back end has given the id. Each may be empty.
+// NewQuery returns a query for rooms that have the tag (normalized as by room.Tag) and the external ID, and whose
+// title, tags or host name contain every word of search. Each argument may be empty.
 func NewQuery(tag, search, external string) Query {
 	return Query{tag, strings.Fields(sanitize.Fold(search)), strings.TrimSpace(external), Caller{}}
 }
@@ -108,8 +109,8 @@ func (q Query) takes(e *Entry) bool {
 	return !slices.ContainsFunc(q.words, func(word string) bool { return !strings.Contains(e.words, word) })
 }
 
-// List is one page of a shelf in its own order: up to limit rooms after a place, nil for the first page. total is how many rooms the
-// query takes in all pages, and next where the page after this one begins, nil on the last.
+// List returns up to limit rooms in the default order, starting after the given key (nil for the first page). total is
+// the number of matches on all pages. next is the cursor of the next page, or nil on the last page.
 func (s *Shelf) List(q Query, after *Place, limit int) (rooms []*Entry, total int, next *Place) {
 	entries := s.Entries()
 	from := 0

@@ -6,15 +6,15 @@ import (
 	"rotunda/control/room"
 )
 
-// Shelf keeps the rooms of one list in its order, so that nobody who asks for a page has to sort them.
+// Shelf is a sorted index of the rooms in one list, so that requests need not sort them.
 type Shelf struct {
-	phase    room.Phase // "": of all rooms
+	phase    room.Phase // empty for all rooms
 	entries  []*Entry
-	unlisted int  // entries that strangers do not see
-	lent     bool // somebody reads entries: the next change is made to a copy
+	unlisted int  // number of entries hidden from the public
+	lent     bool // entries is shared with a reader; copy it before the next change
 }
 
-// NewShelf makes the shelf of a phase, "" for all rooms.
+// NewShelf returns the index for a phase, or for all rooms if phase is empty.
 func NewShelf(phase room.Phase, rooms []*Entry) *Shelf {
 	s := &Shelf{phase: phase}
 	for _, e := range rooms {
@@ -27,16 +27,16 @@ func NewShelf(phase room.Phase, rooms []*Entry) *Shelf {
 	return s
 }
 
-// Lend returns a shelf as it is now, which no later change touches.
+// Lend returns a snapshot of the index that later changes do not affect.
 func (s *Shelf) Lend() Shelf {
 	s.lent = true
 	return *s
 }
 
-// Entries are the rooms in their order. They are the caller's to read, until the shelf is changed.
+// Entries returns the sorted rooms. The slice is read-only and valid until the index changes.
 func (s *Shelf) Entries() []*Entry { return s.entries }
 
-// Replace takes one room's entry for another; nil is none.
+// Replace replaces the entry before with after. Either may be nil.
 func (s *Shelf) Replace(before, after *Entry) {
 	if before != nil && !s.holds(before) {
 		before = nil

@@ -9,24 +9,24 @@ import (
 )
 
 const (
-	// newFor is how long a room that hardly anybody has found yet counts as new.
+	// newFor is how long a room with few listeners counts as new.
 	newFor = 10 * time.Minute
-	// foundAt listeners, a room stands among the others by how many they are.
+	// foundAt is the listener count at which a room stops being new and is ranked by its audience.
 	foundAt = 2
-	// newEvery is how often a new room comes between the others: every fourth.
+	// newEvery is the spacing of new rooms among the suggestions: every fourth room.
 	newEvery = 4
 )
 
-// Reader is whom rooms are suggested to, and what was known of the rooms when they began to read.
+// Reader describes the user who gets suggestions, and the listener counts when they requested the first page.
 type Reader struct {
-	Languages []string               // as browsers name them; none: every room is as good as another
-	At        time.Time              // when the first page was made; the same for those after it
+	Languages []string               // browser language tags; empty means no preference
+	At        time.Time              // time of the first page; unchanged on later pages
 	Listeners map[rotunda.RoomID]int // at that time
 }
 
-// Mark is a room's place among those that are suggested: in the reader's languages first, then where most listen, then the newest.
+// Mark is a room's sort key among suggestions: by language match, then by listener count, then newest first.
 type Mark struct {
-	Suits     int            `json:"s"` // 2: in a language of the reader's; 1: does not say; 0: in another one
+	Suits     int            `json:"s"` // 2: the reader's language; 1: unspecified; 0: another language
 	Listeners int            `json:"l"` // always 0 among the new rooms
 	Start     int64          `json:"t"`
 	ID        rotunda.RoomID `json:"i"`
@@ -36,15 +36,15 @@ func (m Mark) compare(o Mark) int {
 	return cmp.Or(cmp.Compare(o.Suits, m.Suits), cmp.Compare(o.Listeners, m.Listeners), cmp.Compare(o.Start, m.Start), cmp.Compare(m.ID, o.ID))
 }
 
-// Seen is how far a reader has come: to these places among the rooms that people have found and the new ones.
+// Seen is the cursor for suggestions. It holds one position among established rooms and one among new rooms.
 type Seen struct {
 	Found *Mark `json:"f,omitempty"` // nil: none yet
 	New   *Mark `json:"n,omitempty"`
 	Since int   `json:"c,omitempty"` // rooms since the last new one
 }
 
-// Suggest is one page of a shelf for one reader: up to limit rooms, the best first, with some new ones among them. total is how many rooms
-// the query takes in all pages, and next where the page after this one begins, nil on the last.
+// Suggest returns up to limit rooms for r, best first, with some new rooms mixed in. total is the number of matches on
+// all pages. next is the cursor of the next page, or nil on the last page.
 func (s *Shelf) Suggest(q Query, r Reader, after Seen, limit int) (rooms []*Entry, total int, next *Seen) {
 	found, fresh := best{max: limit + 1}, best{max: limit + 1}
 	languages := make([]string, len(r.Languages))
@@ -81,8 +81,8 @@ func (s *Shelf) Suggest(q Query, r Reader, after Seen, limit int) (rooms []*Entr
 	return rooms, total, next
 }
 
-// newIsNext reports whether the next room is the best of the new ones: where it is in a language that suits better than what else there is,
-// or in one as good and it is a new room's turn.
+// newIsNext reports whether the best new room comes next: either its language matches better than that of the next
+// established room, or it matches equally and a new room is due.
 func newIsNext(found, fresh []marked, since int) bool {
 	if len(found) == 0 || len(fresh) == 0 {
 		return len(found) == 0
@@ -106,13 +106,13 @@ type marked struct {
 	m Mark
 }
 
-// best keeps those that come first, so that what a page does not show is looked at once and not sorted.
+// best keeps the top entries, so that rooms beyond the page need not be sorted.
 type best struct {
 	max  int
 	list []marked
 }
 
-// add takes a room in if it comes after seen, nil for all, and is among the best.
+// add inserts a room if it sorts after seen (nil for no lower bound) and is among the top entries.
 func (b *best) add(e *Entry, m Mark, seen *Mark) {
 	if seen != nil && m.compare(*seen) <= 0 {
 		return

@@ -1,12 +1,11 @@
-// Package outbox carries decisions that do not wait for the control log while it is unavailable. They grant no new rights, so
-// they take effect at once on every node and are appended when the log returns.
+// Package outbox stores and distributes offline decisions, which are made while the control log is unavailable. They
+// grant no new rights, so they take effect immediately on every node and are appended when the log returns.
 //
-// The Outbox keeps what this node has decided: on its disk, and sent to the other nodes now and then. What a decision says,
-// what it is laid over and when the log has it is known to those who decide: package control for rooms, control/people for
-// whom the mesh refuses.
+// An Outbox saves this node's decisions on disk and periodically resends them to the other nodes. It does not
+// interpret them; package control does that for rooms, and control/people for mesh-wide access.
 //
-// The invariant: a decision for which Put has returned without an error is found by Restore after a crash, until the log has it.
-// An Outbox may be used from any goroutine.
+// Invariant: once Put has succeeded, Restore finds the decision after a crash, until it is in the log. An Outbox is
+// safe for concurrent use.
 package outbox
 
 import (
@@ -20,46 +19,45 @@ import (
 	"rotunda/control/atomicfile"
 )
 
-// Config is how decisions get to the other nodes, and where this node keeps its own. All functions are required.
+// Config defines how decisions are sent to other nodes and where they are stored. All functions are required.
 type Config struct {
-	// Seal signs a message with the key of this node's certificate; Open checks that a node of the mesh has sealed a
-	// message, and says which one.
+	// Seal signs a message with this node's certificate key. Open verifies that a node of the mesh signed a message, and
+	// returns that node.
 	Seal func(message []byte) (sealed []byte, err error)
 	Open func(sealed []byte) (node rotunda.NodeID, message []byte, err error)
-	// Spread sends a sealed message to every node of the mesh; there it is to be given to Heard of whoever decides. It must
-	// not block.
+	// Spread broadcasts a sealed message to every node, which must pass it to the Heard method of the decision's owner. It
+	// must not block.
 	Spread func(sealed []byte) error
-	// Dir is the folder for this node's decisions that are not in the log yet. It is made where it does not exist. Empty:
-	// they are kept nowhere.
+	// Dir is the directory for this node's pending decisions. It is created if necessary. If empty, nothing is saved.
 	Dir string
 }
 
 const (
-	// lookEvery is how often decisions and log are compared.
+	// lookEvery is how often pending decisions are compared with the log.
 	lookEvery = 250 * time.Millisecond
-	// spreadEvery is how often a decision is sent again, for nodes that were not there; spreadAtOnce of them at a time.
+	// spreadEvery is how often a decision is resent for nodes that missed it, in batches of spreadAtOnce.
 	spreadEvery  = 30 * time.Second
 	spreadAtOnce = 4
-	// OthersWait is how long the decisions of other nodes wait for those nodes to write them down when the log is back.
+	// OthersWait is how long other nodes get to append their own decisions after the log returns.
 	OthersWait = 5 * time.Second
 )
 
-// Seal makes the message that tells other nodes of a decision. The mesh carries each message once: the same decision is sealed
-// anew when it is sent again.
+// Seal returns the signed message for a decision. The mesh delivers each message only once, so a decision is sealed
+// again for each resend.
 type Seal func() (sealed []byte, err error)
 
-// Outbox has this node's decisions that are not in the log yet.
+// Outbox holds this node's decisions that are not yet in the log.
 type Outbox struct {
-	cfg    *Config // nil: there are none
+	cfg    *Config // nil if offline decisions are disabled
 	disk   *atomicfile.Disk
 	logger *slog.Logger
-	box    *atomicfile.Box // nil: there is no folder, or it cannot be used
-	wake   chan struct{}   // capacity 1, a token when Run has not looked since there is more to do; never closed
+	box    *atomicfile.Box // nil if the directory is unset or unusable
+	wake   chan struct{}   // capacity 1; signals new work to Run; never closed
 
 	items map[string]*item // by name; owned by Run once it has begun
 
 	mu    sync.Mutex // guards fresh
-	fresh []*item    // that Run has not seen
+	fresh []*item    // items that Run has not seen yet
 }
 
 type item struct {
@@ -73,8 +71,8 @@ func New(cfg *Config, d *atomicfile.Disk, logger *slog.Logger) *Outbox {
 	return &Outbox{cfg: cfg, disk: d, logger: logger, wake: make(chan struct{}, 1), items: map[string]*item{}}
 }
 
-// Restore gives take what this node had decided before it ended, in no order. What take fails for stays where it is, for
-// somebody to look at. It comes before Run and Put.
+// Restore passes each decision saved before the last shutdown to take, in no particular order. If take fails, the file
+// is kept for inspection. Call Restore before Run and Put.
 func (o *Outbox) Restore(take func(name string, data []byte) (Seal, error)) {
 	if o.cfg == nil || o.cfg.Dir == "" {
 		return
@@ -94,10 +92,10 @@ func (o *Outbox) Restore(take func(name string, data []byte) (Seal, error)) {
 	}
 }
 
-// Put sends a decision that is in effect on this node to the others and keeps it until the log has it. When it returns without
-// an error, data is on the disk.
+// Put broadcasts a decision that is already in effect on this node and keeps it until it is in the log. If Put
+// succeeds, data is on disk.
 func (o *Outbox) Put(name string, data []byte, seal Seal) (err error) {
-	o.Spread(seal) // it is sent again if this does not work
+	o.Spread(seal) // Run resends it if this fails
 	switch {
 	case o.cfg.Dir == "":
 	case o.box == nil:
@@ -106,13 +104,13 @@ func (o *Outbox) Put(name string, data []byte, seal Seal) (err error) {
 		err = o.box.Put(name, data)
 	}
 	o.mu.Lock()
-	o.fresh = append(o.fresh, &item{name, seal, time.Now()}) // now that its file is written: Run may remove it at once
+	o.fresh = append(o.fresh, &item{name, seal, time.Now()}) // only after the write, because Run may remove the file at once
 	o.mu.Unlock()
 	o.Wake()
 	return err
 }
 
-// Spread sends a decision to all nodes, once.
+// Spread broadcasts a decision once.
 func (o *Outbox) Spread(seal Seal) {
 	b, err := seal()
 	if err == nil {
@@ -123,30 +121,30 @@ func (o *Outbox) Spread(seal Seal) {
 	}
 }
 
-// Wake has Run look at once: there is more that waits.
+// Wake notifies Run that there is new work.
 func (o *Outbox) Wake() {
 	select {
 	case o.wake <- struct{}{}:
-	default: // it will
+	default: // a wake-up is already pending
 	}
 }
 
-// Log is what those who decide know of the log.
+// Log is the outbox's view of the control log, provided by the owner of the decisions.
 type Log struct {
-	// Lacks reports whether this node's decision of that name is not in the log yet.
+	// Lacks reports whether this node's decision with the given name is not yet in the log.
 	Lacks func(name string) bool
-	// Compare compares what is known of with the log, and writes down what this node has decided, and what others have if those
-	// had their time to do it (late). It reports whether the log was here, and whether there will be more to compare.
+	// Compare checks the known decisions against the log and appends this node's missing ones. If late is true, it also
+	// appends those of other nodes. It reports whether the log was available and whether work remains.
 	Compare func(ctx context.Context, late bool) (here, more bool)
 }
 
-// Run brings decisions into the log when it is back, until ctx ends.
+// Run appends pending decisions whenever the log is available, until ctx ends.
 func (o *Outbox) Run(ctx context.Context, log Log) error {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
-	var since time.Time // the log is here
+	var since time.Time // when the log became available
 	for more := false; ; {
-		var due <-chan time.Time // never, as long as there is nothing to compare
+		var due <-chan time.Time // nil while there is nothing to compare
 		if more {
 			due = tick.C
 		}
@@ -158,7 +156,7 @@ func (o *Outbox) Run(ctx context.Context, log Log) error {
 		}
 		late := !since.IsZero() && time.Since(since) > OthersWait
 		here := false
-		if here, more = log.Compare(ctx, late); !here || !more { // where there is nothing to compare nobody looks whether it stays
+		if here, more = log.Compare(ctx, late); !here || !more { // availability is not tracked while idle
 			since = time.Time{}
 		} else if since.IsZero() {
 			since = time.Now()
@@ -167,7 +165,7 @@ func (o *Outbox) Run(ctx context.Context, log Log) error {
 	}
 }
 
-// tidy forgets what the log has, and sends the rest again now and then. It reports whether anything is left.
+// tidy drops the decisions that are in the log and periodically resends the others. It reports whether any remain.
 func (o *Outbox) tidy(now time.Time, lacks func(name string) bool) bool {
 	o.mu.Lock()
 	for _, i := range o.fresh {

@@ -1,58 +1,58 @@
-// Package queue decides what an endpoint gets next, and when to try again: the pure half of package webhook.
+// Package queue schedules webhook deliveries and retries. It is the pure core of package webhook.
 //
-// An endpoint gets what happens in a room in the order of the room's log, and the next only after it has taken the one before.
-// Rooms do not wait for each other. Nothing is given up: what an endpoint does not take is tried until it does, or until the log
-// has folded it; then it gets the room's whole state.
+// An endpoint receives each room's events in log order, and each one only after it has accepted the previous one.
+// Rooms do not block each other. A message is retried until the endpoint accepts it or the log is compacted; after
+// compaction the endpoint receives a snapshot of the room instead.
 //
-// Time and randomness are arguments. Nothing here may be used concurrently.
+// Callers pass in time and randomness. Nothing in this package is safe for concurrent use.
 package queue
 
 import (
 	"time"
 )
 
-// Bounds of the pauses between tries.
+// Limits of the retry backoff.
 const (
 	pauseMin = time.Second
-	// endpointPauseMax is how long an endpoint rests that takes nothing, roomPauseMax how long one room does whose next message it does not
-	// take, while it takes others.
+	// endpointPauseMax is the longest backoff for an endpoint that accepts nothing. roomPauseMax is the longest backoff
+	// for one room whose next message fails while other rooms succeed.
 	endpointPauseMax = 30 * time.Second
 	roomPauseMax     = 5 * time.Minute
-	// askedPauseMax bounds what an endpoint may ask for by Retry-After.
+	// askedPauseMax caps the Retry-After value of a response.
 	askedPauseMax = time.Hour
-	// slowPause is for an endpoint that asks for less and does not say how long.
+	// slowPause is the backoff for an endpoint that throttles us without Retry-After.
 	slowPause = 10 * time.Second
-	// awayAfter failures in a row mean that the endpoint is away, and not that it stumbles over one message.
+	// awayAfter is the number of consecutive failures after which the endpoint, not one message, is considered at fault.
 	awayAfter = 3
 )
 
-// ParallelMax is how many rooms an endpoint is told of at the same time.
+// ParallelMax is the maximum number of rooms delivered to one endpoint concurrently.
 const ParallelMax = 8
 
-// Answer is what an endpoint said to one message.
+// Answer is an endpoint's response to one message.
 type Answer struct {
-	Status     int           // of HTTP; 0: it did not answer
-	RetryAfter time.Duration // 0: it did not say
+	Status     int           // HTTP status; 0 if there was no response
+	RetryAfter time.Duration // 0 if the header was absent
 }
 
-// Verdict is what an answer means.
+// Verdict classifies a response.
 type Verdict string
 
 // The verdicts. They are the labels of rotunda_webhook_tries_total.
 const (
 	Accepted Verdict = "accepted"
-	Ended    Verdict = "ended"   // it wants no more, for good
-	Slower   Verdict = "slower"  // it asks for a pause
-	Refused  Verdict = "refused" // it does not take this message
-	Failed   Verdict = "failed"  // it did not answer, or cannot now
+	Ended    Verdict = "ended"   // the endpoint has unsubscribed permanently
+	Slower   Verdict = "slower"  // the endpoint is throttling deliveries
+	Refused  Verdict = "refused" // the endpoint rejected this message
+	Failed   Verdict = "failed"  // no response, or a temporary error
 )
 
-// Verdicts lists all of them.
+// Verdicts returns all verdicts.
 func Verdicts() []string {
 	return []string{string(Accepted), string(Ended), string(Slower), string(Refused), string(Failed)}
 }
 
-// Verdict judges an answer. A redirect is a failure: who is at the other address was not asked.
+// Verdict classifies the response. Redirects are failures, because the target has not subscribed.
 func (a Answer) Verdict() Verdict {
 	switch a.Status {
 	case 410:
@@ -68,8 +68,8 @@ func (a Answer) Verdict() Verdict {
 	return Failed
 }
 
-// pause is how long to wait after so many failures in a row: twice as long each time up to limit, less a part of the half that random
-// (0 to 1) chooses, so that not all come back at once.
+// pause returns the backoff after the given number of consecutive failures. It doubles up to limit. random (0 to 1)
+// subtracts up to half as jitter, so that retries do not coincide.
 func pause(failures int, limit time.Duration, random float64) time.Duration {
 	d := limit
 	if n := failures - 1; n < 20 {

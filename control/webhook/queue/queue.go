@@ -7,26 +7,26 @@ import (
 	"rotunda"
 )
 
-// Bounds of a Mark.
+// Size limits of a Mark.
 const (
-	wholeMax = 200 // rooms of which a Mark says how far each is, all at once
-	deltaMax = 500 // rooms of a Mark that only adds
+	wholeMax = 200 // rooms in a full Mark
+	deltaMax = 500 // rooms in an incremental Mark
 )
 
-// Queue is what one endpoint still has to get. The zero Queue is not ready: use NewQueue.
+// Queue holds the pending deliveries of one endpoint. Create it with NewQueue.
 type Queue struct {
-	upTo  uint64 // revision of the log up to which it knows all rooms
+	upTo  uint64 // log revision up to which all rooms have been added
 	rooms map[rotunda.RoomID]*line
-	came  uint64 // counts lines, the oldest goes first
+	came  uint64 // arrival counter; the oldest room goes first
 
-	moved    map[rotunda.RoomID]uint64 // told since the last Mark
+	moved    map[rotunda.RoomID]uint64 // progress since the last Mark
 	busy     int
-	failures int // in a row, of any room
+	failures int // consecutive, across all rooms
 	next     time.Time
 	ended    bool
 }
 
-// line is what is to be told of one room.
+// line is the delivery state of one room.
 type line struct {
 	told, want uint64
 	came       uint64
@@ -35,23 +35,24 @@ type line struct {
 	next       time.Time
 }
 
-// NewQueue returns an empty one, of an endpoint that knows all up to a revision of the log.
+// NewQueue returns an empty queue for an endpoint that has received everything up to the log revision upTo.
 func NewQueue(upTo uint64) *Queue {
 	return &Queue{upTo: upTo, rooms: map[rotunda.RoomID]*line{}, moved: map[rotunda.RoomID]uint64{}}
 }
 
-// Job is one room to tell of: what came after the event After, up to Want.
+// Job is the delivery of one room's events after After, up to Want.
 type Job struct {
 	Room        rotunda.RoomID
-	After, Want uint64 // an After that the log has folded stands for the room's whole state
+	After, Want uint64 // if After has been compacted, a snapshot is sent
 
-	came uint64 // of its line
+	came uint64 // arrival number of the job's line
 }
 
-// Knows reports whether something of a room is waiting, and so how far it was told.
+// Knows reports whether the room has pending deliveries, in which case the queue tracks its progress.
 func (q *Queue) Knows(room rotunda.RoomID) bool { return q.rooms[room] != nil }
 
-// Add says that a room's log has reached want. told is how far the endpoint knows it; it counts only where Knows is false.
+// Add records that a room's log has reached j.Want. j.After is the endpoint's progress; it is used only if Knows is
+// false.
 func (q *Queue) Add(j Job) {
 	l := q.rooms[j.Room]
 	if l == nil {
@@ -65,14 +66,14 @@ func (q *Queue) Add(j Job) {
 	l.want = max(l.want, j.Want)
 }
 
-// Again has a room told once more from after the event after on.
+// Again resends a room's events after the sequence number after, up to want.
 func (q *Queue) Again(room rotunda.RoomID, after, want uint64) {
 	delete(q.rooms, room)
 	q.Add(Job{Room: room, After: after, Want: want})
 	q.Hurry()
 }
 
-// Hurry ends all pauses.
+// Hurry cancels all backoffs.
 func (q *Queue) Hurry() {
 	q.failures, q.next, q.ended = 0, time.Time{}, false
 	for _, l := range q.rooms {
@@ -80,13 +81,14 @@ func (q *Queue) Hurry() {
 	}
 }
 
-// End is for an endpoint that wanted no more before.
+// End marks an endpoint that unsubscribed earlier.
 func (q *Queue) End() { q.ended = true }
 
-// Reached says that all rooms up to a revision of the log have been added.
+// Reached records that all rooms up to the given log revision have been added.
 func (q *Queue) Reached(revision uint64) { q.upTo = max(q.upTo, revision) }
 
-// Take returns the room whose turn it is; the caller tells of it and says Told and Answered. ok is false where none is, now.
+// Take returns the next room to deliver. The caller sends its events and calls Told and Answered. ok is false if no
+// room is ready.
 func (q *Queue) Take(now time.Time) (j Job, ok bool) {
 	if q.ended || now.Before(q.next) || q.busy >= q.parallel() {
 		return j, false
@@ -106,7 +108,7 @@ func (q *Queue) Take(now time.Time) (j Job, ok bool) {
 	return j, true
 }
 
-// ready is when a room's own pause ends. While the endpoint is away that is not the room's fault.
+// ready returns when a room's own backoff ends. That backoff is ignored while the whole endpoint is failing.
 func (q *Queue) ready(l *line) time.Time {
 	if q.failures >= awayAfter {
 		return time.Time{}
@@ -114,7 +116,7 @@ func (q *Queue) ready(l *line) time.Time {
 	return l.next
 }
 
-// before says whose turn comes first: who has failed less, then who came first.
+// before orders rooms by failure count, then by arrival.
 func (l *line) before(o *line) bool {
 	if l.failures != o.failures {
 		return l.failures < o.failures
@@ -122,7 +124,7 @@ func (l *line) before(o *line) bool {
 	return l.came < o.came
 }
 
-// parallel is one while the endpoint takes nothing: it is only looked whether it does again.
+// parallel returns the concurrency limit. It is 1 while the endpoint is failing, so that it is only probed.
 func (q *Queue) parallel() int {
 	if q.failures > 0 {
 		return 1
@@ -130,7 +132,7 @@ func (q *Queue) parallel() int {
 	return ParallelMax
 }
 
-// line is that of a job, nil where Again has put another in its place.
+// line returns the job's line, or nil if Again has replaced it.
 func (q *Queue) line(j Job) *line {
 	if l := q.rooms[j.Room]; l != nil && l.came == j.came {
 		return l
@@ -138,7 +140,7 @@ func (q *Queue) line(j Job) *line {
 	return nil
 }
 
-// Told says that the endpoint knows the job's room up to seq.
+// Told records that the job's room has been delivered up to seq.
 func (q *Queue) Told(j Job, seq uint64) {
 	if l := q.line(j); l != nil {
 		l.told = max(l.told, seq)
@@ -146,7 +148,7 @@ func (q *Queue) Told(j Job, seq uint64) {
 	}
 }
 
-// Put gives a job back that has ended. failed: the log did not say what there is to tell.
+// Put returns a finished job to the queue. failed means that its events could not be read from the log.
 func (q *Queue) Put(now time.Time, j Job, failed bool) {
 	q.busy--
 	l := q.line(j)
@@ -163,7 +165,7 @@ func (q *Queue) Put(now time.Time, j Job, failed bool) {
 	}
 }
 
-// Answered takes in what the endpoint said to a message of a job. random is 0 to 1.
+// Answered records the endpoint's response to one of the job's messages. random is between 0 and 1.
 func (q *Queue) Answered(now time.Time, random float64, j Job, a Answer) Verdict {
 	v := a.Verdict()
 	l := q.line(j)
@@ -173,7 +175,7 @@ func (q *Queue) Answered(now time.Time, random float64, j Job, a Answer) Verdict
 	switch v {
 	case Accepted:
 		if q.failures >= awayAfter {
-			q.Hurry() // it was away for all rooms, and is back for all
+			q.Hurry() // the endpoint has recovered, so retry all rooms
 		}
 		q.failures, q.next = 0, time.Time{}
 		l.failures, l.next = 0, time.Time{}
@@ -206,7 +208,7 @@ func latest(a, b time.Time) time.Time {
 	return b
 }
 
-// Timeout is when Take may return a job that it does not return now; zero: nothing waits for time to pass.
+// Timeout returns when a backoff ends and Take may return another job, or the zero time if no backoff is pending.
 func (q *Queue) Timeout() time.Time {
 	if q.ended || q.busy >= q.parallel() {
 		return time.Time{}
@@ -220,22 +222,22 @@ func (q *Queue) Timeout() time.Time {
 	return first
 }
 
-// Waiting is how many rooms have something to tell.
+// Waiting returns the number of rooms with pending deliveries.
 func (q *Queue) Waiting() int { return len(q.rooms) }
 
-// Failing is how many tries in a row have failed.
+// Failing returns the number of consecutive failed attempts.
 func (q *Queue) Failing() int { return q.failures }
 
-// Ended reports whether the endpoint wants no more.
+// Ended reports whether the endpoint has unsubscribed.
 func (q *Queue) Ended() bool { return q.ended }
 
-// Mark is how far an endpoint is, as the log keeps it.
+// Mark is a checkpoint of an endpoint's progress, as stored in the log.
 type Mark struct {
-	UpTo  uint64                    // 0: as before, and Rooms adds to what is known
-	Rooms map[rotunda.RoomID]uint64 // how far those are that are not as far as UpTo says, or further
+	UpTo  uint64                    // 0 means unchanged; Rooms is then incremental
+	Rooms map[rotunda.RoomID]uint64 // progress of the rooms that are behind or ahead of UpTo
 }
 
-// Mark returns what is new since the last one. A crash costs what was told since: it is told again, with the same ids.
+// Mark returns the progress since the previous Mark. After a crash, later messages are resent with the same IDs.
 func (q *Queue) Mark() Mark {
 	if len(q.rooms) <= wholeMax {
 		m := Mark{UpTo: q.upTo, Rooms: map[rotunda.RoomID]uint64{}}

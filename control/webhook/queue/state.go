@@ -9,29 +9,30 @@ import (
 	"rotunda"
 )
 
-// silentMax is how long a sender may say nothing before another node takes its place, though its node lives.
+// silentMax is how long a sender on a live node may go without reporting before another node replaces it.
 const silentMax = 3 * time.Minute
 
-// StaleAfter is after how long nobody remembers a lane of which nothing was heard: its endpoint is in no configuration any more.
+// StaleAfter is how long an inactive lane is kept. After that, its endpoint is assumed to be in no configuration.
 const StaleAfter = 10 * 24 * time.Hour
 
-// EndpointsMax is how many endpoints the API makes at most.
+// EndpointsMax is the maximum number of endpoints created through the API.
 const EndpointsMax = 50
 
-// Endpoint is one that was made by the API.
+// Endpoint is a webhook endpoint created through the API.
 type Endpoint struct {
 	ID      string         `json:"id"`
 	URL     string         `json:"url"`
-	Events  []string       `json:"events,omitempty"` // only these; none: all
+	Events  []string       `json:"events,omitempty"` // event types to send; empty means all
 	Secrets []string       `json:"secrets"`
 	By      rotunda.UserID `json:"by"`
 	At      time.Time      `json:"at"`
 }
 
-// LaneID names what is sent to an endpoint by one node: what happens in rooms that may be anywhere, or in those of one fence.
+// LaneID identifies the deliveries that one node makes to an endpoint: either those of all unrestricted rooms, or
+// those of the rooms with one residency.
 type LaneID string
 
-// LaneOf is the lane of an endpoint for rooms of a fence.
+// LaneOf returns an endpoint's lane for rooms with the residency f.
 func LaneOf(endpoint string, f rotunda.Fence) LaneID {
 	id := endpoint
 	for _, r := range f {
@@ -40,52 +41,52 @@ func LaneOf(endpoint string, f rotunda.Fence) LaneID {
 	return LaneID(id)
 }
 
-// Lane is how far an endpoint is, and who tells it.
+// Lane holds the delivery progress of a lane and the node that sends it.
 type Lane struct {
 	Sender rotunda.NodeID `json:"sender,omitempty"`
-	Began  uint64         `json:"began"` // the revision at which the endpoint was new
-	Heard  time.Time      `json:"heard"` // when the sender said something last, by its clock
-	Log    string         `json:"log"`   // that the revision is of
+	Began  uint64         `json:"began"` // the revision at which the endpoint was added
+	Heard  time.Time      `json:"heard"` // the sender's last report, by its clock
+	Log    string         `json:"log"`   // the log that the revisions refer to
 	UpTo   uint64         `json:"upTo"`
-	// Rooms says how far the endpoint knows those rooms of which it does not know all up to UpTo and no more.
+	// Rooms holds the progress of the rooms that are behind or ahead of UpTo.
 	Rooms map[rotunda.RoomID]uint64 `json:"rooms,omitempty"`
-	Again map[rotunda.RoomID]uint64 `json:"again,omitempty"` // what an operator wants sent once more: from after which event on
+	Again map[rotunda.RoomID]uint64 `json:"again,omitempty"` // requested replays: the sequence number to resend after
 
-	Failing time.Time `json:"failing,omitzero"` // since when the endpoint takes nothing; zero: it does
-	Reason  string    `json:"reason,omitempty"` // why it does not
+	Failing time.Time `json:"failing,omitzero"` // when deliveries started failing; zero if they succeed
+	Reason  string    `json:"reason,omitempty"` // why they fail
 	Waiting int       `json:"waiting,omitempty"`
-	Ended   bool      `json:"ended,omitempty"` // it said 410: it wants no more
+	Ended   bool      `json:"ended,omitempty"` // the endpoint unsubscribed with status 410
 }
 
-// MayTake reports whether a node may take the sender's place. up says who lives.
+// MayTake reports whether self may become the lane's sender. up reports whether a node is alive.
 func (l Lane) MayTake(now time.Time, self rotunda.NodeID, up func(rotunda.NodeID) bool) bool {
 	return l.Sender == "" || l.Sender != self && (!up(l.Sender) || now.Sub(l.Heard) > silentMax)
 }
 
-// FactType says what a Fact is about.
+// FactType is the type of a Fact.
 type FactType string
 
 // The types of facts.
 const (
-	FactMade    FactType = "made"    // an endpoint, by the API
-	FactRemoved FactType = "removed" // such an endpoint
-	FactTaken   FactType = "taken"   // a lane, by a node
-	FactTold    FactType = "told"    // how far an endpoint is
-	FactAgain   FactType = "again"   // an operator wants something sent once more
+	FactMade    FactType = "made"    // an endpoint was created through the API
+	FactRemoved FactType = "removed" // such an endpoint was deleted
+	FactTaken   FactType = "taken"   // a node became a lane's sender
+	FactTold    FactType = "told"    // delivery progress
+	FactAgain   FactType = "again"   // an operator requested a replay
 )
 
-// Fact is one entry of the chain. Fields that a type does not need are empty.
+// Fact is one entry of the webhook stream in the log. Fields that its type does not use are empty.
 type Fact struct {
 	Type     FactType  `json:"type"`
 	At       time.Time `json:"at"`
-	Endpoint *Endpoint `json:"endpoint,omitempty"` // made; of removed only the id
+	Endpoint *Endpoint `json:"endpoint,omitempty"` // for FactMade; FactRemoved sets only the ID
 	Lane     LaneID    `json:"lane,omitempty"`
-	Is       *Lane     `json:"is,omitempty"` // taken: all of a new lane, else its sender; told: what is new
-	// Done are those of Again that the sender has taken up.
+	Is       *Lane     `json:"is,omitempty"` // FactTaken: a new lane or just its sender; FactTold: the changes
+	// Done lists the replays from Again that the sender has started.
 	Done map[rotunda.RoomID]uint64 `json:"done,omitempty"`
 }
 
-// State is what all nodes know of the endpoints.
+// State is the replicated state of all endpoints.
 type State struct {
 	Endpoints map[string]Endpoint `json:"endpoints"`
 	Lanes     map[LaneID]Lane     `json:"lanes"`
@@ -96,7 +97,7 @@ func NewState() *State {
 	return &State{Endpoints: map[string]Endpoint{}, Lanes: map[LaneID]Lane{}}
 }
 
-// Apply adds a fact. Facts of types that it does not know change nothing.
+// Apply applies f to the state. It ignores unknown types.
 func (s *State) Apply(f Fact) {
 	switch f.Type {
 	case FactMade:
@@ -121,7 +122,7 @@ func (s *State) applyLane(f Fact) {
 	switch {
 	case f.Type == FactTaken && !known:
 		l = *f.Is
-	case f.Type == FactTaken: // or given back, by an empty one
+	case f.Type == FactTaken: // an empty sender releases the lane
 		l.Sender = f.Is.Sender
 	case !known:
 		return // its endpoint was removed
@@ -130,7 +131,7 @@ func (s *State) applyLane(f Fact) {
 		l.Ended = false
 	default:
 		if f.Is.UpTo > 0 {
-			if l.Log != f.Is.Log { // the log was put back from a backup, and counts anew
+			if l.Log != f.Is.Log { // the log was restored from a backup, so revisions restart
 				l.Log, l.Began = f.Is.Log, 0
 			}
 			l.UpTo, l.Rooms = f.Is.UpTo, nil
@@ -149,7 +150,7 @@ func (s *State) applyLane(f Fact) {
 	s.Lanes[f.Lane] = l
 }
 
-// merged is a new map with what both have; what b says counts.
+// merged returns a new map with the entries of a and b. Entries of b take precedence.
 func merged(a, b map[rotunda.RoomID]uint64) map[rotunda.RoomID]uint64 {
 	out := make(map[rotunda.RoomID]uint64, len(a)+len(b))
 	maps.Copy(out, a)
@@ -157,13 +158,13 @@ func merged(a, b map[rotunda.RoomID]uint64) map[rotunda.RoomID]uint64 {
 	return out
 }
 
-// Endpoint is whose lane it is.
+// Endpoint returns the ID of the lane's endpoint.
 func (id LaneID) Endpoint() string {
 	endpoint, _, _ := strings.Cut(string(id), "+")
 	return endpoint
 }
 
-// Fence is that of the lane's rooms; empty: they may be anywhere.
+// Fence returns the residency of the lane's rooms. It is empty for unrestricted rooms.
 func (id LaneID) Fence() (f rotunda.Fence) {
 	for _, r := range strings.Split(string(id), "+")[1:] {
 		f = append(f, rotunda.Region(r))
@@ -171,7 +172,7 @@ func (id LaneID) Fence() (f rotunda.Fence) {
 	return f
 }
 
-// LanesOf lists an endpoint's lanes by name.
+// LanesOf returns an endpoint's lanes, sorted by ID.
 func (s *State) LanesOf(endpoint string) (out []LaneID) {
 	for id := range s.Lanes {
 		if id.Endpoint() == endpoint {
