@@ -26,7 +26,7 @@ type (
 		Key      *string           `json:"key,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_-]*$" example:"" doc:"Admit holders of the invitation link /r/{room}#key=KEY. Choose 20 to 64 random characters. A new key replaces the old one, and an empty key revokes the link."`
 	}
 	admissionBody struct {
-		Visibility *room.Visibility `json:"visibility,omitempty" enum:"public,unlisted,private" example:"unlisted" doc:"A room can change between public and unlisted. It is private from its creation or never."`
+		Visibility *room.Visibility `json:"visibility,omitempty" enum:"public,unlisted,private" example:"unlisted" doc:"A room can switch between public and unlisted. It can be made private only at creation, and then stays private."`
 		AdmissionFields
 	}
 )
@@ -41,7 +41,8 @@ func (f *AdmissionFields) command(v *room.Visibility) room.SetAdmission {
 func (a *API) registerAdmission() {
 	command(a, operation{
 		id: "setAdmission", method: http.MethodPatch, path: "/v1/rooms/{room}/admission", tag: "Rooms", summary: "Change who can find and enter a room",
-		about: "Omitted fields stay as they are. Listeners who lose access are disconnected. For the host and co-hosts, also after the room has ended.", operator: true,
+		about: "Omitted fields are unchanged. Listeners who lose access are disconnected. Requires the host or co-host role. Also " +
+			"works after the room has ended.", operator: true,
 	}, func(in *roomAnd[admissionBody]) (string, room.Command) {
 		return in.Room, in.Body.command(in.Body.Visibility)
 	})

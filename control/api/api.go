@@ -104,7 +104,7 @@ type keys struct {
 // come or people sign in there has to be a signer. It may be called concurrently.
 func (a *API) SetKeys(keyring *token.Keyring, signer *token.Signer) error {
 	if keyring == nil || signer == nil && (a.cfg.Guests || a.cfg.SignIn != nil) {
-		return errors.New("guests and people who sign in need a key that signs")
+		return errors.New("guest access and sign-in require a signing key")
 	}
 	a.keys.Store(&keys{keyring, signer})
 	return nil

@@ -30,8 +30,9 @@ func (a *API) registerAgreement() {
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.AgreeRecord{} })
 	register(a, operation{
 		id: "refuseRecording", method: http.MethodDelete, path: path, tag: tag, summary: "Withdraw consent",
-		about: "Deletes all of the caller's audio from the recording within a minute, also after the room has ended and if the caller is banned. " +
-			"Backups keep it until they are deleted. This is the only route that accepts a withdrawal token; with one, the answer omits the content of a private room.",
+		about: "Deletes all of the caller's audio from the recording within a minute, even if the room has ended or the caller is " +
+			"banned. Backups keep the audio until they are deleted. This is the only route that accepts a withdrawal token; with " +
+			"that token, the response omits the content of a private room.",
 		user: true, purpose: forWithdrawal, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
 	}, a.withdraw)
 	register(a, operation{
@@ -44,7 +45,7 @@ func (a *API) registerAgreement() {
 
 type agreementKey struct {
 	Token   string    `json:"token" doc:"The withdrawal token." example:"withdraw.g_7h2k9m4p.N4QZ7TQK2M5XW3RJ6VYH2LCE7A"`
-	Expires time.Time `json:"expires" doc:"The token is valid at least until then, unless the recording is deleted." example:"2026-12-23T12:00:00Z"`
+	Expires time.Time `json:"expires" doc:"The token is valid at least until this time, unless the recording is deleted." example:"2026-12-23T12:00:00Z"`
 }
 
 func (a *API) createWithdrawalToken(ctx context.Context, in *roomCall) (*bodyOf[agreementKey], error) {

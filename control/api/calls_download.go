@@ -83,14 +83,14 @@ type (
 		Room        string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		Name        string `path:"name" maxLength:"255" example:"2026-11-23-tides-k3v9q7m2x4ab.mp3" doc:"Any file name with the extension of the format."`
 		Token       string `query:"token" doc:"A download token or a bearer token, for players that send no headers."`
-		IfNoneMatch string `header:"If-None-Match" doc:"The ETag of a cached copy: 304 if it is current."`
+		IfNoneMatch string `header:"If-None-Match" doc:"The ETag of a cached copy. The response is 304 if that copy is current."`
 	}
 	downloadCall struct {
 		Room string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 	}
 	downloadToken struct {
 		Token   string    `json:"token" doc:"The download token." example:"eyJhbGciOiJFZERTQSIs…"`
-		Expires time.Time `json:"expires" doc:"When it expires." example:"2026-11-23T14:00:00Z"`
+		Expires time.Time `json:"expires" doc:"When the token expires." example:"2026-11-23T14:00:00Z"`
 	}
 )
 

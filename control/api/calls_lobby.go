@@ -20,29 +20,29 @@ type (
 	listCall struct {
 		State         room.Phase `query:"state" enum:"scheduled,live,ended" example:"live" doc:"Only rooms in this state."`
 		Tag           string     `query:"tag" maxLength:"128" example:"sea" doc:"Only rooms with this tag."`
-		Search        string     `query:"q" maxLength:"200" example:"tide" doc:"Only rooms that have each of these words in their title, their tags or their host's name."`
-		External      string     `query:"externalId" maxLength:"512" example:"lesson-42" doc:"Only rooms that a back end has given this id."`
-		Order         listOrder  `query:"order" enum:"suggested" example:"suggested" doc:"suggested: of live rooms those in the reader's languages first, then those that most people listen to, with some new ones among them; with state=live only. Without it, scheduled rooms come with the soonest first, all others with the newest first."`
-		Languages     []string   `query:"languages" maxItems:"16" example:"[\"pt-BR\",\"en\"]" doc:"The reader's languages (RFC 5646), for order=suggested."`
-		Limit         int        `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"How many at most."`
-		Cursor        string     `query:"cursor" maxLength:"512" doc:"nextCursor of the page before."`
+		Search        string     `query:"q" maxLength:"200" example:"tide" doc:"Only rooms whose title, tags or host name contain all of these words."`
+		External      string     `query:"externalId" maxLength:"512" example:"lesson-42" doc:"Only rooms with this external ID."`
+		Order         listOrder  `query:"order" enum:"suggested" example:"suggested" doc:"Sort order. suggested requires state=live and ranks rooms by the caller's languages, then by listener count, with some new rooms mixed in. By default, scheduled rooms are sorted soonest first and all others newest first."`
+		Languages     []string   `query:"languages" maxItems:"16" example:"[\"pt-BR\",\"en\"]" doc:"The caller's languages (RFC 5646), for order=suggested."`
+		Limit         int        `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
+		Cursor        string     `query:"cursor" maxLength:"512" doc:"The nextCursor value from the previous page."`
 		Authorization string     `header:"Authorization" hidden:"true"`
-		IfNoneMatch   string     `header:"If-None-Match" example:"W/\"5f0c6b1d2e3a4958\"" doc:"The ETag of the page as it is known already: 304 when nothing has changed."`
+		IfNoneMatch   string     `header:"If-None-Match" example:"W/\"5f0c6b1d2e3a4958\"" doc:"The ETag of a cached page. The response is 304 if the page is unchanged."`
 	}
 	listOrder  string
 	listedRoom struct {
 		room.Summary
-		Listeners *int `json:"listeners,omitempty" example:"120" doc:"About how many listen in the whole mesh; not there: the node has not been told."`
+		Listeners *int `json:"listeners,omitempty" example:"120" doc:"The approximate number of listeners across the mesh. Omitted if this node has no count."`
 	}
 	listBody struct {
-		Rooms      []listedRoom `json:"rooms" nullable:"false" doc:"The rooms of this page."`
-		Total      int          `json:"total" example:"612" doc:"How many rooms there are on all pages."`
-		NextCursor string       `json:"nextCursor,omitempty" doc:"Where the next page starts; not there on the last."`
+		Rooms      []listedRoom `json:"rooms" nullable:"false" doc:"The rooms on this page."`
+		Total      int          `json:"total" example:"612" doc:"The total number of rooms across all pages."`
+		NextCursor string       `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
 	}
 	listAnswer struct {
 		Status int
 		Link   string `header:"Link" doc:"The next page, rel=\"next\" (RFC 8288)."`
-		ETag   string `header:"ETag" example:"W/\"5f0c6b1d2e3a4958\"" doc:"The same as long as the page would show the same: whatever a room's seq, home and standby are."`
+		ETag   string `header:"ETag" example:"W/\"5f0c6b1d2e3a4958\"" doc:"Identifies the page's content. Changes to a room's seq, home or standby do not affect it."`
 		Body   listBody
 	}
 )
@@ -52,8 +52,9 @@ const suggested listOrder = "suggested"
 func (a *API) registerLobby() {
 	register(a, operation{
 		id: "listRooms", method: http.MethodGet, path: "/v1/rooms", tag: "Rooms", summary: "List rooms",
-		about: "The lobby. Whoever follows the cursors meets every room once that is there all the time, however many come and go meanwhile. " +
-			"Unlisted and private rooms, and rooms that ended locked, appear only with the token of their host or creator, a token for that room, or an operator's token.",
+		about: "Lists the rooms in the lobby. Paging with cursors returns each room that exists throughout exactly once, even while " +
+			"other rooms are added or removed. Unlisted and private rooms, and rooms that ended locked, appear only with the " +
+			"token of their host or creator, a token for that room, or an operator token.",
 		errors: []int{http.StatusNotModified},
 	}, a.listRooms)
 }

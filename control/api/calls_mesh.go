@@ -19,9 +19,9 @@ import (
 
 type (
 	guestBody struct {
-		Name string `json:"name" minLength:"1" maxLength:"256" example:"Ada" doc:"What others see: 1 to 64 characters. What is not seen is taken out."`
+		Name string `json:"name" minLength:"1" maxLength:"256" example:"Ada" doc:"The display name, 1 to 64 characters. Invisible characters are removed."`
 		// A picture of a phone's camera does not fit; pages make it smaller first, or upload it with the token.
-		Avatar []byte `json:"avatar,omitempty" maxLength:"60000" doc:"A small picture, base64, of at most 44 KiB; as PUT /v1/profile/avatar takes it."`
+		Avatar []byte `json:"avatar,omitempty" maxLength:"60000" doc:"A base64-encoded avatar of at most 44 KiB, in a format that PUT /v1/profile/avatar accepts."`
 	}
 	guestCall struct {
 		Cookies string `header:"Cookie" hidden:"true"`
@@ -29,58 +29,59 @@ type (
 	}
 	guestAnswerBody struct {
 		User    rotunda.UserID `json:"user" example:"g_7h2k9m4p" doc:"The new user id."`
-		Name    string         `json:"name" example:"Ada" doc:"What others see."`
-		Token   string         `json:"token" example:"eyJhbGciOiJFZERTQSIs…" doc:"The bearer token. Whoever has it is this person."`
-		Expires time.Time      `json:"expires" example:"2026-11-24T00:00:00Z" doc:"Until when the token is good."`
+		Name    string         `json:"name" example:"Ada" doc:"The display name."`
+		Token   string         `json:"token" example:"eyJhbGciOiJFZERTQSIs…" doc:"The bearer token. Anyone who holds it can act as this user."`
+		Expires time.Time      `json:"expires" example:"2026-11-24T00:00:00Z" doc:"When the token expires."`
 	}
 	guestAnswer struct {
-		SetCookie string `header:"Set-Cookie" doc:"Keeps the guest's identity in the browser: asking again gives the same user."`
+		SetCookie string `header:"Set-Cookie" doc:"Stores the guest's identity in the browser, so that later requests return the same user."`
 		Body      guestAnswerBody
 	}
 	doorBody struct {
-		Guests     bool            `json:"guests" doc:"Whether whoever gives a name may come in."`
-		SignIn     bool            `json:"signIn" doc:"Whether there are accounts to sign in with: /v1/sign-in."`
-		Create     Creator         `json:"create" enum:"everyone,accounts,scope" doc:"Who may open rooms: whoever has a token; who has signed in; only whose token says so."`
-		Visibility room.Visibility `json:"visibility" enum:"public,unlisted,private" example:"public" doc:"The visibility of new rooms that ask for none."`
+		Guests     bool            `json:"guests" doc:"Whether users can join as guests by giving a name."`
+		SignIn     bool            `json:"signIn" doc:"Whether users can sign in at /v1/sign-in."`
+		Create     Creator         `json:"create" enum:"everyone,accounts,scope" doc:"Who can create rooms: anyone with a token (everyone), signed-in users (accounts), or only tokens issued with the room:create scope (scope)."`
+		Visibility room.Visibility `json:"visibility" enum:"public,unlisted,private" example:"public" doc:"The default visibility of new rooms."`
 		Record     bool            `json:"record" doc:"Whether hosts may record their rooms."`
 
 		RecordingKeep int64 `json:"recordingKeepSeconds,omitempty" doc:"How long a recording is kept after its room has ended, in seconds." example:"2592000"`
 	}
 	edgesCall struct {
-		Room string `query:"room" example:"k3v9q7m2x4ab" doc:"The room that is to be heard."`
+		Room string `query:"room" example:"k3v9q7m2x4ab" doc:"The room that the client wants to join."`
 	}
 	edgeEntry struct {
 		Node      rotunda.NodeID `json:"node" example:"eu-west-1" doc:"The node's id."`
-		Region    rotunda.Region `json:"region" example:"eu-west" doc:"Where it stands."`
-		URL       string         `json:"url" format:"uri" example:"https://eu-west-1.example.org" doc:"Its base URL: /v1/ping, /v1/rooms/{room}/whep and all else are below it."`
-		Listeners uint32         `json:"listeners" example:"120" doc:"How many sessions it has, as far as is known here."`
+		Region    rotunda.Region `json:"region" example:"eu-west" doc:"The node's region."`
+		URL       string         `json:"url" format:"uri" example:"https://eu-west-1.example.org" doc:"The node's base URL for all routes, such as /v1/ping and /v1/rooms/{room}/whep."`
+		Listeners uint32         `json:"listeners" example:"120" doc:"The node's last known session count."`
 	}
 	edgesBody struct {
-		Edges []edgeEntry `json:"edges" nullable:"false" doc:"Nodes to try, the best guess first."`
+		Edges []edgeEntry `json:"edges" nullable:"false" doc:"The nodes to try, best first."`
 	}
 	regionEntry struct {
 		Region rotunda.Region `json:"region" example:"eu-west" doc:"The region's name."`
-		Nodes  int            `json:"nodes" example:"3" doc:"How many nodes there take sessions, as far as is known here."`
-		URL    string         `json:"url,omitempty" format:"uri" example:"https://eu-west-1.example.org" doc:"The base URL of one of them: a room that is kept there, and not in this node's region, has to be made at it. Not there: no node is known."`
+		Nodes  int            `json:"nodes" example:"3" doc:"The last known number of nodes in the region that accept sessions."`
+		URL    string         `json:"url,omitempty" format:"uri" example:"https://eu-west-1.example.org" doc:"The base URL of a node in the region. Use it to create a room whose regions exclude this node's region. Omitted if no node is known."`
 	}
 	regionsBody struct {
-		Own     rotunda.Region `json:"own" example:"us-east" doc:"The region of the node that answers."`
-		Regions []regionEntry  `json:"regions" nullable:"false" doc:"In the order of their names."`
+		Own     rotunda.Region `json:"own" example:"us-east" doc:"The region of the responding node."`
+		Regions []regionEntry  `json:"regions" nullable:"false" doc:"The regions, sorted by name."`
 	}
 	pingAnswer struct {
-		Timing string `header:"Timing-Allow-Origin" example:"*" doc:"Lets a page of any origin read the timing."`
+		Timing string `header:"Timing-Allow-Origin" example:"*" doc:"Allows pages of any origin to read the response's timing."`
 	}
 )
 
 func (a *API) registerMesh() {
 	register(a, operation{
-		id: "createGuest", method: http.MethodPost, path: "/v1/guests", tag: "People", summary: "Become a guest",
-		about: "An identity and its token, where the operator allows guests. A browser that asks again stays the same guest.", status: http.StatusCreated, once: true,
+		id: "createGuest", method: http.MethodPost, path: "/v1/guests", tag: "People", summary: "Create a guest",
+		about: "Creates a guest identity and returns its token, if the operator allows guests. Repeated requests from one browser " +
+			"return the same guest.", status: http.StatusCreated, once: true,
 		rate: a.limits.guests, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
 	}, a.createGuest)
 	register(a, operation{
-		id: "getDoor", method: http.MethodGet, path: "/v1/door", tag: "People", summary: "Ask how people come in",
-		about: "For a page to know what to offer: a name, signing in, or both.",
+		id: "getDoor", method: http.MethodGet, path: "/v1/door", tag: "People", summary: "Get the sign-in options",
+		about: "Returns whether clients should offer guest access, sign-in, or both.",
 	}, func(context.Context, *struct{}) (*bodyOf[doorBody], error) {
 		door := doorBody{Guests: a.cfg.Signer != nil && a.cfg.Guests, SignIn: a.cfg.SignIn != nil, Create: a.cfg.Creator, Record: a.recordable() == nil,
 			Visibility: cmp.Or(a.cfg.Visibility, room.Public)}
@@ -92,22 +93,24 @@ func (a *API) registerMesh() {
 	const tag = "Mesh"
 	register(a, operation{
 		id: "listEdges", method: http.MethodGet, path: "/v1/edges", tag: tag, summary: "List nodes to try",
-		about: "Best guess first: this node's region, then by distance, then by load. Busy nodes come after all others, and draining ones " +
-			"are left out. Of a room that is kept in regions, only nodes there. Clients fail over to these nodes; /v1/edges/regions is for finding the nearest one.",
+		about: "Returns nodes that clients can fail over to, best first: this node's region, then by distance, then by load. Busy " +
+			"nodes come last, and draining nodes are omitted. For a room that is restricted to regions, only nodes in those " +
+			"regions are listed. To find the nearest node, use /v1/edges/regions.",
 		errors: []int{http.StatusNotFound, http.StatusServiceUnavailable},
 	}, a.listEdges)
 	a.registerRegionEdges()
 	register(a, operation{
-		id: "listRegions", method: http.MethodGet, path: "/v1/regions", tag: tag, summary: "List regions that a room may be kept in",
-		about:  "Those that ever had a node with a key of its region. What is made with one without a living node can be heard when there is one again.",
+		id: "listRegions", method: http.MethodGet, path: "/v1/regions", tag: tag, summary: "List the regions that a room can be restricted to",
+		about: "Lists every region that has ever had a node with a region key. A room in a region without a live node becomes " +
+			"available when a node returns.",
 		errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 	}, a.listRegions)
 	register(a, operation{
-		id: "ping", method: http.MethodGet, path: "/v1/ping", tag: tag, summary: "Answer at once", about: "For clients to time.",
+		id: "ping", method: http.MethodGet, path: "/v1/ping", tag: tag, summary: "Ping the node", about: "Responds immediately, so that clients can measure the round-trip time.",
 		status: http.StatusNoContent,
 	}, func(context.Context, *struct{}) (*pingAnswer, error) { return &pingAnswer{Timing: "*"}, nil })
 	register(a, operation{
-		id: "getOpenAPI", method: http.MethodGet, path: "/v1/openapi.json", tag: tag, summary: "Get this description",
+		id: "getOpenAPI", method: http.MethodGet, path: "/v1/openapi.json", tag: tag, summary: "Get the OpenAPI document",
 		about: "OpenAPI 3.1.",
 		more:  map[string]*huma.Response{"200": {Description: "The document.", Content: map[string]*huma.MediaType{documentType: {}}}},
 	}, a.getOpenAPI)

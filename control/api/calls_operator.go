@@ -14,56 +14,56 @@ import (
 
 type (
 	queueCall struct {
-		State  string `query:"state" enum:"open,answered" default:"open" example:"open" doc:"Those that wait, or those that were answered."`
-		Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"How many at most."`
-		Cursor string `query:"cursor" maxLength:"128" doc:"nextCursor of the page before."`
+		State  string `query:"state" enum:"open,answered" default:"open" example:"open" doc:"Whether to list open or answered reports."`
+		Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
+		Cursor string `query:"cursor" maxLength:"128" doc:"The nextCursor value from the previous page."`
 	}
 	queuedReport struct {
 		Report
-		By         rotunda.UserID `json:"by" example:"g_2m4p7h9k" doc:"Who reported."`
-		Name       string         `json:"name,omitempty" example:"Eve" doc:"The name of who was reported, at the time."`
-		Title      string         `json:"title" example:"What the tide leaves behind" doc:"The room's title, at the time."`
-		Host       rotunda.UserID `json:"host" example:"g_9k2m4p7h" doc:"The room's host, at the time."`
-		Seq        uint64         `json:"seq" example:"17" doc:"How far the room's log was: what had happened by then."`
-		AnsweredBy rotunda.UserID `json:"answeredBy,omitempty" example:"olga" doc:"Which operator answered."`
+		By         rotunda.UserID `json:"by" example:"g_2m4p7h9k" doc:"The reporting user."`
+		Name       string         `json:"name,omitempty" example:"Eve" doc:"The reported user's name at the time of the report."`
+		Title      string         `json:"title" example:"What the tide leaves behind" doc:"The room's title at the time of the report."`
+		Host       rotunda.UserID `json:"host" example:"g_9k2m4p7h" doc:"The room's host at the time of the report."`
+		Seq        uint64         `json:"seq" example:"17" doc:"The room's sequence number at the time of the report."`
+		AnsweredBy rotunda.UserID `json:"answeredBy,omitempty" example:"olga" doc:"The operator who answered the report."`
 	}
 	queueBody struct {
-		Reports    []queuedReport `json:"reports" nullable:"false" doc:"The oldest first."`
-		Oldest     float64        `json:"oldestSeconds" example:"93.5" doc:"How long the oldest open report has waited; 0: none is open."`
-		NextCursor string         `json:"nextCursor,omitempty" doc:"Where the next page starts; not there on the last."`
+		Reports    []queuedReport `json:"reports" nullable:"false" doc:"The reports, oldest first."`
+		Oldest     float64        `json:"oldestSeconds" example:"93.5" doc:"The age of the oldest open report, or 0 if none is open."`
+		NextCursor string         `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
 	}
 	ackBody struct {
-		Answer string `json:"answer,omitempty" maxLength:"1120" example:"Banned. Thank you." doc:"What became of it, for the reporter; at most 280 characters."`
+		Answer string `json:"answer,omitempty" maxLength:"1120" example:"Banned. Thank you." doc:"The outcome, shown to the reporter. At most 280 characters."`
 	}
 	ackCall struct {
 		Report string `path:"report" maxLength:"64" example:"4PT7VJ2X" doc:"The report's id."`
 		Body   *ackBody
 	}
 	ban struct {
-		User   rotunda.UserID `json:"user" example:"g_7h2k9m4p" doc:"Who is banned from the mesh."`
-		At     time.Time      `json:"at" example:"2026-11-23T12:09:00Z" doc:"Since when."`
-		By     rotunda.UserID `json:"by" example:"olga" doc:"Which operator banned them."`
-		Reason string         `json:"reason,omitempty" example:"Spam." doc:"Why."`
+		User   rotunda.UserID `json:"user" example:"g_7h2k9m4p" doc:"The banned user."`
+		At     time.Time      `json:"at" example:"2026-11-23T12:09:00Z" doc:"When the ban started."`
+		By     rotunda.UserID `json:"by" example:"olga" doc:"The operator who banned the user."`
+		Reason string         `json:"reason,omitempty" example:"Spam." doc:"The reason."`
 	}
 	bansCall struct {
-		Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"How many at most."`
-		Cursor string `query:"cursor" maxLength:"128" doc:"nextCursor of the page before."`
+		Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
+		Cursor string `query:"cursor" maxLength:"128" doc:"The nextCursor value from the previous page."`
 	}
 	bansBody struct {
-		Bans       []ban  `json:"bans" nullable:"false" doc:"By user id."`
-		NextCursor string `json:"nextCursor,omitempty" doc:"Where the next page starts; not there on the last."`
+		Bans       []ban  `json:"bans" nullable:"false" doc:"The bans, sorted by user ID."`
+		NextCursor string `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
 	}
 	userCall struct {
-		User rotunda.UserID `path:"user" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]+$" example:"g_7h2k9m4p" doc:"The person's user id."`
+		User rotunda.UserID `path:"user" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]+$" example:"g_7h2k9m4p" doc:"The user ID."`
 	}
 	banCall struct {
-		User rotunda.UserID `path:"user" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]+$" example:"g_7h2k9m4p" doc:"The person's user id."`
+		User rotunda.UserID `path:"user" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]+$" example:"g_7h2k9m4p" doc:"The user ID."`
 		Body *reasonBody
 	}
 	revokeBody struct {
-		Token   string         `json:"token,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]*$" example:"4PT7VJ2X" doc:"The jti of one token. Either this or user."`
-		Expires *time.Time     `json:"expires,omitempty" example:"2099-11-24T00:00:00Z" doc:"When that token ends by itself, and need not be remembered any more."`
-		User    rotunda.UserID `json:"user,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]*$" doc:"Every token of this person that was issued until now."`
+		Token   string         `json:"token,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]*$" example:"4PT7VJ2X" doc:"The jti of the token to revoke. Set either token or user."`
+		Expires *time.Time     `json:"expires,omitempty" example:"2099-11-24T00:00:00Z" doc:"When the token expires. The revocation is discarded after this time."`
+		User    rotunda.UserID `json:"user,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]*$" doc:"Revokes every token issued to this user so far."`
 	}
 )
 
@@ -71,36 +71,36 @@ type (
 func (a *API) registerOperator() {
 	const tag, root = "Operator", "/v1/operator"
 	register(a, operation{
-		id: "listReports", method: http.MethodGet, path: root + "/reports", tag: tag, summary: "List the reports", user: true, only: true,
+		id: "listReports", method: http.MethodGet, path: root + "/reports", tag: tag, summary: "List reports", user: true, only: true,
 	}, a.listReports)
 	register(a, operation{
 		id: "answerReport", method: http.MethodPost, path: root + "/reports/{report}/ack", tag: tag, summary: "Answer a report",
-		about: "The reporter sees the answer. Answering again changes it.", user: true, only: true,
+		about: "The reporter can read the answer. A new answer replaces the previous one.", user: true, only: true,
 		errors: append([]int{http.StatusNotFound}, peopleErrors...),
 	}, a.answerReport)
 	register(a, operation{
-		id: "listBans", method: http.MethodGet, path: root + "/bans", tag: tag, summary: "List who is banned from the mesh", user: true, only: true,
+		id: "listBans", method: http.MethodGet, path: root + "/bans", tag: tag, summary: "List mesh-wide bans", user: true, only: true,
 	}, a.listBans)
 	register(a, operation{
-		id: "banEverywhere", method: http.MethodPut, path: root + "/bans/{user}", tag: tag, summary: "Ban somebody from the mesh",
-		about: "Whatever token they have, on every node; their sessions end, and a room that they host passes on.",
+		id: "banEverywhere", method: http.MethodPut, path: root + "/bans/{user}", tag: tag, summary: "Ban a user from the mesh",
+		about: "Every node rejects all of the user's tokens. The user's sessions end, and rooms that they host pass to a successor.",
 		user:  true, only: true, status: http.StatusNoContent, errors: peopleErrors,
 	}, a.banEverywhere)
 	register(a, operation{
-		id: "unbanEverywhere", method: http.MethodDelete, path: root + "/bans/{user}", tag: tag, summary: "Let somebody in again",
+		id: "unbanEverywhere", method: http.MethodDelete, path: root + "/bans/{user}", tag: tag, summary: "Lift a mesh-wide ban",
 		user: true, only: true, status: http.StatusNoContent, errors: append([]int{http.StatusNotFound}, peopleErrors...),
 	}, func(ctx context.Context, in *userCall) (*emptyAnswer, error) {
 		a.audit(ctx, "unban", "user", in.User)
 		return &emptyAnswer{}, a.cfg.People.Unban(ctx, claimsOf(ctx).User, in.User)
 	})
 	register(a, operation{
-		id: "revoke", method: http.MethodPost, path: root + "/revocations", tag: tag, summary: "Take tokens back",
-		about: "One by its jti, or all that a person has. Refused on every node from then on.",
+		id: "revoke", method: http.MethodPost, path: root + "/revocations", tag: tag, summary: "Revoke tokens",
+		about: "Revokes one token by its jti, or all tokens of a user, on every node.",
 		user:  true, only: true, status: http.StatusNoContent, errors: peopleErrors,
 	}, a.revoke)
 	register(a, operation{
-		id: "removeProfile", method: http.MethodDelete, path: root + "/profiles/{user}", tag: tag, summary: "Take somebody's profile away",
-		about: "Name, picture and bio.", user: true, only: true, status: http.StatusNoContent, errors: peopleErrors,
+		id: "removeProfile", method: http.MethodDelete, path: root + "/profiles/{user}", tag: tag, summary: "Delete a user's profile",
+		about: "Deletes the name, avatar and bio.", user: true, only: true, status: http.StatusNoContent, errors: peopleErrors,
 	}, func(ctx context.Context, in *userCall) (*emptyAnswer, error) {
 		a.audit(ctx, "remove profile", "user", in.User)
 		return &emptyAnswer{}, a.cfg.People.Forget(ctx, claimsOf(ctx).User, in.User)
@@ -180,7 +180,7 @@ func (a *API) banEverywhere(ctx context.Context, in *banCall) (*emptyAnswer, err
 			continue
 		}
 		if err := a.banHost(ctx, s, in.Body.text()); err != nil {
-			a.cfg.Logger.Warn("operator: a banned person's room goes on until they are missed", "room", s.ID, "error", err)
+			a.cfg.Logger.Warn("failed to transfer a banned host's room; it continues until the host times out", "room", s.ID, "error", err)
 		}
 	}
 	return &emptyAnswer{}, nil
@@ -196,7 +196,7 @@ func (a *API) revoke(ctx context.Context, in *bodyOf[revokeBody]) (*emptyAnswer,
 	a.audit(ctx, "revoke", "revoked", b.Token, "user", b.User)
 	switch {
 	case (b.Token == "") == (b.User == "") || b.User != "" && b.Expires != nil:
-		return nil, fmt.Errorf("either token, with or without expires, or user: %w", room.ErrInvalid)
+		return nil, fmt.Errorf("set either token (with optional expires) or user: %w", room.ErrInvalid)
 	case b.User != "":
 		return &emptyAnswer{}, a.cfg.People.SignOut(ctx, by, b.User)
 	case b.Expires != nil:

@@ -21,34 +21,34 @@ const idsMax = 100
 type (
 	// Person is exported for the document, which leaves out what it embeds otherwise.
 	Person struct {
-		User   rotunda.UserID `json:"user" example:"g_7h2k9m4p" doc:"The person's user id."`
-		Name   string         `json:"name,omitempty" example:"Ada" doc:"What others see, where the person has chosen a name; else the one in their token counts."`
-		Bio    string         `json:"bio,omitempty" example:"Walks along shores." doc:"A line about themselves."`
-		Avatar string         `json:"avatar,omitempty" format:"uri-reference" example:"/v1/avatars/9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08" doc:"Their picture, on any node; not there: none."`
+		User   rotunda.UserID `json:"user" example:"g_7h2k9m4p" doc:"The user ID."`
+		Name   string         `json:"name,omitempty" example:"Ada" doc:"The display name, if the user has set one. Otherwise the name in their token applies."`
+		Bio    string         `json:"bio,omitempty" example:"Walks along shores." doc:"The user's one-line bio."`
+		Avatar string         `json:"avatar,omitempty" format:"uri-reference" example:"/v1/avatars/9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08" doc:"The user's avatar, available from any node. Omitted if there is none."`
 	}
 	peopleCall struct {
-		Users []string `query:"user,explode" maxItems:"100" example:"[\"g_7h2k9m4p\"]" doc:"Whose profiles; repeated for each."`
+		Users []string `query:"user,explode" maxItems:"100" example:"[\"g_7h2k9m4p\"]" doc:"The user IDs to look up. Repeat the parameter for each user."`
 	}
 	peopleBody struct {
-		People []Person `json:"people" nullable:"false" doc:"Those of them who have a profile, in the order asked."`
+		People []Person `json:"people" nullable:"false" doc:"The profiles in request order. Users without a profile are omitted."`
 	}
 	meBody struct {
 		Person
-		Hidden  bool      `json:"hidden" example:"false" doc:"Left out of rosters while listening. Who is on stage is seen."`
-		Expires time.Time `json:"expires" example:"2026-11-24T00:00:00Z" doc:"Until when the token is good."`
+		Hidden  bool      `json:"hidden" example:"false" doc:"Whether the user is hidden from rosters while listening. Users on stage are always visible."`
+		Expires time.Time `json:"expires" example:"2026-11-24T00:00:00Z" doc:"When the token expires."`
 	}
 	profileBody struct {
-		Name   *string `json:"name,omitempty" maxLength:"256" example:"Ada" doc:"At most 64 characters; what is not seen is taken out. Empty: the name in the token."`
-		Bio    *string `json:"bio,omitempty" maxLength:"1120" example:"Walks along shores." doc:"At most 280 characters, in one line."`
-		Hidden *bool   `json:"hidden,omitempty" example:"false" doc:"Left out of rosters while listening."`
+		Name   *string `json:"name,omitempty" maxLength:"256" example:"Ada" doc:"At most 64 characters. Invisible characters are removed. If empty, the name in the token applies."`
+		Bio    *string `json:"bio,omitempty" maxLength:"1120" example:"Walks along shores." doc:"A single line of at most 280 characters."`
+		Hidden *bool   `json:"hidden,omitempty" example:"false" doc:"Whether to hide the user from rosters while listening."`
 	}
 	pictureCall struct {
 		RawBody []byte `contentType:"image/*" doc:"PNG, JPEG, GIF or WebP."`
 	}
 	avatarCall struct {
-		Hash        string `path:"hash" maxLength:"128" example:"9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08" doc:"The picture's name: the SHA-256 of its bytes."`
-		Here        bool   `query:"here" example:"false" doc:"Only if this node has it: how nodes ask each other."`
-		IfNoneMatch string `header:"If-None-Match" doc:"Whatever it says: a name stands for one picture for ever, so 304."`
+		Hash        string `path:"hash" maxLength:"128" example:"9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08" doc:"The SHA-256 hash of the image."`
+		Here        bool   `query:"here" example:"false" doc:"Return the avatar only if this node stores it. Used between nodes."`
+		IfNoneMatch string `header:"If-None-Match" doc:"Avatars are immutable, so any value results in a 304 response."`
 	}
 	emptyAnswer struct{}
 )
@@ -56,16 +56,16 @@ type (
 func (a *API) registerProfiles() {
 	const tag, me = "Profiles", "/v1/profile"
 	register(a, operation{
-		id: "listPeople", method: http.MethodGet, path: "/v1/people", tag: tag, summary: "Get people's profiles",
-		about: "Names, pictures and bios of up to 100 people at once.",
+		id: "listPeople", method: http.MethodGet, path: "/v1/people", tag: tag, summary: "Get user profiles",
+		about: "Returns the names, avatars and bios of up to 100 users.",
 	}, a.listPeople)
 	register(a, operation{
-		id: "getProfile", method: http.MethodGet, path: me, tag: tag, summary: "Get one's own profile",
-		about: "Who the token says one is, and what others see.", user: true, errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		id: "getProfile", method: http.MethodGet, path: me, tag: tag, summary: "Get your profile",
+		about: "Returns the identity in the token and the public profile.", user: true, errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 	}, func(ctx context.Context, _ *struct{}) (*bodyOf[meBody], error) { return a.me(claimsOf(ctx)), nil })
 	register(a, operation{
-		id: "editProfile", method: http.MethodPatch, path: me, tag: tag, summary: "Change one's profile",
-		about: "What is not named stays. A guest's profile is forgotten with the token.", user: true, errors: peopleErrors,
+		id: "editProfile", method: http.MethodPatch, path: me, tag: tag, summary: "Update your profile",
+		about: "Omitted fields are unchanged. A guest's profile is deleted when the token expires.", user: true, errors: peopleErrors,
 	}, func(ctx context.Context, in *bodyOf[profileBody]) (*bodyOf[meBody], error) {
 		return a.editProfile(ctx, func(p *people.Profile) {
 			assign(&p.Name, in.Body.Name)
@@ -74,34 +74,36 @@ func (a *API) registerProfiles() {
 		})
 	})
 	register(a, operation{
-		id: "forgetProfile", method: http.MethodDelete, path: me, tag: tag, summary: "Take one's profile away",
-		about: "Also one's voice out of all recordings, on all nodes within a minute.",
+		id: "forgetProfile", method: http.MethodDelete, path: me, tag: tag, summary: "Delete your profile",
+		about: "Also deletes your audio from all recordings, on all nodes within a minute.",
 		user:  true, status: http.StatusNoContent, errors: peopleErrors,
 	}, func(ctx context.Context, _ *struct{}) (*emptyAnswer, error) {
 		who := claimsOf(ctx).User
 		return &emptyAnswer{}, a.cfg.People.Forget(ctx, who, who)
 	})
 	register(a, operation{
-		id: "setAvatar", method: http.MethodPut, path: me + "/avatar", tag: tag, summary: "Upload one's picture",
-		about: "Of at most 2 MiB and 4 megapixels. The square in its middle is kept, encoded anew in at most 64 KiB; whatever else is in the file is not.",
-		user:  true, rate: a.limits.pictures, bodyMax: people.UploadMax, errors: peopleErrors,
+		id: "setAvatar", method: http.MethodPut, path: me + "/avatar", tag: tag, summary: "Upload your avatar",
+		about: "Accepts an image of at most 2 MiB and 4 megapixels. It is cropped to a centered square and re-encoded to at most 64 " +
+			"KiB. Metadata is discarded.",
+		user: true, rate: a.limits.pictures, bodyMax: people.UploadMax, errors: peopleErrors,
 	}, a.setAvatar)
 	register(a, operation{
-		id: "removeAvatar", method: http.MethodDelete, path: me + "/avatar", tag: tag, summary: "Take one's picture away", user: true, errors: peopleErrors,
+		id: "removeAvatar", method: http.MethodDelete, path: me + "/avatar", tag: tag, summary: "Delete your avatar", user: true, errors: peopleErrors,
 	}, func(ctx context.Context, _ *struct{}) (*bodyOf[meBody], error) {
 		return a.editProfile(ctx, func(p *people.Profile) { p.Avatar, p.Origin = "", "" })
 	})
 	register(a, operation{
 		id: "signOut", method: http.MethodPost, path: me + "/sign-out", tag: tag, summary: "Sign out everywhere",
-		about: "Takes back every token of this person that was issued until now, on all nodes.",
+		about: "Revokes every token issued to the caller so far, on all nodes.",
 		user:  true, status: http.StatusNoContent, errors: peopleErrors,
 	}, func(ctx context.Context, _ *struct{}) (*emptyAnswer, error) {
 		who := claimsOf(ctx).User
 		return &emptyAnswer{}, a.cfg.People.SignOut(ctx, who, who)
 	})
 	register(a, operation{
-		id: "getAvatar", loose: true, method: http.MethodGet, path: "/v1/avatars/{hash}", tag: tag, summary: "Get a picture",
-		about:  "A PNG or JPEG, square, at most 256 pixels wide. Only pictures that a profile shows; from this node or the one that has it.",
+		id: "getAvatar", loose: true, method: http.MethodGet, path: "/v1/avatars/{hash}", tag: tag, summary: "Get an avatar",
+		about: "Returns a square PNG or JPEG image at most 256 pixels wide. Only avatars that a profile uses are served. The node " +
+			"fetches the image from a peer if necessary.",
 		errors: []int{http.StatusNotFound, http.StatusNotModified, http.StatusServiceUnavailable},
 		more:   map[string]*huma.Response{"200": {Description: "The picture.", Content: map[string]*huma.MediaType{"image/png": {}, "image/jpeg": {}}}},
 	}, a.getAvatar)

@@ -86,32 +86,35 @@ func (a *API) recordable() error {
 func (a *API) registerRecording() {
 	const tag, root = "Recording", "/v1/rooms/{room}/recording"
 	command(a, operation{
-		id: "startRecording", method: http.MethodPost, path: root, tag: tag, summary: "Record the room",
-		about: "Everybody is told, and two seconds later it begins. Only who agrees is recorded; the caller does so by it. The host, where the operator " +
-			"allows it (403 of the type recording-off).",
+		id: "startRecording", method: http.MethodPost, path: root, tag: tag, summary: "Start recording",
+		about: "Notifies everyone in the room and starts recording two seconds later. Only users who consent are recorded; this " +
+			"call counts as the caller's consent. Requires the host role. Returns 403 recording-off if the operator has disabled " +
+			"recording.",
 		check: a.recordable,
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.Record{} })
 	command(a, operation{
-		id: "stopRecording", method: http.MethodDelete, path: root, tag: tag, summary: "Record the room no more",
-		about: "What was recorded stays. Host and co-hosts.", operator: true,
+		id: "stopRecording", method: http.MethodDelete, path: root, tag: tag, summary: "Stop recording",
+		about: "Audio that was already recorded is kept. Requires the host or co-host role.", operator: true,
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.StopRecord{} })
 	command(a, operation{
-		id: "deleteRecording", method: http.MethodDelete, path: "/v1/rooms/{room}/recording.opus", tag: tag, summary: "Delete what was recorded",
-		about: "Deletes it permanently on every node, once the room has ended. For the user who started the recording, and the operator.", operator: true,
+		id: "deleteRecording", method: http.MethodDelete, path: "/v1/rooms/{room}/recording.opus", tag: tag, summary: "Delete a recording",
+		about: "Permanently deletes the recording on every node. The room must have ended. Only the user who started the recording " +
+			"and the operator can delete it.", operator: true,
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.DropRecord{} })
 	a.registerAgreement()
 	a.registerDownloads()
 	register(a, operation{
-		id: "getRecordingIndex", method: http.MethodGet, path: root, tag: tag, summary: "What is in a recorded room",
-		about: "For whom the recording can be heard: its chapters, who talks when, how long it is, and until when it is kept.", known: true, linked: true,
+		id: "getRecordingIndex", method: http.MethodGet, path: root, tag: tag, summary: "Get a recording's index",
+		about: "Returns the recording's chapters, speaker turns, duration and expiry time. Available to everyone who can play the recording.", known: true, linked: true,
 		errors: []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 	}, a.recordingIndex)
 	command(a, operation{
-		id: "editRecording", method: http.MethodPatch, path: root, tag: tag, summary: "Trim a recording, name its chapters, say who may hear it",
-		about: "Members that are not there stay as they are. Nothing is deleted: what is trimmed comes back with whole. For the user who started the recording, also after the room has ended.",
+		id: "editRecording", method: http.MethodPatch, path: root, tag: tag, summary: "Edit a recording",
+		about: "Trims the recording, sets its chapters or changes its access. Omitted fields are unchanged. Trimming deletes " +
+			"nothing; set whole to undo it. Only the user who started the recording can edit it, even after the room has ended.",
 	}, editOf)
 	register(a, operation{
-		id: "getRecordingTrack", method: http.MethodGet, path: root + ".vtt", tag: tag, summary: "The same as a track for players",
+		id: "getRecordingTrack", method: http.MethodGet, path: root + ".vtt", tag: tag, summary: "Get a recording's WebVTT track",
 		about: "A WebVTT file.", loose: true, known: true, linked: true,
 		errors: []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 		more: map[string]*huma.Response{"200": {
@@ -122,18 +125,18 @@ func (a *API) registerRecording() {
 
 type (
 	recordingBody struct {
-		Began    time.Time          `json:"began" doc:"The time of day at the beginning of the file." example:"2026-11-23T12:01:02Z"`
-		Duration float64            `json:"duration" doc:"In seconds." example:"3605.22"`
-		Size     int64              `json:"size" doc:"Of the file, in bytes." example:"14420000"`
-		Expires  time.Time          `json:"expires" doc:"Until when it is kept." example:"2026-12-23T13:01:02Z"`
-		Access   string             `json:"access" enum:"link,public,private" doc:"Who may hear it: whoever has the room's link, everybody through the owner's feed, or only the owner." example:"link"`
-		Cut      bool               `json:"cut" doc:"Whether it was trimmed." example:"false"`
+		Began    time.Time          `json:"began" doc:"The wall-clock time at the start of the file." example:"2026-11-23T12:01:02Z"`
+		Duration float64            `json:"duration" doc:"The duration in seconds." example:"3605.22"`
+		Size     int64              `json:"size" doc:"The file size in bytes." example:"14420000"`
+		Expires  time.Time          `json:"expires" doc:"When the recording expires." example:"2026-12-23T13:01:02Z"`
+		Access   string             `json:"access" enum:"link,public,private" doc:"Who can play the recording: anyone with the room's link, everyone through the owner's podcast feed, or only the owner." example:"link"`
+		Cut      bool               `json:"cut" doc:"Whether the recording is trimmed." example:"false"`
 		Complete bool               `json:"complete" doc:"False if parts may be missing because a node that stores them is unreachable. The file is rebuilt when the node returns." example:"true"`
-		Chapters []recordingChapter `json:"chapters" nullable:"false" doc:"Those that the owner has named, or the room's titles and links from when they were shown."`
+		Chapters []recordingChapter `json:"chapters" nullable:"false" doc:"The chapters that the owner has set. By default, they are derived from the room's titles and pinned links."`
 
-		Pauses []recordingPause `json:"pauses" nullable:"false" doc:"Of two seconds or more, in which nobody is heard."`
-		Skips  []recordingSkip  `json:"skips" nullable:"false" doc:"Where long silences were shortened. The time of day at a position is began, plus the position, plus the lengths of the skips up to it."`
-		Turns  []recordingTurn  `json:"turns" nullable:"false" doc:"In the order in which they begin. Pauses of less than three seconds do not end one, and words of less than a second are left out."`
+		Pauses []recordingPause `json:"pauses" nullable:"false" doc:"Silences of two seconds or more."`
+		Skips  []recordingSkip  `json:"skips" nullable:"false" doc:"The places where long silences were shortened. The wall-clock time of a position is began, plus the position, plus the lengths of all skips up to it."`
+		Turns  []recordingTurn  `json:"turns" nullable:"false" doc:"Speaker turns, sorted by start time. Pauses shorter than three seconds do not end a turn, and speech shorter than a second is omitted."`
 	}
 	recordingSkip struct {
 		At     float64 `json:"at" doc:"Seconds from the beginning of the file." example:"96.4"`
@@ -141,40 +144,40 @@ type (
 	}
 	recordingPause struct {
 		From  float64 `json:"from" doc:"Seconds from the beginning of the file." example:"95.4"`
-		Until float64 `json:"until" doc:"The same for the end." example:"99.1"`
+		Until float64 `json:"until" doc:"The end, in seconds from the beginning of the file." example:"99.1"`
 	}
 	recordingChapter struct {
 		From  float64   `json:"from" doc:"Seconds from the beginning of the file." example:"610"`
-		At    time.Time `json:"at" doc:"The time of day then." example:"2026-11-23T12:11:12Z"`
-		Title string    `json:"title" doc:"What it is about." example:"Questions"`
+		At    time.Time `json:"at" doc:"The wall-clock time at which the chapter starts." example:"2026-11-23T12:11:12Z"`
+		Title string    `json:"title" doc:"The chapter title." example:"Questions"`
 	}
 	recordingEdit struct {
 		Room string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		Body struct {
-			Begins   *time.Time     `json:"begins,omitempty" doc:"The time of day from which it is heard: see skips for how to compute it from a position in the file." example:"2026-11-23T12:02:00Z"`
-			Ends     *time.Time     `json:"ends,omitempty" doc:"The same for the end." example:"2026-11-23T13:00:00Z"`
-			Whole    bool           `json:"whole,omitempty" doc:"All of it is heard again." example:"false"`
-			Access   *string        `json:"access,omitempty" enum:"link,public,private" doc:"Who may hear it." example:"public"`
-			Chapters *[]chapterName `json:"chapters,omitempty" maxItems:"100" doc:"The chapters; none: the room's titles and links."`
+			Begins   *time.Time     `json:"begins,omitempty" doc:"The wall-clock time at which the trimmed recording starts. See skips for how to compute it from a position in the file." example:"2026-11-23T12:02:00Z"`
+			Ends     *time.Time     `json:"ends,omitempty" doc:"The wall-clock time at which the trimmed recording ends." example:"2026-11-23T13:00:00Z"`
+			Whole    bool           `json:"whole,omitempty" doc:"Undoes trimming and restores the whole recording." example:"false"`
+			Access   *string        `json:"access,omitempty" enum:"link,public,private" doc:"Who can play the recording." example:"public"`
+			Chapters *[]chapterName `json:"chapters,omitempty" maxItems:"100" doc:"The chapters. An empty list restores the default chapters, derived from the room's titles and pinned links."`
 		}
 	}
 	chapterName struct {
-		At    time.Time `json:"at" doc:"The time of day at which it begins." example:"2026-11-23T12:11:12Z"`
-		Title string    `json:"title" minLength:"1" maxLength:"120" doc:"What it is about." example:"Questions"`
+		At    time.Time `json:"at" doc:"The wall-clock time at which the chapter starts." example:"2026-11-23T12:11:12Z"`
+		Title string    `json:"title" minLength:"1" maxLength:"120" doc:"The chapter title." example:"Questions"`
 	}
 	recordingTurn struct {
-		User  rotunda.UserID `json:"user" doc:"Who." example:"g_7h2k9m4p"`
-		Name  string         `json:"name,omitempty" doc:"What others saw of them; not there: the room does not know." example:"Ada"`
+		User  rotunda.UserID `json:"user" doc:"The speaker's user ID." example:"g_7h2k9m4p"`
+		Name  string         `json:"name,omitempty" doc:"The speaker's display name. Omitted if unknown." example:"Ada"`
 		From  float64        `json:"from" doc:"Seconds from the beginning of the file." example:"61.4"`
-		Until float64        `json:"until" doc:"The same for the end." example:"95.02"`
+		Until float64        `json:"until" doc:"The end, in seconds from the beginning of the file." example:"95.02"`
 	}
 )
 
 type recordingCall struct {
 	Room        string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 	Token       string `query:"token" doc:"The bearer token, for players that send no headers. Audio files also accept a download token."`
-	Edition     string `query:"edition" maxLength:"20" example:"2" doc:"Anything. Browsers hold for some minutes what a link has played: after a change, another one is played anew."`
-	IfNoneMatch string `header:"If-None-Match" doc:"The ETag of what is known already: 304 when nothing has changed."`
+	Edition     string `query:"edition" maxLength:"20" example:"2" doc:"An arbitrary cache-busting value. Browsers cache media for several minutes, so change it after editing the recording."`
+	IfNoneMatch string `header:"If-None-Match" doc:"The ETag of a cached copy. The response is 304 if that copy is current."`
 }
 
 // playable returns the room if the caller may play its recording.

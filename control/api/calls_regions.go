@@ -25,8 +25,8 @@ type (
 		Position []int          `json:"position" nullable:"false" example:"[12,-40,3,0,7,-1,22,5]" doc:"Network coordinates in milliseconds. The distance between two positions estimates the round trip between the nodes."`
 	}
 	regionEdgesBody struct {
-		Self  regionEdge   `json:"self" doc:"The node that answers."`
-		Edges []regionEdge `json:"edges" nullable:"false" doc:"One node for each region, in the order of region names."`
+		Self  regionEdge   `json:"self" doc:"The responding node."`
+		Edges []regionEdge `json:"edges" nullable:"false" doc:"One node for each region, sorted by region name."`
 	}
 )
 

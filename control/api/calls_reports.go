@@ -11,38 +11,38 @@ import (
 
 type (
 	reportBody struct {
-		User   rotunda.UserID `json:"user,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]*$" example:"g_7h2k9m4p" doc:"Who is reported; not there: the room."`
-		Reason string         `json:"reason" minLength:"1" maxLength:"1120" example:"Harassment" doc:"1 to 280 characters, in one line."`
-		Note   string         `json:"note,omitempty" maxLength:"8000" example:"For ten minutes now." doc:"At most 2,000 characters, in lines."`
+		User   rotunda.UserID `json:"user,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]*$" example:"g_7h2k9m4p" doc:"The user to report. Omit it to report the room."`
+		Reason string         `json:"reason" minLength:"1" maxLength:"1120" example:"Harassment" doc:"A single line of 1 to 280 characters."`
+		Note   string         `json:"note,omitempty" maxLength:"8000" example:"For ten minutes now." doc:"At most 2,000 characters. Line breaks are allowed."`
 	}
 	// Report is exported for the document, which leaves out what it embeds otherwise.
 	Report struct {
 		ID     string         `json:"id" example:"4PT7VJ2X" doc:"The report's id."`
-		At     time.Time      `json:"at" example:"2026-11-23T12:07:00Z" doc:"When."`
-		Room   rotunda.RoomID `json:"room" example:"k3v9q7m2x4ab" doc:"The room, which may be over by now."`
-		User   rotunda.UserID `json:"user,omitempty" example:"g_7h2k9m4p" doc:"Who was reported; not there: the room."`
-		Reason string         `json:"reason" example:"Harassment" doc:"Why."`
-		Note   string         `json:"note,omitempty" example:"For ten minutes now." doc:"What else was said."`
-		Open   bool           `json:"open" example:"false" doc:"Whether nobody has answered yet."`
-		Answer string         `json:"answer,omitempty" example:"Banned. Thank you." doc:"What became of it."`
-		Closed *time.Time     `json:"closedAt,omitempty" doc:"When it was answered."`
+		At     time.Time      `json:"at" example:"2026-11-23T12:07:00Z" doc:"The time of the event."`
+		Room   rotunda.RoomID `json:"room" example:"k3v9q7m2x4ab" doc:"The room, which may have ended."`
+		User   rotunda.UserID `json:"user,omitempty" example:"g_7h2k9m4p" doc:"The reported user. Omitted if the room was reported."`
+		Reason string         `json:"reason" example:"Harassment" doc:"The reason."`
+		Note   string         `json:"note,omitempty" example:"For ten minutes now." doc:"Additional details."`
+		Open   bool           `json:"open" example:"false" doc:"Whether the report is still unanswered."`
+		Answer string         `json:"answer,omitempty" example:"Banned. Thank you." doc:"The operator's answer."`
+		Closed *time.Time     `json:"closedAt,omitempty" doc:"When the report was answered."`
 	}
 	reportsBody struct {
-		Reports []Report `json:"reports" nullable:"false" doc:"The newest first."`
+		Reports []Report `json:"reports" nullable:"false" doc:"The reports, newest first."`
 	}
 )
 
 func (a *API) registerReports() {
 	const tag = "Reports"
 	register(a, operation{
-		id: "report", method: http.MethodPost, path: "/v1/rooms/{room}/reports", tag: tag, summary: "Report a room or a person in it",
-		about: "To the operator of the mesh, whom it reaches also where the room is over. Nobody in the room is told. " +
-			"At most 20 open ones of one person. It lies on all nodes, also where the room is kept in regions.",
+		id: "report", method: http.MethodPost, path: "/v1/rooms/{room}/reports", tag: tag, summary: "Report a room or a user",
+		about: "Sends a report to the mesh operator, even if the room has ended. No one in the room is notified. A user can have at " +
+			"most 20 open reports. Reports are stored on all nodes, even for rooms that are restricted to regions.",
 		user: true, status: http.StatusCreated, rate: a.limits.reports, errors: peopleErrors,
 	}, a.report)
 	register(a, operation{
-		id: "listOwnReports", method: http.MethodGet, path: "/v1/reports", tag: tag, summary: "List one's own reports",
-		about: "With what became of them, for 90 days.", user: true, errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		id: "listOwnReports", method: http.MethodGet, path: "/v1/reports", tag: tag, summary: "List your reports",
+		about: "Returns your reports and their answers. Reports are kept for 90 days.", user: true, errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 	}, func(ctx context.Context, _ *struct{}) (*bodyOf[reportsBody], error) {
 		who := claimsOf(ctx).User
 		out := &bodyOf[reportsBody]{Body: reportsBody{Reports: []Report{}}}

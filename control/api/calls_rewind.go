@@ -40,22 +40,24 @@ const rewindWriteMax = 60 * time.Second
 
 type rewindCall struct {
 	Room    string    `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
-	Seconds int       `query:"seconds" minimum:"1" maximum:"60" default:"15" example:"20" doc:"How far back."`
-	Since   time.Time `query:"since" format:"date-time" example:"2026-11-26T20:18:37.12Z" doc:"Instead: everything since then, as Rotunda-Until of an answer before has it, or the clock of the sender reports; at most a minute back."`
+	Seconds int       `query:"seconds" minimum:"1" maximum:"60" default:"15" example:"20" doc:"The number of seconds to rewind."`
+	Since   time.Time `query:"since" format:"date-time" example:"2026-11-26T20:18:37.12Z" doc:"Alternative to seconds: return the audio since this time, at most a minute ago. Use Rotunda-Until from a previous response, or the clock of the RTCP sender reports."`
 
-	Recorded bool `query:"recorded" doc:"Instead: a minute or so of what has been recorded of the room, from since on, or from the beginning." example:"false"`
+	Recorded bool `query:"recorded" doc:"Return about a minute of the room's recording instead, starting at since or at the beginning." example:"false"`
 }
 
 func (a *API) registerRewind(tag string) {
 	headers := map[string]*huma.Header{
-		"Rotunda-From":  {Schema: &huma.Schema{Type: huma.TypeString, Format: "date-time"}, Description: "When the first of it was mixed."},
-		"Rotunda-Until": {Schema: &huma.Schema{Type: huma.TypeString, Format: "date-time"}, Description: "When the last of it was mixed: what to ask from next."},
+		"Rotunda-From":  {Schema: &huma.Schema{Type: huma.TypeString, Format: "date-time"}, Description: "When the first frame was mixed."},
+		"Rotunda-Until": {Schema: &huma.Schema{Type: huma.TypeString, Format: "date-time"}, Description: "When the last frame was mixed. Pass it as since in the next request."},
 	}
 	register(a, operation{
-		id: "rewind", method: http.MethodGet, path: "/v1/rooms/{room}/rewind.opus", tag: tag, summary: "Hear the last seconds again",
-		about: "What this node has heard of the room's program in the last minute, as an Ogg Opus file: for who was away for a moment. Only who " +
-			"may come in may ask. What somebody said who was removed since is left out, and pauses of more than a second are cut short. 404 of the type nothing-kept where " +
-			"nobody was heard, or nobody has listened here. With recorded=true it is for who hears a room that is being recorded from its beginning, part by part: those who agreed are heard.",
+		id: "rewind", method: http.MethodGet, path: "/v1/rooms/{room}/rewind.opus", tag: tag, summary: "Get the most recent audio",
+		about: "Returns up to the last minute of the room's program that this node received, as an Ogg Opus file, so that a " +
+			"listener can catch up. The caller must be allowed to enter the room. Audio from users who have since been removed " +
+			"is omitted, and pauses longer than a second are shortened. Returns 404 nothing-kept if no one spoke or this node " +
+			"had no listeners. With recorded=true, clients can play a recording in progress from its start, one part at a time; " +
+			"it contains only speakers who consented.",
 		user: true, loose: true, rate: a.limits.rewinds, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 		more: map[string]*huma.Response{
 			"200": {Description: "The sound.", Headers: headers, Content: map[string]*huma.MediaType{"audio/ogg": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}},

@@ -27,58 +27,58 @@ type (
 	}
 	bodyOf[B any] struct{ Body B }
 	policyBody    struct {
-		SpeakersMax *int           `json:"speakersMax,omitempty" minimum:"1" maximum:"100" example:"20" doc:"How many people may be on stage, the host included."`
-		CohostsMax  *int           `json:"cohostsMax,omitempty" minimum:"0" maximum:"100" example:"4" doc:"How many co-hosts there may be."`
+		SpeakersMax *int           `json:"speakersMax,omitempty" minimum:"1" maximum:"100" example:"20" doc:"The maximum number of users on stage, including the host."`
+		CohostsMax  *int           `json:"cohostsMax,omitempty" minimum:"0" maximum:"100" example:"4" doc:"The maximum number of co-hosts."`
 		Requests    *room.Asking   `json:"requests,omitempty" enum:"everyone,list,invited,closed" example:"everyone" doc:"Who may ask to speak."`
 		FloorLock   *bool          `json:"floorLock,omitempty" example:"false" doc:"Whether only one microphone may be open at a time."`
-		MuteOnEntry *bool          `json:"muteOnEntry,omitempty" example:"false" doc:"Whether a microphone is muted when it comes into the room; one that moves to another node while it is open stays open."`
+		MuteOnEntry *bool          `json:"muteOnEntry,omitempty" example:"false" doc:"Whether microphones start muted when they connect. An unmuted microphone that moves to another node stays unmuted."`
 		Reactions   *room.Reacting `json:"reactions,omitempty" enum:"everyone,stage,nobody" example:"everyone" doc:"Who may react."`
-		WarningsMax *int           `json:"warningsMax,omitempty" minimum:"0" maximum:"100" example:"3" doc:"With this warning the sanction follows; 0: never."`
-		Sanction    *room.Sanction `json:"sanction,omitempty" enum:"mute,remove,ban" example:"remove" doc:"What follows too many warnings."`
-		Turn        *room.Seconds  `json:"turnSeconds,omitempty" example:"120" doc:"How long a turn lasts in rotation, in seconds."`
-		HostHold    *room.Seconds  `json:"hostHoldSeconds,omitempty" example:"30" doc:"How long the host may be away before the role passes on, in seconds."`
-		HoldMax     *room.Seconds  `json:"holdMaxSeconds,omitempty" example:"300" doc:"How long the room waits with nobody on stage who could be host, in seconds."`
-		ReturnMax   *room.Seconds  `json:"returnMaxSeconds,omitempty" example:"600" doc:"Until when a host who was away gets the room back on coming back, in seconds."`
-		ArriveMax   *room.Seconds  `json:"arriveMaxSeconds,omitempty" example:"3600" doc:"How long the room waits at its beginning until somebody comes on stage, in seconds; an hour where nothing is said."`
+		WarningsMax *int           `json:"warningsMax,omitempty" minimum:"0" maximum:"100" example:"3" doc:"The number of warnings that triggers the sanction. 0 disables the sanction."`
+		Sanction    *room.Sanction `json:"sanction,omitempty" enum:"mute,remove,ban" example:"remove" doc:"The action taken when a user reaches warningsMax."`
+		Turn        *room.Seconds  `json:"turnSeconds,omitempty" example:"120" doc:"The length of a turn in rotation, in seconds."`
+		HostHold    *room.Seconds  `json:"hostHoldSeconds,omitempty" example:"30" doc:"How long the host can be disconnected before the role passes to a successor, in seconds."`
+		HoldMax     *room.Seconds  `json:"holdMaxSeconds,omitempty" example:"300" doc:"How long the room stays open while no one on stage can become host, in seconds."`
+		ReturnMax   *room.Seconds  `json:"returnMaxSeconds,omitempty" example:"600" doc:"How long a disconnected host can still regain the role by returning, in seconds."`
+		ArriveMax   *room.Seconds  `json:"arriveMaxSeconds,omitempty" example:"3600" doc:"How long a room that has started waits for the first user to connect to the stage, in seconds. Defaults to one hour."`
 	}
 	createBody struct {
 		Title       string           `json:"title" minLength:"1" maxLength:"480" example:"What the tide leaves behind" doc:"1 to 120 characters."`
-		Description string           `json:"description,omitempty" maxLength:"8000" example:"A walk along the shore, and who lives there." doc:"At most 2,000 characters, in lines."`
-		Rules       string           `json:"rules,omitempty" maxLength:"16000" example:"One at a time." doc:"At most 4,000 characters, in lines."`
-		Mode        room.Mode        `json:"mode,omitempty" enum:"discussion,qa,lecture,rotation" example:"discussion" doc:"A preset of the policy; discussion where none is named."`
+		Description string           `json:"description,omitempty" maxLength:"8000" example:"A walk along the shore, and who lives there." doc:"At most 2,000 characters. Line breaks are allowed."`
+		Rules       string           `json:"rules,omitempty" maxLength:"16000" example:"One at a time." doc:"At most 4,000 characters. Line breaks are allowed."`
+		Mode        room.Mode        `json:"mode,omitempty" enum:"discussion,qa,lecture,rotation" example:"discussion" doc:"The policy preset. Defaults to discussion."`
 		Tags        []string         `json:"tags,omitempty" nullable:"false" maxItems:"8" example:"[\"sea\"]" doc:"Up to 8, of 1 to 32 characters each."`
 		Language    string           `json:"language,omitempty" maxLength:"35" example:"en" doc:"A language tag (RFC 5646)."`
-		StartsAt    *time.Time       `json:"startsAt,omitempty" example:"2099-12-24T18:00:00Z" doc:"When it is planned to start; a room without it is live at once."`
-		Askers      []rotunda.UserID `json:"askers,omitempty" nullable:"false" maxItems:"200" example:"[\"g_7h2k9m4p\"]" doc:"Who may ask to speak where policy.requests is list."`
-		Policy      *policyBody      `json:"policy,omitempty" doc:"What differs from the mode's usual policy."`
-		Regions     []rotunda.Region `json:"regions,omitempty" nullable:"false" maxItems:"16" doc:"Keeps the room's audio and content in these regions, for good; the one of the node that is asked must be among them. Without them the room may be anywhere."`
-		Hitless     room.Hitless     `json:"hitless,omitempty" enum:"program,off" doc:"By how many ways the sound travels between nodes, for good: program, two, and a dead node is not heard; off, one, for half the traffic. Without it each node goes by its configuration." example:"off"`
-		Visibility  room.Visibility  `json:"visibility,omitempty" enum:"public,unlisted,private" example:"public" doc:"Public rooms are listed. Unlisted rooms are open to everyone who has the link. Private rooms exist only for those whom they admit. Default: the mesh's rooms.visibility."`
+		StartsAt    *time.Time       `json:"startsAt,omitempty" example:"2099-12-24T18:00:00Z" doc:"The scheduled start time. If omitted, the room goes live immediately."`
+		Askers      []rotunda.UserID `json:"askers,omitempty" nullable:"false" maxItems:"200" example:"[\"g_7h2k9m4p\"]" doc:"The users who may ask to speak when policy.requests is list."`
+		Policy      *policyBody      `json:"policy,omitempty" doc:"Overrides for the mode's default policy."`
+		Regions     []rotunda.Region `json:"regions,omitempty" nullable:"false" maxItems:"16" doc:"Restricts the room's audio and content to these regions. The list must include this node's region and cannot be changed later. If omitted, the room is unrestricted."`
+		Hitless     room.Hitless     `json:"hitless,omitempty" enum:"program,off" doc:"Redundancy between nodes. program sends audio over two paths, so a node failure causes no audible gap. off uses one path and half the traffic. Cannot be changed later. If omitted, each node uses its own configuration." example:"off"`
+		Visibility  room.Visibility  `json:"visibility,omitempty" enum:"public,unlisted,private" example:"public" doc:"Public rooms are listed. Unlisted rooms are open to everyone who has the link. Private rooms are visible only to admitted users. Defaults to the rooms.visibility setting."`
 		Admission   *AdmissionFields `json:"admission,omitempty" doc:"Who may enter a private room, besides holders of a token for it."`
-		External    string           `json:"externalId,omitempty" maxLength:"512" example:"lesson-42" doc:"Your own id of the room, at most 128 characters: the room, its events and lists have it, and lists find it. Everyone who can see the room can read it."`
+		External    string           `json:"externalId,omitempty" maxLength:"512" example:"lesson-42" doc:"Your own ID for the room, at most 128 characters. It appears in the room, its events and room lists, and you can filter lists by it. Everyone who can see the room can read it."`
 	}
 	editBody struct {
 		Title       *string           `json:"title,omitempty" minLength:"1" maxLength:"480" example:"What the tide brings back" doc:"1 to 120 characters."`
-		Description *string           `json:"description,omitempty" maxLength:"8000" example:"A walk along the shore." doc:"At most 2,000 characters, in lines."`
-		Rules       *string           `json:"rules,omitempty" maxLength:"16000" example:"One at a time." doc:"At most 4,000 characters, in lines."`
-		Mode        *room.Mode        `json:"mode,omitempty" enum:"discussion,qa,lecture,rotation" example:"qa" doc:"Brings its usual policy with it."`
+		Description *string           `json:"description,omitempty" maxLength:"8000" example:"A walk along the shore." doc:"At most 2,000 characters. Line breaks are allowed."`
+		Rules       *string           `json:"rules,omitempty" maxLength:"16000" example:"One at a time." doc:"At most 4,000 characters. Line breaks are allowed."`
+		Mode        *room.Mode        `json:"mode,omitempty" enum:"discussion,qa,lecture,rotation" example:"qa" doc:"Changing the mode also applies its default policy."`
 		Tags        *[]string         `json:"tags,omitempty" nullable:"false" maxItems:"8" example:"[\"sea\"]" doc:"Replaces all tags."`
 		Language    *string           `json:"language,omitempty" maxLength:"35" example:"en" doc:"A language tag (RFC 5646)."`
-		StartsAt    *time.Time        `json:"startsAt,omitempty" example:"2099-12-24T19:00:00Z" doc:"Only while the room is scheduled."`
-		Askers      *[]rotunda.UserID `json:"askers,omitempty" nullable:"false" maxItems:"200" example:"[\"g_7h2k9m4p\"]" doc:"Replaces the list of who may ask."`
-		Policy      *policyBody       `json:"policy,omitempty" doc:"What is to change in the policy."`
+		StartsAt    *time.Time        `json:"startsAt,omitempty" example:"2099-12-24T19:00:00Z" doc:"Can be changed only while the room is scheduled."`
+		Askers      *[]rotunda.UserID `json:"askers,omitempty" nullable:"false" maxItems:"200" example:"[\"g_7h2k9m4p\"]" doc:"Replaces the list of users who may ask to speak."`
+		Policy      *policyBody       `json:"policy,omitempty" doc:"The policy fields to change."`
 	}
 	reasonBody struct {
-		Reason string `json:"reason,omitempty" maxLength:"1120" example:"Thank you all." doc:"At most 280 characters; it stands in the room's record."`
+		Reason string `json:"reason,omitempty" maxLength:"1120" example:"Thank you all." doc:"At most 280 characters. Stored in the moderation log."`
 	}
 	getCall struct {
 		Room        string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
-		IfNoneMatch string `header:"If-None-Match" example:"\"17\"" doc:"The ETag of what is known already: 304 when nothing has changed."`
+		IfNoneMatch string `header:"If-None-Match" example:"\"17\"" doc:"The ETag of a cached copy. The response is 304 if that copy is current."`
 	}
 	getAnswer struct {
 		Status int
 		ETag   string `header:"ETag" example:"\"17\"" doc:"The room's sequence number."`
-		Vary   string `header:"Vary" example:"Authorization" doc:"Some of it is for some readers only."`
+		Vary   string `header:"Vary" example:"Authorization" doc:"Parts of the response depend on the caller."`
 		Body   roomBody
 	}
 	createAnswer struct {
@@ -88,8 +88,8 @@ type (
 	}
 	eventsCall struct {
 		Room        string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
-		LastEventID string `header:"Last-Event-ID" example:"17" doc:"The id of the event seen last: the stream goes on after it."`
-		Brief       bool   `query:"brief" example:"true" doc:"For pages in a large room: leaves out the requests to speak that the reader does nothing with, and says of who is there only what has changed."`
+		LastEventID string `header:"Last-Event-ID" example:"17" doc:"The ID of the last event received. The stream resumes after it."`
+		Brief       bool   `query:"brief" example:"true" doc:"Reduces traffic in large rooms: omits requests to speak that the client does not need, and sends only changes in presence."`
 	}
 )
 
@@ -116,16 +116,17 @@ func (a *API) registerLife() {
 	const tag, one = "Rooms", "/v1/rooms/{room}"
 	register(a, operation{
 		id: "eraseRoom", method: http.MethodDelete, path: one, tag: tag, summary: "Erase a room",
-		about: "Takes out what the room says of itself, who was there and what people wrote, with its moderation record, on every node and for good; a room " +
-			"that goes on ends. Backups of the control log have it until they are deleted. The host, and the operator.",
+		about: "Permanently deletes the room's details, participants, user-written text and moderation log on every node. A room " +
+			"that has not ended is ended. Backups of the control log keep the data until they are deleted. Requires the host " +
+			"role or an operator token.",
 		user: true, status: http.StatusNoContent,
 		errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
 	}, a.eraseRoom)
 	command(a, operation{
-		id: "startRoom", method: http.MethodPost, path: one + "/start", tag: tag, summary: "Start a scheduled room", about: "The host.", operator: true,
+		id: "startRoom", method: http.MethodPost, path: one + "/start", tag: tag, summary: "Start a scheduled room", about: "Requires the host role.", operator: true,
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.Start{} })
 	command(a, operation{
-		id: "endRoom", method: http.MethodPost, path: one + "/end", tag: tag, summary: "End a room", about: "For good. The host, and the operator.", operator: true,
+		id: "endRoom", method: http.MethodPost, path: one + "/end", tag: tag, summary: "End a room", about: "An ended room cannot be restarted. Requires the host role or an operator token.", operator: true,
 	}, func(in *roomAnd[*reasonBody]) (string, room.Command) {
 		c := room.End{Reason: in.Body.text()}
 		if a.cfg.Presence != nil {
@@ -142,20 +143,21 @@ func (a *API) registerRooms() {
 	a.registerAdmission()
 	register(a, operation{
 		id: "createRoom", method: http.MethodPost, path: "/v1/rooms", tag: tag, summary: "Create a room",
-		about: "Live at once, or scheduled where startsAt is given. The caller is its host, on stage and muted. Where the operator does " +
-			"not let everybody open rooms, the token needs the scope room:create.",
+		about: "The room goes live immediately unless startsAt is set. The caller becomes its host, on stage and muted. If the " +
+			"operator restricts room creation, the token needs the room:create scope.",
 		status: http.StatusCreated, user: true, rate: a.limits.rooms,
 		errors: []int{http.StatusForbidden, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
 	}, a.createRoom)
 	register(a, operation{
 		id: "getRoom", method: http.MethodGet, path: one, tag: tag, summary: "Get a room",
-		about:  "Everything a newcomer needs in one answer. With a token, also what is for that person only: warnings, proposed links.",
+		about: "Returns the room's full state. With a token, the response also includes data that is private to the caller, such as " +
+			"warnings and proposed links.",
 		known:  true,
 		errors: []int{http.StatusNotModified, http.StatusServiceUnavailable},
 	}, a.getRoom)
 	command(a, operation{
-		id: "editRoom", method: http.MethodPatch, path: one, tag: tag, summary: "Change a room",
-		about: "What is not named stays as it is. Host and co-hosts.",
+		id: "editRoom", method: http.MethodPatch, path: one, tag: tag, summary: "Update a room",
+		about: "Omitted fields are unchanged. Requires the host or co-host role.",
 	}, func(in *roomAnd[editBody]) (string, room.Command) {
 		b := in.Body
 		return in.Room, room.Edit{
@@ -165,18 +167,18 @@ func (a *API) registerRooms() {
 	})
 	command(a, operation{
 		id: "muteAll", method: http.MethodPost, path: one + "/mute-all", tag: tag, summary: "Mute everybody",
-		about: "Everybody of a lower role than the caller's. Host and co-hosts.", operator: true,
+		about: "Mutes everyone with a lower role than the caller. Requires the host or co-host role.", operator: true,
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.MuteAll{} })
 	command(a, operation{
 		id: "lock", method: http.MethodPut, path: one + "/lock", tag: tag, summary: "Lock a room",
-		about: "Nobody new is let in to listen; who is in stays, and may come back. Host and co-hosts.", operator: true,
+		about: "New listeners cannot join. Current listeners stay and can reconnect. Requires the host or co-host role.", operator: true,
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.Lock{Key: rand.Text()} })
 	command(a, operation{
-		id: "unlock", method: http.MethodDelete, path: one + "/lock", tag: tag, summary: "Unlock a room", about: "Host and co-hosts.",
+		id: "unlock", method: http.MethodDelete, path: one + "/lock", tag: tag, summary: "Unlock a room", about: "Requires the host or co-host role.",
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.Unlock{} })
 	command(a, operation{
-		id: "refreshRoom", method: http.MethodPost, path: one + "/refresh", tag: tag, summary: "Tell everybody anew what the room is about",
-		about: "Everybody gets the event, with how many have come since the last time. Host and co-hosts.",
+		id: "refreshRoom", method: http.MethodPost, path: one + "/refresh", tag: tag, summary: "Announce the room's topic again",
+		about: "Sends everyone an event with the number of users who joined since the last refresh. Requires the host or co-host role.",
 	}, func(in *roomCall) (string, room.Command) {
 		c := room.Refresh{}
 		if a.cfg.Presence != nil {
@@ -185,18 +187,20 @@ func (a *API) registerRooms() {
 		return in.Room, c
 	})
 	register(a, operation{
-		id: "followRoom", method: http.MethodGet, path: one + "/events", tag: tag, summary: "Follow a room's events",
-		about: "Server-Sent Events: first a snapshot (the room, as getRoom answers it), then each change as " +
-			"{seq, type, at, by, user, patch}, where patch is the JSON merge patch (RFC 7396) from the room before to the room after. " +
-			"The id of each is the room's sequence number; Last-Event-ID resumes after it without a gap, also on another node. " +
-			"An event that is not for the reader has the type withheld and nothing more; a token says who reads. Counts and reactions come as " +
-			"events presence, a few times a second at most and without an id, with the names of those on stage and in the queue who call " +
-			"themselves otherwise since ({names: {user: name}}), and the number profiles, which is another one when one of them shows another picture or says something else of themselves; so does move, {edges} as listEdges has them, which asks the " +
-			"reader to go on at another node because this one is being emptied, and so does stay, {pass}, for whoever is in a room that is locked: " +
-			"with ?pass= another node's WHEP endpoint lets them in again. Who does not read is cut after two seconds. " +
-			"With ?brief=true hosts and co-hosts see the first hundred requests to speak and others the first, everybody their own too with its place; " +
-			"changes that say nothing else are left out, so that ids have gaps; how many wait comes as the event queue, once in two seconds at most; " +
-			"and the events presence_change say only what has changed of who is there, counts once in two seconds at most. Who resumes may get a snapshot.",
+		id: "followRoom", method: http.MethodGet, path: one + "/events", tag: tag, summary: "Stream a room's events",
+		about: "A Server-Sent Events stream. It starts with a snapshot of the room, as getRoom returns it. Each change follows as " +
+			"{seq, type, at, by, user, patch}, where patch is a JSON merge patch (RFC 7396) to the room. The event ID is the " +
+			"room's sequence number, and Last-Event-ID resumes without a gap on any node. The token identifies the client; " +
+			"events that it may not see have the type withheld and no content. A client that stops reading is disconnected after " +
+			"two seconds.\n\nThe presence event carries counts and reactions, at most a few times a second. Its names field " +
+			"({user: name}) lists users on stage or in the queue who have changed their name. Its profiles number changes when " +
+			"one of those users changes their avatar or bio. The move event ({edges}, as in listEdges) asks the client to " +
+			"reconnect to another node because this one is draining. The stay event ({pass}) goes to users in a locked room, who " +
+			"can rejoin at another node's WHEP endpoint with ?pass=. These three events have no ID.\n\nWith ?brief=true, the " +
+			"host and co-hosts see the first 100 requests to speak and other users see only the first. Users also see their own " +
+			"request and its position. Changes that affect only other requests are omitted, so event IDs have gaps. The queue " +
+			"event reports the queue length, and presence_change carries only changes in presence. Both send counts at most once " +
+			"every two seconds. A client that resumes may receive a snapshot.",
 		known: true, errors: []int{http.StatusServiceUnavailable}, more: map[string]*huma.Response{"200": a.feedResponse()},
 	}, a.followRoom)
 }

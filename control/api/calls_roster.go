@@ -16,27 +16,27 @@ import (
 type (
 	rosterCall struct {
 		Room   string       `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
-		Role   rotunda.Role `query:"role" enum:"host,cohost,speaker,listener" example:"speaker" doc:"Only people of this role."`
-		Query  string       `query:"q" maxLength:"256" example:"ada" doc:"Only people whose name or bio holds this, in any case."`
-		Limit  int          `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"How many at most."`
-		Cursor string       `query:"cursor" maxLength:"128" doc:"nextCursor of the page before."`
+		Role   rotunda.Role `query:"role" enum:"host,cohost,speaker,listener" example:"speaker" doc:"Only users with this role."`
+		Query  string       `query:"q" maxLength:"256" example:"ada" doc:"Only users whose name or bio contains this text, ignoring case."`
+		Limit  int          `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
+		Cursor string       `query:"cursor" maxLength:"128" doc:"The nextCursor value from the previous page."`
 	}
 	rosterEntry struct {
-		User   rotunda.UserID `json:"user" example:"g_7h2k9m4p" doc:"The person's user id."`
-		Name   string         `json:"name" example:"Ada" doc:"What others see."`
-		Role   rotunda.Role   `json:"role" enum:"host,cohost,speaker,listener" example:"speaker" doc:"What the person is in the room."`
-		Muted  bool           `json:"muted" example:"true" doc:"Whether no microphone is open."`
-		SSRC   rotunda.SSRC   `json:"ssrc,omitempty" example:"2771984017" doc:"Of somebody on stage: under which CSRC they are heard (RFC 3550)."`
+		User   rotunda.UserID `json:"user" example:"g_7h2k9m4p" doc:"The user ID."`
+		Name   string         `json:"name" example:"Ada" doc:"The display name."`
+		Role   rotunda.Role   `json:"role" enum:"host,cohost,speaker,listener" example:"speaker" doc:"The user's role in the room."`
+		Muted  bool           `json:"muted" example:"true" doc:"Whether the user has no open microphone."`
+		SSRC   rotunda.SSRC   `json:"ssrc,omitempty" example:"2771984017" doc:"The CSRC that identifies the user's audio (RFC 3550). Only for users on stage."`
 		Live   bool           `json:"live" example:"true" doc:"Whether a microphone is connected."`
-		Node   rotunda.NodeID `json:"node,omitempty" example:"us-east-1" doc:"Of somebody on stage: where the microphone is or was connected; not there: nowhere yet."`
-		Since  time.Time      `json:"since,omitzero" example:"2026-11-23T12:00:00Z" doc:"On stage since."`
-		Bio    string         `json:"bio,omitempty" example:"Walks along shores." doc:"A line about themselves."`
-		Avatar string         `json:"avatar,omitempty" format:"uri-reference" example:"/v1/avatars/9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08" doc:"Their picture, on any node; not there: none."`
+		Node   rotunda.NodeID `json:"node,omitempty" example:"us-east-1" doc:"The node that the microphone is or was last connected to. Only for users on stage who have connected one."`
+		Since  time.Time      `json:"since,omitzero" example:"2026-11-23T12:00:00Z" doc:"When the user joined the stage."`
+		Bio    string         `json:"bio,omitempty" example:"Walks along shores." doc:"The user's one-line bio."`
+		Avatar string         `json:"avatar,omitempty" format:"uri-reference" example:"/v1/avatars/9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08" doc:"The user's avatar, available from any node. Omitted if there is none."`
 	}
 	rosterBody struct {
-		Participants []rosterEntry `json:"participants" nullable:"false" doc:"The people of this page, by user id."`
-		NextCursor   string        `json:"nextCursor,omitempty" doc:"Where the next page starts; not there on the last."`
-		Complete     bool          `json:"complete" example:"true" doc:"Whether every node has said in time who listens there; if not, some may be missing."`
+		Participants []rosterEntry `json:"participants" nullable:"false" doc:"The participants on this page, sorted by user ID."`
+		NextCursor   string        `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
+		Complete     bool          `json:"complete" example:"true" doc:"Whether every node reported its listeners in time. If false, some listeners may be missing."`
 	}
 	rosterAnswer struct {
 		Link string `header:"Link" doc:"The next page, rel=\"next\" (RFC 8288)."`
@@ -47,9 +47,10 @@ type (
 
 func (a *API) registerRoster(tag string) {
 	register(a, operation{
-		id: "listParticipants", method: http.MethodGet, path: "/v1/rooms/{room}/participants", tag: tag, summary: "List who is in a room",
-		about: "Those on stage and, for somebody who may come in, everybody who listens on any node and does not hide. Without a token: those on " +
-			"stage. A page may be shorter than the limit without being the last, and listeners as of a second ago.",
+		id: "listParticipants", method: http.MethodGet, path: "/v1/rooms/{room}/participants", tag: tag, summary: "List participants",
+		about: "Lists the users on stage. If the caller has a token and may enter the room, it also lists the listeners on all " +
+			"nodes, except hidden ones. Listener data can be a second old. A page can be shorter than the limit even if more " +
+			"pages follow.",
 		known: true, errors: []int{http.StatusServiceUnavailable},
 	}, a.listParticipants)
 }

@@ -29,27 +29,27 @@ const (
 
 type (
 	signInCall struct {
-		Return string `query:"return" maxLength:"256" example:"/r/k3v9q7m2x4ab" doc:"The path in the client to come back to."`
-		Own    bool   `query:"own" doc:"The browser was sent here from another name of this node, and is not sent on again."`
+		Return string `query:"return" maxLength:"256" example:"/r/k3v9q7m2x4ab" doc:"The client path to return to after sign-in."`
+		Own    bool   `query:"own" doc:"Set when the browser was redirected from another host name of this node. Prevents a second redirect."`
 	}
 	signInAnswer struct {
 		Status    int
-		Location  string `header:"Location" example:"https://accounts.example.org/authorize?…" doc:"Where to go on."`
-		SetCookie string `header:"Set-Cookie" doc:"What ties the sign-in to this browser."`
+		Location  string `header:"Location" example:"https://accounts.example.org/authorize?…" doc:"The redirect target."`
+		SetCookie string `header:"Set-Cookie" doc:"The cookie that binds the sign-in to this browser."`
 	}
 	callbackCall struct {
 		State  string `query:"state" maxLength:"128" doc:"The flow."`
-		Code   string `query:"code" maxLength:"8192" doc:"What the provider's token is had for."`
-		Error  string `query:"error" maxLength:"256" doc:"Why there is no code."`
-		Detail string `query:"error_description" maxLength:"2048" doc:"The same for people."`
-		Secret string `cookie:"rotunda_sign_in" doc:"What ties the sign-in to this browser."`
+		Code   string `query:"code" maxLength:"8192" doc:"The authorization code."`
+		Error  string `query:"error" maxLength:"256" doc:"The provider's error code, if authorization failed."`
+		Detail string `query:"error_description" maxLength:"2048" doc:"A human-readable description of the error."`
+		Secret string `cookie:"rotunda_sign_in" doc:"The cookie that binds the sign-in to this browser."`
 		Mode   string `header:"Sec-Fetch-Mode" hidden:"true"` // "navigate" where a person looks at the answer
 	}
 	signedInCall struct {
-		Secret string `cookie:"rotunda_sign_in" doc:"What ties the sign-in to this browser."`
+		Secret string `cookie:"rotunda_sign_in" doc:"The cookie that binds the sign-in to this browser."`
 	}
 	signedInAnswer struct {
-		SetCookie string `header:"Set-Cookie" doc:"Takes the cookie away."`
+		SetCookie string `header:"Set-Cookie" doc:"Deletes the sign-in cookie."`
 		Body      guestAnswerBody
 	}
 )
@@ -94,20 +94,20 @@ func (s *signedIn) take(now time.Time, secret string) (guestAnswerBody, bool) {
 func (a *API) registerSignIn() {
 	const tag = "Sign-in"
 	register(a, operation{
-		id: "signIn", method: http.MethodGet, path: signInPath, tag: tag, summary: "Begin to sign in",
-		about: "Sends the browser to the operator's identity provider (OpenID Connect, with PKCE), where the mesh has one. For browsers, which " +
-			"come back to the path in return, with #signed-in or #sign-in-cancelled behind it, or to the front page with #sign-in-refused.",
+		id: "signIn", method: http.MethodGet, path: signInPath, tag: tag, summary: "Start signing in",
+		about: "Redirects the browser to the configured identity provider (OpenID Connect with PKCE). The browser comes back to the " +
+			"path in return with the fragment #signed-in or #sign-in-cancelled, or to the front page with #sign-in-refused.",
 		status: http.StatusSeeOther, rate: a.limits.signIns, addressed: true, errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 	}, a.signIn)
 	register(a, operation{
-		id: "signInCallback", method: http.MethodGet, path: signInPath + "/callback", tag: tag, summary: "Come back from the identity provider",
-		about:  "Where the provider sends the browser. Each sign-in comes back once, in the browser where it began.",
+		id: "signInCallback", method: http.MethodGet, path: signInPath + "/callback", tag: tag, summary: "Handle the identity provider's callback",
+		about:  "The identity provider redirects the browser here. Each sign-in can be completed once, in the browser that started it.",
 		status: http.StatusSeeOther, rate: a.limits.signIns, addressed: true, loose: true,
 		errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 	}, a.signInCallback)
 	register(a, operation{
 		id: "signInToken", method: http.MethodPost, path: signInPath + "/token", tag: tag, summary: "Get the token after signing in",
-		about: "Once, within a minute of coming back, by a page of this node.", addressed: true, errors: []int{http.StatusForbidden},
+		about: "A page served by this node can call this once, within a minute of the callback.", addressed: true, errors: []int{http.StatusForbidden},
 	}, func(_ context.Context, in *signedInCall) (*signedInAnswer, error) {
 		who, ok := a.signedIn.take(a.cfg.Now(), in.Secret)
 		if !ok {

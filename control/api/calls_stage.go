@@ -15,21 +15,21 @@ import (
 // Inputs of the calls about the stage, pins and turns.
 type (
 	inviteBody struct {
-		User rotunda.UserID `json:"user" minLength:"1" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]+$" example:"g_7h2k9m4p" doc:"Whom to invite."`
+		User rotunda.UserID `json:"user" minLength:"1" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]+$" example:"g_7h2k9m4p" doc:"The user to invite."`
 	}
 	linkBody struct {
-		Key string `json:"key" minLength:"20" maxLength:"64" pattern:"^[A-Za-z0-9_-]+$" example:"pX4n0dWmJzq1rB7sT9uVcY" doc:"What proves the link: drawn at random by whoever makes it, and not kept here."`
+		Key string `json:"key" minLength:"20" maxLength:"64" pattern:"^[A-Za-z0-9_-]+$" example:"pX4n0dWmJzq1rB7sT9uVcY" doc:"The link's secret key. The link's creator generates it randomly, and the server does not store it."`
 	}
 	pinBody struct {
-		URL  string `json:"url" minLength:"1" maxLength:"2048" example:"https://example.org/tides" doc:"An http or https link, of at most 2,048 bytes. Without a scheme it is an https one."`
-		Note string `json:"note,omitempty" maxLength:"1120" example:"The tide table." doc:"What it is, at most 280 characters."`
+		URL  string `json:"url" minLength:"1" maxLength:"2048" example:"https://example.org/tides" doc:"An http or https URL of at most 2,048 bytes. The scheme defaults to https."`
+		Note string `json:"note,omitempty" maxLength:"1120" example:"The tide table." doc:"A description of the link, at most 280 characters."`
 	}
 	pinCall struct {
 		Room string     `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		Pin  room.PinID `path:"pin" maxLength:"64" example:"p3" doc:"The pin's id."`
 	}
 	placeBody struct {
-		Place int `json:"place" minimum:"1" maximum:"1000" example:"1" doc:"Where in the list, from 1; past the end is the end."`
+		Place int `json:"place" minimum:"1" maximum:"1000" example:"1" doc:"The position in the list, starting at 1. A position past the end moves the link to the end."`
 	}
 	placeCall struct {
 		Room string     `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
@@ -37,85 +37,88 @@ type (
 		Body placeBody
 	}
 	rotationBody struct {
-		Turn room.Seconds  `json:"turn,omitempty" minimum:"0" maximum:"86400" example:"120" doc:"How long a turn lasts, in seconds; not there: as the policy says."`
-		Warn *room.Seconds `json:"warn,omitempty" minimum:"0" maximum:"86400" example:"10" doc:"How long before its end the speaker is warned, in seconds."`
+		Turn room.Seconds  `json:"turn,omitempty" minimum:"0" maximum:"86400" example:"120" doc:"The length of a turn, in seconds. Defaults to the policy's value."`
+		Warn *room.Seconds `json:"warn,omitempty" minimum:"0" maximum:"86400" example:"10" doc:"How many seconds before the end of a turn the speaker is warned."`
 	}
 	extendBody struct {
-		By room.Seconds `json:"by" minimum:"1" maximum:"86400" example:"60" doc:"By how long, in seconds."`
+		By room.Seconds `json:"by" minimum:"1" maximum:"86400" example:"60" doc:"The number of seconds to add."`
 	}
 	reactionBody struct {
-		Emoji string `json:"emoji" maxLength:"16" example:"👏" doc:"One of a small set."`
+		Emoji string `json:"emoji" maxLength:"16" example:"👏" doc:"One of the supported emoji."`
 	}
 	logCall struct {
 		Room   string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
-		Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"How many at most."`
-		Cursor string `query:"cursor" maxLength:"20" pattern:"^[0-9]*$" doc:"nextCursor of the page before."`
+		Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
+		Cursor string `query:"cursor" maxLength:"20" pattern:"^[0-9]*$" doc:"The nextCursor value from the previous page."`
 	}
 	// decision is an entry of the record: of an event, what concerns people.
 	decision struct {
-		Seq    uint64           `json:"seq" example:"17" doc:"The room's sequence number after it."`
-		At     time.Time        `json:"at" example:"2026-11-23T12:07:00Z" doc:"When."`
-		By     rotunda.UserID   `json:"by,omitempty" example:"g_9k2m4p7h" doc:"Who; not there: the mesh, by its rules or for its operator."`
-		Type   room.EventType   `json:"type" example:"removed" doc:"What, as the event feed calls it."`
+		Seq    uint64           `json:"seq" example:"17" doc:"The room's sequence number after this event."`
+		At     time.Time        `json:"at" example:"2026-11-23T12:07:00Z" doc:"The time of the event."`
+		By     rotunda.UserID   `json:"by,omitempty" example:"g_9k2m4p7h" doc:"The user who acted. Omitted for automatic and operator actions."`
+		Type   room.EventType   `json:"type" example:"removed" doc:"The event type, as in the event stream."`
 		User   rotunda.UserID   `json:"user,omitempty" example:"g_7h2k9m4p" doc:"To whom."`
-		Users  []rotunda.UserID `json:"users,omitempty" nullable:"false" example:"[\"g_7h2k9m4p\"]" doc:"To whom, where there are several."`
-		Name   string           `json:"name,omitempty" example:"Eve" doc:"What others saw of them."`
-		Role   rotunda.Role     `json:"role,omitempty" example:"cohost" doc:"Their role from then on."`
-		Ban    bool             `json:"ban,omitempty" example:"true" doc:"Whether they were banned."`
-		Count  int              `json:"count,omitempty" example:"2" doc:"Which warning it was, or how many requests were turned down."`
-		Public bool             `json:"public,omitempty" example:"false" doc:"Whether everybody was told."`
-		Fact   bool             `json:"fact,omitempty" example:"false" doc:"Whether it was decided while the log was away, and written down after."`
-		Title  string           `json:"title,omitempty" example:"Tides" doc:"The room's title from then on."`
+		Users  []rotunda.UserID `json:"users,omitempty" nullable:"false" example:"[\"g_7h2k9m4p\"]" doc:"The affected users, if there are several."`
+		Name   string           `json:"name,omitempty" example:"Eve" doc:"The affected user's display name."`
+		Role   rotunda.Role     `json:"role,omitempty" example:"cohost" doc:"The affected user's new role."`
+		Ban    bool             `json:"ban,omitempty" example:"true" doc:"Whether the user was banned."`
+		Count  int              `json:"count,omitempty" example:"2" doc:"The number of the warning, or the number of denied requests."`
+		Public bool             `json:"public,omitempty" example:"false" doc:"Whether the action was visible to everyone."`
+		Fact   bool             `json:"fact,omitempty" example:"false" doc:"Whether this was an offline decision, made while the control log was unavailable and appended later."`
+		Title  string           `json:"title,omitempty" example:"Tides" doc:"The room's new title."`
 		URL    string           `json:"url,omitempty" example:"https://example.org/tides" doc:"The link."`
-		Reason string           `json:"reason,omitempty" example:"Shouting." doc:"Why."`
-		Note   string           `json:"note,omitempty" doc:"What else was said."`
+		Reason string           `json:"reason,omitempty" example:"Shouting." doc:"The reason."`
+		Note   string           `json:"note,omitempty" doc:"Additional details."`
 
-		Request string `json:"request,omitempty" example:"4bf92f3577b34da6" doc:"The request that decided it: X-Request-Id of its answer, and in the logs of the node."`
+		Request string `json:"request,omitempty" example:"4bf92f3577b34da6" doc:"The ID of the request that caused the event, as in the X-Request-Id header and the node's logs."`
 	}
 	logBody struct {
-		Events     []decision `json:"events" nullable:"false" doc:"What was decided, in its order."`
-		NextCursor string     `json:"nextCursor,omitempty" doc:"Where the next page starts; not there on the last."`
+		Events     []decision `json:"events" nullable:"false" doc:"The moderation events, oldest first."`
+		NextCursor string     `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
 	}
 )
 
 func (a *API) registerStage() {
 	const tag, all, one = "Invitations", "/v1/rooms/{room}/invitations", "/v1/rooms/{room}/invitations/{user}"
 	command(a, operation{
-		id: "invite", method: http.MethodPost, path: all, tag: tag, summary: "Invite somebody to the stage",
-		about: "They come when they accept. Of somebody who has asked it is their approval. Host and co-hosts.",
+		id: "invite", method: http.MethodPost, path: all, tag: tag, summary: "Invite a user to the stage",
+		about: "The user joins the stage after accepting. Inviting a user who has asked to speak approves their request. Requires " +
+			"the host or co-host role.",
 	}, func(in *roomAnd[inviteBody]) (string, room.Command) { return in.Room, room.Invite{User: in.Body.User} })
 	command(a, operation{
 		id: "acceptInvitation", method: http.MethodPost, path: one + "/accept", tag: tag, summary: "Accept an invitation",
-		about: "One's own; one arrives on stage muted.",
+		about: "Accepts your own invitation. You join the stage muted.",
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Accept{User: in.User} })
 	command(a, operation{
 		id: "declineInvitation", method: http.MethodPost, path: one + "/decline", tag: tag, summary: "Decline an invitation",
-		about: "One's own; the host and co-hosts take one back with it.",
+		about: "Declines your own invitation. The host and co-hosts can also use this to cancel an invitation.",
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Decline{User: in.User} })
 	const link = "/v1/rooms/{room}/speaker-link"
 	command(a, operation{
-		id: "openSpeakerLink", method: http.MethodPut, path: link, tag: tag, summary: "Make the link for speakers",
-		about: "Whoever has its key is invited to the stage by the caller. It takes the place of the one before. Host and co-hosts.",
+		id: "openSpeakerLink", method: http.MethodPut, path: link, tag: tag, summary: "Create the speaker link",
+		about: "Anyone who has the link's key gets an invitation to the stage from the caller. Replaces the previous link. Requires " +
+			"the host or co-host role.",
 	}, func(in *roomAnd[linkBody]) (string, room.Command) { return in.Room, room.OpenLink{Key: in.Body.Key} })
 	command(a, operation{
-		id: "closeSpeakerLink", method: http.MethodDelete, path: link, tag: tag, summary: "Take the link for speakers back",
-		about: "It is worth nothing from then on; who came by it keeps what they have. Host and co-hosts.",
+		id: "closeSpeakerLink", method: http.MethodDelete, path: link, tag: tag, summary: "Revoke the speaker link",
+		about: "The link stops working. Users who already used it keep their invitation or role. Requires the host or co-host role.",
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.CloseLink{} })
 	command(a, operation{
-		id: "takeSpeakerLink", method: http.MethodPost, path: link, tag: tag, summary: "Come by the link for speakers",
-		about: "One is invited by whoever made the link, and comes on stage by accepting. A locked room lets one in.",
+		id: "takeSpeakerLink", method: http.MethodPost, path: link, tag: tag, summary: "Redeem the speaker link",
+		about: "Gives you an invitation from the link's creator. Accept it to join the stage. This also works in a locked room.",
 	}, func(in *roomAnd[linkBody]) (string, room.Command) { return in.Room, room.TakeLink{Key: in.Body.Key} })
 	a.registerPins()
 	a.registerRotation()
 	register(a, operation{
 		id: "react", method: http.MethodPost, path: "/v1/rooms/{room}/reactions", tag: "Rooms", summary: "React",
-		about: "Counted, and shown to everybody as a sum a few times a second (event presence of the feed).",
+		about: "Reactions are counted, and the totals are sent to everyone a few times a second in the presence event.",
 		user:  true, status: http.StatusAccepted, rate: a.limits.reactions, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 	}, a.react)
 	register(a, operation{
-		id: "getLog", method: http.MethodGet, path: "/v1/rooms/{room}/log", tag: "Rooms", summary: "Get the moderation record",
-		about: "Who decided what about the room and the people in it; kept whole, also after the end. Host, co-hosts, operator.",
-		user:  true, errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		id: "getLog", method: http.MethodGet, path: "/v1/rooms/{room}/log", tag: "Rooms", summary: "Get the moderation log",
+		about: "Lists the decisions about the room and its participants. The log is kept in full, even after the room has ended. " +
+			"Requires the host or co-host role, or an operator token.",
+		user: true, errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 	}, a.getLog)
 }
 
@@ -123,20 +126,20 @@ func (a *API) registerPins() {
 	const tag, all, one = "Pins", "/v1/rooms/{room}/pins", "/v1/rooms/{room}/pins/{pin}"
 	command(a, operation{
 		id: "pin", method: http.MethodPost, path: all, tag: tag, summary: "Propose a link",
-		about: "People on stage. What the host and co-hosts propose is shown at once; what others do, when one of those approves.",
+		about: "The caller must be on stage. Links from the host and co-hosts appear immediately. Other links need their approval.",
 	}, func(in *roomAnd[pinBody]) (string, room.Command) {
 		return in.Room, room.ProposePin{URL: in.Body.URL, Note: in.Body.Note}
 	})
 	command(a, operation{
-		id: "approvePin", method: http.MethodPost, path: one + "/approve", tag: tag, summary: "Show a proposed link", about: "Host and co-hosts.",
+		id: "approvePin", method: http.MethodPost, path: one + "/approve", tag: tag, summary: "Approve a proposed link", about: "Requires the host or co-host role.",
 	}, func(in *pinCall) (string, room.Command) { return in.Room, room.ApprovePin{Pin: in.Pin} })
 	command(a, operation{
-		id: "movePin", method: http.MethodPut, path: one + "/place", tag: tag, summary: "Move a link in the list", about: "Host and co-hosts.",
+		id: "movePin", method: http.MethodPut, path: one + "/place", tag: tag, summary: "Move a link in the list", about: "Requires the host or co-host role.",
 	}, func(in *placeCall) (string, room.Command) {
 		return in.Room, room.MovePin{Pin: in.Pin, Place: in.Body.Place}
 	})
 	command(a, operation{
-		id: "unpin", method: http.MethodDelete, path: one, tag: tag, summary: "Take a link or a proposal away",
+		id: "unpin", method: http.MethodDelete, path: one, tag: tag, summary: "Remove a pinned or proposed link",
 		about: "One's own; the host's, co-hosts' and operator's anybody's.", operator: true,
 	}, func(in *pinCall) (string, room.Command) { return in.Room, room.Unpin{Pin: in.Pin} })
 }
@@ -144,8 +147,9 @@ func (a *API) registerPins() {
 func (a *API) registerRotation() {
 	const tag, root = "Rotation", "/v1/rooms/{room}/rotation"
 	command(a, operation{
-		id: "startRotation", method: http.MethodPost, path: root, tag: tag, summary: "Let people take turns",
-		about: "Those in the queue, in its order, each for the same time. Again: changes the turns to come. Host and co-hosts.",
+		id: "startRotation", method: http.MethodPost, path: root, tag: tag, summary: "Start a speaker rotation",
+		about: "Gives each user in the queue a turn of equal length, in queue order. Calling it again changes future turns. " +
+			"Requires the host or co-host role.",
 	}, func(in *roomAnd[*rotationBody]) (string, room.Command) {
 		c := room.Rotate{}
 		if in.Body != nil {
@@ -154,14 +158,14 @@ func (a *API) registerRotation() {
 		return in.Room, c
 	})
 	command(a, operation{
-		id: "nextTurn", method: http.MethodPost, path: root + "/next", tag: tag, summary: "End the present turn", about: "Host and co-hosts.",
+		id: "nextTurn", method: http.MethodPost, path: root + "/next", tag: tag, summary: "End the current turn", about: "Requires the host or co-host role.",
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.NextTurn{} })
 	command(a, operation{
-		id: "extendTurn", method: http.MethodPost, path: root + "/extend", tag: tag, summary: "Make the present turn longer", about: "Host and co-hosts.",
+		id: "extendTurn", method: http.MethodPost, path: root + "/extend", tag: tag, summary: "Extend the current turn", about: "Requires the host or co-host role.",
 	}, func(in *roomAnd[extendBody]) (string, room.Command) { return in.Room, room.ExtendTurn{By: in.Body.By} })
 	command(a, operation{
-		id: "stopRotation", method: http.MethodDelete, path: root, tag: tag, summary: "End the turns",
-		about: "Whoever has one stays on stage. Host and co-hosts.",
+		id: "stopRotation", method: http.MethodDelete, path: root, tag: tag, summary: "Stop the speaker rotation",
+		about: "The current speaker stays on stage. Requires the host or co-host role.",
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.StopRotation{} })
 }
 
@@ -204,7 +208,7 @@ func (a *API) getLog(ctx context.Context, in *logCall) (*pageOf[logBody], error)
 		role = c.Role // a token's role is a maximum here too
 	}
 	if !c.Runs(id) && role.Rank() < rotunda.Cohost.Rank() {
-		return nil, fmt.Errorf("read the record as %s: %w", role, room.ErrForbidden)
+		return nil, fmt.Errorf("read the moderation log as %s: %w", role, room.ErrForbidden)
 	}
 	after := uint64(0)
 	if in.Cursor != "" {

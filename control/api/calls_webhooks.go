@@ -10,22 +10,22 @@ import (
 
 type (
 	endpointBody struct {
-		URL    string   `json:"url" minLength:"1" maxLength:"2000" example:"https://example.org/hooks" doc:"Where the messages go: https, and no private address."`
-		Events []string `json:"events,omitempty" maxItems:"100" nullable:"false" example:"[\"started\",\"ended\"]" doc:"The only types of events that it gets; not there: all."`
+		URL    string   `json:"url" minLength:"1" maxLength:"2000" example:"https://example.org/hooks" doc:"The URL that receives the messages. It must use https and must not be a private address."`
+		Events []string `json:"events,omitempty" maxItems:"100" nullable:"false" example:"[\"started\",\"ended\"]" doc:"The event types to send. Defaults to all types."`
 	}
 	endpointMade struct {
 		ID     string `json:"id" example:"a7h2k9m4p3v8x" doc:"The endpoint's id."`
-		Secret string `json:"secret" example:"whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw" doc:"What the receiver checks signatures with. It is not shown again."`
+		Secret string `json:"secret" example:"whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw" doc:"The secret for verifying signatures. It is shown only once."`
 	}
 	endpointsBody struct {
-		Webhooks []webhook.Status `json:"webhooks" nullable:"false" doc:"By id."`
+		Webhooks []webhook.Status `json:"webhooks" nullable:"false" doc:"The endpoints, sorted by ID."`
 	}
 	endpointCall struct {
 		ID string `path:"id" maxLength:"64" pattern:"^[a-z0-9]+$" example:"a7h2k9m4p3v8x" doc:"The endpoint's id."`
 	}
 	againBody struct {
-		Room  rotunda.RoomID `json:"room,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_-]*$" example:"k3v9q7m2x4ab" doc:"Whose events to send once more; not there: only what waits is sent, now."`
-		After uint64         `json:"after,omitempty" example:"16" doc:"Those after this sequence number; not there: all."`
+		Room  rotunda.RoomID `json:"room,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_-]*$" example:"k3v9q7m2x4ab" doc:"The room whose events to resend. If omitted, only pending messages are retried, immediately."`
+		After uint64         `json:"after,omitempty" example:"16" doc:"Resend the events after this sequence number. Defaults to all events."`
 	}
 	againCall struct {
 		ID   string `path:"id" maxLength:"64" pattern:"^[a-z0-9]+$" example:"a7h2k9m4p3v8x" doc:"The endpoint's id."`
@@ -38,8 +38,8 @@ func (a *API) registerWebhooks() {
 	const tag, root = "Operator", "/v1/operator/webhooks"
 	missing := append([]int{http.StatusNotFound}, peopleErrors...)
 	register(a, operation{
-		id: "listWebhooks", method: http.MethodGet, path: root, tag: tag, summary: "List the endpoints of webhooks", user: true, only: true,
-		about: "Those of this node's configuration and those that were made here, with what keeps them from taking messages.",
+		id: "listWebhooks", method: http.MethodGet, path: root, tag: tag, summary: "List webhook endpoints", user: true, only: true,
+		about: "Lists the endpoints from this node's configuration and those created through the API, with any delivery errors.",
 	}, func(context.Context, *struct{}) (*bodyOf[endpointsBody], error) {
 		if a.cfg.Webhooks == nil {
 			return nil, errWebhooks
@@ -47,9 +47,10 @@ func (a *API) registerWebhooks() {
 		return &bodyOf[endpointsBody]{Body: endpointsBody{Webhooks: a.cfg.Webhooks.List()}}, nil
 	})
 	register(a, operation{
-		id: "addWebhook", method: http.MethodPost, path: root, tag: tag, summary: "Have a server told what happens in rooms", user: true, only: true,
-		about: "By Standard Webhooks 1.0, with the bodies of followAllRooms, from now on. Rooms that are kept in regions are left out: name such an endpoint in the " +
-			"configuration of nodes there.",
+		id: "addWebhook", method: http.MethodPost, path: root, tag: tag, summary: "Create a webhook endpoint", user: true, only: true,
+		about: "Sends future room events to the endpoint, following Standard Webhooks 1.0. The bodies are the same as in " +
+			"followAllRooms. Rooms that are restricted to regions are excluded; to receive their events, add the endpoint to the " +
+			"configuration of nodes in those regions.",
 		status: http.StatusCreated, errors: peopleErrors,
 	}, func(ctx context.Context, in *bodyOf[endpointBody]) (*bodyOf[endpointMade], error) {
 		if a.cfg.Webhooks == nil {
@@ -63,7 +64,7 @@ func (a *API) registerWebhooks() {
 		return &bodyOf[endpointMade]{Body: endpointMade{ID: id, Secret: secret}}, nil
 	})
 	register(a, operation{
-		id: "removeWebhook", method: http.MethodDelete, path: root + "/{id}", tag: tag, summary: "Send an endpoint nothing more", user: true, only: true,
+		id: "removeWebhook", method: http.MethodDelete, path: root + "/{id}", tag: tag, summary: "Delete a webhook endpoint", user: true, only: true,
 		status: http.StatusNoContent, errors: append([]int{http.StatusConflict}, missing...),
 	}, func(ctx context.Context, in *endpointCall) (*emptyAnswer, error) {
 		if a.cfg.Webhooks == nil {
@@ -73,8 +74,8 @@ func (a *API) registerWebhooks() {
 		return &emptyAnswer{}, a.cfg.Webhooks.Remove(ctx, in.ID)
 	})
 	register(a, operation{
-		id: "renewWebhookSecret", method: http.MethodPost, path: root + "/{id}/secret", tag: tag, summary: "Give an endpoint a new secret", user: true, only: true,
-		about:  "Messages are signed with the new one and the one before, until the next time.",
+		id: "renewWebhookSecret", method: http.MethodPost, path: root + "/{id}/secret", tag: tag, summary: "Rotate an endpoint's secret", user: true, only: true,
+		about:  "Messages are signed with both the new and the previous secret until the next rotation.",
 		status: http.StatusCreated, errors: append([]int{http.StatusConflict}, missing...),
 	}, func(ctx context.Context, in *endpointCall) (*bodyOf[endpointMade], error) {
 		if a.cfg.Webhooks == nil {
@@ -93,8 +94,8 @@ func (a *API) registerWebhooks() {
 func (a *API) registerWebhookTries(root string, missing []int) {
 	const tag = "Operator"
 	register(a, operation{
-		id: "testWebhook", method: http.MethodPost, path: root + "/{id}/test", tag: tag, summary: "Send an endpoint a test message", user: true, only: true,
-		about: "Signed, of type test, once, from this node.", errors: []int{http.StatusNotFound},
+		id: "testWebhook", method: http.MethodPost, path: root + "/{id}/test", tag: tag, summary: "Send a test message", user: true, only: true,
+		about: "Sends one signed message of type test from this node, without retries.", errors: []int{http.StatusNotFound},
 	}, func(ctx context.Context, in *endpointCall) (*bodyOf[webhook.Tried], error) {
 		if a.cfg.Webhooks == nil {
 			return nil, errWebhooks
@@ -107,8 +108,8 @@ func (a *API) registerWebhookTries(root string, missing []int) {
 		return &bodyOf[webhook.Tried]{Body: tried}, nil
 	})
 	register(a, operation{
-		id: "replayWebhook", method: http.MethodPost, path: root + "/{id}/replay", tag: tag, summary: "Send an endpoint what waits, or a room's events once more",
-		about: "Also where it has answered 410. Messages that are sent again have the same ids.", user: true, only: true, status: http.StatusNoContent, errors: missing,
+		id: "replayWebhook", method: http.MethodPost, path: root + "/{id}/replay", tag: tag, summary: "Retry pending messages or replay a room's events",
+		about: "Also works for an endpoint that has responded with 410. Resent messages keep their IDs.", user: true, only: true, status: http.StatusNoContent, errors: missing,
 	}, func(ctx context.Context, in *againCall) (*emptyAnswer, error) {
 		if a.cfg.Webhooks == nil {
 			return nil, errWebhooks

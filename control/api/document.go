@@ -12,32 +12,32 @@ func document(registry huma.Registry) *huma.OpenAPI {
 		OpenAPI: "3.1.0",
 		Info: &huma.Info{
 			Title: "Rotunda", Version: "1",
-			Description: "Live audio rooms. Any node takes any call. Audio goes in by WHIP (RFC 9725) and out by WHEP, at " +
+			Description: "Live audio rooms. Every node accepts every request. Clients publish audio with WHIP (RFC 9725) and receive it with WHEP, at " +
 				"/v1/rooms/{room}/whip and /v1/rooms/{room}/whep.\n\n" +
-				"A private room answers 404 to everyone whom it does not admit. Its routes also accept the query parameter key, from its invitation link.\n\n" +
-				"Errors are problems (RFC 9457); their types are stable. Whatever changes something takes an Idempotency-Key.",
+				"A private room returns 404 to users who are not admitted. Its routes also accept the query parameter key, from its invitation link.\n\n" +
+				"Errors are problem details (RFC 9457) with stable types. Requests that change state accept an Idempotency-Key header.",
 		},
 		Servers: []*huma.Server{{URL: "/", Description: "The node that serves this document."}},
 		Tags: []*huma.Tag{
-			{Name: "Rooms", Description: "Rooms, from planned to over."},
-			{Name: "Requests to speak", Description: "From listening to the stage."},
-			{Name: "Recording", Description: "What was said, to be heard again."},
-			{Name: "People", Description: "Who is who, and moderation."},
-			{Name: "Invitations", Description: "From the host to the stage."},
-			{Name: "Pins", Description: "Links that the room shows."},
+			{Name: "Rooms", Description: "Create, update and end rooms."},
+			{Name: "Requests to speak", Description: "Ask to speak, and approve or deny requests."},
+			{Name: "Recording", Description: "Record rooms, and edit and download recordings."},
+			{Name: "People", Description: "Guests, participants, roles and moderation."},
+			{Name: "Invitations", Description: "Invite users to the stage."},
+			{Name: "Pins", Description: "Links pinned in a room."},
 			{Name: "Rotation", Description: "Timed turns."},
-			{Name: "Profiles", Description: "What people say of themselves."},
-			{Name: "Reports", Description: "From people to the operator."},
-			{Name: "Operator", Description: "For whoever runs the mesh: tokens with the scope \"operator\"."},
-			{Name: "Sign-in", Description: "With the operator's own accounts, in a browser."},
-			{Name: "Media", Description: "Audio in and out: WHIP, WHEP and the HTTP stream."},
-			{Name: "Mesh", Description: "Which node to use."},
+			{Name: "Profiles", Description: "Names, avatars and bios."},
+			{Name: "Reports", Description: "Report rooms and users to the operator."},
+			{Name: "Operator", Description: "Mesh administration. Requires a token with the operator scope."},
+			{Name: "Sign-in", Description: "Browser sign-in through the operator's identity provider."},
+			{Name: "Media", Description: "Publish and receive audio with WHIP, WHEP and the HTTP stream."},
+			{Name: "Mesh", Description: "Node and region discovery."},
 		},
 		Components: &huma.Components{
 			Schemas: registry,
 			SecuritySchemes: map[string]*huma.SecurityScheme{"bearer": {
 				Type: "http", Scheme: "bearer", BearerFormat: "JWT",
-				Description: "EdDSA; sub is the user, name what others see, room and role (both optional) limit what the token is good for.",
+				Description: "A JWT signed with EdDSA. sub is the user ID and name is the display name. The optional room and role claims limit the token.",
 			}},
 		},
 	}
@@ -53,35 +53,35 @@ type property struct {
 // described is every member of the schemas that are made from the room's own types.
 var described = map[string]map[string]property{
 	"Room": {
-		"id": {"The room's id, also the last part of its link, /r/{room}.", "k3v9q7m2x4ab", nil}, "seq": {"How many events its log holds; grows with every change.", 17, nil},
-		"state": {"Where it is in its life.", "live", phases}, "title": {"What it is called.", "What the tide leaves behind", nil},
-		"description": {"What it is about, in lines.", "A walk along the shore.", nil}, "rules": {"What the host asks of everybody, in lines.", "One at a time.", nil},
-		"mode": {"The preset of its policy.", "discussion", modes}, "tags": {"Its tags.", []any{"sea"}, nil}, "language": {"A language tag; may be empty.", "en", nil},
-		"startsAt": {"When it was planned to start.", nil, nil}, "createdAt": {"When it was made.", "2026-11-23T12:00:00Z", nil},
-		"startedAt": {"When it went live.", "2026-11-23T12:00:00Z", nil}, "endedAt": {"When it was over.", nil, nil},
-		"host": {"The host's user id.", "g_7h2k9m4p", nil}, "home": {"The node that mixes it.", "us-east-1", nil}, "epoch": {"How often home has moved, and one.", 1, nil},
-		"participants": {"The people on stage, by user id.", nil, nil}, "requests": {"The requests to speak, by user id.", nil, nil},
-		"removed": {"The people who were removed, by user id.", nil, nil}, "policy": {"What the host allows.", nil, nil},
+		"id": {"The room's id, also the last part of its link, /r/{room}.", "k3v9q7m2x4ab", nil}, "seq": {"The sequence number of the room's latest event. It increases with every change.", 17, nil},
+		"state": {"The room's lifecycle state.", "live", phases}, "title": {"The room's title.", "What the tide leaves behind", nil},
+		"description": {"The room's description. It can contain line breaks.", "A walk along the shore.", nil}, "rules": {"The host's rules for the room. They can contain line breaks.", "One at a time.", nil},
+		"mode": {"The policy preset.", "discussion", modes}, "tags": {"The room's tags.", []any{"sea"}, nil}, "language": {"A language tag; may be empty.", "en", nil},
+		"startsAt": {"The scheduled start time.", nil, nil}, "createdAt": {"When the room was created.", "2026-11-23T12:00:00Z", nil},
+		"startedAt": {"When the room went live.", "2026-11-23T12:00:00Z", nil}, "endedAt": {"When the room ended.", nil, nil},
+		"host": {"The host's user id.", "g_7h2k9m4p", nil}, "home": {"The node that mixes the room.", "us-east-1", nil}, "epoch": {"Starts at 1 and increases when the room's home changes.", 1, nil},
+		"participants": {"The users on stage, by user id.", nil, nil}, "requests": {"The requests to speak, by user id.", nil, nil},
+		"removed": {"The users who were removed, by user id.", nil, nil}, "policy": {"The room's limits and permissions.", nil, nil},
 	},
 	"Participant": {
-		"name": {"What others see.", "Ada", nil}, "role": {"What the person is in the room.", "host", roles}, "muted": {"Whether the microphone is shut.", false, nil},
-		"ssrc": {"Under which CSRC the person is heard (RFC 3550).", 2771984017, nil}, "live": {"Whether a microphone is connected.", true, nil},
-		"node": {"Where the microphone is or was connected; empty: nowhere yet.", "us-east-1", nil}, "since": {"On stage since.", "2026-11-23T12:00:00Z", nil},
+		"name": {"The display name.", "Ada", nil}, "role": {"The user's role in the room.", "host", roles}, "muted": {"Whether the microphone is muted.", false, nil},
+		"ssrc": {"The CSRC that identifies the user's audio (RFC 3550).", 2771984017, nil}, "live": {"Whether a microphone is connected.", true, nil},
+		"node": {"The node that the microphone is or was last connected to. Empty if it has never connected.", "us-east-1", nil}, "since": {"When the user joined the stage.", "2026-11-23T12:00:00Z", nil},
 	},
 	"SpeakRequest": {
-		"name": {"What others see.", "Bob", nil}, "at": {"When the person asked.", "2026-11-23T12:05:00Z", nil},
-		"order": {"The lowest is next.", 3, nil}, "note": {"What it is about.", "About the second point.", nil},
+		"name": {"The display name.", "Bob", nil}, "at": {"When the user asked to speak.", "2026-11-23T12:05:00Z", nil},
+		"order": {"The sort key in the queue. The lowest value is next.", 3, nil}, "note": {"The topic of the request.", "About the second point.", nil},
 	},
-	"Removal": {"at": {"When.", "2026-11-23T12:07:00Z", nil}, "ban": {"Whether the person is refused everything in this room.", true, nil}},
+	"Removal": {"at": {"When the user was removed.", "2026-11-23T12:07:00Z", nil}, "ban": {"Whether the user is banned from this room.", true, nil}},
 	"Policy": {
-		"speakersMax": {"How many people may be on stage, the host included.", 20, nil}, "requests": {"Who may ask to speak.", "everyone", []any{"everyone", "list", "invited", "closed"}},
+		"speakersMax": {"The maximum number of users on stage, including the host.", 20, nil}, "requests": {"Who may ask to speak.", "everyone", []any{"everyone", "list", "invited", "closed"}},
 	},
 	"RoomSummary": {
-		"id": {"The room's id.", "k3v9q7m2x4ab", nil}, "seq": {"How many events its log holds.", 17, nil}, "state": {"Where it is in its life.", "live", phases},
-		"title": {"What it is called.", "What the tide leaves behind", nil}, "mode": {"The preset of its policy.", "discussion", modes}, "tags": {"Its tags.", []any{"sea"}, nil},
-		"language": {"A language tag; may be empty.", "en", nil}, "startsAt": {"When it was planned to start.", nil, nil}, "createdAt": {"When it was made.", "2026-11-23T12:00:00Z", nil},
-		"startedAt": {"When it went live.", "2026-11-23T12:00:00Z", nil}, "endedAt": {"When it was over.", nil, nil}, "host": {"The host's user id.", "g_7h2k9m4p", nil},
-		"hostName": {"The host's name.", "Ada", nil}, "home": {"The node that mixes it.", "us-east-1", nil}, "speakers": {"How many people are on stage.", 3, nil},
+		"id": {"The room's id.", "k3v9q7m2x4ab", nil}, "seq": {"The sequence number of the room's latest event.", 17, nil}, "state": {"The room's lifecycle state.", "live", phases},
+		"title": {"The room's title.", "What the tide leaves behind", nil}, "mode": {"The policy preset.", "discussion", modes}, "tags": {"The room's tags.", []any{"sea"}, nil},
+		"language": {"A language tag; may be empty.", "en", nil}, "startsAt": {"The scheduled start time.", nil, nil}, "createdAt": {"When the room was created.", "2026-11-23T12:00:00Z", nil},
+		"startedAt": {"When the room went live.", "2026-11-23T12:00:00Z", nil}, "endedAt": {"When the room ended.", nil, nil}, "host": {"The host's user id.", "g_7h2k9m4p", nil},
+		"hostName": {"The host's name.", "Ada", nil}, "home": {"The node that mixes the room.", "us-east-1", nil}, "speakers": {"The number of users on stage.", 3, nil},
 	},
 }
 

@@ -31,7 +31,7 @@ func (a *API) documentMedia() {
 	placement := func() []*huma.Param {
 		return []*huma.Param{
 			parameter("pin", "query", "Serve the request at this node or refuse it, instead of redirecting.", "true"),
-			parameter("moved", "query", "Why the client comes from another node: nearer, sent or failed. Any value turns the GeoIP redirect off.", "nearer"),
+			parameter("moved", "query", "Why the client left its previous node: nearer, sent or failed. Any value disables the GeoIP redirect.", "nearer"),
 		}
 	}
 	redirect := &huma.Response{Description: "Another node should serve the client. Location names its endpoint."}
@@ -40,7 +40,7 @@ func (a *API) documentMedia() {
 		extra                 *huma.Param
 	}{
 		{"whip", "Publishing", "WHIP", "Sends a speaker's Opus audio to the room (RFC 9725). The user must be on stage.", parameter("muted", "query", "Start muted.", "true")},
-		{"whep", "Listening", "WHEP", "Receives the room's audio. It needs no token, except in a private room.", parameter("pass", "query", "The pass from the event stay, for returning to a locked room.", "")},
+		{"whep", "Listening", "WHEP", "Receives the room's audio. It needs no token, except in a private room.", parameter("pass", "query", "The pass from the stay event, for rejoining a locked room.", "")},
 	} {
 		endpoint, listens := "/v1/rooms/{room}/"+kind.path, kind.path == "whep"
 		session := func() []*huma.Param {
@@ -61,13 +61,13 @@ func (a *API) documentMedia() {
 		}, listens, http.StatusBadRequest, http.StatusPreconditionFailed, http.StatusPreconditionRequired, http.StatusUnsupportedMediaType)
 		add(huma.Operation{
 			OperationID: "stop" + kind.id, Method: http.MethodDelete, Path: endpoint + "/{session}", Summary: "End a " + kind.name + " session", Parameters: session(),
-			Description: "If the node had already ended it, the header Rotunda-Ended says why: replaced, removed, expired or over.",
+			Description: "If the node had already ended the session, the Rotunda-Ended header gives the reason: replaced, removed, expired or over.",
 			Responses:   map[string]*huma.Response{"200": {Description: "The session has ended."}},
 		}, listens)
 	}
 	add(huma.Operation{
 		OperationID: "streamRoom", Method: http.MethodGet, Path: "/v1/rooms/{room}/listen.opus", Summary: "Listen over HTTP",
-		Description: "An endless Ogg Opus stream for any player, a few seconds behind. A private room needs the parameter token or key.", Parameters: placement(),
+		Description: "A continuous Ogg Opus stream for any media player, delayed by a few seconds. A private room requires the token or key parameter.", Parameters: placement(),
 		Responses: map[string]*huma.Response{"200": {Description: "The stream.", Content: content("audio/ogg")}, "307": redirect},
 	}, true, http.StatusConflict, http.StatusServiceUnavailable)
 }

@@ -135,7 +135,7 @@ func sendOn(w http.ResponseWriter, r *http.Request, edges []edgeEntry) {
 		w.WriteHeader(http.StatusTemporaryRedirect)
 		return
 	}
-	p := rule{slug: "elsewhere", title: "This node is cut off from the room; ask another node", retry: time.Second}.problem(http.StatusServiceUnavailable)
+	p := rule{slug: "elsewhere", title: "This node is cut off from the room; use another node", retry: time.Second}.problem(http.StatusServiceUnavailable)
 	p.Edges = edges
 	WriteProblem(w, r, p)
 }

@@ -19,24 +19,24 @@ import (
 
 type (
 	allEventsCall struct {
-		LastEventID string `header:"Last-Event-ID" example:"4711.k3v9q7m2x4ab.17.f3c1" doc:"The id of the event seen last: the stream goes on after it."`
+		LastEventID string `header:"Last-Event-ID" example:"4711.k3v9q7m2x4ab.17.f3c1" doc:"The ID of the last event received. The stream resumes after it."`
 	}
 
 	// everywhereBody is a change of a room for who follows all of them, and the body of a webhook.
 	everywhereBody struct {
 		Room     rotunda.RoomID `json:"room" example:"k3v9q7m2x4ab" doc:"The room."`
-		External string         `json:"externalId,omitempty" example:"lesson-42" doc:"What the back end that opened the room calls it."`
+		External string         `json:"externalId,omitempty" example:"lesson-42" doc:"The external ID set when the room was created."`
 		changeBody
-		Cut bool `json:"cut,omitempty" doc:"Whether the patch was too long for a webhook and is left out: read the room."`
+		Cut bool `json:"cut,omitempty" doc:"Whether the patch was omitted because it is too large for a webhook. If true, fetch the room."`
 	}
 	// wholeBody is a room as it is, in the place of changes that the log has folded.
 	wholeBody struct {
 		Room     rotunda.RoomID `json:"room" example:"k3v9q7m2x4ab" doc:"The room."`
-		External string         `json:"externalId,omitempty" example:"lesson-42" doc:"What the back end that opened the room calls it."`
-		Seq      uint64         `json:"seq" example:"17" doc:"Its sequence number."`
-		Type     string         `json:"type" enum:"snapshot" doc:"That it is this."`
-		State    *roomBody      `json:"state,omitempty" doc:"The room; not there: cut."`
-		Cut      bool           `json:"cut,omitempty" doc:"Whether the room was too long for a webhook and is left out: read it."`
+		External string         `json:"externalId,omitempty" example:"lesson-42" doc:"The external ID set when the room was created."`
+		Seq      uint64         `json:"seq" example:"17" doc:"The room's sequence number."`
+		Type     string         `json:"type" enum:"snapshot" doc:"The event type."`
+		State    *roomBody      `json:"state,omitempty" doc:"The room. Omitted if cut is true."`
+		Cut      bool           `json:"cut,omitempty" doc:"Whether the room was omitted because it is too large for a webhook. If true, fetch the room."`
 	}
 )
 
@@ -87,14 +87,15 @@ func (a *API) registerEverywhere() {
 	whole := schemas.Schema(reflect.TypeFor[wholeBody](), true, "")
 	change := schemas.Schema(reflect.TypeFor[everywhereBody](), true, "")
 	register(a, operation{
-		id: "followAllRooms", method: http.MethodGet, path: "/v1/events", tag: "Operator", summary: "Follow the events of all rooms",
-		about: "Server-Sent Events, from now on: each change of a room as its own feed tells it to somebody without a token, and which room it is. Webhooks " +
-			"have the same bodies. Each room's events come in order. Last-Event-ID resumes without a gap, also on another node; after " +
-			"a longer absence some come twice, with the same room and seq, and where the log has folded what was missed, a snapshot of the room comes in its " +
-			"place. Rooms that are kept in regions are told by nodes in these regions. Listeners are not in the log, and so not here.",
+		id: "followAllRooms", method: http.MethodGet, path: "/v1/events", tag: "Operator", summary: "Stream the events of all rooms",
+		about: "A Server-Sent Events stream of future changes to all rooms. Each event names its room and contains what the room's " +
+			"own stream sends to a client without a token. Webhooks use the same bodies. Each room's events arrive in order. " +
+			"Last-Event-ID resumes without a gap on any node. After a long disconnection, some events may repeat with the same " +
+			"room and seq, and a snapshot of the room replaces events that were compacted. Rooms that are restricted to regions " +
+			"appear only on nodes in those regions. Listener activity is not in the control log and is not included.",
 		user: true, only: true, errors: []int{http.StatusServiceUnavailable},
-		more: map[string]*huma.Response{"200": {Description: "The events, until the reader leaves.", Content: map[string]*huma.MediaType{"text/event-stream": {
-			Schema: &huma.Schema{Type: huma.TypeArray, Description: "The data of each event; its name is type.", Items: &huma.Schema{OneOf: []*huma.Schema{change, whole}}},
+		more: map[string]*huma.Response{"200": {Description: "The event stream. It stays open until the client disconnects.", Content: map[string]*huma.MediaType{"text/event-stream": {
+			Schema: &huma.Schema{Type: huma.TypeArray, Description: "The data of each event. The SSE event name equals the type field.", Items: &huma.Schema{OneOf: []*huma.Schema{change, whole}}},
 		}}}},
 	}, func(ctx context.Context, in *allEventsCall) (*huma.StreamResponse, error) {
 		claims := claimsOf(ctx)
@@ -148,7 +149,7 @@ func (a *API) streamAll(w http.ResponseWriter, r *http.Request, last string, who
 		return err
 	}
 	if err != nil && ctx.Err() == nil {
-		a.cfg.Logger.Warn("feed of all rooms: the reader has to come back", "error", err)
+		a.cfg.Logger.Warn("closing the event stream of all rooms; the client must reconnect", "error", err)
 	}
 	a.farewell(o)
 	o.close()

@@ -136,17 +136,17 @@ func (f *feed) message(c control.Change, reader rotunda.UserID) (b []byte, behin
 
 // changeBody is the data of a change in the stream.
 type changeBody struct {
-	Seq  uint64         `json:"seq" doc:"The room's sequence number after it."`
-	Type room.EventType `json:"type" doc:"What has happened."`
-	At   time.Time      `json:"at" doc:"When."`
-	By   rotunda.UserID `json:"by,omitempty" doc:"Who did it; not there: the mesh."`
+	Seq  uint64         `json:"seq" doc:"The room's sequence number after this event."`
+	Type room.EventType `json:"type" doc:"The event type."`
+	At   time.Time      `json:"at" doc:"The time of the event."`
+	By   rotunda.UserID `json:"by,omitempty" doc:"The user who acted. Omitted for actions by the mesh itself."`
 	User rotunda.UserID `json:"user,omitempty" doc:"To whom."`
 
-	Reason string `json:"reason,omitempty" doc:"Why."`
-	Count  int    `json:"count,omitempty" doc:"Which warning it was, or how many requests were turned down."`
-	Joined int    `json:"joined,omitempty" doc:"How many had come since the refresh before."`
+	Reason string `json:"reason,omitempty" doc:"The reason."`
+	Count  int    `json:"count,omitempty" doc:"The number of the warning, or the number of denied requests."`
+	Joined int    `json:"joined,omitempty" doc:"The number of users who joined since the previous refresh."`
 
-	Patch map[string]any `json:"patch" doc:"The merge patch (RFC 7396) from the room before to the room after."`
+	Patch map[string]any `json:"patch" doc:"The JSON merge patch (RFC 7396) to apply to the room."`
 }
 
 // encode makes the message of a change. f.mu is held.
@@ -240,11 +240,11 @@ func encodeSnapshot(s *room.State, to room.Reader) ([]byte, error) {
 
 // toldBody is why something was done to its reader without the log; the snapshot that comes next says that it was.
 type toldBody struct {
-	Type   room.EventType `json:"type" doc:"What was done."`
-	At     time.Time      `json:"at" doc:"When."`
-	By     rotunda.UserID `json:"by,omitempty" doc:"By whom."`
-	User   rotunda.UserID `json:"user" doc:"The reader."`
-	Reason string         `json:"reason" doc:"Why."`
+	Type   room.EventType `json:"type" doc:"The action that was taken."`
+	At     time.Time      `json:"at" doc:"The time of the event."`
+	By     rotunda.UserID `json:"by,omitempty" doc:"The user who acted."`
+	User   rotunda.UserID `json:"user" doc:"The affected user, who is the recipient of this event."`
+	Reason string         `json:"reason" doc:"The reason."`
 }
 
 // encodeReasons are the events that tell u why, of decisions that are not in the log. They have no id: they have no place in it.

@@ -27,20 +27,20 @@ func (a *API) feedResponse() *huma.Response {
 		changes = append(changes, string(t))
 	}
 	items := []*huma.Schema{
-		event("Snapshot", "The room as it is; first, and where a reader has missed too much.", of(reflect.TypeFor[roomBody](), "Room"), true, "snapshot"),
-		event("Change", "Something has happened. Names that a reader does not know are of a newer version of the node, like the name change: the patch counts all the same.",
+		event("Snapshot", "The room's full state. Sent first, and whenever the client has missed too many events.", of(reflect.TypeFor[roomBody](), "Room"), true, "snapshot"),
+		event("Change", "A change to the room. Apply the patch even if the event name is change or is unknown: such events come from newer nodes.",
 			of(reflect.TypeFor[changeBody](), "Change"), true, changes...),
-		event("Reason", "Why something was done to the reader while the log was away.", of(reflect.TypeFor[toldBody](), "Reason"), false, "reason"),
-		event("Presence", "Who is there and what they show.", object("{listeners, joined, reactions, roster, names, profiles, reactedBy}; the last three are missing where there is nothing in them. reactedBy lists who reacts with each emoji, where they are few."), false, "presence"),
-		event("PresenceChange", "What has changed of that, for who reads in brief; the first one is whole.", object("Some of {listeners, joined, reactions, roster, names, profiles, reactedBy}."), false, "presence_change"),
-		event("Queue", "How many wait for the stage, for who reads in brief.", of(reflect.TypeFor[waitBody](), "WaitBody"), false, "queue"),
-		event("Move", "Go on at another node: this one is being emptied.", of(reflect.TypeFor[edgesBody](), "EdgesBody"), false, "move"),
-		event("Leaving", "The node stops, and may start again: go on at another one, or come back. What it sends until then is not to be waited for.", object("{}."), false, "leaving"),
-		event("Token", "A fresh token for the reader, whose own is about to run out.", object("{token}."), false, "token"),
-		event("Stay", "What lets the reader into the locked room again at another node.", object("{pass}."), false, "stay"),
+		event("Reason", "The reason for an action taken against this user while the control log was unavailable.", of(reflect.TypeFor[toldBody](), "Reason"), false, "reason"),
+		event("Presence", "Listener counts, the roster and reactions.", object("{listeners, joined, reactions, roster, names, profiles, reactedBy}. The last three are omitted when empty. reactedBy lists the users who sent each emoji, if there are only a few."), false, "presence"),
+		event("PresenceChange", "Changes in presence, sent with brief=true. The first event is complete.", object("A subset of {listeners, joined, reactions, roster, names, profiles, reactedBy}."), false, "presence_change"),
+		event("Queue", "The length of the speaker queue, sent with brief=true.", of(reflect.TypeFor[waitBody](), "WaitBody"), false, "queue"),
+		event("Move", "This node is draining. Reconnect to another node.", of(reflect.TypeFor[edgesBody](), "EdgesBody"), false, "move"),
+		event("Leaving", "This node is shutting down and may restart. Reconnect to it or to another node without waiting for further events.", object("{}."), false, "leaving"),
+		event("Token", "A new token that replaces the client's expiring one.", object("{token}."), false, "token"),
+		event("Stay", "A pass that lets the client rejoin the locked room at another node.", object("{pass}."), false, "stay"),
 	}
-	return &huma.Response{Description: "The events, until the reader leaves.", Content: map[string]*huma.MediaType{"text/event-stream": {Schema: &huma.Schema{
-		Type: huma.TypeArray, Description: "Each object stands for one event of the stream (HTML standard §9.2).",
+	return &huma.Response{Description: "The event stream. It stays open until the client disconnects.", Content: map[string]*huma.MediaType{"text/event-stream": {Schema: &huma.Schema{
+		Type: huma.TypeArray, Description: "Each object represents one event in the stream (HTML standard §9.2).",
 		Items: &huma.Schema{OneOf: items},
 	}}}}
 }

@@ -61,7 +61,7 @@ func (gs *groups) use(ctx context.Context, a *API, id rotunda.RoomID) *group {
 		ctx, g.end = context.WithCancel(context.WithoutCancel(ctx))
 		var err error
 		if g.gone, err = newHangups(); err != nil {
-			a.cfg.Logger.Warn("each reader of the room needs a goroutine", "room", id, "error", err)
+			a.cfg.Logger.Warn("cannot share the room's event stream; using one goroutine per client", "room", id, "error", err)
 		}
 		go g.run(ctx)
 	}
@@ -111,7 +111,7 @@ func (g *group) run(ctx context.Context) {
 		}
 	})
 	if err := g.api.cfg.Control.Follow(ctx, g.id, 0, g.take); err != nil {
-		g.api.cfg.Logger.Warn("a room's readers are cut: they come again", "room", g.id, "error", err)
+		g.api.cfg.Logger.Warn("closing the room's event streams; clients must reconnect", "room", g.id, "error", err)
 	}
 	g.api.groups.mu.Lock()
 	g.api.groups.drop(g)
@@ -195,7 +195,7 @@ func (g *group) tick(now time.Time) {
 // waitBody is the data of the event queue.
 type waitBody struct {
 	room.Wait
-	Place int `json:"place,omitempty" doc:"The reader's own place in the queue, from 1."`
+	Place int `json:"place,omitempty" doc:"The caller's position in the queue, starting at 1."`
 }
 
 // count tells how many wait for the stage, and those who do their place, where that is due. The caller holds g.mu.

@@ -71,7 +71,7 @@ func (l Limits) validate() error {
 	var errs []error
 	for _, r := range new(limiters).rates(&l) {
 		if !(r.rate.PerSecond > 0) || r.rate.Burst < 1 {
-			errs = append(errs, fmt.Errorf("limits: %s: both its figures must be above 0", r.name))
+			errs = append(errs, fmt.Errorf("limits: %s: both values must be above 0", r.name))
 		}
 	}
 	if l.Streams < 1 || l.UserStreams < 1 || l.StreamsTotal < 1 {

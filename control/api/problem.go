@@ -26,26 +26,26 @@ const problemPrefix = "urn:rotunda:problem:"
 // problem is an error as the API tells it (RFC 9457). It is an error itself: WriteProblem passes it on as it is. The
 // decoder in front of the handlers finds its exported methods by name.
 type problem struct {
-	Type   string         `json:"type" format:"uri" example:"urn:rotunda:problem:forbidden" doc:"What went wrong, for programs: a stable name."`
-	Title  string         `json:"title" example:"You may not do that here" doc:"What went wrong, for people; always the same for one type."`
+	Type   string         `json:"type" format:"uri" example:"urn:rotunda:problem:forbidden" doc:"A stable, machine-readable identifier of the error."`
+	Title  string         `json:"title" example:"You may not do that here" doc:"A human-readable summary of the error type."`
 	Status int            `json:"status" example:"403" doc:"The HTTP status code."`
-	Detail string         `json:"detail,omitempty" example:"approve as listener: not allowed" doc:"What went wrong this time."`
-	Errors []fieldProblem `json:"errors,omitempty" doc:"What is wrong with which part of the request."`
-	Edges  []edgeEntry    `json:"edges,omitempty" doc:"Of the type elsewhere: nodes to ask instead, the best guess first."`
+	Detail string         `json:"detail,omitempty" example:"approve as listener: not allowed" doc:"An explanation of this occurrence of the error."`
+	Errors []fieldProblem `json:"errors,omitempty" doc:"Validation errors for individual parts of the request."`
+	Edges  []edgeEntry    `json:"edges,omitempty" doc:"For the type elsewhere: the nodes to try instead, best first."`
 	// Regions is no secret of the room: any node of the mesh can read it in the log (ADR 19).
-	Regions []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"Of the types elsewhere and regions-away: the regions that the room is kept in."`
-	Reason  string           `json:"reason,omitempty" example:"Third time." doc:"Of the type banned: why, in the host's words, where they gave any."`
+	Regions []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"For the types elsewhere and regions-away: the regions that the room is restricted to."`
+	Reason  string           `json:"reason,omitempty" example:"Third time." doc:"For the type banned: the host's reason, if one was given."`
 
-	Request string `json:"request,omitempty" example:"9f86d081884c7d65" doc:"The request's id, for whoever looks into it: X-Request-Id."`
+	Request string `json:"request,omitempty" example:"9f86d081884c7d65" doc:"The request ID, as in the X-Request-Id header."`
 
 	retryAfter time.Duration // 0: no header
 }
 
 // fieldProblem is what is wrong with one part of a request.
 type fieldProblem struct {
-	Location string `json:"location,omitempty" example:"body.title" doc:"Where."`
-	Message  string `json:"message" example:"expected length <= 120" doc:"What."`
-	Code     string `json:"code,omitempty" enum:"too-long,blank" doc:"The same for programs, of texts that people write: too long, or nothing in it that others would see."`
+	Location string `json:"location,omitempty" example:"body.title" doc:"The location of the error in the request."`
+	Message  string `json:"message" example:"expected length <= 120" doc:"A description of the error."`
+	Code     string `json:"code,omitempty" enum:"too-long,blank" doc:"A machine-readable code for user-written text that is too long or has no visible characters."`
 }
 
 // codeOf is what is wrong with a text that somebody has written; "" where something else is.
@@ -106,7 +106,7 @@ var (
 	errSignIn      = errors.New("nobody signs in here")
 	errNotSignedIn = errors.New("no sign-in of this browser waits")
 	errRecording   = errors.New("this mesh records no rooms")
-	errNothingKept = errors.New("nothing is kept")
+	errNothingKept = errors.New("no audio is available")
 	errUnfinished  = errors.New("the room is not over")
 	errPictures    = errors.New("this node keeps no pictures")
 	errCreator     = errors.New("a token with the scope room:create is needed")
@@ -119,7 +119,7 @@ var (
 	errKey         = errors.New("malformed idempotency key")
 	errNoPath      = errors.New("no such path")
 	errMethod      = errors.New("method not allowed")
-	errCursor      = errors.New("cursor is not one of ours")
+	errCursor      = errors.New("invalid cursor")
 	errBody        = bodyError{}
 	errOutside     = new(control.Outside)
 	errWebhooks    = errors.New("this node sends no webhooks")
@@ -138,71 +138,71 @@ type rule struct {
 
 // rules is the one error table. The first row whose error is wrapped counts, so the special stand before the general.
 var rules = []rule{
-	{err: ErrNoToken, status: 401, slug: "missing-token", title: "A bearer token is needed"},
+	{err: ErrNoToken, status: 401, slug: "missing-token", title: "A bearer token is required"},
 	{err: token.ErrExpired, status: 401, slug: "expired-token", title: "The token has expired", tell: true},
 	{err: token.ErrInvalid, status: 401, slug: "invalid-token", title: "The token is not valid here", tell: true},
-	{err: people.ErrRevoked, status: 401, slug: "revoked-token", title: "The token was taken back"},
+	{err: people.ErrRevoked, status: 401, slug: "revoked-token", title: "The token has been revoked"},
 	{err: people.ErrBanned, status: 403, slug: "banned-everywhere", title: "You are banned from this mesh"},
-	{err: errOperator, status: 403, slug: "operator-only", title: "Only the mesh's operator may do that"},
-	{err: errSignIn, status: 403, slug: "sign-in-off", title: "This mesh has no accounts to sign in with"},
-	{err: errNotSignedIn, status: 403, slug: "not-signed-in", title: "No sign-in of this browser is waiting"},
-	{err: oidc.ErrRefused, status: 403, slug: "sign-in-refused", title: "That sign-in cannot go on; begin again"},
-	{err: errRecording, status: 403, slug: "recording-off", title: "This mesh records no rooms"},
+	{err: errOperator, status: 403, slug: "operator-only", title: "An operator token is required"},
+	{err: errSignIn, status: 403, slug: "sign-in-off", title: "Sign-in is not configured"},
+	{err: errNotSignedIn, status: 403, slug: "not-signed-in", title: "This browser has no pending sign-in"},
+	{err: oidc.ErrRefused, status: 403, slug: "sign-in-refused", title: "Sign-in failed; start again"},
+	{err: errRecording, status: 403, slug: "recording-off", title: "Recording is disabled"},
 	{err: errUpgrading, status: 503, slug: "upgrading", title: "Private rooms are available once every node of the mesh is upgraded", retry: 5 * time.Second},
-	{err: errWebhooks, status: 403, slug: "webhooks-off", title: "This node sends no webhooks"},
-	{err: errPictures, status: 403, slug: "pictures-off", title: "This mesh keeps no pictures"},
+	{err: errWebhooks, status: 403, slug: "webhooks-off", title: "Webhooks are disabled on this node"},
+	{err: errPictures, status: 403, slug: "pictures-off", title: "Avatars are disabled"},
 	{err: token.ErrWrongRoom, status: 403, slug: "wrong-room", title: "The token is for another room"},
-	{err: errCreator, status: 403, slug: "may-not-create", title: "You may not open rooms here"},
-	{err: errGuests, status: 403, slug: "guests-off", title: "This mesh takes no guests"},
+	{err: errCreator, status: 403, slug: "may-not-create", title: "You are not allowed to create rooms"},
+	{err: errGuests, status: 403, slug: "guests-off", title: "Guest access is disabled"},
 	{err: room.ErrBanned, status: 403, slug: "banned", title: "You are banned from this room"},
-	{err: room.ErrForbidden, status: 403, slug: "forbidden", title: "You may not do that here", tell: true},
+	{err: room.ErrForbidden, status: 403, slug: "forbidden", title: "You are not allowed to do this", tell: true},
 	{err: errErased, status: 404, slug: "erased", title: "This room was erased"},
 	{err: control.ErrUnknownRoom, status: 404, slug: "unknown-room", title: "There is no such room"},
-	{err: people.ErrUnknown, status: 404, slug: "unknown", title: "There is no such thing", tell: true},
-	{err: webhook.ErrUnknownEndpoint, status: 404, slug: "unknown", title: "There is no such thing", tell: true},
-	{err: webhook.ErrConfigured, status: 409, slug: "configured", title: "That is set in the configuration", tell: true},
-	{err: errUnfinished, status: 409, slug: "not-over", title: "The recording is there once the room is over"},
-	{err: errNothingKept, status: 404, slug: "nothing-kept", title: "Nothing of this room can be heard again here", tell: true},
-	{err: control.ErrNoFence, status: 403, slug: "fence-off", title: "This node has no key of its region: it keeps no rooms in regions"},
-	{err: errOutside, status: 503, slug: "elsewhere", title: "This room is kept in other regions; ask a node there"},
-	{err: errNoPath, status: 404, slug: "not-found", title: "There is nothing here"},
-	{err: errMethod, status: 405, slug: "method-not-allowed", title: "Not with this method"},
-	{err: errBody, status: 408, slug: "timeout", title: "The body did not arrive"},
-	{err: room.ErrFull, status: 409, slug: "full", title: "There is no place left", tell: true},
-	{err: people.ErrFull, status: 409, slug: "full", title: "There is no place left", tell: true},
-	{err: room.ErrEnded, status: 409, slug: "ended", title: "The room is over"},
+	{err: people.ErrUnknown, status: 404, slug: "unknown", title: "Resource not found", tell: true},
+	{err: webhook.ErrUnknownEndpoint, status: 404, slug: "unknown", title: "Resource not found", tell: true},
+	{err: webhook.ErrConfigured, status: 409, slug: "configured", title: "This resource is managed in the configuration file", tell: true},
+	{err: errUnfinished, status: 409, slug: "not-over", title: "The recording is available after the room ends"},
+	{err: errNothingKept, status: 404, slug: "nothing-kept", title: "No audio is available for this room", tell: true},
+	{err: control.ErrNoFence, status: 403, slug: "fence-off", title: "This node has no region key and cannot restrict rooms to regions"},
+	{err: errOutside, status: 503, slug: "elsewhere", title: "This room is restricted to other regions; use a node there"},
+	{err: errNoPath, status: 404, slug: "not-found", title: "Not found"},
+	{err: errMethod, status: 405, slug: "method-not-allowed", title: "Method not allowed"},
+	{err: errBody, status: 408, slug: "timeout", title: "Timed out reading the request body"},
+	{err: room.ErrFull, status: 409, slug: "full", title: "The limit has been reached", tell: true},
+	{err: people.ErrFull, status: 409, slug: "full", title: "The limit has been reached", tell: true},
+	{err: room.ErrEnded, status: 409, slug: "ended", title: "The room has ended"},
 	{err: room.ErrNotLive, status: 409, slug: "not-live", title: "The room is not live", retry: 2 * time.Second}, // WHEP asks for a time
-	{err: room.ErrConflict, status: 409, slug: "conflict", title: "That does not fit the state of the room", tell: true},
-	{err: errKeyRunning, status: 409, slug: "idempotency-running", title: "The first request with this key is not done yet", retry: time.Second},
+	{err: room.ErrConflict, status: 409, slug: "conflict", title: "The request conflicts with the room's state", tell: true},
+	{err: errKeyRunning, status: 409, slug: "idempotency-running", title: "A request with this idempotency key is still in progress", retry: time.Second},
 	{err: errTooLarge, status: 413, slug: "body-too-large", title: "The body is too large"},
 	{err: room.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: people.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: webhook.ErrEndpoint, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errCursor, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errKey, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
-	{err: errKeyMismatch, status: 422, slug: "idempotency-mismatch", title: "This key was used for another request"},
+	{err: errKeyMismatch, status: 422, slug: "idempotency-mismatch", title: "This idempotency key was used for a different request"},
 	{err: errTooMany, status: 429, slug: "rate-limited", title: "Too many requests"},
-	{err: errStreams, status: 429, slug: "too-many-streams", title: "Too many event streams of this address or person", retry: 10 * time.Second},
+	{err: errStreams, status: 429, slug: "too-many-streams", title: "Too many event streams for this address or user", retry: 10 * time.Second},
 	{err: ErrOverloaded, status: 503, slug: "overloaded", title: "This node is full; try another", retry: 5 * time.Second},
 	{err: ErrRecordingUnavailable, status: 503, slug: "recording-unavailable", title: "The recording is temporarily unavailable", retry: 30 * time.Second},
-	{err: control.ErrUnavailable, status: 503, slug: "log-unavailable", title: "Decisions cannot be kept at the moment; nothing was changed", retry: 2 * time.Second},
-	{err: oidc.ErrUnavailable, status: 503, slug: "sign-in-unavailable", title: "The identity provider does not answer", retry: 5 * time.Second},
-	{err: people.ErrUnavailable, status: 503, slug: "log-unavailable", title: "Decisions cannot be kept at the moment; nothing was changed", retry: 2 * time.Second},
-	{err: webhook.ErrUnavailable, status: 503, slug: "log-unavailable", title: "Decisions cannot be kept at the moment; nothing was changed", retry: 2 * time.Second},
-	{err: webhook.ErrUnknownOutcome, status: 504, slug: "outcome-unknown", title: "The decision may or may not have been kept; look before you try again", retry: 2 * time.Second},
-	{err: people.ErrUnknownOutcome, status: 504, slug: "outcome-unknown", title: "The decision may or may not have been kept; look before you try again", retry: 2 * time.Second},
-	{err: control.ErrUnknownOutcome, status: 504, slug: "outcome-unknown", title: "The decision may or may not have been kept; look before you try again", retry: 2 * time.Second},
+	{err: control.ErrUnavailable, status: 503, slug: "log-unavailable", title: "The control log is unavailable; nothing was changed", retry: 2 * time.Second},
+	{err: oidc.ErrUnavailable, status: 503, slug: "sign-in-unavailable", title: "The identity provider is unavailable", retry: 5 * time.Second},
+	{err: people.ErrUnavailable, status: 503, slug: "log-unavailable", title: "The control log is unavailable; nothing was changed", retry: 2 * time.Second},
+	{err: webhook.ErrUnavailable, status: 503, slug: "log-unavailable", title: "The control log is unavailable; nothing was changed", retry: 2 * time.Second},
+	{err: webhook.ErrUnknownOutcome, status: 504, slug: "outcome-unknown", title: "The change may or may not have been saved; check before you retry", retry: 2 * time.Second},
+	{err: people.ErrUnknownOutcome, status: 504, slug: "outcome-unknown", title: "The change may or may not have been saved; check before you retry", retry: 2 * time.Second},
+	{err: control.ErrUnknownOutcome, status: 504, slug: "outcome-unknown", title: "The change may or may not have been saved; check before you retry", retry: 2 * time.Second},
 }
 
 // byStatus names the problems that have no error of ours: what the decoder in front of the handlers refuses.
 var byStatus = map[int]rule{
 	400: {slug: "malformed", title: "The body cannot be read"},
-	406: {slug: "not-acceptable", title: "Only JSON is spoken here"},
-	408: {slug: "timeout", title: "The body did not arrive"},
+	406: {slug: "not-acceptable", title: "Only JSON responses are available"},
+	408: {slug: "timeout", title: "Timed out reading the request body"},
 	413: {slug: "body-too-large", title: "The body is too large"},
-	415: {slug: "unsupported-media-type", title: "Only JSON is spoken here"},
+	415: {slug: "unsupported-media-type", title: "The request body must be JSON"},
 	422: {slug: "invalid", title: "The request is not valid"},
-	500: {slug: "internal", title: "Something broke here"},
+	500: {slug: "internal", title: "Internal server error"},
 }
 
 // problemOf finds err's problem. known is false for errors that stand in no table: they are ours to mend, are told to

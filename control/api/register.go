@@ -81,9 +81,10 @@ func register[I, O any](a *API, op operation, handle func(context.Context, *I) (
 
 var idempotencyKey = &huma.Param{
 	Name: "Idempotency-Key", In: "header",
-	Description: "Makes a repetition harmless: the same key with the same request gets the first answer again, for 24 hours; on another node, the room as it is, without doing anything twice.",
-	Schema:      &huma.Schema{Type: huma.TypeString, MinLength: new(1), MaxLength: new(keyMax)},
-	Example:     "0b0c1f6e-5a5e-4a0e-9d0c-1f6e5a5e4a0e",
+	Description: "Makes retries safe. For 24 hours, repeating a request with the same key returns the original response. Another node " +
+		"returns the room's current state instead, without repeating the action.",
+	Schema:  &huma.Schema{Type: huma.TypeString, MinLength: new(1), MaxLength: new(keyMax)},
+	Example: "0b0c1f6e-5a5e-4a0e-9d0c-1f6e5a5e4a0e",
 }
 
 // gate stands before the decoder: the token, the caller's own rates, and requests that were answered before.
@@ -139,7 +140,7 @@ func (a *API) pass(op operation, w http.ResponseWriter, r *http.Request, do func
 // roomBody is a room as one reader sees it.
 type roomBody struct {
 	room.View
-	Listeners *int `json:"listeners,omitempty" example:"120" doc:"How many listen in the whole mesh, where that is known."`
+	Listeners *int `json:"listeners,omitempty" example:"120" doc:"The number of listeners across the mesh, if known."`
 }
 
 // roomAnswer is a room after a command, or as it is.
@@ -291,7 +292,7 @@ func (a *API) refusals(op operation, in reflect.Type) map[string]*huma.Response 
 	responses := map[string]*huma.Response{}
 	for _, code := range codes {
 		if code == http.StatusNotModified {
-			responses[strconv.Itoa(code)] = &huma.Response{Description: "Nothing has changed."}
+			responses[strconv.Itoa(code)] = &huma.Response{Description: "The resource has not changed."}
 			continue
 		}
 		var slugs []string

@@ -65,7 +65,7 @@ func (r *renewal) send() {
 	fresh.Expires = r.until(r.api.cfg.Now()).Truncate(time.Second)
 	raw, err := r.api.keys.Load().signer.Mint(fresh)
 	if err != nil {
-		r.api.cfg.Logger.Error("a token is not renewed", "user", fresh.User, "error", err)
+		r.api.cfg.Logger.Error("failed to renew a token", "user", fresh.User, "error", err)
 		return
 	}
 	if r.to.write(fmt.Appendf(nil, "event: token\ndata: {\"token\":%q}\n\n", raw)) != nil {

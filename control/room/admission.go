@@ -75,7 +75,7 @@ func (s *State) Admits(v Visitor) bool {
 	return u != "" && (member || u == a.Creator || u == s.Recording.Owner || s.Role(u).OnStage() || s.invited[u].Open || recorded)
 }
 
-// proves reports whether key is the one that hash was made of.
+// proves reports whether hash is the hash of key.
 func proves(key, hash string) bool {
 	return key != "" && hash != "" && subtle.ConstantTimeCompare([]byte(hash), []byte(proof(key))) == 1
 }

@@ -2,19 +2,19 @@ package room
 
 import "time"
 
-// audienceMax is how many counts of its listeners a room keeps: a picture has no more.
+// audienceMax is the maximum number of audience samples per room, which is enough for a chart.
 const audienceMax = 120
 
-// Heads is how many listened at a time.
+// Heads is an audience sample: the listener count at one time.
 type Heads struct {
-	At        time.Time `json:"at" doc:"When they were counted." example:"2026-11-23T12:20:00Z"`
-	Listeners int       `json:"listeners" doc:"How many listened." example:"42"`
+	At        time.Time `json:"at" doc:"When the sample was taken." example:"2026-11-23T12:20:00Z"`
+	Listeners int       `json:"listeners" doc:"The number of listeners." example:"42"`
 }
 
-// Audience is how many listened while the room was live, the earliest first. The slice is the caller's to read.
+// Audience returns the samples taken while the room was live, oldest first. The caller must not modify the slice.
 func (s *State) Audience() []Heads { return s.audience }
 
-// applyHeads takes a count. Where there are too many, two become one, which is the larger: the most that ever listened stays.
+// applyHeads adds a sample. If there are too many, it merges pairs and keeps the larger one, which preserves the peak.
 func (s *State) applyHeads(h Heads) {
 	if len(s.audience) < audienceMax {
 		s.audience = append(s.audience[:len(s.audience):len(s.audience)], h)

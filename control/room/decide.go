@@ -139,7 +139,7 @@ func (s *State) ssrc(u rotunda.UserID) rotunda.SSRC {
 
 func (c Create) decide(d *draft) error {
 	if d.actor.Role != rotunda.NoRole && d.actor.Role != rotunda.Host {
-		return fmt.Errorf("with a token for a %s: %w", d.actor.Role, ErrForbidden)
+		return fmt.Errorf("the token is limited to the role %s: %w", d.actor.Role, ErrForbidden)
 	}
 	if right("create", rotunda.Listener, d.actor.System) != Any {
 		return ErrForbidden
@@ -148,7 +148,7 @@ func (c Create) decide(d *draft) error {
 		return fmt.Errorf("node: %w: %v", ErrInvalid, err)
 	}
 	if d.ID.Fenced() != (len(c.Fence) > 0) {
-		return fmt.Errorf("regions: %w: a room with them, and no other, has an id that says so", ErrInvalid)
+		return fmt.Errorf("regions: %w: the room ID must indicate whether the room is restricted to regions", ErrInvalid)
 	}
 	if len(c.Fence) > 0 {
 		if err := c.Fence.Valid(); err != nil {
@@ -236,7 +236,7 @@ func (c Edit) decide(d *draft) error {
 	next.Policy = next.Policy.with(c.Policy)
 	if c.StartsAt != nil {
 		if d.Phase != Scheduled {
-			return fmt.Errorf("startsAt of a room that has started: %w", ErrConflict)
+			return fmt.Errorf("cannot change startsAt after the room has started: %w", ErrConflict)
 		}
 		if c.StartsAt.IsZero() {
 			return fmt.Errorf("startsAt: %w: a time", ErrInvalid)

@@ -16,7 +16,7 @@ func (c Request) decide(d *draft) error {
 	}
 	u := d.actor.User
 	if d.actor.Role == rotunda.Listener {
-		return fmt.Errorf("with a token for a listener: %w", ErrForbidden)
+		return fmt.Errorf("the token is limited to the role listener: %w", ErrForbidden)
 	}
 	if d.Role(u).OnStage() {
 		if len(d.events) > 0 { // by the grant in their token, just now
@@ -34,7 +34,7 @@ func (c Request) decide(d *draft) error {
 		return err
 	}
 	if d.queue.n >= QueueMax {
-		return fmt.Errorf("%d requests wait: %w", QueueMax, ErrFull)
+		return fmt.Errorf("the queue already has %d requests: %w", QueueMax, ErrFull)
 	}
 	d.emit(Event{Type: EventRequested, User: u, Name: sanitize.Name(d.actor.Name), Note: note})
 	return nil
@@ -48,11 +48,11 @@ func (s *State) mayAsk(u rotunda.UserID) error {
 		return nil
 	case Listed:
 		if !listed {
-			return fmt.Errorf("only those on a list may ask: %w", ErrForbidden)
+			return fmt.Errorf("only listed users may ask to speak: %w", ErrForbidden)
 		}
 	case Invited:
 		if !invited {
-			return fmt.Errorf("only the invited may ask: %w", ErrForbidden)
+			return fmt.Errorf("only invited users may ask to speak: %w", ErrForbidden)
 		}
 	default:
 		return fmt.Errorf("requests are closed: %w", ErrForbidden)
@@ -74,7 +74,7 @@ func (c Approve) decide(d *draft) error {
 	}
 	ask, asked := d.queue.get(c.User)
 	if !asked {
-		return fmt.Errorf("%s has not asked: %w", c.User, ErrConflict)
+		return fmt.Errorf("%s has not asked to speak: %w", c.User, ErrConflict)
 	}
 	if err := d.place(); err != nil {
 		return err
@@ -124,12 +124,12 @@ func (c SetRole) decide(d *draft) error {
 	case c.Role.Rank() >= mine && !handover:
 		return fmt.Errorf("%s to %s: %w", c.User, c.Role, ErrForbidden)
 	case before == rotunda.Host:
-		return fmt.Errorf("the host hands over or ends the room first: %w", ErrConflict)
+		return fmt.Errorf("the host must first transfer or end the room: %w", ErrConflict)
 	}
 	ask, asked := d.queue.get(c.User)
 	if !before.OnStage() {
 		if !asked {
-			return fmt.Errorf("%s has not asked: %w", c.User, ErrConflict)
+			return fmt.Errorf("%s has not asked to speak: %w", c.User, ErrConflict)
 		}
 		if err := d.place(); err != nil {
 			return err
@@ -146,7 +146,7 @@ func (c SetRole) decide(d *draft) error {
 		}
 	case rotunda.Host:
 		if p := d.stage[c.User]; !p.Away.IsZero() {
-			return fmt.Errorf("%s is not there: %w", c.User, ErrConflict)
+			return fmt.Errorf("%s is not connected: %w", c.User, ErrConflict)
 		}
 		e.Former = d.demoted(c.User)
 	}
@@ -191,7 +191,7 @@ func (c Unmute) decide(d *draft) error {
 	case !ok:
 		return fmt.Errorf("%s is not on stage: %w", c.User, ErrConflict)
 	case !d.effective(d.actor).OnStage():
-		return fmt.Errorf("with a token for a listener: %w", ErrForbidden)
+		return fmt.Errorf("the token is limited to the role listener: %w", ErrForbidden)
 	case !p.Muted:
 		return nil
 	}
@@ -233,9 +233,9 @@ func (c Remove) decide(d *draft) error {
 	case c.User == "":
 		return fmt.Errorf("user: %w: nobody named", ErrInvalid)
 	case c.User == d.actor.User, c.User == d.Host && !d.actor.System:
-		return fmt.Errorf("%s: neither oneself nor the host: %w", c.User, ErrConflict)
+		return fmt.Errorf("%s: the target cannot be yourself or the host: %w", c.User, ErrConflict)
 	case c.Everywhere && !d.actor.System && d.effective(d.actor) != rotunda.Host:
-		return fmt.Errorf("from all rooms of the host: %w", ErrForbidden)
+		return fmt.Errorf("only the host can ban a user from all of their rooms: %w", ErrForbidden)
 	case before.Ban && e.Bar == before.Bar:
 		return nil
 	case e.Ban && !before.Ban && d.bans() >= BansMax:
@@ -314,7 +314,7 @@ func (d *draft) claim() error {
 	case role.Rank() <= d.Role(u).Rank():
 		return nil
 	case d.Spent(u, role):
-		return fmt.Errorf("the grant was used or taken back: %w", ErrForbidden)
+		return fmt.Errorf("the token's role grant was already used or revoked: %w", ErrForbidden)
 	}
 	if !d.Role(u).OnStage() {
 		if err := d.place(); err != nil {

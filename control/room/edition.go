@@ -16,32 +16,32 @@ const (
 	ChapterTitleMax = 120 // characters
 )
 
-// Access says who may hear a recording.
+// Access says who may play a recording.
 type Access string
 
 // The kinds of access.
 const (
-	AccessLink    Access = ""        // whoever has the room's link
-	AccessPublic  Access = "public"  // everybody: the publisher's feed lists it
+	AccessLink    Access = ""        // anyone with the room's link
+	AccessPublic  Access = "public"  // everyone; listed in the owner's podcast feed
 	AccessPrivate Access = "private" // the owner
 )
 
-// Edition is what the owner has made of a recording. Nothing is deleted by it. It goes by times of day: positions in the file move when somebody takes
-// their voice out.
+// Edition holds the owner's non-destructive edits to a recording. It uses wall-clock times, because file positions
+// shift when a speaker withdraws consent.
 type Edition struct {
-	Begins   time.Time `json:"begins,omitzero"` // zero: with the first word
-	Ends     time.Time `json:"ends,omitzero"`   // zero: with the last
+	Begins   time.Time `json:"begins,omitzero"` // zero: the start of the audio
+	Ends     time.Time `json:"ends,omitzero"`   // zero: the end of the audio
 	Access   Access    `json:"access,omitempty"`
-	Chapters []Chapter `json:"chapters,omitempty"` // nil: as the room's titles and links were; never changed in place
+	Chapters []Chapter `json:"chapters,omitempty"` // nil: derived from titles and pins; never changed in place
 }
 
-// Chapter begins at a time.
+// Chapter is a titled section of a recording.
 type Chapter struct {
 	At    time.Time `json:"at"`
 	Title string    `json:"title"`
 }
 
-// EditRecord changes the edition of what was recorded; nil fields stay as they are.
+// EditRecord edits a recording. Nil fields are unchanged.
 type EditRecord struct {
 	Begins, Ends *time.Time
 	Access       *Access
@@ -60,7 +60,7 @@ func (c EditRecord) decide(d *draft) error {
 	replace(&next.Ends, c.Ends)
 	replace(&next.Access, c.Access)
 	if !next.Ends.IsZero() && !next.Begins.Before(next.Ends) {
-		return fmt.Errorf("ends: %w: after the beginning", ErrInvalid)
+		return fmt.Errorf("ends: %w: must be later than begins", ErrInvalid)
 	}
 	if !slices.Contains([]Access{AccessLink, AccessPublic, AccessPrivate}, next.Access) {
 		return fmt.Errorf("access: %w: link, public or private", ErrInvalid)
@@ -99,7 +99,7 @@ func (e Edition) same(o Edition) bool {
 		slices.EqualFunc(e.Chapters, o.Chapters, func(a, b Chapter) bool { return a.At.Equal(b.At) && a.Title == b.Title })
 }
 
-// Chapters are those of the recording: the owner's, or the room's titles and links from the time when they were shown.
+// Chapters returns the owner's chapters or, by default, chapters derived from the room's titles and pinned links.
 func (s *State) Chapters() []Chapter {
 	if own := s.Recording.Edition.Chapters; own != nil {
 		return own

@@ -6,22 +6,22 @@ import (
 	"rotunda"
 )
 
-// Erase takes names and words out of a room, and ends it where it goes on: what it says of itself, who was there, what people
-// wrote. Who is banned from all rooms of the host stays so.
+// Erase deletes a room's details, participants and user-written text, and ends the room if necessary. Bans that cover
+// all of the host's rooms remain.
 type Erase struct {
-	Record bool // the moderation record stays
+	Record bool // keep the moderation log
 }
 
 func (Erase) Name() string                         { return "erase" }
 func (Erase) subject(*State, Actor) rotunda.UserID { return "" }
 
-// withRecord is the Note of EventErased where the moderation record stays.
+// withRecord is the Note of an EventErased that keeps the moderation log.
 const withRecord = "record"
 
-// Erased says that and when names and words were taken out; zero: they were not.
+// Erased records when a room was erased. It is zero if the room was not.
 type Erased struct {
 	At     time.Time `json:"at,omitzero"`
-	Record bool      `json:"record,omitempty"` // the moderation record is there still
+	Record bool      `json:"record,omitempty"` // the moderation log was kept
 }
 
 func (c Erase) decide(d *draft) error {

@@ -12,12 +12,12 @@ const HistoryMax = 32
 
 // Revision is one change of a room's details.
 type Revision struct {
-	Seq     uint64         `json:"seq" doc:"The event that did it." example:"9"`
-	At      time.Time      `json:"at" doc:"When." example:"2026-11-23T12:04:00Z"`
-	By      rotunda.UserID `json:"by,omitempty" doc:"Who did." example:"g_7h2k9m4p"`
-	Changed []string       `json:"changed" nullable:"false" doc:"Which members." example:"[\"title\"]"` // never changed in place
-	Title   string         `json:"title" doc:"What it is called from then on." example:"Tides"`
-	Mode    Mode           `json:"mode" doc:"The preset from then on." example:"qa"`
+	Seq     uint64         `json:"seq" doc:"The sequence number of the event that made the change." example:"9"`
+	At      time.Time      `json:"at" doc:"The time of the event." example:"2026-11-23T12:04:00Z"`
+	By      rotunda.UserID `json:"by,omitempty" doc:"The user who made the change." example:"g_7h2k9m4p"`
+	Changed []string       `json:"changed" nullable:"false" doc:"The fields that changed." example:"[\"title\"]"` // never changed in place
+	Title   string         `json:"title" doc:"The new title." example:"Tides"`
+	Mode    Mode           `json:"mode" doc:"The new policy preset." example:"qa"`
 }
 
 func (s *State) applyEdited(e Event) {

@@ -9,17 +9,17 @@ import (
 	"rotunda"
 )
 
-// partAsks is how many requests a part of a line holds on average before the line gets more parts.
+// partAsks is the average number of requests per shard above which the queue adds shards.
 const partAsks = 32
 
-// line is the queue for the stage. A copy of it shares its parts and changes only its own, so that a request costs the same
-// whether ten people wait or thousands. The zero value is empty.
+// line is the speaker queue. It is sharded and copy-on-write, so a request costs the same whether ten users wait or
+// thousands. The zero value is an empty queue.
 type line struct {
-	parts [][]Ask // by hash of the user; a power of two of them, none ever changed in place
+	parts [][]Ask // shards by user hash; a power of two; never changed in place
 	n     int
 }
 
-// part is where u's request would be. The line has parts.
+// part returns the index of u's shard. The queue must have at least one shard.
 func (l line) part(u rotunda.UserID) int {
 	h := uint32(2166136261) // FNV-1a
 	for i := range len(u) {
@@ -44,7 +44,7 @@ func (l line) has(u rotunda.UserID) bool {
 	return ok
 }
 
-// all lists the requests in no order.
+// all yields the requests in no particular order.
 func (l line) all() iter.Seq[Ask] {
 	return func(yield func(Ask) bool) {
 		for a := range l.each() {
@@ -55,7 +55,7 @@ func (l line) all() iter.Seq[Ask] {
 	}
 }
 
-// each is all without copies: nothing is to be changed. It is for what is done for every one who waits, of thousands.
+// each is like all but avoids copies, for loops over large queues. The caller must not modify the requests.
 func (l line) each() iter.Seq[*Ask] {
 	return func(yield func(*Ask) bool) {
 		for _, part := range l.parts {
@@ -70,17 +70,17 @@ func (l line) each() iter.Seq[*Ask] {
 
 func older(a, b Ask) int { return cmp.Compare(a.Order, b.Order) }
 
-// sorted lists the requests, the oldest first.
+// sorted returns the requests, oldest first.
 func (l line) sorted() []Ask { return slices.SortedFunc(l.all(), older) }
 
-// first lists the n oldest requests, or all there are.
+// first returns up to n of the oldest requests.
 func (l line) first(n int) []Ask {
 	if n >= l.n {
 		return l.sorted()
 	}
 	oldest := make([]Ask, 0, n+1)
 	for a := range l.each() {
-		if len(oldest) == n && (n == 0 || a.Order > oldest[n-1].Order) { // nearly all
+		if len(oldest) == n && (n == 0 || a.Order > oldest[n-1].Order) { // the common case
 			continue
 		}
 		at, _ := slices.BinarySearchFunc(oldest, *a, older)
@@ -90,7 +90,7 @@ func (l line) first(n int) []Ask {
 	return oldest
 }
 
-// put adds a request; it takes the place of the same person's.
+// put adds a request, replacing any earlier one from the same user.
 func (l *line) put(a Ask) {
 	l.drop(a.User)
 	if l.n >= partAsks*len(l.parts) {
@@ -102,7 +102,7 @@ func (l *line) put(a Ask) {
 	l.n++
 }
 
-// grow doubles the parts.
+// grow doubles the number of shards.
 func (l *line) grow() {
 	more := line{parts: make([][]Ask, max(1, 2*len(l.parts)))}
 	for a := range l.all() {
@@ -122,7 +122,7 @@ func (l *line) drop(u rotunda.UserID) {
 	l.n--
 }
 
-// byUser is the line as a snapshot has it.
+// byUser returns the queue in its snapshot form.
 func (l line) byUser() map[rotunda.UserID]Ask {
 	if l.n == 0 {
 		return nil
@@ -143,7 +143,7 @@ func lineOf(asks map[rotunda.UserID]Ask) (l line) {
 	return l
 }
 
-// Asks reports whether u waits for the stage.
+// Asks reports whether u has asked to speak.
 func (s *State) Asks(u rotunda.UserID) bool { return s.queue.has(u) }
 
 // Waiting is how many wait for the stage.

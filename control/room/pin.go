@@ -113,7 +113,7 @@ func (c ProposePin) decide(d *draft) error {
 			}
 		}
 		if mine >= ProposedMax || len(waiting) >= ProposalsMax {
-			return fmt.Errorf("%d proposals wait, %d of them one's own: %w", len(waiting), mine, ErrFull)
+			return fmt.Errorf("%d proposals are pending, %d of them yours: %w", len(waiting), mine, ErrFull)
 		}
 	}
 	d.emit(e)

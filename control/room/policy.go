@@ -19,23 +19,23 @@ const (
 
 // Policy is what the host allows.
 type Policy struct {
-	SpeakersMax int    `json:"speakersMax" doc:"How many people may be on stage, the host included." example:"20"` // 1 to StageMax
-	CohostsMax  int    `json:"cohostsMax" doc:"How many co-hosts there may be." example:"4"`                       // 0 to StageMax
+	SpeakersMax int    `json:"speakersMax" doc:"The maximum number of users on stage, including the host." example:"20"` // 1 to StageMax
+	CohostsMax  int    `json:"cohostsMax" doc:"The maximum number of co-hosts." example:"4"`                             // 0 to StageMax
 	Requests    Asking `json:"requests" doc:"Who may ask to speak." example:"everyone"`
 	FloorLock   bool   `json:"floorLock" doc:"Whether only one microphone may be open at a time." example:"false"`
 	// MuteOnEntry: a new microphone session is muted, also of somebody who had unmuted an earlier one, unless it takes that
 	// one's place while it lasts: who changes over to another node goes on as they were. Whoever comes on
 	// stage is muted in any case.
-	MuteOnEntry bool     `json:"muteOnEntry" doc:"Whether a microphone is muted when it comes into the room; one that moves to another node while it is open stays open." example:"false"`
+	MuteOnEntry bool     `json:"muteOnEntry" doc:"Whether microphones start muted when they connect. An unmuted microphone that moves to another node stays unmuted." example:"false"`
 	Reactions   Reacting `json:"reactions" doc:"Who may react." example:"everyone"`
-	WarningsMax int      `json:"warningsMax" doc:"With this warning the sanction follows; 0: never." example:"3"` // 0 to warningsMax
-	Sanction    Sanction `json:"sanction" doc:"What follows too many warnings." example:"remove"`
-	Turn        Seconds  `json:"turnSeconds" doc:"How long a turn lasts in rotation, in seconds." example:"120"`                                     // turnMin to turnMax
-	HostHold    Seconds  `json:"hostHoldSeconds" doc:"How long the host may be away before the role passes on, in seconds." example:"30"`            // 5 s to 1 h
-	HoldMax     Seconds  `json:"holdMaxSeconds" doc:"How long the room waits with nobody on stage who could be host, in seconds." example:"300"`     // 10 s to 24 h
-	ReturnMax   Seconds  `json:"returnMaxSeconds" doc:"Until when a host who was away gets the room back on coming back, in seconds." example:"600"` // 0 to 24 h
+	WarningsMax int      `json:"warningsMax" doc:"The number of warnings that triggers the sanction. 0 disables the sanction." example:"3"` // 0 to warningsMax
+	Sanction    Sanction `json:"sanction" doc:"The action taken when a user reaches warningsMax." example:"remove"`
+	Turn        Seconds  `json:"turnSeconds" doc:"The length of a turn in rotation, in seconds." example:"120"`                                               // turnMin to turnMax
+	HostHold    Seconds  `json:"hostHoldSeconds" doc:"How long the host can be disconnected before the role passes to a successor, in seconds." example:"30"` // 5 s to 1 h
+	HoldMax     Seconds  `json:"holdMaxSeconds" doc:"How long the room stays open while no one on stage can become host, in seconds." example:"300"`          // 10 s to 24 h
+	ReturnMax   Seconds  `json:"returnMaxSeconds" doc:"How long a disconnected host can still regain the role by returning, in seconds." example:"600"`       // 0 to 24 h
 
-	ArriveMax Seconds `json:"arriveMaxSeconds" doc:"How long a room waits at its beginning until somebody comes on stage, in seconds." example:"3600"` // 1 min to 24 h
+	ArriveMax Seconds `json:"arriveMaxSeconds" doc:"How long a room that has started waits for the first user to connect to the stage, in seconds." example:"3600"` // 1 min to 24 h
 }
 
 // Asking says who may ask to speak.

@@ -113,7 +113,7 @@ func (StopRecord) decide(d *draft) error {
 func (DropRecord) decide(d *draft) error {
 	switch {
 	case d.Phase != Ended:
-		return fmt.Errorf("what is recorded can be deleted once the room is over: %w", ErrConflict)
+		return fmt.Errorf("the recording can be deleted only after the room has ended: %w", ErrConflict)
 	case !d.Recording.Since.IsZero():
 		d.emit(Event{Type: EventRecordDropped})
 	}
@@ -138,7 +138,7 @@ func (AgreeRecord) decide(d *draft) error {
 	case d.agreed[u].Words == RecordingWords:
 		return nil
 	case len(d.agreed) >= voicesMax && !d.Recorded(u):
-		return fmt.Errorf("%d people agreed: %w", voicesMax, ErrFull)
+		return fmt.Errorf("%d users have already consented: %w", voicesMax, ErrFull)
 	}
 	d.emit(Event{Type: EventRecordAgreed, User: u, Name: d.actor.Name, Count: RecordingWords})
 	return nil

@@ -86,7 +86,7 @@ func (c ExtendTurn) decide(d *draft) error {
 	case r.User == "":
 		return fmt.Errorf("nobody has a turn: %w", ErrConflict)
 	case r.Until.Sub(r.Began)+c.By.Duration() > 4*turnMax.Duration():
-		return fmt.Errorf("a turn of more than %v: %w", 4*turnMax.Duration(), ErrConflict)
+		return fmt.Errorf("a turn cannot be longer than %v: %w", 4*turnMax.Duration(), ErrConflict)
 	}
 	d.emit(Event{Type: EventTurnExtended, User: r.User, Until: r.Until.Add(c.By.Duration())})
 	return nil

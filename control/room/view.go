@@ -32,31 +32,31 @@ type View struct {
 	Requests     map[rotunda.UserID]ViewRequest     `json:"requests"`
 	Removed      map[rotunda.UserID]ViewRemoval     `json:"removed"`
 	Policy       Policy                             `json:"policy"`
-	Queue        Wait                               `json:"queue" doc:"How many wait for the stage, and how long that takes."`
-	Place        int                                `json:"place,omitempty" doc:"The reader's place in the queue, from 1, in the feed of who follows changes." example:"12"`
+	Queue        Wait                               `json:"queue" doc:"The length of the speaker queue and the estimated wait."`
+	Place        int                                `json:"place,omitempty" doc:"The caller's position in the queue, starting at 1. Set in the event stream with brief=true." example:"12"`
 
-	RulesVersion uint64                            `json:"rulesVersion" doc:"Counts the changes of the rules." example:"1"`
-	Askers       []rotunda.UserID                  `json:"askers" nullable:"false" doc:"Who may ask to speak where policy.requests is list."`
-	Locked       bool                              `json:"locked" doc:"Whether nobody new is let in." example:"false"`
-	Floor        rotunda.UserID                    `json:"floor" doc:"Who has the one open microphone, where only one may be open." example:""`
-	HeldUntil    *time.Time                        `json:"heldUntil" doc:"When the room ends unless somebody comes who can be its host."`
-	Refreshed    *ViewRefresh                      `json:"refreshed,omitempty" doc:"When the host told everybody anew what the room is about."`
-	Rotation     *ViewRotation                     `json:"rotation,omitempty" doc:"How people take turns, where they do."`
-	SpeakerLink  *ViewLink                         `json:"speakerLink,omitempty" doc:"The link for speakers, where there is one. Its key is known to whoever made it."`
-	Invitations  map[rotunda.UserID]ViewInvitation `json:"invitations" doc:"Who is invited to the stage and has not answered, by user id."`
-	Pins         map[PinID]ViewPin                 `json:"pins" doc:"The links that the room shows, by id."`
-	Warnings     map[rotunda.UserID]ViewWarning    `json:"warnings" doc:"Who was warned, by user id: before everybody, or for the reader's eyes."`
-	History      []Revision                        `json:"history" nullable:"false" doc:"The latest changes of what the room says of itself, the oldest first."`
-	Talk         map[rotunda.UserID]ViewTalk       `json:"talk" doc:"Who has had how much of the time, by user id: the hundred who spoke most."`
-	Regions      []rotunda.Region                  `json:"regions,omitempty" nullable:"false" doc:"The only regions that the room's audio and content are in; not there: it may be anywhere." example:"[\"eu-west\"]"`
-	Hitless      Hitless                           `json:"hitless,omitempty" enum:"program,off" doc:"By how many ways the sound travels between nodes: program, two; off, one; not there: as each node is configured." example:"off"`
-	External     string                            `json:"externalId,omitempty" doc:"What the back end that opened the room calls it; not there: it said nothing." example:"lesson-42"`
+	RulesVersion uint64                            `json:"rulesVersion" doc:"Increases each time the rules change." example:"1"`
+	Askers       []rotunda.UserID                  `json:"askers" nullable:"false" doc:"The users who may ask to speak when policy.requests is list."`
+	Locked       bool                              `json:"locked" doc:"Whether the room is closed to new listeners." example:"false"`
+	Floor        rotunda.UserID                    `json:"floor" doc:"The user whose microphone is open, if the policy allows only one." example:""`
+	HeldUntil    *time.Time                        `json:"heldUntil" doc:"When the room will end unless a user who can become host connects."`
+	Refreshed    *ViewRefresh                      `json:"refreshed,omitempty" doc:"The most recent announcement of the room's topic."`
+	Rotation     *ViewRotation                     `json:"rotation,omitempty" doc:"The speaker rotation, if one is running."`
+	SpeakerLink  *ViewLink                         `json:"speakerLink,omitempty" doc:"The speaker link, if one exists. Its key is not included."`
+	Invitations  map[rotunda.UserID]ViewInvitation `json:"invitations" doc:"Pending invitations to the stage, by user ID."`
+	Pins         map[PinID]ViewPin                 `json:"pins" doc:"The pinned links, by ID."`
+	Warnings     map[rotunda.UserID]ViewWarning    `json:"warnings" doc:"Public warnings and private warnings that the caller may see, by user ID."`
+	History      []Revision                        `json:"history" nullable:"false" doc:"Recent changes to the room's details, oldest first."`
+	Talk         map[rotunda.UserID]ViewTalk       `json:"talk" doc:"Talk time of the 100 users who spoke most, by user ID."`
+	Regions      []rotunda.Region                  `json:"regions,omitempty" nullable:"false" doc:"The regions that the room's audio and content are restricted to. Omitted if the room is unrestricted." example:"[\"eu-west\"]"`
+	Hitless      Hitless                           `json:"hitless,omitempty" enum:"program,off" doc:"Redundancy between nodes: program uses two paths and off uses one. If omitted, each node uses its own configuration." example:"off"`
+	External     string                            `json:"externalId,omitempty" doc:"The external ID set when the room was created, if any." example:"lesson-42"`
 	Visibility   Visibility                        `json:"visibility" enum:"public,unlisted,private" doc:"Who can find and enter the room." example:"public"`
 	Admission    *ViewAdmission                    `json:"admission,omitempty" doc:"Who may enter a private room. Only its host and co-hosts see this."`
-	Recording    *ViewRecording                    `json:"recording,omitempty" doc:"Whether what is said is kept; not there: it never was."`
-	ErasedAt     *time.Time                        `json:"erasedAt,omitempty" doc:"When names and words were taken out of the room."`
-	Audience     []Heads                           `json:"audience,omitempty" doc:"How many listened when, for the host once the room is over: 120 counts at most."`
-	SpokeSeconds Seconds                           `json:"spokeSeconds" doc:"How long people were heard talking, all together, in seconds: while several are on stage or somebody listens." example:"1520"`
+	Recording    *ViewRecording                    `json:"recording,omitempty" doc:"The state of the recording. Omitted if the room was never recorded."`
+	ErasedAt     *time.Time                        `json:"erasedAt,omitempty" doc:"When the room's names and text were erased."`
+	Audience     []Heads                           `json:"audience,omitempty" doc:"Up to 120 samples of the listener count. Visible to the host after the room has ended."`
+	SpokeSeconds Seconds                           `json:"spokeSeconds" doc:"The total talk time of all speakers, in seconds. Counted only while the room has a listener or several users on stage." example:"1520"`
 }
 
 // ViewParticipant is a person with a role on stage.
@@ -69,7 +69,7 @@ type ViewParticipant struct {
 	Node  rotunda.NodeID `json:"node"` // where; empty: never had one
 	Since time.Time      `json:"since"`
 
-	Away *time.Time `json:"away" doc:"Nowhere connected since."`
+	Away *time.Time `json:"away" doc:"When the user lost their last connection."`
 }
 
 // ViewRequest is a request to speak; the queue's order is that of Order.
@@ -84,16 +84,16 @@ type ViewRequest struct {
 type ViewRemoval struct {
 	At     time.Time `json:"at"`
 	Ban    bool      `json:"ban"`
-	Reason string    `json:"reason,omitempty" doc:"Why, in the host's words: for the person's eyes, and for hosts." example:"Third time."`
-	Name   string    `json:"name,omitempty" doc:"What the person was called, for hosts; not there: the room does not know." example:"Eve"`
+	Reason string    `json:"reason,omitempty" doc:"The host's reason. Visible to the removed user and to hosts." example:"Third time."`
+	Name   string    `json:"name,omitempty" doc:"The user's name at the time. Visible to hosts. Omitted if unknown." example:"Eve"`
 }
 
 // ViewRecording is what everybody may know of a room's recording.
 type ViewRecording struct {
-	On     bool             `json:"on" doc:"Whether the room is recorded now." example:"true"`
-	Since  time.Time        `json:"since" doc:"Since when that is so." example:"2026-11-23T12:01:00Z"`
-	Access Access           `json:"access,omitempty" doc:"Who may hear it: public, private (only its owner) or, if absent, anyone with the link." example:"public"`
-	Agreed []rotunda.UserID `json:"agreed" nullable:"false" doc:"Who agreed to be heard in it. The others are left out." example:"[\"g_7h2k9m4p\"]"`
+	On     bool             `json:"on" doc:"Whether the room is being recorded." example:"true"`
+	Since  time.Time        `json:"since" doc:"When recording was last started or stopped." example:"2026-11-23T12:01:00Z"`
+	Access Access           `json:"access,omitempty" doc:"Who can play the recording: everyone (public), only its owner (private) or, if omitted, anyone with the link." example:"public"`
+	Agreed []rotunda.UserID `json:"agreed" nullable:"false" doc:"The users who consented to be recorded. No one else is recorded." example:"[\"g_7h2k9m4p\"]"`
 
 	Owner     rotunda.UserID `json:"owner" doc:"The user who started the recording. Only they can edit, publish and delete it." example:"g_7h2k9m4p"`
 	OwnerName string         `json:"ownerName,omitempty" doc:"The owner's name at that time." example:"Ada"`
@@ -101,16 +101,16 @@ type ViewRecording struct {
 
 // ViewRefresh is the latest time that a room told everybody anew what it is about.
 type ViewRefresh struct {
-	At     time.Time      `json:"at" doc:"When." example:"2026-11-23T12:20:00Z"`
-	By     rotunda.UserID `json:"by" doc:"Who did." example:"g_7h2k9m4p"`
-	Joined int            `json:"joined" doc:"How many had come since the time before." example:"12"`
+	At     time.Time      `json:"at" doc:"The time of the event." example:"2026-11-23T12:20:00Z"`
+	By     rotunda.UserID `json:"by" doc:"The user who made the change." example:"g_7h2k9m4p"`
+	Joined int            `json:"joined" doc:"The number of users who joined since the previous refresh." example:"12"`
 }
 
 // ViewRotation is a rotation and its present turn.
 type ViewRotation struct {
 	TurnSeconds Seconds        `json:"turnSeconds" doc:"How long a turn lasts, in seconds." example:"120"`
-	WarnSeconds Seconds        `json:"warnSeconds" doc:"How long before its end the speaker is warned, in seconds." example:"10"`
-	User        rotunda.UserID `json:"user" doc:"Who has a turn; empty: nobody." example:"g_7h2k9m4p"`
+	WarnSeconds Seconds        `json:"warnSeconds" doc:"How many seconds before the end of a turn the speaker is warned." example:"10"`
+	User        rotunda.UserID `json:"user" doc:"The user whose turn it is. Empty if there is none." example:"g_7h2k9m4p"`
 	Began       *time.Time     `json:"began" doc:"When the turn began."`
 	Until       *time.Time     `json:"until" doc:"When the turn ends."`
 	Warned      bool           `json:"warned" doc:"Whether the turn is nearly over." example:"false"`
@@ -118,25 +118,25 @@ type ViewRotation struct {
 
 // ViewLink is the link by which people come to the stage.
 type ViewLink struct {
-	By rotunda.UserID `json:"by" doc:"Who made it, and invites by it." example:"g_7h2k9m4p"`
-	At time.Time      `json:"at" doc:"When." example:"2026-11-23T12:02:00Z"`
+	By rotunda.UserID `json:"by" doc:"The user who created the link. Its invitations are sent in this user's name." example:"g_7h2k9m4p"`
+	At time.Time      `json:"at" doc:"The time of the event." example:"2026-11-23T12:02:00Z"`
 }
 
 // ViewInvitation is an invitation that waits for an answer.
 type ViewInvitation struct {
-	By rotunda.UserID `json:"by" doc:"Who invited." example:"g_7h2k9m4p"`
-	At time.Time      `json:"at" doc:"When." example:"2026-11-23T12:03:00Z"`
+	By rotunda.UserID `json:"by" doc:"The user who sent the invitation." example:"g_7h2k9m4p"`
+	At time.Time      `json:"at" doc:"The time of the event." example:"2026-11-23T12:03:00Z"`
 }
 
 // ViewPin is a link that the room shows or, where the reader may know, that waits for approval.
 type ViewPin struct {
 	URL      string         `json:"url" doc:"An http or https link." example:"https://example.org/tides"`
-	Note     string         `json:"note" doc:"What it is." example:"The tide table."`
-	User     rotunda.UserID `json:"user" doc:"Who proposed it." example:"g_7h2k9m4p"`
-	Name     string         `json:"name" doc:"What others see of them." example:"Ada"`
-	At       time.Time      `json:"at" doc:"When." example:"2026-11-23T12:09:00Z"`
-	Approved bool           `json:"approved" doc:"Whether everybody sees it." example:"true"`
-	Place    int            `json:"place" doc:"The lowest comes first." example:"1"`
+	Note     string         `json:"note" doc:"A description of the link." example:"The tide table."`
+	User     rotunda.UserID `json:"user" doc:"The user who proposed the link." example:"g_7h2k9m4p"`
+	Name     string         `json:"name" doc:"That user's display name." example:"Ada"`
+	At       time.Time      `json:"at" doc:"The time of the event." example:"2026-11-23T12:09:00Z"`
+	Approved bool           `json:"approved" doc:"Whether the link is approved and visible to everyone." example:"true"`
+	Place    int            `json:"place" doc:"The sort key. The lowest value comes first." example:"1"`
 }
 
 // viewTalkMax is how many people's talk time a view has: those who spoke most.
@@ -144,19 +144,19 @@ const viewTalkMax = 100
 
 // ViewTalk is how much of the room's time a person has had, whether on stage still or not.
 type ViewTalk struct {
-	Name         string  `json:"name,omitempty" doc:"What the person is or was called on stage." example:"Ada"`
-	SpokeSeconds Seconds `json:"spokeSeconds" doc:"How long the person was heard talking, in seconds: while several are on stage or somebody listens." example:"310"`
-	Turns        int     `json:"turns" doc:"How many turns the person has had." example:"2"`
-	TurnSeconds  Seconds `json:"turnSeconds" doc:"How long those turns lasted that are over, in seconds." example:"240"`
+	Name         string  `json:"name,omitempty" doc:"The user's most recent name on stage." example:"Ada"`
+	SpokeSeconds Seconds `json:"spokeSeconds" doc:"The user's talk time, in seconds. Counted only while the room has a listener or several users on stage." example:"310"`
+	Turns        int     `json:"turns" doc:"The number of turns that the user has had." example:"2"`
+	TurnSeconds  Seconds `json:"turnSeconds" doc:"The total length of the user's completed turns, in seconds." example:"240"`
 }
 
 // ViewWarning is what a person was warned of.
 type ViewWarning struct {
-	Count  int       `json:"count" doc:"How often, so far." example:"1"`
-	At     time.Time `json:"at" doc:"The last time." example:"2026-11-23T12:11:00Z"`
-	Reason string    `json:"reason" doc:"What for, the last time." example:"Let others finish."`
-	Public bool      `json:"public" doc:"Whether everybody knows." example:"false"`
-	Name   string    `json:"name,omitempty" doc:"What the person was called; not there: the room does not know." example:"Eve"`
+	Count  int       `json:"count" doc:"The number of warnings so far." example:"1"`
+	At     time.Time `json:"at" doc:"When the latest warning was given." example:"2026-11-23T12:11:00Z"`
+	Reason string    `json:"reason" doc:"The reason for the latest warning." example:"Let others finish."`
+	Public bool      `json:"public" doc:"Whether the warning is visible to everyone." example:"false"`
+	Name   string    `json:"name,omitempty" doc:"The user's name at the time. Omitted if unknown." example:"Eve"`
 }
 
 // View returns the room as everybody sees it, whoever they are. It shares nothing with the state.
@@ -262,7 +262,7 @@ type Summary struct {
 	Seq        uint64         `json:"seq"`
 	State      Phase          `json:"state"`
 	Title      string         `json:"title"`
-	External   string         `json:"externalId,omitempty" doc:"What the back end that opened the room calls it." example:"lesson-42"`
+	External   string         `json:"externalId,omitempty" doc:"The external ID set when the room was created." example:"lesson-42"`
 	Mode       Mode           `json:"mode"`
 	Tags       []string       `json:"tags"`
 	Language   string         `json:"language"`
@@ -273,27 +273,27 @@ type Summary struct {
 	Host       rotunda.UserID `json:"host"`
 	HostName   string         `json:"hostName"`
 	Home       rotunda.NodeID `json:"home"`
-	Standby    rotunda.NodeID `json:"standby,omitempty" doc:"The node that takes over when home is silent; absent: none." example:"lhr1"`
+	Standby    rotunda.NodeID `json:"standby,omitempty" doc:"The node that takes over if the home node fails. Omitted if there is none." example:"lhr1"`
 	Speakers   int            `json:"speakers"` // people on stage, the host included
-	Locked     bool           `json:"locked" doc:"Whether nobody new is let in." example:"false"`
-	Replay     bool           `json:"replay,omitempty" doc:"Whether everybody may hear its recording." example:"true"`
-	Visibility Visibility     `json:"visibility,omitempty" enum:"unlisted,private" doc:"Missing for a public room." example:"unlisted"`
-	Creator    rotunda.UserID `json:"creator,omitempty" doc:"Who created an unlisted or private room, and can therefore list it." example:"ada"`
+	Locked     bool           `json:"locked" doc:"Whether the room is closed to new listeners." example:"false"`
+	Replay     bool           `json:"replay,omitempty" doc:"Whether the recording is available to everyone." example:"true"`
+	Visibility Visibility     `json:"visibility,omitempty" enum:"unlisted,private" doc:"Omitted for a public room." example:"unlisted"`
+	Creator    rotunda.UserID `json:"creator,omitempty" doc:"The creator of an unlisted or private room, who can see it in lists." example:"ada"`
 	Publisher  rotunda.UserID `json:"publisher,omitempty" doc:"The user whose podcast feed lists the recording, if that is not the host." example:"g_7h2k9m4p"`
 	// Regions are those that the room's audio and content stay in. Nodes elsewhere do not list it.
-	Regions []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"The only regions that the room's audio and content are in; not there: it may be anywhere." example:"[\"eu-west\"]"`
+	Regions []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"The regions that the room's audio and content are restricted to. Omitted if the room is unrestricted." example:"[\"eu-west\"]"`
 	// Faces and Queue are what a list shows of a live room besides. Logs of older versions have neither.
-	Faces []Face `json:"faces,omitempty" nullable:"false" doc:"Others on stage than the host: the first four who came."`
-	Queue *Wait  `json:"queue,omitempty" doc:"How many wait for the stage, and how long that takes; not there: nobody waits."`
+	Faces []Face `json:"faces,omitempty" nullable:"false" doc:"The first four users who joined the stage, excluding the host."`
+	Queue *Wait  `json:"queue,omitempty" doc:"The length of the speaker queue and the estimated wait. Omitted if the queue is empty."`
 	// Barred are the people whom this room's host has banned from all of their rooms. A node refuses them in every room of
 	// that host (Actor.Barred).
-	Barred []Bar `json:"barred,omitempty" nullable:"false" doc:"Who may enter no room of a host."`
+	Barred []Bar `json:"barred,omitempty" nullable:"false" doc:"The users who are banned from all rooms of a host."`
 }
 
 // Face is somebody on stage, as lists show them.
 type Face struct {
-	User rotunda.UserID `json:"user" doc:"Who." example:"g_7h2k9m4p"`
-	Name string         `json:"name" doc:"What others see of them." example:"Ada"`
+	User rotunda.UserID `json:"user" doc:"The speaker's user ID." example:"g_7h2k9m4p"`
+	Name string         `json:"name" doc:"The display name." example:"Ada"`
 }
 
 // facesMax is how many others than the host a summary names.

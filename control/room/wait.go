@@ -20,10 +20,10 @@ type pace struct {
 
 // Wait is how many wait for the stage, and what is known of how long that takes.
 type Wait struct {
-	Waiting     int        `json:"waiting" doc:"How many ask to speak." example:"3"`
-	EachSeconds *Seconds   `json:"eachSeconds" doc:"How long each of them takes to come to an answer, in seconds: the mean of the last eight answers; in rotation the mean of the last eight turns, or the turn's length before there was one. null: nothing is known yet." example:"80"`
-	Since       *time.Time `json:"since" doc:"Since when the first in line waits for an answer. null: nobody waits."`
-	NextAt      *time.Time `json:"nextAt" doc:"In rotation, when the present turn ends and the next one begins. null: not known."`
+	Waiting     int        `json:"waiting" doc:"The number of pending requests to speak." example:"3"`
+	EachSeconds *Seconds   `json:"eachSeconds" doc:"The estimated wait per request, in seconds: the mean time of the last eight answers. In rotation, the mean of the last eight turns, or the turn length before the first turn. null if there is no estimate yet." example:"80"`
+	Since       *time.Time `json:"since" doc:"When the first request in the queue started waiting for an answer. null if the queue is empty."`
+	NextAt      *time.Time `json:"nextAt" doc:"In rotation, when the next turn begins. null if unknown."`
 }
 
 // Wait says how many wait for the stage, and what is known of how long that takes.

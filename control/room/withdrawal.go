@@ -30,7 +30,7 @@ func (c AddWithdrawalKey) decide(d *draft) error {
 	case len(c.Key) < LinkKeyMin || len(c.Key) > LinkKeyMax:
 		return fmt.Errorf("key: %w: %d to %d characters", ErrInvalid, LinkKeyMin, LinkKeyMax)
 	case !d.Recorded(u):
-		return fmt.Errorf("there is no agreement: %w", ErrConflict)
+		return fmt.Errorf("the user has not consented to the recording: %w", ErrConflict)
 	case keys[u] == nil && len(keys) >= voicesMax:
 		return fmt.Errorf("%d users have withdrawal keys: %w", voicesMax, ErrFull)
 	case !slices.Contains(keys[u], withdrawalHash(c.Key)):

@@ -34,16 +34,16 @@ const urlMax = 2000
 
 // Status is an endpoint as operators see it.
 type Status struct {
-	ID       string         `json:"id" example:"c0a1b2c3d4e5" doc:"Its id."`
-	URL      string         `json:"url" example:"https://example.org/hooks" doc:"Where it is."`
-	Events   []string       `json:"events,omitempty" nullable:"false" doc:"The only types of events that it gets; not there: all."`
-	From     string         `json:"from" enum:"configuration,api" example:"api" doc:"Where it comes from."`
-	State    string         `json:"state" enum:"new,ok,failing,ended" example:"ok" doc:"ended: it has answered 410 and gets nothing until you send again."`
-	Sender   rotunda.NodeID `json:"sender,omitempty" example:"fra-1" doc:"The node that sends to it."`
-	Waiting  int            `json:"waiting" example:"0" doc:"Rooms of which it has still to be told."`
-	Since    *time.Time     `json:"since,omitempty" doc:"Since when it takes nothing."`
-	Reason   string         `json:"reason,omitempty" example:"it answers 401: check that both sides have the same secret" doc:"Why, and what to do."`
-	UpdateAt *time.Time     `json:"at,omitempty" doc:"When its sender said so."`
+	ID       string         `json:"id" example:"c0a1b2c3d4e5" doc:"The endpoint's ID."`
+	URL      string         `json:"url" example:"https://example.org/hooks" doc:"The endpoint's address."`
+	Events   []string       `json:"events,omitempty" nullable:"false" doc:"The event types to send. Defaults to all types."`
+	From     string         `json:"from" enum:"configuration,api" example:"api" doc:"Where the endpoint is defined."`
+	State    string         `json:"state" enum:"new,ok,failing,ended" example:"ok" doc:"The delivery state. ended means that the endpoint responded with 410 and receives nothing until you replay it."`
+	Sender   rotunda.NodeID `json:"sender,omitempty" example:"fra-1" doc:"The node that delivers to the endpoint."`
+	Waiting  int            `json:"waiting" example:"0" doc:"The number of rooms with undelivered events."`
+	Since    *time.Time     `json:"since,omitempty" doc:"When deliveries started failing."`
+	Reason   string         `json:"reason,omitempty" example:"it answers 401: check that both sides have the same secret" doc:"The cause of the failure and how to fix it."`
+	UpdateAt *time.Time     `json:"at,omitempty" doc:"When the delivering node reported this status."`
 }
 
 // List returns the endpoints that this node knows, by id.
@@ -213,10 +213,10 @@ func (h *Hooks) target(id string) *target {
 
 // Tried is what came of one test message.
 type Tried struct {
-	Status   int     `json:"status" example:"204" doc:"The HTTP status; 0: no answer."`
-	Accepted bool    `json:"accepted" doc:"Whether the endpoint would have taken an event."`
-	Seconds  float64 `json:"seconds" example:"0.08" doc:"How long it took."`
-	Reason   string  `json:"reason,omitempty" example:"it answers 401: check that both sides have the same secret" doc:"What is wrong, and what to do."`
+	Status   int     `json:"status" example:"204" doc:"The HTTP status code, or 0 if there was no response."`
+	Accepted bool    `json:"accepted" doc:"Whether the endpoint accepted the message."`
+	Seconds  float64 `json:"seconds" example:"0.08" doc:"The duration of the request."`
+	Reason   string  `json:"reason,omitempty" example:"it answers 401: check that both sides have the same secret" doc:"The cause of the failure and how to fix it."`
 }
 
 // Test sends an endpoint a signed message of type test, once. Error: ErrUnknownEndpoint.
