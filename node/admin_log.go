@@ -63,7 +63,7 @@ func (n *Node) keptHere(do func(http.ResponseWriter, *http.Request, *etcd.Log) e
 		return do
 	}
 	return func(w http.ResponseWriter, _ *http.Request, _ *etcd.Log) error {
-		fail(w, http.StatusConflict, errors.New("the control log is in your own etcd (log.endpoints): its members are changed there, with etcdctl"))
+		fail(w, http.StatusConflict, errors.New("the control log is in your own etcd cluster (log.endpoints): change its members with etcdctl"))
 		return nil
 	}
 }

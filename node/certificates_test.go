@@ -12,8 +12,8 @@ import (
 	"rotunda/node/identity"
 )
 
-// A node says which of its certificates has run out.
-func TestCertificatesRunOut(t *testing.T) {
+// A node reports which of its certificates have expired.
+func TestExpiredCertificates(t *testing.T) {
 	dir, now := t.TempDir(), time.Now()
 	a, err := identity.CreateAuthority(dir, "test", now)
 	must(t, err)
@@ -26,16 +26,16 @@ func TestCertificatesRunOut(t *testing.T) {
 	n.identity.Store(id)
 	n.webCertificate.Store(&id.Certificate)
 	if faults := n.uncertified(now); len(faults) > 0 {
-		t.Errorf("good ones: %v", faults)
+		t.Errorf("valid certificates: %v", faults)
 	}
 	faults := strings.Join(n.uncertified(now.Add(2*time.Hour)), "; ")
 	if !strings.Contains(faults, "http.cert") || !strings.Contains(faults, "tls.cert") {
-		t.Errorf("both have run out: %q", faults)
+		t.Errorf("want both reported as expired: %q", faults)
 	}
 }
 
-// Whatever file would end a start is named by its key before.
-func TestFilesThatEndAStart(t *testing.T) {
+// CheckFiles names the configuration key of each file that would prevent a start.
+func TestCheckFiles(t *testing.T) {
 	dir := t.TempDir()
 	a, err := identity.CreateAuthority(dir, "test", time.Now())
 	must(t, err)

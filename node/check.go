@@ -12,7 +12,8 @@ import (
 	"rotunda/node/identity/acme"
 )
 
-// CheckFiles reads the files of the page's certificate, of relays and of the node's region as a start does, and says at which it would end.
+// CheckFiles reads the certificate, key, secret and GeoIP files that the configuration names, and returns the problems
+// that would prevent a start.
 func CheckFiles(cfg config.Config) (problems config.Problems) {
 	fail := func(key string, err error) {
 		if err != nil {
@@ -46,7 +47,8 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 	return problems
 }
 
-// CheckPage says what browsers have against the page's certificate: another name, or that it has run out. A node runs all the same.
+// CheckPage returns an error if browsers would reject http.cert because it has expired or names another host. The node
+// starts regardless.
 func CheckPage(cfg config.Config) error {
 	if cfg.HTTP.Cert == "" {
 		return nil
@@ -60,10 +62,10 @@ func CheckPage(cfg config.Config) error {
 		return fmt.Errorf("http.url: %w", err)
 	}
 	if end := pair.Leaf.NotAfter; time.Now().After(end) {
-		return fmt.Errorf("http.cert: it ran out on %s: browsers refuse it", end.Format(time.DateOnly))
+		return fmt.Errorf("http.cert: the certificate expired on %s, so browsers refuse it", end.Format(time.DateOnly))
 	}
 	if err := pair.Leaf.VerifyHostname(page.Hostname()); err != nil {
-		return fmt.Errorf("http.cert: browsers refuse it at http.url: %w", err)
+		return fmt.Errorf("http.cert: the certificate does not match http.url, so browsers refuse it: %w", err)
 	}
 	return nil
 }

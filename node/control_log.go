@@ -16,12 +16,13 @@ import (
 	"rotunda/node/config"
 )
 
-// openLog opens the control log, and has the others know before whether there is anything in this node's folder.
+// openLog opens the control log. It first records whether the local data directory is empty, for the announcement to
+// other nodes.
 func (n *Node) openLog(ctx context.Context) (*etcd.Log, error) {
 	c := n.logConfig()
 	if len(c.Endpoints) == 0 {
 		empty, err := c.Empty()
-		empty = empty && err == nil // what is wrong with the folder is said when it is opened
+		empty = empty && err == nil // etcd.Open reports any problem with the directory
 		n.begins.Store(&empty)
 	}
 	return etcd.Open(ctx, c)
@@ -36,7 +37,7 @@ func (n *Node) logConfig() etcd.Config {
 		Waits: func(why string) { n.waits.Store(&why) }, MayBegin: n.mayBegin,
 	}
 	if len(c.Endpoints) > 0 {
-		c.Endpoints, c.TLS = ownEtcd(n.cfg)
+		c.Endpoints, c.TLS = externalEtcd(n.cfg)
 		return c
 	}
 	if len(n.cfg.Log.Control) > 0 {
@@ -54,8 +55,8 @@ func (n *Node) logConfig() etcd.Config {
 	return c
 }
 
-// ownEtcd is where the operator's own etcd is, and what it and this node know each other by.
-func ownEtcd(cfg config.Config) ([]string, etcd.TLS) {
+// externalEtcd returns the endpoints of the operator's etcd cluster and the TLS files for connecting to it.
+func externalEtcd(cfg config.Config) ([]string, etcd.TLS) {
 	files := etcd.TLS{CA: cmp.Or(cfg.Log.CA, cfg.TLS.CA), Cert: cmp.Or(cfg.Log.Cert, cfg.TLS.Cert), Key: cmp.Or(cfg.Log.Key, cfg.TLS.Key)}
 	endpoints := slices.Clone(cfg.Log.Endpoints)
 	for i, e := range endpoints {
@@ -68,25 +69,25 @@ func ownEtcd(cfg config.Config) ([]string, etcd.TLS) {
 	return endpoints, files
 }
 
-// checkEtcd bounds CheckLog.
-const checkEtcd = 3 * time.Second
+// checkLogTimeout bounds CheckLog.
+const checkLogTimeout = 3 * time.Second
 
-// CheckLog reports what keeps this machine from the operator's own etcd, where the configuration names one.
+// CheckLog returns an error if log.endpoints names an etcd cluster that this machine cannot use.
 func CheckLog(ctx context.Context, cfg config.Config, logger *slog.Logger) error {
 	if len(cfg.Log.Endpoints) == 0 {
 		return nil
 	}
 	c := etcd.Config{Logger: logger}
-	c.Endpoints, c.TLS = ownEtcd(cfg)
+	c.Endpoints, c.TLS = externalEtcd(cfg)
 	log, err := etcd.Open(ctx, c)
 	if err != nil {
 		return fmt.Errorf("log.endpoints: %w", err)
 	}
 	defer log.Close()
-	ctx, cancel := context.WithTimeout(ctx, checkEtcd)
+	ctx, cancel := context.WithTimeout(ctx, checkLogTimeout)
 	defer cancel()
 	if _, err := log.Head(ctx, residency.Chain); err != nil {
-		return fmt.Errorf("log.endpoints: %s", reason(err))
+		return fmt.Errorf("log.endpoints: %s", logErrorDetail(err))
 	}
 	return nil
 }

@@ -180,7 +180,7 @@ func (n *Node) obey(ctx context.Context, door *api.API) error {
 		door.Stay()
 		n.metrics.DrainRemaining.Set(0)
 		if ctx.Err() == nil {
-			n.logger.Info("draining no more")
+			n.logger.Info("drain canceled")
 		}
 	}
 }
@@ -221,7 +221,7 @@ func (n *Node) empty(ctx context.Context, door *api.API) bool {
 			if !n.mayStop() {
 				return false
 			}
-			n.logger.Warn("the time to drain is over: the rest is cut off", "listeners", left.Listeners, "speakers", left.Speakers,
+			n.logger.Warn("drain deadline reached: closing the remaining sessions", "listeners", left.Listeners, "speakers", left.Speakers,
 				"players", left.Players, "homes", left.Homes, "streams", left.Streams)
 			return true
 		}
@@ -241,8 +241,8 @@ func (n *Node) empty(ctx context.Context, door *api.API) bool {
 // hearOrders obeys orders to drain that other nodes hand on from their operators. A node of the mesh is believed, as it is
 // with decisions (ADR 7).
 func (n *Node) hearOrders() {
-	n.hear(floodDrain, func(sealed []byte) error {
-		by, o, err := heard[order](n, floodDrain, sealed)
+	n.onFlood(floodDrain, func(sealed []byte) error {
+		by, o, err := decodeFlood[order](n, floodDrain, sealed)
 		age := time.Since(o.Given)
 		switch {
 		case err != nil:
@@ -250,9 +250,9 @@ func (n *Node) hearOrders() {
 		case o.Node != n.cfg.ID: // for another node
 		case o.Given.Before(n.began): // to the process before this one, which has obeyed: the mesh repeats itself to newcomers
 		case age > orderLife || age < -orderLife:
-			n.logger.Warn("an old order to drain, or clocks that differ", "by", by, "age", age)
+			n.logger.Warn("drain order is too old, or the clocks differ", "by", by, "age", age)
 		default:
-			n.logger.Info("an order about draining", "by", by, "until", o.Until)
+			n.logger.Info("drain order received", "by", by, "until", o.Until)
 			n.drain.take(o)
 		}
 		return nil
@@ -292,7 +292,7 @@ func (n *Node) giveOrder(w http.ResponseWriter, q *http.Request, leave bool) {
 		if in.Deadline != "" {
 			var err error
 			if wait, err = time.ParseDuration(in.Deadline); err != nil || wait < 0 || wait > drainMax {
-				fail(w, http.StatusBadRequest, fmt.Errorf("deadline %q: a time from 0s to %v", in.Deadline, drainMax))
+				fail(w, http.StatusBadRequest, fmt.Errorf("deadline %q: must be a duration from 0s to %v", in.Deadline, drainMax))
 				return
 			}
 		}

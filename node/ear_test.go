@@ -13,7 +13,7 @@ import (
 	"rotunda/node/client/rtc"
 )
 
-// ear is a listener's session that decodes what it hears.
+// ear is a listener's session that decodes the audio it receives.
 type ear struct {
 	player *rtc.Player
 
@@ -28,7 +28,8 @@ func (p *person) whep(room string) string {
 	return p.url + "/v1/rooms/" + room + "/whep?pass=" + p.pass
 }
 
-// page asks as a page of that node does: where the node is short of time it says so, and does not send the page to another one.
+// page is a transport that sends a browser's Origin header. An overloaded node refuses such a request instead of
+// redirecting it.
 type page string
 
 func (p page) RoundTrip(q *http.Request) (*http.Response, error) {
@@ -37,13 +38,13 @@ func (p page) RoundTrip(q *http.Request) (*http.Response, error) {
 	return http.DefaultTransport.RoundTrip(q)
 }
 
-// listen is a session of media wherever there is time for it: a node that has none sends people on.
+// listen opens a media session, following redirects from overloaded nodes.
 func (p *person) listen(room string, tracks int) *ear {
 	p.m.t.Helper()
 	return p.hear(room, tracks, nil)
 }
 
-// listenHere is one at p's own node.
+// listenHere opens a media session on p's own node.
 func (p *person) listenHere(room string, tracks int) *ear {
 	p.m.t.Helper()
 	return p.hear(room, tracks, &http.Client{Transport: page(p.url)})
@@ -70,7 +71,7 @@ func (p *person) hear(room string, tracks int, client *http.Client) *ear {
 		e.heard = append(e.heard, out[:n]...)
 		e.heard = e.heard[max(0, len(e.heard)-pcm.Rate):]
 	}
-	p.m.eventually("there is time for one more listener", func() bool {
+	p.m.eventually("a node has capacity for another listener", func() bool {
 		var busy *rtc.HTTPError
 		e.player, err = rtc.DialPlayer(ctx, rtc.ClientConfig{URL: p.whep(room), Token: p.Token, Tracks: tracks, HTTP: client}, take)
 		return !errors.As(err, &busy) || busy.Status != http.StatusServiceUnavailable
@@ -100,22 +101,22 @@ func (e *ear) hears(hertz float64, others ...float64) bool {
 	return pcm.ToneAmplitude(last, hertz) > 0.15
 }
 
-// amplitude is how much of the tone is in the last half second.
+// amplitude returns the tone's amplitude in the last half second.
 func (e *ear) amplitude(hertz float64) float64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return pcm.ToneAmplitude(e.heard[max(0, len(e.heard)-pcm.Rate/2):], hertz)
 }
 
-// silent reports whether n packets from now on are silence or none come; ask again with the mark it returns.
+// level returns the audio level of the last tenth of a second.
 func (e *ear) level() uint8 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return pcm.Level(e.heard[max(0, len(e.heard)-pcm.Rate/10):])
 }
 
-// gaps counts the sequence numbers that never came. A packet may overtake another one (RFC 3550 §6.4.1), which is none the less
-// there: numbers are extended first.
+// gaps counts the sequence numbers that never arrived. Packets may be reordered (RFC 3550 §6.4.1), so the numbers are
+// extended first.
 func (e *ear) gaps() int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -132,7 +133,7 @@ func (e *ear) gaps() int {
 	return last - first + 1 - len(came)
 }
 
-// missesNothing fails the test where packets of the program never came.
+// missesNothing fails the test if packets of the program were lost.
 func (m *testMesh) missesNothing(e *ear) {
 	m.t.Helper()
 	if gaps := e.gaps(); gaps != 0 {

@@ -44,7 +44,7 @@ type feeds struct {
 
 type feed struct {
 	body  []byte
-	rooms []*lobby.Entry // that it was made of; a room gets a new entry whenever it changes
+	rooms []*lobby.Entry // the rooms in the feed; a room gets a new entry whenever it changes
 	until time.Time
 }
 

@@ -34,7 +34,7 @@ func (n *Node) publishRegion(ctx context.Context, ring *residency.Ring) error {
 		if err == nil || ctx.Err() != nil {
 			return nil
 		}
-		n.logger.Warn("the key of this node's region is not in the log yet", "error", err)
+		n.logger.Warn("cannot write this node's region key to the log yet", "error", err)
 		select {
 		case <-ctx.Done():
 			return nil

@@ -41,7 +41,7 @@ func (n *Node) listenHTTP(w http.ResponseWriter, q *http.Request) {
 
 func (n *Node) openStream(ctx context.Context, id rotunda.RoomID) (*httpstream.Stream, error) {
 	if _, draining := n.drain.deadline(); draining {
-		return nil, fmt.Errorf("the node is being emptied: %w", api.ErrOverloaded)
+		return nil, fmt.Errorf("the node is draining: %w", api.ErrOverloaded)
 	}
 	return n.rooms.Load().Listen(ctx, id)
 }

@@ -62,7 +62,7 @@ type Node struct {
 	webCertificate atomic.Pointer[tls.Certificate] // of http.cert
 	acme           *acme.Manager                   // nil: the page's certificate comes from no authority by itself
 	log            atomic.Pointer[etcd.Log]        // nil while there is none
-	logs           logWords                        // of all nodes
+	logs           logAnnouncements                // of all nodes
 	split          atomic.Pointer[logSplit]        // as it has been for some seconds; nil: not looked at yet
 	waits          atomic.Pointer[string]          // what the log waits for before it opens; nil or empty: nothing
 	begins         atomic.Pointer[bool]            // the log that this node keeps has nothing in it yet; nil: that is not known yet
@@ -70,7 +70,7 @@ type Node struct {
 	monitor        *cascade.Monitor
 	audible        atomic.Bool                     // while isolated: an unmuted speaker is connected here
 	media          *media.Server                   // whoever listens or speaks
-	place          place                           // where that is reached; owned by keepOffered once Run has begun
+	addresses      mediaAddresses                  // where that is reached; owned by refreshCandidates once Run has begun
 	control        atomic.Pointer[control.Control] // nil until there is a log
 	rooms          atomic.Pointer[rooms.Rooms]     // likewise
 	recordings     atomic.Pointer[recording.Store] // likewise
@@ -137,12 +137,12 @@ func New(cfg config.Config, build Build, logger *slog.Logger) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.takeGeoIP(locator)
+	n.applyGeoIP(locator)
 	n.metrics.SetRegion(string(cfg.Region))
 	if err := n.openSockets(id); err != nil {
 		return nil, errors.Join(err, n.closeSockets())
 	}
-	if err := errors.Join(n.takeLimits(cfg.Limits), n.takeTargets(cfg.Webhooks)); err != nil {
+	if err := errors.Join(n.takeLimits(cfg.Limits), n.applyTargets(cfg.Webhooks)); err != nil {
 		return nil, errors.Join(err, n.closeSockets())
 	}
 	n.monitor = cascade.NewMonitor(n.mesh, n.logAvailable)
@@ -242,8 +242,8 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.mesh.Run(gctx) })
 	g.Go(func() error { return n.monitor.Run(gctx) })
 	g.Go(func() error { return n.bg.Run(gctx) })
-	g.Go(func() error { return n.keepOffered(gctx) })
-	g.Go(func() error { return n.keepOneLog(gctx) })
+	g.Go(func() error { return n.refreshCandidates(gctx) })
+	g.Go(func() error { return n.watchLogIdentity(gctx) })
 	g.Go(func() error { return n.serve(gctx) })
 	mctx, stopMedia := context.WithCancel(context.WithoutCancel(ctx)) // to the end: who leaves is to be told
 	media := make(chan error, 1)
@@ -348,7 +348,7 @@ func (n *Node) controlConfig(log eventlog.Log, store *people.Store, ring *reside
 	return control.Config{
 		Retention: control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Kept()}, Alike: func() bool { return n.logs.all(n.mesh.Members()) },
 		Now: n.mesh.Now, Log: people.Rooms(log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: ring, Witness: filepath.Join(n.cfg.Data, "witness"), Outage: n.outage("outbox", floodFact),
-		Neighbours: n.neighbours(), Chains: map[rotunda.RoomID]control.Mender{people.Chain: store.Mend, residency.Chain: ring.Mend, webhook.Chain: n.mendWebhooks},
+		Neighbours: n.neighbours(), Chains: map[rotunda.RoomID]control.Mender{people.Chain: store.Mend, residency.Chain: ring.Mend, webhook.Chain: n.repairWebhooks},
 		Wanted: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
 			return n.hooks.Load().Wanted(ctx, id, upTo)
 		}, Metrics: n.metrics, Logger: n.logger,

@@ -13,26 +13,26 @@ import (
 )
 
 const (
-	offeredMax   = 16              // addresses in an answer (node/media)
-	lookEvery    = 5 * time.Second // at the machine's addresses: a laptop changes its network
-	resolveEvery = time.Minute     // what host leads to
-	resolveMax   = 3 * time.Second // for an answer
+	offeredMax      = 16              // most addresses in an SDP answer (node/media)
+	interfacesEvery = 5 * time.Second // how often to list the machine's addresses, which change with its network
+	resolveEvery    = time.Minute     // how often to resolve host
+	resolveMax      = 3 * time.Second // timeout of a DNS lookup
 )
 
-// place is what is known of where this node's media port is reached.
-type place struct {
-	advertise []netip.AddrPort // as configured; where there are any, nothing else counts
+// mediaAddresses holds what is known about the addresses of this node's media port.
+type mediaAddresses struct {
+	advertise []netip.AddrPort // from media.advertise; overrides everything else
 	host      string           // name or address of the node, as configured; may be empty
-	named     []netip.Addr     // what the name leads to
-	own       []netip.Addr     // of the machine
-	bound     netip.AddrPort   // of the media port
+	named     []netip.Addr     // the addresses that host resolves to
+	own       []netip.Addr     // the machine's interface addresses
+	bound     netip.AddrPort   // the address that the media port is bound to
 	web       netip.Addr       // the address that http.listen is bound to
 	shared    bool             // http.listen is the media port's TCP listener
 	tlsPort   uint16           // the public port of http.listen; 0 if the node does not terminate TLS
 }
 
 // offeredTCP returns the ICE-TCP candidates that lead to http.listen.
-func (p place) offeredTCP() (list []netip.AddrPort) {
+func (p mediaAddresses) offeredTCP() (list []netip.AddrPort) {
 	media := p.offered()
 	if p.shared {
 		list = slices.Clone(media)
@@ -57,26 +57,27 @@ func (p place) offeredTCP() (list []netip.AddrPort) {
 	return list
 }
 
-// offered decides which addresses browsers are told to send media to, the best first: those configured; else what host leads to, behind a NAT
-// too, and the machine's own; of a port that is bound to one address, that one. Loopback is offered where there is nothing else.
-func (p place) offered() []netip.AddrPort {
+// offered returns the ICE candidates of the media port, best first. Configured addresses take precedence. Otherwise it
+// offers the addresses of host, which also work behind a NAT, followed by the machine's own or the one that the port is
+// bound to. The machine's loopback address is offered only if there is no other.
+func (p mediaAddresses) offered() []netip.AddrPort {
 	if len(p.advertise) > 0 {
 		return p.advertise
 	}
 	if ip, err := netip.ParseAddr(p.host); err == nil {
 		list := []netip.AddrPort{netip.AddrPortFrom(ip.Unmap(), p.bound.Port())}
-		for _, own := range p.own { // a mesh for oneself: some browsers do not send to the loopback, others may be offline
+		for _, own := range p.own { // local development: some browsers do not send to loopback, and the machine may be offline
 			if ip.IsLoopback() && p.bound.Addr().IsUnspecified() && !own.IsLoopback() && own.Is4() == ip.Unmap().Is4() && len(list) < offeredMax {
 				list = append(list, netip.AddrPortFrom(own, p.bound.Port()))
 			}
 		}
 		return list
 	}
-	all := slices.DeleteFunc(slices.Clone(p.named), netip.Addr.IsLoopback) // a machine's own name often leads there
+	all := slices.DeleteFunc(slices.Clone(p.named), netip.Addr.IsLoopback) // a machine's own name often resolves to loopback
 	bound := p.bound.Addr().Unmap()
 	if bound.IsUnspecified() {
 		own := slices.Clone(p.own)
-		slices.SortStableFunc(own, func(a, b netip.Addr) int { return cmp.Compare(distance(a), distance(b)) })
+		slices.SortStableFunc(own, func(a, b netip.Addr) int { return cmp.Compare(addressRank(a), addressRank(b)) })
 		if i := slices.IndexFunc(own, netip.Addr.IsLoopback); i >= 0 && i+len(all) > 0 {
 			own = own[:i]
 		}
@@ -95,8 +96,8 @@ func (p place) offered() []netip.AddrPort {
 	return list
 }
 
-// distance puts an address that everybody can reach before one of a network, and this machine's own loop last.
-func distance(a netip.Addr) int {
+// addressRank orders public addresses first, then private ones, then loopback.
+func addressRank(a netip.Addr) int {
 	switch {
 	case a.IsLoopback():
 		return 2
@@ -122,11 +123,11 @@ func advertised(configured []string, port uint16) (list []netip.AddrPort, err er
 	return list, nil
 }
 
-// ownAddresses are the machine's, without those that count on one wire only.
+// ownAddresses returns the machine's addresses, except link-local ones.
 func ownAddresses() (list []netip.Addr, err error) {
 	all, err := net.InterfaceAddrs()
 	if err != nil {
-		return nil, fmt.Errorf("the machine's addresses: %w", err)
+		return nil, fmt.Errorf("list the machine's addresses: %w", err)
 	}
 	for _, a := range all {
 		if p, ok := a.(*net.IPNet); ok && (p.IP.IsGlobalUnicast() || p.IP.IsLoopback()) {
@@ -137,8 +138,8 @@ func ownAddresses() (list []netip.Addr, err error) {
 	return list, nil
 }
 
-// lookUp finds out what host leads to, where it is a name; what it led to before stays where nobody answers.
-func (p *place) lookUp(ctx context.Context) error {
+// resolve resolves host if it is a name. On failure, the previous addresses are kept.
+func (p *mediaAddresses) resolve(ctx context.Context) error {
 	if _, err := netip.ParseAddr(p.host); p.host == "" || err == nil || len(p.advertise) > 0 {
 		return nil
 	}
@@ -151,39 +152,40 @@ func (p *place) lookUp(ctx context.Context) error {
 	for i, ip := range found {
 		found[i] = ip.Unmap()
 	}
-	slices.SortStableFunc(found, netip.Addr.Compare) // name servers change the order
+	slices.SortStableFunc(found, netip.Addr.Compare) // DNS servers vary the order
 	p.named = found
 	return nil
 }
 
-// CheckMedia says what keeps browsers from sending media to a node of this configuration, as far as that can be known before it runs: host is a
-// name that leads nowhere.
+// CheckMedia returns an error if media.advertise is empty and host does not resolve, or resolves only to loopback.
+// Browsers may then be unable to reach the media port.
 func CheckMedia(ctx context.Context, cfg config.Config) error {
-	p := place{host: cfg.Host}
+	p := mediaAddresses{host: cfg.Host}
 	if len(cfg.Media.Advertise) > 0 {
 		return nil
 	}
-	err := p.lookUp(ctx)
+	err := p.resolve(ctx)
 	if err == nil && len(p.named) > 0 && !slices.ContainsFunc(p.named, func(a netip.Addr) bool { return !a.IsLoopback() }) {
-		err = fmt.Errorf("host: %s leads to %s here", p.host, p.named[0])
+		err = fmt.Errorf("host: %s resolves to %s on this machine", p.host, p.named[0])
 	}
 	if err != nil {
-		return fmt.Errorf("media.advertise: needed where others do not reach this machine by its own addresses: %w", err)
+		return fmt.Errorf("media.advertise: needed if clients cannot reach this machine at its interface addresses: %w", err)
 	}
 	return nil
 }
 
-// keepOffered offers newcomers the addresses that there are: a laptop's change with its network. It begins before the doors open.
-func (n *Node) keepOffered(ctx context.Context) error {
+// refreshCandidates keeps the ICE candidates for new sessions up to date as the machine's addresses change. It starts
+// before the node serves clients.
+func (n *Node) refreshCandidates(ctx context.Context) error {
 	if err := CheckMedia(ctx, n.cfg); err != nil && ctx.Err() == nil {
-		n.logger.Warn("browsers are offered the machine's own addresses only", "why", err)
+		n.logger.Warn("offering only the machine's interface addresses for media", "why", err)
 	}
-	p := n.place // from here on this goroutine's
+	p := n.addresses // a copy owned by this goroutine
 	var offered []netip.AddrPort
 	for began := time.Now(); ; {
 		if len(p.named) == 0 || time.Since(began) >= resolveEvery {
 			began = time.Now()
-			_ = p.lookUp(ctx) // what it led to before is offered meanwhile
+			_ = p.resolve(ctx) // on failure, keep offering the previous addresses
 		}
 		own, err := ownAddresses()
 		if err == nil {
@@ -196,13 +198,13 @@ func (n *Node) keepOffered(ctx context.Context) error {
 			offered = now
 			n.media.OfferTCP(p.offeredTCP())
 			if err := n.media.Offer(now); err != nil {
-				n.logger.Warn("media addresses stay as they were", "error", err)
+				n.logger.Warn("cannot update the media addresses", "error", err)
 			}
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(lookEvery):
+		case <-time.After(interfacesEvery):
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"rotunda/node/config"
 )
 
-// Which addresses browsers are told to send media to.
+// TestOfferedAddresses checks the ICE candidates of the media port.
 func TestOfferedAddresses(t *testing.T) {
 	list := func(s string) (all []netip.Addr) {
 		for _, a := range strings.Fields(s) {
@@ -29,16 +29,16 @@ func TestOfferedAddresses(t *testing.T) {
 		{"a machine at home", "", "", "", "127.0.0.1 ::1 10.0.0.2 fd00::2", any6, "10.0.0.2 fd00::2"},
 		{"the same by IPv4 alone", "", "", "", "127.0.0.1 ::1 10.0.0.2 fd00::2", any4, "10.0.0.2"},
 		{"no network", "", "", "", "127.0.0.1 ::1", any4, "127.0.0.1"},
-		{"an address outside before that of the office", "", "", "", "10.0.0.2 192.0.2.2", any4, "192.0.2.2 10.0.0.2"},
+		{"a public address before a private one", "", "", "", "10.0.0.2 192.0.2.2", any4, "192.0.2.2 10.0.0.2"},
 		{"a name, behind 1:1 NAT", "", "fra1.example.org", "192.0.2.7", "127.0.0.1 10.0.0.2", any6, "192.0.2.7 10.0.0.2"},
-		{"a name that leads to the machine", "", "fra1.example.org", "192.0.2.7", "192.0.2.7", any6, "192.0.2.7"},
+		{"a name that resolves to the machine", "", "fra1.example.org", "192.0.2.7", "192.0.2.7", any6, "192.0.2.7"},
 		{"a name that /etc/hosts has", "", "fra1.example.org", "127.0.1.1", "10.0.0.2", any6, "10.0.0.2"},
 		{"a name without an answer", "", "fra1.example.org", "", "10.0.0.2", any6, "10.0.0.2"},
 		{"an address as host", "", "192.0.2.7", "", "10.0.0.2", any6, "192.0.2.7"},
 		{"as configured", "192.0.2.9", "192.0.2.7", "", "10.0.0.2", any6, "192.0.2.9"},
 		{"seventeen addresses", "", "", "", many, any4, strings.Join(strings.Fields(many)[:16], " ")},
 	} {
-		p := place{host: c.host, named: list(c.named), own: list(c.own), bound: netip.MustParseAddrPort(c.bound)}
+		p := mediaAddresses{host: c.host, named: list(c.named), own: list(c.own), bound: netip.MustParseAddrPort(c.bound)}
 		var err error
 		if p.advertise, err = advertised(strings.Fields(c.advertise), 8081); err != nil {
 			t.Fatal(err)
@@ -56,8 +56,8 @@ func TestOfferedAddresses(t *testing.T) {
 	}
 }
 
-// A host that leads others nowhere is a mistake that --check names, with the key that mends it.
-func TestAdvertiseIsAskedFor(t *testing.T) {
+// --check reports a host that resolves only to loopback, and names the key that fixes it.
+func TestCheckMedia(t *testing.T) {
 	for _, c := range []struct {
 		host      string
 		advertise []string
@@ -85,7 +85,7 @@ func TestOfferedTCP(t *testing.T) {
 		{"TLS on another address", "203.0.113.11", false, 443, "[203.0.113.11:443]"},
 		{"TLS behind a NAT", "10.0.0.2", false, 443, "[203.0.113.10:443 [2001:db8::1]:443 10.0.0.2:443]"},
 	} {
-		p := place{advertise: media, web: netip.MustParseAddr(c.web), shared: c.shared, tlsPort: c.tlsPort}
+		p := mediaAddresses{advertise: media, web: netip.MustParseAddr(c.web), shared: c.shared, tlsPort: c.tlsPort}
 		if got := fmt.Sprint(p.offeredTCP()); got != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
 		}

@@ -15,66 +15,69 @@ import (
 	"rotunda/node/config"
 )
 
-// A mesh has one control log: a room in another one is unknown to everybody else. So each node tells all others which log it has, and
-// whoever hears of another one says so instead of taking people in.
+// A mesh must have one control log, because a room in a second log is unknown to the other nodes. Each node therefore
+// announces which log it uses. A node that sees another log reports the split, and stops being ready if its own log
+// should be abandoned.
 
 const (
-	// lookAtLog is how often a node looks whether there is something new to tell or to say, and lookAtNone the same while its log is not open.
-	lookAtLog, lookAtNone = time.Second, 100 * time.Millisecond
-	// tellLogAgain is how often a node tells the others again, should somebody have missed it: each time idle nodes connect for that. Newcomers are
-	// told soon, by all nodes within tellLogEach for each of them.
-	tellLogAgain = 10 * time.Minute
-	tellLogEach  = 50 * time.Millisecond
-	// splitTold is after how many looks in a row another log is said to be there: where one has taken the place of another, some nodes hear of it
-	// a moment before the others, and which of two has rooms is heard a moment later.
-	splitTold = 3
-	// tellNoneEvery is how often a node whose log is not open tells that: others may wait for its word.
-	tellNoneEvery = time.Second
-	// silentFor is how long a member says nothing that is of the first release, which has no word for it.
+	// logCheckEvery is how often a node checks for changes to announce or report. logCheckStarting applies while its
+	// log is not open.
+	logCheckEvery, logCheckStarting = time.Second, 100 * time.Millisecond
+	// announceEvery is how often a node repeats its announcement in case it was missed. It is long, because idle nodes
+	// must connect for it. After a node joins, all nodes announce within announcePerNode times the number of nodes.
+	announceEvery   = 10 * time.Minute
+	announcePerNode = 50 * time.Millisecond
+	// splitChecks is how many consecutive checks must find another log before the split is reported. When a log is
+	// replaced, nodes learn of it at slightly different times, and the room counts arrive later still.
+	splitChecks = 3
+	// announceStarting is how often a node announces while its log is not open, because others may be waiting for it.
+	announceStarting = time.Second
+	// silentFor is how long a member must be silent to count as running the first release, which sends no
+	// announcements.
 	silentFor = 10 * time.Second
 )
 
-// logWord is what a node says of its control log.
-type logWord struct {
-	Log   string `json:"log"`   // its id; empty: it is not open yet
-	Keeps bool   `json:"keeps"` // the node keeps it, alone or with others
-	Empty bool   `json:"empty"` // there is nothing in it yet, and it may as well be another one
-	Write string `json:"write"` // the section log of a configuration that leads to it
+// logAnnouncement describes a node's control log to the other nodes.
+type logAnnouncement struct {
+	Log   string `json:"log"`   // the log's id; empty until it is open
+	Keeps bool   `json:"keeps"` // the node is a control node
+	Empty bool   `json:"empty"` // the node has no log data yet, and could join any log
+	Write string `json:"write"` // the log section of a configuration that uses this log
 	Rooms int    `json:"rooms"`
-	At    int64  `json:"at"`    // ms since 1970; an older word does not take the place of a newer one
-	Began int64  `json:"began"` // when the node's process began to tell, in the same way
+	At    int64  `json:"at"`    // ms since 1970; an older announcement never replaces a newer one
+	Began int64  `json:"began"` // when the node's process started announcing, ms since 1970
 
 	Private bool `json:"private,omitempty"` // the node supports private rooms
 }
 
-// logWords are the newest words of all nodes, this one's own among them.
-type logWords struct {
-	mu   sync.Mutex // guards the rest
-	said map[rotunda.NodeID]logWord
-	met  map[rotunda.NodeID]time.Time // since when the other members are there
-	came bool                         // somebody who may not have heard this node's word; newcomers resets it
+// logAnnouncements holds the newest announcement of each node, including this one.
+type logAnnouncements struct {
+	mu        sync.Mutex // guards the rest
+	latest    map[rotunda.NodeID]logAnnouncement
+	firstSeen map[rotunda.NodeID]time.Time // when each live member was first seen
+	newcomer  bool                         // a node may have missed this node's announcement; newcomers resets it
 }
 
-// take notes a node's word. Who speaks for the first time has heard nothing yet.
-func (l *logWords) take(node rotunda.NodeID, w logWord) {
+// record stores a node's announcement. A node that announces for the first time since it started counts as a newcomer.
+func (l *logAnnouncements) record(node rotunda.NodeID, w logAnnouncement) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.said == nil {
-		l.said = map[rotunda.NodeID]logWord{}
+	if l.latest == nil {
+		l.latest = map[rotunda.NodeID]logAnnouncement{}
 	}
-	before, known := l.said[node]
-	l.came = l.came || !known || w.Began != before.Began
+	before, known := l.latest[node]
+	l.newcomer = l.newcomer || !known || w.Began != before.Began
 	if w.At > before.At {
-		l.said[node] = w
+		l.latest[node] = w
 	}
 }
 
-// all reports whether every node that is up has said which log it has: those of the first release do not.
-func (l *logWords) all(members []rotunda.Member) bool {
+// all reports whether every live node has announced its log. Nodes of the first release never do.
+func (l *logAnnouncements) all(members []rotunda.Member) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, m := range members {
-		if _, said := l.said[m.ID]; m.State.Up() && !said {
+		if _, said := l.latest[m.ID]; m.State.Up() && !said {
 			return false
 		}
 	}
@@ -82,14 +85,14 @@ func (l *logWords) all(members []rotunda.Member) bool {
 }
 
 // allPrivate reports whether every other node that is up supports private rooms.
-func (l *logWords) allPrivate(self rotunda.NodeID, members []rotunda.Member) bool {
+func (l *logAnnouncements) allPrivate(self rotunda.NodeID, members []rotunda.Member) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return !slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID != self && m.State.Up() && !l.said[m.ID].Private })
+	return !slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID != self && m.State.Up() && !l.latest[m.ID].Private })
 }
 
-// split says who has another log than this node.
-func (l *logWords) split(self rotunda.NodeID, members []rotunda.Member) logSplit {
+// split returns which nodes use a different log than this one.
+func (l *logAnnouncements) split(self rotunda.NodeID, members []rotunda.Member) logSplit {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	up := 1
@@ -99,14 +102,14 @@ func (l *logWords) split(self rotunda.NodeID, members []rotunda.Member) logSplit
 		case m.State.Up():
 			up++
 		default:
-			delete(l.said, m.ID)
+			delete(l.latest, m.ID)
 		}
 	}
-	return compareLogs(self, up, l.said)
+	return compareLogs(self, up, l.latest)
 }
 
-// meet notes who is there, and forgets the words of those who are gone.
-func (l *logWords) meet(members []rotunda.Member, now time.Time) {
+// updateMembers records the live members, and forgets the announcements of those that are gone.
+func (l *logAnnouncements) updateMembers(members []rotunda.Member, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	met := map[rotunda.NodeID]time.Time{}
@@ -114,58 +117,59 @@ func (l *logWords) meet(members []rotunda.Member, now time.Time) {
 		if !m.State.Up() {
 			continue
 		}
-		since, known := l.met[m.ID]
+		since, known := l.firstSeen[m.ID]
 		if !known {
-			since, l.came = now, true
+			since, l.newcomer = now, true
 		}
 		met[m.ID] = since
 	}
-	for id := range l.met { // a word may come before gossip has heard of its node
+	for id := range l.firstSeen { // not l.latest: an announcement may arrive before gossip knows its node
 		if _, there := met[id]; !there {
-			delete(l.said, id)
+			delete(l.latest, id)
 		}
 	}
-	l.met = met
+	l.firstSeen = met
 }
 
-// newcomers reports whether somebody has come since the last time it was asked.
-func (l *logWords) newcomers() bool {
+// newcomers reports whether a node has joined or restarted since the last call.
+func (l *logAnnouncements) newcomers() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	came := l.came
-	l.came = false
+	came := l.newcomer
+	l.newcomer = false
 	return came
 }
 
-// mayBegin says why a control node with nothing in its log may not begin one with the others yet; empty: it may.
-func (l *logWords) mayBegin(self rotunda.NodeID, control []config.ControlNode, now time.Time) string {
+// mayBegin returns why a control node with an empty log may not bootstrap a new one yet, or "" if it may.
+func (l *logAnnouncements) mayBegin(self rotunda.NodeID, control []config.ControlNode, now time.Time) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, id := range slices.Sorted(maps.Keys(l.said)) {
-		if w := l.said[id]; id != self && w.Keeps && !w.Empty {
-			return fmt.Sprintf("%s has a control log, and is not open to this node: start it with the same log.control, which has it in it", id)
+	for _, id := range slices.Sorted(maps.Keys(l.latest)) {
+		if w := l.latest[id]; id != self && w.Keeps && !w.Empty {
+			return fmt.Sprintf("%s has a control log that this node cannot join: restart it with the same log.control, which must list it", id)
 		}
 	}
 	for _, c := range control {
-		_, said := l.said[c.ID]
-		since, there := l.met[c.ID]
+		_, said := l.latest[c.ID]
+		since, there := l.firstSeen[c.ID]
 		if c.ID != self && !said && (!there || now.Sub(since) < silentFor) {
-			return fmt.Sprintf("%s has not said whether it has a control log: start it, or take it out of log.control", c.ID)
+			return fmt.Sprintf("%s has not reported whether it has a control log: start it, or remove it from log.control", c.ID)
 		}
 	}
 	return ""
 }
 
-// logSplit is a mesh whose nodes have several logs.
+// logSplit describes a mesh whose nodes use different logs.
 type logSplit struct {
-	Others []rotunda.NodeID // have another log than this node; none: all is well
-	Behind bool             // this node's log is not the one to stay with, or it is not clear which that is
-	Write  string           // the section log that every node should have
+	Others []rotunda.NodeID // the nodes with a different log; empty if there is no split
+	Behind bool             // this node's log should be abandoned, or the mesh is split evenly
+	Write  string           // the log section that every node should have
 }
 
-// compareLogs compares what nodes say of their logs. Nodes of the first release say nothing, and count as having the same. A log with rooms
-// in it is the one to stay with before one that has none, and then the one that most nodes have; of two halves neither is.
-func compareLogs(self rotunda.NodeID, nodes int, said map[rotunda.NodeID]logWord) (s logSplit) {
+// compareLogs compares the nodes' announcements. Nodes of the first release send none, and count as having the same
+// log. The log to keep is one with rooms, and among those the one that most nodes use. In an even split, both halves
+// are behind.
+func compareLogs(self rotunda.NodeID, nodes int, said map[rotunda.NodeID]logAnnouncement) (s logSplit) {
 	own := said[self]
 	if own.Log == "" {
 		return s
@@ -205,36 +209,36 @@ func (s logSplit) String() string {
 	if len(names) > 1 {
 		verb = "have"
 	}
-	return fmt.Sprintf("%s %s another control log than this node, so rooms of one are unknown to the other: write `log: %s` into the configuration of every node, and restart those that had something else",
+	return fmt.Sprintf("%s %s another control log than this node, so they do not share rooms: set `log: %s` in the configuration of every node, and restart the nodes that you changed",
 		strings.Join(names, ", "), verb, s.Write)
 }
 
-// keepOneLog tells the other nodes which log this one has, and says when they have another, until ctx ends.
-func (n *Node) keepOneLog(ctx context.Context) error {
-	n.hear(floodLog, func(sealed []byte) error {
-		by, w, err := heard[logWord](n, floodLog, sealed)
+// watchLogIdentity announces this node's log and reports nodes with a different one, until ctx ends.
+func (n *Node) watchLogIdentity(ctx context.Context) error {
+	n.onFlood(floodLog, func(sealed []byte) error {
+		by, w, err := decodeFlood[logAnnouncement](n, floodLog, sealed)
 		if err == nil {
-			n.logs.take(by, w)
+			n.logs.record(by, w)
 		}
 		return err
 	})
-	told, due := logWord{Began: time.Now().UnixMilli()}, time.Time{}
-	splits := 0 // looks in a row that found another log
+	told, due := logAnnouncement{Began: time.Now().UnixMilli()}, time.Time{}
+	splits := 0 // consecutive checks that found another log
 	for {
-		members, now, again := n.mesh.Members(), time.Now(), lookAtLog
-		n.logs.meet(members, now)
+		members, now, again := n.mesh.Members(), time.Now(), logCheckEvery
+		n.logs.updateMembers(members, now)
 		log := n.log.Load()
 		if log == nil || log.ID() == "" {
-			again = lookAtNone
+			again = logCheckStarting
 		}
-		if soon := now.Add(rand.N(time.Duration(len(members)+1) * tellLogEach)); n.logs.newcomers() && soon.Before(due) {
+		if soon := now.Add(rand.N(time.Duration(len(members)+1) * announcePerNode)); n.logs.newcomers() && soon.Before(due) {
 			due = soon
 		}
 		if w := n.ownLog(told, !now.Before(due), now); w != told {
-			n.tellLog(w)
-			told, due = w, now.Add(tellLogAgain)
+			n.announceLog(w)
+			told, due = w, now.Add(announceEvery)
 			if w.Log == "" {
-				due = now.Add(tellNoneEvery)
+				due = now.Add(announceStarting)
 			}
 		}
 		full := 0.0
@@ -251,16 +255,16 @@ func (n *Node) keepOneLog(ctx context.Context) error {
 		n.metrics.LogOthers.Set(float64(len(s.Others)))
 		switch {
 		case len(s.Others) > 0:
-			if splits++; splits == splitTold {
+			if splits++; splits == splitChecks {
 				n.logger.Error("the mesh has more than one control log: " + s.String())
 			}
-		case splits >= splitTold:
+		case splits >= splitChecks:
 			n.logger.Info("the mesh has one control log again")
 			fallthrough
 		default:
 			splits = 0
 		}
-		if splits < splitTold {
+		if splits < splitChecks {
 			s = logSplit{}
 		}
 		n.split.Store(&s)
@@ -272,10 +276,11 @@ func (n *Node) keepOneLog(ctx context.Context) error {
 	}
 }
 
-// ownLog is what there is to say of this node's log: what was told last, where that is the same and not due again.
-func (n *Node) ownLog(told logWord, due bool, now time.Time) logWord {
+// ownLog returns the announcement of this node's log. It returns the previous one, told, if nothing has changed and no
+// repeat is due.
+func (n *Node) ownLog(told logAnnouncement, due bool, now time.Time) logAnnouncement {
 	log, control, begins := n.log.Load(), n.control.Load(), n.begins.Load()
-	w := logWord{Private: true, Keeps: begins != nil, At: now.UnixMilli(), Began: told.Began}
+	w := logAnnouncement{Private: true, Keeps: begins != nil, At: now.UnixMilli(), Began: told.Began}
 	if log != nil && control != nil && log.ID() != "" {
 		w.Log, w.Write = log.ID(), n.cfg.LogSection()
 	} else if w.Keeps {
@@ -283,7 +288,7 @@ func (n *Node) ownLog(told logWord, due bool, now time.Time) logWord {
 	} else {
 		return told
 	}
-	if w.Log != "" && (due || told.Rooms == 0) { // else there is no need to count them
+	if w.Log != "" && (due || told.Rooms == 0) { // otherwise the count is not needed
 		rooms := control.List("")
 		w.Rooms = len(rooms.Entries())
 	}
@@ -293,13 +298,13 @@ func (n *Node) ownLog(told logWord, due bool, now time.Time) logWord {
 	return told
 }
 
-// mayBegin says why this node may not begin a control log yet; empty: it may.
+// mayBegin returns why this node may not bootstrap a control log yet, or "" if it may.
 func (n *Node) mayBegin() string { return n.logs.mayBegin(n.cfg.ID, n.cfg.Log.Control, time.Now()) }
 
-// tellLog tells all nodes. Whoever does not hear it is told again.
-func (n *Node) tellLog(w logWord) {
-	n.logs.take(n.cfg.ID, w)
+// announceLog floods an announcement. Nodes that miss it receive the next repeat.
+func (n *Node) announceLog(w logAnnouncement) {
+	n.logs.record(n.cfg.ID, w)
 	if err := n.flood(floodLog, w); err != nil {
-		n.logger.Warn("the other nodes are not told which control log this one has", "error", err)
+		n.logger.Warn("cannot announce this node's control log to the other nodes", "error", err)
 	}
 }

@@ -34,5 +34,5 @@ func (n *Node) answerNeighbours(c *control.Control, kept *recording.Store) {
 		}
 		return c.Answer(ctx, question)
 	})
-	n.hear(floodFact, c.Heard)
+	n.onFlood(floodFact, c.Heard)
 }

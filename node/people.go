@@ -19,7 +19,7 @@ import (
 // openPeople opens this node's view of the people: who is refused, and what they say and show of themselves.
 func (n *Node) openPeople(log eventlog.Log) (*people.Store, *people.Gallery, error) {
 	store := people.New(people.Config{Log: log, Logger: n.logger, Outage: n.outage("refusals", floodRefusal)})
-	n.hear(floodRefusal, store.Heard)
+	n.onFlood(floodRefusal, store.Heard)
 	pictures, err := people.OpenGallery(people.GalleryConfig{
 		Folder: filepath.Join(n.cfg.Data, "avatars"), Self: n.cfg.ID, Members: n.mesh.Members, Shown: store.Shown,
 	})

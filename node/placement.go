@@ -29,8 +29,8 @@ func openGeoIP(cfg config.GeoIP) (*geo.Locator, error) {
 	return l, nil
 }
 
-// takeGeoIP starts to use a GeoIP file, or none.
-func (n *Node) takeGeoIP(l *geo.Locator) {
+// applyGeoIP starts to use a GeoIP file, or none.
+func (n *Node) applyGeoIP(l *geo.Locator) {
 	n.geo.Store(l)
 	if l == nil {
 		return

@@ -11,11 +11,11 @@ import (
 // Players that cannot measure are redirected by their address. Browsers, pinned clients and clients that have chosen a node are not.
 func TestGeoIPRedirect(t *testing.T) {
 	const melbourne, paris = "192.0.2.1", "192.0.2.129" // in the sample file
-	locator, err := openGeoIP(config.GeoIP{File: "geo/testdata/sample.mmdb", Regions: []string{string(testRegions[0]) + " DE", string(testRegions[1]) + " AU"}})
+	locator, err := openGeoIP(config.GeoIP{File: "internal/geo/testdata/sample.mmdb", Regions: []string{string(testRegions[0]) + " DE", string(testRegions[1]) + " AU"}})
 	must(t, err)
 	m := startNodesWith(t, 2, func(n *Node) {
 		n.cfg.HTTP.TrustedProxies = []string{"127.0.0.1"}
-		n.takeGeoIP(locator)
+		n.applyGeoIP(locator)
 	})
 	ada := m.guest(0, "Ada")
 	room := ada.createRoom("Everywhere")

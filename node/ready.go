@@ -10,7 +10,7 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// readyz answers whether new people should be sent here, and if not, why not.
+// readyz reports whether new clients should be sent to this node, and if not, why.
 func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	answer := func(w http.ResponseWriter, status int, body map[string]any) {
 		body["node"] = n.cfg.ID
@@ -47,7 +47,7 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	if len(split.Others) > 0 {
 		degraded = append(degraded, split.String())
 	}
-	if !n.control.Load().Available() { // live rooms go on without the log, and people may join them; only decisions wait
+	if !n.control.Load().Available() { // live rooms continue and can be joined without the log; only commands wait
 		degraded = append(degraded, "no new decisions, because the control log is not available"+n.cause())
 	}
 	if log := n.log.Load(); log != nil && log.Trouble() != "" && n.control.Load().Available() {
@@ -64,19 +64,19 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	answer(w, http.StatusOK, body)
 }
 
-// cause is why the control log is away, in brackets; empty: that is not known.
+// cause returns why the control log is unavailable, in parentheses, or "" if that is unknown.
 func (n *Node) cause() string {
 	if why := n.waits.Load(); why != nil && *why != "" {
 		return " (" + *why + ")"
 	}
 	if c := n.control.Load(); c != nil && c.Away() != nil {
-		return " (" + reason(c.Away()) + ")"
+		return " (" + logErrorDetail(c.Away()) + ")"
 	}
 	return ""
 }
 
-// reason is what an error of the control log says beyond that the log is away, and that time was up.
-func reason(err error) string {
+// logErrorDetail returns the text of a control log error without the generic "unavailable" prefix and timeout suffix.
+func logErrorDetail(err error) string {
 	text := err.Error()
 	if _, why, ok := strings.Cut(text, eventlog.ErrUnavailable.Error()+": "); ok {
 		text = why

@@ -191,8 +191,8 @@ func (a absences) second(now time.Time, id rotunda.RoomID, holders []rotunda.Nod
 	return ""
 }
 
-// recordingVersion changes whenever what may be kept of a room may have changed: with its log, and when its time is over. Of a room that is no
-// longer listed that is not known, and it changes every minute.
+// recordingVersion changes whenever the retention of a room's recording may have changed: with its log, and when it
+// expires. For a room that is no longer listed, it changes every minute.
 func recordingVersion(c *control.Control, id rotunda.RoomID, now time.Time, keep time.Duration) string {
 	s, ok := c.Room(id)
 	if !ok {
@@ -207,7 +207,7 @@ func (r recorded) Allowed() bool { return r.allowed }
 // recordedFile converts a result of the store to that of the API.
 func recordedFile(f *os.File, err error) (api.RecordedFile, error) {
 	if err != nil {
-		return api.RecordedFile{}, none(err)
+		return api.RecordedFile{}, recordingError(err)
 	}
 	etag, complete := recording.Describe(f)
 	return api.RecordedFile{File: f, ETag: etag, Complete: complete}, nil
@@ -231,14 +231,14 @@ func (r recorded) Index(ctx context.Context, id rotunda.RoomID) (api.RecordedInd
 	for _, skip := range index.Skips {
 		all.Skips = append(all.Skips, api.RecordedSkip(skip))
 	}
-	return all, none(err)
+	return all, recordingError(err)
 }
 
-// Kept is for how long a recording is there after its room.
+// Kept returns how long a recording is retained after its room ends.
 func (r recorded) Kept() time.Duration { return r.kept }
 
-// none translates the store's errors to those of the API.
-func none(err error) error {
+// recordingError translates the store's errors to those of the API.
+func recordingError(err error) error {
 	switch {
 	case errors.Is(err, recording.ErrNone):
 		return fs.ErrNotExist

@@ -7,7 +7,8 @@ import (
 	"rotunda"
 )
 
-// A node that is away for an upgrade keeps its part; one that is gone for good is replaced, by the same one whoever asks.
+// A holder that is down for an upgrade is not replaced. One that stays down is, and all nodes choose the same
+// replacement.
 func TestASecondCopy(t *testing.T) {
 	members := []rotunda.Member{{ID: "a", State: rotunda.Alive}, {ID: "c", State: rotunda.Alive}, {ID: "d", State: rotunda.Draining}, {ID: "e", State: rotunda.Alive}}
 	began := time.Unix(1_700_000_000, 0)
@@ -23,13 +24,13 @@ func TestASecondCopy(t *testing.T) {
 		}
 	}
 	if got := here.second(began.Add(time.Hour), "room", []rotunda.NodeID{"a", "b", "c"}, members); got != "" {
-		t.Errorf("there are two copies again, and %q is to make one", got)
+		t.Errorf("two copies exist, but %q was chosen for another", got)
 	}
 	here.second(began.Add(time.Hour), "room", holders, append(members, rotunda.Member{ID: "b", State: rotunda.Alive})) // it is back
 	if got := here.second(began.Add(2*time.Hour), "room", holders, members); got != "" {
-		t.Errorf("away for the first time again, and %q is to have a copy", got)
+		t.Errorf("the holder has only just gone down again, but %q was chosen", got)
 	}
 	if got := (absences{"b": began}).second(began.Add(time.Hour), "room", holders, members[:1]); got != "" {
-		t.Errorf("nobody else is there: %q", got)
+		t.Errorf("no other node exists, but %q was chosen", got)
 	}
 }

@@ -28,7 +28,7 @@ func (n *Node) Reload(cfg config.Config) error {
 		return fmt.Errorf("tls: %w", err)
 	}
 	if id.ID != n.cfg.ID || id.Region != n.cfg.Region {
-		return fmt.Errorf("tls.cert: it is of node %s in %s, and this is %s in %s", id.ID, id.Region, n.cfg.ID, n.cfg.Region)
+		return fmt.Errorf("tls.cert: the certificate is for node %s in %s, but this node is %s in %s", id.ID, id.Region, n.cfg.ID, n.cfg.Region)
 	}
 	gossipKeys, err := identity.LoadGossipKeys(cfg.Gossip.KeyFile)
 	if err != nil {
@@ -39,7 +39,7 @@ func (n *Node) Reload(cfg config.Config) error {
 		return fmt.Errorf("tokens: %w", err)
 	}
 	if k.signer == nil && (n.cfg.Tokens.Guests || n.cfg.OIDC.Issuer != "") {
-		return errors.New("tokens.signing_key: guests and people who sign in need one as long as this node runs")
+		return errors.New("tokens.signing_key: cannot be removed while the node runs, because guests and sign-in need it")
 	}
 	if n.cfg.HTTP.Cert != "" && cfg.HTTP.Cert != "" { // a door does not change between plain HTTP and TLS while it is open
 		if err := n.loadWebCertificate(cfg.HTTP); err != nil {
@@ -56,11 +56,11 @@ func (n *Node) Reload(cfg config.Config) error {
 	if err != nil {
 		return err
 	}
-	n.takeGeoIP(locator)
+	n.applyGeoIP(locator)
 	if was := n.cfg.TLS; (cfg.TLS.Cert != was.Cert || cfg.TLS.Key != was.Key || cfg.TLS.CA != was.CA) && len(n.cfg.Log.Control)+len(n.cfg.Log.Endpoints) > 0 {
-		n.logger.Warn("the control log goes on with the files that tls named at the start", "cert", was.Cert, "ca", was.CA)
+		n.logger.Warn("the control log keeps using the TLS files that were configured at startup", "cert", was.Cert, "ca", was.CA)
 	}
-	return errors.Join(n.take(id, gossipKeys, k), n.takeLimits(cfg.Limits), n.takeTargets(cfg.Webhooks))
+	return errors.Join(n.take(id, gossipKeys, k), n.takeLimits(cfg.Limits), n.applyTargets(cfg.Webhooks))
 }
 
 // takeLimits makes limits good, for whoever comes next.
@@ -149,10 +149,10 @@ func (n *Node) uncertified(now time.Time) (faults []string) {
 		}
 	}
 	if c := n.webCertificate.Load(); c != nil && now.After(c.Leaf.NotAfter) {
-		faults = append(faults, "the page's certificate (http.cert) ran out on "+c.Leaf.NotAfter.Format(time.DateOnly))
+		faults = append(faults, "the web certificate (http.cert) expired on "+c.Leaf.NotAfter.Format(time.DateOnly))
 	}
 	if end := n.identity.Load().NotAfter(); now.After(end) {
-		faults = append(faults, "the node's certificate (tls.cert) ran out on "+end.Format(time.DateOnly))
+		faults = append(faults, "the node's certificate (tls.cert) expired on "+end.Format(time.DateOnly))
 	}
 	return faults
 }

@@ -103,7 +103,7 @@ func openRelays(cfg config.TURN) (whip.Relays, error) {
 			return r, fmt.Errorf("%s: %w", f.key, err)
 		}
 		if b = bytes.TrimSpace(b); len(b) == 0 || bytes.ContainsAny(b, "\r\n") {
-			return r, fmt.Errorf("%s: %s has to have one line", f.key, f.name)
+			return r, fmt.Errorf("%s: %s must contain exactly one line", f.key, f.name)
 		}
 		f.to(b)
 	}

@@ -45,7 +45,7 @@ func (n *Node) refused(door *api.API, r *http.Request, q whip.Refusal) {
 }
 
 // errDraining refuses who asks a node that is being emptied.
-var errDraining = fmt.Errorf("%w: the node is being emptied", whip.ErrBusy)
+var errDraining = fmt.Errorf("%w: the node is draining", whip.ErrBusy)
 
 // sentOn makes of a refusal for want of room the way to a node that has some, if there is one.
 func (n *Node) sentOn(err error, q whip.Request) error {

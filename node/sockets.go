@@ -40,14 +40,14 @@ func (n *Node) openSockets(id *identity.Node) (err error) {
 	if streams != nil {
 		streams = n.reserveDescriptors(streams, false, nil)
 	}
-	n.place = place{host: n.cfg.Host, bound: socket.LocalAddr().(*net.UDPAddr).AddrPort()}
-	n.place.shared, n.place.web = n.cfg.SharesPort(), n.web.Addr().(*net.TCPAddr).AddrPort().Addr().Unmap()
-	_, n.place.tlsPort = publicTLS(n.cfg)
-	if n.place.advertise, err = advertised(n.cfg.Media.Advertise, n.place.bound.Port()); err == nil {
-		n.place.own, err = ownAddresses()
+	n.addresses = mediaAddresses{host: n.cfg.Host, bound: socket.LocalAddr().(*net.UDPAddr).AddrPort()}
+	n.addresses.shared, n.addresses.web = n.cfg.SharesPort(), n.web.Addr().(*net.TCPAddr).AddrPort().Addr().Unmap()
+	_, n.addresses.tlsPort = publicTLS(n.cfg)
+	if n.addresses.advertise, err = advertised(n.cfg.Media.Advertise, n.addresses.bound.Port()); err == nil {
+		n.addresses.own, err = ownAddresses()
 	}
 	if err == nil {
-		n.media, err = media.New(media.Config{Conn: socket, TCP: streams, Addresses: n.place.offered(), CPU: cputime.CPU, Metrics: n.metrics, Logger: n.logger})
+		n.media, err = media.New(media.Config{Conn: socket, TCP: streams, Addresses: n.addresses.offered(), CPU: cputime.CPU, Metrics: n.metrics, Logger: n.logger})
 	}
 	if err != nil {
 		if streams != nil {
@@ -55,7 +55,7 @@ func (n *Node) openSockets(id *identity.Node) (err error) {
 		}
 		return errors.Join(fmt.Errorf("media: %w", err), socket.Close())
 	}
-	n.media.OfferTCP(n.place.offeredTCP())
+	n.media.OfferTCP(n.addresses.offeredTCP())
 	if n.mesh, err = n.openMesh(id); err != nil {
 		return fmt.Errorf("cascade: %w", err)
 	}
@@ -76,8 +76,8 @@ func (n *Node) closeSockets() error {
 	return errors.Join(errs...)
 }
 
-// socketBuffer is what UDP sockets ask of the kernel, in bytes: a burst of every session's packets must not be dropped
-// while the reader is busy. The kernel may give less (net.core.rmem_max).
+// socketBuffer is the buffer size requested for UDP sockets, in bytes. It must hold a burst from every session while
+// the reader is busy. The kernel may grant less (net.core.rmem_max).
 const socketBuffer = 4 << 20
 
 func listenUDP(address string) (*net.UDPConn, error) {
@@ -92,7 +92,7 @@ func listenUDP(address string) (*net.UDPConn, error) {
 	return c, errors.Join(c.SetReadBuffer(socketBuffer), c.SetWriteBuffer(socketBuffer))
 }
 
-// mediaTries is how often a pair of ports is looked for where the system chooses: what is free for UDP need not be for TCP.
+// mediaTries bounds the attempts to bind port 0, because a free UDP port may be in use for TCP.
 const mediaTries = 8
 
 // listenMedia opens the media port for UDP and TCP. If the TCP port is shared with HTTP, the listener is nil.

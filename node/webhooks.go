@@ -20,7 +20,7 @@ import (
 // secretFileMax bounds a file with a webhook's secret, in bytes.
 const secretFileMax = 1024
 
-// openTargets reads the endpoints of a configuration, and says of each what is wrong.
+// openTargets reads the configured webhook endpoints and their secrets, and returns the problems of each.
 func openTargets(hooks []config.Webhook) (targets []webhook.Target, problems config.Problems) {
 	for i, w := range hooks {
 		fail := func(key string, err error) {
@@ -53,13 +53,13 @@ func readSecret(name string) (webhook.Secret, error) {
 	}
 	secret, err := webhook.ParseSecret(string(b))
 	if err != nil {
-		return secret, fmt.Errorf("%s: %w (make one with: rotunda keygen webhook)", name, err)
+		return secret, fmt.Errorf("%s: %w (generate one with: rotunda keygen webhook)", name, err)
 	}
 	return secret, nil
 }
 
-// takeTargets makes the endpoints of a configuration good.
-func (n *Node) takeTargets(hooks []config.Webhook) error {
+// applyTargets validates the configured endpoints and starts to use them.
+func (n *Node) applyTargets(hooks []config.Webhook) error {
 	targets, problems := openTargets(hooks)
 	if len(problems) > 0 {
 		return problems
@@ -71,21 +71,21 @@ func (n *Node) takeTargets(hooks []config.Webhook) error {
 	return nil
 }
 
-// openWebhooks returns this node's part in telling endpoints what happens.
+// openWebhooks creates this node's webhook sender.
 func (n *Node) openWebhooks(log eventlog.Log, rooms *control.Control) *webhook.Hooks {
 	h := webhook.New(webhook.Config{
 		Log: log, Rooms: rooms, Node: n.cfg.ID, Fences: len(n.regions.Keys) > 0, Members: n.mesh.Members, Alike: func() bool { return n.logs.all(n.mesh.Members()) },
 		Encode: api.Message, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.hooks.Store(h)
-	h.SetTargets(*n.targets.Load()) // a reload may have come between
+	h.SetTargets(*n.targets.Load()) // the configuration may have been reloaded meanwhile
 	return h
 }
 
-// mendWebhooks is webhook.Hooks.Mend, which are made after the control that calls it.
-func (n *Node) mendWebhooks(ctx context.Context) ([]string, error) { return n.hooks.Load().Mend(ctx) }
+// repairWebhooks calls webhook.Hooks.Mend. The indirection is needed because the hooks are created after their caller.
+func (n *Node) repairWebhooks(ctx context.Context) ([]string, error) { return n.hooks.Load().Mend(ctx) }
 
-// adminWebhooks adds the operator's verbs for webhooks to mux.
+// adminWebhooks registers the admin routes for webhooks.
 func (n *Node) adminWebhooks(mux *http.ServeMux) {
 	for pattern, do := range map[string]func(http.ResponseWriter, *http.Request, *webhook.Hooks) error{
 		"GET /v1/webhooks": func(w http.ResponseWriter, _ *http.Request, h *webhook.Hooks) error {

@@ -21,18 +21,18 @@ import (
 	"rotunda/node/config"
 )
 
-// hooked is an endpoint of webhooks that remembers what it was told.
-type hooked struct {
+// testEndpoint is a webhook endpoint that records what it receives.
+type testEndpoint struct {
 	*httptest.Server
-	secret string // the name of its file
+	secret string // path of the secret file
 
-	mu   sync.Mutex
-	told []string // bodies
-	at   map[string]time.Time
+	mu     sync.Mutex
+	bodies []string // bodies
+	at     map[string]time.Time
 }
 
-func newHooked(t *testing.T) *hooked {
-	h := &hooked{secret: filepath.Join(t.TempDir(), "webhook.secret"), at: map[string]time.Time{}}
+func newTestEndpoint(t *testing.T) *testEndpoint {
+	h := &testEndpoint{secret: filepath.Join(t.TempDir(), "webhook.secret"), at: map[string]time.Time{}}
 	must(t, os.WriteFile(h.secret, []byte(webhook.NewSecret()+"\n"), 0o600))
 	h.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
@@ -40,7 +40,7 @@ func newHooked(t *testing.T) *hooked {
 		_ = json.Unmarshal(b, &m)
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		h.told = append(h.told, string(b))
+		h.bodies = append(h.bodies, string(b))
 		if _, again := h.at[m.Type+" "+m.Room]; !again {
 			h.at[m.Type+" "+m.Room] = time.Now()
 		}
@@ -49,28 +49,29 @@ func newHooked(t *testing.T) *hooked {
 	return h
 }
 
-func (h *hooked) named() config.Webhook {
+func (h *testEndpoint) config() config.Webhook {
 	return config.Webhook{URL: h.URL, SecretFiles: []string{h.secret}, Networks: []string{"127.0.0.0/8"}}
 }
 
-func (h *hooked) heard(what string) (at time.Time) {
+func (h *testEndpoint) receivedAt(what string) (at time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.at[what]
 }
 
-// Endpoints hear of rooms at once, whichever node sends; what is kept in a region goes only to those that are named there.
+// Endpoints receive events promptly, whichever node sends them. Events of a room with a residency go only to endpoints
+// configured in its regions.
 func TestWebhooksOfAMesh(t *testing.T) {
 	t.Parallel()
-	inside, outside := newHooked(t), newHooked(t)
+	inside, outside := newTestEndpoint(t), newTestEndpoint(t)
 	m := startNodesWith(t, 3, func(n *Node) {
 		if n.cfg.Region == "us-east" {
-			must(t, n.takeTargets([]config.Webhook{outside.named()}))
+			must(t, n.applyTargets([]config.Webhook{outside.config()}))
 		} else {
-			must(t, n.takeTargets([]config.Webhook{inside.named()}))
+			must(t, n.applyTargets([]config.Webhook{inside.config()}))
 		}
 	})
-	sender := func(node int, of *hooked) (id rotunda.NodeID) {
+	sender := func(node int, of *testEndpoint) (id rotunda.NodeID) {
 		for _, s := range m.nodes[node].hooks.Load().List() {
 			if s.URL == of.URL {
 				id = s.Sender
@@ -82,14 +83,14 @@ func TestWebhooksOfAMesh(t *testing.T) {
 	var took []time.Duration
 	var host *person
 	for i := range 200 {
-		if i%40 == 0 { // nobody may open more at once
+		if i%40 == 0 { // stay below the per-user limit on new rooms
 			host = m.guest(i/40%3, "Ada")
 		}
 		var room string
 		took = append(took, m.took(func() {
 			room = host.createRoom("Open to all")
-			m.every(time.Millisecond, "both are told", func() bool {
-				return !inside.heard("created "+room).IsZero() && !outside.heard("created "+room).IsZero()
+			m.every(time.Millisecond, "both endpoints have the event", func() bool {
+				return !inside.receivedAt("created "+room).IsZero() && !outside.receivedAt("created "+room).IsZero()
 			})
 		}))
 		host.do("POST", "/rooms/"+room+"/end", nil, nil, http.StatusOK)
@@ -97,12 +98,12 @@ func TestWebhooksOfAMesh(t *testing.T) {
 	slices.Sort(took)
 	t.Logf("from the request for a room to two endpoints that know it: p50 %v, p99 %v", took[100], took[198])
 	if took[198] > time.Second {
-		t.Errorf("one room of a hundred was told of after %v", took[198])
+		t.Errorf("p99 delivery time is %v, want at most 1s", took[198])
 	}
 
 	var kept struct{ ID string }
 	m.guest(1, "Eve").do("POST", "/rooms", map[string]any{"title": "Zanzibar minutes", "regions": []string{"eu-west"}}, &kept, http.StatusCreated)
-	m.eventually("who is named inside is told", func() bool { return !inside.heard("created " + kept.ID).IsZero() })
+	m.eventually("the endpoint in the region has the event", func() bool { return !inside.receivedAt("created " + kept.ID).IsZero() })
 
 	stopped := 1
 	if sender(1, inside) == "ap-south-1" {
@@ -112,17 +113,18 @@ func TestWebhooksOfAMesh(t *testing.T) {
 	left := m.guest(0, "Bob")
 	room := left.createRoom("After the storm")
 	began := time.Now()
-	m.eventually("another node goes on", func() bool { return !inside.heard("created " + room).IsZero() })
+	m.eventually("another node takes over", func() bool { return !inside.receivedAt("created " + room).IsZero() })
 	t.Logf("another node went on after %v", time.Since(began))
-	m.eventually("the one outside is told of that too", func() bool { return !outside.heard("created " + room).IsZero() })
+	m.eventually("the endpoint outside the region has the event too", func() bool { return !outside.receivedAt("created " + room).IsZero() })
 	outside.mu.Lock()
 	defer outside.mu.Unlock()
-	if all := strings.Join(outside.told, "\n"); strings.Contains(all, kept.ID) || strings.Contains(all, "Zanzibar") {
-		t.Error("an endpoint that is named outside heard of a room that is kept inside")
+	if all := strings.Join(outside.bodies, "\n"); strings.Contains(all, kept.ID) || strings.Contains(all, "Zanzibar") {
+		t.Error("an endpoint outside the region received an event of a room with a residency")
 	}
 }
 
-// The feed of all rooms goes on at another node where its reader left off, and has nothing of rooms that are kept elsewhere.
+// The feed of all rooms resumes on another node where the reader left off, and omits rooms whose residency excludes the
+// node.
 func TestAllRoomsOfAMesh(t *testing.T) {
 	t.Parallel()
 	m := startNodes(t, 3)
@@ -141,7 +143,7 @@ func TestAllRoomsOfAMesh(t *testing.T) {
 			t.Fatalf("node %d answers %d", node, a.StatusCode)
 		}
 		lines := bufio.NewScanner(a.Body)
-		return func() (what string) { // of the next event of a kind that people make
+		return func() (what string) { // returns the next created or ended event
 			for lines.Scan() {
 				if id, ok := strings.CutPrefix(lines.Text(), "id: "); ok {
 					last = id
@@ -165,7 +167,7 @@ func TestAllRoomsOfAMesh(t *testing.T) {
 		t.Helper()
 		got := next()
 		if !strings.HasPrefix(got, event+" ") {
-			t.Errorf("told %q, want %q", got, event)
+			t.Errorf("got %q, want %q", got, event)
 		}
 		last = got[strings.LastIndexByte(got, ' ')+1:]
 	}
@@ -184,19 +186,19 @@ func TestAllRoomsOfAMesh(t *testing.T) {
 	want("ended " + second)
 }
 
-// A reload takes endpoints and their secrets over, and one with a mistake changes nothing.
+// A reload applies endpoints and their secrets. An invalid configuration changes nothing.
 func TestWebhooksAreReloaded(t *testing.T) {
 	t.Parallel()
-	h := newHooked(t)
+	h := newTestEndpoint(t)
 	m := startNodes(t, 1)
 	n := m.nodes[0]
 	cfg := n.cfg
-	cfg.Webhooks = []config.Webhook{h.named()}
+	cfg.Webhooks = []config.Webhook{h.config()}
 	must(t, n.Reload(cfg))
 	listed := func() int { return len(n.hooks.Load().List()) }
-	m.eventually("somebody sends", func() bool { l := n.hooks.Load().List(); return len(l) == 1 && l[0].Sender != "" })
+	m.eventually("the endpoint has a sender", func() bool { l := n.hooks.Load().List(); return len(l) == 1 && l[0].Sender != "" })
 	room := m.guest(0, "Ada").createRoom("Tides")
-	m.eventually("it is told", func() bool { return !h.heard("created " + room).IsZero() })
+	m.eventually("the endpoint has the event", func() bool { return !h.receivedAt("created " + room).IsZero() })
 	must(t, os.WriteFile(h.secret, []byte("no secret"), 0o600))
 	if err := n.Reload(cfg); err == nil || !strings.Contains(err.Error(), "webhooks[0].secret_files[0]") || listed() != 1 {
 		t.Errorf("with a mistake: %v, and %d endpoints", err, listed())

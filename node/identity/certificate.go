@@ -122,7 +122,7 @@ func (r NodeRequest) Valid() error {
 		}
 	}
 	if r.Life < 0 {
-		errs = append(errs, fmt.Errorf("life %v is negative", r.Life))
+		errs = append(errs, fmt.Errorf("lifetime %v is negative", r.Life))
 	}
 	return errors.Join(errs...)
 }
@@ -164,7 +164,7 @@ func (a *Authority) issue(r NodeRequest, key crypto.PublicKey, now time.Time) (*
 		end = a.cert.NotAfter
 	}
 	if !end.After(now) {
-		return nil, fmt.Errorf("the authority's certificate ran out on %s", a.cert.NotAfter.Format(time.DateOnly))
+		return nil, fmt.Errorf("the CA certificate expired on %s", a.cert.NotAfter.Format(time.DateOnly))
 	}
 	template := &x509.Certificate{
 		Subject:     pkix.Name{Organization: []string{"rotunda"}, CommonName: string(r.ID)},
@@ -216,7 +216,7 @@ func LoadNode(caFile, certFile, keyFile string, now time.Time) (*Node, error) {
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(ca) {
-		return nil, fmt.Errorf("%s: no certificate in it", caFile)
+		return nil, fmt.Errorf("%s: no certificate found", caFile)
 	}
 	chain, err := read(certFile)
 	if err != nil {
@@ -272,7 +272,7 @@ func readCert(file string) (*x509.Certificate, error) {
 // nodeName reads who a node certificate names.
 func nodeName(cert *x509.Certificate) (rotunda.Region, rotunda.NodeID, error) {
 	if len(cert.URIs) != 1 {
-		return "", "", fmt.Errorf("%d URI names, want the one of a node", len(cert.URIs))
+		return "", "", fmt.Errorf("the certificate has %d URI names, want one that names a node", len(cert.URIs))
 	}
 	path, ok := strings.CutPrefix(cert.URIs[0].String(), "spiffe://rotunda/node/")
 	region, id, both := strings.Cut(path, "/")

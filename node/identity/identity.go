@@ -49,7 +49,7 @@ type file struct {
 func create(files ...file) (err error) {
 	for _, f := range files { // the common refusal, before anything is written
 		if _, err := os.Lstat(f.path); err == nil {
-			return fmt.Errorf("%s is there already and is not overwritten: %w", f.path, fs.ErrExist)
+			return fmt.Errorf("refusing to overwrite %s: %w", f.path, fs.ErrExist)
 		}
 	}
 	var done []string
@@ -123,7 +123,7 @@ func read(path string) ([]byte, error) {
 		return nil, err
 	}
 	if info.Size() > fileSizeMax {
-		return nil, fmt.Errorf("%s: %d bytes are too many for a key or certificate file", path, info.Size())
+		return nil, fmt.Errorf("%s: too large for a key or certificate file (%d bytes)", path, info.Size())
 	}
 	return os.ReadFile(path)
 }

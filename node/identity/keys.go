@@ -105,7 +105,7 @@ func LoadGossipKeys(path string) ([][]byte, error) {
 	}
 	switch {
 	case len(keys) == 0:
-		return nil, errors.New(path + ": no key in it")
+		return nil, errors.New(path + ": no key found")
 	case len(keys) > gossipKeysMax:
 		return nil, fmt.Errorf("%s: %d keys, more than %d", path, len(keys), gossipKeysMax)
 	}

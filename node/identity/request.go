@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// NewRequest makes a node's private key and a request for its certificate (PKCS #10), both PEM: the key stays where the node is. Whose certificate it
-// will be is the authority's word.
+// NewRequest generates a node's private key and a certificate request (PKCS #10), both PEM. The key stays on the node.
+// The request names no subject, because the CA decides that.
 func NewRequest() (key, request []byte, err error) {
 	secret, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -29,25 +29,25 @@ func NewRequest() (key, request []byte, err error) {
 	return key, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: der}), err
 }
 
-// Sign answers a node's request: the files that CreateNode would make, by name and without the private key, and the certificates of the authorities that
-// the mesh believes (PEM), of which this has to be one.
-func (a *Authority) Sign(request []byte, r NodeRequest, believed []byte, now time.Time) (map[string][]byte, error) {
-	if !a.among(believed) {
-		return nil, errors.New("the nodes do not believe this authority: it is none of those in their tls.ca")
+// Sign answers a certificate request. It returns by name the files that CreateNode would write, without the private
+// key. trusted holds the mesh's CA certificates (PEM), which must include this authority's and are returned too.
+func (a *Authority) Sign(request []byte, r NodeRequest, trusted []byte, now time.Time) (map[string][]byte, error) {
+	if !a.among(trusted) {
+		return nil, errors.New("the nodes do not trust this CA: its certificate is not in their tls.ca")
 	}
 	block, _ := pem.Decode(request)
 	if block == nil || block.Type != "CERTIFICATE REQUEST" {
-		return nil, errors.New("no request for a certificate")
+		return nil, errors.New("not a PEM certificate request")
 	}
 	asked, err := x509.ParseCertificateRequest(block.Bytes)
 	if err == nil {
-		err = asked.CheckSignature() // who asks has the key
+		err = asked.CheckSignature() // proves possession of the key
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the request for a certificate: %w", err)
+		return nil, fmt.Errorf("invalid certificate request: %w", err)
 	}
 	if key, ok := asked.PublicKey.(*ecdsa.PublicKey); !ok || key.Curve != elliptic.P256() {
-		return nil, errors.New("the request for a certificate has no key of P-256")
+		return nil, errors.New("the certificate request must have a P-256 key")
 	}
 	cert, err := a.issue(r, asked.PublicKey, now)
 	if err != nil {
@@ -57,10 +57,10 @@ func (a *Authority) Sign(request []byte, r NodeRequest, believed []byte, now tim
 	if err != nil {
 		return nil, err
 	}
-	return map[string][]byte{AuthorityCert: believed, string(r.ID) + ".crt": certPEM(cert.Raw), region.path: region.data}, nil
+	return map[string][]byte{AuthorityCert: trusted, string(r.ID) + ".crt": certPEM(cert.Raw), region.path: region.data}, nil
 }
 
-// among reports whether the authority is one of those in a file.
+// among reports whether a PEM file contains the authority's certificate.
 func (a *Authority) among(file []byte) bool {
 	for {
 		var block *pem.Block
@@ -73,13 +73,13 @@ func (a *Authority) among(file []byte) bool {
 	}
 }
 
-// Install writes files that came from elsewhere into folder, all of them or none, and overwrites nothing. Those that are not for everybody are for
-// the owner alone.
+// Install writes received files into folder, either all or none, and never overwrites a file. Files other than
+// certificates and public keys get private permissions.
 func Install(folder string, files map[string][]byte) error {
 	var all []file
 	for name, data := range files {
 		if name == "" || name != filepath.Base(name) || !filepath.IsLocal(name) || strings.ContainsAny(name, `/\`) {
-			return fmt.Errorf("%.80q is not the name of a file", name)
+			return fmt.Errorf("invalid file name %.80q", name)
 		}
 		mode := privateMode
 		if s := filepath.Ext(name); s == ".crt" || s == ".pub" {

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// What an authority answers a request with is all that a node needs beside its key, which nobody else has seen.
+// The files that Sign returns, together with the node's private key, are enough to load the node's identity.
 func TestRequest(t *testing.T) {
 	now := time.Now()
 	a, err := CreateAuthority(t.TempDir(), "test", now)
@@ -27,8 +27,8 @@ func TestRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := NodeRequest{ID: "sin-1", Region: "ap-southeast", Hosts: []string{"192.0.2.30"}}
-	believed := append(certPEM(other.cert.Raw), certPEM(a.cert.Raw)...) // an authority is being replaced
-	files, err := a.Sign(request, r, believed, now)
+	trusted := append(certPEM(other.cert.Raw), certPEM(a.cert.Raw)...) // an authority is being replaced
+	files, err := a.Sign(request, r, trusted, now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,25 +49,25 @@ func TestRequest(t *testing.T) {
 		t.Errorf("installed over it: %v", err)
 	}
 	for what, try := range map[string]func() error{
-		"an authority that nobody believes": func() error { _, err := a.Sign(request, r, certPEM(other.cert.Raw), now); return err },
-		"no request":                        func() error { _, err := a.Sign([]byte("hello"), r, believed, now); return err },
+		"an untrusted authority": func() error { _, err := a.Sign(request, r, certPEM(other.cert.Raw), now); return err },
+		"no request":             func() error { _, err := a.Sign([]byte("hello"), r, trusted, now); return err },
 		"a changed request": func() error {
 			changed, _ := pem.Decode(request)
 			changed.Bytes[len(changed.Bytes)-1]++
-			_, err := a.Sign(pem.EncodeToMemory(changed), r, believed, now)
+			_, err := a.Sign(pem.EncodeToMemory(changed), r, trusted, now)
 			return err
 		},
-		"a file elsewhere": func() error { return Install(dir, map[string][]byte{"../x": nil}) },
-		"a file of a disk": func() error { return Install(dir, map[string][]byte{`c\x`: nil}) },
-		"no name":          func() error { return Install(dir, map[string][]byte{"": nil}) },
+		"a path outside the folder": func() error { return Install(dir, map[string][]byte{"../x": nil}) },
+		"a path with a backslash":   func() error { return Install(dir, map[string][]byte{`c\x`: nil}) },
+		"no name":                   func() error { return Install(dir, map[string][]byte{"": nil}) },
 	} {
 		if try() == nil {
-			t.Errorf("%s is taken", what)
+			t.Errorf("%s was accepted", what)
 		}
 	}
 }
 
-// Secret files are their owner's, and their group's where the folder hands its own on.
+// Secret files are readable by their owner, and also by the group if the directory is setgid.
 func TestModes(t *testing.T) {
 	for folder, want := range map[fs.FileMode]map[string]fs.FileMode{
 		0o700:                 {"a.key": 0o600, "a.crt": 0o644},

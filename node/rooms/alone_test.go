@@ -29,14 +29,14 @@ import (
 	"rotunda/node/media/ingest"
 )
 
-// alone is the rooms of a node that is alone in its mesh: real links and sockets, and a log in memory.
-type alone struct {
+// testNode runs the rooms of a single-node mesh, with real sockets and an in-memory log.
+type testNode struct {
 	*Rooms
 	t *testing.T
 
 	log       *eventlog.Memory
-	forgotten sync.Map           // when somebody deleted their profile, by user
-	letGo     map[*server]func() // of what open holds
+	forgotten sync.Map           // when each user deleted their profile
+	releases  map[*server]func() // releases the hold of open
 }
 
 const self = rotunda.NodeID("us-east-1")
@@ -48,11 +48,11 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func nobodys(rotunda.UserID) (people.Profile, bool) { return people.Profile{}, false }
+func noProfile(rotunda.UserID) (people.Profile, bool) { return people.Profile{}, false }
 
-func startAlone(t *testing.T) *alone { return startAloneOn(t, new(eventlog.Memory)) }
+func startNode(t *testing.T) *testNode { return startNodeOn(t, new(eventlog.Memory)) }
 
-func startAloneOn(t *testing.T, log *eventlog.Memory) *alone {
+func startNodeOn(t *testing.T, log *eventlog.Memory) *testNode {
 	t.Helper()
 	set := metrics.New("test", "")
 	links, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -69,10 +69,10 @@ func startAloneOn(t *testing.T, log *eventlog.Memory) *alone {
 	must(t, err)
 	c := control.New(control.Config{Log: log, Node: self, Region: id.Region, Metrics: set})
 	tasks := tasks.New()
-	a := &alone{t: t, log: log, letGo: map[*server]func(){}}
+	a := &testNode{t: t, log: log, releases: map[*server]func(){}}
 	a.Rooms = New(Config{
 		Node: self, Region: id.Region, Control: c, Mesh: mesh, Media: sessions, Ways: func(room.Hitless) []cascade.Option { return nil }, Tasks: tasks,
-		Profile: nobodys, Refused: func(token.Claims) error { return nil }, Players: func() int { return 1 }, Metrics: set, Logger: slog.New(slog.DiscardHandler),
+		Profile: noProfile, Refused: func(token.Claims) error { return nil }, Players: func() int { return 1 }, Metrics: set, Logger: slog.New(slog.DiscardHandler),
 		Forgotten: func(u rotunda.UserID) (at, latest time.Time) {
 			if when, ok := a.forgotten.Load(u); ok {
 				at = when.(time.Time)
@@ -106,26 +106,26 @@ func certificate(t *testing.T) *identity.Node {
 	return id
 }
 
-// patience is how long a test waits for what must happen. It is reached only where the test fails.
+// patience is how long a test waits for a condition. Only a failing test reaches it.
 const patience = time.Minute
 
-func (a *alone) eventually(what string, holds func() bool) {
+func (a *testNode) eventually(what string, holds func() bool) {
 	a.t.Helper()
 	for deadline := time.Now().Add(patience); !holds(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			a.t.Fatalf("not after %v: %s", patience, what)
+			a.t.Fatalf("timed out after %v waiting until %s", patience, what)
 		}
 	}
 }
 
-// open makes a live room whose host is ada, with others on its stage, all of them muted. It is held until the test ends.
-func (a *alone) open(title string, others ...rotunda.UserID) *server {
+// open creates a live room with host ada and other speakers, all muted. The room is held until the test ends.
+func (a *testNode) open(title string, others ...rotunda.UserID) *server {
 	a.t.Helper()
 	id, _, err := a.cfg.Control.Create(a.t.Context(), room.Actor{User: "ada", Name: "Ada"}, room.Create{Title: title, Node: self})
 	must(a.t, err)
 	r := a.hold(id)
-	a.letGo[r] = sync.OnceFunc(func() { a.release(r) })
-	a.t.Cleanup(a.letGo[r])
+	a.releases[r] = sync.OnceFunc(func() { a.release(r) })
+	a.t.Cleanup(a.releases[r])
 	_, err = r.current(a.t.Context())
 	must(a.t, err)
 	for _, u := range others {
@@ -135,20 +135,20 @@ func (a *alone) open(title string, others ...rotunda.UserID) *server {
 	return r
 }
 
-// do has somebody decide, "" the node itself, and waits until the room's server knows.
-func (a *alone) do(r *server, u rotunda.UserID, cmd room.Command) *room.State {
+// do runs a command as user u, or as the system if u is "", and waits until the room's server has applied it.
+func (a *testNode) do(r *server, u rotunda.UserID, cmd room.Command) *room.State {
 	a.t.Helper()
 	s, err := a.cfg.Control.Do(a.t.Context(), r.id, room.Actor{User: u, Name: string(u), System: u == ""}, cmd)
 	must(a.t, err)
-	a.eventually("the room knows", func() bool {
+	a.eventually("the server has applied the command", func() bool {
 		known := a.State(r.id)
 		return known != nil && known.Seq >= s.Seq
 	})
 	return s
 }
 
-// speak opens somebody's microphone and plays a tone into it until the test ends.
-func (a *alone) speak(r *server, u rotunda.UserID, hertz float64) {
+// speak opens a user's microphone and plays a tone into it until the test ends.
+func (a *testNode) speak(r *server, u rotunda.UserID, hertz float64) {
 	a.t.Helper()
 	enc, err := opus.NewEncoder(opus.EncoderConfig{})
 	must(a.t, err)
@@ -184,10 +184,10 @@ func (a *alone) speak(r *server, u rotunda.UserID, hertz float64) {
 	}))
 }
 
-// listen adds somebody who takes audio.
-func (a *alone) listen(r *server, u rotunda.UserID) *player {
+// listen adds a player to the room.
+func (a *testNode) listen(r *server, u rotunda.UserID) *player {
 	a.t.Helper()
-	p := newPlayer(u, string(u), quiet{})
+	p := newPlayer(u, string(u), discard{})
 	must(a.t, r.join(p))
 	return p
 }

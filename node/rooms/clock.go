@@ -14,40 +14,40 @@ import (
 	"rotunda/node/internal/timer"
 )
 
-// clocks do what rooms have to do at a time. There is one for each core, however many rooms there are.
+// clocks run the timers of all rooms. There is one clock per core, regardless of the number of rooms.
 type clocks []*clock
 
 type clock struct {
-	late  time.Duration // mean time by which hands came late; it belongs to run
-	short atomic.Bool   // it has been too late for a while
-	since time.Time     // when it was late last; it belongs to run
+	late       time.Duration // moving average of how late timers fire; owned by run
+	overloaded atomic.Bool   // late exceeded lateMax within the last overloadHold
+	since      time.Time     // when late last exceeded lateMax; owned by run
 
 	mu    sync.Mutex // guards what follows
-	due   hands
-	awake bool         // it looks for itself what is due
-	ring  *timer.Alarm // nil: the clock does not run
+	due   timerHeap
+	awake bool         // run is firing timers and will check the heap again without an alarm
+	alarm *timer.Alarm // nil until the clock runs
 }
 
-// grid is how far apart the times are at which everything is done that need not be done to the millisecond: to wake up costs more than most of it.
+// grid is the interval to which imprecise timers are aligned, because a wakeup costs more than most of their work.
 const grid = 20 * time.Millisecond
 
-// onGrid is the next time on the grid, at or after the one given.
+// onGrid rounds a time up to the grid.
 func onGrid(at time.Time) time.Time {
-	return beginning.Add((at.Sub(beginning) + grid - 1).Truncate(grid))
+	return processStart.Add((at.Sub(processStart) + grid - 1).Truncate(grid))
 }
 
-// hand is what one room does at a time.
-type hand struct {
+// roomTimer is a repeating timer of one room.
+type roomTimer struct {
 	clock *clock
-	do    func(now time.Time) (next time.Time) // zero: not until soon is called
+	do    func(now time.Time) (next time.Time) // returns when to fire next; zero: wait for schedule
 	at    time.Time                            // guarded by clock.mu
-	order int64                                // at, as a number
-	place int                                  // in clock.due, or none; guarded by clock.mu
+	order int64                                // at, in ns since processStart
+	index int                                  // index in clock.due, or none; guarded by clock.mu
 }
 
 const none = -1
 
-var beginning = time.Now()
+var processStart = time.Now()
 
 func newClocks() clocks {
 	all := make(clocks, runtime.GOMAXPROCS(0))
@@ -57,12 +57,12 @@ func newClocks() clocks {
 	return all
 }
 
-// hand returns one that waits for soon.
-func (all clocks) hand(do func(now time.Time) time.Time) *hand {
-	return &hand{clock: all[rand.IntN(len(all))], do: do, place: none}
+// newTimer returns a timer on a random clock. It does not fire until it is scheduled.
+func (all clocks) newTimer(do func(now time.Time) time.Time) *roomTimer {
+	return &roomTimer{clock: all[rand.IntN(len(all))], do: do, index: none}
 }
 
-// run goes until ctx ends.
+// run fires timers until ctx ends.
 func (all clocks) run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, c := range all {
@@ -75,14 +75,14 @@ func (c *clock) run(ctx context.Context) {
 	ring := timer.New()
 	defer ring.Close()
 	c.mu.Lock()
-	c.ring = ring
+	c.alarm = ring
 	c.mu.Unlock()
 	for {
 		for h, due := c.next(); h != nil; h, due = c.next() {
 			now := time.Now()
-			c.judge(now, now.Sub(due))
+			c.observeDelay(now, now.Sub(due))
 			if next := h.do(now); !next.IsZero() {
-				h.soon(next)
+				h.schedule(next)
 			}
 		}
 		select {
@@ -94,25 +94,26 @@ func (c *clock) run(ctx context.Context) {
 }
 
 const (
-	// lateMax is how late a clock may be on average until its rooms are spared, and shortFor is how long they are after that.
-	lateMax, shortFor = 15 * time.Millisecond, time.Second
-	// lateWeight is the inverse weight of the newest hand in that average.
+	// A clock is overloaded while its average delay exceeds lateMax, and for overloadHold afterwards.
+	lateMax, overloadHold = 15 * time.Millisecond, time.Second
+	// lateWeight is the inverse weight of the newest sample in that average.
 	lateWeight = 64
 )
 
-// judge notes how late a hand comes: a clock that cannot keep up has its rooms spared, or all of them would get later still.
-func (c *clock) judge(now time.Time, late time.Duration) {
+// observeDelay records how late a timer fired. The rooms of an overloaded clock reduce their mixing work, so that the
+// delay does not keep growing.
+func (c *clock) observeDelay(now time.Time, late time.Duration) {
 	c.late += (late - c.late) / lateWeight
 	if c.late > lateMax {
 		c.since = now
 	}
-	if short := now.Sub(c.since) < shortFor; short != c.short.Load() {
-		c.short.Store(short)
+	if short := now.Sub(c.since) < overloadHold; short != c.overloaded.Load() {
+		c.overloaded.Store(short)
 	}
 }
 
-// next takes out a hand whose time has come, and says which that was. Where there is none it sets the alarm.
-func (c *clock) next() (h *hand, due time.Time) {
+// next removes and returns a timer that is due, with its deadline. If none is due, it sets the alarm and returns nil.
+func (c *clock) next() (h *roomTimer, due time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.awake = false
@@ -120,67 +121,67 @@ func (c *clock) next() (h *hand, due time.Time) {
 		return nil, due
 	}
 	if wait := time.Until(c.due[0].at); wait > 0 {
-		c.ring.Set(wait)
+		c.alarm.Set(wait)
 		return nil, due
 	}
 	c.awake = true
-	h = heap.Pop(&c.due).(*hand)
+	h = heap.Pop(&c.due).(*roomTimer)
 	return h, h.at
 }
 
-// soon has it done at that time, if that is not to happen before.
-func (h *hand) soon(at time.Time) {
+// schedule makes the timer fire at the given time, unless it is already due earlier.
+func (h *roomTimer) schedule(at time.Time) {
 	c := h.clock
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case h.place == none:
-		h.at, h.order = at, int64(at.Sub(beginning))
+	case h.index == none:
+		h.at, h.order = at, int64(at.Sub(processStart))
 		heap.Push(&c.due, h)
 	case at.Before(h.at):
-		h.at, h.order = at, int64(at.Sub(beginning))
-		heap.Fix(&c.due, h.place)
+		h.at, h.order = at, int64(at.Sub(processStart))
+		heap.Fix(&c.due, h.index)
 	default:
 		return
 	}
-	if h.place == 0 && c.ring != nil && !c.awake {
-		c.ring.Set(time.Until(at))
+	if h.index == 0 && c.alarm != nil && !c.awake {
+		c.alarm.Set(time.Until(at))
 	}
 }
 
-// stop has it done no more until soon is called. It may be under way.
-func (h *hand) stop() {
+// stop cancels the timer until schedule is called again. It does not wait for a running callback.
+func (h *roomTimer) stop() {
 	c := h.clock
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if h.place != none {
-		heap.Remove(&c.due, h.place)
+	if h.index != none {
+		heap.Remove(&c.due, h.index)
 	}
 }
 
-// hands is a heap, the earliest first.
-type hands []*hand
+// timerHeap is a min-heap of timers, ordered by deadline.
+type timerHeap []*roomTimer
 
-func (l hands) Len() int           { return len(l) }
-func (l hands) Less(i, j int) bool { return l[i].order < l[j].order }
-func (l hands) Swap(i, j int) {
+func (l timerHeap) Len() int           { return len(l) }
+func (l timerHeap) Less(i, j int) bool { return l[i].order < l[j].order }
+func (l timerHeap) Swap(i, j int) {
 	l[i], l[j] = l[j], l[i]
-	l[i].place, l[j].place = i, j
+	l[i].index, l[j].index = i, j
 }
 
-// Push is for package heap.
-func (l *hands) Push(x any) {
-	h := x.(*hand)
-	h.place = len(*l)
+// Push implements heap.Interface.
+func (l *timerHeap) Push(x any) {
+	h := x.(*roomTimer)
+	h.index = len(*l)
 	*l = append(*l, h)
 }
 
-// Pop is for package heap.
-func (l *hands) Pop() any {
+// Pop implements heap.Interface.
+func (l *timerHeap) Pop() any {
 	last := len(*l) - 1
 	h := (*l)[last]
 	(*l)[last] = nil
 	*l = (*l)[:last]
-	h.place = none
+	h.index = none
 	return h
 }

@@ -14,27 +14,28 @@ import (
 	"rotunda/node/rooms/desired"
 )
 
-// enforceFor is how long after a decision we look for the person's packets. Everything that was under way has arrived by then.
+// enforceFor is how long after a decision the user's packets are tracked. All packets in flight have arrived by then.
 const enforceFor = time.Second
 
-// enforcement measures the time from a decision that mutes or removes somebody to the last packet of theirs that this node
-// forwards. The media path checks with one atomic load whether anything is being measured.
+// enforcement measures the time from a decision that mutes or removes a user to the last packet of theirs that this
+// node forwards. The media path checks with one atomic load whether anything is being measured.
 type enforcement struct {
 	metrics *metrics.Set
-	watches atomic.Pointer[[]*watch] // replaced, never changed; nil while nothing is measured
+	watches atomic.Pointer[[]*watch] // copy-on-write; nil while nothing is measured
 
 	mu   sync.Mutex // held while watches is replaced; guards seen
 	seen []decision // the latest decisions measured here
 }
 
-// decision is one event or fact that takes something from one person. An event about several people makes several decisions.
+// decision is one event or offline decision that restricts one user. An event about several users makes several
+// decisions.
 type decision struct {
 	event string // the event's id
 	user  rotunda.UserID
 }
 
-// seenMax bounds how many measured decisions we remember. While the log is away, a decision arrives as a fact first and as an
-// event later.
+// seenMax bounds how many measured decisions are remembered. While the log is unavailable, a decision arrives twice:
+// first as an offline decision, and later as an event.
 const seenMax = 1024
 
 // watch is one decision being measured.
@@ -48,15 +49,15 @@ type watch struct {
 	times [forwardedMax]atomic.Int64 // when the latest of them were forwarded, ns since 1970
 }
 
-// forwardedMax is how many packets of a person have their time kept: more than a second of a voice that arrives twice, in the
-// program and by itself.
+// forwardedMax is how many forwarding times are kept per user. It covers more than a second of a speaker who arrives
+// twice, in the program and as a separate stream.
 const forwardedMax = 128
 
 // forwarded records a packet.
 func (w *watch) forwarded(now time.Time) { w.times[(w.n.Add(1)-1)%forwardedMax].Store(now.UnixNano()) }
 
-// last returns when the last packet was forwarded, in ns since 1970, or 0 if none was. A time before limits it to earlier
-// packets.
+// last returns when the last packet was forwarded, in ns since 1970, or 0 if none was. If before is not zero, only
+// earlier packets count.
 func (w *watch) last(before time.Time) (last int64) {
 	for i := range min(w.n.Load(), forwardedMax) {
 		if at := w.times[i].Load(); at > last && (before.IsZero() || at < before.UnixNano()) {
@@ -66,8 +67,8 @@ func (w *watch) last(before time.Time) (last int64) {
 	return last
 }
 
-// news reports whether a decision is new here, and remembers it.
-func (e *enforcement) news(d decision) bool {
+// markSeen remembers a decision and reports whether it is new.
+func (e *enforcement) markSeen(d decision) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if d.event == "" {
@@ -110,7 +111,7 @@ func (e *enforcement) mixed(now time.Time, sources *rotunda.Sources) {
 	}
 }
 
-// voice records a packet of a speaker's own stream that goes to somebody.
+// voice records a forwarded packet of a speaker's own stream.
 func (e *enforcement) voice(now time.Time, ssrc rotunda.SSRC) {
 	list := e.watches.Load()
 	if list == nil {
@@ -123,11 +124,11 @@ func (e *enforcement) voice(now time.Time, ssrc rotunda.SSRC) {
 	}
 }
 
-// settle ends the measurements whose time is over.
+// settle ends the measurements that have expired.
 func (e *enforcement) settle(now time.Time) { e.finish(now, "", time.Time{}) }
 
-// finish ends the measurements whose time is over, and those of a person who may be heard again since a given time. Packets
-// after that time do not count: the mixer may have learnt of the decision before this node did.
+// finish ends the measurements that have expired, and those of the user again, who was unmuted at since. Packets after
+// that time do not count, because the mixer may have applied the unmute before this node did.
 func (e *enforcement) finish(now time.Time, again rotunda.UserID, since time.Time) {
 	if e.watches.Load() == nil {
 		return
@@ -156,8 +157,8 @@ func (e *enforcement) finish(now time.Time, again rotunda.UserID, since time.Tim
 	e.watches.Store(&going)
 }
 
-// restricted lists what a change takes from people who still had it, and when that was decided. One decision can arrive twice,
-// as a fact and as an event, in either order or together. It counts once.
+// restricted returns the new restrictions in a change, and when each was decided. A decision can arrive both as an
+// offline decision and as an event, in either order or together. It counts once.
 func restricted(before *room.State, c control.Change) map[decision]time.Time {
 	what := map[decision]time.Time{}
 	if before == nil {
@@ -197,8 +198,9 @@ func restricted(before *room.State, c control.Change) map[decision]time.Time {
 	return what
 }
 
-// expel ends the sessions of people who are banned or who were removed since they joined, and all sessions when the room is
-// over. A node that was far behind receives the room's state instead of the removal. The caller holds r.mu.
+// expel ends the sessions of users who are banned or were removed since they joined, and all sessions when the room has
+// ended. It also checks the state, because a node that was far behind receives a snapshot instead of the removal event.
+// The caller holds r.mu.
 func (r *server) expel(c control.Change) {
 	gone := map[rotunda.UserID]bool{}
 	now := time.Now()
@@ -208,38 +210,38 @@ func (r *server) expel(c control.Change) {
 		}
 		gone[e.User] = true
 		if ssrc := r.state.SSRC(e.User); ssrc != 0 && now.Sub(e.At) < historyAge {
-			r.audience.tape.withhold(now, ssrc)
+			r.audience.rewind.withhold(now, ssrc)
 		}
 	}
 	for _, p := range *r.audience.players.Load() {
 		removal, _ := r.state.Removed(p.user)
 		unadmitted := p.visitor != nil && !r.state.Admits(*p.visitor)
 		if unadmitted || r.state.Phase == room.Ended || gone[p.user] || removal.At.After(p.removed) || p.user != "" && r.state.Banned(p.user) {
-			end(p.session, whyOver(r.state))
+			end(p.session, closeReason(r.state))
 		}
 	}
 }
 
-// whyOver is the reason that a client reads when its session ends because of the room's state.
-func whyOver(s *room.State) string {
+// closeReason returns the reason reported to a client whose session ends because of the room's state.
+func closeReason(s *room.State) string {
 	if s.Phase == room.Ended {
 		return whip.RoomOver
 	}
 	return whip.Removed
 }
 
-// historyAge is the age from which a decision is history: this node carries it out and does not measure it.
+// historyAge is the age from which a decision is applied without being measured.
 const historyAge = time.Minute
 
-// enforce applies a change and measures what it takes from people who have something to do with this node. The caller holds
-// r.mu.
+// enforce applies a change. It measures the restrictions of users who speak or may be heard on this node. The caller
+// holds r.mu.
 func (r *server) enforce(was *room.State, c control.Change) {
 	var before []*watch
 	mics := map[rotunda.UserID]*mic{}
 	players := r.audience.users()
 	for d, decided := range restricted(was, c) {
 		m := r.mics[d.user]
-		if (m != nil || len(players) > 0) && time.Since(decided) < historyAge && r.enforced.news(d) {
+		if (m != nil || len(players) > 0) && time.Since(decided) < historyAge && r.enforced.markSeen(d) {
 			before = append(before, &watch{user: d.user, ssrc: c.State.SSRC(d.user), decided: decided})
 			mics[d.user] = m
 		}
@@ -262,8 +264,8 @@ func (r *server) enforce(was *room.State, c control.Change) {
 	}
 }
 
-// silence makes this node drop all frames of people who were heard here and may no longer be, whoever sends them. The caller
-// holds r.mu.
+// silence makes this node drop all frames of known speakers who are now muted or off stage, whichever node sends them.
+// The caller holds r.mu.
 func (r *server) silence(view desired.Room) {
 	audible := map[rotunda.UserID]bool{}
 	for _, s := range view.Speakers {

@@ -13,8 +13,8 @@ import (
 	"rotunda/metrics"
 )
 
-// Who is muted and opens their microphone again at once is heard again; that is not how long the decision took.
-func TestHeardAgainIsNotCounted(t *testing.T) {
+// Packets that follow a quick unmute do not count toward the enforcement time of the mute.
+func TestPacketsAfterUnmuteAreNotCounted(t *testing.T) {
 	e := &enforcement{metrics: metrics.New("", "")}
 	decided := time.Unix(1_700_000_000, 0)
 	begin := func(ssrc uint32) {
@@ -23,13 +23,13 @@ func TestHeardAgainIsNotCounted(t *testing.T) {
 	begin(1)
 	begin(2)
 	e.voice(decided.Add(40*time.Millisecond), 1)
-	e.voice(decided.Add(290*time.Millisecond), 1) // this node learns last that they may
+	e.voice(decided.Add(290*time.Millisecond), 1) // this node learns of the unmute late
 	e.finish(decided.Add(300*time.Millisecond), "user1", decided.Add(280*time.Millisecond))
 	e.voice(decided.Add(320*time.Millisecond), 1)
 	e.voice(decided.Add(60*time.Millisecond), 2)
 	e.settle(decided.Add(500 * time.Millisecond))
 	if list := e.watches.Load(); list == nil || len(*list) != 1 {
-		t.Fatal("the other measurement is over too")
+		t.Fatal("the other measurement ended too")
 	}
 	e.settle(decided.Add(enforceFor))
 	e.finish(decided.Add(enforceFor), "user2", decided) // nothing is left
@@ -42,8 +42,9 @@ func TestHeardAgainIsNotCounted(t *testing.T) {
 	}
 }
 
-// A decision that came to the log too slowly is heard of twice, as an event and as a fact: it is one, in whatever order.
-func TestHeardOfTwiceIsOneDecision(t *testing.T) {
+// A decision that reached the log too slowly arrives both as an event and as an offline decision. It counts once, in
+// any order.
+func TestDuplicateDecisionCountsOnce(t *testing.T) {
 	at := time.Unix(1_700_000_000, 0)
 	s := room.New("r")
 	apply := func(s *room.State, e room.Event) *room.State {
@@ -61,32 +62,32 @@ func TestHeardOfTwiceIsOneDecision(t *testing.T) {
 		for _, order := range [][2]room.Event{{event, fact}, {fact, event}} {
 			first := control.Change{State: apply(s, order[0]), Event: order[0]}
 			if got := restricted(s, first); len(got) != 1 || got[decision{order[0].ID, "bob"}] != order[0].At {
-				t.Errorf("%s, first heard of as %s: %v", kind, order[0].ID, got)
+				t.Errorf("%s, first received as %s: %v", kind, order[0].ID, got)
 			}
 			second := control.Change{State: first.State, Facts: order[1:]}
 			if got := restricted(first.State, second); len(got) != 0 {
-				t.Errorf("%s, heard of as %s and then as %s: %v", kind, order[0].ID, order[1].ID, got)
+				t.Errorf("%s, received as %s and then as %s: %v", kind, order[0].ID, order[1].ID, got)
 			}
 			both := control.Change{State: first.State, Facts: order[:1], Event: order[1]}
 			if got := restricted(s, both); len(got) != 1 || got[decision{order[0].ID, "bob"}] != order[0].At {
-				t.Errorf("%s, heard of as %s and %s at once: %v", kind, order[0].ID, order[1].ID, got)
+				t.Errorf("%s, received as %s and %s at once: %v", kind, order[0].ID, order[1].ID, got)
 			}
 		}
 	}
 }
 
-// hearing is an output that counts how often it is closed.
-type hearing struct {
-	quiet
+// closeCounter is an output that counts how often it is closed.
+type closeCounter struct {
+	discard
 	closed int
 }
 
-func (h *hearing) Close() { h.closed++ }
+func (h *closeCounter) Close() { h.closed++ }
 
-// A node that was far behind learns of a removal by the state that it left: the person's session is over all the same, and the one
-// with which they come back is not.
-func TestRemovedByAState(t *testing.T) {
-	r := startAlone(t).open("A node was away")
+// A node that was far behind learns of a removal from a snapshot. It ends the user's old session, but not the one that
+// they open afterwards.
+func TestRemovalInSnapshotEndsSession(t *testing.T) {
+	r := startNode(t).open("A node was away")
 	_, err := r.current(t.Context())
 	must(t, err)
 	become := func(events ...room.Event) {
@@ -100,13 +101,13 @@ func TestRemovedByAState(t *testing.T) {
 		r.advance(next)
 		r.enforce(was, control.Change{Before: was, State: next, Event: events[len(events)-1]})
 	}
-	first, second := &hearing{}, &hearing{}
+	first, second := &closeCounter{}, &closeCounter{}
 	locked, unlocked := room.Event{Type: room.EventLocked}, room.Event{Type: room.EventUnlocked}
 	must(t, r.join(newPlayer("bob", "Bob", first)))
 	become(room.Event{Type: room.EventRemoved, User: "bob", By: "ada"}, locked, unlocked)
 	must(t, r.join(newPlayer("bob", "Bob", second)))
 	become(locked)
 	if first.closed == 0 || second.closed != 0 {
-		t.Errorf("the session of before the removal was closed %d times, the one after it %d times", first.closed, second.closed)
+		t.Errorf("the session from before the removal was closed %d times, the one after it %d times", first.closed, second.closed)
 	}
 }

@@ -10,16 +10,16 @@ import (
 	"rotunda/node/rooms/presence"
 )
 
-// lowerHands withdraws the requests and invitations of people who have left, if this node is the room's home.
+// lowerHands withdraws the requests and invitations of users who have left, if this node is the room's home.
 func (r *server) lowerHands() {
 	waiting, invited := r.waiting()
 	if len(waiting) == 0 || !r.cfg.Control.Available() {
 		return
 	}
-	a := &r.attendance
-	a.looking.Store(true)
+	a := &r.housekeeping
+	a.searching.Store(true)
 	r.cfg.Tasks.Start(func(ctx context.Context) {
-		defer a.looking.Store(false)
+		defer a.searching.Store(false)
 		found, complete := r.find(ctx, waiting)
 		for _, u := range a.lowered.Look(time.Now(), r.cfg.HandsEvery, waiting, found, complete, r.cfg.Mesh.Members()) {
 			var cmd room.Command = room.Withdraw{User: u}
@@ -27,15 +27,15 @@ func (r *server) lowerHands() {
 				cmd = room.Decline{User: u}
 			}
 			if _, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, cmd); err != nil {
-				r.cfg.Logger.Debug("request of a person who left not withdrawn", "room", r.id, "user", u, "error", err) // the next round tries again
+				r.cfg.Logger.Debug("cannot withdraw the request of a user who left", "room", r.id, "user", u, "error", err) // the next round tries again
 				continue
 			}
-			r.cfg.Logger.Info("request or invitation withdrawn: the person has left", "room", r.id, "user", u, "command", cmd.Name())
+			r.cfg.Logger.Info("request or invitation withdrawn: the user has left", "room", r.id, "user", u, "command", cmd.Name())
 		}
 	})
 }
 
-// waiting lists the people who asked to speak or are invited, if this node is the room's home.
+// waiting lists the users who asked to speak or are invited, if this node is the room's home.
 func (r *server) waiting() (all []presence.Raised, invited map[rotunda.UserID]bool) {
 	r.mu.Lock()
 	state := r.state
@@ -48,7 +48,7 @@ func (r *server) waiting() (all []presence.Raised, invited map[rotunda.UserID]bo
 	}
 	invited = map[rotunda.UserID]bool{}
 	for u, i := range state.Invitations() {
-		if !slices.ContainsFunc(all, func(w presence.Raised) bool { return w.User == u }) { // somebody in both lists loses one after the other
+		if !slices.ContainsFunc(all, func(w presence.Raised) bool { return w.User == u }) { // for a user in both lists, the request is withdrawn first
 			invited[u] = true
 			all = append(all, presence.Raised{User: u, At: i.At})
 		}
@@ -56,7 +56,7 @@ func (r *server) waiting() (all []presence.Raised, invited map[rotunda.UserID]bo
 	return all, invited
 }
 
-// find asks the mesh where these people are. complete is false if some nodes did not answer.
+// find queries the mesh for the nodes of these users. complete is false if some nodes did not answer.
 func (r *server) find(ctx context.Context, waiting []presence.Raised) (found map[rotunda.UserID]rotunda.NodeID, complete bool) {
 	found, complete = map[rotunda.UserID]rotunda.NodeID{}, true
 	for some := range slices.Chunk(waiting, presence.FindMax) {
@@ -64,7 +64,7 @@ func (r *server) find(ctx context.Context, waiting []presence.Raised) (found map
 		for _, w := range some {
 			users = append(users, w.User)
 		}
-		answer, all := r.ask(ctx, presence.EncodeFind(users))
+		answer, all := r.query(ctx, presence.EncodeFind(users))
 		where, err := presence.DecodeFound(answer)
 		complete = complete && all && err == nil
 		for i, node := range where {

@@ -8,7 +8,7 @@ import (
 )
 
 // EndRefused ends the media sessions whose tokens are no longer valid.
-func (rs *Rooms) EndRefused() { rs.holders.endRefused() }
+func (rs *Rooms) EndRefused() { rs.tokens.endRefused() }
 
 // closer is a media session.
 type closer interface{ Close() }
@@ -21,15 +21,15 @@ func end(s closer, why string) {
 	s.Close()
 }
 
-// holders are the open media sessions, each with the token that opened it.
-type holders struct {
+// sessionTokens tracks the open media sessions, each with the token that opened it.
+type sessionTokens struct {
 	refused func(token.Claims) error
 
 	mu   sync.Mutex // guards open
 	open map[closer]token.Claims
 }
 
-func (h *holders) add(s closer, c token.Claims) {
+func (h *sessionTokens) add(s closer, c token.Claims) {
 	h.mu.Lock()
 	h.open[s] = c
 	h.mu.Unlock()
@@ -38,14 +38,14 @@ func (h *holders) add(s closer, c token.Claims) {
 	}
 }
 
-func (h *holders) remove(s closer) {
+func (h *sessionTokens) remove(s closer) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.open, s)
 }
 
 // endRefused closes the sessions whose tokens are refused.
-func (h *holders) endRefused() {
+func (h *sessionTokens) endRefused() {
 	h.mu.Lock()
 	var over []closer
 	for s, c := range h.open {

@@ -15,17 +15,17 @@ import (
 	"rotunda/node/rooms/failover"
 )
 
-// A home that the log does not want any more goes on until the next one is heard. Who is muted or removed meanwhile is mixed there
-// no more, what had come of them included; the others are. That holds for who is muted by the very news that it is not wanted, too.
-func TestALeavingHomeObeys(t *testing.T) {
+// A replaced home runs until the next one's program arrives. It drops speakers who are muted or removed meanwhile,
+// including their buffered frames, even if the mute arrives in the same change that replaces it.
+func TestReplacedHomeAppliesMutes(t *testing.T) {
 	t.Parallel()
-	a := startAlone(t)
+	a := startNode(t)
 	people := []rotunda.UserID{"ada", "ben", "cyd", "eve"}
 	r := a.open("Moves out", people[1:]...)
 	for i, u := range people {
 		a.speak(r, u, 300+200*float64(i))
 	}
-	a.eventually("everybody is mixed", func() bool {
+	a.eventually("all speakers are mixed", func() bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.home == nil {
@@ -36,8 +36,8 @@ func TestALeavingHomeObeys(t *testing.T) {
 		return !slices.ContainsFunc(people, func(u rotunda.UserID) bool { return r.home.mixer.Target(r.state.SSRC(u)) == 0 })
 	})
 	a.listen(r, "dan")
-	a.eventually("the program is taken", func() bool { e, _ := r.audience.last(); return e != 0 })
-	r.mu.Lock() // nothing else happens in the room, and the old home stays
+	a.eventually("the program arrives", func() bool { e, _ := r.audience.last(); return e != 0 })
+	r.mu.Lock() // freezes the room, so that the old home stays
 	defer r.mu.Unlock()
 	old := r.home
 	mixed := func(want ...rotunda.UserID) {
@@ -46,7 +46,7 @@ func TestALeavingHomeObeys(t *testing.T) {
 		defer old.mixMu.Unlock()
 		for _, u := range people {
 			if is := old.mixer.Target(r.state.SSRC(u)) > 0; is != slices.Contains(want, u) {
-				t.Errorf("%v should be mixed; %s is: %v", want, u, is)
+				t.Errorf("want %v mixed; %s mixed = %v", want, u, is)
 			}
 		}
 	}
@@ -62,7 +62,7 @@ func TestALeavingHomeObeys(t *testing.T) {
 	mute := func(u rotunda.UserID) room.Event { return room.Event{Type: room.EventMuted, User: u, By: "ada"} }
 	happens(mute("eve"), room.Event{Type: room.EventHomed, Node: "elsewhere", Epoch: r.state.Epoch + 1})
 	if _, leaving := r.leaving[old]; !leaving || r.home != nil {
-		t.Fatal("the old home does not go on")
+		t.Fatal("the old home is not running")
 	}
 	mixed("ada", "ben", "cyd")
 	happens(mute("ben"))
@@ -70,27 +70,26 @@ func TestALeavingHomeObeys(t *testing.T) {
 	happens(room.Event{Type: room.EventRemoved, User: "cyd", By: "ada"})
 	mixed("ada")
 	happens(room.Event{Type: room.EventUnmuted, User: "ben"})
-	mixed("ada") // it takes nobody in
+	mixed("ada") // it adds no speakers
 }
 
-// A voice that begins softly after a long silence is no sign that this node stood still. Taken for one, nothing would be written until the log had been
-// asked who is home.
+// Soft speech after a long silence must not look like a stall, which would suspend writing until the log had answered.
 func TestASoftVoiceAfterSilence(t *testing.T) {
 	now := time.Now()
-	h := &home{hand: newClocks().hand(nil), part: failover.New(now, 1, true, time.Minute)}
-	h.mixer = mix.New(mix.Options{}, opus.Codecs(), func(f *rotunda.Frame) { h.part.Worth(h.now, f.Sources.Len() == 0) })
+	h := &home{timer: newClocks().newTimer(nil), role: failover.New(now, 1, true, time.Minute)}
+	h.mixer = mix.New(mix.Options{}, opus.Codecs(), func(f *rotunda.Frame) { h.role.Worth(h.now, f.Sources.Len() == 0) })
 	h.mixer.Add(1)
 	for end := now.Add(20 * time.Second); now.Before(end); now = h.armed {
 		for h.now = now; !h.mixer.Next().After(now); {
 			h.mixer.Tick(now)
 		}
 		h.armed = h.mixer.Next()
-		h.part.Due(h.armed)
+		h.role.Due(h.armed)
 	}
-	now = now.Add(-2 * rotunda.FrameDuration) // long after the last sign of life, and before the next
+	now = now.Add(-2 * rotunda.FrameDuration) // long after the last keepalive frame, and before the next
 	h.frame(now, desired.Pull{SSRC: 1}, &rotunda.Frame{Seq: 1, Timestamp: 960, Level: 60, Payload: []byte{0xf8, 1, 2, 3, 4}})
-	if h.part.Late(now.Add(time.Millisecond)) {
-		t.Error("the home takes itself for one that stood still")
+	if h.role.Late(now.Add(time.Millisecond)) {
+		t.Error("the home wrongly detected a stall")
 	}
 }
 
@@ -106,14 +105,14 @@ func TestTakeTalk(t *testing.T) {
 	}
 	h.returnTalk(took)
 	if diff := cmp.Diff(map[rotunda.UserID]room.Seconds{"ada": 2}, h.takeTalk()); diff != "" {
-		t.Errorf("what was given back (-want +got):\n%s", diff)
+		t.Errorf("after returnTalk (-want +got):\n%s", diff)
 	}
 }
 
-// A home counts who is heard, and not who is silent: while somebody listens, and where only those on stage hear each other.
+// A home counts the talk time of audible speakers only, with or without listeners.
 func TestHomeCountsTalk(t *testing.T) {
 	for _, listener := range []bool{true, false} {
-		a := startAlone(t)
+		a := startNode(t)
 		r := a.open("Counting", "bob", "silent")
 		a.speak(r, "ada", 440)
 		if listener {
@@ -134,17 +133,17 @@ func TestHomeCountsTalk(t *testing.T) {
 	}
 }
 
-// A room says who talked, though none of its reports was due when it ended, or when another node became its home.
-func TestTalkOfAShortHome(t *testing.T) {
-	for name, over := range map[string]func(*alone, *server){
-		"the room ends": func(a *alone, r *server) { a.do(r, "ada", room.End{}) },
-		"another node becomes its home": func(a *alone, r *server) {
+// Talk times are reported when the room ends or changes its home, even if no report is due.
+func TestRetiredHomeReportsTalk(t *testing.T) {
+	for name, over := range map[string]func(*testNode, *server){
+		"the room ends": func(a *testNode, r *server) { a.do(r, "ada", room.End{}) },
+		"another node becomes its home": func(a *testNode, r *server) {
 			a.do(r, "", room.StandBy{Node: "elsewhere", By: self})
 			a.do(r, "", room.HandOver{By: self})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := startAlone(t)
+			a := startNode(t)
 			r := a.open("Short", "bob")
 			a.speak(r, "ada", 440)
 			a.listen(r, "dan")
@@ -161,7 +160,7 @@ func TestTalkOfAShortHome(t *testing.T) {
 				return h.talk["ada"] >= time.Second
 			})
 			over(a, r)
-			a.eventually("the room says that she talked", func() bool {
+			a.eventually("the log has her talk time", func() bool {
 				r.mu.Lock()
 				defer r.mu.Unlock()
 				talk := r.state.Talk()
@@ -171,10 +170,11 @@ func TestTalkOfAShortHome(t *testing.T) {
 	}
 }
 
-// A standby that was replaced while it was cut off took over, was heard here, and is gone before it could say so. Who heard it
-// takes nothing older, so home is not heard any more, until this node tells the log of the epoch and home gets a higher one.
-func TestNodeVouchesForAnEpoch(t *testing.T) {
-	a := startAlone(t)
+// A standby that was replaced while cut off takes over, reaches this node, and dies before it can claim its epoch.
+// Listeners then reject the real home's older epoch until this node reports the epoch to the log and the home gets a
+// higher one.
+func TestNodeReportsUnassignedEpoch(t *testing.T) {
+	a := startNode(t)
 	r := a.open("Unheard of")
 	a.listen(r, "bob")
 	a.speak(r, "ada", 440)
@@ -187,7 +187,7 @@ func TestNodeVouchesForAnEpoch(t *testing.T) {
 	unknown := before.Standby.Epoch
 	r.audience.frame(unknown, "elsewhere", &rotunda.Frame{Seq: 1, Payload: []byte{0xf8, 0xff, 0xfe}}) // 20 ms of silence
 	if heard(unknown)() {
-		t.Fatal("the other program is not heard, so this shows nothing")
+		t.Fatal("setup failed: the other program was not accepted")
 	}
 	a.eventually("Bob hears Ada again, with a higher epoch", heard(unknown+1))
 	if s := a.State(r.id); s.Home != self {
@@ -195,35 +195,35 @@ func TestNodeVouchesForAnEpoch(t *testing.T) {
 	}
 }
 
-// Who leaves the stage goes on hearing it until the program is there.
+// A user who leaves the stage keeps receiving it until the program arrives.
 func TestSteppingDownWaitsForTheProgram(t *testing.T) {
-	a := startAlone(t)
+	a := startNode(t)
 	r := a.open("Stepping down", "bob")
 	a.speak(r, "ada", 1000)
 	a.speak(r, "bob", 440)
 	bob := a.listen(r, "bob")
-	if bob.hears() != desired.Stage || r.audience.flows(time.Now()) {
-		t.Fatal("the program is at a node where nobody takes it")
+	if bob.hears() != desired.Stage || r.audience.programReady(time.Now()) {
+		t.Fatal("the program arrives although the node has no listener")
 	}
 	a.do(r, "ada", room.SetRole{User: "bob", Role: rotunda.Listener})
-	a.eventually("Bob changes over to the program", func() bool {
+	a.eventually("Bob switches to the program", func() bool {
 		if bob.hears() == desired.Stage {
 			return false
 		}
-		if !r.audience.flows(time.Now()) {
-			t.Error("before it is there")
+		if !r.audience.programReady(time.Now()) {
+			t.Error("Bob switched before the program was ready")
 		}
 		return true
 	})
 }
 
-// A node that starts anew says that nobody is there, though they had no microphone there.
-func TestNobodyIsAtANodeThatStartsAnew(t *testing.T) {
-	a := startAlone(t)
+// A restarted node clears its users from the log, even those who had no microphone on it.
+func TestRestartClearsPresence(t *testing.T) {
+	a := startNode(t)
 	r := a.open("Where is Ada?")
 	a.do(r, "", room.Present{User: "ada", Node: "us-west-1"})
-	anew := New(Config{Node: "us-west-1", Control: a.cfg.Control, Logger: a.cfg.Logger})
-	must(t, anew.recoverRoom(t.Context(), room.Summary{ID: r.id}))
+	restarted := New(Config{Node: "us-west-1", Control: a.cfg.Control, Logger: a.cfg.Logger})
+	must(t, restarted.recoverRoom(t.Context(), room.Summary{ID: r.id}))
 	s, err := a.cfg.Control.Newest(t.Context(), r.id)
 	must(t, err)
 	if p, _ := s.Participant("ada"); slices.Contains(p.Nodes, "us-west-1") {
@@ -231,19 +231,19 @@ func TestNobodyIsAtANodeThatStartsAnew(t *testing.T) {
 	}
 }
 
-// The ring of a room's last minute is given back when the room is over.
-func TestARoomThatIsOverKeepsNothing(t *testing.T) {
-	a := startAlone(t)
+// The rewind ring is released when the room ends.
+func TestEndedRoomReleasesRewindRing(t *testing.T) {
+	a := startNode(t)
 	r := a.open("Soon over")
 	a.listen(r, "bob")
 	a.speak(r, "ada", 440)
 	a.eventually("the last minute is kept", func() bool { return a.rings.Load() == rewindRoomsMax-1 })
 	a.do(r, "ada", room.End{})
-	a.letGo[r]()
-	a.eventually("its ring is given back", func() bool { return a.rings.Load() == rewindRoomsMax })
+	a.releases[r]()
+	a.eventually("its ring is released", func() bool { return a.rings.Load() == rewindRoomsMax })
 }
 
-// Every frame counts for its speaker, whether they talk alone or at once.
+// Every frame counts for its speaker, whether one user speaks or several.
 func TestTalkIsCountedFrameByFrame(t *testing.T) {
 	h := &home{users: map[rotunda.SSRC]rotunda.UserID{1: "ada", 2: "bob"}, talk: map[rotunda.UserID]time.Duration{}}
 	for frame := range 150 {

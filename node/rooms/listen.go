@@ -21,7 +21,7 @@ func (rs *Rooms) Listenable(ctx context.Context, id rotunda.RoomID) error {
 	return r.live(ctx)
 }
 
-// live returns why nobody can listen in the room, or nil.
+// live returns why the room cannot be listened to on this node, or nil.
 func (r *server) live(ctx context.Context) error {
 	state, err := r.current(ctx)
 	switch {
@@ -33,14 +33,14 @@ func (r *server) live(ctx context.Context) error {
 	return r.deliverable("")
 }
 
-// Listen opens a room's program for a player of its URL.
+// Listen opens a room's program as an HTTP stream.
 func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID) (*httpstream.Stream, error) {
 	if err := id.Valid(); err != nil {
 		return nil, control.ErrUnknownRoom
 	}
 	if most := rs.cfg.Players(); int(rs.sessions.players.Add(1)) > most { // each holds a connection
 		rs.sessions.players.Add(-1)
-		return nil, fmt.Errorf("%d players already: %w", most, api.ErrOverloaded)
+		return nil, fmt.Errorf("limit of %d players reached: %w", most, api.ErrOverloaded)
 	}
 	r := rs.hold(id)
 	s, err := rs.joinStream(ctx, r)
@@ -52,7 +52,7 @@ func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID) (*httpstream.Str
 	return s, nil
 }
 
-// joinStream adds a plain player to the room's audience until its stream ends.
+// joinStream adds an HTTP stream player to the room's audience until its stream ends.
 func (rs *Rooms) joinStream(ctx context.Context, r *server) (*httpstream.Stream, error) {
 	if err := r.live(ctx); err != nil {
 		return nil, err

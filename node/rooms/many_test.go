@@ -13,11 +13,11 @@ import (
 	"rotunda/node/media/ingest"
 )
 
-// A live room with a speaker costs 64 KiB at most, without its listeners, and has no goroutine of its own: not in the log, not in the control, not for its sound.
-// This does not run beside other tests, whose memory it would count.
+// A live room with a speaker uses at most 64 KiB, excluding listeners, and no goroutine of its own in any layer. The
+// test is not parallel, because it would count the memory of other tests.
 func TestARoomIsSmall(t *testing.T) {
 	const rooms, most = 200, 64 << 10
-	a := startAlone(t)
+	a := startNode(t)
 	enc, err := opus.NewEncoder(opus.EncoderConfig{})
 	must(t, err)
 	tone, samples, packet := pcm.Tone{Hertz: 440, Amplitude: 0.3}, make([]float32, rotunda.FrameTicks), make([]byte, rotunda.PayloadMax)
@@ -57,5 +57,5 @@ func TestARoomIsSmall(t *testing.T) {
 	if each := (used() - memory) / rooms; each > most {
 		t.Errorf("a room takes %d bytes, more than %d", each, most)
 	}
-	a.eventually("what has begun the rooms is done", func() bool { return runtime.NumGoroutine() < goroutines+rooms/4 })
+	a.eventually("the goroutines that started the rooms have ended", func() bool { return runtime.NumGoroutine() < goroutines+rooms/4 })
 }

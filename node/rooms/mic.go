@@ -30,14 +30,14 @@ type mic struct {
 	gate    ingest.Gate
 	pub     *cascade.Publication // nil until the log knows the session
 	last    time.Time            // when a packet was last forwarded
-	frame   rotunda.Frame        // the one under way: here it costs no memory of its own
+	frame   rotunda.Frame        // the current frame, kept here to avoid an allocation
 }
 
 func newMic(user rotunda.UserID, m *metrics.Set) *mic {
 	return &mic{user: user, metrics: m, gate: *ingest.New(ingest.Config{Reduce: new(opus.Reducer).Reduce})}
 }
 
-func (m *mic) duty() desired.Mic { return desired.Mic{User: m.user, Epoch: m.epoch} }
+func (m *mic) desired() desired.Mic { return desired.Mic{User: m.user, Epoch: m.epoch} }
 
 // packet receives the session's packets.
 func (m *mic) packet(p ingest.Packet) {
@@ -64,7 +64,7 @@ func (m *mic) lastForwarded() time.Time {
 	return m.last
 }
 
-// apply opens or shuts the gate as the log says.
+// apply opens or closes the gate according to the log, and publishes the stream on the first call.
 func (m *mic) apply(g desired.Gate, publish func(rotunda.StreamID) (*cascade.Publication, error)) (err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -87,8 +87,8 @@ func (m *mic) publication() *cascade.Publication {
 	return m.pub
 }
 
-// yielded waits until nobody takes the session's stream, the session ends, or the time is over.
-func (m *mic) yielded(ctx context.Context, atMost time.Duration) {
+// awaitUnsubscribed waits until the session's stream has no subscribers, the session ends, or atMost has passed.
+func (m *mic) awaitUnsubscribed(ctx context.Context, atMost time.Duration) {
 	over := time.NewTimer(atMost)
 	defer over.Stop()
 	for {
@@ -108,7 +108,7 @@ func (m *mic) yielded(ctx context.Context, atMost time.Duration) {
 	}
 }
 
-// end shuts the gate for good and closes the publication and the session. It may be called twice.
+// end closes the gate permanently, and closes the publication and the session. It may be called twice.
 func (m *mic) end() {
 	m.mu.Lock()
 	pub, session := m.pub, m.session
@@ -123,21 +123,21 @@ func (m *mic) end() {
 	}
 }
 
-// replacedMics is the longest time that a replaced session goes on beside its successor. Subscribers leave it earlier
+// replacedMics is the longest time that a replaced session overlaps with its successor. Subscribers leave it earlier
 // (pulls.go).
 const replacedMics = 3 * time.Second
 
-// replace ends the sessions that are over. A session that is being replaced ends when nobody takes its stream. The caller
-// holds r.mu.
+// replace ends the sessions that are over. A session that is being replaced ends when its stream has no subscribers.
+// The caller holds r.mu.
 func (r *server) replace(d desired.Duties) {
 	for _, m := range r.mics {
-		if slices.Contains(d.Replaced, m.duty()) {
+		if slices.Contains(d.Replaced, m.desired()) {
 			delete(r.mics, m.user)
-			r.yield(m)
+			r.retireMic(m)
 		}
 	}
 	for _, m := range append(slices.Collect(maps.Values(r.mics)), r.old...) {
-		if slices.Contains(d.Over, m.duty()) {
+		if slices.Contains(d.Over, m.desired()) {
 			if r.state.MicEpoch(m.user) > m.epoch {
 				m.session.Because(whip.Replaced)
 			}
@@ -146,12 +146,12 @@ func (r *server) replace(d desired.Duties) {
 	}
 }
 
-// yield keeps a replaced session for a while. The caller holds r.mu.
-func (r *server) yield(m *mic) {
+// retireMic keeps a replaced session open until its subscribers have left. The caller holds r.mu.
+func (r *server) retireMic(m *mic) {
 	m.session.Because(whip.Replaced)
 	r.old = append(r.old, m)
 	if !r.cfg.Tasks.Start(func(ctx context.Context) {
-		m.yielded(ctx, replacedMics)
+		m.awaitUnsubscribed(ctx, replacedMics)
 		r.dropMic(m)
 	}) {
 		r.forget(m)

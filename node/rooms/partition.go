@@ -15,8 +15,8 @@ import (
 	"rotunda/node/rooms/desired"
 )
 
-// claimLook is how often a standby that has taken over checks whether it may record that in the log.
-const claimLook = 20 * time.Millisecond
+// claimPollEvery is how often a standby that has taken over checks whether it may record that in the log.
+const claimPollEvery = 20 * time.Millisecond
 
 // IsolatedError refuses a session because this node is cut off from the room's speakers. It wraps whip.ErrBusy and
 // api.ErrOverloaded.
@@ -44,9 +44,9 @@ func (r *server) side() desired.Side {
 	return desired.Side{Partition: p, Fence: r.state.Fence, Log: len(p.Unreachable) == 0 || r.cfg.Control.Available()}
 }
 
-// view is audible, with what a partition changes. The caller holds r.mu.
+// view is desiredRoom, adjusted for a partition. The caller holds r.mu.
 func (r *server) view() desired.Room {
-	v := audible(r.state)
+	v := desiredRoom(r.state)
 	v.Unmixed = r.unmixed
 	return v
 }
@@ -58,7 +58,7 @@ func (r *server) strands(side desired.Side) bool {
 	}
 	here := r.here(r.audience.users())
 	attended := slices.ContainsFunc(r.state.Stage(), func(p room.Participant) bool { return here[p.User] })
-	return side.Strands(audible(r.state), attended)
+	return side.Strands(desiredRoom(r.state), attended)
 }
 
 // deliverable returns an IsolatedError if a partition rules out a new session of u, and otherwise nil. Users on stage are
@@ -70,7 +70,7 @@ func (r *server) deliverable(u rotunda.UserID) error {
 	if !side.Isolated {
 		return nil
 	}
-	refused := side.Refuses(audible(r.state), u) || !r.state.CanSpeak(u) && r.strands(side)
+	refused := side.Refuses(desiredRoom(r.state), u) || !r.state.CanSpeak(u) && r.strands(side)
 	if exits := side.Exits(); refused && len(exits) > 0 {
 		return &IsolatedError{Exits: exits}
 	}
@@ -103,7 +103,7 @@ func (r *server) evacuate(e *Evacuation) {
 		return
 	}
 	side := r.side()
-	if r.unmixed != side.Unmixed(audible(r.state)) {
+	if r.unmixed != side.Unmixed(desiredRoom(r.state)) {
 		r.reconcile()
 	}
 	if !side.Isolated {
@@ -143,7 +143,7 @@ func (r *server) awaitMajority(ctx context.Context, epoch rotunda.Epoch) bool {
 	}
 	began := time.Now()
 	r.cfg.Monitor.Check()
-	for wait := claimLook; ; {
+	for wait := claimPollEvery; ; {
 		p := r.cfg.Monitor.Partition()
 		if !p.Majority.Before(began) || p.Isolated && !p.Defers(time.Now()) {
 			return true

@@ -16,34 +16,34 @@ import (
 	"rotunda/node/rooms/desired"
 )
 
-// output takes a player's packets: a WebRTC session, or the stream of a plain HTTP player.
+// output receives a player's packets. It is a WebRTC session or an HTTP stream.
 type output interface {
 	Tracks() int
 	Send(track int, p *egress.Packet) // never blocks; copies
 	Close()
 }
 
-// hearer is an output that can receive the room's program from the fan-out or the broadcast.
-type hearer interface{ Hear(program bool) }
+// programReceiver is an output that can receive the room's program from the fan-out or the broadcast.
+type programReceiver interface{ Hear(program bool) }
 
 // player is one session that receives audio.
 type player struct {
-	user    rotunda.UserID // empty: an anonymous listener, who hears the program
+	user    rotunda.UserID // empty for an anonymous listener, who receives the program
 	name    string         // from the token
 	visitor *room.Visitor  // how they entered a private room; nil in other rooms
 	session output
-	fanned  hearer    // nil: receives no program
-	removed time.Time // when the person was last removed before this session began; zero: never. Set by join
+	fanned  programReceiver // nil: receives no program
+	removed time.Time       // when the user was last removed before this session began; zero: never. Set by join
 
-	mu      sync.Mutex // guards what follows; held while no other lock of this package is awaited
+	mu      sync.Mutex // guards what follows; no other lock of this package is taken while it is held
 	hearing desired.Hearing
-	until   time.Time     // when it stops hearing the stage at the latest; zero: no limit runs
+	until   time.Time     // deadline for switching from the stage to the program; zero: none
 	slots   *egress.Slots // nil: was never on stage
 }
 
 func newPlayer(user rotunda.UserID, name string, s output) *player {
 	p := &player{user: user, name: name, session: s, hearing: desired.Mixed}
-	p.fanned, _ = s.(hearer)
+	p.fanned, _ = s.(programReceiver)
 	return p
 }
 
@@ -79,7 +79,7 @@ func (p *player) hears() desired.Hearing {
 	return p.hearing
 }
 
-// lingers reports whether a player who left the stage still hears it because the program has not arrived.
+// lingers reports whether a player who left the stage may keep receiving it while the program has not arrived.
 func (p *player) lingers(now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -89,7 +89,7 @@ func (p *player) lingers(now time.Time) bool {
 	return now.Before(p.until)
 }
 
-// voice sends another speaker's frame if the player hears the stage and the speaker has a slot.
+// voice sends another speaker's frame if the player receives the stage and the speaker has a slot.
 func (p *player) voice(now time.Time, v voice, f *rotunda.Frame) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -118,30 +118,30 @@ type voice struct {
 	epoch rotunda.Epoch
 }
 
-// fanOut sends the program to all WebRTC sessions of a room that hear it.
+// fanOut sends the program to all WebRTC sessions of a room that receive it.
 type fanOut interface {
 	Program(now time.Time, p *egress.Packet)
 }
 
-// audience is everybody on this node who receives one room's audio. The media path reads the lists without a lock; joining and
-// leaving replace them.
+// audience holds the players on this node that receive one room's audio. The media path reads the lists without a lock;
+// joining and leaving replace them.
 type audience struct {
 	metrics *metrics.Set
 	fan     fanOut
 	plain   *httpstream.Broadcast     // the program for plain HTTP players
-	players atomic.Pointer[[]*player] // replaced, never changed
-	stage   atomic.Pointer[[]*player] // those who hear the stage; replaced, never changed
+	players atomic.Pointer[[]*player] // copy-on-write
+	stage   atomic.Pointer[[]*player] // the players that receive the stage; copy-on-write
 	// enforced records what is sent. Set before the first packet.
 	enforced *enforcement
-	tape     tape
+	rewind   rewindBuffer
 
 	mu      sync.Mutex          // guards what follows
-	program egress.Program      // makes one packet for all
-	packet  egress.Packet       // the one under way: here it costs no memory of its own
+	program egress.Program      // makes one packet for all players
+	packet  egress.Packet       // the current packet, kept here to avoid an allocation
 	epoch   rotunda.Epoch       // of the last frame
 	origin  rotunda.NodeID      // the node that sent it
 	newer   chan struct{}       // closed and replaced when a higher epoch arrives
-	since   time.Time           // since when the program arrives; zero: it does not
+	since   time.Time           // when the program started to arrive; zero while it does not
 	onNewer func(rotunda.Epoch) // called with each new epoch; must not block. Set before the first packet
 }
 
@@ -153,7 +153,7 @@ func newAudience(m *metrics.Set, fan fanOut, sequence uint16, timestamp uint32) 
 	return a
 }
 
-// with and without copy a list.
+// with and without return a modified copy of a list.
 func with(list *[]*player, p *player) *[]*player {
 	grown := append(slices.Clip(*list), p)
 	return &grown
@@ -168,7 +168,7 @@ func without(list *[]*player, p *player) *[]*player {
 	return &rest
 }
 
-// add, remove and set need the room's lock. add and remove report whether this node may now need other streams.
+// add, remove and set require server.mu. add and remove report whether this node may now need other streams.
 func (a *audience) add(p *player) (first bool) {
 	first = len(*a.players.Load()) == len(*a.stage.Load())
 	a.players.Store(with(a.players.Load(), p))
@@ -208,7 +208,7 @@ func (a *audience) users() []rotunda.UserID {
 	return users
 }
 
-// last returns the epoch that is heard and the node that sends it; 0 before anything is heard.
+// last returns the epoch being received and the node that sends it. The epoch is 0 before the first frame.
 func (a *audience) last() (rotunda.Epoch, rotunda.NodeID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -239,13 +239,13 @@ func (a *audience) frame(epoch rotunda.Epoch, origin rotunda.NodeID, f *rotunda.
 		a.metrics.ProgramGap.Observe(gap.Seconds())
 	}
 	a.fan.Program(now, &a.packet)
-	a.tape.keep(now, &a.packet)
+	a.rewind.keep(now, &a.packet)
 	a.plain.Program(now, &a.packet)
 	a.enforced.mixed(now, &f.Sources)
 }
 
-// rest pauses the program after its last listener leaves.
-func (a *audience) rest() {
+// pause pauses the program after its last listener leaves.
+func (a *audience) pause() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.program.Pause()
@@ -253,26 +253,26 @@ func (a *audience) rest() {
 }
 
 const (
-	// fadeIn is how long the program must arrive before everybody in it has full volume: voices fade in when somebody begins
-	// to take it.
+	// fadeIn is how long the program must arrive before all speakers in it have full volume. They fade in when the
+	// first subscriber arrives.
 	fadeIn = 200 * time.Millisecond
-	// lingerMax is the longest time that somebody who left the stage still hears it while the program does not arrive.
+	// lingerMax is the longest time that a user who left the stage keeps receiving it while waiting for the program.
 	lingerMax = 2 * time.Second
 )
 
-// flows reports whether the program is ready for somebody who changes over to it.
-func (a *audience) flows(now time.Time) bool {
+// programReady reports whether players can switch from the stage to the program.
+func (a *audience) programReady(now time.Time) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return !a.since.IsZero() && now.Sub(a.since) >= fadeIn
 }
 
-// flow waits until the program flows, at most for lingerMax.
-func (a *audience) flow(ctx context.Context) {
+// awaitProgram waits until the program is ready, at most for lingerMax.
+func (a *audience) awaitProgram(ctx context.Context) {
 	look, over := time.NewTicker(rotunda.FrameDuration), time.NewTimer(lingerMax)
 	defer look.Stop()
 	defer over.Stop()
-	for !a.flows(time.Now()) {
+	for !a.programReady(time.Now()) {
 		select {
 		case <-look.C:
 		case <-over.C:
@@ -283,8 +283,8 @@ func (a *audience) flow(ctx context.Context) {
 	}
 }
 
-// reach waits until the program arrives with this epoch or a later one, or the time is over.
-func (a *audience) reach(ctx context.Context, epoch rotunda.Epoch, atMost time.Duration) {
+// awaitEpoch waits until the program arrives with this epoch or a later one, or until atMost has passed.
+func (a *audience) awaitEpoch(ctx context.Context, epoch rotunda.Epoch, atMost time.Duration) {
 	over := time.NewTimer(atMost)
 	defer over.Stop()
 	for {

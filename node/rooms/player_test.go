@@ -8,10 +8,10 @@ import (
 	"rotunda/node/rooms/desired"
 )
 
-// Who left the stage hears it for so long as the program is not there, and not for ever.
+// A user who left the stage keeps receiving it while waiting for the program, at most for lingerMax.
 func TestLingering(t *testing.T) {
 	at := time.Unix(1e9, 0)
-	p := newPlayer("bob", "Bob", quiet{})
+	p := newPlayer("bob", "Bob", discard{})
 	p.setHearing(desired.Stage)
 	for _, c := range []struct {
 		after time.Duration
@@ -27,9 +27,9 @@ func TestLingering(t *testing.T) {
 	}
 }
 
-// quiet is an output that nothing comes of.
-type quiet struct{}
+// discard is an output that drops all packets.
+type discard struct{}
 
-func (quiet) Tracks() int              { return 1 }
-func (quiet) Send(int, *egress.Packet) {}
-func (quiet) Close()                   {}
+func (discard) Tracks() int              { return 1 }
+func (discard) Send(int, *egress.Packet) {}
+func (discard) Close()                   {}

@@ -18,24 +18,23 @@ import (
 )
 
 const (
-	// reportAll is how often everything is looked at again, also where nobody has come or gone.
+	// reportAll is how often presence is recomputed even if no user has joined or left.
 	reportAll = 2 * time.Second
-	// stageEvery is how often a node compares the speakers who are here with the log.
+	// stageEvery is how often a node compares its local speakers with the log.
 	stageEvery = time.Second
-	// absentAfter is how long a speaker may be without a session before the log is told. Reloading the page takes less.
+	// absentAfter is how long a speaker may be without a session before that is logged. A page reload takes less.
 	absentAfter = 5 * time.Second
-	// lostSpread is the time over which a room's nodes spread the report of a dead node, so that mostly one of them reports
-	// it.
+	// lostSpread is the jitter with which a room's nodes report a dead node, so that usually only one of them does.
 	lostSpread = 2 * time.Second
-	// strangerAfter is how long a node must be unknown to count as dead. Gossip needs time to spread the members.
-	strangerAfter = time.Minute
+	// unknownNodeAfter is how long a node must be unknown to count as dead. Gossip needs time to spread the members.
+	unknownNodeAfter = time.Minute
 )
 
 var _ api.Presence = (*Rooms)(nil)
 
-// Listeners returns how many people listen in the whole mesh. ok is false if this node does not know yet.
+// Listeners returns the room's listener count across the mesh. ok is false if this node does not know it yet.
 func (rs *Rooms) Listeners(id rotunda.RoomID) (n int, ok bool) {
-	r := rs.look(id)
+	r := rs.lookup(id)
 	if r == nil {
 		return 0, false
 	}
@@ -43,7 +42,7 @@ func (rs *Rooms) Listeners(id rotunda.RoomID) (n int, ok bool) {
 	return sum.Listeners, b != nil
 }
 
-// Joined returns how many people have joined since the room was refreshed.
+// Joined returns how many users have joined since the room was refreshed.
 func (rs *Rooms) Joined(id rotunda.RoomID) int {
 	r := rs.peek(id)
 	if r == nil {
@@ -78,7 +77,7 @@ func (rs *Rooms) Follow(ctx context.Context, id rotunda.RoomID, fn func(summary 
 func (rs *Rooms) Changes(ctx context.Context, id rotunda.RoomID, fn func(change json.RawMessage) error) error {
 	r := rs.hold(id)
 	defer rs.release(r)
-	var told shown
+	var told presenceView
 	var at time.Time
 	for {
 		now, changed := r.present.people()
@@ -101,7 +100,8 @@ func (rs *Rooms) Changes(ctx context.Context, id rotunda.RoomID, fn func(change 
 	}
 }
 
-// React counts a reaction in a room that this node serves. Whoever reacts follows the room's events or listens.
+// React counts a reaction in a room that this node serves. A user who reacts already follows the room's events or
+// listens, so the room is served.
 func (rs *Rooms) React(id rotunda.RoomID, u rotunda.UserID, emoji string) {
 	if r := rs.peek(id); r != nil {
 		r.present.react(time.Now(), u, emoji)
@@ -118,14 +118,14 @@ func (rs *Rooms) Attend(id rotunda.RoomID, who api.Attendee) (leave func()) {
 	}
 }
 
-// peek returns the server of a room that this node already has a part in, or nil.
+// peek returns the server of a room that this node already serves, or nil.
 func (rs *Rooms) peek(id rotunda.RoomID) *server {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	return rs.served[id]
 }
 
-// State returns what this node knows of a room that it has a part in, or nil.
+// State returns the local state of a room that this node serves, or nil.
 func (rs *Rooms) State(id rotunda.RoomID) *room.State {
 	r := rs.peek(id)
 	if r == nil {
@@ -136,37 +136,38 @@ func (rs *Rooms) State(id rotunda.RoomID) *room.State {
 	return r.state
 }
 
-// attendance is what a node does again and again while it has a part in a room. It belongs to the clock.
-type attendance struct {
-	news    stageNews
-	compare time.Time // when the stage is compared with the log next
-	hands   time.Time // when it is looked whose hands have to come down
-	lowered presence.Hands
-	release func()      // holds the room while the log says that a speaker is here, so that the end of their stay is recorded too; nil: it need not
-	telling atomic.Bool // the log is told of the stage
-	looking atomic.Bool // people in the queue are looked for
+// housekeeping is the state of a room's periodic work. It is owned by the room's timer.
+type housekeeping struct {
+	stage      stageTracker
+	compare    time.Time // when to compare the stage with the log next
+	hands      time.Time // when to check next for requests of users who have left
+	lowered    presence.Hands
+	release    func()      // releases the hold that lasts until the log has recorded that local speakers left; nil: not held
+	submitting atomic.Bool // stage changes are being written to the log
+	searching  atomic.Bool // a query for the users in the queue is running
 
-	players *[]*player // at the last report; this and what follows are guarded by server.mu
+	players *[]*player // as of the last report; this and what follows are guarded by server.mu
 	state   *room.State
-	all     time.Time // when the next one is due in any case
+	all     time.Time // when the next report is due even without changes
 }
 
-// attend reports who is here, to the mesh, and for speakers to the log, and returns when to do that again; zero: never.
-func (r *server) attend(now time.Time) time.Time {
+// housekeep reports local presence to the mesh, and that of speakers to the log. It returns when to run again, or zero
+// if the server has ended.
+func (r *server) housekeep(now time.Time) time.Time {
 	if r.life.Err() != nil {
 		return time.Time{}
 	}
-	a := &r.attendance
+	a := &r.housekeeping
 	r.report(now)
 	r.enforced.settle(now)
-	r.audience.tape.expire(now, false)
-	if !now.Before(a.compare) && r.cfg.Control.Available() && !a.telling.Load() {
+	r.audience.rewind.expire(now, false)
+	if !now.Before(a.compare) && r.cfg.Control.Available() && !a.submitting.Load() {
 		a.compare = now.Add(stageEvery)
-		r.tellStage(r.stageNews(now, &a.news))
+		r.submitStage(r.stageCommands(now, &a.stage))
 		switch {
-		case a.news.owed && a.release == nil:
+		case a.stage.owed && a.release == nil:
 			a.release = r.keep()
-		case !a.news.owed && a.release != nil:
+		case !a.stage.owed && a.release != nil:
 			a.release()
 			a.release = nil
 		}
@@ -174,40 +175,40 @@ func (r *server) attend(now time.Time) time.Time {
 	if a.hands.IsZero() {
 		a.hands = now.Add(r.cfg.HandsEvery)
 	}
-	if !now.Before(a.hands) && !a.looking.Load() {
+	if !now.Before(a.hands) && !a.searching.Load() {
 		a.hands = now.Add(r.cfg.HandsEvery)
 		r.lowerHands()
 	}
 	return onGrid(now.Add(reportEvery))
 }
 
-// tellStage tells the log who is on stage here, and who is not any more.
-func (r *server) tellStage(cmds []room.Command) {
+// submitStage writes stage changes to the log in the background.
+func (r *server) submitStage(cmds []room.Command) {
 	if len(cmds) == 0 {
 		return
 	}
-	told := &r.attendance.telling
+	told := &r.housekeeping.submitting
 	told.Store(true)
 	r.cfg.Tasks.Start(func(ctx context.Context) {
 		defer told.Store(false)
 		for _, cmd := range cmds {
 			_, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, cmd)
 			if err != nil && ctx.Err() == nil && !errors.Is(err, control.ErrUnavailable) && !errors.Is(err, control.ErrUnknownOutcome) {
-				r.cfg.Logger.Debug("who is on stage is not recorded", "room", r.id, "command", cmd.Name(), "error", err)
+				r.cfg.Logger.Debug("cannot write stage presence to the log", "room", r.id, "command", cmd.Name(), "error", err)
 			}
 		}
 	})
 }
 
-// report tells the mesh who is here.
+// report sends this node's presence summary to the mesh if it has changed.
 func (r *server) report(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.state == nil {
 		return
 	}
-	a, list := &r.attendance, r.audience.players.Load()
-	if !r.present.news.Swap(false) && list == a.players && r.state == a.state && now.Before(a.all) {
+	a, list := &r.housekeeping, r.audience.players.Load()
+	if !r.present.dirty.Swap(false) && list == a.players && r.state == a.state && now.Before(a.all) {
 		return
 	}
 	a.players, a.state, a.all = list, r.state, now.Add(reportAll)
@@ -215,17 +216,17 @@ func (r *server) report(now time.Time) {
 	onStage := func(u rotunda.UserID) bool { return u != "" && r.state.Role(u).OnStage() }
 	connected, waiting := r.present.unconnected.update(now, *list)
 	if waiting {
-		r.present.news.Store(true) // count them as soon as they connect
+		r.present.dirty.Store(true) // count them as soon as they connect
 	}
 	listeners := slices.DeleteFunc(connected, onStage)
-	if part, changed := r.present.note(now, listeners, onStage, r.inside(players), r.state.Refreshed.At); changed && r.present.sub != nil {
+	if part, changed := r.present.update(now, listeners, onStage, r.inside(players), r.state.Refreshed.At); changed && r.present.sub != nil {
 		r.present.sub.Report(part)
 	}
-	r.present.call(r.renamed())
+	r.present.setNames(r.renamed())
 }
 
-// renamed returns the current names of speakers and of people in the queue where the log has an older one. profiles is a
-// number that changes when one of them changes their picture or bio. The caller holds r.mu.
+// renamed returns the current names of speakers and queued users for whom the log has an older name. profiles is a hash
+// that changes when one of them changes their avatar or bio. The caller holds r.mu.
 func (r *server) renamed() (names map[rotunda.UserID]string, profiles uint32) {
 	names = map[rotunda.UserID]string{}
 	note := func(u rotunda.UserID, name string) {
@@ -248,7 +249,7 @@ func (r *server) renamed() (names map[rotunda.UserID]string, profiles uint32) {
 	return names, profiles
 }
 
-// here lists the people who have a session of any kind. The caller holds r.mu.
+// here returns the users who have a session of any kind on this node. The caller holds r.mu.
 func (r *server) here(players []rotunda.UserID) map[rotunda.UserID]bool {
 	sessions := slices.Clone(players)
 	for u := range r.mics {
@@ -257,8 +258,8 @@ func (r *server) here(players []rotunda.UserID) map[rotunda.UserID]bool {
 	return r.present.here(sessions)
 }
 
-// inside maps the people who are here to whether they are in the room. Nobody is inside a room that is not live, nor is
-// somebody who only reads the events of a locked room. The caller holds r.mu.
+// inside reports for each local user whether they count as in the room. They do not if the room is not live, or if they
+// only follow the events of a locked room. The caller holds r.mu.
 func (r *server) inside(players []rotunda.UserID) map[rotunda.UserID]bool {
 	here := r.here(players)
 	switch {
@@ -278,15 +279,16 @@ func (r *server) inside(players []rotunda.UserID) map[rotunda.UserID]bool {
 	return here
 }
 
-// stageNews is what a node remembers between two comparisons.
-type stageNews struct {
-	away map[rotunda.UserID]time.Time // speakers who are not here, and since when
+// stageTracker is the state kept between two comparisons of the stage with the log.
+type stageTracker struct {
+	away map[rotunda.UserID]time.Time // speakers who have left this node, and when
 	dead map[rotunda.NodeID]time.Time // when to report a dead node
-	owed bool                         // the log says, or will soon say, that a speaker is here
+	owed bool                         // the log lists a speaker on this node, or soon will
 }
 
-// stageNews lists what the log does not know yet: speakers who arrived or left here, dead nodes, and a better standby.
-func (r *server) stageNews(now time.Time, n *stageNews) []room.Command {
+// stageCommands returns the commands that update the log with speakers who joined or left this node, dead nodes, and a
+// better standby.
+func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 	members := r.cfg.Mesh.Members()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -324,7 +326,7 @@ func (r *server) stageNews(now time.Time, n *stageNews) []room.Command {
 		return cmds
 	}
 	for id := range nodes {
-		up, known := standing(members, id)
+		up, known := memberStatus(members, id)
 		if id == r.cfg.Node || up {
 			continue
 		}
@@ -332,7 +334,7 @@ func (r *server) stageNews(now time.Time, n *stageNews) []room.Command {
 		if dead[id].IsZero() {
 			dead[id] = now.Add(rand.N(lostSpread))
 			if !known {
-				dead[id] = dead[id].Add(strangerAfter)
+				dead[id] = dead[id].Add(unknownNodeAfter)
 			}
 		}
 		if now.After(dead[id]) {
@@ -341,14 +343,14 @@ func (r *server) stageNews(now time.Time, n *stageNews) []room.Command {
 		}
 	}
 	n.away, n.dead = away, dead
-	if cmd, needed := r.standbyNews(members); needed {
+	if cmd, needed := r.standbyCommand(members); needed {
 		cmds = append(cmds, cmd)
 	}
 	return cmds
 }
 
-// standing returns whether a node is up according to gossip, and whether gossip knows it.
-func standing(members []rotunda.Member, id rotunda.NodeID) (up, known bool) {
+// memberStatus returns whether a node is up according to gossip, and whether gossip knows it.
+func memberStatus(members []rotunda.Member, id rotunda.NodeID) (up, known bool) {
 	for _, m := range members {
 		if m.ID == id {
 			return m.State.Up(), true

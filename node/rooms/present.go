@@ -17,43 +17,44 @@ import (
 )
 
 const (
-	// reportEvery is how often a node reports who is here.
+	// reportEvery is how often a node reports its local presence.
 	reportEvery = 300 * time.Millisecond
 	// reactionFor is how long a reaction counts, in steps of reactionStep.
 	reactionFor  = 2 * time.Second
 	reactionStep = 500 * time.Millisecond
-	// returnMax is how long somebody may be away and still count as present without a break.
+	// returnMax is the longest absence that does not interrupt a user's stay.
 	returnMax = 30 * time.Second
 )
 
-// stay is somebody's time here without a break.
+// stay is a user's uninterrupted presence on this node.
 type stay struct {
 	since  time.Time
-	inside bool // counted as in the room; false for people outside a locked room or before the room begins
+	inside bool // counts as in the room; false outside a locked room or before the room starts
 }
 
-// present is who is in a room on this node, and the sum of that over the mesh. The sum travels on a stream of its own, the
-// program of epoch 0. That stream carries no frames: it uses the program's tree and does not start the mixer.
-type present struct {
-	room *server     // the room's server
-	news atomic.Bool // somebody has come, gone or reacted since the last report
+// roomPresence tracks a room's users on this node, and their aggregate across the mesh. The aggregate travels on its
+// own stream, the program of epoch 0. That stream carries no frames: it uses the program's tree and does not start the
+// mixer.
+type roomPresence struct {
+	room  *server     // the room's server
+	dirty atomic.Bool // a user has joined, left or reacted since the last report
 
 	unconnected unconnected
 
-	mu        sync.Mutex // guards what follows; not held during calls into the mesh
-	attending map[*api.Attendee]struct{}
-	stays     map[rotunda.UserID]stay
-	left      map[rotunda.UserID]time.Time // when those who are away left
-	joined    int                          // since refreshed
-	refreshed time.Time
-	reactions map[int64]map[string]int // by step of time
-	told      []byte                   // the last report
-	sum       presence.Summary
-	profiles  uint32                    // changes when somebody's picture or bio changes
-	names     map[rotunda.UserID]string // current names of speakers and people in the queue, where the log has an older one
-	shown     shown                     // what followers are told; zero: no sum has arrived
-	json      json.RawMessage           // of shown
-	changed   chan struct{}             // closed and replaced with each change
+	mu         sync.Mutex // guards what follows; not held during calls into the mesh
+	attending  map[*api.Attendee]struct{}
+	stays      map[rotunda.UserID]stay
+	left       map[rotunda.UserID]time.Time // when absent users left
+	joined     int                          // since refreshed
+	refreshed  time.Time
+	reactions  map[int64]map[string]int // by time step
+	lastReport []byte                   // the last report
+	sum        presence.Summary
+	profiles   uint32                    // changes when a user's avatar or bio changes
+	names      map[rotunda.UserID]string // current names of speakers and queued users, where the log has an older one
+	view       presenceView              // what followers receive; zero until the first aggregate arrives
+	json       json.RawMessage           // view, encoded
+	changed    chan struct{}             // closed and replaced with each change
 
 	// guarded by server.mu
 	origin rotunda.NodeID
@@ -61,15 +62,15 @@ type present struct {
 	pub    *cascade.Publication
 }
 
-func newPresent(room *server) *present {
-	return &present{
+func newRoomPresence(room *server) *roomPresence {
+	return &roomPresence{
 		room: room, attending: map[*api.Attendee]struct{}{}, stays: map[rotunda.UserID]stay{},
 		left: map[rotunda.UserID]time.Time{}, reactions: map[int64]map[string]int{}, changed: make(chan struct{}),
 	}
 }
 
-// place joins the tree of a room whose home is origin; "" leaves it. The caller holds server.mu.
-func (c *present) place(origin rotunda.NodeID) {
+// setHome joins the aggregation tree rooted at origin, or leaves it if origin is "". The caller holds server.mu.
+func (c *roomPresence) setHome(origin rotunda.NodeID) {
 	if origin == c.origin {
 		return
 	}
@@ -89,23 +90,23 @@ func (c *present) place(origin rotunda.NodeID) {
 	var err error
 	if origin == c.room.cfg.Node {
 		if c.pub, err = c.room.cfg.Mesh.Publish(stream); err != nil {
-			c.room.cfg.Logger.Error("the people of a room cannot be summed up", "room", c.room.id, "error", err)
+			c.room.cfg.Logger.Error("cannot publish the room's presence stream", "room", c.room.id, "error", err)
 		}
 	}
 	if c.sub, err = c.room.cfg.Mesh.Subscribe(stream, origin, func(*rotunda.Frame) {}); err != nil {
-		c.room.cfg.Logger.Error("the people of a room cannot be counted", "room", c.room.id, "error", err)
+		c.room.cfg.Logger.Error("cannot subscribe to the room's presence stream", "room", c.room.id, "error", err)
 		return
 	}
 	c.mu.Lock()
-	c.told = nil
+	c.lastReport = nil
 	c.mu.Unlock()
-	c.news.Store(true)
-	c.sub.OnSum(c.take)
+	c.dirty.Store(true)
+	c.sub.OnSum(c.receive)
 	c.sub.OnAsk(c.room.answer)
 }
 
-// take receives the sum over the mesh.
-func (c *present) take(note []byte) {
+// receive handles a new aggregate from the mesh.
+func (c *roomPresence) receive(note []byte) {
 	sum, err := presence.Decode(note)
 	if err != nil {
 		return
@@ -119,11 +120,12 @@ func (c *present) take(note []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.sum = sum
-	c.tell()
+	c.notify()
 }
 
-// call sets the current names and the profiles' number. Every node knows every profile, so these are not summed up.
-func (c *present) call(names map[rotunda.UserID]string, profiles uint32) {
+// setNames sets the current names and the hash of the profiles. Every node has all profiles, so these are not
+// aggregated.
+func (c *roomPresence) setNames(names map[rotunda.UserID]string, profiles uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if maps.Equal(names, c.names) && profiles == c.profiles {
@@ -131,53 +133,54 @@ func (c *present) call(names map[rotunda.UserID]string, profiles uint32) {
 	}
 	c.names, c.profiles = names, profiles
 	if c.json != nil {
-		c.tell()
+		c.notify()
 	}
 }
 
-// tell informs the room's followers if something changed. The caller holds c.mu.
-func (c *present) tell() {
-	now := show(c.sum, c.names, c.profiles)
-	if now == c.shown {
+// notify wakes the room's followers if the view has changed. The caller holds c.mu.
+func (c *roomPresence) notify() {
+	now := newPresenceView(c.sum, c.names, c.profiles)
+	if now == c.view {
 		return
 	}
-	c.shown, c.json = now, now.whole()
+	c.view, c.json = now, now.whole()
 	close(c.changed)
 	c.changed = make(chan struct{})
 }
 
-// newest returns the newest sum, or nil. changed is closed with the next change.
-func (c *present) newest() (sum presence.Summary, b json.RawMessage, changed <-chan struct{}) {
+// newest returns the newest aggregate and its JSON form, which is nil before the first one. changed is closed on the
+// next change.
+func (c *roomPresence) newest() (sum presence.Summary, b json.RawMessage, changed <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.sum, c.json, c.changed
 }
 
-// people returns what followers are told, field by field; zero if nothing is known yet. changed is closed with the next
+// people returns what followers receive, field by field; zero if nothing is known yet. changed is closed on the next
 // change.
-func (c *present) people() (now shown, changed <-chan struct{}) {
+func (c *roomPresence) people() (now presenceView, changed <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.shown, c.changed
+	return c.view, c.changed
 }
 
 // attend adds a follower of the room's events.
-func (c *present) attend(who api.Attendee) (leave func()) {
+func (c *roomPresence) attend(who api.Attendee) (leave func()) {
 	a := &who
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.attending[a] = struct{}{}
-	c.news.Store(true)
-	c.come(time.Now(), who.User)
+	c.dirty.Store(true)
+	c.beginStay(time.Now(), who.User)
 	return sync.OnceFunc(func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		delete(c.attending, a)
-		c.news.Store(true)
+		c.dirty.Store(true)
 	})
 }
 
-func (c *present) react(now time.Time, u rotunda.UserID, emoji string) {
+func (c *roomPresence) react(now time.Time, u rotunda.UserID, emoji string) {
 	step := now.UnixNano() / int64(reactionStep)
 	named := reactorKind(u, emoji)
 	if named != "" {
@@ -191,44 +194,45 @@ func (c *present) react(now time.Time, u rotunda.UserID, emoji string) {
 		c.reactions[step] = map[string]int{}
 	}
 	c.reactions[step][emoji]++
-	c.news.Store(true)
+	c.dirty.Store(true)
 	if named != "" && len(c.reactions[step]) < presence.KindsMax { // a larger sum names nobody
 		c.reactions[step][named]++
 	}
 }
 
-// come records that u is here. It must not wait for the next report: the room may be locked by then. The caller holds c.mu.
-func (c *present) come(now time.Time, u rotunda.UserID) {
+// beginStay records that u is here. It cannot wait for the next report, because the room may be locked by then. The
+// caller holds c.mu.
+func (c *roomPresence) beginStay(now time.Time, u rotunda.UserID) {
 	if _, known := c.stays[u]; !known && u != "" {
 		c.stays[u] = stay{since: now}
-		c.news.Store(true)
+		c.dirty.Store(true)
 	}
 }
 
 // arrive records that u, who was admitted, has a media session here.
-func (c *present) arrive(u rotunda.UserID) {
+func (c *roomPresence) arrive(u rotunda.UserID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.come(time.Now(), u)
+	c.beginStay(time.Now(), u)
 }
 
-// sinceWhen returns since when u has been here without a break; zero: is not here. The log's times are in milliseconds, so this one is too: who came
-// in the millisecond in which a room was locked was in.
-func (c *present) sinceWhen(u rotunda.UserID) time.Time {
+// sinceWhen returns when u's current stay began, or zero if u is not here. It truncates to milliseconds, as the log
+// does, so that a user who joined in the millisecond in which the room was locked counts as inside.
+func (c *roomPresence) sinceWhen(u rotunda.UserID) time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.stays[u].since.Truncate(time.Millisecond)
 }
 
 // inside reports whether u counts as in the room.
-func (c *present) inside(u rotunda.UserID) bool {
+func (c *roomPresence) inside(u rotunda.UserID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.stays[u].inside
 }
 
-// vouch records that u has been in the room since then, on other nodes.
-func (c *present) vouch(u rotunda.UserID, since time.Time) {
+// backdateStay records that u has been in the room since the given time, on other nodes.
+func (c *roomPresence) backdateStay(u rotunda.UserID, since time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s, known := c.stays[u]; !known || s.since.After(since) {
@@ -236,8 +240,8 @@ func (c *present) vouch(u rotunda.UserID, since time.Time) {
 	}
 }
 
-// here lists the people who have a session of any kind. sessions are the media sessions.
-func (c *present) here(sessions []rotunda.UserID) map[rotunda.UserID]bool {
+// here returns the users who follow the room's events, plus those in sessions, who have media sessions.
+func (c *roomPresence) here(sessions []rotunda.UserID) map[rotunda.UserID]bool {
 	here := map[rotunda.UserID]bool{}
 	for _, u := range sessions {
 		here[u] = true
@@ -251,9 +255,9 @@ func (c *present) here(sessions []rotunda.UserID) map[rotunda.UserID]bool {
 	return here
 }
 
-// note records who is here and whether they are inside. It returns this node's part of the sum, and whether that changed.
-// Speakers are shown on stage and not listed here.
-func (c *present) note(now time.Time, listeners []rotunda.UserID, onStage func(rotunda.UserID) bool, here map[rotunda.UserID]bool, refreshed time.Time) (part []byte, changed bool) {
+// update records who is here and whether they are inside. It returns this node's part of the aggregate, and whether
+// that changed. Speakers are shown on stage, so the roster omits them.
+func (c *roomPresence) update(now time.Time, listeners []rotunda.UserID, onStage func(rotunda.UserID) bool, here map[rotunda.UserID]bool, refreshed time.Time) (part []byte, changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !refreshed.Equal(c.refreshed) {
@@ -287,15 +291,15 @@ func (c *present) note(now time.Time, listeners []rotunda.UserID, onStage func(r
 	}
 	s := presence.Summary{Listeners: distinct(listeners), Joined: c.joined, Reactions: c.recent(now), Roster: c.roster(onStage)}
 	part = s.Encode()
-	if len(c.reactions) > 0 { // they count for a while
-		c.news.Store(true)
+	if len(c.reactions) > 0 { // report again until the reactions expire
+		c.dirty.Store(true)
 	}
-	changed = !bytes.Equal(part, c.told)
-	c.told = part
+	changed = !bytes.Equal(part, c.lastReport)
+	c.lastReport = part
 	return part, changed
 }
 
-// distinct counts people once and each anonymous listener.
+// distinct counts each user once, and each anonymous listener separately.
 func distinct(users []rotunda.UserID) int {
 	n, seen := 0, map[rotunda.UserID]bool{}
 	for _, u := range users {
@@ -308,7 +312,7 @@ func distinct(users []rotunda.UserID) int {
 }
 
 // recent counts the reactions of the last reactionFor. The caller holds c.mu.
-func (c *present) recent(now time.Time) map[string]int {
+func (c *roomPresence) recent(now time.Time) map[string]int {
 	var counts map[string]int
 	for step, some := range c.reactions {
 		if now.UnixNano()/int64(reactionStep)-step > int64(reactionFor/reactionStep) {
@@ -325,8 +329,8 @@ func (c *present) recent(now time.Time) map[string]int {
 	return counts
 }
 
-// roster is a sample of the people who may be named. The caller holds c.mu.
-func (c *present) roster(onStage func(rotunda.UserID) bool) []presence.Person {
+// roster returns a sample of the users who may be listed. The caller holds c.mu.
+func (c *roomPresence) roster(onStage func(rotunda.UserID) bool) []presence.Person {
 	seen := map[rotunda.UserID]presence.Person{}
 	for a := range c.attending {
 		if !c.stays[a.User].inside || c.unconnected.failing(a.User) {

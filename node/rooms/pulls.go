@@ -13,33 +13,33 @@ import (
 )
 
 const (
-	// replacedMax is how long a speaker's old session is pulled while the new one is not heard.
+	// replacedMax is how long a speaker's old session is pulled while no frame of the new one arrives.
 	replacedMax = 2 * time.Second
-	// overtakenMax is how long the old session is pulled after the new one is heard, for frames under way.
+	// overtakenMax is how long the old session is pulled after the new one's first frame, for frames in flight.
 	overtakenMax = 300 * time.Millisecond
 )
 
-// pulls keeps subscriptions to a changing set of microphones. When a speaker moves to another session, it pulls both until the
-// new one is heard, and joins them into one stream. Its owner serialises the calls.
+// pulls keeps subscriptions to a changing set of microphones. When a speaker moves to another session, it pulls both
+// until the new one delivers frames, and joins them into one stream. Its owner serializes the calls.
 type pulls struct {
-	mesh   *cascade.Mesh
-	ways   []cascade.Option // of each subscription
-	logger *slog.Logger
-	sink   func(now time.Time, p desired.Pull, f *rotunda.Frame) // receives the frames of speakers who are not muted, one at a time for each speaker
-	tap    func(now time.Time, p *pulled, f *rotunda.Frame)      // receives every frame as it was sent, those of muted speakers too; nil: nobody does
-	begin  func(desired.Pull)                                    // called for each speaker who is new or unmuted, before the first frame
-	gone   func(desired.Pull)                                    // called for each speaker who is muted or no longer pulled, after the last frame
-	have   map[rotunda.StreamID]*pulled
-	old    []*pulled // being replaced by another session
+	mesh    *cascade.Mesh
+	options []cascade.Option // options of each subscription
+	logger  *slog.Logger
+	sink    func(now time.Time, p desired.Pull, f *rotunda.Frame) // receives the frames of speakers who are not muted, one at a time for each speaker
+	tap     func(now time.Time, p *pulled, f *rotunda.Frame)      // receives every frame as it was sent, even of muted speakers; may be nil
+	begin   func(desired.Pull)                                    // called for each speaker who is new or unmuted, before the first frame
+	gone    func(desired.Pull)                                    // called for each speaker who is muted or no longer pulled, after the last frame
+	have    map[rotunda.StreamID]*pulled
+	old     []*pulled // being replaced by another session
 }
 
 // pulled is a subscription and its purpose.
 type pulled struct {
 	desired.Pull
 	sub    *cascade.Subscription
-	voice  *joined     // nil for the program
-	over   *time.Timer // closes a replaced subscription
-	closed atomic.Bool // set by over
+	voice  *speakerStream // nil for the program
+	over   *time.Timer    // closes a replaced subscription
+	closed atomic.Bool    // set by over
 }
 
 func (p *pulled) close() {
@@ -47,25 +47,25 @@ func (p *pulled) close() {
 	p.closed.Store(true)
 }
 
-// joined is one speaker's stream, across several sessions.
-type joined struct {
+// speakerStream is one speaker's stream, across several sessions.
+type speakerStream struct {
 	mu    sync.Mutex // guards what follows
-	muted bool       // nothing passes, whatever the session
-	now   time.Time  // when the frame came that is being passed
+	muted bool       // drop the frames of all sessions
+	now   time.Time  // arrival time of the current frame
 	seam  egress.Seam
 	as    desired.Pull // the session to which the frames are attributed
 	next  desired.Pull // the next session, if its frames do not continue the old ones
-	old   *time.Timer  // timer of the subscription being replaced; nil: none is
+	old   *time.Timer  // timer of the subscription being replaced, or nil
 }
 
-func (ps *pulls) join(first desired.Pull) *joined {
-	j := &joined{muted: first.Muted}
+func (ps *pulls) join(first desired.Pull) *speakerStream {
+	j := &speakerStream{muted: first.Muted}
 	ps.start(j, first)
 	return j
 }
 
-// start makes j begin with a session as if nothing had been heard before.
-func (ps *pulls) start(j *joined, first desired.Pull) {
+// start resets j to begin with the given session.
+func (ps *pulls) start(j *speakerStream, first desired.Pull) {
 	j.as, j.old = first, nil
 	j.seam = egress.Seam{
 		Pass: func(f *rotunda.Frame) { ps.sink(j.now, j.as, f) },
@@ -83,7 +83,7 @@ func (ps *pulls) start(j *joined, first desired.Pull) {
 	ps.begin(first)
 }
 
-func (j *joined) take(now time.Time, epoch rotunda.Epoch, f *rotunda.Frame) {
+func (j *speakerStream) take(now time.Time, epoch rotunda.Epoch, f *rotunda.Frame) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.now = now; !j.muted {
@@ -92,14 +92,14 @@ func (j *joined) take(now time.Time, epoch rotunda.Epoch, f *rotunda.Frame) {
 }
 
 // audible reports whether frames pass.
-func (j *joined) audible() bool {
+func (j *speakerStream) audible() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return !j.muted
 }
 
 // expect announces the session that replaces old.
-func (j *joined) expect(next desired.Pull, old *pulled) {
+func (j *speakerStream) expect(next desired.Pull, old *pulled) {
 	old.over = time.AfterFunc(replacedMax, old.close)
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -121,7 +121,7 @@ func (ps *pulls) set(want []desired.Pull) {
 			keep[w.Stream] = p
 		}
 	}
-	stay := map[rotunda.SSRC]*joined{}
+	stay := map[rotunda.SSRC]*speakerStream{}
 	for _, p := range keep {
 		stay[p.SSRC] = p.voice
 	}
@@ -138,10 +138,10 @@ func (ps *pulls) set(want []desired.Pull) {
 		}
 	}
 	ps.have = keep
-	ps.letGo(stay)
+	ps.pruneOld(stay)
 }
 
-// pull subscribes to a microphone. If another session of the speaker is heard, the new one replaces it.
+// pull subscribes to a microphone. If the speaker has an older audible session, the new one replaces it.
 func (ps *pulls) pull(w desired.Pull) *pulled {
 	p := &pulled{Pull: w}
 	var before *pulled
@@ -163,17 +163,17 @@ func (ps *pulls) pull(w desired.Pull) *pulled {
 			ps.tap(now, p, f)
 		}
 		voice.take(now, epoch, f)
-	}, ps.ways...)
+	}, ps.options...)
 	if err != nil {
-		ps.logger.Error("a speaker cannot be pulled", "stream", w.Stream.String(), "origin", w.Origin, "error", err)
+		ps.logger.Error("cannot subscribe to a speaker's stream", "stream", w.Stream.String(), "origin", w.Origin, "error", err)
 		return nil
 	}
 	p.sub = sub
 	return p
 }
 
-// letGo closes the old sessions of speakers who are no longer pulled, and forgets the closed ones.
-func (ps *pulls) letGo(stay map[rotunda.SSRC]*joined) {
+// pruneOld closes the old sessions of speakers who are no longer pulled, and forgets the closed ones.
+func (ps *pulls) pruneOld(stay map[rotunda.SSRC]*speakerStream) {
 	var old []*pulled
 	for _, p := range ps.old {
 		switch {
@@ -187,8 +187,8 @@ func (ps *pulls) letGo(stay map[rotunda.SSRC]*joined) {
 	ps.old = old
 }
 
-// mute lets a speaker's frames pass or not. After a mute nothing passes that arrived earlier, and a session being replaced
-// ends.
+// mute blocks or unblocks a speaker's frames. Muting also discards buffered frames and ends a session that is being
+// replaced.
 func (ps *pulls) mute(p *pulled, muted bool) {
 	j := p.voice
 	j.mu.Lock()

@@ -9,16 +9,16 @@ import (
 	"rotunda/control/api"
 )
 
-// If few people react, others see who. The sum then holds such a reaction twice: once as the emoji, and once as a kind made of
-// a private character, which stands for the emoji, and the person's id. Nodes add up these kinds like any other, and keep the
-// emoji first if there are too many kinds.
+// If few users react, the others see who they are. The aggregate then holds each reaction twice: under the emoji, and
+// under a kind made of a private-use character, which stands for the emoji, and the user's id. Nodes add up these kinds
+// like any other, and keep the emoji first if there are too many kinds.
 const (
-	reactorRune = 0x10ff00 // of the first emoji
-	reactorsMax = 3        // people named at a time
-	reactorSize = 32       // octets: the longest kind. People with longer ids are not named
+	reactorRune = 0x10ff00 // stands for the first emoji
+	reactorsMax = 3        // most users named at a time
+	reactorSize = 32       // longest kind, in bytes; users with longer ids are not named
 )
 
-// reactorKind returns the kind that names a person and an emoji, or "".
+// reactorKind returns the kind that names a user and an emoji, or "".
 func reactorKind(u rotunda.UserID, emoji string) string {
 	i := slices.Index(api.Reactions, emoji)
 	kind := string(rune(reactorRune+i)) + string(u)
@@ -28,7 +28,7 @@ func reactorKind(u rotunda.UserID, emoji string) string {
 	return kind
 }
 
-// reactors splits a sum into the count of each emoji and, if they are few, the people who react.
+// reactors splits aggregated reactions into the count of each emoji and, if they are few, the users who reacted.
 func reactors(sum map[string]int) (counts map[string]int, by map[string][]rotunda.UserID) {
 	counts, by = map[string]int{}, map[string][]rotunda.UserID{}
 	people := map[rotunda.UserID]struct{}{}

@@ -30,7 +30,7 @@ func (r *server) record() {
 		store.Stop(r.id)
 		return
 	}
-	r.home.record(&taping{store.Tape(r.id), s.Recording.Since.Add(recordAfter), recordable(s)})
+	r.home.record(&recordingTarget{store.Tape(r.id), s.Recording.Since.Add(recordAfter), recordable(s)})
 	store.Observe(r.id, s.Recording.Withdrawn)
 }
 
@@ -70,7 +70,7 @@ func (rs *Rooms) Recordable(ctx context.Context, id rotunda.RoomID) (r recording
 			if delete(r.Voices, ssrc); ssrc != 0 {
 				r.Withdrawn[ssrc] = at
 			}
-			rs.takeOut(id, u)
+			rs.submitWithdrawal(id, u)
 		}
 	}
 	r.Begins, r.Ends = s.Recording.Edition.Begins, s.Recording.Edition.Ends
@@ -83,8 +83,8 @@ func (rs *Rooms) Recordable(ctx context.Context, id rotunda.RoomID) (r recording
 	return r, s.EndedAt, nil
 }
 
-// takeOut writes a user's withdrawal to the log.
-func (rs *Rooms) takeOut(id rotunda.RoomID, u rotunda.UserID) {
+// submitWithdrawal writes a user's withdrawal to the log in the background.
+func (rs *Rooms) submitWithdrawal(id rotunda.RoomID, u rotunda.UserID) {
 	rs.cfg.Tasks.Start(func(ctx context.Context) {
 		if _, err := rs.cfg.Control.Do(ctx, id, room.Actor{System: true}, room.RefuseRecord{User: u}); err != nil {
 			rs.cfg.Logger.Warn("cannot write a withdrawal to the log yet", "room", id, "error", err)
@@ -96,11 +96,11 @@ func (rs *Rooms) takeOut(id rotunda.RoomID, u rotunda.UserID) {
 func (rs *Rooms) TakeOut(ctx context.Context, id rotunda.RoomID, voice rotunda.SSRC) {
 	s, err := rs.cfg.Control.Get(ctx, id)
 	if err != nil {
-		return // it is tried again
+		return // the store retries
 	}
 	for u := range s.Agreements() {
 		if s.SSRC(u) == voice {
-			rs.takeOut(id, u)
+			rs.submitWithdrawal(id, u)
 		}
 	}
 }

@@ -19,8 +19,8 @@ import (
 	"rotunda/node/recording"
 )
 
-// withRecordings lets rooms be recorded in a folder of the test's.
-func (a *alone) withRecordings(dir string) *recording.Store {
+// withRecordings enables recording into dir.
+func (a *testNode) withRecordings(dir string) *recording.Store {
 	a.t.Helper()
 	store, err := recording.New(recording.Config{
 		Dir: dir, Max: 1 << 30, Codecs: opus.Codecs(), Used: func(int64) {}, Failed: func(id rotunda.RoomID, _ error) { a.StopRecording(id) }, Logger: slog.New(slog.DiscardHandler),
@@ -41,7 +41,7 @@ func (a *alone) withRecordings(dir string) *recording.Store {
 	return store
 }
 
-// written is how much of a room's voices is on the disk.
+// written returns the size of a room's recorded segments on disk.
 func written(dir string, id rotunda.RoomID) (n int64) {
 	files, _ := filepath.Glob(filepath.Join(dir, string(id), "*", "*.voice"))
 	for _, f := range files {
@@ -52,11 +52,11 @@ func written(dir string, id rotunda.RoomID) (n int64) {
 	return n
 }
 
-// Who agreed is heard in the recording, though nobody listens to the room, and the others are not. Whoever takes that back is gone from the disk, and so is who deletes
-// their profile.
+// Only users who consent are recorded, even without listeners. A withdrawal or the deletion of a profile removes the
+// user's audio from disk.
 func TestARoomIsRecorded(t *testing.T) {
 	t.Parallel()
-	a := startAlone(t)
+	a := startNode(t)
 	dir := t.TempDir()
 	store := a.withRecordings(dir)
 	r := a.open("Recorded", "bob", "cyd")
@@ -65,14 +65,14 @@ func TestARoomIsRecorded(t *testing.T) {
 	for i, u := range []rotunda.UserID{"ada", "bob", "cyd"} {
 		a.speak(r, u, 440+260*float64(i))
 	}
-	a.eventually("two voices are on the disk", func() bool { return written(dir, r.id) > 15_000 })
+	a.eventually("two tracks are on disk", func() bool { return written(dir, r.id) > 15_000 })
 	mixes := func() bool { kept, _, err := a.Recordable(t.Context(), r.id); must(t, err); return kept.Mixes }
 	if !mixes() {
-		t.Error("the home of a live room does not mix ahead")
+		t.Error("the home of a live room does not premix")
 	}
 	a.do(r, "ada", room.End{})
 	if mixes() {
-		t.Error("a room that is over is mixed ahead")
+		t.Error("an ended room is premixed")
 	}
 	heard := func() map[rotunda.UserID]bool {
 		t.Helper()
@@ -89,7 +89,7 @@ func TestARoomIsRecorded(t *testing.T) {
 		}
 		loud := map[rotunda.UserID]bool{}
 		for i, u := range []rotunda.UserID{"ada", "bob", "cyd"} {
-			for piece := range slices.Chunk(sound, pcm.Rate/10) { // the tones have holes where the machine stood still
+			for piece := range slices.Chunk(sound, pcm.Rate/10) { // the tones have gaps where the machine stalled
 				loud[u] = loud[u] || pcm.ToneAmplitude(piece, 440+260*float64(i)) > .2
 			}
 			if !loud[u] {
@@ -116,7 +116,7 @@ func TestARoomIsRecorded(t *testing.T) {
 	check("ada")
 	a.forgotten.Store(rotunda.UserID("ada"), time.Now())
 	check()
-	a.eventually("the log has it that who deleted their profile is not recorded", func() bool {
+	a.eventually("the log has the withdrawal of the deleted profile", func() bool {
 		s, err := a.cfg.Control.Get(t.Context(), r.id)
 		return err == nil && len(s.Agreements()) == 0
 	})
@@ -127,11 +127,12 @@ func TestARoomIsRecorded(t *testing.T) {
 	}
 }
 
-// Bob takes his voice out. Then the log is restored from a backup that has his consent still: the node takes it back there.
-func TestAnOldLogHasNoConsent(t *testing.T) {
+// Bob withdraws his consent, and then the log is restored from a backup that still has it. The node writes the
+// withdrawal again.
+func TestWithdrawalSurvivesLogRestore(t *testing.T) {
 	t.Parallel()
 	dir, old := t.TempDir(), new(eventlog.Memory)
-	before := startAlone(t)
+	before := startNode(t)
 	store := before.withRecordings(dir)
 	r := before.open("Restored", "bob")
 	before.do(r, "ada", room.Record{})
@@ -152,7 +153,7 @@ func TestAnOldLogHasNoConsent(t *testing.T) {
 		t.Fatalf("%d voices are on the disk, want Ada's", voices())
 	}
 
-	after := startAloneOn(t, old)
+	after := startNodeOn(t, old)
 	store = after.withRecordings(dir)
 	agreed := func() map[rotunda.UserID]room.Agreement {
 		s, err := after.cfg.Control.Get(t.Context(), r.id)
@@ -164,7 +165,7 @@ func TestAnOldLogHasNoConsent(t *testing.T) {
 	}
 	after.eventually("Bob's consent is gone", func() bool { store.Compare(t.Context()); return len(agreed()) == 1 })
 	if _, ada := agreed()["ada"]; !ada {
-		t.Error("Ada's is gone")
+		t.Error("Ada's consent is gone too")
 	}
 }
 

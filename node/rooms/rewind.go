@@ -17,17 +17,17 @@ import (
 )
 
 const (
-	// rewindRoomsMax is how many rooms have their last minute kept: 90 MiB at 32 kbit/s, 256 MiB at the highest rate. Other
+	// rewindRoomsMax is how many rooms keep their last minute: 90 MiB at 32 kbit/s, 256 MiB at the highest rate. Other
 	// rooms have no rewind.
 	rewindRoomsMax = 256
-	// rewindsMax is how many people may fetch the last minute at once. Each needs a file of some 500 kB in memory.
+	// rewindsMax is how many clients may fetch the last minute at once. Each needs a file of about 500 kB in memory.
 	rewindsMax = 32
 )
 
 // rewinds bounds how many files are made and sent at once.
 type rewinds struct {
 	open atomic.Int32
-	turn sync.Mutex // makes files one after another: listeners come first
+	turn sync.Mutex // serializes encoding, to leave CPU time for live audio
 }
 
 var _ api.Replay = (*Rooms)(nil)
@@ -42,12 +42,12 @@ func (rs *Rooms) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuer
 	release = func() { rs.rewinds.open.Add(-1) }
 	if rs.rewinds.open.Add(1) > rewindsMax {
 		release()
-		return api.Rewound{}, none, fmt.Errorf("%d others: %w", rewindsMax, api.ErrOverloaded)
+		return api.Rewound{}, none, fmt.Errorf("limit of %d concurrent rewinds reached: %w", rewindsMax, api.ErrOverloaded)
 	}
 	if q.Recorded {
 		r, err = rs.recorded(ctx, id, q.Since)
 	} else {
-		r, err = rs.rewinds.make(ctx, &server.audience.tape, q)
+		r, err = rs.rewinds.make(ctx, &server.audience.rewind, q)
 	}
 	if err != nil || r.Ogg == nil {
 		release()
@@ -56,17 +56,17 @@ func (rs *Rooms) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuer
 	return r, release, nil
 }
 
-// make makes the file of a tape, when it is its turn.
-func (r *rewinds) make(ctx context.Context, t *tape, q api.RewindQuery) (api.Rewound, error) {
+// make encodes a rewind buffer as a file, one request at a time.
+func (r *rewinds) make(ctx context.Context, t *rewindBuffer, q api.RewindQuery) (api.Rewound, error) {
 	r.turn.Lock()
 	defer r.turn.Unlock()
 	if ctx.Err() != nil {
 		return api.Rewound{}, nil
 	}
-	return rewound(t.replay(time.Now(), q))
+	return encodeRewind(t.replay(time.Now(), q))
 }
 
-// recorded is a part of a room's recording, for who hears it from its beginning.
+// recorded returns a part of a room's recording, for a listener who plays the room from its start.
 func (rs *Rooms) recorded(ctx context.Context, id rotunda.RoomID, since time.Time) (api.Rewound, error) {
 	e, err := rs.cfg.Recordings.Since(ctx, id, since)
 	if errors.Is(err, recording.ErrNone) {
@@ -75,8 +75,8 @@ func (rs *Rooms) recorded(ctx context.Context, id rotunda.RoomID, since time.Tim
 	return api.Rewound(e), err
 }
 
-// rewound is the file of what was kept.
-func rewound(kept []egress.Kept) (api.Rewound, error) {
+// encodeRewind encodes buffered packets as Ogg Opus.
+func encodeRewind(kept []egress.Kept) (api.Rewound, error) {
 	if len(kept) == 0 {
 		return api.Rewound{}, nil
 	}
@@ -87,7 +87,7 @@ func rewound(kept []egress.Kept) (api.Rewound, error) {
 		return api.Rewound{}, err
 	}
 	for _, k := range egress.Replay(kept) {
-		if err := w.Write(k.Timestamp, k.Payload); err != nil && err != opus.ErrCorrupt { // from another node: left out
+		if err := w.Write(k.Timestamp, k.Payload); err != nil && err != opus.ErrCorrupt { // skip corrupt packets from other nodes
 			return api.Rewound{}, err
 		}
 	}
@@ -98,24 +98,24 @@ func rewound(kept []egress.Kept) (api.Rewound, error) {
 	return r, nil
 }
 
-// tape is the last minute of a program. It has a ring only while the node has one to spare.
-type tape struct {
-	spare *atomic.Int32 // how many more rings the node may make; nil: none
+// rewindBuffer holds the last minute of a program. It allocates a ring only if the node's budget allows.
+type rewindBuffer struct {
+	budget *atomic.Int32 // how many more rings the node may allocate; nil: none
 
-	mu   sync.Mutex // guards ring; held while a second of sound is copied
+	mu   sync.Mutex // guards ring; held while up to a second of audio is copied
 	ring *egress.Ring
 }
 
 // keep stores a packet that goes to the listeners.
-func (t *tape) keep(now time.Time, p *egress.Packet) {
+func (t *rewindBuffer) keep(now time.Time, p *egress.Packet) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ring == nil {
-		if t.spare == nil {
+		if t.budget == nil {
 			return
 		}
-		if t.spare.Add(-1) < 0 {
-			t.spare.Add(1)
+		if t.budget.Add(-1) < 0 {
+			t.budget.Add(1)
 			return
 		}
 		t.ring = new(egress.Ring)
@@ -123,8 +123,8 @@ func (t *tape) keep(now time.Time, p *egress.Packet) {
 	t.ring.Push(now, p)
 }
 
-// withhold deletes what somebody said.
-func (t *tape) withhold(now time.Time, ssrc rotunda.SSRC) {
+// withhold deletes a speaker's audio.
+func (t *rewindBuffer) withhold(now time.Time, ssrc rotunda.SSRC) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ring != nil {
@@ -132,24 +132,24 @@ func (t *tape) withhold(now time.Time, ssrc rotunda.SSRC) {
 	}
 }
 
-// expire gives the ring back when all of it is too old, or when the room is over.
-func (t *tape) expire(now time.Time, over bool) {
+// expire releases the ring when all its packets are too old, or when the room has ended.
+func (t *rewindBuffer) expire(now time.Time, over bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ring != nil && (over || t.ring.Over(now)) {
 		t.ring = nil
-		t.spare.Add(1)
+		t.budget.Add(1)
 	}
 }
 
 // replay returns what the query asks for, in order of arrival.
-func (t *tape) replay(now time.Time, q api.RewindQuery) (kept []egress.Kept) {
+func (t *rewindBuffer) replay(now time.Time, q api.RewindQuery) (kept []egress.Kept) {
 	since := now.Add(-egress.RewindMax)
 	if q.Since.IsZero() {
 		since = now.Add(-min(q.Last, egress.RewindMax))
 	}
 	for n, ok := uint64(0), true; ok; {
-		kept, n, ok = t.piece(kept, n, since)
+		kept, n, ok = t.readChunk(kept, n, since)
 	}
 	if q.Since.IsZero() {
 		return kept
@@ -163,7 +163,7 @@ func (t *tape) replay(now time.Time, q api.RewindQuery) (kept []egress.Kept) {
 	return after
 }
 
-func (t *tape) piece(kept []egress.Kept, n uint64, since time.Time) ([]egress.Kept, uint64, bool) {
+func (t *rewindBuffer) readChunk(kept []egress.Kept, n uint64, since time.Time) ([]egress.Kept, uint64, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ring == nil {

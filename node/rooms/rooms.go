@@ -1,7 +1,30 @@
-// Package rooms runs this node's part of each room. It follows the room's log, holds the sessions of the people on this node,
-// and publishes, pulls and mixes what package duty asks for.
+// Package rooms runs this node's part of each room. It follows the room's log, holds the local sessions, and
+// publishes, subscribes to and mixes the streams that package desired asks for.
 //
 // Everything that a Rooms starts ends before the node's background tasks do. Its methods may be called concurrently.
+//
+// # Lock order
+//
+// A frame travels by synchronous calls, and each stage holds its lock while it calls the next. Code that holds one of
+// these locks may only take those below it:
+//
+//	server.mu                              decisions; never taken for a frame
+//	home.mu                                the mixer's subscriptions; never taken for a frame
+//	media.Session.mu, or link.Link.frame   entry from a local microphone, or from another node
+//	mic.mu                                 local microphones only
+//	cascade.Subscription.mu                of a microphone, or of the other home's program
+//	speakerStream.mu
+//	home.mixMu, or player.mu               to the mixer, or directly to another speaker
+//	cascade.Subscription.mu                of the program, for local listeners
+//	audience.mu
+//	media.Room.mu
+//	media.shard.mu                         the send queue
+//
+// cascade.Mesh.mu may be taken under any lock down to home.mixMu, and is released before subscribers are called.
+// clock.mu, timeline.mu, rewindBuffer.mu and the locks of the recorder and of the HTTP broadcast are innermost.
+//
+// A frame callback must therefore not block, take server.mu or home.mu, or close its own subscription. It starts a
+// task for such work. docs/internals/voice-path.md follows a frame step by step.
 package rooms
 
 import (
@@ -33,7 +56,7 @@ import (
 	"rotunda/node/rooms/presence"
 )
 
-// Config is what rooms need from their node. Every field is required unless its comment has a default.
+// Config holds what rooms need from their node. Every field is required unless its comment gives a default.
 type Config struct {
 	Node    rotunda.NodeID
 	Region  rotunda.Region
@@ -41,48 +64,48 @@ type Config struct {
 	Mesh    *cascade.Mesh
 	Monitor *cascade.Monitor // nil: partitions are not detected
 	Media   *media.Server
-	Ways    func(room.Hitless) []cascade.Option // how a room's program, and what is mixed into it, travels
+	Ways    func(room.Hitless) []cascade.Option // subscription options for a room's program and its sources
 	Tasks   *tasks.Tasks
 	Profile func(rotunda.UserID) (people.Profile, bool)
-	// Forgotten is when somebody deleted their profile, and when anybody did last; zero: not lately.
+	// Forgotten returns when a user deleted their profile, and when any user last did. Zero means not recently.
 	Forgotten func(rotunda.UserID) (at, latest time.Time)
 	Refused   func(token.Claims) error // why a token is no longer valid, or nil
-	Players   func() int               // how many players of URLs may be open
+	Players   func() int               // the limit on open HTTP streams
 
 	Recordings *recording.Store // nil: no room is recorded here
 
-	TurnoutKind uint8         // the kind of the floods that report listeners
-	Patient     bool          // also where the node is short of time all voices are mixed, and no room is given away for it
-	HandsEvery  time.Duration // how often to check that people in the queue are still here; 0: presence.HandsEvery
+	TurnoutKind uint8         // the flood kind of listener counts
+	Patient     bool          // keep mixing all speakers, and hand over no room, even when overloaded
+	HandsEvery  time.Duration // how often to check that queued users are still present; 0: presence.HandsEvery
 
 	Metrics *metrics.Set
 	Logger  *slog.Logger
 }
 
-// Rooms are the rooms that this node has a part in: it holds a session of each, or is its home or standby.
+// Rooms holds the rooms that this node serves: those in which it has a session, and those whose home or standby it is.
 type Rooms struct {
 	cfg    *Config
 	clocks clocks
 
-	mu     sync.Mutex // guards what follows, and refs of every server
-	served map[rotunda.RoomID]*server
-	homes  map[rotunda.RoomID]bool      // held because this node is home (true) or standby (false)
-	looked map[rotunda.RoomID]time.Time // when somebody last looked at a room from outside, if that holds it
+	mu      sync.Mutex // guards what follows, and refs of every server
+	served  map[rotunda.RoomID]*server
+	homes   map[rotunda.RoomID]bool      // held because this node is home (true) or standby (false)
+	lookups map[rotunda.RoomID]time.Time // time of the last outside lookup, for rooms held because of one
 
 	rings    atomic.Int32 // how many more rooms may keep their last minute
 	rewinds  rewinds
-	turnout  turnout
+	counts   listenerCounts
 	sessions struct{ listeners, speakers, players atomic.Int32 }
-	holders  holders
-	looks    *rate.Limiter // limits maySpeak
+	tokens   sessionTokens
+	rereads  *rate.Limiter // limits the log reads of maySpeak
 }
 
-// New returns the rooms of a node that serves none yet.
+// New returns a Rooms that serves no room yet.
 func New(cfg Config) *Rooms {
 	cfg.HandsEvery = cmp.Or(cfg.HandsEvery, presence.HandsEvery)
 	rs := &Rooms{
-		cfg: &cfg, clocks: newClocks(), served: map[rotunda.RoomID]*server{}, homes: map[rotunda.RoomID]bool{}, looked: map[rotunda.RoomID]time.Time{},
-		holders: holders{refused: cfg.Refused, open: map[closer]token.Claims{}}, looks: rate.NewLimiter(lookAgain, lookAgain),
+		cfg: &cfg, clocks: newClocks(), served: map[rotunda.RoomID]*server{}, homes: map[rotunda.RoomID]bool{}, lookups: map[rotunda.RoomID]time.Time{},
+		tokens: sessionTokens{refused: cfg.Refused, open: map[closer]token.Claims{}}, rereads: rate.NewLimiter(rereadRate, rereadRate),
 	}
 	rs.rings.Store(rewindRoomsMax)
 	return rs
@@ -110,9 +133,9 @@ func (rs *Rooms) newServer(id rotunda.RoomID) *server {
 		enforced: &enforcement{metrics: rs.cfg.Metrics},
 	}
 	r.life, r.end = context.WithCancel(context.Background())
-	r.hand = rs.clocks.hand(r.attend)
-	r.present = newPresent(r)
-	r.audience.enforced, r.audience.onNewer, r.audience.tape.spare = r.enforced, r.outdone, &rs.rings
+	r.timer = rs.clocks.newTimer(r.housekeep)
+	r.present = newRoomPresence(r)
+	r.audience.enforced, r.audience.onNewer, r.audience.rewind.budget = r.enforced, r.epochChanged, &rs.rings
 	r.keep = func() func() { held := rs.hold(id); return func() { rs.release(held) } }
 	r.stage = pulls{
 		mesh: rs.cfg.Mesh, logger: rs.cfg.Logger,
@@ -136,51 +159,51 @@ func (rs *Rooms) release(r *server) {
 }
 
 const (
-	// lookedFor is how long a node keeps a part in a room after somebody looked at it. The lobby looks every 15 s.
-	lookedFor = 20 * time.Second
-	// lookedMax is how many rooms are held for that reason.
-	lookedMax = 256
+	// lookupHold is how long a node serves a room after an outside lookup. The lobby polls every 15 s.
+	lookupHold = 20 * time.Second
+	// lookupsMax is how many rooms may be held for that reason.
+	lookupsMax = 256
 )
 
-// look returns a room's server for somebody who looks from outside, or nil. If there is none, the node joins the room for a
-// while, so that the next look has an answer.
-func (rs *Rooms) look(id rotunda.RoomID) *server {
+// lookup returns a room's server for a caller outside the room, or nil. If there is none, the node serves the room for
+// a while, so that the next lookup succeeds.
+func (rs *Rooms) lookup(id rotunda.RoomID) *server {
 	rs.mu.Lock()
 	r := rs.served[id]
-	_, held := rs.looked[id]
-	begins := r == nil && len(rs.looked) < lookedMax
+	_, held := rs.lookups[id]
+	begins := r == nil && len(rs.lookups) < lookupsMax
 	if held || begins {
-		rs.looked[id] = time.Now()
+		rs.lookups[id] = time.Now()
 	}
 	rs.mu.Unlock()
 	if begins && !held {
-		rs.cfg.Tasks.Start(func(context.Context) { rs.holdLooked(rs.hold(id), lookedFor) })
+		rs.cfg.Tasks.Start(func(context.Context) { rs.releaseWhenIdle(rs.hold(id), lookupHold) })
 	}
 	return r
 }
 
-// holdLooked releases a room when nobody has looked at it for lookedFor; wait is how long that takes at least.
-func (rs *Rooms) holdLooked(r *server, wait time.Duration) {
+// releaseWhenIdle releases a room once it has had no lookup for lookupHold. It first checks after wait.
+func (rs *Rooms) releaseWhenIdle(r *server, wait time.Duration) {
 	time.AfterFunc(wait, func() {
 		rs.mu.Lock()
-		wait := time.Until(rs.looked[r.id].Add(lookedFor))
+		wait := time.Until(rs.lookups[r.id].Add(lookupHold))
 		if wait <= 0 {
-			delete(rs.looked, r.id)
+			delete(rs.lookups, r.id)
 		}
 		rs.mu.Unlock()
 		if wait > 0 {
-			rs.holdLooked(r, wait)
+			rs.releaseWhenIdle(r, wait)
 			return
 		}
 		rs.release(r)
 	})
 }
 
-// recoverMax is how long a starting node looks for its old rooms before it serves anyway.
+// recoverMax is how long a starting node may spend in Recover before it serves anyway.
 const recoverMax = 10 * time.Second
 
-// Recover tells the log that this node has restarted: its microphone sessions are gone, and its programs begin anew. Call it
-// before the first session opens.
+// Recover records in the log that this node has restarted: its microphone sessions are gone, and its programs start
+// again. Call it before the first session opens.
 func (rs *Rooms) Recover(ctx context.Context) {
 	select {
 	case <-ctx.Done():
@@ -197,7 +220,7 @@ func (rs *Rooms) Recover(ctx context.Context) {
 		}
 	}
 	if err := g.Wait(); err != nil {
-		rs.cfg.Logger.Warn("restart of this node not recorded in every room", "error", err)
+		rs.cfg.Logger.Warn("cannot record this node's restart in every room", "error", err)
 	}
 }
 
@@ -219,7 +242,7 @@ func (rs *Rooms) recoverRoom(ctx context.Context, s control.Summary) error {
 	return nil
 }
 
-// Run keeps the rooms whose home or standby this node is, until ctx ends.
+// Run serves the rooms whose home or standby this node is, until ctx ends.
 func (rs *Rooms) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return rs.clocks.run(ctx) })
@@ -265,7 +288,7 @@ func (rs *Rooms) keepHomes() {
 	for _, id := range begin {
 		rs.hold(id)
 	}
-	for _, r := range over { // go on until the new home is heard
+	for _, r := range over { // keep serving until the new home's program arrives
 		if !rs.cfg.Tasks.Start(func(ctx context.Context) {
 			select {
 			case <-ctx.Done():

@@ -14,18 +14,18 @@ import (
 	"rotunda/node/rooms/trace"
 )
 
-// answer answers another node's question about the room: a page of the listeners here, which of some people are here, or this
+// answer handles another node's query about the room: a page of local listeners, a search for given users, or this
 // node's part of a trace.
 func (r *server) answer(question []byte) []byte {
 	if _, err := trace.Asked(question); err == nil {
-		return trace.Own(r.traced()).Encode()
+		return trace.Own(r.localTrace()).Encode()
 	}
 	q, err := presence.DecodeQuestion(question)
 	if err != nil {
 		return nil
 	}
 	if q.List == nil {
-		return q.Find(r.cfg.Node, r.everybody()).Encode()
+		return q.Find(r.cfg.Node, r.localUsers()).Encode()
 	}
 	r.mu.Lock()
 	state := r.state
@@ -35,7 +35,7 @@ func (r *server) answer(question []byte) []byte {
 	return q.List.Page(r.candidates(state, listening), q.List.Share(len(listening), max(all.Listeners, len(listening)))).Encode()
 }
 
-// listening lists everybody here who receives audio or follows the events; some appear twice.
+// listening lists the local users who receive audio or follow the events. A user may appear more than once.
 func (r *server) listening() []presence.Named {
 	var all []presence.Named
 	for _, p := range *r.audience.players.Load() {
@@ -72,8 +72,8 @@ func (r *server) candidates(state *room.State, listening []presence.Named) iter.
 	}
 }
 
-// everybody lists who has a session of any kind here.
-func (r *server) everybody() iter.Seq[rotunda.UserID] {
+// localUsers lists the users who have a session of any kind on this node.
+func (r *server) localUsers() iter.Seq[rotunda.UserID] {
 	return func(yield func(rotunda.UserID) bool) {
 		r.mu.Lock()
 		here := r.here(r.audience.users())
@@ -86,18 +86,18 @@ func (r *server) everybody() iter.Seq[rotunda.UserID] {
 	}
 }
 
-// ask asks all nodes that have people in the room.
-func (r *server) ask(ctx context.Context, question []byte) (answer []byte, complete bool) {
+// query sends a query to all nodes that serve the room.
+func (r *server) query(ctx context.Context, question []byte) (answer []byte, complete bool) {
 	r.mu.Lock()
 	sub := r.present.sub
 	r.mu.Unlock()
 	if sub == nil {
-		return nil, false // no home, so nobody to ask
+		return nil, false // the room has no home, and so no tree
 	}
 	return sub.Ask(ctx, question)
 }
 
-// Since returns since when somebody has been in the room on this node.
+// Since returns when a user's stay in the room began on this node.
 func (rs *Rooms) Since(id rotunda.RoomID, user rotunda.UserID) time.Time {
 	r := rs.peek(id)
 	if r == nil {
@@ -116,7 +116,7 @@ func (rs *Rooms) Roster(ctx context.Context, id rotunda.RoomID, q api.RosterQuer
 		return api.RosterPage{}, err
 	}
 	list := presence.List{After: q.After, Search: q.Search, Limit: q.Limit}
-	answer, complete := r.ask(ctx, list.Encode())
+	answer, complete := r.query(ctx, list.Encode())
 	page, err := presence.DecodePage(answer)
 	if err != nil { // no answer, or a malformed one
 		return api.RosterPage{}, nil

@@ -11,36 +11,36 @@ import (
 	"rotunda/node/rooms/presence"
 )
 
-// presentOf is a room on a node with n people who follow its events, the first of all and those after.
-func presentOf(first, n int) *server {
+// serverWithFollowers returns a room with n followers of its events, numbered from first.
+func serverWithFollowers(first, n int) *server {
 	r := &server{
-		id: "r", cfg: &Config{Node: "us-1", Profile: nobodys}, audience: newAudience(nil, nil, 1, 1), state: room.New("r"),
+		id: "r", cfg: &Config{Node: "us-1", Profile: noProfile}, audience: newAudience(nil, nil, 1, 1), state: room.New("r"),
 	}
-	r.present = newPresent(r)
+	r.present = newRoomPresence(r)
 	for i := first; i < first+n; i++ {
 		r.present.attend(api.Attendee{User: rotunda.UserID(fmt.Sprintf("g_%08x", uint32(i)*2654435761)), Name: fmt.Sprint("Guest ", i)})
 	}
 	return r
 }
 
-// A room is locked in the same millisecond in which somebody comes.
-func TestQuickToTheDoor(t *testing.T) {
-	r := presentOf(0, 1)
+// A user who joins in the millisecond in which the room is locked counts as inside.
+func TestJoinInMillisecondOfLock(t *testing.T) {
+	r := serverWithFollowers(0, 1)
 	u := rotunda.UserID("g_00000000")
-	locked := time.Now().UTC().Truncate(time.Millisecond) // as the log has it
+	locked := time.Now().UTC().Truncate(time.Millisecond) // the log's precision
 	r.present.stays = map[rotunda.UserID]stay{u: {since: locked.Add(999 * time.Microsecond)}}
 	if since := r.present.sinceWhen(u); since.After(locked) {
-		t.Errorf("who came then is outside: %v is after %v", since, locked)
+		t.Errorf("the user counts as outside: %v is after %v", since, locked)
 	}
 }
 
-// One node with 100,000 people, and a hundred with a thousand each on this one core: what a page costs all of them together.
-// The first page has to be there in 200 ms, what is searched for in 300.
+// BenchmarkRoster measures the total cost of a page for 100,000 users, on one node and spread over a hundred. The
+// budget is 200 ms for the first page and 300 ms for a search.
 func BenchmarkRoster(b *testing.B) {
 	for _, nodes := range []int{1, 100} {
 		var all []*server
 		for i := range nodes {
-			all = append(all, presentOf(i*100_000/nodes, 100_000/nodes))
+			all = append(all, serverWithFollowers(i*100_000/nodes, 100_000/nodes))
 		}
 		for _, q := range []presence.List{{Limit: 50}, {Limit: 50, Search: "guest 99"}, {Limit: 50, After: "g_f"}} {
 			b.Run(fmt.Sprintf("nodes=%d/search=%q/after=%q", nodes, q.Search, q.After), func(b *testing.B) {

@@ -17,76 +17,77 @@ import (
 	"rotunda/node/rooms/failover"
 )
 
-// server is this node's part in one room. It follows the room's log and holds the sessions on this node. After every change of
-// either it does what package duty says: it opens and shuts gates, pulls and releases streams, and starts or stops mixing.
+// server runs one room on this node. It follows the room's log and holds the local sessions. After every change to
+// either, it applies the desired state: it opens and closes gates, subscribes to streams, and starts or stops mixing.
 //
-// mu serialises decisions. The media path never takes it: mic.packet, audience.frame, audience.voice and home have their own
-// locks.
+// mu serializes decisions. The media path never takes it: mic.packet, audience.frame, audience.voice and home have
+// their own locks.
 type server struct {
-	id     rotunda.RoomID
-	cfg    *Config
-	clocks clocks
-	ways   []cascade.Option // how the program and the microphones travel; set with the first state
+	id      rotunda.RoomID
+	cfg     *Config
+	clocks  clocks
+	options []cascade.Option // subscription options for the program and the microphones; set with the first state
 
 	audience *audience
 	fan      *media.Room // sends the program to the audience
-	present  *present
+	present  *roomPresence
 	enforced *enforcement
 	known    chan struct{} // closed when state or gone is set
 	timeline timeline
 
-	mu      sync.Mutex // guards what follows
-	state   *room.State
-	gone    error // why the room cannot be followed: it does not exist
-	mics    map[rotunda.UserID]*mic
-	old     []*mic                      // being replaced by another session
-	listen  []*pulled                   // the program, and its possible successor, for listeners here
-	stage   pulls                       // the other speakers, for speakers here
-	home    *home                       // nil if this node neither mixes nor stands by
-	leaving map[*home]struct{}          // replaced by the log; they go on until the next home is heard
-	taken   rotunda.Epoch               // the epoch with which this node mixes before the log says so; 0: none
-	terms   failover.Terms              // how often this node gave the room away
-	vouches bool                        // vouch is running
-	unmixed bool                        // listeners receive the speakers' own streams
-	invited []rotunda.UserID            // users on stage who were asked to move during this isolation
-	awaits  bool                        // somebody waits to change over to the program
-	voices  map[rotunda.UserID]struct{} // everybody who had a microphone session since this node follows the room
-	silent  []rotunda.UserID            // those of them whose frames this node drops
+	mu             sync.Mutex // guards what follows
+	state          *room.State
+	gone           error // set if the room does not exist
+	mics           map[rotunda.UserID]*mic
+	old            []*mic                      // being replaced by another session
+	listen         []*pulled                   // the program, and its possible successor, for listeners here
+	stage          pulls                       // the other speakers, for speakers here
+	home           *home                       // nil if this node neither mixes nor stands by
+	leaving        map[*home]struct{}          // replaced homes, which run until the next home's program arrives
+	taken          rotunda.Epoch               // the epoch of a takeover that is not in the log yet; 0: none
+	backoff        failover.Terms              // backoff between handovers caused by overload
+	reportingEpoch bool                        // reportEpoch is running
+	unmixed        bool                        // listeners receive the speakers' own streams
+	invited        []rotunda.UserID            // users on stage who were asked to move during this isolation
+	awaits         bool                        // a task is waiting for the program to become ready
+	voices         map[rotunda.UserID]struct{} // users who have had a microphone session since this server started
+	silent         []rotunda.UserID            // those among them whose frames this node drops
 
 	keep func() (release func()) // holds this server
 
-	hand       *hand // has attend called
-	attendance attendance
+	timer        *roomTimer // calls housekeep
+	housekeeping housekeeping
 
 	refs int             // guarded by Rooms.mu
-	life context.Context // ends when refs is back at 0
+	life context.Context // ends when refs drops to 0
 	end  context.CancelFunc
 }
 
-// run follows the room until nobody holds it or ctx ends, and then ends everything and calls done. While nothing happens in the room it has no goroutine.
+// run follows the room until its last hold is released or ctx ends. It then shuts the room down and calls done. An idle
+// room has no goroutine.
 func (r *server) run(ctx context.Context, done func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(r.life, cancel)
-	r.hand.soon(time.Now().Add(reportEvery))
-	r.follow(ctx, 0, followAgain, func() {
+	r.timer.schedule(time.Now().Add(reportEvery))
+	r.follow(ctx, 0, followRetry, func() {
 		stop()
 		cancel()
-		r.hand.stop()
-		r.takeDown()
+		r.timer.stop()
+		r.shutDown()
 		done()
 	})
 }
 
-// followAgain is how long a room is not followed after its log could not be, at first; the wait doubles, up to followAgainMax.
+// followRetry is the first delay before following a room's log again after an error. It doubles up to followRetryMax.
 const (
-	followAgain    = 100 * time.Millisecond
-	followAgainMax = 5 * time.Second
+	followRetry    = 100 * time.Millisecond
+	followRetryMax = 5 * time.Second
 )
 
-// follow takes the changes after one as they come, and calls over when there will be no more.
+// follow applies the changes after a sequence number as they arrive, and calls over when there will be no more.
 func (r *server) follow(ctx context.Context, after uint64, wait time.Duration, over func()) {
 	r.cfg.Control.Attend(ctx, r.id, after, func(c control.Change) error {
-		after, wait = c.State.Seq, followAgain
+		after, wait = c.State.Seq, followRetry
 		r.change(c)
 		return nil
 	}, func(err error) {
@@ -96,11 +97,11 @@ func (r *server) follow(ctx context.Context, after uint64, wait time.Duration, o
 			return
 		}
 		select {
-		case <-ctx.Done(): // the log ends a moment before the rooms do
+		case <-ctx.Done(): // at shutdown, the log closes slightly before the rooms
 			over()
 		case <-time.After(wait):
-			r.cfg.Logger.Warn("the room's log cannot be followed; the last state stands", "room", r.id, "error", err)
-			r.follow(ctx, after, min(2*wait, followAgainMax), over)
+			r.cfg.Logger.Warn("cannot follow the room's log; keeping the last known state", "room", r.id, "error", err)
+			r.follow(ctx, after, min(2*wait, followRetryMax), over)
 		}
 	})
 }
@@ -146,11 +147,11 @@ func (r *server) countTurn(c control.Change) {
 	}
 }
 
-// advance takes a newer state and ignores an older one. Two states with the same number can differ: decisions may have arrived
-// that are not in the log yet.
+// advance accepts a newer state and ignores an older one. Two states with the same sequence number can differ by
+// offline decisions.
 func (r *server) advance(s *room.State) {
 	if r.state == nil {
-		r.ways = r.cfg.Ways(s.Hitless)
+		r.options = r.cfg.Ways(s.Hitless)
 		close(r.known)
 	} else if s.Seq < r.state.Seq {
 		return
@@ -158,17 +159,17 @@ func (r *server) advance(s *room.State) {
 	r.state = s
 }
 
-// reconcile does what the log and the sessions ask for.
+// reconcile applies the desired state that follows from the log and the sessions. The caller holds r.mu.
 func (r *server) reconcile() {
-	r.unmixed = r.side().Unmixed(audible(r.state))
+	r.unmixed = r.side().Unmixed(desiredRoom(r.state))
 	view := r.view()
 	r.silence(view)
 	local := desired.Local{Node: r.cfg.Node, Players: r.audience.users(), Taken: r.taken}
 	for _, m := range r.mics {
-		local.Mics = append(local.Mics, m.duty())
+		local.Mics = append(local.Mics, m.desired())
 	}
 	for _, m := range r.old {
-		local.Mics = append(local.Mics, m.duty())
+		local.Mics = append(local.Mics, m.desired())
 	}
 	lingering := r.lingering(view)
 	local.Lingers = len(lingering) > 0
@@ -176,7 +177,7 @@ func (r *server) reconcile() {
 
 	for user, gate := range d.Mics {
 		if err := r.mics[user].apply(gate, r.cfg.Mesh.Publish); err != nil {
-			r.cfg.Logger.Error("a microphone cannot be published", "room", r.id, "user", user, "error", err)
+			r.cfg.Logger.Error("cannot publish a microphone stream", "room", r.id, "user", user, "error", err)
 		}
 	}
 	r.replace(d)
@@ -189,18 +190,18 @@ func (r *server) reconcile() {
 	r.stage.set(d.Stage)
 	r.mix(d)
 	if view.Live {
-		r.present.place(view.Home)
+		r.present.setHome(view.Home)
 	} else {
-		r.present.place("")
+		r.present.setHome("")
 	}
-	r.vouch()
+	r.reportEpoch()
 }
 
-// lingering lists the players who left the stage and still hear it because the program has not arrived. The room is reconciled
-// again when it arrives, or after lingerMax.
+// lingering lists the players who left the stage and still receive it because the program has not arrived. The room is
+// reconciled again when it arrives, or after lingerMax.
 func (r *server) lingering(view desired.Room) (who []*player) {
 	now := time.Now()
-	if !view.Live || r.audience.flows(now) {
+	if !view.Live || r.audience.programReady(now) {
 		return nil
 	}
 	for _, p := range *r.audience.stage.Load() {
@@ -210,7 +211,7 @@ func (r *server) lingering(view desired.Room) (who []*player) {
 	}
 	if len(who) > 0 && !r.awaits {
 		r.awaits = r.cfg.Tasks.Start(func(ctx context.Context) {
-			r.audience.flow(ctx)
+			r.audience.awaitProgram(ctx)
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			r.awaits = false
@@ -222,8 +223,8 @@ func (r *server) lingering(view desired.Room) (who []*player) {
 	return who
 }
 
-// audible is the part of a room's state that package duty needs.
-func audible(s *room.State) desired.Room {
+// desiredRoom returns the part of a room's state that package desired needs.
+func desiredRoom(s *room.State) desired.Room {
 	v := desired.Room{ID: s.ID, Live: s.Phase == room.Live, Home: s.Home, Epoch: s.Epoch, Standby: s.Standby.Node, Next: s.Standby.Epoch}
 	for _, p := range s.Stage() {
 		if p.Live && s.CanSpeak(p.User) {
@@ -233,8 +234,8 @@ func audible(s *room.State) desired.Room {
 	return v
 }
 
-// pullProgram subscribes to the programs that the listeners here need. It keeps an old subscription until the new program is
-// heard, or for takeover.AfterMax: listeners do not hear an overlap, but would hear a gap.
+// pullProgram subscribes to the programs that local listeners need. It keeps an old subscription until the new program
+// arrives, at most for failover.AfterMax, because a gap is audible and an overlap is not.
 func (r *server) pullProgram(want []desired.Pull) {
 	var have, old []*pulled
 	for _, w := range want {
@@ -243,9 +244,9 @@ func (r *server) pullProgram(want []desired.Pull) {
 			continue
 		}
 		a, epoch, origin := r.audience, w.Stream.Epoch, w.Origin // the closure stays within a cache line
-		sub, err := r.cfg.Mesh.Subscribe(w.Stream, w.Origin, func(f *rotunda.Frame) { a.frame(epoch, origin, f) }, r.ways...)
+		sub, err := r.cfg.Mesh.Subscribe(w.Stream, w.Origin, func(f *rotunda.Frame) { a.frame(epoch, origin, f) }, r.options...)
 		if err != nil {
-			r.cfg.Logger.Error("the program cannot be pulled", "room", r.id, "origin", w.Origin, "error", err)
+			r.cfg.Logger.Error("cannot subscribe to the program", "room", r.id, "origin", w.Origin, "error", err)
 			continue
 		}
 		have = append(have, &pulled{Pull: w, sub: sub})
@@ -262,13 +263,13 @@ func (r *server) pullProgram(want []desired.Pull) {
 		}
 	}
 	if len(old) == 0 || len(want) == 0 || !r.cfg.Tasks.Start(func(ctx context.Context) {
-		r.audience.reach(ctx, want[0].Stream.Epoch, failover.AfterMax)
+		r.audience.awaitEpoch(ctx, want[0].Stream.Epoch, failover.AfterMax)
 		letGo()
 	}) {
 		letGo()
 	}
 	if len(want) == 0 {
-		r.audience.rest()
+		r.audience.pause()
 	}
 }
 
@@ -277,7 +278,8 @@ func voiceOf(p desired.Pull) voice {
 	return voice{user: user, ssrc: p.SSRC, epoch: p.Stream.Epoch}
 }
 
-// mix makes this node the room's home or standby, or ends that. Homes that are being replaced obey the new state too.
+// mix starts or stops this node's role as home or standby. It also applies the new state to homes that are being
+// replaced.
 func (r *server) mix(d desired.Duties) {
 	stream, mixes := d.Mixes()
 	if old := r.home; old != nil && (!mixes || old.stream != stream) {
@@ -285,12 +287,12 @@ func (r *server) mix(d desired.Duties) {
 		r.retire(old, d)
 	}
 	for h := range r.leaving {
-		h.only(r.state.Audible)
+		h.retainSources(r.state.Audible)
 	}
 	if mixes && r.home == nil {
 		h, err := r.openHome(stream, d.Home)
 		if err != nil {
-			r.cfg.Logger.Error("the program cannot be published", "room", r.id, "error", err)
+			r.cfg.Logger.Error("cannot publish the program", "room", r.id, "error", err)
 			return
 		}
 		r.cfg.Logger.Info("home or standby of a room", "room", r.id, "home", d.Home, "epoch", stream.Epoch)
@@ -301,13 +303,13 @@ func (r *server) mix(d desired.Duties) {
 	if r.home != nil {
 		r.home.set(d.Mix, d.Watch)
 		if d.Home {
-			r.home.begin()
+			r.home.promote()
 		}
 	}
 }
 
-// takeDown ends everything that the room holds on this node.
-func (r *server) takeDown() {
+// shutDown releases everything that the room holds on this node.
+func (r *server) shutDown() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range append(slices.Collect(maps.Values(r.mics)), r.old...) {
@@ -318,8 +320,8 @@ func (r *server) takeDown() {
 	}
 	r.pullProgram(nil)
 	r.stage.set(nil)
-	r.audience.tape.expire(time.Now(), true)
-	r.present.place("")
+	r.audience.rewind.expire(time.Now(), true)
+	r.present.setHome("")
 	r.cfg.Mesh.Silence(r.id, nil)
 	if r.home != nil {
 		r.home.close()

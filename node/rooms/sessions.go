@@ -30,7 +30,7 @@ func (rs *Rooms) Open(ctx context.Context, q whip.Request) (whip.Session, string
 type Sessions struct {
 	Listeners int // media sessions that receive audio
 	Speakers  int // media sessions that send audio
-	Players   int // players of rooms' URLs
+	Players   int // HTTP streams
 }
 
 // Sessions counts the sessions of all rooms.
@@ -50,7 +50,7 @@ func (rs *Rooms) openIn(ctx context.Context, r *server, q whip.Request) (whip.Se
 		return nil, "", room.ErrBanned
 	}
 	if q.Claims.User != "" && state.Passes(q.Claims.User, q.Pass) {
-		r.present.vouch(q.Claims.User, state.LockedAt)
+		r.present.backdateStay(q.Claims.User, state.LockedAt)
 	}
 	if err := state.Admitted(q.Claims.User, r.present.sinceWhen(q.Claims.User)); err != nil {
 		return nil, "", err
@@ -94,12 +94,12 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 	}
 	rs.sessions.listeners.Add(1)
 	if q.Claims.User != "" {
-		rs.holders.add(s, q.Claims)
+		rs.tokens.add(s, q.Claims)
 	}
 	kind := q.Kind // q would keep the offer in memory
 	s.AfterDone(func() {
 		rs.sessions.listeners.Add(-1)
-		rs.holders.remove(s)
+		rs.tokens.remove(s)
 		r.leave(p)
 		rs.release(r)
 		rs.cfg.Logger.Info("media session over", "kind", kind, "room", r.id, "user", p.user, "session", s.ID())
@@ -107,17 +107,17 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 	return s, answer, nil
 }
 
-// openMic opens a session that sends audio, if the log lets the person speak. The log assigns the session's epoch once it is
-// connected. Until then, and while the person is muted, the gate is shut.
+// openMic opens a session that sends audio, if the log lets the user speak. The log assigns the session's epoch once it
+// is connected. Until then, and while the user is muted, the gate is closed.
 func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.Session, string, error) {
 	actor, err := api.Actor(q.Claims, r.id)
 	if err != nil {
 		return nil, "", err
 	}
 	if q.Claims.Role != rotunda.NoRole && !q.Claims.Role.OnStage() {
-		return nil, "", fmt.Errorf("a token for a %s opens no microphone: %w", q.Claims.Role, room.ErrForbidden)
+		return nil, "", fmt.Errorf("a token with role %s cannot open a microphone: %w", q.Claims.Role, room.ErrForbidden)
 	}
-	// Ask the log first: somebody who may not speak costs no media session.
+	// Check the log first, so that a refused user costs no media session.
 	state, err := r.current(ctx)
 	if err != nil {
 		return nil, "", err
@@ -141,10 +141,10 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 		}
 	}
 	rs.sessions.speakers.Add(1)
-	rs.holders.add(s, q.Claims)
+	rs.tokens.add(s, q.Claims)
 	over := func(ctx context.Context) {
 		rs.sessions.speakers.Add(-1)
-		rs.holders.remove(s)
+		rs.tokens.remove(s)
 		if m.epoch != 0 {
 			r.dropMic(m)
 			rs.unpublish(ctx, r.id, m)
@@ -152,10 +152,10 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 		rs.release(r)
 		rs.cfg.Logger.Info("media session over", "kind", whip.Publish, "room", r.id, "user", m.user, "session", s.ID())
 	}
-	rs.cfg.Tasks.Start(func(ctx context.Context) { // what is in here must not keep q, or the offer stays in memory
+	rs.cfg.Tasks.Start(func(ctx context.Context) { // the closure must not capture q, or the offer stays in memory
 		select {
 		case <-s.Connected():
-			rs.takeMic(ctx, r, m, actor, opens)
+			rs.activateMic(ctx, r, m, actor, opens)
 		case <-s.Done():
 		}
 		s.AfterDone(func() {
@@ -167,7 +167,8 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 	return s, answer, nil
 }
 
-// silence says why whoever connects, and did not ask to begin muted, is not heard at once; "": they are. before is who they were on stage.
+// silence returns why a new microphone session starts muted although its client did not ask for that, or "". before is
+// the user's previous state on stage.
 func silence(asked bool, before room.Participant, onEntry bool) whip.Silence {
 	switch {
 	case asked, before.Live && !before.Muted: // an open microphone that moves stays open
@@ -180,13 +181,14 @@ func silence(asked bool, before room.Participant, onEntry bool) whip.Silence {
 	return ""
 }
 
-// takeMicMax is how long the log may take to assign an epoch. The person speaks through their old session meanwhile.
-const takeMicMax = 3 * time.Second
+// activateMicMax is how long the log may take to assign an epoch. The user's old session stays active meanwhile.
+const activateMicMax = 3 * time.Second
 
-// takeMic has the log assign an epoch to a connected session, which then replaces the person's old one. If the log refuses or
-// does not answer, the new session ends. With opens the person is unmuted at once: their client has no button for it.
-func (rs *Rooms) takeMic(ctx context.Context, r *server, m *mic, actor room.Actor, opens bool) {
-	dctx, cancel := context.WithTimeout(ctx, takeMicMax)
+// activateMic gets an epoch from the log for a connected session, which then replaces the user's old one. If the log
+// refuses or does not answer, the new session ends. If opens is set, the user is unmuted at once, because their client
+// has no mute button.
+func (rs *Rooms) activateMic(ctx context.Context, r *server, m *mic, actor room.Actor, opens bool) {
+	dctx, cancel := context.WithTimeout(ctx, activateMicMax)
 	defer cancel()
 	state, err := rs.cfg.Control.Do(dctx, r.id, actor, room.Publish{Node: rs.cfg.Node})
 	if err != nil {
@@ -199,17 +201,17 @@ func (rs *Rooms) takeMic(ctx context.Context, r *server, m *mic, actor room.Acto
 		if open, err := rs.cfg.Control.Do(dctx, r.id, actor, room.Unmute{User: m.user}); err == nil {
 			state = open
 		} else {
-			rs.cfg.Logger.Info("microphone not unmuted", "room", r.id, "user", m.user, "session", m.session.ID(), "error", err)
+			rs.cfg.Logger.Info("cannot unmute the microphone", "room", r.id, "user", m.user, "session", m.session.ID(), "error", err)
 		}
 	}
 	r.addMic(m, state)
 }
 
-// lookAgain is how many times a second a node reads the log before it refuses a microphone.
-const lookAgain = 100
+// rereadRate is how many times per second a node may reread the log before refusing a microphone.
+const rereadRate = 100
 
-// maySpeak returns why the log would refuse the actor's microphone, or nil. Somebody who was let on stage on another node can
-// arrive here before that news. So the node reads the log once more before it refuses, within the limit of lookAgain.
+// maySpeak returns why the log would refuse the actor's microphone, or nil. A user who was put on stage through another
+// node can arrive here before that event does. So the node rereads the log before it refuses, limited by rereadRate.
 func (rs *Rooms) maySpeak(ctx context.Context, r *server, state *room.State, a room.Actor) error {
 	try := func(s *room.State) error {
 		if _, err := s.Decide(time.Now(), a, room.Publish{Node: rs.cfg.Node}); err != nil {
@@ -218,18 +220,18 @@ func (rs *Rooms) maySpeak(ctx context.Context, r *server, state *room.State, a r
 		return nil
 	}
 	err := try(state)
-	if !errors.Is(err, room.ErrForbidden) || !rs.looks.Allow() {
+	if !errors.Is(err, room.ErrForbidden) || !rs.rereads.Allow() {
 		return err
 	}
 	newest, failed := rs.cfg.Control.Newest(ctx, r.id)
 	if failed != nil {
-		return err // without the log, what this node knows decides
+		return err // without the log, the local state decides
 	}
 	return try(newest)
 }
 
-// unpublish tells the log that a microphone session is over. It repeats that until the log accepts, the room is over or the
-// node stops.
+// unpublish records the end of a microphone session in the log. It retries until the log accepts or rejects the
+// command, or the node stops.
 func (rs *Rooms) unpublish(ctx context.Context, id rotunda.RoomID, m *mic) {
 	for wait := 100 * time.Millisecond; ; wait = min(2*wait, 10*time.Second) {
 		_, err := rs.cfg.Control.Do(ctx, id, room.Actor{System: true}, room.Unpublish{User: m.user, Epoch: m.epoch, Node: rs.cfg.Node})
@@ -237,7 +239,7 @@ func (rs *Rooms) unpublish(ctx context.Context, id rotunda.RoomID, m *mic) {
 			return
 		}
 		if !errors.Is(err, control.ErrUnavailable) && !errors.Is(err, control.ErrUnknownOutcome) {
-			rs.cfg.Logger.Debug("end of a microphone session not recorded", "room", id, "user", m.user, "error", err)
+			rs.cfg.Logger.Debug("cannot write the end of a microphone session to the log", "room", id, "user", m.user, "error", err)
 			return
 		}
 		select {
@@ -276,11 +278,11 @@ func (r *server) leave(p *player) {
 func (r *server) addMic(m *mic, state *room.State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.advance(r.cfg.Control.Over(state)) // includes decisions made without the log
+	r.advance(r.cfg.Control.Over(state)) // includes offline decisions
 	if old := r.mics[m.user]; old != nil && old.epoch < m.epoch {
-		r.yield(old)
-	} else if old != nil { // a newer session was quicker
-		r.yield(m)
+		r.retireMic(old)
+	} else if old != nil { // a newer session was added first
+		r.retireMic(m)
 		m = old
 	}
 	r.mics[m.user] = m

@@ -10,7 +10,7 @@ import (
 	"rotunda/node/media/whip"
 )
 
-// Why an offer is refused is said once.
+// The error for a refused offer does not repeat its prefix.
 func TestOfferIsRefusedInOneSentence(t *testing.T) {
 	err := mediaError(fmt.Errorf("%w: no line of audio", media.ErrOffer))
 	if !errors.Is(err, whip.ErrOffer) || err.Error() != "the offer cannot be answered: no line of audio" {
@@ -18,8 +18,8 @@ func TestOfferIsRefusedInOneSentence(t *testing.T) {
 	}
 }
 
-// A program that streams has no button: where the room does not hear it at once, it is told why.
-func TestWhoIsNotHeardIsToldWhy(t *testing.T) {
+// A streaming client has no mute button, so it receives the reason if it starts muted.
+func TestMutedStartHasReason(t *testing.T) {
 	for what, c := range map[string]struct {
 		asked   bool
 		before  room.Participant

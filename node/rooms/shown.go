@@ -8,20 +8,23 @@ import (
 	"rotunda/node/rooms/presence"
 )
 
-// countsEvery is the least time between two changes that hold counts alone. In a large room they change all the time.
+// countsEvery is the minimum interval between updates that contain only counts, which change constantly in a large
+// room.
 const countsEvery = 2 * time.Second
 
-// The fields that followers are told, in order. The first countFields are counts.
+// The fields that followers receive, in order. The first countFields are counts.
 var (
-	shownFields = [...]string{"listeners", "joined", "reactions", "roster", "names", "profiles", "reactedBy"}
+	viewFields  = [...]string{"listeners", "joined", "reactions", "roster", "names", "profiles", "reactedBy"}
 	countFields = 2
 )
 
-// shown is what followers of a room's events are told about its people: each field as JSON, made once for all followers.
-type shown [len(shownFields)]string
+// presenceView is what followers of a room's events receive about its users. Each field is encoded as JSON once for all
+// followers.
+type presenceView [len(viewFields)]string
 
-// show makes it from a sum, the current names where the log has older ones, and the profiles' number.
-func show(sum presence.Summary, names map[rotunda.UserID]string, profiles uint32) (s shown) {
+// newPresenceView builds the view from an aggregate, the names that are newer than the log's, and the hash of the
+// profiles.
+func newPresenceView(sum presence.Summary, names map[rotunda.UserID]string, profiles uint32) (s presenceView) {
 	if names == nil {
 		names = map[rotunda.UserID]string{}
 	}
@@ -29,20 +32,20 @@ func show(sum presence.Summary, names map[rotunda.UserID]string, profiles uint32
 	for i, field := range []any{sum.Listeners, sum.Joined, reactions, sum.Roster, names, profiles, by} {
 		b, err := json.Marshal(field)
 		if err != nil {
-			panic(err) // texts and numbers always encode
+			panic(err) // strings and numbers always encode
 		}
 		s[i] = string(b)
 	}
 	return s
 }
 
-// since returns a JSON object of the fields that differ from before, or nil. counts reports whether they are counts alone.
-func (s shown) since(before shown) (change json.RawMessage, counts bool) {
+// since returns a JSON object of the fields that differ from before, or nil. counts reports whether only counts differ.
+func (s presenceView) since(before presenceView) (change json.RawMessage, counts bool) {
 	for i, field := range s {
 		if field == before[i] {
 			continue
 		}
-		change = append(change, ",\""+shownFields[i]+"\":"+field...)
+		change = append(change, ",\""+viewFields[i]+"\":"+field...)
 		counts = i < countFields
 	}
 	if change == nil {
@@ -53,8 +56,8 @@ func (s shown) since(before shown) (change json.RawMessage, counts bool) {
 }
 
 // whole returns a JSON object of all fields. It leaves out the last three if they are empty.
-func (s shown) whole() json.RawMessage {
-	var without shown
+func (s presenceView) whole() json.RawMessage {
+	var without presenceView
 	for i, none := range map[int]string{4: "{}", 5: "0", 6: "{}"} {
 		if s[i] == none {
 			without[i] = none

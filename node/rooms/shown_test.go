@@ -12,7 +12,7 @@ import (
 	"rotunda/node/rooms/presence"
 )
 
-func TestShown(t *testing.T) {
+func TestPresenceView(t *testing.T) {
 	ada := []presence.Person{{User: "ada", Name: "Ada"}}
 	for _, c := range []struct {
 		before, after presence.Summary
@@ -27,24 +27,25 @@ func TestShown(t *testing.T) {
 		{after: presence.Summary{Reactions: map[string]int{"👏": 4, reactorKind("a", "👏"): 1, reactorKind("b", "👏"): 1, reactorKind("c", "👏"): 1, reactorKind("d", "👏"): 1}}, want: `{"reactions":{"👏":4}}`},
 		{},
 	} {
-		got, counts := show(c.after, c.names, 0).since(show(c.before, nil, 0))
+		got, counts := newPresenceView(c.after, c.names, 0).since(newPresenceView(c.before, nil, 0))
 		if string(got) != c.want || counts != c.counts {
 			t.Errorf("%s, counts alone: %t; want %s, %t", got, counts, c.want, c.counts)
 		}
 	}
-	if got, _ := show(presence.Summary{}, nil, 7).since(show(presence.Summary{}, nil, 6)); string(got) != `{"profiles":7}` {
+	if got, _ := newPresenceView(presence.Summary{}, nil, 7).since(newPresenceView(presence.Summary{}, nil, 6)); string(got) != `{"profiles":7}` {
 		t.Errorf("a profile has changed: %s", got)
 	}
-	if got := string(show(presence.Summary{Reactions: map[string]int{}, Roster: ada[:0]}, nil, 0).whole()); got != `{"listeners":0,"joined":0,"reactions":{},"roster":[]}` {
+	if got := string(newPresenceView(presence.Summary{Reactions: map[string]int{}, Roster: ada[:0]}, nil, 0).whole()); got != `{"listeners":0,"joined":0,"reactions":{},"roster":[]}` {
 		t.Errorf("whole: %s", got)
 	}
 }
 
-// Ten people a second come to a room of thousands: whoever follows it gets a few bytes every two seconds, and a reaction at once.
-func TestChangesCostWhatIsNew(t *testing.T) {
+// While ten users a second join a large room, followers receive a few bytes every two seconds, and reactions
+// immediately.
+func TestChangesSendOnlyDeltas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &server{id: "k3", refs: 1}
-		r.present = newPresent(r)
+		r.present = newRoomPresence(r)
 		rs := &Rooms{served: map[rotunda.RoomID]*server{"k3": r}}
 		sum := presence.Summary{Listeners: 3000, Reactions: map[string]int{}, Roster: []presence.Person{{User: "ada", Name: "Ada"}}}
 		ctx, cancel := context.WithCancel(t.Context())
@@ -62,7 +63,7 @@ func TestChangesCostWhatIsNew(t *testing.T) {
 				sum.Reactions = map[string]int{"👏": 1}
 			}
 			sum.Listeners++
-			r.present.take(sum.Encode())
+			r.present.receive(sum.Encode())
 			time.Sleep(100 * time.Millisecond)
 		}
 		cancel()

@@ -19,14 +19,14 @@ import (
 func (h *home) writes() bool {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
-	return h.part.Writes()
+	return h.role.Writes()
 }
 
 // pullOther subscribes to the other home's program if it must be watched. The caller holds h.mu.
 func (h *home) pullOther() {
 	want := h.other
 	h.mixMu.Lock()
-	if !h.mixing || want != nil && !h.part.Watches(want.Stream.Epoch) {
+	if !h.mixing || want != nil && !h.role.Watches(want.Stream.Epoch) {
 		want = nil
 	}
 	h.mixMu.Unlock()
@@ -43,59 +43,59 @@ func (h *home) pullOther() {
 		return
 	}
 	h.mixMu.Lock()
-	h.part.Listen(time.Now())
+	h.role.Listen(time.Now())
 	h.mixMu.Unlock()
-	sub, err := h.mesh.Subscribe(want.Stream, want.Origin, func(f *rotunda.Frame) { h.hear(want.Stream.Epoch, f) }, h.pulls.ways...)
+	sub, err := h.mesh.Subscribe(want.Stream, want.Origin, func(f *rotunda.Frame) { h.otherFrame(want.Stream.Epoch, f) }, h.pulls.options...)
 	if err != nil {
-		h.logger.Error("the other home of a room cannot be watched", "stream", want.Stream.String(), "origin", want.Origin, "error", err)
+		h.logger.Error("cannot subscribe to the other home's program", "stream", want.Stream.String(), "origin", want.Origin, "error", err)
 		return
 	}
 	sub.OnPath(func(works bool) {
 		h.mixMu.Lock()
 		defer h.mixMu.Unlock()
-		h.part.Path(works)
+		h.role.Path(works)
 	})
 	h.watching = &pulled{Pull: *want, sub: sub}
 	h.watches.Store(true)
 }
 
-// hear receives the other home's program.
-func (h *home) hear(epoch rotunda.Epoch, f *rotunda.Frame) {
+// otherFrame receives a frame of the other home's program.
+func (h *home) otherFrame(epoch rotunda.Epoch, f *rotunda.Frame) {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
-	h.part.Hear(time.Now(), epoch, f.Sources.Len() > 0)
+	h.role.Hear(time.Now(), epoch, f.Sources.Len() > 0)
 }
 
-// begin makes a standby the home.
-func (h *home) begin() {
+// promote makes a standby the home.
+func (h *home) promote() {
 	h.mixMu.Lock()
-	changed := h.part.Take(time.Now())
+	changed := h.role.Take(time.Now())
 	if changed {
 		h.mixer.Pause()
 	}
 	h.mixMu.Unlock()
 	if changed {
 		h.mu.Lock()
-		h.review()
+		h.updateMixing()
 		h.pullOther()
 		h.mu.Unlock()
-		h.hand.soon(time.Now())
+		h.timer.schedule(time.Now())
 	}
 }
 
-// step does what is due and returns when to call it again. Only the clock calls it.
+// step does the work that is due and returns when to run again. Only the clock calls it.
 func (h *home) step(now time.Time) (next time.Time) {
 	h.mu.Lock()
-	h.review()
+	h.updateMixing()
 	h.mu.Unlock()
 	h.mixMu.Lock()
-	if h.rests {
+	if h.idle {
 		h.armed = time.Time{}
 		h.mixMu.Unlock()
 		return time.Time{}
 	}
-	h.mixer.Spare(h.hand.clock.short.Load() && !h.patient)
-	s := h.part.Step(now, h.watches.Load())
+	h.mixer.Spare(h.timer.clock.overloaded.Load() && !h.patient)
+	s := h.role.Step(now, h.watches.Load())
 	if s.Drop {
 		h.mixer.Pause()
 	}
@@ -103,7 +103,7 @@ func (h *home) step(now time.Time) (next time.Time) {
 		if s.Next = h.tick(); !h.mixer.Mixes() {
 			s.Next = onGrid(s.Next)
 		}
-		h.part.Due(s.Next)
+		h.role.Due(s.Next)
 	}
 	h.armed = s.Next
 	talked := now.Sub(h.reported) >= talkEvery
@@ -117,10 +117,10 @@ func (h *home) step(now time.Time) (next time.Time) {
 		h.mu.Unlock()
 	}
 	if s.Claim {
-		h.took()
+		h.onTakeover()
 	}
 	if s.Doubt {
-		h.doubt(h, s.HandOver)
+		h.onStall(h, s.HandOver)
 	}
 	if talked {
 		h.report(h)
@@ -132,53 +132,53 @@ func (h *home) step(now time.Time) (next time.Time) {
 func (h *home) trust() {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
-	h.part.Trust(time.Now())
+	h.role.Trust(time.Now())
 }
 
 // yield stops writing because another node is home.
 func (h *home) yield() {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
-	h.part.Yield()
+	h.role.Yield()
 }
 
-// outdone reports whether this home stops because a program of that epoch is heard.
+// outdone reports whether this home stops because a program of that epoch has arrived.
 func (h *home) outdone(epoch rotunda.Epoch) bool {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
-	return h.part.Outdone(epoch)
+	return h.role.Outdone(epoch)
 }
 
-// lingers reports whether a home that the log has replaced goes on for a while.
+// lingers reports whether a home that the log has replaced keeps writing for a while.
 func (h *home) lingers(next rotunda.Epoch) bool {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
-	return h.part.Lingers(next)
+	return h.role.Lingers(next)
 }
 
-// outdone runs when listeners here start to receive another epoch. It must not block.
-func (r *server) outdone(epoch rotunda.Epoch) {
+// epochChanged runs when local listeners start to receive another epoch. It must not block.
+func (r *server) epochChanged(epoch rotunda.Epoch) {
 	r.cfg.Tasks.Start(func(context.Context) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.home != nil && r.home.outdone(epoch) {
 			r.cfg.Logger.Info("another node is home of the room", "room", r.id, "epoch", epoch)
 		}
-		r.vouch()
+		r.reportEpoch()
 	})
 }
 
-// vouch reports an epoch to the log that is heard here and that the log has not assigned. The node that sends it may be unable
-// to report it. The caller holds r.mu.
-func (r *server) vouch() {
-	if r.vouches || !r.unknown() {
+// reportEpoch reports to the log an epoch that this node receives but the log has not assigned. The node that sends it
+// may be unable to report it. The caller holds r.mu.
+func (r *server) reportEpoch() {
+	if r.reportingEpoch || !r.epochUnassigned() {
 		return
 	}
-	r.vouches = r.cfg.Tasks.Start(func(ctx context.Context) {
+	r.reportingEpoch = r.cfg.Tasks.Start(func(ctx context.Context) {
 		defer func() {
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			r.vouches = false
+			r.reportingEpoch = false
 		}()
 		for try, random := 1, rand.Float64(); ; try++ {
 			select {
@@ -189,7 +189,7 @@ func (r *server) vouch() {
 			case <-time.After(failover.VouchWait(try, random)):
 			}
 			r.mu.Lock()
-			unknown := r.unknown()
+			unknown := r.epochUnassigned()
 			r.mu.Unlock()
 			if !unknown {
 				return
@@ -204,27 +204,27 @@ func (r *server) vouch() {
 	})
 }
 
-// unknown reports whether we receive an epoch that the log has not assigned. The caller holds r.mu.
-func (r *server) unknown() bool {
+// epochUnassigned reports whether this node receives an epoch that the log has not assigned. The caller holds r.mu.
+func (r *server) epochUnassigned() bool {
 	epoch, _ := r.audience.last()
-	return r.state != nil && audible(r.state).Unknown(epoch)
+	return r.state != nil && desiredRoom(r.state).Unknown(epoch)
 }
 
-// retire ends a home that the log has replaced, or whose room is over. If its program is still taken, it goes on until the new one is heard. The
-// caller holds r.mu.
+// retire ends a home that the log has replaced, or whose room has ended. If its program still has subscribers, it runs
+// until the new program arrives. The caller holds r.mu.
 func (r *server) retire(h *home, d desired.Duties) {
 	if r.state.Phase == room.Ended {
 		h.close()
 		if r.state.Home == r.cfg.Node {
-			r.settleTalk(h)
+			r.reportFinalTalk(h)
 		}
 		return
 	}
-	r.settleTalk(h)
+	r.reportFinalTalk(h)
 	next := desired.Pull{Stream: d.Program, Origin: r.state.Home}
 	lingers := d.Program != rotunda.StreamID{} && h.pub.Wanted() && h.lingers(d.Program.Epoch)
 	if !lingers || !r.cfg.Tasks.Start(func(ctx context.Context) {
-		r.listenFor(ctx, next, failover.AfterMax)
+		r.awaitFrame(ctx, next, failover.AfterMax)
 		r.mu.Lock()
 		delete(r.leaving, h)
 		r.mu.Unlock()
@@ -236,17 +236,17 @@ func (r *server) retire(h *home, d desired.Duties) {
 	r.leaving[h] = struct{}{}
 }
 
-// listenFor waits for a frame of a stream, or until the time is over.
-func (r *server) listenFor(ctx context.Context, p desired.Pull, atMost time.Duration) {
+// awaitFrame waits for a frame of a stream, or until atMost has passed.
+func (r *server) awaitFrame(ctx context.Context, p desired.Pull, atMost time.Duration) {
 	heard := make(chan struct{}, 1)
 	sub, err := r.cfg.Mesh.Subscribe(p.Stream, p.Origin, func(*rotunda.Frame) {
 		select {
 		case heard <- struct{}{}:
 		default:
 		}
-	}, r.ways...)
+	}, r.options...)
 	if err != nil {
-		return // the mesh is full: nobody here hears the new home either
+		return // the stream limit is reached, so the new program cannot arrive here anyway
 	}
 	defer sub.Close()
 	select {
@@ -257,8 +257,9 @@ func (r *server) listenFor(ctx context.Context, p desired.Pull, atMost time.Dura
 	}
 }
 
-// doubt asks the log whether h is still home. With handOver the log first gives the room to its standby, if there is one.
-func (r *server) doubt(h *home, handOver bool) {
+// verifyHome checks in the log whether h is still home. If handOver is set, it first hands the room to its standby, if
+// there is one.
+func (r *server) verifyHome(h *home, handOver bool) {
 	r.cfg.Tasks.Start(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, failover.AfterMax)
 		defer cancel()
@@ -267,14 +268,14 @@ func (r *server) doubt(h *home, handOver bool) {
 			if err == nil && s.Home != r.cfg.Node {
 				r.cfg.Logger.Warn("this node is overloaded: room handed to its standby", "room", r.id, "home", s.Home)
 				r.mu.Lock()
-				r.terms.Gave(time.Now())
+				r.backoff.Record(time.Now())
 				r.mu.Unlock()
 			}
 		}
 		s, err := r.cfg.Control.Newest(ctx, r.id)
 		switch {
-		case err != nil: // the log is away: h decides by itself after a while
-		case s.Epoch <= h.stream.Epoch: // a lower epoch: the log does not know yet that this node took over
+		case err != nil: // the log is unavailable; h resumes by itself after a timeout
+		case s.Epoch <= h.stream.Epoch: // if lower, this node's takeover is not in the log yet
 			h.trust()
 		default:
 			r.cfg.Logger.Info("another node is home of the room", "room", r.id, "home", s.Home, "epoch", s.Epoch)
@@ -283,7 +284,7 @@ func (r *server) doubt(h *home, handOver bool) {
 	})
 }
 
-// claim runs when this node's standby begins to mix. It tells the log until the log has an epoch as high.
+// claim runs when this node's standby takes over. It retries until the log has this epoch or a higher one.
 func (r *server) claim(epoch rotunda.Epoch) {
 	r.cfg.Tasks.Start(func(ctx context.Context) {
 		defer r.keep()()
@@ -313,8 +314,8 @@ func (r *server) claim(epoch rotunda.Epoch) {
 	})
 }
 
-// standbyNews returns the command that names a better standby, if this node is home and there is one.
-func (r *server) standbyNews(members []rotunda.Member) (cmd room.StandBy, needed bool) {
+// standbyCommand returns the command that names a better standby, if this node is home and there is one.
+func (r *server) standbyCommand(members []rotunda.Member) (cmd room.StandBy, needed bool) {
 	if r.state.Home != r.cfg.Node {
 		return cmd, false
 	}
@@ -341,7 +342,7 @@ func (rs *Rooms) HandOver(ctx context.Context) {
 		for _, id := range rs.homeOf() {
 			_, err := rs.cfg.Control.Do(ctx, id, room.Actor{System: true}, room.HandOver{By: rs.cfg.Node})
 			if err != nil && ctx.Err() == nil {
-				rs.cfg.Logger.Debug("a room is not handed over yet", "room", id, "error", err)
+				rs.cfg.Logger.Debug("cannot hand over the room yet", "room", id, "error", err)
 			}
 		}
 		select {
@@ -352,13 +353,13 @@ func (rs *Rooms) HandOver(ctx context.Context) {
 	}
 }
 
-// handOverEvery is how often HandOver tries again.
+// handOverEvery is how often HandOver retries.
 const handOverEvery = 100 * time.Millisecond
 
-// Homes counts the rooms whose program is made on this node.
+// Homes counts the rooms whose home is this node.
 func (rs *Rooms) Homes() int { return len(rs.homeOf()) }
 
-// homeOf lists the rooms whose program is made on this node.
+// homeOf lists the rooms whose home is this node.
 func (rs *Rooms) homeOf() []rotunda.RoomID {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()

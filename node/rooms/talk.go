@@ -13,39 +13,40 @@ import (
 // talkEvery is how often a home reports talk times to the log. A room accepts one report in 20 s.
 const talkEvery = 30 * time.Second
 
-// reportTalk tells the log who has talked since the last time, and how many listen.
+// reportTalk writes the talk times since the last report, and the listener count, to the log.
 func (r *server) reportTalk(h *home) {
 	r.cfg.Tasks.Start(func(ctx context.Context) {
-		_ = r.tellTalk(ctx, h) // the log is away, or another report was just accepted: there is a next time
+		_ = r.submitTalk(ctx, h) // on failure, the next report includes these times
 	})
 }
 
-// settleMax is how long a home that is over tries to report its last talk times.
-const settleMax = time.Minute
+// finalTalkMax is how long a retired home tries to report its last talk times.
+const finalTalkMax = time.Minute
 
-// settleTalk is reportTalk for a home that is over. It has no next time, so it tries until the log takes the report.
-func (r *server) settleTalk(h *home) {
+// reportFinalTalk is reportTalk for a retired home. There is no next report, so it retries until the log accepts this
+// one.
+func (r *server) reportFinalTalk(h *home) {
 	r.cfg.Tasks.Start(func(ctx context.Context) {
 		defer r.keep()()
-		ctx, cancel := context.WithTimeout(ctx, settleMax)
+		ctx, cancel := context.WithTimeout(ctx, finalTalkMax)
 		defer cancel()
 		for {
-			err := r.tellTalk(ctx, h)
+			err := r.submitTalk(ctx, h)
 			if err == nil || errors.Is(err, room.ErrEnded) || errors.Is(err, control.ErrUnknownRoom) {
 				return
 			}
 			select {
 			case <-ctx.Done():
-				r.cfg.Logger.Warn("the last talk times of a room are not recorded", "room", r.id, "error", err)
+				r.cfg.Logger.Warn("cannot write the room's final talk times to the log", "room", r.id, "error", err)
 				return
-			case <-time.After(settleMax / 60):
+			case <-time.After(finalTalkMax / 60):
 			}
 		}
 	})
 }
 
-// tellTalk reports once. What the log does not take stays with h.
-func (r *server) tellTalk(ctx context.Context, h *home) error {
+// submitTalk sends one report. If that fails, the talk times stay in h.
+func (r *server) submitTalk(ctx context.Context, h *home) error {
 	h.reporting.Lock()
 	defer h.reporting.Unlock()
 	talk := h.takeTalk()
@@ -65,33 +66,34 @@ func (r *server) tellTalk(ctx context.Context, h *home) error {
 	return err
 }
 
-// spell is how long one voice has been heard in a row. It saves a lone voice two map lookups for each frame.
-type spell struct {
+// talkRun is the duration of consecutive frames of one speaker. It saves two map lookups per frame while one user
+// speaks.
+type talkRun struct {
 	ssrc  rotunda.SSRC
 	heard time.Duration
 }
 
 // countTalk adds a frame to a speaker's talk time. The caller holds h.mixMu.
 func (h *home) countTalk(ssrc rotunda.SSRC) {
-	if ssrc != h.spell.ssrc || h.spell.heard >= time.Second {
-		h.endSpell()
+	if ssrc != h.run.ssrc || h.run.heard >= time.Second {
+		h.flushRun()
 	}
-	h.spell = spell{ssrc, h.spell.heard + rotunda.FrameDuration}
+	h.run = talkRun{ssrc, h.run.heard + rotunda.FrameDuration}
 }
 
-// endSpell moves the spell into h.talk. The caller holds h.mixMu.
-func (h *home) endSpell() {
-	if h.spell.heard > 0 {
-		h.talk[h.users[h.spell.ssrc]] += h.spell.heard
+// flushRun adds the current run to h.talk. The caller holds h.mixMu.
+func (h *home) flushRun() {
+	if h.run.heard > 0 {
+		h.talk[h.users[h.run.ssrc]] += h.run.heard
 	}
-	h.spell = spell{}
+	h.run = talkRun{}
 }
 
-// takeTalk returns how long each person was heard since the last call, in whole seconds. The rest stays for the next call.
+// takeTalk returns each user's talk time since the last call, in whole seconds. The remainder stays for the next call.
 func (h *home) takeTalk() map[rotunda.UserID]room.Seconds {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
-	h.endSpell()
+	h.flushRun()
 	talk := map[rotunda.UserID]room.Seconds{}
 	for u, d := range h.talk {
 		if whole := d.Truncate(time.Second); whole > 0 {

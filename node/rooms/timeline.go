@@ -7,8 +7,8 @@ import (
 	meshclock "rotunda/cascade/clock"
 )
 
-// timeline is the time by which one room's packets are stamped and recorded: the mesh's time of day, except that it never goes back.
-// The zero value is ready for use, and may be used concurrently.
+// timeline is the clock that stamps and records one room's packets. It follows the mesh's wall clock but never goes
+// back. The zero value is ready for use, and may be used concurrently.
 type timeline struct {
 	mu   sync.Mutex // guards core
 	core meshclock.Timeline
@@ -24,12 +24,12 @@ func (t *timeline) lead(meshNow time.Time, elapsed time.Duration) time.Duration 
 // roomTime converts a reading of time.Now to the room's timeline.
 func (r *server) roomTime(now time.Time) time.Time {
 	meshNow := r.cfg.Mesh.Correct(now)
-	return meshNow.Round(0).Add(r.timeline.lead(meshNow, now.Sub(beginning)))
+	return meshNow.Round(0).Add(r.timeline.lead(meshNow, now.Sub(processStart)))
 }
 
 // recordingStart is when a recording starts.
 type recordingStart struct {
-	logged time.Time // by the room's log
+	logged time.Time // according to the room's log
 	actual time.Time // on the room's timeline
 }
 

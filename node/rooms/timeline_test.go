@@ -30,9 +30,9 @@ func TestRecordingStart(t *testing.T) {
 // After the clock was stepped back, a room's time continues from where it was.
 func TestRoomTimeAfterAStepBack(t *testing.T) {
 	t.Parallel()
-	r, now := startAlone(t).open("Stepped"), time.Now()
+	r, now := startNode(t).open("Stepped"), time.Now()
 	before := now.Round(0).Add(20 * time.Second) // what the clock showed before the step
-	r.timeline.lead(before, now.Sub(beginning))
+	r.timeline.lead(before, now.Sub(processStart))
 	if got := r.roomTime(now.Add(time.Second)).Sub(before); got != time.Second {
 		t.Errorf("one second after the step, the room's time has advanced by %v", got)
 	}

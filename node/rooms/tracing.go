@@ -15,25 +15,26 @@ import (
 )
 
 const (
-	// traceFor bounds one trace. tracePages bounds how often the nodes are asked; each page holds some hundred of them.
+	// traceFor bounds the duration of a trace, and tracePages its number of queries. A page holds about a hundred
+	// nodes.
 	traceFor   = 8 * time.Second
 	tracePages = 64
-	// settleFor is how long a node that had no part in the room may take to reach those that have.
-	settleFor = time.Second
+	// joinTreeMax is how long a node that did not serve the room may take to join its tree.
+	joinTreeMax = time.Second
 )
 
-// SumNotes adds up notes about a room on their way through the mesh.
+// SumNotes merges a room's presence aggregates as they travel up the tree.
 func SumNotes(parts [][]byte) []byte {
 	var sums []presence.Summary
 	for _, p := range parts {
-		if s, err := presence.Decode(p); err == nil { // a malformed note costs its sender's count only
+		if s, err := presence.Decode(p); err == nil { // a malformed part loses only its sender's count
 			sums = append(sums, s)
 		}
 	}
 	return presence.Merge(sums...).Encode()
 }
 
-// JoinAnswers joins several answers to one question.
+// JoinAnswers merges several answers to one query.
 func JoinAnswers(question []byte, parts [][]byte) (answer []byte, ok bool) {
 	if len(question) > 0 && question[0] == trace.Kind {
 		return trace.Join(question, parts)
@@ -41,7 +42,7 @@ func JoinAnswers(question []byte, parts [][]byte) (answer []byte, ok bool) {
 	return presence.Join(question, parts)
 }
 
-// Passing is a node's answer about a room that it only relays.
+// Passing answers a query about a room that this node only relays.
 func Passing(node rotunda.NodeID, region rotunda.Region, mesh *cascade.Mesh, id rotunda.RoomID, question []byte) []byte {
 	if _, err := trace.Asked(question); err != nil {
 		return nil
@@ -49,8 +50,8 @@ func Passing(node rotunda.NodeID, region rotunda.Region, mesh *cascade.Mesh, id 
 	return trace.Own(trace.Part{Node: node, Region: region, Streams: streamsOf(mesh.Trace(id))}).Encode()
 }
 
-// traced describes this node's part in the room.
-func (r *server) traced() trace.Part {
+// localTrace describes this node's part in the room.
+func (r *server) localTrace() trace.Part {
 	p := trace.Part{Node: r.cfg.Node, Region: r.cfg.Region, Streams: streamsOf(r.cfg.Mesh.Trace(r.id))}
 	var rtts []time.Duration
 	var lost float64
@@ -108,7 +109,7 @@ func milliseconds(d time.Duration) float64 {
 
 func share(f float64) float64 { return float64(int(f*1e5+.5)) / 1e5 }
 
-// Trace asks all nodes that have a part in a room. This node takes part meanwhile.
+// Trace queries all nodes that serve or relay a room. This node serves the room for the duration of the call.
 func (rs *Rooms) Trace(ctx context.Context, id rotunda.RoomID) (trace.Room, error) {
 	ctx, cancel := context.WithTimeout(ctx, traceFor)
 	defer cancel()
@@ -123,12 +124,12 @@ func (rs *Rooms) Trace(ctx context.Context, id rotunda.RoomID) (trace.Room, erro
 		out.Complete = true
 		return out, nil
 	}
-	r.settled(ctx)
+	r.awaitTree(ctx)
 	var after rotunda.NodeID
-	all := map[rotunda.NodeID]trace.Part{r.cfg.Node: r.traced()}
+	all := map[rotunda.NodeID]trace.Part{r.cfg.Node: r.localTrace()}
 	out.Complete = true
 	for range tracePages {
-		answer, complete := r.ask(ctx, trace.Question(after))
+		answer, complete := r.query(ctx, trace.Question(after))
 		page, err := trace.Decode(answer)
 		out.Complete = out.Complete && complete && err == nil
 		for _, p := range page.Parts {
@@ -146,9 +147,9 @@ func (rs *Rooms) Trace(ctx context.Context, id rotunda.RoomID) (trace.Room, erro
 	return out, nil
 }
 
-// settled waits until a node that has just joined the room reaches the others.
-func (r *server) settled(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, settleFor)
+// awaitTree waits until a node that has just joined the room can reach the others.
+func (r *server) awaitTree(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, joinTreeMax)
 	defer cancel()
 	for {
 		_, sum, changed := r.present.newest()

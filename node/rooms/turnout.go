@@ -13,95 +13,95 @@ import (
 )
 
 const (
-	// turnoutEvery is how often a node reports changes in the rooms whose home it is. It waits turnoutEach longer for each
-	// node of the mesh, so that all nodes together send some 20 messages a second.
-	turnoutEvery = 2 * time.Second
-	turnoutEach  = 50 * time.Millisecond
-	// turnoutAgain is the number of rounds after which a node repeats everything, for new nodes. A report is believed for
-	// turnoutFor rounds.
-	turnoutAgain = 20
-	turnoutFor   = 3 * turnoutAgain
+	// listenerCountsEvery is how often a node reports changes in the rooms whose home it is. The interval grows by
+	// listenerCountsPerNode for each node, so that the whole mesh sends about 20 messages a second.
+	listenerCountsEvery   = 2 * time.Second
+	listenerCountsPerNode = 50 * time.Millisecond
+	// fullReportRounds is the number of rounds after which a node repeats all counts, for new nodes. A count expires
+	// after countExpiryRounds.
+	fullReportRounds  = 20
+	countExpiryRounds = 3 * fullReportRounds
 )
 
-// turnout is roughly how many people listen to each live room of the mesh. Each room's home reports it to all nodes. Fenced
-// rooms are left out: their ids stay in their regions.
-type turnout struct {
-	mu     sync.Mutex // guards the rest
-	told   map[rotunda.RoomID]heads
-	shared map[rotunda.RoomID]int // a copy of told for callers; never changed. nil: to be made
-	round  int                    // how often this node has reported
+// listenerCounts holds the approximate listener count of each live room in the mesh. Each room's home floods it to all
+// nodes, except for rooms with a residency, whose ids must stay in their regions.
+type listenerCounts struct {
+	mu      sync.Mutex // guards the rest
+	reports map[rotunda.RoomID]countReport
+	shared  map[rotunda.RoomID]int // immutable snapshot of reports for callers; nil when stale
+	round   int                    // number of reporting rounds so far
 }
 
-// heads is one report about a room.
-type heads struct {
+// countReport is the last reported count of a room.
+type countReport struct {
 	listeners int
 	round     int // when it arrived
 }
 
-// take records a report.
-func (t *turnout) take(said presence.Turnout) {
+// record stores a report.
+func (t *listenerCounts) record(said presence.Turnout) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.told == nil {
-		t.told = map[rotunda.RoomID]heads{}
+	if t.reports == nil {
+		t.reports = map[rotunda.RoomID]countReport{}
 	}
 	for id, n := range said {
-		if before, known := t.told[id]; !known || before.listeners != n {
+		if before, known := t.reports[id]; !known || before.listeners != n {
 			t.shared = nil
 		}
-		t.told[id] = heads{n, t.round}
+		t.reports[id] = countReport{n, t.round}
 	}
 }
 
 // next begins a round and drops old reports.
-func (t *turnout) next() (round int) {
+func (t *listenerCounts) next() (round int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.round++
-	for id, h := range t.told {
-		if t.round-h.round > turnoutFor {
-			delete(t.told, id)
+	for id, h := range t.reports {
+		if t.round-h.round > countExpiryRounds {
+			delete(t.reports, id)
 			t.shared = nil
 		}
 	}
 	return t.round
 }
 
-func (t *turnout) share() map[rotunda.RoomID]int {
+func (t *listenerCounts) share() map[rotunda.RoomID]int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.shared == nil {
-		t.shared = make(map[rotunda.RoomID]int, len(t.told))
-		for id, h := range t.told {
+		t.shared = make(map[rotunda.RoomID]int, len(t.reports))
+		for id, h := range t.reports {
 			t.shared[id] = h.listeners
 		}
 	}
 	return t.shared
 }
 
-// Turnout returns roughly how many people listen to each live room of the mesh.
-func (rs *Rooms) Turnout() map[rotunda.RoomID]int { return rs.turnout.share() }
+// Turnout returns the approximate listener count of each live room in the mesh.
+func (rs *Rooms) Turnout() map[rotunda.RoomID]int { return rs.counts.share() }
 
-// TellTurnout reports this node's rooms to all nodes and receives their reports, until ctx ends.
+// TellTurnout exchanges listener counts with all nodes until ctx ends.
 func (rs *Rooms) TellTurnout(ctx context.Context) error {
 	said := presence.Turnout{}
 	rs.cfg.Mesh.OnFlood(rs.cfg.TurnoutKind, func(_ rotunda.NodeID, b []byte) {
-		if t, err := presence.DecodeTurnout(b); err == nil { // a newer format costs only the order of a list
-			rs.turnout.take(t)
+		if t, err := presence.DecodeTurnout(b); err == nil { // ignoring a newer format only affects the order of room lists
+			rs.counts.record(t)
 		}
 	})
 	for {
-		every := turnoutEvery + time.Duration(len(rs.cfg.Mesh.Members()))*turnoutEach
+		every := listenerCountsEvery + time.Duration(len(rs.cfg.Mesh.Members()))*listenerCountsPerNode
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-time.After(every + rand.N(every/10)): // so that nodes do not all report at once
 		}
-		if rs.turnout.next()%turnoutAgain == 0 {
+		if rs.counts.next()%fullReportRounds == 0 {
 			clear(said)
 		}
-		own := rs.ownTurnout()
-		rs.turnout.take(own)
+		own := rs.ownListenerCounts()
+		rs.counts.record(own)
 		news := presence.Turnout{}
 		for id, n := range own {
 			if before, known := said[id]; !id.Fenced() && (!known || before != n) {
@@ -110,7 +110,7 @@ func (rs *Rooms) TellTurnout(ctx context.Context) error {
 		}
 		for _, b := range news.Encode(time.Now().UnixMilli(), cascade.FloodMax) {
 			if rs.cfg.Mesh.Flood(rs.cfg.TurnoutKind, b) != nil {
-				clear(said) // too much at once: repeat everything
+				clear(said) // the flood was refused: resend all counts next round
 				break
 			}
 		}
@@ -118,8 +118,8 @@ func (rs *Rooms) TellTurnout(ctx context.Context) error {
 	}
 }
 
-// ownTurnout is how many people listen to the rooms whose home this node is.
-func (rs *Rooms) ownTurnout() presence.Turnout {
+// ownListenerCounts returns the listener counts of the rooms whose home is this node.
+func (rs *Rooms) ownListenerCounts() presence.Turnout {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	own := presence.Turnout{}

@@ -18,7 +18,7 @@ type connecting struct {
 func (c connecting) Connected() <-chan struct{} { return c.up }
 
 func TestAUserWhoNeverConnectsIsNotListed(t *testing.T) {
-	r := presentOf(0, 0)
+	r := serverWithFollowers(0, 0)
 	r.present.attend(api.Attendee{User: "bob", Name: "Bob"})
 	session := connecting{up: make(chan struct{})}
 	players := []*player{newPlayer("bob", "Bob", session)}
@@ -26,7 +26,7 @@ func TestAUserWhoNeverConnectsIsNotListed(t *testing.T) {
 	want := func(when string, counted, listed int) {
 		t.Helper()
 		users, _ := r.present.unconnected.update(now, players)
-		r.present.note(now, users, func(rotunda.UserID) bool { return false }, map[rotunda.UserID]bool{"bob": true}, time.Time{})
+		r.present.update(now, users, func(rotunda.UserID) bool { return false }, map[rotunda.UserID]bool{"bob": true}, time.Time{})
 		sample := r.present.roster(func(rotunda.UserID) bool { return false })
 		list := slices.Collect(r.candidates(nil, r.listening()))
 		if len(users) != counted || len(sample) != listed || len(list) != listed {

@@ -206,7 +206,7 @@ func TestTheOthersStartFirst(t *testing.T) {
 	for _, m := range []*machine{second, third} {
 		until(t, m.id+" waits for the first one", func() bool {
 			said, good := m.health()
-			return !good && strings.Contains(said, "node-1 has a control log, and is not open to this node")
+			return !good && strings.Contains(said, "node-1 has a control log that this node cannot join")
 		})
 	}
 	if said, good := first.health(); !good || strings.Contains(said, "but") {

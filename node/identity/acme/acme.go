@@ -137,7 +137,7 @@ func (m *Manager) Missing() []string {
 		if n.certificate.Load() != nil {
 			continue
 		}
-		why := "it is being asked for"
+		why := "the request is in progress"
 		if w := n.why.Load(); w != nil {
 			why = *w
 		}
@@ -152,7 +152,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	m.client.Transport = transport(func(q *http.Request) (*http.Response, error) {
 		answer, err := under.RoundTrip(q.WithContext(ctx))
 		if err == nil {
-			err = m.overhear(answer)
+			err = m.captureFailure(answer)
 		}
 		return answer, err
 	})

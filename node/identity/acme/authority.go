@@ -16,11 +16,12 @@ import (
 	"strings"
 )
 
-// answerSizeMax bounds what is read of an authority's answer, in bytes.
+// answerSizeMax bounds how many bytes of a CA's response are read.
 const answerSizeMax = 1 << 20
 
-// overhear notes why the authority refuses a name: the library says only that it did. The answer can be read as before.
-func (m *Manager) overhear(answer *http.Response) error {
+// captureFailure records why the CA rejected a host, which the library does not report. It leaves the response body
+// readable.
+func (m *Manager) captureFailure(answer *http.Response) error {
 	body, err := io.ReadAll(io.LimitReader(answer.Body, answerSizeMax))
 	if err := errors.Join(err, answer.Body.Close()); err != nil {
 		return err
@@ -44,12 +45,13 @@ func (m *Manager) overhear(answer *http.Response) error {
 	return nil
 }
 
-// folderOf is the folder in base for what an authority has given, by its directory: a test authority's certificate must not be shown once the
-// real one is configured. What lies in base itself was kept there by versions that had one folder for all.
+// folderOf returns the cache directory under base for a CA's directory URL. Each CA has its own, so that a staging
+// certificate is not served once the production CA is configured. Files directly in base come from older versions and
+// are moved into it.
 func folderOf(base, directory string) (string, error) {
 	u, err := url.Parse(directory)
 	if err != nil {
-		return "", fmt.Errorf("acme: the authority's directory: %w", err)
+		return "", fmt.Errorf("acme: invalid directory URL: %w", err)
 	}
 	folder := filepath.Join(base, strings.Map(func(r rune) rune {
 		if r == '.' || r == '-' || r >= '0' && r <= '9' || r >= 'a' && r <= 'z' {
@@ -68,7 +70,7 @@ func folderOf(base, directory string) (string, error) {
 		return "", err
 	}
 	for _, f := range old {
-		if from := filepath.Join(base, f.Name()); f.Type().IsRegular() && staged(from) == strings.Contains(directory, "staging") {
+		if from := filepath.Join(base, f.Name()); f.Type().IsRegular() && isStaging(from) == strings.Contains(directory, "staging") {
 			if err := os.Rename(from, filepath.Join(folder, f.Name())); err != nil {
 				return "", err
 			}
@@ -77,8 +79,9 @@ func folderOf(base, directory string) (string, error) {
 	return folder, nil
 }
 
-// staged reports whether the file has a certificate of Let's Encrypt's test authority, which no browser believes: its issuers say so.
-func staged(file string) bool {
+// isStaging reports whether the file contains a certificate from Let's Encrypt's staging CA, judging by its issuer.
+// Browsers do not trust those.
+func isStaging(file string) bool {
 	rest, err := os.ReadFile(file)
 	if err != nil {
 		return false

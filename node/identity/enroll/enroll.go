@@ -1,12 +1,13 @@
-// Package enroll hands a new machine what a node of the mesh needs: its certificate, the mesh's keys and a configuration, by one token in place of many
-// copied files.
+// Package enroll gives a new machine its node certificate, the mesh's keys and a configuration in exchange for one
+// token, so that the operator need not copy files.
 //
-// The machine with the authority opens a Door for one node and shows its token; the new machine asks with it. They speak TLS 1.3: the new machine
-// knows the door by its certificate's hash in the token, the door knows the machine by the secret in it, so nobody between them reads or changes
-// anything. The node's private key never travels: it asks with a request for a certificate (PKCS #10).
+// The machine with the CA runs a [Door] for one node and prints its token, and the new machine calls [Ask] with it.
+// They use TLS 1.3. The client authenticates the server by the certificate hash in the token, and the server
+// authenticates the client by the token's secret. The node's private key never leaves its machine, which sends a
+// certificate request (PKCS #10).
 //
-// The invariant: a token is good for one parcel, and for as long as its door is open. A Door's Serve is called once; everything else may be called
-// concurrently.
+// The invariant: a token yields one bundle, and only while its server runs. Call Serve once; everything else is safe
+// for concurrent use.
 package enroll
 
 import (
@@ -33,31 +34,31 @@ import (
 )
 
 const (
-	// prefix begins every token: whoever finds one knows what it is, and another form would have another.
+	// prefix identifies a token and the version of its format.
 	prefix = "rotunda-join-1-"
-	// wordLen is the length of secret and hash in a token, in bytes: 128 bits each.
-	wordLen = 16
-	// requestMax and parcelMax bound what is sent, in bytes.
+	// fieldLen is the length in bytes of the secret and of the hash in a token: 128 bits each.
+	fieldLen = 16
+	// requestMax and bundleMax bound the request and the response, in bytes.
 	requestMax = 16 << 10
-	parcelMax  = 4 << 20
-	// askMax bounds the whole exchange.
-	askMax = 30 * time.Second
+	bundleMax  = 4 << 20
+	// exchangeTimeout bounds the whole exchange.
+	exchangeTimeout = 30 * time.Second
 )
 
-// Parcel is what a node gets: files by name, without folders.
+// Parcel is the bundle of files that a node receives, keyed by base name.
 type Parcel struct {
 	Node  string            `json:"node"`
 	Files map[string][]byte `json:"files"`
 }
 
-// Door is where one node gets its parcel.
+// Door is a server that enrolls one node.
 type Door struct {
 	address     string
-	secret      [wordLen]byte
+	secret      [fieldLen]byte
 	certificate tls.Certificate
 }
 
-// New makes a door that will be reached at address, a host:port.
+// New returns a server that clients reach at address, a host:port.
 func New(address string) (*Door, error) {
 	d := &Door{address: address}
 	_, _ = rand.Read(d.secret[:]) // never fails
@@ -65,7 +66,7 @@ func New(address string) (*Door, error) {
 	if err != nil {
 		return nil, err
 	}
-	template := &x509.Certificate{NotAfter: time.Now().Add(24 * time.Hour)} // known by its hash, and by nothing else
+	template := &x509.Certificate{NotAfter: time.Now().Add(24 * time.Hour)} // clients verify only its hash
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		return nil, err
@@ -74,29 +75,30 @@ func New(address string) (*Door, error) {
 	return d, nil
 }
 
-// Token is what the new machine asks with. It is a secret until it has been used.
+// Token returns the token for the new machine. Keep it secret until it has been used.
 func (d *Door) Token() string {
 	pin := sha256.Sum256(d.certificate.Certificate[0])
-	return prefix + base64.RawURLEncoding.EncodeToString([]byte(string(d.secret[:])+string(pin[:wordLen])+d.address))
+	return prefix + base64.RawURLEncoding.EncodeToString([]byte(string(d.secret[:])+string(pin[:fieldLen])+d.address))
 }
 
-// Serve waits on l for whoever has the token, and gives them what issue makes of their request for a certificate. It returns their address, after
-// one parcel, or an error when ctx ends before that. An error of issue is told and costs nothing: they may ask again.
+// Serve accepts connections on l until a client presents the token, and responds with the bundle that issue returns for
+// its certificate request. It returns the client's address, or an error if ctx ends first. An error from issue is sent
+// to the client and does not use up the token.
 func (d *Door) Serve(ctx context.Context, l net.Listener, issue func(request []byte) (Parcel, error)) (to string, err error) {
 	taken := make(chan string, 1)
 	var given atomic.Bool
 	s := &http.Server{
-		ReadTimeout: askMax, WriteTimeout: askMax, ErrorLog: log.New(io.Discard, "", 0), // anybody can break a handshake
+		ReadTimeout: exchangeTimeout, WriteTimeout: exchangeTimeout, ErrorLog: log.New(io.Discard, "", 0), // any client can cause handshake errors
 		TLSConfig: &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{d.certificate}},
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 			secret, _ := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(q.Header.Get("Authorization"), "Bearer "))
 			if subtle.ConstantTimeCompare(secret, d.secret[:]) != 1 {
-				http.Error(w, "this is no token of this door", http.StatusForbidden)
+				http.Error(w, "invalid join token", http.StatusForbidden)
 				return
 			}
 			request, err := io.ReadAll(http.MaxBytesReader(w, q.Body, requestMax))
 			if err != nil {
-				http.Error(w, "the request is too long, or ended too early", http.StatusBadRequest)
+				http.Error(w, "the request is too long or incomplete", http.StatusBadRequest)
 				return
 			}
 			if !given.CompareAndSwap(false, true) {
@@ -123,53 +125,53 @@ func (d *Door) Serve(ctx context.Context, l net.Listener, issue func(request []b
 	case err := <-served:
 		return "", err
 	}
-	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), askMax)
+	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), exchangeTimeout)
 	defer cancel()
-	err = errors.Join(err, s.Shutdown(end)) // after the last byte of the parcel
+	err = errors.Join(err, s.Shutdown(end)) // waits until the bundle is sent
 	<-served
 	return to, err
 }
 
-// Ask gets the parcel that a token is good for, with a request for a certificate (PEM).
+// Ask exchanges a token and a certificate request (PEM) for the node's bundle.
 func Ask(ctx context.Context, token string, request []byte) (Parcel, error) {
 	coded, ok := strings.CutPrefix(strings.TrimSpace(token), prefix)
 	raw, err := base64.RawURLEncoding.DecodeString(coded)
-	if !ok || err != nil || len(raw) <= 2*wordLen {
-		return Parcel{}, fmt.Errorf("that is no token of `rotunda certs join-token`: it begins with %s, and has to be whole", prefix)
+	if !ok || err != nil || len(raw) <= 2*fieldLen {
+		return Parcel{}, fmt.Errorf("malformed join token: it must be complete and begin with %s, as printed by `rotunda certs join-token`", prefix)
 	}
-	secret, pin, address := raw[:wordLen], raw[wordLen:2*wordLen], string(raw[2*wordLen:])
+	secret, pin, address := raw[:fieldLen], raw[fieldLen:2*fieldLen], string(raw[2*fieldLen:])
 	transport := &http.Transport{TLSClientConfig: &tls.Config{
-		MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, // the hash below is all that counts
+		MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, // VerifyConnection checks the pinned hash instead
 		VerifyConnection: func(s tls.ConnectionState) error {
-			if found := sha256.Sum256(s.PeerCertificates[0].Raw); subtle.ConstantTimeCompare(found[:wordLen], pin) != 1 {
-				return errors.New("somebody else answers there than who made the token")
+			if found := sha256.Sum256(s.PeerCertificates[0].Raw); subtle.ConstantTimeCompare(found[:fieldLen], pin) != 1 {
+				return errors.New("the server's certificate does not match the token")
 			}
 			return nil
 		},
 	}}
 	defer transport.CloseIdleConnections()
-	ctx, cancel := context.WithTimeout(ctx, askMax)
+	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
 	q, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+address+"/", bytes.NewReader(request))
 	if err != nil {
-		return Parcel{}, fmt.Errorf("the token names no address: %w", err)
+		return Parcel{}, fmt.Errorf("the token contains an invalid address: %w", err)
 	}
 	q.Header.Set("Authorization", "Bearer "+base64.RawURLEncoding.EncodeToString(secret))
 	answer, err := transport.RoundTrip(q)
 	if err != nil {
-		return Parcel{}, fmt.Errorf("%s, where the token was made (is `certs join-token` still running there, and its port open?): %w", address, err)
+		return Parcel{}, fmt.Errorf("cannot connect to %s (is `certs join-token` still running there, and is its port open?): %w", address, err)
 	}
 	defer answer.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(answer.Body, parcelMax))
+	b, err := io.ReadAll(io.LimitReader(answer.Body, bundleMax))
 	if err != nil {
 		return Parcel{}, err
 	}
 	if answer.StatusCode != http.StatusOK {
-		return Parcel{}, fmt.Errorf("%s refuses: %.300s", address, strings.TrimSpace(string(b)))
+		return Parcel{}, fmt.Errorf("%s refused the request: %.300s", address, strings.TrimSpace(string(b)))
 	}
 	var p Parcel
 	if err := json.Unmarshal(b, &p); err != nil || p.Files == nil {
-		return Parcel{}, fmt.Errorf("what came from %s is no parcel (%v)", address, err)
+		return Parcel{}, fmt.Errorf("invalid response from %s (%v)", address, err)
 	}
 	return p, nil
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// open opens a door on this machine.
+// open returns a server and its loopback listener.
 func open(t *testing.T) (*Door, net.Listener) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -24,8 +24,8 @@ func open(t *testing.T) (*Door, net.Listener) {
 	return d, l
 }
 
-// Of a hundred who ask with one token at once, one gets the parcel.
-func TestATokenIsGoodOnce(t *testing.T) {
+// Of a hundred concurrent requests with one token, exactly one gets the bundle.
+func TestTokenIsSingleUse(t *testing.T) {
 	d, l := open(t)
 	var served sync.WaitGroup
 	served.Go(func() {
@@ -48,18 +48,18 @@ func TestATokenIsGoodOnce(t *testing.T) {
 	asking.Wait()
 	served.Wait()
 	if len(got) != 1 {
-		t.Fatalf("%d parcels", len(got))
+		t.Fatalf("got %d bundles, want 1", len(got))
 	}
 	if p := <-got; p.Node != "sin-1" || string(p.Files["ca.crt"]) != "for me" {
 		t.Errorf("%+v", p)
 	}
 	if _, err := Ask(t.Context(), d.Token(), nil); err == nil {
-		t.Error("a used token is good for another parcel")
+		t.Error("a used token was accepted again")
 	}
 }
 
-// Nothing is given to who has no token, by who has not made it, or after its time.
-func TestWhoGetsNothing(t *testing.T) {
+// Enrollment fails with a wrong token, with the wrong server, and after the server has stopped.
+func TestEnrollmentFailures(t *testing.T) {
 	d, l := open(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
@@ -73,12 +73,12 @@ func TestWhoGetsNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	forged := *other
-	forged.certificate = d.certificate // the right door with the wrong secret
+	forged.certificate = d.certificate // the right server with the wrong secret
 	for what, c := range map[string]struct{ token, want string }{
-		"another door's token":         {other.Token(), "somebody else answers"},
-		"a guessed secret":             {forged.Token(), "no token of this door"},
-		"a piece of a token":           {d.Token()[:30], "has to be whole"},
-		"some other text":              {"hello", "that is no token"},
+		"another server's token":       {other.Token(), "does not match the token"},
+		"a guessed secret":             {forged.Token(), "invalid join token"},
+		"a truncated token":            {d.Token()[:30], "must be complete"},
+		"some other text":              {"hello", "malformed join token"},
 		"what the authority refuses":   {d.Token(), refuse.Error()},
 		"the same once more, with \\n": {d.Token() + "\n", refuse.Error()},
 	} {
@@ -92,10 +92,10 @@ func TestWhoGetsNothing(t *testing.T) {
 		if !errors.Is(err, context.Canceled) {
 			t.Errorf("closed: %v", err)
 		}
-	case <-time.After(askMax):
-		t.Fatal("the door stays open")
+	case <-time.After(exchangeTimeout):
+		t.Fatal("the server is still running")
 	}
 	if _, err := Ask(t.Context(), d.Token(), nil); err == nil || !strings.Contains(err.Error(), "still running") {
-		t.Errorf("a closed door: %v", err)
+		t.Errorf("a stopped server: %v", err)
 	}
 }

@@ -9,7 +9,7 @@ func TestCPU(t *testing.T) {
 	before := CPU()
 	for began := time.Now(); CPU() == before; {
 		if time.Since(began) > 10*time.Second {
-			t.Fatalf("ten seconds of work count as nothing: %v", before)
+			t.Fatalf("CPU time did not advance in ten seconds: %v", before)
 		}
 	}
 	if now := CPU(); now < before || now > time.Hour {

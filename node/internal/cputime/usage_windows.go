@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// CPU is the processor time that this process has used; 0 where the system does not say.
+// CPU returns the processor time that this process has used, or 0 if it is unavailable.
 func CPU() time.Duration {
 	self, err := syscall.GetCurrentProcess()
 	if err != nil {
@@ -18,7 +18,7 @@ func CPU() time.Duration {
 	return ticks(kernel) + ticks(user)
 }
 
-// ticks is a length of time that Windows counts in units of 100 ns.
+// ticks converts a Windows duration, in units of 100 ns.
 func ticks(t syscall.Filetime) time.Duration {
 	return time.Duration(int64(t.HighDateTime)<<32|int64(t.LowDateTime)) * 100
 }

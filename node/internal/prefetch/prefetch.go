@@ -1,5 +1,5 @@
-// Package prefetch asks the processor for memory before it is needed, which Go has no word for. Whoever goes round thousands of objects
-// finds none of them in a cache; asked for some objects ahead, they are there when their turn comes, and nobody has waited.
+// Package prefetch provides the processor's prefetch instruction, which Go does not expose. A loop over thousands of
+// objects misses the cache on each one. Prefetching a few objects ahead hides that latency.
 package prefetch
 
 import (
@@ -9,8 +9,8 @@ import (
 
 // Memory is a run of cache lines that can be prefetched, 63 at most. The zero value is none.
 //
-// It is one word: the address of the first line, and the number of lines in its low bits. The garbage collector does not see it, so it keeps
-// nothing alive. That is safe, because a prefetch of any address has no effect but on the cache.
+// It is one word: the address of the first line, with the number of lines in its low bits. The garbage collector does
+// not see it, so it keeps nothing alive. That is safe, because prefetching any address only affects the cache.
 type Memory struct{ word uintptr }
 
 // line is the length of a cache line, in bytes.
@@ -26,7 +26,8 @@ func linesOf(p unsafe.Pointer, bytes uintptr) Memory {
 
 func (m Memory) bytes() uintptr { return m.word % line * line }
 
-// Of is the memory of what p points to, and of nothing that it refers to. It is none of what is no pointer.
+// Of returns the memory that p points to, without following further pointers. It returns the zero Memory if p is not a
+// pointer.
 func Of(p any) Memory {
 	v := reflect.ValueOf(p)
 	if v.Kind() != reflect.Pointer || v.IsNil() {
@@ -40,17 +41,17 @@ func Slice[T any](s []T) Memory {
 	return linesOf(unsafe.Pointer(unsafe.SliceData(s)), uintptr(len(s))*unsafe.Sizeof(s[0]))
 }
 
-// Fetch has the processor fetch it and does not wait.
+// Fetch starts to prefetch the memory and does not wait.
 func (m Memory) Fetch() {
 	if m.word != 0 {
 		fetch(m.word&^(line-1), m.bytes())
 	}
 }
 
-// Fetch has the processor fetch what p points to and does not wait. It does nothing for nil.
+// Fetch starts to prefetch what p points to and does not wait. It does nothing for nil.
 func Fetch[T any](p *T) { First(p, unsafe.Sizeof(*p)) }
 
-// First does so with the first bytes of what p points to.
+// First is like Fetch, but prefetches only the first bytes.
 func First[T any](p *T, bytes uintptr) {
 	if p != nil {
 		fetch(uintptr(unsafe.Pointer(p)), bytes)

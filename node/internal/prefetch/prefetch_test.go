@@ -7,7 +7,7 @@ import (
 	"unsafe"
 )
 
-// What is fetched stays as it is, whatever its size and wherever it begins; what is nothing is not fetched.
+// Prefetching leaves memory unchanged at any size and alignment, and accepts nil.
 func TestFetchingChangesNothing(t *testing.T) {
 	var memory [512]byte
 	for i := range memory {

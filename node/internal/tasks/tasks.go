@@ -1,5 +1,5 @@
-// Package tasks runs what outlives the call that began it: rooms, sessions, mixers. All of it ends before Tasks.Run returns.
-// Start may be called concurrently.
+// Package tasks runs background work that outlives the call that started it: rooms, sessions and mixers. All of it ends
+// before Tasks.Run returns. Start may be called concurrently.
 package tasks
 
 import (
@@ -8,25 +8,25 @@ import (
 	"sync"
 )
 
-// ErrStopping says that the node takes on nothing any more.
+// ErrStopping means that the node no longer accepts work.
 var ErrStopping = errors.New("the node is stopping")
 
 // Tasks run in the background until Run ends.
 type Tasks struct {
 	tasks   chan task     // unbuffered; never closed
-	stopped chan struct{} // closed when no more tasks are taken
+	stopped chan struct{} // closed when tasks are no longer accepted
 }
 
-// task calls done at its end, which may come after it has returned.
+// task calls done when it finishes, which may be after it has returned.
 type task func(ctx context.Context, done func())
 
-// New returns tasks that begin with Run.
+// New returns a Tasks that accepts work once Run is called.
 func New() *Tasks {
 	return &Tasks{tasks: make(chan task), stopped: make(chan struct{})}
 }
 
-// Run runs the tasks that Start is given, each in a goroutine of its own, until ctx ends; their context is ctx. It returns
-// after the last of them.
+// Run runs each task in its own goroutine, with ctx as its context, until ctx ends. It returns after the last task has
+// finished.
 func (b *Tasks) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -42,7 +42,7 @@ func (b *Tasks) Run(ctx context.Context) error {
 	}
 }
 
-// Start has run called in the background and reports whether it will be. It waits only until Run has come around.
+// Start calls run in the background. It blocks only until Run accepts the task, and returns false if Run has stopped.
 func (b *Tasks) Start(run func(context.Context)) bool {
 	return b.Hold(func(ctx context.Context, done func()) {
 		defer done()
@@ -50,7 +50,7 @@ func (b *Tasks) Start(run func(context.Context)) bool {
 	})
 }
 
-// Hold is Start for what needs no goroutine all the time: it ends when done is called.
+// Hold is like Start for work that does not always need a goroutine. The task lasts until it calls done.
 func (b *Tasks) Hold(begin func(ctx context.Context, done func())) bool {
 	select {
 	case b.tasks <- begin:

@@ -8,7 +8,8 @@ import (
 	"rotunda/cascade/plan"
 )
 
-// arrivalSlack is how long before the first survey of a partition a speaker may have arrived who was fleeing from it.
+// arrivalSlack is how long before the first survey of a partition a speaker's arrival may already have been caused by
+// it.
 const arrivalSlack = 2 * time.Second
 
 // Side is a node's side of a partition, for one room.

@@ -7,13 +7,13 @@ import (
 	"rotunda"
 )
 
-// clock is the test's: steps happen when Step says so, or later where the process stands still.
+// clock is a simulated clock. Steps run when Step asks for them, or later to simulate a stall.
 type clock struct {
 	now  time.Time
 	home Home
 }
 
-// until runs the home until a time, with what comes of each step.
+// until runs the home until the given time, and passes each step to each.
 func (c *clock) until(at time.Duration, watching bool, each func(Step)) {
 	for end := time.Unix(1e9, 0).Add(at); c.now.Before(end); {
 		s := c.home.Step(c.now, watching)
@@ -31,14 +31,15 @@ func begin(home bool) *clock {
 	return &clock{now, New(now, 4, home, termMin)}
 }
 
-// A standby writes nothing while home's frames come, and takes over when they stop; then it writes, but no silence at first.
+// A standby writes nothing while the home's frames arrive, and takes over when they stop. It suppresses silence at
+// first.
 func TestStandbyTakesOver(t *testing.T) {
 	c := begin(false)
 	for at := time.Duration(0); at < time.Second; at += rotunda.FrameDuration {
 		c.home.Hear(c.now, 3, true)
 		c.until(at, true, func(s Step) {
 			if s.Claim || s.Write {
-				t.Fatalf("%v: %+v while home is heard", at, s)
+				t.Fatalf("%v: %+v while the home's frames arrive", at, s)
 			}
 		})
 	}
@@ -58,26 +59,26 @@ func TestStandbyTakesOver(t *testing.T) {
 		t.Errorf("taken over %v after the last frame", after)
 	}
 	if c.home.Worth(claimed.Add(hushMax-1), true) || !c.home.Worth(claimed.Add(hushMax), true) {
-		t.Error("silence is written while the speakers' frames are on their way, or never")
+		t.Error("want silence suppressed for exactly hushMax")
 	}
-	c.home.Hear(c.now, 3, true) // what the old home had on its way
+	c.home.Hear(c.now, 3, true) // a frame of the old home that was in flight
 	if !c.home.Lingers(5) {
 		t.Error("a home stops for an older one")
 	}
 	c.home.Hear(c.now, 5, true)
 	if c.home.Worth(c.now, false) {
-		t.Error("a home goes on beside a newer one")
+		t.Error("a home keeps writing beside a newer one")
 	}
 }
 
-// A home that stood still writes nothing until the log says that it is home, or nobody says otherwise for a while. When that happens
-// again and again, also while it waits, it gives the room away.
-func TestHomeThatStandsStill(t *testing.T) {
+// A stalled home writes nothing until the log confirms it or a timeout passes. After repeated stalls, even while it is
+// suspended, it hands the room over.
+func TestStalledHome(t *testing.T) {
 	c := begin(true)
 	wrote := 0
 	c.until(6*time.Second, true, func(s Step) {
 		if wrote++; s.Doubt || !s.Write {
-			t.Fatalf("%+v at a home that is well", s)
+			t.Fatalf("%+v from a healthy home", s)
 		}
 	})
 	c.now = c.now.Add(150 * time.Millisecond)
@@ -104,11 +105,11 @@ func TestHomeThatStandsStill(t *testing.T) {
 	c.home.Due(c.now.Add(rotunda.FrameDuration))
 	c.now = c.now.Add(150 * time.Millisecond)
 	if s := c.home.Step(c.now, true); !s.HandOver {
-		t.Errorf("%+v after it stood still once more", s)
+		t.Errorf("%+v after another stall", s)
 	}
-	c.now = c.now.Add(rotunda.FrameDuration + StallMax + 1) // while it is held
+	c.now = c.now.Add(rotunda.FrameDuration + StallMax + 1) // while it is suspended
 	if s := c.home.Step(c.now, true); !s.Doubt {
-		t.Errorf("%+v: what happens while it is held does not count", s)
+		t.Errorf("%+v: a stall while suspended was not detected", s)
 	}
 }
 
@@ -118,8 +119,8 @@ func TestWaits(t *testing.T) {
 			t.Errorf("claim %d after %v, want %v", n, got, want)
 		}
 	}
-	if first, later := VouchWait(1, .5), VouchWait(99, .5); first != 1500*time.Millisecond || later != vouchMax {
-		t.Errorf("vouched after %v, later %v", first, later)
+	if first, later := VouchWait(1, .5), VouchWait(99, .5); first != 1500*time.Millisecond || later != reportWaitMax {
+		t.Errorf("reported after %v, later %v", first, later)
 	}
 }
 

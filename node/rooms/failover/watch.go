@@ -3,55 +3,56 @@ package failover
 import "time"
 
 const (
-	// speechMax is how long the program may be late while somebody talks: then a frame comes every 20 ms.
+	// speechMax is the timeout of the program during speech, when a frame arrives every 20 ms.
 	speechMax = 240 * time.Millisecond
-	// silenceMax is the same in silence, when one comes every 400 ms.
+	// silenceMax is the timeout during silence, when a frame arrives every 400 ms.
 	silenceMax = 400*time.Millisecond + speechMax
-	// brokenMax is the same where the cascade says that no way to home works, which it knows by silence too: a home whose
-	// process was not run for StallMax is none that died.
+	// brokenMax is the timeout when the cascade reports no working path to the home. The cascade also infers that from
+	// silence, so it exceeds StallMax: a home that stalls for that long is not dead.
 	brokenMax = StallMax + 60*time.Millisecond
-	// unheardMax is how long home may take to be heard at all, by a standby that has just begun to listen.
-	unheardMax = 3 * time.Second
-	// lookMax is how much of the time between two looks counts against home: where this process looks late, it reads late
-	// too. Looks are 25 ms apart; whoever gets one only every StallMax believes home dead after twice as long, half a second.
-	lookMax = 50 * time.Millisecond
-	// StallMax is a pause in a loop of this process after which it trusts its own clocks and queues no more.
+	// firstFrameMax is the timeout for the first frame after a standby subscribes.
+	firstFrameMax = 3 * time.Second
+	// checkGapMax is how much of the time between two checks counts against the home, because a process that checks
+	// late also reads late. Checks are 25 ms apart. A standby that checks only every StallMax needs twice as long, half
+	// a second, to declare the home dead.
+	checkGapMax = 50 * time.Millisecond
+	// StallMax is the pause after which this process counts as stalled and distrusts its own timers and queues.
 	StallMax = 100 * time.Millisecond
 )
 
-// Watch says when a program that is listened to has stopped. It is for one goroutine at a time; call Begin first.
+// Watch detects that a subscribed program has stopped. It is not safe for concurrent use. Call Begin first.
 type Watch struct {
-	last   time.Time // when the last frame came, or the watch began
-	looked time.Time // last asked
-	heard  bool      // any frame
-	speech bool      // the last one held a voice
-	broken bool      // no way works
+	last    time.Time // when the last frame arrived, or the watch began
+	checked time.Time // when Stopped was last called
+	heard   bool      // a frame has arrived
+	speech  bool      // the last frame contained speech
+	broken  bool      // no path works
 }
 
-// Begin forgets everything.
-func (w *Watch) Begin(now time.Time) { *w = Watch{last: now, looked: now} }
+// Begin resets the watch.
+func (w *Watch) Begin(now time.Time) { *w = Watch{last: now, checked: now} }
 
-// Frame says that a frame came. speech is whether it names a source.
+// Frame records the arrival of a frame. speech is whether it names a source.
 func (w *Watch) Frame(now time.Time, speech bool) { w.last, w.heard, w.speech = now, true, speech }
 
-// Path says whether there is a way on which frames can come.
+// Path records whether a working path exists.
 func (w *Watch) Path(working bool) { w.broken = !working }
 
-// Stopped reports whether the program has stopped. It is to be asked at least every lookMax: of a longer pause only so much
-// counts against home, since this process was short of time itself and may not have read what came. Where it was not asked for
-// StallMax, this process stood still, and waits anew.
+// Stopped reports whether the program has stopped. Call it at least every checkGapMax. Only that much of a longer pause
+// counts against the home, because this process was busy and may have unread frames. After a pause above StallMax, the
+// timeout restarts.
 func (w *Watch) Stopped(now time.Time) bool {
-	switch pause := now.Sub(w.looked); {
+	switch pause := now.Sub(w.checked); {
 	case pause > StallMax:
 		w.last = now
-	case pause > lookMax:
-		w.last = w.last.Add(min(pause-lookMax, now.Sub(w.last)))
+	case pause > checkGapMax:
+		w.last = w.last.Add(min(pause-checkGapMax, now.Sub(w.last)))
 	}
-	w.looked = now
+	w.checked = now
 	limit := silenceMax
 	switch {
 	case !w.heard:
-		limit = unheardMax
+		limit = firstFrameMax
 	case w.broken:
 		limit = brokenMax
 	case w.speech:
@@ -61,21 +62,22 @@ func (w *Watch) Stopped(now time.Time) bool {
 }
 
 const (
-	// strainMax is within what time a home's process has stood still twice when it gives the room away.
-	strainMax = 2 * time.Second
-	// termMin and termMax bound how long a home keeps a room at least before it gives the room away: see Terms.
+	// stallWindow is the period in which two stalls make a home hand the room over.
+	stallWindow = 2 * time.Second
+	// termMin and termMax bound the minimum time that a home keeps a room; see HandoverBackoff.
 	termMin = 5 * time.Second
 	termMax = 5 * time.Minute
 )
 
-// Terms says how long this node keeps a room at least, as its home, before it gives the room away for want of time. Each term is twice as long as the
-// one before: where every node is short of time, a room that goes round costs more of it. The zero value has given nothing away.
+// HandoverBackoff sets how long this node must be a room's home before it may hand the room over because of overload.
+// The time doubles with each handover, because moving a room between overloaded nodes only adds load. The zero value
+// has made no handover.
 type Terms struct {
 	least time.Duration
 	gave  time.Time
 }
 
-// Least returns the length of a term that begins now.
+// Least returns the minimum time for a home that starts now.
 func (t *Terms) Least(now time.Time) time.Duration {
 	if t.gave.IsZero() || now.Sub(t.gave) > termMax {
 		return termMin
@@ -83,23 +85,25 @@ func (t *Terms) Least(now time.Time) time.Duration {
 	return min(2*t.least, termMax)
 }
 
-// Gave records that this node has given the room away.
-func (t *Terms) Gave(now time.Time) { t.least, t.gave = t.Least(now), now }
+// Record records a handover.
+func (t *Terms) Record(now time.Time) { t.least, t.gave = t.Least(now), now }
 
-// Strain says when a home is too short of time to be one. It still writes between two pauses, so its standby waits, but what has to
-// come from elsewhere, a speaker's stream above all, may not be back before the next pause. It is for one goroutine at a time; call
-// Begin first.
-type Strain struct {
-	began, stood time.Time
-	least        time.Duration // the home keeps the room for so long
+// StallDetector decides when a home is too overloaded to keep a room. Such a home still writes between stalls, so its
+// standby does not take over, but remote input, especially the speakers' streams, may not recover before the next
+// stall. It is not safe for concurrent use. Call Begin first.
+type StallDetector struct {
+	began, lastStall time.Time
+	least            time.Duration // minimum time that the home keeps the room
 }
 
-// Begin says that this node is home from now on, for least at least.
-func (s *Strain) Begin(now time.Time, least time.Duration) { *s = Strain{began: now, least: least} }
+// Begin records that this node becomes home now, and must keep the room for least.
+func (s *StallDetector) Begin(now time.Time, least time.Duration) {
+	*s = StallDetector{began: now, least: least}
+}
 
-// Stood says that the process has stood still for StallMax, and reports whether the room is better off with the standby.
-func (s *Strain) Stood(now time.Time) bool {
-	again := !s.stood.IsZero() && now.Sub(s.stood) < strainMax
-	s.stood = now
+// Stalled records a stall of at least StallMax, and reports whether to hand the room to the standby.
+func (s *StallDetector) Stalled(now time.Time) bool {
+	again := !s.lastStall.IsZero() && now.Sub(s.lastStall) < stallWindow
+	s.lastStall = now
 	return again && now.Sub(s.began) >= s.least
 }

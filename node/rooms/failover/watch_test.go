@@ -7,23 +7,23 @@ import (
 
 func TestWatch(t *testing.T) {
 	type step struct {
-		at time.Duration // "frame": a voice; "still": silence; "broken", "works": the way; "": only look
+		at time.Duration // "frame": speech; "still": silence; "broken", "works": the path; "": only check
 		do string
 	}
 	const ms = time.Millisecond
 	for _, c := range []struct {
 		name  string
 		steps []step
-		want  time.Duration // when it has stopped, looked at every 20 ms
+		want  time.Duration // when Stopped first returns true, checked every 20 ms
 	}{
 		{"in the middle of a word", []step{{0, "frame"}, {20 * ms, "frame"}}, 280 * ms},
 		{"in silence", []step{{0, "frame"}, {20 * ms, "still"}, {420 * ms, "still"}}, 1080 * ms},
-		{"its ways are broken", []step{{0, "frame"}, {20 * ms, "broken"}}, 180 * ms},
-		{"no way is heard of while home's process stands still", []step{{0, "frame"}, {80 * ms, "broken"}, {160 * ms, "works"}, {160 * ms, "frame"}, {180 * ms, "still"}}, 840 * ms},
-		{"in silence too", []step{{0, "still"}, {200 * ms, "broken"}}, 200 * ms},
-		{"mended in time", []step{{0, "frame"}, {20 * ms, "broken"}, {80 * ms, "works"}}, 260 * ms},
-		{"never heard", []step{{0, "broken"}}, 3020 * ms},
-		{"this process stood still", []step{{0, "frame"}, {120 * ms, "stall"}, {900 * ms, "wake"}}, 1160 * ms},
+		{"all paths are broken", []step{{0, "frame"}, {20 * ms, "broken"}}, 180 * ms},
+		{"paths look broken while the home stalls", []step{{0, "frame"}, {80 * ms, "broken"}, {160 * ms, "works"}, {160 * ms, "frame"}, {180 * ms, "still"}}, 840 * ms},
+		{"paths break in silence", []step{{0, "still"}, {200 * ms, "broken"}}, 200 * ms},
+		{"repaired in time", []step{{0, "frame"}, {20 * ms, "broken"}, {80 * ms, "works"}}, 260 * ms},
+		{"no frame ever arrives", []step{{0, "broken"}}, 3020 * ms},
+		{"this process stalled", []step{{0, "frame"}, {120 * ms, "stall"}, {900 * ms, "wake"}}, 1160 * ms},
 	} {
 		start := time.Unix(1e9, 0)
 		var w Watch
@@ -54,19 +54,19 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// A standby that is short of processor time believes home dead later, by the measure of what it lacks itself: a home whose
-// frames it reads in heaps is not dead.
-func TestWatchIsShortOfTimeItself(t *testing.T) {
+// An overloaded standby extends its timeout by its own delay, so it does not declare a home dead whose frames it reads
+// in bursts.
+func TestWatchOnOverloadedStandby(t *testing.T) {
 	const ms = time.Millisecond
 	for _, c := range []struct {
-		every, frames, want time.Duration // between two looks; between two heaps of frames, 0: none comes; when it has stopped, 0: never
+		every, frames, want time.Duration // time between checks; time between bursts, 0: no frames; when it stops, 0: never
 	}{
 		{25 * ms, 0, 250 * ms},
 		{50 * ms, 0, 250 * ms},
 		{60 * ms, 0, 300 * ms},
 		{100 * ms, 0, 500 * ms},
 		{90 * ms, 360 * ms, 0},
-		{25 * ms, 360 * ms, 250 * ms}, // who looks in time knows better
+		{25 * ms, 360 * ms, 250 * ms}, // a standby that checks on time detects the gap
 	} {
 		start := time.Unix(1e9, 0)
 		var w Watch
@@ -82,17 +82,17 @@ func TestWatchIsShortOfTimeItself(t *testing.T) {
 			}
 		}
 		if got != c.want {
-			t.Errorf("looks every %v, frames every %v: stopped after %v, want %v", c.every, c.frames, got, c.want)
+			t.Errorf("checks every %v, frames every %v: stopped after %v, want %v", c.every, c.frames, got, c.want)
 		}
 	}
 }
 
-// A home gives the room away when its process has stood still twice within two seconds, and not within its first five.
-func TestStrain(t *testing.T) {
+// A home hands the room over after two stalls within two seconds, but not during its first five seconds.
+func TestStallDetector(t *testing.T) {
 	const second = time.Second
 	for _, c := range []struct {
-		stood []time.Duration // since it is home
-		want  bool            // the last time
+		stood []time.Duration // since it became home
+		want  bool            // result of the last stall
 	}{
 		{[]time.Duration{10 * second}, false},
 		{[]time.Duration{10 * second, 10*second + 300*time.Millisecond}, true},
@@ -102,32 +102,32 @@ func TestStrain(t *testing.T) {
 		{[]time.Duration{4 * second, 5 * second}, true},
 	} {
 		start := time.Unix(1e9, 0)
-		var s Strain
+		var s StallDetector
 		s.Begin(start.Add(-time.Hour), termMin)
-		s.Stood(start.Add(-time.Millisecond))
-		s.Begin(start, termMin) // of the room's time before it knows nothing
+		s.Stalled(start.Add(-time.Millisecond))
+		s.Begin(start, termMin) // forgets earlier stalls
 		var got bool
 		for _, at := range c.stood {
-			got = s.Stood(start.Add(at))
+			got = s.Stalled(start.Add(at))
 		}
 		if got != c.want {
-			t.Errorf("stood still at %v: gives the room away %t, want %t", c.stood, got, c.want)
+			t.Errorf("stalls at %v: hand over = %t, want %t", c.stood, got, c.want)
 		}
 	}
 }
 
-// Where every node is short of time a room goes round less and less often, and as at first after five calm minutes.
-func TestTerms(t *testing.T) {
+// The time between handovers doubles while all nodes are overloaded, and resets after five minutes without one.
+func TestHandoverBackoff(t *testing.T) {
 	var terms Terms
 	now := time.Unix(1e9, 0)
 	for i, want := range []time.Duration{5, 10, 20, 40, 80, 160, 300, 300} {
 		if got := terms.Least(now); got != want*time.Second {
 			t.Errorf("term %d lasts %v at least, want %v", i, got, want*time.Second)
 		}
-		terms.Gave(now)
+		terms.Record(now)
 		now = now.Add(time.Minute)
 	}
 	if got := terms.Least(now.Add(termMax)); got != termMin {
-		t.Errorf("after calm minutes a term lasts %v at least, want %v", got, termMin)
+		t.Errorf("after a calm period the minimum is %v, want %v", got, termMin)
 	}
 }

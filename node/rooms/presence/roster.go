@@ -220,7 +220,7 @@ func DecodeFound(b []byte) (Found, error) {
 		last, f[i] = i, node
 	}
 	if kind != kindFind || p.bad || len(p.b) > 0 {
-		return nil, fmt.Errorf("%w: who was found", ErrMalformed)
+		return nil, fmt.Errorf("%w: search result", ErrMalformed)
 	}
 	return f, nil
 }

@@ -9,19 +9,19 @@ import (
 	"rotunda"
 )
 
-// Turnout is about how many listen to each of some rooms. It travels as these octets:
+// Turnout maps rooms to their approximate listener counts. Its wire format is:
 //
 //	octets  field
 //	1       format: 1
-//	varint  when it was told, in Unix milliseconds
+//	varint  when it was sent, in Unix milliseconds
 //	rest    each room: id (text), listeners (varint), in the order of their ids
 type Turnout map[rotunda.RoomID]int
 
-// turnoutFormat is the only one there is so far.
+// turnoutFormat is the version of the wire format.
 const turnoutFormat = 1
 
-// Roughly is a number of listeners as lists show it: exact below 100, else its first two digits, so that a large room is not news whenever
-// somebody comes or goes.
+// Roughly rounds a listener count down to two significant digits, so that a large room does not need a new report
+// whenever a listener joins or leaves.
 func Roughly(n int) int {
 	unit := 1
 	for n/unit >= 100 {
@@ -30,7 +30,7 @@ func Roughly(n int) int {
 	return n - n%unit
 }
 
-// Encode is the turnout in messages of at most sizeMax octets, which is to be at least 100.
+// Encode splits the counts into messages of at most sizeMax bytes. sizeMax must be at least 100.
 func (t Turnout) Encode(toldMs int64, sizeMax int) [][]byte {
 	var all [][]byte
 	var b []byte

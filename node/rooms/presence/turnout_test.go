@@ -10,7 +10,7 @@ import (
 	"rotunda/node/rooms/presence"
 )
 
-// A change of these octets is a change of the protocol.
+// Changing these bytes changes the protocol.
 func TestTurnoutIsGolden(t *testing.T) {
 	said := presence.Turnout{"k3v9": 300, "abcd": 0}
 	const want = "01e807" + "0461626364" + "00" + "046b337639" + "ac02"
@@ -19,7 +19,7 @@ func TestTurnoutIsGolden(t *testing.T) {
 		t.Errorf("encodes to %x, want %s", all, want)
 	}
 	if none := (presence.Turnout{}).Encode(1000, 100); len(none) != 0 {
-		t.Errorf("no rooms are %d messages", len(none))
+		t.Errorf("empty counts encode to %d messages, want 0", len(none))
 	}
 }
 
@@ -37,7 +37,7 @@ func TestTurnoutInManyMessages(t *testing.T) {
 		maps.Copy(heard, part)
 	}
 	if !maps.Equal(said, heard) || len(all) > 8 {
-		t.Errorf("%d of %d rooms come by %d messages", len(heard), len(said), len(all))
+		t.Errorf("%d of %d rooms arrived in %d messages", len(heard), len(said), len(all))
 	}
 }
 

@@ -126,7 +126,7 @@ func Decode(b []byte) (Page, error) {
 		return Page{}, fmt.Errorf("%w: %v", ErrMalformed, err)
 	}
 	if p.More && len(p.Parts) == 0 {
-		return Page{}, fmt.Errorf("%w: more than nothing", ErrMalformed)
+		return Page{}, fmt.Errorf("%w: an empty page announces more", ErrMalformed)
 	}
 	for i, part := range p.Parts {
 		if !part.good() || i > 0 && part.Node <= p.Parts[i-1].Node {
