@@ -194,7 +194,7 @@ func (n *Node) openMesh(id *identity.Node) (*cascade.Mesh, error) {
 			Listen: n.cfg.Gossip.Listen, Advertise: n.cfg.Gossip.Advertise, Keys: gossipKeys, Label: n.cfg.Gossip.Label,
 			Seeds: n.cfg.Gossip.Seeds,
 		},
-		Delay: delay, Sum: rooms.SumNotes, Join: rooms.JoinAnswers, Answer: n.passing, Fence: n.fence, Metrics: n.metrics, Logger: n.logger,
+		Delay: delay, Sum: rooms.MergeAggregates, Join: rooms.JoinAnswers, Answer: n.passing, Fence: n.fence, Metrics: n.metrics, Logger: n.logger,
 	})
 	if err != nil {
 		return nil, errors.Join(err, links.Close())
@@ -204,7 +204,7 @@ func (n *Node) openMesh(id *identity.Node) (*cascade.Mesh, error) {
 
 // passing is what this node says of a room that it only hands on.
 func (n *Node) passing(id rotunda.RoomID, question []byte) []byte {
-	return rooms.Passing(n.cfg.ID, n.cfg.Region, n.mesh, id, question)
+	return rooms.RelayAnswer(n.cfg.ID, n.cfg.Region, n.mesh, id, question)
 }
 
 // ways says by how many ways a room's program travels to this node, and the microphones that are mixed into one here: the room
@@ -289,8 +289,8 @@ func (n *Node) serve(ctx context.Context) error {
 	}
 	n.answerNeighbours(decisions, kept.Store)
 	here := rooms.New(rooms.Config{
-		Node: n.cfg.ID, Region: n.cfg.Region, Control: decisions, Recordings: kept.Store, Mesh: n.mesh, Monitor: n.monitor, Media: n.media, Ways: n.ways, Tasks: n.bg, Profile: store.Profile, Forgotten: store.Forgotten, Refused: store.Refused,
-		Players: func() int { return n.limits.Load().Players }, TurnoutKind: floodTurnout, HandsEvery: n.hands, Patient: n.patient, Metrics: n.metrics, Logger: n.logger,
+		Node: n.cfg.ID, Region: n.cfg.Region, Control: decisions, Recordings: kept.Store, Mesh: n.mesh, Monitor: n.monitor, Media: n.media, SubscribeOptions: n.ways, Tasks: n.bg, Profile: store.Profile, Forgotten: store.Forgotten, Refused: store.Refused,
+		Players: func() int { return n.limits.Load().Players }, ListenerCountsKind: floodTurnout, HandsEvery: n.hands, Patient: n.patient, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.rooms.Store(here)
 	accounts, err := n.signIn()
@@ -323,7 +323,7 @@ func (n *Node) serve(ctx context.Context) error {
 	g.Go(func() error { defer stop(); return n.obey(gctx, door) })
 	g.Go(func() error { return n.evacuate(gctx, door, here) })
 	g.Go(func() error { return n.reportLoad(gctx, store) })
-	g.Go(func() error { return here.TellTurnout(gctx) })
+	g.Go(func() error { return here.ExchangeListenerCounts(gctx) })
 	podcasts := &feeds{node: n, recorded: kept, made: map[rotunda.UserID]feed{}}
 	g.Go(func() error { return n.openDoor(gctx, door, podcasts) })
 	g.Go(func() error { return n.takePart(gctx, store, here) })

@@ -75,19 +75,19 @@ func (n *Node) openRecordings(decisions *control.Control, persons *people.Store)
 			}
 			return kept, err
 		},
-		Ask: n.askHolder,
+		Call: n.askHolder,
 		Failed: func(id rotunda.RoomID, _ error) {
 			n.metrics.Unrecorded.Inc()
 			n.rooms.Load().StopRecording(id)
 		},
-		TakenOut: func(ctx context.Context, id rotunda.RoomID, voice rotunda.SSRC) {
-			n.rooms.Load().TakeOut(ctx, id, voice)
+		RestoreWithdrawal: func(ctx context.Context, id rotunda.RoomID, voice rotunda.SSRC) {
+			n.rooms.Load().Withdraw(ctx, id, voice)
 		},
 		Peers: func(id rotunda.RoomID, r recording.Room) []rotunda.NodeID {
-			return candidates(id, []rotunda.NodeID{n.cfg.ID}, r.Fence.Within(n.mesh.Members()))
+			return candidates(id, []rotunda.NodeID{n.cfg.ID}, r.Residency.Within(n.mesh.Members()))
 		},
-		Second: func(id rotunda.RoomID, r recording.Room) rotunda.NodeID {
-			return away.second(time.Now(), id, append(r.Others, n.cfg.ID), r.Fence.Within(n.mesh.Members()))
+		Replacement: func(id rotunda.RoomID, r recording.Room) rotunda.NodeID {
+			return away.second(time.Now(), id, append(r.Others, n.cfg.ID), r.Residency.Within(n.mesh.Members()))
 		},
 		Copied: func(ctx context.Context, id rotunda.RoomID) error {
 			_, err := decisions.Do(ctx, id, room.Actor{System: true}, room.KeepRecord{Node: n.cfg.ID})

@@ -111,20 +111,20 @@ func openRelays(cfg config.TURN) (whip.Relays, error) {
 }
 
 // cardOf returns a room's link preview. Private rooms and rooms that are restricted to regions have none.
-func (n *Node) cardOf(id rotunda.RoomID) (preview.Card, bool) {
+func (n *Node) cardOf(id rotunda.RoomID) (preview.Preview, bool) {
 	if id.Private() {
-		return preview.Card{}, false
+		return preview.Preview{}, false
 	}
 	return n.admittedCardOf(id)
 }
 
 // admittedCardOf is cardOf for a request that a private room has admitted.
-func (n *Node) admittedCardOf(id rotunda.RoomID) (preview.Card, bool) {
+func (n *Node) admittedCardOf(id rotunda.RoomID) (preview.Preview, bool) {
 	s, ok := n.control.Load().Room(id)
 	if !ok || id.Fenced() || s.State != room.Scheduled && s.State != room.Live && s.State != room.Ended { // a summary that cannot be read has none
-		return preview.Card{}, false
+		return preview.Preview{}, false
 	}
-	c := preview.Card{Room: id, Title: s.Title, Host: s.HostName, State: s.State, Language: s.Language, OnStage: s.Speakers, Locked: s.Locked}
+	c := preview.Preview{Room: id, Title: s.Title, Host: s.HostName, State: s.State, Language: s.Language, OnStage: s.Speakers, Locked: s.Locked}
 	if s.StartsAt != nil {
 		c.StartsAt = s.StartsAt.UTC()
 	}
@@ -136,17 +136,17 @@ func (n *Node) admittedCardOf(id rotunda.RoomID) (preview.Card, bool) {
 
 // replayCard returns the lookup for embedded replays. A room leaves the directory a week after its end, but its recording may be kept
 // for longer.
-func (n *Node) replayCard(door *api.API) func(*http.Request, rotunda.RoomID) (preview.Card, bool) {
-	return func(r *http.Request, id rotunda.RoomID) (preview.Card, bool) {
+func (n *Node) replayCard(door *api.API) func(*http.Request, rotunda.RoomID) (preview.Preview, bool) {
+	return func(r *http.Request, id rotunda.RoomID) (preview.Preview, bool) {
 		if id.Valid() != nil || id.Fenced() || door.AdmitRead(r) != nil {
-			return preview.Card{}, false
+			return preview.Preview{}, false
 		}
 		s, err := n.control.Load().Get(r.Context(), id)
 		if err != nil || s.Phase != room.Ended || s.Recording.Since.IsZero() || s.Recording.Edition.Access == room.AccessPrivate ||
 			time.Since(s.EndedAt) > n.cfg.Recording.Kept() {
-			return preview.Card{}, false
+			return preview.Preview{}, false
 		}
-		return preview.Card{Room: id, Title: s.Details.Title, Host: s.Summary().HostName, State: room.Ended, Language: s.Details.Language}, true
+		return preview.Preview{Room: id, Title: s.Details.Title, Host: s.Summary().HostName, State: room.Ended, Language: s.Details.Language}, true
 	}
 }
 

@@ -49,14 +49,14 @@ func (s *served) mix() {
 		s.retire(old)
 	}
 	if mixes && s.home == nil {
-		h := &home{id: stream, stream: n.core.Publish(stream), part: failover.New(n.clock(), stream.Epoch, d.Home, new(failover.Terms).Least(n.clock())), talking: map[rotunda.UserID]time.Duration{}}
+		h := &home{id: stream, stream: n.core.Publish(stream), part: failover.New(n.clock(), stream.Epoch, d.Home, new(failover.HandoverBackoff).Least(n.clock())), talking: map[rotunda.UserID]time.Duration{}}
 		h.mixing = h.stream.Wanted() || n.w.cfg.broken.sameEpoch
 		s.home = h
 		s.tick(h)
 	}
 	if s.home != nil && d.Home {
 		s.home.part.Alone(d.Watch == nil)
-		s.home.part.Take(n.clock())
+		s.home.part.Promote(n.clock())
 	}
 }
 
@@ -95,7 +95,7 @@ func (s *served) outdone(epoch rotunda.Epoch) {
 		}
 	}
 	if s.home != nil {
-		s.home.part.Outdone(epoch)
+		s.home.part.Superseded(epoch)
 	}
 }
 
@@ -111,7 +111,7 @@ func (s *served) tick(h *home) {
 		switch {
 		case n.hung:
 		case !h.mixing:
-			h.part.Rest()
+			h.part.Pause()
 		default:
 			s.step(h)
 		}
@@ -132,7 +132,7 @@ func (s *served) step(h *home) {
 		if do.HandOver {
 			n.w.command(n, s.log, room.Actor{System: true}, room.HandOver{By: n.id}, nil)
 		}
-		if do.Doubt {
+		if do.Verify {
 			s.doubt(h)
 		}
 		if do.Write {
@@ -174,7 +174,7 @@ func (s *served) write(h *home) {
 		}
 	}
 	silence := f.Sources.Len() == 0
-	if silence && w.now-h.wrote < silenceEvery || !h.part.Worth(n.clock(), silence) {
+	if silence && w.now-h.wrote < silenceEvery || !h.part.ShouldWrite(n.clock(), silence) {
 		return
 	}
 	h.wrote = w.now
@@ -218,7 +218,7 @@ func (s *served) vouch() {
 		return
 	}
 	s.vouches = true
-	n.later(failover.VouchWait(1, 0), func() {
+	n.later(failover.ReportWait(1, 0), func() {
 		s.vouches = false
 		if unknown() {
 			w.tell("%s vouches for epoch %d of %s", n.id, s.epoch, s.log.id)

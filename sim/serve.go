@@ -238,7 +238,7 @@ func (n *node) take(x *want, p *packet) {
 		}
 		s.outdone(x.key.Stream.Epoch)
 		if w := s.duties.Watch; s.home != nil && w != nil && w.Stream == x.key.Stream {
-			s.home.part.Hear(n.clock(), x.key.Stream.Epoch, p.frame.Sources.Len() > 0)
+			s.home.part.Receive(n.clock(), x.key.Stream.Epoch, p.frame.Sources.Len() > 0)
 		}
 		if len(s.players) > 0 {
 			s.play(x.key, p)

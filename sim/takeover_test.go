@@ -180,7 +180,7 @@ func TestReplacedStandbyDiesUnheardOf(t *testing.T) {
 }
 
 // backSoon is within what time the log has an epoch above one that it did not know, once those who heard it reach it.
-const backSoon = failover.VouchAfter + 1500*time.Millisecond
+const backSoon = failover.ReportAfter + 1500*time.Millisecond
 
 // standbyDiesUnheardOf cuts the first room's standby off together with a node that listens, has home name another one, ends the
 // standby, and puts the other node back. heard is whether that node heard a program that the log does not know of, back is

@@ -165,7 +165,7 @@ test-deploy: $(WEB_CHECKED) packages
 
 # The tests that assert a latency or a gap in wall-clock time. The other suites run them too. tools/e2e lists its own
 # in the variable `measuring`.
-TIMING := '^Test(Delay|HandsGoUpAtOnce|AnEndpointThatHangsDelaysNoOther|StoriesAlone|LogAway|WebhooksOfAMesh|ReactionsCostNoAudio|EverybodyHears|AnyPlaceIsFoundSoon)$$'
+TIMING := '^Test(Delay|HandsGoUpAtOnce|AnEndpointThatHangsDelaysNoOther|StoriesAlone|LogAway|WebhooksOfAMesh|ReactionsCostNoAudio|EverybodyHears|SeekLatency)$$'
 TIMING_IN := ./cmd/rotunda ./control ./control/webhook ./node ./node/client/bench ./node/recording
 TIMING_E2E = $(shell sed -n '/^var measuring = /,/^}/p' tools/e2e/*_test.go | grep -oE 'Test[A-Za-z0-9_]+' | paste -sd '|' -)
 test-timing: $(E2E_NEEDS) compiled-plain ## Run the tests that assert latencies; use an idle machine

@@ -122,14 +122,14 @@ func joinToken(ctx context.Context, t *terminal, o joinOptions) error {
 	fmt.Fprintf(t.err, "\nWaiting for the new node at %s.\n", o.at)
 	ctx, cancel := context.WithTimeout(ctx, o.within)
 	defer cancel()
-	to, err := door.Serve(ctx, l, func(request []byte) (enroll.Parcel, error) {
+	to, err := door.Serve(ctx, l, func(request []byte) (enroll.Bundle, error) {
 		files, err := a.Sign(request, o.request, trusted, time.Now())
 		if err != nil {
-			return enroll.Parcel{}, err
+			return enroll.Bundle{}, err
 		}
 		maps.Copy(files, shared)
 		files[joinedConfig] = text
-		return enroll.Parcel{Node: string(o.request.ID), Files: files}, nil
+		return enroll.Bundle{Node: string(o.request.ID), Files: files}, nil
 	})
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("the token expired: no machine joined within %v", o.within)
@@ -180,7 +180,7 @@ func becomeNode(ctx context.Context, t *terminal, token, dir string) error {
 	if err != nil {
 		return err
 	}
-	p, err := enroll.Ask(ctx, token, request)
+	p, err := enroll.Fetch(ctx, token, request)
 	if err != nil {
 		return err
 	}

@@ -92,7 +92,7 @@ func listen(ctx context.Context, t *terminal, link string, o listenOptions) erro
 	}
 	at.Token = cmp.Or(o.token, at.Token)
 	heard, err := participant.Listen(ctx, participant.ListenOptions{
-		At: at, Name: o.name, Ear: ear, Duration: o.duration, Rewind: o.rewind, Log: t.logger(), Placement: placement(o.pin || at.Pin),
+		At: at, Name: o.name, Sink: ear, Duration: o.duration, Rewind: o.rewind, Log: t.logger(), Placement: placement(o.pin || at.Pin),
 	})
 	switch {
 	case errors.Is(err, sink.ErrExists):

@@ -89,8 +89,8 @@ func speak(ctx context.Context, t *terminal, link string, o speakOptions) error 
 	at.Token = cmp.Or(o.token, at.Token)
 	err = participant.Speak(ctx, participant.SpeakOptions{
 		At: at, Name: o.name, Log: t.logger(), Placement: placement(o.pin || at.Pin),
-		Sound: source.Options{File: o.file, Stdin: t.in, Tone: o.tone, Duration: o.duration},
-		Title: o.title, Regions: o.regions, Hitless: o.hitless, Visibility: strings.ToLower(o.visibility), Keep: o.keep, Agree: o.agree,
+		Source: source.Options{File: o.file, Stdin: t.in, Tone: o.tone, Duration: o.duration},
+		Title:  o.title, Regions: o.regions, Hitless: o.hitless, Visibility: strings.ToLower(o.visibility), Keep: o.keep, Agree: o.agree,
 		Opened: func(link string) { fmt.Fprintln(t.out, link) },
 	})
 	if errors.Is(err, source.ErrTone) {

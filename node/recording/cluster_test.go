@@ -89,17 +89,17 @@ func (c *cluster) start(id rotunda.NodeID) *Store {
 		Node: id, Dir: dir, Max: 8 << 20, Codecs: opus.Codecs(), Bucket: c.bucket, BucketRegion: "eu", Logger: c.logger, Peers: peers,
 		Version: func(rotunda.RoomID) string { return fmt.Sprint(c.log) },
 		Room:    func(context.Context, rotunda.RoomID) (Room, error) { return c.room(id) },
-		Ask: func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error) {
+		Call: func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error) {
 			if c.cut[node] || c.cut[id] || c.stores[node] == nil {
 				return nil, errors.New("unreachable")
 			}
 			response, _ := c.stores[node].Answer(ctx, request)
 			return response, nil
 		},
-		TakenOut: func(_ context.Context, _ rotunda.RoomID, ssrc rotunda.SSRC) { c.withdraw(ssrc) },
-		Second:   func(rotunda.RoomID, Room) rotunda.NodeID { return "" },
-		Copied:   func(context.Context, rotunda.RoomID) error { c.list(id); return nil },
-		Failed:   func(rotunda.RoomID, error) {},
+		RestoreWithdrawal: func(_ context.Context, _ rotunda.RoomID, ssrc rotunda.SSRC) { c.withdraw(ssrc) },
+		Replacement:       func(rotunda.RoomID, Room) rotunda.NodeID { return "" },
+		Copied:            func(context.Context, rotunda.RoomID) error { c.list(id); return nil },
+		Failed:            func(rotunda.RoomID, error) {},
 	})
 	must(c.T, err)
 	s.diskSpace = func(string) (free, total int64) { return 1 << 40, 1 << 40 }
@@ -123,9 +123,9 @@ func (c *cluster) room(at rotunda.NodeID) (Room, error) {
 	case l.delete != "":
 		return Room{Delete: l.delete}, nil
 	}
-	r := Room{Voices: map[rotunda.SSRC]bool{}, Agreed: l.consented, Withdrawn: l.withdrawn, Ended: l.ended, Fence: l.residency, Unlisted: !slices.Contains(l.holders, at)}
+	r := Room{Speakers: map[rotunda.SSRC]bool{}, ConsentedAt: l.consented, Withdrawn: l.withdrawn, Ended: l.ended, Residency: l.residency, Unlisted: !slices.Contains(l.holders, at)}
 	for ssrc := range l.consented {
-		r.Voices[ssrc] = true
+		r.Speakers[ssrc] = true
 	}
 	r.Others = slices.DeleteFunc(l.holders, func(n rotunda.NodeID) bool { return n == at })
 	return r, nil
@@ -183,13 +183,13 @@ func (c *cluster) speak(ssrc rotunda.SSRC, recorders ...rotunda.NodeID) (frames 
 	for _, id := range recorders {
 		s := c.stores[id]
 		c.list(id)
-		recorder := s.Tape(room)
+		recorder := s.Recorder(room)
 		s.Observe(room, c.log.withdrawn)
 		s.applyObserved()
 		for _, n := range frames {
 			position := n + n/turnFrames*150 // three seconds pass between turns
 			at := began.Add(time.Duration(position) * rotunda.FrameDuration)
-			recorder.Add(at, segment.Voice{SSRC: ssrc, Epoch: 1}, &segment.Packet{
+			recorder.Add(at, segment.Track{SSRC: ssrc, Epoch: 1}, &segment.Packet{
 				Seq: rotunda.Seq(n + 1), Timestamp: uint32(position * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: 14, Payload: payloads()[n],
 			})
 		}

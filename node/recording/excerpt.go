@@ -49,15 +49,15 @@ func (s *Store) since(ctx context.Context, id rotunda.RoomID, since time.Time) (
 	if err != nil {
 		return Excerpt{}, err
 	}
-	if since.Before(room.Begins) {
-		since = room.Begins
+	if since.Before(room.TrimStart) {
+		since = room.TrimStart
 	}
-	e := excerptWriter{ends: room.Ends, began: time.Now()}
+	e := excerptWriter{ends: room.TrimEnd, began: time.Now()}
 	from := segment.Ticks(0)
 	if !since.IsZero() {
 		from = segment.TicksOf(since.UnixMicro())
 	}
-	if _, err := newProgram(sources, room.Voices, s.cfg.Codecs).frames(from, from, e.frame); err != nil && !errors.Is(err, errEndReached) {
+	if _, err := newProgram(sources, room.Speakers, s.cfg.Codecs).frames(from, from, e.frame); err != nil && !errors.Is(err, errEndReached) {
 		return Excerpt{}, err
 	}
 	if e.writer == nil {

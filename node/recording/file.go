@@ -41,7 +41,7 @@ var (
 
 // cacheStem returns the common start of the paths of the room's current cached files.
 func (s *Store) cacheStem(id rotunda.RoomID, room Room) string {
-	key := digest(sortedKeys(room.Voices), timesOf(room.Withdrawn), room.Begins.UnixMilli(), room.Ends.UnixMilli(), slices.Sorted(slices.Values(room.Others)), room.Ended)
+	key := digest(sortedKeys(room.Speakers), timesOf(room.Withdrawn), room.TrimStart.UnixMilli(), room.TrimEnd.UnixMilli(), slices.Sorted(slices.Values(room.Others)), room.Ended)
 	return filepath.Join(s.dir(id), filePrefix+key)
 }
 
@@ -74,7 +74,7 @@ func (s *Store) File(ctx context.Context, id rotunda.RoomID) (*os.File, error) {
 		if err != nil {
 			return nil, err
 		}
-		if len(room.Voices) == 0 || room.Delete != "" {
+		if len(room.Speakers) == 0 || room.Delete != "" {
 			return nil, ErrNone
 		}
 		stem := s.cacheStem(id, room)
@@ -266,8 +266,8 @@ func (s *Store) buildFile(ctx context.Context, id rotunda.RoomID, room Room) (st
 		return "", err
 	}
 	incomplete := func() bool { return len(v.missing) > 0 || v.failed.Load() }
-	p := fileWriter{begins: room.Begins, ends: room.Ends, last: map[rotunda.SSRC]int{}}
-	from := newProgram(s.allSources(ctx, id, v, patientLimits), room.Voices, s.cfg.Codecs)
+	p := fileWriter{begins: room.TrimStart, ends: room.TrimEnd, last: map[rotunda.SSRC]int{}}
+	from := newProgram(s.allSources(ctx, id, v, patientLimits), room.Speakers, s.cfg.Codecs)
 	path, err := "", ErrNone
 	if len(from.tracks) > 0 {
 		path, err = s.cache(id, func(w io.Writer) error { return s.play(w, id, from, &p) }, func(hash string) (string, error) {

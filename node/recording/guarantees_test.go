@@ -26,7 +26,7 @@ import (
 // addPacket records packet number n of speaker 1, stamped n frames after the start of the room.
 func (s *Store) addPacket(n int, payload []byte) {
 	at := began.Add(time.Duration(n) * rotunda.FrameDuration)
-	s.Tape(room).Add(at, segment.Voice{SSRC: 1, Epoch: 1}, &segment.Packet{
+	s.Recorder(room).Add(at, segment.Track{SSRC: 1, Epoch: 1}, &segment.Packet{
 		Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: 20, Payload: payload,
 	})
 }
@@ -36,7 +36,7 @@ func (m *mesh) kill(id rotunda.NodeID) {
 	s := m.stores[id]
 	s.mu.Lock()
 	recorders := s.recorders
-	s.recorders = map[rotunda.RoomID]*Tape{}
+	s.recorders = map[rotunda.RoomID]*Recorder{}
 	s.mu.Unlock()
 	for _, t := range recorders {
 		for _, v := range t.segments {

@@ -50,7 +50,7 @@ func (h *HandOver) Step(ctx context.Context, now time.Time) (pending, stuck int)
 // step reports whether a room's recording is safe without this node.
 func (h *HandOver) step(ctx context.Context, now time.Time, id rotunda.RoomID, room Room, own []segmentInfo, peers []rotunda.NodeID) bool {
 	s := h.store
-	if room.Mixes { // this node is still the home
+	if room.Premix { // this node is still the home
 		return false
 	}
 	// Uploads run in the background. Peers are used too if the upload takes too long.

@@ -50,7 +50,7 @@ func (l listing) held() state {
 
 var errResponse = errors.New("invalid response about a recording")
 
-// Answer handles a request that another node sent with [Config.Ask]. If the request is not about recordings, ours is
+// Answer handles a request that another node sent with [Config.Call]. If the request is not about recordings, ours is
 // false. The request may be arbitrary bytes.
 func (s *Store) Answer(ctx context.Context, message []byte) (response []byte, ours bool) {
 	var q request
@@ -100,7 +100,7 @@ func (s *Store) call(ctx context.Context, node rotunda.NodeID, q request) ([]byt
 	if err != nil {
 		return nil, err
 	}
-	return s.cfg.Ask(ctx, node, b)
+	return s.cfg.Call(ctx, node, b)
 }
 
 // callJSON sends a request and decodes the response.

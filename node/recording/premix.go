@@ -35,7 +35,7 @@ func (s *Store) premixLoop(ctx context.Context) {
 		next := map[rotunda.RoomID]segment.Ticks{}
 		for _, t := range s.allRecorders() {
 			room, err := s.room(ctx, t.id)
-			if now, ok := t.now(time.Now()); ok && err == nil && room.Mixes {
+			if now, ok := t.now(time.Now()); ok && err == nil && room.Premix {
 				next[t.id] = s.premixRoom(ctx, now, t.id, room, progress[t.id])
 			}
 		}
@@ -57,7 +57,7 @@ func (s *Store) premixRoom(ctx context.Context, now time.Time, id rotunda.RoomID
 	if err != nil {
 		return from
 	}
-	p := newProgram(own, room.Voices, s.cfg.Codecs)
+	p := newProgram(own, room.Speakers, s.cfg.Codecs)
 	spans := segment.NewSpans(p.tracks, from)
 	for span, ok := spans.Next(); ok && span.Cell <= last; span, ok = spans.Next() {
 		if len(span.Speakers()) < 2 {
@@ -93,7 +93,7 @@ func (s *Store) completeSpan(ctx context.Context, id rotunda.RoomID, room Room, 
 	if err != nil {
 		return span
 	}
-	if complete, ok := segment.NewSpans(newProgram(all, room.Voices, s.cfg.Codecs).tracks, span.Cell).Next(); ok && complete.Cell == span.Cell {
+	if complete, ok := segment.NewSpans(newProgram(all, room.Speakers, s.cfg.Codecs).tracks, span.Cell).Next(); ok && complete.Cell == span.Cell {
 		return complete
 	}
 	return span
@@ -130,7 +130,7 @@ func (s *Store) storePremix(ctx context.Context, id rotunda.RoomID, before Room,
 		return err
 	}
 	for _, ssrc := range span.Speakers() {
-		if !room.Voices[ssrc] || !room.Withdrawn[ssrc].Equal(before.Withdrawn[ssrc]) {
+		if !room.Speakers[ssrc] || !room.Withdrawn[ssrc].Equal(before.Withdrawn[ssrc]) {
 			return nil
 		}
 		if _, err := s.makeKey(s.speakerDir(id, ssrc)); err != nil {
@@ -148,7 +148,7 @@ func (s *Store) storePremix(ctx context.Context, id rotunda.RoomID, before Room,
 func (s *Store) seal(id rotunda.RoomID, p segmentInfo, key [segment.KeySize]byte, packets []*segment.Packet) error {
 	var salt [segment.SaltSize]byte
 	rand.Read(salt[:])
-	w := segment.NewWriter(key, salt, p.Voice)
+	w := segment.NewWriter(key, salt, p.Track)
 	var sealed []byte
 	for len(packets) > 0 {
 		var b segment.Block

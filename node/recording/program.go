@@ -22,7 +22,7 @@ func newProgram(all []segment.Source, consenting map[rotunda.SSRC]bool, codecs m
 	for _, s := range all {
 		switch {
 		case s.SSRC == premixSSRC:
-			name := segmentInfo{Voice: s.Voice, Begun: s.Begun}
+			name := segmentInfo{Track: s.Track, Begun: s.Begun}
 			p.premixed[name] = append(p.premixed[name], s)
 		case consenting[s.SSRC]:
 			p.tracks = append(p.tracks, s)
@@ -34,7 +34,7 @@ func newProgram(all []segment.Source, consenting map[rotunda.SSRC]bool, codecs m
 // premixName returns the segment in which a mixed span is stored. The name contains the digest of the span's packets,
 // so a premix that lacks a packet, or contains a withdrawn one, is never used.
 func premixName(s segment.Span) segmentInfo {
-	return segmentInfo{Voice: segment.Voice{SSRC: premixSSRC, Epoch: rotunda.Epoch(s.Digest())}, Begun: s.From.Micros()}
+	return segmentInfo{Track: segment.Track{SSRC: premixSSRC, Epoch: rotunda.Epoch(s.Digest())}, Begun: s.From.Micros()}
 }
 
 // play sends the frames of the file to out, starting at from; 0 is the beginning. Breaks and initial silence are

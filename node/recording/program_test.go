@@ -53,7 +53,7 @@ func (m *mesh) recordLoop(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, f
 	payload, s := tone(m.T, hertz), m.stores[id]
 	for n := from * perSecond; n < until*perSecond; n++ {
 		at := began.Add(time.Duration(n) * rotunda.FrameDuration)
-		s.Tape(room).Add(at, segment.Voice{SSRC: ssrc, Epoch: 1}, &segment.Packet{
+		s.Recorder(room).Add(at, segment.Track{SSRC: ssrc, Epoch: 1}, &segment.Packet{
 			Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: 20, Payload: payload,
 		})
 		if n%perSecond == 0 {
@@ -94,7 +94,7 @@ func TestPremix(t *testing.T) {
 	}
 	m.expectTone("c", 450, 0, length)
 	m.expectTone("c", 700, 0, length)
-	m.logged.Voices, m.logged.Withdrawn = map[rotunda.SSRC]bool{1: true}, map[rotunda.SSRC]time.Time{2: end}
+	m.logged.Speakers, m.logged.Withdrawn = map[rotunda.SSRC]bool{1: true}, map[rotunda.SSRC]time.Time{2: end}
 	m.expectTone("c", 700, 0, 0)
 	a.Compare(t.Context())
 	if left := m.premixFiles("a"); len(left) > 0 {
@@ -156,14 +156,14 @@ func TestOnlyHomePremixes(t *testing.T) {
 	for _, home := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newMesh(t, "a")
-			m.logged.Mixes = home
+			m.logged.Premix = home
 			s, ctx := m.stores["a"], t.Context()
 			go s.Run(ctx)
 			payloads := [][]byte{tone(t, 440), tone(t, 700)}
 			for n := range 50 * 50 {
 				now := time.Now()
 				for i, payload := range payloads {
-					s.Tape(room).Add(now, segment.Voice{SSRC: rotunda.SSRC(i + 1), Epoch: 1}, &segment.Packet{
+					s.Recorder(room).Add(now, segment.Track{SSRC: rotunda.SSRC(i + 1), Epoch: 1}, &segment.Packet{
 						Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: now.UnixMicro(), Level: 20, Payload: payload,
 					})
 				}
@@ -195,14 +195,14 @@ func tone(t testing.TB, hertz float64) []byte {
 func BenchmarkReady(b *testing.B) {
 	const length = time.Hour
 	payloads := [][]byte{tone(b, 440), tone(b, 700)}
-	logged := Room{Voices: map[rotunda.SSRC]bool{1: true, 2: true}, Mixes: true}
+	logged := Room{Speakers: map[rotunda.SSRC]bool{1: true, 2: true}, Premix: true}
 	s, err := New(Config{Dir: b.TempDir(), Max: 1 << 30, Codecs: opus.Codecs(), Logger: slog.New(slog.DiscardHandler), Room: func(context.Context, rotunda.RoomID) (Room, error) { return logged, nil }})
 	must(b, err)
 	position := segment.Ticks(0)
 	for n := range int(length / rotunda.FrameDuration) {
 		now := began.Add(time.Duration(n) * rotunda.FrameDuration)
 		for i, payload := range payloads {
-			s.Tape(room).Add(now, segment.Voice{SSRC: rotunda.SSRC(i + 1), Epoch: 1}, &segment.Packet{
+			s.Recorder(room).Add(now, segment.Track{SSRC: rotunda.SSRC(i + 1), Epoch: 1}, &segment.Packet{
 				Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: now.UnixMicro(), Level: 20, Payload: payload,
 			})
 		}

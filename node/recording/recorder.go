@@ -32,8 +32,8 @@ const (
 
 var errSlow = errors.New("the disk is too slow")
 
-// Tape records one room. It may be used concurrently, and Add never waits for the disk.
-type Tape struct {
+// Recorder records one room. It may be used concurrently, and Add never waits for the disk.
+type Recorder struct {
 	store   *Store
 	id      rotunda.RoomID
 	stopped bool // Stop was called; guarded by Store.mu
@@ -42,7 +42,7 @@ type Tape struct {
 	failing time.Time  // when writes started to fail; zero if the last ones succeeded
 
 	mu        sync.Mutex // guards what follows
-	segments  map[segment.Voice]*openSegment
+	segments  map[segment.Track]*openSegment
 	closing   []*openSegment // segments that accept no more packets and are not completely written
 	failed    error          // why packets are discarded
 	transient bool           // failed is cleared when a write succeeds
@@ -65,13 +65,13 @@ type openSegment struct {
 	file      *os.File
 }
 
-// Tape returns the room's recorder, creating or restarting it if necessary. It is valid until Stop.
-func (s *Store) Tape(id rotunda.RoomID) *Tape {
+// Recorder returns the room's recorder, creating or restarting it if necessary. It is valid until Stop.
+func (s *Store) Recorder(id rotunda.RoomID) *Recorder {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := s.recorders[id]
 	if t == nil {
-		t = &Tape{store: s, id: id, segments: map[segment.Voice]*openSegment{}}
+		t = &Recorder{store: s, id: id, segments: map[segment.Track]*openSegment{}}
 		s.recorders[id] = t
 	}
 	if t.stopped {
@@ -93,7 +93,7 @@ func (s *Store) Stop(id rotunda.RoomID) {
 }
 
 // Add records a copy of a packet that arrived at now.
-func (t *Tape) Add(now time.Time, id segment.Voice, p *segment.Packet) {
+func (t *Recorder) Add(now time.Time, id segment.Track, p *segment.Packet) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.failed != nil {
@@ -104,7 +104,7 @@ func (t *Tape) Add(now time.Time, id segment.Voice, p *segment.Packet) {
 		t.closing, v = append(t.closing, v), nil
 	}
 	if v == nil {
-		v = &openSegment{segmentInfo: segmentInfo{Voice: id, Begun: p.Origin}, since: now}
+		v = &openSegment{segmentInfo: segmentInfo{Track: id, Begun: p.Origin}, since: now}
 		t.segments[id] = v
 	}
 	v.block.Add(p)
@@ -115,7 +115,7 @@ func (t *Tape) Add(now time.Time, id segment.Voice, p *segment.Packet) {
 }
 
 // now converts a reading of time.Now to the timeline of the packets. It reports false before the first packet.
-func (t *Tape) now(now time.Time) (time.Time, bool) {
+func (t *Recorder) now(now time.Time) (time.Time, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return time.UnixMicro(t.origin).Add(now.Sub(t.arrived)), !t.arrived.IsZero()
@@ -136,7 +136,7 @@ func (s *Store) write(now time.Time, all bool) {
 	}
 }
 
-func (s *Store) allRecorders() (all []*Tape) {
+func (s *Store) allRecorders() (all []*Recorder) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range s.recorders {
@@ -167,7 +167,7 @@ func (s *Store) reportFailures(now time.Time) {
 
 // write writes the buffered packets and closes finished segments, or all segments if over is set. It reports whether
 // nothing is left to write.
-func (t *Tape) write(now time.Time, over bool) (done bool) {
+func (t *Recorder) write(now time.Time, over bool) (done bool) {
 	t.writing.Lock()
 	defer t.writing.Unlock()
 	closing, open := t.collect(now, over)
@@ -196,7 +196,7 @@ func (t *Tape) write(now time.Time, over bool) (done bool) {
 }
 
 // collect hands the buffered packets to the writer, and returns the segments that are finished and those that stay open.
-func (t *Tape) collect(now time.Time, over bool) (closing, open []*openSegment) {
+func (t *Recorder) collect(now time.Time, over bool) (closing, open []*openSegment) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id, v := range t.segments {
@@ -216,7 +216,7 @@ func (t *Tape) collect(now time.Time, over bool) (closing, open []*openSegment) 
 }
 
 // noteResult updates the state of the recording after a round of writes. The caller holds t.writing.
-func (t *Tape) noteResult(now time.Time, err error) {
+func (t *Recorder) noteResult(now time.Time, err error) {
 	full := errors.Is(err, ErrFull)
 	switch {
 	case err == nil && !t.failing.IsZero():
@@ -240,7 +240,7 @@ func (t *Tape) noteResult(now time.Time, err error) {
 
 // flush appends a segment's blocks to its file. After an error other than ErrFull, the next call continues at the byte
 // where this one stopped. The caller holds t.writing.
-func (t *Tape) flush(v *openSegment) error {
+func (t *Recorder) flush(v *openSegment) error {
 	s := t.store
 	for len(v.unwritten) > 0 || len(v.blocks) > 0 {
 		if v.sealing == nil {
@@ -267,7 +267,7 @@ func (t *Tape) flush(v *openSegment) error {
 }
 
 // create creates a segment's file. The caller holds t.writing.
-func (t *Tape) create(v *openSegment) error {
+func (t *Recorder) create(v *openSegment) error {
 	s := t.store
 	key, err := s.makeKey(s.speakerDir(t.id, v.SSRC))
 	if err != nil {
@@ -284,12 +284,12 @@ func (t *Tape) create(v *openSegment) error {
 	}
 	var salt [segment.SaltSize]byte
 	rand.Read(salt[:])
-	v.sealing = segment.NewWriter(key, salt, v.Voice)
+	v.sealing = segment.NewWriter(key, salt, v.Track)
 	return nil
 }
 
 // close closes a segment's file and discards what is not written. The caller holds t.writing.
-func (t *Tape) close(v *openSegment) error {
+func (t *Recorder) close(v *openSegment) error {
 	t.store.used.Add(-int64(len(v.unwritten)))
 	if v.file == nil {
 		return nil
@@ -298,7 +298,7 @@ func (t *Tape) close(v *openSegment) error {
 }
 
 // drop discards the open segments of a speaker. The caller holds t.writing.
-func (t *Tape) drop(ssrc rotunda.SSRC) {
+func (t *Recorder) drop(ssrc rotunda.SSRC) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id, v := range t.segments {

@@ -67,7 +67,7 @@ func (s *Store) replicateRoom(ctx context.Context, now time.Time, id rotunda.Roo
 		}
 	}
 	if !safe {
-		if node := s.cfg.Second(id, room.withoutBucket()); node != "" {
+		if node := s.cfg.Replacement(id, room.withoutBucket()); node != "" {
 			s.requestCopy(ctx, id, node)
 		}
 	}
@@ -106,9 +106,9 @@ func (s *Store) noteReplicas(now time.Time, id rotunda.RoomID, v *view) status {
 func hasNames(have, wanted []segmentInfo) bool {
 	found := map[segmentInfo]bool{}
 	for _, p := range have {
-		found[segmentInfo{Voice: p.Voice, Begun: p.Begun}] = true
+		found[segmentInfo{Track: p.Track, Begun: p.Begun}] = true
 	}
-	return !slices.ContainsFunc(wanted, func(p segmentInfo) bool { return !found[segmentInfo{Voice: p.Voice, Begun: p.Begun}] })
+	return !slices.ContainsFunc(wanted, func(p segmentInfo) bool { return !found[segmentInfo{Track: p.Track, Begun: p.Begun}] })
 }
 
 func (s *Store) requestCopy(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID) {
@@ -214,7 +214,7 @@ func (s *Store) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, node r
 				return err
 			}
 			if slices.ContainsFunc(packets, func(p segment.Packet) bool { return !have[packetID{from.Epoch, p.Seq, p.Origin}] }) {
-				if err := s.storeCopy(id, v.known, segmentInfo{Voice: from.Voice, Begun: from.Begun}, packets); err != nil {
+				if err := s.storeCopy(id, v.known, segmentInfo{Track: from.Track, Begun: from.Begun}, packets); err != nil {
 					return err
 				}
 			}

@@ -78,7 +78,7 @@ func (s *Store) compareRoom(ctx context.Context, id rotunda.RoomID) (settled boo
 	if err != nil {
 		return false, err
 	}
-	unknown := slices.ContainsFunc(speech(own), func(p segmentInfo) bool { return room.Unknown || !room.Voices[p.SSRC] && recorder == nil })
+	unknown := slices.ContainsFunc(speech(own), func(p segmentInfo) bool { return room.Unknown || !room.Speakers[p.SSRC] && recorder == nil })
 	if unknown && !s.update(id, nil).unknown {
 		s.cfg.Logger.Warn("keeping a recording that the log does not account for", "room", id, "room_known", !room.Unknown)
 	}
@@ -111,7 +111,7 @@ func (s *Store) restoreWithdrawals(ctx context.Context, id rotunda.RoomID, room 
 	}
 	_, outdated, _ := s.lookUp(ctx, id) // after an error, the next comparison retries
 	for _, ssrc := range outdated {
-		s.cfg.TakenOut(ctx, id, ssrc)
+		s.cfg.RestoreWithdrawal(ctx, id, ssrc)
 	}
 }
 

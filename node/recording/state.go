@@ -90,7 +90,7 @@ func (st state) excludes(p segmentInfo, held state) bool {
 func (r Room) withdrawals() state {
 	st := state{Withdrawn: timesOf(r.Withdrawn), Renewed: times{}}
 	for ssrc, at := range st.Withdrawn {
-		if r.Voices[ssrc] { // the order of the log counts, not the times of its events
+		if r.Speakers[ssrc] { // the order of the log counts, not the times of its events
 			st.Renewed[ssrc] = at
 		}
 	}
@@ -101,13 +101,13 @@ func (r Room) withdrawals() state {
 // consent in the log is outdated.
 func (st state) correct(r Room) (_ Room, outdated []rotunda.SSRC) {
 	logged := timesOf(r.Withdrawn)
-	r.Voices, r.Withdrawn = maps.Clone(r.Voices), map[rotunda.SSRC]time.Time{}
+	r.Speakers, r.Withdrawn = maps.Clone(r.Speakers), map[rotunda.SSRC]time.Time{}
 	for ssrc, at := range logged.latest(st.Withdrawn) {
 		r.Withdrawn[ssrc] = time.UnixMicro(at)
 	}
 	for ssrc, at := range st.Withdrawn.latest(st.Cutoffs) {
-		if r.Voices[ssrc] && logged[ssrc] < at && st.Renewed[ssrc] < at && r.Agreed[ssrc].UnixMicro() <= at {
-			delete(r.Voices, ssrc)
+		if r.Speakers[ssrc] && logged[ssrc] < at && st.Renewed[ssrc] < at && r.ConsentedAt[ssrc].UnixMicro() <= at {
+			delete(r.Speakers, ssrc)
 			outdated = append(outdated, ssrc)
 		}
 	}

@@ -46,13 +46,13 @@ func TestHolderFailsDuringTheBuild(t *testing.T) {
 	first, second := c.speak(1, "a"), c.speak(2, "b")
 	c.log.ended = true
 	s := c.stores["a"]
-	ask := s.cfg.Ask
-	s.cfg.Ask = func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error) {
+	ask := s.cfg.Call
+	s.cfg.Call = func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error) {
 		defer func() { c.cut["b"] = true }() // after the listing
 		return ask(ctx, node, request)
 	}
 	c.expect("a", false, first)
-	s.cfg.Ask, c.cut["b"] = ask, false
+	s.cfg.Call, c.cut["b"] = ask, false
 	s.update(room, func(st *status) { st.retry = st.retry.Add(-rebuildPause) })
 	c.expect("a", true, first, second)
 }
@@ -108,7 +108,7 @@ func TestCachesAreEvictedBeforeRecordingStops(t *testing.T) {
 	var failure error
 	s.cfg.Failed = func(_ rotunda.RoomID, err error) { failure = err }
 	s.diskSpace = func(string) (free, total int64) { return reserveMax - 1, 1 << 40 }
-	s.Tape(room)
+	s.Recorder(room)
 	s.freeSpace(time.Now())
 	if s.reportFailures(time.Now()); !errors.Is(failure, errDiskLow) {
 		t.Errorf("on a nearly full disk: %v", failure)
@@ -181,7 +181,7 @@ func TestBucketOutageAndEviction(t *testing.T) {
 		c.stores["b"].cfg.Bucket = nil
 		s, later := c.stores["a"], time.Now().Add(time.Hour)
 		frames := c.speak(1, "a")
-		s.Tape(room)
+		s.Recorder(room)
 		s.cfg.Max = s.used.Load()
 		c.bucketDown.Store(true)
 		if err := s.upload(t.Context(), later); err == nil || s.Stats().Backlog == 0 {

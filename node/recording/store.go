@@ -60,17 +60,17 @@ type Config struct {
 	// Room returns the log's record of a room. Version changes whenever that may have changed.
 	Room    func(context.Context, rotunda.RoomID) (Room, error)
 	Version func(rotunda.RoomID) string
-	// TakenOut is called repeatedly while the log has a consent that the speaker has since withdrawn. That happens
+	// RestoreWithdrawal is called repeatedly while the log has a consent that the speaker has since withdrawn. That happens
 	// after a restore.
-	TakenOut func(context.Context, rotunda.RoomID, rotunda.SSRC)
-	// Ask sends a request to another node's Answer method.
-	Ask func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error)
+	RestoreWithdrawal func(context.Context, rotunda.RoomID, rotunda.SSRC)
+	// Call sends a request to another node's Answer method.
+	Call func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error)
 	// Peers returns the other nodes that are alive, not draining and allowed to hold the room, in order of preference.
 	Peers func(rotunda.RoomID, Room) []rotunda.NodeID
-	// Second returns the node that should replace a lost holder, or "". Copied records in the log that this node is a
+	// Replacement returns the node that should replace a lost holder, or "". Copied records in the log that this node is a
 	// holder.
-	Second func(rotunda.RoomID, Room) rotunda.NodeID
-	Copied func(context.Context, rotunda.RoomID) error
+	Replacement func(rotunda.RoomID, Room) rotunda.NodeID
+	Copied      func(context.Context, rotunda.RoomID) error
 
 	Failed func(rotunda.RoomID, error) // called repeatedly, until Stop, when a room can no longer be recorded
 	Used   func(bytes int64)           // called periodically with the disk usage
@@ -79,21 +79,21 @@ type Config struct {
 
 // Room is the log's record of a room's recording. The zero Room permits no playback and no deletion.
 type Room struct {
-	Voices    map[rotunda.SSRC]bool      // speakers who currently consent
-	Agreed    map[rotunda.SSRC]time.Time // when they consented
-	Withdrawn map[rotunda.SSRC]time.Time // each speaker's latest withdrawal, even if they consented again
-	Delete    Reason                     // why the whole recording must be deleted; empty: it is kept
-	Unknown   bool                       // the log does not know the room, or does not know that it was recorded
+	Speakers    map[rotunda.SSRC]bool      // speakers who currently consent
+	ConsentedAt map[rotunda.SSRC]time.Time // when they consented
+	Withdrawn   map[rotunda.SSRC]time.Time // each speaker's latest withdrawal, even if they consented again
+	Delete      Reason                     // why the whole recording must be deleted; empty: it is kept
+	Unknown     bool                       // the log does not know the room, or does not know that it was recorded
 
 	Others    []rotunda.NodeID // the holders other than this node
 	Unlisted  bool             // the log does not list this node as a holder
 	Recorders []rotunda.NodeID // home and standby while recording is on
 	Ended     bool
 
-	Fence rotunda.Fence // the regions in which the recording may be stored
-	Mixes bool          // the room is live and this node, its home, premixes it
+	Residency rotunda.Fence // the regions in which the recording may be stored
+	Premix    bool          // the room is live and this node, its home, premixes it
 
-	Begins, Ends time.Time // the trim points; zero: not trimmed
+	TrimStart, TrimEnd time.Time // the trim points; zero: not trimmed
 }
 
 // Stats describes the health of a Store.
@@ -123,7 +123,7 @@ type Store struct {
 	mixing   sync.Mutex // held while a premix is stored or deleted
 
 	mu        sync.Mutex // guards what follows
-	recorders map[rotunda.RoomID]*Tape
+	recorders map[rotunda.RoomID]*Recorder
 	observed  map[rotunda.RoomID]times // the withdrawals that the room's recorder has acted on
 	rooms     map[rotunda.RoomID]*status
 	enforced  map[rotunda.RoomID]string // the withdrawals that were last applied to the bucket
@@ -165,7 +165,7 @@ func (s *Store) update(id rotunda.RoomID, f func(*status)) status {
 func New(cfg Config) (*Store, error) {
 	s := &Store{
 		cfg: cfg, diskSpace: diskSpace, legacy: map[rotunda.RoomID]bool{}, buildSlot: make(chan struct{}, 1), stopped: make(chan struct{}),
-		copying: make(chan rotunda.RoomID, 64), observing: make(chan struct{}, 1), recorders: map[rotunda.RoomID]*Tape{},
+		copying: make(chan rotunda.RoomID, 64), observing: make(chan struct{}, 1), recorders: map[rotunda.RoomID]*Recorder{},
 		observed: map[rotunda.RoomID]times{}, rooms: map[rotunda.RoomID]*status{}, enforced: map[rotunda.RoomID]string{},
 	}
 	if _, err := os.ReadDir(cfg.Dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -248,7 +248,7 @@ func (s *Store) Stats() Stats {
 }
 
 // recorder returns the room's recorder, if any, and whether it still accepts audio.
-func (s *Store) recorder(id rotunda.RoomID) (t *Tape, active bool) {
+func (s *Store) recorder(id rotunda.RoomID) (t *Recorder, active bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t = s.recorders[id]
@@ -294,7 +294,7 @@ func (s *Store) speakerDir(id rotunda.RoomID, ssrc rotunda.SSRC) string {
 
 // segmentInfo identifies a segment.
 type segmentInfo struct {
-	segment.Voice
+	segment.Track
 	Begun int64 `json:"begun"` // Origin of its first packet, or slightly earlier
 	Size  int64 `json:"size"`
 }
@@ -313,7 +313,7 @@ func parseSegmentName(ssrc rotunda.SSRC, name string) (segmentInfo, bool) {
 	epoch, begun, _ := strings.Cut(strings.TrimSuffix(name, filepath.Ext(name)), "-")
 	e, err1 := strconv.ParseUint(epoch, 10, 64)
 	at, err2 := strconv.ParseInt(begun, 10, 64)
-	p := segmentInfo{Voice: segment.Voice{SSRC: ssrc, Epoch: rotunda.Epoch(e)}, Begun: at}
+	p := segmentInfo{Track: segment.Track{SSRC: ssrc, Epoch: rotunda.Epoch(e)}, Begun: at}
 	return p, err1 == nil && err2 == nil && p.name() == name
 }
 

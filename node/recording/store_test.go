@@ -36,13 +36,13 @@ type mesh struct {
 	logged Room // the log's record of the room; Others is filled in per node
 	failed []error
 
-	second   rotunda.NodeID // the result of Config.Second
+	second   rotunda.NodeID // the result of Config.Replacement
 	copied   []rotunda.NodeID
 	restored []rotunda.SSRC // speakers whose withdrawal was written back to the log
 }
 
 func newMesh(t *testing.T, nodes ...rotunda.NodeID) *mesh {
-	m := &mesh{T: t, stores: map[rotunda.NodeID]*Store{}, down: map[rotunda.NodeID]bool{}, logged: Room{Voices: map[rotunda.SSRC]bool{1: true, 2: true}}}
+	m := &mesh{T: t, stores: map[rotunda.NodeID]*Store{}, down: map[rotunda.NodeID]bool{}, logged: Room{Speakers: map[rotunda.SSRC]bool{1: true, 2: true}}}
 	for _, id := range nodes {
 		m.open(id, t.TempDir())
 	}
@@ -65,7 +65,7 @@ func (m *mesh) open(id rotunda.NodeID, dir string) {
 			}
 			return r, nil
 		},
-		Ask: func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error) {
+		Call: func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error) {
 			if m.down[node] {
 				return nil, errors.New("unreachable")
 			}
@@ -75,10 +75,10 @@ func (m *mesh) open(id rotunda.NodeID, dir string) {
 			}
 			return response, nil
 		},
-		Failed:   func(_ rotunda.RoomID, err error) { m.failed = append(m.failed, err) },
-		TakenOut: func(_ context.Context, _ rotunda.RoomID, voice rotunda.SSRC) { m.restored = append(m.restored, voice) },
-		Second:   func(rotunda.RoomID, Room) rotunda.NodeID { return m.second },
-		Copied:   func(context.Context, rotunda.RoomID) error { m.copied = append(m.copied, id); return nil },
+		Failed:            func(_ rotunda.RoomID, err error) { m.failed = append(m.failed, err) },
+		RestoreWithdrawal: func(_ context.Context, _ rotunda.RoomID, voice rotunda.SSRC) { m.restored = append(m.restored, voice) },
+		Replacement:       func(rotunda.RoomID, Room) rotunda.NodeID { return m.second },
+		Copied:            func(context.Context, rotunda.RoomID) error { m.copied = append(m.copied, id); return nil },
 	})
 	must(m.T, err)
 	s.diskSpace = func(string) (free, total int64) { return 1 << 40, 1 << 40 }
@@ -93,14 +93,14 @@ func (m *mesh) recordTone(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, f
 	enc, err := opus.NewEncoder(opus.EncoderConfig{})
 	must(m.T, err)
 	tone, samples, buf := pcm.Tone{Hertz: hertz, Amplitude: .3}, make([]float32, rotunda.FrameTicks), make([]byte, opus.PacketMax)
-	recorder := m.stores[id].Tape(room)
+	recorder := m.stores[id].Recorder(room)
 	for i := range 50 * until {
 		tone.Fill(samples)
 		n, err := enc.Encode(samples, buf)
 		must(m.T, err)
 		at := began.Add(time.Duration(i) * rotunda.FrameDuration)
 		if i >= 50*from {
-			recorder.Add(at, segment.Voice{SSRC: ssrc, Epoch: 1}, &segment.Packet{
+			recorder.Add(at, segment.Track{SSRC: ssrc, Epoch: 1}, &segment.Packet{
 				Seq: rotunda.Seq(i + 1), Timestamp: uint32(i * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: pcm.Level(samples), Payload: buf[:n],
 			})
 		}
@@ -178,7 +178,7 @@ func TestWithdrawn(t *testing.T) {
 	m.recordTone("a", 1, 440, 0, 3)
 	m.recordTone("a", 2, 700, 0, 3)
 	m.expectTone("b", 700, 0, 3)
-	m.logged.Voices, m.logged.Withdrawn = map[rotunda.SSRC]bool{1: true}, map[rotunda.SSRC]time.Time{2: began.Add(time.Minute)}
+	m.logged.Speakers, m.logged.Withdrawn = map[rotunda.SSRC]bool{1: true}, map[rotunda.SSRC]time.Time{2: began.Add(time.Minute)}
 	m.expectTone("b", 700, 0, 0)
 	m.expectTone("b", 440, 0, 3)
 	for id, s := range m.stores {
@@ -194,12 +194,12 @@ func TestWithdrawn(t *testing.T) {
 		consented time.Time
 		heard     bool
 	}{{began, false}, {time.Now().Add(time.Minute), true}} {
-		m.logged = Room{Voices: map[rotunda.SSRC]bool{1: true, 2: true}, Agreed: map[rotunda.SSRC]time.Time{2: c.consented}}
+		m.logged = Room{Speakers: map[rotunda.SSRC]bool{1: true, 2: true}, ConsentedAt: map[rotunda.SSRC]time.Time{2: c.consented}}
 		m.open("a", m.stores["a"].cfg.Dir) // restart
 		m.restored = nil
 		m.stores["a"].Compare(t.Context())
-		if room, err := m.stores["a"].room(t.Context(), room); err != nil || room.Voices[2] != c.heard || !room.Voices[1] || (len(m.restored) == 0) != c.heard {
-			t.Errorf("consent at %v: playable speakers %v, restored withdrawals %v (%v)", c.consented, room.Voices, m.restored, err)
+		if room, err := m.stores["a"].room(t.Context(), room); err != nil || room.Speakers[2] != c.heard || !room.Speakers[1] || (len(m.restored) == 0) != c.heard {
+			t.Errorf("consent at %v: playable speakers %v, restored withdrawals %v (%v)", c.consented, room.Speakers, m.restored, err)
 		}
 	}
 	m.logged = Room{Delete: Erased}
@@ -229,7 +229,7 @@ func TestFull(t *testing.T) {
 	}
 	s.Stop(room)
 	s.write(began.Add(time.Minute), false)
-	if err := s.Tape(room).failed; err != nil {
+	if err := s.Recorder(room).failed; err != nil {
 		t.Errorf("the restarted recorder still fails: %v", err)
 	}
 	if used, _, err := measure(s.cfg.Dir); err != nil || used > s.cfg.Max+segment.KeySize || used < s.cfg.Max/2 {
@@ -269,7 +269,7 @@ func BenchmarkRecorders(b *testing.B) {
 			now := began.Add(time.Duration(at) * rotunda.FrameDuration)
 			for i := range rooms {
 				id := rotunda.RoomID(fmt.Sprintf("k3v9q7m2x%03d", i))
-				s.Tape(id).Add(now, segment.Voice{SSRC: 1, Epoch: 1}, &segment.Packet{Seq: rotunda.Seq(at), Timestamp: uint32(at * rotunda.FrameTicks), Origin: now.UnixMicro(), Payload: payload})
+				s.Recorder(id).Add(now, segment.Track{SSRC: 1, Epoch: 1}, &segment.Packet{Seq: rotunda.Seq(at), Timestamp: uint32(at * rotunda.FrameTicks), Origin: now.UnixMicro(), Payload: payload})
 			}
 			if at%25 == 24 {
 				s.write(now, false)
@@ -288,26 +288,26 @@ func TestTrimmed(t *testing.T) {
 	m := newMesh(t, "a", "b")
 	m.recordTone("a", 1, 440, 0, 8)
 	m.recordTone("a", 2, 700, 3, 6)
-	m.logged.Begins, m.logged.Ends = began.Add(2*time.Second), began.Add(7100*time.Millisecond)
+	m.logged.TrimStart, m.logged.TrimEnd = began.Add(2*time.Second), began.Add(7100*time.Millisecond)
 	m.expectTone("a", 440, 0, 5)
 	m.expectTone("b", 700, 1, 4)
 	index, size, err := m.stores["b"].Index(t.Context(), room)
 	must(t, err)
-	if off := index.Began.Sub(m.logged.Begins).Abs(); off > rotunda.FrameDuration || index.Length.Round(100*time.Millisecond) != 5100*time.Millisecond || size == 0 {
+	if off := index.Began.Sub(m.logged.TrimStart).Abs(); off > rotunda.FrameDuration || index.Length.Round(100*time.Millisecond) != 5100*time.Millisecond || size == 0 {
 		t.Errorf("length %v, start %v, size %d bytes", index.Length, index.Began, size)
 	}
-	m.logged.Voices = map[rotunda.SSRC]bool{2: true}
+	m.logged.Speakers = map[rotunda.SSRC]bool{2: true}
 	m.expectTone("b", 700, 0, 3)
-	m.logged.Ends = time.Time{}
+	m.logged.TrimEnd = time.Time{}
 	for _, late := range []time.Time{began.Add(time.Hour), time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)} {
-		m.logged.Begins = late
+		m.logged.TrimStart = late
 		_, err1 := m.stores["a"].File(t.Context(), room)
 		_, err2 := m.stores["a"].Since(t.Context(), room, late)
 		if !errors.Is(err1, ErrNone) || !errors.Is(err2, ErrNone) {
 			t.Errorf("trimmed to start at %v: File and Since returned %v, %v, want ErrNone", late, err1, err2)
 		}
 	}
-	m.logged.Begins = time.Time{}
+	m.logged.TrimStart = time.Time{}
 	m.expectTone("a", 700, 0, 3)
 }
 
@@ -324,7 +324,7 @@ func TestLostCopyIsReplaced(t *testing.T) {
 		m.stores[id].Stop(room)
 		m.stores[id].write(time.Now(), true)
 	}
-	m.logged.Voices = map[rotunda.SSRC]bool{1: true}
+	m.logged.Speakers = map[rotunda.SSRC]bool{1: true}
 	m.logged.Withdrawn = map[rotunda.SSRC]time.Time{2: began.Add(time.Minute)}
 	m.second = "c"
 	m.stores["a"].replicate(t.Context(), time.Now())
@@ -355,7 +355,7 @@ func TestWithdrawalDuringBuild(t *testing.T) {
 	c.cfg.Room = func(ctx context.Context, id rotunda.RoomID) (Room, error) {
 		r, err := room0(ctx, id)
 		if asked++; asked > 1 {
-			r.Voices = map[rotunda.SSRC]bool{1: true}
+			r.Speakers = map[rotunda.SSRC]bool{1: true}
 		}
 		return r, err
 	}

@@ -97,7 +97,7 @@ func (v *view) valid(l listing) []segmentInfo {
 
 // source returns a segment that is fetched when it is read.
 func (v *view) source(p segmentInfo, load func() (key [segment.KeySize]byte, sealed []byte, err error)) segment.Source {
-	return segment.Source{Voice: p.Voice, Begun: p.Begun, Read: func() ([]segment.Packet, error) {
+	return segment.Source{Track: p.Track, Begun: p.Begun, Read: func() ([]segment.Packet, error) {
 		key, sealed, err := load()
 		if err != nil {
 			if p.SSRC != premixSSRC { // a premix can be mixed again

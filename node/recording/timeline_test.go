@@ -31,7 +31,7 @@ func (m *mesh) frames(id rotunda.NodeID, premixes bool, others ...rotunda.NodeID
 	sources, _, err := s.sources(m.Context(), room, others, patientLimits)
 	must(m.T, err)
 	sources = slices.DeleteFunc(sources, func(s segment.Source) bool { return !premixes && s.SSRC == premixSSRC })
-	_, err = newProgram(sources, m.logged.Voices, s.cfg.Codecs).play(0, func(at segment.Ticks, f *rotunda.Frame) error {
+	_, err = newProgram(sources, m.logged.Speakers, s.cfg.Codecs).play(0, func(at segment.Ticks, f *rotunda.Frame) error {
 		frames = append(frames, segment.PackFrame(at, f))
 		return nil
 	})
@@ -87,7 +87,7 @@ func TestWithdrawalDuringPremix(t *testing.T) {
 	codecs.NewEncoder = func(o mix.Options) (mix.Encoder, error) {
 		withdrew = true
 		m.logged.Withdrawn = map[rotunda.SSRC]time.Time{2: began.Add(2 * time.Second)}
-		m.logged.Agreed = map[rotunda.SSRC]time.Time{2: began.Add(3 * time.Second)}
+		m.logged.ConsentedAt = map[rotunda.SSRC]time.Time{2: began.Add(3 * time.Second)}
 		return newEncoder(o)
 	}
 	m.premix("a", 60)
@@ -101,7 +101,7 @@ func (m *mesh) silence(id rotunda.NodeID, ssrc rotunda.SSRC, from, until int) {
 	s := m.stores[id]
 	for n := from * perSecond; n < until*perSecond; n += 20 {
 		at := began.Add(time.Duration(n) * rotunda.FrameDuration)
-		s.Tape(room).Add(at, segment.Voice{SSRC: ssrc, Epoch: 1}, &segment.Packet{
+		s.Recorder(room).Add(at, segment.Track{SSRC: ssrc, Epoch: 1}, &segment.Packet{
 			Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: 127, Payload: []byte{0xf8},
 		})
 		s.write(at, false)
@@ -126,7 +126,7 @@ func TestSilenceIsRemoved(t *testing.T) {
 		pauses int
 		length time.Duration // of speech and pauses
 	}{{0, []int{180, 191, 510}, 1, 17 * time.Second}, {186, []int{191, 510}, 1, 11 * time.Second}, {192, []int{192, 510}, 0, 5 * time.Second}, {300, []int{510}, 0, 3 * time.Second}} {
-		m.logged.Begins = began.Add(time.Duration(c.begins) * time.Second)
+		m.logged.TrimStart = began.Add(time.Duration(c.begins) * time.Second)
 		index, _, err := m.stores["a"].Index(t.Context(), room)
 		must(t, err)
 		var turns []int
@@ -200,7 +200,7 @@ func TestFailedAppendIsContinued(t *testing.T) {
 	var writable *os.File
 	for n := range 150 {
 		s.addPacket(n, payload)
-		v := s.Tape(room).segments[segment.Voice{SSRC: 1, Epoch: 1}]
+		v := s.Recorder(room).segments[segment.Track{SSRC: 1, Epoch: 1}]
 		switch n {
 		case 50:
 			readOnly, err := os.Open(v.file.Name())
@@ -224,10 +224,10 @@ func TestClockSteppedForward(t *testing.T) {
 	for n := range 4 * perSecond {
 		now := began.Add(time.Duration(n) * rotunda.FrameDuration)
 		origin := now.Add(time.Duration(n/(2*perSecond)) * 24 * time.Hour)
-		s.Tape(room).Add(now, segment.Voice{SSRC: 1, Epoch: 1}, &segment.Packet{
+		s.Recorder(room).Add(now, segment.Track{SSRC: 1, Epoch: 1}, &segment.Packet{
 			Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: origin.UnixMicro(), Level: 20, Payload: payload,
 		})
 	}
-	m.logged.Begins = began.Add(time.Hour)
+	m.logged.TrimStart = began.Add(time.Hour)
 	m.expectTone("a", 450, 0, 2)
 }

@@ -63,7 +63,7 @@ func (o object) excludedBy(known state) bool {
 
 // usesBucket reports whether the room may be stored in the bucket.
 func (s *Store) usesBucket(room Room) bool {
-	return s.cfg.Bucket != nil && !room.Unknown && room.Delete == "" && room.Fence.Holds(s.cfg.BucketRegion)
+	return s.cfg.Bucket != nil && !room.Unknown && room.Delete == "" && room.Residency.Holds(s.cfg.BucketRegion)
 }
 
 func (r Room) withoutBucket() Room {

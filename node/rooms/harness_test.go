@@ -60,7 +60,7 @@ func startNodeOn(t *testing.T, log *eventlog.Memory) *testNode {
 	id := certificate(t)
 	mesh, err := cascade.New(cascade.Config{
 		Self: rotunda.Member{ID: id.ID, Region: id.Region}, Certificate: id.Certificate, Roots: id.Roots, Conn: links,
-		Gossip: gossip.Config{Listen: "127.0.0.1:0"}, Sum: SumNotes, Join: JoinAnswers, Metrics: set,
+		Gossip: gossip.Config{Listen: "127.0.0.1:0"}, Sum: MergeAggregates, Join: JoinAnswers, Metrics: set,
 	})
 	must(t, err)
 	sound, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -71,7 +71,7 @@ func startNodeOn(t *testing.T, log *eventlog.Memory) *testNode {
 	tasks := tasks.New()
 	a := &testNode{t: t, log: log, releases: map[*server]func(){}}
 	a.Rooms = New(Config{
-		Node: self, Region: id.Region, Control: c, Mesh: mesh, Media: sessions, Ways: func(room.Hitless) []cascade.Option { return nil }, Tasks: tasks,
+		Node: self, Region: id.Region, Control: c, Mesh: mesh, Media: sessions, SubscribeOptions: func(room.Hitless) []cascade.Option { return nil }, Tasks: tasks,
 		Profile: noProfile, Refused: func(token.Claims) error { return nil }, Players: func() int { return 1 }, Metrics: set, Logger: slog.New(slog.DiscardHandler),
 		Forgotten: func(u rotunda.UserID) (at, latest time.Time) {
 			if when, ok := a.forgotten.Load(u); ok {

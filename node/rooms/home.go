@@ -124,7 +124,7 @@ func (h *home) updateMixing() {
 	h.idle = !wanted
 	if h.idle {
 		h.mixer.Pause()
-		h.role.Rest()
+		h.role.Pause()
 	}
 	h.mixMu.Unlock()
 	h.pull()
@@ -154,7 +154,7 @@ func (h *home) pull() {
 
 // recordingTarget describes what is recorded in a room.
 type recordingTarget struct {
-	recorder  *recording.Tape
+	recorder  *recording.Recorder
 	from      time.Time             // audio before this time is not recorded
 	consented map[rotunda.SSRC]bool // the tracks of the users who consent
 }
@@ -180,7 +180,7 @@ func (h *home) recordFrame(now time.Time, p *pulled, f *rotunda.Frame) {
 	t := h.recorded.Load()
 	if t != nil && t.consented[p.SSRC] && f.Origin >= t.from.UnixMicro() && h.roomTime(now).After(t.from.Add(-recordAfter/2)) && p.voice.audible() {
 		packet := segment.Packet{Seq: f.Seq, Timestamp: f.Timestamp, Origin: f.Origin, Level: f.Level, Payload: f.Payload}
-		t.recorder.Add(now, segment.Voice{SSRC: p.SSRC, Epoch: p.Stream.Epoch}, &packet)
+		t.recorder.Add(now, segment.Track{SSRC: p.SSRC, Epoch: p.Stream.Epoch}, &packet)
 	}
 }
 
@@ -241,7 +241,7 @@ func (h *home) tick() time.Time {
 
 // write receives the mixer's frames. The caller holds h.mixMu.
 func (h *home) write(f *rotunda.Frame) {
-	if !h.role.Worth(h.now, f.Sources.Len() == 0) {
+	if !h.role.ShouldWrite(h.now, f.Sources.Len() == 0) {
 		return
 	}
 	h.metrics.MixedFrames.Inc()

@@ -77,7 +77,7 @@ func TestReplacedHomeAppliesMutes(t *testing.T) {
 func TestASoftVoiceAfterSilence(t *testing.T) {
 	now := time.Now()
 	h := &home{timer: newClocks().newTimer(nil), role: failover.New(now, 1, true, time.Minute)}
-	h.mixer = mix.New(mix.Options{}, opus.Codecs(), func(f *rotunda.Frame) { h.role.Worth(h.now, f.Sources.Len() == 0) })
+	h.mixer = mix.New(mix.Options{}, opus.Codecs(), func(f *rotunda.Frame) { h.role.ShouldWrite(h.now, f.Sources.Len() == 0) })
 	h.mixer.Add(1)
 	for end := now.Add(20 * time.Second); now.Before(end); now = h.armed {
 		for h.now = now; !h.mixer.Next().After(now); {

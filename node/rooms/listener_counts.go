@@ -39,7 +39,7 @@ type countReport struct {
 }
 
 // record stores a report.
-func (t *listenerCounts) record(said presence.Turnout) {
+func (t *listenerCounts) record(said presence.ListenerCounts) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.reports == nil {
@@ -82,11 +82,11 @@ func (t *listenerCounts) share() map[rotunda.RoomID]int {
 // Turnout returns the approximate listener count of each live room in the mesh.
 func (rs *Rooms) Turnout() map[rotunda.RoomID]int { return rs.counts.share() }
 
-// TellTurnout exchanges listener counts with all nodes until ctx ends.
-func (rs *Rooms) TellTurnout(ctx context.Context) error {
-	said := presence.Turnout{}
-	rs.cfg.Mesh.OnFlood(rs.cfg.TurnoutKind, func(_ rotunda.NodeID, b []byte) {
-		if t, err := presence.DecodeTurnout(b); err == nil { // ignoring a newer format only affects the order of room lists
+// ExchangeListenerCounts exchanges listener counts with all nodes until ctx ends.
+func (rs *Rooms) ExchangeListenerCounts(ctx context.Context) error {
+	said := presence.ListenerCounts{}
+	rs.cfg.Mesh.OnFlood(rs.cfg.ListenerCountsKind, func(_ rotunda.NodeID, b []byte) {
+		if t, err := presence.DecodeListenerCounts(b); err == nil { // ignoring a newer format only affects the order of room lists
 			rs.counts.record(t)
 		}
 	})
@@ -102,14 +102,14 @@ func (rs *Rooms) TellTurnout(ctx context.Context) error {
 		}
 		own := rs.ownListenerCounts()
 		rs.counts.record(own)
-		news := presence.Turnout{}
+		news := presence.ListenerCounts{}
 		for id, n := range own {
 			if before, known := said[id]; !id.Fenced() && (!known || before != n) {
 				news[id] = n
 			}
 		}
 		for _, b := range news.Encode(time.Now().UnixMilli(), cascade.FloodMax) {
-			if rs.cfg.Mesh.Flood(rs.cfg.TurnoutKind, b) != nil {
+			if rs.cfg.Mesh.Flood(rs.cfg.ListenerCountsKind, b) != nil {
 				clear(said) // the flood was refused: resend all counts next round
 				break
 			}
@@ -119,10 +119,10 @@ func (rs *Rooms) TellTurnout(ctx context.Context) error {
 }
 
 // ownListenerCounts returns the listener counts of the rooms whose home is this node.
-func (rs *Rooms) ownListenerCounts() presence.Turnout {
+func (rs *Rooms) ownListenerCounts() presence.ListenerCounts {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	own := presence.Turnout{}
+	own := presence.ListenerCounts{}
 	for id, home := range rs.homes {
 		if r := rs.served[id]; home && r != nil {
 			if sum, b, _ := r.present.newest(); b != nil {

@@ -52,7 +52,7 @@ type speakerStream struct {
 	mu    sync.Mutex // guards what follows
 	muted bool       // drop the frames of all sessions
 	now   time.Time  // arrival time of the current frame
-	seam  egress.Seam
+	seam  egress.Switchover
 	as    desired.Pull // the session to which the frames are attributed
 	next  desired.Pull // the next session, if its frames do not continue the old ones
 	old   *time.Timer  // timer of the subscription being replaced, or nil
@@ -67,7 +67,7 @@ func (ps *pulls) join(first desired.Pull) *speakerStream {
 // start resets j to begin with the given session.
 func (ps *pulls) start(j *speakerStream, first desired.Pull) {
 	j.as, j.old = first, nil
-	j.seam = egress.Seam{
+	j.seam = egress.Switchover{
 		Pass: func(f *rotunda.Frame) { ps.sink(j.now, j.as, f) },
 		Fresh: func() {
 			j.as = j.next

@@ -30,7 +30,7 @@ func (r *server) record() {
 		store.Stop(r.id)
 		return
 	}
-	r.home.record(&recordingTarget{store.Tape(r.id), s.Recording.Since.Add(recordAfter), recordable(s)})
+	r.home.record(&recordingTarget{store.Recorder(r.id), s.Recording.Since.Add(recordAfter), recordable(s)})
 	store.Observe(r.id, s.Recording.Withdrawn)
 }
 
@@ -61,20 +61,20 @@ func (rs *Rooms) Recordable(ctx context.Context, id rotunda.RoomID) (r recording
 	case s.Recording.Since.IsZero():
 		return recording.Room{Unknown: true}, s.EndedAt, nil
 	}
-	r.Voices, r.Agreed, r.Withdrawn = recordable(s), map[rotunda.SSRC]time.Time{}, map[rotunda.SSRC]time.Time{}
+	r.Speakers, r.ConsentedAt, r.Withdrawn = recordable(s), map[rotunda.SSRC]time.Time{}, map[rotunda.SSRC]time.Time{}
 	maps.Copy(r.Withdrawn, s.Recording.Withdrawn)
 	for u, agreement := range s.Agreements() {
 		ssrc := s.SSRC(u)
-		r.Agreed[ssrc] = agreement.At
+		r.ConsentedAt[ssrc] = agreement.At
 		if at, _ := rs.cfg.Forgotten(u); at.After(agreement.At) { // deleting the profile is a withdrawal
-			if delete(r.Voices, ssrc); ssrc != 0 {
+			if delete(r.Speakers, ssrc); ssrc != 0 {
 				r.Withdrawn[ssrc] = at
 			}
 			rs.submitWithdrawal(id, u)
 		}
 	}
-	r.Begins, r.Ends = s.Recording.Edition.Begins, s.Recording.Edition.Ends
-	r.Fence, r.Mixes, r.Ended = s.Fence, s.Phase == room.Live && s.Home == rs.cfg.Node, s.Phase == room.Ended
+	r.TrimStart, r.TrimEnd = s.Recording.Edition.Begins, s.Recording.Edition.Ends
+	r.Residency, r.Premix, r.Ended = s.Fence, s.Phase == room.Live && s.Home == rs.cfg.Node, s.Phase == room.Ended
 	r.Others = slices.DeleteFunc(slices.Clone(s.Recording.Nodes), func(n rotunda.NodeID) bool { return n == rs.cfg.Node })
 	r.Unlisted = len(r.Others) == len(s.Recording.Nodes)
 	if s.Phase == room.Live && s.Recording.On {
@@ -92,8 +92,8 @@ func (rs *Rooms) submitWithdrawal(id rotunda.RoomID, u rotunda.UserID) {
 	})
 }
 
-// TakeOut writes a withdrawal to the log again after a restore has brought the consent back.
-func (rs *Rooms) TakeOut(ctx context.Context, id rotunda.RoomID, voice rotunda.SSRC) {
+// Withdraw writes a withdrawal to the log again after a restore has brought the consent back.
+func (rs *Rooms) Withdraw(ctx context.Context, id rotunda.RoomID, voice rotunda.SSRC) {
 	s, err := rs.cfg.Control.Get(ctx, id)
 	if err != nil {
 		return // the store retries

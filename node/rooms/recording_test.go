@@ -24,7 +24,7 @@ func (a *testNode) withRecordings(dir string) *recording.Store {
 	a.t.Helper()
 	store, err := recording.New(recording.Config{
 		Dir: dir, Max: 1 << 30, Codecs: opus.Codecs(), Used: func(int64) {}, Failed: func(id rotunda.RoomID, _ error) { a.StopRecording(id) }, Logger: slog.New(slog.DiscardHandler),
-		TakenOut: a.TakeOut, Second: func(rotunda.RoomID, recording.Room) rotunda.NodeID { return "" },
+		RestoreWithdrawal: a.Withdraw, Replacement: func(rotunda.RoomID, recording.Room) rotunda.NodeID { return "" },
 		Peers: func(rotunda.RoomID, recording.Room) []rotunda.NodeID { return nil }, Copied: func(context.Context, rotunda.RoomID) error { return nil },
 		Version: func(id rotunda.RoomID) string { s, _ := a.cfg.Control.Room(id); return fmt.Sprint(s.Seq) },
 		Room: func(ctx context.Context, id rotunda.RoomID) (recording.Room, error) {
@@ -66,7 +66,7 @@ func TestARoomIsRecorded(t *testing.T) {
 		a.speak(r, u, 440+260*float64(i))
 	}
 	a.eventually("two tracks are on disk", func() bool { return written(dir, r.id) > 15_000 })
-	mixes := func() bool { kept, _, err := a.Recordable(t.Context(), r.id); must(t, err); return kept.Mixes }
+	mixes := func() bool { kept, _, err := a.Recordable(t.Context(), r.id); must(t, err); return kept.Premix }
 	if !mixes() {
 		t.Error("the home of a live room does not premix")
 	}

@@ -58,15 +58,15 @@ import (
 
 // Config holds what rooms need from their node. Every field is required unless its comment gives a default.
 type Config struct {
-	Node    rotunda.NodeID
-	Region  rotunda.Region
-	Control *control.Control
-	Mesh    *cascade.Mesh
-	Monitor *cascade.Monitor // nil: partitions are not detected
-	Media   *media.Server
-	Ways    func(room.Hitless) []cascade.Option // subscription options for a room's program and its sources
-	Tasks   *tasks.Tasks
-	Profile func(rotunda.UserID) (people.Profile, bool)
+	Node             rotunda.NodeID
+	Region           rotunda.Region
+	Control          *control.Control
+	Mesh             *cascade.Mesh
+	Monitor          *cascade.Monitor // nil: partitions are not detected
+	Media            *media.Server
+	SubscribeOptions func(room.Hitless) []cascade.Option // subscription options for a room's program and its sources
+	Tasks            *tasks.Tasks
+	Profile          func(rotunda.UserID) (people.Profile, bool)
 	// Forgotten returns when a user deleted their profile, and when any user last did. Zero means not recently.
 	Forgotten func(rotunda.UserID) (at, latest time.Time)
 	Refused   func(token.Claims) error // why a token is no longer valid, or nil
@@ -74,9 +74,9 @@ type Config struct {
 
 	Recordings *recording.Store // nil: no room is recorded here
 
-	TurnoutKind uint8         // the flood kind of listener counts
-	Patient     bool          // keep mixing all speakers, and hand over no room, even when overloaded
-	HandsEvery  time.Duration // how often to check that queued users are still present; 0: presence.HandsEvery
+	ListenerCountsKind uint8         // the flood kind of listener counts
+	Patient            bool          // keep mixing all speakers, and hand over no room, even when overloaded
+	HandsEvery         time.Duration // how often to check that queued users are still present; 0: presence.HandsEvery
 
 	Metrics *metrics.Set
 	Logger  *slog.Logger

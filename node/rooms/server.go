@@ -45,7 +45,7 @@ type server struct {
 	home           *home                       // nil if this node neither mixes nor stands by
 	leaving        map[*home]struct{}          // replaced homes, which run until the next home's program arrives
 	taken          rotunda.Epoch               // the epoch of a takeover that is not in the log yet; 0: none
-	backoff        failover.Terms              // backoff between handovers caused by overload
+	backoff        failover.HandoverBackoff    // backoff between handovers caused by overload
 	reportingEpoch bool                        // reportEpoch is running
 	unmixed        bool                        // listeners receive the speakers' own streams
 	invited        []rotunda.UserID            // users on stage who were asked to move during this isolation
@@ -151,7 +151,7 @@ func (r *server) countTurn(c control.Change) {
 // offline decisions.
 func (r *server) advance(s *room.State) {
 	if r.state == nil {
-		r.options = r.cfg.Ways(s.Hitless)
+		r.options = r.cfg.SubscribeOptions(s.Hitless)
 		close(r.known)
 	} else if s.Seq < r.state.Seq {
 		return

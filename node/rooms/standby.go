@@ -63,13 +63,13 @@ func (h *home) pullOther() {
 func (h *home) otherFrame(epoch rotunda.Epoch, f *rotunda.Frame) {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
-	h.role.Hear(time.Now(), epoch, f.Sources.Len() > 0)
+	h.role.Receive(time.Now(), epoch, f.Sources.Len() > 0)
 }
 
 // promote makes a standby the home.
 func (h *home) promote() {
 	h.mixMu.Lock()
-	changed := h.role.Take(time.Now())
+	changed := h.role.Promote(time.Now())
 	if changed {
 		h.mixer.Pause()
 	}
@@ -119,7 +119,7 @@ func (h *home) step(now time.Time) (next time.Time) {
 	if s.Claim {
 		h.onTakeover()
 	}
-	if s.Doubt {
+	if s.Verify {
 		h.onStall(h, s.HandOver)
 	}
 	if talked {
@@ -146,7 +146,7 @@ func (h *home) yield() {
 func (h *home) outdone(epoch rotunda.Epoch) bool {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
-	return h.role.Outdone(epoch)
+	return h.role.Superseded(epoch)
 }
 
 // lingers reports whether a home that the log has replaced keeps writing for a while.
@@ -186,7 +186,7 @@ func (r *server) reportEpoch() {
 				return
 			case <-r.life.Done():
 				return
-			case <-time.After(failover.VouchWait(try, random)):
+			case <-time.After(failover.ReportWait(try, random)):
 			}
 			r.mu.Lock()
 			unknown := r.epochUnassigned()

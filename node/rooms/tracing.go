@@ -23,8 +23,8 @@ const (
 	joinTreeMax = time.Second
 )
 
-// SumNotes merges a room's presence aggregates as they travel up the tree.
-func SumNotes(parts [][]byte) []byte {
+// MergeAggregates merges a room's presence aggregates as they travel up the tree.
+func MergeAggregates(parts [][]byte) []byte {
 	var sums []presence.Summary
 	for _, p := range parts {
 		if s, err := presence.Decode(p); err == nil { // a malformed part loses only its sender's count
@@ -42,8 +42,8 @@ func JoinAnswers(question []byte, parts [][]byte) (answer []byte, ok bool) {
 	return presence.Join(question, parts)
 }
 
-// Passing answers a query about a room that this node only relays.
-func Passing(node rotunda.NodeID, region rotunda.Region, mesh *cascade.Mesh, id rotunda.RoomID, question []byte) []byte {
+// RelayAnswer answers a query about a room that this node only relays.
+func RelayAnswer(node rotunda.NodeID, region rotunda.Region, mesh *cascade.Mesh, id rotunda.RoomID, question []byte) []byte {
 	if _, err := trace.Asked(question); err != nil {
 		return nil
 	}

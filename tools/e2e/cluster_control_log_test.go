@@ -181,7 +181,7 @@ func TestTwoNodesWithTwoLogs(t *testing.T) {
 			return !good && strings.Contains(said, "another control log") && strings.Contains(log, "id: node-1") // which has the room
 		})
 	}
-	if out := s.run("node", "--config", filepath.Join(s.dir, "node-2.yaml"), "--check"); !strings.Contains(out, "but log.control is not there") {
+	if out := s.run("node", "--config", filepath.Join(s.dir, "node-2.yaml"), "--check"); !strings.Contains(out, "but log.control is not set") {
 		t.Errorf("--check says nothing of it: %s", out)
 	}
 	second.stop()

@@ -153,7 +153,7 @@ func keysAreReplaced(t *testing.T, unheard *trial) {
 	t.Logf("%d packets, %d missing, longest gap %.0f ms", h.Expected, h.Missing, h.LongestGapMS)
 	unheard.whole(t, "keys_replaced", h, 500)
 	if h.Sessions != 1 {
-		unheard.miss(liveness.PatienceMin, "the listener left the node: %+v", h)
+		unheard.miss(liveness.TimeoutMin, "the listener left the node: %+v", h)
 	}
 }
 

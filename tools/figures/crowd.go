@@ -248,7 +248,7 @@ func invited(ctx context.Context, host *guest, room, name string) (*guest, error
 }
 
 // repeat says it again and again until ctx ends, and leaves. It fails when the session ends before.
-func repeat(ctx context.Context, p *rtc.Publisher, said []bench.Said) error {
+func repeat(ctx context.Context, p *rtc.Publisher, said []bench.SpeechPacket) error {
 	defer p.Close(context.WithoutCancel(ctx))
 	tick := time.NewTicker(rotunda.FrameDuration)
 	defer tick.Stop()

@@ -53,9 +53,9 @@ func (u *Unpacker) Unpack(p FilePacket) ([]float32, error) {
 	return u.out[skipped:], nil
 }
 
-// Apart reports whether the two channels of the last packet are out of phase, so that a plain downmix would cancel
+// OutOfPhase reports whether the two channels of the last packet are out of phase, so that a plain downmix would cancel
 // them.
-func (u *Unpacker) Apart() bool { return u.mix.Apart() }
+func (u *Unpacker) OutOfPhase() bool { return u.mix.OutOfPhase() }
 
 // DecodeFile decodes a whole Ogg Opus file to 48 kHz mono, at most samplesMax samples.
 func DecodeFile(r io.Reader, samplesMax int) ([]float32, error) {

@@ -74,12 +74,12 @@ func (m *Mixdown) mixStereo(dst, x []float32) []float32 {
 	return dst
 }
 
-// Apart reports whether the stereo channels are currently out of phase and would cancel each other.
-func (m *Mixdown) Apart() bool { return m.inverted > 0 }
+// OutOfPhase reports whether the stereo channels are currently out of phase and would cancel each other.
+func (m *Mixdown) OutOfPhase() bool { return m.inverted > 0 }
 
 // Wide reports whether the channels differ enough to be worth encoding in stereo: by more than a thousandth of their
 // power.
-func (m *Mixdown) Wide() bool { return m.difference > m.sum/1000 && !m.Apart() }
+func (m *Mixdown) Wide() bool { return m.difference > m.sum/1000 && !m.OutOfPhase() }
 
 func clampSample(v float32) float32 {
 	if math.IsNaN(float64(v)) {

@@ -30,25 +30,25 @@ const (
 
 // Config describes a load. The zero value of a field means its documented default.
 type Config struct {
-	URL         string        // the WHEP endpoint
-	Token       string        // bearer token; empty: none is sent
-	HTTP        *http.Client  // nil: one of its own
-	Listeners   int           // 1 to ListenersMax
-	Duration    time.Duration // how long everybody listens after joining; at least one second
-	Ramp        float64       // joins a second; 0: as fast as they are answered
-	Concurrency int           // joins under way at once, 1 to ConcurrencyMax; 0: 32
-	JoinWithin  time.Duration // after this time, listening begins with those who have joined; 0: a minute, and what Ramp takes
-	Sample      int           // decrypt and check one packet in so many of each listener; 0: 50
-	PacketMax   time.Duration // the most audio in a packet (a=maxptime, RFC 8866 §6.4), whole milliseconds; 0: the server's choice
-	Server      Server        // how to watch the server
-	Raw         bool          // also measure the machine's own limit, on the packets that arrive
-	Hostile     []Attack      // attacks on the server meanwhile
-	Rooms       int           // open so many small rooms at the node whose address URL is; 0: URL is an endpoint. Listeners are spread over them
-	Speakers    int           // with Rooms: in each of them
-	Voice       []Said        // with Rooms: what speakers say, over and over
-	Room        string        // URL of the room in a node's API: each listener is a guest with an event feed; empty: sound alone
-	Churn       float64       // with Room: how many people a second leave while others come
-	Hands       int           // with Room: how many raise their hands at once, halfway
+	URL         string         // the WHEP endpoint
+	Token       string         // bearer token; empty: none is sent
+	HTTP        *http.Client   // nil: one of its own
+	Listeners   int            // 1 to ListenersMax
+	Duration    time.Duration  // how long everybody listens after joining; at least one second
+	Ramp        float64        // joins a second; 0: as fast as they are answered
+	Concurrency int            // joins under way at once, 1 to ConcurrencyMax; 0: 32
+	JoinWithin  time.Duration  // after this time, listening begins with those who have joined; 0: a minute, and what Ramp takes
+	Sample      int            // decrypt and check one packet in so many of each listener; 0: 50
+	PacketMax   time.Duration  // the most audio in a packet (a=maxptime, RFC 8866 §6.4), whole milliseconds; 0: the server's choice
+	Server      Server         // how to watch the server
+	Raw         bool           // also measure the machine's own limit, on the packets that arrive
+	Hostile     []Attack       // attacks on the server meanwhile
+	Rooms       int            // open so many small rooms at the node whose address URL is; 0: URL is an endpoint. Listeners are spread over them
+	Speakers    int            // with Rooms: in each of them
+	Voice       []SpeechPacket // with Rooms: what speakers say, over and over
+	Room        string         // URL of the room in a node's API: each listener is a guest with an event feed; empty: sound alone
+	Churn       float64        // with Room: how many people a second leave while others come
+	Hands       int            // with Room: how many raise their hands at once, halfway
 	Progress    func(Progress)
 	Logger      *slog.Logger // nil: silent
 }

@@ -13,8 +13,8 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// Said is an Opus packet with its audio level in -dBov (RFC 6464).
-type Said struct {
+// SpeechPacket is an Opus packet with its audio level in -dBov (RFC 6464).
+type SpeechPacket struct {
 	Packet []byte
 	Level  uint8
 }
@@ -24,7 +24,7 @@ const speechFrames = 600
 
 // Speech returns synthetic speech with pauses. It is encoded in advance, so that speakers cost the load generator
 // almost nothing.
-func Speech(seed uint64) (all []Said, err error) {
+func Speech(seed uint64) (all []SpeechPacket, err error) {
 	enc, err := opus.NewEncoder(opus.EncoderConfig{})
 	if err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func Speech(seed uint64) (all []Said, err error) {
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, Said{packet[:n], pcm.Level(samples[:rotunda.FrameTicks])})
+		all = append(all, SpeechPacket{packet[:n], pcm.Level(samples[:rotunda.FrameTicks])})
 	}
 	return all, nil
 }
@@ -51,7 +51,7 @@ const silentLevel = 60
 type talk struct {
 	each  int // speakers in a room
 	rooms int
-	voice []Said
+	voice []SpeechPacket
 	seed  maphash.Seed
 	place map[uint64]int // index in voice, by payload hash; -1: ambiguous
 	sent  atomic.Int64   // packets
@@ -148,7 +148,7 @@ func (t *talk) run(c *crowd, stop, done chan struct{}) {
 }
 
 // packet appends the speaker's next RTP packet.
-func (s *speaker) packet(b []byte, p Said) []byte {
+func (s *speaker) packet(b []byte, p SpeechPacket) []byte {
 	first := byte(0x80)
 	if s.level != 0 {
 		first |= 0x10 // an extension follows

@@ -10,9 +10,9 @@ import (
 
 // The delay of a packet with several frames is that of its oldest.
 func TestDelayOfMergedFrames(t *testing.T) {
-	var voice []Said
+	var voice []SpeechPacket
 	for i := range byte(5) {
-		voice = append(voice, Said{Packet: []byte{0x78, i, i}})
+		voice = append(voice, SpeechPacket{Packet: []byte{0x78, i, i}})
 	}
 	talk := newTalk(Config{Rooms: 1, Speakers: 1, Voice: voice})
 	talk.start(0, &listener{})
@@ -31,8 +31,8 @@ func TestDelayOfMergedFrames(t *testing.T) {
 
 // The packets of a pause are identical. Their delay cannot be measured, but they count as forwarded.
 func TestIdenticalFramesCountAsForwarded(t *testing.T) {
-	pause := Said{Packet: []byte{0x78, 1}}
-	talk := newTalk(Config{Rooms: 1, Speakers: 1, Voice: []Said{pause, pause, {Packet: []byte{0x78, 2}}}})
+	pause := SpeechPacket{Packet: []byte{0x78, 1}}
+	talk := newTalk(Config{Rooms: 1, Speakers: 1, Voice: []SpeechPacket{pause, pause, {Packet: []byte{0x78, 2}}}})
 	talk.start(0, &listener{})
 	if _, timed := talk.delay(1, pause.Packet, time.Second); timed || !talk.forwarded(pause.Packet) {
 		t.Errorf("pause: timed = %v, forwarded = %v; want false and true", timed, talk.forwarded(pause.Packet))

@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	// PatienceMin is the shortest silence after which a node is suspected: two keepalive intervals plus network delay.
+	// TimeoutMin is the shortest silence after which a node is suspected: two keepalive intervals plus network delay.
 	// Each session adds up to a third as jitter, so that a node's listeners do not all react at once.
-	PatienceMin = 300 * time.Millisecond
+	TimeoutMin = 300 * time.Millisecond
 	// TimeoutMax limits how far false alarms raise the timeout.
-	TimeoutMax = 16 * PatienceMin
-	// resetAfter is the time after the last false alarm at which the timeout returns to [PatienceMin].
+	TimeoutMax = 16 * TimeoutMin
+	// resetAfter is the time after the last false alarm at which the timeout returns to [TimeoutMin].
 	resetAfter = time.Minute
 	// checkGapMax is the most silence that one check can add. A longer gap between checks means that the client itself
 	// stalled.
@@ -49,7 +49,7 @@ type Watch struct {
 }
 
 // NewWatch returns a Watch for a new session. random is uniform in [0, 1).
-func NewWatch(random float64) *Watch { return &Watch{jitter: random, timeout: PatienceMin} }
+func NewWatch(random float64) *Watch { return &Watch{jitter: random, timeout: TimeoutMin} }
 
 // Check records whether anything was received since the last check, and returns the verdict. Call it every 50 ms.
 func (w *Watch) Check(now time.Time, received bool) Verdict {
@@ -59,7 +59,7 @@ func (w *Watch) Check(now time.Time, received bool) Verdict {
 	}
 	w.checked = now
 	if !w.alarmed.IsZero() && now.Sub(w.alarmed) >= resetAfter {
-		w.timeout, w.alarmed = PatienceMin, time.Time{}
+		w.timeout, w.alarmed = TimeoutMin, time.Time{}
 	}
 	if received {
 		w.quiet = 0

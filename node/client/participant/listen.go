@@ -26,7 +26,7 @@ import (
 type ListenOptions struct {
 	At       api.Place // must name a room
 	Name     string    // guest name, used if At has no token
-	Ear      sink.Options
+	Sink     sink.Options
 	Duration time.Duration // 0: until ctx or the room ends
 	Rewind   time.Duration // start the file with this much earlier audio, at most 60 s; requires a file
 	Log      *slog.Logger
@@ -37,7 +37,7 @@ type ListenOptions struct {
 // audio. Listen returns [sink.ErrExists] if the file must not be overwritten, and an [api.TokenError] for a malformed
 // token.
 func Listen(ctx context.Context, o ListenOptions) (summary *sink.Summary, err error) {
-	e, err := sink.New(o.Ear)
+	e, err := sink.New(o.Sink)
 	if err != nil {
 		return nil, err
 	}

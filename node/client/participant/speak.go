@@ -26,11 +26,11 @@ const (
 
 // SpeakOptions configure Speak.
 type SpeakOptions struct {
-	At    api.Place // if it names no room, Speak creates one at that node
-	Name  string    // guest name, used if At has no token
-	Sound source.Options
-	Agree bool // consent to be recorded
-	Log   *slog.Logger
+	At     api.Place // if it names no room, Speak creates one at that node
+	Name   string    // guest name, used if At has no token
+	Source source.Options
+	Agree  bool // consent to be recorded
+	Log    *slog.Logger
 	Placement
 
 	// The remaining fields apply only to a new room.
@@ -46,7 +46,7 @@ type SpeakOptions struct {
 // at the end of the audio, or with a nil error when ctx ends. It returns [source.ErrTone] for an invalid tone, and an
 // [api.TokenError] for a malformed token.
 func Speak(ctx context.Context, o SpeakOptions) (err error) {
-	s, err := source.Open(ctx, o.Sound)
+	s, err := source.Open(ctx, o.Source)
 	if err != nil {
 		return unlessCanceled(ctx, err)
 	}

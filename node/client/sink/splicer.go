@@ -8,11 +8,11 @@ import (
 	"rotunda/node/media/egress"
 )
 
-// splicer joins the packets of consecutive sessions into one stream. While two sessions are open, [egress.Seam]
+// splicer joins the packets of consecutive sessions into one stream. While two sessions are open, [egress.Switchover]
 // compares their packets, so a switchover neither loses nor repeats audio, whatever their delays are. If the old
 // session ends before the new one delivers packets, the stream has a gap of that length.
 type splicer struct {
-	switchover egress.Seam
+	switchover egress.Switchover
 	latest     rotunda.Epoch   // number of the newest session, counting from 1
 	frames     []rotunda.Frame // frames released by the current packet
 	joined     bool            // the current packet completed a switchover
@@ -30,7 +30,7 @@ type splicer struct {
 
 func newSplicer() *splicer {
 	u := &splicer{}
-	u.switchover = egress.Seam{
+	u.switchover = egress.Switchover{
 		Pass:   func(f *rotunda.Frame) { u.frames = append(u.frames, *f) },
 		Fresh:  func() { u.fresh = true },
 		Joined: func() { u.joined = true },

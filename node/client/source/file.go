@@ -189,7 +189,7 @@ func (p *stereoWAV) fill(out []float32) (int, error) {
 		p.mono = p.mix.Mix(p.mono[:0], p.piece, 2)
 		left, right := p.sides[0][:0], p.sides[1][:0]
 		for i, v := range p.mono {
-			if p.mix.Apart() { // the channels would cancel out in a room's mono mix
+			if p.mix.OutOfPhase() { // the channels would cancel out in a room's mono mix
 				p.piece[2*i], p.piece[2*i+1] = v, v
 			}
 			left, right = append(left, p.piece[2*i]), append(right, p.piece[2*i+1])
@@ -273,7 +273,7 @@ func (p *oggOpus) next() (chunk, error) {
 		if err != nil {
 			return chunk{}, err
 		}
-		if p.stream == packet.Head || !forwardable(*packet) || p.unpacker.Apart() { // the channels would cancel out in a room's mono mix
+		if p.stream == packet.Head || !forwardable(*packet) || p.unpacker.OutOfPhase() { // the channels would cancel out in a room's mono mix
 			p.stream = packet.Head
 			p.ready = append(p.ready, decoded...)
 			continue

@@ -1,7 +1,7 @@
 // Package enroll gives a new machine its node certificate, the mesh's keys and a configuration in exchange for one
 // token, so that the operator need not copy files.
 //
-// The machine with the CA runs a [Door] for one node and prints its token, and the new machine calls [Ask] with it.
+// The machine with the CA runs a [Server] for one node and prints its token, and the new machine calls [Fetch] with it.
 // They use TLS 1.3. The client authenticates the server by the certificate hash in the token, and the server
 // authenticates the client by the token's secret. The node's private key never leaves its machine, which sends a
 // certificate request (PKCS #10).
@@ -45,22 +45,22 @@ const (
 	exchangeTimeout = 30 * time.Second
 )
 
-// Parcel is the bundle of files that a node receives, keyed by base name.
-type Parcel struct {
+// Bundle is the bundle of files that a node receives, keyed by base name.
+type Bundle struct {
 	Node  string            `json:"node"`
 	Files map[string][]byte `json:"files"`
 }
 
-// Door is a server that enrolls one node.
-type Door struct {
+// Server is a server that enrolls one node.
+type Server struct {
 	address     string
 	secret      [fieldLen]byte
 	certificate tls.Certificate
 }
 
 // New returns a server that clients reach at address, a host:port.
-func New(address string) (*Door, error) {
-	d := &Door{address: address}
+func New(address string) (*Server, error) {
+	d := &Server{address: address}
 	_, _ = rand.Read(d.secret[:]) // never fails
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -76,7 +76,7 @@ func New(address string) (*Door, error) {
 }
 
 // Token returns the token for the new machine. Keep it secret until it has been used.
-func (d *Door) Token() string {
+func (d *Server) Token() string {
 	pin := sha256.Sum256(d.certificate.Certificate[0])
 	return prefix + base64.RawURLEncoding.EncodeToString([]byte(string(d.secret[:])+string(pin[:fieldLen])+d.address))
 }
@@ -84,7 +84,7 @@ func (d *Door) Token() string {
 // Serve accepts connections on l until a client presents the token, and responds with the bundle that issue returns for
 // its certificate request. It returns the client's address, or an error if ctx ends first. An error from issue is sent
 // to the client and does not use up the token.
-func (d *Door) Serve(ctx context.Context, l net.Listener, issue func(request []byte) (Parcel, error)) (to string, err error) {
+func (d *Server) Serve(ctx context.Context, l net.Listener, issue func(request []byte) (Bundle, error)) (to string, err error) {
 	taken := make(chan string, 1)
 	var given atomic.Bool
 	s := &http.Server{
@@ -132,12 +132,12 @@ func (d *Door) Serve(ctx context.Context, l net.Listener, issue func(request []b
 	return to, err
 }
 
-// Ask exchanges a token and a certificate request (PEM) for the node's bundle.
-func Ask(ctx context.Context, token string, request []byte) (Parcel, error) {
+// Fetch exchanges a token and a certificate request (PEM) for the node's bundle.
+func Fetch(ctx context.Context, token string, request []byte) (Bundle, error) {
 	coded, ok := strings.CutPrefix(strings.TrimSpace(token), prefix)
 	raw, err := base64.RawURLEncoding.DecodeString(coded)
 	if !ok || err != nil || len(raw) <= 2*fieldLen {
-		return Parcel{}, fmt.Errorf("malformed join token: it must be complete and begin with %s, as printed by `rotunda certs join-token`", prefix)
+		return Bundle{}, fmt.Errorf("malformed join token: it must be complete and begin with %s, as printed by `rotunda certs join-token`", prefix)
 	}
 	secret, pin, address := raw[:fieldLen], raw[fieldLen:2*fieldLen], string(raw[2*fieldLen:])
 	transport := &http.Transport{TLSClientConfig: &tls.Config{
@@ -154,24 +154,24 @@ func Ask(ctx context.Context, token string, request []byte) (Parcel, error) {
 	defer cancel()
 	q, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+address+"/", bytes.NewReader(request))
 	if err != nil {
-		return Parcel{}, fmt.Errorf("the token contains an invalid address: %w", err)
+		return Bundle{}, fmt.Errorf("the token contains an invalid address: %w", err)
 	}
 	q.Header.Set("Authorization", "Bearer "+base64.RawURLEncoding.EncodeToString(secret))
 	answer, err := transport.RoundTrip(q)
 	if err != nil {
-		return Parcel{}, fmt.Errorf("cannot connect to %s (is `certs join-token` still running there, and is its port open?): %w", address, err)
+		return Bundle{}, fmt.Errorf("cannot connect to %s (is `certs join-token` still running there, and is its port open?): %w", address, err)
 	}
 	defer answer.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(answer.Body, bundleMax))
 	if err != nil {
-		return Parcel{}, err
+		return Bundle{}, err
 	}
 	if answer.StatusCode != http.StatusOK {
-		return Parcel{}, fmt.Errorf("%s refused the request: %.300s", address, strings.TrimSpace(string(b)))
+		return Bundle{}, fmt.Errorf("%s refused the request: %.300s", address, strings.TrimSpace(string(b)))
 	}
-	var p Parcel
+	var p Bundle
 	if err := json.Unmarshal(b, &p); err != nil || p.Files == nil {
-		return Parcel{}, fmt.Errorf("invalid response from %s (%v)", address, err)
+		return Bundle{}, fmt.Errorf("invalid response from %s (%v)", address, err)
 	}
 	return p, nil
 }

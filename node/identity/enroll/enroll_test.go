@@ -11,7 +11,7 @@ import (
 )
 
 // open returns a server and its loopback listener.
-func open(t *testing.T) (*Door, net.Listener) {
+func open(t *testing.T) (*Server, net.Listener) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -29,18 +29,18 @@ func TestTokenIsSingleUse(t *testing.T) {
 	d, l := open(t)
 	var served sync.WaitGroup
 	served.Go(func() {
-		to, err := d.Serve(t.Context(), l, func(request []byte) (Parcel, error) {
-			return Parcel{Node: "sin-1", Files: map[string][]byte{"ca.crt": append([]byte("for "), request...)}}, nil
+		to, err := d.Serve(t.Context(), l, func(request []byte) (Bundle, error) {
+			return Bundle{Node: "sin-1", Files: map[string][]byte{"ca.crt": append([]byte("for "), request...)}}, nil
 		})
 		if err != nil || !strings.HasPrefix(to, "127.0.0.1:") {
 			t.Errorf("%q, %v", to, err)
 		}
 	})
-	got := make(chan Parcel, 100)
+	got := make(chan Bundle, 100)
 	var asking sync.WaitGroup
 	for range cap(got) {
 		asking.Go(func() {
-			if p, err := Ask(t.Context(), d.Token(), []byte("me")); err == nil {
+			if p, err := Fetch(t.Context(), d.Token(), []byte("me")); err == nil {
 				got <- p
 			}
 		})
@@ -53,7 +53,7 @@ func TestTokenIsSingleUse(t *testing.T) {
 	if p := <-got; p.Node != "sin-1" || string(p.Files["ca.crt"]) != "for me" {
 		t.Errorf("%+v", p)
 	}
-	if _, err := Ask(t.Context(), d.Token(), nil); err == nil {
+	if _, err := Fetch(t.Context(), d.Token(), nil); err == nil {
 		t.Error("a used token was accepted again")
 	}
 }
@@ -65,7 +65,7 @@ func TestEnrollmentFailures(t *testing.T) {
 	ended := make(chan error, 1)
 	refuse := errors.New("there is such a node already")
 	go func() {
-		_, err := d.Serve(ctx, l, func([]byte) (Parcel, error) { return Parcel{}, refuse })
+		_, err := d.Serve(ctx, l, func([]byte) (Bundle, error) { return Bundle{}, refuse })
 		ended <- err
 	}()
 	other, err := New(l.Addr().String())
@@ -82,7 +82,7 @@ func TestEnrollmentFailures(t *testing.T) {
 		"what the authority refuses":   {d.Token(), refuse.Error()},
 		"the same once more, with \\n": {d.Token() + "\n", refuse.Error()},
 	} {
-		if p, err := Ask(t.Context(), c.token, nil); err == nil || !strings.Contains(err.Error(), c.want) || p.Files != nil {
+		if p, err := Fetch(t.Context(), c.token, nil); err == nil || !strings.Contains(err.Error(), c.want) || p.Files != nil {
 			t.Errorf("%s: %+v, %v, want %q", what, p, err, c.want)
 		}
 	}
@@ -95,7 +95,7 @@ func TestEnrollmentFailures(t *testing.T) {
 	case <-time.After(exchangeTimeout):
 		t.Fatal("the server is still running")
 	}
-	if _, err := Ask(t.Context(), d.Token(), nil); err == nil || !strings.Contains(err.Error(), "still running") {
+	if _, err := Fetch(t.Context(), d.Token(), nil); err == nil || !strings.Contains(err.Error(), "still running") {
 		t.Errorf("a stopped server: %v", err)
 	}
 }

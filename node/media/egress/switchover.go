@@ -21,14 +21,14 @@ const (
 	speakingMin = 8
 )
 
-// Seam lets the frames of one speaker's sessions, one after another, count as one stream. Somebody who changes over to another
+// Switchover lets the frames of one speaker's sessions, one after another, count as one stream. Somebody who changes over to another
 // node sends to both for a while: the old session's frames are passed on until the new one's are known to go on where they
 // end. A sender that gives both sessions the same packets is matched by them, frame for frame. Others are matched by when the
 // sound entered the mesh, to within half a frame. Nothing is passed twice, and frames of the old session that overlap the new
 // one's are dropped.
 //
 // It is pure and not safe for concurrent use. Frame allocates nothing while one session is heard.
-type Seam struct {
+type Switchover struct {
 	// Pass gets each frame of the one stream, valid until it returns; Fresh is called before the first frame of a session that
 	// cannot be joined to what was heard before; Joined when a session's frames have taken the place of another's. They must
 	// not call back. Joined may be nil.
@@ -71,7 +71,7 @@ type sample struct {
 }
 
 // Expect says that the session of that epoch is to take the place of the present one. Where there is none, it is the first.
-func (s *Seam) Expect(epoch rotunda.Epoch) {
+func (s *Switchover) Expect(epoch rotunda.Epoch) {
 	switch {
 	case s.cur.epoch == 0:
 		s.cur.epoch = epoch
@@ -81,7 +81,7 @@ func (s *Seam) Expect(epoch rotunda.Epoch) {
 }
 
 // Frame takes a frame of the session of that epoch, which arrived now.
-func (s *Seam) Frame(now time.Time, epoch rotunda.Epoch, f *rotunda.Frame) {
+func (s *Switchover) Frame(now time.Time, epoch rotunda.Epoch, f *rotunda.Frame) {
 	switch {
 	case epoch == s.cur.epoch && s.before(f, s.cur): // the old session had it
 	case epoch == s.cur.epoch:
@@ -102,7 +102,7 @@ func (s *Seam) Frame(now time.Time, epoch rotunda.Epoch, f *rotunda.Frame) {
 }
 
 // before reports whether a frame belongs before the first one of the present session.
-func (s *Seam) before(f *rotunda.Frame, by source) bool { return int64(f.Seq+by.seq-s.from) < 0 }
+func (s *Switchover) before(f *rotunda.Frame, by source) bool { return int64(f.Seq+by.seq-s.from) < 0 }
 
 // keep appends to a list of switchoverHeld at most: the oldest goes.
 func keep(list []sample, h sample) []sample {
@@ -113,7 +113,7 @@ func keep(list []sample, h sample) []sample {
 }
 
 // emit passes a frame on as one of the stream.
-func (s *Seam) emit(f *rotunda.Frame, by source) {
+func (s *Switchover) emit(f *rotunda.Frame, by source) {
 	s.out = *f
 	s.out.Seq += by.seq
 	s.out.Timestamp += by.ts
@@ -121,7 +121,7 @@ func (s *Seam) emit(f *rotunda.Frame, by source) {
 }
 
 // pass emits a frame of the present session.
-func (s *Seam) pass(now time.Time, f *rotunda.Frame) {
+func (s *Switchover) pass(now time.Time, f *rotunda.Frame) {
 	m := mark{f.Seq + s.cur.seq, f.Timestamp + s.cur.ts, f.Origin, now}
 	if !s.any || m.seq > s.newest.seq {
 		if step := m.ts - s.newest.ts; s.any && m.seq == s.newest.seq+1 && step <= 3*rotunda.FrameTicks && step%rotunda.FrameTicks == 0 {
@@ -133,7 +133,7 @@ func (s *Seam) pass(now time.Time, f *rotunda.Frame) {
 }
 
 // join lets the next session take the place of the present one, if that can be done now.
-func (s *Seam) join(now time.Time) {
+func (s *Switchover) join(now time.Time) {
 	if len(s.wait) == 0 {
 		return
 	}
@@ -166,7 +166,7 @@ func (s *Seam) join(now time.Time) {
 }
 
 // begin starts with the next session as if nothing had been heard.
-func (s *Seam) begin(now time.Time) {
+func (s *Switchover) begin(now time.Time) {
 	s.Fresh()
 	s.any = false
 	s.turn(now, source{epoch: s.next}, 0)
@@ -174,7 +174,7 @@ func (s *Seam) begin(now time.Time) {
 }
 
 // turn goes over to the next session, from the i-th of the frames that wait. Those that were passed already are left out.
-func (s *Seam) turn(now time.Time, to source, i int) {
+func (s *Switchover) turn(now time.Time, to source, i int) {
 	wait := s.wait[i:]
 	s.old, s.cur = s.cur, to
 	s.next, s.since, s.wait, s.past = 0, time.Time{}, nil, nil
@@ -195,7 +195,7 @@ func (s *Seam) turn(now time.Time, to source, i int) {
 // matched finds two packets in a row that both sessions have had, and what the new one's numbers are to be moved by. A steady
 // sound may have the same packets again and again: of several places the one that fits the times best counts, unless the next one after
 // all that was heard would fit better.
-func (s *Seam) matched() (by source, ok bool) {
+func (s *Switchover) matched() (by source, ok bool) {
 	best, again := int32(0), int32(math.MaxInt32) // off the times; from there to the nearest other place
 	shift := s.byTime()
 	for i := 1; i < len(s.wait); i++ {
@@ -224,7 +224,7 @@ func distance(a, b int32) int32 { return max(a-b, b-a) }
 
 // byTime is what makes the new session's timestamps the stream's, by when the sound entered the mesh, or where the two
 // origins' clocks differ by too much, by when it arrived here. Of each session the quickest frame counts.
-func (s *Seam) byTime() uint32 {
+func (s *Switchover) byTime() uint32 {
 	olds := s.past
 	if len(olds) == 0 {
 		olds = []sample{{mark: s.newest}}

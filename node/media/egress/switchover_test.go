@@ -21,7 +21,7 @@ type said struct {
 // hearing runs two sessions of one sender into a seam: packet i is spoken at 20·i ms and arrives through each with its delay.
 type hearing struct {
 	t      testing.TB
-	seam   Seam
+	seam   Switchover
 	heard  []said
 	fresh  int
 	joined int
@@ -29,7 +29,7 @@ type hearing struct {
 
 func newHearing(t testing.TB) *hearing {
 	h := &hearing{t: t}
-	h.seam = Seam{
+	h.seam = Switchover{
 		Pass: func(f *rotunda.Frame) {
 			h.heard = append(h.heard, said{int(binary.BigEndian.Uint32(f.Payload)), f.Seq, f.Timestamp})
 		},
@@ -163,7 +163,7 @@ func TestSeamWithoutAJoint(t *testing.T) {
 }
 
 func TestSeamAllocatesNothing(t *testing.T) {
-	s := Seam{Pass: func(*rotunda.Frame) {}}
+	s := Switchover{Pass: func(*rotunda.Frame) {}}
 	s.Expect(1)
 	f := &rotunda.Frame{Payload: make([]byte, 80)}
 	now := time.Unix(1e9, 0)

@@ -19,14 +19,14 @@ const (
 
 // Source is a segment that can be read.
 type Source struct {
-	Voice
+	Track
 	Begun int64 // Origin of its first packet, or a little earlier
 	Read  func() ([]Packet, error)
 }
 
 // trackPacket is a packet and its stream.
 type trackPacket struct {
-	Voice
+	Track
 	Packet
 }
 
@@ -36,7 +36,7 @@ type player struct {
 	err    error // the first error of the output
 	now    time.Time
 	latest time.Time             // of the last packet
-	newest map[Voice]rotunda.Seq // the newest packet of each stream
+	newest map[Track]rotunda.Seq // the newest packet of each stream
 	last   map[rotunda.SSRC]lastPacket
 }
 
@@ -47,7 +47,7 @@ type lastPacket struct {
 
 // newPlayer returns a player that calls out with each frame and the time at which it was mixed, until out returns an error.
 func newPlayer(codecs mix.Codecs, out func(now time.Time, f *rotunda.Frame) error) *player {
-	p := &player{newest: map[Voice]rotunda.Seq{}, last: map[rotunda.SSRC]lastPacket{}}
+	p := &player{newest: map[Track]rotunda.Seq{}, last: map[rotunda.SSRC]lastPacket{}}
 	p.mixer = mix.New(mix.Options{}, codecs, func(f *rotunda.Frame) {
 		if p.err == nil {
 			p.err = out(p.now, f)
@@ -57,7 +57,7 @@ func newPlayer(codecs mix.Codecs, out func(now time.Time, f *rotunda.Frame) erro
 }
 
 // push advances to the time of a packet and passes it to the mixer.
-func (p *player) push(v Voice, packet Packet) {
+func (p *player) push(v Track, packet Packet) {
 	if newest, ok := p.newest[v]; ok && packet.Seq <= newest {
 		return
 	}

@@ -49,8 +49,8 @@ type Packet struct {
 	Payload   []byte
 }
 
-// Voice identifies the track whose packets a segment holds.
-type Voice struct {
+// Track identifies the track whose packets a segment holds.
+type Track struct {
 	SSRC  rotunda.SSRC  `json:"ssrc"`
 	Epoch rotunda.Epoch `json:"epoch"` // of the microphone session; each session has its own sequence numbers
 }
@@ -69,7 +69,7 @@ type Writer struct {
 }
 
 // NewWriter starts a segment. Segments with the same key must have different salts.
-func NewWriter(key [KeySize]byte, salt [SaltSize]byte, v Voice) *Writer {
+func NewWriter(key [KeySize]byte, salt [SaltSize]byte, v Track) *Writer {
 	h := append([]byte(magic), salt[:]...)
 	h = binary.BigEndian.AppendUint32(h, uint32(v.SSRC))
 	h = binary.BigEndian.AppendUint64(h, uint64(v.Epoch))
@@ -120,7 +120,7 @@ func nonce(header []byte, number uint32) []byte {
 
 // Read returns a segment's packets in the order in which they were added. It stops at the first truncated or damaged
 // block.
-func Read(key [KeySize]byte, data []byte) (v Voice, packets []Packet, err error) {
+func Read(key [KeySize]byte, data []byte) (v Track, packets []Packet, err error) {
 	if len(data) < headerSize || string(data[:len(magic)]) != magic {
 		return v, nil, ErrForeign
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 func encodeSegment(key byte, blocks ...[]Packet) []byte {
-	w := NewWriter([KeySize]byte{key}, [SaltSize]byte{7}, Voice{SSRC: 9, Epoch: 3})
+	w := NewWriter([KeySize]byte{key}, [SaltSize]byte{7}, Track{SSRC: 9, Epoch: 3})
 	var b []byte
 	for _, packets := range blocks {
 		var block Block
@@ -38,7 +38,7 @@ func TestSegmentRoundTrip(t *testing.T) {
 		whole := encodeSegment(1, blocks...)
 		cut := rapid.IntRange(headerSize, len(whole)).Draw(t, "cut")
 		voice, got, err := Read([KeySize]byte{1}, whole[:cut])
-		if err != nil || voice != (Voice{9, 3}) {
+		if err != nil || voice != (Track{9, 3}) {
 			t.Fatalf("%+v, %v", voice, err)
 		}
 		var want []Packet
@@ -87,7 +87,7 @@ func TestFormat1(t *testing.T) {
 		t.Fatal(err)
 	}
 	voice, got, err := Read([KeySize]byte{1}, b)
-	if err != nil || voice != (Voice{9, 3}) || !reflect.DeepEqual(got, want) {
+	if err != nil || voice != (Track{9, 3}) || !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v %+v, %v", voice, got, err)
 	}
 }

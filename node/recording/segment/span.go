@@ -103,7 +103,7 @@ func (s *Spans) read(until Ticks) {
 			continue
 		}
 		for _, p := range packets {
-			s.packets = append(s.packets, trackPacket{source.Voice, p})
+			s.packets = append(s.packets, trackPacket{source.Track, p})
 		}
 	}
 	if len(s.packets) > before {
@@ -155,7 +155,7 @@ func reorder(packets []trackPacket) []trackPacket {
 	slices.SortStableFunc(packets, bySequence)
 	for i := len(packets) - 2; i >= 0; i-- {
 		p, next := &packets[i], &packets[i+1]
-		if late := p.Origin - next.Origin; p.Voice == next.Voice && late > 0 && late <= reorderMax.Microseconds() {
+		if late := p.Origin - next.Origin; p.Track == next.Track && late > 0 && late <= reorderMax.Microseconds() {
 			p.Origin = next.Origin
 		}
 	}
@@ -189,12 +189,12 @@ func (s Span) Speakers() []rotunda.SSRC {
 
 // Complete reports whether no speaker's sequence numbers have a gap.
 func (s Span) Complete() bool {
-	last := map[Voice]rotunda.Seq{}
+	last := map[Track]rotunda.Seq{}
 	for _, p := range s.packets {
-		if before, ok := last[p.Voice]; ok && p.Seq > before+1 {
+		if before, ok := last[p.Track]; ok && p.Seq > before+1 {
 			return false
 		}
-		last[p.Voice] = p.Seq
+		last[p.Track] = p.Seq
 	}
 	return true
 }
@@ -222,7 +222,7 @@ func (s Span) Mix(codecs mix.Codecs, out func(at Ticks, f *rotunda.Frame) error)
 		return out(zero+Ticks(f.Timestamp), f)
 	})
 	for _, packet := range s.packets[search(s.packets, s.From.Add(-warmUp)):] {
-		if p.push(packet.Voice, packet.Packet); p.err != nil {
+		if p.push(packet.Track, packet.Packet); p.err != nil {
 			break
 		}
 	}

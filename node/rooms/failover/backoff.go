@@ -5,9 +5,9 @@ import "time"
 const (
 	// claimFirst and claimMax bound the backoff between attempts to record a takeover in the log.
 	claimFirst, claimMax = 100 * time.Millisecond, 2 * time.Second
-	// VouchAfter is the minimum delay before a node reports an epoch that the log has not assigned
+	// ReportAfter is the minimum delay before a node reports an epoch that the log has not assigned
 	// (desired.Room.Unknown). Normally the epoch's owner reports it first.
-	VouchAfter = time.Second
+	ReportAfter = time.Second
 	// reportJitter is added to that delay, so that the receiving nodes do not all report at once.
 	reportJitter  = time.Second
 	reportWaitMax = 8 * time.Second
@@ -16,7 +16,7 @@ const (
 // ClaimWait returns the delay after attempt n (from 1) to record this node's takeover in the log.
 func ClaimWait(n int) time.Duration { return min(claimFirst<<min(n-1, 10), claimMax) }
 
-// VouchWait returns the delay before attempt n (from 1) to report another node's takeover. random is uniform in [0, 1).
-func VouchWait(n int, random float64) time.Duration {
-	return min((VouchAfter+time.Duration(random*float64(reportJitter)))<<min(n-1, 10), reportWaitMax)
+// ReportWait returns the delay before attempt n (from 1) to report another node's takeover. random is uniform in [0, 1).
+func ReportWait(n int, random float64) time.Duration {
+	return min((ReportAfter+time.Duration(random*float64(reportJitter)))<<min(n-1, 10), reportWaitMax)
 }

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// LookEvery is how often a standby checks that the home's program still arrives.
-	LookEvery = 25 * time.Millisecond
+	// CheckEvery is how often a standby checks that the home's program still arrives.
+	CheckEvery = 25 * time.Millisecond
 	// AfterMax is the longest time that an old program continues while waiting for the new one.
 	AfterMax = time.Second
 	// heldMax is how long a stalled home waits for a sign of another home if the log does not answer.
@@ -58,9 +58,9 @@ func (h *Home) Writes() bool { return h.writes }
 // stall.
 func (h *Home) Alone(alone bool) { h.alone = alone }
 
-// Take promotes a standby to home. It reports whether the role changed, in which case the caller must drop the mixer's
+// Promote promotes a standby to home. It reports whether the role changed, in which case the caller must drop the mixer's
 // buffered input.
-func (h *Home) Take(now time.Time) bool {
+func (h *Home) Promote(now time.Time) bool {
 	if h.writes {
 		return false
 	}
@@ -81,11 +81,11 @@ func (h *Home) Listen(now time.Time) { h.watch.Begin(now) }
 // Path records whether a working path to the other node exists.
 func (h *Home) Path(works bool) { h.watch.Path(works) }
 
-// Hear records a frame of the other node's program. speech is whether the frame names a source. A home stops if the
+// Receive records a frame of the other node's program. speech is whether the frame names a source. A home stops if the
 // epoch is higher than its own, and ignores frames of older epochs.
-func (h *Home) Hear(now time.Time, epoch rotunda.Epoch, speech bool) {
+func (h *Home) Receive(now time.Time, epoch rotunda.Epoch, speech bool) {
 	if h.writes {
-		h.Outdone(epoch)
+		h.Superseded(epoch)
 		return
 	}
 	h.watch.Frame(now, speech)
@@ -96,28 +96,28 @@ type Step struct {
 	Drop     bool // drop the mixer's buffered input, which is stale
 	Claim    bool // this standby has taken over: record that in the log, with retries
 	HandOver bool // this node is overloaded: hand the room to the standby through the log
-	Doubt    bool // this process stalled: check in the log who is home, then call Trust or Yield
+	Verify   bool // this process stalled: check in the log who is home, then call Trust or Yield
 	Write    bool // write the frames that are due, then call Due
 	Next     time.Time
 }
 
 // Rewatch reports whether Watches may have changed.
-func (s Step) Rewatch() bool { return s.Drop || s.Doubt }
+func (s Step) Rewatch() bool { return s.Drop || s.Verify }
 
 // Step returns what to do now. watching is whether the caller is subscribed to the other node's program.
 func (h *Home) Step(now time.Time, watching bool) Step {
 	switch {
 	case !h.writes:
 		if !watching || !h.watch.Stopped(now) {
-			return Step{Next: now.Add(LookEvery)}
+			return Step{Next: now.Add(CheckEvery)}
 		}
-		h.Take(now)
+		h.Promote(now)
 		return Step{Drop: true, Claim: true, Next: now}
 	case h.over:
 		return Step{Next: now.Add(rotunda.FrameDuration)}
 	case h.stalled(now): // also while suspended, so that repeated stalls lead to a handover
 		h.held, h.due = now.Add(heldMax), now
-		return Step{Doubt: true, HandOver: h.stalls.Stalled(now), Next: now}
+		return Step{Verify: true, HandOver: h.stalls.Stalled(now), Next: now}
 	case now.Before(h.held):
 		h.due = now.Add(rotunda.FrameDuration)
 		return Step{Next: h.due}
@@ -140,8 +140,8 @@ func (h *Home) stalled(now time.Time) bool {
 // Due records when the next frame is due.
 func (h *Home) Due(next time.Time) { h.due = next }
 
-// Rest records that the program is paused, so that the gap until the next Step does not count as a stall.
-func (h *Home) Rest() { h.due = time.Time{} }
+// Pause records that the program is paused, so that the gap until the next Step does not count as a stall.
+func (h *Home) Pause() { h.due = time.Time{} }
 
 // Trust records that the log still names this node as home.
 func (h *Home) Trust(now time.Time) {
@@ -153,8 +153,8 @@ func (h *Home) Trust(now time.Time) {
 // Yield records that another node is home.
 func (h *Home) Yield() { h.over = true }
 
-// Outdone records that a program of the given epoch has arrived, and reports whether this home stops because of it.
-func (h *Home) Outdone(epoch rotunda.Epoch) bool {
+// Superseded records that a program of the given epoch has arrived, and reports whether this home stops because of it.
+func (h *Home) Superseded(epoch rotunda.Epoch) bool {
 	if !h.writes || h.over || epoch <= h.epoch {
 		return false
 	}
@@ -162,8 +162,8 @@ func (h *Home) Outdone(epoch rotunda.Epoch) bool {
 	return true
 }
 
-// Worth reports whether to write a frame that is due. silence is whether the frame names no source.
-func (h *Home) Worth(now time.Time, silence bool) bool {
+// ShouldWrite reports whether to write a frame that is due. silence is whether the frame names no source.
+func (h *Home) ShouldWrite(now time.Time, silence bool) bool {
 	if h.over || silence && now.Before(h.hushed) {
 		return false
 	}

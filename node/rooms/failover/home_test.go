@@ -36,7 +36,7 @@ func begin(home bool) *clock {
 func TestStandbyTakesOver(t *testing.T) {
 	c := begin(false)
 	for at := time.Duration(0); at < time.Second; at += rotunda.FrameDuration {
-		c.home.Hear(c.now, 3, true)
+		c.home.Receive(c.now, 3, true)
 		c.until(at, true, func(s Step) {
 			if s.Claim || s.Write {
 				t.Fatalf("%v: %+v while the home's frames arrive", at, s)
@@ -58,15 +58,15 @@ func TestStandbyTakesOver(t *testing.T) {
 	if after := claimed.Sub(heard); after < 200*time.Millisecond || after > 300*time.Millisecond {
 		t.Errorf("taken over %v after the last frame", after)
 	}
-	if c.home.Worth(claimed.Add(hushMax-1), true) || !c.home.Worth(claimed.Add(hushMax), true) {
+	if c.home.ShouldWrite(claimed.Add(hushMax-1), true) || !c.home.ShouldWrite(claimed.Add(hushMax), true) {
 		t.Error("want silence suppressed for exactly hushMax")
 	}
-	c.home.Hear(c.now, 3, true) // a frame of the old home that was in flight
+	c.home.Receive(c.now, 3, true) // a frame of the old home that was in flight
 	if !c.home.Lingers(5) {
 		t.Error("a home stops for an older one")
 	}
-	c.home.Hear(c.now, 5, true)
-	if c.home.Worth(c.now, false) {
+	c.home.Receive(c.now, 5, true)
+	if c.home.ShouldWrite(c.now, false) {
 		t.Error("a home keeps writing beside a newer one")
 	}
 }
@@ -77,13 +77,13 @@ func TestStalledHome(t *testing.T) {
 	c := begin(true)
 	wrote := 0
 	c.until(6*time.Second, true, func(s Step) {
-		if wrote++; s.Doubt || !s.Write {
+		if wrote++; s.Verify || !s.Write {
 			t.Fatalf("%+v from a healthy home", s)
 		}
 	})
 	c.now = c.now.Add(150 * time.Millisecond)
 	stood := c.now
-	if s := c.home.Step(c.now, true); !s.Doubt || s.HandOver || !c.home.Watches(5) || c.home.Watches(3) {
+	if s := c.home.Step(c.now, true); !s.Verify || s.HandOver || !c.home.Watches(5) || c.home.Watches(3) {
 		t.Fatalf("%+v after 150 ms, watches the next %v and the last %v", s, c.home.Watches(5), c.home.Watches(3))
 	}
 	var again time.Time
@@ -108,7 +108,7 @@ func TestStalledHome(t *testing.T) {
 		t.Errorf("%+v after another stall", s)
 	}
 	c.now = c.now.Add(rotunda.FrameDuration + StallMax + 1) // while it is suspended
-	if s := c.home.Step(c.now, true); !s.Doubt {
+	if s := c.home.Step(c.now, true); !s.Verify {
 		t.Errorf("%+v: a stall while suspended was not detected", s)
 	}
 }
@@ -119,7 +119,7 @@ func TestWaits(t *testing.T) {
 			t.Errorf("claim %d after %v, want %v", n, got, want)
 		}
 	}
-	if first, later := VouchWait(1, .5), VouchWait(99, .5); first != 1500*time.Millisecond || later != reportWaitMax {
+	if first, later := ReportWait(1, .5), ReportWait(99, .5); first != 1500*time.Millisecond || later != reportWaitMax {
 		t.Errorf("reported after %v, later %v", first, later)
 	}
 }
@@ -132,7 +132,7 @@ func TestAHomeWithoutStandbyWritesThroughStalls(t *testing.T) {
 		c.home.Alone(alone)
 		c.now = c.now.Add(3 * StallMax)
 		late := c.home.Late(c.now)
-		if s := c.home.Step(c.now, false); late == alone || s.Doubt == alone || s.Write != alone {
+		if s := c.home.Step(c.now, false); late == alone || s.Verify == alone || s.Write != alone {
 			t.Errorf("alone %t: after a stall Late = %t and Step = %+v", alone, late, s)
 		}
 		c.home.Due(c.now.Add(rotunda.FrameDuration))

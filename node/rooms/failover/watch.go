@@ -72,13 +72,13 @@ const (
 // HandoverBackoff sets how long this node must be a room's home before it may hand the room over because of overload.
 // The time doubles with each handover, because moving a room between overloaded nodes only adds load. The zero value
 // has made no handover.
-type Terms struct {
+type HandoverBackoff struct {
 	least time.Duration
 	gave  time.Time
 }
 
 // Least returns the minimum time for a home that starts now.
-func (t *Terms) Least(now time.Time) time.Duration {
+func (t *HandoverBackoff) Least(now time.Time) time.Duration {
 	if t.gave.IsZero() || now.Sub(t.gave) > termMax {
 		return termMin
 	}
@@ -86,7 +86,7 @@ func (t *Terms) Least(now time.Time) time.Duration {
 }
 
 // Record records a handover.
-func (t *Terms) Record(now time.Time) { t.least, t.gave = t.Least(now), now }
+func (t *HandoverBackoff) Record(now time.Time) { t.least, t.gave = t.Least(now), now }
 
 // StallDetector decides when a home is too overloaded to keep a room. Such a home still writes between stalls, so its
 // standby does not take over, but remote input, especially the speakers' streams, may not recover before the next

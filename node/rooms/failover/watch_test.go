@@ -118,7 +118,7 @@ func TestStallDetector(t *testing.T) {
 
 // The time between handovers doubles while all nodes are overloaded, and resets after five minutes without one.
 func TestHandoverBackoff(t *testing.T) {
-	var terms Terms
+	var terms HandoverBackoff
 	now := time.Unix(1e9, 0)
 	for i, want := range []time.Duration{5, 10, 20, 40, 80, 160, 300, 300} {
 		if got := terms.Least(now); got != want*time.Second {

@@ -9,13 +9,13 @@ import (
 	"rotunda"
 )
 
-// Turnout maps rooms to their approximate listener counts. Its wire format is:
+// ListenerCounts maps rooms to their approximate listener counts. Its wire format is:
 //
 //	octets  field
 //	1       format: 1
 //	varint  when it was sent, in Unix milliseconds
 //	rest    each room: id (text), listeners (varint), in the order of their ids
-type Turnout map[rotunda.RoomID]int
+type ListenerCounts map[rotunda.RoomID]int
 
 // turnoutFormat is the version of the wire format.
 const turnoutFormat = 1
@@ -31,7 +31,7 @@ func Roughly(n int) int {
 }
 
 // Encode splits the counts into messages of at most sizeMax bytes. sizeMax must be at least 100.
-func (t Turnout) Encode(toldMs int64, sizeMax int) [][]byte {
+func (t ListenerCounts) Encode(toldMs int64, sizeMax int) [][]byte {
 	var all [][]byte
 	var b []byte
 	for _, id := range slices.Sorted(maps.Keys(t)) {
@@ -46,8 +46,8 @@ func (t Turnout) Encode(toldMs int64, sizeMax int) [][]byte {
 	return all
 }
 
-// DecodeTurnout reads what Encode wrote.
-func DecodeTurnout(b []byte) (Turnout, error) {
+// DecodeListenerCounts reads what Encode wrote.
+func DecodeListenerCounts(b []byte) (ListenerCounts, error) {
 	if len(b) == 0 || b[0] != turnoutFormat {
 		return nil, fmt.Errorf("%w: format", ErrMalformed)
 	}
@@ -56,7 +56,7 @@ func DecodeTurnout(b []byte) (Turnout, error) {
 	} else {
 		b = b[1+n:]
 	}
-	t, p := Turnout{}, parser{b: b}
+	t, p := ListenerCounts{}, parser{b: b}
 	for len(p.b) > 0 {
 		id := rotunda.RoomID(p.text(textMax))
 		n := p.count(0)

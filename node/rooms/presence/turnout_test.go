@@ -12,25 +12,25 @@ import (
 
 // Changing these bytes changes the protocol.
 func TestTurnoutIsGolden(t *testing.T) {
-	said := presence.Turnout{"k3v9": 300, "abcd": 0}
+	said := presence.ListenerCounts{"k3v9": 300, "abcd": 0}
 	const want = "01e807" + "0461626364" + "00" + "046b337639" + "ac02"
 	all := said.Encode(1000, 100)
 	if len(all) != 1 || hex.EncodeToString(all[0]) != want {
 		t.Errorf("encodes to %x, want %s", all, want)
 	}
-	if none := (presence.Turnout{}).Encode(1000, 100); len(none) != 0 {
+	if none := (presence.ListenerCounts{}).Encode(1000, 100); len(none) != 0 {
 		t.Errorf("empty counts encode to %d messages, want 0", len(none))
 	}
 }
 
 func TestTurnoutInManyMessages(t *testing.T) {
-	said, heard := presence.Turnout{}, presence.Turnout{}
+	said, heard := presence.ListenerCounts{}, presence.ListenerCounts{}
 	for i := range 5000 {
 		said[rotunda.RoomID(fmt.Sprintf("room%08d", i))] = i
 	}
 	all := said.Encode(1, 12<<10)
 	for _, b := range all {
-		part, err := presence.DecodeTurnout(b)
+		part, err := presence.DecodeListenerCounts(b)
 		if err != nil || len(b) > 12<<10 {
 			t.Fatalf("a message of %d octets: %v", len(b), err)
 		}
@@ -50,13 +50,13 @@ func TestRoughly(t *testing.T) {
 }
 
 func FuzzTurnout(f *testing.F) {
-	f.Add(presence.Turnout{"k3v9": 300}.Encode(1000, 100)[0])
+	f.Add(presence.ListenerCounts{"k3v9": 300}.Encode(1000, 100)[0])
 	f.Fuzz(func(t *testing.T, b []byte) {
-		said, err := presence.DecodeTurnout(b)
+		said, err := presence.DecodeListenerCounts(b)
 		if err != nil || len(said) == 0 {
 			return
 		}
-		again, err := presence.DecodeTurnout(said.Encode(0, len(b)+100)[0])
+		again, err := presence.DecodeListenerCounts(said.Encode(0, len(b)+100)[0])
 		if err != nil || !maps.Equal(said, again) {
 			t.Errorf("%v comes back as %v, %v", said, again, err)
 		}

@@ -28,15 +28,15 @@ const width, height = 480, 190
 
 // Config configures a Server.
 type Config struct {
-	URL   string                                       // public URL of this node, without a trailing slash
-	Pages []string                                     // origins that may embed a room, or "*"; empty: embedding is disabled
-	Look  func(id rotunda.RoomID) (preview.Card, bool) // returns false if the room does not exist or must not be disclosed
+	URL   string                                          // public URL of this node, without a trailing slash
+	Pages []string                                        // origins that may embed a room, or "*"; empty: embedding is disabled
+	Look  func(id rotunda.RoomID) (preview.Preview, bool) // returns false if the room does not exist or must not be disclosed
 	// Admitted replaces Look for the player of a private room. The caller of Player must have checked that the request
 	// has access to the room.
-	Admitted func(id rotunda.RoomID) (preview.Card, bool)
+	Admitted func(id rotunda.RoomID) (preview.Preview, bool)
 	// Replay finds a room that Look no longer lists but whose recording can still be played. It may be nil.
 	// It also finds private rooms, which only Player shows.
-	Replay func(r *http.Request, id rotunda.RoomID) (preview.Card, bool)
+	Replay func(r *http.Request, id rotunda.RoomID) (preview.Preview, bool)
 }
 
 // Server serves the embedded player and its oEmbed description. It is immutable.
@@ -69,7 +69,7 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 	}
 	var b bytes.Buffer
 	if err := page.Execute(&b, struct {
-		preview.Card
+		preview.Preview
 		Link, Status, Open, WordsJSON string
 		Live, Over                    bool
 		Words                         words
@@ -90,15 +90,15 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 	http.ServeContent(w, r, "", noTime, bytes.NewReader(b.Bytes()))
 }
 
-func (s Server) look(id rotunda.RoomID) (preview.Card, bool) {
+func (s Server) look(id rotunda.RoomID) (preview.Preview, bool) {
 	if len(s.Pages) == 0 {
-		return preview.Card{}, false
+		return preview.Preview{}, false
 	}
 	return s.Look(id)
 }
 
 // find is like look, but also finds replays that are no longer listed. It may read the log.
-func (s Server) find(r *http.Request, id rotunda.RoomID) (preview.Card, bool) {
+func (s Server) find(r *http.Request, id rotunda.RoomID) (preview.Preview, bool) {
 	c, ok := s.look(id)
 	if ok || len(s.Pages) == 0 || s.Replay == nil {
 		return c, ok

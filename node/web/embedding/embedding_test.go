@@ -16,13 +16,13 @@ const node = "https://fra-1.example.org"
 
 // newHandler returns the routes of a node that allows the given origins to embed its rooms.
 func newHandler(pages ...string) http.Handler {
-	rooms := map[rotunda.RoomID]preview.Card{
+	rooms := map[rotunda.RoomID]preview.Preview{
 		"tides": {Room: "tides", Title: `Tides & "<b>salt"`, Host: "Ada", State: room.Live, Language: "es"}, "over": {Room: "over", Title: "Over", State: room.Ended},
 		"later": {Room: "later", Title: "Later", State: room.Scheduled},
 	}
-	s := Server{Config{URL: node, Pages: pages, Look: func(id rotunda.RoomID) (preview.Card, bool) { c, ok := rooms[id]; return c, ok }}}
-	s.Replay = func(_ *http.Request, id rotunda.RoomID) (preview.Card, bool) {
-		return preview.Card{Room: id, Title: "Old", State: room.Ended}, id == "unlisted"
+	s := Server{Config{URL: node, Pages: pages, Look: func(id rotunda.RoomID) (preview.Preview, bool) { c, ok := rooms[id]; return c, ok }}}
+	s.Replay = func(_ *http.Request, id rotunda.RoomID) (preview.Preview, bool) {
+		return preview.Preview{Room: id, Title: "Old", State: room.Ended}, id == "unlisted"
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /embed/{room}", s.Player)

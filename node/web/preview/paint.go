@@ -86,7 +86,7 @@ func (p *painter) blank() ([]byte, error) {
 }
 
 // paint is the picture of a room. What no font here has is left out: the tags say it.
-func (p *painter) paint(c Card) ([]byte, error) {
+func (p *painter) paint(c Preview) ([]byte, error) {
 	to := p.ground()
 	w := wordsOf(c.Language)
 	if said, f := p.bold.drawable(w.live); f == nil || said != w.live {

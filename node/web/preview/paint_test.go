@@ -15,7 +15,7 @@ import (
 )
 
 // drawn is a picture of it, kept where `go test -artifacts` says.
-func drawn(t *testing.T, p *painter, name string, c Card) *image.Paletted {
+func drawn(t *testing.T, p *painter, name string, c Preview) *image.Paletted {
 	t.Helper()
 	b, err := p.paint(c)
 	if err != nil {
@@ -86,7 +86,7 @@ func TestWhatIsDrawn(t *testing.T) {
 	long.Title = "A very long title that goes on and on about tides, sandbanks, lighthouses, keepers of lighthouses and gulls"
 	for _, c := range []struct {
 		name string
-		card Card
+		card Preview
 		live bool
 	}{{"live", tides, true}, {"scheduled", scheduled, false}, {"ended", ended, false}, {"long", long, true}} {
 		m := drawn(t, p, c.name, c.card)

@@ -14,8 +14,8 @@ import (
 	"rotunda/control/room"
 )
 
-// Card is what is shown of one room. Two of the same room that are equal look alike.
-type Card struct {
+// Preview is what is shown of one room. Two of the same room that are equal look alike.
+type Preview struct {
 	Room      rotunda.RoomID
 	Title     string
 	Host      string // name; empty: not known
@@ -58,7 +58,7 @@ func wordsOf(language string) words {
 func with(words, what string) string { return strings.Replace(words, "{}", what, 1) }
 
 // state says whether the room is live, and if not, when.
-func (c Card) state(w words) string {
+func (c Preview) state(w words) string {
 	switch c.State {
 	case room.Live:
 		return w.live
@@ -74,7 +74,7 @@ func (c Card) state(w words) string {
 }
 
 // people says how many are there; nothing of a room where nobody can be.
-func (c Card) people(w words) string {
+func (c Preview) people(w words) string {
 	if c.State != room.Live {
 		return ""
 	}
@@ -86,10 +86,10 @@ func (c Card) people(w words) string {
 }
 
 // Invite is what a link to the room says.
-func (c Card) Invite() string { return wordsOf(c.Language).open }
+func (c Preview) Invite() string { return wordsOf(c.Language).open }
 
 // Describe is the card in one line. A name in a script of the other direction does not turn the line around (UAX #9).
-func (c Card) Describe() string {
+func (c Preview) Describe() string {
 	w := wordsOf(c.Language)
 	said := []string{c.state(w)}
 	if c.Host != "" {

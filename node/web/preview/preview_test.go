@@ -8,21 +8,21 @@ import (
 	"rotunda/control/room"
 )
 
-var tides = Card{Room: "k3v9q7m2x4ab", Title: "What the tide leaves behind", Host: "Ada", State: room.Live, OnStage: 3, Listeners: 412, Language: "en"}
+var tides = Preview{Room: "k3v9q7m2x4ab", Title: "What the tide leaves behind", Host: "Ada", State: room.Live, OnStage: 3, Listeners: 412, Language: "en"}
 
 func TestDescribe(t *testing.T) {
 	soon := time.Date(2026, 12, 24, 18, 0, 0, 0, time.FixedZone("", 3600))
 	for _, c := range []struct {
-		card Card
+		card Preview
 		want string
 	}{
 		{tides, "Live now · Hosted by \u2068Ada\u2069 · On stage: 3 · Listening: 412"},
-		{Card{State: room.Live, OnStage: 1}, "Live now · On stage: 1"},
-		{Card{State: room.Live, OnStage: 1, Host: "Ada", Locked: true, Language: "fr-CA"}, "En direct · Hôte : \u2068Ada\u2069 · Sur scène : 1 · Fermé"},
-		{Card{State: room.Scheduled, StartsAt: soon, Host: "Ada", OnStage: 1, Listeners: 4, Language: "es"}, "Empieza 2026-12-24 17:00 UTC · Anfitrión: \u2068Ada\u2069"},
-		{Card{State: room.Scheduled}, "Begins …"},
-		{Card{State: room.Ended, Host: "Ada", OnStage: 9, Listeners: 9, Language: "ar"}, "انتهت هذه الغرفة · المضيف: \u2068Ada\u2069"},
-		{Card{State: room.Ended, Host: "Ada\u202e\u2069\n evil", Language: "xx"}, "This room has ended · Hosted by \u2068Ada evil\u2069"},
+		{Preview{State: room.Live, OnStage: 1}, "Live now · On stage: 1"},
+		{Preview{State: room.Live, OnStage: 1, Host: "Ada", Locked: true, Language: "fr-CA"}, "En direct · Hôte : \u2068Ada\u2069 · Sur scène : 1 · Fermé"},
+		{Preview{State: room.Scheduled, StartsAt: soon, Host: "Ada", OnStage: 1, Listeners: 4, Language: "es"}, "Empieza 2026-12-24 17:00 UTC · Anfitrión: \u2068Ada\u2069"},
+		{Preview{State: room.Scheduled}, "Begins …"},
+		{Preview{State: room.Ended, Host: "Ada", OnStage: 9, Listeners: 9, Language: "ar"}, "انتهت هذه الغرفة · المضيف: \u2068Ada\u2069"},
+		{Preview{State: room.Ended, Host: "Ada\u202e\u2069\n evil", Language: "xx"}, "This room has ended · Hosted by \u2068Ada evil\u2069"},
 	} {
 		if got := c.card.Describe(); got != c.want {
 			t.Errorf("%+v: %q, want %q", c.card, got, c.want)

@@ -29,8 +29,8 @@ const (
 
 // Config is what a Server needs.
 type Config struct {
-	URL    string                               // of this node, as browsers have it, without a slash at the end
-	Look   func(id rotunda.RoomID) (Card, bool) // false: there is no such room, or it is not to be spoken of
+	URL    string                                  // of this node, as browsers have it, without a slash at the end
+	Look   func(id rotunda.RoomID) (Preview, bool) // false: there is no such room, or it is not to be spoken of
 	Logger *slog.Logger
 }
 
@@ -51,7 +51,7 @@ type Server struct {
 
 // picture is what was drawn of a card.
 type picture struct {
-	of   Card
+	of   Preview
 	png  []byte
 	etag string
 }
@@ -73,11 +73,11 @@ func (s *Server) once(draw func(*painter) ([]byte, error)) func() picture {
 			s.cfg.Logger.Error("cannot render a static preview image", "error", err)
 			return picture{}
 		}
-		return newPicture(Card{}, b)
+		return newPicture(Preview{}, b)
 	})
 }
 
-func newPicture(of Card, b []byte) picture {
+func newPicture(of Preview, b []byte) picture {
 	return picture{of: of, png: b, etag: `"` + digest(b) + `"`}
 }
 
@@ -87,7 +87,7 @@ func digest(b []byte) string {
 }
 
 // version is short and another one where the card is.
-func (c Card) version() string {
+func (c Preview) version() string {
 	return digest(fmt.Appendf(nil, "%+v", c))[:versionLength]
 }
 
@@ -144,7 +144,7 @@ func serve(w http.ResponseWriter, r *http.Request, p picture, fresh time.Duratio
 }
 
 // pictureOf is the room's picture: the one that is kept, a new one, or, where too many are wanted, the nearest to it that there is.
-func (s *Server) pictureOf(c Card) picture {
+func (s *Server) pictureOf(c Preview) picture {
 	known, ok := s.lookUp(c.Room)
 	if ok && known.of == c {
 		return known

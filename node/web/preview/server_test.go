@@ -17,11 +17,11 @@ import (
 )
 
 // served is a Server over rooms, and what answers its addresses.
-func served(t *testing.T, rooms map[rotunda.RoomID]Card) (*Server, http.Handler) {
+func served(t *testing.T, rooms map[rotunda.RoomID]Preview) (*Server, http.Handler) {
 	t.Helper()
 	s := New(Config{
 		URL:    "https://fra-1.example.org",
-		Look:   func(id rotunda.RoomID) (Card, bool) { c, ok := rooms[id]; return c, ok },
+		Look:   func(id rotunda.RoomID) (Preview, bool) { c, ok := rooms[id]; return c, ok },
 		Logger: slog.New(slog.DiscardHandler),
 	})
 	mux := http.NewServeMux()
@@ -42,7 +42,7 @@ func get(h http.Handler, target string, header http.Header) (*http.Response, []b
 }
 
 func TestPictures(t *testing.T) {
-	rooms := map[rotunda.RoomID]Card{tides.Room: tides}
+	rooms := map[rotunda.RoomID]Preview{tides.Room: tides}
 	_, h := served(t, rooms)
 	for target, status := range map[string]int{"/card.png": 200, "/r/k3v9q7m2x4ab/card.png": 200, "/r/k3v9q7m2x4ab/card.png?v=old": 200, "/r/nosuchroom/card.png": 404} {
 		r, b := get(h, target, nil)
@@ -80,7 +80,7 @@ func TestCover(t *testing.T) {
 }
 
 func TestDrawingIsBounded(t *testing.T) {
-	rooms := map[rotunda.RoomID]Card{}
+	rooms := map[rotunda.RoomID]Preview{}
 	for i := range 20 {
 		c := tides
 		c.Room = rotunda.RoomID(fmt.Sprintf("room%d", i))
@@ -131,7 +131,7 @@ func TestFewPicturesAreKept(t *testing.T) {
 }
 
 func TestTags(t *testing.T) {
-	s, _ := served(t, map[rotunda.RoomID]Card{tides.Room: tides})
+	s, _ := served(t, map[rotunda.RoomID]Preview{tides.Room: tides})
 	for id, want := range map[rotunda.RoomID][]string{
 		tides.Room: {
 			`<meta property="og:url" content="https://fra-1.example.org/r/k3v9q7m2x4ab" />`, `<meta property="og:title" content="What the tide leaves behind" />`,

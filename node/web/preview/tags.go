@@ -45,7 +45,7 @@ func (p page) tags() string {
 }
 
 // pageOf is the page of a room that is shown. The picture's address has what it shows in it, so that a changed one is fetched anew.
-func pageOf(base string, c Card) page {
+func pageOf(base string, c Preview) page {
 	link := base + "/r/" + string(c.Room)
 	return page{url: link, title: plain(c.Title), description: c.Describe(), picture: link + "/card.png?v=" + c.version()}
 }
