@@ -22,11 +22,11 @@ import (
 )
 
 var (
-	// ErrUnknownEndpoint: there is none of that id, or this node's configuration does not have it.
+	// ErrUnknownEndpoint means that the endpoint does not exist or is not in this node's configuration.
 	ErrUnknownEndpoint = errors.New("no such endpoint")
-	// ErrConfigured: the endpoint is one of the configuration, and changed there.
+	// ErrConfigured means that the endpoint is defined in the configuration and can only be changed there.
 	ErrConfigured = errors.New("the endpoint is in the configuration: change it there")
-	// ErrEndpoint wraps what is wrong with an endpoint that is to be made.
+	// ErrEndpoint is wrapped by the validation errors for a new endpoint.
 	ErrEndpoint = errors.New("not an endpoint for webhooks")
 )
 
@@ -46,7 +46,7 @@ type Status struct {
 	UpdateAt *time.Time     `json:"at,omitempty" doc:"When the delivering node reported this status."`
 }
 
-// List returns the endpoints that this node knows, by id.
+// List returns the endpoints known to this node, sorted by ID.
 func (h *Hooks) List() []Status {
 	all := map[string]Status{}
 	h.mu.Lock()
@@ -71,7 +71,7 @@ func (h *Hooks) List() []Status {
 	return out
 }
 
-// add adds what is known of one of the endpoint's lanes. The first is that of rooms that may be anywhere.
+// add merges one of the endpoint's lanes into the status. The lane of unrestricted rooms comes first.
 func (s *Status) add(l queue.Lane) {
 	if s.State == "new" {
 		s.State, s.Sender, s.UpdateAt = "ok", l.Sender, &l.Heard
@@ -88,7 +88,8 @@ func (s *Status) add(l queue.Lane) {
 	s.Since, s.Reason = &l.Failing, l.Reason
 }
 
-// Make adds an endpoint and returns it with its secret, which is shown this once. Errors wrap ErrEndpoint or ErrUnavailable.
+// Make creates an endpoint and returns its ID and secret. The secret is shown only once. Errors wrap ErrEndpoint or
+// ErrUnavailable.
 func (h *Hooks) Make(ctx context.Context, by rotunda.UserID, address string, events []string) (id, secret string, err error) {
 	if err := CheckURL(address, nil); err != nil {
 		return "", "", err
@@ -107,8 +108,8 @@ func (h *Hooks) Make(ctx context.Context, by rotunda.UserID, address string, eve
 	return id, secret, err
 }
 
-// CheckURL reports what is wrong with the address of an endpoint that may be in some private networks; the error wraps ErrEndpoint. Only such an
-// endpoint may be http.
+// CheckURL validates the URL of an endpoint that is allowed to use the given private networks. Plain HTTP is accepted
+// only if networks is not empty. The error wraps ErrEndpoint.
 func CheckURL(address string, networks []netip.Prefix) error {
 	u, err := url.Parse(address)
 	switch {
@@ -123,7 +124,7 @@ func CheckURL(address string, networks []netip.Prefix) error {
 	return nil
 }
 
-// CheckEvents reports a type of events that there is not; the error wraps ErrEndpoint.
+// CheckEvents returns an error wrapping ErrEndpoint if an event type is unknown.
 func CheckEvents(events []string) error {
 	for _, e := range events {
 		if !slices.Contains(room.EventTypes(), room.EventType(e)) {
@@ -133,7 +134,8 @@ func CheckEvents(events []string) error {
 	return nil
 }
 
-// Renew gives an endpoint that Make made a new secret and returns it. The one before goes on signing too, until the next time. Errors are those of Remove.
+// Renew rotates the secret of an endpoint created by Make and returns the new one. Messages are also signed with the
+// previous secret until the next rotation. It returns the same errors as Remove.
 func (h *Hooks) Renew(ctx context.Context, id string) (secret string, err error) {
 	secret = NewSecret()
 	err = h.store.write(ctx, func(s *queue.State, _ time.Time) (f queue.Fact, err error) {
@@ -147,7 +149,7 @@ func (h *Hooks) Renew(ctx context.Context, id string) (secret string, err error)
 	return secret, err
 }
 
-// notMade is why an endpoint cannot be changed by the API.
+// notMade returns the error for an endpoint that was not created through the API.
 func (h *Hooks) notMade(id string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -157,7 +159,7 @@ func (h *Hooks) notMade(id string) error {
 	return ErrUnknownEndpoint
 }
 
-// Remove takes an endpoint away that Make made. Errors: ErrUnknownEndpoint, ErrConfigured, ErrUnavailable.
+// Remove deletes an endpoint created by Make. Errors: ErrUnknownEndpoint, ErrConfigured, ErrUnavailable.
 func (h *Hooks) Remove(ctx context.Context, id string) error {
 	return h.store.write(ctx, func(s *queue.State, _ time.Time) (f queue.Fact, err error) {
 		if _, made := s.Endpoints[id]; !made {
@@ -167,8 +169,9 @@ func (h *Hooks) Remove(ctx context.Context, id string) error {
 	})
 }
 
-// Replay has what waits for an endpoint sent now, also where it has answered 410, and with a room that room's events after a number once more: one by
-// one as far as the log has them. Errors: ErrUnknownEndpoint, ErrUnavailable.
+// Replay retries an endpoint's pending deliveries immediately, even if it has responded with 410. If a room is given,
+// Replay also resends its events after the sequence number after, individually if the log still has them. Errors:
+// ErrUnknownEndpoint, ErrUnavailable.
 func (h *Hooks) Replay(ctx context.Context, id string, of rotunda.RoomID, after uint64) error {
 	lane := queue.LaneOf(id, nil)
 	if of != "" {
@@ -182,7 +185,7 @@ func (h *Hooks) Replay(ctx context.Context, id string, of rotunda.RoomID, after 
 	made := h.target(id) != nil
 	err := h.store.write(ctx, func(s *queue.State, _ time.Time) (f queue.Fact, err error) {
 		if _, known := s.Lanes[lane]; !known && of == "" && made {
-			return f, errMoot // it is new: nothing waits
+			return f, errMoot // a new endpoint has no pending deliveries
 		} else if !known {
 			return f, ErrUnknownEndpoint
 		}
@@ -195,7 +198,7 @@ func (h *Hooks) Replay(ctx context.Context, id string, of rotunda.RoomID, after 
 	return err
 }
 
-// target is an endpoint that this node can send to; nil: it cannot.
+// target returns the endpoint with the given ID, or nil if this node cannot send to it.
 func (h *Hooks) target(id string) *target {
 	h.mu.Lock()
 	t := cmp.Or(h.named[id], h.made[id])
@@ -204,14 +207,14 @@ func (h *Hooks) target(id string) *target {
 		return t
 	}
 	h.store.look(func(s *queue.State) {
-		if e, ok := s.Endpoints[id]; ok { // it was made a moment ago
+		if e, ok := s.Endpoints[id]; ok { // created too recently to be in h.made
 			t = newTarget(id, targetOf(e))
 		}
 	})
 	return t
 }
 
-// Tried is what came of one test message.
+// Tried is the result of a test message.
 type Tried struct {
 	Status   int     `json:"status" example:"204" doc:"The HTTP status code, or 0 if there was no response."`
 	Accepted bool    `json:"accepted" doc:"Whether the endpoint accepted the message."`
@@ -219,7 +222,7 @@ type Tried struct {
 	Reason   string  `json:"reason,omitempty" example:"it answers 401: check that both sides have the same secret" doc:"The cause of the failure and how to fix it."`
 }
 
-// Test sends an endpoint a signed message of type test, once. Error: ErrUnknownEndpoint.
+// Test sends one signed message of type "test" to an endpoint, without retrying. Error: ErrUnknownEndpoint.
 func (h *Hooks) Test(ctx context.Context, id string) (Tried, error) {
 	t := h.target(id)
 	if t == nil {
@@ -238,7 +241,7 @@ func (h *Hooks) Test(ctx context.Context, id string) (Tried, error) {
 	return out, nil
 }
 
-// explain says why an endpoint has not taken a message, and what to do about it. err is why there is no answer.
+// explain describes why a delivery failed and how to fix it. err is the transport error if there was no response.
 func explain(a queue.Answer, err error) string {
 	var name *net.DNSError
 	var certificate *x509.UnknownAuthorityError

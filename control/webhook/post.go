@@ -17,23 +17,23 @@ import (
 )
 
 const (
-	// answerMax is how long an endpoint may take to answer.
+	// answerMax is the timeout for an endpoint's response.
 	answerMax = 20 * time.Second
-	// saidMax is how much of an answer is read, so that the connection can be used again.
+	// saidMax is the number of response body bytes drained so that the connection can be reused.
 	saidMax = 16 << 10
 )
 
-// ErrPrivate: the endpoint's name leads to an address inside the operator's own network, which its configuration does not name.
+// ErrPrivate means that the endpoint's host resolves to a private address outside its configured networks.
 var ErrPrivate = errors.New("a private address that the endpoint's networks do not name")
 
-// inside lists networks that are nobody's public server, besides those that netip knows as private, local or multicast.
+// inside lists non-public networks in addition to those that netip classifies as private, local or multicast.
 var inside = []netip.Prefix{
 	netip.MustParsePrefix("0.0.0.0/8"), netip.MustParsePrefix("100.64.0.0/10"), netip.MustParsePrefix("192.0.0.0/24"), netip.MustParsePrefix("198.18.0.0/15"),
 	netip.MustParsePrefix("240.0.0.0/4"), netip.MustParsePrefix("64:ff9b::/96"), netip.MustParsePrefix("64:ff9b:1::/48"), netip.MustParsePrefix("2002::/16"),
 	netip.MustParsePrefix("2001::/32"), netip.MustParsePrefix("fec0::/10"),
 }
 
-// allowed reports whether an endpoint may be at an address.
+// allowed reports whether a is a public address or belongs to one of the given networks.
 func allowed(a netip.Addr, networks []netip.Prefix) bool {
 	a = a.Unmap().WithZone("")
 	for _, n := range networks {
@@ -49,8 +49,8 @@ func allowed(a netip.Addr, networks []netip.Prefix) bool {
 	return a.IsGlobalUnicast() && !a.IsPrivate()
 }
 
-// newClient returns what sends to one endpoint: no redirects, no proxy, and no address that is not allowed. The address is looked at
-// when the name has been resolved, so that the name can promise nothing.
+// newClient returns the HTTP client for one endpoint. It follows no redirects, uses no proxy and dials only allowed
+// addresses. The address is checked after name resolution, so DNS cannot bypass the check.
 func newClient(networks []netip.Prefix) *http.Client {
 	dialer := &net.Dialer{Timeout: answerMax, Control: func(_, address string, _ syscall.RawConn) error {
 		a, err := netip.ParseAddrPort(address)
@@ -72,13 +72,13 @@ func newClient(networks []netip.Prefix) *http.Client {
 	}
 }
 
-// message is one event on its way.
+// message is the ID and body of one webhook request.
 type message struct {
 	id   string
 	body []byte
 }
 
-// post sends a message once. The error says why there is no answer.
+// post makes one attempt to deliver a message. It returns an error only if there was no response.
 func (t *target) post(ctx context.Context, now time.Time, m message) (queue.Answer, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, t.URL, bytes.NewReader(m.body))
 	if err != nil {
@@ -92,11 +92,11 @@ func (t *target) post(ctx context.Context, now time.Time, m message) (queue.Answ
 		return queue.Answer{}, err
 	}
 	defer resp.Body.Close()
-	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, saidMax)) // what it says besides is nothing to us
+	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, saidMax)) // only the status and headers matter
 	return queue.Answer{Status: resp.StatusCode, RetryAfter: retryAfter(resp.Header.Get("Retry-After"), now)}, nil
 }
 
-// retryAfter reads the header: seconds, or a date (RFC 9110 §10.2.3).
+// retryAfter parses a Retry-After header, which holds seconds or a date (RFC 9110 §10.2.3).
 func retryAfter(s string, now time.Time) time.Duration {
 	if n, err := strconv.ParseUint(s, 10, 31); err == nil {
 		return time.Duration(n) * time.Second

@@ -19,37 +19,37 @@ import (
 )
 
 const (
-	// markEvery is how often a sender writes down how far its endpoint is, where that has changed, and heartbeat where it has not.
+	// markEvery is the interval between checkpoints while there is progress. heartbeat is the interval while there is none.
 	markEvery = time.Second
 	heartbeat = time.Minute
-	// toldMax is how many rooms a sender remembers that have nothing to tell. Of others it asks the log.
+	// toldMax is the size above which idle rooms are evicted from post.told. Their progress is then read from the log.
 	toldMax = 10_000
 )
 
-// errLost: another node sends now.
+// errLost means that another node has taken over the lane.
 var errLost = errors.New("another node sends")
 
-// errNotTaken: the endpoint has not taken a message.
+// errNotTaken means that the endpoint did not accept a message.
 var errNotTaken = errors.New("not taken")
 
-// post sends one lane of an endpoint.
+// post is the sender for one lane of an endpoint.
 type post struct {
 	hooks *Hooks
 	id    queue.LaneID
 	to    *target
-	wake  chan struct{} // capacity 1, a token when there may be something to send; never closed
+	wake  chan struct{} // capacity 1; signals that there may be work; never closed
 
 	mu      sync.Mutex // guards the rest
 	queue   *queue.Queue
 	reached uint64                    // revision up to which the log was read
-	told    map[rotunda.RoomID]uint64 // how far the endpoint knows rooms, as far as this node remembers
+	told    map[rotunda.RoomID]uint64 // cache of the last delivered sequence number per room
 	log     string
-	moved   bool // since the last mark
+	moved   bool // there are changes since the last checkpoint
 	failing time.Time
 	reason  string
 }
 
-// send tells an endpoint what happens until ctx ends, another node does, or the log has to be read anew.
+// send delivers a lane's events until ctx ends, another node takes over, or the log must be read again.
 func (h *Hooks) send(ctx context.Context, id queue.LaneID, of *target) {
 	p := &post{hooks: h, id: id, to: of, wake: make(chan struct{}, 1), told: map[rotunda.RoomID]uint64{}}
 	if err := p.begin(ctx); err != nil {
@@ -83,12 +83,12 @@ func (h *Hooks) send(ctx context.Context, id queue.LaneID, of *target) {
 	}
 }
 
-// giveBack lets another node go on at once, from where this one ends.
+// giveBack saves the progress and releases the lane, so that another node can resume immediately.
 func (p *post) giveBack(ctx context.Context) {
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeMax)
 	defer cancel()
 	if p.moved && p.mark(last, nil) != nil {
-		return // the others find out by themselves
+		return // other nodes will detect that the sender is gone
 	}
 	_ = p.hooks.store.write(last, func(s *queue.State, _ time.Time) (f queue.Fact, err error) {
 		if s.Lanes[p.id].Sender != p.hooks.cfg.Node {
@@ -98,7 +98,7 @@ func (p *post) giveBack(ctx context.Context) {
 	})
 }
 
-// begin makes the queue of what the chain says.
+// begin builds the queue from the lane's checkpoint in the webhook stream.
 func (p *post) begin(ctx context.Context) error {
 	var lane queue.Lane
 	p.hooks.store.look(func(s *queue.State) {
@@ -119,7 +119,7 @@ func (p *post) begin(ctx context.Context) error {
 	if left == nil {
 		left = map[rotunda.RoomID]uint64{}
 	}
-	if lane.Log != log || now < lane.UpTo { // it was put back from a backup and counts anew: rooms that go on are told of once more
+	if lane.Log != log || now < lane.UpTo { // a restore from backup reset the revisions, so resend the active rooms
 		p.reached = now
 		listed, err := rooms.RoomsNow(ctx)
 		if err != nil {
@@ -155,7 +155,7 @@ func (p *post) mine(ctx context.Context, room rotunda.RoomID) bool {
 	return !room.Fenced()
 }
 
-// add takes in what was appended to the rooms' logs up to a revision.
+// add queues the events appended to the rooms' logs up to the revision upTo.
 func (p *post) add(ctx context.Context, upTo uint64, heads []eventlog.Head) error {
 	for _, head := range heads {
 		if !p.mine(ctx, head.Room) {
@@ -164,7 +164,7 @@ func (p *post) add(ctx context.Context, upTo uint64, heads []eventlog.Head) erro
 		if !p.more(head) {
 			after, sure, err := p.hooks.cfg.Rooms.At(ctx, head.Room, p.reached)
 			if err != nil {
-				return err // and all of it comes again
+				return err // the whole batch will be read again
 			}
 			if !sure {
 				after = 0
@@ -185,7 +185,7 @@ func (p *post) add(ctx context.Context, upTo uint64, heads []eventlog.Head) erro
 	return nil
 }
 
-// more adds what has happened in a room, where this node remembers how far the endpoint knows it.
+// more queues a room's new events if this node knows the room's delivery progress, and reports whether it does.
 func (p *post) more(head eventlog.Head) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -200,11 +200,11 @@ func (p *post) more(head eventlog.Head) bool {
 func (p *post) nudge() {
 	select {
 	case p.wake <- struct{}{}:
-	default: // there is a token
+	default: // a wakeup is already pending
 	}
 }
 
-// dispatch has what is due sent, some rooms at a time.
+// dispatch starts the deliveries that are due, for several rooms concurrently.
 func (p *post) dispatch(ctx context.Context) error {
 	var sending sync.WaitGroup
 	defer sending.Wait()
@@ -230,7 +230,7 @@ func (p *post) dispatch(ctx context.Context) error {
 	}
 }
 
-// tell sends what has happened in one room, one event after the other, as long as the endpoint takes them.
+// tell delivers one room's events in order and stops at the first one that the endpoint does not accept.
 func (p *post) tell(ctx context.Context, job queue.Job) {
 	h := p.hooks
 	err := h.cfg.Rooms.Changes(ctx, job.Room, job.After, job.Want, func(c control.Change) error {
@@ -245,7 +245,7 @@ func (p *post) tell(ctx context.Context, job queue.Job) {
 		p.told[job.Room], p.moved = c.State.Seq, true
 		return nil
 	})
-	if errors.Is(err, control.ErrUnknownRoom) || errors.As(err, new(*control.Outside)) { // there is nothing to tell any more, or not by this node
+	if errors.Is(err, control.ErrUnknownRoom) || errors.As(err, new(*control.Outside)) { // the room is gone or outside this node's region
 		p.mu.Lock()
 		p.queue.Told(job, job.Want)
 		p.mu.Unlock()
@@ -261,12 +261,14 @@ func (p *post) tell(ctx context.Context, job queue.Job) {
 	p.nudge()
 }
 
-// wanted reports whether an endpoint takes a change. Who takes only some events is told whole states too: what they missed may be among them.
+// wanted reports whether a change passes an endpoint's event filter. Snapshots always pass, because they may replace
+// events that the endpoint subscribed to.
 func wanted(events []string, c control.Change) bool {
 	return len(events) == 0 || c.Event.Type == "" || slices.Contains(events, string(c.Event.Type))
 }
 
-// messageID is the same whenever the same is sent. A whole state is another message than the event that led to it.
+// messageID returns an ID that is stable across retries. A snapshot and the event with the same sequence number have
+// different IDs.
 func messageID(c control.Change) string {
 	if c.Event.Type == "" {
 		return fmt.Sprintf("%s_%d_state", c.State.ID, c.State.Seq)
@@ -274,7 +276,7 @@ func messageID(c control.Change) string {
 	return fmt.Sprintf("%s_%d", c.State.ID, c.State.Seq)
 }
 
-// sendOne sends one message once.
+// sendOne makes one attempt to deliver a change and records the result.
 func (p *post) sendOne(ctx context.Context, job queue.Job, c control.Change) error {
 	h := p.hooks
 	body, err := h.cfg.Encode(c, BodyMax)
@@ -307,7 +309,7 @@ func (p *post) sendOne(ctx context.Context, job queue.Job, c control.Change) err
 	return errNotTaken
 }
 
-// keepMarks writes down how far the endpoint is, and takes up what an operator wants sent again.
+// keepMarks periodically checkpoints the delivery progress and starts the replays that operators request.
 func (p *post) keepMarks(ctx context.Context) error {
 	tick := time.NewTicker(markEvery)
 	defer tick.Stop()
@@ -334,10 +336,10 @@ func (p *post) keepMarks(ctx context.Context) error {
 			}
 			if err == nil {
 				written = p.hooks.cfg.Now()
-			} // else the next one says it
+			} // otherwise the next checkpoint includes this progress
 		}
 		p.hooks.measure()
-		select { // not sooner: a mark for each message would cost as much as the message
+		select { // rate limit: a checkpoint per message would cost as much as the delivery
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-tick.C:
@@ -345,7 +347,7 @@ func (p *post) keepMarks(ctx context.Context) error {
 	}
 }
 
-// again puts rooms back that an operator wants told once more. The empty room stands for all that waits, now.
+// again queues the replays that an operator requested. An empty room ID retries all pending deliveries immediately.
 func (p *post) again(ctx context.Context, rooms map[rotunda.RoomID]uint64) error {
 	for room, after := range rooms {
 		want := uint64(0)
@@ -367,7 +369,7 @@ func (p *post) again(ctx context.Context, rooms map[rotunda.RoomID]uint64) error
 	return nil
 }
 
-// mark writes down how far the endpoint is.
+// mark writes a checkpoint of the delivery progress. done lists the replays that have been started.
 func (p *post) mark(ctx context.Context, done map[rotunda.RoomID]uint64) error {
 	p.mu.Lock()
 	m := p.queue.Mark()
@@ -388,7 +390,7 @@ func (p *post) mark(ctx context.Context, done map[rotunda.RoomID]uint64) error {
 	return err
 }
 
-// measure says what waits, of all that this node sends.
+// measure updates the backlog and failure metrics for all lanes that this node sends.
 func (h *Hooks) measure() {
 	h.mu.Lock()
 	senders := slices.Collect(maps.Values(h.senders))
@@ -397,7 +399,7 @@ func (h *Hooks) measure() {
 	for _, p := range senders {
 		p.mu.Lock()
 		waiting += p.queue.Waiting()
-		if !p.failing.IsZero() && !p.queue.Ended() { // who wants no more fails nobody
+		if !p.failing.IsZero() && !p.queue.Ended() { // an unsubscribed endpoint does not count as failing
 			longest = max(longest, h.cfg.Now().Sub(p.failing))
 		}
 		p.mu.Unlock()

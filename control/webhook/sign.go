@@ -14,23 +14,23 @@ import (
 	"time"
 )
 
-// Prefixes of secrets, and their bounds in bytes, by Standard Webhooks 1.0.
+// Secret prefixes and length limits in bytes, as defined by Standard Webhooks 1.0.
 const (
-	sharedPrefix  = "whsec_" // HMAC-SHA256: the receiver has the same
-	privatePrefix = "whsk_"  // ed25519: the receiver has the public half
+	sharedPrefix  = "whsec_" // HMAC-SHA256; the receiver has the same secret
+	privatePrefix = "whsk_"  // ed25519; the receiver has the public key
 	publicPrefix  = "whpk_"
 
 	sharedMin, sharedMax = 24, 64
 )
 
-// Secret signs what an endpoint gets.
+// Secret is a key for signing webhook messages.
 type Secret struct {
 	shared  []byte
 	private ed25519.PrivateKey
 }
 
-// ParseSecret reads a secret as Standard Webhooks writes it: whsec_ and a shared secret of 24 to 64 bytes, or whsk_ and an ed25519 private key, both
-// in base64. The error does not repeat it.
+// ParseSecret parses a secret in Standard Webhooks format: whsec_ followed by a shared secret of 24 to 64 bytes, or
+// whsk_ followed by an ed25519 private key, both in base64. Errors never include the secret.
 func ParseSecret(s string) (Secret, error) {
 	s = strings.TrimSpace(s)
 	text, shared := strings.CutPrefix(s, sharedPrefix)
@@ -54,21 +54,21 @@ func ParseSecret(s string) (Secret, error) {
 	return Secret{}, fmt.Errorf("an ed25519 key has %d or %d bytes, not %d", ed25519.SeedSize, ed25519.PrivateKeySize, len(b))
 }
 
-// NewSecret makes a shared secret.
+// NewSecret generates a shared secret.
 func NewSecret() string {
 	b := make([]byte, 32)
 	_, _ = rand.Read(b) // never fails
 	return sharedPrefix + base64.StdEncoding.EncodeToString(b)
 }
 
-// NewPrivateSecret makes an ed25519 key, and returns what the receiver checks signatures with.
+// NewPrivateSecret generates an ed25519 key pair. The receiver verifies signatures with the public key.
 func NewPrivateSecret() (secret, public string) {
 	seed := make([]byte, ed25519.SeedSize)
 	_, _ = rand.Read(seed) // never fails
 	return privatePrefix + base64.StdEncoding.EncodeToString(seed), Secret{private: ed25519.NewKeyFromSeed(seed)}.Public()
 }
 
-// Public is what the receiver needs to check an ed25519 signature; empty for a shared secret.
+// Public returns the ed25519 public key, or "" for a shared secret.
 func (s Secret) Public() string {
 	if s.private == nil {
 		return ""
@@ -76,7 +76,7 @@ func (s Secret) Public() string {
 	return publicPrefix + base64.StdEncoding.EncodeToString(s.private.Public().(ed25519.PublicKey))
 }
 
-// sign returns the signature of a message with its version.
+// sign returns the signature of a message, prefixed with its version.
 func (s Secret) sign(message []byte) string {
 	if s.private != nil {
 		return "v1a," + base64.StdEncoding.EncodeToString(ed25519.Sign(s.private, message))
@@ -86,7 +86,8 @@ func (s Secret) sign(message []byte) string {
 	return "v1," + base64.StdEncoding.EncodeToString(h.Sum(nil))
 }
 
-// sign sets the headers of a message: one signature for each secret, so that a receiver accepts it while they change.
+// sign sets the signature headers of a message. It signs with every secret, so that receivers can verify the message
+// during a rotation.
 func sign(h http.Header, secrets []Secret, id string, now time.Time, body []byte) {
 	stamp := strconv.FormatInt(now.Unix(), 10)
 	message := append([]byte(id+"."+stamp+"."), body...)

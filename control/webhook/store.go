@@ -17,42 +17,43 @@ import (
 	"rotunda/control/webhook/queue"
 )
 
-// Chain is the name of the endpoints' chain in the control log. No room has it: rooms' names hold letters and digits alone.
+// Chain is the name of the webhook stream in the control log. It cannot collide with a room ID, which has only letters
+// and digits.
 const Chain rotunda.RoomID = "_webhooks"
 
 const (
 	writeMax   = 2 * time.Second
 	retryWait  = 100 * time.Millisecond
 	brokenWait = 5 * time.Second
-	// attemptsMax is how often a write is tried again because other nodes were faster.
+	// attemptsMax is the maximum number of attempts for a write that conflicts with other nodes.
 	attemptsMax = 16
-	// foldEvery is after how many facts the chain shrinks to its state.
+	// foldEvery is the number of entries between compactions of the stream.
 	foldEvery = 500
-	stateMax  = 32 << 20 // bytes of a state that is unpacked
+	stateMax  = 32 << 20 // maximum size of the decompressed state, in bytes
 )
 
-// ErrUnavailable: the control log cannot be reached.
+// ErrUnavailable means that the control log cannot be reached.
 var ErrUnavailable = errors.New("the control log is not available")
 
-// ErrUnknownOutcome: the control log did not answer; what was asked for may have happened.
+// ErrUnknownOutcome means that the control log did not respond, so the write may or may not have been applied.
 var ErrUnknownOutcome = errors.New("the outcome is not known")
 
-// errMoot: what was to be written is not true any more.
+// errMoot means that a write is unnecessary in the current state.
 var errMoot = errors.New("another node was faster")
 
-// store is this node's view of the chain.
+// store is this node's replica of the webhook stream.
 type store struct {
 	now     func() time.Time
 	alike   func() bool
-	report  func(error)      // of what the next write or look puts right
-	ready   chan struct{}    // closed when the chain has been read
+	report  func(error)      // reports errors that the next write or read recovers from
+	ready   chan struct{}    // closed after the initial read of the stream
 	writing chan struct{}    // capacity 1: one write at a time; never closed
-	copy    eventlog.Replica // of the chain, which makes state; its lock is mu
+	copy    eventlog.Replica // builds state from the stream; uses mu as its lock
 
 	mu      sync.Mutex // guards the rest
 	state   *queue.State
 	loaded  bool
-	changed chan struct{} // closed and replaced with every fact
+	changed chan struct{} // closed and replaced on every change
 }
 
 func newStore(log eventlog.Log, now func() time.Time, alike func() bool, report func(error)) *store {
@@ -64,7 +65,7 @@ func newStore(log eventlog.Log, now func() time.Time, alike func() bool, report 
 		Report: func(what string, err error) { report(fmt.Errorf("%s: %w", what, err)) },
 		Apply: func(e eventlog.Entry) {
 			var f queue.Fact
-			if json.Unmarshal(e.Data, &f) == nil { // else it is of a newer version
+			if json.Unmarshal(e.Data, &f) == nil { // skip entries from a newer version
 				s.state.Apply(f)
 			}
 			s.tell()
@@ -82,7 +83,7 @@ func newStore(log eventlog.Log, now func() time.Time, alike func() bool, report 
 	return s
 }
 
-// run follows the chain until ctx ends.
+// run follows the stream until ctx ends.
 func (s *store) run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		err := s.copy.CatchUp(ctx)
@@ -96,7 +97,7 @@ func (s *store) run(ctx context.Context) error {
 			err = eventlog.Follow(ctx, s.copy.Log, Chain, s.copy.At(), s.copy.Take)
 		}
 		wait := retryWait
-		if errors.Is(err, eventlog.ErrBroken) { // the log was put back from a backup, or somebody has to look
+		if errors.Is(err, eventlog.ErrBroken) { // the log was restored from a backup or needs an operator's attention
 			s.report(err)
 			wait = brokenWait
 			s.mu.Lock()
@@ -111,13 +112,14 @@ func (s *store) run(ctx context.Context) error {
 	return nil
 }
 
-// tell says that there is something new. The caller holds s.mu.
+// tell wakes the goroutines waiting for a change. The caller holds s.mu.
 func (s *store) tell() {
 	close(s.changed)
 	s.changed = make(chan struct{})
 }
 
-// look calls fn with the state, which is only fn's while it runs, and returns what is closed with the next change.
+// look calls fn with the state while holding s.mu; fn must not retain it. The returned channel is closed on the next
+// change.
 func (s *store) look(fn func(*queue.State)) <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -125,8 +127,8 @@ func (s *store) look(fn func(*queue.State)) <-chan struct{} {
 	return s.changed
 }
 
-// write has decide make a fact of the newest state that this node knows and appends it; where others were faster, decide is asked again.
-// Errors: decide's, ErrUnavailable, ErrUnknownOutcome.
+// write calls decide with this node's latest state and appends the entry that it returns. On a conflict with another
+// node, write catches up and calls decide again. It returns decide's error, ErrUnavailable or ErrUnknownOutcome.
 func (s *store) write(ctx context.Context, decide func(*queue.State, time.Time) (queue.Fact, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, writeMax)
 	defer cancel()
@@ -173,8 +175,8 @@ func (s *store) write(ctx context.Context, decide func(*queue.State, time.Time) 
 	return fmt.Errorf("others were faster: %w", ErrUnavailable)
 }
 
-// shrink leaves the log the state alone: who has been told what is nobody's business later. Where not all nodes can read what that
-// leaves, the facts shrink to their hashes.
+// shrink compacts the stream to its snapshot, because the delivery history is not needed later. If some nodes cannot
+// read that format, it reduces the entries to their hashes instead.
 func (s *store) shrink(ctx context.Context, at eventlog.Position) error {
 	if s.alike() {
 		return s.copy.Log.Conclude(ctx, Chain, at, s.copy.Keep)
@@ -182,7 +184,7 @@ func (s *store) shrink(ctx context.Context, at eventlog.Position) error {
 	return s.copy.Log.Prune(ctx, Chain, s.copy.Keep)
 }
 
-// encodeState packs a state: gzip of its JSON.
+// encodeState encodes a state as gzipped JSON.
 func encodeState(s *queue.State) ([]byte, error) {
 	var b bytes.Buffer
 	z := gzip.NewWriter(&b)

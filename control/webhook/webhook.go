@@ -1,14 +1,17 @@
-// Package webhook tells people's own servers what happens in rooms, by Standard Webhooks 1.0.
+// Package webhook delivers room events to external servers, following Standard Webhooks 1.0.
 //
-// The rooms' logs are the queue: an endpoint is a place in the log's order and a number for each room that is not there yet, kept in a chain beside
-// the rooms'. One node sends to an endpoint at a time; which one is settled by an append to that chain. When it dies another one goes on from
-// where the chain says. What came after that is sent again, with the same ids. Package delivery decides what is sent when.
+// The rooms' logs serve as the queue. An endpoint's progress is a log revision plus a sequence number for each room
+// that is behind or ahead of it, and is stored in a separate stream of the log. One node at a time sends to an
+// endpoint; it claims that role by appending to the stream. If it dies, another node resumes from the last checkpoint
+// and resends later messages with the same IDs. Package queue schedules the deliveries.
 //
-// Rooms that are kept in regions have places of their own: only nodes inside send of them, to endpoints of their own configuration.
+// Rooms with a residency restriction have separate checkpoints. Only nodes in the permitted regions send their events,
+// and only to endpoints in those nodes' own configuration.
 //
-// The invariant: an endpoint gets every event of a room in the log's order, or the room's whole state in the place of what the log has folded.
+// Invariant: an endpoint receives every event of a room in log order, or a snapshot of the room in place of events that
+// have been compacted.
 //
-// Hooks may be used concurrently. Its goroutines end with Run.
+// Hooks is safe for concurrent use. Its goroutines end when Run returns.
 package webhook
 
 import (
@@ -35,44 +38,44 @@ import (
 )
 
 const (
-	// settleTime is how long after its start a node takes one that it has not met yet for alive.
+	// settleTime is how long after startup a node assumes that nodes it has not discovered yet are alive.
 	settleTime = 10 * time.Second
-	// lookEvery is how often a node looks whether the sender of an endpoint still lives.
+	// lookEvery is how often a node checks that an endpoint's sender is still alive.
 	lookEvery = time.Second
-	// BodyMax is how long a message is at most, in bytes.
+	// BodyMax is the maximum size of a message body, in bytes.
 	BodyMax = 20_000
 )
 
-// Target is an endpoint of the configuration.
+// Target is an endpoint defined in the configuration.
 type Target struct {
 	URL      string
-	Events   []string // only these; none: all
+	Events   []string // event types to send; empty means all
 	Secrets  []Secret
-	Networks []netip.Prefix // private ones that it may be in
+	Networks []netip.Prefix // private networks that the endpoint may be in
 }
 
-// ID names the target: the same in every configuration that has its URL.
+// ID returns the target's ID. It depends only on the URL, so it is the same in every configuration.
 func (t Target) ID() string {
 	sum := sha256.Sum256([]byte("rotunda webhook 1\n" + t.URL))
 	return "c" + hex.EncodeToString(sum[:6])
 }
 
-// Config is what Hooks need. Log, Rooms, Node and Encode are required.
+// Config configures Hooks. Log, Rooms, Node and Encode are required.
 type Config struct {
-	Log     eventlog.Log // with the chains that are no rooms'
+	Log     eventlog.Log // holds the streams that do not belong to a room
 	Rooms   *control.Control
 	Node    rotunda.NodeID
-	Fences  bool                    // whether this node has a part in rooms that are kept in regions
-	Members func() []rotunda.Member // nil: this node is alone
+	Fences  bool                    // whether this node serves rooms with a residency restriction
+	Members func() []rotunda.Member // nil for a standalone node
 	Alike   func() bool             // see control.Config
-	// Encode makes the body of a message, of at most max bytes.
+	// Encode returns a message body of at most max bytes.
 	Encode  func(c control.Change, max int) ([]byte, error)
 	Now     func() time.Time // nil: time.Now
-	Metrics *metrics.Set     // nil: counts nothing
-	Logger  *slog.Logger     // nil: discards
+	Metrics *metrics.Set     // nil disables metrics
+	Logger  *slog.Logger     // nil disables logging
 }
 
-// Hooks are this node's part in telling the endpoints.
+// Hooks runs webhook delivery on this node.
 type Hooks struct {
 	cfg   Config
 	store *store
@@ -82,9 +85,9 @@ type Hooks struct {
 
 	mu      sync.Mutex // guards the rest
 	named   map[string]*target
-	made    map[string]*target       // by the API; as in the chain
-	fences  map[string]rotunda.Fence // that rooms have in which this node has a part
-	senders map[queue.LaneID]*post   // what this node sends
+	made    map[string]*target       // endpoints created through the API, cached from the stream
+	fences  map[string]rotunda.Fence // residencies of the rooms that this node serves
+	senders map[queue.LaneID]*post   // lanes that this node sends
 	changed chan struct{}            // closed and replaced when named or fences change
 }
 
@@ -93,7 +96,7 @@ type target struct {
 	Target
 	id      string
 	secrets []Secret
-	texts   []string // of the secrets, where it was made by the API
+	texts   []string // encoded secrets, for endpoints created through the API
 	client  *http.Client
 }
 
@@ -101,7 +104,7 @@ func newTarget(id string, t Target) *target {
 	return &target{Target: t, id: id, secrets: t.Secrets, client: newClient(t.Networks)}
 }
 
-// New returns Hooks without endpoints of the configuration. It panics where something required is missing.
+// New returns a Hooks with no configured endpoints. It panics if a required field of cfg is missing.
 func New(cfg Config) *Hooks {
 	if cfg.Log == nil || cfg.Rooms == nil || cfg.Node == "" || cfg.Encode == nil {
 		panic("webhook: Config without Log, Rooms, Node or Encode")
@@ -124,7 +127,7 @@ func New(cfg Config) *Hooks {
 	return h
 }
 
-// SetTargets replaces the endpoints of the configuration. What one has still to get it gets by its new settings.
+// SetTargets replaces the configured endpoints. Pending deliveries use the new settings.
 func (h *Hooks) SetTargets(targets []Target) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -136,16 +139,16 @@ func (h *Hooks) SetTargets(targets []Target) {
 	h.tell()
 }
 
-// tell says that there is something else to do. The caller holds h.mu.
+// tell signals that the set of lanes may have changed. The caller holds h.mu.
 func (h *Hooks) tell() {
 	close(h.changed)
 	h.changed = make(chan struct{})
 }
 
-// Mend is for control.Config.Chains.
+// Mend checks and repairs the webhook stream. It is intended for control.Config.Chains.
 func (h *Hooks) Mend(ctx context.Context) ([]string, error) { return h.store.copy.Mend(ctx) }
 
-// Run tells the endpoints until ctx ends.
+// Run delivers webhooks until ctx ends.
 func (h *Hooks) Run(ctx context.Context) error {
 	h.began = h.cfg.Now()
 	g, gctx := errgroup.WithContext(ctx)
@@ -159,14 +162,14 @@ func (h *Hooks) Run(ctx context.Context) error {
 	return err
 }
 
-// running is a goroutine for one lane.
+// running tracks the goroutine of one lane.
 type running struct {
 	of   *target
 	stop context.CancelFunc
-	done chan struct{} // closed when it has ended
+	done chan struct{} // closed when the goroutine exits
 }
 
-// supervise has one goroutine for each lane of each endpoint that this node can send to.
+// supervise runs one goroutine for each lane of each endpoint that this node can send to.
 func (h *Hooks) supervise(ctx context.Context, g *errgroup.Group) error {
 	select {
 	case <-h.store.ready:
@@ -206,7 +209,7 @@ func (h *Hooks) supervise(ctx context.Context, g *errgroup.Group) error {
 	}
 }
 
-// lanes lists what this node can send, and returns what is closed when that may be something else.
+// lanes returns the lanes that this node can send, and two channels that are closed when that set may have changed.
 func (h *Hooks) lanes() (want map[queue.LaneID]*target, renamed, changed <-chan struct{}) {
 	var made map[string]queue.Endpoint
 	changed = h.store.look(func(s *queue.State) { made = maps.Clone(s.Endpoints) })
@@ -230,7 +233,7 @@ func (h *Hooks) lanes() (want map[queue.LaneID]*target, renamed, changed <-chan 
 	return want, h.changed, changed
 }
 
-// targetOf is an endpoint of the API. Its secrets were checked when it was made.
+// targetOf converts an endpoint created through the API. Its secrets were validated at creation.
 func targetOf(e queue.Endpoint) Target {
 	t := Target{URL: e.URL, Events: e.Events}
 	for _, s := range e.Secrets {
@@ -241,9 +244,9 @@ func targetOf(e queue.Endpoint) Target {
 	return t
 }
 
-// meetFences notes the fences of the rooms in which this node has a part: each has lanes of its own.
+// meetFences discovers the residencies of the rooms that this node serves. Each residency has its own lanes.
 func (h *Hooks) meetFences(ctx context.Context) error {
-	for { // without endpoints nobody looks
+	for { // do not watch the log until an endpoint is configured
 		h.mu.Lock()
 		some, changed := h.cfg.Fences && len(h.named) > 0, h.changed
 		h.mu.Unlock()
@@ -273,7 +276,7 @@ func (h *Hooks) meetFences(ctx context.Context) error {
 	return nil
 }
 
-// fenceOf is the fence of a room in which this node has a part; nil for others.
+// fenceOf returns a room's residency, or nil if the room is unrestricted or this node does not serve it.
 func (h *Hooks) fenceOf(ctx context.Context, id rotunda.RoomID) rotunda.Fence {
 	if !id.Fenced() || !h.cfg.Fences || h.cfg.Rooms.Enter(ctx, id) != nil {
 		return nil
@@ -292,20 +295,21 @@ func (h *Hooks) meet(f rotunda.Fence) {
 	}
 }
 
-// up reports whether a node lives, as far as this one knows.
+// up reports whether this node considers the given node alive.
 func (h *Hooks) up(node rotunda.NodeID) bool {
 	if node == h.cfg.Node || h.cfg.Members == nil {
-		return true // a node that is alone waits for others until they say nothing
+		return true // a standalone node takes over only after the sender stops reporting
 	}
 	members := h.cfg.Members()
 	i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == node })
 	if i < 0 {
 		return h.cfg.Now().Sub(h.began) < settleTime
 	}
-	return members[i].State.Up() && members[i].State != rotunda.Suspect // if it lives after all, some messages are repeated
+	return members[i].State.Up() && members[i].State != rotunda.Suspect // a false suspicion only causes duplicate messages
 }
 
-// attend sees to it that somebody sends a lane, until ctx ends: this node, where it is its turn.
+// attend ensures that a lane has a sender until ctx ends. It claims the lane when possible and sends while this node
+// holds it.
 func (h *Hooks) attend(ctx context.Context, id queue.LaneID, of *target) {
 	look := time.NewTicker(lookEvery)
 	defer look.Stop()
@@ -328,7 +332,7 @@ func (h *Hooks) attend(ctx context.Context, id queue.LaneID, of *target) {
 	}
 }
 
-// takeLane makes this node the sender, unless another one was faster.
+// takeLane makes this node the lane's sender, unless another node claims it first.
 func (h *Hooks) takeLane(ctx context.Context, id queue.LaneID) error {
 	log, err := h.cfg.Rooms.LogID(ctx)
 	if err != nil {
@@ -347,7 +351,7 @@ func (h *Hooks) takeLane(ctx context.Context, id queue.LaneID) error {
 			return f, errMoot
 		}
 		is := queue.Lane{Sender: h.cfg.Node, Heard: now, Log: log, UpTo: revision, Began: revision}
-		if len(id.Fence()) > 0 && !known { // its rooms were told of to nobody yet
+		if len(id.Fence()) > 0 && !known { // none of this lane's rooms has been delivered yet
 			open, there := s.Lanes[queue.LaneOf(id.Endpoint(), nil)]
 			if !there {
 				return f, errors.New("the endpoint is not known yet")
@@ -379,10 +383,10 @@ func (h *Hooks) firstRevision(ctx context.Context, id queue.LaneID, log string, 
 	return revision, nil
 }
 
-// errEnough ends a look at the log's order.
+// errEnough stops a call to Order early.
 var errEnough = errors.New("enough")
 
-// revision is that of the log now.
+// revision returns the log's current revision.
 func (h *Hooks) revision(ctx context.Context) (revision uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, writeMax)
 	defer cancel()
@@ -396,10 +400,12 @@ func (h *Hooks) revision(ctx context.Context) (revision uint64, err error) {
 	return 0, err
 }
 
-// forgottenAfter is how long a room's log waits for an endpoint to which nobody sends: it is in no configuration any more.
+// forgottenAfter is how long events are retained for an endpoint without a sender. After that, the endpoint is assumed
+// to be in no configuration.
 const forgottenAfter = 24 * time.Hour
 
-// Wanted reports whether an endpoint has still to be told of an event of a room, up to the number upTo. It is for control.Config.
+// Wanted reports whether any endpoint still needs one of the room's events up to the sequence number upTo. It is
+// intended for control.Config.
 func (h *Hooks) Wanted(ctx context.Context, room rotunda.RoomID, upTo uint64) bool {
 	lanes := map[queue.LaneID]queue.Lane{}
 	h.store.look(func(s *queue.State) {
@@ -424,7 +430,7 @@ func (h *Hooks) Wanted(ctx context.Context, room rotunda.RoomID, upTo uint64) bo
 		if !exact {
 			seq, sure, err := h.cfg.Rooms.At(ctx, room, l.UpTo)
 			if err == nil && !sure {
-				continue // it is folded already
+				continue // already compacted
 			}
 			told = seq
 		}
