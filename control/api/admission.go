@@ -59,14 +59,14 @@ func (a *API) visibilityFor(asked room.Visibility) (room.Visibility, error) {
 
 type visitorKey struct{}
 
-// VisitorOf returns what the request of ctx proved in order to enter a private room. For other rooms it is zero.
+// VisitorOf returns the credentials that the request of ctx presented to enter a private room. For other rooms it returns the zero value.
 func VisitorOf(ctx context.Context) room.Visitor {
 	v, _ := ctx.Value(visitorKey{}).(room.Visitor)
 	return v
 }
 
-// Admit guards every route of a private room, which it takes from the path or the parameter room. A stranger gets the same answer
-// whether or not the room exists. Other rooms cost a look at their id.
+// Admit guards every route of a private room. It reads the room ID from the path or the query parameter "room". A caller without access gets
+// the same response whether or not the room exists. For other rooms, only the ID is checked.
 func (a *API) Admit(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := rotunda.RoomID(r.PathValue("room"))
@@ -79,7 +79,7 @@ func (a *API) Admit(next http.Handler) http.Handler {
 		}
 		v, err := a.visit(r, id)
 		if outside, ok := errors.AsType[*control.Outside](err); ok {
-			err = a.outside(outside.Fence) // only a node inside can tell who may enter
+			err = a.outside(outside.Fence) // only a node in the room's regions can check admission
 		}
 		if err != nil {
 			secure(w.Header())
@@ -91,7 +91,7 @@ func (a *API) Admit(next http.Handler) http.Handler {
 	})
 }
 
-// visit returns what a request proves, if the private room admits it. Players that cannot send headers put the token into the query.
+// visit returns a request's credentials if the private room admits them. Players that cannot send headers put the token in the query.
 func (a *API) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
 	v := room.Visitor{Key: r.URL.Query().Get(KeyParameter)}
 	if err := allow(a.limits.reads, a.cfg.Now(), a.address(r)); err != nil {
@@ -133,7 +133,7 @@ func (a *API) banned(s *room.State, u rotunda.UserID) bool {
 	return s.Banned(u) || a.cfg.Control.Barred(s.Host, u)
 }
 
-// visitorWith returns what a token proves in a room. A token for another room proves nothing.
+// visitorWith returns the credentials that a token grants in a room. A token for another room grants none.
 func visitorWith(c token.Claims, id rotunda.RoomID, key string) room.Visitor {
 	if c.For(id) != nil {
 		return room.Visitor{Key: key}

@@ -22,7 +22,7 @@ import (
 const (
 	// downloadLife is how long a download token is valid.
 	downloadLife = time.Hour
-	// recordingReadMax is how long a client may take to read a recording: three hours at the pace of listening, and a margin.
+	// recordingReadMax is how long a client may take to read a recording: three hours at playback speed, plus a margin.
 	recordingReadMax = 4 * time.Hour
 )
 

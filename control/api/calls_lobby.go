@@ -106,7 +106,7 @@ func (a *API) listRooms(_ context.Context, in *listCall) (*listAnswer, error) {
 	return out, nil
 }
 
-// lobbyCaller returns who asks for a list. The lobby needs no token, so a bad one counts as none.
+// lobbyCaller identifies the caller of a list request. The lobby needs no token, so an invalid token is treated as absent.
 func (a *API) lobbyCaller(authorization string) lobby.Caller {
 	c, err := a.Authenticate(&http.Request{Header: http.Header{"Authorization": {authorization}}})
 	if err != nil {
@@ -127,11 +127,12 @@ func listed(rooms []*lobby.Entry, listeners map[rotunda.RoomID]int) []listedRoom
 	return out
 }
 
-// etag is a weak validator (RFC 9110 §8.8.1) of what readers see. Where the next page begins is told by the last room of this one.
+// etag returns a weak validator (RFC 9110 §8.8.1) of the page's visible content. It omits the cursor's value, because the page's last room
+// determines where the next page begins.
 func (b listBody) etag() string {
 	h := fnv.New64a()
 	e := json.NewEncoder(h)
-	_ = e.Encode([]any{b.Total, b.NextCursor != ""}) // a hash takes everything, and numbers and texts always encode
+	_ = e.Encode([]any{b.Total, b.NextCursor != ""}) // writing to a hash never fails, and numbers and strings always encode
 	for _, r := range b.Rooms {
 		r.Seq, r.Home, r.Standby = 0, "", ""
 		_ = e.Encode(r)
@@ -139,7 +140,7 @@ func (b listBody) etag() string {
 	return fmt.Sprintf(`W/"%016x"`, h.Sum64())
 }
 
-// suggestionsSeen is how far a reader of suggestions has come, and when they began.
+// suggestionsSeen is the cursor for suggested rooms: the client's position and the time of the listener counts that its first page used.
 type suggestionsSeen struct {
 	At int64 `json:"at"` // Unix milliseconds
 	lobby.Seen
@@ -153,7 +154,7 @@ func (s suggestionsSeen) cursor() string {
 	return base64.RawURLEncoding.EncodeToString(b)
 }
 
-// parseSuggestions reads such a cursor; "" is the beginning. An error wraps errCursor.
+// parseSuggestions decodes a suggestionsSeen cursor. An empty cursor means the first page. Errors wrap errCursor.
 func parseSuggestions(cursor string) (s suggestionsSeen, err error) {
 	if cursor == "" {
 		return s, nil
@@ -176,13 +177,13 @@ func (a *API) turnout() map[rotunda.RoomID]int {
 }
 
 const (
-	// turnoutFor is how long the order of suggestions goes by the same numbers of listeners.
+	// turnoutFor is how long one snapshot of listener counts is used to rank suggestions.
 	turnoutFor = 5 * time.Second
-	// turnoutsMax is how many of those numbers are kept for readers who scroll on: five minutes. Who takes longer may miss a room.
+	// turnoutsMax is how many snapshots are kept for clients that are paging: five minutes' worth. A slower client may miss a room.
 	turnoutsMax = 60
 )
 
-// turnouts is how many listened to each room of late, so that readers who ask for the next page get that of the order which they began with.
+// turnouts holds recent snapshots of listener counts, so that a client's later pages use the same ranking as its first.
 type turnouts struct {
 	mu   sync.Mutex // guards the rest
 	kept []turnout  // oldest first
@@ -190,10 +191,10 @@ type turnouts struct {
 
 type turnout struct {
 	when      time.Time
-	listeners map[rotunda.RoomID]int // never changed
+	listeners map[rotunda.RoomID]int // immutable
 }
 
-// at is the turnout that somebody began with at that time, or the oldest that is kept; with no time it is the present one.
+// at returns the snapshot taken at began, or the oldest one if that has been evicted. If began is zero, it returns the current snapshot.
 func (t *turnouts) at(began, now time.Time, newest func() map[rotunda.RoomID]int) turnout {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -19,9 +19,9 @@ import (
 	"rotunda/control/room"
 )
 
-// Recordings are what this node has of rooms that were recorded. Its methods may be called concurrently.
+// Recordings gives access to the recordings of rooms. Its methods may be called concurrently.
 type Recordings interface {
-	// Allowed reports whether hosts may record. What was recorded may be there all the same.
+	// Allowed reports whether hosts may record. Earlier recordings may exist even if it returns false.
 	Allowed() bool
 	// Export returns the recording of a room that has ended as a tagged file, and a name for the file. The error wraps fs.ErrNotExist if
 	// there is no recording, ErrRecordingUnavailable if no copy of it is reachable, and errors.ErrUnsupported if this node cannot
@@ -29,7 +29,7 @@ type Recordings interface {
 	Export(ctx context.Context, s *room.State, format AudioFormat) (f RecordedFile, name string, err error)
 	// Index describes the recording's content. It returns the same errors as Export.
 	Index(ctx context.Context, id rotunda.RoomID) (RecordedIndex, error)
-	// Kept is for how long after a room's end it is there.
+	// Kept returns how long a recording is retained after its room ends.
 	Kept() time.Duration
 }
 
@@ -51,9 +51,9 @@ func (f RecordedFile) Size() (int64, error) {
 	return info.Size(), nil
 }
 
-// RecordedIndex is what is in a file.
+// RecordedIndex describes the content of a recording file.
 type RecordedIndex struct {
-	Began  time.Time // the time of day at its beginning
+	Began  time.Time // wall-clock time at the start of the file
 	Length time.Duration
 	Size   int64
 	Turns  []RecordedTurn
@@ -66,16 +66,16 @@ type RecordedIndex struct {
 // RecordedSkip says that Length of silence was removed at the position At of the file.
 type RecordedSkip struct{ At, Length time.Duration }
 
-// RecordedPause is a time in which nobody is heard, counted from the beginning of the file.
+// RecordedPause is an interval of silence, measured from the start of the file.
 type RecordedPause struct{ From, Until time.Duration }
 
-// RecordedTurn is a time in which somebody talks, counted from the beginning of the file.
+// RecordedTurn is an interval in which one speaker talks, measured from the start of the file.
 type RecordedTurn struct {
 	SSRC        rotunda.SSRC
 	From, Until time.Duration
 }
 
-// recordable says why hosts may not record, nil where they may.
+// recordable returns errRecording if hosts may not record.
 func (a *API) recordable() error {
 	if a.cfg.Recordings == nil || !a.cfg.Recordings.Allowed() {
 		return errRecording
@@ -220,7 +220,7 @@ func (a *API) recordingError(s *room.State, err error) error {
 	return fmt.Errorf("%w: no speaker who agreed to be recorded has spoken, or all have withdrawn; speakers agree while the room is live with PUT /v1/rooms/%s/recording/agreement", errNothingKept, s.ID)
 }
 
-// accesses are the names of who may hear a recording.
+// accesses maps a recording's access levels to their names in the API.
 var accesses = map[room.Access]string{room.AccessLink: "link", room.AccessPublic: "public", room.AccessPrivate: "private"}
 
 func editOf(in *recordingEdit) (string, room.Command) {
@@ -243,7 +243,7 @@ func editOf(in *recordingEdit) (string, room.Command) {
 	return in.Room, edit
 }
 
-// indexOf is what is in a recording.
+// indexOf returns the index of a recording, if the caller may play it.
 func (a *API) indexOf(ctx context.Context, in *recordingCall) (*recordingBody, error) {
 	s, err := a.playable(ctx, rotunda.RoomID(in.Room))
 	if err != nil {
@@ -277,7 +277,7 @@ func (a *API) indexOf(ctx context.Context, in *recordingCall) (*recordingBody, e
 	}, nil
 }
 
-// RecordedChapter is a chapter at its place in a file.
+// RecordedChapter is a chapter and its position in the file.
 type RecordedChapter struct {
 	From time.Duration
 	room.Chapter
@@ -295,7 +295,7 @@ func (i RecordedIndex) Position(t time.Time) time.Duration {
 	return position
 }
 
-// Chapters are those that a file has. One that began before it is its first.
+// Chapters returns the chapters that fall within the file. The last one that starts before the file becomes the first chapter.
 func (i RecordedIndex) Chapters(all []room.Chapter) (in []RecordedChapter) {
 	for _, c := range all {
 		from := i.Position(c.At)
@@ -313,7 +313,7 @@ func (i RecordedIndex) Chapters(all []room.Chapter) (in []RecordedChapter) {
 	return in
 }
 
-// turnsOf lists who talks when, by name.
+// turnsOf adds the speaker's user ID and name to each turn. It omits the turns of speakers who have no consent on record.
 func turnsOf(s *room.State, turns []RecordedTurn) []recordingTurn {
 	users := map[rotunda.SSRC]rotunda.UserID{}
 	for u := range s.Agreements() {
@@ -336,7 +336,7 @@ func (a *API) recordingIndex(ctx context.Context, in *recordingCall) (*bodyOf[re
 	return &bodyOf[recordingBody]{*index}, nil
 }
 
-// recordingTrack says who talks when, for players: a WebVTT file (https://www.w3.org/TR/webvtt1/) with a cue for each turn.
+// recordingTrack serves a WebVTT file (https://www.w3.org/TR/webvtt1/) with one cue for each speaker turn.
 func (a *API) recordingTrack(ctx context.Context, in *recordingCall) (*huma.StreamResponse, error) {
 	index, err := a.indexOf(ctx, in)
 	if err != nil {
@@ -344,7 +344,7 @@ func (a *API) recordingTrack(ctx context.Context, in *recordingCall) (*huma.Stre
 	}
 	return &huma.StreamResponse{Body: func(ctx huma.Context) {
 		ctx.SetHeader("Content-Type", "text/vtt; charset=utf-8")
-		_, _ = io.WriteString(ctx.BodyWriter(), track(index.Turns)) // the client is gone, or gets it
+		_, _ = io.WriteString(ctx.BodyWriter(), track(index.Turns)) // fails only if the client has disconnected
 	}}, nil
 }
 

@@ -13,7 +13,7 @@ import (
 	"rotunda/control"
 )
 
-// crowdedCPU is the CPU share above which a node offers its region's other nodes in its own place.
+// crowdedCPU is the CPU share above which a node stops preferring itself to the other nodes in its region.
 const crowdedCPU = 0.5
 
 type (

@@ -33,7 +33,7 @@ type (
 	}
 )
 
-// registerWebhooks adds the calls for endpoints that are told what happens.
+// registerWebhooks registers the operations that manage webhook endpoints.
 func (a *API) registerWebhooks() {
 	const tag, root = "Operator", "/v1/operator/webhooks"
 	missing := append([]int{http.StatusNotFound}, peopleErrors...)

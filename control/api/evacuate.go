@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// evacuateAgain is the time between two move events to a listener who has not left.
+	// evacuateAgain is the interval between move events to a listener who has not left.
 	evacuateAgain = 5 * time.Second
 	// recallAfter is how long a client may take to reach another node.
 	recallAfter = 10 * time.Second
-	// stageExitsMax is how many nodes a user on stage is sent to. If they are all dead, the client tries each and then returns,
-	// and it must do that before it gives up.
+	// stageExitsMax is how many nodes are offered to a user on stage. If all are down, the client must have time to try each and return before it
+	// gives up.
 	stageExitsMax = 3
-	// loadMax is how long an isolated node tries to load a room before it sends the client on.
+	// loadMax is how long an isolated node tries to load a room before it redirects the client.
 	loadMax = time.Second
 	// sentOn is the query parameter that marks a redirected media request. Such a request is not redirected again.
 	sentOn = "sent-on"
@@ -34,7 +34,7 @@ type Departure struct {
 	Stage     map[rotunda.UserID]bool // the users on stage; true: this one moves
 }
 
-// Evacuator turns departures into move events. It is for one goroutine at a time.
+// Evacuator turns departures into move events. It is not safe for concurrent use.
 type Evacuator struct {
 	a    *API
 	sent map[*seat]time.Time // when a feed got its last move event
@@ -73,7 +73,7 @@ func (e *Evacuator) Due(now time.Time, rooms map[rotunda.RoomID]Departure) Moves
 	return moves
 }
 
-// away is a move event that names at most most of the members.
+// away returns a move event that lists up to most of the members.
 func (e *Evacuator) away(s *seat, to []rotunda.Member, most int) move {
 	return move{s.stream.to, func(nth int) []byte {
 		edges := e.a.exits(to, nth)
@@ -81,7 +81,7 @@ func (e *Evacuator) away(s *seat, to []rotunda.Member, most int) move {
 	}}
 }
 
-// exits ranks members on the other side of a partition for the nth client. Gossip's verdicts on them are ignored.
+// exits ranks members on the other side of a partition for the nth client. It ignores whether gossip considers them alive.
 func (a *API) exits(members []rotunda.Member, nth int) []edgeEntry {
 	self, _ := a.view()
 	members = slices.Clone(members)
@@ -115,7 +115,7 @@ func (a *API) unloadable(ctx context.Context, id rotunda.RoomID) []edgeEntry {
 	if _, err := a.cfg.Control.Get(ctx, id); !errors.Is(err, control.ErrUnavailable) {
 		return nil
 	}
-	f, _ := a.cfg.Control.Fence(id) // if it is unknown, the next node redirects by it
+	f, _ := a.cfg.Control.Fence(id) // if the residency is unknown here, the next node enforces it
 	return a.exits(f.Within(lost), rand.Int())
 }
 

@@ -22,14 +22,14 @@ type (
 		LastEventID string `header:"Last-Event-ID" example:"4711.k3v9q7m2x4ab.17.f3c1" doc:"The ID of the last event received. The stream resumes after it."`
 	}
 
-	// everywhereBody is a change of a room for who follows all of them, and the body of a webhook.
+	// everywhereBody is a room change in the event stream of all rooms. It is also the body of a webhook.
 	everywhereBody struct {
 		Room     rotunda.RoomID `json:"room" example:"k3v9q7m2x4ab" doc:"The room."`
 		External string         `json:"externalId,omitempty" example:"lesson-42" doc:"The external ID set when the room was created."`
 		changeBody
 		Cut bool `json:"cut,omitempty" doc:"Whether the patch was omitted because it is too large for a webhook. If true, fetch the room."`
 	}
-	// wholeBody is a room as it is, in the place of changes that the log has folded.
+	// wholeBody is a room snapshot. It replaces changes that were compacted out of the log.
 	wholeBody struct {
 		Room     rotunda.RoomID `json:"room" example:"k3v9q7m2x4ab" doc:"The room."`
 		External string         `json:"externalId,omitempty" example:"lesson-42" doc:"The external ID set when the room was created."`
@@ -40,8 +40,8 @@ type (
 	}
 )
 
-// Message is a change as webhooks and the feed of all rooms tell it: what the room's own feed says to somebody of whom nothing is known, and which room it is.
-// It has at most max bytes, where max is not 0: what is too long is left out and said to be.
+// Message encodes a change for webhooks and the event stream of all rooms. It contains the room ID and what the room's own stream sends to an
+// anonymous client. If the result would exceed max bytes, the patch or state is omitted and Cut is set. A max of 0 means no limit.
 func Message(c control.Change, max int) ([]byte, error) {
 	if c.Event.Type == "" {
 		b := wholeBody{Room: c.State.ID, External: c.State.External, Seq: c.State.Seq, Type: "snapshot"}
@@ -67,7 +67,7 @@ func Message(c control.Change, max int) ([]byte, error) {
 	return out, err
 }
 
-// views are what anybody sees of a room before and after a change. Of one that only the queue shows they are that alone.
+// views returns the public view of a room before and after a change. If only the queue changed, the views contain only the queue.
 func views(c control.Change) (before, after map[string]any, err error) {
 	if c.Event.OfLine() {
 		was, is, _ := c.Before.LineStep(c.Event, c.State, room.Reader{})
@@ -108,7 +108,7 @@ func (a *API) registerEverywhere() {
 	})
 }
 
-// streamAll answers a request with what happens in all rooms until the reader leaves or is too slow, or the node closes its streams.
+// streamAll streams the events of all rooms until the client disconnects or falls behind, or the node closes its streams.
 func (a *API) streamAll(w http.ResponseWriter, r *http.Request, last string, who token.Claims) error {
 	var from control.Place
 	if last != "" {
@@ -128,12 +128,12 @@ func (a *API) streamAll(w http.ResponseWriter, r *http.Request, last string, who
 		streamHeaders(w.Header())
 		return nil
 	}
-	var o *outlet // once it is known where in the log the stream begins: whoever has the answer's head misses nothing
+	var o *outlet // set once the start position is known, so a client that has the headers misses no event
 	err = a.cfg.Control.FollowAll(ctx, from, func(at control.Place) error {
 		streamHeaders(w.Header())
 		w.WriteHeader(http.StatusOK)
 		o = newOutlet(w, end)
-		b := fmt.Appendf(retry(), "id: %s\n\n", at) // sets the reader's place, and is no event
+		b := fmt.Appendf(retry(), "id: %s\n\n", at) // sets the client's last event ID without dispatching an event
 		if a.seats.seatAt(seat, o, "") {
 			b = append(b, a.encodeMove(rand.Int(), "")...)
 		}
@@ -156,7 +156,7 @@ func (a *API) streamAll(w http.ResponseWriter, r *http.Request, last string, who
 	return nil
 }
 
-// nameOf is the name of the event that tells of a change.
+// nameOf returns the event name for a change.
 func nameOf(c control.Change) string {
 	if c.Event.Type == "" {
 		return "snapshot"

@@ -8,7 +8,7 @@ import (
 	"rotunda/control/room"
 )
 
-// feedResponse describes the stream of a room's events, with the names of all of them.
+// feedResponse returns the OpenAPI description of a room's event stream, including every event name.
 func (a *API) feedResponse() *huma.Response {
 	schemas := a.huma.OpenAPI().Components.Schemas
 	of := func(t reflect.Type, name string) *huma.Schema { return schemas.Schema(t, true, name) }

@@ -14,43 +14,43 @@ import (
 )
 
 const (
-	// recentMax is how many changes a group keeps for readers who come back. Who has missed more gets a snapshot.
+	// recentMax is how many changes a group keeps for readers that reconnect. A reader that has missed more gets a snapshot.
 	recentMax = 64
-	// queueEvery is the least time between two events that tell how many wait for the stage.
+	// queueEvery is the minimum interval between queue events, which report the length of the speaker queue.
 	queueEvery = 2 * time.Second
-	// groupTick is how often a group looks what is due.
+	// groupTick is how often a group checks whether a queue event or a keepalive is due.
 	groupTick = time.Second
 )
 
-// group is those who follow a room at this node in brief (room.Reader). What is new is made once for all of them and
+// group is the set of clients that follow a room on this node in brief mode (see room.Reader). Each event is encoded once for all of them and
 // written by one goroutine.
 type group struct {
 	api   *API
 	id    rotunda.RoomID
 	feed  *feed
-	gone  *hangups           // nil: each connection has a goroutine for that
+	gone  *hangups           // if nil, each connection has its own goroutine to detect a disconnect
 	end   context.CancelFunc // ends the group's goroutines
 	users int                // guarded by groups.mu
 
-	mu      sync.Mutex                 // guards what follows; held while all are told, so that nobody misses anything
-	state   *room.State                // as it was told last; nil: not known yet
-	recent  []control.Change           // the latest, the last one leads to state
+	mu      sync.Mutex                 // guards the fields below; held during a broadcast, so no reader misses an event
+	state   *room.State                // the last state sent; nil until known
+	recent  []control.Change           // the latest changes; the last one produced state
 	changed chan struct{}              // closed and replaced with every change of state
 	over    bool                       // the room is no longer followed
-	people  map[string]json.RawMessage // who is there, as it was told; nil: not known yet
+	people  map[string]json.RawMessage // the last presence sent; nil until known
 	readers map[*reader]struct{}
-	wrote   time.Time // to all of them
-	moved   bool      // the queue is another one than was told
-	counted time.Time // when it was told
+	wrote   time.Time // time of the last call to all
+	moved   bool      // the queue has changed since the last queue event
+	counted time.Time // time of the last queue event
 }
 
-// groups are the groups of all rooms.
+// groups holds the group of each room.
 type groups struct {
 	mu     sync.Mutex // guards byRoom and the users of each group
 	byRoom map[rotunda.RoomID]*group
 }
 
-// use returns the room's group. Who uses one leaves it. Its goroutines outlive ctx.
+// use returns the room's group, creating it if needed. The caller must release it with leave. The group's goroutines outlive ctx.
 func (gs *groups) use(ctx context.Context, a *API, id rotunda.RoomID) *group {
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
@@ -78,14 +78,14 @@ func (gs *groups) leave(g *group) {
 	}
 }
 
-// drop has those who come next make a new group. The caller holds gs.mu.
+// drop unregisters g, so that the next call to use creates a new group. The caller holds gs.mu.
 func (gs *groups) drop(g *group) {
 	if gs.byRoom[g.id] == g {
 		delete(gs.byRoom, g.id)
 	}
 }
 
-// run follows the room until ctx ends, or the room can be followed no more: then all readers are cut, and come again.
+// run follows the room until ctx is done or following fails. It then disconnects all readers, whose clients reconnect.
 func (g *group) run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -125,7 +125,7 @@ func (g *group) run(ctx context.Context) {
 	}
 }
 
-// take tells all readers of a change.
+// take records a change and sends it to all readers.
 func (g *group) take(c control.Change) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -145,7 +145,7 @@ func (g *group) take(c control.Change) error {
 	return nil
 }
 
-// tell writes what c says to one reader. The caller holds g.mu.
+// tell writes the events for c to one reader. The caller holds g.mu.
 func (g *group) tell(r *reader, c control.Change) {
 	b, last, err := g.api.news(g.feed, c, r.who, &r.stay)
 	if err != nil {
@@ -158,7 +158,7 @@ func (g *group) tell(r *reader, c control.Change) {
 	}
 }
 
-// takePeople tells all readers what has changed of who is there.
+// takePeople records a presence change and sends it to all readers.
 func (g *group) takePeople(change json.RawMessage) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -174,15 +174,15 @@ func (g *group) takePeople(change json.RawMessage) error {
 	return nil
 }
 
-// all writes the same to all readers. The caller holds g.mu.
+// all writes b to every reader. The caller holds g.mu.
 func (g *group) all(now time.Time, b []byte) {
 	for r := range g.readers {
-		_ = r.write(b) // who fails leaves
+		_ = r.write(b) // a failed write disconnects the reader
 	}
 	g.wrote = now
 }
 
-// tick does what is due.
+// tick sends a queue event and a keepalive if they are due.
 func (g *group) tick(now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -192,13 +192,13 @@ func (g *group) tick(now time.Time) {
 	}
 }
 
-// waitBody is the data of the event queue.
+// waitBody is the data of the "queue" event.
 type waitBody struct {
 	room.Wait
 	Place int `json:"place,omitempty" doc:"The caller's position in the queue, starting at 1."`
 }
 
-// count tells how many wait for the stage, and those who do their place, where that is due. The caller holds g.mu.
+// count sends a queue event if one is due. Readers in the speaker queue also get their position. The caller holds g.mu.
 func (g *group) count(now time.Time) {
 	if !g.moved || now.Sub(g.counted) < queueEvery {
 		return
@@ -215,7 +215,7 @@ func (g *group) count(now time.Time) {
 		if place := places[r.who.User]; place > 0 {
 			b = encodeQueue(waitBody{wait, place})
 		}
-		_ = r.write(b) // who fails leaves
+		_ = r.write(b) // a failed write disconnects the reader
 	}
 }
 
@@ -227,8 +227,8 @@ func encodeQueue(q waitBody) []byte {
 	return encodeAside("queue", b)
 }
 
-// join makes r one of the readers, who knows the room up to after (0: not at all) and is to know it up to least. It waits
-// until this node has come so far.
+// join adds r to the group. The client has seen the room up to sequence number after, or not at all if after is 0. join waits until the group
+// reaches sequence number least, and then sends what the client has missed.
 func (g *group) join(ctx context.Context, r *reader, after, least uint64) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -260,7 +260,7 @@ func (g *group) join(ctx context.Context, r *reader, after, least uint64) error 
 			return err
 		}
 	}
-	if len(missed) == 0 || missed[0].Event.Type != "" { // else the snapshot says it
+	if len(missed) == 0 || missed[0].Event.Type != "" { // otherwise the snapshot includes the queue
 		if err := r.write(encodeQueue(waitBody{g.state.Wait(), g.state.Place(r.who.User)})); err != nil {
 			return err
 		}
@@ -269,7 +269,7 @@ func (g *group) join(ctx context.Context, r *reader, after, least uint64) error 
 	return nil
 }
 
-// missed is what leads from after to the room as it was told last: the changes, or the whole. The caller holds g.mu.
+// missed returns the changes from sequence number after to g.state, or a snapshot if they are not retained. The caller holds g.mu.
 func (g *group) missed(after uint64) []control.Change {
 	for i, c := range g.recent {
 		if c.Before.Seq == after {

@@ -8,9 +8,9 @@ import (
 	"syscall"
 )
 
-// hangups tells of connections whose other end has gone, in one goroutine for all of them.
+// hangups detects when peers close their connections. One goroutine watches all connections.
 type hangups struct {
-	file *os.File // an epoll set; the runtime waits for it as for a socket
+	file *os.File // an epoll set, which the runtime polls like a socket
 	raw  syscall.RawConn
 
 	mu   sync.Mutex // guards gone
@@ -23,7 +23,7 @@ func newHangups() (*hangups, error) {
 	if err != nil {
 		return nil, fmt.Errorf("epoll: %w", err)
 	}
-	if err := syscall.SetNonblock(fd, true); err != nil { // os.NewFile looks at that
+	if err := syscall.SetNonblock(fd, true); err != nil { // os.NewFile only polls non-blocking descriptors
 		_ = syscall.Close(fd)
 		return nil, fmt.Errorf("epoll: %w", err)
 	}
@@ -36,15 +36,15 @@ func newHangups() (*hangups, error) {
 	return &hangups{file: file, raw: raw, gone: map[int32]func(){}}, nil
 }
 
-// watch has gone called once the other end has closed the connection or cannot be reached. forget takes that back; it is
-// called before the connection is closed.
+// watch arranges for gone to be called once when the peer closes the connection or becomes unreachable. forget cancels the watch. Call it
+// before closing the connection.
 func (h *hangups) watch(c syscall.Conn, gone func()) (forget func(), err error) {
 	conn, err := c.SyscallConn()
 	if err != nil {
 		return nil, err
 	}
 	h.mu.Lock()
-	for h.last++; h.gone[h.last] != nil; h.last++ { // it has gone round
+	for h.last++; h.gone[h.last] != nil; h.last++ { // skip IDs that are still in use after a wraparound
 	}
 	id := h.last
 	h.gone[id] = gone
@@ -55,7 +55,7 @@ func (h *hangups) watch(c syscall.Conn, gone func()) (forget func(), err error) 
 		delete(h.gone, id)
 	}
 	var reached, added error
-	err = h.raw.Control(func(set uintptr) { // not by file.Fd, which makes it block
+	err = h.raw.Control(func(set uintptr) { // file.Fd would switch to blocking mode
 		reached = conn.Control(func(fd uintptr) {
 			added = syscall.EpollCtl(int(set), syscall.EPOLL_CTL_ADD, int(fd), &syscall.EpollEvent{Events: syscall.EPOLLRDHUP | epollOneShot, Fd: id})
 		})
@@ -70,7 +70,7 @@ func (h *hangups) watch(c syscall.Conn, gone func()) (forget func(), err error) 
 // epollOneShot is EPOLLONESHOT.
 const epollOneShot = 1 << 30
 
-// run tells of connections that go, until close.
+// run calls the callbacks of disconnected connections until close is called.
 func (h *hangups) run() {
 	var events [64]syscall.EpollEvent
 	for {

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// hangups is for Linux. Elsewhere each connection has a goroutine that waits for its end.
+// hangups is implemented only on Linux. On other systems, each connection has a goroutine that waits for it to close.
 type hangups struct{ closed chan struct{} }
 
 func newHangups() (*hangups, error) { return &hangups{closed: make(chan struct{})}, nil }

@@ -9,19 +9,19 @@ import (
 	"time"
 )
 
-// pipe is what a stream is written to.
+// pipe is the destination of an event stream.
 type pipe interface {
-	// write sends b at once, or fails after that time. It returns how much was sent.
+	// write sends b without buffering and fails if that takes longer than within. It returns the number of bytes sent.
 	write(b []byte, within time.Duration) (sent int, err error)
 }
 
-// answerPipe is the body of an answer.
+// answerPipe writes to the body of an HTTP response.
 type answerPipe struct {
 	w  http.ResponseWriter
 	rc *http.ResponseController
 }
 
-// write leaves no deadline behind: HTTP/2 would end a silent stream at it.
+// write clears the deadline afterwards, because HTTP/2 would reset an idle stream when it expires.
 func (p answerPipe) write(b []byte, within time.Duration) (int, error) {
 	if err := p.deadline(time.Now().Add(within)); err != nil {
 		return 0, err
@@ -43,7 +43,7 @@ func (p answerPipe) deadline(t time.Time) error {
 	return nil
 }
 
-// connPipe is a connection that was taken over from the server.
+// connPipe writes to a hijacked connection.
 type connPipe struct{ net.Conn }
 
 func (p connPipe) write(b []byte, within time.Duration) (int, error) {
@@ -53,8 +53,8 @@ func (p connPipe) write(b []byte, within time.Duration) (int, error) {
 	return p.Write(b)
 }
 
-// takeOver takes the connection of a request from the server, which then keeps neither a goroutine nor buffers for it, and
-// begins an answer that ends with the connection. nil: the connection carries other requests too (HTTP/2), or is none.
+// takeOver hijacks the request's connection, so that the server keeps no goroutine or buffers for it. It writes the header of a response that
+// ends when the connection closes. It returns nil if the connection is multiplexed (HTTP/2) or cannot be hijacked.
 func takeOver(w http.ResponseWriter, r *http.Request) net.Conn {
 	if r.ProtoMajor != 1 {
 		return nil

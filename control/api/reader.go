@@ -10,29 +10,28 @@ import (
 )
 
 const (
-	// takesWithin is how long all readers of a group wait for one that does not take what is written.
+	// takesWithin is how long a write to one slow reader may block the rest of its group.
 	takesWithin = 5 * time.Millisecond
-	// backlogMax is how many bytes wait for such a reader. Who is further behind is cut, and resumes.
+	// backlogMax is how many bytes are buffered for a slow reader. A reader that falls further behind is disconnected and must resume.
 	backlogMax = 256 << 10
 )
 
-// reader is one of a group. Who takes at once what is written needs no goroutine and no buffer; who does not has both
-// until everything is written.
+// reader is one client in a group. It has a goroutine and a buffer only while it has data that could not be written immediately.
 type reader struct {
 	who   token.Claims
 	pipe  pipe
-	tries bool   // a write that came too late can be gone on with: TCP, not TLS
-	leave func() // ends the stream; returns at once and may be called again
-	stay  string // what lets the reader into the locked room again, as they know it
+	tries bool   // a write that timed out can be resumed: true for TCP, false for TLS
+	leave func() // ends the stream; does not block and is idempotent
+	stay  string // the last pass sent to the client for rejoining a locked room
 
 	mu      sync.Mutex // guards writing and what follows
 	backlog []byte
-	behind  bool // a goroutine writes the backlog
+	behind  bool // a goroutine is writing the backlog
 	closed  bool
-	writing sync.WaitGroup // that goroutine
+	writing sync.WaitGroup // tracks that goroutine
 }
 
-// write sends b, now or as soon as the reader takes it. b is not changed.
+// write sends b immediately if it can, and otherwise appends it to the backlog. It does not modify b.
 func (r *reader) write(b []byte) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -60,14 +59,14 @@ func (r *reader) write(b []byte) error {
 	return nil
 }
 
-// fail ends the reader. The caller holds r.mu.
+// fail disconnects the reader and returns err. The caller holds r.mu.
 func (r *reader) fail(err error) error {
 	r.closed, r.backlog = true, nil
 	r.leave()
 	return err
 }
 
-// catchUp writes the backlog until there is none.
+// catchUp writes the backlog until it is empty.
 func (r *reader) catchUp() {
 	for {
 		r.mu.Lock()
@@ -81,14 +80,14 @@ func (r *reader) catchUp() {
 		r.mu.Unlock()
 		if _, err := r.pipe.write(b, writeMax); err != nil {
 			r.mu.Lock()
-			_ = r.fail(err) // who reads knows, or is gone
+			_ = r.fail(err) // fail disconnects the client, so there is no one to report to
 			r.mu.Unlock()
 			return
 		}
 	}
 }
 
-// close lets nothing more be written, and waits until the reader has what is.
+// close rejects further writes and waits until the backlog is written.
 func (r *reader) close() {
 	r.mu.Lock()
 	r.closed = true

@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	// renewBefore is how long before its end a token is renewed, at most: a shorter one when a quarter of its life is left.
+	// renewBefore is how long before expiry a token is renewed. A short-lived token is renewed later, when a quarter of its lifetime is left.
 	renewBefore = 10 * time.Minute
-	// renewedMax is until when, after it was issued, a token is renewed.
+	// renewedMax is how long after a token was issued renewals can keep it valid.
 	renewedMax = 24 * time.Hour
 )
 
-// renewal keeps the token of somebody who follows a room from running out: each time that is near, they are sent a fresh one, as the event
-// token. It has the same id and time of issue, so whoever takes the first one back takes back all of them.
+// renewal keeps the token of a client that follows a room from expiring. Shortly before each expiry, it sends a new token in a "token" event.
+// The new token has the same ID and issue time, so revoking the original also revokes every renewal.
 type renewal struct {
 	api *API
 	to  writer
@@ -27,7 +27,7 @@ type renewal struct {
 	over  bool
 }
 
-// renew begins to keep a reader's token. What it returns is to be stopped.
+// renew starts renewing a reader's token. The caller must stop the returned renewal.
 func (a *API) renew(to writer, who token.Claims) *renewal {
 	r := &renewal{api: a, to: to, who: who}
 	r.mu.Lock()
@@ -36,7 +36,7 @@ func (a *API) renew(to writer, who token.Claims) *renewal {
 	return r
 }
 
-// wait has the token renewed in time, where it can be. r.mu is held.
+// wait schedules the next renewal, if the token is renewable. The caller holds r.mu.
 func (r *renewal) wait() {
 	c, now := r.who, r.api.cfg.Now()
 	if r.over || c.User == "" || c.Operator || c.Issued.IsZero() || r.api.keys.Load().signer == nil || !r.until(now).After(c.Expires) {
@@ -46,7 +46,7 @@ func (r *renewal) wait() {
 	r.timer = time.AfterFunc(max(0, c.Expires.Add(-early).Sub(now)), r.send)
 }
 
-// until is until when a token lasts that is made now.
+// until returns the expiry time of a token that is renewed at now.
 func (r *renewal) until(now time.Time) time.Time {
 	last, latest := now.Add(r.who.Expires.Sub(r.who.Issued)), r.who.Issued.Add(renewedMax)
 	if last.After(latest) {
@@ -69,7 +69,7 @@ func (r *renewal) send() {
 		return
 	}
 	if r.to.write(fmt.Appendf(nil, "event: token\ndata: {\"token\":%q}\n\n", raw)) != nil {
-		return // the reader has gone
+		return // the client has disconnected
 	}
 	fresh.Issued = r.who.Issued
 	r.who = fresh

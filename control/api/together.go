@@ -15,11 +15,11 @@ import (
 	"rotunda/control/room"
 )
 
-// writer is a stream to which more can be written than the room's events.
+// writer is an event stream that accepts other events in addition to the room's own.
 type writer interface{ write(b []byte) error }
 
-// together answers a request with the events of a room for somebody who reads in brief: one of a group. Where the server
-// lets go of the connection, it returns at once, and else when the reader leaves. place is given back when that is.
+// together streams a room's events to a client in brief mode, as a member of the room's group. If the connection can be hijacked, it returns
+// after the initial events. Otherwise it returns when the client leaves. In both cases, place is freed when the client leaves.
 func (a *API) together(ctx context.Context, w http.ResponseWriter, q *http.Request, place *seat, s *room.State, after uint64) error {
 	g := a.groups.use(ctx, a, s.ID)
 	least := s.Seq
@@ -38,17 +38,18 @@ func (a *API) together(ctx context.Context, w http.ResponseWriter, q *http.Reque
 		}
 		return nil
 	}
-	r := a.keep(g, conn, place) // w and q can go
+	r := a.keep(g, conn, place) // w and q are no longer needed
 	if a.welcome(ctx, g, r, place, after, least) != nil {
 		r.leave()
 	}
 	return nil
 }
 
-// begin takes in that somebody reads. Nothing that it keeps belongs to the request. The result undoes it.
+// begin registers a reader's presence and starts renewing its token. It retains nothing from the request. The returned function undoes both
+// and releases the reader, its seat and its group.
 func (a *API) begin(g *group, r *reader, place *seat) (over func()) {
 	gone := func() {}
-	if p := a.cfg.Presence; p != nil && r.who.User != "" { // before the reader hears anything: from then on they are there
+	if p := a.cfg.Presence; p != nil && r.who.User != "" { // mark the user present before the first event is sent
 		gone = p.Attend(g.id, a.attendee(r.who.User, r.who.Name))
 	}
 	renewal := a.renew(r, r.who)
@@ -63,12 +64,12 @@ func (a *API) begin(g *group, r *reader, place *seat) (over func()) {
 	}
 }
 
-// keep makes a reader of a connection that the server has let go of. Its leave ends everything.
+// keep creates a reader for a hijacked connection. The reader's leave function releases everything and closes the connection.
 func (a *API) keep(g *group, conn net.Conn, place *seat) *reader {
 	_, encrypted := conn.(*tls.Conn)
 	r := &reader{who: place.claims, pipe: connPipe{conn}, tries: !encrypted}
 	var end func()
-	begun := make(chan struct{}) // closed when end is there
+	begun := make(chan struct{}) // closed once end is set
 	r.leave = sync.OnceFunc(func() {
 		go func() {
 			<-begun
@@ -89,7 +90,7 @@ func (a *API) keep(g *group, conn net.Conn, place *seat) *reader {
 	return r
 }
 
-// watch has r leave when the other end of its connection has gone. forget comes before the connection is closed.
+// watch calls r.leave when the peer disconnects. Call forget before closing the connection.
 func watch(gone *hangups, conn net.Conn, r *reader) (forget func()) {
 	below := conn
 	if c, encrypted := conn.(*tls.Conn); encrypted {
@@ -107,7 +108,7 @@ func watch(gone *hangups, conn net.Conn, r *reader) (forget func()) {
 	return func() {}
 }
 
-// welcome writes what a reader is told first.
+// welcome writes the initial events of a stream and adds r to the group.
 func (a *API) welcome(ctx context.Context, g *group, r *reader, place *seat, after, least uint64) error {
 	if err := r.write(retry()); err != nil {
 		return err
@@ -124,8 +125,8 @@ func (a *API) welcome(ctx context.Context, g *group, r *reader, place *seat, aft
 	return g.join(ctx, r, after, least)
 }
 
-// joinMax is how long a reader waits for the room.
+// joinMax is how long a new reader waits for its group to catch up with the room.
 const joinMax = 5 * time.Second
 
-// retry spreads the return of clients over two seconds: a node's end must not bring them all back at once.
+// retry returns an SSE retry field with two seconds of jitter, so that clients do not all reconnect at once when a node stops.
 func retry() []byte { return fmt.Appendf(nil, "retry: %d\n\n", 1000+rand.IntN(2000)) }
