@@ -15,7 +15,7 @@ type Visibility string
 const (
 	Public   Visibility = "public"   // listed, and open to everyone
 	Unlisted Visibility = "unlisted" // open to everyone who has its link
-	Private  Visibility = "private"  // open only to those whom its Admission names; for others it does not exist
+	Private  Visibility = "private"  // open only to users that its Admission allows; hidden from all others
 )
 
 // MembersMax is how many users a private room can name. Larger audiences use tokens for the room, sign-in or the invitation link.
@@ -35,14 +35,14 @@ type SetAdmission struct {
 	Visibility *Visibility
 	SignedIn   *bool
 	Members    *[]rotunda.UserID
-	Key        *string // of a new invitation link, which replaces the old one; empty revokes it
+	Key        *string // key of a new invitation link, which replaces the old one; empty revokes the link
 }
 
 // Name implements Command.
 func (SetAdmission) Name() string                         { return "admission" }
 func (SetAdmission) subject(*State, Actor) rotunda.UserID { return "" }
 
-// Visitor is what a request proves about its sender.
+// Visitor holds the credentials that a request presents.
 type Visitor struct {
 	User     rotunda.UserID // empty: no token
 	SignedIn bool           // the user is not a guest
@@ -61,7 +61,7 @@ func (s *State) Visibility() Visibility {
 	return Public
 }
 
-// Admits reports whether the room exists for a visitor. Bans and locks are checked separately, by Admitted.
+// Admits reports whether a visitor may access the room. Bans and locks are checked separately, by Admitted.
 //
 // A private room also admits the users on stage or invited to it, the owner of its recording, and after its end the speakers
 // in the recording.
@@ -132,7 +132,7 @@ type ViewAdmission struct {
 	Link     string           `json:"link" doc:"The SHA-256 of the invitation link's key, in base64url. Empty if there is no link." example:""`
 }
 
-// viewAdmission adds the visibility, and for the host and co-hosts of a private room who may enter.
+// viewAdmission adds the visibility to v. For the host and co-hosts of a private room, it also adds who may enter.
 func (s *State) viewAdmission(v *View, u rotunda.UserID) {
 	v.Visibility = s.Visibility()
 	if a := s.Admission; s.ID.Private() && s.Role(u).Rank() >= rotunda.Cohost.Rank() {
@@ -140,5 +140,5 @@ func (s *State) viewAdmission(v *View, u rotunda.UserID) {
 	}
 }
 
-// Listed reports whether lists show the room to strangers. They do not show a room that ended locked, because its id leads to its recording.
+// Listed reports whether the room appears in public lists. A room that ended locked does not, because its ID leads to its recording.
 func (s *Summary) Listed() bool { return s.Visibility == "" && !(s.Locked && s.State == Ended) }

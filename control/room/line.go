@@ -146,10 +146,10 @@ func lineOf(asks map[rotunda.UserID]Ask) (l line) {
 // Asks reports whether u has asked to speak.
 func (s *State) Asks(u rotunda.UserID) bool { return s.queue.has(u) }
 
-// Waiting is how many wait for the stage.
+// Waiting returns the length of the speaker queue.
 func (s *State) Waiting() int { return s.queue.n }
 
-// Place is u's place in the queue, from 1; 0: does not wait.
+// Place returns u's position in the queue, starting at 1, or 0 if u is not in the queue.
 func (s *State) Place(u rotunda.UserID) int {
 	mine, asked := s.queue.get(u)
 	if !asked {

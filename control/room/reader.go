@@ -2,22 +2,22 @@ package room
 
 import "rotunda"
 
-// Reader is whom a view is for.
+// Reader identifies the client for which a view is built.
 type Reader struct {
-	User rotunda.UserID // empty: nobody in particular
-	// Brief leaves out the requests to speak that the reader does nothing with. Hosts and co-hosts see the first hundred, others
-	// who is next; everybody sees their own, with its place.
+	User rotunda.UserID // empty for an anonymous client
+	// Brief omits the requests to speak that the client does not need. Hosts and co-hosts see the first 100, and other users see only the first.
+	// Every user also sees their own request and its position.
 	Brief bool
 }
 
-// How many requests a view lists, the first ones. The reader's own comes on top.
+// Limits on how many requests a view lists from the front of the queue. The reader's own request is listed in addition.
 const (
-	ListedMax    = 500 // in full
-	listedChairs = 100 // in brief, for hosts and co-hosts
+	ListedMax    = 500 // in a full view
+	listedChairs = 100 // in a brief view, for hosts and co-hosts
 	listedOthers = 1   // in brief
 )
 
-// ViewLine is what a view says of the queue.
+// ViewLine is the part of a view that describes the speaker queue.
 type ViewLine struct {
 	Seq      uint64                         `json:"seq"`
 	Requests map[rotunda.UserID]ViewRequest `json:"requests"`
@@ -25,7 +25,7 @@ type ViewLine struct {
 	Place    int                            `json:"place,omitempty"`
 }
 
-// OfLine reports whether e changes nothing in a view but its ViewLine.
+// OfLine reports whether e changes only the ViewLine part of a view.
 func (e Event) OfLine() bool { return e.Type == EventRequested || e.Type == EventWithdrawn }
 
 func (s *State) listed(r Reader) int {
@@ -38,7 +38,7 @@ func (s *State) listed(r Reader) int {
 	return listedOthers
 }
 
-// lineFor is what r sees of the queue.
+// lineFor returns r's view of the queue.
 func (s *State) lineFor(r Reader) ViewLine {
 	line := ViewLine{Seq: s.Seq, Requests: map[rotunda.UserID]ViewRequest{}, Queue: s.Wait()}
 	list := func(a Ask) { line.Requests[a.User] = ViewRequest{Name: a.Name, At: a.At, Order: a.Order, Note: a.Note} }
@@ -54,8 +54,8 @@ func (s *State) lineFor(r Reader) ViewLine {
 	return line
 }
 
-// LineStep returns what r sees of the queue before and after e, which leads from s to after and is OfLine. seen is false
-// where nothing but the count is new to r.
+// LineStep returns r's view of the queue before and after e. The event must satisfy OfLine and lead from s to after. seen is false if only the
+// queue's length changes for r.
 func (s *State) LineStep(e Event, after *State, r Reader) (was, is ViewLine, seen bool) {
 	place := s.Place(e.User)
 	if e.Type == EventRequested {

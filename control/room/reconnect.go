@@ -12,8 +12,8 @@ func Reconnects(cmd Command) bool {
 	return false
 }
 
-// publishOffline is Publish without the log. The home stays where it is, because only the log assigns epochs of the program.
-// The event's Note is the node of the session that it replaces.
+// publishOffline decides Publish while the log is unavailable. The home does not move, because only the log assigns program epochs. The
+// event's Note is the node of the replaced session.
 func (d *draft) publishOffline(c Publish) error {
 	before := d.stage[d.actor.User].Node
 	if err := c.open(d); err != nil {

@@ -14,15 +14,15 @@ import (
 // that it may be published.
 const RecordingWords = 2
 
-// recordersMax is how many nodes a room remembers that have kept a part of its recording: the latest ones.
+// recordersMax is the maximum length of Recording.Nodes. The most recent nodes are kept.
 const recordersMax = 16
 
-// Recording says whether what is said in a room is kept, and where.
+// Recording holds a room's recording state, including which nodes store the audio.
 type Recording struct {
 	On    bool             `json:"on,omitempty"`
-	Since time.Time        `json:"since,omitzero"`  // when it was switched on or off last; zero: never
-	Title string           `json:"title,omitempty"` // the room's when it was first switched on
-	Nodes []rotunda.NodeID `json:"nodes,omitempty"` // homes and standbys while it was on, the latest one last; never changed in place
+	Since time.Time        `json:"since,omitzero"`  // when recording last started or stopped; zero if it never started
+	Title string           `json:"title,omitempty"` // the room's title when recording first started
+	Nodes []rotunda.NodeID `json:"nodes,omitempty"` // nodes that store a part or a copy, most recent last; never changed in place
 
 	Edition Edition `json:"edition,omitzero"`
 
@@ -39,31 +39,31 @@ type Recording struct {
 	DroppedAt time.Time `json:"droppedAt,omitzero"`
 }
 
-// Agreement is somebody's consent to be recorded.
+// Agreement is a user's consent to be recorded.
 type Agreement struct {
 	Words int       `json:"words"` // RecordingWords at that time
 	At    time.Time `json:"at"`
-	Name  string    `json:"name,omitempty"` // what they were called then
+	Name  string    `json:"name,omitempty"` // the user's display name at that time
 }
 
-// Record has what is said kept from now on, of everybody who agrees; the actor does so by it.
+// Record starts recording all users who consent. It also counts as the actor's consent.
 type Record struct{}
 
-// StopRecord ends that. What was kept stays.
+// StopRecord stops recording. Audio that was already recorded is kept.
 type StopRecord struct{}
 
-// AgreeRecord lets the actor's own voice be kept, wherever the room is recorded.
+// AgreeRecord gives the actor's consent to be recorded whenever the room is recorded.
 type AgreeRecord struct{}
 
-// RefuseRecord takes that back, also for what was kept so far, and also after the room's end.
+// RefuseRecord withdraws consent, including for audio that was already recorded. It is also allowed after the room has ended.
 type RefuseRecord struct {
 	User rotunda.UserID // empty: the actor
 }
 
-// DropRecord deletes what was kept of a room that is over, for good.
+// DropRecord permanently deletes the recording of a room that has ended.
 type DropRecord struct{}
 
-// KeepRecord says that a node has a copy of what was recorded, too.
+// KeepRecord registers another node that has a copy of the recording.
 type KeepRecord struct{ Node rotunda.NodeID }
 
 func (Record) Name() string       { return "record" }
@@ -86,13 +86,13 @@ func (c RefuseRecord) subject(_ *State, a Actor) rotunda.UserID {
 	return a.User
 }
 
-// Recorded reports whether what u says is kept while the room is recorded, and may be heard again.
+// Recorded reports whether u has consented to being recorded and to playback of the recording.
 func (s *State) Recorded(u rotunda.UserID) bool {
 	_, agreed := s.agreed[u]
 	return agreed
 }
 
-// Agreements says who agreed to be recorded, and to which words. The map is the caller's to read.
+// Agreements returns each user's consent. The caller must not modify the map.
 func (s *State) Agreements() map[rotunda.UserID]Agreement { return s.agreed }
 
 func (Record) decide(d *draft) error {
@@ -200,7 +200,7 @@ func (r *Recording) withdraw(ssrc rotunda.SSRC, at time.Time) {
 	r.Withdrawn = all
 }
 
-// recorders notes who records the room now.
+// recorders adds the standby and the home to Recording.Nodes if recording is on.
 func (s *State) recorders() {
 	if !s.Recording.On {
 		return
@@ -209,7 +209,7 @@ func (s *State) recorders() {
 	s.Recording.recordedBy(s.Home)
 }
 
-// recordedBy notes a node, "" none, as the latest that has a part.
+// recordedBy makes id the most recent node that stores part of the recording. It ignores an empty id.
 func (r *Recording) recordedBy(id rotunda.NodeID) {
 	if id == "" || len(r.Nodes) > 0 && r.Nodes[len(r.Nodes)-1] == id {
 		return

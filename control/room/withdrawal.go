@@ -20,7 +20,7 @@ const (
 // the key does not depend on signing keys or sessions, and is valid for as long as the recording exists.
 type AddWithdrawalKey struct{ Key string }
 
-// Name is that of AgreeRecord: the key is part of the consent, and has the same permissions.
+// Name returns the name of AgreeRecord, because the key is part of the consent and has the same permissions.
 func (AddWithdrawalKey) Name() string                             { return AgreeRecord{}.Name() }
 func (AddWithdrawalKey) subject(_ *State, a Actor) rotunda.UserID { return a.User }
 

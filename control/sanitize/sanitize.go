@@ -1,11 +1,12 @@
-// Package sanitize cleans what people write before anybody else sees it: names, titles, descriptions, notes, reasons, tags.
+// Package sanitize cleans user-written text before it is shown to other users: names, titles, descriptions, notes, reasons and tags.
 //
-// What others cannot see and nobody typed on purpose is taken out, not refused: direction marks around a copied name,
-// the embedding marks of a phone's contacts, soft hyphens, control characters. What scripts and emoji need stays: joiners, the
-// zero-width space between Khmer words, the tags of a region's flag.
+// Invisible characters that users rarely type on purpose are removed, not rejected: directional marks around a copied name, embedding marks
+// from a phone's contacts, soft hyphens and control characters. Characters that scripts and emoji need are kept: joiners, the zero-width space
+// between Khmer words, and the tag characters of a regional flag.
 //
-// Invariant: what Clean returns has nothing in it that hides or reverses what stands around it (UAX #9 §2) or breaks a line
-// where there is one, is in normal form C, and Clean leaves it as it is. Every function is pure and may be called concurrently.
+// Invariant: the result of Clean contains nothing that hides or reorders the surrounding text (UAX #9 §2), and single-line text contains no
+// line breaks. The result is in Normalization Form C, and cleaning it again does not change it. Every function is pure and may be called
+// concurrently.
 package sanitize
 
 import (
@@ -21,24 +22,25 @@ import (
 	"rotunda"
 )
 
-// NameMax is the longest name of a person, in characters.
+// NameMax is the maximum length of a display name, in characters.
 const NameMax = 64
 
 var (
 	// ErrLong is wrapped by the errors of Line and Lines.
 	ErrLong = errors.New("too long")
-	// ErrBlank is for callers who need a text where there is none.
+	// ErrBlank is for callers to return when a required text has no visible characters.
 	ErrBlank = errors.New("nothing that people see")
 )
 
-// Line cleans a text of one line; "" where nothing of it is seen. The error wraps ErrLong: more than lenMax characters (Unicode code points).
+// Line cleans a single line of text. It returns "" if nothing in s is visible. If the result has more than lenMax characters (Unicode code
+// points), it returns an error that wraps ErrLong.
 func Line(s string, lenMax int) (string, error) { return within(s, lenMax, false) }
 
-// Lines is Line for a text that may have several lines.
+// Lines is like Line, but allows multiple lines.
 func Lines(s string, lenMax int) (string, error) { return within(s, lenMax, true) }
 
 func within(s string, lenMax int, lines bool) (string, error) {
-	if len(s) > 4*utf8.UTFMax*lenMax { // hopeless before the work of cleaning; combining marks may shrink it fourfold
+	if len(s) > 4*utf8.UTFMax*lenMax { // reject before cleaning; composing combining marks can shrink the text fourfold
 		return "", fmt.Errorf("%w: at most %d characters", ErrLong, lenMax)
 	}
 	s = Clean(s, lines)
@@ -48,23 +50,25 @@ func within(s string, lenMax int, lines bool) (string, error) {
 	return s, nil
 }
 
-// Name cleans the name of a person and cuts it where it is too long: for names that come from elsewhere, whose owner cannot be asked.
+// Name cleans a display name and truncates it to NameMax. It is for names from external sources, where the user cannot be asked for a shorter
+// one.
 func Name(s string) string {
 	if len(s) > 4*utf8.UTFMax*NameMax {
 		s = s[:4*utf8.UTFMax*NameMax]
 	}
 	s = Clean(s, false)
 	if runes := []rune(s); len(runes) > NameMax {
-		s = Clean(string(runes[:NameMax]), false) // the cut may have gone through a flag
+		s = Clean(string(runes[:NameMax]), false) // truncation may have split a flag sequence
 	}
 	return s
 }
 
-// Clean is s as others may see it; "" where nothing of it is seen. lines says whether line feeds and tabs stay; otherwise they become spaces.
+// Clean returns s in a form that is safe to display, or "" if nothing in s is visible. If lines is true, line breaks and tabs are kept.
+// Otherwise they become spaces.
 func Clean(s string, lines bool) string {
 	s = strings.ReplaceAll(strings.ToValidUTF8(s, ""), "\r\n", "\n")
 	var b strings.Builder
-	tags := 0 // bytes of a flag's tags that are still to come
+	tags := 0 // remaining bytes of the current flag's tag sequence
 	for i, r := range s {
 		if tags > 0 {
 			tags -= utf8.RuneLen(r)
@@ -91,14 +95,14 @@ func Clean(s string, lines bool) string {
 	return s
 }
 
-// Holds reports whether one of the texts holds what somebody searches for, in any case, normal form and kind of space, whatever
-// there is between its letters that is not seen.
+// Holds reports whether any of texts contains search. It ignores differences in case, normalization form, kind of space and invisible
+// characters.
 func Holds(search string, texts ...string) bool {
 	search = Fold(search)
 	return search == "" || slices.ContainsFunc(texts, func(s string) bool { return strings.Contains(Fold(s), search) })
 }
 
-// Fold is a text as searches compare it: in one case, normal form and kind of space, without what is not seen.
+// Fold returns s in the form that searches compare: lower case, NFC, with plain spaces and without invisible characters.
 func Fold(s string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -116,29 +120,30 @@ func breaks(r rune) bool {
 	return r == '\n' || r == '\v' || r == '\f' || r == '\r' || r == '\u0085' || r == '\u2028' || r == '\u2029'
 }
 
-// edge reports whether r is left out at both ends of a text: what is not seen there has nothing to join, part or turn.
+// edge reports whether r is trimmed from both ends of a text, where an invisible character has nothing to join, separate or reorder.
 func edge(r rune) bool {
 	return unicode.IsSpace(r) || r >= '\u200b' && r <= '\u200f' || r == '\u061c' || r == '\u2060'
 }
 
-// Hidden reports whether r never stands in the middle of a line: it breaks the line, is not seen, or hides or turns what stands
-// around it. Tags do in the flag of a region.
+// Hidden reports whether r is disallowed within a line because it breaks the line, is invisible, or hides or reorders the surrounding text. It
+// returns true for tag characters, although Clean keeps them in a regional flag.
 func Hidden(r rune) bool {
 	switch {
 	case unicode.IsControl(r), breaks(r), r == '\u00ad', r == '\ufeff': // soft hyphen, byte order mark
 		return true
-	case r >= '\u202a' && r <= '\u202e', r >= '\u2066' && r <= '\u2069': // embeddings, overrides and isolates turn what follows
+	case r >= '\u202a' && r <= '\u202e', r >= '\u2066' && r <= '\u2069': // embeddings, overrides and isolates reorder the following text
 		return true
-	case r >= '\u2061' && r <= '\u2064', r >= '\u206a' && r <= '\u206f', r >= 0xfff9 && r <= 0xfffb: // formulas, deprecated, annotations
+	case r >= '\u2061' && r <= '\u2064', r >= '\u206a' && r <= '\u206f', r >= 0xfff9 && r <= 0xfffb: // math operators, deprecated controls, annotations
 		return true
 	}
-	return r >= 0xe0000 && r <= 0xe007f // tags, but for those of a flag
+	return r >= 0xe0000 && r <= 0xe007f // tag characters; Clean handles those in a flag
 }
 
-// blackFlag begins the flag of a part of a country: its code follows in tags (UTS #51, emoji tag sequences).
+// blackFlag starts a regional flag. The subdivision code follows as tag characters (UTS #51, emoji tag sequences).
 const blackFlag = '\U0001F3F4'
 
-// flagTags is how many bytes at the start of s are the tags of a flag: three to six letters or digits and the end; 0: it has none.
+// flagTags returns the length in bytes of the flag tag sequence at the start of s, or 0 if there is none. A sequence is three to six tag
+// letters or digits followed by a cancel tag.
 func flagTags(s string) int {
 	n := 0
 	for i, r := range s {
