@@ -14,7 +14,7 @@ type Reader struct {
 const (
 	ListedMax    = 500 // in a full view
 	listedChairs = 100 // in a brief view, for hosts and co-hosts
-	listedOthers = 1   // in brief
+	listedOthers = 1   // in a brief view, for other users
 )
 
 // ViewLine is the part of a view that describes the speaker queue.

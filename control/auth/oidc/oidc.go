@@ -1,12 +1,11 @@
-// Package oidc signs people in with the operator's own accounts: OpenID Connect's authorization code flow with PKCE
-// (OpenID Connect Core 1.0 §3.1, RFC 7636). It is the only importer of the libraries for that.
+// Package oidc signs users in through the operator's identity provider. It uses the OpenID Connect authorization code flow with PKCE (OpenID
+// Connect Core 1.0 §3.1, RFC 7636), and is the only package that imports the OIDC and OAuth 2.0 libraries.
 //
-// The invariant: an Identity comes out only for a flow that this process began, in the browser that began it, once, within
-// FlowLife, with an ID token that the provider signed for this client and this flow (state, nonce, audience, expiry). What
-// a flow needs stays in this process, bounded: a sign-in ends on the node where it began.
+// Invariant: an Identity is returned at most once per flow, within FlowLife, and only to the browser that started the flow in this process. It
+// requires an ID token that the provider signed for this client and this flow (state, nonce, audience, expiry). Flow state is bounded and held
+// in memory, so a sign-in must finish on the node where it started.
 //
-// The provider is asked when somebody signs in, not before: it may be away when a node starts. A Provider may be used
-// concurrently.
+// The provider is not contacted until it is needed, so it may be unavailable when a node starts. A Provider is safe for concurrent use.
 package oidc
 
 import (
@@ -35,46 +34,46 @@ import (
 )
 
 var (
-	// ErrUnavailable: the provider does not answer, or not as one. Try again later.
+	// ErrUnavailable means that the provider did not respond or sent an invalid response. The caller may retry later.
 	ErrUnavailable = errors.New("the identity provider is not available")
-	// ErrRefused: this is no sign-in that may go on; the text says why, for logs.
+	// ErrRefused means that the sign-in was rejected. The error text gives the reason and is meant for logs.
 	ErrRefused = errors.New("sign-in refused")
-	// ErrCancelled: the provider says that the person did not sign in. The flow is over.
+	// ErrCancelled means that the provider reported that the user did not sign in. The flow has ended.
 	ErrCancelled = errors.New("sign-in cancelled")
 )
 
 const (
-	// FlowLife is how long somebody may take to sign in at the provider.
+	// FlowLife is how long a user may take to sign in at the provider.
 	FlowLife = 10 * time.Minute
-	// flowsMax bounds the sign-ins under way; the oldest make way.
+	// flowsMax limits the number of pending sign-ins. The oldest are evicted first.
 	flowsMax = 4096
-	// answerMax bounds an answer of the provider, in bytes, and answerTime how long it may take.
+	// answerMax limits the size of a provider response in bytes, and answerTime limits its duration.
 	answerMax  = 1 << 20
 	answerTime = 5 * time.Second
-	// againAfter is for how long a provider that did not answer is not asked again.
+	// againAfter is the delay before a failed discovery is retried.
 	againAfter = 2 * time.Second
 )
 
-// algorithms are the signatures that are believed: none, and none with a shared secret, is not among them (RFC 8725 §3.2).
+// algorithms lists the accepted signature algorithms. It excludes "none" and shared-secret algorithms (RFC 8725 §3.2).
 var algorithms = []string{oidc.RS256, oidc.RS384, oidc.RS512, oidc.ES256, oidc.ES384, oidc.ES512, oidc.PS256, oidc.PS384, oidc.PS512, oidc.EdDSA}
 
-// Config is what a Provider needs. Issuer, ClientID and RedirectURL are required.
+// Config configures a Provider. Issuer, ClientID and RedirectURL are required.
 type Config struct {
-	Issuer       string   // as the provider calls itself; its discovery document is below it
-	ClientID     string   // who the mesh is to the provider
+	Issuer       string   // the provider's issuer URL, which is the base URL for discovery
+	ClientID     string   // the mesh's client ID at the provider
 	ClientSecret string   // empty: a public client
-	RedirectURL  string   // where the provider sends people back to, as registered there
-	Scopes       []string // beside openid; nil: profile
+	RedirectURL  string   // the callback URL, as registered with the provider
+	Scopes       []string // requested in addition to openid; nil: profile
 
-	Logger *slog.Logger     // is told why the provider cannot be used; nil: silent
+	Logger *slog.Logger     // logs provider failures; nil: no logging
 	Now    func() time.Time // nil: time.Now
-	Rand   io.Reader        // nil: crypto/rand. Has to be safe for concurrent use
+	Rand   io.Reader        // nil: crypto/rand; must be safe for concurrent use
 }
 
-// Identity is who has signed in.
+// Identity identifies a user who has signed in.
 type Identity struct {
-	User rotunda.UserID // made of issuer and subject: the same for the same account, for ever
-	Name string         // what the provider calls them, made fit to be shown; may be empty
+	User rotunda.UserID // derived from the issuer and subject, so it never changes for an account
+	Name string         // sanitized display name from the provider; may be empty
 }
 
 // Provider is the operator's identity provider.
@@ -82,30 +81,30 @@ type Provider struct {
 	cfg    Config
 	client *http.Client
 
-	mu         sync.Mutex // guards what follows
+	mu         sync.Mutex // guards the fields below
 	discovered *discovered
-	failed     time.Time // when discovery failed last
+	failed     time.Time // when discovery last failed
 	flows      map[string]flow
-	order      []string // states, the oldest first; some of them over
+	order      []string // state values, oldest first; may include finished flows
 }
 
-// discovered is what the provider says of itself.
+// discovered holds the result of provider discovery.
 type discovered struct {
 	provider *oidc.Provider
 	oauth    oauth2.Config
 	verifier *oidc.IDTokenVerifier
 }
 
-// flow is a sign-in under way.
+// flow is a pending sign-in.
 type flow struct {
-	browser  [sha256.Size]byte // hash of what the browser keeps
+	browser  [sha256.Size]byte // hash of the browser's secret
 	nonce    string
 	verifier string // PKCE
 	back     string
 	began    time.Time
 }
 
-// New checks the configuration. It does not ask the provider.
+// New validates cfg and returns a Provider. It does not contact the identity provider.
 func New(cfg Config) (*Provider, error) {
 	var errs []error
 	for name, raw := range map[string]string{"issuer": cfg.Issuer, "redirect URL": cfg.RedirectURL} {
@@ -140,14 +139,14 @@ func New(cfg Config) (*Provider, error) {
 	}, nil
 }
 
-// Check asks the provider what it is. Its error says why nobody can sign in.
+// Check runs provider discovery unless it has already succeeded. An error explains why users cannot sign in.
 func (p *Provider) Check(ctx context.Context) error {
 	_, err := p.discover(ctx)
 	return err
 }
 
-// Origin is the scheme and host that the provider sends people back to: a sign-in has to begin there, because the browser gives its secret to no
-// other name.
+// Origin returns the scheme and host of the redirect URL. A sign-in must start at this origin, because the browser sends its secret to no
+// other host.
 func (p *Provider) Origin() string {
 	u, err := url.Parse(p.cfg.RedirectURL)
 	if err != nil {
@@ -156,14 +155,14 @@ func (p *Provider) Origin() string {
 	return u.Scheme + "://" + u.Host
 }
 
-// Close lets go of idle connections. A provider that is not there has none.
+// Close closes idle connections. It does nothing if p is nil.
 func (p *Provider) Close() {
 	if p != nil {
 		p.client.CloseIdleConnections()
 	}
 }
 
-// bounded cuts answers that are too long.
+// bounded is a transport that truncates response bodies to answerMax bytes.
 type bounded struct{ *http.Transport }
 
 func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -177,8 +176,8 @@ func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 	return res, err
 }
 
-// Begin begins a sign-in. The browser goes to location, and keeps secret until it comes back; back is where in the client it
-// wants to be then. The error wraps ErrUnavailable.
+// Begin starts a sign-in. The browser must go to location and keep secret until it returns. back is the client location to restore afterwards.
+// If discovery fails, the error wraps ErrUnavailable.
 func (p *Provider) Begin(ctx context.Context, back string) (location, secret string, err error) {
 	d, err := p.discover(ctx)
 	if err != nil {
@@ -195,7 +194,7 @@ func (p *Provider) Begin(ctx context.Context, back string) (location, secret str
 	return d.oauth.AuthCodeURL(state, oidc.Nonce(nonce), oauth2.S256ChallengeOption(verifier)), secret, nil
 }
 
-// word is 256 random bits as text: a PKCE verifier too (RFC 7636 §4.1: at least 43 characters).
+// word returns 256 random bits as text, which is long enough for a PKCE verifier (RFC 7636 §4.1: at least 43 characters).
 func (p *Provider) word() (string, error) {
 	var b [32]byte
 	if _, err := io.ReadFull(p.cfg.Rand, b[:]); err != nil {
@@ -204,7 +203,7 @@ func (p *Provider) word() (string, error) {
 	return base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(b[:]), nil
 }
 
-// keep remembers a flow and forgets the oldest where there are too many.
+// keep stores a flow, and evicts the oldest flows if they are over or exceed flowsMax.
 func (p *Provider) keep(state string, f flow) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -216,13 +215,13 @@ func (p *Provider) keep(state string, f flow) {
 	}
 }
 
-// over reports whether the flow has ended or taken too long. p.mu is held.
+// over reports whether the flow has finished or expired. The caller holds p.mu.
 func (p *Provider) over(state string) bool {
 	f, ok := p.flows[state]
 	return !ok || p.cfg.Now().Sub(f.began) > FlowLife
 }
 
-// take ends the flow of a state: nobody comes back twice.
+// take removes and returns the flow for state, so that each state can be used only once.
 func (p *Provider) take(state string) (flow, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -231,16 +230,16 @@ func (p *Provider) take(state string) (flow, bool) {
 	return f, !late
 }
 
-// Return is what the provider sends a browser back with.
+// Return holds the parameters of the provider's redirect to the callback URL.
 type Return struct {
 	State, Code string
-	Error       string // why there is no code
-	Detail      string // the same for people; may be empty
-	Secret      string // what the browser has kept
+	Error       string // the error code, if there is no Code
+	Detail      string // human-readable description of Error; may be empty
+	Secret      string // the secret from Begin, as sent by the browser
 }
 
-// Finish ends a sign-in and says who it was and where in the client they wanted to be. Errors: ErrRefused, ErrCancelled,
-// with back, ErrUnavailable. A flow is over whatever came of it.
+// Finish completes a sign-in and returns the user's identity and the back value given to Begin. Errors wrap ErrRefused, ErrCancelled or
+// ErrUnavailable. With ErrCancelled, back is still returned. The flow ends regardless of the outcome.
 func (p *Provider) Finish(ctx context.Context, r Return) (who Identity, back string, err error) {
 	f, ok := p.take(r.State)
 	if !ok {
@@ -284,7 +283,7 @@ func (p *Provider) Finish(ctx context.Context, r Return) (who Identity, back str
 	return who, f.back, err
 }
 
-// names are the claims of what somebody is called (OpenID Connect Core §5.1).
+// names holds the standard name claims (OpenID Connect Core §5.1).
 type names struct {
 	Name     string `json:"name"`
 	Given    string `json:"given_name"`
@@ -293,7 +292,7 @@ type names struct {
 	Username string `json:"preferred_username"`
 }
 
-// full is the name that somebody has beside a short one; empty where there is none.
+// full returns the user's full name, or "" if there is none.
 func (n names) full() string {
 	if name := sanitize.Name(n.Name); name != "" {
 		return name
@@ -301,7 +300,7 @@ func (n names) full() string {
 	return sanitize.Name(n.Given + " " + n.Family)
 }
 
-// short is a name that says less.
+// short returns the username or, if there is none, the nickname.
 func (n names) short() string {
 	if name := sanitize.Name(n.Username); name != "" {
 		return name
@@ -309,8 +308,8 @@ func (n names) short() string {
 	return sanitize.Name(n.Nickname)
 }
 
-// named is what somebody is called whose ID token has no full name: many providers say it only where it is asked for (OpenID Connect Core §5.3 and
-// §5.4). Without an answer they come in by the short name of the token.
+// named finds a name for a user whose ID token has no full name. Many providers return it only from the UserInfo endpoint (OpenID Connect Core
+// §5.3 and §5.4). If that request fails, named falls back to the token's short name.
 func (p *Provider) named(ctx context.Context, d *discovered, id *oidc.IDToken, access *oauth2.Token) string {
 	var token, more names
 	if err := id.Claims(&token); err != nil {
@@ -336,7 +335,7 @@ func (p *Provider) named(ctx context.Context, d *discovered, id *oidc.IDToken, a
 	return name
 }
 
-// identity is who the ID token speaks of, with the full name where the token has it.
+// identity returns the user that the ID token identifies, with the full name if the token has one.
 func (p *Provider) identity(id *oidc.IDToken) (Identity, error) {
 	var said struct {
 		names
@@ -345,7 +344,7 @@ func (p *Provider) identity(id *oidc.IDToken) (Identity, error) {
 	if err := id.Claims(&said); err != nil {
 		return Identity{}, fmt.Errorf("%w: claims: %v", ErrRefused, err)
 	}
-	// OpenID Connect Core §3.1.3.7, 4 and 5: a token for several is for the one that it names.
+	// OpenID Connect Core §3.1.3.7, steps 4 and 5: azp is required with multiple audiences, and must name this client if present.
 	if (len(id.Audience) > 1 || said.Party != "") && said.Party != p.cfg.ClientID {
 		return Identity{}, fmt.Errorf("%w: the token is another party's", ErrRefused)
 	}
@@ -357,7 +356,8 @@ func (p *Provider) identity(id *oidc.IDToken) (Identity, error) {
 	return Identity{User: rotunda.UserID("o_" + letters.EncodeToString(sum[:20])), Name: said.full()}, nil
 }
 
-// discover asks the provider what it is, once it has answered. While it does not, only one caller in againAfter waits for it.
+// discover runs provider discovery and caches the first success. For againAfter after a failure, it returns ErrUnavailable without contacting
+// the provider.
 func (p *Provider) discover(ctx context.Context) (*discovered, error) {
 	p.mu.Lock()
 	d, wait := p.discovered, p.cfg.Now().Sub(p.failed) < againAfter
@@ -391,7 +391,7 @@ func (p *Provider) discover(ctx context.Context) (*discovered, error) {
 	return p.discovered, nil
 }
 
-// ask reads the provider's discovery document. An issuer with a slash at its end is often written without it, and the other way round.
+// ask fetches the provider's discovery document. It tolerates a missing or extra trailing slash in the issuer, which is a common mistake.
 func (p *Provider) ask(ctx context.Context) (*oidc.Provider, error) {
 	ctx = oidc.ClientContext(ctx, p.client)
 	provider, err := oidc.NewProvider(ctx, p.cfg.Issuer)
@@ -408,8 +408,8 @@ func (p *Provider) ask(ctx context.Context) (*oidc.Provider, error) {
 	return provider, err
 }
 
-// style is how this client says who it is (OpenID Connect Discovery §3, token_endpoint_auth_methods_supported). The library's
-// own way is to try one and then the other, and the second try finds the code used.
+// style selects the client authentication method (OpenID Connect Discovery §3, token_endpoint_auth_methods_supported). By default the library
+// tries one method and then the other, which fails because the first attempt consumes the code.
 func (p *Provider) style(provider *oidc.Provider) oauth2.AuthStyle {
 	var said struct {
 		Methods []string `json:"token_endpoint_auth_methods_supported"`

@@ -20,23 +20,23 @@ import (
 // secondsMax is the last second of the year 9999, the end of RFC 3339.
 const secondsMax = 253402300799
 
-// rememberedMax is how many good tokens a ring remembers, those that it saw last: some 5 MB of them, and 50 where all are as long as SizeMax.
+// rememberedMax is the size of a Keyring's LRU cache of valid tokens. A full cache takes about 5 MB, or 50 MB if every token is SizeMax long.
 const rememberedMax = 10_000
 
-// Keyring is the fixed set of keys whose tokens are believed. It checks a token that it has seen lately by its text alone: a person's page
-// shows the same one with each call.
+// Keyring is a fixed set of trusted verification keys. It caches recently verified tokens, because a client sends the same token with every
+// request.
 type Keyring struct {
 	keys map[string]ed25519.PublicKey
-	good *lru.Cache // by the token: good
+	good *lru.Cache // maps a raw token to a good
 }
 
-// good is a token that was good at a time, and so is until it expires.
+// good is a cache entry. The token was valid at the time at, so it stays valid until it expires.
 type good struct {
 	at     time.Time
 	claims Claims
 }
 
-// NewKeyring returns a ring of keys by kid. An empty ring is allowed and believes nobody.
+// NewKeyring returns a Keyring for keys, which are indexed by kid. An empty Keyring is allowed and rejects every token.
 func NewKeyring(keys map[string]ed25519.PublicKey) (*Keyring, error) {
 	for kid, key := range keys {
 		if err := validKeyID(kid); err != nil {
@@ -53,7 +53,7 @@ func NewKeyring(keys map[string]ed25519.PublicKey) (*Keyring, error) {
 	return &Keyring{keys: maps.Clone(keys), good: remembered}, nil
 }
 
-// A kid has the alphabet of a user id.
+// validKeyID checks that kid has the same format as a user ID.
 func validKeyID(kid string) error {
 	if err := rotunda.UserID(kid).Valid(); err != nil {
 		return fmt.Errorf("key id %.80q is malformed", kid)
@@ -61,9 +61,9 @@ func validKeyID(kid string) error {
 	return nil
 }
 
-// Check returns what raw says if it is a token of this ring that is good at now. Otherwise the error wraps ErrExpired (the
-// signature was right, the time is over) or ErrInvalid (anything else); its text names the header parameter or claim that is
-// wrong, for whoever made the token, and tells a stranger no more than the token's own holder could know.
+// Check returns the claims of raw if it is signed by a key in k and is valid at now. Otherwise the error wraps ErrExpired (correctly signed
+// but expired) or ErrInvalid (anything else). The error text names the faulty header parameter or claim, to help the token's issuer. It
+// reveals nothing that the token's holder could not already know.
 func (k *Keyring) Check(now time.Time, raw string) (Claims, error) {
 	if len(raw) > SizeMax {
 		return Claims{}, fmt.Errorf("%w: longer than %d bytes", ErrInvalid, SizeMax)
@@ -75,12 +75,13 @@ func (k *Keyring) Check(now time.Time, raw string) (Claims, error) {
 	}
 	c, err := k.check(now, raw, Audience)
 	if err == nil {
-		k.good.Add(strings.Clone(raw), good{now, c}) // raw may be a part of something longer
+		k.good.Add(strings.Clone(raw), good{now, c}) // raw may be a substring of a larger string
 	}
 	return c, err
 }
 
-// Mint is the signer's, for somebody who is about to show the token to this node: the ring remembers it as one that it has checked.
+// Mint is like s.Mint, but also caches the token as verified if k trusts the signer's key. It is for clients that are about to present the
+// token to this node.
 func (k *Keyring) Mint(now time.Time, s *Signer, c Claims) (string, error) {
 	raw, err := s.Mint(c)
 	if key, ours := k.keys[s.kid]; err != nil || !ours || !key.Equal(s.key.Public()) {
@@ -102,14 +103,14 @@ func (k *Keyring) check(now time.Time, raw, audience string) (Claims, error) {
 		return Claims{}, fmt.Errorf("%w: %v", ErrInvalid, err)
 	}
 	said := payload{}
-	// What the guard leaves to the library: the signature, and iss, aud, exp, nbf, iat.
+	// The library checks what guard does not: the signature, iss, aud, exp, nbf and iat.
 	_, err := jwt.NewParser(
 		jwt.WithValidMethods([]string{jwt.SigningMethodEdDSA.Alg()}), jwt.WithStrictDecoding(),
 		jwt.WithIssuer(Issuer), jwt.WithAudience(audience), jwt.WithExpirationRequired(), jwt.WithIssuedAt(),
 		jwt.WithLeeway(Leeway), jwt.WithTimeFunc(func() time.Time { return now }),
 	).ParseWithClaims(raw, &said, k.key)
 	for _, e := range []error{jwt.ErrTokenMalformed, jwt.ErrTokenUnverifiable, jwt.ErrTokenSignatureInvalid} {
-		if errors.Is(err, e) { // nothing that stands in it is worth a word
+		if errors.Is(err, e) { // the claims are unverified, so do not report on them
 			return Claims{}, fmt.Errorf("%w: %v", ErrInvalid, err)
 		}
 	}
@@ -123,10 +124,10 @@ func (k *Keyring) check(now time.Time, raw, audience string) (Claims, error) {
 	return c, nil
 }
 
-// payload is the claims of a token without those that say nothing: null is what some programs write for what they leave out.
+// payload holds a token's claims, except those that are null. Some libraries encode an omitted claim as null.
 type payload struct{ jwt.MapClaims }
 
-// UnmarshalJSON reads an object.
+// UnmarshalJSON decodes a JSON object and drops its null members.
 func (p *payload) UnmarshalJSON(b []byte) error {
 	if err := json.Unmarshal(b, &p.MapClaims); err != nil {
 		return err
@@ -135,7 +136,7 @@ func (p *payload) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// refusal says which claim of a token with well-formed ones the library has refused. Only what is wrong with nothing but its age has expired.
+// refusal explains which well-formed claim the library rejected. It returns ErrExpired only if expiry is the token's sole fault.
 func refusal(now time.Time, c Claims, err error) error {
 	for _, r := range []struct {
 		is  error
@@ -157,7 +158,7 @@ func refusal(now time.Time, c Claims, err error) error {
 	return fmt.Errorf("%w: %v", ErrInvalid, err)
 }
 
-// key is called once the header is known to be well formed (guard).
+// key returns the verification key for t. It runs after guard has validated the header.
 func (k *Keyring) key(t *jwt.Token) (any, error) {
 	kid, _ := t.Header["kid"].(string)
 	key, ok := k.keys[kid]
@@ -167,7 +168,7 @@ func (k *Keyring) key(t *jwt.Token) (any, error) {
 	return key, nil
 }
 
-// claims reads what a token says of a person. An empty text says nothing, as if the claim were not there.
+// claims parses and validates a token's claims. An empty string is treated as an absent claim.
 func claims(said jwt.MapClaims) (c Claims, err error) {
 	wrong := func(name, what string) {
 		if err == nil {

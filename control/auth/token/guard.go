@@ -10,12 +10,11 @@ import (
 	"unicode/utf8"
 )
 
-// depthMax is how deep the JSON of a payload may nest: an operator's own claims are not deeper.
+// depthMax is the maximum nesting depth of a payload's JSON. It leaves room for an operator's custom claims.
 const depthMax = 4
 
-// guard refuses, before any signature is looked at, every token that two readers could understand differently: characters
-// that base64 decoders skip, a header with parameters that we do not know, JSON objects that name a member twice. Its cost
-// is bounded by SizeMax.
+// guard rejects tokens that two parsers could interpret differently: those with characters that base64 decoders skip, unknown header
+// parameters or duplicate JSON members. It runs before the signature is verified, and its cost is bounded by SizeMax.
 func guard(raw string) error {
 	for i := range len(raw) {
 		if !isTokenByte(raw[i]) { // a newline is skipped by encoding/base64, even by its strict decoder
@@ -30,7 +29,7 @@ func guard(raw string) error {
 	if err != nil {
 		return fmt.Errorf("header: %w", err)
 	}
-	// alg is compared here as well as by the library: no other method's code is ever reached.
+	// alg is checked here as well as by the library, so that the code of other algorithms is never reached.
 	for name := range header {
 		if name != "alg" && name != "typ" && name != "kid" {
 			return fmt.Errorf("header: %.40q is not allowed there, only alg, typ and kid", name)
@@ -79,7 +78,7 @@ func object(part string, depth int) (map[string]string, error) {
 	return texts, nil
 }
 
-// members reads an object whose brace is read.
+// members reads an object whose opening brace has been consumed, and returns its string members.
 func members(d *json.Decoder, depth int) (map[string]string, error) {
 	seen, texts := map[string]bool{}, map[string]string{}
 	for d.More() {

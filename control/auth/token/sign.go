@@ -18,8 +18,8 @@ type Signer struct {
 	key ed25519.PrivateKey
 }
 
-// NewSigner returns a signer whose tokens name their key kid (1 to 64 characters of a–z, A–Z, 0–9, '-', '_', '.' and ':';
-// KeyID makes one). The key is not copied.
+// NewSigner returns a Signer whose tokens carry the key ID kid. A kid has 1 to 64 characters from a–z, A–Z, 0–9, '-', '_', '.' and ':'. KeyID
+// derives one from a key. The key is not copied.
 func NewSigner(kid string, key ed25519.PrivateKey) (*Signer, error) {
 	if err := validKeyID(kid); err != nil {
 		return nil, err
@@ -30,14 +30,14 @@ func NewSigner(kid string, key ed25519.PrivateKey) (*Signer, error) {
 	return &Signer{kid: kid, key: key}, nil
 }
 
-// String names the key and keeps it secret.
+// String returns the key ID without revealing the key.
 func (s *Signer) String() string { return "signer " + s.kid }
 
-// GoString is String, so that %#v keeps the key secret too.
+// GoString is like String, so that %#v does not reveal the key either.
 func (s *Signer) GoString() string { return s.String() }
 
-// Mint signs c. It refuses claims that Check would: a malformed user, room, role or id, a name that is too long, and no time
-// of expiry. The name is cleaned, and times are cut to whole seconds.
+// Mint signs c. It rejects claims that Check would reject: a malformed user, room, role or ID, a name that is too long, or a missing expiry
+// time. It sanitizes the name and truncates times to whole seconds.
 func (s *Signer) Mint(c Claims) (string, error) { return s.mint(c, Audience) }
 
 func (s *Signer) mint(c Claims, audience string) (string, error) {
@@ -76,7 +76,7 @@ func (s *Signer) mint(c Claims, audience string) (string, error) {
 	return raw, nil
 }
 
-// KeyID is a key's thumbprint (RFC 7638, RFC 8037 appendix A.3): a kid that everybody derives alike.
+// KeyID returns the thumbprint of key (RFC 7638, RFC 8037 appendix A.3), so that all parties derive the same kid.
 func KeyID(key ed25519.PublicKey) string {
 	sum := sha256.Sum256([]byte(`{"crv":"Ed25519","kty":"OKP","x":"` + base64.RawURLEncoding.EncodeToString(key) + `"}`))
 	return base64.RawURLEncoding.EncodeToString(sum[:])

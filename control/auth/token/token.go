@@ -1,28 +1,28 @@
-// Package token mints and checks the bearer tokens that say who somebody is: JSON Web Tokens (RFC 7519) signed with
-// Ed25519 (RFC 8037), and nothing else.
+// Package token mints and verifies the bearer tokens that identify users. It supports only JSON Web Tokens (RFC 7519) signed with Ed25519 (RFC
+// 8037).
 //
 // A token is
 //
-//	header   {"alg":"EdDSA","typ":"JWT","kid":"…"}          these three and no other; typ may be missing
+//	header   {"alg":"EdDSA","typ":"JWT","kid":"…"}          no other parameters; typ is optional
 //	payload  iss "rotunda"                                  required
-//	         aud "rotunda", or a list that holds it         required
+//	         aud "rotunda", or a list that contains it      required
 //	         sub  the user, a rotunda.UserID                required
 //	         exp  end of validity, seconds since 1970       required
-//	         jti  the token's own id, what one revokes by   required, 1 to 64 characters like a user id
-//	         name what others see, at most 64 characters    optional; cleaned by package wording
+//	         jti  the token ID, used for revocation         required, 1 to 64 characters like a user id
+//	         name display name, at most 64 characters       optional; cleaned by package sanitize
 //	         room the only room that the token opens        optional
 //	         role the highest role that the token allows    optional
 //	         iat, nbf                                       optional; never more than Leeway ahead
 //
-// What is optional may be null, and a text of it empty, which both say nothing.
+// An optional claim that is null or an empty string is treated as absent.
 //
-// The role is a ceiling, not a grant: what somebody may do in a room stands in the room's log. The scope "operator" (RFC 8693
-// §4.2) is beside the roles and not above them: it opens the operator's calls and makes nobody a host. The scope
-// "room:create" lets its holder open rooms on a mesh where not everybody may, and "room:manage" act for the one room that the token names. Claims not listed are
-// ignored (RFC 7519 §4); header parameters not listed are refused, so that no token chooses its own key (RFC 8725 §3.10).
+// The role is an upper limit, not a grant: a user's permissions in a room come from the room's log. The scope "operator" (RFC 8693 §4.2) is
+// independent of roles. It allows the operator's API calls but does not make the holder a host. The scope "room:create" allows creating rooms
+// on a mesh that restricts creation, and "room:manage" allows managing the room that the token names. Unlisted claims are ignored (RFC 7519
+// §4). Unlisted header parameters are rejected, so that a token cannot choose its own key (RFC 8725 §3.10).
 //
-// Invariant: whatever Check accepts, Mint could have made of the claims that Check returned. A token's bytes are not its
-// name: revoke by jti. Every function is pure, time is an argument, and all values are safe for concurrent use.
+// Invariant: Mint accepts any claims that Check returns. A token's bytes do not identify it, so revoke tokens by jti. Every function is pure,
+// time is an argument, and all values are safe for concurrent use.
 package token
 
 import (
@@ -37,49 +37,49 @@ import (
 const (
 	// Issuer is the iss claim of every token.
 	Issuer = "rotunda"
-	// Audience is what the aud claim of every token holds.
+	// Audience is the value that the aud claim of every bearer token must contain.
 	Audience = "rotunda"
-	// Leeway is how far the clocks of whoever minted a token and whoever checks it may differ.
+	// Leeway is the allowed clock skew between a token's issuer and its verifier.
 	Leeway = 30 * time.Second
-	// SizeMax is the longest token that is looked at, in bytes: with every claim at its longest a token has under 1 KiB,
-	// the rest is for what an operator's own backend adds.
+	// SizeMax is the maximum size of a token, in bytes. With every claim at its longest, a token is under 1 KiB. The rest is for claims that an
+	// operator's backend adds.
 	SizeMax = 4096
-	// ScopeOperator is the word of the scope claim that makes a token an operator's.
+	// ScopeOperator is the scope that marks an operator token.
 	ScopeOperator = "operator"
-	// ScopeCreate is the word of the scope claim that lets the holder open rooms where not everybody may.
+	// ScopeCreate is the scope that allows creating rooms on a mesh that restricts creation.
 	ScopeCreate = "room:create"
-	// ScopeManage is the word of the scope claim that lets the holder act for the room that the token names.
+	// ScopeManage is the scope that allows managing the room that the token names.
 	ScopeManage = "room:manage"
 )
 
 // The errors of this package. An error of Check wraps exactly one of the first two.
 var (
-	// ErrInvalid says that the token was never good, or is not yet.
+	// ErrInvalid means that the token was never valid or is not valid yet.
 	ErrInvalid = errors.New("invalid token")
-	// ErrExpired says that the token was good once; the person needs a new one.
+	// ErrExpired means that the token was valid but has expired. The user needs a new one.
 	ErrExpired = errors.New("expired token")
 	// ErrWrongRoom is wrapped by the errors of Claims.For.
 	ErrWrongRoom = errors.New("token is for another room")
 )
 
-// Claims is what a token says.
+// Claims holds the claims of a token.
 type Claims struct {
 	User    rotunda.UserID
 	Name    string         // may be empty
 	Room    rotunda.RoomID // empty: any room
 	Role    rotunda.Role   // the highest role allowed; rotunda.NoRole: no limit
-	Issued  time.Time      // whole seconds, UTC; zero: not said
+	Issued  time.Time      // whole seconds, UTC; zero if absent
 	Expires time.Time      // whole seconds, UTC
 	ID      string         // jti
-	// Operator: the holder acts for whoever runs the mesh (scope "operator"). Room and Role are then empty.
+	// Operator is set if the holder acts for the mesh's operator (scope "operator"). Room and Role are then empty.
 	Operator bool
-	// Create: the holder may open rooms where not everybody may (scope "room:create").
+	// Create is set if the holder may create rooms even where creation is restricted (scope "room:create").
 	Create bool
-	// Manage: the holder acts for the room (scope "room:manage"), whoever is its host. Room is then set.
+	// Manage is set if the holder may manage Room, regardless of who hosts it (scope "room:manage"). Room is then required.
 	Manage bool
 }
 
-// scope is the scope claim that says so.
+// scope returns the value of the scope claim for c.
 func (c Claims) scope() string {
 	var words []string
 	if c.Operator {
@@ -94,7 +94,7 @@ func (c Claims) scope() string {
 	return strings.Join(words, " ")
 }
 
-// Runs reports whether the holder decides in room on behalf of those who run it: the mesh's operator, or the room's own back end.
+// Runs reports whether the holder administers room, either as the mesh's operator or as the room's own backend.
 func (c Claims) Runs(room rotunda.RoomID) bool { return c.Operator || c.Manage && c.Room == room }
 
 // For reports whether the token may be used in room; a non-nil error wraps ErrWrongRoom.
@@ -105,7 +105,7 @@ func (c Claims) For(room rotunda.RoomID) error {
 	return nil
 }
 
-// valid says what is wrong with the claims themselves, whatever the time is.
+// valid checks the claims that do not depend on the current time.
 func (c Claims) valid() error {
 	for _, id := range []struct{ name, value string }{{"sub", string(c.User)}, {"jti", c.ID}} {
 		if rotunda.UserID(id.value).Valid() != nil {

@@ -1,5 +1,5 @@
-// Package oidctest is a small OpenID provider for tests: discovery, keys, a page to sign in at and a token endpoint that checks
-// codes, clients and PKCE as a real one does, with real signatures. What it answers can be changed for one sign-in, to see it refused.
+// Package oidctest is a small OpenID provider for tests. It serves discovery, keys, a sign-in page and a token endpoint that checks codes,
+// clients and PKCE like a real provider, with real signatures. A test can alter the response for one sign-in to check that it is rejected.
 //
 // Only tests import it. An Issuer may be used concurrently.
 package oidctest
@@ -27,7 +27,7 @@ import (
 	"time"
 )
 
-// What the provider knows the mesh by.
+// The mesh's client credentials at the provider.
 const (
 	ClientID     = "rotunda"
 	ClientSecret = "s3cret"
@@ -35,32 +35,32 @@ const (
 
 // Issuer is the provider.
 type Issuer struct {
-	URL   string // as it is reached
-	Slash bool   // it calls itself URL and a slash; set before it is asked
-	// CodeLength is how much longer than usual codes are; set before somebody signs in.
+	URL   string // base URL
+	Slash bool   // the issuer name has a trailing slash; set before the first request
+	// CodeLength is the number of extra characters in each authorization code. Set it before the first sign-in.
 	CodeLength int
-	Away       atomic.Bool // answers 503
+	Away       atomic.Bool // makes discovery return 503
 
 	alg   string
 	key   crypto.Signer
-	asked atomic.Int32 // for the discovery document
+	asked atomic.Int32 // number of discovery requests
 
 	mu    sync.Mutex // guards the rest
 	codes map[string]grant
-	infos map[string]map[string]any // by access token: what is said of somebody at the userinfo endpoint
+	infos map[string]map[string]any // UserInfo claims by access token
 	given int
-	next  func(*Token) // for the next who signs in by the page
+	next  func(*Token) // applied to the next sign-in through the page
 }
 
-// Token is what the provider will answer for one code.
+// Token describes the provider's response for one authorization code.
 type Token struct {
 	Claims  map[string]any
-	Signer  *Issuer        // whose key signs
+	Signer  *Issuer        // the issuer whose key signs the token
 	Alg     string         // "none" and "HS256" are what an attacker would try
-	Cut     bool           // the signature is of nothing
+	Cut     bool           // leave the signature empty
 	Missing bool           // no ID token
-	Info    map[string]any // what the userinfo endpoint says; nil: it refuses
-	Status  int            // other than 200
+	Info    map[string]any // UserInfo claims; if nil, that endpoint returns 401
+	Status  int            // if nonzero, the token endpoint fails with this status
 }
 
 type grant struct {
@@ -69,7 +69,7 @@ type grant struct {
 	redirect  string
 }
 
-// New starts a provider that signs with alg: RS256 or ES256. It ends with the test.
+// New starts a provider that signs with alg, which is RS256 or ES256. The provider stops when the test ends.
 func New(t testing.TB, alg string) *Issuer {
 	t.Helper()
 	s := &Issuer{alg: alg, codes: map[string]grant{}, infos: map[string]map[string]any{}}
@@ -94,18 +94,18 @@ func New(t testing.TB, alg string) *Issuer {
 	return s
 }
 
-// Asked is how often the discovery document was asked for, and Given how many tokens were handed out.
+// Asked returns the number of requests for the discovery document.
 func (s *Issuer) Asked() int { return int(s.asked.Load()) }
 
-// Given is how many tokens were handed out.
+// Given returns the number of tokens issued.
 func (s *Issuer) Given() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.given
 }
 
-// Authorize is what happens at the provider: the browser comes to location, the person signs in as Ada, and the browser goes
-// back with state and code. edit changes what the code will be good for.
+// Authorize simulates a user who opens location and signs in as Ada. It returns the state and code of the redirect. If edit is not nil, it
+// modifies the token for that code.
 func (s *Issuer) Authorize(t testing.TB, location string, edit func(*Token)) (state, code string) {
 	t.Helper()
 	u, err := url.Parse(location)
@@ -115,7 +115,7 @@ func (s *Issuer) Authorize(t testing.TB, location string, edit func(*Token)) (st
 	return u.Query().Get("state"), s.issue(u.Query(), edit)
 }
 
-// issue makes a code for Ada, who wants to go where the query says.
+// issue creates an authorization code for Ada from the authorization request q.
 func (s *Issuer) issue(q url.Values, edit func(*Token)) (code string) {
 	now := time.Now()
 	k := Token{Signer: s, Claims: map[string]any{
@@ -132,14 +132,14 @@ func (s *Issuer) issue(q url.Values, edit func(*Token)) (code string) {
 	return code
 }
 
-// Next changes what the next code will be good for that somebody gets on the page.
+// Next sets a function that modifies the token of the next sign-in through the page.
 func (s *Issuer) Next(edit func(*Token)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.next = edit
 }
 
-// authorize is the page where a person signs in, and the way back from it.
+// authorize serves the sign-in page and redirects back to the client.
 func (s *Issuer) authorize(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	back, err := url.Parse(q.Get("redirect_uri"))
@@ -171,7 +171,7 @@ func (s *Issuer) authorize(w http.ResponseWriter, r *http.Request) {
 func answer(w http.ResponseWriter, status int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // the test sees what is missing
+	_ = json.NewEncoder(w).Encode(body) // the test detects a truncated response
 }
 
 func (s *Issuer) discovery(w http.ResponseWriter, _ *http.Request) {
@@ -187,7 +187,7 @@ func (s *Issuer) discovery(w http.ResponseWriter, _ *http.Request) {
 	})
 }
 
-// keys answers with the public key (RFC 7517, RFC 7518 §6).
+// keys serves the public key (RFC 7517, RFC 7518 §6).
 func (s *Issuer) keys(w http.ResponseWriter, _ *http.Request) {
 	b64 := base64.RawURLEncoding.EncodeToString
 	key := map[string]string{"kid": "k1", "use": "sig", "alg": s.alg}
@@ -204,7 +204,7 @@ func (s *Issuer) keys(w http.ResponseWriter, _ *http.Request) {
 	answer(w, http.StatusOK, map[string]any{"keys": []any{key}})
 }
 
-// token trades a code for an ID token, once, with the client that it was given to and the verifier of its challenge.
+// token exchanges a code for an ID token. It accepts each code once, and checks the client credentials and the PKCE verifier.
 func (s *Issuer) token(w http.ResponseWriter, r *http.Request) {
 	id, secret, basic := r.BasicAuth()
 	if !basic {
@@ -237,7 +237,7 @@ func (s *Issuer) token(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, body)
 }
 
-// userinfo says more of who has signed in, to whoever has the access token (OpenID Connect Core §5.3).
+// userinfo serves the user's claims to the holder of an access token (OpenID Connect Core §5.3).
 func (s *Issuer) userinfo(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -249,7 +249,7 @@ func (s *Issuer) userinfo(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, info)
 }
 
-// name is how the provider calls itself.
+// name returns the provider's issuer identifier.
 func (s *Issuer) name() string {
 	if s.Slash {
 		return s.URL + "/"
