@@ -16,7 +16,7 @@ import (
 	"rotunda/control/room"
 )
 
-// Whatever happens to a long queue, the messages lead each reader to what they may see of it, in brief and in full.
+// After any change to a long queue, the patches bring each reader to its own view of the queue, in both brief and full mode.
 func TestPatchesLeadToTheQueue(t *testing.T) {
 	readers := []rotunda.UserID{"", "ada", "u0", "u3", "u190", "late"}
 	for _, brief := range []bool{false, true} {
@@ -66,7 +66,7 @@ func TestPatchesLeadToTheQueue(t *testing.T) {
 					if v["requests"] == nil {
 						v["requests"] = map[string]any{}
 					}
-					if brief { // what says nothing but these is left out: they come as the event queue
+					if brief { // changes to only these fields are not sent as patches; the queue event carries them
 						delete(v, "seq")
 						delete(v, "queue")
 						delete(v, "place")
@@ -100,10 +100,10 @@ func TestPatchesLeadToTheQueue(t *testing.T) {
 	}
 }
 
-// listedInBrief is how many requests a host sees in brief.
+// listedInBrief is how many requests a host sees in brief mode.
 const listedInBrief = 100
 
-// Who reads in brief is told by a group: the room first, then what changes; who comes back goes on, and who leaves is missed.
+// Readers in brief mode share a group. They receive a snapshot and then changes, resume after reconnecting, and are removed when they leave.
 func TestReadersInBrief(t *testing.T) {
 	for name, start := range map[string]func(*httptest.Server){
 		"HTTP/1.1":          (*httptest.Server).Start,
@@ -140,7 +140,7 @@ func readersInBrief(t *testing.T, start func(*httptest.Server)) {
 			t.Fatalf("first came %+v, %v", e, err)
 		}
 	}
-	// until is the next event of that name, past those about who is there.
+	// until returns the next event with the given name, skipping presence events.
 	until := func(r reader, name string) sent {
 		t.Helper()
 		for {
@@ -157,7 +157,7 @@ func readersInBrief(t *testing.T, start func(*httptest.Server)) {
 		}
 	}
 	n.want(200, "POST", path+"/requests?brief=true", bearer(t, "bob0", nil), "")
-	n.want(200, "POST", path+"/requests?brief=true", bearer(t, "bob1", nil), "") // says something to bob1 and ada alone
+	n.want(200, "POST", path+"/requests?brief=true", bearer(t, "bob1", nil), "") // visible only to bob1 and ada
 	n.want(200, "DELETE", path+"/participants/ada/mute", ada, "")
 	last := ""
 	for i, r := range readers {

@@ -18,7 +18,7 @@ import (
 	"rotunda/control/room"
 )
 
-// committed is the document of the API as others read it.
+// committed returns the OpenAPI document that is checked into the repository.
 var committed = sync.OnceValues(func() (doc map[string]any, err error) {
 	b, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "openapi.json"))
 	if err != nil {
@@ -27,7 +27,8 @@ var committed = sync.OnceValues(func() (doc map[string]any, err error) {
 	return doc, json.Unmarshal(b, &doc)
 })
 
-// checkAnswer checks an answer against the document: the status, the media type and the body. pattern is the call's, "" where there is none.
+// checkAnswer checks a response's status, media type and body against the OpenAPI document. pattern is the matched route, or "" if there is
+// none.
 func checkAnswer(t testing.TB, pattern string, a answered) {
 	t.Helper()
 	doc, err := committed()
@@ -36,7 +37,7 @@ func checkAnswer(t testing.TB, pattern string, a answered) {
 	}
 	method, path, _ := strings.Cut(pattern, " ")
 	op := at(doc, "paths", path, strings.ToLower(method))
-	if op == nil { // no such path or method, or a question before another (CORS)
+	if op == nil { // unknown path or method, or a CORS preflight request
 		if a.status >= 400 {
 			faulty(t, pattern, a, conforms(doc, map[string]any{"$ref": "#/components/schemas/Problem"}, a.body, "body"))
 		}
@@ -73,7 +74,7 @@ func faulty(t testing.TB, pattern string, a answered, faults []string) {
 	}
 }
 
-// conforms says where a JSON value is not what a schema allows, as far as the document uses schemas (JSON Schema 2020-12).
+// conforms lists the places where a JSON value violates a schema. It supports the subset of JSON Schema 2020-12 that the document uses.
 func conforms(doc, schema, v any, where string) (faults []string) {
 	s, _ := schema.(map[string]any)
 	if ref, ok := s["$ref"].(string); ok {
@@ -150,7 +151,7 @@ func textFault(s map[string]any, v string) string {
 	return ""
 }
 
-// kinds are the types that a schema allows.
+// kinds returns the types that a schema allows.
 func kinds(v any) (names []string) {
 	switch v := v.(type) {
 	case string:
@@ -179,7 +180,7 @@ func isKind(name string, v any) bool {
 	return name == "object"
 }
 
-// documented reports whether the document names such an event of the feed.
+// documented reports whether the OpenAPI document lists the given stream event.
 func documented(event string) bool {
 	doc, err := committed()
 	if err != nil {
@@ -189,7 +190,7 @@ func documented(event string) bool {
 	return slices.ContainsFunc(events, func(e any) bool { return slices.Contains(at(e, "properties", "event", "enum").([]any), any(event)) })
 }
 
-// Rooms of every kind are what the document says; ask checks the answers.
+// Every kind of room conforms to the OpenAPI document. The ask helper validates each response.
 func TestKindsOfRoomsAreInTheDocument(t *testing.T) {
 	n := newNode(t, "us-east-1", new(eventlog.Memory), nil)
 	ada := bearer(t, "ada", nil)
@@ -206,7 +207,7 @@ func TestKindsOfRoomsAreInTheDocument(t *testing.T) {
 	}
 }
 
-// What has 32 bits and no sign does not fit into an int32: a client that is made of the document could not read it.
+// A uint32 does not fit in an int32, so a client generated from the document could not decode a field declared that way.
 func TestIntegersFitTheirFormats(t *testing.T) {
 	doc, err := committed()
 	if err != nil {

@@ -35,7 +35,7 @@ func TestEvacuator(t *testing.T) {
 	e, began := n.api.NewEvacuator(), time.Unix(2e9, 0)
 	for _, step := range []struct {
 		at              time.Duration
-		host, listeners bool   // are asked to move
+		host, listeners bool   // whether they are asked to move
 		want            string // user>node for each event
 	}{
 		{0, true, false, "host>lost"},

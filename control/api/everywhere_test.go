@@ -15,7 +15,7 @@ import (
 	"rotunda/control/room"
 )
 
-// Whoever follows all rooms gets each event once, in its order, and goes on at another node where they have left off.
+// A client that follows all rooms receives each event once and in order, and can resume at another node.
 func TestFollowAllRooms(t *testing.T) {
 	log := new(eventlog.Memory)
 	one, two := newNode(t, "n1", log, nil), newNode(t, "n2", log, nil)
@@ -23,7 +23,7 @@ func TestFollowAllRooms(t *testing.T) {
 	defer first.Close()
 	defer second.Close()
 	ada := bearer(t, "ada", nil)
-	before := one.room(ada) // was there already: nothing is said of it until something happens
+	before := one.room(ada) // predates the stream, so it appears only when it changes
 
 	got := map[string][]string{}
 	read := func(next func() (sent, error), n int) (last string) {
@@ -48,7 +48,7 @@ func TestFollowAllRooms(t *testing.T) {
 	last := read(next, 2)
 	stop()
 
-	one.want(200, "PUT", after+"/lock", ada, "") // while nobody reads
+	one.want(200, "PUT", after+"/lock", ada, "") // while no client is connected
 	two.want(200, "POST", before+"/end", ada, "")
 	next, stop = listenTo(t, http.DefaultClient, second.URL+"/v1/events", "Authorization", operator(t), "Last-Event-ID", last)
 	defer stop()
@@ -71,7 +71,7 @@ func TestAllRoomsAreForOperators(t *testing.T) {
 	}
 }
 
-// A message is what the room's feed says, and says so where something does not fit.
+// A message matches the room's own event, and is marked as cut if it exceeds the size limit.
 func TestMessagesHaveABound(t *testing.T) {
 	s := room.New("r")
 	step := func(e room.Event) control.Change {

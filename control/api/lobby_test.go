@@ -16,7 +16,7 @@ import (
 	"rotunda/control/room"
 )
 
-// titles are the titles of a page, in their order.
+// titles returns the room titles of a page, in order.
 func titles(a answered) string {
 	var out []string
 	for _, r := range a.body["rooms"].([]any) {
@@ -64,7 +64,7 @@ func TestLobbySuggests(t *testing.T) {
 		n.want(422, "GET", list+"&cursor="+cursor, "", "")
 	}
 
-	// While nothing changes that is seen, nothing is sent; neither time nor a microphone that is opened is a change.
+	// The response is 304 until something visible changes. Elapsed time and an opened microphone do not count as changes.
 	tag := a.header.Get("ETag")
 	now = now.Add(turnoutFor)
 	for id := range turnout {
@@ -79,7 +79,7 @@ func TestLobbySuggests(t *testing.T) {
 	}
 }
 
-// crowdedNode has so many live rooms in its directory.
+// crowdedNode returns a node with the given number of live rooms in its directory.
 func crowdedNode(tb testing.TB, rooms int) *node {
 	tb.Helper()
 	log := new(eventlog.Memory)
@@ -101,7 +101,7 @@ func crowdedNode(tb testing.TB, rooms int) *node {
 	return n
 }
 
-// What a reader of the lobby costs a node with 600 and with 5,000 live rooms, and how much is sent.
+// BenchmarkLobby measures the cost and response size of a lobby request with 600 and 5,000 live rooms.
 func BenchmarkLobby(b *testing.B) {
 	for _, rooms := range []int{600, 5000} {
 		n := crowdedNode(b, rooms)
@@ -125,7 +125,7 @@ func BenchmarkLobby(b *testing.B) {
 	}
 }
 
-// A back end finds the room that it has given an id of its own.
+// A backend can find a room by the external ID that it assigned.
 func TestLobbyFindsExternalIDs(t *testing.T) {
 	n := newNode(t, "us-east-1", new(eventlog.Memory), nil)
 	ada := bearer(t, "ada", nil)

@@ -14,7 +14,7 @@ import (
 	"rotunda/control/sanitize"
 )
 
-// names are as people's devices write them, and as others see them.
+// names pairs display names as devices enter them with their sanitized forms.
 var names = []struct{ why, name, want string }{
 	{"Khmer keyboards type a zero-width space between words", "\u179f\u17bb\u1781\u17b6\u200b\u1785\u17b6\u1793\u17cb", "\u179f\u17bb\u1781\u17b6\u200b\u1785\u17b6\u1793\u17cb"},
 	{"copied Hebrew begins with a direction mark", "\u200f\u05d3\u05e0\u05d4 \u05db\u05d4\u05df", "\u05d3\u05e0\u05d4 \u05db\u05d4\u05df"},
@@ -26,7 +26,7 @@ var names = []struct{ why, name, want string }{
 	{"a Persian word with its joiner", "\u0645\u06cc\u200c\u062e\u0648\u0627\u0647\u0645", "\u0645\u06cc\u200c\u062e\u0648\u0627\u0647\u0645"},
 }
 
-// Whatever field a text is written in, it comes out alike, and people are found by it as they typed it and as it is shown.
+// Text is sanitized the same way in every field, and a search finds users by both the typed and the displayed form.
 func TestNamesInEveryField(t *testing.T) {
 	n := newNode(t, "us-east-1", new(eventlog.Memory), nil)
 	ada, bob := bearer(t, "ada", nil), bearer(t, "bob", nil)
@@ -54,7 +54,7 @@ func TestNamesInEveryField(t *testing.T) {
 			"report":      n.want(201, "POST", path+"/reports", bob, `{"reason":`+text+`}`).body["reason"],
 		} {
 			want := c.want
-			if slices.Contains([]string{"description", "rules", "note", "warning"}, field) { // of several lines, in which tabs stay
+			if slices.Contains([]string{"description", "rules", "note", "warning"}, field) { // multi-line fields, which keep tabs
 				want = sanitize.Clean(c.name, true)
 			}
 			if got != want {
@@ -72,7 +72,7 @@ func TestNamesInEveryField(t *testing.T) {
 	}
 }
 
-// Programs learn what is wrong with a text by a code, and people by their page's own words for it.
+// Invalid text is reported with a machine-readable code, which the web client maps to its own message.
 func TestWhatIsWrongWithAText(t *testing.T) {
 	n := newNode(t, "us-east-1", new(eventlog.Memory), nil)
 	ada := bearer(t, "ada", nil)
@@ -89,7 +89,7 @@ func TestWhatIsWrongWithAText(t *testing.T) {
 	}
 }
 
-// A token that is refused names what is wrong with it, in the answer and in the log, and nobody fills the log with it.
+// The reason for rejecting a token appears in the response and in the log, and clients cannot flood the log with rejections.
 func TestRefusedTokensSayWhy(t *testing.T) {
 	var lines bytes.Buffer
 	n := newNode(t, "us-east-1", new(eventlog.Memory), func(c *Config) {

@@ -15,7 +15,7 @@ import (
 	"rotunda/control/room"
 )
 
-// shelf has one file for all rooms.
+// shelf is a fake Recordings that serves the same file for every room.
 type shelf struct {
 	file string // "": none
 	off  bool
@@ -47,7 +47,8 @@ func (s *shelf) Index(context.Context, rotunda.RoomID) (RecordedIndex, error) {
 
 func (s *shelf) Kept() time.Duration { return time.Hour }
 
-// The host has the room recorded where that is allowed, each speaker agrees or not, and who may come in may hear it after its end, whole or in parts.
+// The host can record where recording is allowed, and each speaker decides whether to consent. After the room ends, users with access can
+// download the whole file or ranges of it.
 func TestRecording(t *testing.T) {
 	has := &shelf{off: true}
 	node := func(guests bool) *node {
@@ -76,7 +77,7 @@ func TestRecording(t *testing.T) {
 	n.want(409, "POST", room+"/recording/agreement", gus, "")
 	n.want(200, "PUT", room+"/recording/agreement", gus, "")
 	key := n.want(201, "POST", room+"/recording/agreement", gus, "").body["token"].(string)
-	n.want(401, "POST", n.room(ada)+"/requests", key, `{}`) // it opens no other room
+	n.want(401, "POST", n.room(ada)+"/requests", key, `{}`) // the token is not valid for other rooms
 	if a := n.want(200, "DELETE", room+"/recording/agreement", key, ""); len(agreed(a)) != 2 {
 		t.Errorf("Gus takes it back with the key: %s", a.raw)
 	}
@@ -148,7 +149,7 @@ func TestRecording(t *testing.T) {
 	n.want(401, "GET", sound+"?token=nonsense", "", "")
 }
 
-// Chapters are the room's titles and links until the host names others; what is trimmed has those of its own time.
+// Chapters default to the room's titles and links until the host sets others. A trimmed recording has only the chapters in its range.
 func TestChapters(t *testing.T) {
 	has := &shelf{file: filepath.Join(t.TempDir(), "recording.opus")}
 	if err := os.WriteFile(has.file, []byte("sound"), 0o600); err != nil {

@@ -9,7 +9,7 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// Whoever follows a room is sent a fresh token before theirs runs out: the same person, id and time of issue, and a later end.
+// A client that follows a room receives a new token before its token expires, with the same user, ID and issue time and a later expiry.
 func TestTokenIsRenewed(t *testing.T) {
 	n := newNode(t, "n1", new(eventlog.Memory), nil)
 	room := n.room(bearer(t, "ada", nil))

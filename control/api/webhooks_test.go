@@ -10,7 +10,8 @@ import (
 	"rotunda/control/webhook"
 )
 
-// Operators make endpoints, give them new secrets and take them away; what is wrong is said with the way out. Nothing is sent: nothing happens in a room.
+// Operators can create endpoints, rotate their secrets and delete them, and errors say how to fix the request. No webhook is sent, because no
+// room changes.
 func TestWebhooksOfTheAPI(t *testing.T) {
 	log := new(eventlog.Memory)
 	var hooks *webhook.Hooks
@@ -38,7 +39,7 @@ func TestWebhooksOfTheAPI(t *testing.T) {
 		}
 	}
 	var made answered
-	for made.status != 201 { // the chain has to be read first
+	for made.status != 201 { // the node must first read the log stream
 		made = n.ask("POST", path, olga, `{"url":"https://endpoint.invalid/hooks","events":["started"]}`)
 	}
 	id, secret := made.body["id"].(string), made.body["secret"].(string)

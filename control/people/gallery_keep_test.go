@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Whatever is cached, and however often the node restarts with an empty log, a current upload to this node is never deleted.
+// A current upload to this node is never deleted, regardless of cache contents or of restarts with an empty log.
 func TestUploadsAreKept(t *testing.T) {
 	parent := t.TempDir()
 	rapid.Check(t, func(t *rapid.T) {
@@ -73,7 +73,7 @@ func TestUnreadableAndForeignFilesAreKept(t *testing.T) {
 	if err = errors.Join(err, closed.Close()); err != nil {
 		t.Fatal(err)
 	}
-	g.root = closed // every read fails, as without file descriptors
+	g.root = closed // every read fails, as if file descriptors were exhausted
 	if _, err := g.Here(HashOf(picture)); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("while reads fail: %v, want ErrUnavailable", err)
 	}

@@ -12,11 +12,11 @@ import (
 	"rotunda/control/people"
 )
 
-// lost is a log in whose place another one comes.
+// lost is a log that is replaced by another during the test.
 type lost struct {
-	eventlog.Log // the first one
+	eventlog.Log // the original log
 	next         atomic.Pointer[eventlog.Memory]
-	gone         context.Context // when it comes
+	gone         context.Context // done when the log is replaced
 }
 
 func (l *lost) now() eventlog.Log {
@@ -53,8 +53,8 @@ func (l *lost) Listen(ctx context.Context, id rotunda.RoomID, fn func(rotunda.Ro
 	return l.now().Listen(ctx, id, fn)
 }
 
-// The log is lost, and a new one has the chain as the last backup had it, and has gone on since. That counts, also on a node that has seen more;
-// whom that node knows to be refused since the backup stays refused, on all nodes.
+// The log is lost and replaced by one that was restored from the last backup and has advanced since. The new log is authoritative, even on a
+// node that had seen more events. Users that this node knows were refused after the backup stay refused on all nodes.
 func TestAnotherLogCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first, next := new(eventlog.Memory), &eventlog.Memory{ID: "another"}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// However long a room is, the picture of its audience is small, in the order of time, and has the most that ever listened.
+// However long a room lasts, its audience samples stay bounded and in time order, and they preserve the peak.
 func TestHeads(t *testing.T) {
 	s, began := New("r"), time.Unix(1e9, 0)
 	for i := range 5000 {
@@ -28,7 +28,7 @@ func TestHeads(t *testing.T) {
 	}
 }
 
-// A room that was too short for a report has the count of its end.
+// A room that ends before its first report uses the listener count at its end.
 func TestAudienceOfAShortRoom(t *testing.T) {
 	s, began := New("r"), time.Unix(1e9, 0)
 	for i, c := range []Command{Create{Title: "T", Node: "n1"}, End{Heard: true, Listeners: 7}} {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// Whoever lists the event types lists all of them: those that event.go declares, but for the one that stands for others.
+// EventTypes returns every type that event.go declares, except the placeholder for withheld events.
 func TestEventTypesAreAll(t *testing.T) {
 	file, err := parser.ParseFile(token.NewFileSet(), "event.go", nil, 0)
 	if err != nil {

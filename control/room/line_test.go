@@ -10,7 +10,7 @@ import (
 	"rotunda"
 )
 
-// A line does what a map does, and a copy of it never changes with it.
+// A line behaves like a map, and changing it never affects a copy.
 func TestLineIsAMapThatCopiesShare(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	var l line
@@ -72,5 +72,5 @@ func BenchmarkRequestAmongThousands(b *testing.B) {
 	}
 }
 
-// Equal is for cmp.Diff: how the requests lie in their parts depends on how they came.
+// Equal lets cmp.Diff ignore the shard layout, which depends on insertion order.
 func (l line) Equal(o line) bool { return maps.Equal(l.byUser(), o.byUser()) }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A withdrawal outlives a new consent and a snapshot, and each one is later than the one before, whatever the clocks say.
+// A withdrawal survives a new consent and a snapshot. Withdrawal times strictly increase despite clock skew.
 func TestWithdrawalsAreRemembered(t *testing.T) {
 	s, now := cast(t), time.Unix(1e9, 0)
 	do := func(at time.Time, user string, cmds ...Command) {

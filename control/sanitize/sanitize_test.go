@@ -8,7 +8,7 @@ import (
 	"rotunda/control/sanitize"
 )
 
-// Names as keyboards, phones and word processors write them.
+// The inputs are names as keyboards, phones and word processors produce them.
 func TestNames(t *testing.T) {
 	const scotland = "🏴\U000E0067\U000E0062\U000E0073\U000E0063\U000E0074\U000E007F"
 	for _, c := range []struct{ why, name, want string }{

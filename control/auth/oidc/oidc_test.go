@@ -34,7 +34,7 @@ func open(t *testing.T, issuer *oidctest.Issuer, edit func(*oidc.Config)) *oidc.
 	return p
 }
 
-// signIn goes through the whole flow as a browser does, with what the provider and the browser do changed.
+// signIn runs the whole flow like a browser. edit modifies the provider's token, and back modifies the callback parameters.
 func signIn(t *testing.T, p *oidc.Provider, issuer *oidctest.Issuer, edit func(*oidctest.Token), back func(*oidc.Return)) (oidc.Identity, string, error) {
 	t.Helper()
 	location, secret, err := p.Begin(t.Context(), "/r/k3v9")
@@ -68,7 +68,7 @@ func TestSignIn(t *testing.T) {
 	}
 }
 
-// What the browser is sent to the provider with (RFC 6749 §4.1.1, RFC 7636 §4.3, OpenID Connect Core §3.1.2.1).
+// The authorization request has the required parameters (RFC 6749 §4.1.1, RFC 7636 §4.3, OpenID Connect Core §3.1.2.1).
 func TestAuthorizationRequest(t *testing.T) {
 	issuer := oidctest.New(t, "RS256")
 	p := open(t, issuer, func(c *oidc.Config) { c.Scopes = []string{"email"} })
@@ -142,7 +142,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// A flow comes back once, and a code is taken once, by the flow that it was given for.
+// A flow can finish only once, and a code can be redeemed only once, by the flow that it was issued for.
 func TestReplay(t *testing.T) {
 	issuer := oidctest.New(t, "RS256")
 	p := open(t, issuer, nil)
@@ -158,7 +158,7 @@ func TestReplay(t *testing.T) {
 	if _, _, err := p.Finish(t.Context(), r); !errors.Is(err, oidc.ErrRefused) {
 		t.Errorf("the same return again: %v, want ErrRefused", err)
 	}
-	// The code in another flow: whoever stole it has another verifier (RFC 7636 §1).
+	// A stolen code fails in another flow, which has a different verifier (RFC 7636 §1).
 	location, _, err = p.Begin(t.Context(), "/")
 	if err != nil {
 		t.Fatal(err)
@@ -171,7 +171,7 @@ func TestReplay(t *testing.T) {
 	if issuer.Given() != 1 {
 		t.Errorf("the provider gave %d tokens, want 1", issuer.Given())
 	}
-	// A return in the wrong browser ends the flow: there is no second guess.
+	// A callback from the wrong browser ends the flow, so the secret cannot be guessed twice.
 	location, secret, err = p.Begin(t.Context(), "/")
 	if err != nil {
 		t.Fatal(err)
@@ -197,7 +197,7 @@ func TestFlowsEnd(t *testing.T) {
 	if _, _, err := p.Finish(t.Context(), oidc.Return{State: state, Code: code, Secret: secret}); !errors.Is(err, oidc.ErrRefused) {
 		t.Errorf("too late: %v, want ErrRefused", err)
 	}
-	// So many that the first has made way.
+	// Start enough flows to evict the first.
 	first, secret, err := p.Begin(t.Context(), "/")
 	if err != nil {
 		t.Fatal(err)
@@ -213,7 +213,7 @@ func TestFlowsEnd(t *testing.T) {
 	}
 }
 
-// A provider that is away keeps nobody waiting for long, and is found when it is back.
+// Sign-ins fail quickly while the provider is unavailable, and work again after it recovers.
 func TestProviderAway(t *testing.T) {
 	issuer := oidctest.New(t, "RS256")
 	now := time.Now()
@@ -239,7 +239,7 @@ func TestProviderAway(t *testing.T) {
 	}
 }
 
-// Names of any account become names that may be shown.
+// Account names are sanitized for display.
 func TestNames(t *testing.T) {
 	issuer := oidctest.New(t, "RS256")
 	p := open(t, issuer, nil)
@@ -254,8 +254,8 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// Authelia and ZITADEL say what somebody is called at the userinfo endpoint only. What it says of another subject is not believed, and without an
-// answer the short name of the ID token has to do.
+// Authelia and ZITADEL return the user's name only from the UserInfo endpoint. A response for another subject is ignored. Without a response,
+// the ID token's short name is used.
 func TestNamesFromUserinfo(t *testing.T) {
 	issuer := oidctest.New(t, "ES256")
 	p := open(t, issuer, nil)
@@ -281,7 +281,7 @@ func TestNamesFromUserinfo(t *testing.T) {
 	}
 }
 
-// An issuer is found with or without the slash at its end; another one is named, in the log too.
+// Discovery works with or without a trailing slash. If the issuer differs otherwise, the error and the log name the provider's issuer.
 func TestIssuerIsFound(t *testing.T) {
 	for _, slash := range []bool{false, true} {
 		issuer := oidctest.New(t, "ES256")

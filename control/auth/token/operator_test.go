@@ -9,7 +9,7 @@ import (
 	"rotunda/control/auth/token"
 )
 
-// The scope "operator" is read from among other words, and never together with a room or a role: a role stays a maximum.
+// The scope "operator" is recognized among other scopes. It cannot be combined with a room or a role, so a role remains an upper limit.
 func TestOperatorScope(t *testing.T) {
 	k := ring(t)
 	free := func(scope string) string {
@@ -50,7 +50,7 @@ func TestOperatorScope(t *testing.T) {
 	}
 }
 
-// The scope "room:create" is a word of its own: exactly that one, with a role or without.
+// The scope "room:create" must match exactly, and works with or without a role.
 func TestCreateScope(t *testing.T) {
 	k := ring(t)
 	for scope, want := range map[string]bool{

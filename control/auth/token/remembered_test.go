@@ -9,7 +9,7 @@ import (
 	"rotunda/control/auth/token"
 )
 
-// A token that was good is known again by its text, for as long as it is good and by the same keys.
+// A verified token is cached until it expires, and only by the keyring that verified it.
 func TestATokenIsShownAgain(t *testing.T) {
 	k, raw := ring(t), mint(t, ada)
 	for range 2 {
@@ -44,7 +44,8 @@ func TestATokenIsShownAgain(t *testing.T) {
 	}
 }
 
-// A ring that minted a token knows it, and says the same of it as one that has to look. It knows none of a key that it does not believe.
+// A keyring caches the tokens that it mints, with the same claims that full verification returns. It does not cache tokens from an untrusted
+// key.
 func TestATokenIsKnownWhereItIsMinted(t *testing.T) {
 	began := now.In(time.FixedZone("", 3600)).Add(300 * time.Millisecond)
 	c := token.Claims{User: "ada", Name: "  Ada \n Lovelace ", ID: "t9", Issued: began, Expires: began.Add(time.Hour), Create: true}

@@ -1,5 +1,4 @@
-// Package token mints and verifies the bearer tokens that identify users. It supports only JSON Web Tokens (RFC 7519) signed with Ed25519 (RFC
-// 8037).
+// Package token mints and verifies bearer tokens. It supports only JSON Web Tokens (RFC 7519) signed with Ed25519 (RFC 8037).
 //
 // A token is
 //

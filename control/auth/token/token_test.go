@@ -53,7 +53,7 @@ func mint(t testing.TB, c token.Claims) string {
 
 func b64(s string) string { return base64.RawURLEncoding.EncodeToString([]byte(s)) }
 
-// signed makes a token of any header and payload, with a signature that is right for them.
+// signed returns a correctly signed token with the given header and payload.
 func signed(header, payload string) string {
 	text := b64(header) + "." + b64(payload)
 	return text + "." + b64(string(ed25519.Sign(key, []byte(text))))
@@ -61,7 +61,7 @@ func signed(header, payload string) string {
 
 const goodHeader = `{"alg":"EdDSA","kid":"k1","typ":"JWT"}`
 
-// payload is the good payload with members replaced (a value of "" takes the member away).
+// payload returns a valid payload with the given members replaced. A value of "" removes the member.
 func payload(change map[string]string) string {
 	m := map[string]string{
 		"iss": `"rotunda"`, "aud": `"rotunda"`, "sub": `"g_ada"`, "jti": `"t1"`, "name": `"Ada"`, "room": `"k3v9"`, "role": `"speaker"`,
@@ -119,7 +119,7 @@ func TestGoodTokens(t *testing.T) {
 	}
 }
 
-// What is not seen in a name is taken out of it, whoever signed the token.
+// Invisible characters are removed from the name, regardless of who signed the token.
 func TestNamesAreCleaned(t *testing.T) {
 	k := ring(t)
 	for name, want := range map[string]string{
@@ -136,7 +136,7 @@ func TestNamesAreCleaned(t *testing.T) {
 	}
 }
 
-// Whoever makes tokens reads which claim is wrong, and learns nothing where the signature is not right.
+// Errors name the faulty claim, but reveal nothing about the claims if the signature is invalid.
 func TestRefusalsNameTheClaim(t *testing.T) {
 	k := ring(t)
 	for _, c := range []struct{ what, raw, say string }{
@@ -299,7 +299,7 @@ func TestBadTokens(t *testing.T) {
 	t.Logf("bad tokens: %d kinds, %d accepted, target 0", len(bad), accepted)
 }
 
-// next is the base64url character after c: with 64 bytes the last character carries two bits and four that must be zero.
+// next returns the base64url character after c. In a 64-byte value, the last character holds two data bits and four bits that must be zero.
 func next(c byte) string {
 	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	return string(alphabet[strings.IndexByte(alphabet, c)+1])
@@ -397,7 +397,7 @@ func TestKeyIDIsTheThumbprint(t *testing.T) {
 	}
 }
 
-// T5: refusing costs no more memory than about the input's own length.
+// Rejecting a token allocates no more than about the size of the input.
 func TestRefusingIsCheap(t *testing.T) {
 	k := ring(t)
 	huge := strings.Repeat(".", 1<<20)
@@ -416,7 +416,7 @@ func FuzzCheck(f *testing.F) {
 	f.Add(payload(nil), true)
 	f.Add(payload(map[string]string{"exp": "1e999", "nbf": "-0"}), true)
 	f.Fuzz(func(t *testing.T, raw string, sign bool) {
-		if sign { // reach past the signature
+		if sign { // get past the signature check
 			raw = signed(goodHeader, raw)
 		}
 		c, err := k.Check(now, raw)
@@ -429,7 +429,7 @@ func FuzzCheck(f *testing.F) {
 		if strings.Count(raw, ".") != 2 || len(raw) > token.SizeMax || c.Expires.Before(now.Add(-token.Leeway)) || c.User.Valid() != nil {
 			t.Errorf("accepted %q as %+v", raw, c)
 		}
-		// Whatever Check accepts, Mint could have made.
+		// Mint must accept any claims that Check returns.
 		again, err := k.Check(now, mint(t, c))
 		if err != nil || again != c {
 			t.Errorf("minted again: %+v, %v, want %+v", again, err, c)
