@@ -13,13 +13,13 @@ import (
 	"time"
 )
 
-// site is where the nodes of a mesh get their keys and certificates from.
+// site provides the keys and certificates for the nodes of a mesh.
 type site struct {
 	t   *testing.T
 	dir string
 }
 
-// machine is a node by itself: an address of its own, a data folder and a configuration, as on a machine of its own.
+// machine is a node with its own address, data directory and configuration, as if it ran on a separate host.
 type machine struct {
 	site
 	id, address string
@@ -36,7 +36,7 @@ func newSite(t *testing.T) site {
 	return s
 }
 
-// run is a command of the binary under test, which has to succeed.
+// run runs a command of the binary under test, which must succeed.
 func (s site) run(args ...string) string {
 	s.t.Helper()
 	out, err := exec.Command(builtBinary(s.t), args...).CombinedOutput()
@@ -46,7 +46,7 @@ func (s site) run(args ...string) string {
 	return string(out)
 }
 
-// machine makes the nth node, which does not run yet.
+// machine creates the nth node without starting it.
 func (s site) machine(n int) *machine {
 	s.t.Helper()
 	m := &machine{site: s, id: fmt.Sprintf("node-%d", n), address: fmt.Sprintf("127.0.0.%d", 10+n), seed: "127.0.0.11:7946"}
@@ -59,7 +59,7 @@ func (m *machine) control() string {
 	return fmt.Sprintf("{id: %s, peer: '%s:2380', client: '%s:2379'}", m.id, m.address, m.address)
 }
 
-// start runs the node with a section log and waits until it serves people, or says why it does not.
+// start runs the node with the given log section and waits until it serves clients or reports why it cannot.
 func (m *machine) start(log string) {
 	m.t.Helper()
 	m.boot(log)
@@ -74,7 +74,7 @@ func (m *machine) start(log string) {
 	})
 }
 
-// configure writes the node's configuration, with a section log.
+// configure writes the node's configuration with the given log section.
 func (m *machine) configure(log string) (file string) {
 	m.t.Helper()
 	if log == "" {
@@ -101,11 +101,11 @@ log: LOG
 	return file
 }
 
-// boot runs the node with a section log.
+// boot runs the node with the given log section.
 func (m *machine) boot(log string) {
 	m.t.Helper()
 	args := []string{"node", "--config", m.configure(log)}
-	if strings.Contains(log, m.id) { // on machines of their own the defaults do
+	if strings.Contains(log, m.id) { // on separate hosts the defaults would be enough
 		args = append(args, "--log-listen-client", m.address+":2379")
 		if strings.Contains(log, "peer:") {
 			args = append(args, "--log-listen-peer", m.address+":2380")
@@ -119,14 +119,14 @@ func (m *machine) boot(log string) {
 	})
 }
 
-// stop ends the node as systemd does.
+// stop stops the node as systemd does.
 func (m *machine) stop() {
 	m.t.Helper()
 	_ = m.runs.cmd.Process.Signal(syscall.SIGTERM)
 	m.runs.wait(30 * time.Second)
 }
 
-// die ends the node as a power cut does.
+// die kills the node as a power failure would.
 func (m *machine) die() {
 	m.t.Helper()
 	_ = m.runs.cmd.Process.Kill()
@@ -136,7 +136,7 @@ func (m *machine) die() {
 // data is the node's data folder.
 func (m *machine) data() string { return filepath.Join(m.dir, "data-"+m.id) }
 
-// health is what `rotunda health --ready` says of the node.
+// health returns the result of `rotunda health --ready` for the node.
 func (m *machine) health() (said string, good bool) {
 	out, err := exec.Command(builtBinary(m.t), "health", "--ready", "--admin", m.address+":9090").CombinedOutput()
 	return string(out), err == nil
@@ -146,7 +146,7 @@ func (m *machine) series(name string) float64 { return scraped(m.t, m.address+":
 
 func (m *machine) url() string { return "http://" + m.address + ":8080" }
 
-// knows waits until each node has the room, and has each decide something that all others then know.
+// knows waits until every node has the room, then makes a decision at each node and checks that all the others see it.
 func knows(t *testing.T, step string, rooms *[]string, nodes ...*machine) {
 	t.Helper()
 	for _, m := range nodes {
@@ -161,8 +161,8 @@ func knows(t *testing.T, step string, rooms *[]string, nodes ...*machine) {
 	t.Log(step, "good")
 }
 
-// Two nodes that name each other as seeds, and no control log, are two meshes that gossip as one. Both say so, and what they say to write is
-// what makes them one; the first node keeps its room.
+// Two nodes that list each other as seeds but configure no control log share gossip and have separate logs. Both report the split,
+// and the configuration that they suggest merges them. The first node keeps its room.
 func TestTwoNodesWithTwoLogs(t *testing.T) {
 	s := newSite(t)
 	first, second := s.machine(1), s.machine(2)
@@ -178,7 +178,7 @@ func TestTwoNodesWithTwoLogs(t *testing.T) {
 			if write != nil {
 				log = write[1]
 			}
-			return !good && strings.Contains(said, "another control log") && strings.Contains(log, "id: node-1") // which has the room
+			return !good && strings.Contains(said, "another control log") && strings.Contains(log, "id: node-1") // node-1 has the room
 		})
 	}
 	if out := s.run("node", "--config", filepath.Join(s.dir, "node-2.yaml"), "--check"); !strings.Contains(out, "but log.control is not set") {
@@ -192,8 +192,8 @@ func TestTwoNodesWithTwoLogs(t *testing.T) {
 	knows(t, "two nodes", &rooms, first, second)
 }
 
-// Two nodes start with the list of three before the first one, which has rooms, was told. They wait for it, say so, and join when it has started
-// with that list, too: the order does not matter.
+// Two nodes start with the list of three control nodes before the first node, which has rooms, is reconfigured. They report that
+// they are waiting for it, and join once it restarts with the same list. The order does not matter.
 func TestTheOthersStartFirst(t *testing.T) {
 	s := newSite(t)
 	first, second, third := s.machine(1), s.machine(2), s.machine(3)
@@ -220,8 +220,8 @@ func TestTheOthersStartFirst(t *testing.T) {
 	knows(t, "three nodes", &rooms, first, second, third)
 }
 
-// Three nodes that have run by themselves, one of them with rooms, start at the same moment with the same new list, as when something rolls a
-// configuration out. They become one mesh with these rooms.
+// Three standalone nodes, one of them with rooms, start simultaneously with the same new list, as in an automated rollout. They form
+// one mesh that has those rooms.
 func TestAllStartAtOnceWithANewList(t *testing.T) {
 	s := newSite(t)
 	var m []*machine

@@ -30,7 +30,7 @@ func distant(t *testing.T, node string) (address string, release func()) {
 			}
 		}
 		select {
-		case <-time.After(120 * time.Millisecond): // the distance that is emulated
+		case <-time.After(120 * time.Millisecond): // the emulated distance
 		case <-r.Context().Done():
 			return
 		}
@@ -50,7 +50,7 @@ func (m *mesh) moves(t *testing.T) (sum float64) {
 	return sum
 }
 
-// TestAPageGoesToTheNearestNode: whoever opens a room's link at a node that is far away listens at one that is near.
+// TestAPageGoesToTheNearestNode checks that a user who opens a room's link at a distant node listens at a nearby one.
 func TestAPageGoesToTheNearestNode(t *testing.T) {
 	mesh := startMesh(t)
 	far, release := distant(t, mesh.urls[0])

@@ -14,13 +14,14 @@ import (
 	"rotunda"
 )
 
-// The longer run: make kills.
+// For a longer run, use make kills.
 var killRecorded = flag.Int("kill.recorded", 3, "TestRecordedRoomsLoseTheirHome goes on until so many rooms have lost their home")
 
-// recordedMax is in how many rooms people speak at most when a node is killed.
+// recordedMax is the maximum number of rooms with active speakers when a node is killed.
 const recordedMax = 10
 
-// The home of recorded rooms is killed at any moment. What it has written the others have too. TestARecordingOutlivesANode kills one that stands by.
+// The home of recorded rooms is killed at a random moment. The other nodes must have what it wrote. TestARecordingOutlivesANode
+// kills a standby.
 func TestRecordedRoomsLoseTheirHome(t *testing.T) {
 	mesh := startMesh(t)
 	lost, packets, missing := 0, 0, 0
@@ -35,7 +36,7 @@ func TestRecordedRoomsLoseTheirHome(t *testing.T) {
 		for range min(recordedMax, *killRecorded) {
 			room := ada.room("On two disks")
 			ada.call("POST", "/v1/rooms/"+room+"/recording", "", http.StatusOK, nil)
-			bob.stage(ada, room) // Ada's own microphone would take the room's home with it
+			bob.stage(ada, room) // if Ada spoke, the room's home would follow her
 			bob.call("PUT", "/v1/rooms/"+room+"/recording/agreement", "", http.StatusOK, nil)
 			speakers = append(speakers, terminal(t, "speak", mesh.urls[speaker]+"/r/"+room, "--token", bob.Token, "--tone", "440", "--duration", "5m"))
 			rooms = append(rooms, room)
@@ -55,7 +56,7 @@ func TestRecordedRoomsLoseTheirHome(t *testing.T) {
 			}
 			return true
 		})
-		time.Sleep(rand.N(2 * time.Second)) // any moment: that is what this is about
+		time.Sleep(rand.N(2 * time.Second)) // the random timing is the point of the test
 		var dies int
 		until(t, "the first room has a standby", func() bool {
 			home, standby := ada.placed(rooms[0])
@@ -100,7 +101,7 @@ func TestRecordedRoomsLoseTheirHome(t *testing.T) {
 		}
 		mesh.restart(t, dies)
 		until(t, "all nodes live", func() bool { return mesh.alive(t, speaker) == len(mesh.ids) })
-		for _, room := range rooms { // the next ones have the machine, and the list, to themselves
+		for _, room := range rooms { // free the machine and the room list for the next rooms
 			ada.call("POST", "/v1/rooms/"+room+"/end", "", http.StatusOK, nil)
 		}
 	}

@@ -6,16 +6,17 @@ import (
 	"time"
 )
 
-// loadEvery is the time between two looks at the machine. A decision rests on loadLooks of them.
+// loadEvery is the interval between load samples. A decision is based on loadLooks samples.
 const loadEvery, loadLooks = 250 * time.Millisecond, 6
 
-// load tells when the machine has time for one more test. A fixed number of tests at once is too many for a slow or busy machine: nodes and
-// browsers go on playing sound while they wait for a core, so a starved test takes three times the processor time, and starves the others.
+// load reports when the machine has capacity for another test. A fixed level of parallelism overloads a slow or busy machine: nodes
+// and browsers keep playing audio while they wait for a core, so a starved test uses three times the CPU time and starves the
+// others.
 type load struct {
-	free []time.Duration // at the last looks, oldest first
+	free []time.Duration // recent samples, oldest first
 }
 
-// look notes how much time the cores have had to spare. That includes the time of processes with a low priority, which give way.
+// look samples the cores' idle time. Time used by low-priority processes counts as idle, because they yield.
 func (l *load) look() {
 	const tick = 10 * time.Millisecond // the unit of /proc/stat
 	var user, nice, system, idle, waiting time.Duration
@@ -24,10 +25,10 @@ func (l *load) look() {
 	l.free = append(l.free[max(0, len(l.free)-loadLooks):], (nice+idle+waiting)*tick)
 }
 
-// forget drops the looks so far, because they do not show a test that begins now.
+// forget discards the samples so far, because they do not reflect a test that starts now.
 func (l *load) forget() { l.free = nil }
 
-// spare returns how many cores were spare lately; 0 while there are too few looks to tell.
+// spare returns how many cores were recently idle, or 0 while there are too few samples.
 func (l *load) spare() float64 {
 	if len(l.free) <= loadLooks {
 		return 0

@@ -19,7 +19,8 @@ const inside = "E2E_INSIDE"
 
 var atOnce = flag.Int("at-once", 6, "how many tests run at once at most")
 
-// measuring are the tests that promise a time, or that no packet goes missing. They have a higher priority, where the user may raise it.
+// measuring lists the tests that assert a time limit or zero packet loss. They run at a higher priority if the user is allowed to
+// raise it.
 var measuring = []string{
 	"TestItSoundsLikeADirectLine", "TestRollingUpgrade", "TestTheMeshIsCutInTwo", "TestAListenersNodeFallsSilent", "TestAPlayerIsSoonBackAfterAPause",
 	"TestTheLogsAuthorityIsReplaced", "TestHomeDies", "TestSiege", "TestATunnel", "TestNodesFail", "TestAPauseInFirefox", "TestSpeechFromTheTerminal",
@@ -45,8 +46,8 @@ var heavy = []string{
 // waitsLong are the tests that mostly wait. They begin before the short ones, so that no core is idle at the end.
 var waitsLong = []string{"TestItSticks", "TestTheLastDiskHasEverything", "TestARecordingOutlivesANode", "TestOwnEtcd", "TestAPageHearsByARelay"}
 
-// TestMain runs each test in a process and a network of its own, several at once: most of a test is waiting for things to happen at
-// people's pace. What a test leaves behind ends with it.
+// TestMain runs each test in its own process and network namespace. Several run at once, because a test mostly waits for real-time
+// events. Anything that a test leaves running is terminated with it.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if os.Getenv(inside) != "" || os.Getenv("ROTUNDA_URLS") != "" || flag.Lookup("test.list").Value.String() != "" {
@@ -59,7 +60,7 @@ func TestMain(m *testing.M) {
 	fmt.Println("PASS")
 }
 
-// runAll runs the tests that were asked for. The next one begins when the machine has time for it (see load).
+// runAll runs the selected tests. It starts the next one when the machine has capacity (see load).
 func runAll() error {
 	top, below, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
 	list, err := exec.Command(os.Args[0], "-test.list", cmp.Or(top, ".")).Output()
@@ -103,7 +104,7 @@ func runAll() error {
 	return nil
 }
 
-// next returns the index of the first waiting test that may begin beside the running ones while so many cores are spare, or -1.
+// next returns the index of the first waiting test that may start, given the running tests and the number of spare cores, or -1.
 func next(waiting, running []string, spare float64) int {
 	of := func(kind []string) int {
 		return len(slices.DeleteFunc(slices.Clone(running), func(name string) bool { return !slices.Contains(kind, name) }))
@@ -125,7 +126,7 @@ func next(waiting, running []string, spare float64) int {
 type result struct {
 	name        string
 	said        []byte
-	took, spent time.Duration // by the clock; processor time, with that of the test's processes
+	took, spent time.Duration // wall-clock time; CPU time, including the test's child processes
 	err         error
 }
 
@@ -138,7 +139,7 @@ func runOne(name, below string) result {
 	args := []string{"../apart", os.Args[0]}
 	switch {
 	case !slices.Contains(measuring, name):
-		// A node with one thread spends less on waking others. The tests that measure keep nodes with several shards.
+		// A single-threaded node spends less time waking threads. The measuring tests keep nodes with several shards.
 		args = append([]string{"env", "GOMAXPROCS=1"}, args...)
 	case os.Geteuid() == 0:
 		args = append([]string{"nice", "-n", "-10"}, args...)
@@ -152,7 +153,7 @@ func runOne(name, below string) result {
 	test.Env = append(os.Environ(), inside+"=1")
 	began := time.Now()
 	said, err := test.CombinedOutput()
-	r := result{name: name, said: bytes.TrimSuffix(said, []byte("PASS\n")), took: time.Since(began), err: err} // the parent says PASS
+	r := result{name: name, said: bytes.TrimSuffix(said, []byte("PASS\n")), took: time.Since(began), err: err} // the parent prints PASS
 	if used := test.ProcessState; used != nil {
 		r.spent = used.UserTime() + used.SystemTime()
 	}

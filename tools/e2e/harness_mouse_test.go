@@ -8,17 +8,17 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// press clicks the button or link of that name with the mouse, once it is there and may be pressed.
+// press clicks the named button or link with the mouse, once it exists and is enabled.
 func (p *page) press(name string) {
 	p.t.Helper()
 	p.click(fmt.Sprintf(`//*[self::button or self::a][not(@disabled)][@aria-label=%[1]q or contains(normalize-space(.), %[1]q)]`, name), name)
 }
 
-// atPath is page script: the first element at a path, or null.
+// atPath is a page script that returns the first element at a path, or null.
 const atPath = `document.evaluate(%q, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue`
 
-// watchClick is page script: the next click is noted as landed or not in the control of that path. A browser drops the click when the control is
-// drawn anew between the mouse's way down and its way up. The script answers whether the mouse is over the control.
+// watchClick is a page script that records whether the next click lands on the control at a path. A browser drops the click if the
+// control is re-rendered between mousedown and mouseup. The script returns whether the mouse is over the control.
 const watchClick = `(path => {
 	const control = () => document.evaluate(path, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue;
 	const wanted = control();
@@ -28,8 +28,8 @@ const watchClick = `(path => {
 	return true;
 })(%q)`
 
-// click presses the control at a path with the mouse. If the page moves the control or draws it anew between the look and the press, it
-// presses again, as a person does.
+// click clicks the control at a path with the mouse. If the page moves or re-renders the control between locating and clicking it,
+// click retries, as a user would.
 func (p *page) click(xpath, name string) {
 	p.t.Helper()
 	found := fmt.Sprintf(atPath, xpath)
@@ -42,7 +42,7 @@ func (p *page) click(xpath, name string) {
 			p.t.Fatalf("%s: move the mouse to %q: %v", p.who, name, err)
 		}
 		if over, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](fmt.Sprintf(watchClick, xpath))); err != nil || !over {
-			continue // a press elsewhere could meet another control
+			continue // a click elsewhere could hit another control
 		}
 		if err := chromedp.Do(p.ctx, chromedp.MouseClickXY(x, y)); err != nil {
 			p.t.Fatalf("%s: press %q: %v", p.who, name, err)
@@ -58,11 +58,12 @@ func (p *page) click(xpath, name string) {
 // point is the middle of a control, in the page's pixels.
 type point struct {
 	X, Y  float64
-	Under string // the start of another element that lies over it there
+	Under string // the beginning of another element that covers this point
 }
 
-// stands waits until a control is in the same place for two frames, with nothing before it: the mouse meets what was painted, not what
-// is to be after scrolling. It returns the last place of a control that never comes to rest, and the zero point if the control is gone.
+// stands waits until a control has been uncovered and in the same position for two frames, because the mouse hits what was painted,
+// not the layout after a pending scroll. It returns the last position if the control never settles, and the zero point if the
+// control is gone.
 func (p *page) stands(found string) (at point) {
 	where := `(e => { const r = e.getClientRects()[0], x = r.left + r.width / 2, y = r.top + r.height / 2, top = document.elementFromPoint(x, y);
 		return {X: x, Y: y, Under: e.contains(top) ? "" : top?.outerHTML.slice(0, 80) ?? "the edge of the screen"} })(` + found + `)`
@@ -80,7 +81,7 @@ func (p *page) stands(found string) (at point) {
 	return at
 }
 
-// fill types into the field of that label, over what it held.
+// fill types into the field with that label, replacing its contents.
 func (p *page) fill(label, text string) {
 	p.t.Helper()
 	xpath := fmt.Sprintf(`//label[contains(normalize-space(.), %q)]//*[self::input or self::textarea]`, label)

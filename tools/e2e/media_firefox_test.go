@@ -23,18 +23,18 @@ type fox struct {
 	said *lines
 }
 
-// seen is what the page shows and hears.
+// seen is what the page displays and plays.
 type seen struct {
 	Level    float64
-	Levels   []float64 // of the step "listen N": N of them, 50 ms apart
+	Levels   []float64 // result of the step "listen N": N levels, 50 ms apart
 	Phase    string
 	Speaking []string
 	Text     string
 
-	Connections int // that the page has made, the ended ones too
+	Connections int // created by the page, including closed ones
 }
 
-// openFirefox goes into a room to listen.
+// openFirefox joins a room as a listener.
 func openFirefox(t *testing.T, link string) *fox {
 	t.Helper()
 	f := startFirefox(t, link)
@@ -42,7 +42,7 @@ func openFirefox(t *testing.T, link string) *fox {
 	return f
 }
 
-// startFirefox starts it, with a link to open.
+// startFirefox starts Firefox and opens a link.
 func startFirefox(t *testing.T, link string) *fox {
 	t.Helper()
 	c := exec.CommandContext(t.Context(), "node", "firefox.mjs", link)
@@ -65,7 +65,7 @@ func startFirefox(t *testing.T, link string) *fox {
 	return f
 }
 
-// does takes a step, and answers what is seen after it.
+// does runs a step and returns the page's state afterwards.
 func (f *fox) does(step string) (s seen) {
 	f.t.Helper()
 	if _, err := io.WriteString(f.in, step+"\n"); err != nil {
@@ -80,7 +80,7 @@ func (f *fox) does(step string) (s seen) {
 	return s
 }
 
-// until looks again and again until what is seen is right.
+// until polls the page until its state satisfies the condition.
 func (f *fox) until(what string, right func(seen) bool) {
 	f.t.Helper()
 	var last seen
@@ -92,7 +92,8 @@ func (f *fox) until(what string, right func(seen) bool) {
 	until(f.t, "Firefox "+what, func() bool { last = f.does("look"); return right(last) })
 }
 
-// TestFirefox: somebody listens in Firefox, at the address that rotunda up prints, sees who speaks, comes on stage, is heard and mutes.
+// TestFirefox opens the address that rotunda up prints in Firefox. The user listens, sees who is speaking, goes on stage, is heard
+// and mutes.
 func TestFirefox(t *testing.T) {
 	mesh := startMesh(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
@@ -116,7 +117,7 @@ func TestFirefox(t *testing.T) {
 	fay.does("press Turn on microphone")
 	fay.does("press Unmute")
 	fay.until("is told that she is heard", func(s seen) bool { return strings.Contains(s.Text, "You are heard") })
-	_ = speak.cmd.Process.Kill() // what passes from now on is Fay's, at whichever node her page has found the nearest
+	_ = speak.cmd.Process.Kill() // any audio forwarded from now on is Fay's, at whichever node her page chose as the nearest
 	speak.ended <- <-speak.ended
 	passed := func() (n float64) {
 		for i := range mesh.ids {
@@ -130,7 +131,7 @@ func TestFirefox(t *testing.T) {
 	until(t, "she is muted", func() bool { p, _ := ada.member(room, user); return p.Muted })
 }
 
-// discontinuous is an Ogg Opus file of a sound; its pauses have a packet every 400 ms, as those of browsers do (DTX).
+// discontinuous encodes audio as an Ogg Opus file with DTX: pauses have one packet every 400 ms, as in browsers.
 func discontinuous(t *testing.T, sound []float32) string {
 	t.Helper()
 	encoder, err := opus.NewEncoder(opus.EncoderConfig{DTX: true})
@@ -162,15 +163,15 @@ func discontinuous(t *testing.T, sound []float32) string {
 	return file.Name()
 }
 
-// TestAPauseInFirefox: between two sentences the quiet room behind a speaker is heard on, as a player makes it out of what Opus sends for a pause.
-// The speaker is a terminal: a browser takes the noise out of a room, more or less of it each time.
+// TestAPauseInFirefox checks that a speaker's background noise stays audible between sentences, as the player generates it from Opus
+// DTX packets. The speaker is a terminal client, because a browser suppresses noise by a different amount in each run.
 func TestAPauseInFirefox(t *testing.T) {
 	mesh := startNode(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	link := mesh.urls[0] + "/r/" + ada.room("Pauses for foxes")
 	terminal(t, "speak", link, "--token", ada.Token, "--file", discontinuous(t, slices.Repeat(sounds()["pauses"][0][0], 40)))
 	fay := openFirefox(t, link)
-	const speech, room = .05, .002 // peaks; the room behind her has .005
+	const speech, room = .05, .002 // peak levels; her background noise has .005
 	fay.until("hears Ada", func(s seen) bool { return s.Level > speech })
 	var pauses []float64
 	for round := 0; len(pauses) < 100; round++ {
@@ -185,7 +186,7 @@ func TestAPauseInFirefox(t *testing.T) {
 			silent++
 		}
 	}
-	if silent > len(pauses)/5 { // two of three, where players take the pause for a loss
+	if silent > len(pauses)/5 { // two out of three are silent if the player treats the pause as packet loss
 		t.Errorf("%d of %d times the room behind her was not heard: %.4f", silent, len(pauses), pauses)
 	}
 }

@@ -9,10 +9,11 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// lateMost is how late a browser may be that plays a room by its URL.
+// lateMost is the maximum latency of a browser that plays a room by its URL.
 const lateMost = 5 * time.Second
 
-// Whoever plays a room by its URL hears the next words soon after a pause: a browser holds so many bytes, however long they last.
+// A listener who plays a room by its URL must hear speech promptly after a pause. A browser buffers a fixed number of bytes,
+// regardless of their duration.
 func TestAPlayerIsSoonBackAfterAPause(t *testing.T) { trials(t, playAfterAPause) }
 
 func playAfterAPause(t *testing.T, r *trial) {
@@ -51,7 +52,7 @@ func playAfterAPause(t *testing.T, r *trial) {
 		return late
 	}
 	first := tone(440)
-	time.Sleep(20 * time.Second) // of pause
+	time.Sleep(20 * time.Second) // a pause in the audio
 	after := tone(880)
 	t.Logf("heard after %v at first and after %v behind a pause", first, after)
 	r.within("player_after_a_pause", after, lateMost)

@@ -17,8 +17,8 @@ import (
 	"rotunda/node/client/rtc"
 )
 
-// TestAStreamingProgramIsHeard: a program like OBS connects with a speaker's token, and is heard at another node without anybody pressing
-// anything. Its sound is passed on as it came, though it does not say how loud it is.
+// TestAStreamingProgramIsHeard connects a program like OBS with a speaker's token. It is heard at another node without any user
+// action. Its audio is forwarded without re-encoding, even though it sends no audio levels.
 func TestAStreamingProgramIsHeard(t *testing.T) {
 	mesh := startMesh(t)
 	ada, bob, cyd := newCaller(t, mesh.urls[0], "Ada"), newCaller(t, mesh.urls[1], "Bob"), newCaller(t, mesh.urls[2], "Cyd")

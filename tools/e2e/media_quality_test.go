@@ -20,11 +20,11 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// lineLength is how many steps of 20 ms a recording has, which is played again and again, and lineSteps how many are listened to.
+// lineLength is the length of the looped recording in 20 ms steps. lineSteps is the number of steps that are captured.
 const lineLength, lineSteps = 250, 450
 
-// powers is page script: when it began and ended to listen, in steps of 20 ms, and then the power of each channel of all that audio elements play, step by
-// step, without a gap between them. In a speaker's page it is the direct line alone.
+// powers is a page script. It returns the start and end of the capture in 20 ms steps, followed by the power per channel of
+// everything that audio elements play, for each consecutive step. In a speaker's page, that is only the direct connection.
 const powers = `(async (steps) => {
 	const context = new AudioContext({ sampleRate: 48000 });
 	const listen = context.createScriptProcessor(1024, 2, 2);
@@ -54,14 +54,14 @@ const powers = `(async (steps) => {
 	return [began, ended, ...found.slice(0, 2 * steps)];
 })(%d)`
 
-// remembers is page script: the microphone that the page takes is there for direct, too.
+// remembers is a page script that saves the page's microphone for use by direct.
 const remembers = `(() => {
 	const take = MediaDevices.prototype.getUserMedia;
 	MediaDevices.prototype.getUserMedia = async function (what) { return (window.testSound = await take.call(this, what)); };
 })()`
 
-// direct is page script: the page's microphone goes to a second connection in the same page, and is played there. Both ways begin at one capture:
-// another one would play the file from another place on, and stand still by itself on a busy machine.
+// direct is a page script that sends the page's microphone to a second connection in the same page and plays it there. Both paths
+// share one capture: a second capture would play the file from a different offset, and would stall independently on a busy machine.
 const direct = `(async (stereo) => {
 	const sound = new MediaStream([window.testSound.getAudioTracks()[0].clone()]);
 	const from = new RTCPeerConnection(), to = new RTCPeerConnection();
@@ -75,7 +75,7 @@ const direct = `(async (stereo) => {
 	return true;
 })(%t)`
 
-// recording writes a WAV file of samples for both ears; the second may be nil.
+// recording writes a WAV file from the samples of two channels. The second may be nil.
 func recording(t *testing.T, left, right []float32) string {
 	t.Helper()
 	var b bytes.Buffer
@@ -93,7 +93,7 @@ func recording(t *testing.T, left, right []float32) string {
 	return file
 }
 
-// inStereo makes a WAV file of 16 bits of two channels.
+// inStereo builds a 16-bit WAV file from two channels.
 func inStereo(mono []byte, left, right []float32) []byte {
 	var b bytes.Buffer
 	put := func(n int, v uint32) {
@@ -122,13 +122,14 @@ func inStereo(mono []byte, left, right []float32) []byte {
 	return b.Bytes()
 }
 
-// sounds are what people's microphones hear, one or two of them: what a room does to each must not be heard.
+// sounds are the test inputs, for one or two microphones. A room must not change any of them audibly.
 func sounds() map[string][][2][]float32 {
 	const seconds = lineLength * 20 / 1000
 	random := rand.New(rand.NewPCG(1, 1))
 	silent := func() []float32 { return make([]float32, seconds*sampleRate) }
-	// talks is speech from one second to another, with a room behind it. Two voices keep to pitches of their own: where two have the same, how loud
-	// they are together depends on a millisecond. The rooms behind them are as loud as the one behind a lone voice.
+	// talks returns speech between two times in seconds, over background noise. Two speakers use separate frequency bands, because in a
+	// shared band their combined level depends on a millisecond of offset. Their background noise is as loud as that of a single
+	// speaker.
 	talks := func(seed uint64, from, to, low, high, room float64) [2][]float32 {
 		said, speech := silent(), between(pcm.Speech(seed, seconds*sampleRate), low, high)
 		for i := range said {
@@ -152,13 +153,13 @@ func sounds() map[string][][2][]float32 {
 	}
 }
 
-// between is what a sound has between two pitches, in Hz, as loud as speech.
+// between band-pass filters audio between two frequencies in Hz, and scales it to the level of speech.
 func between(sound []float32, low, high float64) []float32 {
-	const reach = 240 // samples on each side, for an edge of 400 Hz
+	const reach = 240 // samples on each side, for a transition band of 400 Hz
 	var taps [2*reach + 1]float32
 	for i := range taps {
 		at := float64(i - reach)
-		below := func(hertz float64) float64 { // the response of a filter that keeps what is lower
+		below := func(hertz float64) float64 { // the response of a low-pass filter
 			if at == 0 {
 				return 2 * hertz / sampleRate
 			}
@@ -179,9 +180,9 @@ func between(sound []float32, low, high float64) []float32 {
 	return out
 }
 
-// TestItSoundsLikeADirectLine: the same recording goes directly from one connection to another, and from one node's page to another's through a
-// room. In steps of 100 ms they are as loud as each other: in speech, in pauses with a quiet room behind them, in a note that fades, in music for
-// both ears, and where two talk at once.
+// TestItSoundsLikeADirectLine sends the same recording over a direct connection and through a room, between pages at two nodes. The
+// levels must match in 100 ms steps for speech, pauses with background noise, a fading note, stereo music and two simultaneous
+// speakers.
 func TestItSoundsLikeADirectLine(t *testing.T) {
 	mesh := startMesh(t)
 	for name, voices := range sounds() {
@@ -191,7 +192,8 @@ func TestItSoundsLikeADirectLine(t *testing.T) {
 	}
 }
 
-// soundsDirect plays sounds both ways at once. So much of them may be louder or softer as packets come late on a machine that is well.
+// soundsDirect plays audio over both paths at once. Some of it may differ in level, because packets arrive late even on a
+// healthy machine.
 func (m *mesh) soundsDirect(t *testing.T, r *trial, name string, voices [][2][]float32) {
 	const lateMost = 200 * time.Millisecond
 	var speakers []*page
@@ -220,7 +222,7 @@ func (m *mesh) soundsDirect(t *testing.T, r *trial, name string, voices [][2][]f
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.until("hears something", phase("live"), patience)
-	for i, speaks := range speakers { // now that their page stays
+	for i, speaks := range speakers { // now that their page no longer navigates
 		speaks.promises(fmt.Sprintf(direct, voices[i][1] != nil))
 	}
 	heard := settled(t, append([]*page{bob}, speakers...))
@@ -243,7 +245,7 @@ func (m *mesh) soundsDirect(t *testing.T, r *trial, name string, voices [][2][]f
 	}
 }
 
-// promises waits for a promise, which must become true.
+// promises waits for a promise, which must resolve to true.
 func (p *page) promises(script string) {
 	p.t.Helper()
 	if ok, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](script, chromedp.EvalAwaitPromise)); err != nil || !ok {
@@ -251,15 +253,16 @@ func (p *page) promises(script string) {
 	}
 }
 
-// line is what was heard on one.
+// line is the audio captured from one path.
 type line struct {
 	began  int           // in steps of 20 ms
-	lagged time.Duration // how much longer the page took to listen than the sound lasts: its browser stood still
+	lagged time.Duration // how much longer the capture took than the audio lasts, because the browser stalled
 	ears   [2][]float64
 }
 
-// settled is what each of them hears at the same time, from the second time on that a recording is played. In the first one a player's buffer and
-// its idea of the noise in pauses still change: a direct line differs from itself by up to 13 dB there, and by less than 2 dB afterwards.
+// settled captures what each page hears simultaneously, starting with the second loop of the recording. During the first loop, a
+// player's buffer and comfort noise estimate are still adapting: a direct connection differs from itself by up to 13 dB then, and by
+// less than 2 dB afterwards.
 func settled(t *testing.T, pages []*page) []line {
 	t.Helper()
 	heard, failed := make([]line, len(pages)), make([]error, len(pages))
@@ -278,7 +281,7 @@ func settled(t *testing.T, pages []*page) []line {
 	return heard
 }
 
-// powers listens for so many steps of 20 ms, and returns what each ear heard.
+// powers captures the given number of 20 ms steps and returns the result for each channel.
 func (p *page) powers(steps int) (heard line, err error) {
 	found, err := chromedp.Run(p.ctx, chromedp.Evaluate[[]float64](fmt.Sprintf(powers, steps), chromedp.EvalAwaitPromise))
 	if err != nil || len(found) != 2+2*steps {
@@ -292,14 +295,15 @@ func (p *page) powers(steps int) (heard line, err error) {
 	return heard, nil
 }
 
-// unsure is by how many steps the clocks of two pages and the delays of their players may be apart.
+// unsure is the maximum offset, in steps, between two pages' clocks and player delays.
 const unsure = 5
 
-// together is how loud one or two lines are where both are heard, the second so many steps later than its clock says.
+// together returns the combined power of one or two lines, with the second delayed by the given number of steps relative to its
+// clock.
 func together(lines []line, ear, shift int) []float64 {
 	sum := slices.Clone(lines[0].ears[ear])
 	for _, l := range lines[1:] {
-		for i := range sum { // what is played again and again goes on before and after what was listened to
+		for i := range sum { // the recording loops, so it continues before and after the capture
 			at := (lines[0].began + i - l.began + shift) % lineLength
 			sum[i] += l.ears[ear][(at+lineLength)%lineLength]
 		}
@@ -307,9 +311,9 @@ func together(lines []line, ear, shift int) []float64 {
 	return sum
 }
 
-const perStep = 5 // of 20 ms in 100
+const perStep = 5 // 20 ms steps in 100 ms
 
-// loudness is the level of 100 ms from a step of 20 ms on, in dB. Nobody hears what is far below -55 dB.
+// loudness returns the level in dB of the 100 ms that start at a 20 ms step. Levels far below -55 dB are inaudible.
 func loudness(of []float64, from int) float64 {
 	sum := 0.
 	for _, v := range of[from : from+perStep] {
@@ -325,11 +329,11 @@ func steps(of []float64) (out []float64) {
 	return out
 }
 
-// apart is how many steps of 100 ms of a recording differ by more than 3 dB. A player's delay changes a little all the time, and by a lot after the
-// machine stood still: then the step in which it does so counts, and not all that follow.
+// apart counts the 100 ms steps of a recording that differ by more than 3 dB. A player's delay drifts constantly, and jumps after a
+// machine stall. Only the step with the jump counts, not all the steps after it.
 func apart(want, got []float64) int {
 	const jumpMost = 25                               // steps of 20 ms
-	bad := make([]int, len(got)-lineSteps+lineLength) // up to here, by how much later the one is
+	bad := make([]int, len(got)-lineSteps+lineLength) // count so far, indexed by delay
 	for at := 2; at+perStep+2 < lineSteps-lineLength; at += perStep {
 		before := slices.Clone(bad)
 		for lag := range bad {
@@ -343,7 +347,7 @@ func apart(want, got []float64) int {
 	return slices.Min(bad)
 }
 
-// alike reports whether a step is as loud as another one so much later, give or take 40 ms.
+// alike reports whether a step has the same level as another at the given delay, within 40 ms either way.
 func alike(want, got []float64, at, lag int) bool {
 	for off := -2; off <= 2; off++ {
 		if math.Abs(loudness(want, at)-loudness(got, at+lag+off)) <= 3 {
@@ -353,7 +357,7 @@ func alike(want, got []float64, at, lag int) bool {
 	return false
 }
 
-// TestApart: what is louder, softer or missing counts, and what is later does not.
+// TestApart checks that louder, softer or missing audio counts as a difference, and delayed audio does not.
 func TestApart(t *testing.T) {
 	random := rand.New(rand.NewPCG(2, 2))
 	sound := make([]float64, lineSteps)

@@ -25,7 +25,7 @@ func (m *machine) disk(size string) {
 	m.t.Cleanup(func() { _ = exec.Command("umount", "--lazy", m.data()).Run() })
 }
 
-// fill writes to the node's disk until nothing more fits, and returns what makes space again.
+// fill fills the node's disk and returns a function that frees the space.
 func (m *machine) fill() (free func()) {
 	m.t.Helper()
 	name := filepath.Join(m.data(), "filler")
@@ -53,8 +53,8 @@ type zeros struct{}
 
 func (zeros) Read(b []byte) (int, error) { return copy(b, make([]byte, len(b))), nil }
 
-// The disk of the only control node fills up while people are there. Decisions are refused, and everybody who asks is told of the disk. They
-// come back by themselves when there is space, and nobody was cut off.
+// The disk of the only control node fills up while clients are connected. Decisions are refused with an error that names the disk.
+// They resume automatically when there is space, and no client is disconnected.
 func TestTheOnlyDiskFillsUp(t *testing.T) {
 	s := newSite(t)
 	m := s.machine(1)
@@ -74,7 +74,7 @@ func TestTheOnlyDiskFillsUp(t *testing.T) {
 		if status, answer := ada.ask("POST", "/v1/rooms", "application/json", `{"title":"No room for it"}`); status != http.StatusServiceUnavailable {
 			t.Errorf("round %d: a room was opened on a full disk: %d %s", round, status, answer)
 		}
-		ada.call("POST", fmt.Sprintf("/v1/rooms/%s/participants/%s/mute", room, ada.User), "{}", http.StatusOK, nil) // takes effect all the same
+		ada.call("POST", fmt.Sprintf("/v1/rooms/%s/participants/%s/mute", room, ada.User), "{}", http.StatusOK, nil) // still takes effect
 		free()
 		until(t, "decisions come back", func() bool {
 			status, _ := ada.ask("POST", "/v1/rooms", "application/json", `{"title":"There is space again"}`)
@@ -91,8 +91,8 @@ func TestTheOnlyDiskFillsUp(t *testing.T) {
 	}
 }
 
-// The disk of one of three control nodes fills up. The other two go on, people at the third node notice nothing, and it keeps the log again
-// when there is space.
+// The disk of one of three control nodes fills up. The other two continue, and the third node's clients are unaffected. It rejoins
+// the log when there is space.
 func TestOneOfThreeDisksFillsUp(t *testing.T) {
 	s := newSite(t)
 	var m []*machine

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// etcd runs an operator's own etcd, as Debian packages it, and answers where it serves.
+// etcd starts an external etcd, as packaged by Debian, and returns its address.
 func (s site) etcd(address string, args ...string) string {
 	s.t.Helper()
 	scheme := "http"
@@ -31,8 +31,8 @@ func (s site) etcd(address string, args ...string) string {
 	return address + ":2379"
 }
 
-// The control log is in an etcd that the operator runs anyway: in clear, and by TLS with an authority of its own, which asks for a certificate.
-// What keeps a node from it is said by its name.
+// The control log is in the operator's existing etcd, first in plaintext and then over TLS with a private CA and client
+// certificates. A node that cannot connect reports the specific cause.
 func TestOwnEtcd(t *testing.T) {
 	s := newSite(t)
 	first, second := s.machine(1), s.machine(2)
@@ -55,7 +55,7 @@ func TestOwnEtcd(t *testing.T) {
 	file := func(name string) string { return filepath.Join(own.dir, name) }
 	address := own.etcd("127.0.0.3", "--cert-file", file("etcd.crt"), "--key-file", file("etcd.key"), "--client-cert-auth", "--trusted-ca-file", file("ca.crt"))
 	keys := `, ca: own/ca.crt, cert: own/client.crt, key: own/client.key}`
-	for _, m := range []*machine{first, second} { // what they kept of the other log's rooms is of no use
+	for _, m := range []*machine{first, second} { // their saved state of the other log's rooms no longer applies
 		if err := os.RemoveAll(m.data()); err != nil {
 			t.Fatal(err)
 		}

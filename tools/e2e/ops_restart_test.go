@@ -7,11 +7,11 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// backMax is how long after the start of the only node people hear each other again.
+// backMax is the time limit for audio to resume after the only node starts.
 const backMax = 2 * time.Second
 
-// TestTheOnlyNodeRestarts is an upgrade of a mesh of one node while people talk: the page says that the server is coming back, does not pretend that
-// anybody is heard, and goes on by itself right after the start.
+// TestTheOnlyNodeRestarts upgrades a single-node mesh during a conversation. The page says that the server is coming back, shows no
+// one as audible, and resumes automatically right after the restart.
 func TestTheOnlyNodeRestarts(t *testing.T) { trials(t, theOnlyNodeRestarts) }
 
 func theOnlyNodeRestarts(t *testing.T, r *trial) {
@@ -36,7 +36,7 @@ func theOnlyNodeRestarts(t *testing.T, r *trial) {
 		p.doesNotSee("You are heard")
 	}
 	away := backAgain(t, r, "restart", mesh, ada, bob, ended)
-	bob.doesNotSee("you missed") // nobody has it
+	bob.doesNotSee("you missed") // the missed audio does not exist anywhere
 
 	ended = time.Now()
 	mesh.kill(t, 0)
@@ -52,7 +52,7 @@ func theOnlyNodeRestarts(t *testing.T, r *trial) {
 	bob.look("restart-waits")
 }
 
-// backAgain starts the node, and returns for how long there was none.
+// backAgain starts the node and returns the downtime.
 func backAgain(t *testing.T, r *trial, name string, mesh *mesh, ada, bob *page, ended time.Time) (away time.Duration) {
 	t.Helper()
 	began := time.Now()
@@ -73,7 +73,7 @@ func backAgain(t *testing.T, r *trial, name string, mesh *mesh, ada, bob *page, 
 	return began.Sub(ended)
 }
 
-// firstSoundAfterSilence has the page note when a track is heard that has not been heard before (Unix time in ms).
+// firstSoundAfterSilence makes the page record when a new track first becomes audible (Unix time in ms).
 func (p *page) firstSoundAfterSilence() {
 	p.t.Helper()
 	p.measureSilences()

@@ -11,19 +11,19 @@ import (
 	"testing"
 )
 
-// The three nodes that keep the log lose their disks, and a fourth that does not has seen newer decisions than the last backup has. It has
-// started again since, and remembers only how far the rooms had come. The restore settles it on every node.
+// The three control nodes lose their disks. A fourth node, which is not a control node, has seen decisions newer than the last
+// backup. It has since restarted and remembers only each room's log position. The restore brings all nodes into agreement.
 func TestRestoreAfterDisksWereLost(t *testing.T) {
 	restoresAfterLoss(t, true, "Open", "Closed, in the backup")
 }
 
-// The same, and the fourth node has been up all the time: the newer decisions are put back from what it knows.
+// As above, but the fourth node stayed up, so it writes the newer decisions back.
 func TestRestorePutsBackWhatNodesKnow(t *testing.T) {
 	restoresAfterLoss(t, false, "Open, after the backup", "Closed, after the backup")
 }
 
-// Two of three control nodes lose their disks for good. The third has everything and decides nothing any more: its own backup, taken without the
-// others, is what the log begins anew with.
+// Two of three control nodes lose their disks permanently. The third has all the data but can no longer make decisions. The log is
+// restored from a backup taken on that node alone.
 func TestTheLastDiskHasEverything(t *testing.T) {
 	s := newSite(t)
 	var m []*machine
@@ -99,7 +99,7 @@ func restoresAfterLoss(t *testing.T, restarted bool, wantOpen, wantClosed string
 	open, closed := ada.room("Open"), ada.room("Closed")
 	rename(closed, "Closed, in the backup")
 
-	// A pipe takes the backup, as a file does.
+	// The backup can be written to a pipe as well as to a file.
 	backup, err := exec.Command(builtBinary(t), "log", "backup", "--out", "-", "--admin", m[3].address+":9090").Output()
 	if err != nil || !bytes.HasPrefix(backup, []byte("rotunda log backup 1")) {
 		t.Fatalf("backup: %d bytes, %v", len(backup), err)

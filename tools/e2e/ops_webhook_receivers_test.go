@@ -16,8 +16,8 @@ import (
 	"rotunda/control/webhook"
 )
 
-// The receivers that the guide shows work as they stand there: the library of npm, and a Python program without one, believe our signatures, and
-// nobody else's. So does Python's library.
+// The receivers in the guide work as printed. The npm library and a Python program without a library accept our signatures and
+// reject all others. So does the Python library.
 func TestTheGuidesReceivers(t *testing.T) {
 	folder := filepath.Join(root(t), "tools", "interop")
 	receiver, err := os.ReadFile(filepath.Join(folder, "webhook.mjs"))
@@ -33,7 +33,7 @@ func TestTheGuidesReceivers(t *testing.T) {
 		receives(t, filepath.Join(root(t), "docs", "examples"), "/usr/bin/python3", "webhook.py")
 	})
 	t.Run("Python with standardwebhooks", func(t *testing.T) {
-		// Its makers publish all their libraries in one Go module.
+		// Its authors publish all their libraries in one Go module.
 		module, err := exec.Command("go", "-C", root(t), "list", "-m", "-f", "{{.Dir}}", "github.com/standard-webhooks/standard-webhooks/libraries").Output()
 		if err != nil {
 			t.Fatalf("find the library: %v", err)
@@ -44,7 +44,7 @@ func TestTheGuidesReceivers(t *testing.T) {
 	})
 }
 
-// receives has a program take messages that are signed in several ways.
+// receives sends a receiver program messages that are signed in several ways.
 func receives(t *testing.T, folder, runs, program string) {
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -6,15 +6,15 @@ import (
 	"testing"
 )
 
-// remembersTrack is page script: the microphone's track is there for the test, which says what the system does to it.
+// remembersTrack is a page script that exposes the microphone track, so that the test can simulate system events on it.
 const remembersTrack = `(() => {
 	const take = navigator.mediaDevices.getUserMedia.bind(navigator.mediaDevices);
 	navigator.mediaDevices.getUserMedia = async (asked) => { const stream = await take(asked); window.testTrack = stream.getAudioTracks()[0]; return stream; };
 })()`
 
-// TestTheSystemTakesSoundAway: the microphone of yesterday is not there, a phone call takes the one of today, and then its battery is empty. The page
-// says each time what happens, and the others see a muted microphone instead of a silent one. A listener's sound is paused, and comes back by a tap
-// where the browser wants one.
+// TestTheSystemTakesSoundAway covers a saved microphone that is missing, a phone call that takes the current one, and a microphone
+// whose battery runs out. The page explains each event, and other users see a muted microphone instead of a silent one. A listener's
+// audio is paused, and resumes on a tap if the browser requires one.
 func TestTheSystemTakesSoundAway(t *testing.T) {
 	mesh := startNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
@@ -49,14 +49,14 @@ func TestTheSystemTakesSoundAway(t *testing.T) {
 	ada.sees("Your microphone is not there any more. You are muted.")
 	othersSee(true)
 	ada.press("Unmute")
-	ada.sees("You are heard") // by the browser's own
+	ada.sees("You are heard") // through the browser's default microphone
 	othersSee(false)
 
 	cyd := openBrowser(t, "Cyd", bobsVoice.record(t))
 	cyd.first(`localStorage.getItem("rotunda.identity") ?? localStorage.setItem("rotunda.identity", JSON.stringify({user: "g_cyd", name: "Cyd", token: "of.yesterdays.mesh"}))`)
 	cyd.open(mesh.urls[0] + "/r/" + room)
-	cyd.sees("Say your name again") // nobody knows the token,
-	cyd.fill("Your name", "Cyd")    // and the field is there at once
+	cyd.sees("Say your name again") // the token is not recognized,
+	cyd.fill("Your name", "Cyd")    // and the field appears immediately
 	cyd.press("Start listening")
 	cyd.hears(adasVoice, true)
 	cyd.run(`(HTMLMediaElement.prototype.testPlay = HTMLMediaElement.prototype.play,

@@ -16,10 +16,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// blog is a page of somebody else, with a room in which Ada speaks.
+// blog is a third-party page that embeds a room in which Ada speaks.
 type blog struct {
 	url  string
-	ways map[string]string // in which it shows the room, by path
+	ways map[string]string // ways of embedding the room, by path
 }
 
 func startBlog(t *testing.T, mesh *mesh) blog {
@@ -52,8 +52,8 @@ func startBlog(t *testing.T, mesh *mesh) blog {
 	return blog{site.URL, ways}
 }
 
-// A page of somebody else shows a room, in each of the three ways that it may, and also where it gives frames no origin and no storage. The player goes on when its node
-// dies.
+// A third-party page embeds a room in each of the three supported ways, and also in a frame without an origin or storage. The player
+// continues when its node dies.
 func TestARoomInAnotherPage(t *testing.T) {
 	mesh := startMesh(t)
 	site := startBlog(t, mesh)
@@ -81,7 +81,7 @@ func TestARoomInAnotherPage(t *testing.T) {
 	fay.until("hears Ada at another node", func(s seen) bool { return s.Level > loud && s.Connections > 1 })
 }
 
-// TestAFramedPlayersNodeDies: who listens in another page hears the room again within a second.
+// TestAFramedPlayersNodeDies checks that an embedded player's audio resumes within a second.
 func TestAFramedPlayersNodeDies(t *testing.T) {
 	trials(t, func(t *testing.T, r *trial) {
 		mesh := startMesh(t)
@@ -101,7 +101,7 @@ func TestAFramedPlayersNodeDies(t *testing.T) {
 	})
 }
 
-// plays is script of the player: it has been pressed, and the room is heard.
+// plays is a script for the player. It checks that play was pressed and the room is audible.
 const plays = `(() => {
 	const button = document.querySelector("button");
 	if (button.textContent === "Listen") button.click();
@@ -114,7 +114,8 @@ func (p *page) untilFramed(what, script string) {
 	until(p.t, what, func() bool { return p.framed(script) == true })
 }
 
-// framed answers what a script says in the frame that the page shows; nil where it fails. Scripts share their variables, but not with the frame's own.
+// framed returns the result of a script in the page's frame, or nil if it fails. Scripts share variables with each other, but not
+// with the frame's own scripts.
 func (p *page) framed(script string) (said any) {
 	_ = chromedp.Do(p.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 		tree, err := chromedp.Call(ctx, cdppage.GetFrameTree, struct{}{})

@@ -18,7 +18,7 @@ var layoutScript string
 // layoutSizes are screens from the narrowest phone to a desktop, and a phone held sideways.
 var layoutSizes = []size{{"", 320, 568}, {"", 360, 740}, {"", 390, 844}, {"", 600, 960}, {"", 768, 1024}, {"", 1024, 768}, {"", 1280, 800}, {"", 844, 390}}
 
-// letters are how a reader has them: in one of two fonts that differ much in width, and as they are or twice as large.
+// letters are the reader's font settings: one of two fonts of very different widths, at normal or double size.
 type letters struct {
 	font    string
 	percent int
@@ -26,9 +26,9 @@ type letters struct {
 
 var layoutLetters = []letters{{"DejaVu Sans", 100}, {"Noto Sans", 200}, {"Noto Sans", 100}, {"DejaVu Sans", 200}}
 
-// TestEveryControlCanBePressed goes through the pages, sheets, hints and notices, and checks that no control's middle lies under anything, that
-// the bar's buttons stay where they are and that the first row of the stage is free: in every language, with narrow and wide letters, small and
-// large.
+// TestEveryControlCanBePressed visits the pages, sheets, hints and notices. It checks that no control's center is covered, that the
+// bar's buttons do not move and that the first row of the stage is unobstructed. It does so in every language, with narrow and wide
+// fonts, at small and large sizes.
 func TestEveryControlCanBePressed(t *testing.T) {
 	for _, l := range layoutLetters {
 		if err := exec.Command("fc-list", "-q", ":family="+l.font).Run(); err != nil {
@@ -124,17 +124,19 @@ func TestEveryControlCanBePressed(t *testing.T) {
 // layouts is a page whose layout is checked on every kind of screen.
 type layouts struct {
 	*page
-	checked int // how many screens
+	checked int // number of screens checked
 }
 
-// check looks at a page as it is, on each kind of screen and in each language. The letters take turns, from screen to screen too.
+// check checks the page in its current state, at each screen size and in each language. The font settings rotate, also between
+// screens.
 func (l *layouts) check(name string) { l.t.Helper(); l.look(name, 1, 1) }
 
-// sheet looks at a dialog likewise, in every other language on each kind of screen: it is a list that fits or scrolls.
+// sheet checks a dialog in the same way, but in every second language at each screen size, because it is a list that either fits or
+// scrolls.
 func (l *layouts) sheet(name string) { l.t.Helper(); l.look(name, 2, 1) }
 
-// look looks at the screen in every nth language on each kind of screen, with so many kinds of letters. Without ROTUNDA_THOROUGH it leaves out
-// every second pair of language and size. It still sees each language and each size.
+// look checks the screen in every nth language at each screen size, with the given number of font settings. Without ROTUNDA_THOROUGH
+// it skips every second pair of language and size. It still covers each language and each size.
 func (l *layouts) look(name string, nth, kinds int) {
 	l.t.Helper()
 	if os.Getenv("ROTUNDA_THOROUGH") == "" {
@@ -144,7 +146,7 @@ func (l *layouts) look(name string, nth, kinds int) {
 		l.run(layoutScript)
 	}
 	l.checked++
-	where := map[string][]string{} // by what is wrong
+	where := map[string][]string{} // keyed by problem
 	for i, language := range []string{"es", "pt", "fr", "ar", "hi", "id", "en"} {
 		if _, err := chromedp.Run(l.ctx, chromedp.Evaluate[bool](fmt.Sprintf("speaks(%q)", language), chromedp.EvalAwaitPromise)); err != nil {
 			l.t.Fatal(err)
@@ -174,7 +176,7 @@ func (l *layouts) look(name string, nth, kinds int) {
 	l.show(phone, "light")
 }
 
-// identity is who the page's person is to the node.
+// identity returns the identity of the page's user at the node.
 func (l *layouts) identity() caller {
 	l.t.Helper()
 	var who caller

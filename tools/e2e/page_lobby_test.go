@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestTheLobby: of more live rooms than a page holds one sees how many there are, scrolls to the last, finds one by its words, and comes back
-// from it to where one was. While nothing changes, nothing is sent.
+// TestTheLobby opens more live rooms than fit on a page. The user sees the total, scrolls to the last room, searches for one, and
+// returns from it to the same position. Nothing is sent while nothing changes.
 func TestTheLobby(t *testing.T) {
 	mesh := startMesh(t)
 	const rooms = 75
@@ -32,7 +32,7 @@ func TestTheLobby(t *testing.T) {
 	eve.until("scrolls to the last", fmt.Sprintf(`(scrollTo(0, document.body.scrollHeight), %s === %d)`, cards, rooms), patience)
 	eve.until("is sent nothing while nothing changes", `performance.getEntriesByType("resource").filter(e => e.name.includes("state=live")).slice(-3).every(e => e.responseStatus === 304)`, patience)
 
-	// Out of a room, by the browser's way back, she is where she was.
+	// The browser's Back button returns her from the room to her previous position.
 	eve.run(`document.querySelectorAll("[data-room]")[60].scrollIntoView({block: "center"}), true`)
 	eve.run(`window.was = scrollY, document.querySelectorAll("[data-room] a")[60].click(), true`)
 	eve.until("looks into the room", phase("preview"), patience)
@@ -51,7 +51,7 @@ func TestTheLobby(t *testing.T) {
 	listensOn(t, mesh, eve)
 }
 
-// listensOn: who goes from a room to the lobby goes on hearing it, until another room takes its place.
+// listensOn checks that a user who goes from a room to the lobby keeps hearing the room until they open another.
 func listensOn(t *testing.T, mesh *mesh, eve *page) {
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	link := ada.opensRoom(mesh.urls[0], "A long evening")
@@ -61,7 +61,7 @@ func listensOn(t *testing.T, mesh *mesh, eve *page) {
 		eve.until("finds them", fmt.Sprintf(`document.querySelector("#live-now .count")?.textContent === "%d"`, rooms), patience)
 	}
 	finds("long ", 1)
-	eve.key("evening") // after a look at what there is
+	eve.key("evening") // after browsing the list
 	eve.until("finds it still", `document.querySelector("[type=search]").value === "long evening" && document.querySelector("#live-now .count")?.textContent === "1"`, patience)
 	eve.press("A long evening")
 	eve.fill("Your name", "Eve")

@@ -6,8 +6,8 @@ import (
 	"github.com/chromedp/cdproto/network"
 )
 
-// TestAPartOfThePageIsMissing: a phone changes networks while the page loads, so that its script does not arrive. The page says so, and is there
-// as soon as it can be.
+// TestAPartOfThePageIsMissing simulates a phone that changes networks during page load, so that the script does not arrive. The page
+// reports the failure and recovers as soon as it can.
 func TestAPartOfThePageIsMissing(t *testing.T) {
 	mesh := startMesh(t)
 	eve := openBrowser(t, "Eve", adasVoice.record(t))

@@ -23,8 +23,8 @@ import (
 	"rotunda/node/recording/segment"
 )
 
-// A host records a room. A newcomer hears it from its beginning while it is live. Who agreed is heard again after its end, on a node that had no part in it; who takes the voice out is not, and leaves nothing on any
-// node.
+// A host records a room. A latecomer plays it from the beginning while it is live. After it ends, speakers who consented can be
+// heard at a node that did not serve the room. A speaker who withdraws cannot, and none of their audio remains on any node.
 func TestARoomIsHeardAgain(t *testing.T) {
 	mesh := startMesh(t)
 	ada, bob, cyd := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t)), openBrowser(t, "Cyd", bobsVoice.record(t))
@@ -54,7 +54,7 @@ func TestARoomIsHeardAgain(t *testing.T) {
 	cyd.press("Start listening")
 	cyd.press("Hear it from the beginning")
 	for _, live := range []bool{false, true} {
-		if live { // it takes four times as long as what was missed until she has caught up
+		if live { // catching up takes four times as long as the part that she missed
 			cyd.press("Back to live")
 		}
 		cyd.waitFor(fmt.Sprintf("hears Ada (live: %v)", live), adasVoice[:], func(all []heard) bool {
@@ -116,7 +116,7 @@ func TestARoomIsHeardAgain(t *testing.T) {
 	}
 }
 
-// trims has the host edit the recording, and somebody else hear what has come of it.
+// trims makes the host edit the recording and another user play the result.
 func (p *page) trims(other, speaker *page, url string) {
 	p.t.Helper()
 	length(p) // waits for the player
@@ -161,18 +161,18 @@ func (p *page) trims(other, speaker *page, url string) {
 	p.playsFrom(from)
 }
 
-// playsFrom waits until the recording begins at a time of day, in milliseconds, and the player has that file. The first file's length is no measure:
-// a home that hears late of the room's end records on until then.
+// playsFrom waits until the recording starts at the given wall-clock time in milliseconds, and the player has loaded that file. The
+// first file's length is not a reliable reference, because a home that learns of the room's end late keeps recording until then.
 func (p *page) playsFrom(at float64) {
 	p.t.Helper()
 	until(p.t, "the recording begins there", func() bool { late := began(p) - at; return late >= -20 && late <= 420 }) // frames of a pause are 400 ms apart
 	p.until("plays that file", fmt.Sprintf(`Math.abs(document.querySelector(".replay audio")?.duration - %f) < .3`, number(p, listing+`.then((r) => r.duration)`)), patience)
 }
 
-// listing is page script: a promise of what the node says of the recording.
+// listing is a page script that returns a promise of the node's description of the recording.
 const listing = `fetch("/v1" + location.pathname.replace("/r/", "/rooms/") + "/recording").then((r) => r.json())`
 
-// keyToAgreement has the page give the link with which its guest takes their voice out from elsewhere, and returns its token.
+// keyToAgreement gets the link that lets the page's guest withdraw their audio from another device, and returns its token.
 func (p *page) keyToAgreement() (token string) {
 	p.t.Helper()
 	p.run(`(navigator.clipboard.writeText = async (text) => { window.testCopied = text }, true)`)
@@ -185,14 +185,14 @@ func (p *page) keyToAgreement() (token string) {
 	return token
 }
 
-// length is how long what a page plays takes, in seconds.
+// length returns the duration in seconds of the audio that a page plays.
 func length(p *page) float64 {
 	p.t.Helper()
 	p.until("has the recording", `document.querySelector(".replay audio")?.duration > 2`, patience)
 	return number(p, `document.querySelector(".replay audio").duration`)
 }
 
-// began is the time of day at the beginning of the recording, in milliseconds.
+// began returns the wall-clock time at which the recording starts, in milliseconds.
 func began(p *page) float64 {
 	p.t.Helper()
 	return number(p, listing+`.then((r) => Date.parse(r.began))`)
@@ -207,18 +207,19 @@ func number(p *page, script string) float64 {
 	return n
 }
 
-// replays opens the page of a room that is over and plays what was recorded, again and again: its end first, when everybody has agreed.
+// replays opens the page of an ended room and loops its recording. It starts near the end, where everyone has consented.
 func (p *page) replays(url string) {
 	p.t.Helper()
 	p.open(url + "?raw")
 	p.sees("Replay")
-	p.run(`(a => { a.crossOrigin = "anonymous"; a.load(); return true })(document.querySelector(".replay audio"))`) // the page may ask another node, and the test listens
+	p.run(`(a => { a.crossOrigin = "anonymous"; a.load(); return true })(document.querySelector(".replay audio"))`) // the page may load from another node, and the test must read the audio
 	p.until("has the recording", `document.querySelector(".replay audio")?.duration > 2`, patience)
-	p.clickOn(`//h2[@id="replay"]`) // pages play nothing before somebody has touched them
+	p.clickOn(`//h2[@id="replay"]`) // browsers block playback until a user gesture
 	p.run(`(a => { a.loop = true; a.currentTime = Math.max(0, a.duration - 8); a.play(); return true })(document.querySelector(".replay audio"))`)
 }
 
-// recorded lists the voices of which so many nodes have so many bytes, or more. A room may have moved, so more nodes than its home and its standby can have them.
+// recorded lists the speakers for which at least the given number of nodes hold at least the given number of bytes. A room may have
+// moved, so nodes other than its home and standby can hold them.
 func (m *mesh) recorded(t *testing.T, bytes int64, nodes int) (voices []string) {
 	t.Helper()
 	folders, err := filepath.Glob(filepath.Join(m.data, "*", "data", "recordings", "*", "*", "key"))
@@ -240,7 +241,7 @@ func (m *mesh) recorded(t *testing.T, bytes int64, nodes int) (voices []string) 
 	return slices.Collect(maps.Keys(have))
 }
 
-// sizeOf is a file's length, 0 where it has just gone.
+// sizeOf returns a file's size, or 0 if it has just been deleted.
 func sizeOf(path string) int64 {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -249,7 +250,8 @@ func sizeOf(path string) int64 {
 	return info.Size()
 }
 
-// The node that stands by for a recorded room is killed while its host speaks. Not a packet is missing from what the others have, and a third node has a copy soon.
+// The standby of a recorded room is killed while the host speaks. No packet is missing from the other nodes' copies, and a third
+// node soon has a copy.
 func TestARecordingOutlivesANode(t *testing.T) {
 	mesh := startMesh(t)
 	ada := newCaller(t, mesh.urls[1], "Ada")
@@ -311,7 +313,7 @@ func TestARecordingOutlivesANode(t *testing.T) {
 	}
 }
 
-// readVoices adds the numbers of the packets that a node has recorded of a room with one speaker.
+// readVoices adds the sequence numbers of the packets that a node has recorded for a room with one speaker.
 func readVoices(t *testing.T, node, room string, said map[rotunda.Seq]bool) {
 	t.Helper()
 	pieces, err := filepath.Glob(filepath.Join(node, "data", "recordings", room, "*", "*.voice"))
@@ -325,7 +327,7 @@ func readVoices(t *testing.T, node, room string, said map[rotunda.Seq]bool) {
 			t.Fatal(err)
 		}
 		_, packets, err := segment.Read([segment.KeySize]byte(key), b)
-		if err != nil && len(b) > 0 { // a piece that begins just now has nothing
+		if err != nil && len(b) > 0 { // a segment that has just been created is empty
 			t.Fatal(err)
 		}
 		for _, p := range packets {

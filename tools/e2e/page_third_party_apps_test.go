@@ -36,8 +36,8 @@ func examples(t *testing.T, node, room string) (url string) {
 	return site.URL
 }
 
-// TestOtherPeoplesPages: the pages that the documentation shows work as they stand there, from an origin of their own: people listen in Chromium and
-// Firefox, see who talks, hear the room on when their node dies, and speak.
+// TestOtherPeoplesPages checks that the documentation's example pages work as printed, from a separate origin. Users listen in
+// Chromium and Firefox, see who is speaking, keep hearing the room when their node dies, and speak.
 func TestOtherPeoplesPages(t *testing.T) {
 	mesh := startMesh(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
@@ -83,8 +83,8 @@ func TestOtherPeoplesPages(t *testing.T) {
 	fay.until("hears Ada again", func(s seen) bool { return s.Level > loud })
 }
 
-// TestBackEnds: the back ends that the documentation shows, in three languages and a folder of their own, open a room, let somebody in, follow it to its
-// end and keep the recording.
+// TestBackEnds runs the documentation's example back ends, in three languages and in a separate directory. Each opens a room, admits
+// a user, follows the room until it ends and saves the recording.
 func TestBackEnds(t *testing.T) {
 	mesh := startMesh(t)
 	for name, run := range map[string][]string{"mjs": {"node"}, "py": {"/usr/bin/python3"}, "go": {"go", "run"}} {

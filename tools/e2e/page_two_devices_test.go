@@ -10,9 +10,9 @@ import (
 	"rotunda/control/auth/token"
 )
 
-// TestOnePersonTwoDevices: a back end gives a speaker a personal link, and they open it on two devices. One tap leads to the stage; who begins to
-// speak on the second device is told so on the first, which stays quiet and offers to take over. And what the system pauses, for a call say,
-// is played again.
+// TestOnePersonTwoDevices has a speaker open a personal link from a back end on two devices. One tap puts them on stage. When they
+// start speaking on the second device, the first shows a notice, stays silent and offers to take over. Playback that the system
+// pauses, for example for a call, resumes.
 func TestOnePersonTwoDevices(t *testing.T) {
 	mesh := startMesh(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
@@ -31,14 +31,14 @@ func TestOnePersonTwoDevices(t *testing.T) {
 		quiet.sees("You are speaking on another device.")
 		until(t, "Bo is heard from the other device", func() bool {
 			p, _ := ada.member(room, "bo")
-			at, err := chromedp.Run(speaks.ctx, chromedp.Evaluate[string](heardAt)) // not always the node whose page it is
+			at, err := chromedp.Run(speaks.ctx, chromedp.Evaluate[string](heardAt)) // not always the node that served the page
 			return err == nil && p.Live && !p.Muted && at == string(p.Node)
 		})
 		passed := func() float64 {
 			return mesh.series(t, at(func() string { p, _ := ada.member(room, "bo"); return p.Node }()), "rotunda_ingest_packets_total")
 		}
 		before := passed()
-		until(t, "three seconds more of Bo", func() bool { return passed() > before+150 }) // in which nobody throws the other out
+		until(t, "three seconds more of Bo", func() bool { return passed() > before+150 }) // neither device displaces the other meanwhile
 		speaks.sees("You are heard")
 		quiet.sees("You are speaking on another device.")
 	}
