@@ -49,8 +49,9 @@ func (l *Log) Append(ctx context.Context, room rotunda.RoomID, b eventlog.Batch)
 	return end, nil
 }
 
-// appendError tells "it did not happen" from "nobody knows". Only what etcd refuses before it proposes did certainly not
-// happen; all else, lost connections and time-outs above all, may have.
+// appendError distinguishes a definite failure from an unknown outcome. A write has definitely failed only if etcd
+// rejected it before proposing it. After any other error, especially a lost connection or a timeout, it may have been
+// applied.
 func appendError(err error) error {
 	for _, refused := range []error{
 		rpctypes.ErrNoLeader, rpctypes.ErrNoSpace, rpctypes.ErrTooManyRequests, rpctypes.ErrPermissionDenied,

@@ -21,38 +21,39 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// A backup is everything that the log holds at one moment:
+// A backup holds the whole log at one revision:
 //
 //	22 bytes  "rotunda log backup 1\n" and 0
 //	for each key, ascending: 4 bytes its length, the key, 4 bytes the value's length, the value
 //	 4 bytes  0
-//	32 bytes  SHA-256 of all before
+//	32 bytes  SHA-256 of all preceding bytes
 //
-// It is the log's own form and not etcd's, so it fits a cluster of any size, and its chains are verified on the way back.
+// The format is independent of etcd, so a backup can be restored to a cluster of any size. Restore verifies the hash
+// chains.
 const backupMagic = "rotunda log backup 1\n\x00"
 
-// Bounds of what a backup may hold, and of one transaction of Restore.
+// Size limits of a backup's fields and of one Restore transaction.
 const (
 	backupKeyMax   = 512
 	backupValueMax = 4 << 20
 	restoreOpsMax  = 64
 	restoreBytes   = 1 << 20
-	pageMax        = 15 * time.Second // for one page of a backup, longer than an election takes
+	pageMax        = 15 * time.Second // timeout for one page of a backup; longer than an election
 )
 
 var (
-	// ErrBackup: what is to be restored is no backup, or is damaged.
+	// ErrBackup means that the input is not a backup or is corrupt.
 	ErrBackup = errors.New("not a sound backup of the log")
-	// ErrNotEmpty: the log to restore to holds rooms.
+	// ErrNotEmpty means that the target log has a conflicting history for a room.
 	ErrNotEmpty = errors.New("the log is not empty")
-	// ErrNothingMissing: the log has all that the backup has.
+	// ErrNothingMissing means that the log already contains everything in the backup.
 	ErrNothingMissing = errors.New("nothing was restored: the log has all that the backup has")
-	// ErrCompacted: etcd has dropped the moment that was being read.
+	// ErrCompacted means that etcd has compacted the revision being read.
 	ErrCompacted = errors.New("what was being read is too old by now")
 )
 
-// Backup writes everything that the log holds, as it is at one moment, while it goes on. ErrCompacted where w takes so long that etcd has
-// dropped that moment: what was written is of no use then. A member that has lost the majority of the others writes what it has itself.
+// Backup writes a consistent copy of the log to w without blocking appends. It returns ErrCompacted if w is so slow
+// that etcd compacts the revision; the output is then unusable. A member that has lost quorum writes its local data.
 func (l *Log) Backup(ctx context.Context, w io.Writer) error {
 	sum := sha256.New()
 	out := bufio.NewWriter(io.MultiWriter(w, sum))
@@ -99,13 +100,14 @@ func (l *Log) Backup(ctx context.Context, w io.Writer) error {
 	return err
 }
 
-// Restore puts a backup into a log that is empty, and then verifies every chain. It looks at the whole backup before it writes anything.
+// Restore loads a backup into an empty log and then verifies every stream. It validates the whole backup before writing
+// anything.
 //
-// Nodes that still know a room put it back by themselves: a chain that the log has already, and that contains what the backup has of it,
-// stays as it is, and so does one that is younger than the backup. ErrNothingMissing where that is so of all; ErrNotEmpty where the log has another history of a chain.
-// A restore that ended half-way can be done again.
+// Nodes that still hold a room restore it themselves. Restore therefore keeps existing streams that contain the
+// backup's entries or were created after the backup. It returns ErrNothingMissing if no stream is missing, and
+// ErrNotEmpty if the log has a different history for a stream. An interrupted restore can be repeated.
 //
-// The chains beside are those that nodes write as soon as they start: what the log has of them stays.
+// beside lists the streams that nodes write at startup. If the log already has one of them, it is kept.
 func (l *Log) Restore(ctx context.Context, r io.ReadSeeker, beside ...rotunda.RoomID) error {
 	start, err := r.Seek(0, io.SeekCurrent)
 	if err != nil {
@@ -127,7 +129,7 @@ func (l *Log) Restore(ctx context.Context, r io.ReadSeeker, beside ...rotunda.Ro
 	if err != nil {
 		return err
 	}
-	// Until a chain has its head nobody takes it for one. A node may be faster, which knows the chain or begins it: what it writes stays.
+	// Write heads last, because a stream is invisible without one. If a node restores or creates the stream first, its writes are kept.
 	for _, last := range []bool{false, true} {
 		if _, err := r.Seek(start, io.SeekStart); err != nil {
 			return err
@@ -152,7 +154,7 @@ func (l *Log) Restore(ctx context.Context, r io.ReadSeeker, beside ...rotunda.Ro
 	return eventlog.VerifyAll(ctx, l, func(r eventlog.Report) error { return r.Err })
 }
 
-// missing are the chains of a backup that the log does not have.
+// missing returns the streams of a backup that the log does not have.
 func (l *Log) missing(ctx context.Context, heads map[rotunda.RoomID]eventlog.Position, beside []rotunda.RoomID) (map[rotunda.RoomID]bool, error) {
 	missing := map[rotunda.RoomID]bool{}
 	for id := range heads {
@@ -173,7 +175,7 @@ func (l *Log) missing(ctx context.Context, heads map[rotunda.RoomID]eventlog.Pos
 				return nil, fmt.Errorf("restore: %w", err)
 			}
 			if at.Seq == 0 || !missing[id] {
-				continue // a restore ended half-way, or the chain is younger than the backup
+				continue // a restore was interrupted, or the stream is newer than the backup
 			}
 			delete(missing, id)
 			if slices.Contains(beside, id) {
@@ -196,14 +198,14 @@ func (l *Log) missing(ctx context.Context, heads map[rotunda.RoomID]eventlog.Pos
 	return missing, nil
 }
 
-// restoring gathers what is put into a log, so that it takes few transactions.
+// restoring batches the writes of a restore into few transactions.
 type restoring struct {
 	log   *Log
 	puts  []clientv3.Op
 	bytes int
 }
 
-// put puts a value, unless the last key has one already.
+// put queues a write of key that applies only if the key named by unless does not exist.
 func (r *restoring) put(ctx context.Context, key string, value []byte, unless string) error {
 	if len(r.puts) == restoreOpsMax || r.bytes+len(value) > restoreBytes {
 		if err := r.flush(ctx); err != nil {
@@ -226,7 +228,7 @@ func (r *restoring) flush(ctx context.Context) error {
 	return nil
 }
 
-// readBackup calls fn with every key and value. When it returns nil, the backup was sound.
+// readBackup calls fn with every key and value. The backup is known to be valid only once readBackup returns nil.
 func readBackup(r io.Reader, fn func(key string, value []byte) error) error {
 	in := &summed{r: bufio.NewReader(r), sum: sha256.New()}
 	if magic, err := in.read(len(backupMagic)); err != nil || string(magic) != backupMagic {
@@ -259,7 +261,7 @@ func readBackup(r io.Reader, fn func(key string, value []byte) error) error {
 	return nil
 }
 
-// summed reads and sums up what it has read.
+// summed is a reader that hashes the bytes it reads.
 type summed struct {
 	r   *bufio.Reader
 	sum hash.Hash

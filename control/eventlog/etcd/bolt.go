@@ -9,13 +9,13 @@ import (
 	"io"
 )
 
-// boltFile reads a bbolt file, the form in which etcd keeps its store, without trusting a byte of it: the library itself maps
-// the file into memory and follows what it finds there, which on a damaged file ends the process.
+// boltFile reads a bbolt file, etcd's storage format, and treats its contents as untrusted. The bbolt library
+// memory-maps the file and follows its pointers, which crashes the process if the file is corrupt.
 //
-// A file is pages of one size; two meta pages come first, of which the one with the higher transaction counts. All numbers are
-// little-endian, as on every machine that etcd supports well.
+// A file consists of fixed-size pages. The first two are meta pages, and the one with the higher transaction ID is
+// current. All numbers are little-endian, as on every platform that etcd fully supports.
 //
-//	page:   8 bytes id, 2 flags (1 branch, 2 leaf, 4 meta), 2 number of elements, 4 further pages that belong to it
+//	page:   8 bytes id, 2 flags (1 branch, 2 leaf, 4 meta), 2 number of elements, 4 number of overflow pages
 //	meta:   4 magic, 4 version, 4 page size, 4 –, 16 root bucket, 8 –, 8 number of pages, 8 transaction, 8 FNV-1a of these
 //	branch: elements of 4 position of the key, counted from the element, 4 its size, 8 child's id
 //	leaf:   elements of 4 flags (1 bucket), 4 position of the key, 4 its size, 4 the value's size; the value follows the key
@@ -23,9 +23,9 @@ import (
 type boltFile struct {
 	file     io.ReaderAt
 	pageSize int64
-	pages    uint64 // number of them
+	pages    uint64 // number of pages
 	root     uint64
-	budget   uint64 // pages that may still be read: a tree has each once
+	budget   uint64 // remaining page reads; a valid tree contains each page once
 }
 
 const (
@@ -38,16 +38,16 @@ const (
 	boltLeaf       = 2
 	boltDepthMax   = 64
 	boltPageMax    = 64 << 10
-	boltContentMax = 64 << 20 // bytes of one page with those that belong to it
+	boltContentMax = 64 << 20 // maximum size of a page and its overflow pages, in bytes
 )
 
 var errBolt = errors.New("the store's file is damaged")
 
-// newBolt finds the newest sound meta page of a file of that size.
+// newBolt opens a file of the given size at its newest valid meta page.
 func newBolt(file io.ReaderAt, size int64) (*boltFile, error) {
 	var best *boltFile
 	var newest uint64
-	var second int64 = 4 << 10 // where the second one is when the first is damaged: one page on
+	var second int64 = 4 << 10 // offset of the second meta page if the first is corrupt
 	for i := range int64(2) {
 		b := make([]byte, boltHeader+boltMeta)
 		if _, err := file.ReadAt(b, i*second); err != nil {
@@ -76,7 +76,7 @@ func newBolt(file io.ReaderAt, size int64) (*boltFile, error) {
 	return best, nil
 }
 
-// page reads a page with those that belong to it.
+// page reads a page and its overflow pages.
 func (f *boltFile) page(id uint64) (b []byte, flags uint16, elements int, err error) {
 	damaged := func(what string) ([]byte, uint16, int, error) {
 		return nil, 0, 0, fmt.Errorf("%w: page %d %s", errBolt, id, what)
@@ -103,7 +103,7 @@ func (f *boltFile) page(id uint64) (b []byte, flags uint16, elements int, err er
 	return b, binary.LittleEndian.Uint16(head[8:]), int(binary.LittleEndian.Uint16(head[10:])), nil
 }
 
-// bucket calls fn with the keys and values of a bucket of the file, ascending. The slices are valid during the call.
+// bucket calls fn with each key and value of a bucket, in ascending order. The slices are valid only during the call.
 func (f *boltFile) bucket(name string, fn func(key, value []byte) error) error {
 	var root []byte
 	err := f.walk(f.root, 0, func(flags uint32, key, value []byte) error {
@@ -136,7 +136,7 @@ func (f *boltFile) bucket(name string, fn func(key, value []byte) error) error {
 	return leaf(inline, int(binary.LittleEndian.Uint16(inline[10:])), each)
 }
 
-// walk goes through the tree below a page.
+// walk calls fn for each leaf element of the tree rooted at page id.
 func (f *boltFile) walk(id uint64, depth int, fn func(flags uint32, key, value []byte) error) error {
 	b, flags, elements, err := f.page(id)
 	if err != nil {
@@ -159,7 +159,7 @@ func (f *boltFile) walk(id uint64, depth int, fn func(flags uint32, key, value [
 	return nil
 }
 
-// leaf goes through a leaf page.
+// leaf calls fn for each element of a leaf page.
 func leaf(b []byte, elements int, fn func(flags uint32, key, value []byte) error) error {
 	if boltHeader+elements*boltElement > len(b) {
 		return fmt.Errorf("%w: a page of %d elements", errBolt, elements)

@@ -18,23 +18,23 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// bridge is a zapcore.Core that writes warnings and errors to slog, each kind once in repeatAfter.
+// bridge is a zapcore.Core that forwards warnings and errors to slog, each message at most once per repeatAfter.
 type bridge struct {
 	logger *slog.Logger
 	fields []zapcore.Field
 	told   *told
 }
 
-// repeatAfter is how long etcd is not listened to when it says the same again: without its peers it does twice a second.
+// repeatAfter is how long repeats of a message are suppressed. Without its peers, etcd repeats warnings twice a second.
 const repeatAfter = time.Minute
 
-// told remembers when each message was written last. There are as many as etcd's source has.
+// told records when each message was last logged. Its size is bounded by the number of messages in etcd's source.
 type told struct {
 	mu sync.Mutex // guards at
 	at map[string]time.Time
 }
 
-// again reports whether the message was written a moment ago.
+// again reports whether the message was logged within repeatAfter. If not, it records the time.
 func (t *told) again(message string, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -45,15 +45,15 @@ func (t *told) again(message string, now time.Time) bool {
 	return false
 }
 
-// ordinary are warnings of etcd about what is meant to be so here, or passes by itself: a new store has no version yet when
-// etcd looks for the first time, and it looks every five seconds.
+// ordinary lists etcd warnings about intended or transient conditions. For example, a new store has no version at
+// etcd's first check, which repeats every five seconds.
 var ordinary = []string{
 	"Failed to detect schema version",
 	"failed to update storage version",
 	"Running http and grpc server on single port. This is not recommended for production.",
 	"simple token is not cryptographically signed",
-	"closed TCP streaming connection with remote peer", // this node ends; the others say that they lost it
-	// Who asks to change the members is told why not, and asks again: nodes that join do it until it is their turn.
+	"closed TCP streaming connection with remote peer", // this node is stopping; its peers log the lost connection
+	// The caller of a membership change receives the error and retries. Joining nodes retry until it is their turn.
 	"Validation on configuration change failed",
 	"rejecting promote learner: learner is not ready",
 	"failed to promote a member",
@@ -61,13 +61,14 @@ var ordinary = []string{
 	"rejecting member remove request; local member has not been connected to all peers, reconfigure breaks active quorum",
 }
 
-// ofClosed reports whether that is the error of a socket which was closed here: the log is being closed, which etcd calls a failure.
+// ofClosed reports whether f is the error of a locally closed socket. etcd logs these as failures during a normal
+// shutdown.
 func ofClosed(f zapcore.Field) bool {
 	err, _ := f.Interface.(error)
 	return errors.Is(err, net.ErrClosed) || errors.Is(err, http.ErrServerClosed)
 }
 
-// looked reports whether somebody has only looked whether this node serves (othersServe), which etcd takes for a connection that it refused.
+// looked reports whether the message was caused by a probe from othersServe, which etcd logs as a rejected connection.
 func looked(message string, f zapcore.Field) bool {
 	err, _ := f.Interface.(error)
 	return strings.HasPrefix(message, "rejected connection on") && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET))
@@ -117,14 +118,16 @@ func compare(a, b string) int {
 
 func (b *bridge) Sync() error { return nil }
 
-// endGoroutine is what happens after etcd has logged something fatal. The first time it remembers what that was.
+// endGoroutine is a zap hook that ends the calling goroutine after etcd logs a fatal error. It records the first such
+// error.
 type endGoroutine struct {
-	last  *atomic.Pointer[string] // nil: nobody asks
+	last  *atomic.Pointer[string] // nil if the error need not be recorded
 	alone bool                    // the only member of its cluster
 }
 
-// unread is what raft says where it cannot look for changes of members in entries that etcd has applied and dropped from memory, before raft has heard
-// of that. Raft would end for good. Who is alone has no such changes to wait for, and stands for election all the same.
+// unread is raft's fatal message when it scans for membership changes in entries that etcd has applied and dropped from
+// memory before notifying raft. Raft would stop permanently. A sole member has no such changes to wait for, so it
+// ignores the error and campaigns anyway.
 const unread = "error scanning unapplied entries"
 
 func (g endGoroutine) OnWrite(e *zapcore.CheckedEntry, fields []zapcore.Field) {

@@ -11,15 +11,15 @@ import (
 	"google.golang.org/grpc"
 )
 
-// calls are those that other nodes have under way at this node's etcd, which may not close its store before they are over: one that
-// reads from it then ends the process.
+// calls tracks other nodes' in-flight RPCs to the embedded etcd. The store must stay open until they finish, because
+// reading a closed store crashes the process.
 type calls struct {
 	mu     sync.RWMutex    // held for reading by each call
-	closed context.Context // ends all of them, and takes no more
+	closed context.Context // when done, cancels all calls and rejects new ones
 	close  context.CancelFunc
 
-	name string      // of this node
-	full atomic.Bool // its disk is: nothing is written for others
+	name string      // this node's name
+	full atomic.Bool // the disk is full, so writes from other nodes are rejected
 }
 
 func newCalls(name string) *calls {
@@ -43,7 +43,7 @@ func (c *calls) take(ctx context.Context, request any, _ *grpc.UnaryServerInfo, 
 	}
 	answer, err := handle(ctx, request)
 	if status, ok := answer.(*etcdserverpb.StatusResponse); ok && c.full.Load() {
-		status.Errors = append(status.Errors, "the disk of "+c.name+" is full") // as an alarm, which etcd itself would raise too late
+		status.Errors = append(status.Errors, "the disk of "+c.name+" is full") // acts as an alarm; etcd would raise its own too late
 	}
 	if err != nil && c.closed.Err() != nil {
 		return nil, rpctypes.ErrGRPCStopped
@@ -51,14 +51,14 @@ func (c *calls) take(ctx context.Context, request any, _ *grpc.UnaryServerInfo, 
 	return answer, err
 }
 
-// end cuts short what is under way, and returns when nothing is any more.
+// end cancels the in-flight calls and waits for them to return.
 func (c *calls) end() {
 	c.close()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 }
 
-// writes reports whether a request changes what the log holds.
+// writes reports whether a request modifies the log.
 func writes(request any) bool {
 	switch r := request.(type) {
 	case *etcdserverpb.PutRequest, *etcdserverpb.DeleteRangeRequest:

@@ -39,7 +39,7 @@ func entryKey(room rotunda.RoomID, seq uint64) string    { return numbered(entry
 func snapshotKey(room rotunda.RoomID, seq uint64) string { return numbered(snapshotPrefix(room), seq) }
 func segmentKey(room rotunda.RoomID, from uint64) string { return numbered(segmentPrefix(room), from) }
 
-// chainOf is the chain that a key belongs to; empty: none.
+// chainOf returns the stream that a key belongs to, or "" if there is none.
 func chainOf(key string) rotunda.RoomID {
 	rest, ok := strings.CutPrefix(key, prefix)
 	if !ok {
@@ -50,7 +50,7 @@ func chainOf(key string) rotunda.RoomID {
 	return rotunda.RoomID(chain)
 }
 
-// end is the end of the range of the keys that begin with prefix.
+// end returns the exclusive end of the range of keys with the given prefix.
 func end(prefix string) string { return clientv3.GetPrefixRangeEnd(prefix) }
 
 var errFormat = errors.New("not in the format of this version")
@@ -59,7 +59,7 @@ func appendPosition(b []byte, p eventlog.Position) []byte {
 	return append(binary.BigEndian.AppendUint64(b, p.Seq), p.Hash[:]...)
 }
 
-// cutPosition reads the position that b begins with; rest aliases b.
+// cutPosition decodes the position at the start of b. rest aliases b.
 func cutPosition(b []byte) (p eventlog.Position, rest []byte, err error) {
 	if len(b) < positionSize {
 		return p, nil, errFormat
@@ -78,7 +78,7 @@ func encodeEntry(e eventlog.Entry) []byte {
 	return append(b, e.Data...)
 }
 
-// decodeEntry reads the value of the key of entry seq. Data aliases b.
+// decodeEntry decodes the stored value of entry seq. The entry's Data aliases b.
 func decodeEntry(seq uint64, b []byte) (eventlog.Entry, error) {
 	e := eventlog.Entry{Seq: seq}
 	fixed := 2 + len(e.Prev)
@@ -115,7 +115,7 @@ func encodeSnapshot(s eventlog.Snapshot) []byte {
 	return append(b, s.Data...)
 }
 
-// decodeSnapshot reads a snapshot, whether sound or not. Data aliases b.
+// decodeSnapshot decodes a snapshot without verifying its checksum. The snapshot's Data aliases b.
 func decodeSnapshot(b []byte) (s eventlog.Snapshot, err error) {
 	if len(b) < 1+positionSize+hashSize || b[0] != snapshotFormat {
 		return s, errFormat
@@ -141,7 +141,7 @@ func encodeSegment(s eventlog.Segment) []byte {
 	return b
 }
 
-// decodeSegment reads a segment and checks its form. It aliases b.
+// decodeSegment decodes a segment and validates its structure. The result aliases b.
 func decodeSegment(b []byte) (s eventlog.Segment, err error) {
 	if len(b) < 1+positionSize+4 || b[0] != segmentFormat {
 		return s, errFormat

@@ -15,10 +15,10 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// concludedFormat is that of a segment of a room that is over.
+// concludedFormat is the format byte of a finished room's segments.
 const concludedFormat = 2
 
-// concludedMax bounds such a segment when it is unpacked, in bytes.
+// concludedMax is the maximum decompressed size of such a segment, in bytes.
 const concludedMax = 4 << 20
 
 // Conclude implements eventlog.Log.
@@ -51,7 +51,7 @@ func (l *Log) Conclude(ctx context.Context, room rotunda.RoomID, end eventlog.Po
 	}
 }
 
-// conclude makes of a chain that is folded to its end one that is over.
+// conclude rewrites the segments of a fully compacted stream in concludedFormat and deletes its older snapshots.
 func (l *Log) conclude(ctx context.Context, room rotunda.RoomID, end eventlog.Position, keep func(eventlog.Entry) bool) error {
 	var parts []eventlog.Segment
 	for from := uint64(0); from < end.Seq; from = parts[len(parts)-1].From.Seq + uint64(parts[len(parts)-1].Len()) {
@@ -93,7 +93,7 @@ func (l *Log) conclude(ctx context.Context, room rotunda.RoomID, end eventlog.Po
 	return nil
 }
 
-// lighter reports whether segments leave out something that those before have.
+// lighter reports whether segments omit any digests or entries that before contains.
 func lighter(segments, before []eventlog.Segment) bool {
 	for i := range segments {
 		if len(before[i].Digests) > 0 || len(before[i].Kept) > len(segments[i].Kept) {
@@ -132,7 +132,7 @@ func encodeConcluded(s eventlog.Segment) ([]byte, error) {
 	return append(append(b, sum[:]...), packed.Bytes()...), nil
 }
 
-// decodeConcluded reads a segment of a room that is over.
+// decodeConcluded decodes a segment of a finished room.
 func decodeConcluded(b []byte) (s eventlog.Segment, err error) {
 	const fixed = 1 + 2*positionSize
 	if len(b) < fixed+hashSize {

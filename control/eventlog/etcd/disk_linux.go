@@ -6,7 +6,7 @@ import (
 	"syscall"
 )
 
-// freeSpace is how many bytes a process may still write to the disk that a folder is on.
+// freeSpace returns the number of bytes available on the file system that contains dir.
 func freeSpace(dir string) (int64, error) {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(dir, &s); err != nil {
@@ -15,11 +15,11 @@ func freeSpace(dir string) (int64, error) {
 	return int64(s.Bavail) * s.Bsize, nil
 }
 
-// keepSize is FALLOC_FL_KEEP_SIZE: the file does not look longer.
+// keepSize is FALLOC_FL_KEEP_SIZE, which allocates space without changing the file's size.
 const keepSize = 1
 
-// reserve has the disk keep space for a file up to a size that it does not have yet. File systems that copy what is written anew, such as btrfs,
-// promise less.
+// reserve preallocates disk space so that a file can grow to size. The guarantee is weaker on copy-on-write file
+// systems such as btrfs.
 func reserve(file string, size int64) error {
 	f, err := os.OpenFile(file, os.O_RDWR, 0)
 	if err != nil {
@@ -28,7 +28,7 @@ func reserve(file string, size int64) error {
 	return errors.Join(syscall.Fallocate(int(f.Fd()), keepSize, 0, size), f.Close())
 }
 
-// hold has a file that takes up space for something else.
+// hold creates a placeholder file of the given size, which can be deleted later to free space.
 func hold(file string, size int64) error {
 	if info, err := os.Stat(file); err == nil && info.Size() == size {
 		return nil

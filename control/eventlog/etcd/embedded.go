@@ -29,40 +29,40 @@ import (
 )
 
 const (
-	// spaceMax is how large the store may grow, in bytes; at that size etcd refuses appends.
+	// spaceMax is the store's quota in bytes. At that size etcd rejects appends.
 	spaceMax = 8 << 30
-	// historyKept is how many changes etcd keeps of values that were overwritten (heads and summaries), so that a watch that
-	// was cut off can go on without reading everything again.
+	// historyKept is the number of revisions of overwritten values (heads and summaries) that etcd retains, so that an interrupted watch can
+	// resume without rereading everything.
 	historyKept = "10000"
-	// slow is how long a request may take before etcd warns about it: half of what a command waits.
+	// slow is the request duration above which etcd logs a warning. It is half of a command's timeout.
 	slow = time.Second
-	// election is the election time-out, for members that are up to 100 ms apart; a lost leader is replaced after one to two of
-	// them. Who is alone does not wait for it (lead).
+	// election is the election timeout, chosen for members up to 100 ms apart. A lost leader is replaced after one to two timeouts. A sole member
+	// does not wait for it; see lead.
 	election = time.Second
-	// ticks are an election time-out's, the fewest that etcd takes: with each a leader lets its members hear from it, which is
-	// most of what a cluster costs while nothing happens.
+	// ticks is the number of ticks per election timeout, the minimum that etcd accepts. The leader sends heartbeats on every tick, which is most
+	// of the cost of an idle cluster.
 	ticks = 5
-	// leadAgain is how often who is alone looks whether it may lead, until it does.
+	// leadAgain is how often a sole member checks whether it can campaign, until it is the leader.
 	leadAgain = 5 * time.Millisecond
-	// batch is how long etcd gathers appends, synced in its write-ahead log each, before it writes them into the store's file.
+	// batch is how long etcd buffers appends before committing them to the store's file. Each is synced to the write-ahead log first.
 	batch = 500 * time.Millisecond
 )
 
-// Etcd's own comparisons between its members: with each compaction, where one that differs raises an alarm, which Ping reports; and
-// before a member serves, where one that differs does not start.
+// etcd's consistency checks between members. checkLater runs at each compaction, and a mismatch raises an alarm that
+// Ping reports. checkFirst runs before a member serves, and a mismatch prevents it from starting.
 const (
 	checkLater = "CompactHashCheck=true"
 	checkFirst = "InitialCorruptCheck=true"
-	// othersWithin is how long another member may take to shake hands. Members that start together, as after a power cut, serve nobody
-	// before they have compared, and would wait for each other for a quarter of a minute.
+	// othersWithin is the timeout for a TLS handshake with another member. Members do not serve until checkFirst is done, so those that start
+	// together, as after a power failure, would otherwise wait 15 seconds for each other.
 	othersWithin = 500 * time.Millisecond
 )
 
-// clusterToken is the name that members of different meshes refuse each other by.
+// clusterToken is etcd's initial cluster token. Members with different tokens reject each other.
 const clusterToken = "rotunda-1"
 
 func openEmbedded(ctx context.Context, cfg Config) (*Log, error) {
-	if _, err := cfg.embedded(); err != nil { // before there is a folder
+	if _, err := cfg.embedded(); err != nil { // validate before creating the directory
 		return nil, fmt.Errorf("control log: %w", err)
 	}
 	if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
@@ -83,7 +83,8 @@ func openEmbedded(ctx context.Context, cfg Config) (*Log, error) {
 	return l, nil
 }
 
-// start runs an etcd in this process and waits until it takes appends, or for the other members as long as readyMax.
+// start runs an embedded etcd and waits until it accepts appends. In a cluster it waits at most readyMax for the other
+// members.
 func (c Config) start(ctx context.Context) (*session, error) {
 	ec, err := c.embedded()
 	if err != nil {
@@ -115,11 +116,11 @@ func (c Config) start(ctx context.Context) (*session, error) {
 	return s, nil
 }
 
-// errDamaged: etcd gave up while starting. Its own words are in the log.
+// errDamaged means that etcd failed during startup. etcd's own error has been logged.
 var errDamaged = errors.New("etcd cannot start from what is in the data folder")
 
-// startEtcd starts etcd in a goroutine of its own: on files that it cannot make sense of it logs something fatal, which ends
-// the goroutine, or panics.
+// startEtcd starts etcd in a separate goroutine, because on corrupt files etcd either panics or logs a fatal error,
+// which ends the goroutine.
 func startEtcd(ec *embed.Config) (server *embed.Etcd, err error) {
 	done := make(chan struct{})
 	err = errDamaged
@@ -139,7 +140,7 @@ func startEtcd(ec *embed.Config) (server *embed.Etcd, err error) {
 	return server, nil
 }
 
-// waitReady waits until etcd takes appends. A cluster may come to that later.
+// waitReady waits until etcd accepts appends. A cluster member may become ready only after waitReady has returned.
 func (s *session) waitReady(ctx context.Context, c Config) error {
 	var late <-chan time.Time
 	if len(c.Peers) > 1 {
@@ -160,15 +161,16 @@ func (s *session) waitReady(ctx context.Context, c Config) error {
 	case <-s.server.Server.StopNotify():
 	}
 	if len(c.Peers) > 1 && s.expelled() {
-		return nil // tend joins anew
+		return nil // tend will rejoin the cluster
 	}
 	return err
 }
 
-// lead has the only member of a cluster stand for election at once, as a leader that goes has its successor do (raft's TimeoutNow):
-// nobody else could win, so there is nobody to wait for. Raft must have noticed before that all it has is applied: until then it looks
-// for changes of members in entries that etcd drops from memory meanwhile, and ends for good where it does not find them. Only raft
-// itself knows, and etcd shows that for the member that the process opened last; an earlier one wins by the time-out.
+// lead makes the only member of a cluster campaign immediately, using raft's TimeoutNow as in a leadership transfer. No
+// other member could win, so there is no need to wait. Raft must first know that all its entries are applied. Until
+// then it scans for membership changes in entries that etcd may drop from memory, and stops permanently if they are
+// gone. Only raft's own status shows this, and etcd exposes it only for the last member opened in the process. Earlier
+// members win after the election timeout.
 func lead(s *etcdserver.EtcdServer) {
 	id := uint64(s.MemberID())
 	for again := time.NewTicker(leadAgain); s.Leader() == 0; {
@@ -179,12 +181,12 @@ func lead(s *etcdserver.EtcdServer) {
 		}
 		own, ok := expvar.Get("raft.status").(expvar.Func).Value().(raft.Status)
 		if ok && own.ID == id && own.Applied >= own.GetCommit() {
-			_ = s.Process(context.Background(), &raftpb.Message{Type: raftpb.MsgTimeoutNow.Enum(), From: &id, To: &id}) // or it wins by the time-out
+			_ = s.Process(context.Background(), &raftpb.Message{Type: raftpb.MsgTimeoutNow.Enum(), From: &id, To: &id}) // on failure, it wins after the election timeout
 		}
 	}
 }
 
-// embedded is the configuration of the embedded etcd.
+// embedded returns the configuration of the embedded etcd.
 func (c Config) embedded() (*embed.Config, error) {
 	if c.Name == "" || c.DataDir == "" {
 		return nil, fmt.Errorf("name %q and data folder %q are both needed", c.Name, c.DataDir)
@@ -210,7 +212,7 @@ func (c Config) embedded() (*embed.Config, error) {
 	return ec, c.member(ec)
 }
 
-// choose sets one of etcd's features.
+// choose sets an etcd feature gate.
 func choose(ec *embed.Config, feature string) error {
 	gate, ok := ec.ServerFeatureGate.(featuregate.MutableFeatureGate)
 	if !ok {
@@ -219,8 +221,8 @@ func choose(ec *embed.Config, feature string) error {
 	return gate.Set(feature)
 }
 
-// alone makes a cluster of one. It listens nowhere, unless other nodes are to use it as clients. Its peer URL is a name and
-// is never connected to.
+// alone configures a single-member cluster. It opens no port unless ListenClient is set. Its peer URL is only an
+// identifier and is never dialed.
 func (c Config) alone(ec *embed.Config) error {
 	self := url.URL{Scheme: "http", Host: "localhost:2380"}
 	ec.ListenPeerUrls, ec.ListenClientUrls, ec.AdvertiseClientUrls = nil, nil, nil
@@ -241,7 +243,7 @@ func (c Config) alone(ec *embed.Config) error {
 	return nil
 }
 
-// member makes one member of the cluster of c.Peers.
+// member configures a member of the cluster in c.Peers.
 func (c Config) member(ec *embed.Config) error {
 	var initial []string
 	for _, name := range slices.Sorted(maps.Keys(c.Peers)) {
@@ -276,11 +278,11 @@ func (c Config) member(ec *embed.Config) error {
 	return nil
 }
 
-// othersServe reports whether another member does, with which this one can compare what it has.
+// othersServe reports whether another member is serving, so that this one can compare its data with it.
 func (c Config) othersServe(within time.Duration) bool {
 	config, err := c.TLS.info().ClientConfig()
 	if err != nil {
-		return false // which keeps this one from starting as well
+		return false // the same error prevents this member from starting
 	}
 	var asking sync.WaitGroup
 	defer asking.Wait()
@@ -321,13 +323,14 @@ func listenURL(what, address string) (url.URL, error) {
 	return url.URL{Scheme: "https", Host: net.JoinHostPort(host, port)}, nil
 }
 
-// info is mutual TLS. Whoever has a certificate of the CA is a node, wherever it calls from: addresses change on the way.
+// info returns the mutual TLS settings. Any certificate from the CA identifies a node, regardless of its source
+// address, because addresses may be translated in transit.
 func (t TLS) info() transport.TLSInfo {
 	return transport.TLSInfo{CertFile: t.Cert, KeyFile: t.Key, TrustedCAFile: t.CA, ClientCertAuth: true, SkipClientSANVerify: true}
 }
 
-// zapTo is a zap logger that passes warnings and errors on. etcd ends the process with it when its disk fails; here only
-// the goroutine that met the failure ends, the log hangs from then on, and Ping says so.
+// zapTo returns a zap logger that forwards warnings and errors. etcd normally exits through its logger when the disk
+// fails. With this one only the failing goroutine ends; the log then hangs, and Ping reports it.
 func zapTo(logger *slog.Logger) *zap.Logger {
 	return zap.New(&bridge{logger: logger.With("from", "etcd"), told: &told{at: map[string]time.Time{}}}, zap.WithFatalHook(endGoroutine{}), zap.WithPanicHook(endGoroutine{}))
 }

@@ -1,44 +1,43 @@
-// Package etcd keeps the rooms' events in etcd: it is an eventlog.Log. It is the only importer of etcd.
+// Package etcd implements eventlog.Log on etcd. It is the only package that imports etcd.
 //
-// The etcd is embedded in this process or an operator's own. Embedded alone it is a folder, and opens no socket at all (the
-// client calls the server's functions) unless ListenClient makes it serve other nodes. Embedded in three or five control
-// nodes it is a replicated cluster between them, peers and clients over mutual TLS. Whoever is no control node is a client
-// of those.
+// etcd is either embedded in this process or run by the operator. A single embedded member needs only a directory and
+// opens no sockets (the client calls the server directly) unless ListenClient is set. Three or five control nodes form
+// a replicated cluster, with mutual TLS for peers and clients. All other nodes are clients of the control nodes.
 //
 // Keys, below the versioned prefix /rotunda/1/; numbers are big-endian:
 //
 //	entry/<room>/<seq, 16 hex digits>   1 byte   format, 1
-//	                                   32 bytes  hash of the entry before
+//	                                   32 bytes  hash of the previous entry
 //	                                    1 byte   length of the id
 //	                                    n bytes  id
 //	                                     rest    data
 //	head/<room>                         8 bytes  seq of the last entry
 //	                                   32 bytes  its hash
-//	summary/<room>                     40 bytes  as head; not there: the room is not in the directory
+//	summary/<room>                     40 bytes  as head; absent if the room is not in the directory
 //	                                     rest    summary
-//	base/<room>                         8 bytes  seq of the last entry that is folded; not there: none is
+//	base/<room>                         8 bytes  seq of the last compacted entry; absent if there is none
 //	                                   32 bytes  its hash
 //	segment/<room>/<seq, 16 hex digits> 1 byte   format, 1; seq is that of the position before its first entry
 //	                                   40 bytes  that position, as head
 //	                                    4 bytes  number of entries
 //	                               n × 32 bytes  their digests
 //	                                     rest    entries kept whole: 8 bytes seq, 4 bytes length, value as in entry/
-//	                                    1 byte   or: format 2, of a room that is over
+//	                                    1 byte   or format 2, for a finished room
 //	                                   80 bytes  that position, and that after its last entry, as head
 //	                                   32 bytes  SHA-256 of all the rest
-//	                                     rest    deflated, for each entry that is kept: its number less that of the one before,
+//	                                     rest    deflated, for each kept entry: its seq minus the previous one,
 //	                                             the length of its id, the id, the length of its data, the data; numbers are varints
 //	snapshot/<room>/<seq, 16 hex>       1 byte   format, 1
-//	                                   40 bytes  the position that it is of, as head
-//	                                   32 bytes  its sum
+//	                                   40 bytes  its position, as head
+//	                                   32 bytes  its checksum
 //	                                     rest    data
 //
-// An append is one transaction: if head is as the caller says and the next entry does not exist, then the entries, head and
-// summary are put. So the directory of all rooms is one watch of summary/. Folding is one transaction too: if base is as it
-// was, then base and a segment are put and the entries between removed. The invariant is eventlog's: what this package
-// returns has been checked against its hashes first, and what does not fit is ErrBroken.
+// An append is one transaction: if head matches the caller's position and the next entry does not exist, it writes the
+// entries, head and summary. A single watch on summary/ therefore provides the room directory. Compaction is also one
+// transaction: if base is unchanged, it writes base and a segment and deletes the compacted entries. As eventlog
+// requires, all data is verified against its hashes before it is returned, and a mismatch is ErrBroken.
 //
-// etcd does not end the process when its disk fails it: it stops, appends fail from then on, and audio goes on.
+// A disk failure does not terminate the process. etcd stops and appends fail, but audio continues.
 package etcd
 
 import (
@@ -54,37 +53,38 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// TLS names the files that a control node or a client of the log needs: PEM, read again when they change.
+// TLS names the PEM files that a control node or a client of the log needs. They are reloaded when they change.
 type TLS struct {
-	CA   string // whom to trust
+	CA   string // trusted certificate authority
 	Cert string // this node's certificate, for servers and clients
 	Key  string
 }
 
-// Config says where the log is. With Endpoints it is remote. Without, it is embedded: alone where Peers has no other node,
-// else one member of the cluster that Peers lists.
+// Config configures a Log. If Endpoints is set, the log is remote. Otherwise it is embedded: standalone if Peers lists
+// no other node, or else a member of the cluster in Peers.
 type Config struct {
 	Name    string // this node's name; with Peers, its key there
-	DataDir string // embedded: where everything is kept; made where it does not exist
+	DataDir string // data directory of the embedded etcd; created if missing
 	// Peers are the control nodes, name → https://host:port. It must be the same on all of them.
 	Peers map[string]string
-	// Clients are the client ports of the other nodes in Peers, https://host:port. A node whose DataDir is empty asks there to take the log
-	// over, and then counts as one of its members.
+	// Clients are the client URLs of the other nodes in Peers, https://host:port. A node with an empty DataDir uses them to join the cluster, and
+	// becomes a voting member once it has replicated the log.
 	Clients []string
-	// Join: the log exists. With an empty DataDir the node waits for the others and never begins a log.
+	// Join declares that the log already exists. A node with an empty DataDir then waits for the others and never creates a log.
 	Join bool
-	// Beside are chains that nodes write by themselves: a log that has nothing else is as good as empty.
+	// Beside lists the streams that nodes write automatically. A log that contains only these counts as empty.
 	Beside       []rotunda.RoomID
 	ListenPeer   string // cluster: IP address and port for the other control nodes
-	ListenClient string // IP address and port for the nodes that are no control nodes; empty and alone: no port
-	// Endpoints are the control nodes' client ports, or an operator's own etcd: https://host:port, or http://host:port in clear. Without a
-	// scheme it is TLS where the server speaks it.
+	ListenClient string // IP address and port for non-control nodes; if empty, a standalone log opens no port
+	// Endpoints are the client URLs of the control nodes or of an external etcd: https://host:port, or http://host:port for plaintext. Without a
+	// scheme, TLS is used if the server supports it.
 	Endpoints []string
 	TLS       TLS          // needed for a cluster and for https endpoints
-	Logger    *slog.Logger // nil: discards; gets what etcd says from warnings upwards
-	// MayBegin says why a node with nothing in DataDir may not begin a log yet, though none of the others serves one; empty: it may. nil: it may.
+	Logger    *slog.Logger // receives etcd's warnings and errors; nil disables logging
+	// MayBegin is called when DataDir is empty and no other node serves a log. It returns a reason to wait, or "" to let this node create the log.
+	// If MayBegin is nil, the node does not wait.
 	MayBegin func() (wait string) `json:"-"`
-	// Waits is told why Open waits for the other control nodes, and of "" when it does no more; nil: nobody is.
+	// Waits, if not nil, is called with the reason why Open is waiting for other control nodes, and with "" when the wait ends.
 	Waits func(why string) `json:"-"`
 
 	batch time.Duration                   // instead of batch, for tests
@@ -92,16 +92,16 @@ type Config struct {
 	free  func(dir string) (int64, error) // instead of freeSpace, for tests
 }
 
-// Log is an eventlog.Log over etcd. All methods may be called concurrently.
+// Log is an eventlog.Log backed by etcd. It is safe for concurrent use.
 type Log struct {
-	reader                         // of this Log
-	at     atomic.Pointer[session] // where the log is now
-	unlock func()                  // of the data folder; nil: remote
+	reader                         // uses this Log as its source
+	at     atomic.Pointer[session] // the current session
+	unlock func()                  // unlocks the data directory; nil if remote
 	logger *slog.Logger
 
-	pinged  atomic.Int64           // when the leader answered Ping last, in ns since 1970
-	id      atomic.Pointer[string] // of the log
-	trouble atomic.Pointer[string] // what keeps this node from keeping the log: its disk is full or fails; nil: nothing does
+	pinged  atomic.Int64           // time of the last Ping that the leader answered, in Unix nanoseconds
+	id      atomic.Pointer[string] // the log's ID
+	trouble atomic.Pointer[string] // why this node cannot store the log (full or failing disk); nil if it can
 	tending sync.WaitGroup
 
 	closing sync.Once
@@ -111,25 +111,25 @@ type Log struct {
 var _ eventlog.Log = (*Log)(nil)
 
 const (
-	// retryWait is how long to wait before asking again after an error.
+	// retryWait is the delay before a retry after an error.
 	retryWait = 50 * time.Millisecond
-	// askMax is how long one server may take to answer a question before another one is asked.
+	// askMax is the timeout for one read attempt, after which another server is tried.
 	askMax = time.Second
-	// hedgeAfter is how long it may take before another one is asked beside it: longer than a read takes between the ends of the
-	// earth, to a server and from there to its leader, so that few are asked twice.
+	// hedgeAfter is the delay before a hedged read is sent to another server. It exceeds an intercontinental round trip through a server to its
+	// leader, so few reads are duplicated.
 	hedgeAfter = askMax / 3
-	// listEvery is how often whoever is told of all rooms compares what they have with the log even though nothing happens.
+	// listEvery is how often a watcher of all rooms resynchronizes with the log, even if nothing has changed.
 	listEvery = 5 * time.Minute
-	// readyMax is how long Open waits for a cluster to have a leader. It may have to do without: the others may start later.
+	// readyMax is how long Open waits for the cluster to elect a leader. Open then continues, because other members may start later.
 	readyMax = 3 * time.Second
-	// handOverMax is how long Close tries to make one other member the leader.
+	// handOverMax is the timeout for each of Close's attempts to transfer leadership.
 	handOverMax = 500 * time.Millisecond
 	// closeMax is how long Close waits for etcd.
 	closeMax = 10 * time.Second
 )
 
-// Open opens the log. Alone, it is ready when Open returns; a cluster or a remote log may not be reachable yet, which is
-// said in the log and ends by itself.
+// Open opens the log. A standalone log is ready when Open returns. A cluster or remote log may not be reachable yet;
+// this is logged and resolves automatically.
 func Open(ctx context.Context, cfg Config) (*Log, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	if cfg.Waits == nil {
@@ -141,7 +141,7 @@ func Open(ctx context.Context, cfg Config) (*Log, error) {
 	return openEmbedded(ctx, cfg)
 }
 
-// Close ends the log. Calls that are under way end with an error. An embedded etcd gets closeMax for it.
+// Close closes the log. In-flight calls return an error. Close waits up to closeMax for an embedded etcd to stop.
 func (l *Log) Close() error {
 	var err error
 	l.closing.Do(func() {
@@ -154,7 +154,7 @@ func (l *Log) Close() error {
 	return err
 }
 
-// pause waits before another try; it fails when ctx ends or the log is closed.
+// pause sleeps before a retry. It returns an error if ctx ends or the log is closed.
 func (l *Log) pause(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()

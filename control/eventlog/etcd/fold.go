@@ -31,7 +31,7 @@ func (r reader) Segments(ctx context.Context, room rotunda.RoomID, from uint64) 
 	return out, nil
 }
 
-// segmentOf reads a segment from its key and value and checks it by itself.
+// segmentOf decodes a segment from its row and verifies it in isolation.
 func segmentOf(room rotunda.RoomID, r row) (eventlog.Segment, error) {
 	seq, err := seqOf(segmentPrefix(room), r.key)
 	if err != nil {
@@ -62,7 +62,8 @@ func (r reader) Snapshots(ctx context.Context, room rotunda.RoomID) ([]eventlog.
 	return snapshots, err
 }
 
-// snapshots also returns their rows. One that cannot be read is not sound.
+// snapshots is like Snapshots but also returns the rows. A snapshot that cannot be decoded is returned as an invalid
+// one.
 func (r reader) snapshots(ctx context.Context, room rotunda.RoomID) (out []eventlog.Snapshot, rows []row, err error) {
 	if err := room.Valid(); err != nil {
 		return nil, nil, nil // there is no such room
@@ -78,7 +79,7 @@ func (r reader) snapshots(ctx context.Context, room rotunda.RoomID) (out []event
 		}
 		s, err := decodeSnapshot(row.value)
 		if err != nil || s.At.Seq != seq {
-			s = eventlog.Snapshot{At: eventlog.Position{Seq: seq}} // without a sum
+			s = eventlog.Snapshot{At: eventlog.Position{Seq: seq}} // no checksum, so Sound reports false
 		}
 		out = append(out, s)
 	}
@@ -109,7 +110,7 @@ func (l *Log) PutSnapshot(ctx context.Context, room rotunda.RoomID, s eventlog.S
 		}
 		same = append(same, clientv3.Compare(clientv3.ModRevision(rows[i].key), "=", rows[i].changed))
 		switch {
-		case b.At.Seq == s.At.Seq: // damaged: put over it
+		case b.At.Seq == s.At.Seq: // corrupt, so overwrite it
 			same = same[1:]
 		case b.Sound(room) && !kept:
 			kept = true
@@ -123,7 +124,7 @@ func (l *Log) PutSnapshot(ctx context.Context, room rotunda.RoomID, s eventlog.S
 	if _, err := l.client().Txn(clientv3.WithRequireLeader(ctx)).If(same...).Then(then...).Commit(); err != nil {
 		return fmt.Errorf("room %s: snapshot: %w", room, appendError(err))
 	}
-	return nil // or somebody else was faster, with another one
+	return nil // also if another node saved a snapshot first
 }
 
 // Prune implements eventlog.Log.
@@ -153,11 +154,11 @@ func (l *Log) Prune(ctx context.Context, room rotunda.RoomID, keep func(eventlog
 	}
 }
 
-// fold makes one segment of entries between base and to.
+// fold compacts entries between base and to into one segment.
 func (l *Log) fold(ctx context.Context, room rotunda.RoomID, base, to eventlog.Position, keep func(eventlog.Entry) bool) error {
 	entries, _, err := l.Read(ctx, room, base, int(min(to.Seq-base.Seq, eventlog.ReadMax)))
 	if errors.Is(err, eventlog.ErrPruned) {
-		return nil // somebody else is at it
+		return nil // another node is compacting
 	}
 	if err != nil {
 		return err

@@ -14,9 +14,9 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// VerifyDir verifies the data folder of a control node that does not run, and changes nothing in it: every chain in the
-// store, as eventlog.VerifyAll does. What only the write-ahead log holds, a fraction of a second of appends where the node
-// was killed, is not looked at; etcd itself checks that when it starts.
+// VerifyDir verifies every stream in the data directory of a stopped control node, like eventlog.VerifyAll, without
+// modifying the data. It skips entries that are only in the write-ahead log, which after a crash are the last fraction
+// of a second of appends. etcd checks those at startup.
 func VerifyDir(ctx context.Context, dir string, fn func(eventlog.Report) error) error {
 	if _, err := os.Stat(dir); err != nil {
 		return err
@@ -42,11 +42,11 @@ func VerifyDir(ctx context.Context, dir string, fn func(eventlog.Report) error) 
 	return eventlog.VerifyAll(ctx, reader{f}, fn)
 }
 
-// folder is the newest value of every key of the log in an etcd's file, ascending.
+// folder holds the latest value of each of the log's keys in an etcd store file, sorted by key.
 type folder []row
 
-// readFolder reads the file of etcd's store, whose bucket "key" maps a revision (8 bytes, '_', 8 bytes, and 't' where the key
-// was deleted) to what was put.
+// readFolder reads an etcd store file. Its bucket "key" maps a revision (8 bytes, '_', 8 bytes, and 't' for a deletion)
+// to the key and value written.
 func readFolder(file io.ReaderAt, size int64) (folder, error) {
 	b, err := newBolt(file, size)
 	if err != nil {
@@ -66,8 +66,8 @@ func readFolder(file io.ReaderAt, size int64) (folder, error) {
 	return f, nil
 }
 
-// collect takes one change of a key; revisions come in ascending order, so the last one counts. A value of nil is a key
-// that was deleted.
+// collect records one change of a key. Revisions arrive in ascending order, so the last one wins. A nil value marks a
+// deleted key.
 func collect(newest map[string]row, revision, value []byte) error {
 	if len(revision) != 17 && (len(revision) != 18 || revision[17] != 't') || revision[8] != '_' {
 		return fmt.Errorf("%w: revision %x", errBolt, revision)
@@ -87,7 +87,8 @@ func collect(newest map[string]row, revision, value []byte) error {
 	return nil
 }
 
-// keyValue reads etcd's mvccpb.KeyValue, a protocol buffer: field 1 is the key, field 5 the value, the others are numbers.
+// keyValue decodes etcd's mvccpb.KeyValue protocol buffer. Field 1 is the key, field 5 is the value, and the others are
+// varints.
 func keyValue(b []byte) (key, value []byte, ok bool) {
 	for len(b) > 0 {
 		tag, n := binary.Uvarint(b)
@@ -95,7 +96,7 @@ func keyValue(b []byte) (key, value []byte, ok bool) {
 			return nil, nil, false
 		}
 		b = b[n:]
-		number, n := binary.Uvarint(b) // of a number, or of the length of what follows
+		number, n := binary.Uvarint(b) // a varint value or a length prefix
 		if n <= 0 {
 			return nil, nil, false
 		}

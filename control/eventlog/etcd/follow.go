@@ -14,7 +14,7 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// ask calls a function that only reads until it answers, ctx ends or the log is closed.
+// ask retries a read-only call until it succeeds, ctx ends or the log is closed.
 func ask[T any](ctx context.Context, l *Log, read func(context.Context) (T, error)) (answer T, err error) {
 	if err := ctx.Err(); err != nil {
 		return answer, fmt.Errorf("%w: %w", eventlog.ErrUnavailable, err)
@@ -30,7 +30,7 @@ func ask[T any](ctx context.Context, l *Log, read func(context.Context) (T, erro
 			return answer, ErrCompacted
 		}
 		if stop := l.pause(ctx, retryWait); stop != nil {
-			if why := l.at.Load().why(); why != "" { // etcd's own word is that time was up
+			if why := l.at.Load().why(); why != "" { // etcd itself reports only a timeout
 				err = errors.New(why)
 			}
 			return answer, fmt.Errorf("%w: %v: %w", eventlog.ErrUnavailable, err, stop)
@@ -38,7 +38,7 @@ func ask[T any](ctx context.Context, l *Log, read func(context.Context) (T, erro
 	}
 }
 
-// servers is how many servers the client asks in turn.
+// servers returns the number of servers that the client rotates through.
 func (l *Log) servers() int {
 	if l.server() != nil {
 		return 1
@@ -46,8 +46,9 @@ func (l *Log) servers() int {
 	return len(l.client().Endpoints())
 }
 
-// hedge asks one server, and the next each time that none has answered for hedgeAfter: one that hangs costs that, and not all
-// of askMax. The first answer counts. It returns when all calls have ended.
+// hedge sends a read to one server, and to another each time hedgeAfter passes without a response. A hung server
+// therefore costs hedgeAfter instead of askMax. The first successful response wins. hedge returns after all calls have
+// ended.
 func hedge[T any](ctx context.Context, servers int, read func(context.Context) (T, error)) (answer T, err error) {
 	if servers <= 1 {
 		return read(ctx)
@@ -57,7 +58,7 @@ func hedge[T any](ctx context.Context, servers int, read func(context.Context) (
 		err    error
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	results := make(chan result, servers) // has room for all
+	results := make(chan result, servers) // buffered so that no call blocks
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	defer cancel()
@@ -86,7 +87,7 @@ func hedge[T any](ctx context.Context, servers int, read func(context.Context) (
 	return answer, err
 }
 
-// look implements source: one transaction that only reads.
+// look implements source with a single read-only transaction.
 func (l *Log) look(ctx context.Context, spans ...span) (rows [][]row, revision int64, err error) {
 	ops := make([]clientv3.Op, len(spans))
 	for i, s := range spans {
@@ -148,7 +149,7 @@ func (l *Log) Listen(ctx context.Context, room rotunda.RoomID, fn func(rotunda.R
 	}
 }
 
-// tellEntries tells of the entries that were written, those of one append together.
+// tellEntries passes the written entries to tell. Entries of the same append are passed together.
 func tellEntries(events []*clientv3.Event, tell func(rotunda.RoomID, []eventlog.Entry) error) error {
 	for len(events) > 0 {
 		room, n := chainOf(string(events[0].Kv.Key)), 1
@@ -161,7 +162,7 @@ func tellEntries(events []*clientv3.Event, tell func(rotunda.RoomID, []eventlog.
 			if ev.Type == clientv3.EventTypePut {
 				s = slots(room, []row{{key: string(ev.Kv.Key), value: ev.Kv.Value}})[0]
 			}
-			if s.Seq == 0 || s.Unreadable { // it was folded, or is damaged: that is for Read to say
+			if s.Seq == 0 || s.Unreadable { // compacted or corrupt; Read will report which
 				entries = nil
 				break
 			}
@@ -175,7 +176,7 @@ func tellEntries(events []*clientv3.Event, tell func(rotunda.RoomID, []eventlog.
 	return nil
 }
 
-// own marks an error of the caller's function.
+// own wraps an error returned by the caller's callback.
 type own struct{ error }
 
 func closedAsUnavailable(err error) error {
@@ -185,14 +186,15 @@ func closedAsUnavailable(err error) error {
 	return err
 }
 
-// watching says what to watch.
+// watching holds the parameters of a watch.
 type watching struct {
 	below string        // prefix of the keys
 	from  int64         // revision of etcd
-	every time.Duration // how long until it is time to look whether the log is still the same
+	every time.Duration // time until the caller must resynchronize with the log
 }
 
-// watch calls fn with changes. It always ends with an error: the watch's, fn's, ctx's, or errCheck when it is time to look.
+// watch calls fn with each batch of changes. It always returns an error: that of the watch, fn or ctx, or errCheck
+// after w.every.
 func (l *Log) watch(ctx context.Context, w watching, fn func([]*clientv3.Event) error) error {
 	wctx, cancel := context.WithCancel(clientv3.WithRequireLeader(ctx))
 	defer cancel()

@@ -13,18 +13,18 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// pingRest is how long a member that has a leader takes the leader's last word for good: for each read of that kind the leader asks
-// all members, which was most of what an idle cluster did.
+// pingRest is how long a member with a leader reuses the result of its last linearizable read. Each such read makes the
+// leader contact all members, which would be most of an idle cluster's work.
 const pingRest = 5 * time.Second
 
-// idKey has the log's id, which the first node that looks for it writes. It is outside prefix, so that backups do not have it: what
-// is restored from one is another log.
+// idKey holds the log's ID, written by the first node that finds it missing. It is outside prefix and so not in
+// backups: a restored log gets a new ID.
 const idKey = "/rotunda/id"
 
-// Ping implements eventlog.Log: a read that needs the leader's word, and that no member has raised an alarm. An etcd whose
-// disk has failed it answers no read of that kind any more; one that is full, or has found that members differ, raises an
-// alarm and refuses appends until somebody has looked. Nothing is written for it but the log's id, once: etcd's own list of
-// alarms would be, and synced by every member, each time that any node asks.
+// Ping implements eventlog.Log. It checks that a linearizable read succeeds and that no member has raised an alarm.
+// After a disk failure etcd no longer answers such reads. If it is full or its members have diverged, it raises an
+// alarm and rejects appends until an operator intervenes. Ping writes only the log's ID, once. It avoids etcd's
+// AlarmList, which every member would write and sync on each call.
 func (l *Log) Ping(ctx context.Context) (id string, err error) {
 	if full := l.trouble.Load(); full != nil && l.server() != nil {
 		return "", fmt.Errorf("%w: %s", eventlog.ErrUnavailable, *full)
@@ -52,7 +52,7 @@ func (l *Log) Ping(ctx context.Context) (id string, err error) {
 	return l.ID(), nil
 }
 
-// worded says what an operator can do about alarms of etcd.
+// worded formats etcd's alarms, with advice for the operator.
 func worded(alarms []string) string {
 	all := strings.Join(alarms, ", ")
 	if strings.Contains(all, etcdserverpb.AlarmType_NOSPACE.String()) {
@@ -61,7 +61,7 @@ func worded(alarms []string) string {
 	return "alarm raised: " + all
 }
 
-// ID is the log's id as Ping saw it last; empty: not yet.
+// ID returns the log's ID as last read by Ping, or "" if it has not been read yet.
 func (l *Log) ID() string {
 	if id := l.id.Load(); id != nil {
 		return *id
@@ -69,7 +69,7 @@ func (l *Log) ID() string {
 	return ""
 }
 
-// identify reads the log's id. A log that has none gets one.
+// identify reads the log's ID, creating one if there is none.
 func (l *Log) identify(ctx context.Context) error {
 	for {
 		resp, err := l.client().Get(ctx, idKey)
@@ -88,7 +88,7 @@ func (l *Log) identify(ctx context.Context) error {
 	}
 }
 
-// Trouble is what keeps this node from keeping the log, or from writing to it; empty: nothing does.
+// Trouble returns the reason why this node cannot store or write the log, or "" if there is none.
 func (l *Log) Trouble() string {
 	if full := l.trouble.Load(); full != nil {
 		return *full
@@ -96,7 +96,7 @@ func (l *Log) Trouble() string {
 	return ""
 }
 
-// alarms are those that one member, this one where this node is one, knows of.
+// alarms returns the alarms known to one member, which is the embedded one if there is one.
 func (l *Log) alarms(ctx context.Context) (raised []string, err error) {
 	if s := l.server(); s != nil {
 		for _, a := range s.Server.Alarms() {
@@ -104,7 +104,7 @@ func (l *Log) alarms(ctx context.Context) (raised []string, err error) {
 		}
 		return raised, nil
 	}
-	// By the connection that is there: the client's own Status makes one for each question.
+	// Reuse the existing connection. The client's Status method would open a new one for each call.
 	status, err := etcdserverpb.NewMaintenanceClient(l.client().ActiveConnection()).Status(ctx, &etcdserverpb.StatusRequest{})
 	if err != nil {
 		return nil, err

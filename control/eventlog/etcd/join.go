@@ -24,26 +24,28 @@ import (
 	"rotunda"
 )
 
-// A control node finds its place by itself. With nothing in its folder it joins the log that the other control nodes have, or begins one with
-// them where there is none. Else it goes on with what is there, unless the others have another log.
+// Control nodes join the cluster automatically. A node with an empty data directory joins the other control nodes' log,
+// or creates one with them if there is none. Otherwise it continues with its own data, unless the others have a
+// different log.
 
 const (
-	// joinAgain is how long a node waits before it asks once more to be taken in: the others take one at a time. beginAgain is the same for one
-	// that waits until it may begin a log.
+	// joinAgain is the retry interval for joining; the cluster admits one node at a time. beginAgain is the retry interval for a node that is
+	// waiting to create a log.
 	joinAgain, beginAgain = time.Second, 100 * time.Millisecond
-	// joinQuiet is how long a node waits without a word, and between two of them.
+	// joinQuiet is the delay before the first warning about waiting, and the interval between warnings.
 	joinQuiet = 5 * time.Second
-	// joinAsk bounds one answer of the others.
+	// joinAsk is the timeout for one request to the other nodes.
 	joinAsk = 2 * time.Second
-	// aloneWithin takes the place of othersWithin for a node that has kept its log alone. If it took slow nodes for absent ones, it would go on
-	// with a second log beside theirs.
+	// aloneWithin replaces othersWithin for a node whose log was standalone. If it mistook slow nodes for absent ones, it would continue with a
+	// second, separate log.
 	aloneWithin = 5 * time.Second
 )
 
-// ErrOtherLog: this node's folder has a log with rooms in it, and the other control nodes have another one.
+// ErrOtherLog means that this node's log contains rooms and the other control nodes have a different log.
 var ErrOtherLog = errors.New("the other control nodes have another control log")
 
-// place says in ec how this node takes part in the cluster of cfg.Peers. It waits until the others take it in, or ctx ends.
+// place configures ec with this node's role in the cluster of c.Peers. It waits until the others admit the node or ctx
+// ends.
 func (c Config) place(ctx context.Context, ec *embed.Config) error {
 	defer c.Waits("")
 	within := othersWithin
@@ -76,7 +78,7 @@ func (c Config) place(ctx context.Context, ec *embed.Config) error {
 	}
 }
 
-// placeNow is one try of place; wait says why there has to be another.
+// placeNow makes one attempt for place. A non-empty wait is the reason why it must be retried.
 func (c Config) placeNow(ctx context.Context, ec *embed.Config, served bool, within time.Duration) (wait string, err error) {
 	own, err := c.ownMembers(ec.Dir)
 	if err != nil {
@@ -92,7 +94,7 @@ func (c Config) placeNow(ctx context.Context, ec *embed.Config, served bool, wit
 	}
 	var others []*membership.Member
 	if served {
-		if others, err = c.otherMembers(within); err != nil && len(own) <= 1 { // a member of several learns from raft what it is
+		if others, err = c.otherMembers(within); err != nil && len(own) <= 1 { // a cluster member learns its status from raft
 			return err.Error(), nil
 		}
 	}
@@ -114,8 +116,8 @@ func (c Config) placeNow(ctx context.Context, ec *embed.Config, served bool, wit
 	return c.join(ctx, ec, others)
 }
 
-// Empty reports whether this node's folder has nothing that anybody would miss: no log, or one that it has kept alone and that has only the
-// chains beside.
+// Empty reports whether the data directory holds nothing worth keeping: either no log, or a standalone log with only
+// the streams in c.Beside.
 func (c Config) Empty() (bool, error) {
 	dir := filepath.Join(c.DataDir, "etcd")
 	own, err := c.ownMembers(dir)
@@ -129,7 +131,7 @@ func (c Config) Empty() (bool, error) {
 	return !some, err
 }
 
-// mayBeAlone refuses a log that others keep too: without them it would wait for ever.
+// mayBeAlone rejects a log that has other members, because without them it would wait for a quorum forever.
 func (c Config) mayBeAlone(dir string) error {
 	own, err := c.ownMembers(dir)
 	if err != nil || len(own) <= 1 {
@@ -146,7 +148,7 @@ func (c Config) mayBeAlone(dir string) error {
 		"or, where the log is not wanted any more, empty the folder", strings.Join(others, " and "), c.DataDir)
 }
 
-// join has the others take this node in, whose folder is empty.
+// join asks the other members to admit this node, whose data directory is empty.
 func (c Config) join(ctx context.Context, ec *embed.Config, others []*membership.Member) (wait string, err error) {
 	for _, m := range others {
 		if len(m.PeerURLs) == 0 || !strings.HasPrefix(m.PeerURLs[0], "https://") {
@@ -156,7 +158,7 @@ func (c Config) join(ctx context.Context, ec *embed.Config, others []*membership
 	peer := c.Peers[c.Name]
 	i := slices.IndexFunc(others, func(m *membership.Member) bool { return m.Name == c.Name || slices.Contains(m.PeerURLs, peer) })
 	if i >= 0 && others[i].Name != "" && len(others[i].ClientURLs) == 0 && c.lists(others) {
-		return "", nil // they have begun the log with this node, which has not started since
+		return "", nil // this node is a founding member that has not started yet
 	}
 	if i >= 0 && others[i].Name != "" && begun(ec.Dir) {
 		return "", nil
@@ -167,7 +169,7 @@ func (c Config) join(ctx context.Context, ec *embed.Config, others []*membership
 			return "", err
 		}
 		defer log.Close()
-		if i >= 0 { // it was one of them and has lost what it had: the others forget that one
+		if i >= 0 { // a former member that lost its data; remove the old membership
 			c.Logger.Warn("the log folder of this control node is empty: it takes the log over from the others", "folder", c.DataDir)
 			if err := log.RemoveMember(ctx, others[i].PeerURLs[0]); err != nil && !errors.Is(err, ErrUnknownMember) {
 				return fmt.Sprintf("it has lost what it had, and the others do not let go of that: %v", err), nil
@@ -190,8 +192,8 @@ func (c Config) join(ctx context.Context, ec *embed.Config, others []*membership
 	return "", nil
 }
 
-// begun reports whether a member has started in the folder. Its store names no members for as long as batch; where it was killed before that, it goes on
-// from its write-ahead log.
+// begun reports whether a member has ever started in dir. Its store lists no members until the first batch is
+// committed; a member killed before then recovers from its write-ahead log.
 func begun(dir string) bool {
 	for _, file := range []string{"snap/db", "wal/*.wal"} {
 		if found, err := filepath.Glob(filepath.Join(dir, "member", file)); err != nil || len(found) == 0 {
@@ -201,7 +203,7 @@ func begun(dir string) bool {
 	return true
 }
 
-// lists reports whether these members are those of cfg.Peers.
+// lists reports whether members are exactly the nodes in c.Peers.
 func (c Config) lists(members []*membership.Member) bool {
 	var urls []string
 	for _, m := range members {
@@ -210,7 +212,7 @@ func (c Config) lists(members []*membership.Member) bool {
 	return slices.Equal(slices.Sorted(slices.Values(urls)), slices.Sorted(maps.Values(c.Peers)))
 }
 
-// joining says in ec who the members are, this node among them.
+// joining configures ec to join an existing cluster of the given members, which include this node.
 func (c Config) joining(ec *embed.Config, members []*etcdserverpb.Member) {
 	var initial []string
 	for _, m := range members {
@@ -218,7 +220,7 @@ func (c Config) joining(ec *embed.Config, members []*etcdserverpb.Member) {
 		switch {
 		case slices.Contains(m.PeerURLs, c.Peers[c.Name]):
 			name = c.Name
-		case name == "" || name == c.Name: // the name counts only here
+		case name == "" || name == c.Name: // the name is only used locally
 			name = fmt.Sprintf("member-%x", m.ID)
 		}
 		for _, u := range m.PeerURLs {
@@ -228,19 +230,21 @@ func (c Config) joining(ec *embed.Config, members []*etcdserverpb.Member) {
 	ec.InitialCluster, ec.ClusterState = strings.Join(initial, ","), embed.ClusterStateFlagExisting
 }
 
-// continues reports whether this node's folder belongs to the log that the others have.
+// continues reports whether this node's data belongs to the same log as the others'.
 func (c Config) continues(own, others []*membership.Member) bool {
 	return slices.ContainsFunc(own, func(m *membership.Member) bool {
 		return m.Name == c.Name && slices.ContainsFunc(others, func(o *membership.Member) bool { return same(m, o) })
 	})
 }
 
-// same reports whether two nodes mean the same member. Every node that began by itself has given itself the same number.
+// same reports whether a and b are the same member. It also compares names, because all nodes that started standalone
+// have the same ID.
 func same(a, b *membership.Member) bool {
 	return a.ID == b.ID && (a.Name == b.Name || a.Name == "" || b.Name == "")
 }
 
-// setAside makes the folder empty of a log that the others go on with without this node. Any other log with rooms in it stays.
+// setAside moves away a copy of a log that the others have continued without this node. For any other log it returns
+// ErrOtherLog and keeps the data.
 func (c Config) setAside(dir string, own, others []*membership.Member) error {
 	left := slices.ContainsFunc(own, func(m *membership.Member) bool {
 		return m.Name != c.Name && slices.ContainsFunc(others, func(o *membership.Member) bool { return same(m, o) })
@@ -253,7 +257,7 @@ func (c Config) setAside(dir string, own, others []*membership.Member) error {
 	return c.putAway(dir)
 }
 
-// putAway makes the folder empty. What was in it is kept beside it until the next time.
+// putAway renames dir to dir.old, replacing any earlier copy.
 func (c Config) putAway(dir string) error {
 	old := dir + ".old"
 	c.Logger.Warn("this control node's copy of the log has nothing that the others lack: set aside", "folder", old)
@@ -263,10 +267,10 @@ func (c Config) putAway(dir string) error {
 	return os.Rename(dir, old)
 }
 
-// errFound ends a walk.
+// errFound stops a walk early.
 var errFound = errors.New("found")
 
-// written reports whether a store has any chain but those beside.
+// written reports whether a store contains any stream that is not listed in beside.
 func written(file string, beside []rotunda.RoomID) (bool, error) {
 	err := walkFile(file, "key", func(_, value []byte) error {
 		if key, _, ok := keyValue(value); ok && strings.HasPrefix(string(key), headPrefix) && !slices.Contains(beside, chainOf(string(key))) {
@@ -280,7 +284,7 @@ func written(file string, beside []rotunda.RoomID) (bool, error) {
 	return false, err
 }
 
-// ownMembers are the members of the cluster that this node's folder belongs to; none: there is nothing in it.
+// ownMembers returns the cluster members recorded in this node's store. It returns none if there is no store.
 func (c Config) ownMembers(dir string) (members []*membership.Member, err error) {
 	err = walkFile(filepath.Join(dir, "member", "snap", "db"), "members", func(_, value []byte) error {
 		m := new(membership.Member)
@@ -296,7 +300,7 @@ func (c Config) ownMembers(dir string) (members []*membership.Member, err error)
 	return members, err
 }
 
-// walkFile calls fn with what a bucket of a store's file has.
+// walkFile calls fn with each key and value in a bucket of a store file.
 func walkFile(file, bucket string, fn func(key, value []byte) error) error {
 	f, err := os.Open(file)
 	if err != nil {
@@ -314,7 +318,7 @@ func walkFile(file, bucket string, fn func(key, value []byte) error) error {
 	return b.bucket(bucket, fn)
 }
 
-// otherMembers asks the other control nodes who keeps the log.
+// otherMembers fetches the member list from the other control nodes.
 func (c Config) otherMembers(within time.Duration) ([]*membership.Member, error) {
 	config, err := c.TLS.info().ClientConfig()
 	if err != nil {

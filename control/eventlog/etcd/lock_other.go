@@ -2,5 +2,5 @@
 
 package etcd
 
-// lock does nothing where there is no flock: etcd waits there for whoever else uses the folder.
+// lock does nothing on platforms without flock. There, etcd blocks while another process uses the directory.
 func lock(string) (unlock func(), err error) { return func() {}, nil }

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// lock makes sure that no other process uses the folder: etcd itself would wait for it without an end.
+// lock fails if another process is using the data directory. etcd itself would block indefinitely.
 func lock(path string) (unlock func(), err error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -18,7 +18,7 @@ func lock(path string) (unlock func(), err error) {
 		return nil, err
 	}
 	return func() {
-		// A process that is started at this moment has the file too until it runs its program, so closing alone may not unlock.
+		// A child forked at this moment shares the descriptor until it execs, so closing the file may not release the lock.
 		_ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN)
 		f.Close()
 	}, nil

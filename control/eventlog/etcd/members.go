@@ -17,20 +17,20 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// Member is a control node, as the cluster knows it.
+// Member describes a control node in the cluster.
 type Member struct {
-	Name    string // empty: it has been added and has not started yet
+	Name    string // empty if the member was added but has not started yet
 	Peer    string // https://host:port
-	Learner bool   // it takes the log over and does not count yet
+	Learner bool   // still catching up; does not vote yet
 }
 
-// ErrUnknownMember: the cluster has no control node of that name.
+// ErrUnknownMember means that the cluster has no control node with that name.
 var ErrUnknownMember = errors.New("no such control node")
 
-// promoteMax bounds one answer to a node that asks to count as a member: the cluster says no until it has caught up.
+// promoteMax is the timeout for a learner's promotion request. The cluster rejects it until the learner has caught up.
 const promoteMax = 2 * time.Second
 
-// Members lists the control nodes by address, as a member knows them that has lost the majority of the others.
+// Members returns the control nodes, sorted by peer address. A member that has lost quorum returns its local view.
 func (l *Log) Members(ctx context.Context) ([]Member, error) {
 	var options []clientv3.OpOption
 	if own := l.server(); own != nil && own.Server.Leader() == 0 {
@@ -48,12 +48,13 @@ func (l *Log) Members(ctx context.Context) ([]Member, error) {
 	return out, nil
 }
 
-// ErrAlone: the node that keeps the log listens for no other control nodes.
+// ErrAlone means that the log is standalone and does not listen for other control nodes.
 var ErrAlone = errors.New("one node keeps the log, and is open to no other control node: list both in log.control, with peer and client, " +
 	"restart that node with it, then start the new one with an empty data folder, which joins by itself")
 
-// AddMember prepares the cluster for one more control node at peer, https://host:port, before it starts; one that starts with an empty folder
-// asks for itself. It counts towards no majority until it has taken the log over. Add one at a time.
+// AddMember adds a control node at peer, https://host:port, before it starts. A node that starts with an empty data
+// directory adds itself. The new member does not count toward the quorum until it has caught up. Add one member at a
+// time.
 func (l *Log) AddMember(ctx context.Context, peer string) error {
 	if u, err := url.Parse(peer); err != nil || u.Scheme != "https" || u.Port() == "" {
 		return fmt.Errorf("control node at %q: want https://host:port", peer)
@@ -72,8 +73,8 @@ func (l *Log) AddMember(ctx context.Context, peer string) error {
 	return nil
 }
 
-// patiently changes the cluster as soon as etcd allows it: its members have to have been connected for five seconds, so two changes in a row are
-// refused at first.
+// patiently retries a membership change until etcd allows it. Members must have been connected for five seconds, so a
+// change right after another is rejected at first.
 func patiently(ctx context.Context, change func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderMax)
 	defer cancel()
@@ -90,9 +91,9 @@ func patiently(ctx context.Context, change func() error) error {
 	}
 }
 
-// RemoveMember takes a control node out of the cluster, be it alive or dead, by its name or, where it has none yet, by its
-// peer address, and the alarms about it with it: a copy that was found to differ has every member refuse appends until then. Its
-// folder is of no use after that. It refuses to remove the last one.
+// RemoveMember removes a control node, running or not, identified by its name or, if it has none yet, by its peer
+// address. It also clears that node's alarms, because a corruption alarm makes every member reject appends. The node's
+// data directory is unusable afterwards. The last member cannot be removed.
 func (l *Log) RemoveMember(ctx context.Context, nameOrPeer string) error {
 	resp, err := l.client().MemberList(ctx)
 	if why := l.at.Load().why(); err != nil && l.server() != nil && why != "" {
@@ -122,13 +123,13 @@ func (l *Log) RemoveMember(ctx context.Context, nameOrPeer string) error {
 }
 
 const (
-	// leaderMax is how long the others may take to have a leader again: it may have been the leader that was removed.
+	// leaderMax is how long to wait for a new leader, in case the removed member was the leader.
 	leaderMax = 20 * time.Second
-	// leaderTry bounds one try to reach it, leaderPause is the time between two.
+	// leaderTry is the timeout for one attempt to reach the leader. leaderPause is the delay between attempts.
 	leaderTry, leaderPause = 2 * time.Second, 100 * time.Millisecond
 )
 
-// soon tries f until it works, for leaderMax at most, and returns what it said last.
+// soon retries f until it succeeds or leaderMax has passed, and returns its last error.
 func soon(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderMax)
 	defer cancel()
@@ -147,8 +148,8 @@ func soon(ctx context.Context, f func(context.Context) error) error {
 	}
 }
 
-// gone reports whether a member is none any more: whoever asked for its removal may have got no answer, and asking again would be
-// told that there is no such member.
+// gone reports whether a member has been removed. The response to a removal may be lost, and a retry would fail because
+// the member no longer exists.
 func (l *Log) gone(ctx context.Context, member uint64) (gone bool) {
 	err := soon(ctx, func(ctx context.Context) error {
 		resp, err := l.client().MemberList(ctx)
@@ -160,7 +161,7 @@ func (l *Log) gone(ctx context.Context, member uint64) (gone bool) {
 	return err == nil && gone
 }
 
-// disarm takes back the alarms about a member that is gone.
+// disarm clears the alarms of a removed member.
 func (l *Log) disarm(ctx context.Context, member uint64) error {
 	raised, err := l.client().AlarmList(ctx)
 	if err != nil {
@@ -177,13 +178,13 @@ func (l *Log) disarm(ctx context.Context, member uint64) error {
 	return nil
 }
 
-// settle does one step of what is left to do until this node is a full member: it has the others know where it is reached, where that has
-// changed, and counts as a member once it has caught up. done: nothing is left.
+// settle performs the next step toward full membership: it updates this node's peer URL if that has changed, and
+// promotes the node once it has caught up. It reports whether no steps remain.
 func (l *Log) settle(s *session, peer string) (done bool) {
 	etcd := s.server.Server
 	ctx, cancel := context.WithTimeout(context.Background(), promoteMax)
 	defer cancel()
-	served := s.served() // before the look at the members, which must be the newer one
+	served := s.served() // read first, so that the member list is at least as recent
 	own := etcd.Cluster().Member(etcd.MemberID())
 	var err error
 	switch {

@@ -11,10 +11,9 @@ import (
 )
 
 const (
-	// mendMax is how many entries that are not folded a room may have to be compared with a copy, and how many segments: more
-	// than there are of any that folding works for.
+	// mendMax limits the uncompacted entries, and the segments, that Mend compares with a copy. No room reaches it while compaction works.
 	mendMax = 20_000
-	// mendOps and mendBytes bound one transaction: etcd takes 128 operations and 1.5 MiB.
+	// mendOps and mendBytes limit one transaction. etcd accepts 128 operations and 1.5 MiB.
 	mendOps   = 50
 	mendBytes = 1 << 20
 )
@@ -35,7 +34,7 @@ func (l *Log) Mend(ctx context.Context, room rotunda.RoomID, from eventlog.Copy,
 	if err := l.reachable(ctx); err != nil {
 		return eventlog.Repair{}, fmt.Errorf("room %s: %w", room, err)
 	}
-	// Head and base come last: until then a transaction that fails has taken nothing away.
+	// Write head and base last, so that a failed transaction before then loses nothing.
 	var all []change
 	put := func(key string, value []byte) {
 		all = append(all, change{key, clientv3.OpPut(key, string(value)), len(value)})
@@ -58,7 +57,7 @@ func (l *Log) Mend(ctx context.Context, room rotunda.RoomID, from eventlog.Copy,
 	return r, l.change(ctx, room, all, changed)
 }
 
-// stored is all that there is of a room but its snapshots, and the revisions in which the keys were written.
+// stored returns all of a room's data except its snapshots, and the modification revision of each key.
 func (l *Log) stored(ctx context.Context, room rotunda.RoomID) (s eventlog.Stored, changed map[string]int64, err error) {
 	rows, _, err := l.look(ctx, span{from: headKey(room)}, span{from: baseKey(room)},
 		span{from: entryPrefix(room), below: end(entryPrefix(room)), limit: mendMax},
@@ -89,7 +88,7 @@ func (l *Log) stored(ctx context.Context, room rotunda.RoomID) (s eventlog.Store
 	return s, changed, nil
 }
 
-// mark reads the value of a head or a base.
+// mark decodes the value of a head or base key.
 func mark(rows []row) (m eventlog.Mark) {
 	if len(rows) == 0 {
 		return m
@@ -101,15 +100,15 @@ func mark(rows []row) (m eventlog.Mark) {
 	return eventlog.Mark{Position: p}
 }
 
-// change is what is to be done to a key.
+// change is a pending operation on one key.
 type change struct {
 	key  string
 	op   clientv3.Op
 	size int
 }
 
-// change makes changes, in as few transactions as etcd takes, each where its keys, and the room's head and base, were last
-// written in the revisions that before says; a key that it does not know must not be there.
+// change applies the changes in as few transactions as etcd allows. Each transaction requires its keys and the room's
+// head and base to have the modification revisions in before. A key that is not in before must not exist.
 func (l *Log) change(ctx context.Context, room rotunda.RoomID, all []change, before map[string]int64) error {
 	for len(all) > 0 {
 		keys := []string{headKey(room), baseKey(room)}

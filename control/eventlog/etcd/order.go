@@ -26,7 +26,7 @@ func (l *Log) Order(ctx context.Context, after uint64, fn func(upTo uint64, head
 		}
 		after = upTo
 		err = l.watch(ctx, watching{headPrefix, int64(after) + 1, listEvery}, func(events []*clientv3.Event) error {
-			for _, ev := range events { // each is an append of its own
+			for _, ev := range events { // each event is a separate append
 				var heads []eventlog.Head
 				if ev.Type == clientv3.EventTypePut {
 					heads = l.headOf(heads, ev.Kv.Key, ev.Kv.Value)
@@ -50,7 +50,7 @@ func (l *Log) Order(ctx context.Context, after uint64, fn func(upTo uint64, head
 	}
 }
 
-// since reads the heads that were written after a revision, and the log's own.
+// since returns the current revision and the heads written after the given one.
 func (l *Log) since(ctx context.Context, after uint64) (upTo uint64, heads []eventlog.Head, err error) {
 	options := []clientv3.OpOption{clientv3.WithRange(end(headPrefix))}
 	if after == eventlog.Newest {
@@ -73,10 +73,10 @@ func (l *Log) since(ctx context.Context, after uint64) (upTo uint64, heads []eve
 	return upTo, heads, nil
 }
 
-// headOf adds the head that a key holds to heads.
+// headOf decodes a head from its key and value and appends it to heads.
 func (l *Log) headOf(heads []eventlog.Head, key, value []byte) []eventlog.Head {
 	at, _, err := cutPosition(value)
-	if err != nil { // verify finds it too, and says more
+	if err != nil { // Verify also detects this, with more detail
 		l.logger.Warn("control log holds a head that cannot be read", "key", fmt.Sprintf("%.100q", key), "error", err)
 		return heads
 	}
@@ -108,7 +108,7 @@ func (l *Log) At(ctx context.Context, room rotunda.RoomID, revision uint64) (seq
 		return 0, false, err
 	case head.Seq == 0 || uint64(found[0][0].changed) <= revision:
 		return head.Seq, true, nil
-	case len(found[2]) == 0: // written since, and folded since
+	case len(found[2]) == 0: // appended after the revision and already compacted
 		return base.Seq, false, nil
 	}
 	first, err := entrySeq(room, found[2][0].key)

@@ -10,18 +10,18 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// source is what holds the keys: an etcd, or the folder of one that does not run.
+// source provides the keys, from either a running etcd or the data directory of a stopped one.
 type source interface {
-	// look reads several spans as they are at one revision.
+	// look reads several spans at a single revision.
 	look(ctx context.Context, spans ...span) (rows [][]row, revision int64, err error)
 }
 
-// span is one key, or some keys of a range.
+// span selects a single key or a range of keys.
 type span struct {
 	from     string
-	below    string // the end of the range, not included; empty: only the key from
-	limit    int    // of a range
-	last     bool   // the greatest keys of the range first
+	below    string // exclusive end of the range; if empty, only the key from is read
+	limit    int    // maximum number of keys in a range
+	last     bool   // return the range in descending order
 	keysOnly bool
 }
 
@@ -31,7 +31,7 @@ type row struct {
 	changed int64 // the revision in which the value was written
 }
 
-// reader is an eventlog.Reader over the keys. It checks everything that it returns.
+// reader implements eventlog.Reader on a source. It verifies everything that it returns.
 type reader struct{ source source }
 
 // Read implements eventlog.Reader.
@@ -40,12 +40,12 @@ func (r reader) Read(ctx context.Context, room rotunda.RoomID, after eventlog.Po
 	return p.entries, p.end, err
 }
 
-// page is what one read found.
+// page is the result of one read.
 type page struct {
-	base     eventlog.Position // before the first entry that is not folded
+	base     eventlog.Position // position before the first uncompacted entry
 	entries  []eventlog.Entry
-	end      eventlog.Position // of the chain
-	revision int64             // at which this was so
+	end      eventlog.Position // end of the stream
+	revision int64             // etcd revision of the read
 }
 
 func (r reader) read(ctx context.Context, room rotunda.RoomID, after eventlog.Position, limit int) (page, error) {
@@ -53,9 +53,9 @@ func (r reader) read(ctx context.Context, room rotunda.RoomID, after eventlog.Po
 		return page{}, nil // there is no such room
 	}
 	limit = max(1, min(limit, eventlog.ReadMax))
-	first := entryKey(room, max(after.Seq, 1)) // with the one that must be there, to see whether it still is
+	first := entryKey(room, max(after.Seq, 1)) // include the entry at after, to verify that it is unchanged
 	rows, revision, err := r.source.look(ctx, span{from: headKey(room)}, span{from: baseKey(room)},
-		span{from: first, below: end(entryPrefix(room)), limit: limit + 2}) // and the one after, which says what the last must be
+		span{from: first, below: end(entryPrefix(room)), limit: limit + 2}) // plus the next entry, which holds the last one's hash
 	if err != nil {
 		return page{}, fmt.Errorf("room %s: %w", room, err)
 	}
@@ -78,7 +78,7 @@ func broken(room rotunda.RoomID, format string, args ...any) error {
 	return fmt.Errorf("room %s: %s: %w", room, fmt.Sprintf(format, args...), eventlog.ErrBroken)
 }
 
-// ends reads the values of a head and a base; a key that does not exist is the zero Position.
+// ends decodes a head and a base. A missing key yields the zero Position.
 func ends(room rotunda.RoomID, head, base []row) (end, from eventlog.Position, err error) {
 	for i, rows := range [][]row{head, base} {
 		if len(rows) == 0 {
@@ -96,7 +96,8 @@ func ends(room rotunda.RoomID, head, base []row) (end, from eventlog.Position, e
 	return end, from, nil
 }
 
-// folded is the error of a read after a position that is before base: whether the chain has that position is in a segment.
+// folded returns the error for a read from a position before base. It consults the segments: the error is ErrPruned if
+// the stream contained that position, and ErrBroken if not.
 func (r reader) folded(ctx context.Context, room rotunda.RoomID, after, base eventlog.Position) error {
 	if after != (eventlog.Position{}) {
 		rows, _, err := r.source.look(ctx, span{from: segmentPrefix(room), below: segmentKey(room, after.Seq+1), limit: 1, last: true})
@@ -117,12 +118,12 @@ func (r reader) folded(ctx context.Context, room rotunda.RoomID, after, base eve
 	return fmt.Errorf("room %s: entries %d to %d: %w", room, after.Seq+1, base.Seq, eventlog.ErrPruned)
 }
 
-// slots are the records in rows.
+// slots decodes the entries in rows.
 func slots(room rotunda.RoomID, rows []row) []eventlog.Slot {
 	out := make([]eventlog.Slot, len(rows))
 	for i, r := range rows {
 		s := eventlog.Slot{Key: r.key}
-		s.Seq, _ = entrySeq(room, r.key) // else it is that of no record
+		s.Seq, _ = entrySeq(room, r.key) // 0 if the key is not an entry's
 		var err error
 		s.Entry, err = decodeEntry(s.Seq, r.value)
 		s.Unreadable = err != nil
@@ -144,8 +145,8 @@ func (r reader) Head(ctx context.Context, room rotunda.RoomID) (eventlog.Positio
 	return p, err
 }
 
-// Rooms implements eventlog.Reader. It finds rooms by any of the keys that each has once, so that one whose head is lost is
-// not passed over.
+// Rooms implements eventlog.Reader. It scans the head, summary and base keys, so that it also finds rooms whose head is
+// lost.
 func (r reader) Rooms(ctx context.Context, after rotunda.RoomID) ([]rotunda.RoomID, error) {
 	prefixes := []string{headPrefix, summaryPrefix, basePrefix}
 	var spans []span
@@ -156,7 +157,7 @@ func (r reader) Rooms(ctx context.Context, after rotunda.RoomID) ([]rotunda.Room
 	if err != nil {
 		return nil, err
 	}
-	var found []rotunda.RoomID // each list has the first rooms, so their union begins with the first rooms of all
+	var found []rotunda.RoomID // each list is a sorted prefix, so the union starts with the first rooms overall
 	for i, prefix := range prefixes {
 		for _, row := range rows[i] {
 			found = append(found, rotunda.RoomID(strings.TrimPrefix(row.key, prefix)))

@@ -21,13 +21,14 @@ import (
 )
 
 const (
-	// dialMax is how long a connection may take to come up.
+	// dialMax is the timeout for establishing a connection.
 	dialMax = 2 * time.Second
-	// aliveEvery is how often a connection without an answer is asked whether it lives, aliveMax how long it may take to say so.
+	// aliveEvery is the keepalive interval of a silent connection. aliveMax is the keepalive timeout.
 	aliveEvery, aliveMax = 5 * time.Second, 2 * time.Second
 )
 
-// redial tries a server that is away once a second. gRPC's own pauses grow to two minutes, and a node would miss the log's return for that long.
+// redial retries an unavailable server once a second. gRPC's default backoff grows to two minutes, which would delay
+// recovery by that long.
 var redial = grpc.ConnectParams{
 	Backoff:           backoff.Config{BaseDelay: time.Second, MaxDelay: time.Second, Multiplier: 1, Jitter: 0.2},
 	MinConnectTimeout: 20 * time.Second, // gRPC's default
@@ -41,10 +42,10 @@ func openRemote(cfg Config) (*Log, error) {
 	return newLog(&session{client: client, dialer: d}, cfg.Logger), nil
 }
 
-// connect makes a client of the etcd at endpoints. Nothing has to answer there yet.
+// connect returns a client for the etcd at endpoints. The servers need not be reachable yet.
 func (c Config) connect(endpoints []string) (*clientv3.Client, *dialer, error) {
 	d := &dialer{warn: c.Logger.Warn, speaks: map[string]string{}, failed: map[string]error{}}
-	var plain []string // for etcd's client, which knows nothing of TLS here
+	var plain []string // for etcd's client; the dialer handles TLS
 	for _, e := range endpoints {
 		scheme, address, found := strings.Cut(e, "://")
 		if !found {
@@ -69,16 +70,16 @@ func (c Config) connect(endpoints []string) (*clientv3.Client, *dialer, error) {
 	client, err := clientv3.New(clientv3.Config{
 		Endpoints: plain, DialTimeout: dialMax, DialKeepAliveTime: aliveEvery, DialKeepAliveTimeout: aliveMax,
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(d.dial), grpc.WithConnectParams(redial)},
-		Logger:      zapTo(c.Logger).WithOptions(zap.IncreaseLevel(zap.ErrorLevel)), // it warns of every retry
+		Logger:      zapTo(c.Logger).WithOptions(zap.IncreaseLevel(zap.ErrorLevel)), // the client logs a warning for every retry
 	})
 	return client, d, err
 }
 
-// dialer opens a client's connections: by TLS, or in clear where the endpoint is http://, or has no scheme and its server speaks no TLS. It
-// remembers what went wrong, of which gRPC tells only whoever waits long enough.
+// dialer opens a client's connections. It uses TLS unless the endpoint is http://, or has no scheme and its server does
+// not support TLS. It records connection errors, which gRPC reports only to callers that wait long enough.
 type dialer struct {
-	tls    *tls.Config       // nil: everything is in clear
-	speaks map[string]string // the scheme by host:port; empty: whatever the server does
+	tls    *tls.Config       // nil disables TLS
+	speaks map[string]string // scheme by host:port; empty means autodetect
 	warn   func(string, ...any)
 
 	mu     sync.Mutex // guards the rest
@@ -95,7 +96,7 @@ func (d *dialer) dial(ctx context.Context, address string) (net.Conn, error) {
 	return &firstRead{Conn: conn, failed: func(err error) { d.note(address, err) }}, nil
 }
 
-// note remembers how the newest attempt to reach an address went.
+// note records the result of the latest attempt to connect to an address.
 func (d *dialer) note(address string, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -105,7 +106,7 @@ func (d *dialer) note(address string, err error) {
 	}
 }
 
-// why says what keeps the client from its servers; empty: nothing does.
+// why returns the connection errors if all servers are unreachable, and "" otherwise.
 func (d *dialer) why() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -124,7 +125,7 @@ func (d *dialer) open(ctx context.Context, address string) (net.Conn, error) {
 	plain := func() (net.Conn, error) {
 		conn, err := (&net.Dialer{Timeout: dialMax}).DialContext(ctx, "tcp", address)
 		if op := (*net.OpError)(nil); errors.As(err, &op) {
-			err = op.Err // without the address once more
+			err = op.Err // avoid repeating the address
 		}
 		return conn, err
 	}
@@ -161,13 +162,14 @@ func (d *dialer) open(ctx context.Context, address string) (net.Conn, error) {
 	return plain()
 }
 
-// speaksNoTLS reports whether a handshake failed as it does with a server that knows nothing of TLS.
+// speaksNoTLS reports whether a handshake error suggests that the server does not support TLS.
 func speaksNoTLS(err error) bool {
 	return errors.As(err, new(tls.RecordHeaderError)) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 }
 
-// firstRead says when the first read of a connection fails: then the server has refused the client, be it for its certificate, which TLS 1.3
-// tells after the handshake, or because it speaks TLS and the client does not.
+// firstRead is a connection that calls failed if its first read fails. That means the server rejected the client,
+// either because of its certificate, which TLS 1.3 reports after the handshake, or because the server expects TLS and
+// the client does not use it.
 type firstRead struct {
 	net.Conn
 	failed func(error)

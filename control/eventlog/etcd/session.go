@@ -15,13 +15,14 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// session is the etcd behind a Log: the one in this process, or a client of others. A Log may go from one to the other (tend).
+// session is the etcd behind a Log: either the embedded server or a client of remote ones. A Log may switch between the
+// two; see tend.
 type session struct {
 	client *clientv3.Client
 	server *embed.Etcd            // nil: remote
-	calls  *calls                 // of other nodes; nil: remote
+	calls  *calls                 // in-flight calls from other nodes; nil if remote
 	dialer *dialer                // nil: embedded
-	last   atomic.Pointer[string] // what the embedded etcd said when it stopped for good; nil: it runs
+	last   atomic.Pointer[string] // the embedded etcd's fatal error; nil if there was none
 }
 
 func newLog(s *session, logger *slog.Logger) *Log {
@@ -34,7 +35,7 @@ func newLog(s *session, logger *slog.Logger) *Log {
 func (l *Log) client() *clientv3.Client { return l.at.Load().client }
 func (l *Log) server() *embed.Etcd      { return l.at.Load().server }
 
-// why says what keeps the session from an answer; empty: that is not known.
+// why returns the reason why the session gets no responses, or "" if it is unknown.
 func (s *session) why() string {
 	switch {
 	case s.dialer != nil:
@@ -65,11 +66,11 @@ func (s *session) served() bool {
 	}
 }
 
-// close ends the session. An embedded etcd gets closeMax for it.
+// close ends the session. It waits up to closeMax for an embedded etcd to stop.
 func (s *session) close(logger *slog.Logger) error {
 	err := s.client.Close()
 	if errors.Is(err, context.Canceled) {
-		err = nil // what the client says of having been closed
+		err = nil // the client's normal result on Close
 	}
 	if s.server == nil {
 		return err
@@ -78,7 +79,7 @@ func (s *session) close(logger *slog.Logger) error {
 	go func() {
 		s.handOver(logger)
 		s.calls.end()
-		s.server.Server.HardStop() // without etcd's own hand-over, which waits for seconds when all members stop at once
+		s.server.Server.HardStop() // skip etcd's leadership transfer, which takes seconds when all members stop at once
 		s.server.Close()
 		close(done)
 	}()
@@ -90,7 +91,8 @@ func (s *session) close(logger *slog.Logger) error {
 	}
 }
 
-// handOver makes another member the leader where this one is it, so that a member that leaves politely is not missed.
+// handOver transfers leadership to another member if this one is the leader, so that a graceful shutdown causes no
+// outage.
 func (s *session) handOver(logger *slog.Logger) {
 	own := s.server.Server
 	for _, m := range own.Cluster().Members() {
@@ -109,8 +111,8 @@ func (s *session) handOver(logger *slog.Logger) {
 	}
 }
 
-// reachable reports whether a request can be sent to somebody who would pass it on to a leader. Where it says no, a request
-// that is not sent has certainly not happened.
+// reachable returns an error unless a request can be sent to a server that would forward it to a leader. The caller
+// then skips the request and knows that it was not applied.
 func (l *Log) reachable(ctx context.Context) error {
 	select {
 	case <-l.closed:

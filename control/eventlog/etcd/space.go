@@ -12,11 +12,11 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// ErrNoKeeper: the node that was asked does not keep the log.
+// ErrNoKeeper means that this node does not store the log.
 var ErrNoKeeper = errors.New("this node does not keep the control log: ask those that `rotunda log members` lists; an etcd of your own has its own tools")
 
-// Space is how large the file of this node's log is, and how large it may grow, in bytes; at that size the log takes no more appends. ok is
-// false where this node keeps no log.
+// Space returns the size of this node's store file and its quota, in bytes. At the quota the log rejects appends. ok is
+// false if this node does not store the log.
 func (l *Log) Space() (size, most int64, ok bool) {
 	s := l.server()
 	if s == nil {
@@ -25,9 +25,9 @@ func (l *Log) Space() (size, most int64, ok bool) {
 	return s.Server.Backend().Size(), s.Server.Cfg.QuotaBackendBytes, true
 }
 
-// Compact drops what the log has of values that were overwritten, and gives the disk back what this node's file does not use any more. That
-// stops this node's part of the log for as long as copying the rest takes. A log that had grown to its limit takes appends again once all
-// control nodes are below it.
+// Compact discards the history of overwritten values and defragments this node's store file. This node's member is
+// blocked while the live data is copied. A log that had reached its quota accepts appends again once all control nodes
+// are below it.
 func (l *Log) Compact(ctx context.Context) (before, after int64, err error) {
 	before, _, ok := l.Space()
 	if !ok {
@@ -41,7 +41,7 @@ func (l *Log) Compact(ctx context.Context) (before, after int64, err error) {
 	if err != nil && rpctypes.Error(err) != rpctypes.ErrCompacted {
 		return 0, 0, fmt.Errorf("%w: compact: %w", eventlog.ErrUnavailable, err)
 	}
-	if err := l.server().Server.Backend().Defrag(); err != nil { // etcd's own call needs what only its sockets have
+	if err := l.server().Server.Backend().Defrag(); err != nil { // the client's Defragment works only over a socket
 		return 0, 0, fmt.Errorf("%w: give space back: %w", eventlog.ErrUnavailable, err)
 	}
 	after, most, _ := l.Space()
@@ -51,7 +51,7 @@ func (l *Log) Compact(ctx context.Context) (before, after int64, err error) {
 	return before, after, err
 }
 
-// spaceAgain takes back the alarm that this member's file is at its limit.
+// spaceAgain clears this member's NOSPACE alarm.
 func (l *Log) spaceAgain(ctx context.Context) error {
 	raised, err := l.client().AlarmList(ctx)
 	if err != nil {

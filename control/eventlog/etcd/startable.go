@@ -17,8 +17,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 )
 
-// errDiffers is what etcd says where InitialCorruptCheck finds that this member's data are not what the others have at the same
-// revision. It has no type.
+// errDiffers is etcd's error text when InitialCorruptCheck finds that this member's data differs from its peers' at the
+// same revision. etcd has no typed error for it.
 const errDiffers = "found data inconsistency with peers"
 
 // refusals are the errors with which etcd refuses a data folder.
@@ -27,7 +27,7 @@ var refusals = []error{
 	wal.ErrSnapshotNotFound, wal.ErrSliceOutOfRange, wal.ErrDecoderNotFound, io.ErrUnexpectedEOF,
 }
 
-// advise says what to do about a member's copy that is damaged.
+// advise adds recovery instructions to err if it means that a cluster member's data is corrupt.
 func (c Config) advise(err error) error {
 	damaged := strings.Contains(err.Error(), errDiffers) || slices.ContainsFunc(refusals, func(d error) bool { return errors.Is(err, d) })
 	if len(c.Peers) > 1 && damaged {
@@ -37,17 +37,17 @@ func (c Config) advise(err error) error {
 	return err
 }
 
-// openMax is how long another process may hold the file.
+// openMax is how long to wait for another process to unlock the store file.
 const openMax = time.Second
 
-// checkStore walks all of the store's file before etcd does: on one that is damaged etcd would panic in a goroutine of its own,
-// which ends the process, or wait for ever. Values are not looked at: that is what hashes are for.
+// checkStore walks the whole store file before etcd opens it. On a corrupt file etcd would hang, or panic in one of its
+// own goroutines and crash the process. Values are not validated here; the hashes cover them.
 func checkStore(file string) (err error) {
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	done := make(chan struct{})
-	go func() { // in a goroutine of its own, so that a fault in what is mapped into memory ends only this
+	go func() { // a separate goroutine contains faults in the memory-mapped file
 		defer close(done)
 		debug.SetPanicOnFault(true)
 		defer func() {
@@ -56,7 +56,7 @@ func checkStore(file string) (err error) {
 			}
 		}()
 		if err = openStore(file, false, walkStore); err == nil {
-			// What is left is the order of the keys and which pages are free: that is looked at by a goroutine of bbolt's.
+			// Key order and the freelist remain to be checked. bbolt does that in its own goroutine.
 			err = openStore(file, true, func(*bolt.Tx) error { return nil })
 		}
 	}()
@@ -76,9 +76,9 @@ func openStore(file string, freelist bool, look func(*bolt.Tx) error) error {
 	return nil
 }
 
-// walkStore touches both ends of all that there is.
+// walkStore reads the first and last byte of every key and value.
 func walkStore(tx *bolt.Tx) error {
-	var sum byte // so that the compiler does not leave it out
+	var sum byte // keeps the compiler from removing the reads
 	err := tx.ForEach(func(_ []byte, b *bolt.Bucket) error {
 		return b.ForEach(func(k, v []byte) error {
 			for _, part := range [][]byte{k, v} {

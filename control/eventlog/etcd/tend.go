@@ -12,31 +12,33 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal"
 )
 
-// An etcd whose disk is full stops for good in the middle of a write, and not even its process can start it again. So it never comes to that.
-// Its store has space reserved ahead of its end, and before that is needed a log that is kept alone refuses appends, while one member of
-// several stops in order and leaves the log to the others, whose client it is until there is space again.
+// If the disk fills up, etcd stops permanently in the middle of a write and cannot be restarted in the same process. To
+// prevent this, space is preallocated past the end of the store. Before that space is needed, a standalone log starts
+// rejecting appends, and a cluster member shuts down cleanly and acts as a client of the others until there is space
+// again.
 const (
-	// tendEvery is how often an embedded etcd and its disk are looked after.
+	// tendEvery is how often the embedded etcd and its disk are checked.
 	tendEvery = 500 * time.Millisecond
-	// diskLow is how much space makes a disk full, in bytes, and diskGood how much there has to be before it counts as free again.
+	// diskLow is the free space, in bytes, below which the disk counts as full. diskGood is the free space needed to recover.
 	diskLow, diskGood = 16 << 20, 24 << 20
-	// diskAhead is reserved behind the store's end: etcd makes it longer by as much at a time.
+	// diskAhead is preallocated past the end of the store. etcd grows the file in steps of this size.
 	diskAhead = 16 << 20
-	// diskSpare is given back when the disk is full: decisions that restrict take effect without the log, and are kept in small files until then.
+	// diskSpare is released when the disk is full. Restrictive decisions take effect without the log and are stored in small files until it
+	// returns.
 	diskSpare = 4 << 20
-	// segment is how long a file of the write-ahead log is. Two are there at any time, and one has to be made for a start.
+	// segment is the size of a write-ahead log file. Two exist at any time, and starting etcd creates one.
 	segment = 16 << 20
 )
 
 func init() { wal.SegmentSizeBytes = segment }
 
-// tend looks after the embedded etcd until the log is closed.
+// tend monitors the embedded etcd's health, membership and disk until the log is closed.
 func (l *Log) tend(cfg Config) {
 	if cfg.free == nil {
 		cfg.free = freeSpace
 	}
 	several, settled, member := len(cfg.Peers) > 1, len(cfg.Peers) <= 1, false
-	var store fs.FileInfo // with space reserved behind it
+	var store fs.FileInfo // the store file when space was last preallocated
 	for wait := time.Duration(0); l.pause(context.Background(), wait) == nil; wait = tendEvery {
 		if last := l.at.Load().last.Load(); last != nil {
 			l.giveUp(cfg, *last)
@@ -72,8 +74,8 @@ func (l *Log) tend(cfg Config) {
 	}
 }
 
-// giveUp is for an etcd that has stopped for good, most often because its disk fails it. Where others keep the log too, this node asks them from
-// now on.
+// giveUp handles an etcd that has stopped permanently, usually after a disk failure. In a cluster, this node becomes a
+// client of the other members.
 func (l *Log) giveUp(cfg Config, last string) {
 	trouble := fmt.Sprintf("%s cannot keep the control log (%s): see to its disk, and start the node again", cfg.Name, last)
 	l.logger.Error("control log: " + trouble)
@@ -83,8 +85,8 @@ func (l *Log) giveUp(cfg Config, last string) {
 	}
 }
 
-// lookAtDisk acts on a disk that has become full, and else keeps space for that time: behind the store, where that is not as it was the last
-// time. It returns how the store is now.
+// lookAtDisk handles a disk that has become full. Otherwise it preallocates space if the store file has changed since
+// before. It returns the file's current info, or nil if the disk is full.
 func (l *Log) lookAtDisk(cfg Config, free int64, before fs.FileInfo) fs.FileInfo {
 	spare := filepath.Join(cfg.DataDir, "spare")
 	if free >= diskLow {
@@ -111,7 +113,7 @@ func (l *Log) lookAtDisk(cfg Config, free int64, before fs.FileInfo) fs.FileInfo
 	return nil
 }
 
-// makeRoom goes on as before where a full disk has space again, and reports whether it has begun anew.
+// makeRoom resumes normal operation if a full disk has space again, and reports whether it did.
 func (l *Log) makeRoom(cfg Config, free int64) bool {
 	s := l.at.Load()
 	switch {
@@ -129,7 +131,7 @@ func (l *Log) makeRoom(cfg Config, free int64) bool {
 	return true
 }
 
-// leave has this node ask the others from now on, and ends its own etcd.
+// leave makes this node a client of the other members and stops the embedded etcd.
 func (l *Log) leave(cfg Config) {
 	client, d, err := cfg.connect(cfg.Clients)
 	if err != nil {
@@ -142,7 +144,7 @@ func (l *Log) leave(cfg Config) {
 	}
 }
 
-// comeBack has this node keep the log again, and reports whether it does.
+// comeBack restarts the embedded etcd and reports whether it succeeded.
 func (l *Log) comeBack(cfg Config) bool {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

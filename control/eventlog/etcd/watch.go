@@ -19,7 +19,7 @@ var (
 	errCheck = errors.New("time to look again")
 )
 
-// headsMax is how many heads one read asks for: with SummaryMax each it stays far below what one answer may weigh.
+// headsMax is the number of heads per read. Even at SummaryMax bytes each, a response stays far below the size limit.
 const headsMax = 256
 
 // Watch implements eventlog.Log.
@@ -49,15 +49,15 @@ func (l *Log) Watch(ctx context.Context, fn func(reset bool, heads []eventlog.He
 		case ctx.Err() != nil:
 			return ctx.Err()
 		}
-		whole = !errors.Is(err, errCheck) // a look that finds nothing new is nobody's business
+		whole = !errors.Is(err, errCheck) // a periodic check reports only changes
 		if err := l.pause(ctx, retryWait); err != nil {
 			return closedAsUnavailable(err)
 		}
 	}
 }
 
-// list reads all heads and returns a revision of etcd that none of them is older than. It tells fn of all, with reset, or else
-// of those that are not as in known.
+// list reads all heads and returns an etcd revision that none of them is older than. If whole is set, it passes all
+// heads to fn with reset; otherwise it passes only those that differ from known.
 func (l *Log) list(ctx context.Context, whole bool, known map[rotunda.RoomID]eventlog.Position, fn func(bool, []eventlog.Head) error) (revision int64, err error) {
 	if whole {
 		clear(known)
@@ -93,7 +93,7 @@ func call(fn func(bool, []eventlog.Head) error, reset bool, heads []eventlog.Hea
 	return nil
 }
 
-// note adds the head that kv holds to heads, unless it is known.
+// note appends the head in kv to heads, unless known already has that position or a later one.
 func (l *Log) note(heads []eventlog.Head, known map[rotunda.RoomID]eventlog.Position, kv *mvccpb.KeyValue) []eventlog.Head {
 	room := rotunda.RoomID(strings.TrimPrefix(string(kv.Key), summaryPrefix))
 	at, summary, err := cutPosition(kv.Value)

@@ -13,9 +13,9 @@ import (
 	"google.golang.org/grpc"
 )
 
-// inProcess returns a client that calls the server's functions. That of etcd comes to a standstill when many watches end at once: the
-// client waits until the server takes a request, and the server until the client takes an answer. Here requests wait in a queue, and the
-// client goes on.
+// inProcess returns a client that calls the server directly. etcd's own in-process client deadlocks when many watches
+// end at once: the client blocks sending a request while the server blocks sending a response. This one queues
+// requests, so it never blocks.
 func inProcess(s *etcdserver.EtcdServer) *clientv3.Client {
 	c := v3client.New(s)
 	watches := adapter.WatchServerToWatchClient(v3rpc.NewWatchServer(s))
@@ -23,7 +23,7 @@ func inProcess(s *etcdserver.EtcdServer) *clientv3.Client {
 	return c
 }
 
-// discreet keeps the client from printing contexts, which would read what others change.
+// discreet stops the client from formatting contexts, which would race with concurrent changes to them.
 type discreet struct{ clientv3.Watcher }
 
 func (w discreet) Watch(ctx context.Context, key string, options ...clientv3.OpOption) clientv3.WatchChan {
@@ -34,7 +34,7 @@ type unprinted struct{ context.Context }
 
 func (unprinted) String() string { return "context" }
 
-// queueing opens streams of which Send does not wait.
+// queueing opens watch streams whose Send does not block.
 type queueing struct{ etcdserverpb.WatchClient }
 
 func (q queueing) Watch(ctx context.Context, options ...grpc.CallOption) (etcdserverpb.Watch_WatchClient, error) {
@@ -47,10 +47,10 @@ func (q queueing) Watch(ctx context.Context, options ...grpc.CallOption) (etcdse
 	return s, nil
 }
 
-// requests is one stream. It holds a request or two for each watch at most.
+// requests is a watch stream with a send queue. The queue holds at most two requests per watch.
 type requests struct {
 	etcdserverpb.Watch_WatchClient
-	some chan struct{} // capacity 1, a token when waiting may have some; never closed
+	some chan struct{} // capacity 1; signals that waiting may be non-empty; never closed
 
 	mu      sync.Mutex // guards waiting
 	waiting []*etcdserverpb.WatchRequest
@@ -62,12 +62,12 @@ func (s *requests) Send(r *etcdserverpb.WatchRequest) error {
 	s.mu.Unlock()
 	select {
 	case s.some <- struct{}{}:
-	default: // there is a token
+	default: // a wakeup is already pending
 	}
 	return nil
 }
 
-// forward hands the requests on until the stream ends, which whoever reads it notices.
+// forward sends the queued requests until the stream ends. The stream's reader sees the error.
 func (s *requests) forward(ctx context.Context) {
 	for {
 		s.mu.Lock()

@@ -7,7 +7,7 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// A room that is over keeps its last snapshot and what is to be kept of its entries, and goes on if it has to.
+// conclude checks that a finished room keeps its last snapshot and the selected entries, and still accepts appends.
 func conclude(t *testing.T, log eventlog.Log) {
 	const n = 700
 	room := Room()

@@ -10,7 +10,8 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// ordered returns what Order says after a revision: the newest of each room, when there is something of all that are wanted.
+// ordered runs Order from a revision until it has reported every room in want, and returns each room's latest sequence
+// number.
 func ordered(t *testing.T, log eventlog.Log, after uint64, want ...rotunda.RoomID) (upTo uint64, at map[rotunda.RoomID]uint64) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -66,7 +67,7 @@ func order(t *testing.T, log eventlog.Log) {
 	}
 }
 
-// orderLive has the order told while it changes.
+// orderLive checks that Order reports appends made while it runs.
 func orderLive(t *testing.T, log eventlog.Log) {
 	room := Room()
 	var at eventlog.Position
@@ -83,7 +84,7 @@ func orderLive(t *testing.T, log eventlog.Log) {
 		if len(seen) == 3 {
 			return enough
 		}
-		if int(at.Seq) == len(seen) { // the one before is told
+		if int(at.Seq) == len(seen) { // the previous append has been reported
 			at = MustAppend(t, log, room, at, "more")
 		}
 		return nil
@@ -93,7 +94,7 @@ func orderLive(t *testing.T, log eventlog.Log) {
 	}
 }
 
-// orderFolded asks how long a chain was where it has been folded since.
+// orderFolded checks At for a revision whose entries have since been compacted.
 func orderFolded(t *testing.T, log eventlog.Log) {
 	room := Room()
 	start, _ := ordered(t, log, eventlog.Newest)
