@@ -90,11 +90,11 @@ func (a *authority) node(t *testing.T, name string) TLS {
 	}
 }
 
-// lastPort is the port that ports tried last. It stays below those that the system gives to connections and to listeners on port 0, which could
-// take a member's port before the member starts.
+// lastPort is the last port that ports tried. It stays below the ephemeral range, where another socket could take a
+// member's port before the member starts.
 var lastPort atomic.Int32
 
-// ports returns n loopback addresses that are free, each for one test only.
+// ports returns n free loopback addresses that no other test will get.
 func ports(t *testing.T, n int) []string {
 	t.Helper()
 	lastPort.CompareAndSwap(0, int32(10_000+os.Getpid()%100*200)) // processes may share a network
@@ -137,7 +137,7 @@ func newCluster(t *testing.T, n int) *cluster {
 	return c
 }
 
-// open starts the members at the same time, as they start after a power cut.
+// open starts all members concurrently, as after a power failure.
 func (c *cluster) open(t *testing.T) []*Log {
 	t.Helper()
 	logs := make([]*Log, len(c.configs))
@@ -169,20 +169,20 @@ func (c *cluster) open(t *testing.T) []*Log {
 }
 
 func TestCluster(t *testing.T) {
-	t.Parallel() // most of it is waiting
+	t.Parallel() // the test mostly waits
 	c := newCluster(t, 3)
 	logs := c.open(t)
 	remote := open(t, Config{Endpoints: c.endpoints, TLS: c.authority.node(t, "edge")})
 
 	t.Run("Remote", func(t *testing.T) { eventlogtest.Run(t, remote) })
-	if os.Getenv("ROTUNDA_THOROUGH") != "" { // what is a member's own beyond that is in TestAlone
+	if os.Getenv("ROTUNDA_THOROUGH") != "" { // TestAlone covers the remaining member-specific behavior
 		t.Run("Member", func(t *testing.T) { eventlogtest.Run(t, logs[1]) })
 	}
 	t.Run("MutualTLS", func(t *testing.T) { wantMutualTLS(t, c) })
 	t.Run("LeaderKilled", func(t *testing.T) { leaderKilled(t, logs, remote) })
 }
 
-// wantMutualTLS: neither port talks to somebody without a certificate of the mesh's CA, or with another CA's.
+// wantMutualTLS checks that both ports reject clients with no certificate or with one from another CA.
 func wantMutualTLS(t *testing.T, c *cluster) {
 	roots := x509.NewCertPool()
 	roots.AddCert(c.authority.cert)
@@ -194,21 +194,21 @@ func wantMutualTLS(t *testing.T, c *cluster) {
 	for _, address := range []string{c.configs[0].ListenPeer, c.configs[0].ListenClient} {
 		for name, certificates := range map[string][]tls.Certificate{"no certificate": nil, "a stranger's": {stranger}} {
 			conn, err := tls.Dial("tcp", address, &tls.Config{RootCAs: roots, Certificates: certificates, NextProtos: []string{"h2"}})
-			if err == nil { // TLS 1.3 learns of the refusal with the first read
+			if err == nil { // TLS 1.3 reports the rejection on the first read
 				conn.SetReadDeadline(time.Now().Add(10 * time.Second))
 				var answer [1]byte
 				_, err = conn.Read(answer[:])
 				conn.Close()
 			}
-			if op := (*net.OpError)(nil); !errors.As(err, &op) || op.Op != "remote error" { // how crypto/tls says: an alert
+			if op := (*net.OpError)(nil); !errors.As(err, &op) || op.Op != "remote error" { // crypto/tls reports alerts this way
 				t.Errorf("%s with %s: %v, want an alert", address, name, err)
 			}
 		}
 	}
 }
 
-// leaderKilled: the leader stops dead. Appends through the others go on, followers go on, nothing that was acknowledged
-// is lost and nothing is there twice.
+// leaderKilled stops the leader abruptly. Appends and followers must continue through the other members, without losing
+// or duplicating acknowledged entries.
 func leaderKilled(t *testing.T, logs []*Log, remote *Log) {
 	room := eventlogtest.Room()
 	var leader *Log
@@ -246,7 +246,7 @@ func leaderKilled(t *testing.T, logs []*Log, remote *Log) {
 	kept = append(kept, "before")
 
 	killed := time.Now()
-	leader.server().Server.HardStop() // no hand-over, and then every connection breaks
+	leader.server().Server.HardStop() // no leadership transfer; Close then breaks all connections
 	wg.Go(func() { leader.Close() })
 	for i, l := range others {
 		text := fmt.Sprint("after-", i)
@@ -269,10 +269,11 @@ func leaderKilled(t *testing.T, logs []*Log, remote *Log) {
 	}
 }
 
-// appendUntilKept does as control does: after an unknown outcome the same again, after a conflict it looks for its own.
+// appendUntilKept retries like package control: it repeats the append after an unknown outcome, and looks for its own
+// entry after a conflict.
 func appendUntilKept(t *testing.T, l eventlog.Log, room rotunda.RoomID, after eventlog.Position, text string) eventlog.Position {
 	t.Helper()
-	deadline := time.Now().Add(3 * time.Minute) // three members with the race detector, on a machine that does other things
+	deadline := time.Now().Add(3 * time.Minute) // allows for three members under the race detector on a busy machine
 	b := eventlog.Batch{After: after, Records: eventlogtest.Records(text)}
 	var err error
 	for time.Now().Before(deadline) {
@@ -292,7 +293,7 @@ func appendUntilKept(t *testing.T, l eventlog.Log, room rotunda.RoomID, after ev
 	return after
 }
 
-// One node keeps the log and serves the others, as in a mesh of two regions: same certificates, one port.
+// A standalone node serves the log to other nodes on one port with the same certificates, as in a two-region mesh.
 func TestAloneServesOthers(t *testing.T) {
 	a := newAuthority(t)
 	address := ports(t, 1)[0]
@@ -309,7 +310,7 @@ func TestAloneServesOthers(t *testing.T) {
 	eventlogtest.WantRead(t, remote, "shared", eventlog.Position{}, "a", "b")
 }
 
-// Other nodes ask all the time whether the log is well. The one that keeps it may close at any moment, and end as it means to.
+// The node that stores the log shuts down cleanly while other nodes are continuously checking its health.
 func TestClosesWhileAsked(t *testing.T) {
 	a := newAuthority(t)
 	address := ports(t, 1)[0]
@@ -344,7 +345,7 @@ func TestClosesWhileAsked(t *testing.T) {
 	}
 }
 
-// A member that listens and does not answer yet, as one does that starts at the same time, is nobody to compare with.
+// A member that listens but does not respond yet, as during a simultaneous start, does not count as serving.
 func TestOthersServe(t *testing.T) {
 	a := newAuthority(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -366,7 +367,7 @@ func TestOthersServe(t *testing.T) {
 			if err != nil {
 				return
 			}
-			_ = tls.Server(conn, config).Handshake() // the first who asked has gone
+			_ = tls.Server(conn, config).Handshake() // the first client has already disconnected
 			conn.Close()
 		}
 	}()
@@ -375,9 +376,9 @@ func TestOthersServe(t *testing.T) {
 	}
 }
 
-// A member starts while the others are away, says so, and takes appends once there is a majority.
+// A member that starts while the others are down logs that it is waiting, and accepts appends once there is a quorum.
 func TestMemberAloneWaits(t *testing.T) {
-	t.Parallel() // most of it is waiting
+	t.Parallel() // the test mostly waits
 	c := newCluster(t, 3)
 	var out said
 	c.configs[0].Logger = out.logger()

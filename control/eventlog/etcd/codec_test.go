@@ -18,7 +18,7 @@ func someSegment(tb testing.TB) eventlog.Segment {
 	return s
 }
 
-// The bytes in the store are what later versions have to read.
+// The stored formats must not change, because later versions have to read them.
 func TestFormatsAreGolden(t *testing.T) {
 	snapshot := encodeSnapshot(eventlog.NewSnapshot("r", eventlog.Position{Seq: 7, Hash: eventlog.Hash{1}}, []byte("state")))
 	if got, want := hex.EncodeToString(snapshot), "0100000000000000070100000000000000000000000000000000000000000000000000000000000000664c741d678aec17d1b963c4f04a2c1d1194039d6b28ed529c3cfbb857e425487374617465"; got != want {

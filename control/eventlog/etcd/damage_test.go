@@ -31,7 +31,7 @@ type known struct {
 	snapshots map[uint64]string
 }
 
-// plant makes rooms of several kinds and returns what they are.
+// plant creates rooms of several kinds and returns their expected contents.
 func plant(t *testing.T, l *Log) truth {
 	t.Helper()
 	out := truth{}
@@ -65,16 +65,16 @@ func plant(t *testing.T, l *Log) truth {
 	return out
 }
 
-// fate is what a reader made of damage.
+// fate classifies how corruption affected a reader.
 type fate int
 
 const (
-	harmless fate = iota // everything is as it was
-	named                // something was refused
-	silent               // something else was served
+	harmless fate = iota // all data was intact
+	named                // an error was reported
+	silent               // wrong data was returned
 )
 
-// look reads everything through a reader as followers do that know where the rooms ended, and as Verify does.
+// look reads all data through r, both like Verify and like a follower that knows each room's last position.
 func (tr truth) look(ctx context.Context, r eventlog.Reader) (fate, string) {
 	worst, why := harmless, ""
 	found := map[rotunda.RoomID]bool{}
@@ -95,7 +95,7 @@ func (tr truth) look(ctx context.Context, r eventlog.Reader) (fate, string) {
 	}
 	for room, k := range tr {
 		last := k.at[len(k.at)-1]
-		if _, _, err := r.Read(ctx, room, last, 1); err != nil { // the witness: this is where it was
+		if _, _, err := r.Read(ctx, room, last, 1); err != nil { // as with a checkpoint, the last known position must exist
 			note(named, "%v", err)
 		}
 		for from := len(k.at) - len(k.entries); from < len(k.at); from += 5 {
@@ -128,10 +128,10 @@ func (tr truth) look(ctx context.Context, r eventlog.Reader) (fate, string) {
 
 const damageSeed = 20261123
 
-// damage is a bit flipped in a file, or its end cut off.
+// damage is a bit flip or a truncation of a file.
 type damage struct {
 	at  int
-	bit byte // 0: the file ends at at
+	bit byte // 0 truncates the file at at
 }
 
 func (d damage) String() string {
@@ -141,7 +141,7 @@ func (d damage) String() string {
 	return fmt.Sprintf("byte %d ^ %02x", d.at, d.bit)
 }
 
-// damages draws n of them, a tenth of them cuts.
+// damages returns n random corruptions, a tenth of them truncations.
 func damages(random *rand.Rand, whole []byte, n int) []damage {
 	used := usedPart(whole)
 	out := make([]damage, n)
@@ -155,8 +155,8 @@ func damages(random *rand.Rand, whole []byte, n int) []damage {
 	return out
 }
 
-// Bits are flipped and ends cut off in the file of etcd's store: what is read then is what was there, or an error that
-// names the place. Nothing else is served, and nothing ends the process.
+// After bit flips and truncations of etcd's store file, reads return either the original data or an error that locates
+// the damage. They never return wrong data or crash the process.
 func TestDamagedFile(t *testing.T) {
 	rounds := 10_000
 	if os.Getenv("ROTUNDA_THOROUGH") == "" {
@@ -186,7 +186,8 @@ func TestDamagedFile(t *testing.T) {
 	}
 }
 
-// tryAll reads a file with each of the damages by itself, on all cores, and counts what became of them. sound is what it holds.
+// tryAll applies each corruption to the file separately, on all cores, and counts the outcomes. sound is the intact
+// content.
 func (tr truth) tryAll(t *testing.T, whole []byte, sound folder, all []damage) map[fate]int {
 	var next atomic.Int64
 	var mu sync.Mutex // guards count
@@ -211,7 +212,7 @@ func (tr truth) tryAll(t *testing.T, whole []byte, sound folder, all []damage) m
 	return count
 }
 
-// try damages b, reads it and puts it right again.
+// try corrupts b, reads it and then restores it.
 func (tr truth) try(ctx context.Context, b []byte, sound folder, d damage) (fate, string) {
 	cut := b
 	if d.bit == 0 {
@@ -236,7 +237,7 @@ func (r row) equal(o row) bool {
 	return r.key == o.key && r.changed == o.changed && bytes.Equal(r.value, o.value)
 }
 
-// usedPart lists the bytes of a file that are not in long runs of zeros.
+// usedPart returns the offsets in b that are outside long runs of zeros.
 func usedPart(b []byte) (out []int) {
 	for at := 0; at < len(b); at += 64 {
 		line := b[at:min(len(b), at+64)]
@@ -250,7 +251,8 @@ func usedPart(b []byte) (out []int) {
 	return out
 }
 
-// The same in the values of a store that runs: a bit flipped, an end cut off, a value of another key, no value.
+// This is like TestDamagedFile for the values of a running store, which are bit-flipped, truncated, replaced with
+// another key's or deleted.
 func TestDamagedValues(t *testing.T) {
 	rounds := 400
 	if os.Getenv("ROTUNDA_THOROUGH") == "" {
@@ -289,8 +291,8 @@ func TestDamagedValues(t *testing.T) {
 		if count[got]++; got == silent {
 			t.Errorf("seed %d, round %d, %s: %s", damageSeed, i, what, why)
 		}
-		// Without a base every position that a reader can have is still confirmed or refused; summaries have no hash. All else
-		// must be named.
+		// Summaries have no hash, and without a base every position that a reader can hold is still confirmed or rejected. All other damage must be
+		// reported.
 		if got == harmless && !strings.HasPrefix(what, summaryPrefix) && (value != nil || !strings.HasPrefix(what, basePrefix)) {
 			t.Errorf("seed %d, round %d, %s: not found", damageSeed, i, what)
 		}
@@ -298,10 +300,10 @@ func TestDamagedValues(t *testing.T) {
 	t.Logf("seed %d: of %d values %d were named, %d can do without", damageSeed, rounds, count[named], count[harmless])
 }
 
-// A store that etcd itself cannot start from is an error, not the end of the process and not an empty log. What it does start
-// from is read or refused as above.
+// A store that etcd cannot start from yields an error, not a crash or an empty log. If etcd does start, reads return
+// the original data or an error.
 func TestDamagedStart(t *testing.T) {
-	t.Parallel() // most of it is waiting
+	t.Parallel() // the test mostly waits
 	rounds := 12
 	if os.Getenv("ROTUNDA_THOROUGH") == "" {
 		rounds = 2
@@ -337,7 +339,7 @@ func TestDamagedStart(t *testing.T) {
 	}
 }
 
-// startDamaged starts an etcd in a process of its own and says what became of it.
+// startDamaged starts etcd in a child process and returns the outcome.
 func startDamaged(t *testing.T, dir string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)

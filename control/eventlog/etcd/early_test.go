@@ -11,12 +11,12 @@ import (
 	"rotunda/control/eventlog/eventlogtest"
 )
 
-// A member is killed so soon after its first start that its store names no members yet. It goes on from its write-ahead log, as the member that it was.
+// A member killed before its store lists any members recovers from its write-ahead log and keeps its identity.
 func TestKilledRightAfterTheFirstStart(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts several members")
 	}
-	t.Parallel() // most of it is waiting
+	t.Parallel() // the test mostly waits
 	c := newCluster(t, 3)
 	c.configs[2].batch = time.Hour
 	logs := c.open(t)
@@ -34,7 +34,7 @@ func TestKilledRightAfterTheFirstStart(t *testing.T) {
 	if err := logs[2].Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(store, early, 0o600); err != nil { // closing has written it, which a kill does not
+	if err := os.WriteFile(store, early, 0o600); err != nil { // undo the commit made by Close, which a kill would skip
 		t.Fatal(err)
 	}
 	if own, err := cfg.ownMembers(filepath.Join(cfg.DataDir, "etcd")); err != nil || len(own) > 0 {

@@ -29,11 +29,12 @@ import (
 	"rotunda/control/eventlog/eventlogtest"
 )
 
-// Nothing is left running. What net/http holds for members that were connected to each other ends some seconds after them.
+// TestMain checks for leaked goroutines. Those that net/http runs for connections between members exit a few seconds
+// after the members.
 func TestMain(m *testing.M) {
 	code := m.Run()
 	if os.Getenv("ROTUNDA_TEST_DIR") != "" {
-		os.Exit(code) // a child, which leaves a broken etcd behind
+		os.Exit(code) // a child process, which leaves a failed etcd running
 	}
 	err := goleak.Find()
 	for end := time.Now().Add(15 * time.Second); err != nil && time.Now().Before(end); {
@@ -46,7 +47,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// said collects what is logged.
+// said collects log output.
 type said struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
@@ -108,7 +109,7 @@ func TestAlone(t *testing.T) {
 	t.Run("Mend", func(t *testing.T) { eventlogtest.Mend(t, l, l.damage(t)) })
 }
 
-// damage writes what a change makes of a room past everything that this package checks.
+// damage returns a function that modifies a room's stored data, bypassing this package's checks.
 func (l *Log) damage(t *testing.T) eventlogtest.Damage {
 	return func(room rotunda.RoomID, change func(*eventlog.Stored)) {
 		t.Helper()
@@ -119,7 +120,7 @@ func (l *Log) damage(t *testing.T) eventlogtest.Damage {
 		before := s
 		before.Entries, before.Segments = slices.Clone(s.Entries), slices.Clone(s.Segments)
 		change(&s)
-		put := map[string][]byte{headKey(room): nil, baseKey(room): nil} // nil: no such key
+		put := map[string][]byte{headKey(room): nil, baseKey(room): nil} // nil deletes the key
 		for _, e := range before.Entries {
 			put[e.Key] = nil
 		}
@@ -174,7 +175,7 @@ func listening(t *testing.T) string {
 			continue
 		}
 		for lines := bufio.NewScanner(f); lines.Scan(); {
-			// sl, local, remote, state (0A: listen), …, the inode is the tenth
+			// Columns: sl, local, remote, state (0A is LISTEN), …; the tenth is the inode.
 			if col := strings.Fields(lines.Text()); len(col) > 9 && col[3] == "0A" && own["socket:["+col[9]+"]"] {
 				out = append(out, col[1])
 			}
@@ -184,7 +185,7 @@ func listening(t *testing.T) string {
 	return strings.Join(out, "\n")
 }
 
-// What was acknowledged is there after a restart, and followers go on where they were.
+// Acknowledged entries survive a restart, and followers resume from their positions.
 func TestRestart(t *testing.T) {
 	dir := t.TempDir()
 	room := eventlogtest.Room()
@@ -221,11 +222,11 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// A node that keeps the log alone has it again each time it starts, on a machine that has no time for it either.
+// A standalone log recovers on every restart, even on an overloaded machine.
 func TestRestartsWhileBusy(t *testing.T) {
 	cfg := Config{Name: "one", DataDir: t.TempDir()}
 	l := open(t, cfg)
-	for range 120 { // etcd drops what it has applied from memory after a hundred
+	for range 120 { // etcd drops applied entries from memory after 100
 		eventlogtest.MustAppend(t, l, eventlogtest.Room(), eventlog.Position{}, "a")
 	}
 	var enough atomic.Bool
@@ -246,7 +247,7 @@ func TestRestartsWhileBusy(t *testing.T) {
 	}
 }
 
-// Whatever is changed behind the log's back is found by who reads it, and never passed on.
+// tampered checks that readers detect data modified directly in etcd and never return it.
 func tampered(t *testing.T, l *Log) {
 	put := func(key string, value []byte) func(*testing.T) {
 		return func(t *testing.T) {
@@ -294,7 +295,7 @@ func tampered(t *testing.T, l *Log) {
 			three := eventlogtest.MustAppend(t, l, room, eventlog.Position{}, "a", "b", "c")
 			damage(t, room)(t)
 			_, _, whole := l.Read(t.Context(), room, eventlog.Position{}, eventlog.ReadMax)
-			if name == "rolled back" { // only who has seen more can know
+			if name == "rolled back" { // only a reader with a later position can detect this
 				_, _, whole = l.Read(t.Context(), room, three, eventlog.ReadMax)
 			}
 			if !errors.Is(whole, eventlog.ErrBroken) {
@@ -338,7 +339,7 @@ func tampered(t *testing.T, l *Log) {
 	})
 }
 
-// What etcd takes for the end of the process ends one goroutine, and is said.
+// A fatal error in etcd is logged and ends one goroutine instead of the process.
 func TestFatalIsNotTheEnd(t *testing.T) {
 	var out said
 	for _, fail := range []func(*zap.Logger){
@@ -364,7 +365,7 @@ func TestFatalIsNotTheEnd(t *testing.T) {
 	}
 }
 
-// What etcd says again and again is written once, and that the log is being closed is no error.
+// Repeated etcd messages are logged once, and shutdown is not logged as an error.
 func TestEtcdIsBrief(t *testing.T) {
 	var out said
 	l := zapTo(out.logger())
@@ -404,7 +405,7 @@ func TestConfigIsChecked(t *testing.T) {
 	}
 }
 
-// A remote log that is not there: errors that say so, within the caller's time, and no goroutine left.
+// An unreachable remote log returns descriptive errors within the caller's deadline and leaks no goroutines.
 func TestRemoteAway(t *testing.T) {
 	l := open(t, Config{Endpoints: []string{"http://127.0.0.1:9"}})
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
@@ -451,7 +452,7 @@ func FuzzDecodeEntry(f *testing.F) {
 	})
 }
 
-// What has changed since it was looked at is not mended over: the end of the chain, where it is folded, or the key itself.
+// A repair fails if the head, the base or the key itself has changed since it was read.
 func TestMendComparesAndSets(t *testing.T) {
 	l := open(t, Config{Name: "one", DataDir: t.TempDir()})
 	at := eventlogtest.Chain(t, l, "room", 20)
@@ -476,7 +477,7 @@ func TestMendComparesAndSets(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, key := range []string{entryKey("room", 18), segmentKey("room", 99)} { // one that is there, one that is not
+		for _, key := range []string{entryKey("room", 18), segmentKey("room", 99)} { // one existing key and one missing key
 			put := []change{{key, clientv3.OpPut(key, "mended"), 6}}
 			if err := l.change(t.Context(), "room", put, before); !errors.Is(err, eventlog.ErrConflict) {
 				t.Errorf("%s: %v, want ErrConflict", key, err)

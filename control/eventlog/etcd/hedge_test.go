@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// A server that hangs costs a reader hedgeAfter, however many others there are; one that answers in time is the only one asked.
+// A hung server delays a read by hedgeAfter, regardless of the number of servers. If the first responds in time, no
+// other is queried.
 func TestHedge(t *testing.T) {
 	hangs := func(ctx context.Context) (int, error) {
 		<-ctx.Done()
@@ -27,7 +28,7 @@ func TestHedge(t *testing.T) {
 		"in time":             {[]func(context.Context) (int, error){slow, hangs, hangs}, hedgeAfter / 2, 1, false},
 		"the first hangs":     {[]func(context.Context) (int, error){hangs, answers, hangs}, hedgeAfter, 2, false},
 		"two hang":            {[]func(context.Context) (int, error){hangs, hangs, answers}, 2 * hedgeAfter, 3, false},
-		"the first fails":     {[]func(context.Context) (int, error){fails, answers, answers}, 0, 1, true}, // asked again by who calls
+		"the first fails":     {[]func(context.Context) (int, error){fails, answers, answers}, 0, 1, true}, // the caller retries
 		"one hangs, one no":   {[]func(context.Context) (int, error){hangs, fails, answers}, 2 * hedgeAfter, 3, false},
 		"alone, there is one": {[]func(context.Context) (int, error){hangs}, askMax, 1, true},
 		"all hang":            {[]func(context.Context) (int, error){hangs, hangs, hangs}, askMax, 3, true},

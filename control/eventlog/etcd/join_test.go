@@ -17,13 +17,13 @@ import (
 	"rotunda/control/eventlog/eventlogtest"
 )
 
-// Two nodes have each kept a log alone, and are to keep one together. Rooms are never left out without a word: a log that has some refuses to
-// start, and says what to do. One that has none is set aside.
+// Two nodes with standalone logs form a cluster. Rooms are never dropped silently: a node whose log has rooms refuses
+// to start and explains what to do. A log without rooms is set aside.
 func TestTwoLogsBecomeOne(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts several members")
 	}
-	t.Parallel() // most of it is waiting
+	t.Parallel() // the test mostly waits
 	c := newCluster(t, 2)
 	one, two := c.configs[0], c.configs[1]
 	for _, cfg := range []Config{one, two} {
@@ -35,7 +35,7 @@ func TestTwoLogsBecomeOne(t *testing.T) {
 	}
 	first := open(t, one)
 	at := appendUntilKept(t, first, "r", eventlog.Position{}, "a")
-	far := two // the other one is slow to answer
+	far := two // its peer responds slowly
 	far.Peers = map[string]string{one.Name: "https://" + slowWayTo(t, one.ListenPeer), two.Name: two.Peers[two.Name]}
 	l, err := Open(t.Context(), far)
 	if err == nil {
@@ -44,19 +44,19 @@ func TestTwoLogsBecomeOne(t *testing.T) {
 	if !errors.Is(err, ErrOtherLog) || !strings.Contains(err.Error(), "stop node-0") || !strings.Contains(err.Error(), "empty "+two.DataDir) {
 		t.Errorf("a log with other rooms: %v", err)
 	}
-	if err := os.RemoveAll(two.DataDir); err != nil { // as it says
+	if err := os.RemoveAll(two.DataDir); err != nil { // as the error advises
 		t.Fatal(err)
 	}
-	alone := open(t, Config{Name: two.Name, DataDir: two.DataDir}) // and this one has none
+	alone := open(t, Config{Name: two.Name, DataDir: two.DataDir}) // this log has no rooms
 	if err := alone.Close(); err != nil {
 		t.Fatal(err)
 	}
-	two.Join = true // a node learns that from gossip
+	two.Join = true // normally learned through gossip
 	second := open(t, two)
 	at = appendUntilKept(t, second, "r", at, "b")
 	eventlogtest.WantRead(t, first, "r", at)
 
-	// It is taken out, and comes back later with the folder that it had.
+	// The node is removed and later returns with its old data directory.
 	waitUntilAllCount(t, first, 2)
 	eventually(t, "the second goes", func() error { return first.RemoveMember(t.Context(), two.Name) })
 	if err := second.Close(); err != nil {
@@ -67,7 +67,7 @@ func TestTwoLogsBecomeOne(t *testing.T) {
 	appendUntilKept(t, again, "r", at, "d")
 }
 
-// slowWayTo returns an address that leads to another one. Each connection waits there for longer than othersWithin.
+// slowWayTo returns the address of a proxy to address that delays each connection by more than othersWithin.
 func slowWayTo(t *testing.T, address string) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -89,12 +89,13 @@ func slowWayTo(t *testing.T, address string) string {
 	return l.Addr().String()
 }
 
-// A list that has shrunk before the others were taken out is refused: the node would wait for them for ever.
+// A node refuses to start if its peer list shrank before the other members were removed, because it would wait for them
+// forever.
 func TestTheListShrinksFirst(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts several members")
 	}
-	t.Parallel() // most of it is waiting
+	t.Parallel() // the test mostly waits
 	c := newCluster(t, 3)
 	for _, l := range c.open(t) {
 		if err := l.Close(); err != nil {
@@ -110,8 +111,8 @@ func TestTheListShrinksFirst(t *testing.T) {
 	}
 }
 
-// A member is removed while it is down, and starts with its old folder before any other member answers. It learns of its removal only when its
-// etcd runs: during Open, or afterwards. Both times it joins anew.
+// A member is removed while it is down, and restarts with its old data before any other member responds. It learns of
+// its removal only once etcd is running, during or after Open. In both cases it rejoins.
 func TestARemovedMemberStartsFirst(t *testing.T) {
 	t.Parallel()
 	for name, opensFirst := range map[string]bool{"while it opens": false, "after it has opened": true} {

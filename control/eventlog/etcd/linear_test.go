@@ -20,7 +20,7 @@ import (
 	"rotunda/control/eventlog/eventlogtest"
 )
 
-// try is what a client asked the log: to append one record after a position, or, without an id, where the chain ends.
+// try is a client's request: an append of one record after a position or, if id is empty, a read of the stream's head.
 type try struct {
 	after eventlog.Position
 	id    string
@@ -28,10 +28,10 @@ type try struct {
 
 type result struct {
 	unknown, conflict bool
-	end               eventlog.Position // what a look has shown
+	end               eventlog.Position // the result of a read
 }
 
-// register is a room's chain as one position that is compared and set.
+// register models a room's stream as a compare-and-set register that holds one position.
 func register(room string) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return eventlog.Position{} },
@@ -52,13 +52,13 @@ func register(room string) porcupine.Model {
 	}
 }
 
-// Clients at the three members of a cluster append and look while leaders are killed and started again: what they hear is
-// what one after the other would have heard of one chain.
+// Clients of a three-member cluster append and read while leaders are killed and restarted. The history must be
+// linearizable.
 func TestLinearizableWhileLeadersDie(t *testing.T) {
 	if testing.Short() {
 		t.Skip("kills members of a cluster")
 	}
-	t.Parallel() // most of it is waiting
+	t.Parallel() // the test mostly waits
 	kills := 2
 	if n, err := strconv.Atoi(os.Getenv("ROTUNDA_KILLS")); err == nil {
 		kills = n
@@ -95,13 +95,13 @@ func TestLinearizableWhileLeadersDie(t *testing.T) {
 				end, ok := head(t, l, room)
 				look.Output, look.Return = result{end: end}, time.Since(began).Nanoseconds()
 				if !ok {
-					continue // nobody answered, and nothing has happened
+					continue // the read failed and had no effect
 				}
 				in := try{after: end, id: fmt.Sprintf("%d-%d", client, i)}
 				op := porcupine.Operation{ClientId: client, Input: in, Call: time.Since(began).Nanoseconds()}
 				out, happened := tryAppend(t, l, room, in)
 				if op.Output, op.Return = out, time.Since(began).Nanoseconds(); out.unknown {
-					op.Return = math.MaxInt64 // it may happen at any time
+					op.Return = math.MaxInt64 // it may take effect at any later time
 				}
 				if happened && out == (result{}) {
 					appended.Add(1)
@@ -124,7 +124,7 @@ func TestLinearizableWhileLeadersDie(t *testing.T) {
 			if l.server().Server.Leader() != l.server().Server.MemberID() {
 				continue
 			}
-			l.server().Server.HardStop() // no hand-over: every connection breaks
+			l.server().Server.HardStop() // no leadership transfer; all connections break
 			l.Close()
 			again := open(t, c.configs[i])
 			mu.Lock()
@@ -133,7 +133,7 @@ func TestLinearizableWhileLeadersDie(t *testing.T) {
 			break
 		}
 	}
-	enough := max(20, appended.Load()+5) // some of them after the last kill
+	enough := max(20, appended.Load()+5) // require some appends after the last kill
 	eventually(t, "enough appends are kept", func() error {
 		if n := appended.Load(); n < enough {
 			return fmt.Errorf("%d of %d", n, enough)
@@ -173,7 +173,7 @@ func head(t *testing.T, l *Log, room rotunda.RoomID) (eventlog.Position, bool) {
 	return p, err == nil
 }
 
-// tryAppend appends once. happened is false where the log says that nothing has.
+// tryAppend makes one append attempt. happened is false if the log reports a definite failure.
 func tryAppend(t *testing.T, l *Log, room rotunda.RoomID, in try) (out result, happened bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
 	defer cancel()

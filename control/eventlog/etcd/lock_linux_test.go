@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// A folder can be opened again at once, even while a child that was started meanwhile still has the parent's files.
+// A data directory can be reopened immediately, even while a child process still holds the parent's descriptors.
 func TestUnlockedBesideAChild(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "lock")
 	unlock, err := lock(path)

@@ -13,7 +13,8 @@ import (
 	"rotunda/control/eventlog/eventlogtest"
 )
 
-// Hundreds of rooms are followed and let go of at the same moment, again and again, while others change: whoever follows one still is told.
+// Hundreds of followers repeatedly start and stop at once while other rooms change. A remaining follower still receives
+// its entries.
 func TestManyFollowersLeaveAtOnce(t *testing.T) {
 	l := open(t, Config{Name: "one", DataDir: t.TempDir()})
 	const rooms = 400

@@ -19,13 +19,13 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// One copy of three is damaged while its node is down. Whatever becomes of that node, it serves nothing else than what was there,
-// and says what is wrong where it is not well; the others go on. Removed, emptied and joined again it has the log from them.
+// One of three replicas is corrupted while its node is down. That node never serves wrong data and reports any failure,
+// and the others continue. After it is removed, wiped and rejoined, it replicates the log from them.
 func TestOneCopyDamaged(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts many members")
 	}
-	t.Parallel() // most of it is waiting
+	t.Parallel() // the test mostly waits
 	c := newCluster(t, 3)
 	logs := c.open(t)
 	tr := plant(t, logs[0])
@@ -49,7 +49,7 @@ func TestOneCopyDamaged(t *testing.T) {
 		if err := os.CopyFS(dir, os.DirFS(sound)); err != nil {
 			t.Fatal(err)
 		}
-		for _, folder := range []string{"etcd", "etcd/member", "etcd/member/snap", "etcd/member/wal"} { // etcd warns of others
+		for _, folder := range []string{"etcd", "etcd/member", "etcd/member/snap", "etcd/member/wal"} { // etcd warns about other permissions
 			if err := os.Chmod(filepath.Join(dir, folder), 0o700); err != nil {
 				t.Fatal(err)
 			}
@@ -67,11 +67,11 @@ func TestOneCopyDamaged(t *testing.T) {
 	c.replace(t, logs, tr, at)
 }
 
-// replace takes the third member out and lets it join again.
+// replace removes the third member and lets it rejoin.
 func (c *cluster) replace(t *testing.T, logs []*Log, tr truth, at eventlog.Position) {
 	t.Helper()
 	cfg := c.configs[2]
-	// A difference that is found while the member runs is an alarm, with which nobody takes appends, until it is removed.
+	// A mismatch found at run time raises an alarm, which blocks all appends until the member is removed.
 	members, err := logs[0].client().MemberList(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -107,14 +107,14 @@ func (c *cluster) replace(t *testing.T, logs []*Log, tr truth, at eventlog.Posit
 	appendUntilKept(t, again, "goes-on", at, "again")
 }
 
-// memberDamages are what is done to the folder of one member.
+// memberDamages lists ways to corrupt one member's data directory.
 var memberDamages = []struct {
 	name  string
-	named bool // it must not come up without saying anything
+	named bool // the damage must be reported
 	do    func(t *testing.T, dir string, random *rand.Rand)
 }{
 	{"a record in the store is another", true, func(t *testing.T, dir string, _ *rand.Rand) {
-		rewrite(t, dir, storeFile, func(b []byte) []byte { // an append of before, which the others have otherwise
+		rewrite(t, dir, storeFile, func(b []byte) []byte { // an earlier append now differs from the other replicas
 			return bytes.ReplaceAll(b, []byte("id-17"), []byte("id-71"))
 		})
 	}},
@@ -170,7 +170,7 @@ func rewrite(t *testing.T, dir, file string, change func([]byte) []byte) {
 	}
 }
 
-// startMember starts a member in a process of its own and says what became of it.
+// startMember starts a member in a child process and returns the outcome.
 func startMember(t *testing.T, cfg Config, named bool) string {
 	t.Helper()
 	order, err := json.Marshal(cfg)
@@ -224,7 +224,7 @@ func TestOneCopyDamagedChild(t *testing.T) {
 		got, why = max(got, named), fmt.Sprintf("%v; %s", err, why)
 	}
 	if got == named && !strings.Contains(why, "log broken") && !strings.Contains(out.String(), "level=ERROR") {
-		got = silent // it does not answer, and nothing says why
+		got = silent // it fails without reporting why
 	}
 	fmt.Printf("fate: %s: %s\n", [...]string{"harmless", "named", "silent"}[got], why)
 	fmt.Print(out.String())

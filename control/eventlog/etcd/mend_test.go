@@ -11,7 +11,7 @@ import (
 	"rotunda/control/room"
 )
 
-// A node that follows a room mends it in the etcd under it, as `rotunda verify --mend` has it do.
+// A node that follows a room repairs it in the underlying etcd, as for `rotunda verify --mend`.
 func TestNodeMends(t *testing.T) {
 	l := open(t, Config{Name: "one", DataDir: t.TempDir()})
 	c := control.New(control.Config{Log: l, Node: "one"})

@@ -22,7 +22,7 @@ import (
 	"rotunda/control/eventlog/eventlogtest"
 )
 
-// wantRooms verifies all rooms and compares where their chains end.
+// wantRooms verifies all rooms and compares their end positions with want.
 func wantRooms(t *testing.T, verify func(context.Context, func(eventlog.Report) error) error, want map[string]eventlog.Position) {
 	t.Helper()
 	got := map[string]eventlog.Position{}
@@ -46,15 +46,15 @@ func verifyDir(dir string) func(context.Context, func(eventlog.Report) error) er
 	return func(ctx context.Context, fn func(eventlog.Report) error) error { return VerifyDir(ctx, dir, fn) }
 }
 
-// A backup that is taken while the log goes on is whole, and what comes back from it are the same chains. The folder of a
-// stopped node verifies too.
+// A backup taken during appends is consistent and restores the same streams. The data directory of a stopped node also
+// passes verification.
 func TestBackupRestoreVerify(t *testing.T) {
 	dir := t.TempDir()
 	l := open(t, Config{Name: "one", DataDir: dir})
 	want := map[string]eventlog.Position{}
 	long := eventlogtest.Folded(t, l, "long", 700, 350, 600)
 	want["long"] = long[700]
-	for i := range headsMax + 10 { // more keys than one page has
+	for i := range headsMax + 10 { // more than one page of keys
 		room := fmt.Sprintf("room-%03d", i)
 		want[room] = eventlogtest.MustAppend(t, l, rotunda.RoomID(room), eventlog.Position{}, "a", "b")
 	}
@@ -62,7 +62,7 @@ func TestBackupRestoreVerify(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop, stopped := make(chan struct{}), make(chan struct{})
-	go func() { // it goes on meanwhile
+	go func() { // keep appending during the backup
 		defer close(stopped)
 		at := want["room-001"]
 		for i := 0; ; i++ {
@@ -108,7 +108,7 @@ func TestBackupRestoreVerify(t *testing.T) {
 			t.Errorf("restore of a backup that is %s: %v, want ErrBackup", name, err)
 		}
 	}
-	// What nodes have written on starting is no reason to refuse, and stays; room-002 plays its part.
+	// Streams that nodes write at startup are kept and do not block a restore. room-002 stands in for one.
 	own := eventlogtest.MustAppend(t, back, "room-002", eventlog.Position{}, "own")
 	if err := back.Restore(t.Context(), bytes.NewReader(backup.Bytes()), "room-003"); !errors.Is(err, ErrNotEmpty) {
 		t.Errorf("restore over another chain: %v, want ErrNotEmpty", err)
@@ -143,7 +143,7 @@ type slowly struct {
 
 func (s slowly) Write(b []byte) (int, error) { s.between(); return s.Writer.Write(b) }
 
-// A backup that is read so slowly that etcd drops the moment that it is of ends with an error.
+// A backup fails if it is consumed so slowly that etcd compacts its revision.
 func TestBackupIsTooSlow(t *testing.T) {
 	l := open(t, Config{Name: "one", DataDir: t.TempDir()})
 	for i := range headsMax + 1 { // more than one page
@@ -164,8 +164,8 @@ func TestBackupIsTooSlow(t *testing.T) {
 	}
 }
 
-// Nodes that still know a room put it back before the backup is restored: it stays as they have it, and so does a room that is younger. A restore
-// that ended half-way is done again.
+// Restore keeps rooms that nodes have already restored and rooms newer than the backup. An interrupted restore can be
+// repeated.
 func TestRestoreBesideWhatIsThere(t *testing.T) {
 	l := open(t, Config{Name: "one", DataDir: t.TempDir()})
 	want := map[string]eventlog.Position{}
@@ -193,7 +193,7 @@ func TestRestoreBesideWhatIsThere(t *testing.T) {
 	}
 }
 
-// A full store raises an alarm, and Ping says so before anybody's command fails.
+// A full store raises an alarm, which Ping reports before any user's command fails.
 func TestNoSpace(t *testing.T) {
 	l := open(t, Config{Name: "one", DataDir: t.TempDir(), space: 512 << 10})
 	if _, err := l.Ping(t.Context()); err != nil {
@@ -202,7 +202,7 @@ func TestNoSpace(t *testing.T) {
 	var at eventlog.Position
 	var err error
 	big := make([]byte, eventlog.DataMax)
-	for end := time.Now().Add(20 * time.Second); err == nil && time.Now().Before(end); { // etcd looks at the size that is on the disk
+	for end := time.Now().Add(20 * time.Second); err == nil && time.Now().Before(end); { // etcd checks the size on disk
 		at, err = l.Append(t.Context(), "r", eventlog.Batch{After: at, Records: []eventlog.Record{{ID: "x", Data: big}}})
 	}
 	if !errors.Is(err, eventlog.ErrUnavailable) {
@@ -216,7 +216,7 @@ func TestNoSpace(t *testing.T) {
 	}
 }
 
-// Asking for the log's health writes nothing but the log's id, once, whoever asks: every node does each second.
+// Ping writes only the log's ID, once, on any node. This matters because every node calls it every second.
 func TestPingWritesNothing(t *testing.T) {
 	a := newAuthority(t)
 	address := ports(t, 1)[0]
@@ -235,7 +235,7 @@ func TestPingWritesNothing(t *testing.T) {
 	if after := keeper.server().Server.CommittedIndex(); after != before {
 		t.Errorf("two pings have made %d entries of raft", after-before)
 	}
-	// And an alarm is known to both.
+	// Both nodes see an alarm.
 	alarm := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_ACTIVATE, MemberID: uint64(keeper.server().Server.MemberID()), Alarm: etcdserverpb.AlarmType_CORRUPT}
 	if _, err := keeper.server().Server.Alarm(t.Context(), alarm); err != nil {
 		t.Fatal(err)
@@ -247,8 +247,9 @@ func TestPingWritesNothing(t *testing.T) {
 	}
 }
 
-// A disk that fails while it is written to: nothing is acknowledged from then on, Ping says so, and the process goes on. What
-// was acknowledged is there after a restart. The process is another one, since an etcd without a disk does not end.
+// After a disk write fails, no append is acknowledged, Ping reports the failure and the process keeps running.
+// Acknowledged entries survive a restart. The test uses a child process, because etcd cannot shut down without its
+// disk.
 func TestDiskFails(t *testing.T) {
 	if _, err := os.Stat("/proc/self/fd"); err != nil {
 		t.Skip("no /proc here")
@@ -299,7 +300,7 @@ func TestDiskFailsChild(t *testing.T) {
 		return nil
 	})
 
-	// One of three: it leaves the log to the others, and its own decisions go on.
+	// In a three-member cluster, the node becomes a client of the others and its appends continue.
 	c := newCluster(t, 3)
 	logs := make([]*Log, len(c.configs))
 	var starting sync.WaitGroup
@@ -322,7 +323,7 @@ func TestDiskFailsChild(t *testing.T) {
 	eventlogtest.WantRead(t, logs[0], "r", at)
 }
 
-// breakWAL makes every write to the write-ahead log fail: its descriptors are replaced by one that is open for reading.
+// breakWAL makes all writes to the write-ahead log fail by replacing its descriptors with a read-only one.
 func breakWAL(t *testing.T, dir string) {
 	t.Helper()
 	null, err := os.Open(os.DevNull)
@@ -354,12 +355,12 @@ func breakWAL(t *testing.T, dir string) {
 	}
 }
 
-// A cluster grows by one, and shrinks, while it goes on.
+// A running cluster gains a member and then shrinks.
 func TestGrowAndShrink(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts four members")
 	}
-	t.Parallel() // most of it is waiting
+	t.Parallel() // the test mostly waits
 	c := newCluster(t, 3)
 	logs := c.open(t)
 	at := appendUntilKept(t, logs[0], "r", eventlog.Position{}, "three")
@@ -407,7 +408,7 @@ func TestGrowAndShrink(t *testing.T) {
 	eventlogtest.WantRead(t, logs[1], "r", at)
 }
 
-// eventually tries until it works.
+// eventually retries try until it succeeds, for up to a minute.
 func eventually(t *testing.T, what string, try func() error) {
 	t.Helper()
 	err := try()
@@ -419,7 +420,7 @@ func eventually(t *testing.T, what string, try func() error) {
 	}
 }
 
-// rereading calls before every time that its reader is read from another place.
+// rereading is a reader that calls before on every Seek.
 type rereading struct {
 	io.ReadSeeker
 	before func()
@@ -430,7 +431,8 @@ func (r rereading) Seek(offset int64, whence int) (int64, error) {
 	return r.ReadSeeker.Seek(offset, whence)
 }
 
-// A node begins a chain, as each does on its start, just after the restore has looked which chains are missing: it stays as the node has it.
+// A starting node creates a stream just after Restore has determined which streams are missing. The node's version is
+// kept.
 func TestRestoreWhileANodeStarts(t *testing.T) {
 	l := open(t, Config{Name: "one", DataDir: t.TempDir()})
 	talk := eventlogtest.MustAppend(t, l, "talk", eventlog.Position{}, "a", "b")
@@ -442,7 +444,7 @@ func TestRestoreWhileANodeStarts(t *testing.T) {
 	back := open(t, Config{Name: "two", DataDir: t.TempDir()})
 	read, own := 0, eventlog.Position{}
 	begin := func() {
-		if read++; read == 2 { // it was read once, to look
+		if read++; read == 2 { // the first pass only validates the backup
 			own = eventlogtest.MustAppend(t, back, "own", eventlog.Position{}, "new")
 		}
 	}
@@ -452,7 +454,7 @@ func TestRestoreWhileANodeStarts(t *testing.T) {
 	wantRooms(t, verifyLog(back), map[string]eventlog.Position{"own": own, "talk": talk})
 }
 
-// A node that knows a room puts it back while the backup is being restored, and the room goes on at once: what the backup says of its end is old.
+// A node restores a room during Restore and appends to it immediately, so the head in the backup is stale.
 func TestRestoreWhileANodePutsBack(t *testing.T) {
 	l := open(t, Config{Name: "one", DataDir: t.TempDir()})
 	end := eventlogtest.MustAppend(t, l, "talk", eventlog.Position{}, "a", "b")
@@ -464,7 +466,7 @@ func TestRestoreWhileANodePutsBack(t *testing.T) {
 	back := open(t, Config{Name: "two", DataDir: t.TempDir()})
 	meanwhile := func() {
 		if r, err := back.Mend(t.Context(), "talk", known, eventlogtest.Tens); err != nil || r.Head == nil {
-			return // the entries are not there yet, or it is done
+			return // the entries are not restored yet, or the repair is already done
 		}
 		end = eventlogtest.MustAppend(t, back, "talk", end, "c")
 	}

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// A client keeps its pace while the log is away, so it is back soon after a long outage. gRPC's own pauses spread eight tries over 34 s or more.
+// A client redials at a constant rate, so it reconnects quickly after a long outage. gRPC's default backoff would
+// spread eight attempts over 34 s or more.
 func TestAClientKeepsDialling(t *testing.T) {
 	t.Parallel()
 	server, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})

@@ -10,7 +10,7 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// A log that has grown to its limit takes appends again when what rooms no longer take was given back.
+// A log that has reached its quota accepts appends again after unused space is reclaimed.
 func TestCompact(t *testing.T) {
 	l := open(t, Config{Name: "one", DataDir: t.TempDir(), space: 4 << 20})
 	write := func(room int, n int) (at eventlog.Position, err error) {
@@ -23,7 +23,7 @@ func TestCompact(t *testing.T) {
 		return at, nil
 	}
 	var full error
-	stop := time.Now().Add(20 * time.Second) // etcd looks at the size that is on the disk
+	stop := time.Now().Add(20 * time.Second) // etcd checks the size on disk
 	for room := 0; full == nil; room++ {
 		if time.Now().After(stop) {
 			t.Fatal("the log never is at its limit")

@@ -10,8 +10,8 @@ import (
 	"rotunda/control/eventlog/eventlogtest"
 )
 
-// The disk of the node that keeps the log for others fills up: nobody's decisions are kept, wherever they are made, and everybody is told why,
-// until there is space.
+// When the disk of the node that stores the log fills up, appends from all nodes fail with the reason until there is
+// space again.
 func TestTheKeepersDiskIsFull(t *testing.T) {
 	a := newAuthority(t)
 	address := ports(t, 1)[0]
@@ -51,13 +51,13 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// A member that was cut off never applies its own removal. The others refuse it afterwards, and it becomes their client.
+// A partitioned member never applies its own removal. The others later reject it, and it becomes their client.
 func TestAMemberMissesItsRemoval(t *testing.T) {
 	t.Parallel()
 	logs := newCluster(t, 3).open(t)
 	at := appendUntilKept(t, logs[0], "r", eventlog.Position{}, "three")
 	removed := logs[2].server().Server
-	removed.PauseSending() // and receiving
+	removed.PauseSending() // also pauses receiving
 	eventually(t, "a member goes", func() error { return logs[0].RemoveMember(t.Context(), "node-2") })
 	eventually(t, "the removed member becomes a client", func() error {
 		if logs[2].server() != nil {

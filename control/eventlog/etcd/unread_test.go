@@ -10,7 +10,8 @@ import (
 	"go.uber.org/zap"
 )
 
-// The only member leads although etcd has dropped from memory what raft does not know yet to be applied. Any other member ends there.
+// A sole member becomes leader even if etcd has dropped entries that raft does not yet know are applied. Any other
+// member stops in that case.
 func TestAloneItLeadsWithoutWhatWasDropped(t *testing.T) {
 	for _, alone := range []bool{true, false} {
 		hook := endGoroutine{alone: alone}
@@ -33,7 +34,7 @@ func TestAloneItLeadsWithoutWhatWasDropped(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		node.Ready() // etcd applies what is in there, and drops the first of it
+		node.Ready() // etcd applies these entries and drops the first
 		node.ApplyConfChange(&raftpb.ConfChange{Type: raftpb.ConfChangeAddNode.Enum(), NodeId: &id})
 		if err := store.Compact(1); err != nil {
 			t.Fatal(err)
