@@ -17,7 +17,7 @@ import (
 	"rotunda/control/webhook/queue"
 )
 
-// What the first version wrote into the chain is read for ever: fact by fact, and as the snapshot that takes their place.
+// The stream written by the first version must remain readable, both as entries and as the snapshot that replaces them.
 func TestTheFirstVersionsChainOpens(t *testing.T) {
 	lines, err := os.ReadFile("testdata/chain.jsonl")
 	if err != nil {
@@ -75,7 +75,7 @@ func append1(t *testing.T, log eventlog.Log, at eventlog.Position, data []byte) 
 	return at
 }
 
-// opened is the state that a node reads from a log.
+// opened returns the state that a node loads from log.
 func opened(t *testing.T, log eventlog.Log) (state *queue.State) {
 	t.Helper()
 	s := newStore(log, time.Now, func() bool { return true }, func(err error) { t.Error(err) })
@@ -95,7 +95,8 @@ func opened(t *testing.T, log eventlog.Log) (state *queue.State) {
 	return state
 }
 
-// The chain does not grow with what is told: after foldEvery facts only the state is left, and everybody who follows goes on.
+// The stream does not grow with deliveries. After foldEvery entries it is compacted to a snapshot, and followers
+// continue.
 func TestTheChainStaysShort(t *testing.T) {
 	log := new(eventlog.Memory)
 	writer := newStore(log, time.Now, func() bool { return true }, func(err error) { t.Error(err) })

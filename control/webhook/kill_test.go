@@ -25,16 +25,16 @@ import (
 	"rotunda/control/webhook"
 )
 
-// The longer run: make kills.
+// For a longer run, use "make kills".
 var killEvents = flag.Int("kill.events", 3000, "TestNothingIsLostUnderKills goes on until so many events have happened")
 
 const (
 	killRooms = 20
-	// aheadMax is how many events happen at most of which the endpoint does not know yet. A log keeps some thousands of a room for it.
+	// aheadMax is the maximum number of undelivered events. The log retains several thousand per room for an endpoint.
 	aheadMax = 1000
 )
 
-// mortal is the log as one process sees it: nothing that the process writes after its death reaches it, and nobody reaches a log that is away.
+// mortal is one process's view of the log. Its writes fail after it is killed, and while the log is unavailable.
 type mortal struct {
 	eventlog.Log
 	dead atomic.Bool
@@ -53,7 +53,7 @@ func (m *mortal) Append(ctx context.Context, id rotunda.RoomID, b eventlog.Batch
 		return eventlog.Position{}, err
 	}
 	at, err := m.Log.Append(ctx, id, b)
-	if m.gone() != nil { // it is in the log, and nobody says so
+	if m.gone() != nil { // the write was applied, but the response is lost
 		return eventlog.Position{}, eventlog.ErrUnknown
 	}
 	return at, err
@@ -88,7 +88,7 @@ func (m *mortal) Ping(ctx context.Context) (string, error) {
 }
 
 func (m *mortal) PutSnapshot(ctx context.Context, id rotunda.RoomID, s eventlog.Snapshot) error {
-	return errors.Join(m.gone(), m.Log.PutSnapshot(ctx, id, s)) // a snapshot says nothing new: it does not matter whether it was still written
+	return errors.Join(m.gone(), m.Log.PutSnapshot(ctx, id, s)) // a snapshot adds no information, so a late write is harmless
 }
 
 func (m *mortal) Prune(ctx context.Context, id rotunda.RoomID, keep func(eventlog.Entry) bool) error {
@@ -98,13 +98,13 @@ func (m *mortal) Prune(ctx context.Context, id rotunda.RoomID, keep func(eventlo
 	return m.Log.Prune(ctx, id, keep)
 }
 
-// tally is an endpoint that counts. It takes each event of a room after the one before it, and those that it knows again.
+// tally is an endpoint that counts events. It requires each room's events in order and allows duplicates.
 type tally struct {
 	t      testing.TB
 	secret *standardwebhooks.Webhook
 
 	mu       sync.Mutex
-	known    map[string]uint64 // by room, the last one in order
+	known    map[string]uint64 // last in-order sequence number per room
 	all      int
 	repeated int
 	came     chan struct{} // capacity 1
@@ -113,7 +113,7 @@ type tally struct {
 func (y *tally) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	body, err := io.ReadAll(q.Body)
 	if err != nil {
-		return // its sender died while it sent
+		return // the sender was killed mid-request
 	}
 	var m struct {
 		Room, Type string
@@ -138,11 +138,11 @@ func (y *tally) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	}
 	select {
 	case y.came <- struct{}{}:
-	default: // there is a token
+	default: // a wakeup is already pending
 	}
 }
 
-// reach waits until the endpoint knows so many events.
+// reach waits until the endpoint has received the given number of events.
 func (y *tally) reach(events int) {
 	y.t.Helper()
 	late := time.After(patience)
@@ -162,8 +162,8 @@ func (y *tally) reach(events int) {
 	}
 }
 
-// Those who decide and those who send are killed at any moment, and the log is away now and then. Each event comes, in order, and what comes again
-// has the same id.
+// Nodes that write or deliver events are killed at random, and the log is intermittently unavailable. Every event
+// arrives in order, and duplicates have the same ID.
 func TestNothingIsLostUnderKills(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	if s, err := strconv.ParseUint(os.Getenv("ROTUNDA_SEED"), 10, 64); err == nil {

@@ -22,7 +22,7 @@ func TestEmptyLogStaysEmpty(t *testing.T) {
 		}{{"first", true}, {"second", false}} {
 			m.log = &eventlog.Memory{ID: c.log}
 			n := m.start("n1", r.target())
-			time.Sleep(time.Minute) // in a bubble
+			time.Sleep(time.Minute) // synctest's fake clock
 			n.stop()
 			if head, err := m.log.Head(t.Context(), webhook.Chain); err != nil || head.Seq > 0 != c.written {
 				t.Errorf("the %s log has %d webhook entries (%v)", c.log, head.Seq, err)

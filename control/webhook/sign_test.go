@@ -24,7 +24,7 @@ func secrets(t testing.TB, texts ...string) (out []Secret) {
 	return out
 }
 
-// Receivers that know the old secret or the new one accept a message while secrets change.
+// During a secret rotation, receivers can verify a message with either the old or the new secret.
 func TestSignaturesAreStandard(t *testing.T) {
 	older, newer := NewSecret(), NewSecret()
 	seed := strings.Repeat("k", ed25519.SeedSize)

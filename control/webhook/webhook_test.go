@@ -29,17 +29,17 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience is how long a test waits for the next thing that has to happen.
+// patience is the timeout for each expected step of a test.
 const patience = 30 * time.Second
 
 var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 
-// mesh is nodes that share a log.
+// mesh is a set of nodes that share a log.
 type mesh struct {
 	t       testing.TB
 	log     *eventlog.Memory
-	witness string                          // file of the next node's checkpoints; empty: none
-	seen    func(eventlog.Log) eventlog.Log // how the next node sees it; nil: as it is
+	witness string                          // checkpoint file for the next node; empty for none
+	seen    func(eventlog.Log) eventlog.Log // wraps the next node's log; may be nil
 
 	mu sync.Mutex
 	up map[rotunda.NodeID]bool
@@ -68,7 +68,7 @@ type node struct {
 	stop    func()
 }
 
-// start runs a node until stop, or the test ends.
+// start runs a node until stop is called or the test ends.
 func (m *mesh) start(id rotunda.NodeID, targets ...webhook.Target) *node {
 	var hooks *webhook.Hooks
 	var log eventlog.Log = m.log
@@ -108,7 +108,7 @@ func (n *node) create(t testing.TB) rotunda.RoomID {
 	return id
 }
 
-// edit makes one event in a room.
+// edit generates one event in a room.
 func (n *node) edit(t testing.TB, id rotunda.RoomID, i int) {
 	t.Helper()
 	title := fmt.Sprint("Tides ", i)
@@ -117,7 +117,7 @@ func (n *node) edit(t testing.TB, id rotunda.RoomID, i int) {
 	}
 }
 
-// receiver is an endpoint that checks what it gets.
+// receiver is an endpoint that validates the messages it receives.
 type receiver struct {
 	*httptest.Server
 	t      testing.TB
@@ -127,7 +127,7 @@ type receiver struct {
 	mu    sync.Mutex
 	seen  int
 	ids   map[string]bool
-	taken map[string][]uint64 // by room, in the order in which they came first
+	taken map[string][]uint64 // per room, in order of first arrival
 	types map[string]int
 	came  chan struct{} // capacity 1
 
@@ -182,7 +182,7 @@ func (r *receiver) target(events ...string) webhook.Target {
 	return webhook.Target{URL: r.URL, Events: events, Secrets: []webhook.Secret{secret}, Networks: loopback}
 }
 
-// want waits until a room's events up to seq have come, and wants each of them once, in order.
+// want waits for a room's events in the given range and checks that each was recorded once, in order.
 func (r *receiver) want(id rotunda.RoomID, from, to uint64) {
 	r.t.Helper()
 	late := time.After(patience)
@@ -202,14 +202,14 @@ func (r *receiver) want(id rotunda.RoomID, from, to uint64) {
 		}
 		select {
 		case <-r.came:
-			late = time.After(patience) // they go on coming, however slowly
+			late = time.After(patience) // reset the timeout while events keep arriving
 		case <-late:
 			r.t.Fatalf("room %s: got %v, want %d to %d", id, got, from, to)
 		}
 	}
 }
 
-// ready waits until a node sends to an endpoint.
+// ready waits until the endpoint has a sender.
 func (n *node) ready(t testing.TB, id string) webhook.Status {
 	t.Helper()
 	return n.until(t, id, func(s webhook.Status) bool { return s.Sender != "" })
@@ -265,7 +265,7 @@ func TestAnEndpointTakesSomeEvents(t *testing.T) {
 	})
 }
 
-// One that hangs holds up nobody else.
+// A hung endpoint does not delay the others.
 func TestAnEndpointThatHangsDelaysNoOther(t *testing.T) {
 	m, r := newMesh(t), receive(t, nil)
 	hangs := make(chan struct{})
@@ -294,7 +294,7 @@ func TestAnEndpointThatHangsDelaysNoOther(t *testing.T) {
 	n.stop()
 }
 
-// All nodes stop, things happen at one that knows no endpoints, and the first come back.
+// Events written by a node without endpoints, while all other nodes are down, are delivered after those restart.
 func TestTheLogRemembersWhereAnEndpointIs(t *testing.T) {
 	m, r := newMesh(t), receive(t, nil)
 	n := m.start("n1", r.target())
@@ -340,7 +340,7 @@ func TestPrivateAddressesAndRedirectsAreNotFollowed(t *testing.T) {
 	}
 }
 
-// While an endpoint is away more happens than a room's log usually keeps one by one.
+// An endpoint receives every event, even if it missed more than a room's log normally retains before compaction.
 func TestAnEndpointThatWasAwayGetsEverything(t *testing.T) {
 	m := newMesh(t)
 	var away atomic.Bool
@@ -375,7 +375,7 @@ func TestAnEndpointThatWasAwayGetsEverything(t *testing.T) {
 	}
 }
 
-// slow is a log whose list of rooms comes late to whoever has all the time.
+// slow is a log whose Watch blocks callers that have no deadline.
 type slow struct{ eventlog.Log }
 
 func (s slow) Watch(ctx context.Context, fn func(bool, []eventlog.Head) error) error {
@@ -386,7 +386,7 @@ func (s slow) Watch(ctx context.Context, fn func(bool, []eventlog.Head) error) e
 	return s.Log.Watch(ctx, fn)
 }
 
-// The log is put back from a backup: it counts anew, and has lost what came after. What happens from then on is told.
+// A restore from backup resets the revisions and loses later entries. Events after the restore are still delivered.
 func TestTheLogIsPutBack(t *testing.T) {
 	m, r := newMesh(t), receive(t, nil)
 	n := m.start("n1", r.target())
@@ -416,7 +416,7 @@ func TestTheLogIsPutBack(t *testing.T) {
 	r.want(a, 1, 3)
 }
 
-// An endpoint that was away when a room was erased is told of that, and not of what was said in it.
+// An endpoint that was down when a room was erased is notified of the erasure but receives none of the room's content.
 func TestErasedRoomsAreNotToldOf(t *testing.T) {
 	m := newMesh(t)
 	var away atomic.Bool
@@ -453,7 +453,7 @@ func TestErasedRoomsAreNotToldOf(t *testing.T) {
 	}
 }
 
-// 410 ends it; an operator begins again, and has a room told once more with the same ids.
+// Status 410 stops deliveries. An operator can resume them and replay a room with the same message IDs.
 func TestReplay(t *testing.T) {
 	m := newMesh(t)
 	r := receive(t, func(seen int) int {

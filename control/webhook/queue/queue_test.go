@@ -38,7 +38,7 @@ func TestRoomsDoNotWaitForEachOther(t *testing.T) {
 		t.Errorf("first %v and %v, want a after 0 and b after 4", a, b)
 	}
 	q.Add(Job{Room: "a", Want: 4})
-	wantIdle(t, q, start) // a room has one sender
+	wantIdle(t, q, start) // a room has at most one job in flight
 	q.Told(a, 3)
 	q.Put(start, a, false)
 	if again := take(t, q, start); again.Room != "a" || again.After != 3 || again.Want != 4 {
@@ -55,7 +55,7 @@ func TestAnEndpointThatIsAwayIsAskedNowAndThen(t *testing.T) {
 	for now.Before(at(time.Hour)) {
 		j := take(t, q, now)
 		if tries++; tries > 1 {
-			wantIdle(t, q, now) // one at a time, once it has failed
+			wantIdle(t, q, now) // only one job at a time after a failure
 		}
 		q.Answered(now, 0, j, Answer{})
 		q.Put(now, j, false)
@@ -69,7 +69,7 @@ func TestAnEndpointThatIsAwayIsAskedNowAndThen(t *testing.T) {
 	}
 	j := take(t, q, now)
 	q.Answered(now, 0, j, Answer{Status: 204})
-	take(t, q, now) // and the others do not rest any longer
+	take(t, q, now) // the other rooms' backoffs are cancelled too
 	take(t, q, now)
 }
 
@@ -152,7 +152,7 @@ func TestGoneEndsUntilSomebodyHurries(t *testing.T) {
 	take(t, q, start)
 }
 
-// restore is what a new sender makes of a lane, where lengths says how long the rooms were at a revision.
+// restore rebuilds a lane's queue as a new sender would. at returns a room's length at a revision.
 func restore(l Lane, at func(rotunda.RoomID, uint64) uint64, now map[rotunda.RoomID]uint64, revision uint64) *Queue {
 	q := NewQueue(l.UpTo)
 	for room, want := range now {
@@ -166,7 +166,8 @@ func restore(l Lane, at func(rotunda.RoomID, uint64) uint64, now map[rotunda.Roo
 	return q
 }
 
-// Senders die at any moment; the endpoint comes and goes. Each event arrives, and what comes first comes in order.
+// Senders die at random and the endpoint is intermittently down. Every event arrives, and first deliveries are in
+// order.
 func TestNothingIsLostWhenSendersDie(t *testing.T) {
 	for seed := range uint64(300) {
 		rnd := rand.New(rand.NewPCG(seed, 7))
@@ -174,7 +175,7 @@ func TestNothingIsLostWhenSendersDie(t *testing.T) {
 			room rotunda.RoomID
 			seq  uint64
 		}
-		var log []appended // the index is the revision less one
+		var log []appended // indexed by revision minus one
 		length := map[rotunda.RoomID]uint64{}
 		lengthAt := func(room rotunda.RoomID, revision uint64) (n uint64) {
 			for _, a := range log[:revision] {
@@ -198,7 +199,7 @@ func TestNothingIsLostWhenSendersDie(t *testing.T) {
 			}
 			for seq := j.After + 1; seq <= j.Want; seq++ {
 				arrived, answer := !away, Answer{Status: 200}
-				if away || rnd.IntN(10) == 0 { // it may have arrived all the same
+				if away || rnd.IntN(10) == 0 { // the message may have arrived despite the failure
 					answer, arrived = Answer{}, !away && rnd.IntN(2) == 0
 				}
 				if arrived {
@@ -233,7 +234,7 @@ func TestNothingIsLostWhenSendersDie(t *testing.T) {
 			now = latest(now, q.Timeout())
 		}
 		for room, n := range length {
-			var first []uint64 // without repetitions
+			var first []uint64 // duplicates removed
 			for _, seq := range got[room] {
 				if !slices.Contains(first, seq) {
 					first = append(first, seq)
