@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// batchInterval is the minimum time between two appends that contain only crowd commands.
+	// batchInterval is the minimum time between two appends that contain only crowd commands (raising or lowering a hand).
 	batchInterval = 25 * time.Millisecond
 	// crowdTimeout is how long a crowd command may wait while the log commits others. Thousands may be ahead of it.
 	crowdTimeout = 10 * time.Second

@@ -26,7 +26,7 @@ const (
 	forwardTimeout, forwardBackoff = 3 * time.Second, 10 * time.Second
 )
 
-// forwardRequest asks a room's home to commit crowd commands.
+// forwardRequest asks a room's home to commit crowd commands (raising or lowering a hand).
 type forwardRequest struct {
 	Version  int               `json:"v"`
 	Room     rotunda.RoomID    `json:"room"`

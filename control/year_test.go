@@ -117,7 +117,7 @@ func fillYear(t *testing.T, log *etcd.Log) {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		t.Fatal(err)
 	}
-	// Restore verifies the streams after writing them. The copies fail, because their hashes belong to other room IDs.
+	// Restore verifies the streams after writing them. ErrBroken is expected, because the copied hashes belong to other room IDs.
 	if err := log.Restore(t.Context(), file); err != nil && !errors.Is(err, eventlog.ErrBroken) {
 		t.Fatal(err)
 	}

@@ -58,8 +58,8 @@ func (p mediaAddresses) offeredTCP() (list []netip.AddrPort) {
 }
 
 // offered returns the ICE candidates of the media port, best first. Configured addresses take precedence. Otherwise it
-// offers the addresses of host, which also work behind a NAT, followed by the machine's own or the one that the port is
-// bound to. The machine's loopback address is offered only if there is no other.
+// offers the addresses that p.host resolves to, which also work behind a NAT, followed by the bound address, or by all
+// interface addresses for a wildcard bind. The loopback address is offered only if there is no other.
 func (p mediaAddresses) offered() []netip.AddrPort {
 	if len(p.advertise) > 0 {
 		return p.advertise

@@ -218,7 +218,7 @@ func TestLocalDropsDoNotMarkListenersLossy(t *testing.T) {
 	}
 }
 
-// slowSocket delivers a thousand batches, one per millisecond, and reports every fourth as a wait.
+// slowSocket delivers a thousand batches, one per millisecond, and reports that it had to wait for every fourth one.
 type slowSocket struct {
 	socket
 	calls int

@@ -48,7 +48,7 @@ type Lane struct {
 	Heard  time.Time      `json:"heard"` // the sender's last report, by its clock
 	Log    string         `json:"log"`   // the log that the revisions refer to
 	UpTo   uint64         `json:"upTo"`
-	// Rooms holds the progress of the rooms that are behind or ahead of UpTo.
+	// Rooms holds the delivery position of each room whose position differs from UpTo.
 	Rooms map[rotunda.RoomID]uint64 `json:"rooms,omitempty"`
 	Again map[rotunda.RoomID]uint64 `json:"again,omitempty"` // requested replays: the sequence number to resend after
 

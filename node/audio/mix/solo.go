@@ -76,7 +76,7 @@ type plainness struct {
 	stirred bool    // it was the latter
 }
 
-// see notes a packet and reports whether it is one that may be passed on.
+// see updates the statistics with a packet, and reports whether the packet can be forwarded without re-encoding.
 func (p *plainness) see(payload []byte, level uint8) bool {
 	info, err := packet.Parse(payload)
 	// The packets that Opus' DTX sends in a pause, one by one, are not to be taken for a voice.

@@ -160,7 +160,7 @@ func (b *Broadcast) next() {
 	close(g.turn.Swap(&turn{b.newest, make(chan struct{})}).over)
 }
 
-// publish makes a piece the newest. The caller holds b.mu.
+// publish appends a chunk of Ogg pages to the broadcast. The caller holds b.mu.
 func (b *Broadcast) publish(pages []byte, packets int) {
 	p := &piece{pages: pages, packets: packets, number: b.newest.number + 1}
 	b.newest.after = p

@@ -66,7 +66,7 @@ func (s Side) Invites(arrived time.Time) bool {
 }
 
 // Refuses reports whether a new microphone session of u must be refused: the node is isolated, and u speaks at a node that is
-// known to be running. Without this rule a speaker would move in circles when all nodes are isolated.
+// known to be running. Otherwise, when all nodes are isolated, they would redirect the speaker to each other indefinitely.
 func (s Side) Refuses(r Room, u rotunda.UserID) bool {
 	return s.Isolated && slices.ContainsFunc(r.Speakers, func(sp Speaker) bool { return sp.User == u && s.Running(sp.Node) })
 }
