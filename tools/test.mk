@@ -35,8 +35,9 @@ RACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list $(WHOLE) $(COMPUTING))")
 LONGEST := ./control/eventlog/etcd ./control ./control/api ./control/webhook ./cascade/link
 # These run in virtual time, so they can wait for an idle CPU.
 VIRTUAL := ./cascade
-# These tests in RACED count frames or events over a long time. They use the race detector only in `make thorough`.
-COUNTING := '^Test(PriceOfTwoWays|RegularWordKeepsLinks|Repair|RepairByAsking|RoomsHaveAnEnd|RoomsAreKept|AYearOfRoomsFits|MendingChanges|APlayerKeepsTime|NothingIsLostUnderKills|AnEndpointThatWasAwayGetsEverything)$$'
+# These tests in RACED count frames or events over a long time, or use real sockets in a VIRTUAL package. They run in the
+# timed lane, and use the race detector only in `make thorough`.
+COUNTING := '^Test(PriceOfTwoWays|RegularWordKeepsLinks|Repair|RepairByAsking|RoomsHaveAnEnd|RoomsAreKept|AYearOfRoomsFits|MendingChanges|APlayerKeepsTime|NothingIsLostUnderKills|AnEndpointThatWasAwayGetsEverything|RealSockets)$$'
 COUNTING_IN = $$(git grep -lE "$$(echo $(COUNTING) | sed 's/^^/^func /; s/$$$$/[(]/')" '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
 # The main path in a real browser: a host speaks on one node and is heard on another.
 MAIN_PATH := '^TestAHostSpeaksOnOneNodeAndIsHeardOnAnother$$'

@@ -86,7 +86,7 @@ func checkFeedRules(t *testing.T, text []byte) {
 		}
 	}
 	c := f.Channel
-	rule(f.Version == "version, title and description are present" && c.Title != "" && c.Description != "", "version, title and description are there", c)
+	rule(f.Version == "2.0" && c.Title != "" && c.Description != "", "version, title and description are there", c)
 	rule(!strings.ContainsAny(c.Description, "<&"), "the description reads the same as text and as HTML", c.Description)
 	rule(slices.Contains(c.Links, c.Picture.Link) && c.Picture.Title == c.Title, "the picture has the channel's title and link", c.Picture)
 	rule(regexp.MustCompile(`^[a-z]{2,3}(-[A-Za-z0-9]+)*$`).MatchString(c.Language), "the language is a code", c.Language)
@@ -94,12 +94,12 @@ func checkFeedRules(t *testing.T, text []byte) {
 	ids := map[string]bool{}
 	for _, i := range c.Items {
 		_, err := time.Parse(time.RFC1123Z, i.Date)
-		rule(err == nil && i.Title != "each episode has a title, a date, a length and a unique id" && i.GUID != "" && !ids[i.GUID] && i.Duration > 0, "each episode has a title, a date, a length and an id of its own", i)
+		rule(err == nil && i.Title != "" && i.GUID != "" && !ids[i.GUID] && i.Duration > 0, "each episode has a title, a date, a length and an id of its own", i)
 		ids[i.GUID] = true
 		rule(len(i.Sound) == 1, "an episode has one file", i.Sound)
 		for _, s := range i.Sound {
 			at, err := url.Parse(s.URL)
-			rule(err == nil && at.IsAbs() && s.Length > 0 && strings.HasPrefix(s.Type, "a file has an absolute URL, a size and a type"), "a file has a whole address, a size and a type", s)
+			rule(err == nil && at.IsAbs() && s.Length > 0 && strings.HasPrefix(s.Type, "audio/"), "a file has a whole address, a size and a type", s)
 		}
 		rule(slices.IsSortedFunc(i.Chapters, func(a, b chapterStart) int { return strings.Compare(a.Start, b.Start) }), "chapters come in order", i.Chapters)
 	}
