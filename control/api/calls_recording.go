@@ -214,7 +214,7 @@ func (a *API) recordingError(s *room.State, err error) error {
 	case !edition.Begins.IsZero() || !edition.Ends.IsZero():
 		return fmt.Errorf("%w: the trimmed recording has no audio", errNothingKept)
 	}
-	return fmt.Errorf("%w: no speaker who agreed to be recorded has spoken; each speaker agrees with PUT /v1/rooms/%s/recording/agreement", errNothingKept, s.ID)
+	return fmt.Errorf("%w: no speaker who agreed to be recorded has spoken, or all have withdrawn; speakers agree while the room is live with PUT /v1/rooms/%s/recording/agreement", errNothingKept, s.ID)
 }
 
 // accesses are the names of who may hear a recording.

@@ -61,6 +61,7 @@ func TestAPrivateRoom(t *testing.T) {
 	bob.sees("This room is not available")
 	until(t, "only Ada is left", func() bool { return listeners() == 1 })
 	ada.sees("There is no invitation link.")
+	until(t, "listen reports the lost access", func() bool { return listens.said("you no longer have access") })
 }
 
 // TestAnOlderNodeCannotServeAPrivateRoom replaces a node by the last release, as a rollback does.

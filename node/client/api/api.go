@@ -265,13 +265,16 @@ func RoomPath(id rotunda.RoomID, rest string) string { return "/v1/rooms/" + str
 // Link returns the room's address for people.
 func (c *Client) Link(id rotunda.RoomID) string { return c.Base + "/r/" + string(id) }
 
+// ErrPrivate means that a private room does not admit the caller, or does not exist. Nodes answer both cases in the same way.
+var ErrPrivate = errors.New("it is private")
+
 // Room fetches a room.
 func (c *Client) Room(ctx context.Context, id rotunda.RoomID) (v room.View, err error) {
 	err = c.Call(ctx, http.MethodGet, RoomPath(id, ""), nil, &v)
 	if Refused(err, http.StatusNotFound) {
 		err = fmt.Errorf("there is no room %s at %s", id, c.Base)
 		if id.Private() {
-			err = fmt.Errorf("%w, or it is private: use its invitation link in quotes, or a --token for it", err)
+			err = fmt.Errorf("%w, or %w: use an invitation link that has not been revoked, in quotes, or a --token for the room", err, ErrPrivate)
 		}
 	}
 	return v, err

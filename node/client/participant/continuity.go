@@ -38,7 +38,7 @@ func final(err error) bool {
 	var media *rtc.HTTPError
 	var refusal *api.Error
 	switch {
-	case errors.Is(err, errEnded), errors.Is(err, errRemoved):
+	case errors.Is(err, errEnded), errors.Is(err, errRemoved), errors.Is(err, api.ErrPrivate):
 		return true
 	case errors.As(err, &media):
 		return media.Status >= 400 && media.Status < 500

@@ -173,6 +173,8 @@ func (l *listener) whyDone(err error) error {
 		return nil
 	case errors.Is(err, errRemoved):
 		return err
+	case errors.Is(err, api.ErrPrivate):
+		return errors.New("you no longer have access to this private room: ask the host for a new invitation link")
 	}
 	return fmt.Errorf("%w: %w", errLost, err)
 }
