@@ -182,13 +182,35 @@ func (c *client) close(ctx context.Context) error {
 			err = c.http.Delete(ctx, c.resource)
 		}
 		if c.pc != nil {
-			err = errors.Join(err, c.pc.GracefulClose())
-			c.readers.wait()
+			err = errors.Join(err, c.closePeer())
 		}
 		c.http.Close()
 		c.lost()
 	})
 	return err
+}
+
+// closeMax bounds the wait for pion to close a connection.
+const closeMax = 10 * time.Second
+
+// closePeer closes the peer connection and waits for its readers. pion reports a connection before it accepts RTCP
+// streams, and deadlocks if RTCP and Close both arrive in between. Such a connection is abandoned after closeMax.
+func (c *client) closePeer() error {
+	closed := make(chan error, 1)
+	go func() {
+		err := c.pc.GracefulClose()
+		c.readers.wait()
+		closed <- err
+	}()
+	timeout := time.NewTimer(closeMax)
+	defer timeout.Stop()
+	select {
+	case err := <-closed:
+		return err
+	case <-timeout.C:
+		c.cfg.Logger.Debug("abandoned a peer connection that did not close")
+		return nil
+	}
 }
 
 // Why asks the node why it ended a session, and returns one of package whip's reasons, or "".
