@@ -96,7 +96,7 @@ func (p *page) plans(m *mesh, title string) (link string, at time.Time) {
 	p.open(m.urls[0] + "/?raw")
 	p.press("Start a room")
 	p.fill("What is it about?", title)
-	p.tick("later")
+	p.click(`//label[normalize-space(.)="later"]//input`, "later")
 	p.fill("Your name", "Ada")
 	at = time.Now().Add(24 * time.Hour)
 	p.beginsAt(at)

@@ -165,13 +165,22 @@ func (m *mesh) restart(t *testing.T, i int) {
 	m.restartAs(t, i, filepath.Join(root(t), "bin", "rotunda"))
 }
 
+// inherited is the environment before any test has changed it.
+var inherited = os.Environ()
+
+// isSuiteVariable reports whether an entry of the environment configures the test suite. A node would refuse it as an
+// unknown key. Variables that a test sets for its nodes are not among these.
+func isSuiteVariable(entry string) bool {
+	return strings.HasPrefix(entry, "ROTUNDA_") && slices.Contains(inherited, entry)
+}
+
 // restartAs is restart with another binary.
 func (m *mesh) restartAs(t *testing.T, i int, binary string) {
 	t.Helper()
 	until(t, "the old process has ended", func() bool { return m.ended(t, i) }) // until then it holds its ports and its data
 	config := filepath.Join(m.data, m.ids[i], "node.yaml")
 	node := exec.Command(binary, "node", "--config", config)
-	node.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ROTUNDA_") }) // the tests' own variables
+	node.Env = slices.DeleteFunc(os.Environ(), isSuiteVariable)
 	node.Stdout, node.Stderr = m.output, m.output
 	if err := node.Start(); err != nil {
 		t.Fatal(err)
