@@ -222,7 +222,9 @@ async function played(element: HTMLAudioElement, sound: Blob, pace: number, sign
 }
 
 async function setSink(element: HTMLAudioElement, device: string): Promise<void> {
-  if ("setSinkId" in element) await element.setSinkId(device); // Safari has none
+  if (!("setSinkId" in element)) return; // Safari
+  if (!hasSound(element)) element.srcObject = null; // Chromium refuses to switch an element that has an empty stream
+  await element.setSinkId(device);
 }
 
 function hasSound(element: HTMLAudioElement): boolean {
