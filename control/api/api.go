@@ -127,7 +127,7 @@ type API struct {
 	mux       *http.ServeMux
 	bodies    map[string]int         // pattern of a call → its longest body, where that is not bodyMax; never changed after New
 	purposes  map[string]purpose     // pattern of a call → the special-purpose token that it accepts; never changed after New
-	openapi   func() ([]byte, error) // the document, encoded when somebody asks first
+	openapi   func() ([]byte, error) // the document, encoded on the first request
 }
 
 // New checks the configuration, reporting every problem at once, and makes an API.

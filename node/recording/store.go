@@ -130,7 +130,7 @@ type Store struct {
 	failing   bool                      // see Stats.BucketFailing
 }
 
-// status is what the Store remembers about a room's directory while it runs.
+// status holds the in-memory state of a room's directory.
 type status struct {
 	version         string // Config.Version at the last comparison
 	unknown         bool

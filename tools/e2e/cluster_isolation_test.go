@@ -58,7 +58,7 @@ func (m *mesh) readiness(t *testing.T, i int) (int, string) {
 // redirected, and the listeners of the other nodes notice nothing.
 func TestAnIsolatedNodeGivesUpItsListeners(t *testing.T) {
 	if os.Getenv("ROTUNDA_URLS") != "" {
-		t.Skip("a mesh that ran already is not cut")
+		t.Skip("cannot partition the external mesh in ROTUNDA_URLS")
 	}
 	trials(t, func(t *testing.T, r *trial) {
 		m := startIslands(t)
@@ -117,7 +117,7 @@ func standbyIsIsolated(t *testing.T, r *trial, m *islands, name string, fault fu
 // that everyone hears the host again.
 func TestAnIsolatedHostMoves(t *testing.T) {
 	if os.Getenv("ROTUNDA_URLS") != "" {
-		t.Skip("a mesh that ran already is not cut")
+		t.Skip("cannot partition the external mesh in ROTUNDA_URLS")
 	}
 	trials(t, isolatedHostMoves)
 }

@@ -206,7 +206,7 @@ func (c *caller) chorus(room string) *chorus {
 // hear all, and there is one home, without anybody's help.
 func TestTheMeshIsCutInTwo(t *testing.T) {
 	if os.Getenv("ROTUNDA_URLS") != "" {
-		t.Skip("a mesh that ran already is not cut")
+		t.Skip("cannot partition the external mesh in ROTUNDA_URLS")
 	}
 	trials(t, cutInTwo)
 }

@@ -12,7 +12,7 @@ import (
 // silentMax is how long a sender on a live node may go without reporting before another node replaces it.
 const silentMax = 3 * time.Minute
 
-// StaleAfter is how long an inactive lane is kept. After that, its endpoint is assumed to be in no configuration.
+// StaleAfter is how long an inactive lane is kept. After that, its endpoint counts as removed from every configuration.
 const StaleAfter = 10 * 24 * time.Hour
 
 // EndpointsMax is the maximum number of endpoints created through the API.
