@@ -165,14 +165,18 @@ func TestOwnerOf(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	local := c.LocalAddr().(*net.TCPAddr).AddrPort()
-	if got := ownerOf(local, []int{0, 1, os.Getpid()}); got != os.Getpid() {
+	local, remote := c.LocalAddr().(*net.TCPAddr).AddrPort(), c.RemoteAddr().(*net.TCPAddr).AddrPort()
+	other := netip.MustParseAddrPort("127.0.0.1:1")
+	if got := ownerOf(local, other, []int{os.Getpid()}); got != 0 {
+		t.Errorf("ownerOf = %d for the same local port and another server, want 0", got)
+	}
+	if got := ownerOf(local, remote, []int{0, 1, os.Getpid()}); got != os.Getpid() {
 		t.Errorf("ownerOf = %d, want %d", got, os.Getpid())
 	}
-	if got := ownerOf(local, []int{0, os.Getppid()}); got == os.Getpid() {
+	if got := ownerOf(local, remote, []int{0, os.Getppid()}); got == os.Getpid() {
 		t.Errorf("found process %d, which was not asked about", got)
 	}
-	if got := ownerOf(netip.MustParseAddrPort("127.0.0.1:1"), []int{os.Getpid()}); got != 0 {
+	if got := ownerOf(other, remote, []int{os.Getpid()}); got != 0 {
 		t.Errorf("a socket that is not there belongs to %d", got)
 	}
 }

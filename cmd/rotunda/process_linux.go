@@ -21,9 +21,16 @@ func childAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 
-// ownerOf returns which of the processes has the loopback TCP socket with that local address, 0 for none.
-func ownerOf(local netip.AddrPort, pids []int) int {
-	return holderOf(socketInode("tcp", tcpName(local)), pids)
+// ownerOf returns the process among pids that owns the IPv4 TCP connection from local to remote, or 0.
+// Both addresses are needed, because connections to different servers can share a local port.
+func ownerOf(local, remote netip.AddrPort, pids []int) int {
+	// The kernel lists sockets a page at a time, and can skip one while others are being closed.
+	for range 5 {
+		if inode := socketInode("tcp", local, remote); inode != "" {
+			return holderOf(inode, pids)
+		}
+	}
+	return 0
 }
 
 // listenerOf returns which process of this machine serves that TCP address, 0 where none does or it cannot be seen.
@@ -44,7 +51,11 @@ func listenerOf(at netip.AddrPort) int {
 		table string
 		at    netip.AddrPort
 	}{{"tcp", at}, {"tcp", any4}, {"tcp6", mapped}, {"tcp6", any6}} {
-		if pid := holderOf(socketInode(name.table, tcpName(name.at)), pids); pid != 0 {
+		noPeer := netip.AddrPortFrom(any6.Addr(), 0)
+		if name.at.Addr().Is4() {
+			noPeer = netip.AddrPortFrom(any4.Addr(), 0)
+		}
+		if pid := holderOf(socketInode(name.table, name.at, noPeer), pids); pid != 0 {
 			return pid
 		}
 	}
@@ -83,21 +94,20 @@ func tcpName(a netip.AddrPort) string {
 	return name.String()
 }
 
-// socketInode finds a socket in one of the kernel's tables (proc(5), /proc/net/tcp) by its local address, "" where it is
-// not. One that listens comes before the connections made of it.
-func socketInode(table, local string) (inode string) {
+// socketInode returns the inode of the socket with the given addresses in a table under /proc/net, or "" if there is
+// none. The remote address of a listening socket is all zeros.
+func socketInode(table string, local, remote netip.AddrPort) string {
 	f, err := os.Open("/proc/net/" + table)
 	if err != nil {
 		return ""
 	}
 	defer f.Close()
+	from, to := tcpName(local), tcpName(remote)
 	lines := bufio.NewScanner(f)
 	for lines.Scan() {
-		if columns := strings.Fields(lines.Text()); len(columns) > 9 && columns[1] == local {
-			if inode = columns[9]; columns[3] == "0A" { // TCP_LISTEN
-				return inode
-			}
+		if columns := strings.Fields(lines.Text()); len(columns) > 9 && columns[1] == from && columns[2] == to {
+			return columns[9]
 		}
 	}
-	return inode
+	return ""
 }

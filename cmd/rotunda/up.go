@@ -306,7 +306,6 @@ func (r *runner) delays() (all []placedDelay, err error) {
 		}
 	}()
 	for i := range m.control() {
-		from := func(client netip.AddrPort) time.Duration { return r.distance(client, i) }
 		for _, port := range []struct{ front, behind int }{
 			{m.ports[i].Peer, m.ports[i].PeerBehind}, {m.ports[i].Client, m.ports[i].ClientBehind},
 		} {
@@ -314,6 +313,8 @@ func (r *runner) delays() (all []placedDelay, err error) {
 			if err != nil {
 				return all, err
 			}
+			front := l.Addr().(*net.TCPAddr).AddrPort()
+			from := func(client netip.AddrPort) time.Duration { return r.distance(client, front, i) }
 			all = append(all, placedDelay{delay{address(loopback, port.behind), from}, l})
 		}
 	}
@@ -329,12 +330,12 @@ func closeAll[C io.Closer](all []C) {
 // Close closes the delay's socket.
 func (d placedDelay) Close() error { return d.listener.Close() }
 
-// distance is the one-way delay from whoever has that socket to node i.
-func (r *runner) distance(client netip.AddrPort, i int) time.Duration {
+// distance returns the one-way delay to node i from the node that owns the connection from client to server.
+func (r *runner) distance(client, server netip.AddrPort, i int) time.Duration {
 	r.mu.Lock()
 	pids := slices.Clone(r.pids)
 	r.mu.Unlock()
-	owner := ownerOf(client, pids)
+	owner := ownerOf(client, server, pids)
 	from := slices.Index(pids, owner)
 	if owner == 0 || from < 0 { // none of our nodes: not ours to delay
 		return 0
