@@ -1,0 +1,24 @@
+// Package timing separates assertions about wall-clock speed from the other assertions of a test.
+//
+// Such assertions hold only on an idle machine. `make test-timing` enforces them. The other suites run the same tests
+// and only log a missed bound.
+package timing
+
+import (
+	"os"
+	"testing"
+)
+
+// Enforced reports whether a missed wall-clock bound fails the test. `make test-timing` sets ROTUNDA_TIMING=1.
+func Enforced() bool { return os.Getenv("ROTUNDA_TIMING") == "1" }
+
+// Errorf reports a missed wall-clock bound: a latency, a rate, or frames that were lost or late in real time.
+// It fails the test if bounds are enforced, and logs the message otherwise.
+func Errorf(t testing.TB, format string, args ...any) {
+	t.Helper()
+	if Enforced() {
+		t.Errorf(format, args...)
+		return
+	}
+	t.Logf("not enforced without ROTUNDA_TIMING=1: "+format, args...)
+}
