@@ -11,12 +11,12 @@ import (
 	"rotunda"
 )
 
-// previousBinary is the release before this one.
-func previousBinary(t *testing.T) string {
+// releaseBinary returns the path of the binary of an earlier release.
+func releaseBinary(t *testing.T, release string) string {
 	t.Helper()
-	binary := filepath.Join(root(t), "bin", "rotunda-previous")
+	binary := filepath.Join(root(t), "bin", "rotunda-"+release)
 	if _, err := os.Stat(binary); err != nil {
-		t.Fatalf("the previous release is missing: run `make bin/rotunda-previous` first (%v)", err)
+		t.Fatalf("release %s is missing: run `make bin/rotunda-%s` first (%v)", release, release, err)
 	}
 	return binary
 }
@@ -31,15 +31,21 @@ func (m *mesh) terminate(t *testing.T, i int) {
 	until(t, "the node has ended", func() bool { return m.ended(t, i) })
 }
 
-// TestRollingUpgrade replaces the nodes of a mesh of the previous release one by one, while somebody speaks and others listen at
-// nodes old and new, and drains and restarts nodes of the new release in five rounds, with ROTUNDA_THOROUGH in ten.
-func TestRollingUpgrade(t *testing.T) { trials(t, rollingUpgrade) }
+// TestRollingUpgrade upgrades a mesh from each earlier release, one node at a time, while a speaker is heard on old and
+// new nodes. It drains and restarts upgraded nodes five times, or ten times with ROTUNDA_THOROUGH.
+func TestRollingUpgrade(t *testing.T) {
+	for _, release := range []string{"c6622a6", "97ac4c2"} {
+		t.Run("from "+release, func(t *testing.T) {
+			trials(t, func(t *testing.T, r *trial) { rollingUpgrade(t, r, release) })
+		})
+	}
+}
 
-func rollingUpgrade(t *testing.T, r *trial) {
+func rollingUpgrade(t *testing.T, r *trial, release string) {
 	if os.Getenv("ROTUNDA_URLS") != "" {
 		t.Skip("nodes of a mesh that ran already are not stopped")
 	}
-	mesh := startMeshOf(t, previousBinary(t), regions)
+	mesh := startMeshOf(t, releaseBinary(t, release), regions)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	room := ada.room("Under load")
 	terminal(t, "speak", mesh.urls[0]+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "300s")
@@ -99,10 +105,10 @@ func rollingUpgrade(t *testing.T, r *trial) {
 		}
 	}
 	for i := range withOldHome {
-		drained(2-i%2, 1+i%2) // the old one knows no such order
+		drained(2-i%2, 1+i%2) // 97ac4c2 has no drain command
 	}
 
-	// The home itself, which is old and cannot be drained: the speaker comes back elsewhere.
+	// The old home is stopped without a drain, and the speaker reconnects to another node.
 	across := listen(2, 14)
 	mesh.terminate(t, 0)
 	mesh.restart(t, 0)
