@@ -41,8 +41,8 @@ COUNTING := '^Test(PriceOfTwoWays|RegularWordKeepsLinks|Repair|RepairByAsking|Ro
 COUNTING_IN = $$(git grep -lE "$$(echo $(COUNTING) | sed 's/^^/^func /; s/$$$$/[(]/')" '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
 # The main path in a real browser: a host speaks on one node and is heard on another.
 MAIN_PATH := '^TestAHostSpeaksOnOneNodeAndIsHeardOnAnother$$'
-# Binaries of earlier releases, for the upgrade tests.
-RELEASES := bin/rotunda-previous bin/rotunda-c6622a6
+# Binaries of earlier releases for the upgrade tests, oldest first. Add every release here and to TestRollingUpgrade.
+RELEASES := bin/rotunda-97ac4c2 bin/rotunda-c6622a6
 
 # `make check` tests the packages that differ from SINCE: by default the uncommitted work, or else the last commit.
 SINCE ?= $(if $(shell git status --porcelain),HEAD,HEAD~)
@@ -164,13 +164,13 @@ test-deploy: $(WEB_CHECKED) packages
 	@systemd-analyze security --offline=true --threshold=20 deploy/systemd/rotunda.service 2>&1 | tail -1
 	cd tools/deploy && $(GO) test -vet=off -count=1 -timeout 30m ./...
 
-# The tests that assert a latency or a gap in wall-clock time. The other suites run them too. tools/e2e lists its own
-# in the variable `measuring`.
-TIMING := '^Test(Delay|HandsGoUpAtOnce|AnEndpointThatHangsDelaysNoOther|StoriesAlone|LogAway|WebhooksOfAMesh|ReactionsCostNoAudio|EverybodyHears|SeekLatency)$$'
-TIMING_IN := ./cmd/rotunda ./control ./control/webhook ./node ./node/client/bench ./node/recording
-TIMING_E2E = $(shell sed -n '/^var measuring = /,/^}/p' tools/e2e/*_test.go | grep -oE 'Test[A-Za-z0-9_]+' | paste -sd '|' -)
-test-timing: $(E2E_NEEDS) compiled-plain ## Run the tests that assert latencies; use an idle machine
-	tools/apart $(TIMED) -count=1 -p 1 -run $(TIMING) $(TIMING_IN)
+# Runs the tests that use internal/timing, one package at a time, and enforces their wall-clock bounds. tools/e2e lists
+# its own in the variables `measuring` and `timed`.
+TIMING_IN = $(shell git grep -l '"rotunda/internal/timing"' -- '*_test.go' ':!tools' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
+TIMING_E2E = $(shell sed -nE '/^var (measuring|timed) = /,/}$$/p' tools/e2e/*_test.go | grep -oE 'Test[A-Za-z0-9_]+' | paste -sd '|' -)
+test-timing: export ROTUNDA_TIMING = 1
+test-timing: $(E2E_NEEDS) compiled-plain ## Check the promises in milliseconds; use an idle machine
+	tools/apart $(TIMED) -count=1 -p 1 $(TIMING_IN)
 	cd tools && $(E2E) -run '^($(or $(TIMING_E2E),$(error tools/e2e has no list named measuring)))$$' ./e2e
 
 thorough: ## Run all Go tests with the race detector, more random cases and more fault timings (hours)
@@ -201,12 +201,12 @@ test-seaweedfs: ## Run the object storage tests against SeaweedFS, with and with
 	@$(GO) test -vet=off -c -o bin/recordings.test ./node/recording
 	cd node/recording && PATH='$(SEAWEEDFS)/bin':"$$PATH" ../../tools/apart ../../tools/seaweedfs ../../bin/recordings.test -test.v -test.run '^TestBucket'
 
-# The previous release, built without its web client, for the rolling upgrade test. Update it with every release.
-PREVIOUS := 97ac4c29c55b607629dc47a85ecd57f04901f5ed
-bin/rotunda-c6622a6: PREVIOUS := c6622a6973ef
-$(RELEASES): Makefile
-	@git cat-file -e $(PREVIOUS) || { echo "The previous release is built from the history: run git fetch --unshallow."; exit 1; }
-	@d=$$(mktemp -d); trap 'rm -r $$d' EXIT; git archive $(PREVIOUS) | tar -x -C $$d && $(GO) build -C $$d -ldflags '-s -w' -o '$(CURDIR)/$@' ./cmd/rotunda
+# An earlier release is built from its commit, without its web client.
+$(RELEASES): bin/rotunda-%:
+	@git cat-file -e $* || { echo "Earlier releases are built from the history: run git fetch --unshallow."; exit 1; }
+	@d=$$(mktemp -d); trap 'rm -r $$d' EXIT; git archive $* | tar -x -C $$d && $(GO) build -C $$d -ldflags '-s -w' -o '$(CURDIR)/$@' ./cmd/rotunda
+bin/rotunda-previous: $(lastword $(RELEASES))
+	cp $< $@
 
 # Third-party WebRTC stacks and WHEP players that tools/e2e tests against.
 interop: tools/interop/node_modules/.package-lock.json

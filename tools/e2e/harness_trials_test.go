@@ -8,24 +8,29 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/timing"
 	"rotunda/node/client/bench/stall"
 )
 
-// trialsMax is how often what has to keep to a time is tried, where the machine itself stands still meanwhile.
-const trialsMax = 5
+const (
+	// trialsMax is the maximum number of attempts of a timed scenario on a machine that stalls.
+	trialsMax = 5
+	// brokenBy is the excess over a bound that fails a test even when timing is not enforced. A slow machine does not explain it.
+	brokenBy = 2 * time.Second
+)
 
-// trial is one try. What keeps to no bound is noted, and fails the test unless it may have been the machine.
+// trial is one attempt of a timed scenario. It collects the bounds that were missed.
 type trial struct {
 	late    []string
-	excess  time.Duration // the most by which a bound was passed
+	excess  time.Duration // the largest amount by which a bound was exceeded
 	starved time.Duration // see listening
 	machine *stall.Watch
 }
 
-// stood returns the longest time that the machine has stood still within two seconds of this try.
+// stood returns the longest time that the machine stalled in any two seconds of this attempt.
 func (r *trial) stood() time.Duration { return max(r.machine.Worst(), r.starved) }
 
-// within notes whether something took no longer than it may, and prints it as `name value target`.
+// within records a miss if took exceeds most. It prints the result as `name value target`.
 func (r *trial) within(name string, took, most time.Duration) {
 	fmt.Printf("%s_ms %d %d\n", name, took.Milliseconds(), most.Milliseconds())
 	if took > most {
@@ -33,13 +38,13 @@ func (r *trial) within(name string, took, most time.Duration) {
 	}
 }
 
-// miss notes that something is not as it should be, for which the machine would have had to stand still so long.
+// miss records a missed bound. excess is how long a stall of the machine would have to be to explain it.
 func (r *trial) miss(excess time.Duration, format string, args ...any) {
 	r.late = append(r.late, fmt.Sprintf(format, args...))
 	r.excess = max(r.excess, excess)
 }
 
-// complete notes whether no packet is missing; each stands for its sound.
+// complete records a miss if any packet is missing. each is the duration of one packet.
 func (r *trial) complete(name string, missing, expected int, each time.Duration) {
 	fmt.Printf("%s_missing_of_%d %d 0\n", name, expected, missing)
 	if missing > 0 {
@@ -47,7 +52,7 @@ func (r *trial) complete(name string, missing, expected int, each time.Duration)
 	}
 }
 
-// whole notes whether a listener missed no packet. It fails the test if they listened to fewer than least.
+// whole records a miss if a listener lost a packet. It fails the test if fewer than least packets were due.
 func (r *trial) whole(t *testing.T, name string, h listened, least int) {
 	t.Helper()
 	r.complete(name, h.Missing, h.Expected, rotunda.FrameDuration)
@@ -68,14 +73,15 @@ func (h listened) gap() time.Duration {
 	return time.Duration(h.LongestGapMS * float64(time.Millisecond))
 }
 
-// heard notes what is missing of what was heard, and its longest silence.
+// heard records a miss if a listener lost a packet or heard a silence longer than gapMax.
 func (r *trial) heard(name string, h listened, gapMax time.Duration) {
 	r.complete(name, h.Missing, h.Expected, rotunda.FrameDuration)
 	r.within(name+"_longest_gap", h.gap(), gapMax)
 }
 
-// trials runs a try. If that misses a bound by no more than the machine stood still (package stall) or our processes waited for a core, it runs
-// another one. One of trialsMax tries must keep every bound, so a fault that shows each time fails the test on any machine.
+// trials runs a timed scenario. If it misses a bound by no more than the machine stalled (package stall) or our processes
+// waited for a core, trials runs it again. One of trialsMax attempts must meet every bound, so a fault that occurs each time
+// fails the test on any machine. When timing is not enforced, a miss of less than brokenBy is only logged.
 func trials(t *testing.T, try func(t *testing.T, r *trial)) {
 	t.Helper()
 	if name, _, _ := strings.Cut(t.Name(), "/"); !slices.Contains(measuring, name) {
@@ -90,16 +96,21 @@ func trials(t *testing.T, try func(t *testing.T, r *trial)) {
 			defer func() { r.machine.Stop(); stood = max(r.stood(), waited()) }()
 			try(t, &r)
 		}) {
-			return // it failed by something else than a time
+			return // it failed for a reason other than timing
 		}
 		fmt.Printf("%s_machine_stood_still_ms %d\n", strings.ReplaceAll(t.Name(), "/", "_"), stood.Milliseconds())
 		if len(r.late) == 0 {
 			return
 		}
-		if n == trialsMax || stood < r.excess {
-			t.Errorf("try %d, in which the machine stood still for %v of two seconds: %s", n, stood.Round(time.Millisecond), strings.Join(r.late, "; "))
+		missed := fmt.Sprintf("attempt %d, with stalls of up to %v: %s", n, stood.Round(time.Millisecond), strings.Join(r.late, "; "))
+		switch {
+		case !timing.Enforced() && r.excess < brokenBy:
+			timing.Errorf(t, "%s", missed)
+			return
+		case n == trialsMax || stood < r.excess:
+			t.Error(missed)
 			return
 		}
-		t.Logf("the machine stood still for %v of two seconds, so once more: %s", stood.Round(time.Millisecond), strings.Join(r.late, "; "))
+		t.Logf("%s; trying again", missed)
 	}
 }
