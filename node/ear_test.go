@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/client/rtc"
@@ -133,11 +134,14 @@ func (e *ear) gaps() int {
 	return last - first + 1 - len(came)
 }
 
-// missesNothing fails the test if packets of the program were lost.
+// missesNothing checks that the listener received packets and that none were lost. A stalled machine loses packets, so
+// the loss is a timing assertion.
 func (m *testMesh) missesNothing(e *ear) {
 	m.t.Helper()
-	if gaps := e.gaps(); gaps != 0 {
-		m.t.Errorf("%d packets of the program are missing of %d", gaps, e.count())
+	if e.count() == 0 {
+		m.t.Error("the listener received no packets")
+	} else if gaps := e.gaps(); gaps != 0 {
+		timing.Errorf(m.t, "%d packets of the program were lost and %d received, want none lost", gaps, e.count())
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/timing"
 	"rotunda/node/client/rtc"
 )
 
@@ -176,7 +177,7 @@ func TestLogAway(t *testing.T) {
 	log := m.nodes[0].cfg
 	m.stops[0]()
 	if took := m.took(func() { ada.do("POST", "/rooms/"+room+"/participants/"+bob.User+"/mute", nil, nil, http.StatusOK) }); took > time.Second {
-		t.Errorf("muting took %v", took)
+		timing.Errorf(t, "muting took %v, want at most 1s", took)
 	}
 	feed.until("Bob is muted without the log", func(event, data string) bool {
 		var v viewed

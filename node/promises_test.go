@@ -10,15 +10,17 @@ import (
 	"time"
 
 	"rotunda/cascade"
+	"rotunda/internal/timing"
 
 	"rotunda"
 )
 
-// within waits until something holds, and fails where that took longer than was promised, the machine's own stalls apart.
+// within waits for a condition. It reports a missed timing bound if that took longer than promised, excluding stalls of
+// the machine.
 func (m *testMesh) within(promised time.Duration, what string, holds func() bool) {
 	m.t.Helper()
 	if took := m.took(func() { m.eventually(what, holds) }); took > promised {
-		m.t.Errorf("%s: after %v, promised within %v", what, took.Round(time.Millisecond), promised)
+		timing.Errorf(m.t, "%s: took %v, want at most %v", what, took.Round(time.Millisecond), promised)
 	}
 }
 

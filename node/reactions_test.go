@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/timing"
 	"rotunda/node/rooms/presence"
 )
 
@@ -62,6 +63,9 @@ func TestReactionsCostNoAudio(t *testing.T) {
 		perReader, busiest := float64(messages)/took.Seconds(), a.busiest()
 		t.Logf("figure: %d reactions in %v (%d refused), %d of them in the busiest two seconds; %d of %d packets lost, %d in %v without; at most %.1f messages a second to a reader, up to %d reactions in one",
 			a.sent(), took, a.refused.Load(), busiest, lost, packets, before, reactionsFor, perReader, most)
+		if packets == 0 || most == 0 {
+			t.Fatalf("got %d packets and at most %d reactions at one reader, want both to arrive", packets, most)
+		}
 		if perReader > 5 {
 			t.Errorf("%.1f messages a second to a reader: the sum is not sent a few times a second", perReader)
 		}
@@ -69,7 +73,7 @@ func TestReactionsCostNoAudio(t *testing.T) {
 			return
 		}
 	}
-	t.Error("no measurement reached the sum of two seconds at every reader, and the same loss as without")
+	timing.Errorf(t, "in every attempt, a reader saw less than 75%% of the busiest two seconds, or reactions increased packet loss")
 }
 
 // applause is how often people have reacted, and when.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 )
@@ -73,9 +74,12 @@ func testRewindARoom(t *testing.T, m *testMesh) {
 	must(t, err)
 	to, err := time.Parse(time.RFC3339Nano, later)
 	must(t, err)
+	if to.Before(from) {
+		t.Errorf("the rewind since %s ends earlier, at %s", until, later)
+	}
 	most := 100*time.Millisecond + m.stall.Stood() - stood // what is said while the machine stands still comes late
 	if d := to.Sub(from) - time.Duration(len(some))*time.Second/pcm.Rate; d.Abs() > most {
-		t.Errorf("since %s until %s is %v, and its sound is %d samples long", until, later, to.Sub(from), len(some))
+		timing.Errorf(t, "since %s until %s is %v, and its sound is %d samples long", until, later, to.Sub(from), len(some))
 	}
 
 	// Dan speaks, and is removed.

@@ -18,6 +18,7 @@ import (
 	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/webhook"
+	"rotunda/internal/timing"
 	"rotunda/node/config"
 )
 
@@ -98,7 +99,7 @@ func TestWebhooksOfAMesh(t *testing.T) {
 	slices.Sort(took)
 	t.Logf("from the request for a room to two endpoints that know it: p50 %v, p99 %v", took[100], took[198])
 	if took[198] > time.Second {
-		t.Errorf("p99 delivery time is %v, want at most 1s", took[198])
+		timing.Errorf(t, "p99 delivery time is %v, want at most 1s", took[198])
 	}
 
 	var kept struct{ ID string }
