@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rotunda"
@@ -96,7 +97,9 @@ func TestRoaming(t *testing.T) {
 
 // A listener goes through a tunnel and comes out behind another address: the first check brings the audio back, in the round trip that it
 // takes, without a handshake, and what was said meanwhile is nobody's loss but theirs. Who stays away for longer has no session any more.
-func TestTunnel(t *testing.T) {
+func TestTunnel(t *testing.T) { synctest.Test(t, testTunnel) }
+
+func testTunnel(t *testing.T) {
 	for _, away := range []time.Duration{10 * time.Second, 20 * time.Second, goneAfter - time.Second} {
 		s, w := still(t, nil, 1)
 		r := s.Room()
@@ -165,7 +168,9 @@ func TestUnauthentic(t *testing.T) {
 }
 
 // ICE restarts: the old credentials hold until the new ones are used, and no longer.
-func TestRestart(t *testing.T) {
+func TestRestart(t *testing.T) { synctest.Test(t, testRestart) }
+
+func testRestart(t *testing.T) {
 	s, w := still(t, nil, 1)
 	r := s.Room()
 	e := join(t, s, w, r, offered(), srtp.GCM)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rotunda"
@@ -14,7 +15,9 @@ import (
 )
 
 // Everybody in a room hears all of it and nothing else, whatever their keys; small rooms stay on one shard, large ones do not.
-func TestEverybodyHears(t *testing.T) {
+func TestEverybodyHears(t *testing.T) { synctest.Test(t, testEverybodyHears) }
+
+func testEverybodyHears(t *testing.T) {
 	s, w := still(t, nil, 2)
 	rooms := [2]*Room{s.Room(), s.Room()}
 	var ears [2][]*testReceiver
@@ -52,7 +55,9 @@ func TestEverybodyHears(t *testing.T) {
 }
 
 // A newcomer hears the newest packet at once.
-func TestGreeting(t *testing.T) {
+func TestGreeting(t *testing.T) { synctest.Test(t, testGreeting) }
+
+func testGreeting(t *testing.T) {
 	s, w := still(t, nil, 1)
 	r := s.Room()
 	r.Program(time.Now(), speech(7))
@@ -81,7 +86,9 @@ func TestNothingOldGreets(t *testing.T) {
 }
 
 // Who has ended, or has been silent for too long, is sent nothing; the silent one goes on when it is heard again.
-func TestSilence(t *testing.T) {
+func TestSilence(t *testing.T) { synctest.Test(t, testSilence) }
+
+func testSilence(t *testing.T) {
 	s, w := still(t, nil, 1)
 	r := s.Room()
 	e, gone := join(t, s, w, r, offered(), srtp.GCM), join(t, s, w, r, offered(), srtp.GCM)
@@ -132,7 +139,9 @@ func framesOf(t *testing.T, p gotPacket) (numbers []int) {
 
 // A room grows and shrinks, listeners come, go, lose packets and recover: each hears every frame once and in order, with numbers
 // that have no hole, and as few packets as its offer and its network allow.
-func TestRenditions(t *testing.T) {
+func TestRenditions(t *testing.T) { synctest.Test(t, testRenditions) }
+
+func testRenditions(t *testing.T) {
 	s, w := still(t, nil, 2)
 	r := s.Room()
 	any, short, lossy := join(t, s, w, r, offered(), srtp.GCM), join(t, s, w, r, offered("a=maxptime:20"), srtp.GCM), join(t, s, w, r, offered(), srtp.GCM)
@@ -270,7 +279,9 @@ func cutBlock(rest []byte, size int) []byte {
 }
 
 // A packet that is missed is sent again, the same to the bit; what was of another rendition is not.
-func TestAgain(t *testing.T) {
+func TestAgain(t *testing.T) { synctest.Test(t, testAgain) }
+
+func testAgain(t *testing.T) {
 	m := metrics.New("test", "none")
 	s, w := still(t, m, 1)
 	r := s.Room()

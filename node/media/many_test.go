@@ -50,7 +50,7 @@ func TestFiftyListeners(t *testing.T) {
 		}
 	}()
 	for i := range packets { // the next once all have this one: a machine that does other things has no room in its sockets for many
-		d.room.Program(time.Now(), program(i))
+		d.room.Program(neverStale(), program(i))
 		for range listeners {
 			await(t, took, "a packet at all listeners")
 		}
@@ -84,7 +84,7 @@ func TestStrangers(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		d.room.Program(time.Now(), program(i))
+		d.room.Program(neverStale(), program(i))
 		if r := await(t, got, "packet in the storm"); r.Sequence != uint16(i) {
 			t.Fatalf("sequence %d, want %d", r.Sequence, i)
 		}
@@ -132,7 +132,7 @@ func TestWildcardSocket(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			d.room.Program(time.Now(), program(1))
+			d.room.Program(neverStale(), program(1))
 			await(t, heard, "packet")
 			p.Close(t.Context())
 		})

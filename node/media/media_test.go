@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"rotunda"
+	"rotunda/internal/timing"
 	"rotunda/metrics"
 	"rotunda/node/client/rtc"
 	"rotunda/node/media"
@@ -25,6 +26,10 @@ import (
 
 // patience is how long a test waits for what must come. It is never slept through.
 const patience = time.Minute // reached only where a test fails
+
+// neverStale returns a time for Room.Program that lies in the future. A shard drops packets that have waited for 200 ms,
+// so with the current time a stalled machine would lose them.
+func neverStale() time.Time { return time.Now().Add(patience) }
 
 func await[T any](t testing.TB, c <-chan T, what string) T {
 	t.Helper()
@@ -135,7 +140,7 @@ func TestPlay(t *testing.T) {
 	}
 	await(t, session.Connected(), "connection")
 	for i := 100; i < 105; i++ {
-		d.room.Program(time.Now(), program(i))
+		d.room.Program(neverStale(), program(i))
 		r := await(t, got, "packet of the program")
 		if r.Track != 0 || r.Sequence != uint16(i) || r.Timestamp != uint32(i)*960 || r.Sources != rotunda.SourcesOf(9) || r.Payload[1] != byte(i) {
 			t.Fatalf("got %+v, want number %d", r, i)
@@ -187,7 +192,7 @@ func TestGoodbye(t *testing.T) {
 	session.Close()
 	await(t, p.Done(), "the client's end")
 	if d := time.Since(start); d > time.Second {
-		t.Errorf("noticed after %v", d)
+		timing.Errorf(t, "the client noticed the end after %v, want at most 1s", d)
 	}
 	p.Close(t.Context())
 }
@@ -231,7 +236,7 @@ func TestSharedSocket(t *testing.T) {
 		if b := await(t, packets, "packet of the microphone"); b != byte(i) {
 			t.Errorf("packet %d, want %d", b, i)
 		}
-		d.room.Program(time.Now(), program(i))
+		d.room.Program(neverStale(), program(i))
 		await(t, heard, "packet at the listener")
 	}
 	speaker.Close(t.Context())

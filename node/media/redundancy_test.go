@@ -2,6 +2,7 @@ package media
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rotunda/node/media/srtp"
@@ -9,7 +10,9 @@ import (
 
 // All of a large room lose packets at once. They are helped little by little, as long as the shard has time for it; when it cannot keep up, nobody
 // is, for then it is the shard that loses them; and afterwards they are helped again.
-func TestAllLosePackets(t *testing.T) {
+func TestAllLosePackets(t *testing.T) { synctest.Test(t, testAllLosePackets) }
+
+func testAllLosePackets(t *testing.T) {
 	s, w := still(t, nil, 1)
 	r := s.Room()
 	for range 3 * budgetMin {

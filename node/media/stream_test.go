@@ -165,12 +165,13 @@ func TestOverTCP(t *testing.T) {
 	conn, _, open := overTCP(t, n, at, cert)
 	<-n.Connected()
 	const packets = 100
-	room.Program(time.Now(), speech(0)) // it has its seat when it hears this
+	future := time.Now().Add(time.Minute) // keeps the packets from going stale if the machine stalls
+	room.Program(future, speech(0))       // it has its seat when it hears this
 	heard := 0
 	for d := range conn.media {
 		if heard == 0 {
 			for i := range packets - 1 {
-				room.Program(time.Now(), speech(i+1))
+				room.Program(future, speech(i+1))
 			}
 		}
 		if d[1] >= 192 && d[1] <= 223 {

@@ -17,6 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rotunda"
+	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/opus/ogg"
 	"rotunda/node/audio/pcm"
@@ -164,7 +165,7 @@ func TestSeekLatency(t *testing.T) {
 	}
 	slices.Sort(took)
 	if median := took[len(took)/2]; median > soon {
-		t.Errorf("median seek time is %v (all: %v)", median, took)
+		timing.Errorf(t, "median seek time is %v, want at most %v (all: %v)", median, soon, took)
 	}
 }
 

@@ -86,7 +86,8 @@ func TestWithMedia(t *testing.T) {
 	listener, speaker := <-players, <-speakers
 	<-listener.Connected()
 	p := <-packets
-	room.Program(time.Now(), &egress.Packet{Sequence: p.Sequence, Timestamp: p.Timestamp, Sources: rotunda.SourcesOf(5), Payload: p.Payload})
+	future := time.Now().Add(time.Minute) // keeps the packet from going stale if the machine stalls
+	room.Program(future, &egress.Packet{Sequence: p.Sequence, Timestamp: p.Timestamp, Sources: rotunda.SourcesOf(5), Payload: p.Payload})
 	if r := <-heard; r.Sequence != p.Sequence || r.Sources != rotunda.SourcesOf(5) {
 		t.Errorf("heard %+v", r)
 	}
