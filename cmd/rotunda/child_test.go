@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"rotunda"
+	"rotunda/internal/timing"
 )
 
 func TestPrefixes(t *testing.T) {
@@ -134,8 +135,10 @@ func TestDelay(t *testing.T) {
 	if _, err := io.ReadFull(c, first); err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(began); took < 2*late || took > 2*late+time.Second {
-		t.Errorf("there and back took %v, want %v", took, 2*late)
+	if took := time.Since(began); took < 2*late {
+		t.Errorf("the round trip took %v, want at least %v", took, 2*late)
+	} else if took > 2*late+time.Second {
+		timing.Errorf(t, "the round trip took %v, want at most %v", took, 2*late+time.Second)
 	}
 	rest, err := io.ReadAll(c)
 	if err != nil || !bytes.Equal(append(first, rest...), sent) {

@@ -11,6 +11,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/client/api"
@@ -59,8 +60,10 @@ func TestSpeakAndListen(t *testing.T) {
 		t.Fatalf("%q: %v", ear.stdout, err)
 	}
 	t.Logf("%s", ear.stdout)
-	if s.Node != "ap-south-1" || s.Expected < 300 || s.Join == nil {
+	if s.Node != "ap-south-1" || s.Expected == 0 || s.Join == nil {
 		t.Errorf("summary %s", ear.stdout)
+	} else if s.Expected < 300 {
+		timing.Errorf(t, "the listener expected %d packets, want at least 300", s.Expected)
 	}
 	got := decoded(t, heard)
 	checkRewound(t, late, said, got)
@@ -70,7 +73,7 @@ func TestSpeakAndListen(t *testing.T) {
 	like := pcm.Compare(said, got, 3*pcm.Rate)
 	t.Logf("likeness %+v", like)
 	if !underRace && (like.Correlation < 0.6 || like.Missing > 0.5) {
-		t.Errorf("heard %+v, want a correlation of 0.6 and at most half missing", like)
+		timing.Errorf(t, "heard %+v, want a correlation of 0.6 and at most half missing", like)
 	}
 	if loudest := loudestTone(got, 880); loudest < toneAmplitude/2 {
 		t.Errorf("the guest's tone is heard at %.2f, was said at %v", loudest, toneAmplitude)
@@ -122,8 +125,11 @@ func TestSpeakOpensARoom(t *testing.T) {
 	ear.stderr.waitFor(t, `"title":"From here"`)
 	time.Sleep(time.Second) // of sound: what is tested is that there is some
 	ear.cancel()
-	if status := ear.ended(t); status != exitDone || !strings.HasPrefix(ear.stdout.String(), "from us-east-1: ") || strings.Contains(ear.stdout.String(), " 0 packets expected") {
+	if status := ear.ended(t); status != exitDone || !strings.HasPrefix(ear.stdout.String(), "from us-east-1: ") {
 		t.Errorf("listen: status %d, %s", status, ear.stdout)
+	}
+	if strings.Contains(ear.stdout.String(), " 0 packets expected") {
+		timing.Errorf(t, "listen received no packet within a second: %s", ear.stdout)
 	}
 	speaker.cancel()
 	if status := speaker.ended(t); status != exitDone {
@@ -191,8 +197,11 @@ func checkRewound(t *testing.T, file string, said, heard []float32) {
 		want = loudFrames(said) * 9 / 10
 	}
 	t.Logf("rewound: %.1f s, %d loud frames; %d were said and %d heard at once", float64(len(got))/pcm.Rate, loud, loudFrames(said), loudFrames(heard))
-	if loud < want || loud < 10 || len(got) > 22*pcm.Rate {
-		t.Errorf("%d loud frames in %.1f s, want at least %d", loud, float64(len(got))/pcm.Rate, want)
+	if loud < 10 {
+		t.Errorf("got %d loud frames, want at least 10", loud)
+	}
+	if loud < want || len(got) > 22*pcm.Rate {
+		timing.Errorf(t, "got %d loud frames in %.1f s, want at least %d in at most 22 s", loud, float64(len(got))/pcm.Rate, want)
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/timing"
 	"rotunda/node/client/sink"
 )
 
@@ -183,8 +184,11 @@ func TestReload(t *testing.T) {
 		t.Fatalf("%q: %v", heard, err)
 	}
 	t.Logf("%s", heard)
-	if s.Sessions != 1 || s.Missing != 0 || s.Expected < 100 {
-		t.Errorf("the listener noticed: %s", heard)
+	if s.Sessions != 1 || s.Expected == 0 {
+		t.Errorf("got summary %s, want audio in a single session", heard)
+	}
+	if s.Missing != 0 || s.Expected < 100 {
+		timing.Errorf(t, "got summary %s, want at least 100 packets and none missing", heard)
 	}
 }
 

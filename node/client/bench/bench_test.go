@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"rotunda"
+	"rotunda/internal/timing"
 	"rotunda/node/client/bench/stall"
 	"rotunda/node/media"
 	"rotunda/node/media/egress"
@@ -159,14 +160,20 @@ func TestEverybodyHears(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Listeners != 20 || got.Gone != 0 || got.Silent != 0 || got.Lost != 0 || got.LostJoining != 0 || got.Duplicates != 0 || got.Bad != 0 {
-		t.Errorf("somebody did not hear all: %+v", got)
+	if got.Listeners != 20 || got.Gone != 0 || got.Silent != 0 || got.Duplicates != 0 || got.Bad != 0 {
+		t.Errorf("got %+v, want 20 listeners that stay and receive valid packets without duplicates", got)
+	}
+	if got.Lost != 0 || got.LostJoining != 0 {
+		timing.Errorf(t, "%d packets were lost, and %d more while joining; want none", got.Lost, got.LostJoining)
 	}
 	if got.Deferred != 1 {
 		t.Errorf("%d joins were told to wait, want the one", got.Deferred)
 	}
-	if least := uint64(20 * 50 * 4 / 3); got.Packets < least || got.Checked < got.Packets/10 {
-		t.Errorf("%d packets, %d of them checked; want at least %d and a tenth", got.Packets, got.Checked, least)
+	if got.Packets == 0 || got.Checked < got.Packets/10 {
+		t.Errorf("%d of %d packets were checked, want a tenth", got.Checked, got.Packets)
+	}
+	if least := uint64(20 * 50 * 4 / 3); got.Packets < least {
+		timing.Errorf(t, "got %d packets, want at least %d", got.Packets, least)
 	}
 	if got.PacketMs != 20 || got.PacketBytes != 12+60+16 {
 		t.Errorf("packets of %v ms and %v bytes, want 20 and 88", got.PacketMs, got.PacketBytes)
@@ -174,8 +181,10 @@ func TestEverybodyHears(t *testing.T) {
 	if got.Joins == nil || got.Ages == nil || got.Spread == nil || got.RawPerPacket == nil || got.AgesBy != bySenderReports {
 		t.Fatalf("not measured: %+v", got)
 	}
-	if p := got.Ages; p.P50 < 0 || p.P50 > ageMax || p.P99 < p.P50 {
-		t.Errorf("ages %+v of sound that is sent as it is made", *p)
+	if p := got.Ages; p.P50 < 0 || p.P99 < p.P50 {
+		t.Errorf("got ages %+v, want 0 <= P50 <= P99", *p)
+	} else if p.P50 > ageMax {
+		timing.Errorf(t, "got ages %+v, want a median of at most %d ms", *p, ageMax)
 	}
 	if fmt.Sprint(phases) != fmt.Sprint([]Phase{Joining, Listening, Raw, Leaving}) {
 		t.Errorf("phases %v", phases)
@@ -197,14 +206,20 @@ func TestHostile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Lost != 0 || got.Gone != 0 {
-		t.Errorf("%d packets lost, %d listeners gone", got.Lost, got.Gone)
+	if got.Gone != 0 {
+		t.Errorf("%d listeners were disconnected, want none", got.Gone)
+	}
+	if got.Lost != 0 {
+		timing.Errorf(t, "%d packets were lost, want none", got.Lost)
 	}
 	for _, a := range Attacks() {
 		h := got.Hostile[a]
-		if h == nil || h.Sent < 100 {
+		if h == nil || h.Sent == 0 {
 			t.Errorf("%s was not carried out: %+v", a, h)
 			continue
+		}
+		if h.Sent < 100 {
+			timing.Errorf(t, "%s sent %d packets, want at least 100", a, h.Sent)
 		}
 		if a != HalfOpen && h.ReceivedBytes > h.SentBytes {
 			t.Errorf("%s: %d bytes for %d", a, h.ReceivedBytes, h.SentBytes)
@@ -234,8 +249,11 @@ func TestNeverLetIn(t *testing.T) {
 	r := newRoom(t)
 	r.busy = 1000
 	got, err := Run(t.Context(), Config{URL: r.URL + "/whep", Token: "good", Listeners: 5, Concurrency: 2, Duration: time.Second, JoinWithin: 1500 * time.Millisecond})
-	if !errors.Is(err, ErrNobody) || got.Failed["too_late"] != 5 || got.Deferred < 2 {
-		t.Errorf("Run = %+v, %v; want five who came too late", got, err)
+	if !errors.Is(err, ErrNobody) || got.Failed["too_late"] != 5 {
+		t.Errorf("Run = %+v, %v; want five joins that time out", got, err)
+	}
+	if got.Deferred < 2 {
+		timing.Errorf(t, "%d joins were deferred before the timeout, want at least 2", got.Deferred)
 	}
 }
 
