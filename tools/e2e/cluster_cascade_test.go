@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"rotunda/internal/timing"
 	"rotunda/node/client/rtc"
 	"rotunda/node/rooms/failover"
 )
@@ -57,7 +58,10 @@ func oneCopyCrosses(t *testing.T, r *trial) {
 	}
 	// Home speaks to two regions. To each goes one copy of the program, the second way of the other one (ADR 10), and one of the one
 	// microphone, which the room's standby takes by two ways as well (ADR 14): four frames, however many listen.
+	if one < 2 || one > 8 || twenty < 2 || twenty > 8 {
+		t.Errorf("got %.1f frames per packet with one listener and %.1f with twenty, want about 4 for both", one, twenty)
+	}
 	if one < 3.6 || one > 4.4 || twenty < 3.6 || twenty > 4.4 {
-		t.Errorf("want 4 and 4, within a tenth")
+		timing.Errorf(t, "got %.2f and %.2f frames per packet, want both within 10 %% of 4", one, twenty)
 	}
 }

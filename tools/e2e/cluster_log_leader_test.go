@@ -15,6 +15,9 @@ import (
 // that moment on: an election takes one to two seconds, and a question that the old leader has is asked again after one.
 const joinAtLeaderMax = 4 * time.Second
 
+// joinTimeout is how long hearsSoon waits for audio.
+const joinTimeout = 30 * time.Second
+
 // TestJoinsWhileTheLogsLeaderHangs: each of the three nodes that keep the log hangs in turn, so one of them is the leader. At that
 // moment somebody wants to hear a room at a node that keeps the log, somebody at one that does not, and neither node has loaded
 // the room before. Both are let in as soon as there is another leader, and nobody else waits.
@@ -45,6 +48,9 @@ func joinsWhileTheLeaderHangs(t *testing.T, r *trial) {
 		joining.Wait()
 		resume()
 		for i, d := range waited {
+			if d >= joinTimeout {
+				t.Errorf("while %s hung, the listener at %s received no audio within %v", mesh.ids[hangs], mesh.ids[joiners[i]], joinTimeout)
+			}
 			longest = max(longest, d)
 			t.Logf("%s hangs: heard at %s after %v", mesh.ids[hangs], mesh.ids[joiners[i]], d.Round(time.Millisecond))
 		}
@@ -75,7 +81,7 @@ func (c *caller) roomAwayFrom(node string) string {
 // after half a minute.
 func (c *caller) hearsSoon(room string) time.Duration {
 	start := time.Now()
-	ctx, cancel := context.WithTimeout(c.t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(c.t.Context(), joinTimeout)
 	defer cancel()
 	heard := make(chan struct{})
 	var first atomic.Bool

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"rotunda/internal/timing"
 )
 
 // distant returns an address of a node that answers HTTP requests 120 ms late. Until release is called it holds back the list of regions,
@@ -127,7 +129,10 @@ func terminalMoves(t *testing.T, r *trial) {
 		return host.Live && !host.Muted && home == host.Node
 	})
 	moved, stayed := moving.stopped(), pinned.stopped()
-	if moved.Sessions != 2 || stayed.Sessions != 1 {
+	if moved.Sessions > 2 { // a stall also makes a client move
+		timing.Errorf(t, "the listener had %d sessions, want 2", moved.Sessions)
+	}
+	if moved.Sessions < 2 || stayed.Sessions != 1 {
 		t.Errorf("the listener had %d sessions and the pinned one %d, want 2 and 1", moved.Sessions, stayed.Sessions)
 	}
 	probes := []*command{

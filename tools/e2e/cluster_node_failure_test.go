@@ -11,6 +11,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/plan"
+	"rotunda/internal/timing"
 )
 
 // wide is a mesh with a region, eu-west, that has nodes of every kind and none that keeps the control log: the first five do.
@@ -80,8 +81,11 @@ func (m *mesh) heardBy(t *testing.T, r *trial, ada *caller, c cast, happen func(
 	until(t, "a second more is heard", func() bool { return m.series(t, c.edge, "rotunda_egress_packets_total") > played+50 })
 	h := ear.stopped()
 	_ = speak.cmd.Process.Signal(syscall.SIGINT)
+	if h.Expected < 50 {
+		t.Errorf("the listener's stream had %d packets, want at least 50\n%s", h.Expected, ear.stderr.tail(1500))
+	}
 	if h.Sessions != 1 || h.Expected < 100 {
-		t.Errorf("%d sessions, %d packets; want one and more than 100\n%s", h.Sessions, h.Expected, ear.stderr.tail(1500))
+		timing.Errorf(t, "got %d sessions and %d packets, want 1 session and at least 100 packets\n%s", h.Sessions, h.Expected, ear.stderr.tail(1500))
 	}
 	return h
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/timing"
 )
 
 // For a longer run, use make kills.
@@ -106,7 +107,9 @@ func TestRecordedRoomsLoseTheirHome(t *testing.T) {
 		}
 	}
 	t.Logf("%d rooms have lost their home; %d of %d packets are missing", lost, missing, packets)
-	if missing > 0 {
+	if missing > packets/2 {
 		t.Errorf("%d of %d packets are missing", missing, packets)
+	} else if missing > 0 {
+		timing.Errorf(t, "%d of %d packets are missing, want 0", missing, packets)
 	}
 }

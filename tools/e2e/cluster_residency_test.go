@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rotunda/internal/timing"
 )
 
 // What is said of a room that is kept in regions, and must not be found outside.
@@ -82,11 +84,17 @@ func keptInItsRegions(t *testing.T, r *trial) {
 	h = listen.heard(patience)
 	const gapMax = 3 * time.Second // as for any listener whose node may be the one that died (TestAListenersNodeFallsSilent)
 	r.within("fenced_home_killed_longest_gap", h.gap(), gapMax)
-	if h.Expected < 400 || h.Node != "ap-south-1" {
+	if h.Expected < 400 {
+		timing.Errorf(t, "after the home was killed, the stream had %d packets in 12 s, want at least 400", h.Expected)
+	}
+	if h.Expected < 200 || h.Node != "ap-south-1" {
 		t.Errorf("after the home's end the listener is at %q, expected %d packets and had a gap of %.0f ms\n%s", h.Node, h.Expected, h.LongestGapMS, listen.stderr.tail(2000))
 	}
 	h = terminal(t, "listen", outside, "--json", "--duration", "3s").heard(patience)
-	if h.Expected < 100 || h.Node != "ap-south-1" {
+	if h.Expected < 100 {
+		timing.Errorf(t, "a new listener's stream had %d packets in 3 s, want at least 100", h.Expected)
+	}
+	if h.Expected == 0 || h.Node != "ap-south-1" {
 		t.Errorf("a newcomer, asked outside, hears %+v", h)
 	}
 	mesh.knowsNothing(t, room, open)

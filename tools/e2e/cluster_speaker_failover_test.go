@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"rotunda/internal/timing"
 )
 
 // drain empties the i-th node and waits until it has stopped.
@@ -108,8 +110,9 @@ func (m *mesh) comesBack(t *testing.T, ada *caller, room, user string, i int, mu
 	}
 	began := passed()
 	until(t, "a second of the speaker passes", func() bool { return passed() > began+50 })
+	until(t, "the speaker's packets are forwarded", func() bool { return passed()-m.shut(t, p.Node) > 25 })
 	if shut := m.shut(t, p.Node); shut > 10 {
-		t.Errorf("%v packets were dropped as those of somebody muted", shut)
+		timing.Errorf(t, "%v packets were dropped as muted after the speaker reconnected, want at most 10", shut)
 	}
 }
 

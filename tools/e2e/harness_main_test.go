@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rotunda/internal/timing"
 )
 
 // inside is set in the process of a single test.
@@ -27,6 +29,12 @@ var measuring = []string{
 	"TestARoomIsKeptInItsRegions", "TestASpeakersNodeIsDrained", "TestARelayFailsOnTheOnlyWay", "TestASpeakersPageFallsSilent", "TestKeysAreReplacedUnheard",
 	"TestANodeIsDrained", "TestASpeakersPageIsDrained", "TestTheOnlyNodeRestarts", "TestJoinsWhileTheLogsLeaderHangs", "TestBadInput", "TestNewcomer",
 	"TestAListenerMovesWithoutAGap", "TestTheTerminalMovesToTheNearestNode", "TestOneCopyCrosses", "TestAFramedPlayersNodeDies", "TestAnIsolatedNodeGivesUpItsListeners", "TestAnIsolatedHostMoves",
+}
+
+// timed lists the other tests that report wall-clock bounds through package timing. `make test-timing` runs both lists.
+var timed = []string{
+	"TestASpeakersNodeDies", "TestInterop", "TestRecordedRoomsLoseTheirHome", "TestOnlyPort443", "TestPlainHTTPSharesTheMediaPort",
+	"TestTheOnlyDiskFillsUp", "TestARecordingOutlivesANode", "TestBackEnds",
 }
 
 const (
@@ -50,6 +58,9 @@ var waitsLong = []string{"TestItSticks", "TestTheLastDiskHasEverything", "TestAR
 // events. Anything that a test leaves running is terminated with it.
 func TestMain(m *testing.M) {
 	flag.Parse()
+	if timing.Enforced() { // the timed tests then need the same priority and limit on parallelism
+		measuring = append(measuring, timed...)
+	}
 	if os.Getenv(inside) != "" || os.Getenv("ROTUNDA_URLS") != "" || flag.Lookup("test.list").Value.String() != "" {
 		os.Exit(m.Run())
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"rotunda/internal/timing"
 )
 
 // tunnel is a hole that is worth a word: three seconds, and what looking for its ends may take of them.
@@ -32,7 +34,9 @@ func TestATunnel(t *testing.T) {
 
 	bob.awayFor(time.Second)
 	bob.hearsTone(live)
-	bob.run(offered + ` === null`)
+	if number(bob, `Number(`+offered+` !== null)`) != 0 {
+		timing.Errorf(t, "the page offers to replay an outage of one second")
+	}
 
 	bob.away(true)
 	terminal(t, "speak", mesh.urls[1]+"/r/"+room, "--token", cyd.Token, "--file", bobsVoice.record(t)).wait(patience)

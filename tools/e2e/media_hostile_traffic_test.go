@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/timing"
 	"rotunda/node/client/bench"
 )
 
@@ -46,8 +47,10 @@ func siege(t *testing.T, try *trial) {
 	if r.Silent != 0 {
 		t.Errorf("%d listeners heard nothing any more", r.Silent)
 	}
-	if h := r.Hostile[bench.HalfOpen]; h.Sessions < 200 {
-		t.Errorf("%d sessions were left half open, want hundreds", h.Sessions)
+	if h := r.Hostile[bench.HalfOpen]; h.Sessions == 0 {
+		t.Error("no session was left half open")
+	} else if h.Sessions < 200 {
+		timing.Errorf(t, "%d sessions were left half open, want at least 200", h.Sessions)
 	}
 	if used.Resident > siegeMost {
 		t.Errorf("the node holds %d MiB", used.Resident>>20)

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 )
@@ -85,8 +86,10 @@ func playStack(t *testing.T, folder, stack, whep, token string) {
 		return
 	}
 	// It listens for interopSeconds from its answer on; until the first packet it has to connect, and packets may be of 60 ms.
-	if least := (interopSeconds - 2) * 50 / 3; heard.Packets < least {
-		t.Errorf("%s got %d packets in %d s, want %d at least", stack, heard.Packets, interopSeconds, least)
+	if heard.Packets == 0 {
+		t.Errorf("%s got no packets in %d s", stack, interopSeconds)
+	} else if least := (interopSeconds - 2) * 50 / 3; heard.Packets < least {
+		timing.Errorf(t, "%s got %d packets in %d s, want at least %d", stack, heard.Packets, interopSeconds, least)
 	}
 	level := heard.Level
 	if len(heard.Payloads) > 0 {

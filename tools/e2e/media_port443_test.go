@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"rotunda/internal/timing"
 )
 
 var anyCertificate = chromedp.Flag("ignore-certificate-errors", true)
@@ -90,8 +92,10 @@ func speakAndListen(f *firewalled, host *caller, link string) (speaker *command)
 	if err := json.Unmarshal([]byte(terminal(t, "listen", link, "--duration", "2s", "--json").wait(patience)), &heard); err != nil {
 		t.Fatal(err)
 	}
-	if heard.Expected-heard.Missing < 25 {
-		t.Errorf("rotunda listen received %d frames in 2 s", heard.Expected-heard.Missing)
+	if received := heard.Expected - heard.Missing; received == 0 {
+		t.Error("rotunda listen received no frames in 2 s")
+	} else if received < 25 {
+		timing.Errorf(t, "rotunda listen received %d frames in 2 s, want at least 25", received)
 	}
 	return speaker
 }

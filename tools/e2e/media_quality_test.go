@@ -230,6 +230,9 @@ func (m *mesh) soundsDirect(t *testing.T, r *trial, name string, voices [][2][]f
 		r.starved = max(r.starved, l.lagged)
 	}
 	for ear, side := range []string{"left", "right"} {
+		if slices.Max(heard[0].ears[ear]) < quiet*quiet {
+			t.Errorf("the listener's %s channel is silent", side)
+		}
 		unlike, want := lineLength, []float64(nil)
 		for shift := -unsure; shift <= unsure; shift++ {
 			direct := together(heard[1:], ear, shift)

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 )
@@ -285,10 +286,13 @@ func soundsLike(t *testing.T, when, file string, said []float32) {
 	like := pcm.Compare(said, got, len(got))
 	t.Logf("heard %s: correlation %.3f over %d segments, %.1f %% of the energy missing, drift %.1f ms", when, like.Correlation, like.Segments,
 		100*like.Missing, float64(like.Drift)/48)
+	if like.Missing > 0.5 {
+		t.Errorf("%.1f %% of the speech is missing %s, want at most half", 100*like.Missing, when)
+	}
 	if like.Correlation < correlationMin {
-		t.Errorf("what was heard %s correlates %.3f with what was said, want %.2f", when, like.Correlation, correlationMin)
+		timing.Errorf(t, "what was heard %s correlates %.3f with what was said, want %.2f", when, like.Correlation, correlationMin)
 	}
 	if like.Missing > missingMax {
-		t.Errorf("%.1f %% of the speech was not heard %s", 100*like.Missing, when)
+		timing.Errorf(t, "%.1f %% of the speech was not heard %s", 100*like.Missing, when)
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"rotunda/internal/timing"
 )
 
 // disk gives the node a small disk of its own.
@@ -81,8 +83,9 @@ func TestTheOnlyDiskFillsUp(t *testing.T) {
 			return status == http.StatusCreated && m.series("rotunda_log_disk_full") == 0
 		})
 	}
-	if h := listen.stopped(); h.Sessions != 1 {
-		t.Errorf("the listener was cut off: %+v", h)
+	until(t, "the listener is still connected", func() bool { return m.series("rotunda_listeners") == 1 })
+	if h := listen.stopped(); h.Sessions != 1 { // a stall also makes a client reconnect
+		timing.Errorf(t, "the listener had %d sessions, want 1: %+v", h.Sessions, h)
 	}
 	m.stop()
 	m.start("")

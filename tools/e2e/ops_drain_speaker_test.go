@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 )
@@ -46,7 +47,7 @@ func speakersNodeIsDrained(t *testing.T, r *trial) {
 		t.Errorf("Bob is %+v", p)
 	}
 	if seconds > 6 {
-		t.Errorf("the node was empty after %.1f s: what was heard may have been its last words", seconds)
+		timing.Errorf(t, "the drain took %.1f s, want at most 6 s so that it ends during the speech", seconds)
 	}
 	speak.wait(60 * time.Second)
 	summary := listen.wait(60 * time.Second)
@@ -67,8 +68,11 @@ func speakersNodeIsDrained(t *testing.T, r *trial) {
 	r.heard("speaker_drained", h, 0)
 	t.Logf("empty after %.1f s; correlation %.3f over %d segments, %.2f %% of the energy missing, drift %v", seconds, like.Correlation, like.Segments,
 		100*like.Missing, drift)
+	if h.Expected < 200 || like.Missing > 0.5 {
+		t.Errorf("the stream had %d packets and lacks %.1f %% of the speech, want at least 200 packets and half of the speech", h.Expected, 100*like.Missing)
+	}
 	if h.Expected < 400 {
-		t.Errorf("only %d packets were expected", h.Expected)
+		timing.Errorf(t, "the stream had %d packets, want at least 400", h.Expected)
 	}
 	if like.Correlation < correlationMin || like.Missing > movedMissingMax {
 		r.miss(rotunda.FrameDuration, "what was heard correlates %.3f with what was said, want %.2f; %.2f %% of the energy is missing", like.Correlation, correlationMin, 100*like.Missing)

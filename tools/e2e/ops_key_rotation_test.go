@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/timing"
 	"rotunda/node/client/liveness"
 )
 
@@ -231,7 +232,11 @@ func theLogsAuthorityIsReplaced(t *testing.T, carried *trial) {
 	t.Logf("%d packets, %d missing, longest gap %.0f ms, %d sessions", h.Expected, h.Missing, h.LongestGapMS, h.Sessions)
 	// Home, speaker and listener are moved eight times in a row, sometimes by one and the same drain.
 	carried.complete("authority_replaced", h.Missing, h.Expected, rotunda.FrameDuration)
-	if h.Sessions < 2 || time.Duration(h.Expected)*rotunda.FrameDuration < listened {
+	played := time.Duration(h.Expected) * rotunda.FrameDuration
+	if played < listened {
+		timing.Errorf(t, "the listener's stream lasted %v, want at least %v", played, listened)
+	}
+	if h.Sessions < 2 || played < listened/2 {
 		t.Errorf("the listener was not carried from node to node: %+v\n%s", h, listen.stderr.tail(2000))
 	}
 	for i := range r.ids {

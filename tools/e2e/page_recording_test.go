@@ -18,6 +18,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"rotunda"
+	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/recording/segment"
@@ -308,8 +309,10 @@ func TestARecordingOutlivesANode(t *testing.T) {
 		}
 	}
 	first, last := slices.Min(slices.Collect(maps.Keys(said))), slices.Max(slices.Collect(maps.Keys(said)))
-	if missing := int(last-first) + 1 - len(said); missing != 0 || len(said) < 500 {
-		t.Errorf("%d packets are recorded, and %d between them are missing", len(said), missing)
+	if missing := int(last-first) + 1 - len(said); missing > len(said) || len(said) < 500 {
+		t.Errorf("%d packets are recorded and %d are missing, want at least 500 and at most half missing", len(said), missing)
+	} else if missing != 0 {
+		timing.Errorf(t, "%d packets are recorded and %d are missing, want 0 missing", len(said), missing)
 	}
 }
 

@@ -10,12 +10,14 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"rotunda"
 	"rotunda/control/auth/token"
+	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 )
@@ -129,8 +131,15 @@ func TestBackEnds(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := pcm.ToneAmplitude(sound, 440); got < .1 {
-				t.Errorf("Grace's tone has an amplitude of %.3f in %d samples of the recording", got, len(sound))
+			peak := 0.0
+			for frame := range slices.Chunk(sound, opus.FrameSamples) {
+				peak = max(peak, pcm.ToneAmplitude(frame, 440))
+			}
+			if peak < .1 {
+				t.Errorf("Grace's tone has a peak amplitude of %.3f in the recording, want at least 0.1", peak)
+			}
+			if got := pcm.ToneAmplitude(sound, 440); got < .1 { // gaps shift the tone's phase, which lowers the overall amplitude
+				timing.Errorf(t, "Grace's tone has an amplitude of %.3f in %d samples of the recording, want at least 0.1", got, len(sound))
 			}
 		})
 	}
