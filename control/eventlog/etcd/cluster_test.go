@@ -24,6 +24,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/eventlogtest"
+	"rotunda/internal/timing"
 )
 
 // authority is a CA that writes certificates into a folder.
@@ -255,7 +256,7 @@ func leaderKilled(t *testing.T, logs []*Log, remote *Log) {
 		t.Logf("append through survivor %d kept %v after the leader was killed", i, time.Since(killed).Round(time.Millisecond))
 	}
 	if took := time.Since(killed); took > 10*time.Second {
-		t.Errorf("appends were kept again only after %v", took)
+		timing.Errorf(t, "appends resumed %v after the leader was killed, want at most 10s", took)
 	}
 	for _, l := range others {
 		eventlogtest.WantRead(t, l, room, eventlog.Position{}, kept...)
@@ -354,7 +355,7 @@ func TestOthersServe(t *testing.T) {
 	}
 	defer l.Close()
 	c := Config{Name: "a", TLS: a.node(t, "a"), Peers: map[string]string{"a": "https://127.0.0.1:1", "b": "https://" + l.Addr().String()}}
-	if c.othersServe(othersWithin) {
+	if c.othersServe(peerProbeTimeout) {
 		t.Error("who does not answer is taken to serve")
 	}
 	config, err := a.node(t, "b").info().ServerConfig()
@@ -371,7 +372,7 @@ func TestOthersServe(t *testing.T) {
 			conn.Close()
 		}
 	}()
-	if !c.othersServe(othersWithin) {
+	if !c.othersServe(peerProbeTimeout) {
 		t.Error("who shakes hands is taken not to serve")
 	}
 }
