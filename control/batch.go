@@ -13,79 +13,79 @@ import (
 	"rotunda/control/room"
 )
 
-func (wr *writer) newPending(ctx context.Context, came time.Time, a room.Actor, cmd room.Command, once string) (w *pendingCommand, err error) {
-	w = &pendingCommand{ctx: ctx, arrived: came, actor: a, cmd: cmd, crowd: isCrowdCommand(cmd), id: once, keyed: once != "", result: make(chan commandResult, 1)}
-	if !w.keyed {
-		w.id, err = wr.c.random.letters(20) // 100 bits
+func (wr *writer) newPending(ctx context.Context, arrived time.Time, a room.Actor, cmd room.Command, commandID string) (p *pendingCommand, err error) {
+	p = &pendingCommand{ctx: ctx, arrived: arrived, actor: a, cmd: cmd, crowd: isCrowdCommand(cmd), id: commandID, keyed: commandID != "", result: make(chan commandResult, 1)}
+	if !p.keyed {
+		p.id, err = wr.c.random.letters(20) // 100 bits
 	}
-	return w, err
+	return p, err
 }
 
 // enqueue adds commands to the room's batcher and starts its writing goroutine if needed.
-func (wr *writer) enqueue(f *follower, asks ...*pendingCommand) {
-	if f.batcher.enqueue(asks...) {
-		wr.work(f, func() { wr.serve(f) })
+func (wr *writer) enqueue(f *follower, cmds ...*pendingCommand) {
+	if f.batcher.enqueue(cmds...) {
+		wr.spawn(f, func() { wr.serve(f) })
 	}
 }
 
-// serve forwards or commits the room's queued commands until none is left.
+// serve commits the room's queued commands, or forwards them to the room's home, until the queue is empty.
 func (wr *writer) serve(f *follower) {
-	for asks := f.batcher.take(); len(asks) > 0; asks = f.batcher.take() {
-		wr.commitBatch(f, wr.forward(f, asks))
+	for cmds := f.batcher.take(); len(cmds) > 0; cmds = f.batcher.take() {
+		wr.commitBatch(f, wr.forward(f, cmds))
 	}
 }
 
-// await waits for the result of a queued command. A caller that cancels while it is being committed gets
-// ErrUnknownOutcome.
-func (wr *writer) await(f *follower, w *pendingCommand) (*room.State, error) {
-	most := commandMax
-	if w.crowd {
-		most = crowdTimeout
+// await waits for the result of a queued command. If the caller cancels while the command is being committed, await
+// returns ErrUnknownOutcome.
+func (wr *writer) await(f *follower, p *pendingCommand) (*room.State, error) {
+	timeout := commandMax
+	if p.crowd {
+		timeout = crowdTimeout
 	}
-	over := time.NewTimer(time.Until(w.arrived.Add(most)))
-	defer over.Stop()
-	why := context.DeadlineExceeded
+	timer := time.NewTimer(time.Until(p.arrived.Add(timeout)))
+	defer timer.Stop()
+	cause := context.DeadlineExceeded
 	select {
-	case got := <-w.result:
+	case got := <-p.result:
 		return got.state, got.err
-	case <-w.ctx.Done():
-		why = w.ctx.Err()
-	case <-over.C:
+	case <-p.ctx.Done():
+		cause = p.ctx.Err()
+	case <-timer.C:
 	}
-	if f.batcher.remove(w) {
-		return nil, w.failure(fmt.Errorf("room %s: %w: %w", f.id, cmp.Or(w.lastErr, ErrUnavailable), why))
+	if f.batcher.remove(p) {
+		return nil, p.failure(fmt.Errorf("room %s: %w: %w", f.id, cmp.Or(p.lastErr, ErrUnavailable), cause))
 	}
-	select { // it is being committed, which ends by its deadline
-	case got := <-w.result:
+	select { // the command is being committed; the commit ends by the command's deadline
+	case got := <-p.result:
 		return got.state, got.err
-	case <-w.ctx.Done():
-		return nil, fmt.Errorf("room %s: %w: %w", f.id, ErrUnknownOutcome, w.ctx.Err())
+	case <-p.ctx.Done():
+		return nil, fmt.Errorf("room %s: %w: %w", f.id, ErrUnknownOutcome, p.ctx.Err())
 	}
 }
 
-// commitBatch commits as many commands as fit in one append, replies to them and requeues the rest. After a conflict,
-// or before a refusal, it refreshes the state and decides again.
-func (wr *writer) commitBatch(f *follower, asks []*pendingCommand) {
-	ctx, cancel := context.WithDeadline(context.Background(), f.batcher.deadline(asks...))
+// commitBatch commits as many commands as fit in one append, replies to them and requeues the rest. After a write
+// conflict, and before it rejects a command, it reloads the room's state from the log and evaluates the commands again.
+func (wr *writer) commitBatch(f *follower, cmds []*pendingCommand) {
+	ctx, cancel := context.WithDeadline(context.Background(), f.batcher.deadline(cmds...))
 	defer cancel()
-	fresh := false // the state has been read from the log since the asks came
+	fresh := false // the state has been read from the log since the commands arrived
 	for try := time.Duration(1); ; try++ {
-		asks = slices.DeleteFunc(asks, func(w *pendingCommand) bool { return w.ctx.Err() != nil }) // canceled by the caller
-		if len(asks) == 0 {
+		cmds = slices.DeleteFunc(cmds, func(p *pendingCommand) bool { return p.ctx.Err() != nil }) // canceled by the caller
+		if len(cmds) == 0 {
 			return
 		}
 		if ctx.Err() != nil {
-			wr.postpone(f, asks, nil)
+			wr.postpone(f, cmds, nil)
 			return
 		}
-		answers, wrote, err := wr.write(ctx, f, asks)
-		if err == nil && (wrote || fresh || !slices.ContainsFunc(answers, commandResult.mayChange)) {
-			wr.reply(f, asks, answers)
-			f.batcher.requeue(asks[len(answers):])
+		results, wrote, err := wr.write(ctx, f, cmds)
+		if err == nil && (wrote || fresh || !slices.ContainsFunc(results, commandResult.mayChange)) {
+			wr.reply(f, cmds, results)
+			f.batcher.requeue(cmds[len(results):])
 			return
 		}
 		if err == nil || errors.Is(err, eventlog.ErrConflict) {
-			if wrote && asks[0].crowd { // back off, so that priority commands on other nodes win
+			if wrote && cmds[0].crowd { // back off, so that priority commands on other nodes can commit first
 				time.Sleep(rand.N(min(try, 4) * batchInterval / 2))
 			}
 			if err = wr.followers.refresh(ctx, f); err == nil {
@@ -93,96 +93,97 @@ func (wr *writer) commitBatch(f *follower, asks []*pendingCommand) {
 				continue
 			}
 			if wrote && ctx.Err() != nil {
-				err = cmp.Or(asks[0].lastErr, errContended)
+				err = cmp.Or(cmds[0].lastErr, errContended)
 			}
 		} else {
 			err = translate(f.id, err)
 		}
 		if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknownOutcome) {
-			wr.postpone(f, asks, err)
+			wr.postpone(f, cmds, err)
 			return
 		}
-		if len(asks) == 1 {
-			asks[0].result <- commandResult{err: err}
+		if len(cmds) == 1 {
+			cmds[0].result <- commandResult{err: err}
 			return
 		}
-		f.batcher.requeue(asks[1:]) // one command caused the error, so try the first alone
-		asks = asks[:1]
+		f.batcher.requeue(cmds[1:]) // one command caused the error, so try the first alone
+		cmds = cmds[:1]
 	}
 }
 
 // mayChange reports whether a newer state could change the result.
-func (g commandResult) mayChange() bool { return !errors.Is(g.err, room.ErrInvalid) }
+func (r commandResult) mayChange() bool { return !errors.Is(r.err, room.ErrInvalid) }
 
 // reply sends each result to the command with the same index.
-func (wr *writer) reply(f *follower, asks []*pendingCommand, answers []commandResult) {
+func (wr *writer) reply(f *follower, cmds []*pendingCommand, results []commandResult) {
 	newest, _ := f.current()
-	for i, got := range answers {
+	for i, got := range results {
 		if got.err == nil {
 			got.state = newest
 		}
-		asks[i].result <- got
+		cmds[i].result <- got
 	}
 }
 
-// postpone requeues uncommitted commands that have time left and fails the others. If the log is unavailable, it fails
-// all queued commands. A nil err means that there was no new attempt, so the previous error stands.
-func (wr *writer) postpone(f *follower, asks []*pendingCommand, err error) {
-	for _, w := range asks {
-		w.unsure, w.lastErr = w.unsure || errors.Is(err, ErrUnknownOutcome), cmp.Or(err, w.lastErr, ErrUnavailable)
+// postpone requeues the uncommitted commands whose deadline has not passed, and fails the others. If the log is
+// unavailable, it fails all queued commands. A nil err means that no new attempt was made, so each command keeps its
+// previous error.
+func (wr *writer) postpone(f *follower, cmds []*pendingCommand, err error) {
+	for _, p := range cmds {
+		p.outcomeUnknown, p.lastErr = p.outcomeUnknown || errors.Is(err, ErrUnknownOutcome), cmp.Or(err, p.lastErr, ErrUnavailable)
 	}
-	away := !wr.c.Available()
-	f.batcher.requeue(slices.DeleteFunc(slices.Concat(asks, f.batcher.takeAll()), func(w *pendingCommand) bool {
-		if !away && time.Now().Before(f.batcher.deadline(w)) {
+	unavailable := !wr.c.Available()
+	f.batcher.requeue(slices.DeleteFunc(slices.Concat(cmds, f.batcher.takeAll()), func(p *pendingCommand) bool {
+		if !unavailable && time.Now().Before(f.batcher.deadline(p)) {
 			return false
 		}
-		w.result <- commandResult{err: w.failure(cmp.Or(w.lastErr, ErrUnavailable))}
+		p.result <- commandResult{err: p.failure(cmp.Or(p.lastErr, ErrUnavailable))}
 		return true
 	}))
 	time.Sleep(batchInterval) // avoid a busy loop if the log fails immediately
 }
 
 // failure returns err, or ErrUnknownOutcome if an earlier attempt may have committed the command.
-func (w *pendingCommand) failure(err error) error {
-	if w.unsure && !errors.Is(err, ErrUnknownOutcome) {
+func (p *pendingCommand) failure(err error) error {
+	if p.outcomeUnknown && !errors.Is(err, ErrUnknownOutcome) {
 		return fmt.Errorf("%w: %v", ErrUnknownOutcome, err)
 	}
 	return err
 }
 
-// write decides a batch and appends its events, if there are any.
-func (wr *writer) write(ctx context.Context, f *follower, asks []*pendingCommand) (answers []commandResult, wrote bool, err error) {
-	answers, events, next, at := wr.decideBatch(f, asks)
+// write evaluates a batch of commands and appends the resulting events, if there are any.
+func (wr *writer) write(ctx context.Context, f *follower, cmds []*pendingCommand) (results []commandResult, wrote bool, err error) {
+	results, events, next, at := wr.decideBatch(f, cmds)
 	if len(events) == 0 {
-		return answers, false, nil
+		return results, false, nil
 	}
 	if err = wr.append(ctx, f, next, at, events); err == nil {
 		f.batcher.noteAppend()
 	}
-	return answers, true, err
+	return results, true, err
 }
 
-// decideBatch decides commands in order until one append is full. It returns their results, their events, the resulting
-// state and the position to append after.
-func (wr *writer) decideBatch(f *follower, asks []*pendingCommand) (answers []commandResult, events []room.Event, next *room.State, at eventlog.Position) {
-	s, at, _ := f.look("")
+// decideBatch evaluates commands in order until their events fill one append. It returns the commands' results, their
+// events, the resulting state and the log position to append after.
+func (wr *writer) decideBatch(f *follower, cmds []*pendingCommand) (results []commandResult, events []room.Event, next *room.State, at eventlog.Position) {
+	s, at, _ := f.currentFor("")
 	next = s
-	for _, w := range asks {
-		if w.keyed || w.unsure {
-			if _, _, done := f.look(w.id); done {
-				answers = append(answers, commandResult{})
+	for _, p := range cmds {
+		if p.keyed || p.outcomeUnknown {
+			if _, _, done := f.currentFor(p.id); done {
+				results = append(results, commandResult{})
 				continue
 			}
 		}
-		more, err := next.Decide(wr.cfg.Now(), w.actor, w.cmd)
+		more, err := next.Decide(wr.cfg.Now(), p.actor, p.cmd)
 		if len(events) > 0 && len(events)+len(more) > eventlog.BatchMax {
 			break
 		}
 		if err == nil && len(more) > 0 {
-			err = wr.assignIDs(w.ctx, more, w.id)
+			err = wr.assignIDs(p.ctx, more, p.id)
 		}
 		if err != nil {
-			answers = append(answers, commandResult{state: s, err: w.failure(err)})
+			results = append(results, commandResult{state: s, err: p.failure(err)})
 			continue
 		}
 		if len(more) > 0 && next == s {
@@ -191,7 +192,7 @@ func (wr *writer) decideBatch(f *follower, asks []*pendingCommand) (answers []co
 		for _, e := range more {
 			next.Apply(e)
 		}
-		answers, events = append(answers, commandResult{}), append(events, more...)
+		results, events = append(results, commandResult{}), append(events, more...)
 	}
-	return answers, events, next, at
+	return results, events, next, at
 }

@@ -15,10 +15,10 @@ import (
 	"rotunda/control/room"
 )
 
-// Thousands of listeners raise their hands on three nodes, and some lower them again. The queue keeps each node's
-// arrival order, and the host's commands do not wait behind them.
-func TestHandsGoUpAtOnce(t *testing.T) {
-	const people, within, appendTakes = 5000, 2 * time.Second, 6 * time.Millisecond
+// Thousands of listeners raise their hands on three nodes, and some lower them again. The room's queue preserves each
+// node's arrival order, and the host's commands are not delayed by the listeners' commands.
+func TestConcurrentRaisedHands(t *testing.T) {
+	const listeners, within, appendTakes = 5000, 2 * time.Second, 6 * time.Millisecond
 	bubble(t, func(t *testing.T, log *faulty) {
 		log.onAppend(func(context.Context, rotunda.RoomID, eventlog.Batch) (bool, error) {
 			time.Sleep(appendTakes)
@@ -41,9 +41,9 @@ func TestHandsGoUpAtOnce(t *testing.T) {
 			*to = append(*to, time.Since(began))
 		}
 		var all sync.WaitGroup
-		for i := range people {
+		for i := range listeners {
 			all.Go(func() {
-				time.Sleep(within * time.Duration(i) / people)
+				time.Sleep(within * time.Duration(i) / listeners)
 				who := room.Actor{User: rotunda.UserID(fmt.Sprintf("p%04d", i)), Name: "P"}
 				timed(&hands, nodes[i%3], who, room.Request{})
 				if i%10 == 0 {
@@ -58,14 +58,14 @@ func TestHandsGoUpAtOnce(t *testing.T) {
 		all.Wait()
 		slices.Sort(hands)
 		slices.Sort(decisions)
-		t.Logf("hands: half within %v, the last %v; decisions of the host: half within %v, the last %v",
+		t.Logf("listener commands: median %v, max %v; host commands: median %v, max %v",
 			hands[len(hands)/2], hands[len(hands)-1], decisions[len(decisions)/2], decisions[len(decisions)-1])
 		if hands[len(hands)-1] > time.Second || decisions[len(decisions)-1] > 250*time.Millisecond {
-			t.Error("want hands within a second, and decisions of the host within 250 ms")
+			t.Error("want listener commands to finish within 1 s and host commands within 250 ms")
 		}
 		queue := nodes[0].get(id).Queue()
-		if len(queue) != people*9/10 {
-			t.Errorf("%d are in line, want %d", len(queue), people*9/10)
+		if len(queue) != listeners*9/10 {
+			t.Errorf("got %d queued listeners, want %d", len(queue), listeners*9/10)
 		}
 		last := map[byte]rotunda.UserID{}
 		for _, ask := range queue {
@@ -74,7 +74,7 @@ func TestHandsGoUpAtOnce(t *testing.T) {
 				t.Fatal(err)
 			}
 			if at := byte(n % 3); ask.User < last[at] {
-				t.Errorf("%s stands behind %s, who came later to the same node", ask.User, last[at])
+				t.Errorf("%s is queued behind %s, who arrived later at the same node", ask.User, last[at])
 			} else {
 				last[at] = ask.User
 			}
@@ -84,31 +84,31 @@ func TestHandsGoUpAtOnce(t *testing.T) {
 
 // Every listener is queued exactly once despite a brief loss of the leader or appends with an unknown outcome.
 func TestBatchSurvivesBriefOutage(t *testing.T) {
-	const people = 500
+	const listeners = 500
 	for what, fault := range map[string]error{"outcome unknown": eventlog.ErrUnknown, "no leader": eventlog.ErrUnavailable} {
 		t.Run(what, func(t *testing.T) {
 			bubble(t, func(t *testing.T, log *faulty) {
 				n := start(t, log, "n1")
 				id := n.create("Questions")
-				again := time.Now().Add(commandMax - 300*time.Millisecond)
+				recovery := time.Now().Add(commandMax - 300*time.Millisecond)
 				log.onAppend(func(context.Context, rotunda.RoomID, eventlog.Batch) (bool, error) {
-					if !time.Now().Before(again) {
+					if !time.Now().Before(recovery) {
 						return false, nil
 					}
 					time.Sleep(50 * time.Millisecond)
 					return true, fmt.Errorf("no answer: %w", fault)
 				})
 				var all sync.WaitGroup
-				for i := range people {
+				for i := range listeners {
 					all.Go(func() {
-						if _, err := n.Do(t.Context(), id, someone(i), room.Request{}); err != nil {
+						if _, err := n.Do(t.Context(), id, listener(i), room.Request{}); err != nil {
 							t.Errorf("p%04d: %v", i, err)
 						}
 					})
 				}
 				all.Wait()
-				if queue := len(n.get(id).Queue()); queue != people {
-					t.Errorf("%d are in line, want %d", queue, people)
+				if queue := len(n.get(id).Queue()); queue != listeners {
+					t.Errorf("got %d queued listeners, want %d", queue, listeners)
 				}
 			})
 		})
@@ -117,7 +117,7 @@ func TestBatchSurvivesBriefOutage(t *testing.T) {
 
 // During a longer outage, commands fail within commandMax. Those that may have been committed get ErrUnknownOutcome.
 func TestBatchFailsDuringOutage(t *testing.T) {
-	const people = 50
+	const listeners = 50
 	for what, fault := range map[string]error{"outcome unknown": eventlog.ErrUnknown, "no leader": eventlog.ErrUnavailable} {
 		t.Run(what, func(t *testing.T) {
 			bubble(t, func(t *testing.T, log *faulty) {
@@ -135,16 +135,16 @@ func TestBatchFailsDuringOutage(t *testing.T) {
 					return true, fmt.Errorf("no answer: %w", fault)
 				})
 				var all sync.WaitGroup
-				var unknown, away atomic.Int32
+				var unknown, unavailable atomic.Int32
 				began := time.Now()
-				for i := range people {
+				for i := range listeners {
 					all.Go(func() {
-						_, err := n.Do(t.Context(), id, someone(i), room.Request{})
+						_, err := n.Do(t.Context(), id, listener(i), room.Request{})
 						switch {
 						case errors.Is(err, ErrUnknownOutcome):
 							unknown.Add(1)
 						case errors.Is(err, ErrUnavailable):
-							away.Add(1)
+							unavailable.Add(1)
 						default:
 							t.Errorf("p%04d: %v", i, err)
 						}
@@ -152,14 +152,14 @@ func TestBatchFailsDuringOutage(t *testing.T) {
 				}
 				all.Wait()
 				if waited := time.Since(began); waited > commandMax {
-					t.Errorf("they were told after %v", waited)
+					t.Errorf("commands failed after %v, want at most %v", waited, commandMax)
 				}
 				want := len(tried)
 				if fault == eventlog.ErrUnavailable {
 					want = 0
 				}
-				if int(unknown.Load()) != want || int(away.Load()) != people-want {
-					t.Errorf("%d are told that they may be in line and %d that they are not, want %d and %d", unknown.Load(), away.Load(), want, people-want)
+				if int(unknown.Load()) != want || int(unavailable.Load()) != listeners-want {
+					t.Errorf("got %d ErrUnknownOutcome and %d ErrUnavailable, want %d and %d", unknown.Load(), unavailable.Load(), want, listeners-want)
 				}
 			})
 		})
@@ -185,14 +185,14 @@ func TestCanceledCallerDoesNotBlockBatch(t *testing.T) {
 				defer cancel()
 				time.Sleep(time.Duration(i) * time.Millisecond)
 				if _, err := n.Do(ctx, id, room.Actor{User: rotunda.UserID(fmt.Sprint("p", i)), Name: "P"}, room.Request{}); err != nil && i%2 == 1 {
-					t.Errorf("p%d, who waits: %v", i, err)
+					t.Errorf("p%d did not cancel, but got %v", i, err)
 				}
 			})
 		}
 		all.Wait()
 		for _, u := range []rotunda.UserID{"p1", "p3", "p5"} {
 			if !slices.ContainsFunc(n.get(id).Queue(), func(a room.Ask) bool { return a.User == u }) {
-				t.Errorf("%s is not in line", u)
+				t.Errorf("%s is not in the queue", u)
 			}
 		}
 	})

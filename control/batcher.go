@@ -13,9 +13,10 @@ import (
 const (
 	// batchInterval is the minimum time between two appends that contain only crowd commands (raising or lowering a hand).
 	batchInterval = 25 * time.Millisecond
-	// crowdTimeout is how long a crowd command may wait while the log commits others. Thousands may be ahead of it.
+	// crowdTimeout is how long a crowd command may wait in the queue while other commands are being committed. Thousands
+	// of commands may be ahead of it.
 	crowdTimeout = 10 * time.Second
-	// replyMargin ends an append this long before the command's timeout, so that the caller gets the log's answer
+	// replyMargin is how long before a command's timeout its append is canceled. The caller then gets the log's error
 	// instead of an unknown outcome.
 	replyMargin = 50 * time.Millisecond
 )
@@ -36,14 +37,14 @@ type pendingCommand struct {
 	actor   room.Actor
 	cmd     room.Command
 	crowd   bool               // see isCrowdCommand
-	id      string             // prefix of its event IDs
+	id      string             // prefix of the IDs of the command's events
 	keyed   bool               // has an idempotency key (see WithKey), so it may already be in the log
 	result  chan commandResult // capacity 1
 
 	// The goroutine that took the command from the batcher owns the remaining fields.
-	local   bool  // forwarding was tried, so this node writes it
-	unsure  bool  // it was in an append of unknown outcome
-	lastErr error // error of the last attempt
+	local          bool  // forwarding was already tried, so this node commits the command
+	outcomeUnknown bool  // the command was part of an append whose outcome is unknown
+	lastErr        error // error of the last attempt
 }
 
 // commandResult is the outcome of a pendingCommand.
@@ -52,12 +53,13 @@ type commandResult struct {
 	err   error
 }
 
-// batcher queues a room's commands on this node. One goroutine writes them, many per append, because concurrent appends
-// to one room conflict. All other commands have priority over crowd commands, which join their batch.
+// batcher queues a room's commands on this node. A single goroutine writes them, many per append, because concurrent
+// appends to one room conflict. Crowd commands (see isCrowdCommand) have low priority: they wait for batchInterval, or
+// are added to the next batch of priority commands.
 type batcher struct {
 	priorityAdded chan struct{} // capacity 1; signals a new priority command; never closed
 
-	mu             sync.Mutex // guards the rest
+	mu             sync.Mutex // guards the fields below
 	priority       []*pendingCommand
 	crowd          []*pendingCommand
 	busy           bool      // the writing goroutine is running
@@ -68,120 +70,121 @@ type batcher struct {
 }
 
 // enqueue adds commands to the queues. If start is true, the caller must start the writing goroutine.
-func (d *batcher) enqueue(asks ...*pendingCommand) (start bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, w := range asks {
-		if w.crowd {
-			d.crowd = append(d.crowd, w)
+func (b *batcher) enqueue(cmds ...*pendingCommand) (start bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, p := range cmds {
+		if p.crowd {
+			b.crowd = append(b.crowd, p)
 		} else {
-			d.priority = append(d.priority, w)
-			nudge(d.priorityAdded)
+			b.priority = append(b.priority, p)
+			notify(b.priorityAdded)
 		}
 	}
-	return d.start()
+	return b.start()
 }
 
-// start marks the batcher busy and returns true if it has work and no writing goroutine. The caller holds d.mu and must
+// start marks the batcher busy and returns true if it has work and no writing goroutine. The caller holds b.mu and must
 // then start the goroutine.
-func (d *batcher) start() bool {
-	if d.busy || d.idle() {
+func (b *batcher) start() bool {
+	if b.busy || b.idle() {
 		return false
 	}
-	d.busy = true
+	b.busy = true
 	return true
 }
 
-// idle reports whether there is nothing to write. The caller holds d.mu.
-func (d *batcher) idle() bool { return len(d.priority) == 0 && (d.forwarding || len(d.crowd) == 0) }
+// idle reports whether there is nothing to write. The caller holds b.mu.
+func (b *batcher) idle() bool { return len(b.priority) == 0 && (b.forwarding || len(b.crowd) == 0) }
 
 // take waits until an append is due and returns its commands, priority commands first. If there is nothing to write it
 // returns nil, and the writing goroutine must exit.
-func (d *batcher) take() []*pendingCommand {
+func (b *batcher) take() []*pendingCommand {
 	for {
-		d.mu.Lock()
-		if d.idle() {
-			d.busy = false
-			d.mu.Unlock()
+		b.mu.Lock()
+		if b.idle() {
+			b.busy = false
+			b.mu.Unlock()
 			return nil
 		}
-		wait := time.Until(d.next)
-		if len(d.priority) > 0 || wait <= 0 || len(d.crowd) >= eventlog.BatchMax {
+		wait := time.Until(b.next)
+		if len(b.priority) > 0 || wait <= 0 || len(b.crowd) >= eventlog.BatchMax {
 			break
 		}
-		d.mu.Unlock()
+		b.mu.Unlock()
 		select {
 		case <-time.After(wait):
-		case <-d.priorityAdded:
+		case <-b.priorityAdded:
 		}
 	}
-	defer d.mu.Unlock()
-	asks := d.priority
-	d.priority = nil
-	if !d.forwarding {
-		n := min(len(d.crowd), forwardMaxCommands)
-		asks = append(asks, d.crowd[:n]...)
-		d.crowd = d.crowd[n:]
+	defer b.mu.Unlock()
+	cmds := b.priority
+	b.priority = nil
+	if !b.forwarding {
+		n := min(len(b.crowd), forwardMaxCommands)
+		cmds = append(cmds, b.crowd[:n]...)
+		b.crowd = b.crowd[n:]
 	}
-	return asks
+	return cmds
 }
 
 // remove removes w from its queue and reports whether it was still queued.
-func (d *batcher) remove(w *pendingCommand) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	line := &d.priority
-	if w.crowd {
-		line = &d.crowd
+func (b *batcher) remove(p *pendingCommand) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	queue := &b.priority
+	if p.crowd {
+		queue = &b.crowd
 	}
-	i := slices.Index(*line, w)
+	i := slices.Index(*queue, p)
 	if i < 0 {
 		return false
 	}
-	*line = append((*line)[:i:i], (*line)[i+1:]...)
+	*queue = append((*queue)[:i:i], (*queue)[i+1:]...)
 	return true
 }
 
 // requeue puts commands that did not fit or were not committed back at the front of their queues.
-func (d *batcher) requeue(asks []*pendingCommand) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.next = time.Now().Add(batchInterval)
-	var deciding, crowd []*pendingCommand
-	for _, w := range asks {
-		if w.crowd {
-			crowd = append(crowd, w)
+func (b *batcher) requeue(cmds []*pendingCommand) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.next = time.Now().Add(batchInterval)
+	var priority, crowd []*pendingCommand
+	for _, p := range cmds {
+		if p.crowd {
+			crowd = append(crowd, p)
 		} else {
-			deciding = append(deciding, w)
+			priority = append(priority, p)
 		}
 	}
-	d.priority, d.crowd = append(deciding, d.priority...), append(crowd, d.crowd...)
+	b.priority, b.crowd = append(priority, b.priority...), append(crowd, b.crowd...)
 }
 
 // takeAll empties both queues and returns their commands.
-func (d *batcher) takeAll() []*pendingCommand {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	all := append(d.priority, d.crowd...)
-	d.priority, d.crowd = nil, nil
+func (b *batcher) takeAll() []*pendingCommand {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	all := append(b.priority, b.crowd...)
+	b.priority, b.crowd = nil, nil
 	return all
 }
 
 // noteAppend records a successful append.
-func (d *batcher) noteAppend() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.lastAppend = time.Now()
+func (b *batcher) noteAppend() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.lastAppend = time.Now()
 }
 
-// deadline returns the earliest deadline of the commands. Each successful append extends that of crowd commands.
-func (d *batcher) deadline(asks ...*pendingCommand) (first time.Time) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, w := range asks {
-		at := w.arrived
-		if w.crowd && d.lastAppend.After(at) {
-			at = d.lastAppend
+// deadline returns the earliest deadline among the commands. Each successful append to the room extends the deadline of
+// crowd commands.
+func (b *batcher) deadline(cmds ...*pendingCommand) (first time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, p := range cmds {
+		at := p.arrived
+		if p.crowd && b.lastAppend.After(at) {
+			at = b.lastAppend
 		}
 		if at = at.Add(commandMax - replyMargin); first.IsZero() || at.Before(first) {
 			first = at

@@ -21,12 +21,12 @@ import (
 )
 
 const (
-	// witnessMax is how many rooms have a checkpoint. The least recently updated are evicted.
-	witnessMax = 10_000
-	// witnessEvery is how often the file is written and synced. A power failure loses only the latest checkpoints.
-	witnessEvery = time.Second
-	// witnessBytesMax bounds the file: a line has at most 20 + 64 + 64 bytes and 3 more.
-	witnessBytesMax = (witnessMax + 3) * 151
+	// checkpointsMax is how many rooms have a checkpoint. The least recently updated are evicted.
+	checkpointsMax = 10_000
+	// checkpointEvery is how often the file is written and synced. A power failure loses only the latest checkpoints.
+	checkpointEvery = time.Second
+	// checkpointBytesMax bounds the file: a line has at most 20 + 64 + 64 bytes and 3 more.
+	checkpointBytesMax = (checkpointsMax + 3) * 151
 	// logIDMax is the longest id of a log.
 	logIDMax = 64
 )
@@ -73,9 +73,9 @@ func (w *checkpoints) note(id rotunda.RoomID, at eventlog.Position) {
 	w.count++
 	w.seen[id] = seen{at, w.count}
 	w.dirty = true
-	if len(w.seen) > witnessMax {
+	if len(w.seen) > checkpointsMax {
 		lines := w.sorted()
-		for _, l := range lines[:witnessMax/10] { // several at once: sorting takes a while
+		for _, l := range lines[:checkpointsMax/10] { // several at once: sorting takes a while
 			delete(w.seen, l.room)
 		}
 	}
@@ -158,13 +158,13 @@ func (w *checkpoints) read() {
 	}
 }
 
-var errWitness = errors.New("damaged")
+var errCheckpointFile = errors.New("damaged")
 
 // parse loads the file's content. On error it changes nothing.
 func (w *checkpoints) parse(b []byte) error {
 	body := bytes.LastIndexByte(bytes.TrimSuffix(b, []byte("\n")), '\n') + 1
-	if len(b) > witnessBytesMax || string(b[body:]) != witnessSum(b[:body]) {
-		return errWitness
+	if len(b) > checkpointBytesMax || string(b[body:]) != checkpointSum(b[:body]) {
+		return errCheckpointFile
 	}
 	known, count, log := map[rotunda.RoomID]seen{}, uint64(0), ""
 	lines := b[:body]
@@ -177,7 +177,7 @@ func (w *checkpoints) parse(b []byte) error {
 		var hash []byte
 		var id rotunda.RoomID
 		if n, err := fmt.Sscanf(string(line), "%d %x %s\n", &s.at.Seq, &hash, &id); n != 3 || err != nil || len(hash) != len(s.at.Hash) || id.Valid() != nil {
-			return errWitness
+			return errCheckpointFile
 		}
 		copy(s.at.Hash[:], hash)
 		count++
@@ -190,14 +190,14 @@ func (w *checkpoints) parse(b []byte) error {
 	return nil
 }
 
-func witnessSum(body []byte) string {
+func checkpointSum(body []byte) string {
 	sum := sha256.Sum256(body)
 	return "sha256 " + hex.EncodeToString(sum[:]) + "\n"
 }
 
 // run saves changes periodically, and once more when ctx ends.
 func (w *checkpoints) run(ctx context.Context) error {
-	tick := time.NewTicker(witnessEvery)
+	tick := time.NewTicker(checkpointEvery)
 	defer tick.Stop()
 	for failing := false; ; {
 		var ended error
@@ -234,7 +234,7 @@ func (w *checkpoints) save() error {
 	for _, l := range lines {
 		fmt.Fprintf(&b, "%d %x %s\n", l.at.Seq, l.at.Hash[:], l.room)
 	}
-	b.WriteString(witnessSum(b.Bytes()))
+	b.WriteString(checkpointSum(b.Bytes()))
 	err := w.disk.Replace(w.path, b.Bytes())
 	if err != nil {
 		w.mu.Lock()
@@ -270,13 +270,13 @@ func (fs *followers) verifyCheckpoints(ctx context.Context, before []checkpointL
 				}
 				broken++
 				fs.cfg.Metrics.LogDamaged.Inc()
-				fs.cfg.Logger.Error("the log is not the one that this node knew", "room", l.room, "error", err)
+				fs.cfg.Logger.Error("room's log does not match this node's checkpoint", "room", l.room, "error", err)
 			}
 			break
 		}
 	}
 	if broken > 0 {
-		fs.cfg.Logger.Error("the log was rolled back or is damaged: these rooms are refused", "rooms", broken, "of", len(before))
+		fs.cfg.Logger.Error("the log was rolled back or is damaged; refusing to serve the affected rooms", "rooms", broken, "of", len(before))
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func position(seq uint64) eventlog.Position {
 	return eventlog.Position{Seq: seq, Hash: eventlog.Hash{byte(seq), byte(seq >> 8), 7}}
 }
 
-func TestWitnessFile(t *testing.T) {
+func TestCheckpointFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "folder", "witness")
 	w := newCheckpoints(new(atomicfile.Disk), path, slog.New(slog.DiscardHandler))
 	w.load() // there is none
@@ -51,10 +51,10 @@ func TestWitnessFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range whole { // every byte counts
-		if err := newCheckpoints(new(atomicfile.Disk), "", w.logger).parse(flipped(whole, i)); !errors.Is(err, errWitness) {
+		if err := newCheckpoints(new(atomicfile.Disk), "", w.logger).parse(flipped(whole, i)); !errors.Is(err, errCheckpointFile) {
 			t.Errorf("byte %d flipped: %v", i, err)
 		}
-		if err := newCheckpoints(new(atomicfile.Disk), "", w.logger).parse(whole[:i]); !errors.Is(err, errWitness) {
+		if err := newCheckpoints(new(atomicfile.Disk), "", w.logger).parse(whole[:i]); !errors.Is(err, errCheckpointFile) {
 			t.Errorf("cut to %d bytes: %v", i, err)
 		}
 	}
@@ -79,19 +79,19 @@ func flipped(b []byte, at int) []byte {
 }
 
 // A node that has seen more rooms than it may remember forgets those that it has had nothing to do with for longest.
-func TestWitnessIsBounded(t *testing.T) {
+func TestCheckpointsAreBounded(t *testing.T) {
 	w := newCheckpoints(new(atomicfile.Disk), filepath.Join(t.TempDir(), "witness"), slog.New(slog.DiscardHandler))
 	w.note("first", position(1))
-	for i := range witnessMax + 3000 {
+	for i := range checkpointsMax + 3000 {
 		w.note(rotunda.RoomID(fmt.Sprintf("%064d", i)), eventlog.Position{Seq: ^uint64(0)})
-		if i == witnessMax/2 {
+		if i == checkpointsMax/2 {
 			w.note("first", position(2))
 		}
 	}
-	if len(w.seen) > witnessMax {
-		t.Errorf("%d rooms, at most %d", len(w.seen), witnessMax)
+	if len(w.seen) > checkpointsMax {
+		t.Errorf("%d rooms, at most %d", len(w.seen), checkpointsMax)
 	}
-	if _, ok := w.position(rotunda.RoomID(fmt.Sprintf("%064d", witnessMax+2999))); !ok {
+	if _, ok := w.position(rotunda.RoomID(fmt.Sprintf("%064d", checkpointsMax+2999))); !ok {
 		t.Error("the latest room is forgotten")
 	}
 	if _, ok := w.position("0"); ok {
@@ -108,10 +108,10 @@ func TestWitnessIsBounded(t *testing.T) {
 }
 
 // A file of the first release does not say which log it is of: that is the one that answers.
-func TestWitnessOfTheFirstRelease(t *testing.T) {
+func TestCheckpointFromFirstRelease(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "witness")
 	line := fmt.Sprintf("%d %x %s\n", position(5).Seq, [32]byte(position(5).Hash), "a")
-	if err := os.WriteFile(path, []byte(line+witnessSum([]byte(line))), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte(line+checkpointSum([]byte(line))), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	w := newCheckpoints(new(atomicfile.Disk), path, slog.New(slog.DiscardHandler))
@@ -123,7 +123,7 @@ func TestWitnessOfTheFirstRelease(t *testing.T) {
 }
 
 // What was seen of one log says nothing of another.
-func TestWitnessOfAnotherLog(t *testing.T) {
+func TestCheckpointFromAnotherLog(t *testing.T) {
 	w := newCheckpoints(new(atomicfile.Disk), "", slog.New(slog.DiscardHandler))
 	w.meet("ONE")
 	w.note("a", position(5))

@@ -9,23 +9,23 @@ import (
 
 // A node that still follows a fully compacted room finds nothing to repair and does not restore erased data.
 func TestCompactedRoomsNeedNoRepair(t *testing.T) {
-	log, c := onEtcd(t)
+	log, c := startOnEtcd(t)
 	const id = "year00000001"
-	if err := liveThrough(t, c, 1); err != nil {
+	if err := simulateRoom(t, c, 1); err != nil {
 		t.Fatal(err)
 	}
-	whole := func(when string) {
+	wantNoRepair := func(when string) {
 		t.Helper()
 		names, err := c.Mend(t.Context(), id)
 		if err != nil || len(names) > 0 {
-			t.Errorf("%s: mended %q, %v", when, names, err)
+			t.Errorf("%s: repaired %q, %v; want no repair", when, names, err)
 		}
 	}
-	whole("folded for good")
+	wantNoRepair("after the final compaction")
 	if err := c.Erase(t.Context(), id, room.Actor{System: true}); err != nil {
 		t.Fatal(err)
 	}
-	whole("erased")
+	wantNoRepair("after erasure")
 	segments, err := log.Segments(t.Context(), id, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -33,7 +33,7 @@ func TestCompactedRoomsNeedNoRepair(t *testing.T) {
 	for _, s := range segments {
 		for _, e := range s.Kept {
 			if !strings.Contains(string(e.Data), string(room.EventErased)) {
-				t.Errorf("erased, the log still has %.200s", e.Data)
+				t.Errorf("after erasure, the log still contains %.200s", e.Data)
 			}
 		}
 	}

@@ -37,11 +37,11 @@ var (
 	// effect and can be retried.
 	ErrUnavailable = errors.New("the room's log is not available")
 	// ErrUnknownOutcome means that the log did not answer. The command may have been applied; check before retrying.
-	ErrUnknownOutcome = errors.New("the outcome is not known")
+	ErrUnknownOutcome = errors.New("the outcome is unknown")
 )
 
 // errContended is the ErrUnavailable of a room that too many write to at once.
-var errContended = fmt.Errorf("others were faster each time: %w", ErrUnavailable)
+var errContended = fmt.Errorf("too many conflicting writes: %w", ErrUnavailable)
 
 // Times and bounds.
 const (
@@ -178,7 +178,7 @@ func every(ctx context.Context, pause time.Duration, do func()) error {
 func (c *Control) Create(ctx context.Context, a room.Actor, cmd room.Create) (rotunda.RoomID, *room.State, error) {
 	began := time.Now()
 	s, err := c.writer.create(ctx, a, cmd)
-	c.writer.count(cmd, began, err)
+	c.writer.observe(cmd, began, err)
 	if err != nil {
 		return "", nil, err
 	}
@@ -190,7 +190,7 @@ func (c *Control) Create(ctx context.Context, a room.Actor, cmd room.Create) (ro
 func (c *Control) Do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
 	began := time.Now()
 	s, err := c.writer.do(ctx, id, a, cmd)
-	c.writer.count(cmd, began, err)
+	c.writer.observe(cmd, began, err)
 	if err != nil {
 		return nil, err
 	}
@@ -235,5 +235,5 @@ func (c *Control) Available() bool {
 func (c *Control) Away() error {
 	c.followers.mu.Lock()
 	defer c.followers.mu.Unlock()
-	return c.followers.away
+	return c.followers.probeErr
 }

@@ -305,7 +305,7 @@ func TestContention(t *testing.T) {
 	})
 }
 
-func TestLogAway(t *testing.T) {
+func TestLogUnavailable(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		here, elsewhere := start(t, log, "n1"), start(t, &faulty{Log: log.Log}, "n2")
 		id, cold := here.create("Talk"), elsewhere.create("Cold")

@@ -108,7 +108,7 @@ func (c *Control) keepDirectory(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		c.cfg.Logger.Warn("directory of rooms: watching again", "error", err)
+		c.cfg.Logger.Warn("room directory watch failed; retrying", "error", err)
 		select {
 		case <-ctx.Done():
 		case <-time.After(retryWait):
@@ -132,7 +132,7 @@ func (d *directory) take(c *Control, reset bool, heads []eventlog.Head) {
 			continue
 		}
 		if err != nil {
-			c.cfg.Logger.Warn("room without a readable summary", "room", h.Room, "error", err)
+			c.cfg.Logger.Warn("cannot parse room summary", "room", h.Room, "error", err)
 		}
 		s.ID, s.Seq = h.Room, h.Position.Seq
 		summaries = append(summaries, s)

@@ -113,7 +113,7 @@ func BenchmarkOpen(b *testing.B) {
 	const events = 10_000
 	for name, log := range map[string]func(eventlog.Log) eventlog.Log{
 		"folded": func(l eventlog.Log) eventlog.Log { return l },
-		"whole":  func(l eventlog.Log) eventlog.Log { return unfolded{l} },
+		"whole":  func(l eventlog.Log) eventlog.Log { return uncompacted{l} },
 	} {
 		b.Run(name, func(b *testing.B) {
 			store := openLog(b, b.TempDir())
@@ -154,7 +154,7 @@ func BenchmarkOpen(b *testing.B) {
 	}
 }
 
-// unfolded is a log that keeps no snapshots.
-type unfolded struct{ eventlog.Log }
+// uncompacted is a log that keeps no snapshots.
+type uncompacted struct{ eventlog.Log }
 
-func (unfolded) PutSnapshot(context.Context, rotunda.RoomID, eventlog.Snapshot) error { return nil }
+func (uncompacted) PutSnapshot(context.Context, rotunda.RoomID, eventlog.Snapshot) error { return nil }

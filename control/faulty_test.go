@@ -128,8 +128,8 @@ func start(t *testing.T, log eventlog.Log, name rotunda.NodeID) *node {
 	return startWith(t, Config{Log: log, Node: name})
 }
 
-// foldedEvery is snapshotEvery in tests: rooms need not be long to have been folded.
-const foldedEvery = 50
+// compactedEvery is snapshotEvery in tests: rooms need not be long to have been folded.
+const compactedEvery = 50
 
 // startWith runs a control until stop is called, or the test ends.
 func startWith(t *testing.T, cfg Config) *node {
@@ -140,7 +140,7 @@ func startWith(t *testing.T, cfg Config) *node {
 	}
 	cfg.Metrics, cfg.Logger = n.metrics, slog.New(slog.NewTextHandler(n.said, nil))
 	n.Control = New(cfg)
-	n.maintenance.snapshotEvery, n.maintenance.heldMax, n.maintenance.heldFor = foldedEvery, 10*foldedEvery, heldInTests
+	n.maintenance.snapshotEvery, n.maintenance.compactionDelayEvents, n.maintenance.compactionDelayMax = compactedEvery, 10*compactedEvery, testCompactionDelayMax
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()

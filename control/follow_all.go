@@ -11,14 +11,14 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// placesMax is how many room positions a reader of all rooms caches. It looks up the others in the log.
-const placesMax = 10_000
+// cachedPositionsMax is how many room positions one FollowAll call caches. Other positions are looked up in the log.
+const cachedPositionsMax = 10_000
 
 // ErrPlace means that a string is not a valid Place.
-var ErrPlace = errors.New("not a place in the log")
+var ErrPlace = errors.New("invalid log cursor")
 
-// Place is the cursor of a reader of all rooms. The reader has seen the log up to Revision, and also Room up to Seq.
-// The zero Place means the current end of the log.
+// Place is a cursor for FollowAll. The reader has received all changes up to the log revision Revision, and also the
+// changes of Room up to Seq. The zero Place means the current end of the log.
 type Place struct {
 	Log      string // ID of the log that Revision refers to
 	Revision uint64
@@ -30,7 +30,7 @@ func (p Place) String() string {
 	return fmt.Sprintf("%d.%s.%d.%s", p.Revision, p.Room, p.Seq, p.Log)
 }
 
-// ParsePlace is the reverse of String. The error is ErrPlace.
+// ParsePlace parses the output of String. It returns ErrPlace if s is malformed.
 func ParsePlace(s string) (p Place, err error) {
 	parts := strings.SplitN(s, ".", 4)
 	if len(parts) != 4 || parts[3] == "" {
@@ -45,55 +45,58 @@ func ParsePlace(s string) (p Place, err error) {
 	return p, nil
 }
 
-// FollowAll calls fn with the committed changes after at of all rooms that this node may read, in order within each
-// room. It first calls begun with the starting cursor. A snapshot replaces compacted changes. If at refers to a log
-// that was replaced, every room that has not ended is delivered as a snapshot. A reader that resumes after a long time
-// may get duplicates. FollowAll returns nil when ctx ends, the error of a callback, or ErrUnavailable.
-func (c *Control) FollowAll(ctx context.Context, at Place, begun func(Place) error, fn func(Place, Change) error) error {
+// FollowAll calls fn with each change committed after the cursor at, for all rooms that this node may read. The changes
+// of each room arrive in order. FollowAll first calls onStart with the starting cursor.
+//
+// Changes that were compacted are delivered as a snapshot. If at refers to a log that has since been replaced, every
+// room that has not ended is delivered as a snapshot. A reader that resumes after a long time may get duplicates.
+//
+// FollowAll returns nil when ctx ends. Otherwise it returns a callback's error or ErrUnavailable.
+func (c *Control) FollowAll(ctx context.Context, at Place, onStart func(Place) error, fn func(Place, Change) error) error {
 	log, err := c.LogID(ctx)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	r := &allRoomsReader{c: c, fn: fn, begun: begun, at: Place{Log: log}, delivered: map[rotunda.RoomID]uint64{}}
+	r := &allRoomsReader{c: c, fn: fn, onStart: onStart, at: Place{Log: log}, delivered: map[rotunda.RoomID]uint64{}}
 	after := uint64(eventlog.Newest)
 	switch {
 	case at.Log == log:
 		after, r.at.Revision, r.delivered[at.Room] = at.Revision, at.Revision, at.Seq
 	case at != Place{}:
-		r.lost = true
+		r.logReplaced = true
 	}
-	err = c.cfg.Log.Order(ctx, after, func(upTo uint64, heads []eventlog.Head) error { return r.take(ctx, upTo, heads) })
+	err = c.cfg.Log.Order(ctx, after, func(upTo uint64, heads []eventlog.Head) error { return r.deliverUpTo(ctx, upTo, heads) })
 	if own, ok := errors.AsType[callerError](err); ok {
 		return own.error
 	}
 	if ctx.Err() != nil {
-		return nil // being asked to stop is not an error
+		return nil // cancellation is not an error
 	}
 	return fmt.Errorf("%w: %w", ErrUnavailable, err)
 }
 
 // allRoomsReader is the state of one FollowAll call.
 type allRoomsReader struct {
-	c         *Control
-	begun     func(Place) error // nil once called
-	fn        func(Place, Change) error
-	at        Place
-	delivered map[rotunda.RoomID]uint64 // last sequence number delivered for each room
-	lost      bool                      // the cursor refers to another log
+	c           *Control
+	onStart     func(Place) error // nil once called
+	fn          func(Place, Change) error
+	at          Place
+	delivered   map[rotunda.RoomID]uint64 // last sequence number delivered for each room
+	logReplaced bool                      // the cursor refers to another log
 }
 
-// take delivers the changes up to a revision.
-func (r *allRoomsReader) take(ctx context.Context, upTo uint64, heads []eventlog.Head) error {
-	if r.begun != nil {
+// deliverUpTo delivers the changes up to a revision.
+func (r *allRoomsReader) deliverUpTo(ctx context.Context, upTo uint64, heads []eventlog.Head) error {
+	if r.onStart != nil {
 		if r.at.Revision == 0 {
 			r.at.Revision = upTo
 		}
-		if err := r.begun(r.at); err != nil {
+		if err := r.onStart(r.at); err != nil {
 			return callerError{err}
 		}
-		r.begun = nil
+		r.onStart = nil
 	}
-	if r.lost {
+	if r.logReplaced {
 		for _, s := range r.c.Rooms() {
 			if s.EndedAt == nil {
 				heads = append(heads, eventlog.Head{Room: s.ID, Position: eventlog.Position{Seq: s.Seq}})
@@ -101,24 +104,24 @@ func (r *allRoomsReader) take(ctx context.Context, upTo uint64, heads []eventlog
 		}
 	}
 	for _, head := range heads {
-		if err := r.room(ctx, head); err != nil {
+		if err := r.deliverRoom(ctx, head); err != nil {
 			return err
 		}
 	}
-	r.lost, r.at = false, Place{Log: r.at.Log, Revision: upTo}
-	if len(r.delivered) > placesMax {
+	r.logReplaced, r.at = false, Place{Log: r.at.Log, Revision: upTo}
+	if len(r.delivered) > cachedPositionsMax {
 		clear(r.delivered)
 	}
 	return nil
 }
 
-// room delivers one room's changes up to head.
-func (r *allRoomsReader) room(ctx context.Context, head eventlog.Head) error {
+// deliverRoom delivers one room's changes up to head.
+func (r *allRoomsReader) deliverRoom(ctx context.Context, head eventlog.Head) error {
 	after, known := r.delivered[head.Room]
 	if r.c.Enter(ctx, head.Room) != nil {
 		return nil // the room is restricted to other regions
 	}
-	if r.lost {
+	if r.logReplaced {
 		s, err := r.c.Get(ctx, head.Room)
 		if err != nil {
 			return err

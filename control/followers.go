@@ -22,25 +22,26 @@ type followers struct {
 	cfg *Config
 
 	wake     chan struct{} // capacity 1; signals that pending may be non-empty; never closed
-	followed chan struct{} // capacity 1; signals to maintenance that a room was added; never closed
+	followed chan struct{} // capacity 1; notifies maintenance that a room was added; never closed
 
-	mu        sync.Mutex // guards the rest
-	rooms     map[rotunda.RoomID]*follower
-	pending   []*follower // waiting for supervise to start their read
-	relisten  func()      // restarts the subscription to the log
-	available bool        // the last probe succeeded
-	away      error       // the error of the last probe
-	auditing  bool        // an audit is running
+	mu          sync.Mutex // guards the fields below
+	rooms       map[rotunda.RoomID]*follower
+	pending     []*follower // followers whose read supervise has not started yet
+	resubscribe func()      // restarts the subscription to the log
+	available   bool        // the last probe succeeded
+	probeErr    error       // the error of the last probe
+	auditing    bool        // an audit is running
 }
 
 func newFollowers(c *Control) *followers {
 	return &followers{
 		c: c, cfg: &c.cfg, wake: make(chan struct{}, 1), followed: make(chan struct{}, 1),
-		rooms: map[rotunda.RoomID]*follower{}, relisten: func() {},
+		rooms: map[rotunda.RoomID]*follower{}, resubscribe: func() {},
 	}
 }
 
-// Run follows rooms until ctx ends. It also verifies saved, the checkpoints from before the restart, against the log.
+// Run follows rooms until ctx ends. It also verifies the checkpoints in saved, which were written before the restart,
+// against the log.
 func (fs *followers) Run(ctx context.Context, saved []checkpointLine) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return fs.verifyCheckpoints(ctx, saved) })
@@ -61,7 +62,7 @@ func (fs *followers) acquire(ctx context.Context, id rotunda.RoomID) (*follower,
 		f = &follower{id: id, control: fs.c, loaded: make(chan struct{}), gone: newBell(), changed: newBell()}
 		f.batcher.priorityAdded = make(chan struct{}, 1)
 		fs.rooms[id] = f
-		nudge(fs.followed)
+		notify(fs.followed)
 		fs.scheduleRead(f)
 	}
 	f.users++
@@ -104,11 +105,11 @@ func (fs *followers) scheduleRead(f *follower) {
 	if !f.reads {
 		f.reads = true
 		fs.pending = append(fs.pending, f)
-		nudge(fs.wake)
+		notify(fs.wake)
 	}
 }
 
-// drop ends a follower. The caller holds fs.mu.
+// drop stops a follower and removes it from the table. The caller holds fs.mu.
 func (fs *followers) drop(f *follower) {
 	f.gone.ring()
 	if fs.rooms[f.id] == f {
@@ -134,9 +135,9 @@ func (fs *followers) supervise(ctx context.Context, g *errgroup.Group) error {
 			}
 			return ctx.Err()
 		case <-tick.C:
-			fs.sweep(time.Now())
-			fs.check(time.Now())
-			if f := fs.toAudit(time.Now()); f != nil {
+			fs.evictIdle(time.Now())
+			fs.scheduleStaleReads(time.Now())
+			if f := fs.nextAudit(time.Now()); f != nil {
 				g.Go(func() error {
 					fs.audit(ctx, f)
 					return nil
@@ -166,24 +167,25 @@ func (fs *followers) takePending(ctx context.Context) []*follower {
 	return out
 }
 
-// check schedules a read of the rooms not read for eventlog.CheckEvery, a fraction of them each second.
-func (fs *followers) check(now time.Time) {
+// scheduleStaleReads schedules a read of the rooms that have not been read for eventlog.CheckEvery. It runs once a
+// second and spreads the reads over that interval.
+func (fs *followers) scheduleStaleReads(now time.Time) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	if !fs.available {
 		return
 	}
-	most := len(fs.rooms)/int(eventlog.CheckEvery/time.Second) + 1
+	budget := len(fs.rooms)/int(eventlog.CheckEvery/time.Second) + 1
 	for _, f := range fs.rooms {
-		if most > 0 && !f.reads && now.Sub(f.read) >= eventlog.CheckEvery {
+		if budget > 0 && !f.reads && now.Sub(f.read) >= eventlog.CheckEvery {
 			fs.scheduleRead(f)
-			most--
+			budget--
 		}
 	}
 }
 
-// sweep evicts idle followers. While the log is unavailable it keeps them, because they could not be reloaded.
-func (fs *followers) sweep(now time.Time) {
+// evictIdle evicts idle followers. While the log is unavailable it keeps them, because they could not be reloaded.
+func (fs *followers) evictIdle(now time.Time) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	if !fs.available {
@@ -217,7 +219,7 @@ func (fs *followers) probe(ctx context.Context) error {
 			return ctx.Err()
 		}
 		if err == nil {
-			fs.meet(id)
+			fs.observeLogID(id)
 		}
 		fs.setAvailable(err, first)
 		select {
@@ -231,14 +233,14 @@ func (fs *followers) probe(ctx context.Context) error {
 func (fs *followers) setAvailable(err error, first bool) {
 	fs.mu.Lock()
 	changed := first || fs.available != (err == nil)
-	fs.available, fs.away = err == nil, err
+	fs.available, fs.probeErr = err == nil, err
 	fs.mu.Unlock()
 	if !changed {
 		return
 	}
 	if err != nil {
 		fs.cfg.Metrics.LogAvailable.Set(0)
-		fs.cfg.Logger.Warn("control log away", "error", err)
+		fs.cfg.Logger.Warn("control log unavailable", "error", err)
 		return
 	}
 	fs.cfg.Metrics.LogAvailable.Set(1)

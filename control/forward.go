@@ -11,14 +11,14 @@ import (
 	"rotunda/control/room"
 )
 
-// Nodes forward crowd commands to the room's home. If each node appended its own, most appends would conflict and need
-// a retry.
+// Nodes forward crowd commands (raising or lowering a hand) to the room's home. If each node appended these commands
+// itself, most appends would conflict and need a retry.
 
 const (
-	// forwardVersion differs from loanVersion. Nodes of the first release return no answer, and the sender then writes
-	// the commands itself.
+	// forwardVersion marks a request as a forwardRequest, so it must differ from stateVersion. Nodes of the first release
+	// do not answer such a request, and the sender then commits the commands itself.
 	forwardVersion = 2
-	// forwardMinCommands is the smallest batch worth a call to the home, and forwardMaxCommands the largest sent.
+	// forwardMinCommands is the smallest batch that is forwarded to the home. forwardMaxCommands is the largest.
 	forwardMinCommands, forwardMaxCommands = 8, 800
 	// forwardBytes limits the request size: cascade.QuestionMax minus space for the room ID.
 	forwardBytes = 127 << 10
@@ -35,16 +35,16 @@ type forwardRequest struct {
 
 // forwardedCommand is one command of a forwardRequest.
 type forwardedCommand struct {
-	Actor    room.Actor     `json:"actor"`
-	Request  *room.Request  `json:"request,omitempty"`  // either this
-	Withdraw *room.Withdraw `json:"withdraw,omitempty"` // or this
-	Once     string         `json:"once"`               // prefix of its event IDs
-	Of       string         `json:"of,omitempty"`       // request ID
+	Actor     room.Actor     `json:"actor"`
+	Request   *room.Request  `json:"request,omitempty"` // exactly one of Request and Withdraw is set
+	Withdraw  *room.Withdraw `json:"withdraw,omitempty"`
+	IDPrefix  string         `json:"once"`         // prefix of the IDs of the command's events
+	RequestID string         `json:"of,omitempty"` // ID of the API request that sent the command
 }
 
-func newForwardedCommand(w *pendingCommand) forwardedCommand {
-	c := forwardedCommand{Actor: w.actor, Once: w.id, Of: Request(w.ctx)}
-	switch cmd := w.cmd.(type) {
+func newForwardedCommand(p *pendingCommand) forwardedCommand {
+	c := forwardedCommand{Actor: p.actor, IDPrefix: p.id, RequestID: Request(p.ctx)}
+	switch cmd := p.cmd.(type) {
 	case room.Request:
 		c.Request = &cmd
 	case room.Withdraw:
@@ -64,87 +64,87 @@ func (c forwardedCommand) command() room.Command {
 	return nil
 }
 
-// forwardResponse reports which commands succeeded, and a sequence number that includes them.
+// forwardResponse reports which commands were committed. The room's state at sequence number Seq includes all of them.
 type forwardResponse struct {
-	Version int    `json:"v"`
-	Seq     uint64 `json:"seq"`
-	Kept    []bool `json:"kept"`
+	Version   int    `json:"v"`
+	Seq       uint64 `json:"seq"`
+	Committed []bool `json:"kept"`
 }
 
-// forward sends the crowd commands to the room's home if that is another node and there are enough of them. It returns
-// the commands to write locally. Commands that the home refuses are requeued and decided locally, which yields the
-// error.
-func (wr *writer) forward(f *follower, asks []*pendingCommand) (own []*pendingCommand) {
-	first := slices.IndexFunc(asks, func(w *pendingCommand) bool { return w.crowd && !w.local })
+// forward sends the crowd commands to the room's home, if the home is another node and there are at least
+// forwardMinCommands. It returns the commands to commit locally. Commands that the home rejects are requeued and
+// evaluated locally, which produces the error for the caller.
+func (wr *writer) forward(f *follower, cmds []*pendingCommand) (own []*pendingCommand) {
+	first := slices.IndexFunc(cmds, func(p *pendingCommand) bool { return p.crowd && !p.local })
 	home := f.home()
-	if wr.cfg.Neighbours == nil || home == wr.cfg.Node || home == "" || first < 0 || len(asks)-first < forwardMinCommands || !f.batcher.beginForward() {
-		return asks
+	if wr.cfg.Neighbours == nil || home == wr.cfg.Node || home == "" || first < 0 || len(cmds)-first < forwardMinCommands || !f.batcher.beginForward() {
+		return cmds
 	}
-	wr.work(f, func() {
-		rest, answered := wr.sendToHome(f, home, asks[first:])
+	wr.spawn(f, func() {
+		rest, answered := wr.sendToHome(f, home, cmds[first:])
 		if f.batcher.endForward(rest, answered) {
 			wr.serve(f)
 		}
 	})
-	return asks[:first:first]
+	return cmds[:first:first]
 }
 
 // beginForward marks a forwarded request as in flight. It returns false during the backoff after a failed one.
-func (d *batcher) beginForward() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.forwarding = time.Now().After(d.noForwardUntil)
-	return d.forwarding
+func (b *batcher) beginForward() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.forwarding = time.Now().After(b.noForwardUntil)
+	return b.forwarding
 }
 
 // endForward requeues the commands that the home did not commit. If start is true, the caller must start the writing
 // goroutine.
-func (d *batcher) endForward(asks []*pendingCommand, answered bool) (start bool) {
-	d.requeue(asks)
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.forwarding, d.lastAppend = false, time.Now() // time spent waiting for the home does not count against the deadline
+func (b *batcher) endForward(cmds []*pendingCommand, answered bool) (start bool) {
+	b.requeue(cmds)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.forwarding, b.lastAppend = false, time.Now() // time spent waiting for the home does not count against the deadline
 	if !answered {
-		d.noForwardUntil = time.Now().Add(forwardBackoff)
+		b.noForwardUntil = time.Now().Add(forwardBackoff)
 	}
-	return d.start()
+	return b.start()
 }
 
 // sendToHome forwards commands, replies to those that the home committed, and returns the rest.
-func (wr *writer) sendToHome(f *follower, home rotunda.NodeID, asks []*pendingCommand) (rest []*pendingCommand, answered bool) {
+func (wr *writer) sendToHome(f *follower, home rotunda.NodeID, cmds []*pendingCommand) (rest []*pendingCommand, answered bool) {
 	e, bytes := forwardRequest{Version: forwardVersion, Room: f.id}, 0
-	for i, w := range asks {
-		b, err := json.Marshal(newForwardedCommand(w))
+	for i, p := range cmds {
+		b, err := json.Marshal(newForwardedCommand(p))
 		if bytes += len(b) + 1; err != nil || bytes > forwardBytes {
-			asks, rest = asks[:i], asks[i:]
+			cmds, rest = cmds[:i], cmds[i:]
 			break
 		}
 		e.Commands = append(e.Commands, b)
 	}
-	for _, w := range asks {
-		w.local = true // forward each command at most once
+	for _, p := range cmds {
+		p.local = true // forward each command at most once
 	}
 	question, err := json.Marshal(e)
 	if err != nil {
-		return slices.Concat(asks, rest), false
+		return slices.Concat(cmds, rest), false
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), forwardTimeout)
 	defer cancel()
 	answer, err := wr.cfg.Neighbours.Ask(ctx, home, question)
 	var d forwardResponse
-	if err != nil || json.Unmarshal(answer, &d) != nil || d.Version != forwardVersion || len(d.Kept) != len(asks) {
-		for _, w := range asks { // the home may still have committed them
-			w.unsure = true
+	if err != nil || json.Unmarshal(answer, &d) != nil || d.Version != forwardVersion || len(d.Committed) != len(cmds) {
+		for _, p := range cmds { // the home may still have committed them
+			p.outcomeUnknown = true
 		}
-		return slices.Concat(asks, rest), false
+		return slices.Concat(cmds, rest), false
 	}
 	s := f.waitForSeq(ctx, d.Seq)
 	var refused []*pendingCommand
-	for i, w := range asks {
-		if d.Kept[i] {
-			w.result <- commandResult{state: s}
+	for i, p := range cmds {
+		if d.Committed[i] {
+			p.result <- commandResult{state: s}
 		} else {
-			refused = append(refused, w)
+			refused = append(refused, p)
 		}
 	}
 	return slices.Concat(refused, rest), true
@@ -195,13 +195,13 @@ func (wr *writer) commitForwarded(ctx context.Context, e forwardRequest) (d forw
 		return d, err
 	}
 	defer wr.followers.release(f)
-	if f.home() != wr.cfg.Node { // the home has moved; do not forward them again
+	if f.home() != wr.cfg.Node { // the home has moved; do not forward the commands a second time
 		return d, ErrUnavailable
 	}
-	d = forwardResponse{Version: forwardVersion, Kept: make([]bool, len(e.Commands))}
+	d = forwardResponse{Version: forwardVersion, Committed: make([]bool, len(e.Commands))}
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 	defer cancel()
-	asks := make([]*pendingCommand, 0, len(e.Commands))
+	cmds := make([]*pendingCommand, 0, len(e.Commands))
 	for _, b := range e.Commands {
 		var one forwardedCommand
 		if err := json.Unmarshal(b, &one); err != nil {
@@ -211,18 +211,18 @@ func (wr *writer) commitForwarded(ctx context.Context, e forwardRequest) (d forw
 		if cmd == nil {
 			return d, room.ErrInvalid
 		}
-		w, err := wr.newPending(WithRequest(ctx, one.Of), time.Now(), one.Actor, cmd, one.Once)
+		p, err := wr.newPending(WithRequest(ctx, one.RequestID), time.Now(), one.Actor, cmd, one.IDPrefix)
 		if err != nil {
 			return d, err
 		}
-		asks = append(asks, w)
+		cmds = append(cmds, p)
 	}
-	wr.enqueue(f, asks...)
+	wr.enqueue(f, cmds...)
 	var all sync.WaitGroup
-	for i, w := range asks {
-		all.Go(func() { // ends when ctx does, if not before
-			_, err := wr.await(f, w)
-			d.Kept[i] = err == nil
+	for i, p := range cmds {
+		all.Go(func() { // returns at the latest when ctx ends
+			_, err := wr.await(f, p)
+			d.Committed[i] = err == nil
 		})
 	}
 	all.Wait()

@@ -17,18 +17,19 @@ import (
 	"rotunda/control/room"
 )
 
-// The home commits the hands raised on other nodes. If it gives no valid answer, each node commits its own.
+// A room's home commits the raised hands that other nodes forward to it. If the home returns no valid response, each
+// node commits its own commands.
 func TestHomeCommitsForwardedCommands(t *testing.T) {
-	const people, within, appendTakes = 600, time.Second, 20 * time.Millisecond
+	const listeners, within, appendTakes = 600, time.Second, 20 * time.Millisecond
 	for _, c := range []struct {
 		what   string
 		change func(m *mesh)
-		own    int32 // maximum number of events that other nodes try to append; 0: no limit
+		own    int32 // maximum number of events that other nodes try to append; 0 means no limit
 	}{
-		{"all is well", func(*mesh) {}, 100}, // of their 400; a node writes a few hands itself
-		{"the home is cut off", func(m *mesh) { m.cut["a"] = true }, 0},
-		{"the home is of the first release", func(m *mesh) { m.lies["a"] = func([]byte) []byte { return nil } }, 0},
-		{"the home says nonsense", func(m *mesh) { m.lies["a"] = func([]byte) []byte { return []byte(`{"v":2,"kept":[true]}`) } }, 0},
+		{"healthy", func(*mesh) {}, 100}, // out of 400; each node commits a few commands itself
+		{"home unreachable", func(m *mesh) { m.cut["a"] = true }, 0},
+		{"home runs the first release", func(m *mesh) { m.lies["a"] = func([]byte) []byte { return nil } }, 0},
+		{"home sends an invalid response", func(m *mesh) { m.lies["a"] = func([]byte) []byte { return []byte(`{"v":2,"kept":[true]}`) } }, 0},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -51,32 +52,32 @@ func TestHomeCommitsForwardedCommands(t *testing.T) {
 				c.change(m)
 				m.mu.Unlock()
 				var all sync.WaitGroup
-				for i := range people {
+				for i := range listeners {
 					all.Go(func() {
-						time.Sleep(within * time.Duration(i) / people)
-						s, err := nodes[i%3].Do(t.Context(), id, someone(i), room.Request{Note: strings.Repeat("me ", 90)})
+						time.Sleep(within * time.Duration(i) / listeners)
+						s, err := nodes[i%3].Do(t.Context(), id, listener(i), room.Request{Note: strings.Repeat("me ", 90)})
 						if err != nil {
 							t.Errorf("p%04d: %v", i, err)
-						} else if !slices.ContainsFunc(s.Queue(), func(a room.Ask) bool { return a.User == someone(i).User }) {
-							t.Errorf("p%04d is told a state without them", i)
+						} else if !slices.ContainsFunc(s.Queue(), func(a room.Ask) bool { return a.User == listener(i).User }) {
+							t.Errorf("p%04d is missing from the queue in the returned state", i)
 						}
 					})
 				}
 				all.Wait()
 				synctest.Wait() // wait for the other nodes' events to arrive
 				queue := a.get(id).Queue()
-				if len(queue) != people {
-					t.Errorf("%d are in line, want %d", len(queue), people)
+				if len(queue) != listeners {
+					t.Errorf("got %d queued listeners, want %d", len(queue), listeners)
 				}
 				if n := own.Load(); c.own > 0 && n > c.own {
-					t.Errorf("other nodes than the home write %d hands, want %d at most", n, c.own)
+					t.Errorf("nodes other than the home appended %d events, want at most %d", n, c.own)
 				}
 			})
 		})
 	}
 }
 
-func someone(i int) room.Actor {
+func listener(i int) room.Actor {
 	return room.Actor{User: rotunda.UserID(fmt.Sprintf("p%04d", i)), Name: "P"}
 }
 
@@ -91,7 +92,7 @@ func TestForwardedCommandRefused(t *testing.T) {
 		var all sync.WaitGroup
 		for i := range 50 {
 			all.Go(func() {
-				if _, err := b.Do(t.Context(), id, someone(i), room.Request{}); !errors.Is(err, room.ErrForbidden) {
+				if _, err := b.Do(t.Context(), id, listener(i), room.Request{}); !errors.Is(err, room.ErrForbidden) {
 					t.Errorf("p%04d: %v, want %v", i, err, room.ErrForbidden)
 				}
 			})

@@ -56,7 +56,7 @@ func TestOnce(t *testing.T) {
 			t.Errorf("sent again: epoch %d, %v; want 3", s.MicEpoch("ada"), err)
 		}
 		// Hundreds of events later a node that has only just opened the room still knows.
-		for range foldedEvery {
+		for range compactedEvery {
 			one.do(id, ada, room.Publish{Node: "n1"})
 		}
 		synctest.Wait()

@@ -105,7 +105,7 @@ func (d *dying) step(s atomicfile.Step, do func() error) (err error) {
 		w := newCheckpoints(new(atomicfile.Disk), filepath.Join(d.dir, "witness", "seen"), slog.New(slog.DiscardHandler))
 		w.load()
 		for _, l := range w.sorted() {
-			fmt.Println(ack{room: l.room, what: ackWitness, id: "-", at: l.at})
+			fmt.Println(ack{room: l.room, what: ackCheckpoint, id: "-", at: l.at})
 		}
 	}
 	return err
@@ -247,7 +247,7 @@ func (n *node) say(ctx context.Context, id roomID, who room.Actor, cmd room.Comm
 	if remove, is := cmd.(room.Remove); is && err == nil {
 		for _, f := range n.offline.of(id) {
 			if f.Events[0].User == remove.User {
-				a.what, a.id = ackFact, f.eventID(0)
+				a.what, a.id = ackOffline, f.eventID(0)
 			}
 		}
 	}
@@ -300,11 +300,11 @@ func (n *node) checkAcks(store *etcd.Log, ids []roomID, seen *checkpoints) (begu
 			begun = append(begun, a)
 		case a.what == ackRefused && k.times[a.id] > 0:
 			t.Errorf("%v, and is in the log", a)
-		case a.what == ackWitness:
+		case a.what == ackCheckpoint:
 			if at, _ := seen.position(a.room); at.Seq < a.at.Seq {
 				t.Errorf("%v, and the file has %v", a, at)
 			}
-		case a.what == ackFact && (k.times[a.id] > 1 || k.times[a.id] == 0 && readable && !n.followers.peek(a.room).Adopted(a.id)):
+		case a.what == ackOffline && (k.times[a.id] > 1 || k.times[a.id] == 0 && readable && !n.followers.peek(a.room).Adopted(a.id)):
 			t.Errorf("%v, and is in the log %d times", a, k.times[a.id])
 		case a.at.Seq > k.end.Seq:
 			t.Errorf("%v, and the log ends at %v", a, k.end)

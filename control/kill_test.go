@@ -69,11 +69,11 @@ func killSites() (sites []kill) {
 
 // What a process can say of a command or a file before it is killed.
 const (
-	ackKept    = "kept"    // by the log: the position is one of its chain, and the command's first event is there
-	ackFact    = "fact"    // without the log, which is to have it later
-	ackRefused = "refused" // nothing has happened
-	ackBegun   = "begun"   // a command, by its key: the next process gives it again if nobody said what became of it
-	ackWitness = "witness" // the file of the last positions is on the disk, and has this one
+	ackKept       = "kept"    // by the log: the position is one of its chain, and the command's first event is there
+	ackOffline    = "fact"    // without the log, which is to have it later
+	ackRefused    = "refused" // nothing has happened
+	ackBegun      = "begun"   // a command, by its key: the next process gives it again if nobody said what became of it
+	ackCheckpoint = "witness" // the file of the last positions is on the disk, and has this one
 )
 
 // ack is what a process said.
@@ -147,15 +147,15 @@ type killing struct {
 
 	rounds, decisions, facts, refused int
 
-	recent          []ack // of the last process
-	last, witnessed map[roomID]ack
-	begun           map[roomID]ack // nobody has said what became of it
+	recent             []ack // of the last process
+	last, checkpointed map[roomID]ack
+	begun              map[roomID]ack // nobody has said what became of it
 }
 
 func newKilling(t *testing.T, seed uint64, rooms int) *killing {
 	return &killing{
 		t: t, seed: seed, random: rand.New(rand.NewPCG(seed, 1)), dir: t.TempDir(), rooms: rooms,
-		last: map[roomID]ack{}, witnessed: map[roomID]ack{}, begun: map[roomID]ack{},
+		last: map[roomID]ack{}, checkpointed: map[roomID]ack{}, begun: map[roomID]ack{},
 	}
 }
 
@@ -211,7 +211,7 @@ func (k *killing) life(at kill) {
 		k.t.Fatal(err)
 	}
 	var in, out, problems bytes.Buffer
-	for _, acks := range []map[roomID]ack{k.last, k.witnessed, k.begun} {
+	for _, acks := range []map[roomID]ack{k.last, k.checkpointed, k.begun} {
 		for _, a := range acks {
 			fmt.Fprintln(&in, a)
 		}
@@ -240,7 +240,7 @@ func (k *killing) life(at kill) {
 		k.t.Errorf("round %d: %v\n%s%s", k.rounds, err, out.String()[max(0, out.Len()-2000):], problems.String())
 	}
 	// What came without the log may come into it in a later life, which may be a short one.
-	k.recent = append(slices.DeleteFunc(before, func(a ack) bool { return a.what != ackFact }), k.recent...)
+	k.recent = append(slices.DeleteFunc(before, func(a ack) bool { return a.what != ackOffline }), k.recent...)
 	k.recent = k.recent[max(0, len(k.recent)-100_000):]
 }
 
@@ -250,19 +250,19 @@ func (k *killing) note(a ack) {
 		return
 	}
 	k.recent = append(k.recent, a)
-	if a.what != ackWitness {
+	if a.what != ackCheckpoint {
 		delete(k.begun, a.room)
 	}
 	switch a.what {
 	case ackKept:
 		k.decisions++
 		k.last[a.room] = a
-	case ackFact:
+	case ackOffline:
 		k.decisions++
 		k.facts++
 	case ackRefused:
 		k.refused++
-	case ackWitness:
-		k.witnessed[a.room] = a
+	case ackCheckpoint:
+		k.checkpointed[a.room] = a
 	}
 }

@@ -21,7 +21,7 @@ func (fs *followers) listen(ctx context.Context) error {
 	for {
 		lctx, cancel := context.WithCancel(ctx)
 		fs.mu.Lock()
-		fs.relisten = cancel
+		fs.resubscribe = cancel
 		fs.mu.Unlock()
 		_ = fs.cfg.Log.Listen(lctx, "", fs.appended)
 		cancel()
@@ -89,7 +89,7 @@ func (fs *followers) follow(ctx context.Context, f *follower) {
 		}
 		wait := retryWait
 		if errors.Is(err, eventlog.ErrBroken) {
-			if err = fs.meetBroken(ctx, f, err); errors.Is(err, eventlog.ErrBroken) && fs.renewed(ctx, f) {
+			if err = fs.handleBroken(ctx, f, err); errors.Is(err, eventlog.ErrBroken) && fs.restoredToNewLog(ctx, f) {
 				fs.forget(f) // the next request loads the room from the new log
 				return
 			}
@@ -140,7 +140,7 @@ func (fs *followers) load(ctx context.Context, f *follower) error {
 		case o.tail.At.Seq == 0:
 			return fmt.Errorf("room %s: %w", f.id, ErrUnknownRoom)
 		case o.peer != "":
-			fs.cfg.Logger.Info("the log is away: room as another node knows it", "room", f.id, "node", o.peer, "seq", o.tail.At.Seq)
+			fs.cfg.Logger.Info("control log unavailable; loaded the room from a peer", "room", f.id, "node", o.peer, "seq", o.tail.At.Seq)
 		}
 		f.jump(o)
 		return nil
@@ -251,7 +251,7 @@ func (fs *followers) open(ctx context.Context, id rotunda.RoomID) (opened, error
 			if !errors.Is(err, eventlog.ErrBroken) && !errors.Is(err, eventlog.ErrPruned) {
 				return opened{}, err
 			}
-			fs.cfg.Logger.Error("room's snapshot is of no use", "room", id, "seq", snapshots[i].At.Seq, "error", err)
+			fs.cfg.Logger.Error("cannot use room snapshot", "room", id, "seq", snapshots[i].At.Seq, "error", err)
 			failed = err
 		}
 		if failed != nil {
@@ -259,7 +259,7 @@ func (fs *followers) open(ctx context.Context, id rotunda.RoomID) (opened, error
 		}
 		// The room was just compacted for the first time, or has lost its snapshots.
 	}
-	return opened{}, fmt.Errorf("room %s: folded, and no snapshot: %w", id, eventlog.ErrBroken)
+	return opened{}, fmt.Errorf("room %s: the log is compacted but has no usable snapshot: %w", id, eventlog.ErrBroken)
 }
 
 // openAt reads a room from a snapshot on.
@@ -272,7 +272,7 @@ func (fs *followers) openAt(ctx context.Context, id rotunda.RoomID, s eventlog.S
 		return opened{}, err
 	}
 	if err == nil && (state.ID != id || state.Seq != s.At.Seq) {
-		err = fmt.Errorf("it is of %s at %d", state.ID, state.Seq)
+		err = fmt.Errorf("the state belongs to room %s at %d", state.ID, state.Seq)
 	}
 	if err != nil {
 		return opened{}, fmt.Errorf("room %s: snapshot at %d: %w: %w", id, s.At.Seq, err, eventlog.ErrBroken)

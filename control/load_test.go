@@ -41,7 +41,7 @@ func (n *node) busy(events int) rotunda.RoomID {
 // A room with a long history is read from its snapshots: a bounded number of entries, and the same state. The moderation
 // record is whole, and the chain can still be walked from its first entry.
 func TestLongRoom(t *testing.T) {
-	const events = 3*foldedEvery + 10
+	const events = 3*compactedEvery + 10
 	bubble(t, func(t *testing.T, log *faulty) {
 		one := start(t, log, "n1")
 		synctest.Wait()
@@ -51,12 +51,12 @@ func TestLongRoom(t *testing.T) {
 		synctest.Wait() // a node that starts reads the log too
 		before := log.reads.Load()
 		got := two.get(id)
-		if reads := log.reads.Load() - before; reads == 0 || reads > 2*foldedEvery/eventlog.ReadMax+2 {
+		if reads := log.reads.Load() - before; reads == 0 || reads > 2*compactedEvery/eventlog.ReadMax+2 {
 			t.Errorf("%d reads to open a room of %d events", reads, events)
 		}
 		wantSame(t, got, want)
 		r, err := eventlog.Verify(t.Context(), log, id)
-		if err != nil || r.Err != nil || r.End.Seq != want.Seq || r.Folded < foldedEvery || r.Snapshots != 2 {
+		if err != nil || r.Err != nil || r.End.Seq != want.Seq || r.Folded < compactedEvery || r.Snapshots != 2 {
 			t.Errorf("verify: %+v, %v", r, err)
 		}
 		seen := map[rotunda.UserID]bool{}
@@ -135,7 +135,7 @@ func TestDamagedSnapshots(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		one := start(t, log, "n1")
 		synctest.Wait()
-		id := one.busy(2*foldedEvery + 5)
+		id := one.busy(2*compactedEvery + 5)
 		want := one.get(id)
 		for _, broken := range []int{0, 1} {
 			n := start(t, &bent{log, func(i int) bool { return i == broken }}, "n2")
@@ -153,7 +153,7 @@ func TestDamagedSnapshots(t *testing.T) {
 }
 
 // A follower that was cut off while others folded the room goes on with a snapshot.
-func TestFoldedWhileAway(t *testing.T) {
+func TestCompactedWhileDisconnected(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		slow := &faulty{Log: log}
 		one, two := start(t, log, "n1"), start(t, slow, "n2")
@@ -165,7 +165,7 @@ func TestFoldedWhileAway(t *testing.T) {
 		slow.setAway(true)
 		one.do(id, ada, room.Publish{Node: "n1"})
 		synctest.Wait() // its follower has the second event in hand, and waits
-		for i := range 2*foldedEvery + 5 {
+		for i := range 2*compactedEvery + 5 {
 			one.do(id, ada, room.Publish{Node: "n1"})
 			if i%5 == 0 {
 				synctest.Wait() // for a snapshot that is due
@@ -185,20 +185,20 @@ func TestFoldedWhileAway(t *testing.T) {
 }
 
 // A log that was rolled back while a node was down is refused by that node, and by name.
-func TestWitness(t *testing.T) {
+func TestCheckpoints(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		path := filepath.Join(t.TempDir(), "witness")
 		n := startWith(t, Config{Log: log, Node: "n1", Witness: path})
 		id, other := n.create("Talk"), n.create("Other")
 		n.do(id, bob, room.Request{})
 		n.do(other, bob, room.Request{})
-		time.Sleep(2 * witnessEvery)
+		time.Sleep(2 * checkpointEvery)
 		n.stop()
 
 		// The store comes back without the last event of one room.
 		old := new(eventlog.Memory)
 		for _, r := range []rotunda.RoomID{id, other} {
-			copyChain(t, old, log, r, map[rotunda.RoomID]uint64{id: 1, other: 2}[r])
+			copyStream(t, old, log, r, map[rotunda.RoomID]uint64{id: 1, other: 2}[r])
 		}
 		again := startWith(t, Config{Log: old, Node: "n1", Witness: path})
 		synctest.Wait()
@@ -208,7 +208,7 @@ func TestWitness(t *testing.T) {
 		again.refused(id, cyd, room.Request{}, eventlog.ErrBroken)
 		again.do(other, cyd, room.Request{})
 		again.stop()
-		if s := again.said.String(); !strings.Contains(s, "these rooms are refused") || !strings.Contains(s, string(id)) {
+		if s := again.said.String(); !strings.Contains(s, "refusing to serve the affected rooms") || !strings.Contains(s, string(id)) {
 			t.Errorf("nothing is said of it:\n%s", s)
 		}
 		if _, end, _ := old.Read(t.Context(), id, eventlog.Position{}, 1); end.Seq != 1 {
@@ -227,8 +227,8 @@ func TestWitness(t *testing.T) {
 	})
 }
 
-// copyChain copies a room's entries up to a number.
-func copyChain(t *testing.T, to, from eventlog.Log, id rotunda.RoomID, upTo uint64) {
+// copyStream copies a room's entries up to a number.
+func copyStream(t *testing.T, to, from eventlog.Log, id rotunda.RoomID, upTo uint64) {
 	t.Helper()
 	entries, _, err := from.Read(t.Context(), id, eventlog.Position{}, eventlog.ReadMax)
 	if err != nil {

@@ -16,16 +16,16 @@ type maintenance struct {
 
 	snapshotQueue chan *follower // rooms that are due for a snapshot; never closed
 
-	// These default to the constants of the same names. Tests change them before Run.
-	snapshotEvery uint64
-	heldMax       uint64
-	heldFor       time.Duration
+	// The following fields default to the constants of the same names. Tests change them before Run.
+	snapshotEvery         uint64
+	compactionDelayEvents uint64
+	compactionDelayMax    time.Duration
 }
 
 func newMaintenance(c *Control) *maintenance {
 	return &maintenance{
 		c: c, cfg: &c.cfg, followers: c.followers, snapshotQueue: make(chan *follower, snapshotQueueMax),
-		snapshotEvery: snapshotEvery, heldMax: heldMax, heldFor: heldFor,
+		snapshotEvery: snapshotEvery, compactionDelayEvents: compactionDelayEvents, compactionDelayMax: compactionDelayMax,
 	}
 }
 

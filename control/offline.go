@@ -14,18 +14,20 @@ import (
 )
 
 const (
-	// restrictTimeout is how long a restricting command waits for the log before it is decided offline.
+	// restrictTimeout is how long a command that restricts a user, such as a mute or a ban, waits for the log before it
+	// is decided offline.
 	restrictTimeout = 150 * time.Millisecond
-	// awayFor is how long later commands skip that wait. By then the probe has detected the outage.
-	awayFor = probeEvery + commandMax
-	// otherMax is how long a peer's decision about a room that this node does not follow is kept after its last
-	// receipt.
-	otherMax = 10 * time.Minute
-	// unknownRetry is how often a room is looked up again that has offline decisions and is not in the log.
+	// outageAssumedFor is how long commands bypass the log after one has timed out. By then the periodic probe has
+	// detected the outage.
+	outageAssumedFor = probeEvery + commandMax
+	// peerDecisionTTL is how long a peer's offline decision is kept after it was last received, if this node does not
+	// follow the room.
+	peerDecisionTTL = 10 * time.Minute
+	// unknownRetry is the interval between attempts to append offline decisions for a room that the log does not have.
 	unknownRetry = 5 * time.Second
 )
 
-var errFull = fmt.Errorf("%d decisions wait for the log: %w", factsOwnMax, ErrUnavailable)
+var errTooManyPending = fmt.Errorf("%d offline decisions are already pending: %w", ownDecisionsMax, ErrUnavailable)
 
 // allows reports whether cmd may be decided offline: it restricts a user, or opens or closes a microphone session.
 func (o *overlays) allows(cmd room.Command) bool {
@@ -37,7 +39,7 @@ func (o *overlays) logTimeout(cmd room.Command) (timeout time.Duration, try bool
 	if room.Reconnects(cmd) {
 		return reconnectTimeout, o.c.Available()
 	}
-	return restrictTimeout, !o.away()
+	return restrictTimeout, !o.logUnavailable()
 }
 
 func (o *overlays) appendPendingNow(ctx context.Context, id rotunda.RoomID) error {
@@ -73,19 +75,19 @@ func (o *overlays) decide(ctx context.Context, id rotunda.RoomID, a room.Actor, 
 	if err != nil {
 		return nil, err
 	}
-	fact := Fact{ID: name, Room: id, Node: o.c.cfg.Node, After: at, Events: events}
+	decision := OfflineDecision{ID: name, Room: id, Node: o.c.cfg.Node, After: at, Events: events}
 	for i := range events {
-		events[i].ID = fact.eventID(i)
+		events[i].ID = decision.eventID(i)
 	}
-	if !o.add(fact, true) {
-		return nil, fmt.Errorf("room %s: %w", id, errFull)
+	if !o.add(decision, true) {
+		return nil, fmt.Errorf("room %s: %w", id, errTooManyPending)
 	}
-	data, err := fact.encode(0, openly)
+	data, err := decision.encode(0, plaintext)
 	if err == nil {
-		err = o.outbox.Put(fact.ID, data, o.sealer(fact))
+		err = o.outbox.Put(decision.ID, data, o.sealer(decision))
 	}
 	if err != nil {
-		o.c.cfg.Logger.Error("a decision is in effect and may be lost if this node ends before the log is back", "room", id, "error", err)
+		o.c.cfg.Logger.Error("failed to save offline decision; it is in effect but may be lost if this node stops before the log is available", "room", id, "error", err)
 		return nil, fmt.Errorf("room %s: %w: %v", id, ErrUnknownOutcome, err)
 	}
 	return o.over(id, s), nil
@@ -98,10 +100,10 @@ func (o *overlays) announce(s *room.State, u rotunda.UserID) {
 	if !ok || err != nil {
 		return
 	}
-	f := Fact{ID: name, Room: s.ID, Node: o.c.cfg.Node, Logged: s.Seq}
+	f := OfflineDecision{ID: name, Room: s.ID, Node: o.c.cfg.Node, Logged: s.Seq}
 	f.Events = []room.Event{{
 		ID: f.eventID(0), At: r.At, By: r.By, Type: room.EventRemoved, User: u, Ban: r.Ban, Bar: r.Bar, Fact: true,
-		Reason: o.c.followers.removalReason(s.ID, u), // the only source of the reason if this arrives before the log entry
+		Reason: o.c.followers.removalReason(s.ID, u), // included in case this broadcast arrives before the log entry
 	}}
 	o.outbox.Spread(o.sealer(f))
 }
@@ -125,7 +127,7 @@ func (fs *followers) removalReason(id rotunda.RoomID, u rotunda.UserID) string {
 }
 
 // Heard accepts an offline decision that a peer broadcast. It returns an error if the message is malformed or was not
-// sealed by a member of the mesh. It does not block.
+// signed by a member of the mesh. It does not block.
 func (c *Control) Heard(sealed []byte) error {
 	o := c.offline
 	if o.cfg == nil {
@@ -135,7 +137,7 @@ func (c *Control) Heard(sealed []byte) error {
 	if err != nil {
 		return err
 	}
-	f, err := parseFact(message, c.unseal)
+	f, err := parseDecision(message, c.unseal)
 	if errors.As(err, new(*Outside)) {
 		return nil // the room is restricted to other regions; the mesh still relays the message
 	}
@@ -143,14 +145,14 @@ func (c *Control) Heard(sealed []byte) error {
 		return err
 	}
 	if f.Node != node {
-		return fmt.Errorf("%w: %s has sealed what %s is to have decided", errFact, node, f.Node)
+		return fmt.Errorf("%w: signed by %s but attributed to %s", errMalformedDecision, node, f.Node)
 	}
 	f.sealed = sealed
 	o.add(f, false)
 	return nil
 }
 
-// sealed returns the room's pending offline decisions as sealed messages.
+// sealed returns the room's pending offline decisions as signed messages.
 func (o *overlays) sealed(id rotunda.RoomID) [][]byte {
 	var all [][]byte
 	for _, f := range o.of(id) {
@@ -167,8 +169,8 @@ func (o *overlays) sealed(id rotunda.RoomID) [][]byte {
 	return all
 }
 
-// sealer returns a function that seals one of this node's decisions for broadcast.
-func (o *overlays) sealer(f Fact) outbox.Seal {
+// sealer returns a function that encodes and signs one of this node's decisions for broadcast.
+func (o *overlays) sealer(f OfflineDecision) outbox.Seal {
 	return func() ([]byte, error) {
 		b, err := f.encode(o.c.cfg.Now().UnixMilli(), o.c.seal)
 		if err != nil {
@@ -181,26 +183,27 @@ func (o *overlays) sealer(f Fact) outbox.Seal {
 // Over returns s with the room's pending offline decisions applied.
 func (c *Control) Over(s *room.State) *room.State { return c.offline.over(s.ID, s) }
 
-// compare appends pending decisions if the log is available (here). more reports whether any room still has an overlay.
-func (o *overlays) compare(ctx context.Context, late bool) (here, more bool) {
-	here = !o.away()
-	for _, id := range o.review(time.Now(), here, late) {
+// compare appends pending decisions if the log is available. If late is true, it includes the decisions of other nodes.
+// It reports whether the log was available and whether any room still has pending decisions.
+func (o *overlays) compare(ctx context.Context, late bool) (available, more bool) {
+	available = !o.logUnavailable()
+	for _, id := range o.review(time.Now(), available, late) {
 		sctx, cancel := context.WithTimeout(ctx, commandMax)
 		err := o.appendPending(sctx, id)
 		cancel()
 		if err != nil && ctx.Err() == nil {
-			o.c.cfg.Logger.Warn("decisions wait for the log", "room", id, "error", err)
-			o.setAway()
+			o.c.cfg.Logger.Warn("failed to append offline decisions; will retry", "room", id, "error", err)
+			o.markUnavailable()
 			break
 		}
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return here, len(o.rooms) > 0
+	return available, len(o.rooms) > 0
 }
 
-// appendPending appends the room's offline decisions. If it returns nil, all that were pending at the call are settled,
-// unless the log does not have the room.
+// appendPending appends the room's offline decisions to the log. If it returns nil, all decisions that were pending at
+// the time of the call are in the log, unless the log does not have the room.
 func (o *overlays) appendPending(ctx context.Context, id rotunda.RoomID) error {
 	f, err := o.c.followers.acquire(ctx, id)
 	if err != nil {
@@ -211,19 +214,19 @@ func (o *overlays) appendPending(ctx context.Context, id rotunda.RoomID) error {
 		return err
 	}
 	defer o.c.followers.release(f)
-	facts := o.of(id)
+	decisions := o.of(id)
 	for range attemptsMax {
 		if err := o.c.followers.refresh(ctx, f); err != nil {
 			return err
 		}
 		s, at := f.current()
-		events := settling(s, facts)
+		events := settlementEvents(s, decisions)
 		if len(events) == 0 {
-			o.drop(id, facts, s.Seq)
+			o.drop(id, decisions, s.Seq)
 			return nil
 		}
 		events = events[:min(len(events), eventlog.BatchMax)]
-		next := after(s, events)
+		next := withEvents(s, events)
 		b, err := o.c.writer.batch(next, at, events)
 		if err != nil {
 			return err
@@ -257,13 +260,14 @@ func (o *overlays) postpone(id rotunda.RoomID) {
 	}
 }
 
-// settling returns the events that put the decisions into the log of s. A decision that no longer has an effect is
-// recorded by ID as EventSettled, so that no node applies it later when it would have an effect again.
-func settling(s *room.State, facts []Fact) []room.Event {
+// settlementEvents returns the events that record the decisions in the log of the room whose state is s. A decision
+// that no longer has an effect is recorded by ID as EventSettled, so that no node applies it later, when it might have
+// an effect again.
+func settlementEvents(s *room.State, decisions []OfflineDecision) []room.Event {
 	if s.Phase == room.Ended {
 		return nil
 	}
-	all := eventsOf(facts)
+	all := eventsOf(decisions)
 	events := s.Adopt(all)
 	for _, e := range all {
 		if !s.Adopted(e.ID) && !slices.ContainsFunc(events, func(x room.Event) bool { return x.ID == e.ID }) {
@@ -273,7 +277,8 @@ func settling(s *room.State, facts []Fact) []room.Event {
 	return events
 }
 
-func nudge(c chan struct{}) {
+// notify sends a signal on c, which has capacity 1, without blocking.
+func notify(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default: // already signaled

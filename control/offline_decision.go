@@ -11,15 +11,15 @@ import (
 	"rotunda/control/room"
 )
 
-// Fact is an offline decision: one that a node made without the log, to be appended when the log is back. Its events
+// OfflineDecision is an offline decision: one that a node made without the log, to be appended when the log is back. Its events
 // revoke something or move a speaker's microphone to another session.
-type Fact struct {
+type OfflineDecision struct {
 	sealed []byte            // the message as received; nil if decided on this node
 	ID     string            // unique; the prefix of its event IDs
 	Room   rotunda.RoomID    //
 	Node   rotunda.NodeID    // who decided
 	After  eventlog.Position // the room's log as that node knew it
-	Events []room.Event      // 1 to factEventsMax
+	Events []room.Event      // 1 to decisionEventsMax
 	// Logged, if not 0, is a sequence number at which the room's log already contains the decision. It is then only for
 	// nodes without access to the log, and is not appended.
 	Logged uint64
@@ -27,19 +27,19 @@ type Fact struct {
 
 // Limits for offline decisions.
 const (
-	factVersion   = 1
-	factEventsMax = 8        // one command makes one, or a few
-	factsOwnMax   = 512      // decided by this node and not in the log yet
-	factsMax      = 2048     // decided by others
-	factsRoomMax  = 512      // in one room; each costs some work with every change of the room
-	factBytesMax  = 16 << 10 // encoded
-	factIDMax     = eventlog.IDMax - 4
+	decisionVersion   = 1
+	decisionEventsMax = 8        // one command makes one, or a few
+	ownDecisionsMax   = 512      // decided by this node and not in the log yet
+	peerDecisionsMax  = 2048     // decided by others
+	roomDecisionsMax  = 512      // in one room; each costs some work with every change of the room
+	decisionBytesMax  = 16 << 10 // encoded
+	decisionIDMax     = eventlog.IDMax - 4
 )
 
-var errFact = errors.New("malformed fact")
+var errMalformedDecision = errors.New("malformed offline decision")
 
-// factBody is the encoding of a Fact. Sent makes each retransmission unique, because the mesh drops duplicates.
-type factBody struct {
+// decisionBody is the encoding of a Fact. Sent makes each retransmission unique, because the mesh drops duplicates.
+type decisionBody struct {
 	Version int            `json:"v"`
 	ID      string         `json:"id"`
 	Room    rotunda.RoomID `json:"room"`
@@ -55,13 +55,13 @@ type factBody struct {
 // sealing is Control.seal or Control.unseal. openly replaces both for data that stays on this node.
 type sealing func(id rotunda.RoomID, k residency.Kind, place uint64, data []byte) ([]byte, error)
 
-func openly(_ rotunda.RoomID, _ residency.Kind, _ uint64, data []byte) ([]byte, error) {
+func plaintext(_ rotunda.RoomID, _ residency.Kind, _ uint64, data []byte) ([]byte, error) {
 	return data, nil
 }
 
-func (f Fact) encode(sent int64, seal sealing) ([]byte, error) {
-	body := factBody{
-		Version: factVersion, ID: f.ID, Room: f.Room, Node: f.Node, Seq: f.After.Seq, Hash: f.After.Hash[:], Events: f.Events,
+func (f OfflineDecision) encode(sent int64, seal sealing) ([]byte, error) {
+	body := decisionBody{
+		Version: decisionVersion, ID: f.ID, Room: f.Room, Node: f.Node, Seq: f.After.Seq, Hash: f.After.Hash[:], Events: f.Events,
 		Logged: f.Logged, Sent: sent,
 	}
 	if f.Room.Fenced() {
@@ -75,54 +75,54 @@ func (f Fact) encode(sent int64, seal sealing) ([]byte, error) {
 		body.Events = nil
 	}
 	b, err := json.Marshal(body)
-	if err == nil && len(b) > factBytesMax {
-		err = fmt.Errorf("%w: %d bytes, at most %d", errFact, len(b), factBytesMax)
+	if err == nil && len(b) > decisionBytesMax {
+		err = fmt.Errorf("%w: %d bytes, at most %d", errMalformedDecision, len(b), decisionBytesMax)
 	}
 	return b, err
 }
 
-// parseFact is the inverse of encode. Errors wrap errFact, and also *Outside if this node may not read the room.
-func parseFact(b []byte, unseal sealing) (Fact, error) {
-	var body factBody
-	if len(b) > factBytesMax {
-		return Fact{}, fmt.Errorf("%w: %d bytes, at most %d", errFact, len(b), factBytesMax)
+// parseDecision is the inverse of encode. Errors wrap errMalformedDecision, and also *Outside if this node may not read the room.
+func parseDecision(b []byte, unseal sealing) (OfflineDecision, error) {
+	var body decisionBody
+	if len(b) > decisionBytesMax {
+		return OfflineDecision{}, fmt.Errorf("%w: %d bytes, at most %d", errMalformedDecision, len(b), decisionBytesMax)
 	}
 	if err := json.Unmarshal(b, &body); err != nil {
-		return Fact{}, fmt.Errorf("%w: %v", errFact, err)
+		return OfflineDecision{}, fmt.Errorf("%w: %v", errMalformedDecision, err)
 	}
 	if body.Room.Fenced() {
 		events, err := unseal(body.Room, residency.Fact, 0, body.Sealed)
 		if err != nil {
-			return Fact{}, fmt.Errorf("%w: %w", errFact, err)
+			return OfflineDecision{}, fmt.Errorf("%w: %w", errMalformedDecision, err)
 		}
 		body.Events = nil
 		if err := json.Unmarshal(events, &body.Events); err != nil {
-			return Fact{}, fmt.Errorf("%w: %v", errFact, err)
+			return OfflineDecision{}, fmt.Errorf("%w: %v", errMalformedDecision, err)
 		}
 	}
-	f := Fact{ID: body.ID, Room: body.Room, Node: body.Node, After: eventlog.Position{Seq: body.Seq}, Events: body.Events, Logged: body.Logged}
-	if body.Version != factVersion || len(body.Hash) != len(f.After.Hash) || f.ID == "" || len(f.ID) > factIDMax {
-		return Fact{}, fmt.Errorf("%w: version, hash or id", errFact)
+	f := OfflineDecision{ID: body.ID, Room: body.Room, Node: body.Node, After: eventlog.Position{Seq: body.Seq}, Events: body.Events, Logged: body.Logged}
+	if body.Version != decisionVersion || len(body.Hash) != len(f.After.Hash) || f.ID == "" || len(f.ID) > decisionIDMax {
+		return OfflineDecision{}, fmt.Errorf("%w: invalid version, hash or ID", errMalformedDecision)
 	}
 	copy(f.After.Hash[:], body.Hash)
 	if err := errors.Join(f.Room.Valid(), f.Node.Valid()); err != nil {
-		return Fact{}, fmt.Errorf("%w: %v", errFact, err)
+		return OfflineDecision{}, fmt.Errorf("%w: %v", errMalformedDecision, err)
 	}
-	if n := len(f.Events); n < 1 || n > factEventsMax {
-		return Fact{}, fmt.Errorf("%w: %d events, 1 to %d", errFact, n, factEventsMax)
+	if n := len(f.Events); n < 1 || n > decisionEventsMax {
+		return OfflineDecision{}, fmt.Errorf("%w: %d events, want 1 to %d", errMalformedDecision, n, decisionEventsMax)
 	}
 	for i, e := range f.Events {
 		if e.ID != f.eventID(i) || !e.Fact || e.At.IsZero() {
-			return Fact{}, fmt.Errorf("%w: event %d is none that is decided without the log", errFact, i)
+			return OfflineDecision{}, fmt.Errorf("%w: event %d is not a valid offline event", errMalformedDecision, i)
 		}
 	}
 	return f, nil
 }
 
-func (f Fact) eventID(i int) string { return fmt.Sprintf("%s-%d", f.ID, i) }
+func (f OfflineDecision) eventID(i int) string { return fmt.Sprintf("%s-%d", f.ID, i) }
 
 // adopted reports whether all of f is in the log that s comes from.
-func (f Fact) adopted(s *room.State) bool {
+func (f OfflineDecision) adopted(s *room.State) bool {
 	if f.Logged > 0 {
 		return s.Seq >= f.Logged
 	}

@@ -19,13 +19,13 @@ type overlays struct {
 	cfg    *outbox.Config // nil disables offline decisions
 	outbox *outbox.Outbox
 
-	mu        sync.Mutex // guards what follows
-	awayUntil time.Time
-	rooms     map[rotunda.RoomID]*overlay
-	own       map[string]struct{} // IDs of this node's decisions
-	all       int
-	settled   map[string]struct{} // IDs of recent decisions that were appended or became obsolete
-	order     []string            // of settled, the oldest first
+	mu               sync.Mutex // guards what follows
+	unavailableUntil time.Time
+	rooms            map[rotunda.RoomID]*overlay
+	own              map[string]struct{} // IDs of this node's decisions
+	all              int
+	settled          map[string]struct{} // IDs of recent decisions that were appended or became obsolete
+	order            []string            // of settled, the oldest first
 }
 
 // overlay holds one room's offline decisions.
@@ -45,9 +45,9 @@ type overlay struct {
 
 // held is an offline decision with its local bookkeeping.
 type held struct {
-	Fact           // never changed
-	own     bool   // never changed
-	version uint64 // of the overlay, when it came; never changed
+	OfflineDecision        // never changed
+	own             bool   // never changed
+	version         uint64 // of the overlay, when it came; never changed
 
 	heard   time.Time // guarded by overlays.mu
 	settled uint64    // in gone: the sequence number at which it was settled; immutable
@@ -58,7 +58,7 @@ type held struct {
 const settledKeep = time.Minute
 
 // settledMax is how many settled IDs are remembered in order to ignore late duplicates.
-const settledMax = 2 * factsMax
+const settledMax = 2 * peerDecisionsMax
 
 func newOverlays(c *Control) *overlays {
 	o := &overlays{c: c, cfg: c.cfg.Outage, rooms: map[rotunda.RoomID]*overlay{}, own: map[string]struct{}{}, settled: map[string]struct{}{}}
@@ -72,34 +72,34 @@ func newOverlays(c *Control) *overlays {
 
 // restore reloads a decision that this node acknowledged but did not append before it stopped.
 func (o *overlays) restore(name string, data []byte) (outbox.Seal, error) {
-	f, err := parseFact(data, openly)
+	f, err := parseDecision(data, plaintext)
 	if err != nil {
 		return nil, err
 	}
 	if f.ID != name {
-		return nil, fmt.Errorf("%w: it says that it is %s", errFact, f.ID)
+		return nil, fmt.Errorf("%w: the file contains decision %s", errMalformedDecision, f.ID)
 	}
 	if !o.add(f, true) {
-		return nil, errFull
+		return nil, errTooManyPending
 	}
-	o.c.cfg.Logger.Info("a decision of before waits for the log", "room", f.Room, "node", f.Node)
+	o.c.cfg.Logger.Info("restored a pending offline decision", "room", f.Room, "node", f.Node)
 	return o.sealer(f), nil
 }
 
-// away reports whether restricting commands should skip the log.
-func (o *overlays) away() bool {
+// logUnavailable reports whether restricting commands should skip the log.
+func (o *overlays) logUnavailable() bool {
 	if !o.c.Available() {
 		return true
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return time.Now().Before(o.awayUntil)
+	return time.Now().Before(o.unavailableUntil)
 }
 
-func (o *overlays) setAway() {
+func (o *overlays) markUnavailable() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.awayUntil = time.Now().Add(awayFor)
+	o.unavailableUntil = time.Now().Add(outageAssumedFor)
 }
 
 func (o *overlays) pending(id rotunda.RoomID) bool {
@@ -110,22 +110,22 @@ func (o *overlays) pending(id rotunda.RoomID) bool {
 }
 
 // of returns the room's pending decisions.
-func (o *overlays) of(id rotunda.RoomID) []Fact {
+func (o *overlays) of(id rotunda.RoomID) []OfflineDecision {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	r := o.rooms[id]
 	if r == nil {
 		return nil
 	}
-	facts := make([]Fact, len(r.facts))
+	facts := make([]OfflineDecision, len(r.facts))
 	for i, h := range r.facts {
-		facts[i] = h.Fact
+		facts[i] = h.OfflineDecision
 	}
 	return facts
 }
 
 // eventsOf returns the events of the decisions that may not be in the log yet.
-func eventsOf(facts []Fact) []room.Event {
+func eventsOf(facts []OfflineDecision) []room.Event {
 	var events []room.Event
 	for _, f := range facts {
 		if f.Logged == 0 {
@@ -136,7 +136,7 @@ func eventsOf(facts []Fact) []room.Event {
 }
 
 // add records a decision and ignores duplicates. It returns false if a limit is reached.
-func (o *overlays) add(f Fact, own bool) bool {
+func (o *overlays) add(f OfflineDecision, own bool) bool {
 	now := time.Now()
 	if s := o.c.followers.peek(f.Room); s != nil && f.adopted(s) {
 		return true
@@ -152,10 +152,10 @@ func (o *overlays) add(f Fact, own bool) bool {
 			return true
 		}
 	}
-	if own && len(o.own) >= factsOwnMax || !own && o.all-len(o.own) >= factsMax {
+	if own && len(o.own) >= ownDecisionsMax || !own && o.all-len(o.own) >= peerDecisionsMax {
 		return false
 	}
-	if r := o.rooms[f.Room]; r != nil && len(r.facts) >= factsRoomMax {
+	if r := o.rooms[f.Room]; r != nil && len(r.facts) >= roomDecisionsMax {
 		return false
 	}
 	r := o.overlay(f.Room)
@@ -163,7 +163,7 @@ func (o *overlays) add(f Fact, own bool) bool {
 	if own {
 		o.own[f.ID] = struct{}{}
 	}
-	r.change(append(r.facts, &held{Fact: f, own: own, version: r.version + 1, heard: now}))
+	r.change(append(r.facts, &held{OfflineDecision: f, own: own, version: r.version + 1, heard: now}))
 	return true
 }
 
@@ -211,7 +211,7 @@ func (r *overlay) change(facts []*held) {
 
 // drop settles decisions that were appended or obsolete as of seq. They still apply to older states for settledKeep, so
 // that a lagging reader never sees a decision undone.
-func (o *overlays) drop(id rotunda.RoomID, facts []Fact, seq uint64) {
+func (o *overlays) drop(id rotunda.RoomID, facts []OfflineDecision, seq uint64) {
 	gone := map[string]bool{}
 	for _, f := range facts {
 		gone[f.ID] = true
@@ -231,8 +231,8 @@ func (o *overlays) drop(id rotunda.RoomID, facts []Fact, seq uint64) {
 		o.all--
 		delete(o.own, h.ID)
 		o.settle1(h.ID)
-		past := &held{Fact: h.Fact, version: h.version, settled: seq, dropped: time.Now()}
-		r.gone = append(slices.Clip(r.gone[max(0, len(r.gone)+1-factsRoomMax):]), past)
+		past := &held{OfflineDecision: h.OfflineDecision, version: h.version, settled: seq, dropped: time.Now()}
+		r.gone = append(slices.Clip(r.gone[max(0, len(r.gone)+1-roomDecisionsMax):]), past)
 	}
 	if len(keep) != len(r.facts) {
 		r.change(keep)
@@ -307,7 +307,7 @@ func (o *overlays) review(now time.Time, here, late bool) []rotunda.RoomID {
 	o.mu.Unlock()
 	for _, id := range ids {
 		s := o.c.followers.peek(id)
-		var gone []Fact
+		var gone []OfflineDecision
 		own, open := false, false
 		o.mu.Lock()
 		if r := o.rooms[id]; r != nil {
@@ -315,8 +315,8 @@ func (o *overlays) review(now time.Time, here, late bool) []rotunda.RoomID {
 			o.forget(id, r)
 			for _, h := range r.facts {
 				switch {
-				case s != nil && (h.adopted(s) || s.Phase == room.Ended), s == nil && here && !h.own && now.Sub(h.heard) > otherMax:
-					gone = append(gone, h.Fact)
+				case s != nil && (h.adopted(s) || s.Phase == room.Ended), s == nil && here && !h.own && now.Sub(h.heard) > peerDecisionTTL:
+					gone = append(gone, h.OfflineDecision)
 				default:
 					own, open = own || h.own, open || h.Logged == 0
 				}

@@ -10,28 +10,29 @@ import (
 )
 
 const (
-	// reconnectTimeout is how long a microphone session waits for a log that was available at the last probe. It allows for a
-	// commit across continents.
+	// reconnectTimeout is how long a command that opens or closes a microphone session waits for the log before it is
+	// decided offline. It is long enough for a commit across continents.
 	reconnectTimeout = 1500 * time.Millisecond
-	// reconnectsMax is the number of pending offline decisions, of this node or of one room, from which microphone sessions are
-	// refused. The remaining capacity is reserved for moderation.
-	reconnectsMax = min(factsOwnMax, factsRoomMax) / 2
+	// reconnectsMax limits offline microphone commands. They are rejected once this node or the room has this many
+	// pending offline decisions. The remaining capacity is reserved for moderation.
+	reconnectsMax = min(ownDecisionsMax, roomDecisionsMax) / 2
 )
 
-// reconnect opens or closes a microphone session by an offline decision. If the log has accepted the command after all,
-// the offline decision changes nothing.
+// reconnect opens or closes a microphone session with an offline decision. If the log committed the command despite the
+// timeout, the offline decision has no effect.
 func (o *overlays) reconnect(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
 	o.mu.Lock()
 	own := len(o.own)
 	o.mu.Unlock()
 	if pending := max(own, len(o.of(id))); pending >= reconnectsMax {
-		return nil, fmt.Errorf("room %s: %d decisions wait for the log: %w", id, pending, ErrUnavailable)
+		return nil, fmt.Errorf("room %s: %d offline decisions are already pending: %w", id, pending, ErrUnavailable)
 	}
 	return o.decide(ctx, id, a, cmd)
 }
 
-// decisionTime returns the time of an offline decision. Decisions are applied in the order of their times, so one about a
-// microphone session must be later than those before it, even if they come from a node whose clock is ahead.
+// decisionTime returns the timestamp for an offline decision. Decisions are applied in timestamp order. A decision
+// about a microphone session must therefore be later than all pending decisions, even those from a node whose clock is
+// ahead.
 func (o *overlays) decisionTime(id rotunda.RoomID, cmd room.Command) time.Time {
 	at := o.c.cfg.Now()
 	if !room.Reconnects(cmd) {

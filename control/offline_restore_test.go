@@ -25,7 +25,7 @@ func TestOutboxSurvivesAnEmptyLog(t *testing.T) {
 		backup := m.log
 		m.log = new(eventlog.Memory)
 		m.start("a", dir)
-		time.Sleep(time.Hour) // in a bubble
+		time.Sleep(time.Hour) // virtual time
 		if files, err := os.ReadDir(dir); err != nil || len(files) != 1 {
 			t.Fatalf("the outbox has %v (%v), want the decision", files, err)
 		}

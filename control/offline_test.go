@@ -258,7 +258,7 @@ func TestPatience(t *testing.T) {
 
 // An hour without the log: many decisions, refused grants, people who look. Nothing hangs and nothing grows, and the
 // log has everything afterwards.
-func TestAnHourAway(t *testing.T) {
+func TestHourLongOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
 		a, b, c := m.three()
@@ -323,19 +323,19 @@ func TestAnHourAway(t *testing.T) {
 }
 
 // What no node has sealed, or says what it must not, counts for nothing.
-func TestFactsOfOthers(t *testing.T) {
+func TestOfflineDecisionsFromPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
 		a, _, _ := m.three()
 		id := stage(a.node)
 		away(a)
-		good := Fact{ID: "x", Room: id, Node: "b", Events: []room.Event{{ID: "x-0", At: time.Now(), Type: room.EventMuted, User: "bob", Fact: true}}}
+		good := OfflineDecision{ID: "x", Room: id, Node: "b", Events: []room.Event{{ID: "x-0", At: time.Now(), Type: room.EventMuted, User: "bob", Fact: true}}}
 		seal := m.outage("b", "").Seal
-		encoded := func(change func(*Fact)) []byte {
+		encoded := func(change func(*OfflineDecision)) []byte {
 			f := good
 			f.Events = append([]room.Event(nil), good.Events...)
 			change(&f)
-			b, err := f.encode(1, openly)
+			b, err := f.encode(1, plaintext)
 			must(t, err)
 			b, err = seal(b)
 			must(t, err)
@@ -343,14 +343,14 @@ func TestFactsOfOthers(t *testing.T) {
 		}
 		for name, b := range map[string][]byte{
 			"nothing":             nil,
-			"forged":              append(encoded(func(*Fact) {}), ' '),
-			"another node's":      encoded(func(f *Fact) { f.Node = "c" }),
-			"no events":           encoded(func(f *Fact) { f.Events = nil }),
-			"not a fact":          encoded(func(f *Fact) { f.Events[0].Fact = false }),
-			"an id of its own":    encoded(func(f *Fact) { f.Events[0].ID = "y" }),
-			"without a time":      encoded(func(f *Fact) { f.Events[0].At = time.Time{} }),
-			"no room":             encoded(func(f *Fact) { f.Room = "" }),
-			"more than a command": encoded(func(f *Fact) { f.Events = make([]room.Event, factEventsMax+1) }),
+			"forged":              append(encoded(func(*OfflineDecision) {}), ' '),
+			"another node's":      encoded(func(f *OfflineDecision) { f.Node = "c" }),
+			"no events":           encoded(func(f *OfflineDecision) { f.Events = nil }),
+			"not a fact":          encoded(func(f *OfflineDecision) { f.Events[0].Fact = false }),
+			"an id of its own":    encoded(func(f *OfflineDecision) { f.Events[0].ID = "y" }),
+			"without a time":      encoded(func(f *OfflineDecision) { f.Events[0].At = time.Time{} }),
+			"no room":             encoded(func(f *OfflineDecision) { f.Room = "" }),
+			"more than a command": encoded(func(f *OfflineDecision) { f.Events = make([]room.Event, decisionEventsMax+1) }),
 		} {
 			if err := a.Heard(b); err == nil {
 				t.Errorf("%s: believed", name)
@@ -360,7 +360,7 @@ func TestFactsOfOthers(t *testing.T) {
 			t.Error("bob is muted by nobody")
 		}
 		// An event that gives is sealed by a node: it changes nothing all the same.
-		if err := a.Heard(encoded(func(f *Fact) {
+		if err := a.Heard(encoded(func(f *OfflineDecision) {
 			f.ID, f.Events[0].ID, f.Events[0].Type, f.Events[0].User = "z", "z-0", room.EventApproved, "eve"
 		})); err != nil {
 			t.Error(err)
@@ -368,7 +368,7 @@ func TestFactsOfOthers(t *testing.T) {
 		if s := a.get(id); s.Role("eve").OnStage() {
 			t.Error("a fact has put somebody on stage")
 		}
-		must(t, a.Heard(encoded(func(*Fact) {})))
+		must(t, a.Heard(encoded(func(*OfflineDecision) {})))
 		if !a.get(id).Muted("bob") {
 			t.Error("a good fact counts for nothing")
 		}
@@ -396,61 +396,61 @@ func TestOutboxFails(t *testing.T) {
 }
 
 // There are bounds to what waits for the log: past them a decision is refused, and says so, and what others say is left out.
-func TestFactsAreBounded(t *testing.T) {
+func TestOfflineDecisionsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
 		a, _, _ := m.three()
 		id := stage(a.node)
 		away(a)
-		fact := func(r rotunda.RoomID, i int) Fact {
+		fact := func(r rotunda.RoomID, i int) OfflineDecision {
 			name := fmt.Sprint("f", i)
-			return Fact{ID: name, Room: r, Node: "b", Events: []room.Event{{ID: name + "-0", At: time.Now(), Type: room.EventRemoved, User: rotunda.UserID(fmt.Sprint("troll-", i)), Ban: true, Fact: true}}}
+			return OfflineDecision{ID: name, Room: r, Node: "b", Events: []room.Event{{ID: name + "-0", At: time.Now(), Type: room.EventRemoved, User: rotunda.UserID(fmt.Sprint("troll-", i)), Ban: true, Fact: true}}}
 		}
 		taken := 0
-		for i := range factsRoomMax + 100 {
+		for i := range roomDecisionsMax + 100 {
 			if a.offline.add(fact(id, i), false) {
 				taken++
 			}
 		}
-		if taken != factsRoomMax {
-			t.Errorf("%d facts of one room are taken, want %d", taken, factsRoomMax)
+		if taken != roomDecisionsMax {
+			t.Errorf("%d facts of one room are taken, want %d", taken, roomDecisionsMax)
 		}
-		for i := range factsMax + 100 {
+		for i := range peerDecisionsMax + 100 {
 			if a.offline.add(fact(rotunda.RoomID(fmt.Sprint("r", i)), 10_000+i), false) {
 				taken++
 			}
 		}
-		if taken != factsMax {
-			t.Errorf("%d facts of others are taken, want %d", taken, factsMax)
+		if taken != peerDecisionsMax {
+			t.Errorf("%d facts of others are taken, want %d", taken, peerDecisionsMax)
 		}
 		a.refused(id, ada, room.Mute{User: "bob"}, ErrUnavailable)
-		if s := a.get(id); s.Muted("bob") || !s.Banned("troll-0") || !s.Banned(rotunda.UserID(fmt.Sprint("troll-", factsRoomMax-1))) {
+		if s := a.get(id); s.Muted("bob") || !s.Banned("troll-0") || !s.Banned(rotunda.UserID(fmt.Sprint("troll-", roomDecisionsMax-1))) {
 			t.Error("what was refused is in effect, or what was taken is not")
 		}
 	})
 }
 
 func FuzzFact(f *testing.F) {
-	good := Fact{ID: "x", Room: "r", Node: "b", Events: []room.Event{{ID: "x-0", At: time.Unix(1, 0), Type: room.EventMuted, User: "bob", Fact: true}}}
-	b, err := good.encode(7, openly)
+	good := OfflineDecision{ID: "x", Room: "r", Node: "b", Events: []room.Event{{ID: "x-0", At: time.Unix(1, 0), Type: room.EventMuted, User: "bob", Fact: true}}}
+	b, err := good.encode(7, plaintext)
 	if err != nil {
 		f.Fatal(err)
 	}
 	f.Add(b)
 	f.Add([]byte(`{"v":1}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		fact, err := parseFact(b, openly)
+		fact, err := parseDecision(b, plaintext)
 		if err != nil {
-			if !errors.Is(err, errFact) {
+			if !errors.Is(err, errMalformedDecision) {
 				t.Fatalf("error %v is of no kind", err)
 			}
 			return
 		}
-		again, err := fact.encode(1, openly)
+		again, err := fact.encode(1, plaintext)
 		if err != nil {
 			return // JSON may grow past the bound when it is written with escapes
 		}
-		if _, err := parseFact(again, openly); err != nil {
+		if _, err := parseDecision(again, plaintext); err != nil {
 			t.Fatalf("%s parses, and not when it is written again: %v", b, err)
 		}
 		s := room.New(fact.Room)

@@ -12,23 +12,24 @@ import (
 )
 
 const (
-	// heldMax is how many extra events a room's log may keep for pending deliveries. Loading the room reads them all.
-	heldMax = 5000
-	// heldFor is how long pending deliveries may delay the final compaction of an ended room. It is less than
-	// retiredAfter.
-	heldFor = 5 * 24 * time.Hour
-	// heldAgain is the time before a delayed compaction is tried again.
-	heldAgain = 10 * time.Second
-	// heldEndedAgain is heldAgain for ended rooms, which are more numerous.
-	heldEndedAgain = 10 * time.Minute
+	// compactionDelayEvents is how many extra events a room's log may keep uncompacted for pending webhook deliveries. It
+	// is limited because loading the room reads all of them.
+	compactionDelayEvents = 5000
+	// compactionDelayMax is how long pending webhook deliveries may delay the final compaction of an ended room. It is
+	// shorter than retiredAfter.
+	compactionDelayMax = 5 * 24 * time.Hour
+	// compactionRetry is the time before a delayed compaction is tried again.
+	compactionRetry = 10 * time.Second
+	// endedCompactionRetry replaces compactionRetry for ended rooms. It is longer because there are more of them.
+	endedCompactionRetry = 10 * time.Minute
 )
 
-// errHeld means that pending deliveries delay the compaction of an ended room.
-var errHeld = errors.New("events are awaiting delivery")
+// errCompactionDelayed means that an ended room was not compacted because webhook deliveries are pending.
+var errCompactionDelayed = errors.New("events are awaiting delivery")
 
-// Changes calls fn with a room's changes after sequence number after, at least up to upTo. Offline decisions are not
-// included until they are in the log. A snapshot replaces changes that were compacted or precede an erasure. Errors:
-// fn's error unchanged, ErrUnknownRoom, ErrUnavailable, *Outside.
+// Changes calls fn with each change of a room whose sequence number is greater than after, at least up to upTo. Offline
+// decisions are not included until they are in the log. Changes that were compacted or that precede an erasure are
+// delivered as a snapshot. Changes returns fn's error unchanged, or ErrUnknownRoom, ErrUnavailable or *Outside.
 func (c *Control) Changes(ctx context.Context, id rotunda.RoomID, after, upTo uint64, fn func(Change) error) error {
 	f, err := c.followers.acquireSoon(ctx, id)
 	if err != nil {
@@ -92,28 +93,28 @@ func (c *Control) Length(ctx context.Context, id rotunda.RoomID) (uint64, error)
 	return head.Seq, err
 }
 
-// LogID returns the ID of the log, which revisions are relative to.
+// LogID returns the ID of the log. A revision is meaningful only within the log that has this ID.
 func (c *Control) LogID(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
 	return c.cfg.Log.Ping(ctx)
 }
 
-// holds reports whether pending deliveries of events up to before delay a room's compaction. If so, it suspends
-// compaction for heldAgain.
-func (m *maintenance) holds(ctx context.Context, f *follower, before, end uint64) bool {
-	if m.cfg.Wanted == nil || end-before > m.heldMax+m.snapshotEvery || !m.cfg.Wanted(ctx, f.id, before) {
+// delayCompaction reports whether a room's compaction must wait because events up to the sequence number before have
+// pending webhook deliveries. If so, it suspends the room's compaction for compactionRetry.
+func (m *maintenance) delayCompaction(ctx context.Context, f *follower, before, end uint64) bool {
+	if m.cfg.Wanted == nil || end-before > m.compactionDelayEvents+m.snapshotEvery || !m.cfg.Wanted(ctx, f.id, before) {
 		return false
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.held = m.cfg.Now().Add(heldAgain)
+	f.held = m.cfg.Now().Add(compactionRetry)
 	return true
 }
 
-// holdsEnded is like holds for an ended room. Compaction of an erased room is never delayed.
-func (m *maintenance) holdsEnded(ctx context.Context, s *room.State) bool {
-	limit := m.heldFor
+// delayEndedCompaction is like delayCompaction for an ended room. The compaction of an erased room is never delayed.
+func (m *maintenance) delayEndedCompaction(ctx context.Context, s *room.State) bool {
+	limit := m.compactionDelayMax
 	for _, keep := range []time.Duration{m.cfg.Retention.Keep, m.cfg.Retention.Record} {
 		if keep > 0 {
 			limit = min(limit, keep)

@@ -23,18 +23,18 @@ type Neighbours struct {
 }
 
 const (
-	loanVersion = 1
-	// loanMax limits a stateResponse, in bytes: the largest snapshot plus pending offline decisions.
-	loanMax = 3 << 20
-	// lendersMax is how many peers are tried, and borrowMax the total timeout. The next peer is tried when the previous
-	// one fails or after lenderWait.
-	lendersMax = 8
-	borrowMax  = 1500 * time.Millisecond
-	lenderWait = 300 * time.Millisecond
+	stateVersion = 1
+	// stateResponseMax limits a stateResponse, in bytes: the largest snapshot plus pending offline decisions.
+	stateResponseMax = 3 << 20
+	// peerLoadAttempts is how many peers are tried, and peerLoadTimeout the total timeout. The next peer is tried when the previous
+	// one fails or after nextPeerDelay.
+	peerLoadAttempts = 8
+	peerLoadTimeout  = 1500 * time.Millisecond
+	nextPeerDelay    = 300 * time.Millisecond
 )
 
-// errNoLoan means that no peer returned the room.
-var errNoLoan = errors.New("no other node lends the room")
+// errNoPeerState means that no peer returned the room.
+var errNoPeerState = errors.New("no peer returned the room")
 
 // stateRequest asks a peer for a room's state.
 type stateRequest struct {
@@ -55,7 +55,7 @@ type stateResponse struct {
 // all its events.
 func (fs *followers) serveState(question []byte) []byte {
 	var w stateRequest
-	if json.Unmarshal(question, &w) != nil || w.Version != loanVersion || w.Room.Valid() != nil {
+	if json.Unmarshal(question, &w) != nil || w.Version != stateVersion || w.Room.Valid() != nil {
 		return nil
 	}
 	fs.mu.Lock()
@@ -77,13 +77,13 @@ func (fs *followers) serveState(question []byte) []byte {
 	}
 	data, err := fs.c.pack(o.state)
 	if err != nil {
-		fs.cfg.Logger.Warn("room is not lent", "room", w.Room, "error", err)
+		fs.cfg.Logger.Warn("failed to encode room state for a peer", "room", w.Room, "error", err)
 		return nil
 	}
-	l := stateResponse{Version: loanVersion, Seq: o.tail.At.Seq, Hash: o.tail.At.Hash[:], Data: data}
+	l := stateResponse{Version: stateVersion, Seq: o.tail.At.Seq, Hash: o.tail.At.Hash[:], Data: data}
 	bytes := len(data)
 	for _, sealed := range fs.c.offline.sealed(w.Room) {
-		if bytes += len(sealed); bytes > loanMax/2 { // base64 adds a third; the remaining decisions are rebroadcast anyway
+		if bytes += len(sealed); bytes > stateResponseMax/2 { // base64 adds a third; the remaining decisions are rebroadcast anyway
 			break
 		}
 		l.Facts = append(l.Facts, sealed)
@@ -112,7 +112,7 @@ func (fs *followers) confirmPeerState(ctx context.Context, f *follower) error {
 	case err != nil:
 		return err
 	case end.Seq < at.Seq:
-		return fmt.Errorf("room %s: the log ends at %v, another node knew it at %v: %w", f.id, end, at, eventlog.ErrBroken)
+		return fmt.Errorf("room %s: the log ends at %v, but a peer reported %v: %w", f.id, end, at, eventlog.ErrBroken)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -124,13 +124,13 @@ func (fs *followers) confirmPeerState(ctx context.Context, f *follower) error {
 // loadFromPeer loads a room from another node. The state is at least as old as the outage.
 func (fs *followers) loadFromPeer(ctx context.Context, id rotunda.RoomID) (opened, error) {
 	if fs.cfg.Neighbours == nil {
-		return opened{}, errNoLoan
+		return opened{}, errNoPeerState
 	}
-	question, err := json.Marshal(stateRequest{loanVersion, id})
+	question, err := json.Marshal(stateRequest{stateVersion, id})
 	if err != nil {
 		return opened{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, borrowMax)
+	ctx, cancel := context.WithTimeout(ctx, peerLoadTimeout)
 	defer cancel()
 	type reply struct {
 		o   opened
@@ -140,7 +140,7 @@ func (fs *followers) loadFromPeer(ctx context.Context, id rotunda.RoomID) (opene
 	replies := make(chan reply, len(lenders)) // each puts one
 	next := time.NewTimer(0)
 	defer next.Stop()
-	failed := errNoLoan
+	failed := errNoPeerState
 	for asked, answered := 0, 0; answered < len(lenders); {
 		select {
 		case <-ctx.Done():
@@ -151,7 +151,7 @@ func (fs *followers) loadFromPeer(ctx context.Context, id rotunda.RoomID) (opene
 			}
 			lender := lenders[asked]
 			asked++
-			next.Reset(lenderWait)
+			next.Reset(nextPeerDelay)
 			go func() { // ends when ctx does, if not before
 				answer, err := fs.cfg.Neighbours.Ask(ctx, lender, question)
 				var o opened
@@ -165,8 +165,8 @@ func (fs *followers) loadFromPeer(ctx context.Context, id rotunda.RoomID) (opene
 			if answered++; r.err == nil {
 				return r.o, nil
 			}
-			if !errors.Is(r.err, errNoLoan) {
-				failed = fmt.Errorf("%w: %s: %w", errNoLoan, r.o.peer, r.err)
+			if !errors.Is(r.err, errNoPeerState) {
+				failed = fmt.Errorf("%w: %s: %w", errNoPeerState, r.o.peer, r.err)
 			}
 			next.Reset(0)
 		}
@@ -197,7 +197,7 @@ func (fs *followers) candidatePeers(id rotunda.RoomID) []rotunda.NodeID {
 	}
 	slices.SortStableFunc(members, func(a, b rotunda.Member) int { return cmp.Compare(rank(a), rank(b)) })
 	var lenders []rotunda.NodeID
-	for _, m := range members[:min(len(members), lendersMax)] {
+	for _, m := range members[:min(len(members), peerLoadAttempts)] {
 		lenders = append(lenders, m.ID)
 	}
 	return lenders
@@ -207,30 +207,30 @@ func (fs *followers) candidatePeers(id rotunda.RoomID) []rotunda.NodeID {
 // checkpoint. Its offline decisions are passed to Heard.
 func (fs *followers) acceptPeerState(id rotunda.RoomID, answer []byte) (opened, error) {
 	if len(answer) == 0 {
-		return opened{}, errNoLoan
+		return opened{}, errNoPeerState
 	}
 	var l stateResponse
-	if len(answer) > loanMax {
-		return opened{}, fmt.Errorf("a loan of %d bytes, at most %d", len(answer), loanMax)
+	if len(answer) > stateResponseMax {
+		return opened{}, fmt.Errorf("peer response has %d bytes, the limit is %d", len(answer), stateResponseMax)
 	}
 	if err := json.Unmarshal(answer, &l); err != nil {
 		return opened{}, err
 	}
 	at := eventlog.Position{Seq: l.Seq}
-	if l.Version != loanVersion || len(l.Hash) != len(at.Hash) || l.Seq == 0 || len(l.Data) > eventlog.SnapshotMax {
-		return opened{}, errors.New("version, position or size of the loan")
+	if l.Version != stateVersion || len(l.Hash) != len(at.Hash) || l.Seq == 0 || len(l.Data) > eventlog.SnapshotMax {
+		return opened{}, errors.New("peer response has an invalid version, position or size")
 	}
 	copy(at.Hash[:], l.Hash)
 	seen, _ := fs.c.checkpoints.position(id)
 	if seen.Seq > at.Seq || seen.Seq == at.Seq && seen.Hash != at.Hash {
-		return opened{}, fmt.Errorf("it ends at %v, this node has seen %v", at, seen)
+		return opened{}, fmt.Errorf("the peer's copy ends at %v, but this node has seen %v", at, seen)
 	}
 	state, err := fs.c.unpack(id, eventlog.NewSnapshot(id, at, l.Data))
 	if err != nil {
 		return opened{}, err
 	}
 	if state.ID != id || state.Seq != at.Seq {
-		return opened{}, fmt.Errorf("it is of %s at %d", state.ID, state.Seq)
+		return opened{}, fmt.Errorf("the state belongs to room %s at %d", state.ID, state.Seq)
 	}
 	for _, sealed := range l.Facts {
 		if err := fs.c.Heard(sealed); err != nil {

@@ -15,7 +15,7 @@ import (
 
 // The log is away, and a node is asked for a room that it has never had to do with: it has it from another node, with what was
 // decided without the log meanwhile, restricts by it, and goes on from there when the log is back.
-func TestRoomsAreLent(t *testing.T) {
+func TestLoadFromPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
 		a, b, c := m.three()
@@ -64,7 +64,7 @@ func TestRoomsAreLent(t *testing.T) {
 
 // A node that has begun while the log is away has heard nothing: what was decided without the log comes with the room, also
 // where the one who decided it is gone.
-func TestWhatIsLentIsRestricted(t *testing.T) {
+func TestPeerLoadedRoomIsRestricted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
 		a, b, _ := m.three()
@@ -87,7 +87,7 @@ func TestWhatIsLentIsRestricted(t *testing.T) {
 }
 
 // The log is away and nobody lends: the answer is that it is unavailable, in time; the room is there when the log is back.
-func TestNobodyLends(t *testing.T) {
+func TestNoPeerHasRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
 		a, b, c := m.three()
@@ -106,7 +106,7 @@ func TestNobodyLends(t *testing.T) {
 }
 
 // A node that does not answer costs a moment, not the room.
-func TestAnotherOneLends(t *testing.T) {
+func TestPeerLoadTriesNextPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
 		a, b, c := m.three()
@@ -116,7 +116,7 @@ func TestAnotherOneLends(t *testing.T) {
 		m.cut["a"] = true // its home
 		m.mu.Unlock()
 		away(a, b, c)
-		if d := took(func() { c.get(id) }); d > lenderWait+4*m.delay {
+		if d := took(func() { c.get(id) }); d > nextPeerDelay+4*m.delay {
 			t.Errorf("the room took %v, want the answer of the second one asked", d)
 		}
 		back(a, b, c)
@@ -124,7 +124,7 @@ func TestAnotherOneLends(t *testing.T) {
 }
 
 // What is lent wrongly is not believed: another node is asked. What is nonsense is no question.
-func TestLoansAreChecked(t *testing.T) {
+func TestPeerStateIsValidated(t *testing.T) {
 	edit := func(f func(*stateResponse)) func([]byte) []byte {
 		return func(answer []byte) []byte {
 			var l stateResponse
@@ -139,7 +139,7 @@ func TestLoansAreChecked(t *testing.T) {
 	for name, lie := range map[string]func([]byte) []byte{
 		"nothing":          func([]byte) []byte { return nil },
 		"nonsense":         func([]byte) []byte { return []byte("{") },
-		"too long":         func([]byte) []byte { return bytes.Repeat([]byte(" "), loanMax+1) },
+		"too long":         func([]byte) []byte { return bytes.Repeat([]byte(" "), stateResponseMax+1) },
 		"another version":  edit(func(l *stateResponse) { l.Version = 2 }),
 		"another place":    edit(func(l *stateResponse) { l.Seq++ }),
 		"no place":         edit(func(l *stateResponse) { l.Seq = 0 }),
@@ -179,7 +179,7 @@ func TestLoansAreChecked(t *testing.T) {
 }
 
 // A node that has seen more of a room than others know, before it was started anew, does not go back to what they lend.
-func TestNothingOlderIsBorrowed(t *testing.T) {
+func TestOlderPeerStateIsRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
 		a, b, c := m.three()
@@ -223,7 +223,7 @@ func TestWhatNeverWasIsNotVouchedFor(t *testing.T) {
 			s.Apply(room.Event{ID: "made-up", Seq: s.Seq + 1, At: time.Now(), Type: room.EventLocked})
 			data, err := pack(s)
 			must(t, err)
-			lie, err := json.Marshal(stateResponse{Version: loanVersion, Seq: s.Seq, Hash: make([]byte, 32), Data: data})
+			lie, err := json.Marshal(stateResponse{Version: stateVersion, Seq: s.Seq, Hash: make([]byte, 32), Data: data})
 			must(t, err)
 			return lie
 		}
@@ -251,7 +251,7 @@ func TestWhatNeverWasIsNotVouchedFor(t *testing.T) {
 }
 
 func wishFor(t *testing.T, id rotunda.RoomID) []byte {
-	b, err := json.Marshal(stateRequest{loanVersion, id})
+	b, err := json.Marshal(stateRequest{stateVersion, id})
 	must(t, err)
 	return b
 }

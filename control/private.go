@@ -8,8 +8,9 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// privatePrefix precedes every event, snapshot and summary of a private room (format 1). Versions that do not know private rooms cannot
-// parse what follows: they see only unknown events, so for them the room never begins and they cannot serve it.
+// privatePrefix precedes every event, snapshot and summary of a private room (format 1). Versions without support for
+// private rooms cannot parse prefixed records. They see only unknown events, so they treat the room as never created
+// and cannot serve it.
 const privatePrefix = "P1 "
 
 func wrapPrivate(id rotunda.RoomID, content []byte) []byte {

@@ -14,45 +14,46 @@ const (
 	// auditEvery is how often a node compares a followed room's log with its own copy. Following reads only new
 	// entries, so it would miss damage to older ones.
 	auditEvery = time.Minute
-	// auditMax limits one audit, including the repair.
+	// auditMax is the timeout for one audit, including the repair.
 	auditMax = 10 * time.Second
 )
 
 // Mender compares a stream of the log with this node's copy and repairs what it can; see eventlog.Tail.Mend.
 type Mender func(context.Context) ([]string, error)
 
-// meetBroken handles a log that does not continue this node's copy. The follower keeps its last state. It returns nil
-// if the log was repaired, ErrBroken if the copy cannot repair it, and another error if the log changed or did not
-// answer.
-func (fs *followers) meetBroken(ctx context.Context, f *follower, found error) error {
+// handleBroken tries to repair a room's log that is inconsistent with this node's copy. The follower keeps its last
+// state. handleBroken returns nil if the log was repaired, ErrBroken if the copy cannot repair it, and another error if
+// the log changed or did not respond.
+func (fs *followers) handleBroken(ctx context.Context, f *follower, found error) error {
 	_, at := f.current()
 	fs.cfg.Logger.Error("room's log is broken: keeping the last state", "room", f.id, "seq", at.Seq, "hash", at.Hash, "error", found)
 	_, err := fs.c.repair(ctx, f.id, f.repair)
 	return err
 }
 
-// meet records the ID of the log that answered.
-func (fs *followers) meet(log string) {
+// observeLogID records the log ID that a ping returned. If the ID has changed, it resubscribes to the log.
+func (fs *followers) observeLogID(log string) {
 	if fs.c.checkpoints.meet(log) {
-		fs.cfg.Logger.Warn("the control log is another one than before: what this node had seen of that one does not count", "log", log)
+		fs.cfg.Logger.Warn("the control log was replaced; discarding this node's checkpoints", "log", log)
 		fs.mu.Lock()
 		defer fs.mu.Unlock()
-		fs.relisten() // subscribe to the new log
+		fs.resubscribe() // subscribe to the new log
 	}
 }
 
-// replaced pings the log and reports whether it was replaced since checkpoints.met returned logs.
+// replaced pings the log and reports whether the log has been replaced by a different one. logs is an earlier result of
+// checkpoints.met, which counts the replacements.
 func (fs *followers) replaced(ctx context.Context, logs int) bool {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
 	if log, err := fs.cfg.Log.Ping(ctx); err == nil {
-		fs.meet(log)
+		fs.observeLogID(log)
 	}
 	return fs.c.checkpoints.met() > logs
 }
 
-// renewed reports whether a room diverges from this node's copy because it was restored into a new log.
-func (fs *followers) renewed(ctx context.Context, f *follower) bool {
+// restoredToNewLog reports whether a room diverges from this node's copy because it was restored into a new log.
+func (fs *followers) restoredToNewLog(ctx context.Context, f *follower) bool {
 	if !fs.replaced(ctx, f.logs) {
 		return false
 	}
@@ -60,32 +61,32 @@ func (fs *followers) renewed(ctx context.Context, f *follower) bool {
 	defer cancel()
 	head, err := fs.cfg.Log.Head(ctx, f.id)
 	if err != nil || head.Seq == 0 {
-		return false // the last state stands until the room is restored
+		return false // keep the last state until the room is restored
 	}
 	fs.cfg.Logger.Warn("room differs in the new log; discarding the local copy", "room", f.id, "seq", head.Seq)
 	return true
 }
 
-// repair runs a Mender, and logs and counts the result.
-func (c *Control) repair(ctx context.Context, id rotunda.RoomID, by Mender) (names []string, err error) {
+// repair runs repairFunc on a stream, logs the result and updates the metrics.
+func (c *Control) repair(ctx context.Context, id rotunda.RoomID, repairFunc Mender) (names []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, auditMax)
 	defer cancel()
-	names, err = by(ctx)
+	names, err = repairFunc(ctx)
 	if len(names) > 0 {
 		c.cfg.Metrics.LogMended.Inc()
-		c.cfg.Logger.Warn("room's log was damaged: mended from this node's copy", "room", id, "what", names)
+		c.cfg.Logger.Warn("room's log was damaged; repaired from this node's copy", "room", id, "what", names)
 	}
 	switch {
 	case errors.Is(err, eventlog.ErrBroken):
 		c.cfg.Metrics.LogDamaged.Inc()
-		c.cfg.Logger.Error("room's log is damaged and not mended", "room", id, "error", err)
+		c.cfg.Logger.Error("room's log is damaged and cannot be repaired", "room", id, "error", err)
 	case err != nil && ctx.Err() == nil:
 		c.cfg.Logger.Info("room log audit did not complete; will retry", "room", id, "error", err)
 	}
 	return names, err
 }
 
-// repair is the room's Mender.
+// repair compares the room's log with this follower's copy and repairs what it can.
 func (f *follower) repair(ctx context.Context) ([]string, error) {
 	c := f.control
 	if err := c.followers.confirmPeerState(ctx, f); err != nil { // never repair from a peer's unconfirmed state
@@ -95,9 +96,9 @@ func (f *follower) repair(ctx context.Context) ([]string, error) {
 	o := f.opened
 	f.mu.Unlock()
 	if seen, ok := c.checkpoints.position(f.id); ok && seen != o.tail.At {
-		return nil, fmt.Errorf("room %s: this node's copy ends at %v, it has seen %v: %w", f.id, o.tail.At, seen, eventlog.ErrConflict)
+		return nil, fmt.Errorf("room %s: this node's copy ends at %v, but its checkpoint is at %v: %w", f.id, o.tail.At, seen, eventlog.ErrConflict)
 	}
-	if !o.state.Erased.At.IsZero() { // this node's copy still has what was erased
+	if !o.state.Erased.At.IsZero() { // this node's copy still contains the erased data, which must not be restored
 		return nil, nil
 	}
 	summary, err := c.summary(o.state)
@@ -111,17 +112,17 @@ func (f *follower) repair(ctx context.Context) ([]string, error) {
 	return o.tail.Mend(ctx, c.cfg.Log, u)
 }
 
-// auditStreams periodically audits the streams that are not rooms.
+// auditStreams periodically checks and repairs the streams that do not belong to a room.
 func (m *maintenance) auditStreams(ctx context.Context) error {
 	return every(ctx, auditEvery, func() {
-		for id, by := range m.cfg.Chains {
-			_, _ = m.c.repair(ctx, id, by) // repair logs the result
+		for id, repairFunc := range m.cfg.Chains {
+			_, _ = m.c.repair(ctx, id, repairFunc) // repair logs the result
 		}
 	})
 }
 
-// toAudit returns the followed room whose audit is most overdue, or nil.
-func (fs *followers) toAudit(now time.Time) (next *follower) {
+// nextAudit returns the followed room whose audit is most overdue, or nil.
+func (fs *followers) nextAudit(now time.Time) (next *follower) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	if !fs.available || fs.auditing {
@@ -134,7 +135,7 @@ func (fs *followers) toAudit(now time.Time) (next *follower) {
 			continue
 		}
 		if f.audited.IsZero() {
-			f.audited = now.Add(-fs.c.share(f.id, auditEvery)) // the nodes begin at different times
+			f.audited = now.Add(-fs.c.share(f.id, auditEvery)) // stagger the audits across nodes
 		}
 		if now.Sub(f.audited) >= auditEvery && (next == nil || f.audited.Before(next.audited)) {
 			next = f
@@ -157,15 +158,15 @@ func (fs *followers) audit(ctx context.Context, f *follower) {
 // Mend audits a stream now and returns what it repaired. It returns ErrUnknownRoom if this node has no copy, and an
 // error wrapping eventlog.ErrBroken if damage remains.
 func (c *Control) Mend(ctx context.Context, id rotunda.RoomID) ([]string, error) {
-	by := c.cfg.Chains[id]
-	if by == nil {
+	repairFunc := c.cfg.Chains[id]
+	if repairFunc == nil {
 		c.followers.mu.Lock()
 		f := c.followers.rooms[id]
 		c.followers.mu.Unlock()
 		if f == nil || c.followers.peek(id) == nil {
 			return nil, fmt.Errorf("room %s: this node has no copy of it: %w", id, ErrUnknownRoom)
 		}
-		by = f.repair
+		repairFunc = f.repair
 	}
-	return c.repair(ctx, id, by)
+	return c.repair(ctx, id, repairFunc)
 }

@@ -22,7 +22,7 @@ import (
 
 // A log that has lost its end, however much of it, all of it even, gets it back from whoever saw it; one that goes on
 // differently from wherever it was cut off does not, and nobody serves it. What people see is the same all the time.
-func TestMending(t *testing.T) {
+func TestRepair(t *testing.T) {
 	const events = 22 // 21 decisions: the room begins with one, and each is one
 	for kept := range events {
 		if os.Getenv("ROTUNDA_THOROUGH") == "" && kept%7 != 0 {
@@ -30,13 +30,13 @@ func TestMending(t *testing.T) {
 		}
 		for _, forked := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%d of %d, forked %v", kept, events, forked), func(t *testing.T) {
-				bubble(t, func(t *testing.T, log *faulty) { damagedAndMended(t, log, uint64(kept), events, forked) })
+				bubble(t, func(t *testing.T, log *faulty) { damagedAndRepaired(t, log, uint64(kept), events, forked) })
 			})
 		}
 	}
 }
 
-func damagedAndMended(t *testing.T, log *faulty, kept, events uint64, forked bool) {
+func damagedAndRepaired(t *testing.T, log *faulty, kept, events uint64, forked bool) {
 	swapped := &swap{Log: log}
 	n, m := start(t, swapped, "n1"), start(t, swapped, "n2")
 	id := n.create("Talk")
@@ -54,7 +54,7 @@ func damagedAndMended(t *testing.T, log *faulty, kept, events uint64, forked boo
 		t.Fatalf("%d events, want %d", end.Seq, events)
 	}
 	old := new(eventlog.Memory)
-	copyChain(t, old, log, id, kept)
+	copyStream(t, old, log, id, kept)
 	if forked {
 		if _, err := old.Append(t.Context(), id, eventlog.Batch{After: headOf(t, old, id), Records: []eventlog.Record{{ID: "x", Data: []byte("{}")}}}); err != nil {
 			t.Fatal(err)
@@ -101,7 +101,7 @@ func TestAnotherLogCounts(t *testing.T) {
 		}
 		synctest.Wait()
 		fresh := &eventlog.Memory{ID: "another"}
-		copyChain(t, fresh, log, id, 3)
+		copyStream(t, fresh, log, id, 3)
 		m := start(t, fresh, "n2")
 		m.do(id, cyd, room.Request{})
 		want := m.get(id)
@@ -130,7 +130,7 @@ func (l *restoredMeanwhile) Mend(ctx context.Context, id roomID, from eventlog.C
 }
 
 // A backup is restored to a new log just when a node puts back what it knows: the decisions since the backup are kept.
-func TestARestoreMeetsAMendingNode(t *testing.T) {
+func TestRestoreDuringRepair(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		swapped := &swap{Log: log}
 		n := start(t, swapped, "n1")
@@ -138,7 +138,7 @@ func TestARestoreMeetsAMendingNode(t *testing.T) {
 		synctest.Wait()
 		want := n.get(id)
 		fresh := &eventlog.Memory{ID: "another"}
-		swapped.to(&faulty{Log: &restoredMeanwhile{Memory: fresh, restore: func() { copyChain(t, fresh, log, id, 3) }}})
+		swapped.to(&faulty{Log: &restoredMeanwhile{Memory: fresh, restore: func() { copyStream(t, fresh, log, id, 3) }}})
 		time.Sleep(3 * brokenWait)
 		wantSame(t, n.get(id), want)
 		if got, end := headOf(t, fresh, id), headOf(t, log, id); got != end {
@@ -149,7 +149,7 @@ func TestARestoreMeetsAMendingNode(t *testing.T) {
 
 // A log that was changed behind everybody's back, in whatever way and at whatever record, is mended by whoever follows the room.
 // Until then nobody is told anything else, and who does not have the room yet is refused it.
-func TestMendingChanges(t *testing.T) {
+func TestRepairChanges(t *testing.T) {
 	const events = 9
 	for _, change := range eventlogtest.Changes {
 		for i := range events {
@@ -158,14 +158,14 @@ func TestMendingChanges(t *testing.T) {
 			}
 			t.Run(fmt.Sprintf("%s, %d of %d", change.Name, i+1, events), func(t *testing.T) {
 				bubble(t, func(t *testing.T, log *faulty) {
-					changedAndMended(t, log, events, func(s *eventlog.Stored) { change.Do(s, i) })
+					changedAndRepaired(t, log, events, func(s *eventlog.Stored) { change.Do(s, i) })
 				})
 			})
 		}
 	}
 }
 
-func changedAndMended(t *testing.T, log *faulty, events uint64, damage func(*eventlog.Stored)) {
+func changedAndRepaired(t *testing.T, log *faulty, events uint64, damage func(*eventlog.Stored)) {
 	n, m := start(t, log, "n1"), start(t, log, "n2")
 	id := n.asked(events)
 	_, end1 := n.collect(id, 0)
@@ -196,7 +196,7 @@ func changedAndMended(t *testing.T, log *faulty, events uint64, damage func(*eve
 	stop()
 	n.stop()
 	m.stop()
-	if said := n.said.String() + m.said.String(); !strings.Contains(said, "mended from this node's copy") || !strings.Contains(said, string(id)) {
+	if said := n.said.String() + m.said.String(); !strings.Contains(said, "repaired from this node's copy") || !strings.Contains(said, string(id)) {
 		t.Errorf("nothing is said of it:\n%s", said)
 	}
 }
@@ -212,7 +212,7 @@ func (n *node) asked(events uint64) roomID {
 }
 
 // The people's chain and the regions' are no rooms, and are looked after like them: changed, or without their end.
-func TestOtherChainsAreMended(t *testing.T) {
+func TestOtherStreamsAreRepaired(t *testing.T) {
 	for _, change := range eventlogtest.Changes {
 		bubble(t, func(t *testing.T, log *faulty) {
 			store, keys := people.New(people.Config{Log: log}), regionKeys{}
@@ -251,7 +251,7 @@ func TestOtherChainsAreMended(t *testing.T) {
 }
 
 // Nobody has a copy: the room is refused, and by name.
-func TestNobodyMends(t *testing.T) {
+func TestNoNodeCanRepair(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		n := start(t, log, "n1")
 		id := n.asked(9)
@@ -280,8 +280,8 @@ func TestNobodyMends(t *testing.T) {
 }
 
 // A long room: what is folded, its snapshots and what is not folded, each damaged while somebody has a copy.
-func TestMendingLongRoom(t *testing.T) {
-	const events = 2*foldedEvery + 5
+func TestRepairLongRoom(t *testing.T) {
+	const events = 2*compactedEvery + 5
 	for name, damage := range map[string]func(*eventlog.Stored){
 		"first entry left":  func(s *eventlog.Stored) { eventlogtest.Changes[0].Do(s, 0) },
 		"one in the middle": func(s *eventlog.Stored) { eventlogtest.Changes[0].Do(s, 30) },
@@ -304,7 +304,7 @@ func TestMendingLongRoom(t *testing.T) {
 					t.Errorf("mending: %q, %v", names, err)
 				}
 				r, err := eventlog.Verify(t.Context(), log, id)
-				if err != nil || r.Err != nil || r.End.Seq != want.Seq || r.Folded < foldedEvery || r.Snapshots != 2 {
+				if err != nil || r.Err != nil || r.End.Seq != want.Seq || r.Folded < compactedEvery || r.Snapshots != 2 {
 					t.Errorf("verify: %+v, %v", r, err)
 				}
 				if names, err := n.Mend(t.Context(), id); err != nil || len(names) > 0 {

@@ -13,48 +13,48 @@ import (
 )
 
 const (
-	// retainEvery is the interval between scans for ended rooms to compact, and concludeMax the limit per scan.
+	// retainEvery is the interval between scans for ended rooms to compact. Each scan compacts at most finalizeMax rooms.
 	retainEvery = 30 * time.Second
-	concludeMax = 50
-	// concludeAfter delays the final compaction after a room ends, to allow for closing sessions and late reports.
-	concludeAfter = time.Minute
-	// agedMax is how many rooms each scan checks for expiry. agedEvery is the pause after a full pass over the log.
-	agedMax   = 100
-	agedEvery = 6 * time.Hour
+	finalizeMax = 50
+	// finalizeAfter delays the final compaction after a room ends, to allow for closing sessions and late reports.
+	finalizeAfter = time.Minute
+	// expiryBatch is how many rooms each scan checks for expiry. expiryEvery is the pause after a full pass over the log.
+	expiryBatch = 100
+	expiryEvery = 6 * time.Hour
 )
 
 // Retention says how long ended rooms are kept. Zero means forever.
 type Retention struct {
-	Keep   time.Duration // descriptions, participants and user-written text
-	Record time.Duration // the moderation record and everything else
+	Keep   time.Duration // how long descriptions, participants and user-written text are kept
+	Record time.Duration // how long the moderation record and all remaining data are kept
 
-	Replays time.Duration // how long rooms with a public recording stay listed; 0: as long as other rooms
+	Replays time.Duration // how long rooms with a public recording stay listed; 0 means as long as other rooms
 }
 
-// retainer is the state of the retention loop.
-type retainer struct {
-	concluded map[rotunda.RoomID]uint64    // listed rooms that are fully compacted, and up to which event
-	held      map[rotunda.RoomID]time.Time // rooms to skip until the given time
+// retentionState is the state of the retention loop.
+type retentionState struct {
+	finalized map[rotunda.RoomID]uint64    // rooms in the directory that are fully compacted, with their last sequence number
+	skipUntil map[rotunda.RoomID]time.Time // rooms to skip until the given time
 	after     rotunda.RoomID               // the last room checked for expiry
 	next      time.Time                    // start of the next pass
 }
 
 // runRetention compacts ended rooms and erases expired ones until ctx ends.
 func (m *maintenance) runRetention(ctx context.Context) error {
-	r := retainer{concluded: map[rotunda.RoomID]uint64{}, held: map[rotunda.RoomID]time.Time{}}
+	r := retentionState{finalized: map[rotunda.RoomID]uint64{}, skipUntil: map[rotunda.RoomID]time.Time{}}
 	return every(ctx, retainEvery, func() {
 		if !m.c.Available() || m.cfg.Alike != nil && !m.cfg.Alike() {
 			return
 		}
-		m.concludeEnded(ctx, &r)
+		m.finalizeEnded(ctx, &r)
 		if m.cfg.Retention != (Retention{}) {
-			m.eraseAged(ctx, &r)
+			m.eraseExpired(ctx, &r)
 		}
 	})
 }
 
-// responsibleFor reports whether this node maintains an ended room, by rendezvous hashing. Two nodes may both do so
-// while their member lists differ.
+// responsibleFor reports whether this node is the one that compacts and erases an ended room. The node is chosen by
+// rendezvous hashing, so two nodes may both be responsible while their member lists differ.
 func (m *maintenance) responsibleFor(id rotunda.RoomID) bool {
 	weight := func(node rotunda.NodeID) uint64 {
 		h := fnv.New64a()
@@ -73,21 +73,21 @@ func (m *maintenance) responsibleFor(id rotunda.RoomID) bool {
 	return true
 }
 
-// concludeEnded compacts the ended rooms in the directory.
-func (m *maintenance) concludeEnded(ctx context.Context, r *retainer) {
+// finalizeEnded compacts the ended rooms in the directory.
+func (m *maintenance) finalizeEnded(ctx context.Context, r *retentionState) {
 	listed, n := map[rotunda.RoomID]uint64{}, 0
 	for _, s := range m.c.Rooms() {
-		if s.State != room.Ended || s.EndedAt == nil || m.cfg.Now().Before(r.held[s.ID]) {
+		if s.State != room.Ended || s.EndedAt == nil || m.cfg.Now().Before(r.skipUntil[s.ID]) {
 			continue
 		}
-		delete(r.held, s.ID)
-		done := r.concluded[s.ID] == s.Seq
-		if !done && n < concludeMax && ctx.Err() == nil && !m.cfg.Now().Before(s.EndedAt.Add(concludeAfter)) && m.responsibleFor(s.ID) {
+		delete(r.skipUntil, s.ID)
+		done := r.finalized[s.ID] == s.Seq
+		if !done && n < finalizeMax && ctx.Err() == nil && !m.cfg.Now().Before(s.EndedAt.Add(finalizeAfter)) && m.responsibleFor(s.ID) {
 			n++
-			err := m.conclude(ctx, s.ID)
+			err := m.finalize(ctx, s.ID)
 			done = err == nil
-			if errors.Is(err, errHeld) {
-				r.held[s.ID] = m.cfg.Now().Add(heldEndedAgain)
+			if errors.Is(err, errCompactionDelayed) {
+				r.skipUntil[s.ID] = m.cfg.Now().Add(endedCompactionRetry)
 				continue
 			}
 			if err != nil && !errors.Is(err, eventlog.ErrConflict) && !errors.As(err, new(*Outside)) && ctx.Err() == nil {
@@ -98,12 +98,12 @@ func (m *maintenance) concludeEnded(ctx context.Context, r *retainer) {
 			listed[s.ID] = s.Seq
 		}
 	}
-	r.concluded = listed
+	r.finalized = listed
 }
 
-// conclude compacts an ended room to its final state and moderation record. An erased room also leaves the directory,
+// finalize compacts an ended room to its final state and moderation record. An erased room also leaves the directory,
 // unless it holds bans for the host's other rooms.
-func (m *maintenance) conclude(ctx context.Context, id rotunda.RoomID) error {
+func (m *maintenance) finalize(ctx context.Context, id rotunda.RoomID) error {
 	ctx, cancel := context.WithTimeout(ctx, compactTimeout)
 	defer cancel()
 	f, err := m.followers.acquireSoon(ctx, id)
@@ -117,11 +117,11 @@ func (m *maintenance) conclude(ctx context.Context, id rotunda.RoomID) error {
 	f.mu.Lock()
 	o := f.opened
 	f.mu.Unlock()
-	if o.state.Phase != room.Ended || o.odd || o.peer != "" { // odd: leave it to a node of a newer version
+	if o.state.Phase != room.Ended || o.odd || o.peer != "" { // odd means unknown events; a newer version must compact those
 		return nil
 	}
-	if m.holdsEnded(ctx, o.state) {
-		return errHeld
+	if m.delayEndedCompaction(ctx, o.state) {
+		return errCompactionDelayed
 	}
 	s, err := m.c.snapshotOf(o)
 	if err == nil {
@@ -139,29 +139,29 @@ func (m *maintenance) conclude(ctx context.Context, id rotunda.RoomID) error {
 	}
 	if err == nil && !o.state.Erased.At.IsZero() && len(o.state.Summary().Barred) == 0 {
 		if err = m.cfg.Log.Retire(ctx, id, o.tail.At); err == nil {
-			m.c.directory.take(m.c, false, []eventlog.Head{{Room: id, Retired: true}}) // a watch may not see a head that came and went
+			m.c.directory.take(m.c, false, []eventlog.Head{{Room: id, Retired: true}}) // the watch may miss a head that is written and deleted in quick succession
 		}
 	}
 	return err
 }
 
-// Erase permanently removes names and text from a room: from every node's state at once, and from the log when it is
-// compacted. It returns the errors of Do.
+// Erase permanently removes names and text from a room. They disappear from every node's state immediately, and from
+// the log when the room is compacted. Erase returns the same errors as Do.
 func (c *Control) Erase(ctx context.Context, id rotunda.RoomID, a room.Actor) error {
 	if _, err := c.Do(ctx, id, a, room.Erase{}); err != nil {
 		return err
 	}
 	if c.cfg.Alike != nil && !c.cfg.Alike() {
-		return nil // runRetention does it once all nodes can read what is left
+		return nil // runRetention compacts the room once all nodes can read the compacted format
 	}
-	if err := c.maintenance.conclude(ctx, id); err != nil {
+	if err := c.maintenance.finalize(ctx, id); err != nil {
 		c.cfg.Logger.Warn("failed to compact erased room; will retry", "room", id, "error", err)
 	}
 	return nil
 }
 
-// eraseAged checks the next agedMax rooms of the log and erases the expired ones.
-func (m *maintenance) eraseAged(ctx context.Context, r *retainer) {
+// eraseExpired checks the next expiryBatch rooms of the log and erases the expired ones.
+func (m *maintenance) eraseExpired(ctx context.Context, r *retentionState) {
 	if m.cfg.Now().Before(r.next) {
 		return
 	}
@@ -172,10 +172,10 @@ func (m *maintenance) eraseAged(ctx context.Context, r *retainer) {
 		return // retried in the next scan
 	}
 	if len(ids) == 0 {
-		r.after, r.next = "", m.cfg.Now().Add(agedEvery)
+		r.after, r.next = "", m.cfg.Now().Add(expiryEvery)
 		return
 	}
-	for _, id := range ids[:min(len(ids), agedMax)] {
+	for _, id := range ids[:min(len(ids), expiryBatch)] {
 		if ctx.Err() != nil {
 			return
 		}
@@ -183,13 +183,13 @@ func (m *maintenance) eraseAged(ctx context.Context, r *retainer) {
 		if !m.responsibleFor(id) {
 			continue
 		}
-		if err := m.eraseIfAged(ctx, id); err != nil && !errors.As(err, new(*Outside)) && ctx.Err() == nil {
+		if err := m.eraseIfExpired(ctx, id); err != nil && !errors.As(err, new(*Outside)) && ctx.Err() == nil {
 			m.cfg.Logger.Warn("failed to erase expired room; will retry", "room", id, "error", err)
 		}
 	}
 }
 
-func (m *maintenance) eraseIfAged(ctx context.Context, id rotunda.RoomID) error {
+func (m *maintenance) eraseIfExpired(ctx context.Context, id rotunda.RoomID) error {
 	if s, listed := m.c.Room(id); listed && s.State != room.Ended {
 		return nil
 	}
@@ -214,5 +214,5 @@ func (m *maintenance) eraseIfAged(ctx context.Context, id rotunda.RoomID) error 
 	if _, err := m.c.Do(ctx, id, room.Actor{System: true}, erase); err != nil {
 		return err
 	}
-	return m.conclude(ctx, id)
+	return m.finalize(ctx, id)
 }

@@ -15,8 +15,8 @@ import (
 	"rotunda/control/room"
 )
 
-// words returns everything that the log stores for a room, as text.
-func words(t *testing.T, log eventlog.Log, id rotunda.RoomID) string {
+// storedText returns everything that the log stores for a room, as text.
+func storedText(t *testing.T, log eventlog.Log, id rotunda.RoomID) string {
 	t.Helper()
 	synctest.Wait() // wait for compaction
 	var all bytes.Buffer
@@ -58,10 +58,10 @@ func words(t *testing.T, log eventlog.Log, id rotunda.RoomID) string {
 	return all.String()
 }
 
-// One node compacts an ended room after a minute. Its text expires first, and its moderation record later.
+// One node compacts a room a minute after it ends. The room's text expires first, and its moderation record later.
 func TestRetention(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
-		keep := Retention{Keep: agedEvery, Record: 3 * agedEvery}
+		keep := Retention{Keep: expiryEvery, Record: 3 * expiryEvery}
 		nodes := []*node{startWith(t, Config{Log: log, Node: "n1", Retention: keep}), startWith(t, Config{Log: log, Node: "n2", Retention: keep})}
 		id := nodes[0].create("Whispers")
 		eve := room.Actor{User: "eve", Name: "Eve Example"}
@@ -70,26 +70,26 @@ func TestRetention(t *testing.T) {
 			nodes[0].do(id, ada, room.Deny{User: "eve", Reason: "Later."})
 		}
 		nodes[0].do(id, ada, room.End{})
-		before := len(words(t, log, id))
+		before := len(storedText(t, log, id))
 		time.Sleep(3 * time.Minute)
-		left := words(t, log, id)
+		left := storedText(t, log, id)
 		if len(left) >= before || strings.Contains(left, "about tides") || !strings.Contains(left, "Later.") || !strings.Contains(left, "Whispers") {
 			t.Errorf("%d of %d bytes are left: %.300s", len(left), before, left)
 		}
 		if events, err := nodes[1].Record(t.Context(), id, 0); err != nil || len(events) != 102 {
 			t.Errorf("the record has %d events, %v", len(events), err)
 		}
-		time.Sleep(keep.Keep + agedEvery)
+		time.Sleep(keep.Keep + expiryEvery)
 		if s := nodes[1].get(id); s.Details.Title != "" || s.Erased.At.IsZero() || !s.Erased.Record {
-			t.Errorf("after its time the room says %+v, erased %+v", s.Details, s.Erased)
+			t.Errorf("after expiry: got details %+v and erased %+v, want an erased room", s.Details, s.Erased)
 		}
-		if left := words(t, log, id); !strings.Contains(left, "Later.") {
-			t.Errorf("the record is gone before its time: %.300s", left)
+		if left := storedText(t, log, id); !strings.Contains(left, "Later.") {
+			t.Errorf("the moderation record was erased before it expired: %.300s", left)
 		}
 		time.Sleep(keep.Record)
 		for _, word := range []string{"Later.", "Whispers", "Eve", `"eve"`} {
-			if left := words(t, log, id); strings.Contains(left, word) {
-				t.Errorf("%q is left after the record's time: %.300s", word, left)
+			if left := storedText(t, log, id); strings.Contains(left, word) {
+				t.Errorf("%q remains after the moderation record expired: %.300s", word, left)
 			}
 		}
 		if r, err := eventlog.Verify(t.Context(), log, id); err != nil || r.Err != nil {
@@ -107,9 +107,9 @@ func TestRoomsAreKept(t *testing.T) {
 		n := start(t, log, "n1")
 		id := n.create("Whispers")
 		n.do(id, ada, room.End{})
-		time.Sleep(4 * agedEvery)
+		time.Sleep(4 * expiryEvery)
 		if s := n.get(id); s.Details.Title != "Whispers" || !s.Erased.At.IsZero() {
-			t.Errorf("a day later the room says %+v, erased %+v", s.Details, s.Erased)
+			t.Errorf("a day later: got details %+v and erased %+v, want an unchanged room", s.Details, s.Erased)
 		}
 		if events, err := n.Record(t.Context(), id, 0); err != nil || len(events) == 0 {
 			t.Errorf("a day later the record has %d events, %v", len(events), err)
@@ -125,13 +125,13 @@ func TestErase(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		var last *room.State
-		told := make(chan error, 1)
+		followErr := make(chan error, 1)
 		go func() {
-			told <- there.Follow(ctx, id, 0, func(c Change) error { last = c.State; return nil })
+			followErr <- there.Follow(ctx, id, 0, func(c Change) error { last = c.State; return nil })
 		}()
 		here.do(id, room.Actor{User: "eve", Name: "Eve"}, room.Request{Note: "about tides"})
 		if err := here.Erase(t.Context(), id, room.Actor{User: "eve"}); !errors.Is(err, room.ErrForbidden) {
-			t.Errorf("eve erases ada's room: %v", err)
+			t.Errorf("eve erasing ada's room: got %v, want ErrForbidden", err)
 		}
 		if err := here.Erase(t.Context(), id, ada); err != nil {
 			t.Fatal(err)
@@ -143,24 +143,24 @@ func TestErase(t *testing.T) {
 			}
 		}
 		if last.Phase != room.Ended || last.Details.Title != "" || last.Waiting() != 0 {
-			t.Errorf("who follows at another node sees %s %+v", last.Phase, last.Details)
+			t.Errorf("a follower on another node sees %s %+v, want an ended, empty room", last.Phase, last.Details)
 		}
-		if left := words(t, log, id); strings.Contains(left, "Whispers") || strings.Contains(left, "tides") || strings.Contains(left, "Eve") {
-			t.Errorf("left is %s", left)
+		if left := storedText(t, log, id); strings.Contains(left, "Whispers") || strings.Contains(left, "tides") || strings.Contains(left, "Eve") {
+			t.Errorf("the log still contains erased text: %s", left)
 		}
 		if err := there.Follow(t.Context(), id, 1, func(c Change) error {
 			if c.Event.Type != "" || c.State.Details.Title != "" {
-				t.Errorf("who comes back is told %+v", c.Event)
+				t.Errorf("a resuming follower got event %+v, want an empty snapshot", c.Event)
 			}
 			return errEnough
 		}); !errors.Is(err, errEnough) {
 			t.Error(err)
 		}
 		cancel()
-		<-told
+		<-followErr
 		synctest.Wait()
 		if said := here.said.String(); !strings.Contains(said, `msg="room erased" room=`+string(id)+" by="+string(ada.User)) {
-			t.Errorf("the log has no line of it: %s", said)
+			t.Errorf("the erasure was not logged: %s", said)
 		}
 	})
 }

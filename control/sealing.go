@@ -96,7 +96,7 @@ func (l *locks) make(ctx context.Context, ring *residency.Ring, id rotunda.RoomI
 		return residency.ErrNoKey
 	}
 	if !f.Holds(region) {
-		return fmt.Errorf("regions: %w: this node stands in %s, which is not among them", room.ErrInvalid, region)
+		return fmt.Errorf("regions: %w: this node is in %s, which is not among them", room.ErrInvalid, region)
 	}
 	l.mu.Lock()
 	before := l.inside[id]
@@ -157,7 +157,7 @@ func (c *Control) lock(id rotunda.RoomID, envelope []byte) (*residency.Lock, err
 }
 
 func errOtherLock(id rotunda.RoomID) error {
-	return fmt.Errorf("room %s: another lock than before: %w", id, eventlog.ErrBroken)
+	return fmt.Errorf("room %s: the room's key envelope has changed: %w", id, eventlog.ErrBroken)
 }
 
 // known returns the lock of a room that this node has, if it is the envelope's; nil where it has none, or one that it has made
@@ -252,7 +252,7 @@ func (c *Control) readSummary(id rotunda.RoomID, b []byte) (s Summary, err error
 	return s, err
 }
 
-// setAway remembers which rooms of the directory are none of this node's; with reset there are no others.
+// markUnavailable remembers which rooms of the directory are none of this node's; with reset there are no others.
 func (l *locks) setAway(reset bool, away map[rotunda.RoomID]rotunda.Fence, retired []rotunda.RoomID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -128,7 +128,7 @@ func fencedRoomIsSealed(t *testing.T, log *faulty) {
 	if err != nil || !id.Fenced() || !s.Fence.Holds("there") || s.Fence.Holds("out") {
 		t.Fatal(id, err)
 	}
-	for i := range 2*foldedEvery + 5 {
+	for i := range 2*compactedEvery + 5 {
 		title := fmt.Sprintf("Secret title %d", i)
 		if _, err := there.Do(t.Context(), id, host, room.Edit{Title: &title}); err != nil {
 			t.Fatal(i, err)
@@ -172,7 +172,7 @@ func fencedRoomIsSealed(t *testing.T, log *faulty) {
 
 	late := start("there-2", "there")
 	s, err = late.Get(t.Context(), id)
-	if err != nil || s.Details.Title != fmt.Sprintf("Secret title %d", 2*foldedEvery+4) {
+	if err != nil || s.Details.Title != fmt.Sprintf("Secret title %d", 2*compactedEvery+4) {
 		t.Fatalf("opened anew: %v", err)
 	}
 	waitFor("inside lists it", func() bool {
@@ -260,7 +260,7 @@ func TestSealedSizes(t *testing.T) {
 	if err != nil || len(sealed) > eventlog.SummaryMax {
 		t.Errorf("summary of %d bytes, sealed %d, at most %d: %v", len(data), len(sealed), eventlog.SummaryMax, err)
 	}
-	fact := Fact{ID: strings.Repeat("f", 20), Room: id, Node: "n"}
+	fact := OfflineDecision{ID: strings.Repeat("f", 20), Room: id, Node: "n"}
 	var users []rotunda.UserID
 	for range room.StageMax {
 		name, err := c.random.letters(64)
@@ -274,11 +274,11 @@ func TestSealedSizes(t *testing.T) {
 	if err != nil || len(b) > 11<<10 {
 		t.Errorf("fact of %d bytes: %v", len(b), err)
 	}
-	if back, err := parseFact(b, c.unseal); err != nil || len(back.Events[0].Users) != room.StageMax {
+	if back, err := parseDecision(b, c.unseal); err != nil || len(back.Events[0].Users) != room.StageMax {
 		t.Errorf("fact does not come back: %v", err)
 	}
 	other := New(Config{Log: log, Node: "o", Region: "out", Fence: keys.ring(t, log, "out")})
-	if _, err := parseFact(b, other.unseal); err == nil || bytes.Contains(b, []byte(users[0])) {
+	if _, err := parseDecision(b, other.unseal); err == nil || bytes.Contains(b, []byte(users[0])) {
 		t.Errorf("fact is read outside: %v", err)
 	}
 }

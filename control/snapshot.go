@@ -78,7 +78,7 @@ func (c *Control) unpack(id rotunda.RoomID, s eventlog.Snapshot) (*room.State, e
 // unpack is the reverse of pack.
 func unpack(data []byte) (*room.State, error) {
 	if len(data) == 0 || data[0] != packedFormat {
-		return nil, errors.New("not in the format of this version")
+		return nil, errors.New("not in a format that this version supports")
 	}
 	plain, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(data[1:])), packedMax+1))
 	if err != nil {
@@ -115,7 +115,7 @@ func (m *maintenance) runCompaction(ctx context.Context) error {
 			err := m.takeSnapshot(fctx, f)
 			cancel()
 			if err != nil && ctx.Err() == nil {
-				m.cfg.Logger.Warn("room's log is not folded", "room", f.id, "error", err)
+				m.cfg.Logger.Warn("failed to compact room log", "room", f.id, "error", err)
 			}
 		}
 	}
@@ -136,7 +136,7 @@ func (m *maintenance) takeSnapshot(ctx context.Context, f *follower) error {
 	if at.Seq < o.snapshot+m.snapshotEvery || o.odd {
 		return nil // odd: leave it to a node of a newer version
 	}
-	if len(kept) > 0 && m.holds(ctx, f, kept[0].At.Seq, at.Seq) {
+	if len(kept) > 0 && m.delayCompaction(ctx, f, kept[0].At.Seq, at.Seq) {
 		return nil
 	}
 	s, err := m.c.snapshotOf(o)
@@ -184,7 +184,7 @@ func (m *maintenance) retireEnded(ctx context.Context) {
 		}
 		cancel()
 		if err != nil && ctx.Err() == nil {
-			m.cfg.Logger.Warn("room that is over stays in the directory", "room", s.ID, "error", err)
+			m.cfg.Logger.Warn("failed to remove ended room from the directory", "room", s.ID, "error", err)
 		}
 	}
 }

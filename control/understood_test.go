@@ -56,7 +56,7 @@ func TestNoSnapshotOfWhatIsNotUnderstood(t *testing.T) {
 			if _, err := log.Append(t.Context(), id, b); err != nil {
 				t.Fatal(err)
 			}
-			for i := range foldedEvery + 10 {
+			for i := range compactedEvery + 10 {
 				n.do(id, ada, room.Publish{Node: "n1"})
 				if i%10 == 0 {
 					synctest.Wait()

@@ -14,15 +14,15 @@ import (
 	"rotunda/control/room"
 )
 
-// writer decides commands and appends their events to the log. A command passes through do, submit, the room's batcher,
-// commitBatch and append.
+// writer evaluates commands and appends their events to the log. A command passes through do, submit, the room's
+// batcher, commitBatch and append.
 type writer struct {
 	c         *Control
 	cfg       *Config
 	followers *followers
 
 	ended   bool           // no more goroutines may start; guarded by followers.mu
-	working sync.WaitGroup // goroutines that write to rooms; incremented with followers.mu held, until ended
+	working sync.WaitGroup // counts the writing goroutines; incremented only with followers.mu held and ended false
 }
 
 func newWriter(c *Control) *writer {
@@ -36,8 +36,8 @@ func (wr *writer) Run(ctx context.Context) error {
 	return offline.outbox.Run(ctx, outbox.Log{Lacks: offline.lacks, Compare: offline.compare})
 }
 
-// do executes a command through the log. If the log is unavailable, the commands that allow it fall back to an offline
-// decision.
+// do executes a command through the log. If the log is unavailable, moderation and microphone commands fall back to an
+// offline decision.
 func (wr *writer) do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
 	offline := wr.c.offline
 	if !offline.allows(cmd) {
@@ -54,7 +54,7 @@ func (wr *writer) do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd r
 			return s, err
 		}
 		if !room.Reconnects(cmd) {
-			offline.setAway()
+			offline.markUnavailable()
 		}
 	}
 	if room.Reconnects(cmd) {
@@ -63,8 +63,8 @@ func (wr *writer) do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd r
 	return offline.decide(ctx, id, a, cmd)
 }
 
-// submit queues a command in the room's batcher and waits for the result. Pending offline decisions are appended
-// first, so that the command cannot grant what one of them has revoked.
+// submit queues a command in the room's batcher and waits for the result. Pending offline decisions are appended first,
+// so that the command cannot grant a right that an offline decision has revoked.
 func (wr *writer) submit(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
 	offline := wr.c.offline
 	if offline.pending(id) {
@@ -72,18 +72,18 @@ func (wr *writer) submit(ctx context.Context, id rotunda.RoomID, a room.Actor, c
 			return nil, err
 		}
 	}
-	came, caller := time.Now(), ctx
+	arrived, caller := time.Now(), ctx
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
 	if _, creating := cmd.(room.Create); creating {
-		return nil, fmt.Errorf("create: %w: a new room has no id yet", room.ErrInvalid)
+		return nil, fmt.Errorf("create: %w: a room cannot be created with a given ID", room.ErrInvalid)
 	}
 	f, err := wr.followers.acquire(ctx, id)
 	if err != nil {
 		return nil, err
 	}
 	defer wr.followers.release(f)
-	w, err := wr.newPending(caller, came, a, cmd, idempotentID(ctx, id, a, cmd, 0))
+	w, err := wr.newPending(caller, arrived, a, cmd, idempotentID(ctx, id, a, cmd, 0))
 	if err != nil {
 		return nil, err
 	}
@@ -103,13 +103,13 @@ func (wr *writer) create(ctx context.Context, a room.Actor, cmd room.Create) (*r
 		cmd.Node = wr.cfg.Node
 	}
 	for try := range attemptsMax {
-		once := idempotentID(ctx, "", a, cmd, try)
+		commandID := idempotentID(ctx, "", a, cmd, try)
 		id, err := wr.c.random.letters(12)
 		if err != nil {
 			return nil, err
 		}
-		if once != "" {
-			id = once[:12] // so that the same room is found again
+		if commandID != "" {
+			id = commandID[:12] // a retry with the same idempotency key gets the same room ID
 		}
 		if v := cmd.Admission.Visibility; v != nil && *v == room.Private {
 			id = string(rotunda.PrivateID(id))
@@ -125,17 +125,17 @@ func (wr *writer) create(ctx context.Context, a room.Actor, cmd room.Create) (*r
 		if err != nil {
 			return nil, err
 		}
-		if err := wr.assignIDs(ctx, events, once); err != nil {
+		if err := wr.assignIDs(ctx, events, commandID); err != nil {
 			return nil, err
 		}
-		next := after(s, events)
+		next := withEvents(s, events)
 		b, err := wr.batch(next, eventlog.Position{}, events)
 		if err != nil {
 			return nil, err
 		}
 		err = wr.commit(ctx, s.ID, b)
 		if errors.Is(err, eventlog.ErrConflict) {
-			if before, err := wr.created(ctx, s.ID, once); before != nil || err != nil {
+			if before, err := wr.created(ctx, s.ID, commandID); before != nil || err != nil {
 				return before, err
 			}
 			continue // the id is taken
@@ -152,8 +152,8 @@ func (wr *writer) create(ctx context.Context, a room.Actor, cmd room.Create) (*r
 }
 
 // created returns the room if it was created earlier with the same idempotency key, and nil otherwise.
-func (wr *writer) created(ctx context.Context, id rotunda.RoomID, once string) (*room.State, error) {
-	if once == "" {
+func (wr *writer) created(ctx context.Context, id rotunda.RoomID, commandID string) (*room.State, error) {
+	if commandID == "" {
 		return nil, nil
 	}
 	f, err := wr.followers.acquire(ctx, id)
@@ -165,15 +165,15 @@ func (wr *writer) created(ctx context.Context, id rotunda.RoomID, once string) (
 	if err != nil && !errors.Is(err, eventlog.ErrPruned) {
 		return nil, translate(id, err)
 	}
-	if err == nil && entries[0].ID != eventID(once, 0) {
+	if err == nil && entries[0].ID != eventID(commandID, 0) {
 		return nil, nil
 	}
 	s, _ := f.current() // if the first event was compacted, the 60 matching bits of the ID suffice
 	return s, nil
 }
 
-// after returns a copy of s with events applied.
-func after(s *room.State, events []room.Event) *room.State {
+// withEvents returns a copy of s with events applied.
+func withEvents(s *room.State, events []room.Event) *room.State {
 	next := s.Clone()
 	for _, e := range events {
 		next.Apply(e)
@@ -181,8 +181,8 @@ func after(s *room.State, events []room.Event) *room.State {
 	return next
 }
 
-// append commits events after position at and updates the follower. next is the resulting state. It returns the log's
-// errors.
+// append commits events after position at and updates the follower. next is the state that results from the events.
+// Errors from the log are returned untranslated.
 func (wr *writer) append(ctx context.Context, f *follower, next *room.State, at eventlog.Position, events []room.Event) error {
 	b, err := wr.batch(next, at, events)
 	if err != nil {
@@ -199,29 +199,29 @@ func (wr *writer) append(ctx context.Context, f *follower, next *room.State, at 
 	return nil
 }
 
-// look is like current, and also reports whether the command with ID once (if not empty) is among the recent entries.
-func (f *follower) look(once string) (s *room.State, at eventlog.Position, done bool) {
+// currentFor is like current, and also reports whether the command with ID commandID is among the recent entries. done
+// is false if commandID is empty.
+func (f *follower) currentFor(commandID string) (s *room.State, at eventlog.Position, done bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.state, f.tail.At, once != "" && f.tail.Has(eventID(once, 0))
+	return f.state, f.tail.At, commandID != "" && f.tail.Has(eventID(commandID, 0))
 }
 
-// eventID is the id of a command's event number i.
+// eventID returns the ID of a command's i-th event.
 func eventID(command string, i int) string { return fmt.Sprintf("%s-%d", command, i) }
 
-// assignIDs sets the event IDs and the request ID of a command's events. once is the command's ID; if it is empty, a
-// random one is used.
-func (wr *writer) assignIDs(ctx context.Context, events []room.Event, once string) (err error) {
-	if once == "" {
-		once, err = wr.c.random.letters(20) // 100 bits
+// assignIDs sets the event IDs and the request ID of a command's events. If commandID is empty, a random ID is used.
+func (wr *writer) assignIDs(ctx context.Context, events []room.Event, commandID string) (err error) {
+	if commandID == "" {
+		commandID, err = wr.c.random.letters(20) // 100 bits
 	}
 	for i := range events {
-		events[i].ID, events[i].Request = eventID(once, i), Request(ctx)
+		events[i].ID, events[i].Request = eventID(commandID, i), Request(ctx)
 	}
 	return err
 }
 
-// batch encodes events, and the summary of the resulting state next, for one append.
+// batch builds one append from events and from the summary of next, the state that results from them.
 func (wr *writer) batch(next *room.State, at eventlog.Position, events []room.Event) (eventlog.Batch, error) {
 	b := eventlog.Batch{After: at}
 	for _, e := range events {
@@ -251,7 +251,7 @@ func (wr *writer) commit(ctx context.Context, id rotunda.RoomID, b eventlog.Batc
 	}
 }
 
-// translate maps an error of the log to this package's errors.
+// translate converts an eventlog error to one of this package's errors.
 func translate(id rotunda.RoomID, err error) error {
 	switch {
 	case errors.Is(err, eventlog.ErrUnknown):
@@ -264,8 +264,9 @@ func translate(id rotunda.RoomID, err error) error {
 	return fmt.Errorf("room %s: %w", id, err)
 }
 
-// work runs fn in a goroutine that holds its own reference to f. The caller must hold one too. After drain it does nothing.
-func (wr *writer) work(f *follower, fn func()) {
+// spawn runs fn in a goroutine that holds its own reference to f. The caller must also hold a reference. After drain,
+// spawn does nothing.
+func (wr *writer) spawn(f *follower, fn func()) {
 	wr.followers.mu.Lock()
 	defer wr.followers.mu.Unlock()
 	if wr.ended {
@@ -286,8 +287,8 @@ func (wr *writer) drain() {
 	wr.working.Wait()
 }
 
-// count observes a command's time and result.
-func (wr *writer) count(cmd room.Command, began time.Time, err error) {
+// observe records a command's duration and result in the metrics.
+func (wr *writer) observe(cmd room.Command, began time.Time, err error) {
 	result := "failed"
 	switch {
 	case err == nil:

@@ -26,13 +26,13 @@ import (
 const (
 	yearRooms  = 365 * 300
 	yearEvents = 300
-	yearMax    = 1 << 30 // bytes of the log's file
+	yearMax    = 1 << 30 // maximum size of the store file, in bytes
 	yearSample = 20      // rooms to simulate; ROTUNDA_THOROUGH fills the log with a year of copies
 )
 
-// A year of rooms takes less than a gigabyte, extrapolated from a sample in a real log.
-func TestAYearOfRoomsFits(t *testing.T) {
-	log, c := onEtcd(t)
+// A year's worth of rooms needs less than a gigabyte of storage, extrapolated from a sample written to a real log.
+func TestYearOfRoomsFitsInLog(t *testing.T) {
+	log, c := startOnEtcd(t)
 	size := func() int64 {
 		t.Helper()
 		_, after, err := log.Compact(t.Context())
@@ -43,16 +43,16 @@ func TestAYearOfRoomsFits(t *testing.T) {
 	}
 	empty := size()
 	for i := range yearSample {
-		if err := liveThrough(t, c, i); err != nil {
+		if err := simulateRoom(t, c, i); err != nil {
 			t.Fatal(err)
 		}
 	}
 	year := (size() - empty) * yearRooms / yearSample
-	t.Logf("%d rooms of %d events leave %d bytes each: %d MiB in a year", yearSample, yearEvents, year/yearRooms, year>>20)
+	t.Logf("%d rooms of %d events use %d bytes each, or %d MiB per year", yearSample, yearEvents, year/yearRooms, year>>20)
 	if os.Getenv("ROTUNDA_THOROUGH") != "" {
 		fillYear(t, log)
 		year = size()
-		t.Logf("the log of all rooms of a year has %d MiB", year>>20)
+		t.Logf("a full year of rooms uses %d MiB", year>>20)
 	}
 	if year > yearMax {
 		t.Errorf("a year of rooms takes %d MiB, want %d at most", year>>20, yearMax>>20)
@@ -68,7 +68,7 @@ func fillYear(t *testing.T, log *etcd.Log) {
 	if err := log.Backup(t.Context(), &sample); err != nil {
 		t.Fatal(err)
 	}
-	const first = "/rotunda/" // the first key
+	const first = "/rotunda/" // prefix of the backup's first key
 	magic, rest := sample.Bytes(), []byte(nil)
 	if at := bytes.Index(magic, []byte(first)) - 4; at > 0 {
 		magic, rest = magic[:at], magic[at:]
@@ -123,8 +123,8 @@ func fillYear(t *testing.T, log *etcd.Log) {
 	}
 }
 
-// onEtcd runs a Control on a real etcd log until the test ends.
-func onEtcd(t *testing.T) (*etcd.Log, *Control) {
+// startOnEtcd runs a Control on a real etcd log until the test ends.
+func startOnEtcd(t *testing.T) (*etcd.Log, *Control) {
 	t.Helper()
 	log, err := etcd.Open(t.Context(), etcd.Config{Name: "n1", DataDir: t.TempDir()})
 	if err != nil {
@@ -142,15 +142,15 @@ func onEtcd(t *testing.T) (*etcd.Log, *Control) {
 	return log, c
 }
 
-// liveThrough simulates a room from creation to its end, with speakers, raised hands, denials and removals.
-func liveThrough(t *testing.T, c *Control, n int) error {
+// simulateRoom simulates a room from creation to its end, with speakers, raised hands, denials and removals.
+func simulateRoom(t *testing.T, c *Control, n int) error {
 	id, s, now := yearID(n), (*room.State)(nil), time.Unix(1_790_000_000, 0).Add(time.Duration(n)*time.Hour)
 	s = room.New(id)
 	var at eventlog.Position
 	var events []room.Event
 	was := s
 	keep := func() error {
-		was = after(was, events)
+		was = withEvents(was, events)
 		b, err := c.writer.batch(was, at, events)
 		if err != nil {
 			return err
@@ -214,5 +214,5 @@ func liveThrough(t *testing.T, c *Control, n int) error {
 	if err := keep(); err != nil {
 		return err
 	}
-	return c.maintenance.conclude(t.Context(), id)
+	return c.maintenance.finalize(t.Context(), id)
 }

@@ -6,15 +6,16 @@ import (
 	"rotunda"
 )
 
-// Conclude compacts all segments of a finished stream, given in order. The result holds only the entries that keep
-// selects and each segment's end position. The hash chain can no longer be verified across the gaps, so stores save a
-// checksum with each segment. The result has several segments if the kept entries exceed KeptMax.
+// Conclude performs the final compaction of a finished stream. parts are all of the stream's segments, in order. The
+// result holds only the entries that keep selects and each segment's end position. The hash chain cannot be verified
+// across the dropped entries, so stores save a checksum with each segment. The result has several segments if the kept
+// entries exceed KeptMax bytes.
 func Conclude(room rotunda.RoomID, parts []Segment, keep func(Entry) bool) (out []Segment, err error) {
 	var s Segment
 	bytes := 0
 	for _, part := range parts {
 		if part.From != s.To && part.From != s.From {
-			return nil, fmt.Errorf("room %s: folded from %v, the chain is at %v: %w", room, part.From, s.To, ErrBroken)
+			return nil, fmt.Errorf("room %s: a segment starts at %v, expected %v: %w", room, part.From, s.To, ErrBroken)
 		}
 		if bytes > KeptMax {
 			out, s, bytes = append(out, s), Segment{From: s.To}, 0

@@ -1,20 +1,22 @@
-// Package eventlog is the port to whatever keeps the rooms' events: it orders them, keeps them and tells who follows.
+// Package eventlog defines the interface to the control log, which orders and stores the rooms' events and notifies
+// followers of new ones.
 //
-// A room is one chain of entries numbered from 1. Each entry carries the hash of the one before, and its own hash covers
-// the room, its number, its id and its data, so that a position (number and hash) stands for the whole history up to it.
-// An append names the position that it follows and happens only if the chain still ends there; the head of the chain and
-// an opaque summary of the room change in the same step.
+// Each room has a stream of entries numbered from 1. The entries form a hash chain: each carries the hash of the
+// previous entry, and its own hash covers the room, its sequence number, its ID and its data. A position (sequence
+// number and hash) therefore identifies the whole history up to that point. An append names the position that it
+// follows and succeeds only if the stream still ends there. It updates the stream's head and an opaque summary of the
+// room atomically.
 //
-// Long chains are folded: the room's state at a position is kept as a snapshot, and what was before it shrinks to a segment,
-// which holds 32 bytes for each entry and the entries of the moderation record whole. So the chain of hashes stays whole
-// from the first entry to the last for ever, and Verify can walk it.
+// Long streams are compacted. The room's state at a position is saved as a snapshot, and the earlier entries are
+// replaced by a segment. A segment holds a 32-byte digest of each entry and the complete entries of the moderation
+// record, so Verify can still check the hash chain from the first entry to the last.
 //
-// The invariant: what Append acknowledged, every later Read and Follow returns, in the same order with the same bytes, and
-// nothing else at that number, until it is folded. An implementation that finds otherwise returns ErrBroken and never the
-// entry.
+// Invariant: once Append has acknowledged an entry, every later Read and Follow returns it, in the same order and with
+// the same bytes, until it is compacted. No other entry is ever returned for that sequence number. An implementation
+// that detects a violation returns ErrBroken instead of the entry.
 //
-// Memory is the implementation for tests; control/eventlog/etcd is the one for use. Package eventlogtest is the contract that
-// both pass. All methods may be called concurrently.
+// Memory is the implementation for tests, and control/eventlog/etcd is the production implementation. Both pass the
+// conformance tests in package eventlogtest. All methods are safe for concurrent use.
 package eventlog
 
 import (
@@ -30,23 +32,26 @@ import (
 )
 
 var (
-	// ErrConflict: the chain does not end where the append says; nothing was kept. Read, decide again.
-	ErrConflict = errors.New("the log has moved on")
-	// ErrUnknown: nobody answered in time; the append may have been kept, or be kept later. Read and look for the ids; to
-	// append the same again after the same position is safe.
+	// ErrConflict means that the stream does not end at the position the append named. Nothing was written. The caller
+	// should read the new entries and decide again.
+	ErrConflict = errors.New("conflicting write to the log")
+	// ErrUnknown means that the log did not respond in time. The append may have been committed, or may be committed
+	// later. The caller can read the stream and look for the record IDs. Repeating the append after the same position is
+	// safe.
 	ErrUnknown = errors.New("outcome unknown")
-	// ErrUnavailable: the log cannot be reached; nothing was kept.
+	// ErrUnavailable means that the log cannot be reached. Nothing was written.
 	ErrUnavailable = errors.New("log unavailable")
-	// ErrBroken: the log has gone backwards, has a gap or a hash that does not fit. What was acknowledged is lost or was
-	// changed: somebody has to look.
+	// ErrBroken means that the log was rolled back, has a gap or has a hash mismatch. Acknowledged entries were lost or
+	// changed, and an operator must investigate.
 	ErrBroken = errors.New("log broken")
-	// ErrPruned: the entries after that position have been folded. The position itself is one of the chain. Load a snapshot.
-	ErrPruned = errors.New("folded into a snapshot")
-	// ErrTooLarge: a record, a batch or a summary is over its bound; nothing was kept.
+	// ErrPruned means that the position is valid but the entries after it have been compacted. The caller should load a
+	// snapshot.
+	ErrPruned = errors.New("compacted into a snapshot")
+	// ErrTooLarge means that a record, a batch or a summary exceeds its limit. Nothing was written.
 	ErrTooLarge = errors.New("too large for the log")
 )
 
-// Bounds, inclusive.
+// Size limits, inclusive.
 const (
 	DataMax    = 64 << 10 // bytes of a record
 	IDMax      = 64       // bytes of a record's id
@@ -67,7 +72,8 @@ type Hash [sha256.Size]byte
 
 func (h Hash) String() string { return hex.EncodeToString(h[:]) }
 
-// Position is a place in a room's chain: after the entry Seq, whose hash is Hash. The zero Position is before the first.
+// Position is the point in a room's stream after the entry Seq, whose hash is Hash. The zero Position is before the
+// first entry.
 type Position struct {
 	Seq  uint64
 	Hash Hash
@@ -81,7 +87,7 @@ type Record struct {
 	Data []byte
 }
 
-// Entry is a record in its place. Who gets one must not change Data.
+// Entry is a record at its position in a stream. Callers must not modify Data.
 type Entry struct {
 	Seq  uint64
 	Prev Hash // of the entry before; zero in the first
@@ -126,7 +132,7 @@ func (p Position) Next(room rotunda.RoomID, e Entry) (Position, error) {
 	return Position{Seq: e.Seq, Hash: e.Hash(room)}, nil
 }
 
-// Head is the end of a room's chain with the summary that the last append wrote.
+// Head is the end of a room's stream, with the summary that the last append wrote.
 type Head struct {
 	Room     rotunda.RoomID
 	Position Position
@@ -154,7 +160,7 @@ func (b Batch) Entries(room rotunda.RoomID) ([]Entry, Position) {
 // Check wraps ErrTooLarge where the batch is empty or over a bound.
 func (b Batch) Check() error {
 	if n := len(b.Records); n < 1 || n > BatchMax {
-		return fmt.Errorf("%d records, 1 to %d: %w", n, BatchMax, ErrTooLarge)
+		return fmt.Errorf("batch has %d records, want 1 to %d: %w", n, BatchMax, ErrTooLarge)
 	}
 	if len(b.Summary) > SummaryMax {
 		return fmt.Errorf("summary of %d bytes, at most %d: %w", len(b.Summary), SummaryMax, ErrTooLarge)
@@ -171,87 +177,89 @@ func (b Batch) Check() error {
 	return nil
 }
 
-// Reader is the half of Log that only reads: all that Verify needs. Its errors wrap ErrUnavailable where nobody answers until
-// ctx ends, and ErrBroken where what is kept cannot be what was appended.
+// Reader is the read-only part of Log, which is all that Verify needs. Its errors wrap ErrUnavailable if the log does
+// not respond before ctx ends, and ErrBroken if the stored data is corrupt.
 type Reader interface {
-	// Rooms returns the ids of rooms that come after a given one, ascending, at most RoomsMax; none after the last. It
-	// knows the retired ones too.
+	// Rooms returns up to RoomsMax room IDs that sort after the given ID, in ascending order. It includes retired rooms.
 	Rooms(ctx context.Context, after rotunda.RoomID) ([]rotunda.RoomID, error)
 
-	// Head returns where the chain ends; the zero Position for a room that does not exist.
+	// Head returns the end of the stream, or the zero Position if the room does not exist.
 	Head(ctx context.Context, room rotunda.RoomID) (Position, error)
 
-	// Read returns the entries after a position, at most limit (1 to ReadMax) of them, and where the chain ends; none for a
-	// room that does not exist. It sees every append that was acknowledged before the call. ErrBroken where the chain does
-	// not contain after; ErrPruned where it does and the entries after it are folded.
+	// Read returns up to limit (1 to ReadMax) entries after a position, and the end of the stream. It returns no entries
+	// if the room does not exist. It sees every append that was acknowledged before the call. The error wraps ErrBroken
+	// if the stream does not contain the position, and ErrPruned if the entries after it have been compacted.
 	Read(ctx context.Context, room rotunda.RoomID, after Position, limit int) ([]Entry, Position, error)
 
-	// Segments returns what the folded part of the chain has become, from the segment that begins at the number from or later
-	// on, ascending, at most SegmentsMax. They have been checked by themselves.
+	// Segments returns up to SegmentsMax segments of the compacted part of the stream, in ascending order, starting with
+	// the first that begins at or after the sequence number from. Each segment has been verified on its own.
 	Segments(ctx context.Context, room rotunda.RoomID, from uint64) ([]Segment, error)
 
-	// Snapshots returns the room's snapshots, the latest first, at most SnapshotsMax. Whether one is Sound is for the caller
-	// to look at.
+	// Snapshots returns up to SnapshotsMax snapshots of the room, latest first. The caller must verify each with
+	// Snapshot.Sound.
 	Snapshots(ctx context.Context, room rotunda.RoomID) ([]Snapshot, error)
 }
 
-// Newest is the revision for Order that stands for the log as it is.
+// Newest is the revision that makes Order start at the current end of the log.
 const Newest = math.MaxUint64
 
-// Log keeps the chains of all rooms.
+// Log stores the streams of all rooms.
 type Log interface {
 	Reader
 
-	// Append adds a batch to the room's chain and returns the position after it. Its errors wrap ErrConflict, ErrUnknown,
-	// ErrUnavailable or ErrTooLarge. A ctx that ends before the answer is ErrUnknown.
+	// Append adds a batch to the room's stream and returns the position after it. Its errors wrap ErrConflict,
+	// ErrUnknown, ErrUnavailable or ErrTooLarge. If ctx ends before the log responds, the error is ErrUnknown.
 	Append(ctx context.Context, room rotunda.RoomID, b Batch) (Position, error)
 
-	// Listen calls fn with what is appended to a chain, or to all of them where room is empty, in the order of each, until ctx ends or fn fails, with
-	// that error. Its first call names no room and has no entries: what was appended before it is for Read to tell, and what is appended after
-	// it fn is told. It makes such a call again wherever it may have missed something, and one with the room alone where it is of that room.
-	// Of an entry that Read has told already fn may be told too. See Follow for one chain without a gap.
+	// Listen calls fn with the entries appended to a room's stream, or to all streams if room is empty. Each stream's
+	// entries arrive in order. Listen runs until ctx ends or fn fails, and returns that error. The first call to fn has
+	// no room and no entries: fn receives everything appended after that call, and must use Read for earlier entries.
+	// Listen repeats such a call whenever it may have missed entries, naming the room if only one room is affected. fn
+	// may receive entries that Read has already returned. Use Follow to read one stream without gaps.
 	Listen(ctx context.Context, room rotunda.RoomID, fn func(room rotunda.RoomID, entries []Entry) error) error
 
-	// Watch calls fn with the heads of all rooms of the directory as they are, reset being true, and then with those that
-	// changed; of several changes of one head fn may see only the last. Where the log was away, it starts again with all of
-	// them. It ends with ctx or when fn fails, with that error.
+	// Watch calls fn with the current heads of all rooms in the directory and reset set to true, and then with the heads
+	// that change. If a head changes several times, fn may see only the last change. After an outage, Watch starts again
+	// with all heads. It runs until ctx ends or fn fails, and returns that error.
 	Watch(ctx context.Context, fn func(reset bool, heads []Head) error) error
 
-	// Order calls fn at once with the heads of the chains that were appended to after a revision, and then with those that change, until
-	// ctx ends or fn fails, with that error. The log counts its changes: what was appended up to the revision upTo is told when
-	// fn is called with it. Of several appends to one chain fn may see only the last. Where after is Newest, the first call has
-	// no heads, and says where the log is now. ErrBroken where the log has never reached after: it is another one.
+	// Order immediately calls fn with the heads of the streams that changed after a revision, and then with the heads
+	// that change later. It runs until ctx ends or fn fails, and returns that error. A revision counts the log's changes:
+	// when fn is called with upTo, all appends up to that revision have been reported. If a stream has several appends,
+	// fn may see only the last. If after is Newest, the first call has no heads and reports the current revision. The
+	// error wraps ErrBroken if the log has not reached after, which means that it is a different log.
 	Order(ctx context.Context, after uint64, fn func(upTo uint64, heads []Head) error) error
 
-	// At returns how long a chain was at a revision of the log. sure is false where that cannot be told any more, because what
-	// was there is folded; seq is then how far it is folded.
+	// At returns the length of a stream at a revision of the log. If compaction has made the length unknown, sure is
+	// false and seq is the end of the compacted part.
 	At(ctx context.Context, room rotunda.RoomID, revision uint64) (seq uint64, sure bool, err error)
 
-	// Ping reports whether the log takes appends, and returns its id: a log that begins anew has another one. The error wraps
+	// Ping checks that the log accepts appends, and returns its ID. A log that is recreated has a new ID. The error wraps
 	// ErrUnavailable.
 	Ping(ctx context.Context) (id string, err error)
 
-	// PutSnapshot keeps a snapshot and the latest sound one before it; older ones go. It does nothing where there is one that
-	// is as new. ErrBroken where the chain does not contain its position. It may be tried again whatever the error was.
+	// PutSnapshot stores a snapshot, keeps the latest valid snapshot before it and deletes older ones. It does nothing if
+	// an equally recent snapshot exists. The error wraps ErrBroken if the stream does not contain the snapshot's
+	// position. It is safe to retry after any error.
 	PutSnapshot(ctx context.Context, room rotunda.RoomID, s Snapshot) error
 
-	// Prune folds the entries up to the older of two sound snapshots into segments; with fewer snapshots it does nothing. So
-	// a snapshot that is damaged costs time and no room. It keeps whole what keep says. It may be tried again whatever the
-	// error was, and by several nodes at once.
+	// Prune compacts the entries up to the older of two valid snapshots into segments. With fewer snapshots it does
+	// nothing, so one corrupt snapshot never loses a room. Entries that keep selects are preserved in full. Prune is safe
+	// to retry after any error, and to run on several nodes at once.
 	Prune(ctx context.Context, room rotunda.RoomID, keep func(Entry) bool) error
 
-	// Conclude folds a room that is over: of a chain that ends at end, with a sound snapshot there, it keeps that snapshot, the
-	// entries that keep names, and where the others ended. ErrConflict where the chain ends elsewhere, or there is no such
-	// snapshot. It may be tried again whatever the error was, with a keep that names less, and by several nodes at once. The
-	// next append goes on as after any fold.
+	// Conclude performs the final compaction of an ended room. The stream must end at end and have a valid snapshot
+	// there; otherwise the error wraps ErrConflict. Only that snapshot, the entries that keep selects and the end
+	// position are preserved. Conclude is safe to retry after any error, to repeat with a keep that selects fewer
+	// entries, and to run on several nodes at once. The stream still accepts appends afterwards.
 	Conclude(ctx context.Context, room rotunda.RoomID, end Position, keep func(Entry) bool) error
 
-	// Mend compares what is kept of a room with a copy of the end of its chain and puts right what was damaged, see
-	// Stored.Mend: in one step, or where that is too much in several that may be tried again, and only if nothing of it has
-	// changed meanwhile (ErrConflict). It returns what it did. It reads all that is not folded, and every segment.
+	// Mend compares a room's stored data with a copy of the end of its stream, repairs any damage and returns what it
+	// changed. It uses one transaction, or several retryable ones for a large repair. It fails with ErrConflict if the
+	// data changes meanwhile. It reads all uncompacted entries and every segment.
 	Mend(ctx context.Context, room rotunda.RoomID, from Copy, keep func(Entry) bool) (Repair, error)
 
-	// Retire takes a room whose chain ends at end out of the directory, and nothing else: its record stays, and the next
-	// append puts it back. ErrConflict where the chain ends elsewhere.
+	// Retire removes a room from the directory. The room's data remains, and the next append lists it again. The error
+	// wraps ErrConflict if the stream does not end at end.
 	Retire(ctx context.Context, room rotunda.RoomID, end Position) error
 }

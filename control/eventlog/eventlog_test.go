@@ -15,9 +15,9 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestMemory(t *testing.T) { eventlogtest.Run(t, new(eventlog.Memory)) }
 
-func TestMemoryMends(t *testing.T) {
+func TestMemoryRepair(t *testing.T) {
 	m := new(eventlog.Memory)
-	eventlogtest.Mend(t, m, m.Damage)
+	eventlogtest.Repair(t, m, m.Damage)
 }
 
 // The hash is part of what is kept: a change of it makes every old log unreadable.

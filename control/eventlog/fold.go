@@ -50,8 +50,9 @@ type Segment struct {
 // Len is how many entries the segment is about.
 func (s Segment) Len() int { return max(len(s.Digests), int(s.To.Seq)-int(s.From.Seq)) }
 
-// Fold makes a segment of entries, which follow from. It ends early where what is kept would be over KeptMax.
-func Fold(room rotunda.RoomID, from Position, entries []Entry, keep func(Entry) bool) (s Segment, end Position, err error) {
+// Compact builds a segment from entries, which must follow the position from. It stops early once the kept entries
+// exceed KeptMax bytes.
+func Compact(room rotunda.RoomID, from Position, entries []Entry, keep func(Entry) bool) (s Segment, end Position, err error) {
 	s, end = Segment{From: from}, from
 	bytes := 0
 	for _, e := range entries {
@@ -98,7 +99,7 @@ func (s Segment) Has(room rotunda.RoomID, p Position) (has, covered bool) {
 func (s Segment) walk(room rotunda.RoomID, seq uint64) (Position, error) {
 	at, kept := s.From, s.Kept
 	broken := func() (Position, error) {
-		return at, fmt.Errorf("room %s: entry %d of the record is not the one that was folded: %w", room, kept[0].Seq, ErrBroken)
+		return at, fmt.Errorf("room %s: entry %d of the moderation record does not match its digest: %w", room, kept[0].Seq, ErrBroken)
 	}
 	for _, digest := range s.Digests[:seq-s.From.Seq] {
 		if len(kept) > 0 && kept[0].Seq == at.Seq+1 {

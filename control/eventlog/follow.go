@@ -7,8 +7,8 @@ import (
 	"rotunda"
 )
 
-// CheckEvery is how often an idle follower compares its position with the log. This detects a restore from backup,
-// which watchers are not notified of, and a server that hangs.
+// CheckEvery is how often an idle follower compares its position with the log. The comparison detects a server that
+// hangs, and a restore from backup, which sends no notification to watchers.
 const CheckEvery = 10 * time.Second
 
 // Follow calls fn once for each existing and future entry of a stream after the given position, in order. It runs
@@ -19,7 +19,7 @@ func Follow(ctx context.Context, log Log, room rotunda.RoomID, after Position, f
 	f := follower{log: log, room: room, at: after, fn: fn}
 	for {
 		lctx, cancel := context.WithTimeout(ctx, CheckEvery)
-		err := log.Listen(lctx, room, func(_ rotunda.RoomID, entries []Entry) error { return f.told(ctx, entries) })
+		err := log.Listen(lctx, room, func(_ rotunda.RoomID, entries []Entry) error { return f.handle(ctx, entries) })
 		again := lctx.Err() != nil && ctx.Err() == nil && !f.failed
 		cancel()
 		if !again {
@@ -37,8 +37,8 @@ type follower struct {
 	failed bool
 }
 
-// told delivers newly appended entries. If they do not continue the delivered ones, it reads the log instead.
-func (f *follower) told(ctx context.Context, entries []Entry) (err error) {
+// handle delivers newly appended entries. If they do not continue the delivered ones, it reads the log instead.
+func (f *follower) handle(ctx context.Context, entries []Entry) (err error) {
 	defer func() { f.failed = err != nil }()
 	follows := len(entries) > 0
 	for at := f.at; follows && len(entries) > 0; entries = entries[1:] {
@@ -49,7 +49,7 @@ func (f *follower) told(ctx context.Context, entries []Entry) (err error) {
 			follows = false
 			break
 		}
-		if err := f.pass(ctx, entries[0], at); err != nil {
+		if err := f.deliver(ctx, entries[0], at); err != nil {
 			return err
 		}
 	}
@@ -66,7 +66,7 @@ func (f *follower) told(ctx context.Context, entries []Entry) (err error) {
 			if err != nil {
 				return err
 			}
-			if err := f.pass(ctx, e, next); err != nil {
+			if err := f.deliver(ctx, e, next); err != nil {
 				return err
 			}
 		}
@@ -75,7 +75,7 @@ func (f *follower) told(ctx context.Context, entries []Entry) (err error) {
 	return nil
 }
 
-func (f *follower) pass(ctx context.Context, e Entry, next Position) error {
+func (f *follower) deliver(ctx context.Context, e Entry, next Position) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}

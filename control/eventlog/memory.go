@@ -28,9 +28,9 @@ type chain struct {
 	slots     []Slot   // ascending by key; replaced, never changed
 	head      Head
 	retired   bool
-	segments  []Segment  // up to base
-	snapshots []Snapshot // the latest first
-	marks     []mark     // of the appends, ascending
+	segments  []Segment      // up to base
+	snapshots []Snapshot     // the latest first
+	marks     []revisionMark // of the appends, ascending
 }
 
 // Append implements Log.
@@ -71,7 +71,7 @@ func (m *Memory) Append(ctx context.Context, room rotunda.RoomID, b Batch) (Posi
 	}
 	m.rooms[room] = c
 	m.order = append(m.order, Head{Room: room, Position: end})
-	c.marks = append(c.marks, mark{revision: uint64(len(m.order)), end: end})
+	c.marks = append(c.marks, revisionMark{revision: uint64(len(m.order)), end: end})
 	m.tell()
 	return end, nil
 }
@@ -112,7 +112,7 @@ func (m *Memory) after(room rotunda.RoomID, after Position, limit int) (entries 
 	}
 	if after.Seq < c.base.Seq {
 		if after.Seq > 0 && !c.has(room, after) {
-			return nil, end, nil, fmt.Errorf("room %s: entry %d is not the one that was there: %w", room, after.Seq, ErrBroken)
+			return nil, end, nil, fmt.Errorf("room %s: entry %d does not match its hash: %w", room, after.Seq, ErrBroken)
 		}
 		return nil, end, nil, fmt.Errorf("room %s: entries %d to %d: %w", room, after.Seq+1, c.base.Seq, ErrPruned)
 	}

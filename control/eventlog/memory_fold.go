@@ -81,7 +81,7 @@ func (m *Memory) PutSnapshot(ctx context.Context, room rotunda.RoomID, s Snapsho
 	}
 	return m.look(ctx, room, func(c *chain) error {
 		if c == nil || !c.reaches(room, s.At) || !s.Sound(room) {
-			return fmt.Errorf("room %s: snapshot at %v, not of this chain: %w", room, s.At, ErrBroken)
+			return fmt.Errorf("room %s: snapshot at %v does not match the stream: %w", room, s.At, ErrBroken)
 		}
 		if len(c.snapshots) > 0 && c.snapshots[0].At.Seq >= s.At.Seq {
 			return nil
@@ -105,7 +105,7 @@ func (m *Memory) Prune(ctx context.Context, room rotunda.RoomID, keep func(Entry
 			if err != nil {
 				return err
 			}
-			s, end, err := Fold(room, c.base, entries, keep)
+			s, end, err := Compact(room, c.base, entries, keep)
 			if err != nil {
 				return err
 			}
@@ -120,7 +120,7 @@ func (m *Memory) Prune(ctx context.Context, room rotunda.RoomID, keep func(Entry
 func (m *Memory) Conclude(ctx context.Context, room rotunda.RoomID, end Position, keep func(Entry) bool) error {
 	return m.look(ctx, room, func(c *chain) error {
 		if c == nil || c.head.Position != end || len(c.snapshots) == 0 || c.snapshots[0].At != end || !c.snapshots[0].Sound(room) {
-			return fmt.Errorf("room %s: not at %v with a snapshot: %w", room, end, ErrConflict)
+			return fmt.Errorf("room %s: the stream does not end at %v with a snapshot: %w", room, end, ErrConflict)
 		}
 		parts := slices.Clone(c.segments)
 		for at := c.base; at != end; {
@@ -128,7 +128,7 @@ func (m *Memory) Conclude(ctx context.Context, room rotunda.RoomID, end Position
 			if err != nil {
 				return err
 			}
-			s, next, err := Fold(room, at, entries, func(Entry) bool { return true })
+			s, next, err := Compact(room, at, entries, func(Entry) bool { return true })
 			if err != nil {
 				return err
 			}
@@ -159,7 +159,7 @@ func (c *chain) reaches(room rotunda.RoomID, p Position) bool {
 func (c *chain) stored() Stored {
 	s := Stored{Head: Mark{Position: c.head.Position}, Base: Mark{Position: c.base}, Entries: slices.Clone(c.slots)}
 	for _, g := range c.segments {
-		s.Segments = append(s.Segments, FoldedSlot{Key: slotKey(g.From.Seq), Seq: g.From.Seq, Segment: g})
+		s.Segments = append(s.Segments, SegmentSlot{Key: slotKey(g.From.Seq), Seq: g.From.Seq, Segment: g})
 	}
 	return s
 }
@@ -221,7 +221,7 @@ func (m *Memory) Mend(ctx context.Context, room rotunda.RoomID, from Copy, keep 
 func (m *Memory) Retire(ctx context.Context, room rotunda.RoomID, end Position) error {
 	return m.look(ctx, room, func(c *chain) error {
 		if c == nil || c.head.Position != end {
-			return fmt.Errorf("room %s: not at %v: %w", room, end, ErrConflict)
+			return fmt.Errorf("room %s: the stream does not end at %v: %w", room, end, ErrConflict)
 		}
 		if !c.retired {
 			c.retired = true

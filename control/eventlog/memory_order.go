@@ -9,15 +9,15 @@ import (
 	"rotunda"
 )
 
-// mark records a stream's length after an append.
-type mark struct {
+// revisionMark records a stream's length after an append.
+type revisionMark struct {
 	revision uint64
 	end      Position
 }
 
 // at returns the stream's length at a revision.
 func (c *chain) at(revision uint64) uint64 {
-	later, _ := slices.BinarySearchFunc(c.marks, revision+1, func(k mark, r uint64) int { return cmp.Compare(k.revision, r) })
+	later, _ := slices.BinarySearchFunc(c.marks, revision+1, func(k revisionMark, r uint64) int { return cmp.Compare(k.revision, r) })
 	if later == 0 {
 		return 0
 	}
@@ -31,10 +31,10 @@ func (m *Memory) Order(ctx context.Context, after uint64, fn func(upTo uint64, h
 		return fmt.Errorf("the log is at revision %d, before %d: %w", upTo, after, ErrBroken)
 	}
 	var heads []Head
-	told := map[rotunda.RoomID]bool{}
+	reported := map[rotunda.RoomID]bool{}
 	for _, h := range slices.Backward(appends) {
-		if !told[h.Room] {
-			told[h.Room] = true
+		if !reported[h.Room] {
+			reported[h.Room] = true
 			heads = append(heads, h)
 		}
 	}

@@ -13,7 +13,7 @@ type Stored struct {
 	Head     Mark
 	Base     Mark
 	Entries  []Slot // ascending by key
-	Segments []FoldedSlot
+	Segments []SegmentSlot
 }
 
 // Mark is a position that a store has under a key; the zero Position where there is no such key.
@@ -30,8 +30,8 @@ type Slot struct {
 	Unreadable bool // what is there is no entry
 }
 
-// FoldedSlot is the segment that a store has under a number.
-type FoldedSlot struct {
+// SegmentSlot is the segment that a store has under a number.
+type SegmentSlot struct {
 	Key string
 	Seq uint64 // 0 is that of the first one
 	Segment
@@ -65,7 +65,7 @@ func (r Repair) Names() (out []string) {
 		out = append(out, fmt.Sprintf("entry %d", e.Seq))
 	}
 	for _, s := range r.Drop {
-		out = append(out, fmt.Sprintf("key %.100q, one entry too many", s.Key))
+		out = append(out, fmt.Sprintf("duplicate entry at key %.100q", s.Key))
 	}
 	if r.Head != nil {
 		out = append(out, "head")
@@ -73,13 +73,15 @@ func (r Repair) Names() (out []string) {
 	return out
 }
 
-// Mend compares what a store has with a copy and says what to put right. It believes the copy where the store itself has
-// proof that its history is the copy's: the head, or the last record. Where the store goes on past the copy, that stays as it
-// is. It does not put back an end that the store has lost: that is an ordinary append.
+// Mend compares the stored data with a node's copy and returns the changes that would repair it. It trusts the copy
+// only if the stored head or last record proves that both have the same history. Stored entries past the end of the
+// copy are left unchanged. Entries lost from the end of the store are not restored here, because an ordinary append
+// does that.
 //
-// The error wraps ErrBroken where the store is damaged, or has another history, and the copy does not tell what was there.
+// The error wraps ErrBroken if the store is corrupt or has a different history, and the copy does not contain the
+// original data.
 func (s Stored) Mend(room rotunda.RoomID, c Copy, keep func(Entry) bool) (Repair, error) {
-	m := mending{room: room, stored: s, copy: c, slots: map[uint64]Slot{}, chain: map[uint64]Position{}}
+	m := repairer{room: room, stored: s, copy: c, slots: map[uint64]Slot{}, chain: map[uint64]Position{}}
 	for _, step := range []func() error{m.learn, func() error { return m.segments(keep) }, m.base, m.walk, m.head, m.compare} {
 		if err := step(); err != nil {
 			return Repair{}, err
@@ -88,26 +90,26 @@ func (s Stored) Mend(room rotunda.RoomID, c Copy, keep func(Entry) bool) (Repair
 	return m.repair, nil
 }
 
-type mending struct {
+type repairer struct {
 	room   rotunda.RoomID
 	stored Stored
 	copy   Copy
 
-	slots  map[uint64]Slot     // of stored.Entries
-	own    Position            // the copy's end
-	chain  map[uint64]Position // of the history: the copy's, and what of the store leads to it and on from it
-	from   Position            // the folded part ends here
-	folded Position            // where the segments end
-	end    Position            // where the store's history ends when it is whole
-	repair Repair
+	slots       map[uint64]Slot     // of stored.Entries
+	own         Position            // the copy's end
+	chain       map[uint64]Position // of the history: the copy's, and what of the store leads to it and on from it
+	from        Position            // the folded part ends here
+	segmentsEnd Position            // where the segments end
+	end         Position            // where the store's history ends when it is whole
+	repair      Repair
 }
 
-func (m *mending) broken(format string, args ...any) error {
+func (m *repairer) broken(format string, args ...any) error {
 	return fmt.Errorf("room %s: %s: %w", m.room, fmt.Sprintf(format, args...), ErrBroken)
 }
 
 // learn checks the copy and takes its positions.
-func (m *mending) learn() (err error) {
+func (m *repairer) learn() (err error) {
 	for _, s := range m.stored.Entries {
 		m.slots[s.Seq] = s
 	}
@@ -123,7 +125,7 @@ func (m *mending) learn() (err error) {
 }
 
 // copied returns the copy's entry with that number.
-func (m *mending) copied(seq uint64) (Entry, bool) {
+func (m *repairer) copied(seq uint64) (Entry, bool) {
 	if seq <= m.copy.From.Seq || seq > m.own.Seq {
 		return Entry{}, false
 	}
@@ -131,10 +133,10 @@ func (m *mending) copied(seq uint64) (Entry, bool) {
 }
 
 // segments walks the folded part. What of it is damaged or gone is folded again where the copy reaches back so far.
-func (m *mending) segments(keep func(Entry) bool) error {
+func (m *repairer) segments(keep func(Entry) bool) error {
 	for i, s := range m.stored.Segments {
-		if s.Seq > m.folded.Seq && !s.Unreadable {
-			if err := m.foldAgain(s.From, keep); err != nil {
+		if s.Seq > m.segmentsEnd.Seq && !s.Unreadable {
+			if err := m.rebuildSegments(s.From, keep); err != nil {
 				return err
 			}
 		}
@@ -143,76 +145,76 @@ func (m *mending) segments(keep func(Entry) bool) error {
 			next = m.stored.Segments[i+1].From
 		}
 		end, err := s.End(m.room)
-		sound := !s.Unreadable && err == nil && s.Seq == m.folded.Seq && s.From == m.folded && s.Len() > 0
+		sound := !s.Unreadable && err == nil && s.Seq == m.segmentsEnd.Seq && s.From == m.segmentsEnd && s.Len() > 0
 		if sound && (end == next || m.has(end)) {
-			m.folded = end
+			m.segmentsEnd = end
 			continue
 		}
-		if s.Seq != m.folded.Seq {
-			return m.broken("a segment from %d, where one from %d belongs", s.Seq, m.folded.Seq)
+		if s.Seq != m.segmentsEnd.Seq {
+			return m.broken("found a segment from %d, expected one from %d", s.Seq, m.segmentsEnd.Seq)
 		}
-		if err := m.foldAgain(next, keep); err != nil {
+		if err := m.rebuildSegments(next, keep); err != nil {
 			return err
 		}
 	}
-	if base := m.stored.Base.Position; base.Seq > m.folded.Seq && m.has(base) {
-		return m.foldAgain(base, keep)
+	if base := m.stored.Base.Position; base.Seq > m.segmentsEnd.Seq && m.has(base) {
+		return m.rebuildSegments(base, keep)
 	}
 	return nil
 }
 
-// foldAgain makes the segments from where the walk is up to a position.
-func (m *mending) foldAgain(to Position, keep func(Entry) bool) error {
-	if !m.has(m.folded) || !m.has(to) || to.Seq <= m.folded.Seq || to.Seq > m.own.Seq {
-		return m.broken("segment from %d is damaged or gone, and this node's copy begins after %d", m.folded.Seq, m.copy.From.Seq)
+// rebuildSegments makes the segments from where the walk is up to a position.
+func (m *repairer) rebuildSegments(to Position, keep func(Entry) bool) error {
+	if !m.has(m.segmentsEnd) || !m.has(to) || to.Seq <= m.segmentsEnd.Seq || to.Seq > m.own.Seq {
+		return m.broken("segment from %d is damaged or missing, and this node's copy begins after %d", m.segmentsEnd.Seq, m.copy.From.Seq)
 	}
-	for m.folded != to {
-		entries := m.copy.Entries[m.folded.Seq-m.copy.From.Seq : to.Seq-m.copy.From.Seq]
-		s, end, err := Fold(m.room, m.folded, entries[:min(len(entries), ReadMax)], keep)
+	for m.segmentsEnd != to {
+		entries := m.copy.Entries[m.segmentsEnd.Seq-m.copy.From.Seq : to.Seq-m.copy.From.Seq]
+		s, end, err := Compact(m.room, m.segmentsEnd, entries[:min(len(entries), ReadMax)], keep)
 		if err != nil {
 			return err
 		}
-		m.repair.Segments, m.folded = append(m.repair.Segments, s), end
+		m.repair.Segments, m.segmentsEnd = append(m.repair.Segments, s), end
 	}
 	return nil
 }
 
 // has reports whether a position is one of the copy.
-func (m *mending) has(p Position) bool { at, known := m.chain[p.Seq]; return known && at == p }
+func (m *repairer) has(p Position) bool { at, known := m.chain[p.Seq]; return known && at == p }
 
 // base is where the folded part ends; the segments say so too.
-func (m *mending) base() error {
-	m.from = m.folded
+func (m *repairer) base() error {
+	m.from = m.segmentsEnd
 	if b := m.stored.Base; !b.Unreadable && b.Position == m.from {
 		return nil
 	}
 	if _, known := m.chain[m.from.Seq]; !m.has(m.from) && (known || !m.leadsOn(m.from)) {
-		return m.broken("what is folded ends at %v, the base says %v", m.from, m.stored.Base.Position)
+		return m.broken("the segments end at %v, but the stored base is %v", m.from, m.stored.Base.Position)
 	}
 	m.repair.Base = &m.from
 	return nil
 }
 
 // leadsOn reports whether the store's next entry follows p.
-func (m *mending) leadsOn(p Position) bool {
+func (m *repairer) leadsOn(p Position) bool {
 	s, ok := m.slots[p.Seq+1]
 	return ok && m.fits(s, p)
 }
 
-func (m *mending) fits(s Slot, after Position) bool {
+func (m *repairer) fits(s Slot, after Position) bool {
 	return !s.Unreadable && s.Entry.Prev == after.Hash
 }
 
 // walk goes from the base to where the copy begins.
-func (m *mending) walk() (err error) {
+func (m *repairer) walk() (err error) {
 	if m.from.Seq > m.own.Seq {
-		return m.broken("folded up to %v, and this node's copy ends at %v", m.from, m.own)
+		return m.broken("the log is compacted up to %v, but this node's copy ends at %v", m.from, m.own)
 	}
 	at := m.from
 	for at.Seq < m.copy.From.Seq {
 		s, ok := m.slots[at.Seq+1]
 		if !ok || s.Unreadable {
-			return m.broken("entry %d is damaged or gone, and this node's copy begins after %d", at.Seq+1, m.copy.From.Seq)
+			return m.broken("entry %d is damaged or missing, and this node's copy begins after %d", at.Seq+1, m.copy.From.Seq)
 		}
 		if at, err = at.Next(m.room, s.Entry); err != nil {
 			return err
@@ -229,14 +231,14 @@ func (m *mending) walk() (err error) {
 }
 
 // good reports whether a record is the one that belongs under its number.
-func (m *mending) good(s Slot) bool {
+func (m *repairer) good(s Slot) bool {
 	at, known := m.chain[s.Seq]
 	return known && s.Seq > m.from.Seq && !s.Unreadable && s.Entry.Hash(m.room) == at.Hash
 }
 
 // head finds out where the history ends, of which the store's head or its last record has to be part: everything before it
 // hangs on its hash.
-func (m *mending) head() error {
+func (m *repairer) head() error {
 	head := m.stored.Head
 	m.onward()
 	last := m.chain[m.from.Seq] // that the store has
@@ -256,17 +258,17 @@ func (m *mending) head() error {
 		return nil // the room is gone altogether
 	}
 	if !head.Unreadable && head.Position != (Position{}) && head.Seq != last.Seq && head.Hash != last.Hash || !m.has(last) || last.Seq > m.own.Seq {
-		return m.broken("the log ends at %v, which is not of the history that this node has seen up to %v", head.Position, m.own)
+		return m.broken("the log ends at %v, which does not match the history that this node has seen up to %v", head.Position, m.own)
 	}
 	if last == (Position{}) || last == m.from && len(m.stored.Entries) > 0 {
-		return m.broken("the head is damaged, and no record is left that says where the log ended")
+		return m.broken("the head is damaged, and no remaining record shows where the log ended")
 	}
 	m.end, m.repair.Head = last, &last
 	return nil
 }
 
 // onward takes the store's entries after the copy's end into the chain, if they lead to its head.
-func (m *mending) onward() {
+func (m *repairer) onward() {
 	head := m.stored.Head
 	if head.Unreadable || head.Seq <= m.own.Seq || head.Seq > m.own.Seq+uint64(len(m.stored.Entries)) {
 		return
@@ -287,7 +289,7 @@ func (m *mending) onward() {
 }
 
 // compare says what is not as it has to be.
-func (m *mending) compare() error {
+func (m *repairer) compare() error {
 	there := map[uint64]bool{}
 	for _, s := range m.stored.Entries {
 		switch {
@@ -297,7 +299,7 @@ func (m *mending) compare() error {
 		case m.doubled(s):
 			m.repair.Drop = append(m.repair.Drop, s)
 		default:
-			return m.broken("key %.100q is not of the history that this node has seen up to %v", s.Key, m.own)
+			return m.broken("key %.100q does not match the history that this node has seen up to %v", s.Key, m.own)
 		}
 	}
 	for seq := m.from.Seq + 1; seq <= m.end.Seq; seq++ {
@@ -306,7 +308,7 @@ func (m *mending) compare() error {
 		}
 		e, ok := m.copied(seq)
 		if !ok {
-			return m.broken("entry %d is damaged or gone, and this node's copy has those from %d to %d", seq, m.copy.From.Seq+1, m.own.Seq)
+			return m.broken("entry %d is damaged or missing, and this node's copy only has entries %d to %d", seq, m.copy.From.Seq+1, m.own.Seq)
 		}
 		m.repair.Put = append(m.repair.Put, e)
 	}
@@ -314,7 +316,7 @@ func (m *mending) compare() error {
 }
 
 // doubled reports whether what is under a number that is none of the chain's is a record that the copy has in its own place.
-func (m *mending) doubled(s Slot) bool {
+func (m *repairer) doubled(s Slot) bool {
 	return !s.Unreadable && slices.ContainsFunc(m.copy.Entries, func(e Entry) bool {
 		return e.Prev == s.Entry.Prev && e.Digest() == s.Entry.Digest()
 	})

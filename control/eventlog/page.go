@@ -13,20 +13,20 @@ func Page(room rotunda.RoomID, after Position, limit int, base, end Position, sl
 		return nil, fmt.Errorf("room %s: %s: %w", room, fmt.Sprintf(format, args...), ErrBroken)
 	}
 	if after.Seq == base.Seq && after != base {
-		return broken("entry %d is not the one that was there", after.Seq)
+		return broken("entry %d does not match its hash", after.Seq)
 	}
 	if after.Seq > base.Seq && len(slots) == 0 {
-		return broken("entry %d is gone", after.Seq)
+		return broken("entry %d is missing", after.Seq)
 	}
 	var entries []Entry
 	at := after
 	for _, s := range slots {
 		if s.Seq == 0 || s.Unreadable {
-			return broken("key %.100q is not in the format of this version", s.Key)
+			return broken("key %.100q is not in a format that this version supports", s.Key)
 		}
 		if s.Seq == after.Seq {
 			if s.Entry.Hash(room) != after.Hash {
-				return broken("entry %d is not the one that was there", s.Seq)
+				return broken("entry %d does not match its hash", s.Seq)
 			}
 			continue
 		}
@@ -40,7 +40,7 @@ func Page(room rotunda.RoomID, after Position, limit int, base, end Position, sl
 		at, entries = next, append(entries, s.Entry)
 	}
 	if at.Seq > end.Seq || at.Seq == end.Seq && at != end || len(entries) < limit && at != end {
-		return broken("the entries end at %v, the head says %v", at, end)
+		return broken("the entries end at %v, but the head is %v", at, end)
 	}
 	return entries, nil
 }

@@ -9,8 +9,8 @@ import (
 	"rotunda"
 )
 
-// Replica maintains a node's copy of a stream that does not belong to a room. The caller owns the state built from the
-// entries. One lock guards both that state and the replica's position.
+// Replica maintains a node's copy of a stream that does not belong to a room, such as the webhook stream. The caller
+// owns the state built from the entries. One lock guards both that state and the replica's position.
 type Replica struct {
 	Log     Log
 	Chain   rotunda.RoomID
@@ -19,14 +19,14 @@ type Replica struct {
 	Keep    func(Entry) bool    // selects the entries that survive compaction
 	Report  func(string, error) // reports non-fatal errors
 
-	Lock  sync.Locker            // held during Apply and Load; also guards the fields after the callbacks
+	Lock  sync.Locker            // held during Apply and Load; also guards Tail and the snapshot position
 	Look  sync.Locker            // the read side of Lock, held during Pack
 	Apply func(Entry)            // applies the next entry to the state
 	Load  func([]byte) error     // replaces the state with a snapshot; changes nothing on error
 	Pack  func() ([]byte, error) // encodes the state as snapshot data
 
 	Tail   Tail
-	Folded uint64 // position of the latest known snapshot
+	Folded uint64 // sequence number of the latest known snapshot
 }
 
 // At returns the replica's position.
@@ -86,7 +86,7 @@ func (r *Replica) load(ctx context.Context) error {
 		if s.At.Seq <= r.Tail.At.Seq {
 			return nil // another goroutine has already caught up
 		}
-		err := fmt.Errorf("it is damaged: %w", ErrBroken)
+		err := fmt.Errorf("checksum mismatch: %w", ErrBroken)
 		if s.Sound(r.Chain) {
 			err = r.Load(s.Data)
 		}
@@ -96,7 +96,7 @@ func (r *Replica) load(ctx context.Context) error {
 		}
 		r.Report("a snapshot cannot be used", err)
 	}
-	return fmt.Errorf("chain %s is folded after %v and has no snapshot: %w", r.Chain, r.Tail.At, ErrBroken)
+	return fmt.Errorf("stream %s is compacted after %v and has no usable snapshot: %w", r.Chain, r.Tail.At, ErrBroken)
 }
 
 // Snapshot returns a snapshot of the current state.
@@ -107,8 +107,8 @@ func (r *Replica) Snapshot() (Snapshot, error) {
 	return NewSnapshot(r.Chain, r.Tail.At, data), err
 }
 
-// Fold saves a snapshot if the last one is far behind, and calls shrink to compact the entries before it. Failures go
-// to Report, and the next call retries.
+// Fold saves a snapshot if the last one is at least r.Every entries old, and then calls shrink to compact the entries
+// before it. Failures are passed to Report, and the next call retries.
 func (r *Replica) Fold(ctx context.Context, shrink func(ctx context.Context, at Position) error) {
 	r.Look.Lock()
 	due := r.Tail.At.Seq >= r.Folded+r.Every
@@ -127,7 +127,7 @@ func (r *Replica) Fold(ctx context.Context, shrink func(ctx context.Context, at 
 		return
 	}
 	if err != nil {
-		r.Report("the chain is not folded", err)
+		r.Report("failed to compact the stream", err)
 		return
 	}
 	r.Lock.Lock()

@@ -105,7 +105,7 @@ func (t Tail) putBack(ctx context.Context, log Log, summary []byte) (n int, err 
 	}
 	missing := t.entries[first:]
 	if entries, _, err := log.Read(ctx, t.Chain, head, 1); err != nil || len(entries) > 0 {
-		return 0, errors.Join(fmt.Errorf("room %s: the log is not whole up to its end at %v", t.Chain, head), err)
+		return 0, errors.Join(fmt.Errorf("room %s: the log is inconsistent before its end at %v", t.Chain, head), err)
 	}
 	b := Batch{After: head, Summary: summary}
 	for len(missing) > 0 {

@@ -81,7 +81,7 @@ func (r *Report) walk(ctx context.Context, log Reader) error {
 				return broken("snapshot at %d is damaged", s.At.Seq)
 			}
 			if !has(s.At) {
-				return broken("snapshot at %v is not of this chain", s.At)
+				return broken("snapshot at %v does not match the stream", s.At)
 			}
 			r.Snapshots++
 		}
@@ -93,7 +93,7 @@ func (r *Report) walk(ctx context.Context, log Reader) error {
 	for {
 		entries, end, err := log.Read(ctx, r.Room, r.End, ReadMax)
 		if errors.Is(err, ErrPruned) {
-			return broken("entries after %d are neither there nor in a segment", r.End.Seq)
+			return broken("entries after %d are missing and not covered by a segment", r.End.Seq)
 		}
 		if err != nil {
 			return err
@@ -113,11 +113,11 @@ func (r *Report) walk(ctx context.Context, log Reader) error {
 	}
 	for _, s := range snapshots {
 		if s.At.Seq == 0 || s.At.Seq > r.End.Seq {
-			return broken("snapshot at %d of a chain that ends at %d", s.At.Seq, r.End.Seq)
+			return broken("snapshot at %d is past the end of the stream at %d", s.At.Seq, r.End.Seq)
 		}
 	}
 	if r.End.Seq == 0 {
-		return broken("there is no entry")
+		return broken("the stream has no entries")
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func (r *Report) segments(ctx context.Context, log Reader, arrive func(has func(
 		}
 		for _, s := range segments {
 			if s.From != r.End {
-				return fmt.Errorf("room %s: folded from %v, the chain is at %v: %w", r.Room, s.From, r.End, ErrBroken)
+				return fmt.Errorf("room %s: a segment starts at %v, expected %v: %w", r.Room, s.From, r.End, ErrBroken)
 			}
 			end, err := s.End(r.Room)
 			if err != nil {

@@ -25,20 +25,22 @@ type Config struct {
 	// returns that node.
 	Seal func(message []byte) (sealed []byte, err error)
 	Open func(sealed []byte) (node rotunda.NodeID, message []byte, err error)
-	// Spread broadcasts a sealed message to every node, which must pass it to the Heard method of the decision's owner. It
-	// must not block.
+	// Spread broadcasts a sealed message to every node. The receiving node must pass it to the package that interprets
+	// this kind of decision. Spread must not block.
 	Spread func(sealed []byte) error
 	// Dir is the directory for this node's pending decisions. It is created if necessary. If empty, nothing is saved.
 	Dir string
 }
 
 const (
-	// lookEvery is how often pending decisions are compared with the log.
-	lookEvery = 250 * time.Millisecond
-	// spreadEvery is how often a decision is resent for nodes that missed it, in batches of spreadAtOnce.
-	spreadEvery  = 30 * time.Second
-	spreadAtOnce = 4
-	// OthersWait is how long other nodes get to append their own decisions after the log returns.
+	// compareEvery is how often pending decisions are compared with the log.
+	compareEvery = 250 * time.Millisecond
+	// resendEvery is how often a decision is resent for nodes that missed it. At most resendBatch decisions are resent at
+	// a time.
+	resendEvery = 30 * time.Second
+	resendBatch = 4
+	// OthersWait is how long this node waits, after the log becomes available, before it appends decisions that other
+	// nodes made and have not appended yet.
 	OthersWait = 5 * time.Second
 )
 
@@ -54,10 +56,10 @@ type Outbox struct {
 	box    *atomicfile.Box // nil if the directory is unset or unusable
 	wake   chan struct{}   // capacity 1; signals new work to Run; never closed
 
-	items map[string]*item // by name; owned by Run once it has begun
+	items map[string]*item // keyed by name; owned by Run once it has started
 
-	mu    sync.Mutex // guards fresh
-	fresh []*item    // items that Run has not seen yet
+	mu    sync.Mutex // guards added
+	added []*item    // items that Run has not seen yet
 }
 
 type item struct {
@@ -71,21 +73,21 @@ func New(cfg *Config, d *atomicfile.Disk, logger *slog.Logger) *Outbox {
 	return &Outbox{cfg: cfg, disk: d, logger: logger, wake: make(chan struct{}, 1), items: map[string]*item{}}
 }
 
-// Restore passes each decision saved before the last shutdown to take, in no particular order. If take fails, the file
-// is kept for inspection. Call Restore before Run and Put.
-func (o *Outbox) Restore(take func(name string, data []byte) (Seal, error)) {
+// Restore calls restore with each decision saved before the last shutdown, in no particular order. If restore fails,
+// the file is kept for inspection. Call Restore before Run and Put.
+func (o *Outbox) Restore(restore func(name string, data []byte) (Seal, error)) {
 	if o.cfg == nil || o.cfg.Dir == "" {
 		return
 	}
 	box, kept, err := o.disk.Box(o.cfg.Dir)
 	if err != nil {
-		o.logger.Error("decisions of before that were to be written to the log", "error", err)
+		o.logger.Error("failed to load saved offline decisions", "error", err)
 	}
 	o.box = box
 	for name, data := range kept {
-		seal, err := take(name, data)
+		seal, err := restore(name, data)
 		if err != nil {
-			o.logger.Error("a decision of before is not taken up", "file", box.Path(name), "error", err)
+			o.logger.Error("failed to restore a saved offline decision", "file", box.Path(name), "error", err)
 			continue
 		}
 		o.items[name] = &item{name, seal, time.Now()}
@@ -99,12 +101,12 @@ func (o *Outbox) Put(name string, data []byte, seal Seal) (err error) {
 	switch {
 	case o.cfg.Dir == "":
 	case o.box == nil:
-		err = errors.New("no folder for what waits for the log")
+		err = errors.New("the directory for offline decisions is unavailable")
 	default:
 		err = o.box.Put(name, data)
 	}
 	o.mu.Lock()
-	o.fresh = append(o.fresh, &item{name, seal, time.Now()}) // only after the write, because Run may remove the file at once
+	o.added = append(o.added, &item{name, seal, time.Now()}) // only after the write, because Run may remove the file at once
 	o.mu.Unlock()
 	o.Wake()
 	return err
@@ -117,7 +119,7 @@ func (o *Outbox) Spread(seal Seal) {
 		err = o.cfg.Spread(b)
 	}
 	if err != nil {
-		o.logger.Warn("a decision without the log was not sent to the other nodes", "error", err)
+		o.logger.Warn("failed to broadcast offline decision", "error", err)
 	}
 }
 
@@ -129,18 +131,18 @@ func (o *Outbox) Wake() {
 	}
 }
 
-// Log is the outbox's view of the control log, provided by the owner of the decisions.
+// Log gives the outbox access to the control log. The package that interprets the decisions provides it.
 type Log struct {
 	// Lacks reports whether this node's decision with the given name is not yet in the log.
 	Lacks func(name string) bool
 	// Compare checks the known decisions against the log and appends this node's missing ones. If late is true, it also
 	// appends those of other nodes. It reports whether the log was available and whether work remains.
-	Compare func(ctx context.Context, late bool) (here, more bool)
+	Compare func(ctx context.Context, late bool) (available, more bool)
 }
 
 // Run appends pending decisions whenever the log is available, until ctx ends.
 func (o *Outbox) Run(ctx context.Context, log Log) error {
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(compareEvery)
 	defer tick.Stop()
 	var since time.Time // when the log became available
 	for more := false; ; {
@@ -150,30 +152,30 @@ func (o *Outbox) Run(ctx context.Context, log Log) error {
 		}
 		select {
 		case <-ctx.Done():
-			return nil // being asked to stop is not an error
+			return nil // cancellation is not an error
 		case <-due:
 		case <-o.wake:
 		}
 		late := !since.IsZero() && time.Since(since) > OthersWait
-		here := false
-		if here, more = log.Compare(ctx, late); !here || !more { // availability is not tracked while idle
+		available := false
+		if available, more = log.Compare(ctx, late); !available || !more { // availability is not tracked while idle
 			since = time.Time{}
 		} else if since.IsZero() {
 			since = time.Now()
 		}
-		more = o.tidy(time.Now(), log.Lacks) || more
+		more = o.pruneAndResend(time.Now(), log.Lacks) || more
 	}
 }
 
-// tidy drops the decisions that are in the log and periodically resends the others. It reports whether any remain.
-func (o *Outbox) tidy(now time.Time, lacks func(name string) bool) bool {
+// pruneAndResend drops the decisions that are in the log and periodically resends the others. It reports whether any remain.
+func (o *Outbox) pruneAndResend(now time.Time, lacks func(name string) bool) bool {
 	o.mu.Lock()
-	for _, i := range o.fresh {
+	for _, i := range o.added {
 		o.items[i.name] = i
 	}
-	o.fresh = nil
+	o.added = nil
 	o.mu.Unlock()
-	again := 0
+	resent := 0
 	for name, i := range o.items {
 		switch {
 		case !lacks(name):
@@ -182,10 +184,10 @@ func (o *Outbox) tidy(now time.Time, lacks func(name string) bool) bool {
 				continue
 			}
 			if err := o.box.Drop(name); err != nil {
-				o.logger.Warn("a decision that is in the log stays on the disk", "error", err)
+				o.logger.Warn("failed to delete the file of a committed offline decision", "error", err)
 			}
-		case now.Sub(i.sent) >= spreadEvery && again < spreadAtOnce:
-			again++
+		case now.Sub(i.sent) >= resendEvery && resent < resendBatch:
+			resent++
 			i.sent = now
 			o.Spread(i.seal)
 		}

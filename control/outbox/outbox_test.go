@@ -17,8 +17,8 @@ import (
 	"rotunda/control/outbox"
 )
 
-// A decision is on the disk when Put returns, goes out again for nodes that were not there, and is dropped when the log has it. One that
-// a node finds in its folder goes on where it was; one that nobody can read stays there.
+// A decision is on disk when Put returns, is resent for nodes that missed it, and is deleted once it is in the log.
+// After a restart, saved decisions are restored, and unreadable files are left in place.
 func TestOutbox(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "outbox")
@@ -28,7 +28,7 @@ func TestOutbox(t *testing.T) {
 			Open: func(b []byte) (rotunda.NodeID, []byte, error) { return "n", b, nil },
 			Spread: func([]byte) error {
 				sent.Add(1)
-				return errors.New("nobody is there")
+				return errors.New("no peers")
 			},
 			Dir: dir,
 		}
@@ -55,7 +55,7 @@ func TestOutbox(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(files()) != 1 || sent.Load() != 1 {
-			t.Fatalf("files %v, sent %d times, want one of both", files(), sent.Load())
+			t.Fatalf("files %v, sent %d times, want one file and one send", files(), sent.Load())
 		}
 		if err := os.WriteFile(filepath.Join(dir, "6f6464.fact"), []byte("?"), 0o600); err != nil {
 			t.Fatal(err)
@@ -64,13 +64,13 @@ func TestOutbox(t *testing.T) {
 		if !slices.Equal(names, []string{"one"}) {
 			t.Fatalf("found %v, want one", names)
 		}
-		var here atomic.Bool
+		var available atomic.Bool
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error, 1)
 		go func() {
 			ended <- o.Run(ctx, outbox.Log{
-				Lacks:   func(string) bool { return !here.Load() },
-				Compare: func(context.Context, bool) (bool, bool) { return here.Load(), !here.Load() },
+				Lacks:   func(string) bool { return !available.Load() },
+				Compare: func(context.Context, bool) (bool, bool) { return available.Load(), !available.Load() },
 			})
 		}()
 		o.Wake()
@@ -78,10 +78,10 @@ func TestOutbox(t *testing.T) {
 		if sent.Load() != 3 {
 			t.Errorf("sent %d times in a minute, want 3", sent.Load())
 		}
-		here.Store(true)
+		available.Store(true)
 		time.Sleep(time.Second)
 		if left := files(); len(left) != 1 || filepath.Base(left[0]) != "6f6464.fact" {
-			t.Errorf("left %v, want what cannot be read", left)
+			t.Errorf("got files %v, want only the unreadable one", left)
 		}
 		cancel()
 		if err := <-ended; err != nil {

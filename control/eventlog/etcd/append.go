@@ -44,7 +44,7 @@ func (l *Log) Append(ctx context.Context, room rotunda.RoomID, b eventlog.Batch)
 		return eventlog.Position{}, fmt.Errorf("room %s: %w", room, appendError(err))
 	}
 	if !resp.Succeeded {
-		return eventlog.Position{}, fmt.Errorf("room %s: not after %v: %w", room, b.After, eventlog.ErrConflict)
+		return eventlog.Position{}, fmt.Errorf("room %s: the stream no longer ends at %v: %w", room, b.After, eventlog.ErrConflict)
 	}
 	return end, nil
 }

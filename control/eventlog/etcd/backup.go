@@ -34,22 +34,22 @@ const backupMagic = "rotunda log backup 1\n\x00"
 
 // Size limits of a backup's fields and of one Restore transaction.
 const (
-	backupKeyMax   = 512
-	backupValueMax = 4 << 20
-	restoreOpsMax  = 64
-	restoreBytes   = 1 << 20
-	pageMax        = 15 * time.Second // timeout for one page of a backup; longer than an election
+	backupKeyMax      = 512
+	backupValueMax    = 4 << 20
+	restoreOpsMax     = 64
+	restoreBytes      = 1 << 20
+	backupPageTimeout = 15 * time.Second // timeout for one page of a backup; longer than an election
 )
 
 var (
 	// ErrBackup means that the input is not a backup or is corrupt.
-	ErrBackup = errors.New("not a sound backup of the log")
+	ErrBackup = errors.New("not a valid backup of the log")
 	// ErrNotEmpty means that the target log has a conflicting history for a room.
 	ErrNotEmpty = errors.New("the log is not empty")
 	// ErrNothingMissing means that the log already contains everything in the backup.
-	ErrNothingMissing = errors.New("nothing was restored: the log has all that the backup has")
+	ErrNothingMissing = errors.New("nothing was restored: the log already contains everything in the backup")
 	// ErrCompacted means that etcd has compacted the revision being read.
-	ErrCompacted = errors.New("what was being read is too old by now")
+	ErrCompacted = errors.New("the revision being read has been compacted")
 )
 
 // Backup writes a consistent copy of the log to w without blocking appends. It returns ErrCompacted if w is so slow
@@ -71,7 +71,7 @@ func (l *Log) Backup(ctx context.Context, w io.Writer) error {
 		if revision > 0 {
 			options = append(options, clientv3.WithRev(revision))
 		}
-		pctx, cancel := context.WithTimeout(ctx, pageMax)
+		pctx, cancel := context.WithTimeout(ctx, backupPageTimeout)
 		resp, err := ask(pctx, l, func(ctx context.Context) (*clientv3.GetResponse, error) {
 			return l.client().Get(ctx, from, options...)
 		})
@@ -103,12 +103,12 @@ func (l *Log) Backup(ctx context.Context, w io.Writer) error {
 // Restore loads a backup into an empty log and then verifies every stream. It validates the whole backup before writing
 // anything.
 //
-// Nodes that still hold a room restore it themselves. Restore therefore keeps existing streams that contain the
-// backup's entries or were created after the backup. It returns ErrNothingMissing if no stream is missing, and
-// ErrNotEmpty if the log has a different history for a stream. An interrupted restore can be repeated.
+// A node that still has a room in memory writes it back to the log on its own. Restore therefore keeps existing streams
+// that contain the backup's entries or were created after the backup. It returns ErrNothingMissing if no stream is
+// missing, and ErrNotEmpty if the log has a different history for a stream. An interrupted restore can be repeated.
 //
-// beside lists the streams that nodes write at startup. If the log already has one of them, it is kept.
-func (l *Log) Restore(ctx context.Context, r io.ReadSeeker, beside ...rotunda.RoomID) error {
+// automatic lists the streams that nodes write at startup. If the log already has such a stream, Restore keeps it.
+func (l *Log) Restore(ctx context.Context, r io.ReadSeeker, automatic ...rotunda.RoomID) error {
 	start, err := r.Seek(0, io.SeekCurrent)
 	if err != nil {
 		return err
@@ -119,30 +119,31 @@ func (l *Log) Restore(ctx context.Context, r io.ReadSeeker, beside ...rotunda.Ro
 			return nil
 		}
 		at, _, err := cutPosition(value)
-		heads[chainOf(key)] = at
+		heads[streamOf(key)] = at
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	missing, err := l.missing(ctx, heads, beside)
+	missing, err := l.missing(ctx, heads, automatic)
 	if err != nil {
 		return err
 	}
-	// Write heads last, because a stream is invisible without one. If a node restores or creates the stream first, its writes are kept.
+	// Write the heads last, because a stream is invisible without its head. If a node restores or creates the stream in
+	// the meantime, the node's writes take precedence.
 	for _, last := range []bool{false, true} {
 		if _, err := r.Seek(start, io.SeekStart); err != nil {
 			return err
 		}
-		puts := restoring{log: l}
+		puts := restoreBatch{log: l}
 		err := readBackup(r, func(key string, value []byte) error {
-			if !missing[chainOf(key)] || last != (strings.HasPrefix(key, headPrefix) || strings.HasPrefix(key, summaryPrefix)) {
+			if !missing[streamOf(key)] || last != (strings.HasPrefix(key, headPrefix) || strings.HasPrefix(key, summaryPrefix)) {
 				return nil
 			}
 			if last {
 				return puts.put(ctx, key, value, key)
 			}
-			return puts.put(ctx, key, value, headKey(chainOf(key)))
+			return puts.put(ctx, key, value, headKey(streamOf(key)))
 		})
 		if err == nil {
 			err = puts.flush(ctx)
@@ -155,12 +156,12 @@ func (l *Log) Restore(ctx context.Context, r io.ReadSeeker, beside ...rotunda.Ro
 }
 
 // missing returns the streams of a backup that the log does not have.
-func (l *Log) missing(ctx context.Context, heads map[rotunda.RoomID]eventlog.Position, beside []rotunda.RoomID) (map[rotunda.RoomID]bool, error) {
+func (l *Log) missing(ctx context.Context, heads map[rotunda.RoomID]eventlog.Position, automatic []rotunda.RoomID) (map[rotunda.RoomID]bool, error) {
 	missing := map[rotunda.RoomID]bool{}
 	for id := range heads {
 		missing[id] = true
 	}
-	there := 0
+	existing := 0
 	for after := rotunda.RoomID(""); ; {
 		rooms, err := l.Rooms(ctx, after)
 		if err != nil {
@@ -178,13 +179,13 @@ func (l *Log) missing(ctx context.Context, heads map[rotunda.RoomID]eventlog.Pos
 				continue // a restore was interrupted, or the stream is newer than the backup
 			}
 			delete(missing, id)
-			if slices.Contains(beside, id) {
+			if slices.Contains(automatic, id) {
 				continue
 			}
-			there++
+			existing++
 			_, _, err = l.Read(ctx, id, heads[id], 1)
 			if errors.Is(err, eventlog.ErrBroken) {
-				return nil, fmt.Errorf("%w: it has another history of %s", ErrNotEmpty, id)
+				return nil, fmt.Errorf("%w: it has a different history for %s", ErrNotEmpty, id)
 			}
 			if err != nil && !errors.Is(err, eventlog.ErrPruned) {
 				return nil, fmt.Errorf("restore: %w", err)
@@ -192,21 +193,21 @@ func (l *Log) missing(ctx context.Context, heads map[rotunda.RoomID]eventlog.Pos
 		}
 		after = rooms[len(rooms)-1]
 	}
-	if there > 0 && len(missing) == 0 {
+	if existing > 0 && len(missing) == 0 {
 		return nil, ErrNothingMissing
 	}
 	return missing, nil
 }
 
-// restoring batches the writes of a restore into few transactions.
-type restoring struct {
+// restoreBatch batches the writes of a restore into few transactions.
+type restoreBatch struct {
 	log   *Log
 	puts  []clientv3.Op
 	bytes int
 }
 
 // put queues a write of key that applies only if the key named by unless does not exist.
-func (r *restoring) put(ctx context.Context, key string, value []byte, unless string) error {
+func (r *restoreBatch) put(ctx context.Context, key string, value []byte, unless string) error {
 	if len(r.puts) == restoreOpsMax || r.bytes+len(value) > restoreBytes {
 		if err := r.flush(ctx); err != nil {
 			return err
@@ -217,7 +218,7 @@ func (r *restoring) put(ctx context.Context, key string, value []byte, unless st
 	return nil
 }
 
-func (r *restoring) flush(ctx context.Context) error {
+func (r *restoreBatch) flush(ctx context.Context) error {
 	if len(r.puts) == 0 {
 		return nil
 	}
@@ -230,7 +231,7 @@ func (r *restoring) flush(ctx context.Context) error {
 
 // readBackup calls fn with every key and value. The backup is known to be valid only once readBackup returns nil.
 func readBackup(r io.Reader, fn func(key string, value []byte) error) error {
-	in := &summed{r: bufio.NewReader(r), sum: sha256.New()}
+	in := &hashingReader{r: bufio.NewReader(r), sum: sha256.New()}
 	if magic, err := in.read(len(backupMagic)); err != nil || string(magic) != backupMagic {
 		return ErrBackup
 	}
@@ -256,34 +257,34 @@ func readBackup(r io.Reader, fn func(key string, value []byte) error) error {
 	}
 	want := in.sum.Sum(nil)
 	if got, err := in.read(len(want)); err != nil || !bytes.Equal(got, want) {
-		return fmt.Errorf("%w: its sum does not fit", ErrBackup)
+		return fmt.Errorf("%w: checksum mismatch", ErrBackup)
 	}
 	return nil
 }
 
-// summed is a reader that hashes the bytes it reads.
-type summed struct {
+// hashingReader is a reader that hashes the bytes it reads.
+type hashingReader struct {
 	r   *bufio.Reader
 	sum hash.Hash
 }
 
-func (s *summed) read(n int) ([]byte, error) {
+func (s *hashingReader) read(n int) ([]byte, error) {
 	b := make([]byte, n)
 	if _, err := io.ReadFull(s.r, b); err != nil {
-		return nil, fmt.Errorf("%w: it ends early", ErrBackup)
+		return nil, fmt.Errorf("%w: the file is truncated", ErrBackup)
 	}
 	s.sum.Write(b)
 	return b, nil
 }
 
-func (s *summed) field(sizeMax int) ([]byte, error) {
+func (s *hashingReader) field(sizeMax int) ([]byte, error) {
 	size, err := s.read(4)
 	if err != nil {
 		return nil, err
 	}
 	n := binary.BigEndian.Uint32(size)
 	if uint64(n) > uint64(sizeMax) {
-		return nil, fmt.Errorf("%w: a field of %d bytes", ErrBackup, n)
+		return nil, fmt.Errorf("%w: a field of %d bytes is too large", ErrBackup, n)
 	}
 	return s.read(int(n))
 }

@@ -68,10 +68,10 @@ func newBolt(file io.ReaderAt, size int64) (*boltFile, error) {
 		}
 	}
 	if best == nil {
-		return nil, fmt.Errorf("%w: no meta page is sound", errBolt)
+		return nil, fmt.Errorf("%w: no valid meta page", errBolt)
 	}
 	if best.pages > uint64(size/best.pageSize) {
-		return nil, fmt.Errorf("%w: it is cut off", errBolt)
+		return nil, fmt.Errorf("%w: the file is truncated", errBolt)
 	}
 	return best, nil
 }
@@ -90,10 +90,10 @@ func (f *boltFile) page(id uint64) (b []byte, flags uint16, elements int, err er
 	}
 	more := uint64(binary.LittleEndian.Uint32(head[12:]))
 	if binary.LittleEndian.Uint64(head) != id || more >= f.pages-id || (more+1)*uint64(f.pageSize) > boltContentMax {
-		return damaged("is not the page that it says")
+		return damaged("has the wrong page ID")
 	}
 	if more+1 > f.budget {
-		return damaged("is reached twice")
+		return damaged("is referenced twice")
 	}
 	f.budget -= more + 1
 	b = make([]byte, int64(more+1)*f.pageSize)
@@ -131,7 +131,7 @@ func (f *boltFile) bucket(name string, fn func(key, value []byte) error) error {
 	}
 	inline := root[boltElement:]
 	if len(inline) < boltHeader {
-		return fmt.Errorf("%w: bucket %q is cut off", errBolt, name)
+		return fmt.Errorf("%w: bucket %q is truncated", errBolt, name)
 	}
 	return leaf(inline, int(binary.LittleEndian.Uint16(inline[10:])), each)
 }
@@ -169,7 +169,7 @@ func leaf(b []byte, elements int, fn func(flags uint32, key, value []byte) error
 		le := binary.LittleEndian
 		flags, at, key, value := le.Uint32(e), uint64(le.Uint32(e[4:])), uint64(le.Uint32(e[8:])), uint64(le.Uint32(e[12:]))
 		if at+key+value > uint64(len(e)) {
-			return fmt.Errorf("%w: an element reaches out of its page", errBolt)
+			return fmt.Errorf("%w: an element extends past the end of its page", errBolt)
 		}
 		if err := fn(flags, e[at:at+key], e[at+key:at+key+value]); err != nil {
 			return err

@@ -39,8 +39,8 @@ func entryKey(room rotunda.RoomID, seq uint64) string    { return numbered(entry
 func snapshotKey(room rotunda.RoomID, seq uint64) string { return numbered(snapshotPrefix(room), seq) }
 func segmentKey(room rotunda.RoomID, from uint64) string { return numbered(segmentPrefix(room), from) }
 
-// chainOf returns the stream that a key belongs to, or "" if there is none.
-func chainOf(key string) rotunda.RoomID {
+// streamOf returns the stream that a key belongs to, or "" if there is none.
+func streamOf(key string) rotunda.RoomID {
 	rest, ok := strings.CutPrefix(key, prefix)
 	if !ok {
 		return ""
@@ -53,7 +53,7 @@ func chainOf(key string) rotunda.RoomID {
 // end returns the exclusive end of the range of keys with the given prefix.
 func end(prefix string) string { return clientv3.GetPrefixRangeEnd(prefix) }
 
-var errFormat = errors.New("not in the format of this version")
+var errFormat = errors.New("not in a format that this version supports")
 
 func appendPosition(b []byte, p eventlog.Position) []byte {
 	return append(binary.BigEndian.AppendUint64(b, p.Seq), p.Hash[:]...)

@@ -11,7 +11,7 @@ import (
 
 func someSegment(tb testing.TB) eventlog.Segment {
 	entries, _ := eventlog.Batch{Records: eventlogtest.Records("9", "10", "11", "20")}.Entries("r")
-	s, _, err := eventlog.Fold("r", eventlog.Position{}, entries, eventlogtest.Tens)
+	s, _, err := eventlog.Compact("r", eventlog.Position{}, entries, eventlogtest.Tens)
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -15,11 +15,11 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// concludedFormat is the format byte of a finished room's segments.
-const concludedFormat = 2
+// finalFormat is the format byte of the segments that a finished room's final compaction writes.
+const finalFormat = 2
 
-// concludedMax is the maximum decompressed size of such a segment, in bytes.
-const concludedMax = 4 << 20
+// finalSegmentMax is the maximum decompressed size of a segment in finalFormat, in bytes.
+const finalSegmentMax = 4 << 20
 
 // Conclude implements eventlog.Log.
 func (l *Log) Conclude(ctx context.Context, room rotunda.RoomID, end eventlog.Position, keep func(eventlog.Entry) bool) error {
@@ -27,7 +27,7 @@ func (l *Log) Conclude(ctx context.Context, room rotunda.RoomID, end eventlog.Po
 	if err != nil {
 		return err
 	}
-	conflict := fmt.Errorf("room %s: not at %v with a snapshot: %w", room, end, eventlog.ErrConflict)
+	conflict := fmt.Errorf("room %s: the stream does not end at %v with a snapshot: %w", room, end, eventlog.ErrConflict)
 	if len(snapshots) == 0 || snapshots[0].At != end || !snapshots[0].Sound(room) {
 		return conflict
 	}
@@ -43,16 +43,16 @@ func (l *Log) Conclude(ctx context.Context, room rotunda.RoomID, end eventlog.Po
 		case head != end:
 			return conflict
 		case base == end:
-			return l.conclude(ctx, room, end, keep)
+			return l.finalize(ctx, room, end, keep)
 		}
-		if err := l.fold(ctx, room, base, end, keep); err != nil {
+		if err := l.compactEntries(ctx, room, base, end, keep); err != nil {
 			return err
 		}
 	}
 }
 
-// conclude rewrites the segments of a fully compacted stream in concludedFormat and deletes its older snapshots.
-func (l *Log) conclude(ctx context.Context, room rotunda.RoomID, end eventlog.Position, keep func(eventlog.Entry) bool) error {
+// finalize rewrites the segments of a fully compacted stream in finalFormat and deletes its older snapshots.
+func (l *Log) finalize(ctx context.Context, room rotunda.RoomID, end eventlog.Position, keep func(eventlog.Entry) bool) error {
 	var parts []eventlog.Segment
 	for from := uint64(0); from < end.Seq; from = parts[len(parts)-1].From.Seq + uint64(parts[len(parts)-1].Len()) {
 		more, err := l.Segments(ctx, room, from)
@@ -60,12 +60,12 @@ func (l *Log) conclude(ctx context.Context, room rotunda.RoomID, end eventlog.Po
 			return err
 		}
 		if len(more) == 0 {
-			return broken(room, "nothing is folded after %d", from)
+			return broken(room, "no segment found after entry %d", from)
 		}
 		parts = append(parts, more...)
 	}
 	segments, err := eventlog.Conclude(room, parts, keep)
-	if err != nil || len(segments) == len(parts) && !lighter(segments, parts) {
+	if err != nil || len(segments) == len(parts) && !omitsData(segments, parts) {
 		return err
 	}
 	same := []clientv3.Cmp{
@@ -74,7 +74,7 @@ func (l *Log) conclude(ctx context.Context, room rotunda.RoomID, end eventlog.Po
 	}
 	then := []clientv3.Op{clientv3.OpDelete(snapshotPrefix(room), clientv3.WithRange(snapshotKey(room, end.Seq)))}
 	for i, s := range segments {
-		value, err := encodeConcluded(s)
+		value, err := encodeFinalSegment(s)
 		if err != nil {
 			return fmt.Errorf("room %s: %w", room, err)
 		}
@@ -88,13 +88,13 @@ func (l *Log) conclude(ctx context.Context, room rotunda.RoomID, end eventlog.Po
 		return fmt.Errorf("room %s: %w", room, err)
 	}
 	if _, err := l.client().Txn(clientv3.WithRequireLeader(ctx)).If(same...).Then(then...).Commit(); err != nil {
-		return fmt.Errorf("room %s: folding for good: %w", room, appendError(err))
+		return fmt.Errorf("room %s: final compaction: %w", room, appendError(err))
 	}
 	return nil
 }
 
-// lighter reports whether segments omit any digests or entries that before contains.
-func lighter(segments, before []eventlog.Segment) bool {
+// omitsData reports whether segments omit any digests or entries that before contains.
+func omitsData(segments, before []eventlog.Segment) bool {
 	for i := range segments {
 		if len(before[i].Digests) > 0 || len(before[i].Kept) > len(segments[i].Kept) {
 			return true
@@ -103,7 +103,7 @@ func lighter(segments, before []eventlog.Segment) bool {
 	return false
 }
 
-func encodeConcluded(s eventlog.Segment) ([]byte, error) {
+func encodeFinalSegment(s eventlog.Segment) ([]byte, error) {
 	var items []byte
 	text := func(b []byte) {
 		items = binary.AppendUvarint(items, uint64(len(b)))
@@ -127,24 +127,24 @@ func encodeConcluded(s eventlog.Segment) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := appendPosition(appendPosition([]byte{concludedFormat}, s.From), s.To)
+	b := appendPosition(appendPosition([]byte{finalFormat}, s.From), s.To)
 	sum := sha256.Sum256(append(bytes.Clone(b), packed.Bytes()...))
 	return append(append(b, sum[:]...), packed.Bytes()...), nil
 }
 
-// decodeConcluded decodes a segment of a finished room.
-func decodeConcluded(b []byte) (s eventlog.Segment, err error) {
+// decodeFinalSegment decodes a segment of a finished room.
+func decodeFinalSegment(b []byte) (s eventlog.Segment, err error) {
 	const fixed = 1 + 2*positionSize
 	if len(b) < fixed+hashSize {
 		return s, errFormat
 	}
 	if sum := sha256.Sum256(append(bytes.Clone(b[:fixed]), b[fixed+hashSize:]...)); !bytes.Equal(sum[:], b[fixed:fixed+hashSize]) {
-		return s, fmt.Errorf("%w: its sum is another", errFormat)
+		return s, fmt.Errorf("%w: checksum mismatch", errFormat)
 	}
 	s.From, _, _ = cutPosition(b[1:])
 	s.To, _, _ = cutPosition(b[1+positionSize:])
-	items, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(b[fixed+hashSize:])), concludedMax+1))
-	if err != nil || len(items) > concludedMax || s.To.Seq <= s.From.Seq {
+	items, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(b[fixed+hashSize:])), finalSegmentMax+1))
+	if err != nil || len(items) > finalSegmentMax || s.To.Seq <= s.From.Seq {
 		return s, errFormat
 	}
 	number := func() uint64 {
@@ -162,9 +162,9 @@ func decodeConcluded(b []byte) (s eventlog.Segment, err error) {
 			err = errFormat
 			return nil
 		}
-		piece := items[:n]
+		field := items[:n]
 		items = items[n:]
-		return piece
+		return field
 	}
 	for at := s.From.Seq; len(items) > 0 && err == nil; {
 		at += number()

@@ -37,9 +37,9 @@ func plant(t *testing.T, l *Log) truth {
 	out := truth{}
 	for i := range 3 {
 		room := rotunda.RoomID(fmt.Sprintf("folded-%d", i))
-		out[room] = &known{at: eventlogtest.Folded(t, l, room, 120, 60, 100)}
+		out[room] = &known{at: eventlogtest.Compacted(t, l, room, 120, 60, 100)}
 		room = rotunda.RoomID(fmt.Sprintf("plain-%d", i))
-		out[room] = &known{at: eventlogtest.Chain(t, l, room, 40)}
+		out[room] = &known{at: eventlogtest.Stream(t, l, room, 40)}
 	}
 	for room, k := range out {
 		k.entries, k.snapshots = map[uint64]eventlog.Hash{}, map[uint64]string{}

@@ -28,8 +28,8 @@ func reserve(file string, size int64) error {
 	return errors.Join(syscall.Fallocate(int(f.Fd()), keepSize, 0, size), f.Close())
 }
 
-// hold creates a placeholder file of the given size, which can be deleted later to free space.
-func hold(file string, size int64) error {
+// createPlaceholder creates a placeholder file of the given size, which can be deleted later to free space.
+func createPlaceholder(file string, size int64) error {
 	if info, err := os.Stat(file); err == nil && info.Size() == size {
 		return nil
 	}

@@ -38,7 +38,7 @@ func TestKilledRightAfterTheFirstStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	if own, err := cfg.ownMembers(filepath.Join(cfg.DataDir, "etcd")); err != nil || len(own) > 0 {
-		t.Fatalf("its store names %d members already, %v", len(own), err)
+		t.Fatalf("the store already lists %d members (%v), want none", len(own), err)
 	}
 	again := open(t, cfg)
 	at = appendUntilKept(t, again, "r", at, "b")
@@ -47,6 +47,6 @@ func TestKilledRightAfterTheFirstStart(t *testing.T) {
 		t.Errorf("members %+v, %v, want %+v", after, err, before)
 	}
 	if again.server() == nil {
-		t.Error("it keeps the log no more")
+		t.Error("the restarted node no longer runs an embedded etcd")
 	}
 }

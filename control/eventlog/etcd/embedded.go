@@ -53,9 +53,9 @@ const (
 const (
 	checkLater = "CompactHashCheck=true"
 	checkFirst = "InitialCorruptCheck=true"
-	// othersWithin is the timeout for a TLS handshake with another member. Members do not serve until checkFirst is done, so those that start
+	// peerProbeTimeout is the timeout for a TLS handshake with another member. Members do not serve until checkFirst is done, so those that start
 	// together, as after a power failure, would otherwise wait 15 seconds for each other.
-	othersWithin = 500 * time.Millisecond
+	peerProbeTimeout = 500 * time.Millisecond
 )
 
 // clusterToken is etcd's initial cluster token. Members with different tokens reject each other.
@@ -79,11 +79,11 @@ func openEmbedded(ctx context.Context, cfg Config) (*Log, error) {
 	}
 	l := newLog(s, cfg.Logger)
 	l.unlock = unlock
-	l.tending.Go(func() { l.tend(cfg) })
+	l.monitoring.Go(func() { l.monitor(cfg) })
 	return l, nil
 }
 
-// start runs an embedded etcd and waits until it accepts appends. In a cluster it waits at most readyMax for the other
+// start runs an embedded etcd and waits until it accepts appends. In a cluster it waits at most readyTimeout for the other
 // members.
 func (c Config) start(ctx context.Context) (*session, error) {
 	ec, err := c.embedded()
@@ -91,14 +91,14 @@ func (c Config) start(ctx context.Context) (*session, error) {
 		return nil, err
 	}
 	s := &session{calls: newCalls(c.Name)}
-	remember := endGoroutine{&s.last, len(c.Peers) <= 1}
+	remember := endGoroutine{&s.fatal, len(c.Peers) <= 1}
 	ec.ZapLoggerBuilder = embed.NewZapLoggerBuilder(zapTo(c.Logger).WithOptions(zap.WithFatalHook(remember), zap.WithPanicHook(remember)))
 	ec.GRPCAdditionalServerOptions = []grpc.ServerOption{grpc.ChainUnaryInterceptor(s.calls.take)}
 	err = checkStore(filepath.Join(ec.Dir, "member", "snap", "db"))
 	if err == nil && len(c.Peers) > 1 {
-		err = c.place(ctx, ec)
+		err = c.bootstrap(ctx, ec)
 	} else if err == nil {
-		err = c.mayBeAlone(ec.Dir)
+		err = c.checkStandalone(ec.Dir)
 	}
 	if err == nil {
 		s.server, err = startEtcd(ec)
@@ -117,7 +117,7 @@ func (c Config) start(ctx context.Context) (*session, error) {
 }
 
 // errDamaged means that etcd failed during startup. etcd's own error has been logged.
-var errDamaged = errors.New("etcd cannot start from what is in the data folder")
+var errDamaged = errors.New("etcd cannot start from the data directory")
 
 // startEtcd starts etcd in a separate goroutine, because on corrupt files etcd either panics or logs a fatal error,
 // which ends the goroutine.
@@ -144,7 +144,7 @@ func startEtcd(ec *embed.Config) (server *embed.Etcd, err error) {
 func (s *session) waitReady(ctx context.Context, c Config) error {
 	var late <-chan time.Time
 	if len(c.Peers) > 1 {
-		t := time.NewTimer(readyMax)
+		t := time.NewTimer(readyTimeout)
 		defer t.Stop()
 		late = t.C
 	}
@@ -153,14 +153,14 @@ func (s *session) waitReady(ctx context.Context, c Config) error {
 	case <-s.server.Server.ReadyNotify():
 		return nil
 	case <-late:
-		c.Logger.Warn("control log waits for the other control nodes", "after", readyMax)
+		c.Logger.Warn("control log is waiting for the other control nodes", "after", readyTimeout)
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	case err = <-s.server.Err():
 	case <-s.server.Server.StopNotify():
 	}
-	if len(c.Peers) > 1 && s.expelled() {
+	if len(c.Peers) > 1 && s.wasRemoved() {
 		return nil // tend will rejoin the cluster
 	}
 	return err
@@ -189,7 +189,7 @@ func lead(s *etcdserver.EtcdServer) {
 // embedded returns the configuration of the embedded etcd.
 func (c Config) embedded() (*embed.Config, error) {
 	if c.Name == "" || c.DataDir == "" {
-		return nil, fmt.Errorf("name %q and data folder %q are both needed", c.Name, c.DataDir)
+		return nil, fmt.Errorf("name %q and data directory %q must both be set", c.Name, c.DataDir)
 	}
 	ec := embed.NewConfig()
 	ec.Name, ec.Dir = c.Name, filepath.Join(c.DataDir, "etcd")
@@ -216,7 +216,7 @@ func (c Config) embedded() (*embed.Config, error) {
 func choose(ec *embed.Config, feature string) error {
 	gate, ok := ec.ServerFeatureGate.(featuregate.MutableFeatureGate)
 	if !ok {
-		return errors.New("etcd's features cannot be chosen")
+		return errors.New("cannot set etcd's feature gates")
 	}
 	return gate.Set(feature)
 }

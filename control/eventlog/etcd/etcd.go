@@ -56,16 +56,17 @@ import (
 // TLS names the PEM files that a control node or a client of the log needs. They are reloaded when they change.
 type TLS struct {
 	CA   string // trusted certificate authority
-	Cert string // this node's certificate, for servers and clients
+	Cert string // this node's certificate, used as both server and client certificate
 	Key  string
 }
 
 // Config configures a Log. If Endpoints is set, the log is remote. Otherwise it is embedded: standalone if Peers lists
 // no other node, or else a member of the cluster in Peers.
 type Config struct {
-	Name    string // this node's name; with Peers, its key there
+	Name    string // this node's name; in a cluster, its key in Peers
 	DataDir string // data directory of the embedded etcd; created if missing
-	// Peers are the control nodes, name → https://host:port. It must be the same on all of them.
+	// Peers maps the name of each control node to its peer URL, https://host:port. It must be identical on all control
+	// nodes.
 	Peers map[string]string
 	// Clients are the client URLs of the other nodes in Peers, https://host:port. A node with an empty DataDir uses them to join the cluster, and
 	// becomes a voting member once it has replicated the log.
@@ -74,7 +75,7 @@ type Config struct {
 	Join bool
 	// Beside lists the streams that nodes write automatically. A log that contains only these counts as empty.
 	Beside       []rotunda.RoomID
-	ListenPeer   string // cluster: IP address and port for the other control nodes
+	ListenPeer   string // IP address and port on which a cluster member listens for the other control nodes
 	ListenClient string // IP address and port for non-control nodes; if empty, a standalone log opens no port
 	// Endpoints are the client URLs of the control nodes or of an external etcd: https://host:port, or http://host:port for plaintext. Without a
 	// scheme, TLS is used if the server supports it.
@@ -87,22 +88,22 @@ type Config struct {
 	// Waits, if not nil, is called with the reason why Open is waiting for other control nodes, and with "" when the wait ends.
 	Waits func(why string) `json:"-"`
 
-	batch time.Duration                   // instead of batch, for tests
-	space int64                           // instead of spaceMax, for tests
-	free  func(dir string) (int64, error) // instead of freeSpace, for tests
+	batch time.Duration                   // overrides the batch constant in tests
+	space int64                           // overrides spaceMax in tests
+	free  func(dir string) (int64, error) // overrides freeSpace in tests
 }
 
 // Log is an eventlog.Log backed by etcd. It is safe for concurrent use.
 type Log struct {
-	reader                         // uses this Log as its source
-	at     atomic.Pointer[session] // the current session
-	unlock func()                  // unlocks the data directory; nil if remote
-	logger *slog.Logger
+	reader                          // implements the read methods on top of this Log
+	session atomic.Pointer[session] // the current session
+	unlock  func()                  // unlocks the data directory; nil if remote
+	logger  *slog.Logger
 
-	pinged  atomic.Int64           // time of the last Ping that the leader answered, in Unix nanoseconds
-	id      atomic.Pointer[string] // the log's ID
-	trouble atomic.Pointer[string] // why this node cannot store the log (full or failing disk); nil if it can
-	tending sync.WaitGroup
+	pinged     atomic.Int64           // time of the last Ping that the leader answered, in Unix nanoseconds
+	id         atomic.Pointer[string] // the log's ID
+	storageErr atomic.Pointer[string] // why this node cannot store the log (full or failing disk); nil if it can
+	monitoring sync.WaitGroup
 
 	closing sync.Once
 	closed  chan struct{} // closed by Close
@@ -113,23 +114,23 @@ var _ eventlog.Log = (*Log)(nil)
 const (
 	// retryWait is the delay before a retry after an error.
 	retryWait = 50 * time.Millisecond
-	// askMax is the timeout for one read attempt, after which another server is tried.
-	askMax = time.Second
-	// hedgeAfter is the delay before a hedged read is sent to another server. It exceeds an intercontinental round trip through a server to its
-	// leader, so few reads are duplicated.
-	hedgeAfter = askMax / 3
-	// listEvery is how often a watcher of all rooms resynchronizes with the log, even if nothing has changed.
-	listEvery = 5 * time.Minute
-	// readyMax is how long Open waits for the cluster to elect a leader. Open then continues, because other members may start later.
-	readyMax = 3 * time.Second
-	// handOverMax is the timeout for each of Close's attempts to transfer leadership.
-	handOverMax = 500 * time.Millisecond
-	// closeMax is how long Close waits for etcd.
-	closeMax = 10 * time.Second
+	// readTimeout is the timeout for one read attempt, after which another server is tried.
+	readTimeout = time.Second
+	// hedgeAfter is how long a read may take before it is also sent to another server. It is longer than an
+	// intercontinental round trip to the leader, so few reads are duplicated.
+	hedgeAfter = readTimeout / 3
+	// resyncEvery is how often a watcher of all rooms resynchronizes with the log, even if nothing has changed.
+	resyncEvery = 5 * time.Minute
+	// readyTimeout is how long Open waits for the cluster to elect a leader. Open then continues, because other members may start later.
+	readyTimeout = 3 * time.Second
+	// transferTimeout is the timeout for each of Close's attempts to transfer leadership.
+	transferTimeout = 500 * time.Millisecond
+	// closeTimeout is how long Close waits for etcd.
+	closeTimeout = 10 * time.Second
 )
 
 // Open opens the log. A standalone log is ready when Open returns. A cluster or remote log may not be reachable yet;
-// this is logged and resolves automatically.
+// the Log then connects in the background.
 func Open(ctx context.Context, cfg Config) (*Log, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	if cfg.Waits == nil {
@@ -141,13 +142,13 @@ func Open(ctx context.Context, cfg Config) (*Log, error) {
 	return openEmbedded(ctx, cfg)
 }
 
-// Close closes the log. In-flight calls return an error. Close waits up to closeMax for an embedded etcd to stop.
+// Close closes the log. In-flight calls return an error. Close waits up to closeTimeout for an embedded etcd to stop.
 func (l *Log) Close() error {
 	var err error
 	l.closing.Do(func() {
 		close(l.closed)
-		l.tending.Wait()
-		if err = l.at.Load().close(l.logger); err == nil && l.unlock != nil {
+		l.monitoring.Wait()
+		if err = l.session.Load().close(l.logger); err == nil && l.unlock != nil {
 			l.unlock()
 		}
 	})

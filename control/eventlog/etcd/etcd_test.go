@@ -106,7 +106,7 @@ func TestAlone(t *testing.T) {
 	}
 	t.Run("Contract", func(t *testing.T) { eventlogtest.Run(t, l) })
 	t.Run("Tampered", func(t *testing.T) { tampered(t, l) })
-	t.Run("Mend", func(t *testing.T) { eventlogtest.Mend(t, l, l.damage(t)) })
+	t.Run("Mend", func(t *testing.T) { eventlogtest.Repair(t, l, l.damage(t)) })
 }
 
 // damage returns a function that modifies a room's stored data, bypassing this package's checks.
@@ -406,7 +406,7 @@ func TestConfigIsChecked(t *testing.T) {
 }
 
 // An unreachable remote log returns descriptive errors within the caller's deadline and leaks no goroutines.
-func TestRemoteAway(t *testing.T) {
+func TestRemoteUnavailable(t *testing.T) {
 	l := open(t, Config{Endpoints: []string{"http://127.0.0.1:9"}})
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
@@ -453,9 +453,9 @@ func FuzzDecodeEntry(f *testing.F) {
 }
 
 // A repair fails if the head, the base or the key itself has changed since it was read.
-func TestMendComparesAndSets(t *testing.T) {
+func TestRepairComparesAndSets(t *testing.T) {
 	l := open(t, Config{Name: "one", DataDir: t.TempDir()})
-	at := eventlogtest.Chain(t, l, "room", 20)
+	at := eventlogtest.Stream(t, l, "room", 20)
 	for _, seq := range []int{5, 15} {
 		eventlogtest.MustPutSnapshot(t, l, "room", at[seq])
 	}

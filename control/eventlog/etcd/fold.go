@@ -37,9 +37,9 @@ func segmentOf(room rotunda.RoomID, r row) (eventlog.Segment, error) {
 	if err != nil {
 		return eventlog.Segment{}, broken(room, "%v", err)
 	}
-	s, err := decodeFolded(r.value)
+	s, err := decodeAnySegment(r.value)
 	if err == nil && s.From.Seq != seq {
-		err = fmt.Errorf("is one from %d", s.From.Seq)
+		err = fmt.Errorf("it starts at %d", s.From.Seq)
 	}
 	if err != nil {
 		return s, broken(room, "segment from %d: %v", seq, err)
@@ -48,10 +48,10 @@ func segmentOf(room rotunda.RoomID, r row) (eventlog.Segment, error) {
 	return s, err
 }
 
-// decodeFolded reads a segment in either format.
-func decodeFolded(b []byte) (eventlog.Segment, error) {
-	if len(b) > 0 && b[0] == concludedFormat {
-		return decodeConcluded(b)
+// decodeAnySegment reads a segment in either format.
+func decodeAnySegment(b []byte) (eventlog.Segment, error) {
+	if len(b) > 0 && b[0] == finalFormat {
+		return decodeFinalSegment(b)
 	}
 	return decodeSegment(b)
 }
@@ -95,7 +95,7 @@ func (l *Log) PutSnapshot(ctx context.Context, room rotunda.RoomID, s eventlog.S
 		return err
 	}
 	if !s.Sound(room) {
-		return broken(room, "snapshot at %v is not sound", s.At)
+		return broken(room, "snapshot at %v has an invalid checksum", s.At)
 	}
 	before, rows, err := l.snapshots(ctx, room)
 	if err != nil {
@@ -148,14 +148,14 @@ func (l *Log) Prune(ctx context.Context, room rotunda.RoomID, keep func(eventlog
 		if err != nil || base.Seq >= to.Seq {
 			return err
 		}
-		if err := l.fold(ctx, room, base, to, keep); err != nil {
+		if err := l.compactEntries(ctx, room, base, to, keep); err != nil {
 			return err
 		}
 	}
 }
 
-// fold compacts entries between base and to into one segment.
-func (l *Log) fold(ctx context.Context, room rotunda.RoomID, base, to eventlog.Position, keep func(eventlog.Entry) bool) error {
+// compactEntries compacts entries between base and to into one segment.
+func (l *Log) compactEntries(ctx context.Context, room rotunda.RoomID, base, to eventlog.Position, keep func(eventlog.Entry) bool) error {
 	entries, _, err := l.Read(ctx, room, base, int(min(to.Seq-base.Seq, eventlog.ReadMax)))
 	if errors.Is(err, eventlog.ErrPruned) {
 		return nil // another node is compacting
@@ -163,12 +163,12 @@ func (l *Log) fold(ctx context.Context, room rotunda.RoomID, base, to eventlog.P
 	if err != nil {
 		return err
 	}
-	s, after, err := eventlog.Fold(room, base, entries, keep)
+	s, after, err := eventlog.Compact(room, base, entries, keep)
 	if err != nil {
 		return err
 	}
 	if after.Seq == to.Seq && after != to {
-		return broken(room, "the snapshot at %v is not of this chain, which has %v", to, after)
+		return broken(room, "the snapshot at %v does not match the stream, which is at %v", to, after)
 	}
 	isBase := clientv3.Compare(clientv3.Value(baseKey(room)), "=", string(appendPosition(nil, base)))
 	if base == (eventlog.Position{}) {
@@ -183,7 +183,7 @@ func (l *Log) fold(ctx context.Context, room rotunda.RoomID, base, to eventlog.P
 		clientv3.OpDelete(entryKey(room, base.Seq+1), clientv3.WithRange(entryKey(room, after.Seq+1))),
 	).Commit()
 	if err != nil {
-		return fmt.Errorf("room %s: folding: %w", room, appendError(err))
+		return fmt.Errorf("room %s: compact: %w", room, appendError(err))
 	}
 	return nil
 }
@@ -200,7 +200,7 @@ func (l *Log) Retire(ctx context.Context, room rotunda.RoomID, at eventlog.Posit
 		return fmt.Errorf("room %s: %w", room, appendError(err))
 	}
 	if !resp.Succeeded {
-		return fmt.Errorf("room %s: not at %v: %w", room, at, eventlog.ErrConflict)
+		return fmt.Errorf("room %s: the stream does not end at %v: %w", room, at, eventlog.ErrConflict)
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ func ask[T any](ctx context.Context, l *Log, read func(context.Context) (T, erro
 		return answer, fmt.Errorf("%w: %w", eventlog.ErrUnavailable, err)
 	}
 	for {
-		actx, cancel := context.WithTimeout(ctx, askMax)
+		actx, cancel := context.WithTimeout(ctx, readTimeout)
 		answer, err = hedge(actx, l.servers(), read)
 		cancel()
 		if err == nil {
@@ -30,7 +30,7 @@ func ask[T any](ctx context.Context, l *Log, read func(context.Context) (T, erro
 			return answer, ErrCompacted
 		}
 		if stop := l.pause(ctx, retryWait); stop != nil {
-			if why := l.at.Load().why(); why != "" { // etcd itself reports only a timeout
+			if why := l.session.Load().failureReason(); why != "" { // etcd itself reports only a timeout
 				err = errors.New(why)
 			}
 			return answer, fmt.Errorf("%w: %v: %w", eventlog.ErrUnavailable, err, stop)
@@ -47,7 +47,7 @@ func (l *Log) servers() int {
 }
 
 // hedge sends a read to one server, and to another each time hedgeAfter passes without a response. A hung server
-// therefore costs hedgeAfter instead of askMax. The first successful response wins. hedge returns after all calls have
+// therefore costs hedgeAfter instead of readTimeout. The first successful response wins. hedge returns after all calls have
 // ended.
 func hedge[T any](ctx context.Context, servers int, read func(context.Context) (T, error)) (answer T, err error) {
 	if servers <= 1 {
@@ -135,7 +135,7 @@ func (l *Log) Listen(ctx context.Context, room rotunda.RoomID, fn func(rotunda.R
 			err = tell("", nil)
 		}
 		if err == nil {
-			err = l.watch(ctx, watching{below, resp.Header.Revision + 1, listEvery}, func(events []*clientv3.Event) error { return tellEntries(events, tell) })
+			err = l.watch(ctx, watching{below, resp.Header.Revision + 1, resyncEvery}, func(events []*clientv3.Event) error { return tellEntries(events, tell) })
 		}
 		switch mine, ok := errors.AsType[own](err); {
 		case ok:
@@ -152,8 +152,8 @@ func (l *Log) Listen(ctx context.Context, room rotunda.RoomID, fn func(rotunda.R
 // tellEntries passes the written entries to tell. Entries of the same append are passed together.
 func tellEntries(events []*clientv3.Event, tell func(rotunda.RoomID, []eventlog.Entry) error) error {
 	for len(events) > 0 {
-		room, n := chainOf(string(events[0].Kv.Key)), 1
-		for n < len(events) && chainOf(string(events[n].Kv.Key)) == room {
+		room, n := streamOf(string(events[0].Kv.Key)), 1
+		for n < len(events) && streamOf(string(events[n].Kv.Key)) == room {
 			n++
 		}
 		var entries []eventlog.Entry

@@ -13,12 +13,12 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// pingRest is how long a member with a leader reuses the result of its last linearizable read. Each such read makes the
-// leader contact all members, which would be most of an idle cluster's work.
-const pingRest = 5 * time.Second
+// pingCacheTTL is how long Ping reuses the result of its last linearizable read while the member has a leader. Each
+// such read makes the leader contact all members, which would be most of an idle cluster's work.
+const pingCacheTTL = 5 * time.Second
 
-// idKey holds the log's ID, written by the first node that finds it missing. It is outside prefix and so not in
-// backups: a restored log gets a new ID.
+// idKey is the key of the log's ID, which is written by the first node that finds it missing. The key is outside the
+// backed-up prefix, so a restored log gets a new ID.
 const idKey = "/rotunda/id"
 
 // Ping implements eventlog.Log. It checks that a linearizable read succeeds and that no member has raised an alarm.
@@ -26,18 +26,18 @@ const idKey = "/rotunda/id"
 // alarm and rejects appends until an operator intervenes. Ping writes only the log's ID, once. It avoids etcd's
 // AlarmList, which every member would write and sync on each call.
 func (l *Log) Ping(ctx context.Context) (id string, err error) {
-	if full := l.trouble.Load(); full != nil && l.server() != nil {
+	if full := l.storageErr.Load(); full != nil && l.server() != nil {
 		return "", fmt.Errorf("%w: %s", eventlog.ErrUnavailable, *full)
 	}
 	asked := time.Now()
 	own := l.server()
-	rests := own != nil && own.Server.Leader() != 0 && asked.UnixNano()-l.pinged.Load() < int64(pingRest)
+	cached := own != nil && own.Server.Leader() != 0 && asked.UnixNano()-l.pinged.Load() < int64(pingCacheTTL)
 	alarms, err := ask(ctx, l, func(ctx context.Context) ([]string, error) {
 		alarms, err := l.alarms(ctx)
-		if err != nil || len(alarms) > 0 || rests {
+		if err != nil || len(alarms) > 0 || cached {
 			return alarms, err
 		}
-		if err := l.identify(ctx); err != nil {
+		if err := l.ensureID(ctx); err != nil {
 			return nil, err
 		}
 		l.pinged.Store(asked.UnixNano())
@@ -47,16 +47,16 @@ func (l *Log) Ping(ctx context.Context) (id string, err error) {
 		return "", err
 	}
 	if len(alarms) > 0 {
-		return "", fmt.Errorf("%w: %s", eventlog.ErrUnavailable, worded(alarms))
+		return "", fmt.Errorf("%w: %s", eventlog.ErrUnavailable, describeAlarms(alarms))
 	}
 	return l.ID(), nil
 }
 
-// worded formats etcd's alarms, with advice for the operator.
-func worded(alarms []string) string {
+// describeAlarms formats etcd's alarms, with advice for the operator.
+func describeAlarms(alarms []string) string {
 	all := strings.Join(alarms, ", ")
 	if strings.Contains(all, etcdserverpb.AlarmType_NOSPACE.String()) {
-		return "its file has reached its limit (NOSPACE): `rotunda log compact` makes space"
+		return "the database has reached its quota (NOSPACE): run `rotunda log compact` to free space"
 	}
 	return "alarm raised: " + all
 }
@@ -69,8 +69,8 @@ func (l *Log) ID() string {
 	return ""
 }
 
-// identify reads the log's ID, creating one if there is none.
-func (l *Log) identify(ctx context.Context) error {
+// ensureID reads the log's ID, creating one if there is none.
+func (l *Log) ensureID(ctx context.Context) error {
 	for {
 		resp, err := l.client().Get(ctx, idKey)
 		if err != nil {
@@ -90,13 +90,13 @@ func (l *Log) identify(ctx context.Context) error {
 
 // Trouble returns the reason why this node cannot store or write the log, or "" if there is none.
 func (l *Log) Trouble() string {
-	if full := l.trouble.Load(); full != nil {
+	if full := l.storageErr.Load(); full != nil {
 		return *full
 	}
 	return ""
 }
 
-// alarms returns the alarms known to one member, which is the embedded one if there is one.
+// alarms returns the etcd alarms known to the embedded member or, for a remote log, to the member it is connected to.
 func (l *Log) alarms(ctx context.Context) (raised []string, err error) {
 	if s := l.server(); s != nil {
 		for _, a := range s.Server.Alarms() {

@@ -30,12 +30,12 @@ func TestHedge(t *testing.T) {
 		"two hang":            {[]func(context.Context) (int, error){hangs, hangs, answers}, 2 * hedgeAfter, 3, false},
 		"the first fails":     {[]func(context.Context) (int, error){fails, answers, answers}, 0, 1, true}, // the caller retries
 		"one hangs, one no":   {[]func(context.Context) (int, error){hangs, fails, answers}, 2 * hedgeAfter, 3, false},
-		"alone, there is one": {[]func(context.Context) (int, error){hangs}, askMax, 1, true},
-		"all hang":            {[]func(context.Context) (int, error){hangs, hangs, hangs}, askMax, 3, true},
+		"alone, there is one": {[]func(context.Context) (int, error){hangs}, readTimeout, 1, true},
+		"all hang":            {[]func(context.Context) (int, error){hangs, hangs, hangs}, readTimeout, 3, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				ctx, cancel := context.WithTimeout(t.Context(), askMax)
+				ctx, cancel := context.WithTimeout(t.Context(), readTimeout)
 				defer cancel()
 				var asked atomic.Int32
 				began := time.Now()

@@ -25,36 +25,36 @@ import (
 )
 
 // Control nodes join the cluster automatically. A node with an empty data directory joins the other control nodes' log,
-// or creates one with them if there is none. Otherwise it continues with its own data, unless the others have a
+// or creates a log with them if none exists. A node that already has data keeps using it, unless the other nodes have a
 // different log.
 
 const (
-	// joinAgain is the retry interval for joining; the cluster admits one node at a time. beginAgain is the retry interval for a node that is
+	// joinRetry is the retry interval for joining; the cluster admits one node at a time. createRetry is the retry interval for a node that is
 	// waiting to create a log.
-	joinAgain, beginAgain = time.Second, 100 * time.Millisecond
-	// joinQuiet is the delay before the first warning about waiting, and the interval between warnings.
-	joinQuiet = 5 * time.Second
-	// joinAsk is the timeout for one request to the other nodes.
-	joinAsk = 2 * time.Second
-	// aloneWithin replaces othersWithin for a node whose log was standalone. If it mistook slow nodes for absent ones, it would continue with a
-	// second, separate log.
-	aloneWithin = 5 * time.Second
+	joinRetry, createRetry = time.Second, 100 * time.Millisecond
+	// joinWarnEvery is the delay before the first warning about waiting, and the interval between warnings.
+	joinWarnEvery = 5 * time.Second
+	// joinTimeout is the timeout for one request to the other nodes.
+	joinTimeout = 2 * time.Second
+	// standaloneProbeTimeout replaces peerProbeTimeout for a node whose log was standalone. It is longer because a node
+	// that mistook slow peers for absent ones would keep running a second, separate log.
+	standaloneProbeTimeout = 5 * time.Second
 )
 
 // ErrOtherLog means that this node's log contains rooms and the other control nodes have a different log.
 var ErrOtherLog = errors.New("the other control nodes have another control log")
 
-// place configures ec with this node's role in the cluster of c.Peers. It waits until the others admit the node or ctx
+// bootstrap configures ec with this node's role in the cluster of c.Peers. It waits until the others admit the node or ctx
 // ends.
-func (c Config) place(ctx context.Context, ec *embed.Config) error {
+func (c Config) bootstrap(ctx context.Context, ec *embed.Config) error {
 	defer c.Waits("")
-	within := othersWithin
-	if own, _ := c.ownMembers(ec.Dir); len(own) == 1 { // placeNow reports the error
-		within = aloneWithin
+	within := peerProbeTimeout
+	if own, _ := c.ownMembers(ec.Dir); len(own) == 1 { // tryBootstrap reports the error
+		within = standaloneProbeTimeout
 	}
 	for last := time.Now(); ; {
 		served := c.othersServe(within)
-		wait, err := c.placeNow(ctx, ec, served, within)
+		wait, err := c.tryBootstrap(ctx, ec, served, within)
 		if err == nil && wait == "" && served {
 			return choose(ec, checkFirst)
 		}
@@ -62,13 +62,13 @@ func (c Config) place(ctx context.Context, ec *embed.Config) error {
 			return err
 		}
 		c.Waits(wait)
-		if time.Since(last) > joinQuiet {
-			c.Logger.Warn("this node waits to keep the control log", "because", wait)
+		if time.Since(last) > joinWarnEvery {
+			c.Logger.Warn("waiting to join or create the control log", "because", wait)
 			last = time.Now()
 		}
-		again := beginAgain
+		again := createRetry
 		if served {
-			again = joinAgain
+			again = joinRetry
 		}
 		select {
 		case <-ctx.Done():
@@ -78,8 +78,8 @@ func (c Config) place(ctx context.Context, ec *embed.Config) error {
 	}
 }
 
-// placeNow makes one attempt for place. A non-empty wait is the reason why it must be retried.
-func (c Config) placeNow(ctx context.Context, ec *embed.Config, served bool, within time.Duration) (wait string, err error) {
+// tryBootstrap makes one attempt for bootstrap. If the attempt must be retried, wait is the reason.
+func (c Config) tryBootstrap(ctx context.Context, ec *embed.Config, served bool, within time.Duration) (wait string, err error) {
 	own, err := c.ownMembers(ec.Dir)
 	if err != nil {
 		return "", err
@@ -88,7 +88,7 @@ func (c Config) placeNow(ctx context.Context, ec *embed.Config, served bool, wit
 		return "", err
 	} else if empty && len(own) > 0 {
 		own = nil
-		if err := c.putAway(ec.Dir); err != nil {
+		if err := c.archive(ec.Dir); err != nil {
 			return "", err
 		}
 	}
@@ -100,16 +100,16 @@ func (c Config) placeNow(ctx context.Context, ec *embed.Config, served bool, wit
 	}
 	switch {
 	case len(others) == 0 && len(own) == 0 && c.Join:
-		return "none of the other control nodes answers", nil
+		return "no other control node is responding", nil
 	case len(others) == 0 && len(own) == 0 && c.MayBegin != nil:
 		return c.MayBegin(), nil
 	case len(others) == 0:
 		return "", nil
 	case len(own) > 0:
-		if c.continues(own, others) {
+		if c.sameLog(own, others) {
 			return "", nil
 		}
-		if err := c.setAside(ec.Dir, own, others); err != nil {
+		if err := c.archiveIfStale(ec.Dir, own, others); err != nil {
 			return "", err
 		}
 	}
@@ -127,12 +127,13 @@ func (c Config) Empty() (bool, error) {
 	if len(own) > 1 || own[0].Name != c.Name {
 		return false, nil
 	}
-	some, err := written(filepath.Join(dir, "member", "snap", "db"), c.Beside)
+	some, err := hasStreams(filepath.Join(dir, "member", "snap", "db"), c.Beside)
 	return !some, err
 }
 
-// mayBeAlone rejects a log that has other members, because without them it would wait for a quorum forever.
-func (c Config) mayBeAlone(dir string) error {
+// checkStandalone returns an error if the log in dir has other members. Started without them, this node would wait for
+// a quorum forever.
+func (c Config) checkStandalone(dir string) error {
 	own, err := c.ownMembers(dir)
 	if err != nil || len(own) <= 1 {
 		return err
@@ -144,23 +145,23 @@ func (c Config) mayBeAlone(dir string) error {
 		}
 	}
 	slices.Sort(others)
-	return fmt.Errorf("%s keep the log in %s with this node, and log.control does not name them: name them there; or first, while they run, `rotunda log remove` each; "+
-		"or, where the log is not wanted any more, empty the folder", strings.Join(others, " and "), c.DataDir)
+	return fmt.Errorf("%s share the log in %s with this node but are not listed in log.control: list them there, or run `rotunda log remove` for each while they are running, "+
+		"or empty the directory to discard the log", strings.Join(others, " and "), c.DataDir)
 }
 
 // join asks the other members to admit this node, whose data directory is empty.
 func (c Config) join(ctx context.Context, ec *embed.Config, others []*membership.Member) (wait string, err error) {
 	for _, m := range others {
 		if len(m.PeerURLs) == 0 || !strings.HasPrefix(m.PeerURLs[0], "https://") {
-			return fmt.Sprintf("%s is not open to other control nodes yet", m.Name), nil
+			return fmt.Sprintf("%s is not listening for other control nodes yet", m.Name), nil
 		}
 	}
 	peer := c.Peers[c.Name]
 	i := slices.IndexFunc(others, func(m *membership.Member) bool { return m.Name == c.Name || slices.Contains(m.PeerURLs, peer) })
-	if i >= 0 && others[i].Name != "" && len(others[i].ClientURLs) == 0 && c.lists(others) {
+	if i >= 0 && others[i].Name != "" && len(others[i].ClientURLs) == 0 && c.matchesPeers(others) {
 		return "", nil // this node is a founding member that has not started yet
 	}
-	if i >= 0 && others[i].Name != "" && begun(ec.Dir) {
+	if i >= 0 && others[i].Name != "" && hasStarted(ec.Dir) {
 		return "", nil
 	}
 	if i < 0 || others[i].Name != "" {
@@ -170,31 +171,31 @@ func (c Config) join(ctx context.Context, ec *embed.Config, others []*membership
 		}
 		defer log.Close()
 		if i >= 0 { // a former member that lost its data; remove the old membership
-			c.Logger.Warn("the log folder of this control node is empty: it takes the log over from the others", "folder", c.DataDir)
+			c.Logger.Warn("this control node's log directory is empty; replicating the log from the other control nodes", "folder", c.DataDir)
 			if err := log.RemoveMember(ctx, others[i].PeerURLs[0]); err != nil && !errors.Is(err, ErrUnknownMember) {
-				return fmt.Sprintf("it has lost what it had, and the others do not let go of that: %v", err), nil
+				return fmt.Sprintf("this node lost its data and cannot remove its old membership: %v", err), nil
 			}
 		}
-		ctx, cancel := context.WithTimeout(ctx, joinAsk)
+		ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 		defer cancel()
 		resp, err := log.client().MemberAddAsLearner(ctx, []string{peer})
 		if err != nil {
-			return fmt.Sprintf("the others do not take it in yet: %v", err), nil
+			return fmt.Sprintf("the cluster has not accepted this node yet: %v", err), nil
 		}
-		c.joining(ec, resp.Members)
+		c.configureJoin(ec, resp.Members)
 		return "", nil
 	}
 	var all []*etcdserverpb.Member
 	for _, m := range others {
 		all = append(all, &etcdserverpb.Member{ID: uint64(m.ID), Name: m.Name, PeerURLs: m.PeerURLs})
 	}
-	c.joining(ec, all)
+	c.configureJoin(ec, all)
 	return "", nil
 }
 
-// begun reports whether a member has ever started in dir. Its store lists no members until the first batch is
+// hasStarted reports whether a member has ever started in dir. Its store lists no members until the first batch is
 // committed; a member killed before then recovers from its write-ahead log.
-func begun(dir string) bool {
+func hasStarted(dir string) bool {
 	for _, file := range []string{"snap/db", "wal/*.wal"} {
 		if found, err := filepath.Glob(filepath.Join(dir, "member", file)); err != nil || len(found) == 0 {
 			return false
@@ -203,8 +204,8 @@ func begun(dir string) bool {
 	return true
 }
 
-// lists reports whether members are exactly the nodes in c.Peers.
-func (c Config) lists(members []*membership.Member) bool {
+// matchesPeers reports whether members are exactly the nodes in c.Peers.
+func (c Config) matchesPeers(members []*membership.Member) bool {
 	var urls []string
 	for _, m := range members {
 		urls = append(urls, m.PeerURLs...)
@@ -212,8 +213,8 @@ func (c Config) lists(members []*membership.Member) bool {
 	return slices.Equal(slices.Sorted(slices.Values(urls)), slices.Sorted(maps.Values(c.Peers)))
 }
 
-// joining configures ec to join an existing cluster of the given members, which include this node.
-func (c Config) joining(ec *embed.Config, members []*etcdserverpb.Member) {
+// configureJoin configures ec to join an existing cluster of the given members, which include this node.
+func (c Config) configureJoin(ec *embed.Config, members []*etcdserverpb.Member) {
 	var initial []string
 	for _, m := range members {
 		name := m.Name
@@ -230,37 +231,37 @@ func (c Config) joining(ec *embed.Config, members []*etcdserverpb.Member) {
 	ec.InitialCluster, ec.ClusterState = strings.Join(initial, ","), embed.ClusterStateFlagExisting
 }
 
-// continues reports whether this node's data belongs to the same log as the others'.
-func (c Config) continues(own, others []*membership.Member) bool {
+// sameLog reports whether this node's data belongs to the same log as the others'.
+func (c Config) sameLog(own, others []*membership.Member) bool {
 	return slices.ContainsFunc(own, func(m *membership.Member) bool {
-		return m.Name == c.Name && slices.ContainsFunc(others, func(o *membership.Member) bool { return same(m, o) })
+		return m.Name == c.Name && slices.ContainsFunc(others, func(o *membership.Member) bool { return sameMember(m, o) })
 	})
 }
 
-// same reports whether a and b are the same member. It also compares names, because all nodes that started standalone
+// sameMember reports whether a and b are the same member. It also compares names, because all nodes that started standalone
 // have the same ID.
-func same(a, b *membership.Member) bool {
+func sameMember(a, b *membership.Member) bool {
 	return a.ID == b.ID && (a.Name == b.Name || a.Name == "" || b.Name == "")
 }
 
-// setAside moves away a copy of a log that the others have continued without this node. For any other log it returns
-// ErrOtherLog and keeps the data.
-func (c Config) setAside(dir string, own, others []*membership.Member) error {
+// archiveIfStale archives this node's data if it is a stale copy of the log that the other members have continued. If
+// the data belongs to a different log, archiveIfStale leaves it in place and returns ErrOtherLog.
+func (c Config) archiveIfStale(dir string, own, others []*membership.Member) error {
 	left := slices.ContainsFunc(own, func(m *membership.Member) bool {
-		return m.Name != c.Name && slices.ContainsFunc(others, func(o *membership.Member) bool { return same(m, o) })
+		return m.Name != c.Name && slices.ContainsFunc(others, func(o *membership.Member) bool { return sameMember(m, o) })
 	})
 	if !left {
 		names := slices.DeleteFunc(slices.Sorted(maps.Keys(c.Peers)), func(name string) bool { return name == c.Name })
-		return fmt.Errorf("%w, and this node has rooms in its own: to keep these, stop %s, empty %s there, start this node and then those; to go on without them, empty %s here",
+		return fmt.Errorf("%w, and this node's log contains rooms: to keep the rooms, stop %s, empty %s there, and start this node first; to discard them, empty %s here",
 			ErrOtherLog, strings.Join(names, " and "), filepath.Base(c.DataDir), c.DataDir)
 	}
-	return c.putAway(dir)
+	return c.archive(dir)
 }
 
-// putAway renames dir to dir.old, replacing any earlier copy.
-func (c Config) putAway(dir string) error {
+// archive renames dir to dir.old, replacing any earlier copy.
+func (c Config) archive(dir string) error {
 	old := dir + ".old"
-	c.Logger.Warn("this control node's copy of the log has nothing that the others lack: set aside", "folder", old)
+	c.Logger.Warn("moving this node's copy of the log aside; it has no data that the other control nodes lack", "folder", old)
 	if err := os.RemoveAll(old); err != nil {
 		return err
 	}
@@ -270,10 +271,10 @@ func (c Config) putAway(dir string) error {
 // errFound stops a walk early.
 var errFound = errors.New("found")
 
-// written reports whether a store contains any stream that is not listed in beside.
-func written(file string, beside []rotunda.RoomID) (bool, error) {
+// hasStreams reports whether a store file contains any stream that is not listed in ignored.
+func hasStreams(file string, ignored []rotunda.RoomID) (bool, error) {
 	err := walkFile(file, "key", func(_, value []byte) error {
-		if key, _, ok := keyValue(value); ok && strings.HasPrefix(string(key), headPrefix) && !slices.Contains(beside, chainOf(string(key))) {
+		if key, _, ok := keyValue(value); ok && strings.HasPrefix(string(key), headPrefix) && !slices.Contains(ignored, streamOf(string(key))) {
 			return errFound
 		}
 		return nil
@@ -331,12 +332,12 @@ func (c Config) otherMembers(within time.Duration) ([]*membership.Member, error)
 		}
 	}
 	transport := &http.Transport{
-		TLSClientConfig: config, DialContext: (&net.Dialer{Timeout: within}).DialContext, TLSHandshakeTimeout: within, ResponseHeaderTimeout: joinAsk,
+		TLSClientConfig: config, DialContext: (&net.Dialer{Timeout: within}).DialContext, TLSHandshakeTimeout: within, ResponseHeaderTimeout: joinTimeout,
 		DisableKeepAlives: true,
 	}
 	cluster, err := etcdserver.GetClusterFromRemotePeers(nil, urls, transport)
 	if err != nil {
-		return nil, fmt.Errorf("the other control nodes do not say who keeps the log: %w", err)
+		return nil, fmt.Errorf("cannot fetch the member list from the other control nodes: %w", err)
 	}
 	return cluster.Members(), nil
 }

@@ -19,7 +19,7 @@ import (
 
 // Two nodes with standalone logs form a cluster. Rooms are never dropped silently: a node whose log has rooms refuses
 // to start and explains what to do. A log without rooms is set aside.
-func TestTwoLogsBecomeOne(t *testing.T) {
+func TestStandaloneLogsFormCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts several members")
 	}
@@ -35,14 +35,14 @@ func TestTwoLogsBecomeOne(t *testing.T) {
 	}
 	first := open(t, one)
 	at := appendUntilKept(t, first, "r", eventlog.Position{}, "a")
-	far := two // its peer responds slowly
-	far.Peers = map[string]string{one.Name: "https://" + slowWayTo(t, one.ListenPeer), two.Name: two.Peers[two.Name]}
+	far := two // a configuration in which the peer responds slowly
+	far.Peers = map[string]string{one.Name: "https://" + slowProxy(t, one.ListenPeer), two.Name: two.Peers[two.Name]}
 	l, err := Open(t.Context(), far)
 	if err == nil {
 		l.Close()
 	}
 	if !errors.Is(err, ErrOtherLog) || !strings.Contains(err.Error(), "stop node-0") || !strings.Contains(err.Error(), "empty "+two.DataDir) {
-		t.Errorf("a log with other rooms: %v", err)
+		t.Errorf("Open with a different log: got %v, want ErrOtherLog with instructions", err)
 	}
 	if err := os.RemoveAll(two.DataDir); err != nil { // as the error advises
 		t.Fatal(err)
@@ -51,14 +51,14 @@ func TestTwoLogsBecomeOne(t *testing.T) {
 	if err := alone.Close(); err != nil {
 		t.Fatal(err)
 	}
-	two.Join = true // normally learned through gossip
+	two.Join = true // a real node learns through gossip that the log exists
 	second := open(t, two)
 	at = appendUntilKept(t, second, "r", at, "b")
 	eventlogtest.WantRead(t, first, "r", at)
 
 	// The node is removed and later returns with its old data directory.
-	waitUntilAllCount(t, first, 2)
-	eventually(t, "the second goes", func() error { return first.RemoveMember(t.Context(), two.Name) })
+	waitForVoters(t, first, 2)
+	eventually(t, "the second node is removed", func() error { return first.RemoveMember(t.Context(), two.Name) })
 	if err := second.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -67,8 +67,8 @@ func TestTwoLogsBecomeOne(t *testing.T) {
 	appendUntilKept(t, again, "r", at, "d")
 }
 
-// slowWayTo returns the address of a proxy to address that delays each connection by more than othersWithin.
-func slowWayTo(t *testing.T, address string) string {
+// slowProxy returns the address of a proxy to address that delays each connection by more than peerProbeTimeout.
+func slowProxy(t *testing.T, address string) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -77,7 +77,7 @@ func slowWayTo(t *testing.T, address string) string {
 	t.Cleanup(func() { l.Close() })
 	go func() {
 		for from, err := l.Accept(); err == nil; from, err = l.Accept() {
-			time.AfterFunc(2*othersWithin, func() {
+			time.AfterFunc(2*peerProbeTimeout, func() {
 				defer from.Close()
 				if to, err := net.Dial("tcp", address); err == nil {
 					go func() { _, _ = io.Copy(to, from); to.Close() }() // either end may close first
@@ -89,9 +89,9 @@ func slowWayTo(t *testing.T, address string) string {
 	return l.Addr().String()
 }
 
-// A node refuses to start if its peer list shrank before the other members were removed, because it would wait for them
-// forever.
-func TestTheListShrinksFirst(t *testing.T) {
+// A node refuses to start if other members were dropped from its peer list but not removed from the cluster, because it
+// would wait for them forever.
+func TestPeerListShrinksBeforeRemoval(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts several members")
 	}
@@ -106,8 +106,8 @@ func TestTheListShrinksFirst(t *testing.T) {
 	if err == nil {
 		l.Close()
 	}
-	if err == nil || !strings.Contains(err.Error(), "node-1 and node-2 keep the log") {
-		t.Errorf("open: %v", err)
+	if err == nil || !strings.Contains(err.Error(), "node-1 and node-2 share the log") {
+		t.Errorf("Open: got %v, want an error that names the other members", err)
 	}
 }
 
@@ -122,7 +122,7 @@ func TestARemovedMemberStartsFirst(t *testing.T) {
 			logs := c.open(t)
 			at := appendUntilKept(t, logs[2], "r", eventlog.Position{}, "a")
 			err := logs[2].Close()
-			eventually(t, "the member goes", func() error { return logs[0].RemoveMember(t.Context(), "node-2") })
+			eventually(t, "the member is removed", func() error { return logs[0].RemoveMember(t.Context(), "node-2") })
 			if err := errors.Join(err, logs[0].Close(), logs[1].Close()); err != nil {
 				t.Fatal(err)
 			}
@@ -130,9 +130,9 @@ func TestARemovedMemberStartsFirst(t *testing.T) {
 			var removed *Log
 			var opening sync.WaitGroup
 			opening.Go(func() { removed, err = Open(t.Context(), c.configs[2]) })
-			eventually(t, "its etcd runs", func() error {
-				if !c.configs[0].othersServe(othersWithin) {
-					return errors.New("it does not answer")
+			eventually(t, "the removed member's etcd is running", func() error {
+				if !c.configs[0].othersServe(peerProbeTimeout) {
+					return errors.New("no response")
 				}
 				return nil
 			})
@@ -145,14 +145,15 @@ func TestARemovedMemberStartsFirst(t *testing.T) {
 				t.Fatalf("open: %v", err)
 			}
 			defer removed.Close()
-			waitUntilAllCount(t, first, 3)
+			waitForVoters(t, first, 3)
 			appendUntilKept(t, removed, "r", at, "b")
 		})
 	}
 }
 
-// A node joins while the others have no leader, so Open returns before the node has any of the log. It counts as a member once it has caught up.
-func TestASlowJoinerCounts(t *testing.T) {
+// A node joins while the others have no leader, so Open returns before the node has replicated anything. The node
+// becomes a voting member once it has caught up.
+func TestSlowJoinerIsPromoted(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	joiner := c.configs[2]
@@ -162,7 +163,7 @@ func TestASlowJoinerCounts(t *testing.T) {
 	delete(two, joiner.Name)
 	c.configs[0].Peers, c.configs[1].Peers = two, two
 	logs := c.open(t)
-	eventually(t, "the cluster takes a member", func() error { return logs[0].AddMember(t.Context(), joiner.Peers[joiner.Name]) })
+	eventually(t, "the cluster accepts a new member", func() error { return logs[0].AddMember(t.Context(), joiner.Peers[joiner.Name]) })
 	if err := logs[1].Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -175,13 +176,13 @@ func TestASlowJoinerCounts(t *testing.T) {
 
 	open(t, joiner)
 	open(t, c.configs[1])
-	waitUntilAllCount(t, logs[0], 3)
+	waitForVoters(t, logs[0], 3)
 }
 
-// waitUntilAllCount waits until the cluster has n members and no learner.
-func waitUntilAllCount(t *testing.T, l *Log, n int) {
+// waitForVoters waits until the cluster has n members and no learner.
+func waitForVoters(t *testing.T, l *Log, n int) {
 	t.Helper()
-	eventually(t, "all members count", func() error {
+	eventually(t, "all members are voters", func() error {
 		members, err := l.Members(t.Context())
 		if err != nil || len(members) != n || slices.ContainsFunc(members, func(m Member) bool { return m.Learner }) {
 			return fmt.Errorf("members %+v, %v", members, err)

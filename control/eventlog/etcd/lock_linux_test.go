@@ -9,7 +9,7 @@ import (
 )
 
 // A data directory can be reopened immediately, even while a child process still holds the parent's descriptors.
-func TestUnlockedBesideAChild(t *testing.T) {
+func TestUnlockWithInheritedDescriptor(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "lock")
 	unlock, err := lock(path)
 	if err != nil {

@@ -25,25 +25,25 @@ func TestManyFollowersLeaveAtOnce(t *testing.T) {
 	}
 	for round := range 10 {
 		ctx, leave := context.WithCancel(t.Context())
-		var following, told sync.WaitGroup
-		told.Add(rooms)
+		var following, delivered sync.WaitGroup
+		delivered.Add(rooms)
 		for i, after := range at {
 			following.Go(func() {
-				err := eventlog.Follow(ctx, l, name(i), after, func(eventlog.Entry) error { told.Done(); return nil })
+				err := eventlog.Follow(ctx, l, name(i), after, func(eventlog.Entry) error { delivered.Done(); return nil })
 				if !errors.Is(err, context.Canceled) {
 					t.Errorf("room %d: %v", i, err)
 				}
 			})
 		}
 		all := make(chan struct{})
-		go func() { told.Wait(); close(all) }()
+		go func() { delivered.Wait(); close(all) }()
 		for i := range at {
 			at[i] = eventlogtest.MustAppend(t, l, name(i), at[i], fmt.Sprint("in round ", round))
 		}
 		select {
 		case <-all:
 		case <-time.After(20 * time.Second):
-			t.Fatalf("round %d: not everybody is told", round)
+			t.Fatalf("round %d: not every follower received its entry", round)
 		}
 		leave()
 		following.Wait()

@@ -211,7 +211,7 @@ func TestOneCopyDamagedChild(t *testing.T) {
 	defer cancel()
 	l, err := Open(ctx, cfg)
 	if err != nil {
-		if !strings.Contains(err.Error(), "takes the log over") {
+		if !strings.Contains(err.Error(), "will replicate the log") {
 			fmt.Printf("fate: silent: nothing says what to do: %v\n", err)
 			return
 		}

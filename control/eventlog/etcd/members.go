@@ -27,8 +27,8 @@ type Member struct {
 // ErrUnknownMember means that the cluster has no control node with that name.
 var ErrUnknownMember = errors.New("no such control node")
 
-// promoteMax is the timeout for a learner's promotion request. The cluster rejects it until the learner has caught up.
-const promoteMax = 2 * time.Second
+// promoteTimeout is the timeout for a learner's promotion request. The cluster rejects it until the learner has caught up.
+const promoteTimeout = 2 * time.Second
 
 // Members returns the control nodes, sorted by peer address. A member that has lost quorum returns its local view.
 func (l *Log) Members(ctx context.Context) ([]Member, error) {
@@ -49,8 +49,8 @@ func (l *Log) Members(ctx context.Context) ([]Member, error) {
 }
 
 // ErrAlone means that the log is standalone and does not listen for other control nodes.
-var ErrAlone = errors.New("one node keeps the log, and is open to no other control node: list both in log.control, with peer and client, " +
-	"restart that node with it, then start the new one with an empty data folder, which joins by itself")
+var ErrAlone = errors.New("the log is standalone and does not accept a second control node: list both in log.control with peer and client addresses, " +
+	"restart the existing node, then start the new node with an empty data directory; it joins automatically")
 
 // AddMember adds a control node at peer, https://host:port, before it starts. A node that starts with an empty data
 // directory adds itself. The new member does not count toward the quorum until it has caught up. Add one member at a
@@ -66,17 +66,17 @@ func (l *Log) AddMember(ctx context.Context, peer string) error {
 	if len(members) == 1 && !strings.HasPrefix(members[0].Peer, "https://") {
 		return ErrAlone
 	}
-	err = patiently(ctx, func() error { _, err := l.client().MemberAddAsLearner(ctx, []string{peer}); return err })
+	err = retryMemberChange(ctx, func() error { _, err := l.client().MemberAddAsLearner(ctx, []string{peer}); return err })
 	if err != nil {
 		return fmt.Errorf("control node at %s: %w", peer, err)
 	}
 	return nil
 }
 
-// patiently retries a membership change until etcd allows it. Members must have been connected for five seconds, so a
+// retryMemberChange retries a membership change until etcd allows it. Members must have been connected for five seconds, so a
 // change right after another is rejected at first.
-func patiently(ctx context.Context, change func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, leaderMax)
+func retryMemberChange(ctx context.Context, change func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	for {
 		err := change()
@@ -96,8 +96,8 @@ func patiently(ctx context.Context, change func() error) error {
 // data directory is unusable afterwards. The last member cannot be removed.
 func (l *Log) RemoveMember(ctx context.Context, nameOrPeer string) error {
 	resp, err := l.client().MemberList(ctx)
-	if why := l.at.Load().why(); err != nil && l.server() != nil && why != "" {
-		return fmt.Errorf("%w: %s, and a log without a majority changes nothing any more; it begins anew from a backup (docs/runbooks/RotundaLogUnavailable.md)",
+	if why := l.session.Load().failureReason(); err != nil && l.server() != nil && why != "" {
+		return fmt.Errorf("%w: %s, and members cannot be removed without a quorum; restore the log from a backup (docs/runbooks/RotundaLogUnavailable.md)",
 			eventlog.ErrUnavailable, why)
 	}
 	if err != nil {
@@ -108,14 +108,14 @@ func (l *Log) RemoveMember(ctx context.Context, nameOrPeer string) error {
 			continue
 		}
 		if len(resp.Members) == 1 {
-			return fmt.Errorf("control node %s is the last one", nameOrPeer)
+			return fmt.Errorf("control node %s is the last member and cannot be removed", nameOrPeer)
 		}
-		err := patiently(ctx, func() error { _, err := l.client().MemberRemove(ctx, m.ID); return err })
-		if err != nil && !l.gone(ctx, m.ID) {
+		err := retryMemberChange(ctx, func() error { _, err := l.client().MemberRemove(ctx, m.ID); return err })
+		if err != nil && !l.isRemoved(ctx, m.ID) {
 			return fmt.Errorf("control node %s: %w", nameOrPeer, err)
 		}
-		if err := soon(ctx, func(ctx context.Context) error { return l.disarm(ctx, m.ID) }); err != nil {
-			return fmt.Errorf("control node %s is out of the cluster, and appends may be refused until the alarm about it is taken back: %w", nameOrPeer, err)
+		if err := retryUntilLeader(ctx, func(ctx context.Context) error { return l.disarm(ctx, m.ID) }); err != nil {
+			return fmt.Errorf("control node %s was removed, but appends may fail until its alarm is cleared: %w", nameOrPeer, err)
 		}
 		return nil
 	}
@@ -123,18 +123,18 @@ func (l *Log) RemoveMember(ctx context.Context, nameOrPeer string) error {
 }
 
 const (
-	// leaderMax is how long to wait for a new leader, in case the removed member was the leader.
-	leaderMax = 20 * time.Second
-	// leaderTry is the timeout for one attempt to reach the leader. leaderPause is the delay between attempts.
-	leaderTry, leaderPause = 2 * time.Second, 100 * time.Millisecond
+	// leaderTimeout is how long to wait for a new leader, in case the removed member was the leader.
+	leaderTimeout = 20 * time.Second
+	// leaderAttemptTimeout is the timeout for one attempt to reach the leader. leaderPause is the delay between attempts.
+	leaderAttemptTimeout, leaderPause = 2 * time.Second, 100 * time.Millisecond
 )
 
-// soon retries f until it succeeds or leaderMax has passed, and returns its last error.
-func soon(ctx context.Context, f func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, leaderMax)
+// retryUntilLeader retries f until it succeeds or leaderTimeout has passed, and returns its last error.
+func retryUntilLeader(ctx context.Context, f func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	for {
-		tctx, cancel := context.WithTimeout(ctx, leaderTry)
+		tctx, cancel := context.WithTimeout(ctx, leaderAttemptTimeout)
 		err := f(tctx)
 		cancel()
 		if err == nil {
@@ -148,10 +148,10 @@ func soon(ctx context.Context, f func(context.Context) error) error {
 	}
 }
 
-// gone reports whether a member has been removed. The response to a removal may be lost, and a retry would fail because
+// isRemoved reports whether a member has been removed. The response to a removal may be lost, and a retry would fail because
 // the member no longer exists.
-func (l *Log) gone(ctx context.Context, member uint64) (gone bool) {
-	err := soon(ctx, func(ctx context.Context) error {
+func (l *Log) isRemoved(ctx context.Context, member uint64) (gone bool) {
+	err := retryUntilLeader(ctx, func(ctx context.Context) error {
 		resp, err := l.client().MemberList(ctx)
 		if err == nil {
 			gone = !slices.ContainsFunc(resp.Members, func(m *etcdserverpb.Member) bool { return m.ID == member })
@@ -178,30 +178,30 @@ func (l *Log) disarm(ctx context.Context, member uint64) error {
 	return nil
 }
 
-// settle performs the next step toward full membership: it updates this node's peer URL if that has changed, and
-// promotes the node once it has caught up. It reports whether no steps remain.
-func (l *Log) settle(s *session, peer string) (done bool) {
+// advanceMembership performs the next step toward becoming a voting member: it updates this node's peer URL if that has
+// changed, and promotes the node once it has caught up. It reports whether no steps remain.
+func (l *Log) advanceMembership(s *session, peer string) (done bool) {
 	etcd := s.server.Server
-	ctx, cancel := context.WithTimeout(context.Background(), promoteMax)
+	ctx, cancel := context.WithTimeout(context.Background(), promoteTimeout)
 	defer cancel()
-	served := s.served() // read first, so that the member list is at least as recent
+	served := s.wasReady() // read first, so that the member list is at least as recent
 	own := etcd.Cluster().Member(etcd.MemberID())
 	var err error
 	switch {
-	case own == nil: // not applied yet
+	case own == nil: // this node has not yet applied the entry that adds it
 	case !slices.Equal(own.PeerURLs, []string{peer}):
 		own.PeerURLs = []string{peer}
 		_, err = etcd.UpdateMember(ctx, *own)
 	case own.IsLearner:
 		if _, err = etcd.PromoteMember(ctx, uint64(etcd.MemberID())); err == nil {
-			l.logger.Info("control log: this node has caught up and counts as a member")
+			l.logger.Info("control log: this node has caught up and is now a voting member")
 		}
 	default:
 		// A joining etcd lists itself as a full member until it has applied the entry that added it as a learner.
 		return served
 	}
 	if err != nil {
-		l.logger.Debug("control log: not settled in yet", "error", err)
+		l.logger.Debug("control log: membership update failed; will retry", "error", err)
 	}
 	return false
 }

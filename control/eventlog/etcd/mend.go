@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	// mendMax limits the uncompacted entries, and the segments, that Mend compares with a copy. No room reaches it while compaction works.
-	mendMax = 20_000
-	// mendOps and mendBytes limit one transaction. etcd accepts 128 operations and 1.5 MiB.
-	mendOps   = 50
-	mendBytes = 1 << 20
+	// repairMax limits the uncompacted entries, and the segments, that Mend compares with a copy. No room reaches it while compaction works.
+	repairMax = 20_000
+	// repairOps and repairBytes limit one transaction. etcd accepts 128 operations and 1.5 MiB.
+	repairOps   = 50
+	repairBytes = 1 << 20
 )
 
 // Mend implements eventlog.Log.
@@ -60,13 +60,13 @@ func (l *Log) Mend(ctx context.Context, room rotunda.RoomID, from eventlog.Copy,
 // stored returns all of a room's data except its snapshots, and the modification revision of each key.
 func (l *Log) stored(ctx context.Context, room rotunda.RoomID) (s eventlog.Stored, changed map[string]int64, err error) {
 	rows, _, err := l.look(ctx, span{from: headKey(room)}, span{from: baseKey(room)},
-		span{from: entryPrefix(room), below: end(entryPrefix(room)), limit: mendMax},
-		span{from: segmentPrefix(room), below: end(segmentPrefix(room)), limit: mendMax})
+		span{from: entryPrefix(room), below: end(entryPrefix(room)), limit: repairMax},
+		span{from: segmentPrefix(room), below: end(segmentPrefix(room)), limit: repairMax})
 	if err != nil {
 		return s, nil, fmt.Errorf("room %s: %w", room, err)
 	}
-	if len(rows[2]) == mendMax || len(rows[3]) == mendMax {
-		return s, nil, broken(room, "%d entries that are not folded, %d segments: too many to look at", len(rows[2]), len(rows[3]))
+	if len(rows[2]) == repairMax || len(rows[3]) == repairMax {
+		return s, nil, broken(room, "too large to repair: %d uncompacted entries and %d segments", len(rows[2]), len(rows[3]))
 	}
 	changed = map[string]int64{}
 	for _, some := range rows {
@@ -77,10 +77,10 @@ func (l *Log) stored(ctx context.Context, room rotunda.RoomID) (s eventlog.Store
 	s.Head, s.Base = mark(rows[0]), mark(rows[1])
 	s.Entries = slots(room, rows[2])
 	for _, r := range rows[3] {
-		f := eventlog.FoldedSlot{Key: r.key}
+		f := eventlog.SegmentSlot{Key: r.key}
 		seq, err := seqOf(segmentPrefix(room), r.key)
 		f.Seq, f.Unreadable = seq, err != nil
-		if f.Segment, err = decodeFolded(r.value); err != nil {
+		if f.Segment, err = decodeAnySegment(r.value); err != nil {
 			f.Unreadable = true
 		}
 		s.Segments = append(s.Segments, f)
@@ -113,9 +113,9 @@ func (l *Log) change(ctx context.Context, room rotunda.RoomID, all []change, bef
 	for len(all) > 0 {
 		keys := []string{headKey(room), baseKey(room)}
 		var ops []clientv3.Op
-		for size := 0; len(ops) < min(len(all), mendOps); {
+		for size := 0; len(ops) < min(len(all), repairOps); {
 			c := all[len(ops)]
-			if size += c.size; size > mendBytes && len(ops) > 0 {
+			if size += c.size; size > repairBytes && len(ops) > 0 {
 				break
 			}
 			keys, ops = append(keys, c.key), append(ops, c.op)
@@ -126,10 +126,10 @@ func (l *Log) change(ctx context.Context, room rotunda.RoomID, all []change, bef
 		}
 		resp, err := l.client().Txn(clientv3.WithRequireLeader(ctx)).If(same...).Then(ops...).Commit()
 		if err != nil {
-			return fmt.Errorf("room %s: mending: %w", room, appendError(err))
+			return fmt.Errorf("room %s: repair: %w", room, appendError(err))
 		}
 		if !resp.Succeeded {
-			return fmt.Errorf("room %s: changed while it was mended: %w", room, eventlog.ErrConflict)
+			return fmt.Errorf("room %s: the stream changed during the repair: %w", room, eventlog.ErrConflict)
 		}
 		all = all[len(ops):]
 	}

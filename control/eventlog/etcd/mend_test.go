@@ -12,7 +12,7 @@ import (
 )
 
 // A node that follows a room repairs it in the underlying etcd, as for `rotunda verify --mend`.
-func TestNodeMends(t *testing.T) {
+func TestNodeRepairs(t *testing.T) {
 	l := open(t, Config{Name: "one", DataDir: t.TempDir()})
 	c := control.New(control.Config{Log: l, Node: "one"})
 	ctx, cancel := context.WithCancel(t.Context())

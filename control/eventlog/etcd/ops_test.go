@@ -52,7 +52,7 @@ func TestBackupRestoreVerify(t *testing.T) {
 	dir := t.TempDir()
 	l := open(t, Config{Name: "one", DataDir: dir})
 	want := map[string]eventlog.Position{}
-	long := eventlogtest.Folded(t, l, "long", 700, 350, 600)
+	long := eventlogtest.Compacted(t, l, "long", 700, 350, 600)
 	want["long"] = long[700]
 	for i := range headsMax + 10 { // more than one page of keys
 		room := fmt.Sprintf("room-%03d", i)
@@ -208,7 +208,7 @@ func TestNoSpace(t *testing.T) {
 	if !errors.Is(err, eventlog.ErrUnavailable) {
 		t.Errorf("append to a full store: %v, want ErrUnavailable", err)
 	}
-	if _, err := l.Ping(t.Context()); !errors.Is(err, eventlog.ErrUnavailable) || !strings.Contains(err.Error(), "limit (NOSPACE): `rotunda log compact`") {
+	if _, err := l.Ping(t.Context()); !errors.Is(err, eventlog.ErrUnavailable) || !strings.Contains(err.Error(), "quota (NOSPACE): run `rotunda log compact`") {
 		t.Errorf("ping: %v, want NOSPACE and what makes space", err)
 	}
 	if _, _, err := l.Read(t.Context(), "r", eventlog.Position{}, 1); err != nil {
@@ -294,7 +294,7 @@ func TestDiskFailsChild(t *testing.T) {
 		t.Errorf("nothing is said of it:\n%s", s)
 	}
 	eventually(t, "the disk is named", func() error {
-		if s := l.Trouble(); !strings.Contains(s, "see to its disk") {
+		if s := l.Trouble(); !strings.Contains(s, "check its disk") {
 			return fmt.Errorf("trouble: %q", s)
 		}
 		return nil
@@ -317,7 +317,7 @@ func TestDiskFailsChild(t *testing.T) {
 	breakWAL(t, c.configs[2].DataDir)
 	at = appendUntilKept(t, logs[0], "r", at, "b")
 	at = appendUntilKept(t, logs[2], "r", at, "c")
-	if logs[2].server() != nil || !strings.Contains(logs[2].Trouble(), "node-2 cannot keep the control log") {
+	if logs[2].server() != nil || !strings.Contains(logs[2].Trouble(), "node-2 cannot store the control log") {
 		t.Errorf("it still keeps the log, and says %q", logs[2].Trouble())
 	}
 	eventlogtest.WantRead(t, logs[0], "r", at)

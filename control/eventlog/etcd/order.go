@@ -25,11 +25,11 @@ func (l *Log) Order(ctx context.Context, after uint64, fn func(upTo uint64, head
 			}
 		}
 		after = upTo
-		err = l.watch(ctx, watching{headPrefix, int64(after) + 1, listEvery}, func(events []*clientv3.Event) error {
+		err = l.watch(ctx, watching{headPrefix, int64(after) + 1, resyncEvery}, func(events []*clientv3.Event) error {
 			for _, ev := range events { // each event is a separate append
 				var heads []eventlog.Head
 				if ev.Type == clientv3.EventTypePut {
-					heads = l.headOf(heads, ev.Kv.Key, ev.Kv.Value)
+					heads = l.appendHead(heads, ev.Kv.Key, ev.Kv.Value)
 				}
 				if err := fn(uint64(ev.Kv.ModRevision), heads); err != nil {
 					return own{err}
@@ -68,16 +68,16 @@ func (l *Log) since(ctx context.Context, after uint64) (upTo uint64, heads []eve
 		return 0, nil, fmt.Errorf("the log is at revision %d, before %d: %w", upTo, after, eventlog.ErrBroken)
 	}
 	for _, kv := range resp.Kvs {
-		heads = l.headOf(heads, kv.Key, kv.Value)
+		heads = l.appendHead(heads, kv.Key, kv.Value)
 	}
 	return upTo, heads, nil
 }
 
-// headOf decodes a head from its key and value and appends it to heads.
-func (l *Log) headOf(heads []eventlog.Head, key, value []byte) []eventlog.Head {
+// appendHead decodes a head from its key and value and appends it to heads.
+func (l *Log) appendHead(heads []eventlog.Head, key, value []byte) []eventlog.Head {
 	at, _, err := cutPosition(value)
 	if err != nil { // Verify also detects this, with more detail
-		l.logger.Warn("control log holds a head that cannot be read", "key", fmt.Sprintf("%.100q", key), "error", err)
+		l.logger.Warn("cannot parse a stream head in the control log", "key", fmt.Sprintf("%.100q", key), "error", err)
 		return heads
 	}
 	return append(heads, eventlog.Head{Room: rotunda.RoomID(strings.TrimPrefix(string(key), headPrefix)), Position: at})

@@ -68,7 +68,7 @@ func (r reader) read(ctx context.Context, room rotunda.RoomID, after eventlog.Po
 	case p.end.Seq < after.Seq:
 		return page{}, broken(room, "the log ends at %v, before %v", p.end, after)
 	case after.Seq < p.base.Seq:
-		return page{}, r.folded(ctx, room, after, p.base)
+		return page{}, r.checkCompacted(ctx, room, after, p.base)
 	}
 	p.entries, err = eventlog.Page(room, after, limit, p.base, p.end, slots(room, rows[2]))
 	return p, err
@@ -91,28 +91,28 @@ func ends(room rotunda.RoomID, head, base []row) (end, from eventlog.Position, e
 		*[]*eventlog.Position{&end, &from}[i] = p
 	}
 	if from.Seq > end.Seq || from.Seq == end.Seq && from != end {
-		return end, from, broken(room, "the log ends at %v and is folded up to %v", end, from)
+		return end, from, broken(room, "the log ends at %v but is compacted up to %v", end, from)
 	}
 	return end, from, nil
 }
 
-// folded returns the error for a read from a position before base. It consults the segments: the error is ErrPruned if
+// checkCompacted returns the error for a read from a position before base. It consults the segments: the error is ErrPruned if
 // the stream contained that position, and ErrBroken if not.
-func (r reader) folded(ctx context.Context, room rotunda.RoomID, after, base eventlog.Position) error {
+func (r reader) checkCompacted(ctx context.Context, room rotunda.RoomID, after, base eventlog.Position) error {
 	if after != (eventlog.Position{}) {
 		rows, _, err := r.source.look(ctx, span{from: segmentPrefix(room), below: segmentKey(room, after.Seq+1), limit: 1, last: true})
 		if err != nil {
 			return fmt.Errorf("room %s: %w", room, err)
 		}
 		if len(rows[0]) == 0 {
-			return broken(room, "what was folded before %d is gone", base.Seq)
+			return broken(room, "the segments before entry %d are missing", base.Seq)
 		}
 		s, err := segmentOf(room, rows[0][0])
 		if err != nil {
 			return err
 		}
 		if has, _ := s.Has(room, after); !has {
-			return broken(room, "entry %d is not the one that was there", after.Seq)
+			return broken(room, "entry %d does not match its hash", after.Seq)
 		}
 	}
 	return fmt.Errorf("room %s: entries %d to %d: %w", room, after.Seq+1, base.Seq, eventlog.ErrPruned)

@@ -21,10 +21,11 @@ import (
 )
 
 const (
-	// dialMax is the timeout for establishing a connection.
-	dialMax = 2 * time.Second
-	// aliveEvery is the keepalive interval of a silent connection. aliveMax is the keepalive timeout.
-	aliveEvery, aliveMax = 5 * time.Second, 2 * time.Second
+	// dialTimeout is the timeout for establishing a connection.
+	dialTimeout = 2 * time.Second
+	// keepaliveInterval is the time between keepalive pings on an idle connection. keepaliveTimeout is how long to wait
+	// for the reply.
+	keepaliveInterval, keepaliveTimeout = 5 * time.Second, 2 * time.Second
 )
 
 // redial retries an unavailable server once a second. gRPC's default backoff grows to two minutes, which would delay
@@ -44,8 +45,8 @@ func openRemote(cfg Config) (*Log, error) {
 
 // connect returns a client for the etcd at endpoints. The servers need not be reachable yet.
 func (c Config) connect(endpoints []string) (*clientv3.Client, *dialer, error) {
-	d := &dialer{warn: c.Logger.Warn, speaks: map[string]string{}, failed: map[string]error{}}
-	var plain []string // for etcd's client; the dialer handles TLS
+	d := &dialer{warn: c.Logger.Warn, schemes: map[string]string{}, failed: map[string]error{}}
+	var plain []string // http:// endpoints for the etcd client, because the dialer handles TLS
 	for _, e := range endpoints {
 		scheme, address, found := strings.Cut(e, "://")
 		if !found {
@@ -55,9 +56,9 @@ func (c Config) connect(endpoints []string) (*clientv3.Client, *dialer, error) {
 			return nil, nil, fmt.Errorf("endpoint %q: want host:port, https://host:port or http://host:port", e)
 		}
 		if scheme == "https" && c.TLS.CA == "" {
-			return nil, nil, fmt.Errorf("endpoint %q: https needs an authority to believe", e)
+			return nil, nil, fmt.Errorf("endpoint %q: https requires a certificate authority", e)
 		}
-		d.speaks[address] = scheme
+		d.schemes[address] = scheme
 		plain = append(plain, "http://"+address)
 	}
 	if c.TLS.CA != "" {
@@ -68,7 +69,7 @@ func (c Config) connect(endpoints []string) (*clientv3.Client, *dialer, error) {
 		d.tls.NextProtos = []string{"h2"}
 	}
 	client, err := clientv3.New(clientv3.Config{
-		Endpoints: plain, DialTimeout: dialMax, DialKeepAliveTime: aliveEvery, DialKeepAliveTimeout: aliveMax,
+		Endpoints: plain, DialTimeout: dialTimeout, DialKeepAliveTime: keepaliveInterval, DialKeepAliveTimeout: keepaliveTimeout,
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(d.dial), grpc.WithConnectParams(redial)},
 		Logger:      zapTo(c.Logger).WithOptions(zap.IncreaseLevel(zap.ErrorLevel)), // the client logs a warning for every retry
 	})
@@ -78,26 +79,26 @@ func (c Config) connect(endpoints []string) (*clientv3.Client, *dialer, error) {
 // dialer opens a client's connections. It uses TLS unless the endpoint is http://, or has no scheme and its server does
 // not support TLS. It records connection errors, which gRPC reports only to callers that wait long enough.
 type dialer struct {
-	tls    *tls.Config       // nil disables TLS
-	speaks map[string]string // scheme by host:port; empty means autodetect
-	warn   func(string, ...any)
+	tls     *tls.Config       // nil disables TLS
+	schemes map[string]string // scheme by host:port; empty means autodetect
+	warn    func(string, ...any)
 
-	mu     sync.Mutex // guards the rest
+	mu     sync.Mutex // guards the fields below
 	failed map[string]error
 	warned bool
 }
 
 func (d *dialer) dial(ctx context.Context, address string) (net.Conn, error) {
 	conn, err := d.open(ctx, address)
-	d.note(address, err)
+	d.record(address, err)
 	if err != nil {
 		return nil, err
 	}
-	return &firstRead{Conn: conn, failed: func(err error) { d.note(address, err) }}, nil
+	return &firstReadConn{Conn: conn, failed: func(err error) { d.record(address, err) }}, nil
 }
 
-// note records the result of the latest attempt to connect to an address.
-func (d *dialer) note(address string, err error) {
+// record records the result of the latest attempt to connect to an address.
+func (d *dialer) record(address string, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.failed, address)
@@ -106,11 +107,11 @@ func (d *dialer) note(address string, err error) {
 	}
 }
 
-// why returns the connection errors if all servers are unreachable, and "" otherwise.
-func (d *dialer) why() string {
+// failureReason returns the connection errors if all servers are unreachable, and "" otherwise.
+func (d *dialer) failureReason() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if len(d.failed) < len(d.speaks) {
+	if len(d.failed) < len(d.schemes) {
 		return ""
 	}
 	var all []string
@@ -123,13 +124,13 @@ func (d *dialer) why() string {
 
 func (d *dialer) open(ctx context.Context, address string) (net.Conn, error) {
 	plain := func() (net.Conn, error) {
-		conn, err := (&net.Dialer{Timeout: dialMax}).DialContext(ctx, "tcp", address)
+		conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", address)
 		if op := (*net.OpError)(nil); errors.As(err, &op) {
 			err = op.Err // avoid repeating the address
 		}
 		return conn, err
 	}
-	scheme := d.speaks[address]
+	scheme := d.schemes[address]
 	if d.tls == nil || scheme == "http" {
 		return plain()
 	}
@@ -140,49 +141,49 @@ func (d *dialer) open(ctx context.Context, address string) (net.Conn, error) {
 	config := d.tls.Clone()
 	config.ServerName, _, _ = net.SplitHostPort(address)
 	secure := tls.Client(conn, config)
-	hctx, cancel := context.WithTimeout(ctx, dialMax)
+	hctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	if err = secure.HandshakeContext(hctx); err == nil {
 		return secure, nil
 	}
 	_ = conn.Close()
-	if !speaksNoTLS(err) {
+	if !lacksTLS(err) {
 		return nil, err
 	}
 	if scheme == "https" {
-		return nil, fmt.Errorf("the TLS handshake breaks off: %w (an etcd without TLS is http://%s)", err, address)
+		return nil, fmt.Errorf("TLS handshake failed: %w (the endpoint for an etcd without TLS is http://%s)", err, address)
 	}
 	d.mu.Lock()
 	warn := !d.warned
 	d.warned = true
 	d.mu.Unlock()
 	if warn {
-		d.warn("the control log's etcd speaks no TLS: whoever is on the way there can read and change decisions", "endpoint", address)
+		d.warn("the control log's etcd does not use TLS; anyone on the network path can read and modify the log", "endpoint", address)
 	}
 	return plain()
 }
 
-// speaksNoTLS reports whether a handshake error suggests that the server does not support TLS.
-func speaksNoTLS(err error) bool {
+// lacksTLS reports whether a handshake error suggests that the server does not support TLS.
+func lacksTLS(err error) bool {
 	return errors.As(err, new(tls.RecordHeaderError)) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 }
 
-// firstRead is a connection that calls failed if its first read fails. That means the server rejected the client,
+// firstReadConn is a connection that calls failed if its first read fails. That means the server rejected the client,
 // either because of its certificate, which TLS 1.3 reports after the handshake, or because the server expects TLS and
 // the client does not use it.
-type firstRead struct {
+type firstReadConn struct {
 	net.Conn
 	failed func(error)
 	once   sync.Once
 }
 
-func (c *firstRead) Read(b []byte) (int, error) {
+func (c *firstReadConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	c.once.Do(func() {
 		switch {
 		case n > 0 || errors.Is(err, net.ErrClosed):
-		case speaksNoTLS(err):
-			c.failed(errors.New("it hangs up at once; where it speaks TLS, write https:// in front of it"))
+		case lacksTLS(err):
+			c.failed(errors.New("the server closed the connection immediately; if it uses TLS, write https:// before the address"))
 		default:
 			c.failed(err)
 		}

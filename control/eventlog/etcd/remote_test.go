@@ -9,7 +9,7 @@ import (
 
 // A client redials at a constant rate, so it reconnects quickly after a long outage. gRPC's default backoff would
 // spread eight attempts over 34 s or more.
-func TestAClientKeepsDialling(t *testing.T) {
+func TestClientRedialsAtConstantRate(t *testing.T) {
 	t.Parallel()
 	server, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {

@@ -15,49 +15,50 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// session is the etcd behind a Log: either the embedded server or a client of remote ones. A Log may switch between the
-// two; see tend.
+// session is a Log's connection to etcd: either the embedded server or a client of remote servers. A Log may switch
+// between the two; see Log.monitor.
 type session struct {
 	client *clientv3.Client
-	server *embed.Etcd            // nil: remote
+	server *embed.Etcd            // nil if remote
 	calls  *calls                 // in-flight calls from other nodes; nil if remote
-	dialer *dialer                // nil: embedded
-	last   atomic.Pointer[string] // the embedded etcd's fatal error; nil if there was none
+	dialer *dialer                // nil if embedded
+	fatal  atomic.Pointer[string] // the embedded etcd's fatal error; nil if there was none
 }
 
 func newLog(s *session, logger *slog.Logger) *Log {
 	l := &Log{logger: logger, closed: make(chan struct{})}
 	l.reader = reader{l}
-	l.at.Store(s)
+	l.session.Store(s)
 	return l
 }
 
-func (l *Log) client() *clientv3.Client { return l.at.Load().client }
-func (l *Log) server() *embed.Etcd      { return l.at.Load().server }
+func (l *Log) client() *clientv3.Client { return l.session.Load().client }
+func (l *Log) server() *embed.Etcd      { return l.session.Load().server }
 
-// why returns the reason why the session gets no responses, or "" if it is unknown.
-func (s *session) why() string {
+// failureReason explains why etcd does not respond. It returns "" if the reason is unknown.
+func (s *session) failureReason() string {
 	switch {
 	case s.dialer != nil:
-		return s.dialer.why()
+		return s.dialer.failureReason()
 	case s.server.Server.Leader() == 0:
-		return fmt.Sprintf("most of the %d control nodes are away", len(s.server.Server.Cluster().Members()))
+		return fmt.Sprintf("a majority of the %d control nodes is unreachable", len(s.server.Server.Cluster().Members()))
 	}
 	return ""
 }
 
-// expelled reports whether the embedded etcd has stopped because the others refuse it as removed. It may never have applied that removal.
-func (s *session) expelled() bool {
+// wasRemoved reports whether the embedded etcd has stopped because the other members reject it as a removed member. It
+// may never have applied the entry that removed it.
+func (s *session) wasRemoved() bool {
 	select {
 	case <-s.server.Server.StoppingNotify():
-		return s.last.Load() == nil
+		return s.fatal.Load() == nil
 	default:
 		return false
 	}
 }
 
-// served reports whether the embedded etcd has been ready since its start.
-func (s *session) served() bool {
+// wasReady reports whether the embedded etcd has become ready to serve requests at any time since it started.
+func (s *session) wasReady() bool {
 	select {
 	case <-s.server.Server.ReadyNotify():
 		return true
@@ -66,7 +67,7 @@ func (s *session) served() bool {
 	}
 }
 
-// close ends the session. It waits up to closeMax for an embedded etcd to stop.
+// close ends the session. It waits up to closeTimeout for an embedded etcd to stop.
 func (s *session) close(logger *slog.Logger) error {
 	err := s.client.Close()
 	if errors.Is(err, context.Canceled) {
@@ -77,7 +78,7 @@ func (s *session) close(logger *slog.Logger) error {
 	}
 	done := make(chan struct{})
 	go func() {
-		s.handOver(logger)
+		s.transferLeadership(logger)
 		s.calls.end()
 		s.server.Server.HardStop() // skip etcd's leadership transfer, which takes seconds when all members stop at once
 		s.server.Close()
@@ -86,14 +87,14 @@ func (s *session) close(logger *slog.Logger) error {
 	select {
 	case <-done:
 		return err
-	case <-time.After(closeMax):
-		return fmt.Errorf("embedded etcd has not stopped after %v", closeMax)
+	case <-time.After(closeTimeout):
+		return fmt.Errorf("embedded etcd has not stopped after %v", closeTimeout)
 	}
 }
 
-// handOver transfers leadership to another member if this one is the leader, so that a graceful shutdown causes no
+// transferLeadership transfers leadership to another member if this one is the leader, so that a graceful shutdown causes no
 // outage.
-func (s *session) handOver(logger *slog.Logger) {
+func (s *session) transferLeadership(logger *slog.Logger) {
 	own := s.server.Server
 	for _, m := range own.Cluster().Members() {
 		if own.Leader() != own.MemberID() {
@@ -102,30 +103,30 @@ func (s *session) handOver(logger *slog.Logger) {
 		if m.ID == own.MemberID() || m.IsLearner {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), handOverMax)
+		ctx, cancel := context.WithTimeout(context.Background(), transferTimeout)
 		err := own.MoveLeader(ctx, uint64(own.MemberID()), uint64(m.ID))
 		cancel()
 		if err != nil {
-			logger.Warn("control log: leadership not handed over", "to", m.Name, "error", err)
+			logger.Warn("control log: failed to transfer leadership", "to", m.Name, "error", err)
 		}
 	}
 }
 
-// reachable returns an error unless a request can be sent to a server that would forward it to a leader. The caller
-// then skips the request and knows that it was not applied.
+// reachable returns an error if no server that can forward a request to the leader is reachable. The caller then does
+// not send its request, and so knows that it was not applied.
 func (l *Log) reachable(ctx context.Context) error {
 	select {
 	case <-l.closed:
 		return fmt.Errorf("%w: %w", eventlog.ErrUnavailable, errClosed)
 	default:
 	}
-	s := l.at.Load()
+	s := l.session.Load()
 	if s.server != nil {
-		if full := l.trouble.Load(); full != nil {
+		if full := l.storageErr.Load(); full != nil {
 			return fmt.Errorf("%w: %s", eventlog.ErrUnavailable, *full)
 		}
 		if s.server.Server.Leader() == 0 {
-			return fmt.Errorf("%w: %s", eventlog.ErrUnavailable, s.why())
+			return fmt.Errorf("%w: %s", eventlog.ErrUnavailable, s.failureReason())
 		}
 		return nil
 	}
@@ -137,7 +138,7 @@ func (l *Log) reachable(ctx context.Context) error {
 		}
 		conn.Connect()
 		if state == connectivity.Shutdown || !conn.WaitForStateChange(ctx, state) {
-			return fmt.Errorf("%w: no connection: %s", eventlog.ErrUnavailable, s.dialer.why())
+			return fmt.Errorf("%w: no connection: %s", eventlog.ErrUnavailable, s.dialer.failureReason())
 		}
 	}
 }

@@ -13,11 +13,11 @@ import (
 )
 
 // ErrNoKeeper means that this node does not store the log.
-var ErrNoKeeper = errors.New("this node does not keep the control log: ask those that `rotunda log members` lists; an etcd of your own has its own tools")
+var ErrNoKeeper = errors.New("this node does not store the control log: use a node that `rotunda log members` lists, or etcd's own tools for an external etcd")
 
 // Space returns the size of this node's store file and its quota, in bytes. At the quota the log rejects appends. ok is
 // false if this node does not store the log.
-func (l *Log) Space() (size, most int64, ok bool) {
+func (l *Log) Space() (size, quota int64, ok bool) {
 	s := l.server()
 	if s == nil {
 		return 0, 0, false
@@ -42,17 +42,17 @@ func (l *Log) Compact(ctx context.Context) (before, after int64, err error) {
 		return 0, 0, fmt.Errorf("%w: compact: %w", eventlog.ErrUnavailable, err)
 	}
 	if err := l.server().Server.Backend().Defrag(); err != nil { // the client's Defragment works only over a socket
-		return 0, 0, fmt.Errorf("%w: give space back: %w", eventlog.ErrUnavailable, err)
+		return 0, 0, fmt.Errorf("%w: defragment: %w", eventlog.ErrUnavailable, err)
 	}
-	after, most, _ := l.Space()
-	if after < most {
-		err = l.spaceAgain(ctx)
+	after, quota, _ := l.Space()
+	if after < quota {
+		err = l.clearSpaceAlarm(ctx)
 	}
 	return before, after, err
 }
 
-// spaceAgain clears this member's NOSPACE alarm.
-func (l *Log) spaceAgain(ctx context.Context) error {
+// clearSpaceAlarm clears this member's NOSPACE alarm.
+func (l *Log) clearSpaceAlarm(ctx context.Context) error {
 	raised, err := l.client().AlarmList(ctx)
 	if err != nil {
 		return fmt.Errorf("alarms: %w", err)

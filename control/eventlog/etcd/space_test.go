@@ -16,7 +16,7 @@ func TestCompact(t *testing.T) {
 	write := func(room int, n int) (at eventlog.Position, err error) {
 		for range n {
 			b := eventlog.Batch{After: at, Records: []eventlog.Record{{ID: "x", Data: make([]byte, eventlog.DataMax)}}}
-			if at, err = l.Append(t.Context(), roomOf(room), b); err != nil {
+			if at, err = l.Append(t.Context(), numberedRoom(room), b); err != nil {
 				return at, err
 			}
 		}
@@ -26,14 +26,14 @@ func TestCompact(t *testing.T) {
 	stop := time.Now().Add(20 * time.Second) // etcd checks the size on disk
 	for room := 0; full == nil; room++ {
 		if time.Now().After(stop) {
-			t.Fatal("the log never is at its limit")
+			t.Fatal("the log never reached its quota")
 		}
 		var end eventlog.Position
 		if end, full = write(room, 5); full != nil {
 			break
 		}
-		if full = l.PutSnapshot(t.Context(), roomOf(room), eventlog.NewSnapshot(roomOf(room), end, nil)); full == nil {
-			full = l.Conclude(t.Context(), roomOf(room), end, func(eventlog.Entry) bool { return false })
+		if full = l.PutSnapshot(t.Context(), numberedRoom(room), eventlog.NewSnapshot(numberedRoom(room), end, nil)); full == nil {
+			full = l.Conclude(t.Context(), numberedRoom(room), end, func(eventlog.Entry) bool { return false })
 		}
 	}
 	if !errors.Is(full, eventlog.ErrUnavailable) {
@@ -41,14 +41,14 @@ func TestCompact(t *testing.T) {
 	}
 	before, after, err := l.Compact(t.Context())
 	if err != nil || after > before/2 {
-		t.Errorf("%d bytes before, %d after, %v", before, after, err)
+		t.Errorf("Compact: %d bytes before, %d after, %v; want at most half the size", before, after, err)
 	}
 	if _, err := write(-1, 5); err != nil {
-		t.Errorf("after that: %v", err)
+		t.Errorf("append after Compact: %v", err)
 	}
 	if err := eventlog.VerifyAll(t.Context(), l, func(eventlog.Report) error { return nil }); err != nil {
 		t.Error(err)
 	}
 }
 
-func roomOf(n int) rotunda.RoomID { return rotunda.RoomID(fmt.Sprint("compacted-", n)) }
+func numberedRoom(n int) rotunda.RoomID { return rotunda.RoomID(fmt.Sprint("compacted-", n)) }

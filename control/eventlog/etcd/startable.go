@@ -31,7 +31,7 @@ var refusals = []error{
 func (c Config) advise(err error) error {
 	damaged := strings.Contains(err.Error(), errDiffers) || slices.ContainsFunc(refusals, func(d error) bool { return errors.Is(err, d) })
 	if len(c.Peers) > 1 && damaged {
-		return fmt.Errorf("%w: this node's copy of the log in %s is damaged; the other control nodes go on: empty the folder, and this one takes the log over from them (docs/runbooks/RotundaLogDamaged.md)",
+		return fmt.Errorf("%w: this node's copy of the log in %s is damaged; the other control nodes are unaffected: empty the directory, and this node will replicate the log from them (docs/runbooks/RotundaLogDamaged.md)",
 			err, c.DataDir)
 	}
 	return err

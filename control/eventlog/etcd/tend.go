@@ -17,77 +17,78 @@ import (
 // rejecting appends, and a cluster member shuts down cleanly and acts as a client of the others until there is space
 // again.
 const (
-	// tendEvery is how often the embedded etcd and its disk are checked.
-	tendEvery = 500 * time.Millisecond
+	// monitorEvery is how often the embedded etcd and its disk are checked.
+	monitorEvery = 500 * time.Millisecond
 	// diskLow is the free space, in bytes, below which the disk counts as full. diskGood is the free space needed to recover.
 	diskLow, diskGood = 16 << 20, 24 << 20
-	// diskAhead is preallocated past the end of the store. etcd grows the file in steps of this size.
-	diskAhead = 16 << 20
-	// diskSpare is released when the disk is full. Restrictive decisions take effect without the log and are stored in small files until it
-	// returns.
-	diskSpare = 4 << 20
-	// segment is the size of a write-ahead log file. Two exist at any time, and starting etcd creates one.
-	segment = 16 << 20
+	// diskPrealloc is how many bytes are preallocated past the end of the store file. etcd grows the file in steps of
+	// this size.
+	diskPrealloc = 16 << 20
+	// diskReserve is the size of a placeholder file that is deleted when the disk is full. The freed space holds the
+	// offline decisions, such as bans, that are made until the log is available again.
+	diskReserve = 4 << 20
+	// walSegmentSize is the size of a write-ahead log file. Two exist at any time, and starting etcd creates one.
+	walSegmentSize = 16 << 20
 )
 
-func init() { wal.SegmentSizeBytes = segment }
+func init() { wal.SegmentSizeBytes = walSegmentSize }
 
-// tend monitors the embedded etcd's health, membership and disk until the log is closed.
-func (l *Log) tend(cfg Config) {
+// monitor monitors the embedded etcd's health, membership and disk until the log is closed.
+func (l *Log) monitor(cfg Config) {
 	if cfg.free == nil {
 		cfg.free = freeSpace
 	}
-	several, settled, member := len(cfg.Peers) > 1, len(cfg.Peers) <= 1, false
+	clustered, settled, member := len(cfg.Peers) > 1, len(cfg.Peers) <= 1, false
 	var store fs.FileInfo // the store file when space was last preallocated
-	for wait := time.Duration(0); l.pause(context.Background(), wait) == nil; wait = tendEvery {
-		if last := l.at.Load().last.Load(); last != nil {
-			l.giveUp(cfg, *last)
+	for wait := time.Duration(0); l.pause(context.Background(), wait) == nil; wait = monitorEvery {
+		if fatalErr := l.session.Load().fatal.Load(); fatalErr != nil {
+			l.handleFatal(cfg, *fatalErr)
 			return
 		}
-		if s := l.at.Load(); s.server != nil && several {
-			if s.expelled() && !s.served() {
-				l.logger.Warn("this node was taken out of the control log before it started: it joins anew")
-				l.leave(cfg)
-				if settled, member = false, false; !l.comeBack(cfg) {
+		if s := l.session.Load(); s.server != nil && clustered {
+			if s.wasRemoved() && !s.wasReady() {
+				l.logger.Warn("this node was removed from the control log cluster before it started; rejoining")
+				l.becomeClient(cfg)
+				if settled, member = false, false; !l.restartEmbedded(cfg) {
 					return
 				}
 				continue
 			}
 			was := member
-			if member = s.server.Server.Cluster().Member(s.server.Server.MemberID()) != nil; was && !member || s.expelled() {
-				l.logger.Warn("this node keeps the control log no more: from now on it asks the others; take it out of log.control")
-				l.leave(cfg)
+			if member = s.server.Server.Cluster().Member(s.server.Server.MemberID()) != nil; was && !member || s.wasRemoved() {
+				l.logger.Warn("this node was removed from the control log cluster and is now a client; remove it from log.control")
+				l.becomeClient(cfg)
 				return
 			}
-			settled = settled || l.settle(s, cfg.Peers[cfg.Name])
+			settled = settled || l.advanceMembership(s, cfg.Peers[cfg.Name])
 		}
 		free, err := cfg.free(cfg.DataDir)
 		if err != nil {
-			l.logger.Debug("control log: it is not known how full the disk is", "error", err)
+			l.logger.Debug("control log: cannot determine free disk space", "error", err)
 			continue
 		}
-		if l.trouble.Load() == nil {
-			store = l.lookAtDisk(cfg, free, store)
-		} else if l.makeRoom(cfg, free) {
-			settled = !several
+		if l.storageErr.Load() == nil {
+			store = l.checkDisk(cfg, free, store)
+		} else if l.resumeIfSpace(cfg, free) {
+			settled = !clustered
 		}
 	}
 }
 
-// giveUp handles an etcd that has stopped permanently, usually after a disk failure. In a cluster, this node becomes a
+// handleFatal handles an etcd that has stopped permanently, usually after a disk failure. In a cluster, this node becomes a
 // client of the other members.
-func (l *Log) giveUp(cfg Config, last string) {
-	trouble := fmt.Sprintf("%s cannot keep the control log (%s): see to its disk, and start the node again", cfg.Name, last)
+func (l *Log) handleFatal(cfg Config, fatalErr string) {
+	trouble := fmt.Sprintf("%s cannot store the control log (%s): check its disk and restart the node", cfg.Name, fatalErr)
 	l.logger.Error("control log: " + trouble)
-	l.trouble.Store(&trouble)
+	l.storageErr.Store(&trouble)
 	if len(cfg.Peers) > 1 {
-		l.leave(cfg)
+		l.becomeClient(cfg)
 	}
 }
 
-// lookAtDisk handles a disk that has become full. Otherwise it preallocates space if the store file has changed since
-// before. It returns the file's current info, or nil if the disk is full.
-func (l *Log) lookAtDisk(cfg Config, free int64, before fs.FileInfo) fs.FileInfo {
+// checkDisk stops writes to the log if the disk is full. Otherwise it preallocates space if the store file differs from
+// before, its previous file info. It returns the file's current info, or nil if the disk is full.
+func (l *Log) checkDisk(cfg Config, free int64, before fs.FileInfo) fs.FileInfo {
 	spare := filepath.Join(cfg.DataDir, "spare")
 	if free >= diskLow {
 		file := filepath.Join(cfg.DataDir, "etcd", "member", "snap", "db")
@@ -95,30 +96,30 @@ func (l *Log) lookAtDisk(cfg Config, free int64, before fs.FileInfo) fs.FileInfo
 		if err != nil || before != nil && os.SameFile(before, now) && before.Size() == now.Size() {
 			return before
 		}
-		if err := errors.Join(reserve(file, now.Size()+diskAhead), hold(spare, diskSpare)); err != nil {
-			l.logger.Debug("control log: no space reserved", "error", err)
+		if err := errors.Join(reserve(file, now.Size()+diskPrealloc), createPlaceholder(spare, diskReserve)); err != nil {
+			l.logger.Debug("control log: failed to preallocate disk space", "error", err)
 		}
 		return now
 	}
 	full := fmt.Sprintf("the disk of %s is full: %s has %d MiB left", cfg.Name, cfg.DataDir, free>>20)
 	l.logger.Error("control log: " + full)
-	l.trouble.Store(&full)
+	l.storageErr.Store(&full)
 	if err := os.Remove(spare); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		l.logger.Warn("control log", "error", err)
 	}
-	l.at.Load().calls.full.Store(true)
+	l.session.Load().calls.full.Store(true)
 	if len(cfg.Peers) > 1 {
-		l.leave(cfg)
+		l.becomeClient(cfg)
 	}
 	return nil
 }
 
-// makeRoom resumes normal operation if a full disk has space again, and reports whether it did.
-func (l *Log) makeRoom(cfg Config, free int64) bool {
-	s := l.at.Load()
+// resumeIfSpace resumes normal operation if a full disk has space again, and reports whether it did.
+func (l *Log) resumeIfSpace(cfg Config, free int64) bool {
+	s := l.session.Load()
 	switch {
-	case s.server == nil && free >= diskGood+segment:
-		if !l.comeBack(cfg) {
+	case s.server == nil && free >= diskGood+walSegmentSize:
+		if !l.restartEmbedded(cfg) {
 			return false
 		}
 	case s.server != nil && free >= diskGood:
@@ -126,26 +127,26 @@ func (l *Log) makeRoom(cfg Config, free int64) bool {
 	default:
 		return false
 	}
-	l.trouble.Store(nil)
-	l.logger.Info("control log: there is space on the disk again")
+	l.storageErr.Store(nil)
+	l.logger.Info("control log: disk space is available again")
 	return true
 }
 
-// leave makes this node a client of the other members and stops the embedded etcd.
-func (l *Log) leave(cfg Config) {
+// becomeClient makes this node a client of the other members and stops the embedded etcd.
+func (l *Log) becomeClient(cfg Config) {
 	client, d, err := cfg.connect(cfg.Clients)
 	if err != nil {
-		l.logger.Error("control log: the other control nodes cannot be asked", "error", err)
+		l.logger.Error("control log: cannot connect to the other control nodes", "error", err)
 		return
 	}
-	own := l.at.Swap(&session{client: client, dialer: d})
+	own := l.session.Swap(&session{client: client, dialer: d})
 	if err := own.close(l.logger); err != nil {
 		l.logger.Error("control log", "error", err)
 	}
 }
 
-// comeBack restarts the embedded etcd and reports whether it succeeded.
-func (l *Log) comeBack(cfg Config) bool {
+// restartEmbedded restarts the embedded etcd and reports whether it succeeded.
+func (l *Log) restartEmbedded(cfg Config) bool {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go func() {
@@ -157,10 +158,10 @@ func (l *Log) comeBack(cfg Config) bool {
 	}()
 	own, err := cfg.start(ctx)
 	if err != nil {
-		l.logger.Warn("control log: this node does not keep it again yet", "error", err)
+		l.logger.Warn("control log: failed to restart the embedded etcd; will retry", "error", err)
 		return false
 	}
-	if err := l.at.Swap(own).close(l.logger); err != nil {
+	if err := l.session.Swap(own).close(l.logger); err != nil {
 		l.logger.Warn("control log", "error", err)
 	}
 	return true

@@ -10,9 +10,9 @@ import (
 	"go.uber.org/zap"
 )
 
-// A sole member becomes leader even if etcd has dropped entries that raft does not yet know are applied. Any other
-// member stops in that case.
-func TestAloneItLeadsWithoutWhatWasDropped(t *testing.T) {
+// etcd can drop entries from raft's storage before raft knows that they were applied. The only member of a cluster must
+// still become leader in that case. A member of a larger cluster stops.
+func TestSoleMemberLeadsAfterEntriesDropped(t *testing.T) {
 	for _, alone := range []bool{true, false} {
 		hook := endGoroutine{alone: alone}
 		store := raft.NewMemoryStorage()
@@ -47,7 +47,7 @@ func TestAloneItLeadsWithoutWhatWasDropped(t *testing.T) {
 			}
 		}()
 		if <-done; leads != alone {
-			t.Errorf("alone: %v, leads: %v", alone, leads)
+			t.Errorf("alone=%v: got leader=%v, want %v", alone, leads, alone)
 		}
 	}
 }

@@ -15,8 +15,8 @@ import (
 )
 
 var (
-	errCut   = errors.New("the watch was cut off")
-	errCheck = errors.New("time to look again")
+	errCut   = errors.New("the watch was interrupted")
+	errCheck = errors.New("resync is due")
 )
 
 // headsMax is the number of heads per read. Even at SummaryMax bytes each, a response stays far below the size limit.
@@ -28,7 +28,7 @@ func (l *Log) Watch(ctx context.Context, fn func(reset bool, heads []eventlog.He
 	for whole := true; ; {
 		revision, err := l.list(ctx, whole, known, fn)
 		if err == nil {
-			err = l.watch(ctx, watching{summaryPrefix, revision + 1, listEvery}, func(events []*clientv3.Event) error {
+			err = l.watch(ctx, watching{summaryPrefix, revision + 1, resyncEvery}, func(events []*clientv3.Event) error {
 				var heads []eventlog.Head
 				for _, ev := range events {
 					if ev.Type == clientv3.EventTypeDelete {
@@ -101,7 +101,7 @@ func (l *Log) note(heads []eventlog.Head, known map[rotunda.RoomID]eventlog.Posi
 		err = room.Valid()
 	}
 	if err != nil {
-		l.logger.Warn("control log holds a summary that cannot be read", "key", fmt.Sprintf("%.100q", kv.Key), "error", err)
+		l.logger.Warn("cannot parse a room summary in the control log", "key", fmt.Sprintf("%.100q", kv.Key), "error", err)
 		return heads
 	}
 	if before := known[room]; before == at || before.Seq > at.Seq {

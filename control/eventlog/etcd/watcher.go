@@ -14,61 +14,63 @@ import (
 )
 
 // inProcess returns a client that calls the server directly. etcd's own in-process client deadlocks when many watches
-// end at once: the client blocks sending a request while the server blocks sending a response. This one queues
-// requests, so it never blocks.
+// end at once: the client blocks sending a request while the server blocks sending a response. The client returned here
+// queues its requests, so it never blocks.
 func inProcess(s *etcdserver.EtcdServer) *clientv3.Client {
 	c := v3client.New(s)
 	watches := adapter.WatchServerToWatchClient(v3rpc.NewWatchServer(s))
-	c.Watcher = discreet{clientv3.NewWatchFromWatchClient(queueing{watches}, c)}
+	c.Watcher = opaqueContextWatcher{clientv3.NewWatchFromWatchClient(queueingWatchClient{watches}, c)}
 	return c
 }
 
-// discreet stops the client from formatting contexts, which would race with concurrent changes to them.
-type discreet struct{ clientv3.Watcher }
+// opaqueContextWatcher hides the contents of a watch's context. The etcd client formats that context as a string, which
+// would race with concurrent changes to it.
+type opaqueContextWatcher struct{ clientv3.Watcher }
 
-func (w discreet) Watch(ctx context.Context, key string, options ...clientv3.OpOption) clientv3.WatchChan {
-	return w.Watcher.Watch(unprinted{ctx}, key, options...)
+func (w opaqueContextWatcher) Watch(ctx context.Context, key string, options ...clientv3.OpOption) clientv3.WatchChan {
+	return w.Watcher.Watch(opaqueContext{ctx}, key, options...)
 }
 
-type unprinted struct{ context.Context }
+// opaqueContext is a context with a constant string representation.
+type opaqueContext struct{ context.Context }
 
-func (unprinted) String() string { return "context" }
+func (opaqueContext) String() string { return "context" }
 
-// queueing opens watch streams whose Send does not block.
-type queueing struct{ etcdserverpb.WatchClient }
+// queueingWatchClient opens watch streams whose Send does not block.
+type queueingWatchClient struct{ etcdserverpb.WatchClient }
 
-func (q queueing) Watch(ctx context.Context, options ...grpc.CallOption) (etcdserverpb.Watch_WatchClient, error) {
+func (q queueingWatchClient) Watch(ctx context.Context, options ...grpc.CallOption) (etcdserverpb.Watch_WatchClient, error) {
 	inner, err := q.WatchClient.Watch(ctx, options...)
 	if err != nil {
 		return nil, err
 	}
-	s := &requests{Watch_WatchClient: inner, some: make(chan struct{}, 1)}
+	s := &queuedStream{Watch_WatchClient: inner, wake: make(chan struct{}, 1)}
 	go s.forward(ctx)
 	return s, nil
 }
 
-// requests is a watch stream with a send queue. The queue holds at most two requests per watch.
-type requests struct {
+// queuedStream is a watch stream with a send queue. The queue holds at most two requests per watch.
+type queuedStream struct {
 	etcdserverpb.Watch_WatchClient
-	some chan struct{} // capacity 1; signals that waiting may be non-empty; never closed
+	wake chan struct{} // capacity 1; signals that waiting may be non-empty; never closed
 
 	mu      sync.Mutex // guards waiting
 	waiting []*etcdserverpb.WatchRequest
 }
 
-func (s *requests) Send(r *etcdserverpb.WatchRequest) error {
+func (s *queuedStream) Send(r *etcdserverpb.WatchRequest) error {
 	s.mu.Lock()
 	s.waiting = append(s.waiting, r)
 	s.mu.Unlock()
 	select {
-	case s.some <- struct{}{}:
+	case s.wake <- struct{}{}:
 	default: // a wakeup is already pending
 	}
 	return nil
 }
 
 // forward sends the queued requests until the stream ends. The stream's reader sees the error.
-func (s *requests) forward(ctx context.Context) {
+func (s *queuedStream) forward(ctx context.Context) {
 	for {
 		s.mu.Lock()
 		all := s.waiting
@@ -82,7 +84,7 @@ func (s *requests) forward(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-s.some:
+		case <-s.wake:
 		}
 	}
 }

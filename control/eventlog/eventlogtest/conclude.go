@@ -7,30 +7,30 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// conclude checks that a finished room keeps its last snapshot and the selected entries, and still accepts appends.
-func conclude(t *testing.T, log eventlog.Log) {
+// finalize checks that a finished room keeps its last snapshot and the selected entries, and still accepts appends.
+func finalize(t *testing.T, log eventlog.Log) {
 	const n = 700
 	room := Room()
-	at := Folded(t, log, room, n, 300, 600)
+	at := Compacted(t, log, room, n, 300, 600)
 	if err := log.Conclude(t.Context(), room, at[n], Tens); !errors.Is(err, eventlog.ErrConflict) {
 		t.Errorf("without a snapshot of the end: %v, want ErrConflict", err)
 	}
 	MustPutSnapshot(t, log, room, at[n])
 	if err := log.Conclude(t.Context(), room, at[n-1], Tens); !errors.Is(err, eventlog.ErrConflict) {
-		t.Errorf("at another end: %v, want ErrConflict", err)
+		t.Errorf("with the wrong end position: %v, want ErrConflict", err)
 	}
-	whole := func(end eventlog.Position, folded uint64, kept int) {
+	wantVerified := func(end eventlog.Position, compacted uint64, kept int) {
 		t.Helper()
 		r, err := eventlog.Verify(t.Context(), log, room)
-		if err != nil || r.Err != nil || r.End != end || r.Folded != folded || r.Kept != kept || r.Snapshots == 0 {
-			t.Errorf("verify: %+v, %v; want the end %v, %d folded, %d kept", r, err, end, folded, kept)
+		if err != nil || r.Err != nil || r.End != end || r.Folded != compacted || r.Kept != kept || r.Snapshots == 0 {
+			t.Errorf("verify: %+v, %v; want end %v, %d compacted, %d kept", r, err, end, compacted, kept)
 		}
 	}
 	for range 2 {
 		if err := log.Conclude(t.Context(), room, at[n], Tens); err != nil {
 			t.Fatal(err)
 		}
-		whole(at[n], n, n/10)
+		wantVerified(at[n], n, n/10)
 	}
 	snapshots, err := log.Snapshots(t.Context(), room)
 	if err != nil || len(snapshots) != 1 || snapshots[0].At != at[n] {
@@ -48,17 +48,17 @@ func conclude(t *testing.T, log eventlog.Log) {
 	other := at[n]
 	other.Hash[7] ^= 1
 	if _, _, err := log.Read(t.Context(), room, other, 1); !errors.Is(err, eventlog.ErrBroken) {
-		t.Errorf("read after %v, which was never there: %v, want ErrBroken", other, err)
+		t.Errorf("read after %v, which is not in the stream: %v, want ErrBroken", other, err)
 	}
 	end := MustAppend(t, log, room, at[n], "one more", "10")
 	WantRead(t, log, room, at[n], "one more", "10")
-	whole(end, n, n/10)
+	wantVerified(end, n, n/10)
 	MustPutSnapshot(t, log, room, end)
 	nothing := func(eventlog.Entry) bool { return false }
 	if err := log.Conclude(t.Context(), room, end, nothing); err != nil {
 		t.Fatal(err)
 	}
-	whole(end, n+2, 0)
+	wantVerified(end, n+2, 0)
 	if segments, err := log.Segments(t.Context(), room, 0); err != nil || len(segments) != 1 || len(segments[0].Kept) != 0 {
 		t.Errorf("%+v, %v", segments, err)
 	}

@@ -14,8 +14,8 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// Chain appends n entries with the texts 1 to n and returns the positions, the zero one first.
-func Chain(t testing.TB, log eventlog.Log, room rotunda.RoomID, n int) []eventlog.Position {
+// Stream appends n entries with the texts 1 to n and returns the positions, the zero one first.
+func Stream(t testing.TB, log eventlog.Log, room rotunda.RoomID, n int) []eventlog.Position {
 	t.Helper()
 	at := []eventlog.Position{{}}
 	for len(at) <= n {
@@ -37,10 +37,10 @@ func Chain(t testing.TB, log eventlog.Log, room rotunda.RoomID, n int) []eventlo
 // Tens says of every tenth entry of a Chain that it is to be kept.
 func Tens(e eventlog.Entry) bool { return strings.HasSuffix(string(e.Data), "0") }
 
-// Folded makes a chain of n entries with snapshots at two numbers, folded up to the first of them.
-func Folded(t testing.TB, log eventlog.Log, room rotunda.RoomID, n, older, newer int) []eventlog.Position {
+// Compacted makes a chain of n entries with snapshots at two numbers, folded up to the first of them.
+func Compacted(t testing.TB, log eventlog.Log, room rotunda.RoomID, n, older, newer int) []eventlog.Position {
 	t.Helper()
-	at := Chain(t, log, room, n)
+	at := Stream(t, log, room, n)
 	for _, seq := range []int{older, newer} {
 		MustPutSnapshot(t, log, room, at[seq])
 	}
@@ -58,10 +58,10 @@ func MustPutSnapshot(t testing.TB, log eventlog.Log, room rotunda.RoomID, at eve
 	}
 }
 
-func fold(t *testing.T, log eventlog.Log) {
+func compaction(t *testing.T, log eventlog.Log) {
 	const n, older, newer = 700, 350, 600
 	room := Room()
-	at := Folded(t, log, room, n, older, newer)
+	at := Compacted(t, log, room, n, older, newer)
 	for _, p := range []eventlog.Position{{}, at[1], at[200], at[older-1]} {
 		if _, _, err := log.Read(t.Context(), room, p, 1); !errors.Is(err, eventlog.ErrPruned) {
 			t.Errorf("read after %v, which is folded: %v, want ErrPruned", p, err)
@@ -117,7 +117,7 @@ func fold(t *testing.T, log eventlog.Log) {
 
 func snapshots(t *testing.T, log eventlog.Log) {
 	room := Room()
-	at := Chain(t, log, room, 5)
+	at := Stream(t, log, room, 5)
 	if err := log.Prune(t.Context(), room, Tens); err != nil {
 		t.Error(err)
 	}
@@ -151,13 +151,13 @@ func snapshots(t *testing.T, log eventlog.Log) {
 }
 
 // Several nodes fold while others append: the chain stays whole, and everything is there once.
-func foldRace(t *testing.T, log eventlog.Log) {
+func compactionRace(t *testing.T, log eventlog.Log) {
 	step, appends := 20, 50
 	if testing.Short() {
 		step, appends = 60, 15
 	}
 	room := Room()
-	at := Chain(t, log, room, 300)
+	at := Stream(t, log, room, 300)
 	var wg sync.WaitGroup
 	for w := range 3 {
 		wg.Go(func() {

@@ -65,10 +65,10 @@ func under(s eventlog.Slot, n int, of *eventlog.Stored) eventlog.Slot {
 	return s
 }
 
-// Mend checks a log that can be damaged against what Log says of Mend.
-func Mend(t *testing.T, log eventlog.Log, damage Damage) {
+// Repair checks a log that can be damaged against what Log says of Mend.
+func Repair(t *testing.T, log eventlog.Log, damage Damage) {
 	for name, test := range map[string]func(*testing.T, eventlog.Log, Damage){
-		"Records": mendRecords, "Folded": mendFolded, "Histories": mendHistories, "Newer": mendNewer, "Meanwhile": mendMeanwhile,
+		"Records": repairRecords, "Folded": repairCompacted, "Histories": repairHistories, "Newer": repairNewer, "Meanwhile": repairConcurrent,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -95,8 +95,8 @@ func CopyOf(t testing.TB, log eventlog.Log, room rotunda.RoomID, from eventlog.P
 	}
 }
 
-// wantMended mends a room and wants it whole, up to end.
-func wantMended(t *testing.T, log eventlog.Log, room rotunda.RoomID, c eventlog.Copy, end eventlog.Position) {
+// wantRepaired mends a room and wants it whole, up to end.
+func wantRepaired(t *testing.T, log eventlog.Log, room rotunda.RoomID, c eventlog.Copy, end eventlog.Position) {
 	t.Helper()
 	r, err := log.Mend(t.Context(), room, c, Tens)
 	if err != nil || len(r.Names()) == 0 {
@@ -131,7 +131,7 @@ func wantRefused(t *testing.T, log eventlog.Log, room rotunda.RoomID, c eventlog
 
 // Each kind of damage at each record: nothing of it is served, it is mended from a copy that has the record, and named and left
 // alone where there is none.
-func mendRecords(t *testing.T, log eventlog.Log, damage Damage) {
+func repairRecords(t *testing.T, log eventlog.Log, damage Damage) {
 	const n = 7
 	for _, change := range Changes {
 		for i := range n {
@@ -140,7 +140,7 @@ func mendRecords(t *testing.T, log eventlog.Log, damage Damage) {
 			}
 			t.Run(fmt.Sprintf("%s, %d of %d", change.Name, i+1, n), func(t *testing.T) {
 				room := Room()
-				at := Chain(t, log, room, n)
+				at := Stream(t, log, room, n)
 				c := CopyOf(t, log, room, eventlog.Position{})
 				damage(room, func(s *eventlog.Stored) { change.Do(s, i) })
 				for from := range n {
@@ -155,14 +155,14 @@ func mendRecords(t *testing.T, log eventlog.Log, damage Damage) {
 				if !change.Mark {
 					wantRefused(t, log, room, eventlog.Copy{From: at[n]})
 				}
-				wantMended(t, log, room, c, at[n])
+				wantRepaired(t, log, room, c, at[n])
 			})
 		}
 	}
 }
 
 // What is folded is folded again as it was, where the copy reaches back so far; and so is the place where it ends.
-func mendFolded(t *testing.T, log eventlog.Log, damage Damage) {
+func repairCompacted(t *testing.T, log eventlog.Log, damage Damage) {
 	const n, older, newer = 700, 600, 650
 	for name, change := range map[string]func(*eventlog.Stored){
 		"a digest":              func(s *eventlog.Stored) { s.Segments[1].Digests[7][3] ^= 1 },
@@ -181,7 +181,7 @@ func mendFolded(t *testing.T, log eventlog.Log, damage Damage) {
 		}
 		t.Run(name, func(t *testing.T) {
 			room := Room()
-			at := Chain(t, log, room, n)
+			at := Stream(t, log, room, n)
 			c := CopyOf(t, log, room, eventlog.Position{})
 			for _, seq := range []int{older, newer} {
 				MustPutSnapshot(t, log, room, at[seq])
@@ -203,13 +203,13 @@ func mendFolded(t *testing.T, log eventlog.Log, damage Damage) {
 			if name != "the base" && name != "no base" { // for that the segments are enough, and what follows them
 				wantRefused(t, log, room, short)
 			}
-			wantMended(t, log, room, c, at[n])
+			wantRepaired(t, log, room, c, at[n])
 		})
 	}
 }
 
 // A store with another history is left alone, wherever it begins to be another, and also where it is damaged besides.
-func mendHistories(t *testing.T, log eventlog.Log, damage Damage) {
+func repairHistories(t *testing.T, log eventlog.Log, damage Damage) {
 	const n = 5
 	for common := range n {
 		if testing.Short() && common%3 != 0 {
@@ -222,7 +222,7 @@ func mendHistories(t *testing.T, log eventlog.Log, damage Damage) {
 				}
 				t.Run(fmt.Sprintf("another from %d to %d, %s", common+1, length, change.Name), func(t *testing.T) {
 					room := Room()
-					at := Chain(t, log, room, common)[common]
+					at := Stream(t, log, room, common)[common]
 					ours, own := eventlog.Copy{Entries: CopyOf(t, log, room, eventlog.Position{}).Entries}, at
 					for i := common; i < n; i++ {
 						e, end := eventlog.Batch{After: own, Records: Records(fmt.Sprint(i + 1))}.Entries(room)
@@ -252,37 +252,37 @@ func mendHistories(t *testing.T, log eventlog.Log, damage Damage) {
 }
 
 // What the store has past the end of the copy stays; a copy that ends before the damage mends nothing.
-func mendNewer(t *testing.T, log eventlog.Log, damage Damage) {
+func repairNewer(t *testing.T, log eventlog.Log, damage Damage) {
 	const n, copied = 8, 5
 	for i := range n {
 		room := Room()
-		at := Chain(t, log, room, n)
+		at := Stream(t, log, room, n)
 		c := CopyOf(t, log, room, eventlog.Position{})
 		c.Entries = c.Entries[:copied]
 		damage(room, func(s *eventlog.Stored) { Changes[0].Do(s, i) })
 		if i < copied {
-			wantMended(t, log, room, c, at[n])
+			wantRepaired(t, log, room, c, at[n])
 		} else {
 			wantRefused(t, log, room, c)
 		}
 		room = Room()
-		at = Chain(t, log, room, n)
+		at = Stream(t, log, room, n)
 		c = CopyOf(t, log, room, at[copied]) // nor does one that begins after it
 		damage(room, func(s *eventlog.Stored) { Changes[0].Do(s, i) })
 		if i < copied {
 			wantRefused(t, log, room, c)
 		} else {
-			wantMended(t, log, room, c, at[n])
+			wantRepaired(t, log, room, c, at[n])
 		}
 	}
 }
 
 // Several mend at once, while somebody appends: nobody undoes what somebody else has done.
-func mendMeanwhile(t *testing.T, log eventlog.Log, damage Damage) {
+func repairConcurrent(t *testing.T, log eventlog.Log, damage Damage) {
 	const n, menders, rounds = 6, 3, 5
 	for range rounds {
 		room := Room()
-		at := Chain(t, log, room, n)
+		at := Stream(t, log, room, n)
 		c := CopyOf(t, log, room, eventlog.Position{})
 		damage(room, func(s *eventlog.Stored) { Changes[0].Do(s, 2) })
 		done := make(chan error, menders)

@@ -10,9 +10,9 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// ordered runs Order from a revision until it has reported every room in want, and returns each room's latest sequence
+// collectOrder runs Order from a revision until it has reported every room in want, and returns each room's latest sequence
 // number.
-func ordered(t *testing.T, log eventlog.Log, after uint64, want ...rotunda.RoomID) (upTo uint64, at map[rotunda.RoomID]uint64) {
+func collectOrder(t *testing.T, log eventlog.Log, after uint64, want ...rotunda.RoomID) (upTo uint64, at map[rotunda.RoomID]uint64) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -42,18 +42,18 @@ func ordered(t *testing.T, log eventlog.Log, after uint64, want ...rotunda.RoomI
 func order(t *testing.T, log eventlog.Log) {
 	a, b := Room(), Room()
 	one := MustAppend(t, log, a, eventlog.Position{}, "a", "b")
-	start, told := ordered(t, log, eventlog.Newest)
-	if len(told) > 0 {
-		t.Errorf("whoever begins now is told of %v", told)
+	start, reported := collectOrder(t, log, eventlog.Newest)
+	if len(reported) > 0 {
+		t.Errorf("Order from Newest reported %v, want no heads", reported)
 	}
 	two := MustAppend(t, log, a, one, "c")
 	MustAppend(t, log, b, eventlog.Position{}, "d")
-	later, told := ordered(t, log, start, a, b)
-	if told[a] != 3 || told[b] != 1 || later <= start {
-		t.Errorf("after revision %d: %v up to %d, want 3 and 1", start, told, later)
+	later, reported := collectOrder(t, log, start, a, b)
+	if reported[a] != 3 || reported[b] != 1 || later <= start {
+		t.Errorf("after revision %d: %v up to %d, want 3 and 1", start, reported, later)
 	}
-	if _, told := ordered(t, log, later); told[a] != 0 || told[b] != 0 {
-		t.Errorf("after revision %d it says again: %v", later, told)
+	if _, reported := collectOrder(t, log, later); reported[a] != 0 || reported[b] != 0 {
+		t.Errorf("Order after revision %d reported earlier appends again: %v", later, reported)
 	}
 	MustAppend(t, log, a, two, "e")
 	for _, w := range []struct {
@@ -90,16 +90,16 @@ func orderLive(t *testing.T, log eventlog.Log) {
 		return nil
 	})
 	if !errors.Is(err, enough) || !slices.Equal(seen, []uint64{1, 2, 3}) {
-		t.Errorf("told of %v and %v, want 1, 2, 3", seen, err)
+		t.Errorf("Order reported %v and returned %v, want 1, 2, 3", seen, err)
 	}
 }
 
-// orderFolded checks At for a revision whose entries have since been compacted.
-func orderFolded(t *testing.T, log eventlog.Log) {
+// orderCompacted checks At for a revision whose entries have since been compacted.
+func orderCompacted(t *testing.T, log eventlog.Log) {
 	room := Room()
-	start, _ := ordered(t, log, eventlog.Newest)
-	Folded(t, log, room, 30, 20, 25)
-	end, _ := ordered(t, log, start, room)
+	start, _ := collectOrder(t, log, eventlog.Newest)
+	Compacted(t, log, room, 30, 20, 25)
+	end, _ := collectOrder(t, log, start, room)
 	wantAt(t, log, room, start, 20, false)
 	wantAt(t, log, room, end, 30, true)
 }
