@@ -88,8 +88,8 @@ const (
 	early = rotunda.FrameDuration / 2
 	// jump is how far the caller may fall behind and catch up, frame by frame; beyond it the frames are left out.
 	jump = 200 * time.Millisecond
-	// stirred is how long after the last packet that may be heard there may be something to mix: a voice hangs on, and the room behind it.
-	stirred = behindMax + time.Second
+	// idleAfter is how long the mixer keeps running after the last audible packet, to cover the hangover and background noise.
+	idleAfter = behindMax + time.Second
 	// behindMax is how long the rooms behind several people who pause are heard together. After that one is enough: it is softer by 3 dB at most.
 	behindMax = 4 * time.Second
 	// lagTicks is for how many ticks a caller who does not catch up may lag a whole frame before the clock moves on.
@@ -118,15 +118,15 @@ type Mixer struct {
 	out      func(*rotunda.Frame)
 	speakers []*speaker // by SSRC
 
-	clock time.Time // start of the window mixed last; zero before the first tick
-	lag   int       // ticks in a row that came a frame or more late
-	ts    uint32    // timestamp of that window
-	seq   rotunda.Seq
-	sent  time.Time // window of the frame sent last
-	stir  time.Time // when a packet came last that may be heard
-	spare bool      // see Spare
-	heard time.Time // window in which somebody was active last
-	rest  int       // frames still to follow the last voice
+	clock      time.Time // start of the window mixed last; zero before the first tick
+	lag        int       // ticks in a row that came a frame or more late
+	ts         uint32    // timestamp of that window
+	seq        rotunda.Seq
+	sent       time.Time // window of the frame sent last
+	stir       time.Time // when a packet came last that may be heard
+	overloaded bool      // see Spare
+	heard      time.Time // window in which somebody was active last
+	rest       int       // frames still to follow the last voice
 
 	last  *speaker  // who was active last
 	crowd time.Time // window in which more than one was active last
@@ -147,7 +147,7 @@ type Mixer struct {
 // work is what mixing needs, and passing on does not.
 type work struct {
 	sum     [window]float32
-	piece   [window]float32 // one speaker's share of it
+	part    [window]float32 // one speaker's share of it
 	scratch [scratchSize]float32
 }
 
@@ -169,7 +169,7 @@ func New(o Options, c Codecs, out func(*rotunda.Frame)) *Mixer {
 func (m *Mixer) Add(ssrc rotunda.SSRC) bool {
 	i, ok := m.find(ssrc)
 	if ok {
-		m.solo.endOf(m, m.speakers[i])
+		m.solo.endFor(m, m.speakers[i])
 		m.speakers[i].restart()
 		return true
 	}
@@ -183,7 +183,7 @@ func (m *Mixer) Add(ssrc rotunda.SSRC) bool {
 // Remove takes a speaker off stage: nothing of theirs is in the next frame.
 func (m *Mixer) Remove(ssrc rotunda.SSRC) {
 	if i, ok := m.find(ssrc); ok {
-		m.solo.endOf(m, m.speakers[i])
+		m.solo.endFor(m, m.speakers[i])
 		add(&m.gone, m.speakers[i].jit.Stats())
 		if m.last == m.speakers[i] {
 			m.last = nil
@@ -214,21 +214,21 @@ func (m *Mixer) Push(now time.Time, ssrc rotunda.SSRC, f *rotunda.Frame) {
 	}
 	s := m.speakers[i]
 	level := m.levelOf(s, f)
-	plain := s.comes.see(f.Payload, level)
-	if m.solo.who == s && plain {
-		m.pass(now, s, f, level)
+	plain := s.arriving.observe(f.Payload, level)
+	if m.solo.speaker == s && plain {
+		m.forward(now, s, f, level)
 		return
 	}
-	if plain && (m.opens(s, level) || m.spare && m.outshouts(s, level)) {
-		if m.solo.who != nil { // who pauses
+	if plain && (m.startsSolo(s, level) || m.overloaded && m.displacesSolo(s, level)) {
+		if m.solo.speaker != nil { // who pauses
 			m.solo.end(m, now)
 		}
 		m.solo.begin(m, now, s, f.Seq, f.Timestamp)
-		m.pass(now, s, f, level)
+		m.forward(now, s, f, level)
 		return
 	}
-	if voice := level <= m.opt.Threshold && !s.comes.pauses && !m.spare; m.solo.who == s || m.solo.who != nil && voice {
-		m.mingle(now)
+	if voice := level <= m.opt.Threshold && !s.arriving.paused && !m.overloaded; m.solo.speaker == s || m.solo.speaker != nil && voice {
+		m.resumeMixing(now)
 	}
 	if level < skipLevel {
 		m.stir = now
@@ -241,7 +241,7 @@ func (m *Mixer) Next() time.Time {
 	switch {
 	case m.clock.IsZero():
 		return time.Time{}
-	case m.solo.who != nil:
+	case m.solo.speaker != nil:
 		return m.solo.due(m)
 	case !m.Mixes():
 		return m.sent.Add(m.opt.Refresh)
@@ -251,20 +251,20 @@ func (m *Mixer) Next() time.Time {
 
 // Mixes reports whether there may be something to mix. Else Next may be some milliseconds later, and nobody hears it.
 func (m *Mixer) Mixes() bool {
-	return m.solo.who == nil && (m.rest > 0 || m.clock.Sub(m.stir) <= stirred)
+	return m.solo.speaker == nil && (m.rest > 0 || m.clock.Sub(m.stir) <= idleAfter)
 }
 
 // Tick mixes the next 20 ms, if it is time. In silence, and while somebody is heard alone, it only says now and then that the room is
 // still there.
 func (m *Mixer) Tick(now time.Time) {
-	if m.solo.who != nil {
-		m.solo.look(m, now)
+	if m.solo.speaker != nil {
+		m.solo.tick(m, now)
 		return
 	}
 	if !m.advance(now) {
 		return
 	}
-	if m.enc == nil && m.clock.Sub(m.stir) > stirred { // there is nothing to mix
+	if m.enc == nil && m.clock.Sub(m.stir) > idleAfter { // there is nothing to mix
 		m.release(m.clock)
 		m.work = nil
 		if m.rest == 0 {
@@ -275,13 +275,13 @@ func (m *Mixer) Tick(now time.Time) {
 		m.emitSilence(now)
 		return
 	}
-	if m.spare && m.loudest(now) {
+	if m.overloaded && m.forwardLoudest(now) {
 		return
 	}
 	m.begin()
 	m.sum = [window]float32{}
 	active := m.mixSpeakers(now)
-	if m.solo.who != nil { // one of them is alone from here on
+	if m.solo.speaker != nil { // one of them is alone from here on
 		return
 	}
 	if active {
@@ -314,8 +314,8 @@ func (m *Mixer) release(now time.Time) {
 
 // Pause lets go of all codecs and of everything buffered, for as long as nobody takes the program; sequence and timestamps go on at the next Tick.
 func (m *Mixer) Pause() {
-	if m.solo.who != nil {
-		m.solo.end(m, m.solo.came)
+	if m.solo.speaker != nil {
+		m.solo.end(m, m.solo.arrived)
 	}
 	m.enc = nil
 	m.rest = 0
@@ -397,7 +397,7 @@ func (m *Mixer) mixSpeakers(now time.Time) (active bool) {
 	for _, s := range m.speakers {
 		s.loud = max(0, s.loud-loudFall)
 		m.fill(now, s)
-		if m.solo.who != nil {
+		if m.solo.speaker != nil {
 			return true
 		}
 		m.add(s)
@@ -414,9 +414,9 @@ func (m *Mixer) mixSpeakers(now time.Time) (active bool) {
 
 // add adds what is in a speaker's fifo for this window to sum, if they are heard.
 func (m *Mixer) add(s *speaker) {
-	sounds := s.take(&m.piece)
-	if sounds && !s.plain.pauses {
-		s.hear(m.clock, pcm.Level(m.piece[:]), m.opt.Threshold)
+	sounds := s.take(&m.part)
+	if sounds && !s.playing.paused {
+		s.hear(m.clock, pcm.Level(m.part[:]), m.opt.Threshold)
 	}
 	talks := !s.voice.IsZero() && m.clock.Sub(s.voice) < m.opt.Hangover
 	s.aside = s.aside && talks
@@ -428,12 +428,12 @@ func (m *Mixer) add(s *speaker) {
 		to, m.rest = 1, tail
 	}
 	if sounds && (to > 0 || s.gain > 0) {
-		addRamp(m.sum[:], m.piece[:], s.gain, to, over)
+		addRamp(m.sum[:], m.part[:], s.gain, to, over)
 	}
 	s.gain = to
 }
 
 // behind reports whether the room behind a speaker who pauses is heard: until one of them can be passed on, or has been away for too long.
 func (m *Mixer) behind(s *speaker) bool {
-	return s.plain.pauses && s.gain > 0 && m.clock.Sub(s.voice) < m.opt.Hangover+behindMax
+	return s.playing.paused && s.gain > 0 && m.clock.Sub(s.voice) < m.opt.Hangover+behindMax
 }

@@ -11,7 +11,7 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// step is the length of the windows whose levels are compared, in samples.
+// step is the length, in samples, of the windows whose levels are compared.
 const step = pcm.Rate / 10
 
 // speechWithNoise returns speech with pauses of 1.5 s over quiet background noise.
@@ -100,7 +100,7 @@ func TestPausesKeepBackgroundNoise(t *testing.T) {
 			share, widest := levelMismatch(want, h.audio)
 			t.Logf("%.1f %% of the windows differ by more than 3 dB, at most by %.1f dB; %+v", 100*share, widest, h.mixer.Stats())
 			if share > c.most {
-				t.Errorf("want %.0f %% at most\n%.0f\n%.0f", 100*c.most, levels(want, 0), levels(h.audio, 0))
+				t.Errorf("too many windows differ, want at most %.0f %%\ninput levels: %.0f\noutput levels: %.0f", 100*c.most, levels(want, 0), levels(h.audio, 0))
 			}
 		})
 	}

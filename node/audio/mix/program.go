@@ -15,8 +15,8 @@ func (m *Mixer) encode(now time.Time, active bool) {
 		if !m.ensureEncoder() {
 			return
 		}
-		m.enc.Independent(m.solo.after > 0)
-		m.solo.after = max(0, m.solo.after-1)
+		m.enc.Independent(m.solo.independent > 0)
+		m.solo.independent = max(0, m.solo.independent-1)
 		var err error
 		if n, err = m.enc.Encode(m.sum[:], m.packet[:]); err != nil || n <= 0 {
 			m.enc = nil // a new encoder starts in a known state
@@ -79,7 +79,8 @@ func (m *Mixer) frame(now time.Time, payload []byte) *rotunda.Frame {
 	return &m.made
 }
 
-// listSpeakers adds the active speakers to the list, loudest first. The lower SSRC wins a tie.
+// listSpeakers adds the active speakers to the list, loudest first. If two are equally loud, the lower SSRC comes
+// first.
 func (m *Mixer) listSpeakers(to *rotunda.Sources) {
 	var order [SpeakersMax]*speaker
 	n := 0

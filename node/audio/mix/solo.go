@@ -11,130 +11,140 @@ import (
 )
 
 const (
-	// runUp is how many packets that were passed on are decoded, unheard, before their speaker is mixed: it leaves decoder, limiter and
-	// encoder where they would be had they been at work.
-	runUp = 3
-	// soloAfter is for how long somebody must have been heard alone before their packets are passed on in the middle of a talk.
+	// primePackets is how many forwarded packets are decoded and re-encoded, with the output discarded, before their
+	// speaker is mixed. This primes the decoder, limiter and encoder as if they had been running all along.
+	primePackets = 3
+	// soloAfter is how long a speaker must have been the only active one before the mixer switches to forwarding in the
+	// middle of their speech.
 	soloAfter = time.Second
-	// pauseLevel is the level, in -dBov, from which a packet may be the first to be passed on in the middle of a talk: between two words nobody
-	// hears the step.
+	// pauseLevel is the level, in -dBov, at or beyond which a packet is quiet enough for that switch. The jump in time
+	// is inaudible between two words.
 	pauseLevel = 50
-	// weightOf is the share of the newest packet in the running mean of their sizes: one of 16.
-	weightOf = 1. / 16
-	// passedMost is the mean rate, in bit/s, up to which packets are passed on: music in stereo at 128 kbit/s, and what OBS sends by itself.
-	// Listeners on weak networks are not to pay for more.
-	passedMost = 200_000
-	// pauseMax is how long a pause goes on without a packet of the speaker's. Opus' DTX sends one every 400 ms; who sends none has muted.
+	// sizeWeight is the weight of the newest packet in the running mean of packet sizes.
+	sizeWeight = 1. / 16
+	// forwardBitrateMax is the highest mean bitrate, in bit/s, that is forwarded. It allows stereo music at 128 kbit/s
+	// and the default of OBS. Higher rates are re-encoded to protect listeners on slow networks.
+	forwardBitrateMax = 200_000
+	// pauseMax is how long a speaker may send no packet before they count as muted. During a pause, Opus DTX sends a
+	// packet every 400 ms.
 	pauseMax = time.Second
-	// startle is the level, in -dBov, up to which the first packet after one without sound counts as a voice by itself.
-	startle = 40
-	// missedAfter is how long after a voice's last packet a sign of the room's life is due, where no other comes. The room's standby takes over
-	// after 240 ms. In a pause it is due after Refresh and slack, since DTX sends a packet every 400 ms.
-	missedAfter, slack = 160 * time.Millisecond, 60 * time.Millisecond
-	// phaseMost is how much later the first window of a mix begins, at most, than the speaker's packet came that it follows: by then most of
-	// the next ones are there in time. What the jitter buffer wants beyond that it gets by stretching.
-	phaseMost = 30 * time.Millisecond
-	phaseMin  = 4 * time.Millisecond
-	// measuredOne is one packet of how many that are decoded of who does not say how loud they are, to find out.
-	measuredOne = 5
+	// onsetLevel is the level, in -dBov, that the first packet after an empty one must reach to count as speech. A
+	// quieter packet is treated as a DTX comfort noise update.
+	onsetLevel = 40
+	// keepaliveAfter is how long after the last speech packet the mixer emits an empty frame if no other packet
+	// arrives. Without it, the room's standby would take over after 240 ms. During a pause the mixer waits for
+	// Options.Refresh plus refreshSlack instead, because DTX sends a packet every 400 ms.
+	keepaliveAfter, refreshSlack = 160 * time.Millisecond, 60 * time.Millisecond
+	// When a solo ends, the first mixed window starts between phaseMin and phaseMax after the arrival of the speaker's
+	// last packet, so that most later packets arrive in time. If the jitter buffer needs more delay, it stretches the
+	// audio.
+	phaseMax = 30 * time.Millisecond
+	phaseMin = 4 * time.Millisecond
+	// If a sender does not report audio levels, the mixer decodes one packet in measureEvery to measure the level.
+	measureEvery = 5
 )
 
-// solo is the speaker who is heard alone, and whose packets are the program as they came, the moment they come. What is passed on sounds like
-// what would be mixed, but for what decoding and encoding take away: who is not active is not in the mix either, and one voice leaves it at unity
-// gain. A packet that is lost, late or overtaken is so for players too, who mend that as they do on a direct line.
+// solo is the state of the mixer while only one speaker is active. That speaker's packets are forwarded as the program,
+// unchanged and as soon as they arrive. The result sounds like the mix without the loss from re-encoding, because the
+// mix also omits inactive speakers and plays a single speaker at unity gain. Lost, late and reordered packets reach the
+// players as such, and the players handle them as on a direct connection.
 //
-// It begins where a voice begins or pauses, so that the step in time is not heard (the mix is later by its jitter buffer and codecs); after a
-// while also in the middle of music in stereo. It ends when somebody else is heard, which covers the step back, when the speaker mutes, and with
-// a packet that is not plain: of another length, or too large.
+// Forwarding has less delay than mixing, which adds a jitter buffer and two codecs. To hide the jump in time, a solo
+// starts at the beginning of speech or in a pause. It can also start in the middle of stereo music, after soloAfter. A
+// solo ends when another speaker becomes active (which masks the jump back), when the speaker mutes, or when a packet
+// cannot be forwarded because of its duration or size.
 //
-// A pause is passed on like the voice, so that the room behind the speaker does not vanish between two sentences.
+// Pauses are forwarded like speech, so that the speaker's background noise does not drop out between sentences.
 type solo struct {
-	who *speaker // nil: nobody, the program is mixed
+	speaker *speaker // nil while the program is mixed
 
-	seq   rotunda.Seq // what the program adds to the speaker's numbers
-	ts    uint32      // and to their timestamps
-	from  rotunda.Seq // the first number that is not too late
-	top   rotunda.Seq // the newest number
-	stamp uint32      // its timestamp, in the program
-	came  time.Time   // when it came
-	sent  time.Time   // when the program's last frame was made
-	named bool        // it named the speaker
-	zero  time.Time   // when the program was at timestamp 0: voices begin in its time, however often somebody joined or left
-	toc   byte        // the first byte of the packet that came last: mode, bandwidth and length
+	seqOffset rotunda.Seq // added to the speaker's sequence numbers
+	tsOffset  uint32      // added to the speaker's timestamps
+	firstSeq  rotunda.Seq // packets with a lower sequence number are dropped as late
+	newestSeq rotunda.Seq // the speaker's highest sequence number
+	newestTS  uint32      // program timestamp of the newest packet
+	arrived   time.Time   // when the newest packet arrived
+	sent      time.Time   // when the program's last frame was emitted
+	listed    bool        // the last frame listed the speaker as a source
+	zero      time.Time   // time of program timestamp 0; each solo is aligned to it, which prevents drift
+	toc       byte        // TOC byte of the newest packet: mode, bandwidth and frame duration
 
-	sizes [runUp]int
-	count int                             // of all that was passed on
-	after int                             // packets of the mix still to be made independent
-	past  [runUp][rotunda.PayloadMax]byte // what was passed on last, as a ring
+	sizes       [primePackets]int
+	count       int                                    // packets forwarded in this solo
+	independent int                                    // mixed packets still to be encoded without prediction
+	recent      [primePackets][rotunda.PayloadMax]byte // ring buffer of the last forwarded packets
 }
 
-// plainness is what is known of a speaker's packets, as they come or as they are played.
-type plainness struct {
-	weight  float64 // mean size, in bytes
-	level   uint8   // of the last packet
-	pauses  bool    // the last packet was one without sound, or the first after it
-	stirred bool    // it was the latter
+// packetStats describes a speaker's recent packets. A speaker has one for arriving packets and one for played packets.
+type packetStats struct {
+	meanSize  float64 // running mean, in bytes
+	level     uint8   // level of the last packet, in -dBov
+	paused    bool    // the last packet was empty or a comfort noise update
+	dtxUpdate bool    // the last packet was a comfort noise update
 }
 
-// see updates the statistics with a packet, and reports whether the packet can be forwarded without re-encoding.
-func (p *plainness) see(payload []byte, level uint8) bool {
+// observe updates the statistics with a packet, and reports whether the packet can be forwarded without re-encoding.
+func (p *packetStats) observe(payload []byte, level uint8) bool {
 	info, err := packet.Parse(payload)
-	// The packets that Opus' DTX sends in a pause, one by one, are not to be taken for a voice.
-	p.stirred = !info.Empty && p.pauses && !p.stirred && level > startle
-	p.pauses = info.Empty || p.stirred
+	// The isolated packets that Opus DTX sends during a pause must not count as speech.
+	p.dtxUpdate = !info.Empty && p.paused && !p.dtxUpdate && level > onsetLevel
+	p.paused = info.Empty || p.dtxUpdate
 	p.level = level
-	p.weight += (float64(len(payload)) - p.weight) * weightOf
+	p.meanSize += (float64(len(payload)) - p.meanSize) * sizeWeight
 	const perSecond = rotunda.ClockRate / window
-	return err == nil && info.Ticks() == window && p.weight <= passedMost/8/perSecond
+	return err == nil && info.Ticks() == window && p.meanSize <= forwardBitrateMax/8/perSecond
 }
 
-// opens reports whether a speaker's voice may be the program from this packet on, which has just come while nobody is heard.
-func (m *Mixer) opens(s *speaker, level uint8) bool {
+// startsSolo reports whether a packet of s that has just arrived starts a solo. That requires that no speaker is
+// active.
+func (m *Mixer) startsSolo(s *speaker, level uint8) bool {
 	for _, o := range m.speakers {
 		if o.active {
 			return false
 		}
 	}
-	return !s.comes.pauses && (level <= m.opt.Threshold || s == m.last && level < skipLevel)
+	return !s.arriving.paused && (level <= m.opt.Threshold || s == m.last && level < skipLevel)
 }
 
-// mayBegin reports whether the packet of a speaker whose turn has come in the mix may be passed on, and those after it.
-func (m *Mixer) mayBegin(s *speaker, it jitter.Item) bool {
+// maySwitchToSolo reports whether the mixer may switch from mixing to forwarding at the item, which is the next one in
+// the jitter buffer of s.
+func (m *Mixer) maySwitchToSolo(s *speaker, it jitter.Item) bool {
 	for _, o := range m.speakers {
 		if o != s && (o.active || m.behind(o)) {
 			return false
 		}
 	}
-	if !s.active { // in the middle of a talk the others are few
+	if !s.active { // the speaker is just starting to talk
 		return it.Level <= m.opt.Threshold || s == m.last && it.Level < skipLevel
 	}
 	return (it.Level >= pauseLevel || stereo(it.Payload)) && (m.crowd.IsZero() || m.clock.Sub(m.crowd) >= soloAfter)
 }
 
-// stereo reports whether a packet is for both ears (RFC 6716 §3.1).
+// stereo reports whether an Opus packet has two channels (RFC 6716 §3.1).
 func stereo(packet []byte) bool { return len(packet) > 0 && packet[0]&4 != 0 }
 
-// take has the program go on with a speaker's own packets, from the item on whose turn it is, if that may be. What waits behind it goes at once.
-func (m *Mixer) take(now time.Time, s *speaker, it jitter.Item) bool {
-	if it.Kind != jitter.Play || !s.plain.see(it.Payload, it.Level) || !m.mayBegin(s, it) {
+// trySolo switches from mixing to forwarding at the item if that is allowed, and reports whether it switched.
+func (m *Mixer) trySolo(now time.Time, s *speaker, it jitter.Item) bool {
+	if it.Kind != jitter.Play || !s.playing.observe(it.Payload, it.Level) || !m.maySwitchToSolo(s, it) {
 		return false
 	}
-	m.passFrom(now, s, it)
+	m.forwardFrom(now, s, it)
 	return true
 }
 
-// passFrom begins a solo with an item that was kept for this window, and with all that waits behind it.
-func (m *Mixer) passFrom(now time.Time, s *speaker, it jitter.Item) {
+// forwardFrom starts a solo. It forwards the item, which was due in the current window, and all later packets in the
+// speaker's jitter buffer.
+func (m *Mixer) forwardFrom(now time.Time, s *speaker, it jitter.Item) {
 	s.n = 0
-	m.ts -= window // the item is this window's
+	m.ts -= window // the item takes the place of the current window
 	m.solo.begin(m, m.clock, s, it.Seq, it.Stamp)
-	for ok := true; ok && m.solo.who == s; it, ok = s.jit.Take() {
+	for ok := true; ok && m.solo.speaker == s; it, ok = s.jit.Take() {
 		f := rotunda.Frame{Seq: it.Seq, Timestamp: it.Stamp, Level: it.Level, Payload: it.Payload}
 		m.send(now, s, &f, it.Level)
 	}
 }
 
-// begin has the speaker's packets be the program, from that one on.
+// begin starts a solo of s at the packet with the given sequence number and timestamp.
 func (p *solo) begin(m *Mixer, now time.Time, s *speaker, seq rotunda.Seq, stamp uint32) {
 	next := uint32(0)
 	if m.clock.IsZero() {
@@ -146,16 +156,16 @@ func (p *solo) begin(m *Mixer, now time.Time, s *speaker, seq rotunda.Seq, stamp
 		due := uint32(now.Sub(p.zero) / time.Microsecond * rotunda.ClockRate / 1e6)
 		next = m.ts + uint32(max(window, int32(due-m.ts)))
 	}
-	p.who, p.count = s, 0
-	p.seq, p.ts, p.from, p.top = m.seq+1-seq, next-stamp, seq, seq-1
-	p.came, p.sent, p.stamp = now, now, next-window
+	p.speaker, p.count = s, 0
+	p.seqOffset, p.tsOffset, p.firstSeq, p.newestSeq = m.seq+1-seq, next-stamp, seq, seq-1
+	p.arrived, p.sent, p.newestTS = now, now, next-window
 	m.limit = newLimiter()
 }
 
-// pass makes a packet of the soloist's that has just come the program's next frame.
-func (m *Mixer) pass(now time.Time, s *speaker, f *rotunda.Frame, level uint8) {
+// forward emits a newly arrived packet of the solo speaker as the program's next frame.
+func (m *Mixer) forward(now time.Time, s *speaker, f *rotunda.Frame, level uint8) {
 	p := &m.solo
-	if !s.jit.Passed(now, f, s.comes.pauses || level >= pauseLevel) { // the sender counts anew
+	if !s.jit.Passed(now, f, s.arriving.paused || level >= pauseLevel) { // the sender has restarted its numbering or clock
 		p.end(m, now)
 		p.begin(m, now, s, f.Seq, f.Timestamp)
 	}
@@ -164,151 +174,156 @@ func (m *Mixer) pass(now time.Time, s *speaker, f *rotunda.Frame, level uint8) {
 
 func (m *Mixer) send(now time.Time, s *speaker, f *rotunda.Frame, level uint8) {
 	p := &m.solo
-	if f.Seq < p.from {
+	if f.Seq < p.firstSeq {
 		return
 	}
 	s.loud = max(0, s.loud-loudFall)
-	if !s.comes.pauses {
+	if !s.arriving.paused {
 		s.hear(now, level, m.opt.Threshold)
 	}
 	s.active = !s.voice.IsZero() && now.Sub(s.voice) < m.opt.Hangover
-	if !s.active && level >= skipLevel { // muted
+	if !s.active && level >= skipLevel { // the speaker has muted
 		p.end(m, now)
 		m.rest = tail
 		return
 	}
-	m.made = rotunda.Frame{Seq: f.Seq + p.seq, Timestamp: f.Timestamp + p.ts, Origin: rotunda.Micros(now), Level: level, Payload: f.Payload}
-	if s.active && len(f.Payload) > 1 { // nobody is heard in the others, and a gap may follow
+	m.made = rotunda.Frame{Seq: f.Seq + p.seqOffset, Timestamp: f.Timestamp + p.tsOffset, Origin: rotunda.Micros(now), Level: level, Payload: f.Payload}
+	if s.active && len(f.Payload) > 1 { // an empty packet lists no speaker, because a gap may follow it
 		m.made.Sources.Add(s.ssrc)
 		m.last, m.heard = s, now
 	}
-	if f.Seq > p.top {
-		p.top, p.stamp, p.came, p.toc = f.Seq, m.made.Timestamp, now, f.Payload[0]
+	if f.Seq > p.newestSeq {
+		p.newestSeq, p.newestTS, p.arrived, p.toc = f.Seq, m.made.Timestamp, now, f.Payload[0]
 		m.seq = m.made.Seq
 	}
-	i := p.count % runUp
-	p.sizes[i] = copy(p.past[i][:], f.Payload)
+	i := p.count % primePackets
+	p.sizes[i] = copy(p.recent[i][:], f.Payload)
 	p.count++
-	p.sent, p.named = now, m.made.Sources.Len() > 0
+	p.sent, p.listed = now, m.made.Sources.Len() > 0
 	m.stats.Frames++
 	m.stats.Passed++
 	m.out(&m.made)
 }
 
-// due is when look is to be called.
+// due returns when tick must be called next.
 func (p *solo) due(m *Mixer) time.Time {
-	next := p.sent.Add(m.opt.Refresh + slack)
-	if p.named {
-		next = p.sent.Add(missedAfter)
+	next := p.sent.Add(m.opt.Refresh + refreshSlack)
+	if p.listed {
+		next = p.sent.Add(keepaliveAfter)
 	}
-	if over := p.came.Add(pauseMax); over.Before(next) {
+	if over := p.arrived.Add(pauseMax); over.Before(next) {
 		return over
 	}
 	return next
 }
 
-// look says that the room is still there, where the soloist has sent nothing for a while, and ends the solo of who has muted.
-func (p *solo) look(m *Mixer, now time.Time) {
+// tick emits an empty frame as a keepalive if the speaker has sent nothing for a while. It ends the solo if the speaker
+// has sent nothing for pauseMax.
+func (p *solo) tick(m *Mixer, now time.Time) {
 	if m.release(now); m.enc == nil {
 		m.work = nil
 	}
-	if now.Sub(p.came) >= pauseMax {
-		p.who.active = false
+	if now.Sub(p.arrived) >= pauseMax {
+		p.speaker.active = false
 		p.end(m, now)
 		return
 	}
 	if now.Before(p.due(m)) {
 		return
 	}
-	// A packet without sound stands in the place of the next one: players go on with the noise that they heard last.
+	// Emit an empty packet in place of the next one. Players continue their comfort noise.
 	windows := uint32(1)
-	if !p.named {
-		windows = max(1, uint32(now.Sub(p.came)/rotunda.FrameDuration)-2) // the speaker's next one may be on its way
+	if !p.listed {
+		windows = max(1, uint32(now.Sub(p.arrived)/rotunda.FrameDuration)-2) // leave room for a packet of the speaker that is in flight
 	}
-	p.seq++
-	p.from = p.top + 1
+	p.seqOffset++
+	p.firstSeq = p.newestSeq + 1
 	m.seq++
 	m.packet[0] = p.toc &^ 3 // one frame, of no bytes (RFC 6716 §3.1)
-	m.made = rotunda.Frame{Seq: m.seq, Timestamp: p.stamp + windows*window, Origin: rotunda.Micros(now), Level: pcm.Silence, Payload: m.packet[:1]}
-	p.sent, p.named = now, false
+	m.made = rotunda.Frame{Seq: m.seq, Timestamp: p.newestTS + windows*window, Origin: rotunda.Micros(now), Level: pcm.Silence, Payload: m.packet[:1]}
+	p.sent, p.listed = now, false
 	m.stats.Frames++
 	m.out(&m.made)
 }
 
-// Spare says whether the node is short of time. Then of several voices the loudest alone is passed on, and nothing is mixed.
-func (m *Mixer) Spare(on bool) { m.spare = on }
+// Spare sets whether the node is overloaded. An overloaded mixer does not mix: it forwards only the loudest speaker.
+func (m *Mixer) Spare(on bool) { m.overloaded = on }
 
-// outshouts reports whether a voice takes the place of the one that is heard alone for want of time.
-func (m *Mixer) outshouts(s *speaker, level uint8) bool {
-	who := m.solo.who
-	return who != nil && !s.comes.pauses && float64(pcm.Silence-min(level, pcm.Silence)) >= who.loud+louderBy
+// displacesSolo reports whether s is loud enough to replace the speaker who is forwarded during overload.
+func (m *Mixer) displacesSolo(s *speaker, level uint8) bool {
+	current := m.solo.speaker
+	return current != nil && !s.arriving.paused && float64(pcm.Silence-min(level, pcm.Silence)) >= current.loud+louderBy
 }
 
-// loudest has the loudest of those who are heard be heard alone, and reports whether anybody is.
-func (m *Mixer) loudest(now time.Time) bool {
-	var who *speaker
+// forwardLoudest starts a solo of the loudest active speaker. It reports whether any speaker is active.
+func (m *Mixer) forwardLoudest(now time.Time) bool {
+	var loudest *speaker
 	for _, s := range m.speakers {
-		if s.active && (who == nil || s.loud > who.loud) {
-			who = s
+		if s.active && (loudest == nil || s.loud > loudest.loud) {
+			loudest = s
 		}
 	}
-	if who == nil {
+	if loudest == nil {
 		return false
 	}
-	it, ok := who.jit.Take()
+	it, ok := loudest.jit.Take()
 	if !ok {
-		return true // the next one comes soon
+		return true // wait for the speaker's next packet
 	}
 	for _, s := range m.speakers {
-		s.active = s == who
+		s.active = s == loudest
 	}
-	m.passFrom(now, who, it)
+	m.forwardFrom(now, loudest, it)
 	return true
 }
 
-// mingle has the soloist mixed with the others from now on: decoder, limiter and encoder hear again what was passed on last.
-func (m *Mixer) mingle(now time.Time) {
-	p, s := &m.solo, m.solo.who
+// resumeMixing ends the solo and mixes its speaker with the others from now on. It primes the decoder, limiter and
+// encoder with the last forwarded packets.
+func (m *Mixer) resumeMixing(now time.Time) {
+	p, s := &m.solo, m.solo.speaker
 	p.end(m, now)
-	s.gain, s.plain, s.n, s.primerN = 1, s.comes, 0, 0
+	s.gain, s.playing, s.n, s.primerN = 1, s.arriving, 0, 0
 	m.stir, m.crowd, m.heard, m.rest = now, now, m.clock, tail
 	if p.count == 0 || !m.decoder(s) || !m.ensureEncoder() {
 		return
 	}
 	m.begin()
-	for i := max(0, p.count-runUp); i < p.count; i++ {
-		n, err := s.dec.Decode(p.past[i%runUp][:p.sizes[i%runUp]], m.scratch[:])
+	for i := max(0, p.count-primePackets); i < p.count; i++ {
+		n, err := s.dec.Decode(p.recent[i%primePackets][:p.sizes[i%primePackets]], m.scratch[:])
 		if err != nil || n != window || !sound(pcm.Power(m.scratch[:n])) {
 			clear(m.scratch[:window])
 		}
 		m.limit.process(m.scratch[:window])
 		_, _ = m.enc.Encode(m.scratch[:window], m.packet[:])
 	}
-	s.used, m.encoded, p.after = m.clock, m.clock, 1
+	s.used, m.encoded, p.independent = m.clock, m.clock, 1
 }
 
-// end ends a solo: the next window follows what was passed on last, and stands on its own.
+// end ends the solo. The next mixed window follows the last forwarded packet, and is encoded without reference to
+// earlier packets.
 func (p *solo) end(m *Mixer, now time.Time) {
-	phase := max(phaseMin, min(p.who.jit.Target()-10*time.Millisecond, phaseMost))
-	past := max(0, now.Sub(p.came.Add(phase))/rotunda.FrameDuration)
-	m.clock, m.ts, m.lag = p.came.Add(phase+past*rotunda.FrameDuration), p.stamp+uint32(past)*window, 0
+	phase := max(phaseMin, min(p.speaker.jit.Target()-10*time.Millisecond, phaseMax))
+	past := max(0, now.Sub(p.arrived.Add(phase))/rotunda.FrameDuration)
+	m.clock, m.ts, m.lag = p.arrived.Add(phase+past*rotunda.FrameDuration), p.newestTS+uint32(past)*window, 0
 	m.sent = m.clock
-	p.who = nil
+	p.speaker = nil
 	m.limit = newLimiter()
 	if m.enc != nil {
 		m.enc.Reset()
 	}
 }
 
-// endOf ends the solo of one speaker, if it is theirs. The tail says that their voice is over, before the room's standby takes over.
-func (p *solo) endOf(m *Mixer, s *speaker) {
-	if p.who == s {
-		p.end(m, p.came)
+// endFor ends the solo if s is its speaker. A few silent frames follow, so that the room's standby does not mistake the
+// end of speech for a failure.
+func (p *solo) endFor(m *Mixer, s *speaker) {
+	if p.speaker == s {
+		p.end(m, p.arrived)
 		m.rest = tail
 	}
 }
 
-// levelOf is how loud a frame is. Where the sender does not say, one packet of some is decoded to find out.
+// levelOf returns the level of a frame in -dBov. If the sender does not report levels, it decodes one packet in
+// measureEvery and returns the latest measurement.
 func (m *Mixer) levelOf(s *speaker, f *rotunda.Frame) uint8 {
 	if s.says = s.says || f.Level != ingest.LevelUnknown; s.says {
 		return f.Level
@@ -316,11 +331,11 @@ func (m *Mixer) levelOf(s *speaker, f *rotunda.Frame) uint8 {
 	if info, _ := packet.Parse(f.Payload); info.Empty {
 		return pcm.Silence
 	}
-	if m.Mixes() { // all are measured there
+	if m.Mixes() { // mixing measures every packet
 		return s.level
 	}
-	switch s.guess++; s.guess % measuredOne {
-	case measuredOne - 1: // the decoder needs one to lean on
+	switch s.guess++; s.guess % measureEvery {
+	case measureEvery - 1: // keep the preceding packet to prime the decoder
 		s.primerN = copy(s.primer[:], f.Payload)
 	case 0:
 		s.level = pcm.Level(m.decode(s, jitter.Item{Kind: jitter.Play, Payload: f.Payload, Ticks: window}))

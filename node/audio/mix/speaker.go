@@ -36,11 +36,11 @@ type speaker struct {
 	fifo *[window + longest + lagMax]float32 // decoded and not yet mixed; nil until needed
 	n    int                                 // samples in it
 
-	comes plainness // of the packets that come
-	plain plainness // of those whose turn it is in the mix
-	says  bool      // the sender measures its levels: not all are what ingest makes up
-	level uint8     // as measured here last, where it does not
-	guess int       // packets of which that was to be found out
+	arriving packetStats // of the packets as they arrive
+	playing  packetStats // of the packets as they leave the jitter buffer
+	says     bool        // the sender measures its levels: not all are what ingest makes up
+	level    uint8       // as measured here last, where it does not
+	guess    int         // packets of which that was to be found out
 
 	aside  bool // talks, and is not mixed: others have all the places
 	active bool
@@ -73,14 +73,14 @@ func (m *Mixer) fill(now time.Time, s *speaker) {
 		}
 		it := s.jit.Pop(m.clock, s.n)
 		if it.Kind == jitter.Silence {
-			s.plain.pauses = s.plain.pauses || s.plain.level > startle // the packet that says so may be lost
+			s.playing.paused = s.playing.paused || s.playing.level > onsetLevel // the packet that says so may be lost
 			if !m.pause(s) {
 				s.fadeOut()
 			}
 			return
 		}
 		x := m.measure(s, &it)
-		if m.take(now, s, it) {
+		if m.trySolo(now, s, it) {
 			return
 		}
 		s.silence(it.Offset)
@@ -113,7 +113,7 @@ func (m *Mixer) measure(s *speaker, it *jitter.Item) (x []float32) {
 
 // pause fills the window of a speaker who pauses while the others talk with the noise of the room behind them, and reports whether it did.
 func (m *Mixer) pause(s *speaker) bool {
-	if !s.plain.pauses || s.dec == nil || !s.active && !m.behind(s) {
+	if !s.playing.paused || s.dec == nil || !s.active && !m.behind(s) {
 		return false
 	}
 	s.n += copy(s.fifo[s.n:window], m.decode(s, jitter.Item{Kind: jitter.Conceal, Ticks: window}))
@@ -125,7 +125,7 @@ func (m *Mixer) skip(s *speaker, it jitter.Item) bool {
 	if s.active || m.behind(s) {
 		return false
 	}
-	if it.Level < skipLevel && !s.plain.pauses {
+	if it.Level < skipLevel && !s.playing.paused {
 		if s.aside = !m.place(s, it.Level); !s.aside || s.gain > 0 { // who has just lost the place is faded out
 			return false
 		}

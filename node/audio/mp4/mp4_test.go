@@ -48,14 +48,14 @@ func TestWrite(t *testing.T) {
 	}
 	var file pmp4.Presentation
 	if err := file.Unmarshal(bytes.NewReader(out.Bytes())); err != nil || len(file.Tracks) != 1 || len(file.Tracks[0].Samples) != len(sent) {
-		t.Fatalf("%v, %+v", err, file)
+		t.Fatalf("got error %v and file %+v, want one track with all packets", err, file)
 	}
 	if file.Tracks[0].TimeOffset != -opus.Lookahead {
 		t.Errorf("time offset = %d, want %d", file.Tracks[0].TimeOffset, -opus.Lookahead)
 	}
 	for i, s := range file.Tracks[0].Samples {
 		if got, err := s.GetPayload(); err != nil || !bytes.Equal(got, sent[i]) || s.Duration != rotunda.FrameTicks {
-			t.Fatalf("packet %d: %d bytes for %d ticks, %v", i, len(got), s.Duration, err)
+			t.Fatalf("packet %d differs from the input: got %d bytes, %d ticks, error %v", i, len(got), s.Duration, err)
 		}
 	}
 	if err := Write(io.Discard, bytes.NewReader([]byte("no sound"))); !errors.Is(err, opus.ErrNotOpus) {

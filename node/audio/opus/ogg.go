@@ -16,51 +16,52 @@ import (
 // FilePacket is one packet of an Ogg Opus file.
 type FilePacket struct {
 	Payload []byte // one Opus packet
-	Ticks   int    // how long it plays, 48 kHz ticks
-	Head    *Head  // of its stream: another pointer for each that follows in the file
+	Ticks   int    // duration in 48 kHz ticks
+	Head    *Head  // header of the packet's stream; each chained stream has its own pointer
 }
 
-// Head is what the header of a stream says (RFC 7845 §5.1).
+// Head holds the fields of a stream's identification header (RFC 7845 §5.1).
 type Head struct {
 	Channels int     // 1 or 2
-	PreSkip  int     // how many samples of the decoded audio come before the first that was meant to be heard
-	Gain     float64 // by how many dB it is to be played louder
+	PreSkip  int     // decoded samples to discard at the start of the stream
+	Gain     float64 // output gain in dB
 }
 
-// Reader reads the packets of an Ogg Opus file (RFC 7845) of one or two channels as it comes: one stream, or several in a chain. Make it
-// with NewReader.
+// Reader reads the packets of a mono or stereo Ogg Opus file (RFC 7845) incrementally. The file may contain several
+// chained streams. Create a Reader with NewReader.
 type Reader struct {
-	pages    *ogg.Reader
-	page     ogg.Page
-	inside   bool // a stream's header has been read
-	comments bool // and what is to follow it has not
-	whole    bool // packet began with its beginning
-	packet   []byte
-	head     *Head
+	pages        *ogg.Reader
+	page         ogg.Page
+	inStream     bool // a stream's identification header has been read
+	skipComments bool // the next packet is the comment header
+	intact       bool // the start of the current packet was not lost
+	packet       []byte
+	head         *Head
 }
 
-// ErrNotOpus is wrapped by the error for a file that is not Ogg Opus, or is of a shape that the mesh does not carry.
+// ErrNotOpus is wrapped by the errors for files that are not Ogg Opus or that have an unsupported channel layout.
 var ErrNotOpus = errors.New("not a supported ogg opus file")
 
-// packetMax is the longest packet that is held in memory. Comments may hold a picture (RFC 7845 §5.2): of them the beginning is enough.
+// packetMax is the number of bytes of a packet that a Reader keeps. It truncates longer packets, such as a comment
+// header with a picture (RFC 7845 §5.2).
 const packetMax = 1 << 16
 
-// NewReader reads the header of the file.
+// NewReader reads the header of the file and returns a Reader for its packets.
 func NewReader(r io.Reader) (*Reader, error) {
 	in := &Reader{pages: ogg.NewReader(r)}
 	for in.head == nil {
-		if err := in.turn(); err != nil {
+		if err := in.nextPage(); err != nil {
 			return nil, fmt.Errorf("%w: %v", ErrNotOpus, err)
 		}
 	}
 	return in, nil
 }
 
-// Head is that of the first stream, until Next is called.
+// Head returns the header of the current stream. Before the first call to Next, that is the first stream.
 func (r *Reader) Head() *Head { return r.head }
 
-// Next returns the next packet, or io.EOF after the last. What is damaged is left out, and a recording that was cut off is played as far as
-// it goes.
+// Next returns the next packet, or io.EOF after the last one. It skips damaged data, and reads a truncated file up to
+// its last complete page.
 func (r *Reader) Next() (FilePacket, error) {
 	for {
 		for len(r.page.Segments) > 0 {
@@ -70,17 +71,17 @@ func (r *Reader) Next() (FilePacket, error) {
 			if n == 255 {
 				continue
 			}
-			b, whole := r.packet, r.whole
-			r.packet, r.whole = r.packet[:0], true
-			if r.comments {
-				r.comments = false
+			b, intact := r.packet, r.intact
+			r.packet, r.intact = r.packet[:0], true
+			if r.skipComments {
+				r.skipComments = false
 				continue
 			}
-			if info, err := packet.Parse(b); err == nil && whole {
+			if info, err := packet.Parse(b); err == nil && intact {
 				return FilePacket{Payload: bytes.Clone(b), Ticks: info.Ticks(), Head: r.head}, nil
 			}
 		}
-		if err := r.turn(); errors.Is(err, io.EOF) {
+		if err := r.nextPage(); errors.Is(err, io.EOF) {
 			return FilePacket{}, io.EOF
 		} else if err != nil {
 			return FilePacket{}, fmt.Errorf("%w: %v", ErrNotOpus, err)
@@ -88,8 +89,9 @@ func (r *Reader) Next() (FilePacket, error) {
 	}
 }
 
-// turn turns to the next page of the stream, or to the first one of the next stream. Streams beside it, as of a video, are passed over.
-func (r *Reader) turn() error {
+// nextPage advances to the next page of the current stream, or to the first page of the next Opus stream. It skips the
+// pages of other multiplexed streams, such as video.
+func (r *Reader) nextPage() error {
 	for {
 		serial, number := r.page.Serial, r.page.Number
 		p, err := r.pages.Next()
@@ -103,57 +105,59 @@ func (r *Reader) turn() error {
 			}
 			if head != nil {
 				r.page = ogg.Page{Serial: p.Serial, Number: p.Number}
-				r.head, r.inside, r.comments, r.packet, r.whole = head, true, true, r.packet[:0], true
+				r.head, r.inStream, r.skipComments, r.packet, r.intact = head, true, true, r.packet[:0], true
 				return nil
 			}
 		}
-		if !r.inside || p.Serial != serial {
+		if !r.inStream || p.Serial != serial {
 			continue
 		}
 		r.page = p
-		if goesOn := p.Flags&ogg.Continued != 0; !goesOn || p.Number != number+1 {
-			r.packet, r.whole = r.packet[:0], !goesOn
+		if continued := p.Flags&ogg.Continued != 0; !continued || p.Number != number+1 {
+			r.packet, r.intact = r.packet[:0], !continued
 		}
 		return nil
 	}
 }
 
-// readHead reads the header of an Opus stream; it is nil where the page is another stream's.
+// readHead parses the identification header of an Opus stream. It returns nil if b starts a stream of another type.
 func readHead(b []byte) (*Head, error) {
 	if len(b) < 19 || string(b[:8]) != "OpusHead" {
 		return nil, nil
 	}
 	h := &Head{Channels: int(b[9]), PreSkip: int(binary.LittleEndian.Uint16(b[10:])), Gain: float64(int16(binary.LittleEndian.Uint16(b[16:]))) / 256}
 	if family := b[18]; b[8]>>4 != 0 || family != 0 || h.Channels < 1 || h.Channels > 2 {
-		return nil, fmt.Errorf("%d channels, mapping family %d", h.Channels, family)
+		return nil, fmt.Errorf("got %d channels with mapping family %d, want mono or stereo with family 0", h.Channels, family)
 	}
 	return h, nil
 }
 
-// Writer writes one stream's packets to an Ogg Opus file that keeps the stream's time: what is missing between two packets, by
-// loss or because nothing was sent in silence, is filled with packets of no frames' bytes, as RFC 7845 §4.1 asks, which every player conceals or
-// plays as silence. Make it with NewWriter.
+// Writer writes the packets of one stream to an Ogg Opus file and preserves their timing. It fills gaps from packet
+// loss or DTX with zero-length frames (RFC 7845 §4.1), which players conceal or play as silence. Create a Writer with
+// NewWriter.
 type Writer struct {
 	out     io.Writer
 	page    ogg.Page
 	buf     []byte
 	started bool
-	end     uint32 // timestamp behind the last packet
-	carry   int    // ticks of a gap that were too few for a packet: the next packet ends so much later
-	toc     byte   // of the last packet
+	end     uint32 // timestamp of the end of the last packet
+	carry   int    // remainder of a gap, in ticks, that is added to the next packet's granule position
+	toc     byte   // TOC byte of the last packet
 }
 
-// FillMax bounds the silence that is written between two packets: a longer gap is taken for a restart of the sender's clock and closed up.
+// FillMax is the longest gap between two packets that a Writer fills, in ticks. A longer gap is treated as a restart of
+// the sender's clock and is removed.
 const FillMax = 60 * 60 * 48000
 
-// RunUp is how much of a stream a decoder needs before what it plays is as it was meant, where it does not begin at the beginning (RFC 7845 §4.6).
-const RunUp = 80 * time.Millisecond
+// PreRoll is how much audio a decoder needs to converge when it starts in the middle of a stream (RFC 7845 §4.6).
+const PreRoll = 80 * time.Millisecond
 
 // NewWriter writes the headers of a file to w. The stream has a random serial number, so that files can be concatenated.
 func NewWriter(w io.Writer) (*Writer, error) { return newWriter(w, rand.Uint32(), 0) }
 
-// NewCutWriter writes the headers of a file whose first preSkip is decoded and not played. The same packets always give the same bytes.
-func NewCutWriter(w io.Writer, preSkip time.Duration) (*Writer, error) {
+// NewTrimmedWriter is like NewWriter, but players decode and discard the first preSkip of the audio. The serial number
+// is fixed, so the same packets always produce the same bytes.
+func NewTrimmedWriter(w io.Writer, preSkip time.Duration) (*Writer, error) {
 	return newWriter(w, 1, preSkip)
 }
 
@@ -166,17 +170,17 @@ func newWriter(w io.Writer, serial uint32, preSkip time.Duration) (*Writer, erro
 	return out, nil
 }
 
-// appendHeaders appends the two pages that begin a stream, and returns the page that follows them, empty.
-// The stream is heard from that sample on.
-func appendHeaders(dst []byte, serial uint32, padding, from int) ([]byte, ogg.Page) {
-	head := append([]byte("OpusHead"), 1, 2) // packets of one channel are heard on both sides
-	head = binary.LittleEndian.AppendUint16(head, uint16(from))
+// appendHeaders appends the two header pages of a stream to dst. It also returns the next page, which is empty. padding
+// is the number of bytes added to the comment header, and preSkip the number of samples that players discard.
+func appendHeaders(dst []byte, serial uint32, padding, preSkip int) ([]byte, ogg.Page) {
+	head := append([]byte("OpusHead"), 1, 2) // version 1, stereo; mono packets play on both channels
+	head = binary.LittleEndian.AppendUint16(head, uint16(preSkip))
 	head = binary.LittleEndian.AppendUint32(head, 48000)
 	head = append(head, 0, 0, 0) // no gain, mapping family 0
 	const vendor = "rotunda"
 	tags := binary.LittleEndian.AppendUint32([]byte("OpusTags"), uint32(len(vendor)))
 	tags = binary.LittleEndian.AppendUint32(append(tags, vendor...), 0)
-	tags = append(tags, make([]byte, padding)...) // RFC 7845 §5.2: players skip it
+	tags = append(tags, make([]byte, padding)...) // players ignore the padding (RFC 7845 §5.2)
 	p := ogg.Page{Flags: ogg.First, Serial: serial}
 	dst = p.Append(dst, head)
 	p.Flags, p.Number = 0, 1
@@ -185,8 +189,8 @@ func appendHeaders(dst []byte, serial uint32, padding, from int) ([]byte, ogg.Pa
 	return dst, p
 }
 
-// Write appends a packet whose first sample has the given timestamp (48 kHz ticks, wraps). A packet that is older than what was
-// written already is left out.
+// Write appends a packet whose first sample has the given timestamp (48 kHz ticks, wrapping). It drops a packet that
+// starts before the end of the previous one.
 func (w *Writer) Write(timestamp uint32, payload []byte) error {
 	info, err := packet.Parse(payload)
 	if err != nil {
@@ -208,13 +212,13 @@ func (w *Writer) Write(timestamp uint32, payload []byte) error {
 	return w.put(payload, info.Ticks())
 }
 
-// fill writes gap ticks of nothing, in packets of the configuration of the last one: up to 120 ms in two bytes (code 3 with
-// constant length and M empty frames), then what remains in single frames. Less than a frame only moves the time on.
+// fill writes gap ticks of zero-length frames, in the configuration of the last packet. A two-byte packet (code 3,
+// constant bitrate) holds up to 120 ms of them. A remainder shorter than one frame only advances the granule position.
 func (w *Writer) fill(gap int) error {
-	info, _ := packet.Parse([]byte{w.toc &^ 3}) // one byte is always a packet
-	many := packet.TicksMax / info.FrameTicks
+	info, _ := packet.Parse([]byte{w.toc &^ 3}) // a lone TOC byte is always a valid packet
+	framesMax := packet.TicksMax / info.FrameTicks
 	for gap >= info.FrameTicks {
-		n := min(many, gap/info.FrameTicks)
+		n := min(framesMax, gap/info.FrameTicks)
 		b := []byte{w.toc | 3, byte(n)}
 		if n == 1 {
 			b = []byte{w.toc &^ 3}
@@ -234,7 +238,7 @@ func (w *Writer) put(payload []byte, ticks int) error {
 	return w.write(payload)
 }
 
-// write writes a page of the packets, and counts it.
+// write writes one page with the given packets and advances the page number.
 func (w *Writer) write(packets ...[]byte) error {
 	w.buf = w.page.Append(w.buf[:0], packets...)
 	if _, err := w.out.Write(w.buf); err != nil {

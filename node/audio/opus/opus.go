@@ -61,16 +61,16 @@ func (c EncoderConfig) Validate() error {
 	c = c.filled()
 	var errs []error
 	if c.Application > Music {
-		errs = append(errs, fmt.Errorf("application %d: unknown", c.Application))
+		errs = append(errs, fmt.Errorf("unknown application %d", c.Application))
 	}
 	if c.Bitrate < bitrateMin || c.Bitrate > bitrateMax {
-		errs = append(errs, fmt.Errorf("bitrate %d: not in %d to %d bit/s", c.Bitrate, bitrateMin, bitrateMax))
+		errs = append(errs, fmt.Errorf("bitrate %d: must be between %d and %d bit/s", c.Bitrate, bitrateMin, bitrateMax))
 	}
 	if c.Complexity < 1 || c.Complexity > complexityTop {
-		errs = append(errs, fmt.Errorf("complexity %d: not in 1 to %d", c.Complexity, complexityTop))
+		errs = append(errs, fmt.Errorf("complexity %d: must be between 1 and %d", c.Complexity, complexityTop))
 	}
 	if c.LossPercent > 100 {
-		errs = append(errs, fmt.Errorf("loss %d %%: more than 100", c.LossPercent))
+		errs = append(errs, fmt.Errorf("loss %d %%: must be at most 100", c.LossPercent))
 	}
 	return errors.Join(errs...)
 }
@@ -116,7 +116,7 @@ func NewEncoder(c EncoderConfig) (*Encoder, error) {
 // with error correction the library copies its quantiser's state, in five pieces.
 func (e *Encoder) Encode(pcm []float32, b []byte) (int, error) {
 	if len(pcm) != e.size {
-		return 0, fmt.Errorf("opus: encode %d samples, want %d", len(pcm), e.size)
+		return 0, fmt.Errorf("opus: got %d samples to encode, want %d", len(pcm), e.size)
 	}
 	n, err := e.enc.Encode(pcm, b)
 	if err != nil {

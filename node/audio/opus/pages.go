@@ -12,7 +12,7 @@ import (
 type Pages struct {
 	headers []byte
 	page    ogg.Page
-	packets []byte // of the current page
+	packets []byte // payloads of the current page
 	lengths []int
 	done    []byte // finished pages
 	count   int    // packets since the last cut
@@ -70,9 +70,9 @@ func (p *Pages) Last() []byte {
 	return last.Append(nil)
 }
 
-// AppendFilled appends pages that Cut returned, each padded to 64 kB if it has two packets or more. The audio, granule
-// positions and page numbers do not change.
-func AppendFilled(dst, pages []byte) []byte {
+// AppendPadded appends pages from Cut to dst, and pads each page that has two or more packets to 64 kB. The audio,
+// granule positions and page numbers do not change.
+func AppendPadded(dst, pages []byte) []byte {
 	const segmentsMax, growthMax = 255, 128 // players may refuse a packet of more than 61,440 bytes (RFC 7845 §6)
 	r := ogg.NewReader(bytes.NewReader(pages))
 	for page, err := r.Next(); err == nil; page, err = r.Next() {

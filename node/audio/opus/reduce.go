@@ -14,8 +14,8 @@ import (
 // packet.
 const reducedBitrate = 96000
 
-// Reducer re-encodes packets that are too large for the mesh; Opus allows up to 510 kbit/s. The zero value is ready to
-// use and allocates nothing before the first such packet.
+// Reducer re-encodes packets that are too large to send between nodes; Opus allows up to 510 kbit/s. The zero value is
+// ready to use and allocates nothing before the first such packet.
 type Reducer struct {
 	stereo  bool
 	dec     *gopus.Decoder

@@ -10,7 +10,7 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// Packets that are too large because of their bitrate or duration are re-encoded to fit the mesh, and keep their audio.
+// Packets that are too large because of their bitrate or duration are re-encoded to fit PacketMax, and keep their audio.
 func TestReduce(t *testing.T) {
 	const seconds = 2
 	for _, c := range []struct{ channels, frames, bitrate int }{{1, 1, 510000}, {2, 1, 510000}, {2, 3, 180000}, {1, 2, 510000}} {
@@ -52,13 +52,13 @@ func TestReduce(t *testing.T) {
 			}
 			short, err := r.Reduce(b)
 			if err != nil || len(short) > PacketMax {
-				t.Fatalf("%+v: %d bytes, %v", c, len(short), err)
+				t.Fatalf("%+v: Reduce returned %d bytes, %v, want at most PacketMax", c, len(short), err)
 			}
 			if in, err := packet.Parse(short); err != nil || in.Stereo != stereo {
-				t.Fatalf("%+v: stereo %t, %v", c, in.Stereo, err)
+				t.Fatalf("%+v: got stereo = %t, %v, want the channels of the input", c, in.Stereo, err)
 			}
 			if n, err = dec.Decode(short, out); err != nil || n != c.frames*FrameSamples {
-				t.Fatalf("%+v: %d samples, %v", c, n, err)
+				t.Fatalf("%+v: decoded %d samples, %v, want the duration of the input", c, n, err)
 			}
 			heard = append(heard, out[:n]...)
 		}
@@ -88,7 +88,7 @@ func TestReduce(t *testing.T) {
 	if long, ok := packet.Merge(nil, parts); !ok {
 		t.Error("cannot merge three frames of noise")
 	} else if short, err := r.Reduce(long); err != nil || len(short) > PacketMax {
-		t.Errorf("noise: %d bytes, %v", len(short), err)
+		t.Errorf("Reduce of noise returned %d bytes, %v, want at most PacketMax", len(short), err)
 	}
 	if _, err := new(Reducer).Reduce(nil); err == nil {
 		t.Error("Reduce(nil) succeeded, want an error")

@@ -24,7 +24,7 @@ func TestReadFFmpegFiles(t *testing.T) {
 			continue
 		}
 		if seconds := float64(len(whole.Samples)) / 8000; seconds < .1 || seconds > .4 || whole.Rate != 8000 {
-			t.Errorf("%s: %.2f s at %d Hz", name, seconds, whole.Rate)
+			t.Errorf("%s: got %.2f s at %d Hz, want 0.1 to 0.4 s at 8000 Hz", name, seconds, whole.Rate)
 		}
 		x := whole.At48k()
 		if got := ToneAmplitude(x[:Rate/10], 440); math.Abs(got-want) > .02 {
@@ -50,7 +50,7 @@ func TestResamplerAcceptsChunks(t *testing.T) {
 	for _, rates := range [][2]int{{44100, Rate}, {8000, Rate}, {96000, Rate}, {Rate, 16000}, {11025, Rate}, {Rate, Rate}} {
 		want := Resample(x, rates[0], rates[1])
 		if len(want) != len(x)*rates[1]/rates[0] {
-			t.Errorf("%v: %d samples of %d", rates, len(want), len(x))
+			t.Errorf("rates %v: got %d samples from %d, want the ratio of the rates", rates, len(want), len(x))
 		}
 		r := NewResampler(rates[0], rates[1])
 		var got []float32
@@ -87,7 +87,7 @@ func TestMixdown(t *testing.T) {
 		var m Mixdown
 		got := m.Mix(nil, x, 2)
 		if len(got) != len(left) {
-			t.Fatalf("%s: %d samples of %d", name, len(got), len(left))
+			t.Fatalf("%s: got %d samples, want %d", name, len(got), len(left))
 		}
 		if share := Power(got) / Power(left); math.Abs(share-c.want) > .15 {
 			t.Errorf("%s: %.2f of the power is left, want %.2f", name, share, c.want)
@@ -95,6 +95,6 @@ func TestMixdown(t *testing.T) {
 	}
 	var m Mixdown
 	if got := m.Mix(nil, []float32{1, 0, .5, 3, 3, 3}, 3); !slices.Equal(got, []float32{.5, 3}) {
-		t.Errorf("three channels: %v", got)
+		t.Errorf("mixdown of three channels = %v, want [0.5 3]", got)
 	}
 }

@@ -33,15 +33,15 @@ type wavFormat struct {
 func readFormat(b []byte) (wavFormat, error) {
 	le := binary.LittleEndian
 	tag, bits := le.Uint16(b), int(le.Uint16(b[14:]))
-	if tag == tagExtensible && len(b) >= 26 { // the real tag starts the GUID
+	if tag == tagExtensible && len(b) >= 26 { // the first two bytes of the subformat GUID hold the real tag
 		tag = le.Uint16(b[24:])
 	}
 	f := wavFormat{tag: tag, channels: int(le.Uint16(b[2:])), rate: int(le.Uint32(b[4:])), bytes: bits / 8, block: int(le.Uint16(b[12:]))}
 	switch {
 	case f.channels < 1 || f.channels > channelsMax:
-		return wavFormat{}, fmt.Errorf("%w: %d channels, not 1 to %d", ErrNotWAV, f.channels, channelsMax)
+		return wavFormat{}, fmt.Errorf("%w: the file has %d channels, want 1 to %d", ErrNotWAV, f.channels, channelsMax)
 	case f.rate < rateMin || f.rate > rateMax:
-		return wavFormat{}, fmt.Errorf("%w: %d Hz, not %d to %d", ErrNotWAV, f.rate, rateMin, rateMax)
+		return wavFormat{}, fmt.Errorf("%w: the sample rate is %d Hz, want %d to %d", ErrNotWAV, f.rate, rateMin, rateMax)
 	}
 	ok := false
 	switch tag {

@@ -77,8 +77,8 @@ func (m *Mixdown) mixStereo(dst, x []float32) []float32 {
 // OutOfPhase reports whether the stereo channels are currently out of phase and would cancel each other.
 func (m *Mixdown) OutOfPhase() bool { return m.inverted > 0 }
 
-// Wide reports whether the channels differ enough to be worth encoding in stereo: by more than a thousandth of their
-// power.
+// Wide reports whether the audio is worth encoding in stereo: the difference of the channels has more than a thousandth
+// of the power of their sum, and they are not out of phase.
 func (m *Mixdown) Wide() bool { return m.difference > m.sum/1000 && !m.OutOfPhase() }
 
 func clampSample(v float32) float32 {

@@ -9,7 +9,7 @@ import (
 	"math"
 )
 
-// ErrNotWAV is wrapped by the error for every file that is not a WAV file, or one of a kind that is not read here.
+// ErrNotWAV is wrapped by the errors for files that are not WAV files or that use an unsupported format.
 var ErrNotWAV = errors.New("not a supported wav file")
 
 // Limits of a WAV file.
@@ -20,14 +20,14 @@ const (
 	chunkMax    = 1 << 16 // bytes of a format chunk
 )
 
-// Recording is the sound of a file, mixed down to one channel.
+// Recording is the audio of a file, mixed down to mono.
 type Recording struct {
 	Rate     int       // Hz
-	Channels int       // that the file has
+	Channels int       // number of channels in the file
 	Samples  []float32 // full scale is ±1
 }
 
-// At48k is the recording at 48 kHz.
+// At48k returns the samples resampled to 48 kHz.
 func (r Recording) At48k() []float32 { return Resample(r.Samples, r.Rate, Rate) }
 
 // ReadWAV reads a whole WAV file, at most samplesMax samples of each channel.
@@ -49,23 +49,25 @@ func ReadWAV(r io.Reader, samplesMax int) (Recording, error) {
 	return out, nil
 }
 
-// readMax is how many samples are read at once where there is no hurry.
+// readMax is how many samples ReadWAV reads at a time.
 const readMax = 4096
 
-// WAV reads the sound of a WAV file as it comes, mixed down to one channel. Make it with NewWAV.
+// WAV reads the audio of a WAV file incrementally. It mixes the channels down to mono unless Stereo is called. Create
+// it with NewWAV.
 type WAV struct {
-	r      io.Reader
-	format wavFormat
-	left   int64 // bytes of the sound
-	mix    Mixdown
-	pairs  bool // both channels are given
-	block  []byte
-	all    []float32 // of a read: of all channels
-	rest   []float32 // to be given, and not yet asked for
+	r       io.Reader
+	format  wavFormat
+	left    int64 // unread bytes of audio data
+	mix     Mixdown
+	stereo  bool // Read returns both channels
+	block   []byte
+	decoded []float32 // interleaved samples of the last read from r
+	pending []float32 // output samples that Read has not returned yet
 }
 
-// NewWAV reads the beginning of a RIFF WAVE file, or of one for more than 4 GiB (RF64, BW64): integer samples of 8, 16, 24 or 32 bits,
-// floats of 32 or 64, mu-law, A-law, IMA and Microsoft ADPCM, 1 to 8 channels, plain or "extensible".
+// NewWAV reads the header of a RIFF WAVE file, or of an RF64 or BW64 file, which may exceed 4 GiB. It supports 8, 16,
+// 24 and 32-bit integers, 32 and 64-bit floats, mu-law, A-law, and IMA and Microsoft ADPCM. The file may have 1 to 8
+// channels and a plain or extensible format chunk.
 func NewWAV(r io.Reader) (*WAV, error) {
 	var head [12]byte
 	_, err := io.ReadFull(r, head[:])
@@ -74,7 +76,7 @@ func NewWAV(r io.Reader) (*WAV, error) {
 		return nil, fmt.Errorf("%w: no RIFF WAVE header", ErrNotWAV)
 	}
 	w := &WAV{r: r}
-	long := int64(math.MaxInt64) // of the data, where its own chunk has no room for that
+	dataSize := int64(math.MaxInt64) // size of the data, used if the data chunk's 32-bit size is a placeholder
 	for {
 		var chunk [8]byte
 		if _, err := io.ReadFull(r, chunk[:]); err != nil {
@@ -88,56 +90,56 @@ func NewWAV(r io.Reader) (*WAV, error) {
 				return nil, err
 			}
 			if name == "ds64" && len(b) >= 16 {
-				long = int64(binary.LittleEndian.Uint64(b[8:]) & math.MaxInt64)
+				dataSize = int64(binary.LittleEndian.Uint64(b[8:]) & math.MaxInt64)
 			} else if w.format, err = readFormat(b[:size]); err != nil {
 				return nil, err
 			}
 		case "data":
 			if w.format.block == 0 {
-				return nil, fmt.Errorf("%w: data before its format", ErrNotWAV)
+				return nil, fmt.Errorf("%w: the data chunk precedes the format chunk", ErrNotWAV)
 			}
-			if w.left = size; size == 0 || size >= 0x7ffff000 { // as programs write it that do not know, to a pipe or until they end
-				w.left = long
+			if w.left = size; size == 0 || size >= 0x7ffff000 { // placeholders that streaming writers use for an unknown size
+				w.left = dataSize
 			}
 			w.left = cmp.Or(w.left, math.MaxInt64)
 			return w, nil
 		default:
 			if n, err := io.CopyN(io.Discard, r, size+size&1); err != nil || n != size+size&1 {
-				return nil, fmt.Errorf("%w: cut off in chunk %q", ErrNotWAV, chunk[:4])
+				return nil, fmt.Errorf("%w: the file is truncated in chunk %q", ErrNotWAV, chunk[:4])
 			}
 		}
 	}
 }
 
-// Rate is the sample rate, in Hz.
+// Rate returns the sample rate in Hz.
 func (w *WAV) Rate() int { return w.format.rate }
 
-// Stereo has Read give a sample of each channel in turn, where the file has two; it reports whether that is so.
+// Stereo reports whether the file has two channels. If it does, Read returns interleaved stereo samples from now on.
 func (w *WAV) Stereo() bool {
-	w.pairs = w.format.channels == 2
-	return w.pairs
+	w.stereo = w.format.channels == 2
+	return w.stereo
 }
 
-// Read appends the next samples, at most n of each channel that is given, to dst. It waits until they have come and returns fewer only
-// at the end: io.EOF says that there are none after them. A file that is cut off is read as far as it goes.
+// Read appends the next n samples per output channel to dst. It blocks until they are available, and appends fewer only
+// at the end of the file, where it returns io.EOF. A truncated file is read as far as possible.
 func (w *WAV) Read(dst []float32, n int) ([]float32, error) {
-	given := 1
-	if w.pairs {
-		given = 2
+	channels := 1
+	if w.stereo {
+		channels = 2
 	}
-	for n *= given; len(w.rest) < n; {
-		blocks := int64(((n-len(w.rest))/given + w.format.frames - 1) / w.format.frames)
+	for n *= channels; len(w.pending) < n; {
+		blocks := int64(((n-len(w.pending))/channels + w.format.frames - 1) / w.format.frames)
 		want := min(blocks*int64(w.format.block), w.left)
 		if int64(cap(w.block)) < want {
 			w.block = make([]byte, want)
 		}
 		got, err := io.ReadFull(w.r, w.block[:want])
 		w.left -= int64(got)
-		w.all = w.format.decode(w.all[:0], w.block[:got])
-		if w.pairs {
-			w.rest = append(w.rest, w.all...)
+		w.decoded = w.format.decode(w.decoded[:0], w.block[:got])
+		if w.stereo {
+			w.pending = append(w.pending, w.decoded...)
 		} else {
-			w.rest = w.mix.Mix(w.rest, w.all, w.format.channels)
+			w.pending = w.mix.Mix(w.pending, w.decoded, w.format.channels)
 		}
 		if err == nil && w.left > 0 {
 			continue
@@ -148,33 +150,33 @@ func (w *WAV) Read(dst []float32, n int) ([]float32, error) {
 		if !errors.Is(err, io.EOF) {
 			return dst, fmt.Errorf("wav: %w", err)
 		}
-		if w.left = 0; len(w.rest) <= n {
-			dst, w.rest = append(dst, w.rest...), w.rest[:0]
+		if w.left = 0; len(w.pending) <= n {
+			dst, w.pending = append(dst, w.pending...), w.pending[:0]
 			return dst, io.EOF
 		}
 	}
-	dst = append(dst, w.rest[:n]...)
-	w.rest = w.rest[:copy(w.rest, w.rest[n:])]
+	dst = append(dst, w.pending[:n]...)
+	w.pending = w.pending[:copy(w.pending, w.pending[n:])]
 	return dst, nil
 }
 
-// readChunk reads a short chunk, and what it is filled up with to an even length.
+// readChunk reads the body of a short chunk, including the padding byte that follows an odd size.
 func readChunk(r io.Reader, size int64) ([]byte, error) {
 	if size < 16 || size > chunkMax {
-		return nil, fmt.Errorf("%w: format chunk of %d bytes", ErrNotWAV, size)
+		return nil, fmt.Errorf("%w: the format chunk has an invalid size of %d bytes", ErrNotWAV, size)
 	}
 	b := make([]byte, size+size&1)
 	if _, err := io.ReadFull(r, b); err != nil {
-		return nil, fmt.Errorf("%w: cut off in its format", ErrNotWAV)
+		return nil, fmt.Errorf("%w: the file is truncated in the format chunk", ErrNotWAV)
 	}
 	return b, nil
 }
 
-// WriteWAV writes mono samples as 16-bit PCM; what is beyond full scale is clipped.
+// WriteWAV writes mono samples as a 16-bit PCM WAV file. It clips samples beyond full scale.
 func WriteWAV(w io.Writer, rate int, samples []float32) error {
 	data := 2 * len(samples)
 	if data > math.MaxUint32-36 {
-		return errors.New("wav: more than 4 GiB")
+		return errors.New("wav: the audio exceeds 4 GiB")
 	}
 	b := make([]byte, 44, 44+data)
 	copy(b, "RIFF")

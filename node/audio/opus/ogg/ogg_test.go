@@ -39,14 +39,14 @@ func TestReader(t *testing.T) {
 	r := NewReader(iotest.OneByteReader(bytes.NewReader(file)))
 	a, err := r.Next()
 	if err != nil || a.Number != 9 || a.Granule != 960 || a.Serial != 5 || !bytes.Equal(a.Segments, []byte{2, 255, 255, 255, 0, 0}) || len(a.Body) != 2+len(long) {
-		t.Errorf("first page %+v, %v", a, err)
+		t.Errorf("first page = %+v, %v, want page 9 as written", a, err)
 	}
 	b, err := r.Next()
 	if err != nil || b.Number != 10 || b.Flags != Last || string(b.Body) != "c" {
-		t.Errorf("second page %+v, %v", b, err)
+		t.Errorf("second page = %+v, %v, want page 10 as written", b, err)
 	}
 	if _, err := r.Next(); !errors.Is(err, io.EOF) {
-		t.Errorf("after the last page: %v", err)
+		t.Errorf("after the last page: %v, want io.EOF", err)
 	}
 	if _, err := NewReader(zeros{}).Next(); !errors.Is(err, ErrNoPage) {
 		t.Errorf("endless zeros: %v, want ErrNoPage", err)

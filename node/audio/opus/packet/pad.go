@@ -4,10 +4,10 @@ const paddingFlag, vbrFlag = 0x40, 0x80 // flags in the frame count byte
 
 func hasPadding(b []byte) bool { return b[0]&3 == 3 && b[1]&paddingFlag != 0 }
 
-// Pad appends the valid packet b to dst, padded to a length of least bytes or more. Decoders ignore padding (RFC 6716
+// Pad appends the valid packet b to dst, padded to a length of at least minLen bytes. Decoders ignore padding (RFC 6716
 // §3.2.5). A packet that already has padding is appended unchanged.
-func Pad(dst, b []byte, least int) []byte {
-	if len(b) >= least || hasPadding(b) {
+func Pad(dst, b []byte, minLen int) []byte {
+	if len(b) >= minLen || hasPadding(b) {
 		return append(dst, b...)
 	}
 	count, rest := byte(0), b[1:]
@@ -22,7 +22,7 @@ func Pad(dst, b []byte, least int) []byte {
 		count, rest = b[1], b[2:]
 	}
 	dst = append(dst, b[0]|3, count|paddingFlag)
-	n := max(0, least-3-len(rest))
+	n := max(0, minLen-3-len(rest))
 	zeros := n
 	for ; n >= 255; n -= 255 { // each length byte of 255 adds itself and 254 bytes of padding
 		dst = append(dst, 255)
