@@ -9,14 +9,14 @@ import (
 // packets queue in the socket, where no shard can measure the delay. A backlog is safe for concurrent use.
 type backlog struct {
 	full        atomic.Int32 // full batches since the last evaluation
-	emptied     atomic.Bool  // a batch emptied the socket since then
-	busy        atomic.Int64 // time the reader spent working since then, in ns
+	emptied     atomic.Bool  // a batch has emptied the socket since the last evaluation
+	busy        atomic.Int64 // the reader's working time since the last evaluation, in ns
 	behind      atomic.Bool  // result of the last evaluation
 	evaluatedAt time.Time    // used only by the caller of evaluate
 }
 
-// backlogMin is the minimum number of full batches that count as a backlog. A burst at an idle node can fill a few by
-// chance.
+// backlogMin is how many full batches the reader must receive between evaluations to count as behind. A burst at an
+// idle node can fill a few by chance.
 const backlogMin = 64
 
 // record adds a batch of n datagrams and the time spent processing it.

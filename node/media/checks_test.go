@@ -241,7 +241,7 @@ func TestLateShard(t *testing.T) {
 	}
 	now := time.Now()
 	for range 100 {
-		s.shards[1].begun(now, &job{made: now})
+		s.shards[1].begun(now, &job{queuedAt: now})
 	}
 	if _, _, err := s.Play(t.Context(), s.Room(), offered()); err != nil {
 		t.Error(err)
@@ -265,14 +265,14 @@ func TestLatenessIsWaiting(t *testing.T) {
 	sh := &shard{}
 	now := time.Now()
 	for range 100 {
-		sh.begun(now, &job{made: now})
+		sh.begun(now, &job{queuedAt: now})
 		now = now.Add(40 * time.Millisecond) // that it took to send
 	}
 	if sh.late() != 0 {
 		t.Errorf("late by %v", sh.late())
 	}
 	for range 100 {
-		sh.begun(now.Add(20*time.Millisecond), &job{made: now})
+		sh.begun(now.Add(20*time.Millisecond), &job{queuedAt: now})
 	}
 	if late := sh.late(); late < 19*time.Millisecond || late > 20*time.Millisecond {
 		t.Errorf("late by %v; all waited for 20 ms", late)

@@ -402,7 +402,7 @@ func TestQueue(t *testing.T) {
 	payload := []byte{0}
 	for i := range queueMax + 3 {
 		payload[0] = byte(i)
-		if dropped := q.push(jobFor{track: i % 4}, time.Time{}, &egress.Packet{Sequence: uint16(i), Payload: payload}); dropped != (i >= queueMax) {
+		if dropped := q.push(recipients{track: i % 4}, time.Time{}, &egress.Packet{Sequence: uint16(i), Payload: payload}); dropped != (i >= queueMax) {
 			t.Errorf("push %d: dropped %v", i, dropped)
 		}
 	}
@@ -414,9 +414,9 @@ func TestQueue(t *testing.T) {
 	if q.pop(&j) {
 		t.Error("more than was put in")
 	}
-	q.push(jobFor{}, time.Time{}, &egress.Packet{Payload: []byte{1, 2}})
+	q.push(recipients{}, time.Time{}, &egress.Packet{Payload: []byte{1, 2}})
 	q.pop(&j)
-	q.push(jobFor{}, time.Time{}, &egress.Packet{Payload: []byte{3, 4}})
+	q.push(recipients{}, time.Time{}, &egress.Packet{Payload: []byte{3, 4}})
 	if string(j.payload) != "\x01\x02" {
 		t.Errorf("a packet changed under its reader: %x", j.payload)
 	}

@@ -287,7 +287,7 @@ func (n *Session) shake(h *handshake) {
 	h.silent.Store(true)
 	h.cancel()
 	if err != nil {
-		n.server.logger.Debug("no handshake", "session", n.id, "error", err)
+		n.server.logger.Debug("DTLS handshake failed", "session", n.id, "error", err)
 		n.Close()
 		return
 	}
@@ -308,7 +308,7 @@ func (h *handshake) run(ctx context.Context) (*srtp.Sender, *secrets, error) {
 	state, ok := c.ConnectionState()
 	profile, ok2 := c.SelectedSRTPProtectionProfile()
 	if !ok || !ok2 {
-		return nil, nil, errors.New("no SRTP profile was agreed on")
+		return nil, nil, errors.New("no SRTP profile was negotiated")
 	}
 	return h.export(&state, srtp.Profile(profile), log)
 }
@@ -360,7 +360,7 @@ func (h *handshake) export(state *dtls.State, profile srtp.Profile, log keyLog) 
 	defer h.silent.Store(true)
 	salt := profile.SaltLen()
 	if salt == 0 {
-		return nil, nil, fmt.Errorf("SRTP profile %#x", uint16(profile))
+		return nil, nil, fmt.Errorf("unsupported SRTP profile %#x", uint16(profile))
 	}
 	material, err := state.ExportKeyingMaterial("EXTRACTOR-dtls_srtp", nil, 2*(srtp.KeyLen+salt))
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 )
 
 // keepaliveAfter is the idle time after which a session is sent a keepalive. Silent rooms send a packet every 400 ms,
-// and a room without a home sends none. Clients that follow package liveness suspect a node after 300 ms, so one
-// keepalive can be lost without a false alarm.
+// and a room without a home sends none. Clients that use the rules of package liveness suspect a failure after 300 ms
+// without packets, so one keepalive can be lost without a false alarm.
 const keepaliveAfter = 140 * time.Millisecond
 
 // keepaliveEarly is how early a keepalive may be sent, so that the keepalives of many rooms share a batch. Each batch

@@ -57,7 +57,7 @@ const (
 	listenersMaxDefault, speakersMaxDefault = 20_000, 4000
 	// pendingMax limits the sessions that have not finished their handshake.
 	pendingMax = 2048
-	// addressesMax bounds the candidates of an answer.
+	// addressesMax is the maximum number of ICE candidates in an answer.
 	addressesMax = 16
 	// datagramMax is the longest datagram that a session uses: an Ethernet frame.
 	datagramMax = 1500
@@ -66,13 +66,14 @@ const (
 // Timeouts and load thresholds.
 const (
 	connectWithin = 10 * time.Second
-	// pausedAfter is the silence after which the server stops sending to a client, until the client sends again.
-	// Clients check their path at least every five seconds (RFC 7675 §5.1, with 20 % jitter).
+	// pausedAfter is how long a client may send nothing before the server stops sending to it. Sending resumes with the
+	// client's next packet. Clients send a consent check at least every five seconds (RFC 7675 §5.1, with 20 % jitter).
 	pausedAfter = 8 * time.Second
 	// dropGrace is how long no session is paused after the kernel has dropped incoming datagrams. Several consecutive
 	// checks of one client may have been among them.
 	dropGrace = 20 * time.Second
-	// goneAfter is the silence after which a session always ends (RFC 7675 §5.1: consent expires after 30 seconds).
+	// goneAfter is how long a client may send nothing before its session ends (RFC 7675 §5.1: consent expires after 30
+	// seconds).
 	goneAfter = 30 * time.Second
 	// sweepEvery is the interval between scans for expired sessions.
 	sweepEvery = time.Second
@@ -95,7 +96,7 @@ type Config struct {
 	Addresses    []netip.AddrPort
 	ListenersMax int                  // sessions that receive audio; 0: 20,000
 	SpeakersMax  int                  // sessions that send audio; 0: 4,000
-	Shards       int                  // 0: one for each core
+	Shards       int                  // 0: one per core
 	CPU          func() time.Duration // returns the CPU time used by the process; nil: unknown
 	Metrics      *metrics.Set         // nil: not counted
 	Logger       *slog.Logger         // nil: silent
@@ -109,7 +110,7 @@ type Server struct {
 	metrics                   *metrics.Set
 	logger                    *slog.Logger
 	socket                    socket
-	stage                     *Room // holds all sending sessions; it has no program
+	publishers                *Room // pseudo-room for the sessions that send audio; it has no program
 	streams                   streams
 	shards                    []*shard
 	backlog                   backlog
@@ -124,10 +125,10 @@ type Server struct {
 	lostAt   atomic.Int64 // when the socket or a shard last dropped packets, in Unix ns
 	dropping atomic.Bool  // the kernel has dropped datagrams within dropGrace
 	dropped  struct {     // used only by checkDrops and controlOverload
-		count uint32
-		at    time.Time
+		count     uint32
+		sessionAt time.Time
 	}
-	running sync.WaitGroup // callbacks of ended sessions
+	running sync.WaitGroup // counts the running callbacks of ended sessions
 	pending atomic.Int32   // sessions that are not connected
 
 	mu         sync.RWMutex // guards what follows
@@ -138,7 +139,7 @@ type Server struct {
 	closed     bool
 }
 
-// New returns a server, which serves while Run runs. On success it takes ownership of cfg.Conn.
+// New returns a server. Call Run to start it. On success, the server takes ownership of cfg.Conn.
 func New(cfg Config) (*Server, error) {
 	if cfg.Conn == nil {
 		return nil, errors.New("media: no socket")
@@ -176,11 +177,11 @@ func New(cfg Config) (*Server, error) {
 	for i := range n {
 		s.shards = append(s.shards, newShard(s, i))
 	}
-	s.stage = s.Room()
+	s.publishers = s.Room()
 	return s, nil
 }
 
-// Offer replaces the addresses that new sessions are offered. It may be called concurrently.
+// Offer replaces the addresses that are offered to new sessions as ICE candidates. It may be called concurrently.
 func (s *Server) Offer(addresses []netip.AddrPort) error {
 	if err := checkCandidates(s.socket.localAddr(), addresses); err != nil {
 		return err
@@ -195,7 +196,8 @@ func (s *Server) Addresses() []netip.AddrPort { return *s.addresses.Load() }
 // OfferTCP replaces the additional ICE-TCP candidates, whose connections the caller passes to ServeTCP.
 func (s *Server) OfferTCP(addresses []netip.AddrPort) { s.tcpAddresses.Store(&addresses) }
 
-// checkCandidates returns an error unless all addresses are valid candidates for a socket with the local address bound.
+// checkCandidates returns an error unless all addresses are valid ICE candidates for a socket whose local address is
+// bound.
 func checkCandidates(bound net.Addr, addresses []netip.AddrPort) error {
 	if len(addresses) == 0 || len(addresses) > addressesMax {
 		return fmt.Errorf("media: got %d candidate addresses, want 1 to %d", len(addresses), addressesMax)
@@ -211,7 +213,7 @@ func checkCandidates(bound net.Addr, addresses []netip.AddrPort) error {
 	return nil
 }
 
-// reachable reports whether a socket bound to bound receives packets for an address of this family.
+// reachable reports whether a socket with the local address bound can receive packets in the address family of a.
 func reachable(bound net.Addr, a netip.Addr) bool {
 	udp, ok := bound.(*net.UDPAddr)
 	if !ok {
@@ -267,10 +269,10 @@ func (s *Server) Run(ctx context.Context) error {
 // not be called concurrently.
 func (s *Server) checkDrops(now time.Time) {
 	if n := s.socket.dropped(); n != s.dropped.count {
-		s.dropped.count, s.dropped.at = n, now
+		s.dropped.count, s.dropped.sessionAt = n, now
 		s.lostAt.Store(now.UnixNano())
 	}
-	s.dropping.Store(!s.dropped.at.IsZero() && now.Sub(s.dropped.at) < dropGrace)
+	s.dropping.Store(!s.dropped.sessionAt.IsZero() && now.Sub(s.dropped.sessionAt) < dropGrace)
 }
 
 // silenceLimit returns how long a client may be silent before the server stops sending to it.

@@ -48,7 +48,7 @@ type microphone struct {
 // ctx bounds the negotiation, not the session. An error wraps ErrOffer if the offer is at fault; after ErrBusy or ErrClosed no
 // other offer would help.
 func (s *Server) Publish(_ context.Context, offer string, sink func(ingest.Packet)) (*Session, string, error) {
-	return s.open(s.stage, offer, &microphone{sink: sink})
+	return s.open(s.publishers, offer, &microphone{sink: sink})
 }
 
 // spoken handles an RTP packet from a session's client. It decrypts b in place.

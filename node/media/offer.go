@@ -88,18 +88,18 @@ func readFingerprint(value string) (fingerprint, bool) {
 }
 
 var (
-	errLite        = errors.New("the server is ICE-lite and needs a peer that is not")
-	errSetup       = errors.New("a=setup is none of actpass, active and passive")
-	errNoAudio     = errors.New("no audio")
-	errOneAudio    = errors.New("a publisher offers exactly one audio track")
-	errManyAudio   = fmt.Errorf("more than %d audio tracks", tracksMax)
-	errManyMedia   = fmt.Errorf("more than %d media sections", mediaMax)
+	errLite        = errors.New("the client must use full ICE, because the server is ICE-lite")
+	errSetup       = errors.New("a=setup must be actpass, active or passive")
+	errNoAudio     = errors.New("the offer has no audio track")
+	errOneAudio    = errors.New("a publisher must offer exactly one audio track")
+	errManyAudio   = fmt.Errorf("the offer has more than %d audio tracks", tracksMax)
+	errManyMedia   = fmt.Errorf("the offer has more than %d media sections", mediaMax)
 	errNoOpus      = errors.New("an audio track does not offer Opus at 48 kHz")
-	errNoMux       = errors.New("RTP and RTCP on one port (a=rtcp-mux) is not offered")
-	errNoBundle    = errors.New("several tracks need a=group:BUNDLE, and a mid each")
+	errNoMux       = errors.New("a=rtcp-mux is required")
+	errNoBundle    = errors.New("multiple tracks require a=group:BUNDLE and an a=mid for each track")
 	errFingerprint = errors.New("the certificate does not match the offer's fingerprint")
-	errNoPrint     = errors.New("no a=fingerprint of sha-256, sha-384 or sha-512")
-	errNoICE       = errors.New("no a=ice-ufrag and a=ice-pwd")
+	errNoPrint     = errors.New("a=fingerprint with sha-256, sha-384 or sha-512 is required")
+	errNoICE       = errors.New("a=ice-ufrag and a=ice-pwd are required")
 )
 
 // readOffer reads an offer to receive or to send audio. Its errors wrap ErrOffer. It ignores candidates: nothing is sent to an
@@ -107,16 +107,16 @@ var (
 func readOffer(offer string, gives bool) (f offerFacts, err error) {
 	defer func() {
 		if p := recover(); p != nil { // the parser may panic on an unexpected offer
-			err = fmt.Errorf("%w: unreadable", ErrOffer)
+			err = fmt.Errorf("%w: the SDP cannot be parsed", ErrOffer)
 		} else if err != nil {
 			err = fmt.Errorf("%w: %w", ErrOffer, err)
 		}
 	}()
 	if len(offer) > OfferMax {
-		return f, fmt.Errorf("longer than %d bytes", OfferMax)
+		return f, fmt.Errorf("the SDP is longer than %d bytes", OfferMax)
 	}
 	if strings.Count(offer, "\n") > linesMax {
-		return f, fmt.Errorf("more than %d lines", linesMax)
+		return f, fmt.Errorf("the SDP has more than %d lines", linesMax)
 	}
 	var d sdp.SessionDescription
 	if err := d.UnmarshalString(offer); err != nil {
@@ -158,7 +158,7 @@ func either(d *sdp.SessionDescription, m *sdp.MediaDescription, name string) (va
 func (f *offerFacts) read(d *sdp.SessionDescription, m *sdp.MediaDescription) error {
 	mid, _ := m.Attribute("mid")
 	if len(mid) > midMax || len(m.MediaName.Formats) == 0 {
-		return errors.New("a media section with a mid that is too long, or without formats")
+		return errors.New("a media section has no formats, or its a=mid is too long")
 	}
 	s := section{media: m.MediaName.Media, protocol: strings.Join(m.MediaName.Protos, "/"), mid: mid}
 	if s.media != "audio" { // video, a data channel: rejected in the answer

@@ -16,13 +16,14 @@ const (
 	mergeMoreAt = 0.75
 	// mergeLessBelow is the predicted utilization below which a node returns to fewer frames per packet.
 	mergeLessBelow = 0.7
-	// processFull is the CPU utilization of the process above which redundancy is withdrawn.
+	// processFull is the CPU utilization of the process above which the node stops sending redundant audio.
 	processFull = 0.92
 	// overloadSessionsMin is the minimum number of sessions for overload control. With fewer, the load does not come
 	// from packets, and merging would not help.
 	overloadSessionsMin = 200
-	// overloadGrace is the extra time that an overloaded node waits for the last frames of a group. They are often
-	// queued in its own socket. Without the wait, the node would send more packets the further it fell behind.
+	// overloadGrace is the extra time that an overloaded node waits for the remaining frames of a merged packet. They
+	// are often queued in its own socket. Without the wait, the node would send more packets the further it fell
+	// behind.
 	overloadGrace = 2 * rotunda.FrameDuration
 )
 
@@ -80,7 +81,7 @@ func (s *Server) controlOverload(now time.Time) {
 	l := load{busy: max(reader, process)}
 	// Listeners report packets that the reader drops as their own loss. Sending them redundancy would put the reader
 	// further behind.
-	overloaded := s.backlog.behind.Load() || s.dropped.at.Equal(now) || process > processFull
+	overloaded := s.backlog.behind.Load() || s.dropped.sessionAt.Equal(now) || process > processFull
 	for _, sh := range s.shards {
 		sh.measure(now)
 		n := int(sh.sessions.Load())
@@ -91,7 +92,7 @@ func (s *Server) controlOverload(now time.Time) {
 	s.setFrames(l.frames(int(s.frames.Load())))
 }
 
-// grace returns how long a group of frames stays open after it is due.
+// grace returns how much longer than usual a room waits for the remaining frames of a merged packet.
 func (s *Server) grace() time.Duration {
 	if s.frames.Load() > 1 {
 		return overloadGrace

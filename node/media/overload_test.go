@@ -17,7 +17,7 @@ type smallRooms struct {
 	room           *Room
 	listener       *testReceiver
 	now            time.Time
-	sent           int // frames
+	sent           int // frames sent so far
 	framesReceived int
 	used           time.Duration // CPU time of the process
 }
@@ -38,8 +38,8 @@ func newSmallRooms(t *testing.T, others int) *smallRooms {
 	return r
 }
 
-// second reports the given reader utilization and then plays one second of audio. It checks that no frame is missing
-// and returns the last packet.
+// second runs overload control with the given reader utilization and then plays one second of audio. It checks that no
+// frame is missing and returns the last packet.
 func (r *smallRooms) second(t *testing.T, busy float64, batch int) (last gotPacket) {
 	t.Helper()
 	for range backlogMin {
@@ -71,7 +71,7 @@ func (r *smallRooms) second(t *testing.T, busy float64, batch int) (last gotPack
 	return last
 }
 
-// part returns a fraction of a second.
+// part returns the given fraction of a second as a duration.
 func part(share float64) time.Duration { return time.Duration(share * float64(time.Second)) }
 
 func TestABusyNodeSendsFewerPackets(t *testing.T) {

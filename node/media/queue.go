@@ -12,21 +12,21 @@ import (
 // overloaded, and older audio would arrive too late to be played.
 const queueMin, queueMax = 64, 8192
 
-// jobFor identifies the recipients of a packet.
-type jobFor struct {
+// recipients identifies the sessions to which a packet is sent.
+type recipients struct {
 	room      *Room // all listeners of the room that receive this rendition
 	rendition rendition
-	begins    bool // listeners may change their renditions before this packet
+	begins    bool // this packet starts a group, so listeners may switch renditions here
 	frames    int  // frames per packet from this packet on
 
-	session *Session // or one session
+	session *Session // if not nil, the only recipient
 	track   int
 }
 
 // job is a packet to be sent.
 type job struct {
-	jobFor
-	made      time.Time
+	recipients
+	queuedAt  time.Time
 	sequence  uint16
 	timestamp uint32
 	marker    bool
@@ -37,8 +37,8 @@ type job struct {
 }
 
 // set fills j from the arguments and copies the payload.
-func (j *job) set(to jobFor, now time.Time, p *egress.Packet) {
-	j.jobFor, j.made = to, now
+func (j *job) set(to recipients, now time.Time, p *egress.Packet) {
+	j.recipients, j.queuedAt = to, now
 	j.sequence, j.timestamp, j.marker, j.level = p.Sequence, p.Timestamp, p.Marker, p.Level
 	j.sources, j.origin = p.Sources, p.Origin
 	j.payload = append(j.payload[:0], p.Payload...)
@@ -60,7 +60,7 @@ type queue struct {
 }
 
 // push copies p into the ring and reports whether it dropped an older job.
-func (q *queue) push(to jobFor, now time.Time, p *egress.Packet) (dropped bool) {
+func (q *queue) push(to recipients, now time.Time, p *egress.Packet) (dropped bool) {
 	if q.n == len(q.jobs) && q.n < queueMax {
 		q.grow()
 	}

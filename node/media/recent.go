@@ -5,11 +5,11 @@ import (
 	"rotunda/node/internal/prefetch"
 )
 
-// recentLen is how many packets of a series can be resent: 640 ms of single frames.
+// recentLen is how many packets of one sequence number space are kept for retransmission: 640 ms of single frames.
 const recentLen = 32
 
-// recent keeps the newest packets of one series for retransmission. It holds no per-packet pointers, so the garbage
-// collector does not have to scan it. The zero value is empty.
+// recent keeps the newest packets of one sequence number space for retransmission. It holds no per-packet pointers, so
+// the garbage collector does not have to scan it. The zero value is empty.
 type recent struct {
 	heads    *[recentLen]recentHead
 	payloads []byte // one slot per head, all of the same size

@@ -28,7 +28,7 @@ func TestRecentKeepsPacketsUnchanged(t *testing.T) {
 		for i, want := range sent {
 			got, ok := r.find(want.sequence)
 			if kept := len(sent)-i <= recentLen; ok != kept || ok && !reflect.DeepEqual(got, want) {
-				t.Fatalf("packet %d of %d: found %v, %+v", i, len(sent), ok, got)
+				t.Fatalf("packet %d of %d: found = %v, job = %+v; want only the newest packets, unchanged", i, len(sent), ok, got)
 			}
 		}
 		if _, ok := r.find(first + uint16(len(sent))); ok {

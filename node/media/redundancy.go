@@ -17,13 +17,15 @@ type redundancyBudget struct {
 
 const (
 	budgetWithdrawn = -1
-	// Each second, budgetMin sessions or one in budgetShare, whichever is more, may switch. Each needs three times as
-	// many packets, so the load grows by an eighth.
+	// Each second, budgetMin sessions or 1/budgetShare of all sessions, whichever is more, may switch to single frames.
+	// Each of them needs three times as many packets, so the load grows by an eighth.
 	budgetMin, budgetShare = 16, 16
 	// budgetBusyMax is the utilization at which a shard stops granting redundancy to more listeners.
 	budgetBusyMax = 0.7
 )
 
+// take reports whether a listener may receive redundancy. has is true if the listener already receives single frames, which
+// uses no budget.
 func (r *redundancyBudget) take(has bool) bool {
 	for {
 		left := r.left.Load()

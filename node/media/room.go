@@ -105,7 +105,7 @@ func (r *Room) Program(now time.Time, p *egress.Packet) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.newer.has() || int16(p.Sequence-r.newer.sequence) > 0 {
-		r.newer.set(jobFor{}, now, p)
+		r.newer.set(recipients{}, now, p)
 	}
 	if frames := max(framesFor(r.size(), r.frames), int(r.server.frames.Load())); frames != r.frames {
 		r.frames = frames
@@ -152,13 +152,13 @@ func (r *Room) merge(now time.Time, p *egress.Packet) {
 
 // spreadSingle sends a packet to those who take single frames. begins says that it begins a group.
 func (r *Room) spreadSingle(now time.Time, p *egress.Packet, begins bool) {
-	r.spread(now, jobFor{room: r, rendition: singleFrames, begins: begins, frames: r.frames}, p)
+	r.spread(now, recipients{room: r, rendition: singleFrames, begins: begins, frames: r.frames}, p)
 	r.again(now, p)
 }
 
 func (r *Room) spreadMerged(now time.Time, made []egress.Packet) {
 	for i := range made {
-		r.spread(now, jobFor{room: r, rendition: mergedFrames}, &made[i])
+		r.spread(now, recipients{room: r, rendition: mergedFrames}, &made[i])
 	}
 }
 
@@ -199,7 +199,7 @@ func (r *Room) again(now time.Time, p *egress.Packet) {
 	more := *p
 	r.buf = rtp.AppendRedundant(r.buf[:0], opusUsual, blocks[:n], p.Payload)
 	more.Payload = r.buf
-	r.spread(now, jobFor{room: r, rendition: redundant}, &more)
+	r.spread(now, recipients{room: r, rendition: redundant}, &more)
 
 	first := r.earlier[0].payload
 	copy(r.earlier[:], r.earlier[1:])
@@ -215,7 +215,7 @@ func (r *Room) taken(what rendition) (n int) {
 }
 
 // spread queues a packet for the shards that have somebody for it, or may have soon.
-func (r *Room) spread(now time.Time, for_ jobFor, p *egress.Packet) {
+func (r *Room) spread(now time.Time, for_ recipients, p *egress.Packet) {
 	for i, st := range r.seats {
 		if st.counts[for_.rendition].Load() > 0 || st.unsettled() {
 			r.server.shards[i].push(for_, now, p)
@@ -237,7 +237,7 @@ func (r *Room) unsettled() bool {
 func (r *Room) newest(now time.Time, j *job) (ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.newer.has() || now.Sub(r.newer.made) > egress.QuietMax {
+	if !r.newer.has() || now.Sub(r.newer.queuedAt) > egress.QuietMax {
 		return false
 	}
 	j.copyFrom(&r.newer)

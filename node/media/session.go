@@ -273,7 +273,7 @@ func (n *Session) Send(track int, p *egress.Packet) {
 		return
 	}
 	if n.up.Load() {
-		n.shard.push(jobFor{session: n, track: track}, time.Now(), p)
+		n.shard.push(recipients{session: n, track: track}, time.Now(), p)
 	}
 }
 

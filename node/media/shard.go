@@ -89,7 +89,7 @@ func (sh *shard) order(o order) {
 }
 
 // push queues a copy of p.
-func (sh *shard) push(for_ jobFor, now time.Time, p *egress.Packet) {
+func (sh *shard) push(for_ recipients, now time.Time, p *egress.Packet) {
 	sh.mu.Lock()
 	dropped := sh.queue.push(for_, now, p)
 	sh.mu.Unlock()
@@ -125,7 +125,7 @@ const lagWeight = 16
 // begun records that a job's turn has come. The time that the job itself takes depends on the room's size and is no delay.
 func (sh *shard) begun(now time.Time, j *job) {
 	lag := sh.lag.Load()
-	sh.lag.Store(lag + (int64(now.Sub(j.made))-lag)/lagWeight)
+	sh.lag.Store(lag + (int64(now.Sub(j.queuedAt))-lag)/lagWeight)
 }
 
 // measure updates the shard's load since the last call, about a second ago. It has one caller.
@@ -191,7 +191,7 @@ func (sh *shard) work() {
 			now = time.Now()
 		}
 		sh.begun(now, &sh.job)
-		if now.Sub(sh.job.made) > staleAfter {
+		if now.Sub(sh.job.queuedAt) > staleAfter {
 			sh.lose(now)
 			continue
 		}

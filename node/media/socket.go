@@ -55,8 +55,8 @@ type batch struct {
 
 // peer is the destination of a session's packets.
 type peer struct {
-	stream *stream  // nil: UDP
-	source *source  // nil: the kernel chooses
+	stream *stream  // the TCP connection; nil for UDP
+	source *source  // the local address; nil lets the kernel choose
 	name   sockaddr // the address in the kernel's format
 	// needsSource is false if the kernel would choose source by default. Specifying it makes a packet about 5 % more
 	// expensive.
@@ -70,7 +70,7 @@ type source struct {
 	control []byte // selects addr in sendmsg(2)
 }
 
-// origin returns the origin of the peer's datagrams.
+// origin returns the addresses and the connection on which the peer's datagrams arrive.
 func (p *peer) origin() origin {
 	o := origin{at: p.at, stream: p.stream}
 	if p.source != nil {
@@ -124,7 +124,7 @@ func (s *Server) reply(to origin, b []byte) {
 // plainSocket adapts any PacketConn, without batching. It serves simulated networks and systems without sendmmsg.
 type plainSocket struct{ net.PacketConn }
 
-// plainReceiver reads a plainSocket datagram by datagram.
+// plainReceiver reads one datagram per call from a plainSocket.
 type plainReceiver struct {
 	plainSocket
 	buf [readMax]byte
@@ -219,7 +219,7 @@ func (s *Server) received(now time.Time, b []byte, from origin) {
 	if first > 3 && first < 20 || first > 63 && first < 128 || first > 191 {
 		return
 	}
-	n := s.at(from)
+	n := s.sessionAt(from)
 	switch {
 	case first <= 3 && s.checked(now, b, from):
 	case first > 63 && n != nil:
@@ -229,8 +229,8 @@ func (s *Server) received(now time.Time, b []byte, from origin) {
 	}
 }
 
-// at returns the session that has authenticated from the given origin, or nil.
-func (s *Server) at(from origin) *Session {
+// sessionAt returns the session that has authenticated from the given origin, or nil.
+func (s *Server) sessionAt(from origin) *Session {
 	if from.stream != nil {
 		return from.stream.session
 	}

@@ -22,7 +22,7 @@ func TestSocketBacklogCountsAsDelay(t *testing.T) {
 	}
 	s := &Server{socket: socket}
 	if late := s.late(); late != 0 {
-		t.Errorf("late by %v with an empty socket", late)
+		t.Errorf("delay = %v with an empty socket, want 0", late)
 	}
 	const sent, length = 3 * receiveLen, 100
 	for range sent {
@@ -32,7 +32,7 @@ func TestSocketBacklogCountsAsDelay(t *testing.T) {
 	}
 	for began := time.Now(); s.late() < sent*length*readTimePerByte; runtime.Gosched() { // the kernel may deliver them later
 		if time.Since(began) > time.Minute {
-			t.Fatalf("late by %v while %d datagrams wait", s.late(), sent)
+			t.Fatalf("delay = %v, which is too low for %d queued datagrams", s.late(), sent)
 		}
 	}
 	for r, read := socket.receiver(), 0; read < sent; {
@@ -41,7 +41,7 @@ func TestSocketBacklogCountsAsDelay(t *testing.T) {
 		}
 	}
 	if late := s.late(); late != 0 {
-		t.Errorf("late by %v after everything was read", late)
+		t.Errorf("delay = %v after all datagrams were read, want 0", late)
 	}
 }
 

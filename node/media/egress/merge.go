@@ -7,38 +7,39 @@ import (
 	"rotunda/node/audio/opus/packet"
 )
 
-// MergeMax is the most frames that share a packet.
+// MergeMax is the maximum number of frames in one packet.
 const MergeMax = packet.MergeMax
 
 const (
-	// mergeSlack is how long a group waits for its last frame after that frame's time.
+	// mergeSlack is how long a group waits for its last frame after that frame was due.
 	mergeSlack = 10 * time.Millisecond
 	// mergedMax is the longest merged payload, in bytes. It fits into a datagram on any path.
 	mergedMax = 1150
 )
 
-// Merger puts two or three consecutive frames of a program into one packet, unchanged. Its packets have their own sequence numbers
-// (Maker.Series), in which a hole is also a real loss. Timestamps are the program's.
+// Merger combines two or three consecutive frames of a program into one packet without re-encoding them. Merged packets
+// have their own sequence numbers (Maker.Series), which have a gap only where frames were lost. They keep the program's
+// timestamps.
 //
-// Frames form groups by their numbers, and may arrive in any order within a group. A group ends when it is complete, when a frame of a later
-// group arrives, or when its time is over. The zero value makes packets of one frame.
+// Frames are grouped by sequence number and may arrive in any order within a group. A group ends when it is complete,
+// when a frame of a later group arrives, or when it times out. The zero value emits one frame per packet.
 type Merger struct {
-	frames int // of a group: 1 to MergeMax; 0 is 1
-	next   int // of the groups to come
+	frames     int // size of the current group: 1 to MergeMax
+	nextFrames int // size of later groups; 0 means 1
 
 	open  bool
-	begun bool   // it has made a packet
+	begun bool   // at least one packet has been emitted
 	base  uint16 // sequence number of the group's first frame
-	seq   uint16 // number of the newest packet made
-	last  uint16 // sequence number of the newest frame in it
+	seq   uint16 // sequence number of the newest emitted packet
+	last  uint16 // sequence number of the last frame in that packet
 	has   [MergeMax]bool
 	due   time.Time
 	bytes []byte // the group's payloads, in order of arrival
 	group [MergeMax]Packet
 }
 
-// Merged holds the packets that one call of a Merger makes: those of one group, and one frame right behind it. Any number of mergers can use
-// it in turn, so it stays in the processor's cache. The zero value is ready.
+// Merged holds the output of one call to a Merger: the packets of one group and at most one following frame. Several
+// Mergers can use the same Merged in turn, which keeps it in the CPU cache. The zero value is ready to use.
 type Merged struct {
 	n       int
 	packets [MergeMax + 1]Packet
@@ -50,29 +51,31 @@ type Merged struct {
 func (o *Merged) Packets() []Packet { return o.packets[:o.n] }
 
 // SetFrames sets how many frames share a packet from the next group on.
-func (m *Merger) SetFrames(n int) { m.next = max(1, min(n, MergeMax)) }
+func (m *Merger) SetFrames(n int) { m.nextFrames = max(1, min(n, MergeMax)) }
 
-// Resume continues with the packet of that number, after packets that were not pushed and that nobody missed.
+// Resume makes the Merger continue at the given sequence number. The frames that were skipped since the last Push do
+// not count as lost.
 func (m *Merger) Resume(sequence uint16) {
 	m.open, m.last = false, sequence-1
-	m.empty()
+	m.clearGroup()
 }
 
-func (m *Merger) empty() { m.has, m.bytes = [MergeMax]bool{}, m.bytes[:0] }
+func (m *Merger) clearGroup() { m.has, m.bytes = [MergeMax]bool{}, m.bytes[:0] }
 
-// Begins reports whether the packet of that number begins a group. A listener can change between single and merged frames there, and neither
-// misses nor repeats one.
+// Begins reports whether the frame with the given sequence number starts a group. A listener can switch between single
+// and merged frames at that point without missing or repeating a frame.
 func (m *Merger) Begins(sequence uint16) bool {
 	return !m.open || int16(sequence-m.base) >= int16(m.frames)
 }
 
-// Push takes a packet of one frame, and sets out to the packets that are complete now. It drops a packet whose group is over: late is true.
+// Push adds a single-frame packet and sets out to the packets that are now complete. If the frame's group has already
+// ended, Push drops the frame and reports that it was late.
 func (m *Merger) Push(now time.Time, p *Packet, out *Merged) (late bool) {
 	out.n, out.used = 0, 0
 	if m.open && m.Begins(p.Sequence) {
 		m.finish(out)
 		m.base += uint16(m.frames)
-		if ahead := p.Sequence - m.base; m.next != m.frames || ahead >= uint16(m.frames) {
+		if ahead := p.Sequence - m.base; m.nextFrames != m.frames || ahead >= uint16(m.frames) {
 			m.base = p.Sequence
 		}
 		m.begin(now)
@@ -82,8 +85,8 @@ func (m *Merger) Push(now time.Time, p *Packet, out *Merged) (late bool) {
 			return true
 		}
 		m.base = p.Sequence
-		if next := m.last + 1; m.begun && p.Sequence-next < uint16(max(1, m.next)) {
-			m.base = next // the missing frames may have been overtaken
+		if next := m.last + 1; m.begun && p.Sequence-next < uint16(max(1, m.nextFrames)) {
+			m.base = next // the missing frames may only be reordered
 		}
 		m.begin(now)
 	}
@@ -108,11 +111,11 @@ func (m *Merger) Push(now time.Time, p *Packet, out *Merged) (late bool) {
 }
 
 func (m *Merger) begin(now time.Time) {
-	m.frames = max(1, m.next)
+	m.frames = max(1, m.nextFrames)
 	m.open, m.due = true, now.Add(time.Duration(m.frames-1)*rotunda.FrameDuration+mergeSlack)
 }
 
-// NextTimeout returns when to call Timeout; zero: never.
+// NextTimeout returns when Timeout must be called, or the zero time if no group is open.
 func (m *Merger) NextTimeout() time.Time {
 	if !m.open {
 		return time.Time{}
@@ -120,7 +123,7 @@ func (m *Merger) NextTimeout() time.Time {
 	return m.due
 }
 
-// Timeout ends a group whose time is over, and sets out to its packets.
+// Timeout ends the open group if it has timed out, and sets out to its packets.
 func (m *Merger) Timeout(now time.Time, out *Merged) {
 	out.n, out.used = 0, 0
 	if m.open && !now.Before(m.due) {
@@ -128,7 +131,7 @@ func (m *Merger) Timeout(now time.Time, out *Merged) {
 	}
 }
 
-// finish ends the group. It makes a packet of each run of frames without a hole or a silence.
+// finish ends the group. It emits one packet for each run of consecutive frames that can be merged.
 func (m *Merger) finish(out *Merged) {
 	for i := 0; i < m.frames; {
 		if !m.has[i] {
@@ -137,35 +140,35 @@ func (m *Merger) finish(out *Merged) {
 		}
 		end := i + 1
 		size := len(m.group[i].Payload)
-		for end < m.frames && m.follows(i, end, size) {
+		for end < m.frames && m.canJoin(i, end, size) {
 			size += len(m.group[end].Payload)
 			end++
 		}
-		m.make(i, end, out)
+		m.emit(i, end, out)
 		i = end
 	}
 	m.open = false
-	m.empty()
+	m.clearGroup()
 }
 
-// follows reports whether frame i can join the run that begins at first and has size bytes. A frame without sound travels alone: it tells
-// players that a pause begins.
-func (m *Merger) follows(first, i, size int) bool {
+// canJoin reports whether frame i can be added to the run that starts at first and has size bytes. An empty frame is
+// always sent alone, because it signals the start of a pause to players.
+func (m *Merger) canJoin(first, i, size int) bool {
 	a, b := &m.group[first], &m.group[i]
 	return m.has[i] && !b.Marker && len(a.Payload) > 1 && len(b.Payload) > 1 && b.Timestamp == a.Timestamp+uint32(i-first)*rotunda.FrameTicks &&
 		size+len(b.Payload)+2*MergeMax <= mergedMax &&
 		packet.Mergeable(a.Payload, rotunda.FrameTicks) && packet.Mergeable(b.Payload, rotunda.FrameTicks) && a.Payload[0] == b.Payload[0]
 }
 
-// make adds the packet of the frames from first to before end.
-func (m *Merger) make(first, end int, out *Merged) {
+// emit adds a packet with the group's frames in the range [first, end) to out.
+func (m *Merger) emit(first, end int, out *Merged) {
 	p := &out.packets[out.n]
 	*p = m.group[first]
 	parts := [MergeMax][]byte{p.Payload}
 	for i := first + 1; i < end; i++ {
 		frame := &m.group[i]
 		parts[i-first] = frame.Payload
-		p.Level = min(p.Level, frame.Level) // the loudest
+		p.Level = min(p.Level, frame.Level) // the lowest -dBov value is the loudest
 		for k := range frame.Sources.Len() {
 			addSource(&p.Sources, frame.Sources.At(k))
 		}
@@ -173,7 +176,7 @@ func (m *Merger) make(first, end int, out *Merged) {
 	if free := out.bytes[out.used:out.used]; end-first == 1 {
 		p.Payload = append(free, p.Payload...)
 	} else {
-		p.Payload, _ = packet.Merge(free, parts[:end-first]) // follows has checked them
+		p.Payload, _ = packet.Merge(free, parts[:end-first]) // canJoin has checked the parts
 	}
 	out.n, out.used = out.n+1, out.used+len(p.Payload)
 
@@ -188,7 +191,7 @@ func (m *Merger) make(first, end int, out *Merged) {
 	p.Sequence = m.seq
 }
 
-// addSource adds a speaker who is not in the list yet.
+// addSource adds id to s unless s already contains it.
 func addSource(s *rotunda.Sources, id rotunda.SSRC) {
 	for i := range s.Len() {
 		if s.At(i) == id {

@@ -1,7 +1,9 @@
-// Package httpstream gives a room's program to anything that plays a URL: endless Ogg Opus (RFC 7845) over plain HTTP.
+// Package httpstream serves a room's program to any player that can open a URL, as an endless Ogg Opus stream (RFC
+// 7845) over plain HTTP.
 //
-// Its invariant: a room's pages are made once, however many play them, and a second of them takes a second. A player that reads too slowly
-// misses some, and one that does not read at all is cut; neither makes anybody wait. All may be called from any goroutine, Serve once.
+// A room's Ogg pages are built once for all of its players, and the stream advances in real time. A player that reads
+// too slowly skips audio, and one that stops reading is disconnected; neither delays other players. All methods may be
+// called concurrently, but Serve may be called only once per Stream.
 package httpstream
 
 import (
@@ -21,92 +23,96 @@ import (
 )
 
 const (
-	// pieceEvery is how often the players of a room are sent something: each time costs a system call a player.
-	pieceEvery = 250 * time.Millisecond
-	// groupMost is how many players are sent something at once. Ten thousand that woke up together would keep the listeners' packets waiting
-	// for a tenth of a second.
-	groupMost = 64
-	// A browser begins once it has 64 KiB, and enough sound among them to go on while the next 32 KiB come; from less it waits for 5 s more where
-	// the page starts it by the attribute autoplay. So it is sent the newest pieces, and headers with bytes to spare: all of it sound would make
-	// it late by twice as much. Other players begin with the newest piece alone.
-	browserPieces, headersSpare = 11, 28_000
-	// behindMax is how many pieces a player may be behind before it goes on with the newest.
+	// chunkEvery is the interval between writes to a player. Each write costs one system call per player.
+	chunkEvery = 250 * time.Millisecond
+	// groupMax is how many players are woken at the same time. Waking ten thousand at once would delay the packets of
+	// WebRTC listeners by 100 ms.
+	groupMax = 64
+	// A browser starts playing once it has 64 KiB that contain enough audio to last until the next 32 KiB arrive. With
+	// less, an element with the autoplay attribute waits another 5 s. A browser therefore starts with the newest
+	// browserChunks chunks, and the headers have headerPadding bytes of padding. Using audio instead of padding would
+	// double the delay. Other players start with the newest chunk only.
+	browserChunks, headerPadding = 11, 28_000
+	// behindMax is how many chunks a player may fall behind before it skips to the newest one.
 	behindMax = 8
-	// writeMax is how long one piece may take to be handed to the system, at least.
+	// writeMax is the minimum time that a write may block before the player is disconnected. The maximum is twice as
+	// long.
 	writeMax = 5 * time.Second
 )
 
-// Broadcast is a room's program for those who play it by URL. Make it with New.
+// Broadcast distributes a room's program to its HTTP players. Create it with New.
 type Broadcast struct {
 	metrics *metrics.Set
-	headers []byte // made for the first player, under mu, and never changed
+	headers []byte // set under mu when the first player joins, and immutable after that
 
-	mu      sync.Mutex // guards what follows
-	line    timeline
-	players int
-	newest  *piece
-	recent  *piece // where browsers begin
-	groups  []*group
-	turn    int         // of which group it is
-	timer   *time.Timer // nil: nobody has ever been there
+	mu       sync.Mutex // guards what follows
+	timeline timeline
+	players  int
+	newest   *chunk
+	recent   *chunk // the chunk at which browsers start
+	groups   []*group
+	turn     int         // index of the group whose turn is next
+	timer    *time.Timer // nil until the first player joins
 }
 
-// piece is what all players are sent. It does not change once another follows it.
-type piece struct {
+// chunk holds the Ogg pages that are sent to all players in one write. Chunks form a linked list, and a chunk is
+// immutable once next is set.
+type chunk struct {
 	pages   []byte
 	packets int
 	number  int
-	after   *piece
+	next    *chunk
 }
 
-// group is players that are sent pieces at the same time. The groups take turns, so that each has one every pieceEvery.
+// group is a set of players that are woken together. The groups take turns, so that each is woken once per chunkEvery.
 type group struct {
 	players int // guarded by the broadcast's mu
 	turn    atomic.Pointer[turn]
 }
 
-// turn is what a group may be sent.
+// turn holds the newest chunk that the players of a group may send.
 type turn struct {
-	newest *piece
-	over   chan struct{} // closed when the next turn has begun
+	newest *chunk
+	over   chan struct{} // closed when the group's next turn starts
 }
 
-func newGroup(newest *piece) *group {
+func newGroup(newest *chunk) *group {
 	g := &group{}
 	g.turn.Store(&turn{newest, make(chan struct{})})
 	return g
 }
 
-// New makes a broadcast. It costs nothing while nobody plays it.
+// New returns a Broadcast, which does no work while it has no players.
 func New(m *metrics.Set) *Broadcast {
-	none := &piece{}
+	none := &chunk{}
 	return &Broadcast{metrics: m, newest: none, recent: none}
 }
 
-// Program takes the next packet of the room's program. It copies p and never blocks.
+// Program adds the next packet of the room's program. It copies p and never blocks.
 func (b *Broadcast) Program(now time.Time, p *egress.Packet) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.players > 0 {
-		b.line.add(now, p.Timestamp, p.Payload)
+		b.timeline.add(now, p.Timestamp, p.Payload)
 	}
 }
 
-// enter gives a player a place in a group. A browser begins with recent.
-func (b *Broadcast) enter() (g *group, recent *piece) {
+// join adds a player to the smallest group, or to a new one if all are full. It also returns the chunk at which a
+// browser starts.
+func (b *Broadcast) join() (g *group, recent *chunk) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.headers == nil {
-		b.line.pages = opus.NewPages(rand.Uint32(), headersSpare)
-		b.headers = b.line.pages.Headers()
+		b.timeline.pages = opus.NewPages(rand.Uint32(), headerPadding)
+		b.headers = b.timeline.pages.Headers()
 	}
 	if b.players++; b.players == 1 {
 		b.begin(time.Now())
 		b.groups, b.turn = []*group{newGroup(b.newest)}, 0
 		if b.timer == nil {
-			b.timer = time.AfterFunc(pieceEvery, b.next)
+			b.timer = time.AfterFunc(chunkEvery, b.nextTurn)
 		} else {
-			b.timer.Reset(pieceEvery)
+			b.timer.Reset(chunkEvery)
 		}
 	}
 	best := b.groups[0]
@@ -115,7 +121,7 @@ func (b *Broadcast) enter() (g *group, recent *piece) {
 			best = g
 		}
 	}
-	if best.players >= groupMost {
+	if best.players >= groupMax {
 		best = newGroup(b.newest)
 		b.groups = append(b.groups, best)
 	}
@@ -123,11 +129,12 @@ func (b *Broadcast) enter() (g *group, recent *piece) {
 	return best, b.recent
 }
 
-// begin makes the time before the first player a silent one: what was last is of another time. The caller holds b.mu.
+// begin restarts the timeline for the first player. It publishes browserChunks chunks of silence, so that no audio from
+// an earlier period is played. The caller holds b.mu.
 func (b *Broadcast) begin(now time.Time) {
-	b.line.begin(now.Add(-browserPieces * pieceEvery))
-	for before := browserPieces - 1; before >= 0; before-- {
-		b.publish(b.line.cut(now.Add(-time.Duration(before) * pieceEvery)))
+	b.timeline.begin(now.Add(-browserChunks * chunkEvery))
+	for before := browserChunks - 1; before >= 0; before-- {
+		b.publish(b.timeline.cut(now.Add(-time.Duration(before) * chunkEvery)))
 	}
 	b.publish(nil, 0)
 }
@@ -142,87 +149,89 @@ func (b *Broadcast) leave(g *group) {
 	}
 }
 
-// next gives the next group its turn. With that of the first one what has come becomes a piece.
-func (b *Broadcast) next() {
+// nextTurn wakes the next group. Before it wakes the first group, it publishes the new audio as a chunk.
+func (b *Broadcast) nextTurn() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.players == 0 {
 		return
 	}
 	if b.turn == 0 {
-		if pages, packets := b.line.cut(time.Now()); packets > 0 {
+		if pages, packets := b.timeline.cut(time.Now()); packets > 0 {
 			b.publish(pages, packets)
 		}
 	}
 	g := b.groups[b.turn]
 	b.turn = (b.turn + 1) % len(b.groups)
-	b.timer.Reset(pieceEvery / time.Duration(len(b.groups)))
+	b.timer.Reset(chunkEvery / time.Duration(len(b.groups)))
 	close(g.turn.Swap(&turn{b.newest, make(chan struct{})}).over)
 }
 
 // publish appends a chunk of Ogg pages to the broadcast. The caller holds b.mu.
 func (b *Broadcast) publish(pages []byte, packets int) {
-	p := &piece{pages: pages, packets: packets, number: b.newest.number + 1}
-	b.newest.after = p
+	p := &chunk{pages: pages, packets: packets, number: b.newest.number + 1}
+	b.newest.next = p
 	b.newest = p
-	if p.number-b.recent.number > browserPieces {
-		b.recent = b.recent.after
+	if p.number-b.recent.number > browserChunks {
+		b.recent = b.recent.next
 	}
 }
 
-// last is the newest piece, and the page that ends the stream behind it.
-func (b *Broadcast) last() (*piece, []byte) {
+// last returns the newest chunk and the page that ends the stream after it.
+func (b *Broadcast) last() (*chunk, []byte) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.newest, b.line.pages.Last()
+	return b.newest, b.timeline.pages.Last()
 }
 
-// Stream is one player of a broadcast.
+// Stream is one player's connection to a Broadcast.
 type Stream struct {
-	of   *Broadcast
-	done chan struct{} // closed by Close
-	once sync.Once
+	broadcast *Broadcast
+	done      chan struct{} // closed by Close
+	once      sync.Once
 }
 
-// Player makes a player, which is sent nothing before Serve.
-func (b *Broadcast) Player() *Stream { return &Stream{of: b, done: make(chan struct{})} }
+// Player returns a new Stream, which receives nothing until Serve is called.
+func (b *Broadcast) Player() *Stream { return &Stream{broadcast: b, done: make(chan struct{})} }
 
-// Tracks is 1: there is the program and nothing else.
+// Tracks returns 1, because a Stream carries only the program.
 func (s *Stream) Tracks() int { return 1 }
 
-// Hear changes nothing: the program is all that it plays.
+// Hear does nothing, because a Stream always plays the program.
 func (s *Stream) Hear(bool) {}
 
-// Send does nothing: all players of a broadcast are sent the same.
+// Send does nothing, because all players of a Broadcast receive the same audio.
 func (s *Stream) Send(int, *egress.Packet) {}
 
-// Close ends the stream; Serve returns. It is safe to call twice.
+// Close ends the stream and makes Serve return. It may be called more than once.
 func (s *Stream) Close() { s.once.Do(func() { close(s.done) }) }
 
-// Done is closed when the stream has been closed.
+// Done returns a channel that is closed by Close.
 func (s *Stream) Done() <-chan struct{} { return s.done }
 
-// Head says what a player is about to get. Old players and relays know audio/ogg, and not that it may say more.
+// Head sets the HTTP response headers of a stream. The content type has no codecs parameter, because old players and
+// relays do not accept one.
 func Head(h http.Header) {
 	h.Set("Content-Type", "audio/ogg")
 	h.Set("Cache-Control", "no-store")
 	h.Set("Content-Encoding", "identity") // a compressing proxy would buffer the stream
-	h.Set("X-Accel-Buffering", "no")      // so would nginx
+	h.Set("X-Accel-Buffering", "no")      // disables buffering in nginx
 	h.Set("Access-Control-Allow-Origin", "*")
 	h.Set("X-Content-Type-Options", "nosniff")
 }
 
-// Kind says what a player needs before it starts.
+// Kind classifies players by how much data they need before they start playing.
 type Kind int
 
 // The kinds of players.
 const (
-	// Plain players start with the newest piece.
+	// Plain players start with the newest chunk.
 	Plain Kind = iota
-	// Browser needs some seconds of sound.
+	// Browser is a web browser, which needs a few seconds of audio.
 	Browser
-	// Chromium needs 128 KiB as well. With the attribute autoplay it starts only when it pauses its download, 64 KiB ahead of what it has
-	// read. Padding fills that buffer at once. Sound would take 4 s, and the player would stay that much later.
+	// Chromium also needs 128 KiB of data. With the autoplay attribute, it starts playing only when it suspends its
+	// download, which it does 64 KiB ahead of its read position. Padding fills that buffer immediately. Filling it with
+	// audio would take 4 s and add that much delay.
 	Chromium
 )
 
@@ -237,18 +246,19 @@ func KindOf(q *http.Request) Kind {
 	return Browser
 }
 
-// opening returns what a player gets at once: the headers, and the pieces up to newest. Browsers begin with recent.
-func (b *Broadcast) opening(kind Kind, recent, newest *piece) []byte {
+// initialData returns the first bytes for a new player: the Ogg headers and the newest chunk. Browsers also get the
+// earlier chunks, starting at recent.
+func (b *Broadcast) initialData(kind Kind, recent, newest *chunk) []byte {
 	first := slices.Clone(b.headers)
-	var last []byte // the last piece that has pages
-	for ; kind != Plain && recent.number < newest.number; recent = recent.after {
+	var last []byte // the last chunk that has pages
+	for ; kind != Plain && recent.number < newest.number; recent = recent.next {
 		first, last = append(first, last...), recent.pages
 	}
 	if len(newest.pages) > 0 {
 		first, last = append(first, last...), newest.pages
 	}
 	if kind == Chromium {
-		return opus.AppendFilled(first, last)
+		return opus.AppendPadded(first, last)
 	}
 	return append(first, last...)
 }
@@ -257,12 +267,12 @@ func (b *Broadcast) opening(kind Kind, recent, newest *piece) []byte {
 func (s *Stream) Serve(ctx context.Context, w http.ResponseWriter, kind Kind) {
 	defer s.Close()
 	Head(w.Header())
-	g, recent := s.of.enter()
-	defer s.of.leave(g)
+	g, recent := s.broadcast.join()
+	defer s.broadcast.leave(g)
 	out := &writer{to: w, control: http.NewResponseController(w)}
 	now := g.turn.Load()
 	at := now.newest
-	if out.write(s.of.opening(kind, recent, at)) != nil {
+	if out.write(s.broadcast.initialData(kind, recent, at)) != nil {
 		return
 	}
 	for {
@@ -270,32 +280,32 @@ func (s *Stream) Serve(ctx context.Context, w http.ResponseWriter, kind Kind) {
 		case <-ctx.Done():
 			return
 		case <-s.done:
-			if newest, last := s.of.last(); newest == at {
-				_ = out.write(last) // or the player has gone already
+			if newest, last := s.broadcast.last(); newest == at {
+				_ = out.write(last) // fails only if the player has already disconnected
 			}
 			return
 		case <-now.over:
 		}
 		now = g.turn.Load()
 		for late := now.newest.number-at.number > behindMax; at != now.newest; {
-			at = at.after
+			at = at.next
 			if late && at != now.newest {
-				s.of.metrics.EgressDropped.With("queue_full").Add(float64(at.packets))
+				s.broadcast.metrics.EgressDropped.With("queue_full").Add(float64(at.packets))
 				continue
 			}
 			if out.write(at.pages) != nil {
 				return
 			}
-			s.of.metrics.EgressPackets.Add(float64(at.packets))
+			s.broadcast.metrics.EgressPackets.Add(float64(at.packets))
 		}
 	}
 }
 
-// writer hands pieces to a player's connection.
+// writer writes and flushes chunks to a player's connection, with a write deadline.
 type writer struct {
 	to      http.ResponseWriter
 	control *http.ResponseController
-	renewed time.Time // when the deadline was
+	renewed time.Time // when the write deadline was last extended
 }
 
 func (w *writer) write(b []byte) error {

@@ -21,7 +21,7 @@ import (
 	"rotunda/node/media/egress"
 )
 
-// player is a player's connection: what has come, and when.
+// player is a fake http.ResponseWriter that records the bytes and the number of writes.
 type player struct {
 	header http.Header
 
@@ -40,24 +40,24 @@ func (p *player) Write(b []byte) (int, error) {
 	return p.bytes.Write(b)
 }
 
-// heard is how much sound has come, and in how many bytes.
-func (p *player) heard(t *testing.T) (sound []float32, size int) {
+// decode returns the audio received so far and its encoded size in bytes.
+func (p *player) decode(t *testing.T) (audio []float32, size int) {
 	t.Helper()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	sound, err := opus.DecodeFile(bytes.NewReader(p.bytes.Bytes()), 1000*pcm.Rate)
+	audio, err := opus.DecodeFile(bytes.NewReader(p.bytes.Bytes()), 1000*pcm.Rate)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return sound, p.bytes.Len()
+	return audio, p.bytes.Len()
 }
 
-// program is a room's program as a mixer sends it.
+// program sends packets to a Broadcast as a room's mixer would.
 type program struct {
 	to      *Broadcast
 	encoder *opus.Encoder
 	tone    pcm.Tone
-	at      uint32 // timestamp
+	at      uint32 // timestamp of the next packet
 	packet  [rotunda.PayloadMax]byte
 }
 
@@ -70,7 +70,7 @@ func newProgram(t *testing.T, to *Broadcast) *program {
 	return &program{to: to, encoder: encoder, tone: pcm.Tone{Hertz: 440, Amplitude: 0.3}, at: 4294960000}
 }
 
-// talk sends a tone for as long as that takes.
+// talk sends a tone for the duration d, one packet every 20 ms.
 func (p *program) talk(t *testing.T, d time.Duration) {
 	t.Helper()
 	samples := make([]float32, rotunda.FrameTicks)
@@ -81,7 +81,7 @@ func (p *program) talk(t *testing.T, d time.Duration) {
 			t.Fatal(err)
 		}
 		p.send(p.packet[:n])
-		p.pass(rotunda.FrameDuration)
+		p.advance(rotunda.FrameDuration)
 	}
 }
 
@@ -89,21 +89,21 @@ func (p *program) send(payload []byte) {
 	p.to.Program(time.Now(), &egress.Packet{Timestamp: p.at, Payload: payload})
 }
 
-func (p *program) pass(d time.Duration) {
-	time.Sleep(d) // in a bubble
+func (p *program) advance(d time.Duration) {
+	time.Sleep(d) // virtual time
 	p.at += uint32(d * rotunda.ClockRate / time.Second)
 }
 
-// pause is a silent room, which says every 400 ms that it is still there.
+// pause simulates a silent room, which sends one packet every 400 ms.
 func (p *program) pause(d time.Duration) {
 	for ; d > 0; d -= 400 * time.Millisecond {
 		p.send([]byte{0xf8, 0xff, 0xfe})
-		p.pass(400 * time.Millisecond)
+		p.advance(400 * time.Millisecond)
 	}
 }
 
-// loud is when the tone is heard, in whole tenths of a second.
-func loud(x []float32) (when []int) {
+// toneTimes returns the indexes of the 100 ms windows in which the tone is audible.
+func toneTimes(x []float32) (when []int) {
 	for i := 0; (i+1)*pcm.Rate/10 <= len(x); i++ {
 		if pcm.ToneAmplitude(x[i*pcm.Rate/10:(i+1)*pcm.Rate/10], 440) > 0.2 {
 			when = append(when, i)
@@ -112,9 +112,9 @@ func loud(x []float32) (when []int) {
 	return when
 }
 
-// What is said is heard when it is said, after a pause and after the program was away, and silence takes as many bytes as speech does:
-// players buffer by them.
-func TestAPlayerKeepsTime(t *testing.T) {
+// Speech is played at the time it was sent, even after a pause or an interruption of the program. Silence takes about
+// as many bytes as speech, because players buffer a fixed number of bytes.
+func TestStreamKeepsRealTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(metrics.Discard())
 		s, w := b.Player(), &player{header: http.Header{}}
@@ -122,110 +122,112 @@ func TestAPlayerKeepsTime(t *testing.T) {
 		served.Go(func() { s.Serve(t.Context(), w, Plain) })
 		synctest.Wait()
 		began := time.Now()
-		var said []int
-		note := func() { said = append(said, int(time.Since(began)/(100*time.Millisecond))) }
+		var sentAt []int
+		note := func() { sentAt = append(sentAt, int(time.Since(began)/(100*time.Millisecond))) }
 		p := newProgram(t, b)
-		p.pass(time.Second) // the program is not here yet
+		p.advance(time.Second) // the program has not started yet
 		note()
 		p.talk(t, 2*time.Second)
-		_, spoken := w.heard(t)
+		_, spoken := w.decode(t)
 		p.pause(30 * time.Second)
 		note()
 		p.talk(t, 2*time.Second)
-		_, before := w.heard(t)
-		for range 5 { // it is away, and silence comes as time passes
-			p.pass(4 * time.Second)
-			sound, _ := w.heard(t)
-			if late := time.Since(began) - time.Duration(len(sound))*time.Second/pcm.Rate; late < 0 || late > 500*time.Millisecond {
-				t.Errorf("%v after the beginning %v of sound has come", time.Since(began), late)
+		_, before := w.decode(t)
+		for range 5 { // no packets arrive, so the stream is filled with silence in real time
+			p.advance(4 * time.Second)
+			audio, _ := w.decode(t)
+			if late := time.Since(began) - time.Duration(len(audio))*time.Second/pcm.Rate; late < 0 || late > 500*time.Millisecond {
+				t.Errorf("after %v the stream is %v behind the clock, want 0 to 500ms", time.Since(began), late)
 			}
 		}
-		_, after := w.heard(t)
+		_, after := w.decode(t)
 		note()
 		p.talk(t, 2*time.Second)
-		time.Sleep(2 * pieceEvery)
+		time.Sleep(2 * chunkEvery)
 		s.Close()
 		served.Wait()
 
-		sound, _ := w.heard(t)
-		when := loud(sound)
+		audio, _ := w.decode(t)
+		when := toneTimes(audio)
 		if len(when) < 54 || len(when) > 66 {
-			t.Fatalf("the tone is heard in %d tenths of a second, want 60: %v", len(when), when)
+			t.Fatalf("the tone is audible in %d tenths of a second, want 60: %v", len(when), when)
 		}
-		heard := []int{when[0]}
+		playedAt := []int{when[0]}
 		for i := 1; i < len(when); i++ {
 			if when[i] > when[i-1]+1 {
-				heard = append(heard, when[i])
+				playedAt = append(playedAt, when[i])
 			}
 		}
-		if len(heard) != len(said) {
-			t.Fatalf("heard from %v on, said from %v on", heard, said)
+		if len(playedAt) != len(sentAt) {
+			t.Fatalf("the tone starts at %v, want %v (tenths of a second)", playedAt, sentAt)
 		}
-		for i := range said {
-			if late := heard[i] - said[i]; late < 0 || late > 2 {
-				t.Errorf("heard from %v on, said from %v on (tenths of a second)", heard, said)
+		for i := range sentAt {
+			if late := playedAt[i] - sentAt[i]; late < 0 || late > 2 {
+				t.Errorf("the tone starts at %v, want %v or up to 2 later (tenths of a second)", playedAt, sentAt)
 			}
 		}
 		if speech, silence := spoken/3, (after-before)/20; silence < speech/2 || silence > speech*2 {
-			t.Errorf("a second of silence has %d bytes, one of speech %d", silence, speech)
+			t.Errorf("a second of silence has %d bytes, want about the %d of speech", silence, speech)
 		}
 		if got := w.header.Get("Content-Type"); got != "audio/ogg" {
-			t.Errorf("Content-Type %q", got)
+			t.Errorf("Content-Type = %q, want audio/ogg", got)
 		}
 	})
 }
 
-// A browser begins with so many bytes, and so much sound, that it can play at once; other players are not made late by that.
-func TestABrowserBeginsAtOnce(t *testing.T) {
+// A browser initially receives enough bytes and audio to start playing at once. Other players do not get that extra
+// delay.
+func TestBrowserStartsImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, ctx := New(metrics.Discard()), t.Context()
 		var served sync.WaitGroup
 		p := newProgram(t, b)
 		for _, c := range []struct {
 			what  string
-			after time.Duration // of talk
-			tone  int           // tenths of a second of it that are heard at once
-		}{{"first", 0, 0}, {"in mid-talk", 10 * time.Second, 25}} {
+			after time.Duration // duration of the tone before the browser joins
+			tone  int           // tenths of a second of the tone in the initial data
+		}{{"first", 0, 0}, {"during speech", 10 * time.Second, 25}} {
 			p.talk(t, c.after)
-			asked := httptest.NewRequest(http.MethodGet, "/", nil)
-			asked.Header.Set("User-Agent", "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36")
+			request := httptest.NewRequest(http.MethodGet, "/", nil)
+			request.Header.Set("User-Agent", "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36")
 			s, browser := b.Player(), &player{header: http.Header{}}
 			defer s.Close()
-			served.Go(func() { s.Serve(ctx, browser, KindOf(asked)) })
+			served.Go(func() { s.Serve(ctx, browser, KindOf(request)) })
 			synctest.Wait()
 			const atOnce, block = 64 << 10, 32 << 10
-			sound, size := browser.heard(t)
+			audio, size := browser.decode(t)
 			if size < atOnce || len(b.headers) > block-1000 {
-				t.Errorf("the browser that comes %s has %d bytes, %d of them headers; want %d and sound among the first %d", c.what, size, len(b.headers), atOnce, block)
+				t.Errorf("a browser that joins %s got %d bytes, %d of them headers; want at least %d, with audio in the first %d", c.what, size, len(b.headers), atOnce, block)
 			}
-			// The newest piece may have been cut at this very moment, and another one as it begins.
-			const most = (browserPieces + 2) * pieceEvery
-			if lasts := time.Duration(len(sound)) * time.Second / pcm.Rate; lasts < 2500*time.Millisecond || lasts > most {
-				t.Errorf("the browser that comes %s has %v of sound", c.what, lasts)
+			// Allow for two extra chunks, which may be published while the browser joins.
+			const most = (browserChunks + 2) * chunkEvery
+			if lasts := time.Duration(len(audio)) * time.Second / pcm.Rate; lasts < 2500*time.Millisecond || lasts > most {
+				t.Errorf("a browser that joins %s got %v of audio, want 2.5s to 3.25s", c.what, lasts)
 			}
-			if heard := len(loud(sound)); heard < c.tone {
-				t.Errorf("the browser that comes %s hears %d tenths of a second of talk, want %d", c.what, heard, c.tone)
+			if got := len(toneTimes(audio)); got < c.tone {
+				t.Errorf("a browser that joins %s got %d tenths of a second of the tone, want %d", c.what, got, c.tone)
 			}
 		}
 		plain, w := b.Player(), &player{header: http.Header{}}
 		defer plain.Close()
 		served.Go(func() { plain.Serve(ctx, w, KindOf(httptest.NewRequest(http.MethodGet, "/", nil))) })
 		synctest.Wait()
-		if sound, _ := w.heard(t); len(sound) > pcm.Rate/2 {
-			t.Errorf("another player has %v of sound at once", time.Duration(len(sound))*time.Second/pcm.Rate)
+		if audio, _ := w.decode(t); len(audio) > pcm.Rate/2 {
+			t.Errorf("a plain player started with %v of audio, want at most 500ms", time.Duration(len(audio))*time.Second/pcm.Rate)
 		}
 	})
 }
 
-// Packets that come late in a burst are heard, and the next pause makes up for the time; what is lost leaves a hole that is as long.
-func TestATimelineCatchesUp(t *testing.T) {
+// A burst of late packets is played, and the next pause removes the added delay. Lost packets leave a gap of the same
+// duration.
+func TestTimelineCatchesUp(t *testing.T) {
 	line := timeline{pages: opus.NewPages(1, 0)}
 	now := time.Unix(1000, 0)
 	line.begin(now)
 	at, speech := uint32(0), bytes.Repeat([]byte{15 << 3}, 90)
 	step := func(arrives time.Duration, payload []byte) {
 		if !line.add(now.Add(arrives), at, payload) {
-			t.Errorf("a packet %v late is left out", arrives)
+			t.Errorf("a packet that was %v late was dropped", arrives)
 		}
 		now, at = now.Add(rotunda.FrameDuration), at+rotunda.FrameTicks
 		line.cut(now)
@@ -236,23 +238,23 @@ func TestATimelineCatchesUp(t *testing.T) {
 	if ahead := line.ahead(now); ahead < -rotunda.FrameDuration || ahead > 2*rotunda.FrameDuration {
 		t.Errorf("a steady program is %v ahead of the clock", ahead)
 	}
-	now, at = now.Add(3*rotunda.FrameDuration), at+3*rotunda.FrameTicks // three are lost
+	now, at = now.Add(3*rotunda.FrameDuration), at+3*rotunda.FrameTicks // three packets are lost
 	step(0, speech)
 	if ahead := line.ahead(now); ahead < -rotunda.FrameDuration || ahead > 2*rotunda.FrameDuration {
 		t.Errorf("%v ahead of the clock after a loss", ahead)
 	}
-	for range 20 { // nothing comes for 400 ms, and then all of it
+	for range 20 { // no packets arrive for 400 ms, and then all arrive at once
 		now = now.Add(rotunda.FrameDuration)
 		line.cut(now)
 	}
 	for range 20 {
 		if !line.add(now, at, speech) {
-			t.Error("a packet that comes late is left out")
+			t.Error("a late packet was dropped")
 		}
 		at += rotunda.FrameTicks
 	}
 	if ahead := line.ahead(now); ahead < 200*time.Millisecond || ahead > 400*time.Millisecond {
-		t.Errorf("%v ahead of the clock after a stall, want what came late", ahead)
+		t.Errorf("%v ahead of the clock after a stall, want 200ms to 400ms", ahead)
 	}
 	now, at = now.Add(time.Second), at+rotunda.ClockRate // a pause
 	line.cut(now)
@@ -262,7 +264,7 @@ func TestATimelineCatchesUp(t *testing.T) {
 	}
 }
 
-// All players of a room are sent the same bytes, a few times a second, whenever they come.
+// All players of a room receive the same bytes in a few writes per second, regardless of when they join.
 func TestPlayersShareTheirPages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(metrics.Discard())
@@ -282,35 +284,35 @@ func TestPlayersShareTheirPages(t *testing.T) {
 		served.Wait()
 		first, last := players[0].bytes.Bytes(), players[2].bytes.Bytes()
 		if pages := last[len(b.headers):]; len(pages) < 5000 || !bytes.HasSuffix(first, pages) {
-			t.Errorf("who came last was sent %d bytes that are not what the first one was sent", len(pages))
+			t.Errorf("the last player got %d bytes, want at least 5000 that match the end of the first player's stream", len(pages))
 		}
 		if a, c := players[0].writes, players[2].writes; a > 30 || c > 14 {
-			t.Errorf("%d and %d writes in six and in two seconds", a, c)
+			t.Errorf("got %d writes in 6 s and %d in 2 s, want at most 30 and 14", a, c)
 		}
 		if b.players != 0 {
-			t.Errorf("%d players when all have left", b.players)
+			t.Errorf("got %d players after all have left, want 0", b.players)
 		}
 	})
 }
 
-// stuck is a connection whose player has stopped reading.
-type stuck struct {
+// stalledPlayer is a player whose writes, after the first four, block until the until channel is closed.
+type stalledPlayer struct {
 	player
 	until chan struct{}
 }
 
-func (s *stuck) Write(b []byte) (int, error) {
+func (s *stalledPlayer) Write(b []byte) (int, error) {
 	if s.writes > 3 {
 		<-s.until
 	}
 	return s.player.Write(b)
 }
 
-// A player that falters goes on with what is new.
-func TestAPlayerThatFaltersMissesSome(t *testing.T) {
+// A player that stalls continues with the newest audio.
+func TestStalledPlayerSkipsAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(metrics.Discard())
-		s, w := b.Player(), &stuck{player{header: http.Header{}}, make(chan struct{})}
+		s, w := b.Player(), &stalledPlayer{player{header: http.Header{}}, make(chan struct{})}
 		var served sync.WaitGroup
 		served.Go(func() { s.Serve(t.Context(), w, Plain) })
 		p := newProgram(t, b)
@@ -320,18 +322,18 @@ func TestAPlayerThatFaltersMissesSome(t *testing.T) {
 		p.talk(t, time.Second)
 		s.Close()
 		served.Wait()
-		if sound, _ := w.heard(t); len(sound) > 4*pcm.Rate {
-			t.Errorf("%d s of sound in the second after seven of nothing", len(sound)/pcm.Rate)
+		if audio, _ := w.decode(t); len(audio) > 4*pcm.Rate {
+			t.Errorf("a player that stalled for 7 s got %d s of audio, want at most 4", len(audio)/pcm.Rate)
 		}
 	})
 }
 
-// A player that does not read is cut.
-func TestSilentReaderIsCut(t *testing.T) {
+// A player that does not read is disconnected.
+func TestNonReadingPlayerIsDisconnected(t *testing.T) {
 	ended := make(chan error, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		out := &writer{to: w, control: http.NewResponseController(w)}
-		out.renewed = time.Now() // and the deadline is a short one
+		out.renewed = time.Now() // keeps write from extending the short deadline
 		if err := out.control.SetWriteDeadline(time.Now().Add(100 * time.Millisecond)); err != nil {
 			ended <- err
 			return
@@ -353,14 +355,14 @@ func TestSilentReaderIsCut(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := <-ended; err == nil {
-		t.Error("who does not read is written to for ever")
+		t.Error("writing to a player that does not read succeeded, want an error")
 	}
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("the player has left"))
-	New(metrics.Discard()).Player().Serve(ctx, httptest.NewRecorder(), Plain) // returns
+	New(metrics.Discard()).Player().Serve(ctx, httptest.NewRecorder(), Plain) // must return
 }
 
-// Chromium gets the same sound as other browsers, in enough bytes to fill its buffer by the next piece.
+// Chromium receives the same audio as other browsers, padded so that its buffer is full after the next chunk.
 func TestChromiumsBufferIsFilled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(metrics.Discard())
@@ -377,10 +379,10 @@ func TestChromiumsBufferIsFilled(t *testing.T) {
 				served.Go(func() { s.Serve(t.Context(), w, kind) })
 				synctest.Wait()
 			}
-			p.talk(t, pieceEvery+50*time.Millisecond)
+			p.talk(t, chunkEvery+50*time.Millisecond)
 			synctest.Wait()
-			got, size := chromium.heard(t)
-			want, _ := other.heard(t)
+			got, size := chromium.decode(t)
+			want, _ := other.decode(t)
 			if size < 128<<10 || !slices.Equal(got, want) {
 				t.Errorf("after %v of talk: %d samples in %d bytes, want the other browser's %d in 128 KiB or more", talked, len(got), size, len(want))
 			}

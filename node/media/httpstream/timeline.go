@@ -37,7 +37,7 @@ var silencePacket = packet.Pad(nil, []byte{0xf8, 0xff, 0xfe}, packetMin)
 type timeline struct {
 	pages   *opus.Pages
 	began   time.Time
-	ticks   int64  // written since began
+	ticks   int64  // ticks of audio written since began
 	known   bool   // a packet has arrived since began
 	next    uint32 // timestamp that follows the newest packet
 	silence int64  // ticks of silence written since the newest packet

@@ -35,7 +35,7 @@ type tcpConn struct {
 
 func (c *tcpConn) Read(p []byte) (int, error) { return c.first.read(c.TCPConn, p) }
 
-// WriteTo replaces the embedded method, which would skip the first byte.
+// WriteTo overrides net.TCPConn.WriteTo, which would skip the buffered first byte.
 func (c *tcpConn) WriteTo(w io.Writer) (int64, error) { return io.Copy(w, struct{ io.Reader }{c}) }
 
 // tlsConn is a TLS connection whose first byte of plaintext has been read.

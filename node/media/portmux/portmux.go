@@ -63,7 +63,7 @@ type Mux struct {
 	pending list.List  // of *net.TCPConn, oldest first
 }
 
-// New returns a Mux, which accepts connections while Run runs.
+// New returns a Mux. Call Run to accept connections.
 func New(cfg Config) *Mux {
 	if cfg.TLS != nil {
 		cfg.TLS = cfg.TLS.Clone()
@@ -110,7 +110,7 @@ func (m *Mux) evict(keep int) {
 
 // route hands a connection to the server of its protocol.
 func (m *Mux) route(raw *net.TCPConn, entry *list.Element) {
-	_ = raw.SetDeadline(time.Now().Add(classifyMax)) // fails only if the connection is closed, and so does the read
+	_ = raw.SetDeadline(time.Now().Add(classifyMax)) // if this fails, the connection is closed and classify fails too
 	conn, serve, err := m.classify(raw)
 	m.mu.Lock()
 	m.pending.Remove(entry)

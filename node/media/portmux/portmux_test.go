@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// testPort runs a Mux. Its ICE and TURN servers echo their input after their name.
+// testPort runs a Mux. Its ICE and TURN servers reply with their name followed by their input.
 func testPort(t testing.TB, secure bool) *Mux {
 	t.Helper()
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
@@ -129,7 +129,7 @@ func TestHTTP2(t *testing.T) {
 	}
 	defer res.Body.Close()
 	if body, _ := io.ReadAll(res.Body); string(body) != "GET HTTP/2.0 tls=true" {
-		t.Errorf("got %q", body)
+		t.Errorf("got %q, want an HTTP/2 request over TLS", body)
 	}
 }
 
@@ -137,7 +137,7 @@ func TestACMEChallenge(t *testing.T) {
 	conn := tls.Client(dial(t, testPort(t, true)), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"acme-tls/1"}})
 	defer conn.Close()
 	if err := conn.Handshake(); err != nil || conn.ConnectionState().NegotiatedProtocol != "acme-tls/1" {
-		t.Errorf("negotiated %q, error %v", conn.ConnectionState().NegotiatedProtocol, err)
+		t.Errorf("negotiated %q, error %v, want acme-tls/1", conn.ConnectionState().NegotiatedProtocol, err)
 	}
 }
 
@@ -151,7 +151,7 @@ func TestStalledClientsAreClosed(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := exchange(t, m, false, nil, "\x00"); got != "ice:\x00" {
-		t.Errorf("another client got %q", got)
+		t.Errorf("another client got %q, want the ICE echo", got)
 	}
 	for name, conn := range map[string]net.Conn{"silent": silent, "partial": partial, "idle": idle} {
 		if _, err := io.ReadAll(conn); errors.Is(err, os.ErrDeadlineExceeded) {

@@ -52,7 +52,7 @@ func (p Profile) SaltLen() int {
 }
 
 // ErrReused says that bytes would be protected under an index that other bytes had.
-var ErrReused = errors.New("srtp: the index has been used")
+var ErrReused = errors.New("srtp: the packet index was already used")
 
 // labels of the key derivation, RFC 3711 §4.3.2.
 const (
@@ -92,7 +92,7 @@ type half struct {
 
 func newHalf(p Profile, key, salt []byte, label byte) (*half, error) {
 	if len(key) != KeyLen || p.SaltLen() == 0 || len(salt) != p.SaltLen() {
-		return nil, fmt.Errorf("srtp: profile %#x with a key of %d and a salt of %d bytes", uint16(p), len(key), len(salt))
+		return nil, fmt.Errorf("srtp: unsupported combination of profile %#x, a %d-byte key and a %d-byte salt", uint16(p), len(key), len(salt))
 	}
 	master, err := aes.NewCipher(key)
 	if err != nil {

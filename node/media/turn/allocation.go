@@ -21,7 +21,7 @@ type allocation struct {
 	client  *client
 	relayed netip.AddrPort
 	peer    atomic.Pointer[net.UDPAddr] // nil before the first packet
-	frame   []byte                      // owned by WriteTo's caller
+	frame   []byte                      // buffer used only by WriteTo
 }
 
 func newAllocation(c *client, relayed netip.AddrPort) *allocation {
@@ -29,7 +29,7 @@ func newAllocation(c *client, relayed netip.AddrPort) *allocation {
 	return &allocation{Conn: near, far: far, client: c, relayed: relayed}
 }
 
-// WriteTo passes a packet to the media server if it is addressed to it, and drops it otherwise.
+// WriteTo passes a packet to the media server if to is the allocation's peer. It drops all other packets.
 func (a *allocation) WriteTo(p []byte, to net.Addr) (int, error) {
 	udp, ok := to.(*net.UDPAddr)
 	if !ok || !a.connect(unmapped(udp.AddrPort())) {
@@ -42,7 +42,8 @@ func (a *allocation) WriteTo(p []byte, to net.Addr) (int, error) {
 	return len(p), nil
 }
 
-// connect reports whether to is the allocation's peer. The first media address becomes the peer.
+// connect reports whether to is the allocation's peer. The first media server address that the client sends to becomes
+// the peer.
 func (a *allocation) connect(to netip.AddrPort) bool {
 	if peer := a.peer.Load(); peer != nil {
 		return peer.AddrPort() == to

@@ -19,8 +19,8 @@ const (
 	unusedMax = 10 * time.Second
 	// writeMax is how long a client may take to accept a message.
 	writeMax = 5 * time.Second
-	// requestBurst and requestEvery limit a client's requests, and with them its channel bindings. A client needs two for each
-	// of at most 16 candidates, and refreshes them every few minutes.
+	// requestBurst and requestEvery limit the rate of a client's requests, which also bounds its channel bindings. A
+	// client needs two requests for each of at most 16 candidates, and repeats them every few minutes.
 	requestBurst = 100
 	requestEvery = 2 * time.Second
 )
@@ -32,7 +32,8 @@ var (
 	errFamily      = errors.New("the media server has no address of that family")
 )
 
-// client is one connection. It has a pion server of its own, which reads it as a net.PacketConn and stops at the first error.
+// client is one TURN client's connection. Each client has its own pion server, which reads the connection as a
+// net.PacketConn and stops at the first error.
 type client struct {
 	net.PacketConn // conn, split into STUN and ChannelData messages
 
@@ -41,7 +42,7 @@ type client struct {
 	addr   netip.AddrPort
 	finish func() // releases the connection; may be called twice
 
-	// owned by pion's reader
+	// The remaining fields are used only by pion's read loop.
 	requests  *rate.Limiter
 	username  string // accepted earlier, so it stays valid for this connection after it expires
 	key       []byte
@@ -94,7 +95,7 @@ func isData(message []byte) bool {
 
 // WriteTo sends a message to the client. A failure ends the connection.
 func (c *client) WriteTo(p []byte, _ net.Addr) (int, error) {
-	_ = c.conn.SetWriteDeadline(time.Now().Add(writeMax)) // the write fails too
+	_ = c.conn.SetWriteDeadline(time.Now().Add(writeMax)) // if this fails, so does the write
 	n, err := c.conn.Write(p)
 	if err != nil {
 		abort(c.conn)
@@ -102,8 +103,8 @@ func (c *client) WriteTo(p []byte, _ net.Addr) (int, error) {
 	return n, err
 }
 
-// LocalAddr determines the default address family of the allocation. It is the media server's address if that server has
-// none in the family of the connection.
+// LocalAddr returns an address of the media server, from which pion takes the default address family of the allocation.
+// It prefers the family of the client's connection.
 func (c *client) LocalAddr() net.Addr {
 	a, ok := c.mediaAddress(c.addr.Addr().Is4())
 	if !ok {
@@ -133,14 +134,14 @@ func (c *client) authenticate(r *pion.RequestAttributes) (user string, key []byt
 	return c.username, c.key, true
 }
 
-// permits allows permissions for the media server's addresses only.
+// permits reports whether the client may create a permission for peer. Only the media server's addresses are allowed.
 func (c *client) permits(_ net.Addr, peer net.IP) bool {
 	ip, _ := netip.AddrFromSlice(peer)
 	return slices.ContainsFunc(c.server.media.Addresses(), func(a netip.AddrPort) bool { return a.Addr().Unmap() == ip.Unmap() })
 }
 
-// AllocatePacketConn makes the connection's allocation. Nothing listens at its address, which only names the client's relay
-// candidate.
+// AllocatePacketConn creates the connection's allocation. No socket listens at the relayed address, which only
+// identifies the client's relay candidate.
 func (c *client) AllocatePacketConn(cfg pion.AllocateListenerConfig) (net.PacketConn, net.Addr, error) {
 	if c.allocated {
 		return nil, nil, errAllocated

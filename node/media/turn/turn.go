@@ -39,12 +39,12 @@ type Server struct {
 	media   Media
 	secret  string
 	logs    logging.LoggerFactory
-	running sync.WaitGroup // one for each connection
+	running sync.WaitGroup // counts the open connections
 
 	mu         sync.Mutex           // guards what follows
 	open       map[*client]struct{} // all connections
 	pending    map[*client]struct{}
-	perNetwork map[netip.Prefix]int // of pending
+	perNetwork map[netip.Prefix]int // number of pending connections from each network
 	closed     bool
 }
 
@@ -126,7 +126,7 @@ func (s *Server) remove(c *client) {
 	s.running.Done()
 }
 
-// network returns the addresses that one subscriber may hold: one IPv4 address, or an IPv6 /64 (RFC 6177 §2).
+// network returns the prefix that identifies one subscriber: a single IPv4 address or an IPv6 /64 (RFC 6177 §2).
 func network(a netip.Addr) netip.Prefix {
 	p, _ := a.Prefix(min(a.BitLen(), 64))
 	return p

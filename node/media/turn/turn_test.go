@@ -121,7 +121,7 @@ func TestRelaysToTheMediaServerOnly(t *testing.T) {
 		}
 		b := make([]byte, 100)
 		if n, from, err := relay.ReadFrom(b); err != nil || string(b[:n]) != "reply" || from.String() != mediaAt.String() {
-			t.Errorf("the client got %q from %v, %v", b[:n], from, err)
+			t.Errorf("the client got %q from %v, %v, want the media server's reply", b[:n], from, err)
 		}
 
 		conn.Close()
@@ -168,7 +168,7 @@ func TestAnUnusedAllocationIsClosed(t *testing.T) {
 		}
 		time.Sleep(unusedMax)
 		if open, _ := s.counts(); open != 0 {
-			t.Errorf("still open after %v", unusedMax)
+			t.Errorf("the connection is still open after %v", unusedMax)
 		}
 	})
 }
@@ -227,7 +227,7 @@ func FuzzServe(f *testing.F) {
 			go func() { _, _ = conn.Write(input) }()
 			_, _ = io.Copy(io.Discard, conn)
 			if open, pending := s.counts(); open != 0 || pending != 0 || len(media.conns) != 0 {
-				t.Errorf("%d connections, %d pending entries, %d relayed", open, pending, len(media.conns))
+				t.Errorf("%d connections, %d pending entries and %d relayed connections remain, want none", open, pending, len(media.conns))
 			}
 		})
 	})

@@ -15,12 +15,12 @@ func TestEndReason(t *testing.T) {
 		b.sessions[0].why = Replaced
 		for _, state := range []string{"ending", "ended"} {
 			if w := b.do("DELETE", "/v1/rooms/r1/whip/s0", "", ada); w.Code != http.StatusOK || w.Header().Get("Rotunda-Ended") != "replaced" {
-				t.Errorf("%s: the owner got %d, %q", state, w.Code, w.Header().Get("Rotunda-Ended"))
+				t.Errorf("%s: the owner got status %d and reason %q, want 200 and replaced", state, w.Code, w.Header().Get("Rotunda-Ended"))
 			}
 			synctest.Wait()
 		}
 		if w := b.do("DELETE", "/v1/rooms/r1/whip/s0", "", eve); w.Code != http.StatusNotFound || w.Header().Get("Rotunda-Ended") != "" {
-			t.Errorf("another user got %d, %q", w.Code, w.Header().Get("Rotunda-Ended"))
+			t.Errorf("another user got status %d and reason %q, want 404 and none", w.Code, w.Header().Get("Rotunda-Ended"))
 		}
 	})
 }
@@ -39,13 +39,13 @@ func TestMuteReasonHeader(t *testing.T) {
 		})
 		w := b.do("POST", "/v1/rooms/r1/whip", "v=0", ada, sdp)
 		if got := w.Header().Get("Rotunda-Muted"); w.Code != http.StatusCreated || got != string(why) {
-			t.Errorf("%d, Rotunda-Muted %q, want %q", w.Code, got, why)
+			t.Errorf("got status %d and Rotunda-Muted %q, want 201 and %q", w.Code, got, why)
 		}
 	}
 }
 
-// The mesh's own pages have an unmute button, so they start muted by default. Other sites and non-browser clients do
-// not.
+// Publishers on Rotunda's own pages start muted by default, because those pages have an unmute button. Publishers on
+// other sites and non-browser clients start unmuted.
 func TestInitialMuteState(t *testing.T) {
 	b := newBench(t, func(c *Config) { c.Page = func(origin string) bool { return origin == "https://fra1.example.org" } })
 	for _, c := range []struct {

@@ -12,7 +12,7 @@ const (
 	candidatesMax    = 64
 )
 
-var errNoCredentials = errors.New("no a=ice-ufrag and a=ice-pwd")
+var errNoCredentials = errors.New("a=ice-ufrag and a=ice-pwd are required")
 
 // ufragMax is the longest ICE username fragment (RFC 8839 §5.4).
 const ufragMax = 256
@@ -32,14 +32,14 @@ func iceUfrag(description string) string {
 func parseFragment(fragment string) error {
 	lines := strings.Split(strings.TrimRight(fragment, "\r\n"), "\n")
 	if len(lines) > fragmentLinesMax {
-		return fmt.Errorf("more than %d lines", fragmentLinesMax)
+		return fmt.Errorf("the SDP fragment has more than %d lines", fragmentLinesMax)
 	}
 	var ufrag, pwd bool
 	candidates := 0
 	for i, line := range lines {
 		line = strings.TrimSuffix(line, "\r")
 		if strings.ContainsFunc(line, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }) {
-			return fmt.Errorf("line %d: a control character", i+1)
+			return fmt.Errorf("line %d contains a control character", i+1)
 		}
 		switch {
 		case strings.HasPrefix(line, "m="):
@@ -52,13 +52,13 @@ func parseFragment(fragment string) error {
 				pwd = value != ""
 			case "candidate":
 				if candidates++; candidates > candidatesMax {
-					return fmt.Errorf("more than %d candidates", candidatesMax)
+					return fmt.Errorf("the SDP fragment has more than %d candidates", candidatesMax)
 				}
 			case "":
-				return fmt.Errorf("line %d: an attribute without a name", i+1)
+				return fmt.Errorf("line %d has an attribute without a name", i+1)
 			}
 		default: // s=, c= and the like do not belong here
-			return fmt.Errorf("line %d: neither a=… nor m=…", i+1)
+			return fmt.Errorf("line %d must start with a= or m=", i+1)
 		}
 	}
 	if !ufrag || !pwd {

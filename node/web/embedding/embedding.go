@@ -23,7 +23,7 @@ import (
 	"rotunda/node/web/preview"
 )
 
-// The player's size in pixels, unless the embedding page asks for a smaller one.
+// width and height are the player's size in pixels, unless the embedding page asks for a smaller one.
 const width, height = 480, 190
 
 // Config configures a Server.

@@ -55,7 +55,7 @@ func TestPlayer(t *testing.T) {
 			}
 		}
 		if p := a.Header().Get("Content-Security-Policy"); !strings.HasSuffix(p, "frame-ancestors https://blog.example.org https://*.example.net") || !strings.Contains(p, "script-src 'self' "+node+";") {
-			t.Errorf("policy %q", p)
+			t.Errorf("Content-Security-Policy = %q, want the configured frame-ancestors and the node in script-src", p)
 		}
 	}
 	if a := get(h, "/embed/later"); strings.Contains(a.Body.String(), "<audio") {
@@ -63,7 +63,7 @@ func TestPlayer(t *testing.T) {
 	}
 	for path, h := range map[string]http.Handler{"/embed/none": h, "/embed/tides": newHandler(), "/embed/unlisted": newHandler(), "/oembed?url=" + node + "/r/tides": newHandler(), "/oembed?url=" + node + "/r/none": h, "/oembed": h} {
 		if a := get(h, path); a.Code != http.StatusNotFound {
-			t.Errorf("%s: %d", path, a.Code)
+			t.Errorf("%s: got status %d, want 404", path, a.Code)
 		}
 	}
 }
@@ -81,15 +81,15 @@ func TestDescribe(t *testing.T) {
 		t.Fatal(err, a.Body)
 	}
 	if got.Version != "1.0" || got.Type != "rich" || got.Author != "Ada" || got.Width != 300 || got.Height != height || got.Title != `Tides & "<b>salt"` {
-		t.Errorf("%+v", got)
+		t.Errorf("unexpected oEmbed response %+v", got)
 	}
 	if want := `<iframe src="` + node + `/embed/tides" width="300" height="190" style="border: 0" allow="autoplay" title="Tides &amp; &#34;&lt;b&gt;salt&#34;"></iframe>`; got.HTML != want {
 		t.Errorf("%s\nwant %s", got.HTML, want)
 	}
 	if a := get(h, "/oembed?format=xml&url="+node+"/r/tides"); a.Code != http.StatusNotImplemented {
-		t.Errorf("XML: %d", a.Code)
+		t.Errorf("format=xml: got status %d, want 501", a.Code)
 	}
 	if got := get(h, "/tags/tides").Body.String(); !strings.Contains(got, `href="`+node+`/oembed?url=https%3A%2F%2Ffra-1.example.org%2Fr%2Ftides"`) {
-		t.Errorf("discovery: %s", got)
+		t.Errorf("the oEmbed discovery link is missing in %s", got)
 	}
 }
