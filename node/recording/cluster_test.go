@@ -50,21 +50,21 @@ func (l roomLog) clone() roomLog {
 // cluster is a set of stores with a modeled log and network. The test runs their background jobs step by step.
 type cluster struct {
 	*testing.T
-	stores   map[rotunda.NodeID]*Store
-	cut      map[rotunda.NodeID]bool // unreachable for other nodes
-	draining rotunda.NodeID
-	log      roomLog
-	clock    time.Time // of the log's events
-	frames   int       // spoken so far
-	output   bytes.Buffer
-	logger   *slog.Logger
+	stores      map[rotunda.NodeID]*Store
+	partitioned map[rotunda.NodeID]bool // unreachable for other nodes
+	draining    rotunda.NodeID
+	log         roomLog
+	clock       time.Time // time of the log's events
+	frames      int       // frames recorded so far
+	output      bytes.Buffer
+	logger      *slog.Logger
 
 	bucket     *bucket.Bucket
 	bucketDown atomic.Bool
 }
 
 func newCluster(t *testing.T, nodes ...rotunda.NodeID) *cluster {
-	c := &cluster{T: t, stores: map[rotunda.NodeID]*Store{}, cut: map[rotunda.NodeID]bool{}, clock: began}
+	c := &cluster{T: t, stores: map[rotunda.NodeID]*Store{}, partitioned: map[rotunda.NodeID]bool{}, clock: began}
 	c.logger = slog.New(slog.NewTextHandler(&c.output, nil))
 	c.log = roomLog{consented: map[rotunda.SSRC]time.Time{1: began, 2: began}, withdrawn: map[rotunda.SSRC]time.Time{}}
 	for _, id := range nodes {
@@ -83,14 +83,16 @@ func (c *cluster) start(id rotunda.NodeID) *Store {
 		dir = c.TempDir()
 	}
 	peers := func(rotunda.RoomID, Room) []rotunda.NodeID {
-		return slices.DeleteFunc(sortedKeys(c.stores), func(n rotunda.NodeID) bool { return n == id || c.cut[n] || c.cut[id] || n == c.draining })
+		return slices.DeleteFunc(sortedKeys(c.stores), func(n rotunda.NodeID) bool {
+			return n == id || c.partitioned[n] || c.partitioned[id] || n == c.draining
+		})
 	}
 	s, err := New(Config{
 		Node: id, Dir: dir, Max: 8 << 20, Codecs: opus.Codecs(), Bucket: c.bucket, BucketRegion: "eu", Logger: c.logger, Peers: peers,
 		Version: func(rotunda.RoomID) string { return fmt.Sprint(c.log) },
 		Room:    func(context.Context, rotunda.RoomID) (Room, error) { return c.room(id) },
 		Call: func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error) {
-			if c.cut[node] || c.cut[id] || c.stores[node] == nil {
+			if c.partitioned[node] || c.partitioned[id] || c.stores[node] == nil {
 				return nil, errors.New("unreachable")
 			}
 			response, _ := c.stores[node].Answer(ctx, request)
@@ -104,7 +106,7 @@ func (c *cluster) start(id rotunda.NodeID) *Store {
 	must(c.T, err)
 	s.diskSpace = func(string) (free, total int64) { return 1 << 40, 1 << 40 }
 	s.disk.Around = func(step atomicfile.Step, do func() error) error {
-		if step.Name == atomicfile.Sync || step.Name == atomicfile.SyncFolder { // too slow for many seeds
+		if step.Name == atomicfile.Sync || step.Name == atomicfile.SyncFolder { // syncing is too slow for tests with many seeds
 			return nil
 		}
 		return do()
@@ -250,8 +252,8 @@ func frameOf(payload []byte) int {
 	return slices.IndexFunc(payloads(), func(p []byte) bool { return bytes.Equal(p, payload) })
 }
 
-// held returns the frames on all disks and in the bucket, read without regard to the log. It fails if the bucket has
-// old versions of deleted objects.
+// held returns the frames that are stored on any disk or in the bucket, ignoring consent in the log. It fails the test
+// if the bucket has old versions of deleted objects.
 func (c *cluster) held() []int {
 	c.Helper()
 	found := map[int]bool{}
@@ -336,7 +338,8 @@ func (c *cluster) expectHeld(turns ...[]int) {
 	}
 }
 
-// useBucket restarts all nodes with a new prefix of the bucket at path, which h serves unless bucketDown is set.
+// useBucket restarts all nodes with a new prefix in the bucket at path. h serves the bucket while bucketDown is not
+// set.
 func (c *cluster) useBucket(h http.Handler, path string) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		if c.bucketDown.Load() {

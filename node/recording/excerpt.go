@@ -75,7 +75,7 @@ type excerptWriter struct {
 	writer     *opus.Writer
 	from       segment.Ticks
 	until      segment.Ticks
-	lastSpeech segment.Ticks // position of the last frame with a speaker
+	lastSpeech segment.Ticks // position of the last frame with an active speaker
 	removed    segment.Ticks // total length of the removed silence
 }
 

@@ -28,7 +28,8 @@ const (
 	filePrefix, tempPrefix = "recording-", "making-"
 	partSuffix             = ".part"
 
-	// rebuildPause is how long an incomplete file is served after a read from a holder failed, before it is built again.
+	// rebuildPause is how long an incomplete file is served before it is rebuilt, if a read from a holder failed during
+	// its build.
 	rebuildPause = 10 * time.Second
 	// stopWait is how long a build waits for holders that have not yet seen the end of the room.
 	stopWait = 2 * time.Second
@@ -39,7 +40,7 @@ var (
 	errChanged = fmt.Errorf("the recording changed while its file was being built: %w", ErrNone)
 )
 
-// cacheStem returns the common start of the paths of the room's current cached files.
+// cacheStem returns the path prefix that the room's current cached files share.
 func (s *Store) cacheStem(id rotunda.RoomID, room Room) string {
 	key := digest(sortedKeys(room.Speakers), timesOf(room.Withdrawn), room.TrimStart.UnixMilli(), room.TrimEnd.UnixMilli(), slices.Sorted(slices.Values(room.Others)), room.Ended)
 	return filepath.Join(s.dir(id), filePrefix+key)
@@ -113,8 +114,8 @@ func (s *Store) MP4(ctx context.Context, id rotunda.RoomID) (*os.File, error) {
 	return s.Derived(ctx, id, "m4a", func(dst io.Writer, src *os.File) error { return mp4.Write(dst, src) })
 }
 
-// Derived returns a file that write makes from the result of File. The file is cached under name, which must identify
-// everything else that write depends on. It is evicted like the recording's file and deleted with it. If write fails,
+// Derived returns a file that the write function derives from the result of File. The file is cached under name, which
+// must identify all other inputs of write. It is evicted like the recording's file and deleted with it. If write fails,
 // nothing is cached. write may outlive ctx, and must not call the Store.
 func (s *Store) Derived(ctx context.Context, id rotunda.RoomID, name string, write func(dst io.Writer, src *os.File) error) (*os.File, error) {
 	base, err := s.File(ctx, id)
@@ -126,7 +127,7 @@ func (s *Store) Derived(ctx context.Context, id rotunda.RoomID, name string, wri
 	if f, err := openCached(stem); !errors.Is(err, fs.ErrNotExist) {
 		return f, err
 	}
-	src, err := os.Open(base.Name()) // opened now, because the build may wait longer than the cache keeps the file
+	src, err := os.Open(base.Name()) // open it now, because it may be evicted before the build starts
 	if err != nil {
 		return nil, err
 	}
@@ -185,15 +186,15 @@ func openCached(stem string) (*os.File, error) {
 	for _, name := range names(dir, prefix) {
 		if !strings.ContainsAny(name[len(prefix):], "+.") {
 			path := filepath.Join(dir, name)
-			_ = os.Chtimes(path, time.Time{}, time.Now()) // it affects only the order of eviction
+			_ = os.Chtimes(path, time.Time{}, time.Now()) // a failure affects only the order of eviction
 			return os.Open(path)
 		}
 	}
 	return nil, fs.ErrNotExist
 }
 
-// cache writes a temporary file. Only if every step succeeds does it rename the file, to the path that place returns
-// for the content's hash.
+// cache calls write to fill a temporary file, and renames the file to the path that place returns for the hash of its
+// content. If any step fails, it removes the file.
 func (s *Store) cache(id rotunda.RoomID, write func(io.Writer) error, place func(hash string) (string, error)) (string, error) {
 	if err := os.MkdirAll(s.dir(id), 0o700); err != nil {
 		return "", err
@@ -228,8 +229,8 @@ func (s *Store) cache(id rotunda.RoomID, write func(io.Writer) error, place func
 	return path, nil
 }
 
-// reserveGuard is a writer that fails when half of the space reserved for the log is used. Recordings can thus still be
-// played after recording has stopped.
+// reserveGuard is a writer that fails when less than half of the disk space reserved for the control log is free.
+// Recording stops earlier, at the full reserve, so files can still be built for playback after that.
 type reserveGuard struct{ store *Store }
 
 func (g reserveGuard) Write(b []byte) (int, error) {
@@ -239,11 +240,11 @@ func (g reserveGuard) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// settledView surveys the holders. In an ended room it waits briefly for those that are still recording, and counts
-// them as missing after that.
+// settledView queries the room's holders. If the room has ended, it waits up to stopWait for holders that are still
+// recording, and then marks the view as incomplete.
 func (s *Store) settledView(ctx context.Context, id rotunda.RoomID, room Room) (*view, error) {
 	for deadline := time.Now().Add(stopWait); ; {
-		v, err := s.survey(ctx, id, room, patientLimits)
+		v, err := s.survey(ctx, id, room, slowLimits)
 		if err != nil || !room.Ended || !v.recording() {
 			return v, err
 		}
@@ -267,7 +268,7 @@ func (s *Store) buildFile(ctx context.Context, id rotunda.RoomID, room Room) (st
 	}
 	incomplete := func() bool { return len(v.missing) > 0 || v.failed.Load() }
 	p := fileWriter{begins: room.TrimStart, ends: room.TrimEnd, last: map[rotunda.SSRC]int{}}
-	from := newProgram(s.allSources(ctx, id, v, patientLimits), room.Speakers, s.cfg.Codecs)
+	from := newProgram(s.allSources(ctx, id, v, slowLimits), room.Speakers, s.cfg.Codecs)
 	path, err := "", ErrNone
 	if len(from.tracks) > 0 {
 		path, err = s.cache(id, func(w io.Writer) error { return s.play(w, id, from, &p) }, func(hash string) (string, error) {
@@ -293,7 +294,7 @@ func (s *Store) buildFile(ctx context.Context, id rotunda.RoomID, room Room) (st
 	return path, err
 }
 
-// placeFile removes incomplete predecessors of a new file, writes its index and returns its path.
+// placeFile returns the path for a newly built file. It writes the file's index and removes earlier incomplete builds.
 func (s *Store) placeFile(id rotunda.RoomID, stem, hash string, complete bool, p *fileWriter) (string, error) {
 	path := stem + "=" + hash
 	if !complete {

@@ -58,7 +58,7 @@ func (m *mesh) missing(packets int) (lost []int) {
 			others = append(others, id)
 		}
 	}
-	sources, whole, err := m.stores["a"].sources(m.Context(), room, others, patientLimits)
+	sources, whole, err := m.stores["a"].sources(m.Context(), room, others, slowLimits)
 	must(m.T, err)
 	stored := make([]bool, packets)
 	for _, s := range sources {

@@ -18,7 +18,7 @@ type HandOver struct {
 	safe  map[rotunda.RoomID]status // confirmed copies
 }
 
-// HandOver starts a hand-over.
+// HandOver starts handing over this node's recordings. Call Step until none are pending.
 func (s *Store) HandOver(now time.Time) *HandOver {
 	return &HandOver{store: s, began: now, safe: map[rotunda.RoomID]status{}}
 }
@@ -33,8 +33,8 @@ func (h *HandOver) Step(ctx context.Context, now time.Time) (pending, stuck int)
 		peers := s.cfg.Peers(id, room)
 		switch {
 		case err == nil && len(speech(own)) == 0 && (roomErr != nil || room.Unknown || room.Unlisted || len(peers) == 0):
-			// There is no audio to lose. A listed holder without audio still hands over if it can, or the recording
-			// would count as incomplete.
+			// There is no audio to lose. If the log lists this node as a holder and a peer is available, the hand-over
+			// is still made, because the recording would otherwise count as incomplete once this node is gone.
 		case err != nil || roomErr != nil:
 			pending++
 		case room.Delete != "":
@@ -47,7 +47,7 @@ func (h *HandOver) Step(ctx context.Context, now time.Time) (pending, stuck int)
 	return pending, stuck
 }
 
-// step reports whether a room's recording is safe without this node.
+// step advances the hand-over of one room, and reports whether its recording is stored completely somewhere else.
 func (h *HandOver) step(ctx context.Context, now time.Time, id rotunda.RoomID, room Room, own []segmentInfo, peers []rotunda.NodeID) bool {
 	s := h.store
 	if room.Premix { // this node is still the home

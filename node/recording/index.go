@@ -16,7 +16,7 @@ import (
 
 const (
 	indexSuffix = ".index"
-	// pauseMax is the longest silence within a turn. Turns shorter than turnMin are not listed.
+	// pauseMax is the longest silence within a Turn. Turns shorter than turnMin are not listed in the index.
 	pauseMax, turnMin = 3 * time.Second, time.Second
 	// quietMin is the shortest silence that is listed as a pause.
 	quietMin = 2 * time.Second
@@ -60,7 +60,7 @@ type fileWriter struct {
 	writer       *opus.Writer
 	last         map[rotunda.SSRC]int // index in Turns of each speaker's latest turn
 	silentSince  time.Duration        // end of the last frame with a speaker
-	end          segment.Ticks        // of the last frame
+	end          segment.Ticks        // end of the last frame
 	removed      segment.Ticks        // sum of the skips
 	Index
 }
@@ -70,7 +70,7 @@ func (p *fileWriter) first() segment.Ticks {
 	if p.begins.IsZero() {
 		return 0
 	}
-	return segment.TicksOf(p.begins.Add(-opus.RunUp - rotunda.FrameDuration).UnixMicro())
+	return segment.TicksOf(p.begins.Add(-opus.PreRoll - rotunda.FrameDuration).UnixMicro())
 }
 
 // frame writes the program's next frame.
@@ -81,10 +81,10 @@ func (p *fileWriter) frame(out io.Writer, position segment.Ticks, f *rotunda.Fra
 	}
 	if p.writer == nil {
 		early := max(0, p.begins.Sub(at))
-		if early > opus.RunUp {
+		if early > opus.PreRoll {
 			return nil
 		}
-		if p.writer, err = opus.NewCutWriter(out, early); err != nil {
+		if p.writer, err = opus.NewTrimmedWriter(out, early); err != nil {
 			return err
 		}
 		p.Began, p.end = at.Add(early), position

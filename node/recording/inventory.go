@@ -21,7 +21,7 @@ type Location struct {
 	Nodes       []rotunda.NodeID `json:"nodes"`                 // reachable nodes with audio on their disks
 	Unreachable []rotunda.NodeID `json:"unreachable,omitempty"` // holders that did not respond
 	Bucket      bool             `json:"bucket"`
-	Bytes       int64            `json:"bytes"` // of the largest copy
+	Bytes       int64            `json:"bytes"` // size of the largest copy
 }
 
 func (s *Store) inventory() Inventory {
@@ -65,7 +65,7 @@ func (s *Store) Locate(ctx context.Context, nodes []rotunda.NodeID, rooms []rotu
 	}
 	if s.cfg.Bucket != nil {
 		listCtx, cancel := context.WithTimeout(ctx, 2*fastLimits.listTimeout)
-		folders, _ := s.cfg.Bucket.Folders(listCtx) // as above
+		folders, _ := s.cfg.Bucket.Folders(listCtx) // on failure, locate still checks the rooms found elsewhere
 		cancel()
 		for _, folder := range folders {
 			if id := rotunda.RoomID(folder); id.Valid() == nil {
@@ -121,7 +121,7 @@ func (s *Store) locate(ctx context.Context, l *Location) string {
 		peer, ok := v.peers[node]
 		if !ok {
 			l.Unreachable = append(l.Unreachable, node)
-		} else if peer.State == nil && len(peer.Segments) > 0 { // earlier versions have no inventory
+		} else if peer.State == nil && len(peer.Segments) > 0 { // earlier Rotunda versions do not answer inventory requests
 			l.Nodes = append(l.Nodes, node)
 		}
 	}

@@ -22,9 +22,9 @@ const (
 	batchMax = 500
 )
 
-// request queries a node about a room. Without further fields, the response is a listing. With Segments, it contains
-// for each segment the key, the length (4 bytes, big-endian) and the segment; a length of zero means that the segment
-// cannot be read.
+// request is a query to another node about a room. If only Room is set, the response is a listing. If Segments is set,
+// the response contains the key, the length (4 bytes, big-endian) and the data of each segment. A length of zero means
+// that the segment cannot be read.
 type request struct {
 	Recording int            `json:"recording"` // protocolVersion
 	Room      rotunda.RoomID `json:"room"`
@@ -33,10 +33,10 @@ type request struct {
 	Inventory bool           `json:"inventory,omitempty"` // list all rooms; the response is an Inventory
 }
 
-// listing describes what a holder has of a room.
+// listing describes the segments and the state that one node stores for a room.
 type listing struct {
 	Segments []segmentInfo `json:"pieces"`
-	State    *state        `json:"state,omitempty"` // nil from earlier versions
+	State    *state        `json:"state,omitempty"` // nil if the node runs an earlier Rotunda version
 	Open     bool          `json:"open,omitempty"`  // the holder is still recording
 }
 
@@ -83,7 +83,8 @@ func (s *Store) Answer(ctx context.Context, message []byte) (response []byte, ou
 	return response, true
 }
 
-// listing describes this node's part of a room. It reads the state first, so that no segment is older than the state says.
+// listing describes what this node stores for a room. It reads the state before the segments, so that it never lists a
+// segment that a withdrawal in that state has deleted.
 func (s *Store) listing(id rotunda.RoomID) (listing, error) {
 	held, err := s.readState(id)
 	if err != nil {
@@ -121,13 +122,14 @@ type fetchLimits struct {
 	listTimeout time.Duration // timeout for a listing
 }
 
-// Building a file can wait for slow holders. Rewinding a live room cannot.
-var patientLimits, fastLimits = fetchLimits{cascade.FetchedMax, time.Minute}, fetchLimits{cascade.FetchedMax / 8, 2 * time.Second}
+// slowLimits applies to building a file, which can wait for slow holders. fastLimits applies when a user is waiting, as
+// for rewinding a live room.
+var slowLimits, fastLimits = fetchLimits{cascade.FetchedMax, time.Minute}, fetchLimits{cascade.FetchedMax / 8, 2 * time.Second}
 
 // fetcher reads a peer's segments in batches.
 type fetcher struct {
 	call       func([]segmentInfo) ([]byte, error)
-	batchBytes int64         // bytes
+	batchBytes int64         // maximum size of a batch
 	pending    []segmentInfo // not fetched yet, earliest first
 	fetched    map[segmentInfo]sealedSegment
 }
@@ -164,7 +166,7 @@ func (f *fetcher) read(p segmentInfo) (key [segment.KeySize]byte, sealed []byte,
 }
 
 func (f *fetcher) fetch(first segmentInfo) error {
-	batch := []segmentInfo{first} // alone, if it is read a second time
+	batch := []segmentInfo{first} // a segment that is read a second time is fetched alone
 	if from := slices.Index(f.pending, first); from >= 0 {
 		until, left := from, f.batchBytes
 		for until < len(f.pending) && until-from < batchMax {

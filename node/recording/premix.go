@@ -23,7 +23,7 @@ const (
 // premixLoop premixes the spans of live rooms in which speakers overlap, so that a recording is ready soon after its
 // room ends.
 func (s *Store) premixLoop(ctx context.Context) {
-	progress := map[rotunda.RoomID]segment.Ticks{} // the first cell of each room that is not mixed yet
+	progress := map[rotunda.RoomID]segment.Ticks{} // for each room, the time from which spans still need mixing
 	tick := time.NewTicker(premixEvery)
 	defer tick.Stop()
 	for {
@@ -43,8 +43,9 @@ func (s *Store) premixLoop(ctx context.Context) {
 	}
 }
 
-// premixRoom premixes the finished spans of a room and returns the first cell that is not done. from is the previous
-// result, or 0 if this node has just become the home. now is on the room's timeline.
+// premixRoom premixes the finished spans of a room and returns the start of the first unfinished cell (see
+// segment.SpanCell). from is the result of the previous call, or 0 if this node has just become the home. now is a time
+// on the clock that stamped the room's packets.
 func (s *Store) premixRoom(ctx context.Context, now time.Time, id rotunda.RoomID, room Room, from segment.Ticks) segment.Ticks {
 	last := segment.TicksOf(now.Add(-flushDelayMax - segment.SpanReach).UnixMicro()).Cell()
 	if from == 0 {
@@ -53,7 +54,7 @@ func (s *Store) premixRoom(ctx context.Context, now time.Time, id rotunda.RoomID
 	if from > last {
 		return from
 	}
-	own, _, err := s.sources(ctx, id, nil, patientLimits)
+	own, _, err := s.sources(ctx, id, nil, slowLimits)
 	if err != nil {
 		return from
 	}
@@ -120,8 +121,8 @@ func (s *Store) mixSpan(ctx context.Context, span segment.Span) (frames []*segme
 	return append(frames, segment.PackEnd(span.Until)), overlap, err
 }
 
-// storePremix stores a mixed span, unless one of its speakers has withdrawn consent since before was read. It creates a
-// directory for each speaker, because deleting that directory also deletes the premixes.
+// storePremix stores a mixed span, unless one of its speakers has withdrawn consent since the room record before was
+// read. It also creates a directory for each speaker, because deleting that directory also deletes the premixes.
 func (s *Store) storePremix(ctx context.Context, id rotunda.RoomID, before Room, span segment.Span, frames []*segment.Packet) error {
 	s.mixing.Lock()
 	defer s.mixing.Unlock()
@@ -144,7 +145,7 @@ func (s *Store) storePremix(ctx context.Context, id rotunda.RoomID, before Room,
 	return s.seal(id, premixName(span), key, frames)
 }
 
-// seal writes a complete segment.
+// seal encrypts the packets and writes them as a complete segment.
 func (s *Store) seal(id rotunda.RoomID, p segmentInfo, key [segment.KeySize]byte, packets []*segment.Packet) error {
 	var salt [segment.SaltSize]byte
 	rand.Read(salt[:])

@@ -8,7 +8,7 @@ import (
 	"rotunda/node/recording/segment"
 )
 
-// program is a room's recorded program. Its frames depend only on the set of packets in voices; premixed spans only
+// program is a room's recorded program. Its frames depend only on the set of packets in tracks; premixed spans only
 // save time. It can be played once.
 type program struct {
 	codecs   mix.Codecs
@@ -31,8 +31,8 @@ func newProgram(all []segment.Source, consenting map[rotunda.SSRC]bool, codecs m
 	return p
 }
 
-// premixName returns the segment in which a mixed span is stored. The name contains the digest of the span's packets,
-// so a premix that lacks a packet, or contains a withdrawn one, is never used.
+// premixName returns the identity of the segment that stores a mixed span. It contains the digest of the span's
+// packets, so a premix that lacks a packet or contains a withdrawn one is never used.
 func premixName(s segment.Span) segmentInfo {
 	return segmentInfo{Track: segment.Track{SSRC: premixSSRC, Epoch: rotunda.Epoch(s.Digest())}, Begun: s.From.Micros()}
 }
@@ -50,8 +50,9 @@ func (p *program) play(from segment.Ticks, out segment.Sink) (unread int, err er
 	return unread, short.Flush()
 }
 
-// frames sends all frames to out, starting at from. A span without a premix is not mixed before mixFrom. That saves
-// time, but makes the bytes depend on the premixes; with a mixFrom of 0 they do not.
+// frames sends the program's frames from position from to out. If a span has no premix, the part before mixFrom is not
+// mixed. That saves time, but the output then depends on which premixes exist. With a mixFrom of 0, the output is
+// always the same.
 func (p *program) frames(from, mixFrom segment.Ticks, out segment.Sink) (unread int, err error) {
 	splicer := segment.Splicer{Out: func(at segment.Ticks, f *rotunda.Frame) error {
 		if at < from {

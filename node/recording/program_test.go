@@ -78,7 +78,7 @@ func TestPremix(t *testing.T) {
 		from = a.premixRoom(t.Context(), at, room, r, from)
 	}
 	if left := end.Sub(from.Time()); left > flushDelayMax+segment.SpanMax+7*time.Second {
-		t.Errorf("%v are left to mix", left)
+		t.Errorf("%v of audio is left to mix, want only the last span", left)
 	}
 	if len(m.premixFiles("a")) < 2 || *mixes < 1000 {
 		t.Fatalf("%d premixes stored and %d frames mixed, want at least 2 and 1000", len(m.premixFiles("a")), *mixes)
@@ -126,7 +126,7 @@ func TestSince(t *testing.T) {
 		}
 		must(t, err)
 		if off := e.From.Sub(since); !since.IsZero() && (off < 0 || off > 16*time.Second) || !e.Until.After(e.From) {
-			t.Fatalf("from %v until %v, after %v", e.From, e.Until, since)
+			t.Fatalf("got an excerpt from %v until %v, want one that starts soon after %v", e.From, e.Until, since)
 		}
 		since = e.Until
 		audio, err := opus.DecodeFile(bytes.NewReader(e.Ogg), 200*pcm.Rate)
@@ -144,7 +144,7 @@ func TestSince(t *testing.T) {
 		return heard[hertz] >= 10*seconds-3 && heard[hertz] <= 10*seconds+3
 	}
 	if len(parts) != 2 || parts[0] < 60 || parts[0]+parts[1] > 88 || !near(450, 80) || !near(700, 5) || heard[1000] > 0 {
-		t.Errorf("excerpt lengths in seconds: %v; tenths of a second per tone: %v", parts, heard)
+		t.Errorf("got excerpts of %v seconds and tones for %v tenths of a second, want two excerpts with only the consenting speakers", parts, heard)
 	}
 	if off := began.Add(100 * time.Second).Sub(since); off.Abs() > time.Second {
 		t.Errorf("the last excerpt ends %v before the end of speech", off)
@@ -170,7 +170,7 @@ func TestOnlyHomePremixes(t *testing.T) {
 				time.Sleep(rotunda.FrameDuration) // simulated time
 			}
 			if files := m.premixFiles("a"); len(files) > 0 != home {
-				t.Errorf("home: %v; mixed: %v", home, files)
+				t.Errorf("home = %v, premixes = %v; want premixes only on the home", home, files)
 			}
 		})
 	}

@@ -19,8 +19,8 @@ import (
 const (
 	// A segment is closed after segmentDuration, or earlier if it receives no packet for segmentIdleTimeout.
 	segmentDuration, segmentIdleTimeout = time.Minute, 5 * time.Second
-	// waitingMax is how many bytes of one stream may wait for a slow disk: a minute at the usual bitrate, seconds at
-	// the highest.
+	// waitingMax is how many bytes of one track may be buffered while the disk is slow. That is a minute at the usual
+	// bitrate and a few seconds at the highest.
 	waitingMax = 256 << 10
 	// retryFor is how long writes may fail before the recording is reported as failed. Until then no packet is lost.
 	retryFor = 15 * time.Second
@@ -45,9 +45,9 @@ type Recorder struct {
 	segments  map[segment.Track]*openSegment
 	closing   []*openSegment // segments that accept no more packets and are not completely written
 	failed    error          // why packets are discarded
-	transient bool           // failed is cleared when a write succeeds
+	transient bool           // the failure is temporary: a successful write clears failed
 	reported  time.Time      // when Config.Failed was last called
-	origin    int64          // of the last packet
+	origin    int64          // the last packet's Origin
 	arrived   time.Time      // when that packet was added
 }
 
@@ -59,8 +59,8 @@ type openSegment struct {
 	last  time.Time // arrival of the last packet
 
 	// The recorder's writing mutex guards the rest.
-	blocks    []segment.Block // not sealed yet
-	unwritten []byte          // sealed, and counted as used space
+	blocks    []segment.Block // not encrypted yet
+	unwritten []byte          // encrypted but not written; already counted in Store.used
 	sealing   *segment.Writer // nil until the file is created
 	file      *os.File
 }
@@ -114,7 +114,8 @@ func (t *Recorder) Add(now time.Time, id segment.Track, p *segment.Packet) {
 	}
 }
 
-// now converts a reading of time.Now to the timeline of the packets. It reports false before the first packet.
+// now converts a local time to the clock that stamped the packets (Packet.Origin). It reports false before the first
+// packet.
 func (t *Recorder) now(now time.Time) (time.Time, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -145,7 +146,8 @@ func (s *Store) allRecorders() (all []*Recorder) {
 	return all
 }
 
-// reportFailures reports failed recordings, and repeats that until they are stopped.
+// reportFailures calls Config.Failed for each failed recorder, and repeats the call every compareEvery until the
+// recorder is stopped.
 func (s *Store) reportFailures(now time.Time) {
 	for _, t := range s.allRecorders() {
 		s.mu.Lock()

@@ -54,7 +54,7 @@ func (s *Store) replicateRoom(ctx context.Context, now time.Time, id rotunda.Roo
 	needless := len(speech(own)) == 0 || s.inBucket(id, room)
 	safe := needless || st.digest == digest(speech(own)) && overlap(st.replicas, peers)
 	if !safe || now.Sub(st.surveyed) >= surveyEvery {
-		v, err := s.survey(ctx, id, room, patientLimits)
+		v, err := s.survey(ctx, id, room, slowLimits)
 		if err != nil {
 			return err
 		}
@@ -71,7 +71,7 @@ func (s *Store) replicateRoom(ctx context.Context, now time.Time, id rotunda.Roo
 			s.requestCopy(ctx, id, node)
 		}
 	}
-	// A single node that has never had a peer cannot do better than one copy.
+	// A node that has never had a peer cannot make a second copy, so it does not report one as missing.
 	lacking := !safe && room.Ended && len(peers)+len(room.withoutBucket().Others) > 0
 	s.update(id, func(st *status) { st.underReplicated = lacking })
 	return nil
@@ -81,7 +81,8 @@ func overlap(a, b []rotunda.NodeID) bool {
 	return slices.ContainsFunc(a, func(n rotunda.NodeID) bool { return slices.Contains(b, n) })
 }
 
-// register records this node as a holder if it has audio and the log, after a restore, does not list it.
+// register records this node as a holder in the log if it has audio but is not listed, which happens after the log is
+// restored from a backup.
 func (s *Store) register(ctx context.Context, id rotunda.RoomID, room Room, own []segmentInfo) error {
 	if !room.Unlisted || len(speech(own)) == 0 {
 		return nil
@@ -102,7 +103,8 @@ func (s *Store) noteReplicas(now time.Time, id rotunda.RoomID, v *view) status {
 	return s.update(id, func(st *status) { st.surveyed, st.digest, st.replicas = now, sum, replicas })
 }
 
-// hasNames reports whether all wanted segments are among have. Earlier versions confirm a copy in no other way.
+// hasNames reports whether have contains all wanted segments, ignoring sizes. This is the only way to confirm a copy on
+// a node that runs an earlier Rotunda version.
 func hasNames(have, wanted []segmentInfo) bool {
 	found := map[segmentInfo]bool{}
 	for _, p := range have {
@@ -154,7 +156,7 @@ func (s *Store) copyRoom(ctx context.Context, id rotunda.RoomID) error {
 	if err != nil || room.Delete != "" || room.Unknown {
 		return err
 	}
-	v, err := s.survey(ctx, id, room.withoutBucket(), patientLimits)
+	v, err := s.survey(ctx, id, room.withoutBucket(), slowLimits)
 	if err != nil {
 		return err
 	}
@@ -208,7 +210,7 @@ func (s *Store) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, node r
 				have[packetID{g.Epoch, p.Seq, p.Origin}] = true
 			}
 		}
-		for _, from := range s.peerSources(ctx, id, v, node, segments, patientLimits) {
+		for _, from := range s.peerSources(ctx, id, v, node, segments, slowLimits) {
 			packets, err := from.Read()
 			if err != nil && !damaged(err) {
 				return err
@@ -223,7 +225,8 @@ func (s *Store) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, node r
 	return nil
 }
 
-// storeCopy encrypts a peer's segment with this node's key. The segment was valid under the withdrawals in known.
+// storeCopy encrypts a peer's segment with this node's key and stores it. known holds the withdrawals that the segment
+// was checked against; storeCopy fails if the speaker has withdrawn since then.
 func (s *Store) storeCopy(id rotunda.RoomID, known state, p segmentInfo, packets []segment.Packet) error {
 	if s.shortage(1) > 0 {
 		return errDiskLow
@@ -246,7 +249,7 @@ func (s *Store) storeCopy(id rotunda.RoomID, known state, p segmentInfo, packets
 	if err != nil {
 		return err
 	}
-	for len(names(dir, p.name())) > 0 { // this node's own segment starts with the same packet
+	for len(names(dir, p.name())) > 0 { // a local segment already has this name
 		p.Begun--
 	}
 	pointers := make([]*segment.Packet, len(packets))

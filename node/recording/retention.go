@@ -18,12 +18,12 @@ type Reason string
 const (
 	Erased    Reason = "erased"    // the room was erased
 	Dropped   Reason = "dropped"   // the owner deleted the recording
-	Expired   Reason = "expired"   // recording.writeIndex has passed since the room ended
+	Expired   Reason = "expired"   // the retention period (recording.keep) has passed since the room ended
 	Withdrawn Reason = "withdrawn" // a speaker withdrew consent or deleted their profile
 )
 
-// Compare applies the log's erasures, withdrawals and expiries to the stored rooms, and reports audio that the log does
-// not account for.
+// Compare applies the erasures, withdrawals and expiries in the log to the stored rooms. It keeps and reports audio for
+// which the log has no room or no consent.
 func (s *Store) Compare(ctx context.Context) {
 	for _, id := range s.stored() {
 		if ctx.Err() != nil {
@@ -58,7 +58,8 @@ func (s *Store) Compare(ctx context.Context) {
 // recheck makes the next Compare look at the room even if its log has not changed.
 func (s *Store) recheck(id rotunda.RoomID) { s.update(id, func(st *status) { st.version = "" }) }
 
-// compareRoom reports whether the room needs no further comparison until its log changes.
+// compareRoom applies the log to one room. It reports whether the room needs no further comparison until its log
+// changes.
 func (s *Store) compareRoom(ctx context.Context, id rotunda.RoomID) (settled bool, err error) {
 	recorder, _ := s.recorder(id)
 	room, outdated, err := s.lookUp(ctx, id)
@@ -94,9 +95,9 @@ func (s *Store) compareRoom(ctx context.Context, id rotunda.RoomID) (settled boo
 	return err == nil && recorder == nil && len(outdated) == 0, err
 }
 
-// restoreWithdrawals writes withdrawals that a restored log lacks back to it. A new withdrawal would also delete audio
-// of a later consent, so it waits until every holder has confirmed that there was none. The speaker is not played
-// meanwhile.
+// restoreWithdrawals rewrites the withdrawals that the log lost in a restore from a backup. If the speaker had
+// consented again, the rewritten withdrawal would also delete the audio recorded since then. The method therefore waits
+// until every holder has confirmed that there was no later consent. Until then, the speaker is left out of playback.
 func (s *Store) restoreWithdrawals(ctx context.Context, id rotunda.RoomID, room Room) {
 	// The restored log may not list all holders yet, so all live nodes are asked.
 	room.Others = slices.Compact(slices.Sorted(slices.Values(slices.Concat(room.Others, s.cfg.Peers(id, room)))))
@@ -104,8 +105,8 @@ func (s *Store) restoreWithdrawals(ctx context.Context, id rotunda.RoomID, room 
 	if err != nil || len(v.missing) > 0 {
 		return
 	}
-	// A holder whose audio was copied may still know of a later consent. Only an active recorder cannot wait for that
-	// holder, because it is recording without consent.
+	// Wait for an unreachable holder even if its audio was copied, because it may know of a later consent. The
+	// exception is a room that this node is recording: waiting would continue to record the speaker without consent.
 	if _, active := s.recorder(id); !active && len(v.peers) < len(room.withoutBucket().Others) {
 		return
 	}
@@ -115,8 +116,8 @@ func (s *Store) restoreWithdrawals(ctx context.Context, id rotunda.RoomID, room 
 	}
 }
 
-// Observe reports the withdrawals that the room's recorder has acted on. Call it after the recorder has stopped adding
-// those speakers' packets. It does not block.
+// Observe informs the store of the withdrawals in a room that is being recorded. Call it after the last Recorder.Add
+// for the speakers who withdrew. It does not block.
 func (s *Store) Observe(id rotunda.RoomID, withdrawn map[rotunda.SSRC]time.Time) {
 	now := timesOf(withdrawn)
 	s.mu.Lock()
@@ -131,7 +132,8 @@ func (s *Store) Observe(id rotunda.RoomID, withdrawn map[rotunda.SSRC]time.Time)
 	}
 }
 
-// followRecorders applies withdrawals in live rooms at once, so that audio of a renewed consent starts a new generation.
+// followRecorders applies the withdrawals from Observe immediately, so that audio recorded after a new consent is not
+// deleted together with the withdrawn audio.
 func (s *Store) followRecorders(ctx context.Context) {
 	retry := time.NewTicker(compareEvery)
 	defer retry.Stop()
@@ -159,8 +161,9 @@ func (s *Store) applyObserved() {
 	}
 }
 
-// adopt applies withdrawals from the log or from other holders. While the room is recorded here, only Observe advances
-// a generation: until the recorder knows of a withdrawal, it still adds audio of the old consent.
+// adopt applies withdrawals that this node learned from the log or from other holders. If this node is recording the
+// room, adopt applies only the withdrawals reported through Observe. The recorder may still be adding audio under the
+// old consent for any other withdrawal, and applying it early would make that audio look newly consented.
 func (s *Store) adopt(id rotunda.RoomID, room Room, known state) error {
 	s.mu.Lock()
 	observed, ok := s.observed[id]
@@ -171,8 +174,11 @@ func (s *Store) adopt(id rotunda.RoomID, room Room, known state) error {
 	return s.withdraw(id, known, !room.Unknown)
 }
 
-// withdraw deletes the segments that the known withdrawals cover, and then records the withdrawals. If complete is set,
-// known includes those of the log, so legacy segments that remain belong to the current generation.
+// withdraw deletes the segments that the withdrawals in known exclude, and then saves those withdrawals in the state
+// file.
+//
+// complete means that known includes all withdrawals in the log. The remaining segments are then valid, even those that
+// an earlier Rotunda version wrote, so withdraw clears state.Legacy.
 func (s *Store) withdraw(id rotunda.RoomID, known state, complete bool) error {
 	s.changing.Lock()
 	defer s.changing.Unlock()

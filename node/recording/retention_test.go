@@ -15,7 +15,8 @@ import (
 	"rotunda"
 )
 
-// Whatever the log and the network do, audio disappears only with a recorded withdrawal or deletion, and that is logged.
+// Regardless of log and network failures, audio is deleted only because of a recorded withdrawal or deletion, and each
+// deletion is logged.
 func TestOnlyRecordedReasonsDelete(t *testing.T) {
 	for seed := range uint64(seeds(20)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -27,7 +28,7 @@ func TestOnlyRecordedReasonsDelete(t *testing.T) {
 			c.log.ended = true
 			truth := c.log.clone()
 			for range 12 {
-				c.log, c.cut = truth.clone(), map[rotunda.NodeID]bool{"a": r.IntN(3) == 0, "b": r.IntN(3) == 0}
+				c.log, c.partitioned = truth.clone(), map[rotunda.NodeID]bool{"a": r.IntN(3) == 0, "b": r.IntN(3) == 0}
 				c.bucketDown.Store(r.IntN(3) == 0)
 				var reason Reason
 				switch ssrc := rotunda.SSRC(1 + r.IntN(2)); r.IntN(14) {
@@ -59,7 +60,7 @@ func TestOnlyRecordedReasonsDelete(t *testing.T) {
 				c.maintain()
 				c.expectHeld(want[1], want[2])
 				if logged := c.output.String(); strings.Contains(logged, "deleted recorded audio") != (reason != "") || reason != "" && !strings.Contains(logged, "reason="+string(reason)) {
-					t.Fatalf("reason %q, logged:\n%s", reason, logged)
+					t.Fatalf("the log output does not match the deletion reason %q:\n%s", reason, logged)
 				}
 			}
 		})
@@ -137,9 +138,9 @@ type history struct {
 	want    map[rotunda.SSRC][]int
 	consent map[rotunda.SSRC]bool // the speakers' wishes, which a restored log may not know
 	backup  roomLog
-	// lost has the speakers whose withdrawal a restore removed from the log. A recorder that does not know that
-	// withdrawal deletes their later audio too once it learns of it. The test accepts the loss of those frames, in
-	// optional, and of no others.
+	// lost holds the speakers whose withdrawal was removed from the log by a restore. A recorder that learns of such
+	// a withdrawal late also deletes the speaker's later audio. The test lists those frames in optional, and accepts
+	// the loss of no others.
 	lost     map[rotunda.SSRC]bool
 	optional map[int]bool
 	added    int
@@ -149,7 +150,7 @@ func (h *history) pick() rotunda.NodeID { return sortedKeys(h.stores)[h.rand.Int
 
 func (h *history) step() {
 	ssrc, node, action := rotunda.SSRC(1+h.rand.IntN(2)), h.pick(), h.rand.IntN(13)
-	h.Logf("action %d, speaker %d, node %s; %d frames, holders %v, cut %v, withdrawn %v", action, ssrc, node, h.frames, h.log.holders, h.cut, timesOf(h.log.withdrawn))
+	h.Logf("action %d, speaker %d, node %s; %d frames, holders %v, cut %v, withdrawn %v", action, ssrc, node, h.frames, h.log.holders, h.partitioned, timesOf(h.log.withdrawn))
 	switch action {
 	case 0, 1, 2, 3:
 		if h.log.ended {
@@ -164,12 +165,12 @@ func (h *history) step() {
 		if _, agreed := h.log.consented[ssrc]; agreed && len(h.log.holders) > 0 {
 			h.withdraw(ssrc)
 			h.want[ssrc], h.consent[ssrc] = nil, false
-			h.maintain(slices.DeleteFunc(sortedKeys(h.stores), func(n rotunda.NodeID) bool { return h.cut[n] && h.stores[n] != h.anyHolder() })...)
+			h.maintain(slices.DeleteFunc(sortedKeys(h.stores), func(n rotunda.NodeID) bool { return h.partitioned[n] && h.stores[n] != h.anyHolder() })...)
 		}
 	case 5:
 		h.start(node)
 	case 6:
-		h.cut[node] = !h.cut[node]
+		h.partitioned[node] = !h.partitioned[node]
 	case 7:
 		h.bucketDown.Store(!h.bucketDown.Load())
 	case 8:
@@ -185,12 +186,12 @@ func (h *history) step() {
 		ended := h.log.ended
 		h.log, h.clock = h.backup.clone(), h.clock.Add(10*time.Minute)
 		h.log.ended = ended
-		for id := range h.cut { // an unlisted, unreachable holder cannot be waited for
-			h.cut[id] = h.cut[id] && slices.Contains(h.log.holders, id)
+		for id := range h.partitioned { // an unlisted, unreachable holder cannot be waited for
+			h.partitioned[id] = h.partitioned[id] && slices.Contains(h.log.holders, id)
 		}
 		h.maintain()
 	case 11:
-		// An isolated node without audio may stop, but cannot report to the others that they miss nothing.
+		// An isolated node without audio may stop, but it cannot inform the other nodes that it had no audio.
 		if own, _ := h.stores[node].listSegments(room); (len(own) > 0 || len(h.stores[node].cfg.Peers(room, Room{})) > 0) && h.drain(node) {
 			h.added++
 			h.start(rotunda.NodeID(fmt.Sprint("new", h.added)))
@@ -236,7 +237,7 @@ func runHistory(t *testing.T, seed uint64, bucket http.Handler, path string) {
 		h.log.ended = i >= 22
 		h.step()
 	}
-	clear(h.cut)
+	clear(h.partitioned)
 	h.bucketDown.Store(false)
 	for ssrc, consents := range h.consent {
 		if consents {

@@ -18,15 +18,16 @@ import (
 	"rotunda/node/recording/segment"
 )
 
-// receiptInfix is part of the name of an empty file that records an upload: SEGMENT.stored-SIZE-BUCKET.
+// receiptInfix is part of the name of a receipt, an empty file that records the upload of a segment:
+// SEGMENT.stored-SIZE-BUCKET.
 const receiptInfix = ".stored-"
 
 // segmentFile is one of this node's segments.
 type segmentFile struct {
 	segmentInfo
-	modified time.Time // zero: evicted, so it is only in the bucket
-	uploaded bool      // the configured bucket has all of it
-	receipts []string  // paths
+	modified time.Time // zero if the segment was evicted and is only in the bucket
+	uploaded bool      // the whole segment is in the configured bucket
+	receipts []string  // paths of the upload receipts
 }
 
 func (g segmentFile) onDisk() bool { return !g.modified.IsZero() }
@@ -106,7 +107,7 @@ func speech(all []segmentInfo) []segmentInfo {
 	return slices.DeleteFunc(slices.Clone(all), func(p segmentInfo) bool { return p.SSRC == premixSSRC })
 }
 
-// sealed reads a segment and its key from the disk.
+// sealed reads an encrypted segment and its key from the disk.
 func (s *Store) sealed(id rotunda.RoomID, p segmentInfo) (key [segment.KeySize]byte, sealed []byte, err error) {
 	if key, err = readKey(s.speakerDir(id, p.SSRC)); err != nil {
 		return key, nil, err
@@ -128,7 +129,7 @@ func (s *Store) load(ctx context.Context, id rotunda.RoomID, p segmentInfo) (key
 	return s.download(ctx, object{id, s.cfg.Node, held.Withdrawn[p.SSRC], p})
 }
 
-// digest returns a short hash of the values. It prints maps in key order.
+// digest returns a short hash of the values. The hash of a map does not depend on its iteration order.
 func digest(values ...any) string {
 	sum := sha256.Sum256(fmt.Appendln(nil, values...))
 	return hex.EncodeToString(sum[:8])

@@ -17,7 +17,7 @@ const reserveMax = 512 << 20
 
 var errDiskLow = errors.New("the disk is nearly full; the remaining space is reserved for the control log")
 
-// measure returns the bytes at or below path: those of segments and keys, and those of cached files.
+// measure returns the size of the files at or below path: used for segments and keys, and cached for cached files.
 func measure(path string) (used, cached int64, err error) {
 	err = filepath.WalkDir(path, func(_ string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -49,8 +49,8 @@ func (s *Store) remove(paths ...string) error {
 	return nil
 }
 
-// removeCached deletes the room's cached files, except those whose path starts with keep. An empty keep deletes all,
-// and then the caller holds s.changing.
+// removeCached deletes the room's cached files, except those whose path starts with keep. If keep is empty, it deletes
+// all of them and the caller must hold s.changing; otherwise the caller must not hold it.
 func (s *Store) removeCached(id rotunda.RoomID, keep string) error {
 	if keep != "" {
 		s.changing.Lock()
@@ -66,8 +66,8 @@ func (s *Store) removeCached(id rotunda.RoomID, keep string) error {
 	return nil
 }
 
-// shortage returns by how many bytes the free disk space is below the given multiple of the reserve. It is negative if
-// there is more.
+// shortage returns how many bytes must be freed for the free disk space to reach the given multiple of the reserve (see
+// reserveMax). The result is negative if more than that is free.
 func (s *Store) shortage(reserves int64) int64 {
 	free, total := s.diskSpace(s.cfg.Dir)
 	return reserves*min(reserveMax, total/10) - free

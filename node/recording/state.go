@@ -18,10 +18,11 @@ import (
 
 const (
 	stateName = "state.json"
-	// cutoffPrefix starts the names of the files in which earlier versions recorded when they deleted a speaker.
+	// cutoffPrefix is the name prefix of the marker files in which earlier Rotunda versions stored the time of a
+	// withdrawal.
 	cutoffPrefix = "taken-out-"
-	// premixMargin is how long after a withdrawal a premix may start and still contain earlier audio, allowing for
-	// clock skew.
+	// premixMargin allows for clock skew: a premix that starts up to this long after a withdrawal may still contain
+	// withdrawn audio.
 	premixMargin = time.Minute
 )
 
@@ -46,20 +47,23 @@ func (t times) latest(other times) times {
 	return out
 }
 
-// state is what a holder stores beside a room's segments. It outlives a restore of the log, and holders exchange it.
+// state is the content of the state file that a node stores next to a room's segments. It survives a restore of the log
+// from a backup, and the nodes that hold the room exchange it.
 type state struct {
-	// Withdrawn has the withdrawals that the holder has applied. All its segments of a speaker were recorded after that
-	// speaker's entry, so the entry acts as a generation number and no audio timestamp is compared with another node's
-	// clock.
+	// Withdrawn holds the time of each speaker's latest withdrawal that this node has applied. All of the speaker's
+	// segments on this node were recorded after it. The time therefore serves as a generation number, and audio
+	// timestamps never have to be compared with another node's clock.
 	Withdrawn times `json:"withdrawn,omitempty"`
-	// Renewed has the withdrawals after which the speaker consented again.
+	// Renewed holds the withdrawals after which the speaker consented again.
 	Renewed times `json:"renewed,omitempty"`
-	// Cutoffs has the withdrawals that earlier versions applied. They cover the segments that began up to that time.
+	// Cutoffs holds the withdrawals that earlier Rotunda versions applied. Each excludes the speaker's segments that
+	// began at or before its time.
 	Cutoffs times `json:"cutoffs,omitempty"`
-	// Legacy is set while the segments, written by an earlier version, have no generation. Withdrawals then apply to
-	// them by time.
+	// Legacy is set while the segments were written by an earlier Rotunda version and have no generation. A withdrawal
+	// then excludes the segments that began at or before its time.
 	Legacy bool `json:"legacy,omitempty"`
-	// Covers lists the nodes whose audio the holder has in full, each with the digest of that node's segments.
+	// Covers lists the nodes whose audio this holder has a complete copy of, each with the digest of that node's
+	// segments.
 	Covers map[rotunda.NodeID]string `json:"covers,omitempty"`
 }
 
@@ -69,7 +73,8 @@ func (st state) merge(other state) state {
 	return st
 }
 
-// excludes reports whether a withdrawal in st covers a segment whose holder has the state held.
+// excludes reports whether a withdrawal in st forbids the use of segment p. held is the state of the node that stores
+// p.
 func (st state) excludes(p segmentInfo, held state) bool {
 	if p.SSRC == premixSSRC {
 		for ssrc, at := range st.Withdrawn.latest(st.Cutoffs) {
@@ -90,15 +95,15 @@ func (st state) excludes(p segmentInfo, held state) bool {
 func (r Room) withdrawals() state {
 	st := state{Withdrawn: timesOf(r.Withdrawn), Renewed: times{}}
 	for ssrc, at := range st.Withdrawn {
-		if r.Speakers[ssrc] { // the order of the log counts, not the times of its events
+		if r.Speakers[ssrc] { // the speaker consents now, so the consent follows the withdrawal in the log
 			st.Renewed[ssrc] = at
 		}
 	}
 	return st
 }
 
-// correct adds the withdrawals that a restored log lacks to the log's record. It also returns the speakers whose
-// consent in the log is outdated.
+// correct returns r with the withdrawals in st added; a log that was restored from a backup may lack them. It also
+// returns the speakers whose consent in the log is outdated by such a withdrawal.
 func (st state) correct(r Room) (_ Room, outdated []rotunda.SSRC) {
 	logged := timesOf(r.Withdrawn)
 	r.Speakers, r.Withdrawn = maps.Clone(r.Speakers), map[rotunda.SSRC]time.Time{}
@@ -114,8 +119,8 @@ func (st state) correct(r Room) (_ Room, outdated []rotunda.SSRC) {
 	return r, outdated
 }
 
-// room returns the log's record of a room, corrected by this node's state. Others includes bucketHolder if the bucket
-// may hold the room.
+// room returns the log's record of a room, with the withdrawals that only this node knows of added. Room.Others
+// includes bucketHolder if the room may be stored in the bucket.
 func (s *Store) room(ctx context.Context, id rotunda.RoomID) (Room, error) {
 	room, _, err := s.lookUp(ctx, id)
 	return room, err

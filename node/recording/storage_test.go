@@ -18,24 +18,24 @@ func TestHoldersDown(t *testing.T) {
 	c := newCluster(t, "a", "b", "c")
 	first, second := c.speak(1, "a"), c.speak(2, "b")
 	c.log.ended = true
-	c.cut["a"], c.cut["b"] = true, true
+	c.partitioned["a"], c.partitioned["b"] = true, true
 	if _, err := c.stores["c"].File(t.Context(), room); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("without holders: %v, want ErrUnavailable", err)
 	}
-	c.cut["a"] = false
+	c.partitioned["a"] = false
 	partial := c.expect("c", false, first)
-	c.cut["b"] = false
+	c.partitioned["b"] = false
 	if whole := c.expect("c", true, first, second); whole.etag == partial.etag {
 		t.Error("the complete file has the ETag of the incomplete one")
 	}
 	c.maintain() // the holders exchange what they lack,
 	c.maintain() // and then confirm the result
-	c.cut["b"] = true
+	c.partitioned["b"] = true
 	c.expect("a", true, first, second)
 	if c.maintain("a"); c.stores["a"].Stats().UnderReplicated != 1 {
 		t.Errorf("stats %+v, want one recording with too few copies", c.stores["a"].Stats())
 	}
-	c.cut["b"] = false
+	c.partitioned["b"] = false
 	if c.maintain("a"); c.stores["a"].Stats().UnderReplicated != 0 {
 		t.Errorf("stats %+v after the holder returned", c.stores["a"].Stats())
 	}
@@ -48,11 +48,11 @@ func TestHolderFailsDuringTheBuild(t *testing.T) {
 	s := c.stores["a"]
 	ask := s.cfg.Call
 	s.cfg.Call = func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error) {
-		defer func() { c.cut["b"] = true }() // after the listing
+		defer func() { c.partitioned["b"] = true }() // after the listing
 		return ask(ctx, node, request)
 	}
 	c.expect("a", false, first)
-	s.cfg.Call, c.cut["b"] = ask, false
+	s.cfg.Call, c.partitioned["b"] = ask, false
 	s.update(room, func(st *status) { st.retry = st.retry.Add(-rebuildPause) })
 	c.expect("a", true, first, second)
 }
@@ -111,7 +111,7 @@ func TestCachesAreEvictedBeforeRecordingStops(t *testing.T) {
 	s.Recorder(room)
 	s.freeSpace(time.Now())
 	if s.reportFailures(time.Now()); !errors.Is(failure, errDiskLow) {
-		t.Errorf("on a nearly full disk: %v", failure)
+		t.Errorf("on a nearly full disk: got %v, want errDiskLow", failure)
 	}
 	c.expectHeld(frames)
 }
@@ -131,7 +131,7 @@ func TestDirectoryIsALinkToAMount(t *testing.T) {
 	c.fetch("a")
 	c.log.delete = Dropped
 	if c.maintain(); s.used.Load() != 0 || s.cached.Load() != 0 {
-		t.Errorf("%d and %d bytes after the deletion", s.used.Load(), s.cached.Load())
+		t.Errorf("%d bytes used and %d cached after the deletion, want 0", s.used.Load(), s.cached.Load())
 	}
 }
 
@@ -152,11 +152,11 @@ func TestBucketOutlivesHolders(t *testing.T) {
 		}
 		all := c.stores["c"].Locate(t.Context(), []rotunda.NodeID{"c"}, nil)
 		if len(all) != 1 || all[0].State != "ok" || !all[0].Bucket || len(all[0].Nodes) > 0 || !slices.Equal(all[0].Unreachable, []rotunda.NodeID{"a", "b"}) {
-			t.Errorf("Locate = %+v", all)
+			t.Errorf("Locate = %+v, want one recording that is only in the bucket", all)
 		}
 		c.bucketDown.Store(true)
 		if _, err := c.start("d").File(t.Context(), room); !errors.Is(err, ErrUnavailable) {
-			t.Errorf("without holders and bucket: %v", err)
+			t.Errorf("File without holders and bucket: %v, want ErrUnavailable", err)
 		}
 		c.withdraw(1)
 		c.maintain()
@@ -185,14 +185,14 @@ func TestBucketOutageAndEviction(t *testing.T) {
 		s.cfg.Max = s.used.Load()
 		c.bucketDown.Store(true)
 		if err := s.upload(t.Context(), later); err == nil || s.Stats().Backlog == 0 {
-			t.Errorf("upload during the outage: %v, stats %+v", err, s.Stats())
+			t.Errorf("upload during the outage: %v, stats %+v; want an error and a backlog", err, s.Stats())
 		}
 		s.freeSpace(later)
 		c.expectHeld(frames)
 		c.bucketDown.Store(false)
 		must(t, s.upload(t.Context(), later))
 		if s.freeSpace(later); len(s.inventory()) > 0 || s.Stats().Backlog > 0 {
-			t.Errorf("after the upload the disk has %v, stats %+v", s.inventory(), s.Stats())
+			t.Errorf("after the upload the disk has %v, stats %+v; want an empty disk and no backlog", s.inventory(), s.Stats())
 		}
 		c.expect("a", true, frames)
 		c.expect("b", true, frames)
@@ -229,7 +229,7 @@ func FuzzPeerInput(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s.Answer(t.Context(), b)
 		if o, ok := parseObject(string(b)); ok && (o.key() != string(b) || filepath.Base(o.name()) != o.name()) {
-			t.Errorf("%q parses as %+v", b, o)
+			t.Errorf("%q parses as %+v, which does not round-trip or has an unsafe name", b, o)
 		}
 		from := &fetcher{call: func([]segmentInfo) ([]byte, error) { return b, nil }, batchBytes: 1 << 20, pending: []segmentInfo{{Begun: 1}, {Begun: 2}}, fetched: map[segmentInfo]sealedSegment{}}
 		if _, sealed, err := from.read(segmentInfo{Begun: 1}); err == nil && (len(sealed) == 0 || len(sealed) > len(b)) {

@@ -5,6 +5,14 @@
 // (package segment). The room's home and standby both record. The node that builds the file fetches the other holders'
 // segments. docs/operate/recording-storage.md describes the formats.
 //
+// The package uses these terms:
+//
+//   - A holder is a node that stores segments of a room.
+//   - A withdrawal is a speaker's revocation of consent. It deletes the audio recorded of that speaker so far.
+//   - A generation is the audio of a speaker between two withdrawals, identified by the time of the earlier one.
+//   - A premix is a part of the program that was mixed while the room was live, to speed up building the file.
+//   - The log is the cluster's control log. Restoring it from a backup can lose recent withdrawals.
+//
 // The invariant: segments are deleted only because of a recorded erasure, withdrawal or expiry, never because a room is
 // unknown or a node is unreachable. A segment that is in the bucket may also be evicted from the disk.
 //
@@ -57,18 +65,19 @@ type Config struct {
 	Bucket       *bucket.Bucket // nil: recordings stay on the nodes' disks
 	BucketRegion rotunda.Region // where the bucket is, for residency; empty: unknown
 
-	// Room returns the log's record of a room. Version changes whenever that may have changed.
+	// Room returns the log's record of a room. Version returns a value that changes whenever that record may have
+	// changed.
 	Room    func(context.Context, rotunda.RoomID) (Room, error)
 	Version func(rotunda.RoomID) string
-	// RestoreWithdrawal is called repeatedly while the log has a consent that the speaker has since withdrawn. That happens
-	// after a restore.
+	// RestoreWithdrawal writes a speaker's withdrawal back to a log that lost it in a restore from a backup. It is
+	// called repeatedly until the log no longer shows the speaker's outdated consent.
 	RestoreWithdrawal func(context.Context, rotunda.RoomID, rotunda.SSRC)
 	// Call sends a request to another node's Answer method.
 	Call func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error)
 	// Peers returns the other nodes that are alive, not draining and allowed to hold the room, in order of preference.
 	Peers func(rotunda.RoomID, Room) []rotunda.NodeID
-	// Replacement returns the node that should replace a lost holder, or "". Copied records in the log that this node is a
-	// holder.
+	// Replacement returns the node that should replace a lost holder, or "". Copied records in the log that this node
+	// now holds the recording.
 	Replacement func(rotunda.RoomID, Room) rotunda.NodeID
 	Copied      func(context.Context, rotunda.RoomID) error
 
@@ -77,10 +86,10 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Room is the log's record of a room's recording. The zero Room permits no playback and no deletion.
+// Room is the control log's record of a room's recording. With the zero Room, nothing is played and nothing is deleted.
 type Room struct {
 	Speakers    map[rotunda.SSRC]bool      // speakers who currently consent
-	ConsentedAt map[rotunda.SSRC]time.Time // when they consented
+	ConsentedAt map[rotunda.SSRC]time.Time // when each speaker consented
 	Withdrawn   map[rotunda.SSRC]time.Time // each speaker's latest withdrawal, even if they consented again
 	Delete      Reason                     // why the whole recording must be deleted; empty: it is kept
 	Unknown     bool                       // the log does not know the room, or does not know that it was recorded
@@ -116,7 +125,7 @@ type Store struct {
 	buildSlot chan struct{}           // semaphore: one file is built at a time, which leaves CPU time for live rooms
 	stopped   chan struct{}           // closed when Run ends
 	copying   chan rotunda.RoomID     // rooms to replicate; requests are dropped when it is full, and peers repeat them
-	observing chan struct{}           // signals a change of observed; never closed
+	observing chan struct{}           // signaled when the observed field changes; never closed
 	sweepDue  atomic.Bool             // a deletion has not reached the bucket yet
 
 	changing sync.Mutex // serializes state file changes and deletions; taken before mixing and a recorder's writing
@@ -124,9 +133,9 @@ type Store struct {
 
 	mu        sync.Mutex // guards what follows
 	recorders map[rotunda.RoomID]*Recorder
-	observed  map[rotunda.RoomID]times // the withdrawals that the room's recorder has acted on
+	observed  map[rotunda.RoomID]times // the withdrawals last reported through Observe
 	rooms     map[rotunda.RoomID]*status
-	enforced  map[rotunda.RoomID]string // the withdrawals that were last applied to the bucket
+	enforced  map[rotunda.RoomID]string // digest of the withdrawals last applied to the bucket
 	failing   bool                      // see Stats.BucketFailing
 }
 
@@ -136,8 +145,8 @@ type status struct {
 	unknown         bool
 	queued          bool             // the room is in Store.copying
 	surveyed        time.Time        // when the other holders were last queried
-	digest          string           // of the local segments at that time
-	replicas        []rotunda.NodeID // the nodes that had all of them
+	digest          string           // digest of the local segments at that time
+	replicas        []rotunda.NodeID // the nodes that had all of those segments
 	underReplicated bool             // see Stats.UnderReplicated
 	backlog         int64
 	uploaded        string           // the state file that was last uploaded
@@ -284,7 +293,7 @@ const premixSSRC rotunda.SSRC = 0
 
 const mixedName, mixedSuffix, segmentSuffix = "mixed", ".mix", ".voice"
 
-// speakerDir is the directory of a speaker's segments, or of the premixed ones.
+// speakerDir returns the directory of a speaker's segments, or the directory of the premixes for premixSSRC.
 func (s *Store) speakerDir(id rotunda.RoomID, ssrc rotunda.SSRC) string {
 	if ssrc == premixSSRC {
 		return filepath.Join(s.dir(id), mixedName)
@@ -299,7 +308,7 @@ type segmentInfo struct {
 	Size  int64 `json:"size"`
 }
 
-// name is the segment's file name.
+// name returns the segment's file name.
 func (p segmentInfo) name() string {
 	suffix := segmentSuffix
 	if p.SSRC == premixSSRC {

@@ -36,9 +36,9 @@ type mesh struct {
 	logged Room // the log's record of the room; Others is filled in per node
 	failed []error
 
-	second   rotunda.NodeID // the result of Config.Replacement
-	copied   []rotunda.NodeID
-	restored []rotunda.SSRC // speakers whose withdrawal was written back to the log
+	replacement rotunda.NodeID // the result of Config.Replacement
+	copied      []rotunda.NodeID
+	restored    []rotunda.SSRC // speakers whose withdrawal was written back to the log
 }
 
 func newMesh(t *testing.T, nodes ...rotunda.NodeID) *mesh {
@@ -77,7 +77,7 @@ func (m *mesh) open(id rotunda.NodeID, dir string) {
 		},
 		Failed:            func(_ rotunda.RoomID, err error) { m.failed = append(m.failed, err) },
 		RestoreWithdrawal: func(_ context.Context, _ rotunda.RoomID, voice rotunda.SSRC) { m.restored = append(m.restored, voice) },
-		Replacement:       func(rotunda.RoomID, Room) rotunda.NodeID { return m.second },
+		Replacement:       func(rotunda.RoomID, Room) rotunda.NodeID { return m.replacement },
 		Copied:            func(context.Context, rotunda.RoomID) error { m.copied = append(m.copied, id); return nil },
 	})
 	must(m.T, err)
@@ -233,7 +233,7 @@ func TestFull(t *testing.T) {
 		t.Errorf("the restarted recorder still fails: %v", err)
 	}
 	if used, _, err := measure(s.cfg.Dir); err != nil || used > s.cfg.Max+segment.KeySize || used < s.cfg.Max/2 {
-		t.Errorf("%d bytes are used, of %d (%v)", used, s.cfg.Max, err)
+		t.Errorf("%d bytes are used, want 50 to 100 %% of the limit of %d (%v)", used, s.cfg.Max, err)
 	}
 	segments, err := filepath.Glob(filepath.Join(s.dir(room), "*", "*"+segmentSuffix))
 	must(t, err)
@@ -294,7 +294,7 @@ func TestTrimmed(t *testing.T) {
 	index, size, err := m.stores["b"].Index(t.Context(), room)
 	must(t, err)
 	if off := index.Began.Sub(m.logged.TrimStart).Abs(); off > rotunda.FrameDuration || index.Length.Round(100*time.Millisecond) != 5100*time.Millisecond || size == 0 {
-		t.Errorf("length %v, start %v, size %d bytes", index.Length, index.Began, size)
+		t.Errorf("got length %v, start %v and %d bytes, want 5.1s from the trim point", index.Length, index.Began, size)
 	}
 	m.logged.Speakers = map[rotunda.SSRC]bool{2: true}
 	m.expectTone("b", 700, 0, 3)
@@ -326,7 +326,7 @@ func TestLostCopyIsReplaced(t *testing.T) {
 	}
 	m.logged.Speakers = map[rotunda.SSRC]bool{1: true}
 	m.logged.Withdrawn = map[rotunda.SSRC]time.Time{2: began.Add(time.Minute)}
-	m.second = "c"
+	m.replacement = "c"
 	m.stores["a"].replicate(t.Context(), time.Now())
 	m.stores["c"].copy(t.Context(), <-m.stores["c"].copying)
 	if len(m.copied) != 1 || m.copied[0] != "c" {

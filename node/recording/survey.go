@@ -11,17 +11,18 @@ import (
 	"rotunda/node/recording/segment"
 )
 
-// view is what the reachable holders have of a room.
+// view describes what this node, the reachable holders and the bucket store for a room.
 type view struct {
 	own     listing
 	peers   map[rotunda.NodeID]listing
 	bucket  bucketListing
 	known   state            // the withdrawals of the log and of all reachable holders
-	missing []rotunda.NodeID // unreachable holders whose audio no reachable holder has in full
+	missing []rotunda.NodeID // unreachable holders whose audio has no complete reachable copy
 	failed  atomic.Bool      // a listed segment could not be fetched
 }
 
-// survey lists the segments on this node and at room.Others. It applies withdrawals that only other holders know of.
+// survey lists the room's segments on this node and on the holders in room.Others. It also applies the withdrawals that
+// only other holders know of.
 func (s *Store) survey(ctx context.Context, id rotunda.RoomID, room Room, limits fetchLimits) (*view, error) {
 	v := &view{peers: map[rotunda.NodeID]listing{}, known: room.withdrawals()}
 	listings, errs := make([]listing, len(room.Others)), make([]error, len(room.Others))
@@ -90,7 +91,7 @@ func (v *view) recording() bool {
 	return open
 }
 
-// valid returns a holder's segments that no withdrawal covers.
+// valid returns the segments in l that no known withdrawal excludes.
 func (v *view) valid(l listing) []segmentInfo {
 	return slices.DeleteFunc(slices.Clone(l.Segments), func(p segmentInfo) bool { return v.known.excludes(p, l.held()) })
 }
@@ -121,10 +122,10 @@ func (s *Store) ownSources(ctx context.Context, id rotunda.RoomID, v *view) (all
 // peerSources returns the given segments of a peer.
 func (s *Store) peerSources(ctx context.Context, id rotunda.RoomID, v *view, node rotunda.NodeID, segments []segmentInfo, limits fetchLimits) (all []segment.Source) {
 	// Speech and premixes are fetched separately, because only one of them is read for any span.
-	voices := s.newFetcher(ctx, id, node, speech(segments), limits)
+	tracks := s.newFetcher(ctx, id, node, speech(segments), limits)
 	premixes := s.newFetcher(ctx, id, node, slices.DeleteFunc(slices.Clone(segments), func(p segmentInfo) bool { return p.SSRC != premixSSRC }), limits)
 	for _, p := range segments {
-		from := voices
+		from := tracks
 		if p.SSRC == premixSSRC {
 			from = premixes
 		}

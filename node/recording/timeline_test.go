@@ -28,7 +28,7 @@ func (m *mesh) premix(id rotunda.NodeID, seconds int) {
 func (m *mesh) frames(id rotunda.NodeID, premixes bool, others ...rotunda.NodeID) (frames []*segment.Packet) {
 	m.Helper()
 	s := m.stores[id]
-	sources, _, err := s.sources(m.Context(), room, others, patientLimits)
+	sources, _, err := s.sources(m.Context(), room, others, slowLimits)
 	must(m.T, err)
 	sources = slices.DeleteFunc(sources, func(s segment.Source) bool { return !premixes && s.SSRC == premixSSRC })
 	_, err = newProgram(sources, m.logged.Speakers, s.cfg.Codecs).play(0, func(at segment.Ticks, f *rotunda.Frame) error {
@@ -92,12 +92,12 @@ func TestWithdrawalDuringPremix(t *testing.T) {
 	}
 	m.premix("a", 60)
 	if left := m.premixFiles("a"); len(left) > 0 || !withdrew {
-		t.Errorf("premixes %v; withdrew during mixing: %v", left, withdrew)
+		t.Errorf("premixes = %v, withdrew during mixing = %v; want none and true", left, withdrew)
 	}
 }
 
-// silence records what an open microphone sends while nobody speaks.
-func (m *mesh) silence(id rotunda.NodeID, ssrc rotunda.SSRC, from, until int) {
+// recordSilence records what an open microphone sends while nobody speaks.
+func (m *mesh) recordSilence(id rotunda.NodeID, ssrc rotunda.SSRC, from, until int) {
 	s := m.stores[id]
 	for n := from * perSecond; n < until*perSecond; n += 20 {
 		at := began.Add(time.Duration(n) * rotunda.FrameDuration)
@@ -112,14 +112,14 @@ func (m *mesh) silence(id rotunda.NodeID, ssrc rotunda.SSRC, from, until int) {
 // keeps its wall-clock time.
 func TestSilenceIsRemoved(t *testing.T) {
 	m := newMesh(t, "a")
-	m.silence("a", 1, 0, 180)
+	m.recordSilence("a", 1, 0, 180)
 	m.recordLoop("a", 1, 450, 180, 183)
-	m.silence("a", 1, 183, 191) // a pause
+	m.recordSilence("a", 1, 183, 191) // a pause
 	m.recordLoop("a", 1, 450, 191, 194)
-	m.silence("a", 1, 194, 200)
-	m.silence("a", 1, 500, 510) // after a break
+	m.recordSilence("a", 1, 194, 200)
+	m.recordSilence("a", 1, 500, 510) // after a break
 	m.recordLoop("a", 2, 700, 510, 513)
-	m.silence("a", 2, 900, 930) // after another break, nobody speaks
+	m.recordSilence("a", 2, 900, 930) // after another break, nobody speaks
 	for _, c := range []struct {
 		begins int
 		turns  []int // start, in seconds of the room
@@ -184,7 +184,7 @@ func TestWriteErrors(t *testing.T) {
 			}
 			s.write(began.Add(time.Minute), true)
 			if reported := len(m.failed) > 0; reported != c.reported || reported && !errors.Is(m.failed[0], syscall.EMFILE) {
-				t.Errorf("reported failures: %v", m.failed)
+				t.Errorf("reported failures: %v, want EMFILE only if the error lasts", m.failed)
 			}
 			if got := 30*perSecond - len(m.missing(30*perSecond)); got != c.packets {
 				t.Errorf("%d packets are recorded, want %d", got, c.packets)

@@ -28,7 +28,8 @@ const (
 	// sweepEvery is how often all rooms in the bucket are compared with the log. A deletion on this node starts a sweep
 	// within compareEvery.
 	sweepEvery = 5 * time.Minute
-	// resweepEvery is how often withdrawals are applied again, in case a node uploaded late and then failed.
+	// resweepEvery is how often all withdrawals are applied to the bucket again. A node may have uploaded withdrawn
+	// audio after the last sweep and then crashed.
 	resweepEvery = 6 * time.Hour
 )
 
@@ -79,7 +80,7 @@ func (s *Store) bucketID() string {
 	return digest(s.cfg.Bucket.String())
 }
 
-// bucketListing describes what the bucket has of a room.
+// bucketListing describes the segments and state files that the bucket stores for a room.
 type bucketListing struct {
 	objects []object
 	states  []state
@@ -158,7 +159,8 @@ func (s *Store) syncBucket(ctx context.Context) {
 	})
 }
 
-// upload uploads the closed segments of all rooms. After the first failure it only counts the backlog.
+// upload uploads the closed segments of all rooms. After the first failure it stops uploading and only updates the
+// backlog of the remaining rooms.
 func (s *Store) upload(ctx context.Context, now time.Time) (failure error) {
 	for _, id := range s.stored() {
 		version := s.cfg.Version(id)
@@ -235,7 +237,7 @@ func (s *Store) uploadRoom(ctx context.Context, now time.Time, id rotunda.RoomID
 func (s *Store) uploadSegment(ctx context.Context, o object) error {
 	key, sealed, err := s.sealed(o.room, o.segmentInfo)
 	if err != nil {
-		return ignoreError(fs.ErrNotExist, err) // it was withdrawn meanwhile
+		return ignoreError(fs.ErrNotExist, err) // a withdrawal has deleted the segment meanwhile
 	}
 	if err := s.cfg.Bucket.Put(ctx, o.key(), append(key[:], sealed...)); err != nil {
 		return err
@@ -250,7 +252,8 @@ func (s *Store) uploadSegment(ctx context.Context, o object) error {
 	return ignoreError(fs.ErrNotExist, os.WriteFile(receipt, nil, 0o600))
 }
 
-// bucketState returns the state file that belongs in the bucket. It covers this node only if all its segments are uploaded.
+// bucketState returns the state file to upload, and whether all of this node's segments are uploaded. Only then does
+// the file list this node in state.Covers.
 func (s *Store) bucketState(id rotunda.RoomID) (b []byte, complete bool, err error) {
 	st, err := s.readState(id)
 	if err != nil {

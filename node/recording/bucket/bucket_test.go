@@ -67,10 +67,10 @@ func TestListsAndDeletesAllPages(t *testing.T) {
 		t.Errorf("Delete = %d, %v, want 2", deleted, err)
 	}
 	if _, err := b.Get(t.Context(), "room/1004"); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("Get of a deleted object: %v", err)
+		t.Errorf("Get of a deleted object: %v, want fs.ErrNotExist", err)
 	}
 	if _, err := open(t, h, "/other").Get(t.Context(), "x"); errors.Is(err, fs.ErrNotExist) || !strings.Contains(fmt.Sprint(err), "NoSuchBucket") {
-		t.Errorf("Get in a missing bucket: %v", err)
+		t.Errorf("Get in a missing bucket: %v, want NoSuchBucket", err)
 	}
 }
 

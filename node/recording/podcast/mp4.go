@@ -69,10 +69,10 @@ func cutBox(b []byte) (first, rest []byte, ok bool) {
 	return b[:size], b[size:], true
 }
 
-// chunkOffsetPath leads from moov to a track's chunk offsets.
+// chunkOffsetPath lists the nested boxes from moov down to a track's chunk offsets.
 var chunkOffsetPath = [...]string{"trak", "mdia", "minf", "stbl", "stco"}
 
-// shiftChunks adds by to the chunk offsets, because the tags move the audio back by that many bytes.
+// shiftChunks increases all chunk offsets by the size of the inserted tags, which precede the audio in the file.
 func shiftChunks(boxes []byte, by uint32, depth int) {
 	for b, rest, ok := cutBox(boxes); ok; b, rest, ok = cutBox(rest) {
 		switch {

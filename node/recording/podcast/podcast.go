@@ -1,5 +1,5 @@
 // Package podcast writes the feed of a user's public recordings (RSS 2.0 with the elements that podcast apps read), and
-// the tags and names of their files. It is pure.
+// the tags and names of their files. It writes only to the writers that it is given.
 package podcast
 
 import (
@@ -17,8 +17,8 @@ import (
 // Show holds a host's published episodes, newest first.
 type Show struct {
 	Host     rotunda.UserID
-	Name     string // of the host; empty if unknown
-	Language string // of the newest episode; empty if unspecified
+	Name     string // the host's name; empty if unknown
+	Language string // language of the newest episode; empty if unspecified
 	Episodes []Episode
 }
 
@@ -27,7 +27,7 @@ type Episode struct {
 	Tags
 	Room        rotunda.RoomID
 	Description string // plain text; empty: the title is used
-	Extension   string // of the file, with the dot
+	Extension   string // file name extension, including the dot
 	Type        string // the file's media type
 	Size        int64  // bytes
 }

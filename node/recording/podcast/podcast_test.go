@@ -82,7 +82,7 @@ func checkFeedRules(t *testing.T, text []byte) {
 	rule := func(holds bool, what string, of any) {
 		t.Helper()
 		if !holds {
-			t.Errorf("%s: %+v", what, of)
+			t.Errorf("the feed violates the rule %q: %+v", what, of)
 		}
 	}
 	c := f.Channel

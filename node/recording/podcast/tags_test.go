@@ -76,11 +76,11 @@ func TestMP4TaggerMovesChunkOffsets(t *testing.T) {
 	file := out.Bytes()
 	offset := binary.BigEndian.Uint32(file[bytes.Index(file, []byte("stco"))+12:])
 	if string(file[offset:]) != "audio" || !bytes.Contains(file, []byte(tags.Title)) {
-		t.Errorf("chunk offset %d in %q", offset, file)
+		t.Errorf("chunk offset %d does not point to the audio, or the title is missing, in %q", offset, file)
 	}
 }
 
-// Whatever is accepted grows by the tags, and nothing panics.
+// No input causes a panic, and every accepted file gains the tags.
 func FuzzTaggers(f *testing.F) {
 	f.Add(oggFile())
 	f.Add(mp4File())
@@ -92,7 +92,7 @@ func FuzzTaggers(f *testing.F) {
 		out.Reset()
 		w := NewMP4Tagger(&out, tags)
 		if _, err := io.Copy(w, bytes.NewReader(file)); err == nil && w.Close() == nil && out.Len() != len(file)+len(tags.bounded().userData()) {
-			t.Errorf("%d bytes of MP4 became %d", len(file), out.Len())
+			t.Errorf("tagging %d bytes of MP4 gave %d bytes, want the input plus the tags", len(file), out.Len())
 		}
 	})
 }

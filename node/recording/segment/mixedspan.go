@@ -30,11 +30,11 @@ func (t Ticks) Add(d time.Duration) Ticks { return t + Ticks(d*rotunda.ClockRate
 const (
 	// SpanMax is the length of the longest span.
 	SpanMax = SpanCell + cutSearch
-	// quietLevel is the level, in -dBov, at which a change of mixer is inaudible, as between two words.
+	// quietLevel is the level, in -dBov, at or beyond which a cut in the program is inaudible, as between two words.
 	quietLevel = 50
 )
 
-// Quiet reports whether the program may be cut before a frame.
+// Quiet reports whether f is quiet enough for the program to be cut before it.
 func Quiet(f *rotunda.Frame) bool { return f.Sources.Len() == 0 || f.Level >= quietLevel }
 
 // A mixed span is stored as a segment with SSRC 0, which no speaker has. Each packet holds one frame of the program.

@@ -19,17 +19,17 @@ func TestMixedSpanRoundTrip(t *testing.T) {
 	if got := hex.EncodeToString(packets[0].Payload); got != "020000000701020304f801" {
 		t.Errorf("the first frame is encoded as %s, which is incompatible with stored premixes", got)
 	}
-	said := ""
-	hear := func(at Ticks, f *rotunda.Frame) error {
-		said += fmt.Sprintf("%d %d %d %x %d;", at, f.Timestamp, f.Level, f.Payload, f.Sources.Len())
+	got := ""
+	collect := func(at Ticks, f *rotunda.Frame) error {
+		got += fmt.Sprintf("%d %d %d %x %d;", at, f.Timestamp, f.Level, f.Payload, f.Sources.Len())
 		return nil
 	}
-	if until, ok, err := UnpackSpan(960, packets, hear); until != 2880 || !ok || err != nil || said != "960 960 20 f801 2;1920 1920 0 f8 0;" {
-		t.Errorf("%s until %d, %v %v", said, until, ok, err)
+	if until, ok, err := UnpackSpan(960, packets, collect); until != 2880 || !ok || err != nil || got != "960 960 20 f801 2;1920 1920 0 f8 0;" {
+		t.Errorf("UnpackSpan gave the frames %q and returned %d, %v, %v; want the packed frames and 2880, true, nil", got, until, ok, err)
 	}
 	for _, broken := range [][]Packet{nil, packets[:2], {{Origin: 960, Payload: []byte{9, 1}}, packets[2]}, {{Origin: 960}, packets[2]}, {packets[0], *PackEnd(1 << 62)}, {{Origin: -1 << 62, Payload: []byte{0, 1}}, packets[2]}} {
-		said = ""
-		if _, ok, _ := UnpackSpan(960, broken, hear); ok || said != "" {
+		got = ""
+		if _, ok, _ := UnpackSpan(960, broken, collect); ok || got != "" {
 			t.Errorf("%v was accepted as a mixed span", broken)
 		}
 	}

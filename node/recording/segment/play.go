@@ -24,7 +24,7 @@ type Source struct {
 	Read  func() ([]Packet, error)
 }
 
-// trackPacket is a packet and its stream.
+// trackPacket is a packet together with the track that it belongs to.
 type trackPacket struct {
 	Track
 	Packet
@@ -35,8 +35,8 @@ type player struct {
 	mixer  *mix.Mixer
 	err    error // the first error of the output
 	now    time.Time
-	latest time.Time             // of the last packet
-	newest map[Track]rotunda.Seq // the newest packet of each stream
+	latest time.Time             // time of the last packet
+	newest map[Track]rotunda.Seq // highest sequence number of each track
 	last   map[rotunda.SSRC]lastPacket
 }
 

@@ -122,7 +122,7 @@ func TestPlaySkipsUnreadableSegment(t *testing.T) {
 	frames := 0
 	unread, err := play([]segment.Source{broken, sourceOf(2, 1, tone(t, 700, 0, time.Second))}, opus.Codecs(), func(time.Time, *rotunda.Frame) error { frames++; return nil })
 	if unread != 1 || err != nil || frames < 45 {
-		t.Errorf("%d frames, %d unreadable segments, error %v", frames, unread, err)
+		t.Errorf("got %d frames, %d unreadable segments, error %v; want at least 45 frames and 1 unreadable segment", frames, unread, err)
 	}
 }
 

@@ -12,7 +12,7 @@
 //	        authenticated with each
 //	packet  sequence number, timestamp and time as differences from the previous packet (varints), level (1), length (uvarint), payload
 //
-// The package is pure. Nothing in it is safe for concurrent use.
+// The package does no I/O and reads no clock. Nothing in it is safe for concurrent use.
 package segment
 
 import (
@@ -52,12 +52,12 @@ type Packet struct {
 // Track identifies the track whose packets a segment holds.
 type Track struct {
 	SSRC  rotunda.SSRC  `json:"ssrc"`
-	Epoch rotunda.Epoch `json:"epoch"` // of the microphone session; each session has its own sequence numbers
+	Epoch rotunda.Epoch `json:"epoch"` // identifies the microphone session; each session has its own sequence numbers
 }
 
 // Block holds packets that are encrypted together. The zero value is an empty block.
 type Block struct {
-	last  Packet // without its payload
+	last  Packet // the previous packet, without its payload
 	plain []byte
 }
 
@@ -65,7 +65,7 @@ type Block struct {
 type Writer struct {
 	seal   cipher.AEAD
 	header []byte
-	number uint32 // of the next block
+	number uint32 // number of the next block
 }
 
 // NewWriter starts a segment. Segments with the same key must have different salts.

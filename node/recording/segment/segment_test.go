@@ -37,9 +37,9 @@ func TestSegmentRoundTrip(t *testing.T) {
 		blocks := rapid.SliceOfN(rapid.SliceOfN(packet, 1, 5), 1, 4).Draw(t, "blocks")
 		whole := encodeSegment(1, blocks...)
 		cut := rapid.IntRange(headerSize, len(whole)).Draw(t, "cut")
-		voice, got, err := Read([KeySize]byte{1}, whole[:cut])
-		if err != nil || voice != (Track{9, 3}) {
-			t.Fatalf("%+v, %v", voice, err)
+		track, got, err := Read([KeySize]byte{1}, whole[:cut])
+		if err != nil || track != (Track{9, 3}) {
+			t.Fatalf("Read returned track %+v, %v, want {9 3}", track, err)
 		}
 		var want []Packet
 		for n := 1; n <= len(blocks) && len(encodeSegment(1, blocks[:n]...)) <= cut; n++ {
@@ -58,14 +58,14 @@ func TestReadRejectsForeignData(t *testing.T) {
 		t.Error("the payload can be read without the key")
 	}
 	if _, _, err := Read([KeySize]byte{2}, b); !errors.Is(err, ErrForeign) {
-		t.Errorf("another key: %v", err)
+		t.Errorf("Read with another key: %v, want ErrForeign", err)
 	}
 	if _, _, err := Read([KeySize]byte{1}, []byte("RIFF and so on, much longer than a header")); !errors.Is(err, ErrForeign) {
-		t.Errorf("another file: %v", err)
+		t.Errorf("Read of another file type: %v, want ErrForeign", err)
 	}
 	b[len(b)-1]++
 	if _, got, err := Read([KeySize]byte{1}, b); err != nil || len(got) != 1 || got[0].Seq != 1 {
-		t.Errorf("damaged at its end: %+v, %v", got, err)
+		t.Errorf("Read with a damaged last block = %+v, %v, want the first packet", got, err)
 	}
 }
 
@@ -86,8 +86,8 @@ func TestFormat1(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	voice, got, err := Read([KeySize]byte{1}, b)
-	if err != nil || voice != (Track{9, 3}) || !reflect.DeepEqual(got, want) {
-		t.Errorf("%+v %+v, %v", voice, got, err)
+	track, got, err := Read([KeySize]byte{1}, b)
+	if err != nil || track != (Track{9, 3}) || !reflect.DeepEqual(got, want) {
+		t.Errorf("Read = %+v, %+v, %v, want the stored track and packets", track, got, err)
 	}
 }

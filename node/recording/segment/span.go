@@ -19,16 +19,17 @@ import (
 const (
 	// SpanCell is the mean length of a span.
 	SpanCell = 20 * time.Second
-	// cutSearch is how far into its cell a span may start. If no moment in that time is quiet, the span starts with the
-	// cell.
+	// cutSearch is how far into its cell a span may start. If there is no quiet moment in that time, the span starts at
+	// the beginning of the cell.
 	cutSearch = 10 * time.Second
 	// cutQuiet is the silence required before and after a quiet moment.
 	cutQuiet = 80 * time.Millisecond
-	// warmUp is the audio before a span that is mixed and discarded, so that the mixer knows the speakers and their jitter.
+	// warmUp is how much audio before a span is mixed and discarded, so that the mixer learns the speakers and their
+	// jitter.
 	warmUp = 2 * time.Second
 	// reorderMax is how late a packet can be relative to its successor. Ingest drops later ones.
 	reorderMax = 1500 * time.Millisecond
-	// idleMax is how long after the last packet a span still has frames. It covers two DTX intervals.
+	// idleMax is how long the mixer's output is kept after the last packet. It covers two DTX intervals.
 	idleMax = 900 * time.Millisecond
 	// SpanReach is how far beyond the start of its cell packets affect a span.
 	SpanReach = SpanCell + cutSearch + warmUp
@@ -55,10 +56,10 @@ type Spans struct {
 
 	sources []Source      // not read yet, the earliest first
 	packets []trackPacket // read and still needed, in order of time
-	cell    Ticks         // of the next span
+	cell    Ticks         // cell of the next span
 }
 
-// NewSpans returns the spans from the cell that contains from.
+// NewSpans returns an iterator over the spans of the sources, starting with the cell that contains from.
 func NewSpans(sources []Source, from Ticks) *Spans {
 	earliest := from.Cell().Add(-SegmentMax).Micros()
 	sources = slices.DeleteFunc(slices.Clone(sources), func(s Source) bool { return s.Begun < earliest })
@@ -112,7 +113,8 @@ func (s *Spans) read(until Ticks) {
 	}
 }
 
-// byTime is a total order. Copies of a packet are equal, because a packet is stamped once, where it enters the mesh.
+// byTime orders packets by Origin and then by track and sequence number. Copies of a packet on different nodes compare
+// equal, because Origin is set only once, by the node that received the packet from the speaker.
 func byTime(a, b trackPacket) int {
 	if a.Origin != b.Origin {
 		return cmp.Compare(a.Origin, b.Origin)
@@ -149,7 +151,8 @@ func cut(packets []trackPacket, cell Ticks) Ticks {
 	return at
 }
 
-// reorder returns a copy in which a packet that was overtaken on its way to the mesh has the time of its successor.
+// reorder returns a sorted copy of the packets in which each reordered packet has the Origin of its successor in
+// sequence, so that it is played in sequence order.
 func reorder(packets []trackPacket) []trackPacket {
 	packets = slices.Clone(packets)
 	slices.SortStableFunc(packets, bySequence)
@@ -202,9 +205,9 @@ func (s Span) Complete() bool {
 var errSpanEnds = errors.New("end of the span")
 
 // Mix calls out with each frame of the span and its position, and returns the first error of out. A frame belongs to
-// the span in which the mixer emits it, so a forwarded packet is in exactly one span. Its position can be slightly
-// outside the span. There are no frames while no packets were recorded. A caller that raises s.From gets the rest of
-// the span sooner, but not the same bytes.
+// the span during which the mixer emits it, so each forwarded packet is in exactly one span, although its position can
+// be slightly outside that span. Periods without recorded packets have no frames. A caller may raise s.From to get the
+// rest of the span faster, but the encoded bytes then differ.
 func (s Span) Mix(codecs mix.Codecs, out func(at Ticks, f *rotunda.Frame) error) error {
 	var zero Ticks // position of timestamp 0
 	from, until := s.From.Time(), s.Until.Time()

@@ -7,20 +7,21 @@ import (
 	"rotunda"
 )
 
-// Sink receives the frames of a program with their positions. The frame is valid until it returns.
+// Sink receives the frames of a program with their positions. f is valid only during the call.
 type Sink = func(at Ticks, f *rotunda.Frame) error
 
 // spliceMax is the longest gap in the audio between two spans that is attributed to jitter and closed.
 const spliceMax = 200 * time.Millisecond
 
-// Splicer joins spans, whose positions differ by the jitter of their first packets, without gaps or overlaps in the audio.
+// Splicer joins consecutive spans without gaps or overlaps in the audio. Spans are mixed independently, so the
+// positions in each are offset by the jitter of its first packets.
 type Splicer struct {
 	Out Sink
 
-	end     Ticks // of the last frame
+	end     Ticks // end of the last frame
 	audible bool  // the last frame had a speaker
 	shift   Ticks // added to the positions of the current span
-	joined  bool  // shift is set
+	joined  bool  // shift has been computed for the current span
 }
 
 // StartSpan must be called before the first frame of each span.
@@ -44,7 +45,8 @@ func (s *Splicer) Frame(at Ticks, f *rotunda.Frame) error {
 }
 
 const (
-	// BreakMin is the shortest gap between two frames that is a break. In recorded silence, frames are about 400 ms apart.
+	// BreakMin is the shortest gap between two frames that counts as a break in the recording. During recorded silence,
+	// frames are about 400 ms apart.
 	BreakMin = 700 * time.Millisecond
 	// breakMargin is how much silence is kept on each side of a break.
 	breakMargin = 400 * time.Millisecond
@@ -52,16 +54,17 @@ const (
 	silenceMax = 10 * time.Minute
 )
 
-// Shortener removes the silence before the first speaker, and silence that contains a break: a time without packets.
-// Other pauses keep their length. Frames keep their positions, so removed silence appears as a gap between them.
+// Shortener removes the silence before the first speaker, and any silence that contains a break (a period without
+// packets). Other pauses keep their length. Frames keep their positions, so removed silence appears as a gap between
+// them.
 type Shortener struct {
 	Out Sink
 
 	started bool   // a frame had a speaker, or StartAt was called
 	since   Ticks  // end of the last frame with a speaker
-	end     Ticks  // of the last frame
+	end     Ticks  // end of the last frame
 	remove  bool   // the current silence is to be removed
-	held    []held // the current silence
+	held    []held // buffered frames of the current silence
 }
 
 type held struct {
@@ -69,7 +72,8 @@ type held struct {
 	frame rotunda.Frame
 }
 
-// StartAt starts the program at a point that the host has chosen. A pause at that point is kept like any other.
+// StartAt starts the program at a trim point that the host has chosen. Silence at that point is kept like any other
+// pause.
 func (s *Shortener) StartAt(at Ticks) { s.started, s.since, s.end = true, at, at }
 
 // Frame processes the next frame of the program.
