@@ -16,10 +16,11 @@ var accessCallers = []string{"stranger", "guest", "banned", "listener", "speaker
 
 const accessKey = "the-key-of-the-invitation-link"
 
-// accessRoom is a recorded room with one user in each role. Each has users of its own, so calls that change a user affect no other room.
+// accessRoom is a recorded room with one user in each role. Every accessRoom has its own users, so a call that changes
+// a user affects no other room.
 type accessRoom struct {
 	id, title string
-	users     map[string]*person // by caller, and "target", a speaker whom routes with {user} name
+	users     map[string]*person // keyed by caller; "target" is the speaker used for {user} in routes
 }
 
 func (m *testMesh) newAccessRoom(visibility, phase string, audio bool) *accessRoom {
@@ -96,7 +97,7 @@ var accessBodies = map[string]string{
 	"PUT ~/speaker-link": `{"key":"a-key-for-the-link-for-speakers"}`, "POST ~/speaker-link": `{"key":"a-key-for-the-link-for-speakers"}`,
 }
 
-// accessQueries are the queries by which routes outside a room's path reach the room.
+// accessQueries are the query strings that refer to the room, for routes that need one.
 var accessQueries = map[string]string{
 	"GET /v1/edges": "room={room}", "GET /v1/edges/regions": "room={room}", "GET /v1/rooms": "externalId={title}", "GET /v1/rooms (search)": "q={title}",
 	"GET /oembed": "url=/r/{room}", "GET /v1/people": "user={user}", "GET ~/rewind.opus": "seconds=5",

@@ -74,7 +74,7 @@ func publicRoutes(t *testing.T, base string) []string {
 	return slices.Concat(slices.DeleteFunc(slices.Clone(all), writes), slices.DeleteFunc(all, func(route string) bool { return !writes(route) }))
 }
 
-// phasesOf returns the phases in which a route is called.
+// phasesOf returns the room phases in which the test calls a route.
 func phasesOf(route string) []string {
 	reads, aboutRoom := strings.HasPrefix(route, "GET "), strings.Contains(route+accessQueries[route], "{room}") || strings.Contains(route, "~")
 	switch {
@@ -88,8 +88,8 @@ func phasesOf(route string) []string {
 	return []string{"-"}
 }
 
-// answer returns a cell of the table, and the start of the body.
-func (r *accessRoom) answer(t *testing.T, route, caller string) (cell, body string) {
+// call sends a caller's request to a route, and returns the table cell for the response and the start of its body.
+func (r *accessRoom) call(t *testing.T, route, caller string) (cell, body string) {
 	req, err := r.request(route, caller)
 	must(t, err)
 	res, err := http.DefaultTransport.RoundTrip(req)
@@ -122,12 +122,12 @@ func (m *testMesh) accessRows(routes []string, visibility, phase string, r *acce
 		}
 		for _, caller := range accessCallers {
 			before, _ := m.nodes[0].control.Load().Room(rotunda.RoomID(r.id))
-			cell, body := r.answer(m.t, route, caller)
+			cell, body := r.call(m.t, route, caller)
 			rows[route] += fmt.Sprintf("%-9s", cell)
 			if visibility == "private" && slices.Contains([]string{"stranger", "guest", "other"}, caller) {
 				missing := *r
 				missing.id, missing.title = string(rotunda.PrivateID("000000000000")), "secret0000000000"
-				if other, otherBody := missing.answer(m.t, route, caller); other != cell || requestID.ReplaceAllString(strings.ReplaceAll(otherBody, missing.id, r.id), "") != requestID.ReplaceAllString(body, "") {
+				if other, otherBody := missing.call(m.t, route, caller); other != cell || requestID.ReplaceAllString(strings.ReplaceAll(otherBody, missing.id, r.id), "") != requestID.ReplaceAllString(body, "") {
 					m.t.Errorf("%s tells the caller %q that a private room exists: %s %.200s; for a missing room: %s %.200s", route, caller, cell, body, other, otherBody)
 				}
 			}
@@ -140,7 +140,8 @@ func (m *testMesh) accessRows(routes []string, visibility, phase string, r *acce
 	return rows
 }
 
-// TestAccess calls every route as every kind of caller, for public, unlisted and private rooms. A route without a row fails it.
+// TestAccess calls every route as every kind of caller, for public, unlisted and private rooms. It fails if a route has
+// no row in testdata/access.txt.
 func TestAccess(t *testing.T) {
 	m := startNodesWith(t, 1, func(n *Node) {
 		n.cfg.Recording.Allowed, n.cfg.HTTP.Embed, n.logger = true, []string{"*"}, slog.New(slog.DiscardHandler)

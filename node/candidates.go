@@ -13,21 +13,21 @@ import (
 )
 
 const (
-	offeredMax      = 16              // most addresses in an SDP answer (node/media)
+	offeredMax      = 16              // maximum number of addresses in an SDP answer (see node/media)
 	interfacesEvery = 5 * time.Second // how often to list the machine's addresses, which change with its network
 	resolveEvery    = time.Minute     // how often to resolve host
-	resolveMax      = 3 * time.Second // timeout of a DNS lookup
+	resolveTimeout  = 3 * time.Second // timeout of a DNS lookup
 )
 
 // mediaAddresses holds what is known about the addresses of this node's media port.
 type mediaAddresses struct {
 	advertise []netip.AddrPort // from media.advertise; overrides everything else
 	host      string           // name or address of the node, as configured; may be empty
-	named     []netip.Addr     // the addresses that host resolves to
-	own       []netip.Addr     // the machine's interface addresses
+	resolved  []netip.Addr     // the addresses that host resolves to
+	local     []netip.Addr     // the machine's interface addresses
 	bound     netip.AddrPort   // the address that the media port is bound to
 	web       netip.Addr       // the address that http.listen is bound to
-	shared    bool             // http.listen is the media port's TCP listener
+	shared    bool             // whether http.listen also serves as the media port's TCP listener
 	tlsPort   uint16           // the public port of http.listen; 0 if the node does not terminate TLS
 }
 
@@ -66,17 +66,17 @@ func (p mediaAddresses) offered() []netip.AddrPort {
 	}
 	if ip, err := netip.ParseAddr(p.host); err == nil {
 		list := []netip.AddrPort{netip.AddrPortFrom(ip.Unmap(), p.bound.Port())}
-		for _, own := range p.own { // local development: some browsers do not send to loopback, and the machine may be offline
+		for _, own := range p.local { // local development: some browsers do not send to loopback, and the machine may be offline
 			if ip.IsLoopback() && p.bound.Addr().IsUnspecified() && !own.IsLoopback() && own.Is4() == ip.Unmap().Is4() && len(list) < offeredMax {
 				list = append(list, netip.AddrPortFrom(own, p.bound.Port()))
 			}
 		}
 		return list
 	}
-	all := slices.DeleteFunc(slices.Clone(p.named), netip.Addr.IsLoopback) // a machine's own name often resolves to loopback
+	all := slices.DeleteFunc(slices.Clone(p.resolved), netip.Addr.IsLoopback) // a machine's own name often resolves to loopback
 	bound := p.bound.Addr().Unmap()
 	if bound.IsUnspecified() {
-		own := slices.Clone(p.own)
+		own := slices.Clone(p.local)
 		slices.SortStableFunc(own, func(a, b netip.Addr) int { return cmp.Compare(addressRank(a), addressRank(b)) })
 		if i := slices.IndexFunc(own, netip.Addr.IsLoopback); i >= 0 && i+len(all) > 0 {
 			own = own[:i]
@@ -107,7 +107,7 @@ func addressRank(a netip.Addr) int {
 	return 0
 }
 
-// advertised reads media.advertise: addresses, with or without a port.
+// advertised parses media.advertise. Addresses without a port get the given one.
 func advertised(configured []string, port uint16) (list []netip.AddrPort, err error) {
 	for _, a := range configured {
 		ap, err := netip.ParseAddrPort(a)
@@ -123,8 +123,8 @@ func advertised(configured []string, port uint16) (list []netip.AddrPort, err er
 	return list, nil
 }
 
-// ownAddresses returns the machine's addresses, except link-local ones.
-func ownAddresses() (list []netip.Addr, err error) {
+// localAddresses returns the machine's addresses, except link-local ones.
+func localAddresses() (list []netip.Addr, err error) {
 	all, err := net.InterfaceAddrs()
 	if err != nil {
 		return nil, fmt.Errorf("list the machine's addresses: %w", err)
@@ -143,7 +143,7 @@ func (p *mediaAddresses) resolve(ctx context.Context) error {
 	if _, err := netip.ParseAddr(p.host); p.host == "" || err == nil || len(p.advertise) > 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, resolveMax)
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", p.host)
 	if err != nil {
@@ -153,7 +153,7 @@ func (p *mediaAddresses) resolve(ctx context.Context) error {
 		found[i] = ip.Unmap()
 	}
 	slices.SortStableFunc(found, netip.Addr.Compare) // DNS servers vary the order
-	p.named = found
+	p.resolved = found
 	return nil
 }
 
@@ -165,8 +165,8 @@ func CheckMedia(ctx context.Context, cfg config.Config) error {
 		return nil
 	}
 	err := p.resolve(ctx)
-	if err == nil && len(p.named) > 0 && !slices.ContainsFunc(p.named, func(a netip.Addr) bool { return !a.IsLoopback() }) {
-		err = fmt.Errorf("host: %s resolves to %s on this machine", p.host, p.named[0])
+	if err == nil && len(p.resolved) > 0 && !slices.ContainsFunc(p.resolved, func(a netip.Addr) bool { return !a.IsLoopback() }) {
+		err = fmt.Errorf("host: %s resolves to %s on this machine", p.host, p.resolved[0])
 	}
 	if err != nil {
 		return fmt.Errorf("media.advertise: needed if clients cannot reach this machine at its interface addresses: %w", err)
@@ -183,13 +183,13 @@ func (n *Node) refreshCandidates(ctx context.Context) error {
 	p := n.addresses // a copy owned by this goroutine
 	var offered []netip.AddrPort
 	for began := time.Now(); ; {
-		if len(p.named) == 0 || time.Since(began) >= resolveEvery {
+		if len(p.resolved) == 0 || time.Since(began) >= resolveEvery {
 			began = time.Now()
 			_ = p.resolve(ctx) // on failure, keep offering the previous addresses
 		}
-		own, err := ownAddresses()
+		own, err := localAddresses()
 		if err == nil {
-			p.own = own
+			p.local = own
 		}
 		if now := p.offered(); len(now) > 0 && !slices.Equal(now, offered) {
 			if offered != nil {

@@ -38,7 +38,7 @@ func TestOfferedAddresses(t *testing.T) {
 		{"as configured", "192.0.2.9", "192.0.2.7", "", "10.0.0.2", any6, "192.0.2.9"},
 		{"seventeen addresses", "", "", "", many, any4, strings.Join(strings.Fields(many)[:16], " ")},
 	} {
-		p := mediaAddresses{host: c.host, named: list(c.named), own: list(c.own), bound: netip.MustParseAddrPort(c.bound)}
+		p := mediaAddresses{host: c.host, resolved: list(c.named), local: list(c.own), bound: netip.MustParseAddrPort(c.bound)}
 		var err error
 		if p.advertise, err = advertised(strings.Fields(c.advertise), 8081); err != nil {
 			t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 )
 
 // CheckFiles reads the certificate, key, secret and GeoIP files that the configuration names, and returns the problems
-// that would prevent a start.
+// that would prevent the node from starting.
 func CheckFiles(cfg config.Config) (problems config.Problems) {
 	fail := func(key string, err error) {
 		if err != nil {

@@ -16,8 +16,8 @@ import (
 	"rotunda/node/config"
 )
 
-// openLog opens the control log. It first records whether the local data directory is empty, for the announcement to
-// other nodes.
+// openLog opens the control log. It first records whether the local data directory is empty, because the node announces
+// that to its peers.
 func (n *Node) openLog(ctx context.Context) (*etcd.Log, error) {
 	c := n.logConfig()
 	if len(c.Endpoints) == 0 {
@@ -28,13 +28,13 @@ func (n *Node) openLog(ctx context.Context) (*etcd.Log, error) {
 	return etcd.Open(ctx, c)
 }
 
-// logConfig translates the configuration of the control log.
+// logConfig builds the etcd configuration from the node's configuration.
 func (n *Node) logConfig() etcd.Config {
 	c := etcd.Config{
 		Name: string(n.cfg.ID), DataDir: filepath.Join(n.cfg.Data, "log"), Beside: []rotunda.RoomID{residency.Chain},
 		Join: n.cfg.Log.Join, ListenPeer: n.cfg.Log.ListenPeer, ListenClient: n.cfg.Log.ListenClient,
 		Endpoints: n.cfg.Log.Endpoints, TLS: etcd.TLS{CA: n.cfg.TLS.CA, Cert: n.cfg.TLS.Cert, Key: n.cfg.TLS.Key}, Logger: n.logger,
-		Waits: func(why string) { n.waits.Store(&why) }, MayBegin: n.mayBegin,
+		Waits: func(why string) { n.waits.Store(&why) }, MayBegin: n.bootstrapBlocker,
 	}
 	if len(c.Endpoints) > 0 {
 		c.Endpoints, c.TLS = externalEtcd(n.cfg)
@@ -69,7 +69,7 @@ func externalEtcd(cfg config.Config) ([]string, etcd.TLS) {
 	return endpoints, files
 }
 
-// checkLogTimeout bounds CheckLog.
+// checkLogTimeout is the timeout of CheckLog's test read.
 const checkLogTimeout = 3 * time.Second
 
 // CheckLog returns an error if log.endpoints names an etcd cluster that this machine cannot use.

@@ -30,7 +30,7 @@ func testCrowd(t *testing.T, m *testMesh) {
 		}
 	}
 	ada.listen(id, 1) // and is on stage: not one of the crowd
-	var ears []*ear
+	var ears []*testListener
 	for i := range 3 {
 		ears = append(ears, m.guest(i, "Listener").listen(id, 1))
 	}
@@ -124,7 +124,7 @@ func testBackIntoALockedRoom(t *testing.T, m *testMesh) {
 	ada.do("DELETE", "/rooms/"+id+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
 	feed := bob.follow(id)
 	ear := bob.listen(id, 1)
-	m.eventually("Bob hears Ada", func() bool { return ear.hears(440) })
+	m.eventually("Bob hears Ada", func() bool { return ear.hasTone(440) })
 	lock := func() {
 		t.Helper()
 		ada.do("PUT", "/rooms/"+id+"/lock", nil, nil, http.StatusOK)
@@ -147,7 +147,7 @@ func testBackIntoALockedRoom(t *testing.T, m *testMesh) {
 	refused := func(who string, p *person) {
 		t.Helper()
 		var why *rtc.HTTPError
-		if _, err := rtc.DialPlayer(t.Context(), rtc.ClientConfig{URL: p.whep(id), Token: p.Token}, func(rtc.Received) {}); !errors.As(err, &why) || why.Status != http.StatusForbidden {
+		if _, err := rtc.DialPlayer(t.Context(), rtc.ClientConfig{URL: p.whepURL(id), Token: p.Token}, func(rtc.Received) {}); !errors.As(err, &why) || why.Status != http.StatusForbidden {
 			t.Errorf("%s: %v, want 403", who, err)
 		}
 	}
@@ -156,7 +156,7 @@ func testBackIntoALockedRoom(t *testing.T, m *testMesh) {
 	eve.pass = bob.pass
 	refused("Eve, with Bob's", eve.at(2))
 	next := bob.at(2).listen(id, 1)
-	m.eventually("Bob hears Ada at another node", func() bool { return next.hears(440) })
+	m.eventually("Bob hears Ada at another node", func() bool { return next.hasTone(440) })
 
 	before := *bob.at(1)
 	ada.do("DELETE", "/rooms/"+id+"/lock", nil, nil, http.StatusOK)

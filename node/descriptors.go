@@ -10,10 +10,12 @@ import (
 	"rotunda/node/internal/fdlimit"
 )
 
-// refusalsReportedFor is how long health checks mention a refused connection, and how often the log does.
+// refusalsReportedFor is how long health checks report a refused connection. A refusal is logged only if there was none
+// in this period.
 const refusalsReportedFor = time.Minute
 
-// reserveDescriptors makes a public listener refuse connections that would take the descriptors of the log and of recordings.
+// reserveDescriptors wraps a public listener so that it refuses connections when file descriptors run low. The
+// remaining descriptors are reserved for the control log and recordings.
 func (n *Node) reserveDescriptors(l net.Listener, http bool, secure *tls.Config) *fdlimit.Listener {
 	return fdlimit.New(l.(*net.TCPListener), fdlimit.Config{Limit: fdlimit.Limit(), HTTP: http, TLS: secure, Refused: n.noteRefusal})
 }
@@ -25,26 +27,28 @@ func (n *Node) noteRefusal() {
 	}
 }
 
-// descriptorWarning returns "" unless a connection was refused recently.
+// descriptorWarning returns a warning if a connection was recently refused for lack of file descriptors, or "".
 func (n *Node) descriptorWarning() string {
 	if last := n.lastRefusal.Load(); last == nil || time.Since(*last) > refusalsReportedFor {
 		return ""
 	}
-	return fmt.Sprintf("new connections were refused because the limit of %d open files is nearly reached: %s", fdlimit.Limit(), raiseLimit)
+	return fmt.Sprintf("new connections were refused because the limit of %d open files is nearly reached: %s", fdlimit.Limit(), raiseLimitHint)
 }
 
-const raiseLimit = "raise it with LimitNOFILE (systemd), --ulimit nofile (Docker) or ulimit -Hn"
+const raiseLimitHint = "raise it with LimitNOFILE (systemd), --ulimit nofile (Docker) or ulimit -Hn"
 
-// limitEnough is the limit of open files from which CheckDescriptors does not complain, since few nodes reach the default limits.
-const limitEnough = 16384
+// sufficientFileLimit is the open file limit at which CheckDescriptors stops warning. Few nodes reach the default
+// connection limits.
+const sufficientFileLimit = 16384
 
-// CheckDescriptors returns an error if the limit of open files is low and admits fewer connections than the configuration does.
+// CheckDescriptors returns an error if the open file limit is low and allows fewer connections than the configuration
+// does.
 func CheckDescriptors(cfg config.Config) error { return checkDescriptors(cfg, fdlimit.Limit()) }
 
 func checkDescriptors(cfg config.Config, limit int) error {
 	wanted := cfg.Limits.Streams + cfg.Limits.Players
-	if admitted := fdlimit.Admitted(limit); limit > 0 && limit < limitEnough && admitted < wanted {
-		return fmt.Errorf("the limit of %d open files admits fewer than %d connections, and limits.streams and limits.players allow %d: %s", limit, admitted, wanted, raiseLimit)
+	if admitted := fdlimit.Admitted(limit); limit > 0 && limit < sufficientFileLimit && admitted < wanted {
+		return fmt.Errorf("the limit of %d open files admits fewer than %d connections, and limits.streams and limits.players allow %d: %s", limit, admitted, wanted, raiseLimitHint)
 	}
 	return nil
 }

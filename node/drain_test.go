@@ -82,7 +82,7 @@ func TestDrain(t *testing.T) {
 	ear := bob.listen(room, 1)
 	ada.sayTone(room, 440)
 	ada.do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
-	m.eventually("Bob hears Ada", func() bool { return ear.hears(440) })
+	m.eventually("Bob hears Ada", func() bool { return ear.hasTone(440) })
 	to := bob.moves(room)
 
 	if got := m.adminDo(0, "POST", "/v1/drain", `{"node":"nowhere","deadline":"1s"}`); got != http.StatusNotFound {
@@ -118,15 +118,15 @@ func TestDrain(t *testing.T) {
 	moved := *bob
 	moved.url = url
 	ear2 := moved.listen(room, 1) // before he leaves the old node
-	m.eventually("Bob hears Ada there", func() bool { return ear2.hears(440) })
+	m.eventually("Bob hears Ada there", func() bool { return ear2.hasTone(440) })
 	before := ear.count()
-	m.eventually("the old session goes on until he leaves it", func() bool { return ear.count() > before && ear.hears(440) })
+	m.eventually("the old session goes on until he leaves it", func() bool { return ear.count() > before && ear.hasTone(440) })
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	ear.player.Close(ctx)
 	m.eventually("empty, the node has left", func() bool { return m.state(1) == rotunda.Left })
-	m.eventually("and is not missed", func() bool { return ear2.hears(440) })
-	m.missesNothing(ear2)
+	m.eventually("and is not missed", func() bool { return ear2.hasTone(440) })
+	m.checkNoLoss(ear2)
 }
 
 // An order can be taken back, and a deadline that comes first ends the node with what is left.
@@ -174,15 +174,15 @@ func TestDrainOfHome(t *testing.T) {
 	bob.sayTone(room, 440)
 	bob.do("DELETE", "/rooms/"+room+"/participants/"+bob.User+"/mute", nil, nil, http.StatusOK)
 	ear := m.guest(2, "Cyd").listen(room, 1)
-	m.eventually("Cyd hears Bob", func() bool { return ear.hears(440) })
+	m.eventually("Cyd hears Bob", func() bool { return ear.hasTone(440) })
 	if got := m.adminDo(0, "POST", "/v1/drain", `{"node":"eu-west-1","deadline":"60s"}`); got != http.StatusAccepted {
 		t.Fatalf("drain: %d", got)
 	}
 	m.eventually("another is home", func() bool { return m.homeOf(2, room) != "eu-west-1" })
 	before := ear.count()
 	m.eventually("two seconds more", func() bool { return ear.count() > before+100 })
-	m.eventually("Bob is heard from there", func() bool { return ear.hears(440) })
-	m.missesNothing(ear)
+	m.eventually("Bob is heard from there", func() bool { return ear.hasTone(440) })
+	m.checkNoLoss(ear)
 }
 
 // homeOf is the room's home as a node knows it; empty: it does not know the room.

@@ -14,46 +14,46 @@ import (
 	"rotunda/node/client/rtc"
 )
 
-// ear is a listener's session that decodes the audio it receives.
-type ear struct {
+// testListener is a listener's session that decodes the audio it receives.
+type testListener struct {
 	player *rtc.Player
 
 	mu      sync.Mutex // guards what follows
-	heard   []float32  // the last second, decoded, of track 0
+	samples []float32  // the last second, decoded, of track 0
 	packets int
 	sources rotunda.Sources
 	seqs    []uint16
 }
 
-func (p *person) whep(room string) string {
+func (p *person) whepURL(room string) string {
 	return p.url + "/v1/rooms/" + room + "/whep?pass=" + p.pass
 }
 
-// page is a transport that sends a browser's Origin header. An overloaded node refuses such a request instead of
+// originTransport is a transport that sends a browser's Origin header. An overloaded node refuses such a request instead of
 // redirecting it.
-type page string
+type originTransport string
 
-func (p page) RoundTrip(q *http.Request) (*http.Response, error) {
+func (p originTransport) RoundTrip(q *http.Request) (*http.Response, error) {
 	q = q.Clone(q.Context())
 	q.Header.Set("Origin", string(p))
 	return http.DefaultTransport.RoundTrip(q)
 }
 
 // listen opens a media session, following redirects from overloaded nodes.
-func (p *person) listen(room string, tracks int) *ear {
+func (p *person) listen(room string, tracks int) *testListener {
 	p.m.t.Helper()
-	return p.hear(room, tracks, nil)
+	return p.dialListener(room, tracks, nil)
 }
 
 // listenHere opens a media session on p's own node.
-func (p *person) listenHere(room string, tracks int) *ear {
+func (p *person) listenHere(room string, tracks int) *testListener {
 	p.m.t.Helper()
-	return p.hear(room, tracks, &http.Client{Transport: page(p.url)})
+	return p.dialListener(room, tracks, &http.Client{Transport: originTransport(p.url)})
 }
 
-func (p *person) hear(room string, tracks int, client *http.Client) *ear {
+func (p *person) dialListener(room string, tracks int, client *http.Client) *testListener {
 	p.m.t.Helper()
-	e := &ear{}
+	e := &testListener{}
 	dec, err := opus.NewDecoder()
 	must(p.m.t, err)
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -69,12 +69,12 @@ func (p *person) hear(room string, tracks int, client *http.Client) *ear {
 		e.packets++
 		e.sources = r.Sources
 		e.seqs = append(e.seqs, r.Sequence)
-		e.heard = append(e.heard, out[:n]...)
-		e.heard = e.heard[max(0, len(e.heard)-pcm.Rate):]
+		e.samples = append(e.samples, out[:n]...)
+		e.samples = e.samples[max(0, len(e.samples)-pcm.Rate):]
 	}
 	p.m.eventually("a node has capacity for another listener", func() bool {
 		var busy *rtc.HTTPError
-		e.player, err = rtc.DialPlayer(ctx, rtc.ClientConfig{URL: p.whep(room), Token: p.Token, Tracks: tracks, HTTP: client}, take)
+		e.player, err = rtc.DialPlayer(ctx, rtc.ClientConfig{URL: p.whepURL(room), Token: p.Token, Tracks: tracks, HTTP: client}, take)
 		return !errors.As(err, &busy) || busy.Status != http.StatusServiceUnavailable
 	})
 	must(p.m.t, err)
@@ -86,14 +86,14 @@ func (p *person) hear(room string, tracks int, client *http.Client) *ear {
 	return e
 }
 
-// hears reports whether the last half second holds the tone, and none of the others.
-func (e *ear) hears(hertz float64, others ...float64) bool {
+// hasTone reports whether the last half second holds the tone, and none of the others.
+func (e *testListener) hasTone(hertz float64, others ...float64) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if len(e.heard) < pcm.Rate/2 {
+	if len(e.samples) < pcm.Rate/2 {
 		return false
 	}
-	last := e.heard[len(e.heard)-pcm.Rate/2:]
+	last := e.samples[len(e.samples)-pcm.Rate/2:]
 	for _, o := range others {
 		if pcm.ToneAmplitude(last, o) > 0.02 {
 			return false
@@ -103,22 +103,22 @@ func (e *ear) hears(hertz float64, others ...float64) bool {
 }
 
 // amplitude returns the tone's amplitude in the last half second.
-func (e *ear) amplitude(hertz float64) float64 {
+func (e *testListener) amplitude(hertz float64) float64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return pcm.ToneAmplitude(e.heard[max(0, len(e.heard)-pcm.Rate/2):], hertz)
+	return pcm.ToneAmplitude(e.samples[max(0, len(e.samples)-pcm.Rate/2):], hertz)
 }
 
 // level returns the audio level of the last tenth of a second.
-func (e *ear) level() uint8 {
+func (e *testListener) level() uint8 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return pcm.Level(e.heard[max(0, len(e.heard)-pcm.Rate/10):])
+	return pcm.Level(e.samples[max(0, len(e.samples)-pcm.Rate/10):])
 }
 
 // gaps counts the sequence numbers that never arrived. Packets may be reordered (RFC 3550 §6.4.1), so the numbers are
 // extended first.
-func (e *ear) gaps() int {
+func (e *testListener) gaps() int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	came := map[int]bool{}
@@ -134,9 +134,9 @@ func (e *ear) gaps() int {
 	return last - first + 1 - len(came)
 }
 
-// missesNothing checks that the listener received packets and that none were lost. A stalled machine loses packets, so
+// checkNoLoss checks that the listener received packets and that none were lost. A stalled machine loses packets, so
 // the loss is a timing assertion.
-func (m *testMesh) missesNothing(e *ear) {
+func (m *testMesh) checkNoLoss(e *testListener) {
 	m.t.Helper()
 	if e.count() == 0 {
 		m.t.Error("the listener received no packets")
@@ -145,7 +145,7 @@ func (m *testMesh) missesNothing(e *ear) {
 	}
 }
 
-func (e *ear) count() int {
+func (e *testListener) count() int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.packets

@@ -61,7 +61,7 @@ type enforcing struct {
 	serving  []*Node // those with people
 	keeper   *Node   // of the log; nil while it is down
 	speakers []*person
-	ears     []*ear
+	ears     []*testListener
 }
 
 // part lists the nodes that have to do with a stream from origin: on a busy machine the keeper of the log may have taken over the room.
@@ -300,7 +300,7 @@ func TestDecisionsAreEnforcedWhereTheyAreKnown(t *testing.T) {
 		p.sayTone(e.id, 500+200*float64(i))
 		e.speakers = append(e.speakers, p)
 	}
-	e.ears = []*ear{m.guest(1, "Dan").listen(e.id, 1), m.guest(2, "Eve").listen(e.id, 1)}
+	e.ears = []*testListener{m.guest(1, "Dan").listen(e.id, 1), m.guest(2, "Eve").listen(e.id, 1)}
 
 	rounds := 10
 	if os.Getenv("ROTUNDA_THOROUGH") == "" {

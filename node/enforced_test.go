@@ -17,7 +17,7 @@ func TestOneDecisionIsMeasuredOnce(t *testing.T) {
 	ada := m.guest(1, "Ada")
 	id := ada.createRoom("Muted now and then")
 	ada.sayTone(id, 300)
-	ears := []*ear{m.guest(1, "Dan").listen(id, 1), m.guest(2, "Eve").listen(id, 1)}
+	ears := []*testListener{m.guest(1, "Dan").listen(id, 1), m.guest(2, "Eve").listen(id, 1)}
 	heard := func(n int) {
 		t.Helper()
 		for _, e := range ears {

@@ -19,15 +19,16 @@ import (
 )
 
 const (
-	// exportVersion is part of the cache key of exported files. Raise it when the same input gives other bytes.
+	// exportVersion is part of the cache key of exported files. Increment it when a code change alters the output for
+	// the same input.
 	exportVersion = 1
-	// encodeMax bounds the encoding of one MP3 file, and probeMax the check of ffmpeg.
-	encodeMax = time.Hour
-	probeMax  = 30 * time.Second
+	// encodeTimeout limits the encoding of one MP3 file. probeTimeout limits the check for ffmpeg.
+	encodeTimeout = time.Hour
+	probeTimeout  = 30 * time.Second
 )
 
 // Export implements api.Recordings. The store caches the files.
-func (r recorded) Export(ctx context.Context, s *room.State, format api.AudioFormat) (f api.RecordedFile, name string, err error) {
+func (r recordingService) Export(ctx context.Context, s *room.State, format api.AudioFormat) (f api.RecordedFile, name string, err error) {
 	tags, err := r.tags(ctx, s)
 	if err != nil {
 		return f, "", err
@@ -37,7 +38,7 @@ func (r recorded) Export(ctx context.Context, s *room.State, format api.AudioFor
 }
 
 // tags returns the metadata of a room's recording. It depends only on the log and the audio, so it is the same on every node.
-func (r recorded) tags(ctx context.Context, s *room.State) (podcast.Tags, error) {
+func (r recordingService) tags(ctx context.Context, s *room.State) (podcast.Tags, error) {
 	index, err := r.Index(ctx, s.ID)
 	if err != nil {
 		return podcast.Tags{}, err
@@ -50,7 +51,7 @@ func (r recorded) tags(ctx context.Context, s *room.State) (podcast.Tags, error)
 	return tags, nil
 }
 
-func (r recorded) export(ctx context.Context, s *room.State, tags podcast.Tags, format api.AudioFormat) (api.RecordedFile, error) {
+func (r recordingService) export(ctx context.Context, s *room.State, tags podcast.Tags, format api.AudioFormat) (api.RecordedFile, error) {
 	var encoder string
 	var write func(dst io.Writer, src *os.File) error
 	switch format {
@@ -67,7 +68,7 @@ func (r recorded) export(ctx context.Context, s *room.State, tags podcast.Tags, 
 			if _, err := dst.Write(tags.ID3()); err != nil {
 				return err
 			}
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), encodeMax) // the store finishes the file for the next request
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), encodeTimeout) // the store finishes the file for the next request
 			defer cancel()
 			return encodeMP3(ctx, dst, src)
 		}
@@ -85,11 +86,11 @@ var ffmpegProbe struct {
 	version string
 }
 
-// mp3Encoder returns the version of the ffmpeg in the PATH, or "" if there is none that encodes MP3. Other versions may write other
-// bytes, so the version is part of the cache key.
+// mp3Encoder returns the version of the ffmpeg in PATH, or "" if ffmpeg is missing or cannot encode MP3. The output may
+// differ between versions, so the version is part of the cache key.
 func mp3Encoder(ctx context.Context) string {
 	ffmpegProbe.once.Do(func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeMax)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
 		defer cancel()
 		if out, err := exec.CommandContext(ctx, "ffmpeg", "-version").Output(); err == nil && bytes.Contains(out, []byte("libmp3lame")) {
 			ffmpegProbe.version = string(out)
@@ -98,8 +99,8 @@ func mp3Encoder(ctx context.Context) string {
 	return ffmpegProbe.version
 }
 
-// encodeMP3 transcodes Ogg Opus to mono MP3. The bit rate is constant, so that players can seek without an index. No text that users
-// wrote reaches ffmpeg.
+// encodeMP3 transcodes Ogg Opus to mono MP3. The bit rate is constant, so that players can seek without an index. No
+// user-supplied text is passed to ffmpeg.
 func encodeMP3(ctx context.Context, dst io.Writer, src io.Reader) error {
 	cmd := exec.CommandContext(ctx, "ffmpeg", "-v", "error", "-cpuflags", "0", "-f", "ogg", "-i", "pipe:0", "-map_metadata", "-1",
 		"-ac", "1", "-c:a", "libmp3lame", "-b:a", "96k", "-bitexact", "-id3v2_version", "0", "-write_xing", "0", "-f", "mp3", "pipe:1")

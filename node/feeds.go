@@ -23,29 +23,29 @@ import (
 )
 
 const (
-	// episodesMax is how many of the newest recordings a feed lists.
+	// episodesMax is the maximum number of episodes in a feed. The newest are listed.
 	episodesMax = 100
-	// feedFresh is how long a feed is cached, and feedsMax how many feeds are.
-	feedFresh = time.Minute
-	feedsMax  = 256
-	// feedWithin is how long a request waits for files that are being built.
-	feedWithin = 10 * time.Second
+	// feedTTL is how long a feed is cached. feedsMax is the maximum number of cached feeds.
+	feedTTL  = time.Minute
+	feedsMax = 256
+	// feedTimeout is how long a request waits for files that are being built.
+	feedTimeout = 10 * time.Second
 )
 
-// feeds serves the podcast feeds of users' public recordings. A request builds missing files, and an episode is listed once its file
-// exists.
+// feeds serves the podcast feeds of users' public recordings. A request builds any missing audio files, and an episode
+// is listed once its file exists.
 type feeds struct {
 	node *Node
-	recorded
+	recordingService
 
-	mu   sync.Mutex // guards made
-	made map[rotunda.UserID]feed
+	mu    sync.Mutex // guards cache
+	cache map[rotunda.UserID]feed
 }
 
 type feed struct {
-	body  []byte
-	rooms []*lobby.Entry // the rooms in the feed; a room gets a new entry whenever it changes
-	until time.Time
+	body    []byte
+	rooms   []*lobby.Entry // the rooms in the feed; a room gets a new entry whenever it changes
+	expires time.Time
 }
 
 // errFeedPending means that a feed has episodes, but none of them is available yet.
@@ -57,7 +57,7 @@ func (f *feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	body, err := f.of(r.Context(), rotunda.UserID(name))
+	body, err := f.get(r.Context(), rotunda.UserID(name))
 	switch {
 	case errors.Is(err, errFeedPending):
 		w.Header().Set("Retry-After", "60")
@@ -72,21 +72,22 @@ func (f *feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Content-Type", "application/rss+xml; charset=utf-8")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Access-Control-Allow-Origin", "*")
-	h.Set("Cache-Control", "public, max-age="+strconv.Itoa(int(feedFresh/time.Second)))
+	h.Set("Cache-Control", "public, max-age="+strconv.Itoa(int(feedTTL/time.Second)))
 	h.Set("ETag", fmt.Sprintf(`"%x"`, sum[:16]))
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(body))
 }
 
-// of returns a user's feed. It is valid and empty if the user has no episodes, because apps unsubscribe after a 404.
-func (f *feeds) of(ctx context.Context, user rotunda.UserID) ([]byte, error) {
+// get returns a user's feed. A user without episodes gets a valid empty feed, because podcast apps unsubscribe after a
+// 404.
+func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 	now, rooms := time.Now(), f.published(user)
 	f.mu.Lock()
-	known, ok := f.made[user]
+	known, ok := f.cache[user]
 	f.mu.Unlock()
-	if ok && now.Before(known.until) && slices.Equal(known.rooms, rooms) {
+	if ok && now.Before(known.expires) && slices.Equal(known.rooms, rooms) {
 		return known.body, nil
 	}
-	show, complete := f.show(ctx, user, rooms)
+	show, complete := f.buildShow(ctx, user, rooms)
 	if len(show.Episodes) == 0 && !complete {
 		return nil, errFeedPending
 	}
@@ -97,10 +98,10 @@ func (f *feeds) of(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 	if complete {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		if len(f.made) >= feedsMax {
-			clear(f.made)
+		if len(f.cache) >= feedsMax {
+			clear(f.cache)
 		}
-		f.made[user] = feed{b.Bytes(), rooms, now.Add(feedFresh)}
+		f.cache[user] = feed{b.Bytes(), rooms, now.Add(feedTTL)}
 	}
 	return b.Bytes(), nil
 }
@@ -116,9 +117,10 @@ func (f *feeds) published(user rotunda.UserID) (rooms []*lobby.Entry) {
 	return rooms
 }
 
-// show lists what a user has published. complete is false if an episode was left out because it is temporarily unavailable.
-func (f *feeds) show(ctx context.Context, user rotunda.UserID, rooms []*lobby.Entry) (show podcast.Show, complete bool) {
-	ctx, cancel := context.WithTimeout(ctx, feedWithin)
+// buildShow returns the podcast of a user's published recordings. complete is false if an episode was omitted because
+// it is temporarily unavailable.
+func (f *feeds) buildShow(ctx context.Context, user rotunda.UserID, rooms []*lobby.Entry) (show podcast.Show, complete bool) {
+	ctx, cancel := context.WithTimeout(ctx, feedTimeout)
 	defer cancel()
 	show.Host, complete = user, true
 	for _, e := range rooms {
@@ -148,7 +150,7 @@ func (f *feeds) episode(ctx context.Context, id rotunda.RoomID, user rotunda.Use
 	if err != nil {
 		return podcast.Episode{}, err
 	}
-	if s.Publisher() != user { // summaries that older nodes write name no publisher
+	if s.Publisher() != user { // room summaries written by older versions have no publisher
 		return podcast.Episode{}, fs.ErrNotExist
 	}
 	e := podcast.Episode{Room: id, Description: s.Details.Description, Extension: string(api.FormatOpus), Type: "audio/ogg"}

@@ -76,9 +76,9 @@ func TestRoomKeptInRegions(t *testing.T) {
 	ear := bob.listen(made.ID, 1)
 	ada.sayTone(made.ID, tone)
 	ada.do("DELETE", "/rooms/"+made.ID+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
-	m.eventually("Bob hears Ada", func() bool { return ear.hears(tone) })
+	m.eventually("Bob hears Ada", func() bool { return ear.hasTone(tone) })
 	cyd := m.guest(2, "Cyd").listen(made.ID, 1)
-	m.eventually("and so does Cyd in the other region", func() bool { return cyd.hears(tone) })
+	m.eventually("and so does Cyd in the other region", func() bool { return cyd.hasTone(tone) })
 	dan := m.guest(2, "Dan")
 	m.eventually("what was said can be heard again inside", func() bool {
 		status, heard, _ := dan.rewind(made.ID, "seconds=10")

@@ -10,18 +10,18 @@ import (
 
 // The kinds of messages that nodes flood through the mesh. The numbers are part of the protocol and must never change.
 const (
-	floodFact    uint8 = 1 // an offline decision (outage.go)
-	floodDrain   uint8 = 2 // an order to drain a node (drain.go)
-	floodRefusal uint8 = 3 // a mesh-wide refusal of a user or token (people.go)
-	floodTurnout uint8 = 4 // listener counts (package rooms)
-	floodLog     uint8 = 5 // which control log a node uses (logidentity.go)
+	floodFact           uint8 = 1 // an offline decision (outage.go)
+	floodDrain          uint8 = 2 // an order to drain a node (drain.go)
+	floodRefusal        uint8 = 3 // a mesh-wide ban of a user or revocation of a token (people.go)
+	floodListenerCounts uint8 = 4 // listener counts (package rooms)
+	floodLog            uint8 = 5 // which control log a node uses (logidentity.go)
 )
 
 // This fails to compile if two kinds have the same number.
-var _ = map[uint8]struct{}{floodFact: {}, floodDrain: {}, floodRefusal: {}, floodTurnout: {}, floodLog: {}}
+var _ = map[uint8]struct{}{floodFact: {}, floodDrain: {}, floodRefusal: {}, floodListenerCounts: {}, floodLog: {}}
 
-// signingContexts separate the signatures by kind, so that a message is not valid as another kind. Listener counts are
-// not signed.
+// signingContexts holds the signature domain of each kind, so that a signed message cannot be replayed as another kind.
+// Listener counts are not signed.
 var signingContexts = [...]string{
 	floodFact: "rotunda fact 1", floodDrain: "rotunda drain 1", floodRefusal: "rotunda refusal 1", floodLog: "rotunda log 1",
 }

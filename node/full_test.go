@@ -63,7 +63,7 @@ func TestFull(t *testing.T) {
 	ear := m.guest(1, "Bob").listen(room, 1)
 	ada.sayTone(room, 440)
 	ada.do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
-	m.eventually("Bob hears Ada", func() bool { return ear.hears(440) })
+	m.eventually("Bob hears Ada", func() bool { return ear.hasTone(440) })
 
 	offer, cyd := playersOffer(t), m.guest(1, "Cyd")
 	if a := cyd.asks(room+"/whep", offer); a.StatusCode != http.StatusTemporaryRedirect || a.Header.Get("Location") != m.urls[0]+"/v1/rooms/"+room+"/whep?sent-on" {
@@ -73,7 +73,7 @@ func TestFull(t *testing.T) {
 		t.Errorf("a page is answered %d, Retry-After %q", a.StatusCode, a.Header.Get("Retry-After"))
 	}
 	moved := cyd.listen(room, 1) // as a player that follows
-	m.eventually("Cyd hears Ada at the other node", func() bool { return moved.hears(440) })
+	m.eventually("Cyd hears Ada at the other node", func() bool { return moved.hasTone(440) })
 	m.eventually("each node has one listener", func() bool {
 		return m.counted(0, "rotunda_listeners") == 1 && m.counted(1, "rotunda_listeners") == 1
 	})
@@ -94,7 +94,7 @@ func TestFull(t *testing.T) {
 	}
 	heard := [2]int{ear.count(), moved.count()}
 	m.eventually("who was there first goes on hearing", func() bool {
-		return ear.count() > heard[0]+25 && moved.count() > heard[1]+25 && ear.hears(440) && moved.hears(440)
+		return ear.count() > heard[0]+25 && moved.count() > heard[1]+25 && ear.hasTone(440) && moved.hasTone(440)
 	})
 	limit(1, 2)
 	m.eventually("with room again Dee is let in", func() bool { // but for a moment in which the node is short of time

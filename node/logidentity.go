@@ -20,11 +20,12 @@ import (
 // should be abandoned.
 
 const (
-	// logCheckEvery is how often a node checks for changes to announce or report. logCheckStarting applies while its
-	// log is not open.
+	// logCheckEvery is how often a node checks for changes to announce or report. logCheckStarting replaces it until
+	// the node's log is open.
 	logCheckEvery, logCheckStarting = time.Second, 100 * time.Millisecond
-	// announceEvery is how often a node repeats its announcement in case it was missed. It is long, because idle nodes
-	// must connect for it. After a node joins, all nodes announce within announcePerNode times the number of nodes.
+	// announceEvery is how often a node repeats its announcement in case a peer missed it. It is long, because each
+	// announcement makes idle nodes connect to each other. After a node joins, all nodes announce within
+	// announcePerNode times the number of nodes.
 	announceEvery   = 10 * time.Minute
 	announcePerNode = 50 * time.Millisecond
 	// splitChecks is how many consecutive checks must find another log before the split is reported. When a log is
@@ -32,30 +33,30 @@ const (
 	splitChecks = 3
 	// announceStarting is how often a node announces while its log is not open, because others may be waiting for it.
 	announceStarting = time.Second
-	// silentFor is how long a member must be silent to count as running the first release, which sends no
-	// announcements.
-	silentFor = 10 * time.Second
+	// silenceTimeout is how long to wait for a member's announcement before assuming that it runs the first release,
+	// which sends none.
+	silenceTimeout = 10 * time.Second
 )
 
 // logAnnouncement describes a node's control log to the other nodes.
 type logAnnouncement struct {
-	Log   string `json:"log"`   // the log's id; empty until it is open
-	Keeps bool   `json:"keeps"` // the node is a control node
-	Empty bool   `json:"empty"` // the node has no log data yet, and could join any log
-	Write string `json:"write"` // the log section of a configuration that uses this log
-	Rooms int    `json:"rooms"`
-	At    int64  `json:"at"`    // ms since 1970; an older announcement never replaces a newer one
-	Began int64  `json:"began"` // when the node's process started announcing, ms since 1970
+	Log       string `json:"log"`   // the log's id; empty until it is open
+	IsControl bool   `json:"keeps"` // the node is a control node
+	Empty     bool   `json:"empty"` // the node has no log data yet, and could join any log
+	Section   string `json:"write"` // the `log` configuration section that selects this log
+	Rooms     int    `json:"rooms"`
+	At        int64  `json:"at"`    // Unix milliseconds; an older announcement never replaces a newer one
+	Started   int64  `json:"began"` // when the node's process started announcing, in Unix milliseconds
 
 	Private bool `json:"private,omitempty"` // the node supports private rooms
 }
 
 // logAnnouncements holds the newest announcement of each node, including this one.
 type logAnnouncements struct {
-	mu        sync.Mutex // guards the rest
+	mu        sync.Mutex // guards the fields below
 	latest    map[rotunda.NodeID]logAnnouncement
 	firstSeen map[rotunda.NodeID]time.Time // when each live member was first seen
-	newcomer  bool                         // a node may have missed this node's announcement; newcomers resets it
+	newcomer  bool                         // a peer may have missed this node's announcement; reset by newcomers
 }
 
 // record stores a node's announcement. A node that announces for the first time since it started counts as a newcomer.
@@ -66,14 +67,14 @@ func (l *logAnnouncements) record(node rotunda.NodeID, w logAnnouncement) {
 		l.latest = map[rotunda.NodeID]logAnnouncement{}
 	}
 	before, known := l.latest[node]
-	l.newcomer = l.newcomer || !known || w.Began != before.Began
+	l.newcomer = l.newcomer || !known || w.Started != before.Started
 	if w.At > before.At {
 		l.latest[node] = w
 	}
 }
 
-// all reports whether every live node has announced its log. Nodes of the first release never do.
-func (l *logAnnouncements) all(members []rotunda.Member) bool {
+// allAnnounced reports whether every live node has announced its log. Nodes of the first release never do.
+func (l *logAnnouncements) allAnnounced(members []rotunda.Member) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, m := range members {
@@ -84,8 +85,8 @@ func (l *logAnnouncements) all(members []rotunda.Member) bool {
 	return true
 }
 
-// allPrivate reports whether every other node that is up supports private rooms.
-func (l *logAnnouncements) allPrivate(self rotunda.NodeID, members []rotunda.Member) bool {
+// allSupportPrivate reports whether every other node that is up supports private rooms.
+func (l *logAnnouncements) allSupportPrivate(self rotunda.NodeID, members []rotunda.Member) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return !slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID != self && m.State.Up() && !l.latest[m.ID].Private })
@@ -140,19 +141,19 @@ func (l *logAnnouncements) newcomers() bool {
 	return came
 }
 
-// mayBegin returns why a control node with an empty log may not bootstrap a new one yet, or "" if it may.
-func (l *logAnnouncements) mayBegin(self rotunda.NodeID, control []config.ControlNode, now time.Time) string {
+// bootstrapBlocker returns why a control node with an empty log may not bootstrap a new log yet, or "" if it may.
+func (l *logAnnouncements) bootstrapBlocker(self rotunda.NodeID, control []config.ControlNode, now time.Time) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(l.latest)) {
-		if w := l.latest[id]; id != self && w.Keeps && !w.Empty {
+		if w := l.latest[id]; id != self && w.IsControl && !w.Empty {
 			return fmt.Sprintf("%s has a control log that this node cannot join: restart it with the same log.control, which must list it", id)
 		}
 	}
 	for _, c := range control {
 		_, said := l.latest[c.ID]
 		since, there := l.firstSeen[c.ID]
-		if c.ID != self && !said && (!there || now.Sub(since) < silentFor) {
+		if c.ID != self && !said && (!there || now.Sub(since) < silenceTimeout) {
 			return fmt.Sprintf("%s has not reported whether it has a control log: start it, or remove it from log.control", c.ID)
 		}
 	}
@@ -161,14 +162,14 @@ func (l *logAnnouncements) mayBegin(self rotunda.NodeID, control []config.Contro
 
 // logSplit describes a mesh whose nodes use different logs.
 type logSplit struct {
-	Others []rotunda.NodeID // the nodes with a different log; empty if there is no split
-	Behind bool             // this node's log should be abandoned, or the mesh is split evenly
-	Write  string           // the log section that every node should have
+	Others  []rotunda.NodeID // the nodes with a different log; empty if there is no split
+	Abandon bool             // this node's log should be abandoned, or the mesh is split evenly
+	Section string           // the `log` configuration section that every node should use
 }
 
 // compareLogs compares the nodes' announcements. Nodes of the first release send none, and count as having the same
-// log. The log to keep is one with rooms, and among those the one that most nodes use. In an even split, both halves
-// are behind.
+// log. A log with rooms is preferred, and then the log that most nodes use. In an even split, Abandon is set on both
+// sides.
 func compareLogs(self rotunda.NodeID, nodes int, said map[rotunda.NodeID]logAnnouncement) (s logSplit) {
 	own := said[self]
 	if own.Log == "" {
@@ -190,10 +191,10 @@ func compareLogs(self rotunda.NodeID, nodes int, said map[rotunda.NodeID]logAnno
 	best := slices.MaxFunc(slices.Sorted(maps.Keys(having)), func(a, b string) int {
 		return cmp.Or(cmp.Compare(min(rooms[a], 1), min(rooms[b], 1)), cmp.Compare(having[a], having[b]), cmp.Compare(rooms[a], rooms[b]))
 	})
-	s.Behind = own.Log != best || 2*len(s.Others) == nodes
+	s.Abandon = own.Log != best || 2*len(s.Others) == nodes
 	for _, id := range ids {
-		if w := said[id]; w.Log == best && w.Write != "" {
-			s.Write = w.Write
+		if w := said[id]; w.Log == best && w.Section != "" {
+			s.Section = w.Section
 			break
 		}
 	}
@@ -210,7 +211,7 @@ func (s logSplit) String() string {
 		verb = "have"
 	}
 	return fmt.Sprintf("%s %s another control log than this node, so they do not share rooms: set `log: %s` in the configuration of every node, and restart the nodes that you changed",
-		strings.Join(names, ", "), verb, s.Write)
+		strings.Join(names, ", "), verb, s.Section)
 }
 
 // watchLogIdentity announces this node's log and reports nodes with a different one, until ctx ends.
@@ -222,7 +223,7 @@ func (n *Node) watchLogIdentity(ctx context.Context) error {
 		}
 		return err
 	})
-	told, due := logAnnouncement{Began: time.Now().UnixMilli()}, time.Time{}
+	told, due := logAnnouncement{Started: time.Now().UnixMilli()}, time.Time{}
 	splits := 0 // consecutive checks that found another log
 	for {
 		members, now, again := n.mesh.Members(), time.Now(), logCheckEvery
@@ -276,14 +277,13 @@ func (n *Node) watchLogIdentity(ctx context.Context) error {
 	}
 }
 
-// ownLog returns the announcement of this node's log. It returns the previous one, told, if nothing has changed and no
-// repeat is due.
+// ownLog returns the announcement of this node's log. It returns previous if nothing has changed and no repeat is due.
 func (n *Node) ownLog(told logAnnouncement, due bool, now time.Time) logAnnouncement {
 	log, control, begins := n.log.Load(), n.control.Load(), n.begins.Load()
-	w := logAnnouncement{Private: true, Keeps: begins != nil, At: now.UnixMilli(), Began: told.Began}
+	w := logAnnouncement{Private: true, IsControl: begins != nil, At: now.UnixMilli(), Started: told.Started}
 	if log != nil && control != nil && log.ID() != "" {
-		w.Log, w.Write = log.ID(), n.cfg.LogSection()
-	} else if w.Keeps {
+		w.Log, w.Section = log.ID(), n.cfg.LogSection()
+	} else if w.IsControl {
 		w.Empty = *begins
 	} else {
 		return told
@@ -298,8 +298,10 @@ func (n *Node) ownLog(told logAnnouncement, due bool, now time.Time) logAnnounce
 	return told
 }
 
-// mayBegin returns why this node may not bootstrap a control log yet, or "" if it may.
-func (n *Node) mayBegin() string { return n.logs.mayBegin(n.cfg.ID, n.cfg.Log.Control, time.Now()) }
+// bootstrapBlocker returns why this node may not bootstrap a control log yet, or "" if it may.
+func (n *Node) bootstrapBlocker() string {
+	return n.logs.bootstrapBlocker(n.cfg.ID, n.cfg.Log.Control, time.Now())
+}
 
 // announceLog floods an announcement. Nodes that miss it receive the next repeat.
 func (n *Node) announceLog(w logAnnouncement) {

@@ -12,8 +12,8 @@ import (
 
 // Nodes whose log should be abandoned are not ready, and all nodes recommend the same log.
 func TestCompareLogs(t *testing.T) {
-	one, two := logAnnouncement{Log: "1", Write: "{control: [one]}", Rooms: 3}, logAnnouncement{Log: "2", Write: "{control: [two]}", Rooms: 1}
-	none := logAnnouncement{Log: "3", Write: "{control: [none]}"}
+	one, two := logAnnouncement{Log: "1", Section: "{control: [one]}", Rooms: 3}, logAnnouncement{Log: "2", Section: "{control: [two]}", Rooms: 1}
+	none := logAnnouncement{Log: "3", Section: "{control: [none]}"}
 	for name, tc := range map[string]struct {
 		said   map[rotunda.NodeID]logAnnouncement
 		nodes  int
@@ -34,7 +34,7 @@ func TestCompareLogs(t *testing.T) {
 		"a stranger beside old nodes": {map[rotunda.NodeID]logAnnouncement{"a": one, "c": two}, 3, []rotunda.NodeID{"c"}, false, "{control: [one]}"},
 	} {
 		s := compareLogs("a", tc.nodes, tc.said)
-		if !slices.Equal(s.Others, tc.others) || s.Behind != tc.behind || s.Write != tc.write {
+		if !slices.Equal(s.Others, tc.others) || s.Abandon != tc.behind || s.Section != tc.write {
 			t.Errorf("%s: %+v", name, s)
 		}
 		if len(s.Others) > 0 && !strings.Contains(s.String(), "set `log: "+tc.write+"`") {
@@ -68,11 +68,11 @@ func TestLogBootstrapConditions(t *testing.T) {
 	control := []config.ControlNode{{ID: "a"}, {ID: "b"}, {ID: "c"}}
 	members := []rotunda.Member{{ID: "a", State: rotunda.Alive}, {ID: "b", State: rotunda.Alive}, {ID: "d", State: rotunda.Alive}}
 	start := time.Unix(1e9, 0)
-	empty := logAnnouncement{Keeps: true, Empty: true, At: 1}
+	empty := logAnnouncement{IsControl: true, Empty: true, At: 1}
 	var l logAnnouncements
 	wants := func(step string, now time.Time, want string) {
 		t.Helper()
-		if got := l.mayBegin("a", control, now); !strings.HasPrefix(got, want) || want == "" && got != "" {
+		if got := l.bootstrapBlocker("a", control, now); !strings.HasPrefix(got, want) || want == "" && got != "" {
 			t.Errorf("%s: %q, want %q", step, got, want)
 		}
 	}
@@ -84,11 +84,11 @@ func TestLogBootstrapConditions(t *testing.T) {
 	wants("one is not there", start.Add(time.Hour), "c has not reported")
 	members = append(members, rotunda.Member{ID: "c", State: rotunda.Alive})
 	l.updateMembers(members, start)
-	wants("it has just come", start.Add(silentFor-1), "c has not reported")
-	wants("it is of the first release", start.Add(silentFor), "")
-	l.record("c", logAnnouncement{Keeps: true, At: 1})
+	wants("it has just come", start.Add(silenceTimeout-1), "c has not reported")
+	wants("it is of the first release", start.Add(silenceTimeout), "")
+	l.record("c", logAnnouncement{IsControl: true, At: 1})
 	wants("it has a log that is not open yet", start, "c has a control log")
-	l.record("c", logAnnouncement{Keeps: true, Empty: true, At: 2})
+	l.record("c", logAnnouncement{IsControl: true, Empty: true, At: 2})
 	wants("all are empty", start, "")
 	members[3].State = rotunda.Left
 	l.updateMembers(members, start)
@@ -105,9 +105,9 @@ func TestNewcomersTriggerAnnouncement(t *testing.T) {
 	}{
 		{func() { l.updateMembers(members, time.Unix(1, 0)) }, true},
 		{func() { l.updateMembers(members, time.Unix(2, 0)) }, false},
-		{func() { l.record("b", logAnnouncement{Log: "1", At: 3, Began: 3}) }, true},
-		{func() { l.record("b", logAnnouncement{Log: "1", At: 4, Began: 3}) }, false},
-		{func() { l.record("b", logAnnouncement{Log: "1", At: 5, Began: 5}) }, true},
+		{func() { l.record("b", logAnnouncement{Log: "1", At: 3, Started: 3}) }, true},
+		{func() { l.record("b", logAnnouncement{Log: "1", At: 4, Started: 3}) }, false},
+		{func() { l.record("b", logAnnouncement{Log: "1", At: 5, Started: 5}) }, true},
 	} {
 		if tc.do(); l.newcomers() != tc.want || l.newcomers() {
 			t.Errorf("step %d: want %v, once", step, tc.want)

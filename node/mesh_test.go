@@ -26,12 +26,12 @@ func testRoomAcrossNodes(t *testing.T, m *testMesh) {
 	m.eventually("the microphone opens muted: packets are dropped for it", func() bool {
 		return m.counted(0, `rotunda_ingest_dropped_total{reason="muted"}`) > 10
 	})
-	if ear.hears(adaTone) {
+	if ear.hasTone(adaTone) {
 		t.Error("a muted host is heard")
 	}
 
 	ada.do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
-	m.eventually("Bob hears Ada on another node", func() bool { return ear.hears(adaTone) })
+	m.eventually("Bob hears Ada on another node", func() bool { return ear.hasTone(adaTone) })
 	ear.mu.Lock()
 	sources := ear.sources.Len()
 	ear.mu.Unlock()
@@ -48,18 +48,18 @@ func testRoomAcrossNodes(t *testing.T, m *testMesh) {
 	adaEar := ada.listen(room, 4)
 	bob.sayTone(room, bobTone)
 	bob.do("DELETE", "/rooms/"+room+"/participants/"+bob.User+"/mute", nil, nil, http.StatusOK)
-	m.eventually("Ada hears Bob", func() bool { return adaEar.hears(bobTone) })
+	m.eventually("Ada hears Bob", func() bool { return adaEar.hasTone(bobTone) })
 	cyd := m.guest(1, "Cyd").listen(room, 1)
-	m.eventually("Cyd hears Bob from the mixer", func() bool { return cyd.hears(bobTone, adaTone) })
+	m.eventually("Cyd hears Bob from the mixer", func() bool { return cyd.hasTone(bobTone, adaTone) })
 	ada.do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
-	m.eventually("and then both", func() bool { return cyd.hears(bobTone) && cyd.hears(adaTone) })
-	if adaEar.hears(adaTone) {
+	m.eventually("and then both", func() bool { return cyd.hasTone(bobTone) && cyd.hasTone(adaTone) })
+	if adaEar.hasTone(adaTone) {
 		t.Error("Ada hears herself")
 	}
 
 	// Removed, Bob is off the air and his sessions end.
 	ada.do("DELETE", "/rooms/"+room+"/participants/"+bob.User, map[string]any{"ban": true, "reason": "test"}, nil, http.StatusOK)
-	m.eventually("Bob is heard no more", func() bool { return cyd.hears(adaTone, bobTone) })
+	m.eventually("Bob is heard no more", func() bool { return cyd.hasTone(adaTone, bobTone) })
 	m.eventually("Bob's listening session is over", func() bool {
 		select {
 		case <-ear.player.Done():
@@ -92,7 +92,7 @@ func TestHomeRestarts(t *testing.T) {
 	ear := m.guest(0, "Bob").listen(room, 1)
 	stop := ada.sayTone(room, 440)
 	ada.do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
-	m.eventually("Bob hears Ada", func() bool { return ear.hears(440) })
+	m.eventually("Bob hears Ada", func() bool { return ear.hasTone(440) })
 
 	cfg := m.nodes[1].cfg
 	m.stops[1]()
@@ -115,7 +115,7 @@ func TestHomeRestarts(t *testing.T) {
 	})
 	heard := ear.count()
 	ada.sayTone(room, 1000)
-	m.eventually("Bob hears Ada again", func() bool { return ear.hears(1000, 440) && ear.count() > heard })
+	m.eventually("Bob hears Ada again", func() bool { return ear.hasTone(1000, 440) && ear.count() > heard })
 	if v.Participants[ada.User].Muted {
 		t.Error("a restart muted Ada")
 	}
@@ -196,5 +196,5 @@ func testLongPackets(t *testing.T, m *testMesh) {
 	ada.say(room, tone)
 	ada.do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
 	ear := m.guest(1, "Bob").listen(room, 1)
-	m.eventually("Bob hears Ada", func() bool { return ear.hears(440) })
+	m.eventually("Bob hears Ada", func() bool { return ear.hasTone(440) })
 }

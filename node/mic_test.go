@@ -60,7 +60,7 @@ func TestMicrophoneChangesOver(t *testing.T) {
 	bob.sayTone(room, tone)
 	m.eventually("Bob has a microphone", func() bool { return ada.view(room).Participants[bob.User].Live })
 	bob.do("DELETE", mute, nil, nil, http.StatusOK)
-	m.eventually("Cyd hears Bob", func() bool { return ear.hears(tone) })
+	m.eventually("Cyd hears Bob", func() bool { return ear.hasTone(tone) })
 	speakers := func(node int) float64 { return m.counted(node, "rotunda_speakers") }
 
 	lost := errors.New("the answer is lost")
@@ -75,8 +75,8 @@ func TestMicrophoneChangesOver(t *testing.T) {
 	bob.at(1).sayTone(room, tone)
 	m.eventually("the log has the new session", func() bool { return ada.view(room).Participants[bob.User].Node == "eu-west-1" })
 	m.eventually("the old one ends by itself", func() bool { return speakers(0) == 0 })
-	m.eventually("Bob is heard through the new one", func() bool { return ear.hears(tone) })
-	m.missesNothing(ear)
+	m.eventually("Bob is heard through the new one", func() bool { return ear.hasTone(tone) })
+	m.checkNoLoss(ear)
 
 	// Muted between the answer and the media: neither the session at the second node nor the one that comes is heard.
 	if _, err := bob.microphone(room, func() error {
@@ -92,7 +92,7 @@ func TestMicrophoneChangesOver(t *testing.T) {
 	m.eventually("he speaks into a shut microphone", func() bool {
 		return m.counted(0, `rotunda_ingest_dropped_total{reason="muted"}`) > dropped+50
 	})
-	if ear.hears(tone) || !ada.view(room).Participants[bob.User].Muted {
+	if ear.hasTone(tone) || !ada.view(room).Participants[bob.User].Muted {
 		t.Error("Bob is heard, who was muted while he connected")
 	}
 

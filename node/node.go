@@ -290,7 +290,7 @@ func (n *Node) serve(ctx context.Context) error {
 	n.answerNeighbours(decisions, kept.Store)
 	here := rooms.New(rooms.Config{
 		Node: n.cfg.ID, Region: n.cfg.Region, Control: decisions, Recordings: kept.Store, Mesh: n.mesh, Monitor: n.monitor, Media: n.media, SubscribeOptions: n.ways, Tasks: n.bg, Profile: store.Profile, Forgotten: store.Forgotten, Refused: store.Refused,
-		Players: func() int { return n.limits.Load().Players }, ListenerCountsKind: floodTurnout, HandsEvery: n.hands, Patient: n.patient, Metrics: n.metrics, Logger: n.logger,
+		Players: func() int { return n.limits.Load().Players }, ListenerCountsKind: floodListenerCounts, HandsEvery: n.hands, IgnoreOverload: n.patient, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.rooms.Store(here)
 	accounts, err := n.signIn()
@@ -301,9 +301,9 @@ func (n *Node) serve(ctx context.Context) error {
 	stopping, stop := context.WithCancel(ctx) // before anybody's stream ends
 	defer stop()
 	door, err := api.New(api.Config{
-		Control: decisions, People: store, Pictures: pictures, Presence: here, Replay: here, Recordings: kept, Webhooks: hooks, Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lost, Self: n.self(),
+		Control: decisions, People: store, Pictures: pictures, Presence: here, Replay: here, Recordings: kept, Webhooks: hooks, Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(),
 		Keyring: n.keys.Load().keyring, Signer: n.keys.Load().signer, Guests: n.cfg.Tokens.Guests, Creator: api.Creator(n.cfg.Tokens.CreateRooms),
-		Visibility: room.Visibility(n.cfg.Rooms.Visibility), PrivateRooms: func() bool { return n.logs.allPrivate(n.cfg.ID, n.mesh.Members()) },
+		Visibility: room.Visibility(n.cfg.Rooms.Visibility), PrivateRooms: func() bool { return n.logs.allSupportPrivate(n.cfg.ID, n.mesh.Members()) },
 		SignIn: accounts, Stopping: stopping.Done(), Metrics: n.metrics, Logger: n.logger, Address: api.Behind(n.cfg.HTTP.Proxies()),
 	})
 	if err != nil {
@@ -324,7 +324,7 @@ func (n *Node) serve(ctx context.Context) error {
 	g.Go(func() error { return n.evacuate(gctx, door, here) })
 	g.Go(func() error { return n.reportLoad(gctx, store) })
 	g.Go(func() error { return here.ExchangeListenerCounts(gctx) })
-	podcasts := &feeds{node: n, recorded: kept, made: map[rotunda.UserID]feed{}}
+	podcasts := &feeds{node: n, recordingService: kept, cache: map[rotunda.UserID]feed{}}
 	g.Go(func() error { return n.openDoor(gctx, door, podcasts) })
 	g.Go(func() error { return n.takePart(gctx, store, here) })
 	return g.Wait()
@@ -346,7 +346,7 @@ func (n *Node) controlConfig(log eventlog.Log, store *people.Store, ring *reside
 	keep, _ := n.cfg.Rooms.Keep.Duration() // Load has checked both
 	record, _ := n.cfg.Rooms.KeepRecord.Duration()
 	return control.Config{
-		Retention: control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Kept()}, Alike: func() bool { return n.logs.all(n.mesh.Members()) },
+		Retention: control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Kept()}, Alike: func() bool { return n.logs.allAnnounced(n.mesh.Members()) },
 		Now: n.mesh.Now, Log: people.Rooms(log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: ring, Witness: filepath.Join(n.cfg.Data, "witness"), Outage: n.outage("outbox", floodFact),
 		Neighbours: n.neighbours(), Chains: map[rotunda.RoomID]control.Mender{people.Chain: store.Mend, residency.Chain: ring.Mend, webhook.Chain: n.repairWebhooks},
 		Wanted: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {

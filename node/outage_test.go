@@ -103,7 +103,7 @@ func (r reader) until(what string, is func(event, data string) bool) string {
 	}
 }
 
-func over(e *ear) bool {
+func over(e *testListener) bool {
 	select {
 	case <-e.player.Done():
 		return true
@@ -123,7 +123,7 @@ func TestJoinWhereNobodyHadTheRoom(t *testing.T) {
 	ada.sayTone(room, adaTone)
 	ada.do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
 	eveEar := eve.listen(room, 1)
-	m.eventually("Eve hears Ada", func() bool { return eveEar.hears(adaTone) })
+	m.eventually("Eve hears Ada", func() bool { return eveEar.hasTone(adaTone) })
 	far := 0 // has no part in the room
 	m.eventually("the room has a standby", func() bool {
 		s, _ := m.nodes[1].control.Load().Room(rotunda.RoomID(room))
@@ -141,7 +141,7 @@ func TestJoinWhereNobodyHadTheRoom(t *testing.T) {
 	m.eventually("Eve's session is over", func() bool { return over(eveEar) })
 	m.eventually("the nodes know that the log is away", func() bool { return !m.nodes[1].control.Load().Available() && !m.nodes[far].control.Load().Available() })
 	fayEar := fay.listen(room, 1)
-	m.eventually("Fay hears the room at a node that did not have it", func() bool { return fayEar.hears(adaTone) })
+	m.eventually("Fay hears the room at a node that did not have it", func() bool { return fayEar.hasTone(adaTone) })
 	if !fay.view(room).Removed[eve.User].Ban {
 		t.Error("who was banned without the log is not, at the node that was lent the room")
 	}
@@ -170,7 +170,7 @@ func TestLogAway(t *testing.T) {
 	bob.do("DELETE", "/rooms/"+room+"/participants/"+bob.User+"/mute", nil, nil, http.StatusOK)
 	danEar, eveEar := dan.listen(room, 1), eve.listen(room, 1)
 	m.eventually("Dan and Eve hear both", func() bool {
-		return danEar.hears(adaTone) && danEar.hears(bobTone) && eveEar.hears(adaTone) && eveEar.hears(bobTone)
+		return danEar.hasTone(adaTone) && danEar.hasTone(bobTone) && eveEar.hasTone(adaTone) && eveEar.hasTone(bobTone)
 	})
 
 	feed := dan.at(2).follow(room)
@@ -184,7 +184,7 @@ func TestLogAway(t *testing.T) {
 		return event == "snapshot" && json.Unmarshal([]byte(data), &v) == nil && v.Participants[bob.User].Muted
 	})
 	m.eventually("muted on his own node, Bob is heard no more on either", func() bool {
-		return danEar.hears(adaTone, bobTone) && eveEar.hears(adaTone, bobTone)
+		return danEar.hasTone(adaTone, bobTone) && eveEar.hasTone(adaTone, bobTone)
 	})
 	m.eventually("the time that took is measured where Bob speaks", func() bool { return m.counted(2, "rotunda_enforcement_seconds_count") > 0 })
 	ada.at(2).do("DELETE", "/rooms/"+room+"/participants/"+eve.User, map[string]any{"ban": true, "reason": "test"}, nil, http.StatusOK)
@@ -199,7 +199,7 @@ func TestLogAway(t *testing.T) {
 		}
 	}
 	fayEar := fay.listen(room, 1)
-	m.eventually("somebody who comes now hears the room", func() bool { return fayEar.hears(adaTone, bobTone) })
+	m.eventually("somebody who comes now hears the room", func() bool { return fayEar.hasTone(adaTone, bobTone) })
 	for name, c := range map[string]struct {
 		p            *person
 		method, path string
@@ -240,11 +240,11 @@ func TestLogAway(t *testing.T) {
 	m.eventually("Bob is back, and still muted", func() bool {
 		return m.counted(2, `rotunda_ingest_dropped_total{reason="muted"}`) > dropped+25
 	})
-	for name, e := range map[string]*ear{"Dan": danEar, "Fay": fayEar} {
+	for name, e := range map[string]*testListener{"Dan": danEar, "Fay": fayEar} {
 		if a := e.amplitude(bobTone); a > 0.02 {
 			t.Errorf("%s hears Bob again, at %.3f", name, a)
 		}
-		m.eventually("Ada is heard", func() bool { return e.hears(adaTone, bobTone) })
+		m.eventually("Ada is heard", func() bool { return e.hasTone(adaTone, bobTone) })
 	}
 	for node := 1; node <= 3; node++ {
 		if err := eve.at(node).refusedToListen(room); err == nil {
@@ -252,5 +252,5 @@ func TestLogAway(t *testing.T) {
 		}
 	}
 	bob.do("DELETE", "/rooms/"+room+"/participants/"+bob.User+"/mute", nil, nil, http.StatusOK)
-	m.eventually("with the log he may open his microphone again", func() bool { return danEar.hears(bobTone) && fayEar.hears(bobTone) })
+	m.eventually("with the log he may open his microphone again", func() bool { return danEar.hasTone(bobTone) && fayEar.hasTone(bobTone) })
 }

@@ -14,25 +14,26 @@ import (
 )
 
 const (
-	// evacuateEvery is how often a node that cannot reach some members looks for listeners that it cannot serve.
+	// evacuateEvery is how often a node checks, during a partition, for listeners that it can no longer serve.
 	evacuateEvery = 250 * time.Millisecond
 	// evacuateOver is the longest time over which an isolated node spreads its move events.
 	evacuateOver = 3 * time.Second
 )
 
-// clientMesh is the mesh as the API presents it to clients.
+// clientMesh provides the member list that the API shows to clients.
 type clientMesh struct {
 	mesh    *cascade.Mesh
 	monitor *cascade.Monitor
 }
 
-// Members returns the members, ranked for clients during a partition.
+// Members returns the members of the mesh. During a partition, they are ranked for clients by
+// plan.Partition.ForClients.
 func (c clientMesh) Members() []rotunda.Member {
 	return c.monitor.Partition().ForClients(time.Now(), c.mesh.Members())
 }
 
-// lost returns the members on the other side if this node is isolated.
-func (n *Node) lost() []rotunda.Member {
+// lostMembers returns the members on the other side of a partition if this node is isolated, and nil otherwise.
+func (n *Node) lostMembers() []rotunda.Member {
 	if p := n.monitor.Partition(); p.Isolated {
 		return p.Lost
 	}
@@ -62,7 +63,7 @@ func (n *Node) evacuate(ctx context.Context, door *api.API, here *rooms.Rooms) e
 		p := n.monitor.Partition()
 		switch {
 		case p.Isolated && !was.Isolated:
-			n.logger.Warn(isolation(p))
+			n.logger.Warn(describeIsolation(p))
 		case was.Isolated && !p.Isolated:
 			n.logger.Info("no longer isolated")
 		}
@@ -78,8 +79,8 @@ func (n *Node) evacuate(ctx context.Context, door *api.API, here *rooms.Rooms) e
 	}
 }
 
-// isolation describes a partition for the operator.
-func isolation(p plan.Partition) string {
+// describeIsolation describes a partition for the operator.
+func describeIsolation(p plan.Partition) string {
 	const listed = 8
 	var ids []rotunda.NodeID
 	for _, m := range p.Lost[:min(len(p.Lost), listed)] {

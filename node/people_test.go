@@ -29,7 +29,7 @@ func testBannedEverywhere(t *testing.T, m *testMesh) {
 	ada.sayTone(room, 440)
 	ada.do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
 	ear := eve.listen(room, 1)
-	m.eventually("eve hears", func() bool { return ear.hears(440) })
+	m.eventually("eve hears", func() bool { return ear.hasTone(440) })
 
 	olga.do("PUT", "/operator/bans/"+eve.User, map[string]any{"reason": "Spam."}, nil, http.StatusNoContent)
 	m.eventually("eve's session is over", func() bool { return m.nodes[1].rooms.Load().Sessions().Listeners == 0 })

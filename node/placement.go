@@ -29,7 +29,7 @@ func openGeoIP(cfg config.GeoIP) (*geo.Locator, error) {
 	return l, nil
 }
 
-// applyGeoIP starts to use a GeoIP file, or none.
+// applyGeoIP replaces the node's GeoIP locator. A nil locator disables GeoIP redirects.
 func (n *Node) applyGeoIP(l *geo.Locator) {
 	n.geo.Store(l)
 	if l == nil {
@@ -42,9 +42,10 @@ func (n *Node) applyGeoIP(l *geo.Locator) {
 	}
 }
 
-// nearer wraps the WHIP, WHEP and listen.opus endpoints. It redirects a new session to a much nearer node, by the client's address.
-func (n *Node) nearer(door *api.API, next http.Handler) http.Handler {
-	var unlocated sync.Map // regions that have been reported
+// redirectToNearer wraps the WHIP, WHEP and listen.opus endpoints. It redirects a new session if the client's IP
+// address suggests that another node is much nearer.
+func (n *Node) redirectToNearer(door *api.API, next http.Handler) http.Handler {
+	var unlocated sync.Map // regions for which a warning has been logged
 	address := api.Behind(n.cfg.HTTP.Proxies())
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		l := n.geo.Load()
@@ -74,8 +75,8 @@ func (n *Node) nearer(door *api.API, next http.Handler) http.Handler {
 	})
 }
 
-// mayRedirect reports whether a request opens a session for a client that has not chosen this node itself. WHIP and WHEP requests from
-// browsers stay, because a browser drops the token on a redirect to another origin.
+// mayRedirect reports whether a request opens a session for a client that has not chosen this node itself. WHIP and
+// WHEP requests from browsers are not redirected, because a browser drops the token on a cross-origin redirect.
 func mayRedirect(r *http.Request) bool {
 	if whip.MustStay(r) || r.URL.Query().Has(whip.Moved) {
 		return false

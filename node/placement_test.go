@@ -8,7 +8,8 @@ import (
 	"rotunda/node/config"
 )
 
-// Players that cannot measure are redirected by their address. Browsers, pinned clients and clients that have chosen a node are not.
+// Players that cannot measure latency are redirected by their IP address. Browsers, pinned clients and clients that
+// have chosen a node are not.
 func TestGeoIPRedirect(t *testing.T) {
 	const melbourne, paris = "192.0.2.1", "192.0.2.129" // in the sample file
 	locator, err := openGeoIP(config.GeoIP{File: "internal/geo/testdata/sample.mmdb", Regions: []string{string(testRegions[0]) + " DE", string(testRegions[1]) + " AU"}})

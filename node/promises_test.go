@@ -109,7 +109,7 @@ func testWithinTheirTimes(t *testing.T, m *testMesh) {
 	})
 	mute := "/rooms/" + id + "/participants/" + ada.User + "/mute"
 	ada.do("DELETE", mute, nil, nil, http.StatusOK)
-	m.eventually("Ada is heard", func() bool { return speaks(1)() && ear.hears(440) })
+	m.eventually("Ada is heard", func() bool { return speaks(1)() && ear.hasTone(440) })
 	ada.do("POST", mute, nil, nil, http.StatusOK)
 	m.eventually("Ada is heard no more", speaks(0))
 	ada.do("DELETE", mute, nil, nil, http.StatusOK)

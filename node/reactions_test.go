@@ -35,13 +35,13 @@ func TestReactionsCostNoAudio(t *testing.T) {
 	id := ada.createRoom("Applause")
 	ada.sayTone(id, 300)
 	ada.do("DELETE", "/rooms/"+id+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
-	ears := []*ear{m.guest(0, "Dan").listen(id, 1), m.guest(1, "Eve").listen(id, 1), m.guest(2, "Fay").listen(id, 1)}
+	ears := []*testListener{m.guest(0, "Dan").listen(id, 1), m.guest(1, "Eve").listen(id, 1), m.guest(2, "Fay").listen(id, 1)}
 	var feeds []*applauseReader
 	for i := range 12 {
 		feeds = append(feeds, m.guest(i%3, "Reader").applause(id))
 	}
 	for _, e := range ears {
-		m.eventually("Ada is heard", func() bool { return e.hears(300) })
+		m.eventually("Ada is heard", func() bool { return e.hasTone(300) })
 	}
 	// What else takes the cores for a moment may cost a packet with reactions or without; what is wrong here costs them every time.
 	for range 3 {
@@ -115,7 +115,7 @@ func (a *applause) busiest() (most int64) {
 }
 
 // applaud has everybody react until each ear has heard the room for reactionsFor: on each node its ear's packets set the pace.
-func (m *testMesh) applaud(id string, ears []*ear) *applause {
+func (m *testMesh) applaud(id string, ears []*testListener) *applause {
 	ctx, cancel := context.WithTimeout(m.t.Context(), patience)
 	defer cancel()
 	a := &applause{began: time.Now()}
@@ -185,7 +185,7 @@ func (p *person) reacts(ctx context.Context, id string) int {
 }
 
 // lostWhile counts the packets that listeners should have had while something was done, and those of them that never came.
-func lostWhile(ears []*ear, do func()) (packets, lost int) {
+func lostWhile(ears []*testListener, do func()) (packets, lost int) {
 	var from []int
 	for _, e := range ears {
 		e.mu.Lock()

@@ -19,7 +19,7 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	select {
 	case <-n.ready:
 	default:
-		answer(w, http.StatusServiceUnavailable, map[string]any{"ready": false, "reason": "starting: the control log is not available yet" + n.cause()})
+		answer(w, http.StatusServiceUnavailable, map[string]any{"ready": false, "reason": "starting: the control log is not available yet" + n.logUnavailableCause()})
 		return
 	}
 	if until, draining := n.drain.deadline(); draining {
@@ -30,25 +30,25 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	if s := n.split.Load(); s != nil {
 		split = *s
 	}
-	if split.Behind {
+	if split.Abandon {
 		answer(w, http.StatusServiceUnavailable, map[string]any{"ready": false, "reason": split.String()})
 		return
 	}
 	partition := n.monitor.Partition()
-	if partition.Recent(time.Now()) && !n.audible.Load() { // bounded, because the other nodes may be dead or isolated too
-		answer(w, http.StatusServiceUnavailable, map[string]any{"ready": false, "reason": isolation(partition)})
+	if partition.Recent(time.Now()) && !n.audible.Load() { // only for a limited time, because the other nodes may be dead or isolated too
+		answer(w, http.StatusServiceUnavailable, map[string]any{"ready": false, "reason": describeIsolation(partition)})
 		return
 	}
 	body := map[string]any{"ready": true}
 	var degraded []string
 	if partition.Isolated {
-		degraded = append(degraded, isolation(partition))
+		degraded = append(degraded, describeIsolation(partition))
 	}
 	if len(split.Others) > 0 {
 		degraded = append(degraded, split.String())
 	}
 	if !n.control.Load().Available() { // live rooms continue and can be joined without the log; only commands wait
-		degraded = append(degraded, "no new decisions, because the control log is not available"+n.cause())
+		degraded = append(degraded, "no new decisions, because the control log is not available"+n.logUnavailableCause())
 	}
 	if log := n.log.Load(); log != nil && log.Trouble() != "" && n.control.Load().Available() {
 		degraded = append(degraded, log.Trouble()+": the other control nodes keep the log without it")
@@ -64,8 +64,8 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	answer(w, http.StatusOK, body)
 }
 
-// cause returns why the control log is unavailable, in parentheses, or "" if that is unknown.
-func (n *Node) cause() string {
+// logUnavailableCause returns why the control log is unavailable, in parentheses, or "" if that is unknown.
+func (n *Node) logUnavailableCause() string {
 	if why := n.waits.Load(); why != nil && *why != "" {
 		return " (" + *why + ")"
 	}

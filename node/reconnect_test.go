@@ -7,8 +7,8 @@ import (
 	"rotunda"
 )
 
-// A speaker moves to another node while the log is unavailable, and is heard from there. When the log returns it records the session,
-// which goes on.
+// A speaker reconnects to another node while the log is unavailable, and remains audible. When the log is available
+// again, it records the new session without interrupting it.
 func TestASpeakerReconnectsWithoutTheLog(t *testing.T) {
 	t.Parallel()
 	m := startNodes(t, 3)
@@ -18,12 +18,12 @@ func TestASpeakerReconnectsWithoutTheLog(t *testing.T) {
 	ada.sayTone(room, before)
 	ada.do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
 	ear := dan.listen(room, 1)
-	m.eventually("Dan hears Ada", func() bool { return ear.hears(before) })
+	m.eventually("Dan hears Ada", func() bool { return ear.hasTone(before) })
 
 	log := m.nodes[0].cfg
 	m.stops[0]()
 	ada.at(2).sayTone(room, after)
-	m.eventually("Dan hears Ada's new session alone", func() bool { return ear.hears(after, before) })
+	m.eventually("Dan hears Ada's new session alone", func() bool { return ear.hasTone(after, before) })
 
 	m.start(log)
 	m.eventually("the log accepts commands", func() bool { return m.nodes[2].control.Load().Available() })
@@ -34,5 +34,5 @@ func TestASpeakerReconnectsWithoutTheLog(t *testing.T) {
 	if p, _ := state.Participant(rotunda.UserID(ada.User)); !p.Live || p.Node != m.nodes[2].cfg.ID || p.Epoch != 2 {
 		t.Errorf("after the log has returned: %+v, want the second session", p)
 	}
-	m.eventually("Dan still hears Ada", func() bool { return ear.hears(after, before) })
+	m.eventually("Dan still hears Ada", func() bool { return ear.hasTone(after, before) })
 }

@@ -29,11 +29,11 @@ import (
 // peerTimeout bounds one request to another node about recordings.
 const peerTimeout = 10 * time.Second
 
-// recorded adapts the node's recordings to the API.
-type recorded struct {
+// recordingService implements api.Recordings with the node's recording store.
+type recordingService struct {
 	*recording.Store
-	allowed bool
-	kept    time.Duration
+	allowed   bool
+	retention time.Duration
 }
 
 // openBucket returns the configured bucket, or nil if there is none.
@@ -53,14 +53,14 @@ func openBucket(cfg config.Recording) (*bucket.Bucket, error) {
 }
 
 // openRecordings opens the node's recordings. If recording is no longer allowed, existing recordings stay until they expire.
-func (n *Node) openRecordings(decisions *control.Control, persons *people.Store) (r recorded, err error) {
+func (n *Node) openRecordings(decisions *control.Control, persons *people.Store) (r recordingService, err error) {
 	keep := n.cfg.Recording.Kept()
-	r.allowed, r.kept = n.cfg.Recording.Allowed, keep
+	r.allowed, r.retention = n.cfg.Recording.Allowed, keep
 	store, err := openBucket(n.cfg.Recording)
 	if err != nil {
 		return r, err
 	}
-	away := absences{}
+	away := downSince{}
 	r.Store, err = recording.New(recording.Config{
 		Node: n.cfg.ID, Dir: filepath.Join(n.cfg.Data, "recordings"), Max: n.cfg.Recording.Bytes(), Codecs: opus.Codecs(), Logger: n.logger,
 		Bucket: store, BucketRegion: rotunda.Region(n.cfg.Recording.StoreResidency),
@@ -75,7 +75,7 @@ func (n *Node) openRecordings(decisions *control.Control, persons *people.Store)
 			}
 			return kept, err
 		},
-		Call: n.askHolder,
+		Call: n.callHolder,
 		Failed: func(id rotunda.RoomID, _ error) {
 			n.metrics.Unrecorded.Inc()
 			n.rooms.Load().StopRecording(id)
@@ -84,10 +84,10 @@ func (n *Node) openRecordings(decisions *control.Control, persons *people.Store)
 			n.rooms.Load().Withdraw(ctx, id, voice)
 		},
 		Peers: func(id rotunda.RoomID, r recording.Room) []rotunda.NodeID {
-			return candidates(id, []rotunda.NodeID{n.cfg.ID}, r.Residency.Within(n.mesh.Members()))
+			return replicaCandidates(id, []rotunda.NodeID{n.cfg.ID}, r.Residency.Within(n.mesh.Members()))
 		},
 		Replacement: func(id rotunda.RoomID, r recording.Room) rotunda.NodeID {
-			return away.second(time.Now(), id, append(r.Others, n.cfg.ID), r.Residency.Within(n.mesh.Members()))
+			return away.replacement(time.Now(), id, append(r.Others, n.cfg.ID), r.Residency.Within(n.mesh.Members()))
 		},
 		Copied: func(ctx context.Context, id rotunda.RoomID) error {
 			_, err := decisions.Do(ctx, id, room.Actor{System: true}, room.KeepRecord{Node: n.cfg.ID})
@@ -102,8 +102,8 @@ func (n *Node) openRecordings(decisions *control.Control, persons *people.Store)
 	return r, nil
 }
 
-// askHolder sends a request about recordings to another node. It fails at once if gossip reports that node as down.
-func (n *Node) askHolder(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error) {
+// callHolder sends a request about recordings to another node. It fails at once if gossip reports that node as down.
+func (n *Node) callHolder(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error) {
 	if !slices.ContainsFunc(n.mesh.Members(), func(m rotunda.Member) bool { return m.ID == node && m.State.Up() }) {
 		return nil, fmt.Errorf("node %s is down", node)
 	}
@@ -147,8 +147,8 @@ func (n *Node) listRecordings(w http.ResponseWriter, q *http.Request) {
 	answer(w, http.StatusOK, n.recordings.Load().Locate(q.Context(), nodes, ended))
 }
 
-// candidates returns the live members that are not draining and not excluded, in an order that all nodes agree on (rendezvous hashing).
-func candidates(id rotunda.RoomID, exclude []rotunda.NodeID, members []rotunda.Member) (all []rotunda.NodeID) {
+// replicaCandidates returns the live members that are not draining and not excluded, in an order that all nodes agree on (rendezvous hashing).
+func replicaCandidates(id rotunda.RoomID, exclude []rotunda.NodeID, members []rotunda.Member) (all []rotunda.NodeID) {
 	for _, m := range members {
 		if m.State == rotunda.Alive && !slices.Contains(exclude, m.ID) {
 			all = append(all, m.ID)
@@ -163,14 +163,16 @@ func candidates(id rotunda.RoomID, exclude []rotunda.NodeID, members []rotunda.M
 	return all
 }
 
-// lostAfter is how long a holder may be down before another node gets a copy. An upgrade takes less.
-const lostAfter = 10 * time.Minute
+// replaceHolderAfter is how long a node that holds a recording may be down before another node gets a copy. It is
+// longer than an upgrade takes.
+const replaceHolderAfter = 10 * time.Minute
 
-// absences records since when nodes have been down. It belongs to the store's replication goroutine.
-type absences map[rotunda.NodeID]time.Time
+// downSince maps nodes to the time when they were first seen down. Only the store's replication goroutine uses it.
+type downSince map[rotunda.NodeID]time.Time
 
-// second returns the node that should get a copy of a recording, or "" if two holders remain or no node can take it. All nodes choose the same one.
-func (a absences) second(now time.Time, id rotunda.RoomID, holders []rotunda.NodeID, members []rotunda.Member) rotunda.NodeID {
+// replacement returns the node that should get a new copy of a recording, or "" if two holders remain or no node is
+// eligible. All nodes choose the same replacement.
+func (a downSince) replacement(now time.Time, id rotunda.RoomID, holders []rotunda.NodeID, members []rotunda.Member) rotunda.NodeID {
 	kept := 0
 	for _, holder := range holders {
 		if slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID == holder && m.State.Up() }) {
@@ -181,18 +183,18 @@ func (a absences) second(now time.Time, id rotunda.RoomID, holders []rotunda.Nod
 		if _, known := a[holder]; !known {
 			a[holder] = now
 		}
-		if now.Sub(a[holder]) < lostAfter {
+		if now.Sub(a[holder]) < replaceHolderAfter {
 			kept++
 		}
 	}
-	if all := candidates(id, holders, members); kept < 2 && len(all) > 0 {
+	if all := replicaCandidates(id, holders, members); kept < 2 && len(all) > 0 {
 		return all[0]
 	}
 	return ""
 }
 
-// recordingVersion changes whenever the retention of a room's recording may have changed: with its log, and when it
-// expires. For a room that is no longer listed, it changes every minute.
+// recordingVersion returns a string that changes whenever a room's recording may need to be deleted or updated: when
+// the room's log grows, and when the recording expires. For a room that is no longer listed, it changes every minute.
 func recordingVersion(c *control.Control, id rotunda.RoomID, now time.Time, keep time.Duration) string {
 	s, ok := c.Room(id)
 	if !ok {
@@ -202,9 +204,9 @@ func recordingVersion(c *control.Control, id rotunda.RoomID, now time.Time, keep
 }
 
 // Allowed reports whether hosts may record.
-func (r recorded) Allowed() bool { return r.allowed }
+func (r recordingService) Allowed() bool { return r.allowed }
 
-// recordedFile converts a result of the store to that of the API.
+// recordedFile converts a file and an error from the store to their API equivalents.
 func recordedFile(f *os.File, err error) (api.RecordedFile, error) {
 	if err != nil {
 		return api.RecordedFile{}, recordingError(err)
@@ -213,8 +215,8 @@ func recordedFile(f *os.File, err error) (api.RecordedFile, error) {
 	return api.RecordedFile{File: f, ETag: etag, Complete: complete}, nil
 }
 
-// Index describes the recording's file.
-func (r recorded) Index(ctx context.Context, id rotunda.RoomID) (api.RecordedIndex, error) {
+// Index returns the start, length, size, speaker turns, pauses and skips of a room's recording.
+func (r recordingService) Index(ctx context.Context, id rotunda.RoomID) (api.RecordedIndex, error) {
 	f, err := recordedFile(r.Store.File(ctx, id))
 	if err != nil {
 		return api.RecordedIndex{}, err
@@ -235,7 +237,7 @@ func (r recorded) Index(ctx context.Context, id rotunda.RoomID) (api.RecordedInd
 }
 
 // Kept returns how long a recording is retained after its room ends.
-func (r recorded) Kept() time.Duration { return r.kept }
+func (r recordingService) Kept() time.Duration { return r.retention }
 
 // recordingError translates the store's errors to those of the API.
 func recordingError(err error) error {

@@ -14,8 +14,8 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// testdata/c6622a6 has a log backup and the recordings directory of that version: one room, with a tone of two seconds. The node starts with the recordings and an
-// empty log, as during a restore.
+// testdata/c6622a6 holds a log backup and the recordings directory written by that version: one room with a two-second
+// tone. The node starts with the recordings and an empty log, as it would during a restore.
 func TestRecordingOfAnEarlierVersionSurvivesARestore(t *testing.T) {
 	t.Parallel()
 	const fixture, id = "testdata/c6622a6", "8ey4s1a2h9pf"
@@ -56,7 +56,7 @@ func TestRecordingOfAnEarlierVersionSurvivesARestore(t *testing.T) {
 	}
 	old, err := os.ReadFile(fixture + "/recordings/" + id + "/recording-5f7160afe6ab550f.opus")
 	must(t, err)
-	if got, want := tenths(file), tenths(old); want < 19 || got < want-1 { // the tenths may be aligned differently
+	if got, want := tenths(file), tenths(old); want < 19 || got < want-1 { // the 100 ms chunks may be aligned differently
 		t.Errorf("the tone lasts %d tenths of a second, and %d in the earlier version's file", got, want)
 	}
 

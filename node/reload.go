@@ -131,7 +131,7 @@ func (n *Node) openACME() (*acme.Manager, error) {
 	n.metrics.CertMissing.Set(float64(len(c.Hosts)))
 	return acme.New(acme.Config{
 		Hosts: c.Hosts, Email: c.Email, Directory: c.Directory, Roots: c.Roots, Folder: filepath.Join(n.cfg.Data, "acme"), Logger: n.logger,
-		Got: func(until time.Time, missing int) {
+		OnStatus: func(until time.Time, missing int) {
 			if !until.IsZero() {
 				n.metrics.CertExpiry.With(certWeb).Set(unix(until))
 			}

@@ -9,7 +9,7 @@ import (
 
 // Who scrapes sees metrics and health and nothing else: no room, no member, no backup, no profile, and no order is obeyed.
 func testScrapersGiveNoOrders(t *testing.T, m *testMesh) {
-	at := "http://" + m.nodes[0].scraped.Addr().String()
+	at := "http://" + m.nodes[0].metricsListener.Addr().String()
 	ask := func(method, path string) (int, string) {
 		t.Helper()
 		q, err := http.NewRequest(method, at+path, strings.NewReader(`{"node":"us-east-1","deadline":"0s"}`))

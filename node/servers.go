@@ -75,10 +75,10 @@ func (n *Node) serveWeb(ctx context.Context, door *api.API, feeds http.Handler) 
 	mux.Handle("/v1/rooms/{room}/", door.Within(door.Handler()))
 	mux.Handle("GET /v1/rooms/{room}/events", door.Within(followed(door.Handler())))
 	for _, kind := range []whip.Kind{whip.Publish, whip.Play} {
-		mux.Handle("/v1/rooms/{room}/"+string(kind), door.Within(n.nearer(door, media)))
+		mux.Handle("/v1/rooms/{room}/"+string(kind), door.Within(n.redirectToNearer(door, media)))
 		mux.Handle("/v1/rooms/{room}/"+string(kind)+"/{session}", media)
 	}
-	mux.Handle("GET /v1/rooms/{room}/listen.opus", door.Within(n.nearer(door, http.HandlerFunc(n.listenHTTP))))
+	mux.Handle("GET /v1/rooms/{room}/listen.opus", door.Within(n.redirectToNearer(door, http.HandlerFunc(n.listenHTTP))))
 	s := n.server(api.Identified(mux))
 	s.ConnContext = withConnection
 	s.RegisterOnShutdown(door.CloseStreams)
@@ -230,8 +230,8 @@ func (n *Node) serveAdmin(ctx context.Context) error {
 		g.Go(func() error { return runServer(gctx, s, func() error { return s.Serve(l) }) })
 	}
 	serve(n.admin, own)
-	if n.scraped != nil {
-		serve(n.scraped, n.watched())
+	if n.metricsListener != nil {
+		serve(n.metricsListener, n.watched())
 	}
 	return g.Wait()
 }

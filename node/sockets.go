@@ -15,8 +15,8 @@ import (
 
 // sockets holds the node's TCP listeners.
 type sockets struct {
-	web, admin net.Listener
-	scraped    net.Listener // serves only metrics and health checks; nil unless admin.metrics_listen is set
+	web, admin      net.Listener
+	metricsListener net.Listener // serves only metrics and health checks; nil unless admin.metrics_listen is set
 
 	lastRefusal atomic.Pointer[time.Time] // when a connection was last refused for lack of descriptors; nil: never
 }
@@ -26,7 +26,7 @@ func (n *Node) openSockets(id *identity.Node) (err error) {
 		return fmt.Errorf("admin.listen: %w", err)
 	}
 	if n.cfg.Admin.MetricsListen != "" {
-		if n.scraped, err = net.Listen("tcp", n.cfg.Admin.MetricsListen); err != nil {
+		if n.metricsListener, err = net.Listen("tcp", n.cfg.Admin.MetricsListen); err != nil {
 			return fmt.Errorf("admin.metrics_listen: %w", err)
 		}
 	}
@@ -44,7 +44,7 @@ func (n *Node) openSockets(id *identity.Node) (err error) {
 	n.addresses.shared, n.addresses.web = n.cfg.SharesPort(), n.web.Addr().(*net.TCPAddr).AddrPort().Addr().Unmap()
 	_, n.addresses.tlsPort = publicTLS(n.cfg)
 	if n.addresses.advertise, err = advertised(n.cfg.Media.Advertise, n.addresses.bound.Port()); err == nil {
-		n.addresses.own, err = ownAddresses()
+		n.addresses.local, err = localAddresses()
 	}
 	if err == nil {
 		n.media, err = media.New(media.Config{Conn: socket, TCP: streams, Addresses: n.addresses.offered(), CPU: cputime.CPU, Metrics: n.metrics, Logger: n.logger})
@@ -62,10 +62,10 @@ func (n *Node) openSockets(id *identity.Node) (err error) {
 	return nil
 }
 
-// closeSockets undoes openSockets for a node that is not going to run.
+// closeSockets closes the sockets opened by openSockets. It is used if the node fails to start.
 func (n *Node) closeSockets() error {
 	var errs []error
-	for _, l := range []net.Listener{n.admin, n.scraped, n.web} {
+	for _, l := range []net.Listener{n.admin, n.metricsListener, n.web} {
 		if l != nil {
 			errs = append(errs, l.Close())
 		}

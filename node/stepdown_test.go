@@ -21,10 +21,10 @@ func testSteppingDownMissesNothing(t *testing.T, m *testMesh) {
 	bob.sayTone(room, 440)
 	m.eventually("Bob has a microphone", func() bool { return ada.view(room).Participants[bob.User].Live })
 	ear := bob.listenHere(room, egress.SlotsMax)
-	m.eventually("Bob hears Ada by herself", func() bool { return ear.hears(tone) })
+	m.eventually("Bob hears Ada by herself", func() bool { return ear.hasTone(tone) })
 
 	bob.do("PUT", "/rooms/"+room+"/participants/"+bob.User+"/role", map[string]any{"role": "listener"}, nil, http.StatusOK)
 	after := ear.count()
-	m.eventually("and goes on hearing Ada", func() bool { return ear.count() > after+50 && ear.hears(tone) })
-	m.missesNothing(ear)
+	m.eventually("and goes on hearing Ada", func() bool { return ear.count() > after+50 && ear.hasTone(tone) })
+	m.checkNoLoss(ear)
 }

@@ -30,14 +30,14 @@ func testWaysOfARoom(t *testing.T, m *testMesh) {
 		t.Errorf("the rooms say %q and %q", thrifty.Hitless, usual.Hitless)
 	}
 	const tone = 440.0
-	var ears []*ear
+	var ears []*testListener
 	for _, id := range []string{thrifty.ID, usual.ID} { // the one that is to have one way begins first
 		ada.sayTone(id, tone)
 		ada.do("DELETE", "/rooms/"+id+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
 		ears = append(ears, bob.listen(id, 1), bob.at(0).listen(id, 1)) // one of them is not at the room's home, wherever a busy machine moves it
 	}
 	for _, e := range ears {
-		m.eventually("the rooms are heard", func() bool { return e.hears(tone) })
+		m.eventually("the rooms are heard", func() bool { return e.hasTone(tone) })
 	}
 	m.eventually("the usual room comes by two ways", func() bool { return m.mostWays(usual.ID) == 2 })
 	// It has two for a moment where its way changes.

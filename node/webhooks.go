@@ -17,7 +17,7 @@ import (
 	"rotunda/node/config"
 )
 
-// secretFileMax bounds a file with a webhook's secret, in bytes.
+// secretFileMax is the maximum size of a webhook secret file, in bytes.
 const secretFileMax = 1024
 
 // openTargets reads the configured webhook endpoints and their secrets, and returns the problems of each.
@@ -74,7 +74,7 @@ func (n *Node) applyTargets(hooks []config.Webhook) error {
 // openWebhooks creates this node's webhook sender.
 func (n *Node) openWebhooks(log eventlog.Log, rooms *control.Control) *webhook.Hooks {
 	h := webhook.New(webhook.Config{
-		Log: log, Rooms: rooms, Node: n.cfg.ID, Fences: len(n.regions.Keys) > 0, Members: n.mesh.Members, Alike: func() bool { return n.logs.all(n.mesh.Members()) },
+		Log: log, Rooms: rooms, Node: n.cfg.ID, Fences: len(n.regions.Keys) > 0, Members: n.mesh.Members, Alike: func() bool { return n.logs.allAnnounced(n.mesh.Members()) },
 		Encode: api.Message, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.hooks.Store(h)
@@ -82,7 +82,8 @@ func (n *Node) openWebhooks(log eventlog.Log, rooms *control.Control) *webhook.H
 	return h
 }
 
-// repairWebhooks calls webhook.Hooks.Mend. The indirection is needed because the hooks are created after their caller.
+// repairWebhooks repairs the webhook state in the log. It loads n.hooks at call time, because the component that calls
+// it is created before the hooks are.
 func (n *Node) repairWebhooks(ctx context.Context) ([]string, error) { return n.hooks.Load().Mend(ctx) }
 
 // adminWebhooks registers the admin routes for webhooks.

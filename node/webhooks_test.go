@@ -126,7 +126,7 @@ func TestWebhooksOfAMesh(t *testing.T) {
 
 // The feed of all rooms resumes on another node where the reader left off, and omits rooms whose residency excludes the
 // node.
-func TestAllRoomsOfAMesh(t *testing.T) {
+func TestEventFeedResumesOnAnotherNode(t *testing.T) {
 	t.Parallel()
 	m := startNodes(t, 3)
 	now := time.Now()
@@ -188,7 +188,7 @@ func TestAllRoomsOfAMesh(t *testing.T) {
 }
 
 // A reload applies endpoints and their secrets. An invalid configuration changes nothing.
-func TestWebhooksAreReloaded(t *testing.T) {
+func TestWebhooksReload(t *testing.T) {
 	t.Parallel()
 	h := newTestEndpoint(t)
 	m := startNodes(t, 1)

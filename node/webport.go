@@ -60,7 +60,8 @@ func (p webPort) close() {
 	}
 }
 
-// publicTLS returns the host and port at which clients reach the node's own TLS. The port is 0 if the node does not terminate TLS.
+// publicTLS returns the host and port at which clients connect to the node over TLS. The port is 0 if the node does not
+// terminate TLS itself.
 func publicTLS(cfg config.Config) (host string, port uint16) {
 	u, err := url.Parse(cfg.HTTP.URL)
 	if err != nil || u.Scheme != "https" || cfg.HTTP.Cert == "" && len(cfg.ACME.Hosts) == 0 {

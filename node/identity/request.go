@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// NewRequest generates a node's private key and a certificate request (PKCS #10), both PEM. The key stays on the node.
-// The request names no subject, because the CA decides that.
+// NewRequest generates a node's private key and a certificate request (PKCS #10), both in PEM. The key stays on the
+// node. The request has no subject, because the CA assigns it.
 func NewRequest() (key, request []byte, err error) {
 	secret, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -29,10 +29,11 @@ func NewRequest() (key, request []byte, err error) {
 	return key, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: der}), err
 }
 
-// Sign answers a certificate request. It returns by name the files that CreateNode would write, without the private
-// key. trusted holds the mesh's CA certificates (PEM), which must include this authority's and are returned too.
+// Sign issues a certificate for a certificate request. It returns the files that CreateNode would write, keyed by name,
+// except for the private key. trusted holds the mesh's CA certificates in PEM. It must include this CA's certificate,
+// and is returned as one of the files.
 func (a *Authority) Sign(request []byte, r NodeRequest, trusted []byte, now time.Time) (map[string][]byte, error) {
-	if !a.among(trusted) {
+	if !a.listedIn(trusted) {
 		return nil, errors.New("the nodes do not trust this CA: its certificate is not in their tls.ca")
 	}
 	block, _ := pem.Decode(request)
@@ -60,8 +61,8 @@ func (a *Authority) Sign(request []byte, r NodeRequest, trusted []byte, now time
 	return map[string][]byte{AuthorityCert: trusted, string(r.ID) + ".crt": certPEM(cert.Raw), region.path: region.data}, nil
 }
 
-// among reports whether a PEM file contains the authority's certificate.
-func (a *Authority) among(file []byte) bool {
+// listedIn reports whether a PEM file contains the authority's certificate.
+func (a *Authority) listedIn(file []byte) bool {
 	for {
 		var block *pem.Block
 		if block, file = pem.Decode(file); block == nil {

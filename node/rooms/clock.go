@@ -18,9 +18,9 @@ import (
 type clocks []*clock
 
 type clock struct {
-	late       time.Duration // moving average of how late timers fire; owned by run
-	overloaded atomic.Bool   // late exceeded lateMax within the last overloadHold
-	since      time.Time     // when late last exceeded lateMax; owned by run
+	delay        time.Duration // moving average of how late timers fire; owned by run
+	overloaded   atomic.Bool   // whether delay exceeded delayMax within the last overloadHold
+	overloadedAt time.Time     // when delay last exceeded delayMax; owned by run
 
 	mu    sync.Mutex // guards what follows
 	due   timerHeap
@@ -28,7 +28,8 @@ type clock struct {
 	alarm *timer.Alarm // nil until the clock runs
 }
 
-// grid is the interval to which imprecise timers are aligned, because a wakeup costs more than most of their work.
+// grid is the interval to which imprecise timers are aligned. They share wakeups, because a wakeup costs more than the
+// work of most timers.
 const grid = 20 * time.Millisecond
 
 // onGrid rounds a time up to the grid.
@@ -39,9 +40,9 @@ func onGrid(at time.Time) time.Time {
 // roomTimer is a repeating timer of one room.
 type roomTimer struct {
 	clock *clock
-	do    func(now time.Time) (next time.Time) // returns when to fire next; zero: wait for schedule
+	fire  func(now time.Time) (next time.Time) // returns when to fire next, or zero to wait for a call of schedule
 	at    time.Time                            // guarded by clock.mu
-	order int64                                // at, in ns since processStart
+	order int64                                // the deadline in nanoseconds since processStart; the heap's sort key
 	index int                                  // index in clock.due, or none; guarded by clock.mu
 }
 
@@ -59,7 +60,7 @@ func newClocks() clocks {
 
 // newTimer returns a timer on a random clock. It does not fire until it is scheduled.
 func (all clocks) newTimer(do func(now time.Time) time.Time) *roomTimer {
-	return &roomTimer{clock: all[rand.IntN(len(all))], do: do, index: none}
+	return &roomTimer{clock: all[rand.IntN(len(all))], fire: do, index: none}
 }
 
 // run fires timers until ctx ends.
@@ -81,7 +82,7 @@ func (c *clock) run(ctx context.Context) {
 		for h, due := c.next(); h != nil; h, due = c.next() {
 			now := time.Now()
 			c.observeDelay(now, now.Sub(due))
-			if next := h.do(now); !next.IsZero() {
+			if next := h.fire(now); !next.IsZero() {
 				h.schedule(next)
 			}
 		}
@@ -94,20 +95,20 @@ func (c *clock) run(ctx context.Context) {
 }
 
 const (
-	// A clock is overloaded while its average delay exceeds lateMax, and for overloadHold afterwards.
-	lateMax, overloadHold = 15 * time.Millisecond, time.Second
-	// lateWeight is the inverse weight of the newest sample in that average.
-	lateWeight = 64
+	// A clock is overloaded while its average delay exceeds delayMax, and for overloadHold afterwards.
+	delayMax, overloadHold = 15 * time.Millisecond, time.Second
+	// delayWeight is the inverse weight of the newest sample in that average.
+	delayWeight = 64
 )
 
 // observeDelay records how late a timer fired. The rooms of an overloaded clock reduce their mixing work, so that the
 // delay does not keep growing.
 func (c *clock) observeDelay(now time.Time, late time.Duration) {
-	c.late += (late - c.late) / lateWeight
-	if c.late > lateMax {
-		c.since = now
+	c.delay += (late - c.delay) / delayWeight
+	if c.delay > delayMax {
+		c.overloadedAt = now
 	}
-	if short := now.Sub(c.since) < overloadHold; short != c.overloaded.Load() {
+	if short := now.Sub(c.overloadedAt) < overloadHold; short != c.overloaded.Load() {
 		c.overloaded.Store(short)
 	}
 }

@@ -217,7 +217,7 @@ func (r *server) expel(c control.Change) {
 		removal, _ := r.state.Removed(p.user)
 		unadmitted := p.visitor != nil && !r.state.Admits(*p.visitor)
 		if unadmitted || r.state.Phase == room.Ended || gone[p.user] || removal.At.After(p.removed) || p.user != "" && r.state.Banned(p.user) {
-			end(p.session, closeReason(r.state))
+			closeWithReason(p.session, closeReason(r.state))
 		}
 	}
 }
@@ -269,20 +269,20 @@ func (r *server) enforce(was *room.State, c control.Change) {
 func (r *server) silence(view desired.Room) {
 	audible := map[rotunda.UserID]bool{}
 	for _, s := range view.Speakers {
-		r.voices[s.User] = struct{}{}
+		r.hadMic[s.User] = struct{}{}
 		if !s.Muted {
 			audible[s.User] = true
 		}
 	}
 	var silent []rotunda.UserID
-	for u := range r.voices {
+	for u := range r.hadMic {
 		if !audible[u] {
 			silent = append(silent, u)
 		}
 	}
 	slices.Sort(silent)
-	if !slices.Equal(silent, r.silent) {
-		r.silent = silent
+	if !slices.Equal(silent, r.silenced) {
+		r.silenced = silent
 		r.cfg.Mesh.Silence(r.id, silent)
 	}
 }

@@ -32,7 +32,7 @@ func TestPacketsAfterUnmuteAreNotCounted(t *testing.T) {
 		t.Fatal("the other measurement ended too")
 	}
 	e.settle(decided.Add(enforceFor))
-	e.finish(decided.Add(enforceFor), "user2", decided) // nothing is left
+	e.finish(decided.Add(enforceFor), "user2", decided) // no measurement is left to finish
 	w := httptest.NewRecorder()
 	e.metrics.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 	for _, want := range []string{"rotunda_enforcement_seconds_sum 0.1\n", "rotunda_enforcement_seconds_count 2\n"} {
@@ -84,8 +84,8 @@ type closeCounter struct {
 
 func (h *closeCounter) Close() { h.closed++ }
 
-// A node that was far behind learns of a removal from a snapshot. It ends the user's old session, but not the one that
-// they open afterwards.
+// A node that was far behind learns of a removal from a snapshot. It ends the user's old session, but not a session
+// that the user opens afterwards.
 func TestRemovalInSnapshotEndsSession(t *testing.T) {
 	r := startNode(t).open("A node was away")
 	_, err := r.current(t.Context())

@@ -13,8 +13,8 @@ import (
 	"rotunda/node/media/ingest"
 )
 
-// A live room with a speaker uses at most 64 KiB, excluding listeners, and no goroutine of its own in any layer. The
-// test is not parallel, because it would count the memory of other tests.
+// A live room with a speaker uses at most 64 KiB, excluding listeners, and has no goroutine of its own. The test is not
+// parallel, because it would count the memory of other tests.
 func TestARoomIsSmall(t *testing.T) {
 	const rooms, most = 200, 64 << 10
 	a := startNode(t)

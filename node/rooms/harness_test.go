@@ -36,7 +36,7 @@ type testNode struct {
 
 	log       *eventlog.Memory
 	forgotten sync.Map           // when each user deleted their profile
-	releases  map[*server]func() // releases the hold of open
+	releases  map[*server]func() // for each room created by open, the function that releases it
 }
 
 const self = rotunda.NodeID("us-east-1")
@@ -106,19 +106,19 @@ func certificate(t *testing.T) *identity.Node {
 	return id
 }
 
-// patience is how long a test waits for a condition. Only a failing test reaches it.
-const patience = time.Minute
+// waitTimeout is how long a test waits for a condition. Only a failing test reaches it.
+const waitTimeout = time.Minute
 
 func (a *testNode) eventually(what string, holds func() bool) {
 	a.t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(waitTimeout); !holds(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			a.t.Fatalf("timed out after %v waiting until %s", patience, what)
+			a.t.Fatalf("timed out after %v waiting until %s", waitTimeout, what)
 		}
 	}
 }
 
-// open creates a live room with host ada and other speakers, all muted. The room is held until the test ends.
+// open creates a live room with host ada and the other speakers, all muted. The node serves it until the test ends.
 func (a *testNode) open(title string, others ...rotunda.UserID) *server {
 	a.t.Helper()
 	id, _, err := a.cfg.Control.Create(a.t.Context(), room.Actor{User: "ada", Name: "Ada"}, room.Create{Title: title, Node: self})

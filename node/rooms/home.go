@@ -24,8 +24,8 @@ import (
 var _ = [1]struct{}{}[mix.SpeakersMax-room.StageMax]
 
 // home produces one room's program. It subscribes to the speakers and mixes only while the program is needed. The
-// room's standby also runs a home, which writes nothing until the active home's program stops. Timed work runs on one
-// of the node's clocks.
+// room's standby also has a home value, which writes nothing until the active home's program stops. Periodic work runs
+// on one of the node's clocks.
 type home struct {
 	stream     rotunda.StreamID
 	pub        *cascade.Publication
@@ -45,22 +45,22 @@ type home struct {
 	mixing   bool
 	closed   bool
 	pulls    pulls
-	other    *desired.Pull // the stream to watch: the home's, or the standby's; nil: none
+	other    *desired.Pull // the program to watch, of the active home or of the standby; may be nil
 	watching *pulled       // the subscription to other
 	watches  atomic.Bool   // whether watching is set
 
-	recorded atomic.Pointer[recordingTarget] // nil while the room is not recorded
+	recordTarget atomic.Pointer[recordingTarget] // nil while the room is not recorded
 
 	reporting sync.Mutex // serializes talk time reports
 
-	patient bool // Config.Patient
+	ignoreOverload bool // see Config.IgnoreOverload
 
 	mixMu    sync.Mutex // guards what follows; taken for each frame
 	mixer    *mix.Mixer
 	role     failover.Home
 	idle     bool                             // the program is not needed
 	now      time.Time                        // time of the frame or tick that the mixer is processing
-	armed    time.Time                        // when step runs next; zero before the first step and while idle
+	nextStep time.Time                        // when step runs next; zero before the first step and while idle
 	reported time.Time                        // when talk times were last reported
 	users    map[rotunda.SSRC]rotunda.UserID  // every speaker who has been mixed
 	talk     map[rotunda.UserID]time.Duration // talk time per user since the last report
@@ -75,13 +75,13 @@ func (r *server) openHome(stream rotunda.StreamID, active bool) (*home, error) {
 	now := time.Now()
 	h := &home{
 		stream: stream, pub: pub, mesh: r.cfg.Mesh, metrics: r.cfg.Metrics, logger: r.cfg.Logger, roomTime: r.roomTime,
-		onTakeover: func() { r.claim(stream.Epoch) }, onStall: r.verifyHome, report: r.reportTalk, role: failover.New(now, stream.Epoch, active, r.backoff.Least(now)), patient: r.cfg.Patient, idle: true, reported: now.Add(-rand.N(talkEvery)), // rooms that open together do not report together
+		onTakeover: func() { r.claim(stream.Epoch) }, onStall: r.verifyHome, report: r.reportTalk, role: failover.New(now, stream.Epoch, active, r.backoff.Least(now)), ignoreOverload: r.cfg.IgnoreOverload, idle: true, reported: now.Add(-rand.N(talkEvery)), // rooms that open together do not report together
 
 		users: map[rotunda.SSRC]rotunda.UserID{}, talk: map[rotunda.UserID]time.Duration{},
 	}
 	h.timer = r.clocks.newTimer(h.step)
 	h.mixer = mix.New(mix.Options{}, opus.Codecs(), h.write)
-	h.pulls = pulls{mesh: r.cfg.Mesh, options: r.options, logger: r.cfg.Logger, sink: h.frame, tap: h.recordFrame, begin: h.add, gone: h.gone}
+	h.pulls = pulls{mesh: r.cfg.Mesh, options: r.options, logger: r.cfg.Logger, sink: h.frame, tap: h.recordFrame, begin: h.add, gone: h.remove}
 	pub.OnWanted(func() { h.timer.schedule(time.Now()) })
 	return h, nil
 }
@@ -91,7 +91,7 @@ func (h *home) close() {
 	h.mu.Lock()
 	h.closed = true
 	h.updateMixing()
-	h.pull()
+	h.updateSubscriptions()
 	h.mu.Unlock()
 	h.timer.stop()
 	h.pub.Close()
@@ -106,16 +106,16 @@ func (h *home) set(sources []desired.Pull, other *desired.Pull) {
 	h.role.Alone(other == nil)
 	h.mixMu.Unlock()
 	h.updateMixing()
-	h.pull()
+	h.updateSubscriptions()
 }
 
-// countFrom is the number of speakers from which talk time is counted even without listeners.
-const countFrom = 2
+// talkCountSpeakersMin is the number of speakers at which a home counts talk time even without listeners.
+const talkCountSpeakersMin = 2
 
 // updateMixing starts or stops mixing. Call it after anything that may change whether the program is needed. Speakers
-// receive each other without the program, but their talk time is counted from it. The caller holds h.mu.
+// receive each other without the program, but counting their talk time requires it. The caller holds h.mu.
 func (h *home) updateMixing() {
-	wanted := !h.closed && (h.pub.Wanted() || h.writes() && len(h.sources) >= countFrom)
+	wanted := !h.closed && (h.pub.Wanted() || h.writes() && len(h.sources) >= talkCountSpeakersMin)
 	if wanted == h.mixing {
 		return
 	}
@@ -127,29 +127,30 @@ func (h *home) updateMixing() {
 		h.role.Pause()
 	}
 	h.mixMu.Unlock()
-	h.pull()
+	h.updateSubscriptions()
 	if wanted {
 		h.timer.schedule(time.Now())
 	}
 }
 
-// retainSources permanently drops the sources for which heard is false, including their buffered frames. It is used on
-// a home that is being replaced.
+// retainSources permanently drops the speakers for whom audible returns false, including their buffered frames. It is
+// used on a home that is being replaced.
 func (h *home) retainSources(heard func(rotunda.UserID) bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.sources = slices.DeleteFunc(slices.Clone(h.sources), func(p desired.Pull) bool { return !heard(voiceOf(p).user) })
-	h.pull()
+	h.updateSubscriptions()
 }
 
-// pull adjusts the subscriptions. The caller holds h.mu.
-func (h *home) pull() {
-	if h.mixing || h.recorded.Load() != nil && !h.closed {
+// updateSubscriptions subscribes to the streams that mixing, recording and failover need, and unsubscribes from the
+// others. The caller holds h.mu.
+func (h *home) updateSubscriptions() {
+	if h.mixing || h.recordTarget.Load() != nil && !h.closed {
 		h.pulls.set(h.sources)
 	} else {
 		h.pulls.set(nil)
 	}
-	h.pullOther()
+	h.watchOther()
 }
 
 // recordingTarget describes what is recorded in a room.
@@ -165,19 +166,19 @@ func (h *home) record(t *recordingTarget) {
 		now := time.Now()
 		t.from = h.start.update(t.from, h.mesh.Correct(now), h.roomTime(now))
 	}
-	if h.recorded.Swap(t) == nil && t == nil {
+	if h.recordTarget.Swap(t) == nil && t == nil {
 		return
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.pull()
+	h.updateSubscriptions()
 }
 
-// recordFrame records the frames of each session as they were sent. The start is compared with the frame's origin, so
-// that home and standby record the same frames. It is also compared with the local timeline, so that a wrong origin
-// cannot start the recording before it was announced.
+// recordFrame records a speaker's frame unchanged. The recording's start time is compared with the frame's origin
+// timestamp, so that the home and the standby record the same frames. It is also compared with the local timeline, so
+// that a wrong timestamp cannot start the recording before it was announced.
 func (h *home) recordFrame(now time.Time, p *pulled, f *rotunda.Frame) {
-	t := h.recorded.Load()
+	t := h.recordTarget.Load()
 	if t != nil && t.consented[p.SSRC] && f.Origin >= t.from.UnixMicro() && h.roomTime(now).After(t.from.Add(-recordAfter/2)) && p.voice.audible() {
 		packet := segment.Packet{Seq: f.Seq, Timestamp: f.Timestamp, Origin: f.Origin, Level: f.Level, Payload: f.Payload}
 		t.recorder.Add(now, segment.Track{SSRC: p.SSRC, Epoch: p.Stream.Epoch}, &packet)
@@ -205,8 +206,8 @@ func (h *home) rearm(now time.Time) {
 	if next.Before(now) { // the mixer's clock lags during silence, which must not count as a stall
 		next = now
 	}
-	if !h.armed.IsZero() && next.Before(h.armed) {
-		h.armed = next
+	if !h.nextStep.IsZero() && next.Before(h.nextStep) {
+		h.nextStep = next
 		h.role.Due(next)
 		h.timer.schedule(next)
 	}
@@ -219,7 +220,7 @@ func (h *home) add(p desired.Pull) {
 	h.users[p.SSRC] = voiceOf(p).user
 }
 
-func (h *home) gone(p desired.Pull) {
+func (h *home) remove(p desired.Pull) {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
 	h.mixer.Remove(p.SSRC)

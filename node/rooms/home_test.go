@@ -15,8 +15,8 @@ import (
 	"rotunda/node/rooms/failover"
 )
 
-// A replaced home runs until the next one's program arrives. It drops speakers who are muted or removed meanwhile,
-// including their buffered frames, even if the mute arrives in the same change that replaces it.
+// A replaced home runs until the new home's program arrives. It drops speakers who are muted or removed meanwhile,
+// including their buffered frames, even if the mute arrives in the same change that replaces the home.
 func TestReplacedHomeAppliesMutes(t *testing.T) {
 	t.Parallel()
 	a := startNode(t)
@@ -70,21 +70,21 @@ func TestReplacedHomeAppliesMutes(t *testing.T) {
 	happens(room.Event{Type: room.EventRemoved, User: "cyd", By: "ada"})
 	mixed("ada")
 	happens(room.Event{Type: room.EventUnmuted, User: "ben"})
-	mixed("ada") // it adds no speakers
+	mixed("ada") // a replaced home adds no speakers
 }
 
-// Soft speech after a long silence must not look like a stall, which would suspend writing until the log had answered.
-func TestASoftVoiceAfterSilence(t *testing.T) {
+// Quiet speech after a long silence must not look like a stall, which would suspend writing until the log responds.
+func TestQuietSpeechAfterSilenceIsNoStall(t *testing.T) {
 	now := time.Now()
 	h := &home{timer: newClocks().newTimer(nil), role: failover.New(now, 1, true, time.Minute)}
 	h.mixer = mix.New(mix.Options{}, opus.Codecs(), func(f *rotunda.Frame) { h.role.ShouldWrite(h.now, f.Sources.Len() == 0) })
 	h.mixer.Add(1)
-	for end := now.Add(20 * time.Second); now.Before(end); now = h.armed {
+	for end := now.Add(20 * time.Second); now.Before(end); now = h.nextStep {
 		for h.now = now; !h.mixer.Next().After(now); {
 			h.mixer.Tick(now)
 		}
-		h.armed = h.mixer.Next()
-		h.role.Due(h.armed)
+		h.nextStep = h.mixer.Next()
+		h.role.Due(h.nextStep)
 	}
 	now = now.Add(-2 * rotunda.FrameDuration) // long after the last keepalive frame, and before the next
 	h.frame(now, desired.Pull{SSRC: 1}, &rotunda.Frame{Seq: 1, Timestamp: 960, Level: 60, Payload: []byte{0xf8, 1, 2, 3, 4}})
@@ -170,9 +170,9 @@ func TestRetiredHomeReportsTalk(t *testing.T) {
 	}
 }
 
-// A standby that was replaced while cut off takes over, reaches this node, and dies before it can claim its epoch.
-// Listeners then reject the real home's older epoch until this node reports the epoch to the log and the home gets a
-// higher one.
+// A standby is replaced while it is partitioned. It takes over anyway, its program reaches this node, and it dies
+// before it can claim its epoch. Listeners then reject the real home's older epoch, until this node reports the
+// unassigned epoch to the log and the home gets a higher one.
 func TestNodeReportsUnassignedEpoch(t *testing.T) {
 	a := startNode(t)
 	r := a.open("Unheard of")
@@ -195,7 +195,7 @@ func TestNodeReportsUnassignedEpoch(t *testing.T) {
 	}
 }
 
-// A user who leaves the stage keeps receiving it until the program arrives.
+// A user who leaves the stage keeps receiving the speakers directly until the program arrives.
 func TestSteppingDownWaitsForTheProgram(t *testing.T) {
 	a := startNode(t)
 	r := a.open("Stepping down", "bob")

@@ -18,11 +18,11 @@ func (rs *Rooms) Listenable(ctx context.Context, id rotunda.RoomID) error {
 	}
 	r := rs.hold(id)
 	defer rs.release(r)
-	return r.live(ctx)
+	return r.checkListenable(ctx)
 }
 
-// live returns why the room cannot be listened to on this node, or nil.
-func (r *server) live(ctx context.Context) error {
+// checkListenable returns why the room cannot be listened to on this node, or nil.
+func (r *server) checkListenable(ctx context.Context) error {
 	state, err := r.current(ctx)
 	switch {
 	case err != nil:
@@ -30,7 +30,7 @@ func (r *server) live(ctx context.Context) error {
 	case state.Phase != room.Live:
 		return room.ErrNotLive
 	}
-	return r.deliverable("")
+	return r.checkPartition("")
 }
 
 // Listen opens a room's program as an HTTP stream.
@@ -38,7 +38,7 @@ func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID) (*httpstream.Str
 	if err := id.Valid(); err != nil {
 		return nil, control.ErrUnknownRoom
 	}
-	if most := rs.cfg.Players(); int(rs.sessions.players.Add(1)) > most { // each holds a connection
+	if most := rs.cfg.Players(); int(rs.sessions.players.Add(1)) > most { // each player holds a connection
 		rs.sessions.players.Add(-1)
 		return nil, fmt.Errorf("limit of %d players reached: %w", most, api.ErrOverloaded)
 	}
@@ -54,7 +54,7 @@ func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID) (*httpstream.Str
 
 // joinStream adds an HTTP stream player to the room's audience until its stream ends.
 func (rs *Rooms) joinStream(ctx context.Context, r *server) (*httpstream.Stream, error) {
-	if err := r.live(ctx); err != nil {
+	if err := r.checkListenable(ctx); err != nil {
 		return nil, err
 	}
 	s := r.audience.plain.Player()

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// listenerCountsEvery is how often a node reports changes in the rooms whose home it is. The interval grows by
-	// listenerCountsPerNode for each node, so that the whole mesh sends about 20 messages a second.
+	// listenerCountsEvery is how often a node reports the changed listener counts of the rooms whose home it is. The
+	// interval grows by listenerCountsPerNode for each node, so that the whole mesh sends about 20 messages a second.
 	listenerCountsEvery   = 2 * time.Second
 	listenerCountsPerNode = 50 * time.Millisecond
 	// fullReportRounds is the number of rounds after which a node repeats all counts, for new nodes. A count expires
@@ -23,19 +23,19 @@ const (
 	countExpiryRounds = 3 * fullReportRounds
 )
 
-// listenerCounts holds the approximate listener count of each live room in the mesh. Each room's home floods it to all
-// nodes, except for rooms with a residency, whose ids must stay in their regions.
+// listenerCounts holds the approximate listener count of each live room in the mesh. Each room's home floods the count
+// to all nodes, unless the room is restricted to certain regions, which its ID must not leave.
 type listenerCounts struct {
-	mu      sync.Mutex // guards the rest
+	mu      sync.Mutex // guards the fields below
 	reports map[rotunda.RoomID]countReport
-	shared  map[rotunda.RoomID]int // immutable snapshot of reports for callers; nil when stale
+	cached  map[rotunda.RoomID]int // immutable snapshot of reports for callers; nil when stale
 	round   int                    // number of reporting rounds so far
 }
 
 // countReport is the last reported count of a room.
 type countReport struct {
 	listeners int
-	round     int // when it arrived
+	round     int // the round in which the report arrived
 }
 
 // record stores a report.
@@ -47,7 +47,7 @@ func (t *listenerCounts) record(said presence.ListenerCounts) {
 	}
 	for id, n := range said {
 		if before, known := t.reports[id]; !known || before.listeners != n {
-			t.shared = nil
+			t.cached = nil
 		}
 		t.reports[id] = countReport{n, t.round}
 	}
@@ -61,26 +61,26 @@ func (t *listenerCounts) next() (round int) {
 	for id, h := range t.reports {
 		if t.round-h.round > countExpiryRounds {
 			delete(t.reports, id)
-			t.shared = nil
+			t.cached = nil
 		}
 	}
 	return t.round
 }
 
-func (t *listenerCounts) share() map[rotunda.RoomID]int {
+func (t *listenerCounts) snapshot() map[rotunda.RoomID]int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.shared == nil {
-		t.shared = make(map[rotunda.RoomID]int, len(t.reports))
+	if t.cached == nil {
+		t.cached = make(map[rotunda.RoomID]int, len(t.reports))
 		for id, h := range t.reports {
-			t.shared[id] = h.listeners
+			t.cached[id] = h.listeners
 		}
 	}
-	return t.shared
+	return t.cached
 }
 
 // Turnout returns the approximate listener count of each live room in the mesh.
-func (rs *Rooms) Turnout() map[rotunda.RoomID]int { return rs.counts.share() }
+func (rs *Rooms) Turnout() map[rotunda.RoomID]int { return rs.counts.snapshot() }
 
 // ExchangeListenerCounts exchanges listener counts with all nodes until ctx ends.
 func (rs *Rooms) ExchangeListenerCounts(ctx context.Context) error {
@@ -126,7 +126,7 @@ func (rs *Rooms) ownListenerCounts() presence.ListenerCounts {
 	for id, home := range rs.homes {
 		if r := rs.served[id]; home && r != nil {
 			if sum, b, _ := r.present.newest(); b != nil {
-				own[id] = presence.Roughly(sum.Listeners)
+				own[id] = presence.RoundCount(sum.Listeners)
 			}
 		}
 	}

@@ -136,7 +136,7 @@ func (r *server) replace(d desired.Duties) {
 			r.retireMic(m)
 		}
 	}
-	for _, m := range append(slices.Collect(maps.Values(r.mics)), r.old...) {
+	for _, m := range append(slices.Collect(maps.Values(r.mics)), r.oldMics...) {
 		if slices.Contains(d.Over, m.desired()) {
 			if r.state.MicEpoch(m.user) > m.epoch {
 				m.session.Because(whip.Replaced)
@@ -149,7 +149,7 @@ func (r *server) replace(d desired.Duties) {
 // retireMic keeps a replaced session open until its subscribers have left. The caller holds r.mu.
 func (r *server) retireMic(m *mic) {
 	m.session.Because(whip.Replaced)
-	r.old = append(r.old, m)
+	r.oldMics = append(r.oldMics, m)
 	if !r.cfg.Tasks.Start(func(ctx context.Context) {
 		m.awaitUnsubscribed(ctx, replacedMics)
 		r.dropMic(m)
@@ -164,5 +164,5 @@ func (r *server) forget(m *mic) {
 	if r.mics[m.user] == m {
 		delete(r.mics, m.user)
 	}
-	r.old = slices.DeleteFunc(r.old, func(o *mic) bool { return o == m })
+	r.oldMics = slices.DeleteFunc(r.oldMics, func(o *mic) bool { return o == m })
 }

@@ -18,8 +18,8 @@ import (
 // claimPollEvery is how often a standby that has taken over checks whether it may record that in the log.
 const claimPollEvery = 20 * time.Millisecond
 
-// IsolatedError refuses a session because this node is cut off from the room's speakers. It wraps whip.ErrBusy and
-// api.ErrOverloaded.
+// IsolatedError is the error for a session that is refused because this node is cut off from the room's speakers. It
+// wraps whip.ErrBusy and api.ErrOverloaded.
 type IsolatedError struct {
 	Exits []rotunda.Member // the nodes to try instead; never empty
 }
@@ -38,32 +38,32 @@ func (c *Config) partition() plan.Partition {
 	return c.Monitor.Partition()
 }
 
-// side returns this node's side of a partition. The caller holds r.mu, and the room's state is known.
+// side returns this node's side of a partition. The caller holds r.mu, and r.state must not be nil.
 func (r *server) side() desired.Side {
 	p := r.cfg.partition()
 	return desired.Side{Partition: p, Fence: r.state.Fence, Log: len(p.Unreachable) == 0 || r.cfg.Control.Available()}
 }
 
-// view is desiredRoom, adjusted for a partition. The caller holds r.mu.
+// view returns the result of desiredRoom, adjusted for a partition. The caller holds r.mu.
 func (r *server) view() desired.Room {
 	v := desiredRoom(r.state)
 	v.Unmixed = r.unmixed
 	return v
 }
 
-// strands reports whether the room's listeners must go to the other side. The caller holds r.mu.
+// strands reports whether the room's listeners must move to the other side of the partition. The caller holds r.mu.
 func (r *server) strands(side desired.Side) bool {
 	if !side.Isolated {
 		return false
 	}
-	here := r.here(r.audience.users())
+	here := r.presentUsers(r.audience.users())
 	attended := slices.ContainsFunc(r.state.Stage(), func(p room.Participant) bool { return here[p.User] })
 	return side.Strands(desiredRoom(r.state), attended)
 }
 
-// deliverable returns an IsolatedError if a partition rules out a new session of u, and otherwise nil. Users on stage are
-// admitted, because this may be the last node that they can reach.
-func (r *server) deliverable(u rotunda.UserID) error {
+// checkPartition returns an IsolatedError if a partition prevents a new session for u, and nil otherwise. Users on
+// stage are normally admitted, because this may be the last node that they can reach.
+func (r *server) checkPartition(u rotunda.UserID) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	side := r.side()
@@ -77,14 +77,14 @@ func (r *server) deliverable(u rotunda.UserID) error {
 	return nil
 }
 
-// Evacuation says who must leave this node because of a partition.
+// Evacuation lists the clients that must leave this node because of a partition.
 type Evacuation struct {
 	Rooms   map[rotunda.RoomID]api.Departure
 	Audible bool // an unmuted speaker is connected to this node
 }
 
-// Evacuate applies the current view of a partition to all rooms. It ends the sessions of stranded listeners who have no event
-// feed, so that they reconnect and are redirected. The caller sends the others a move event.
+// Evacuate applies the current view of a partition to all rooms. It ends the sessions of stranded listeners who have no
+// event feed, so that they reconnect and are redirected. The caller sends a move event to the clients in the result.
 func (rs *Rooms) Evacuate() Evacuation {
 	rs.mu.Lock()
 	servers := slices.Collect(maps.Values(rs.served))
@@ -107,18 +107,18 @@ func (r *server) evacuate(e *Evacuation) {
 		r.reconcile()
 	}
 	if !side.Isolated {
-		r.invited = nil
+		r.askedToMove = nil
 		return
 	}
 	for u := range r.mics {
 		e.Audible = e.Audible || r.state.Audible(u)
 	}
 	d := api.Departure{To: side.Exits(), Listeners: r.strands(side), Stage: map[rotunda.UserID]bool{}}
-	feeds, asks := r.present.here(nil), false
+	feeds, asks := r.present.presentUsers(nil), false
 	for _, p := range r.state.Stage() {
-		ask := feeds[p.User] && !slices.Contains(r.invited, p.User) && side.Invites(r.present.sinceWhen(p.User))
+		ask := feeds[p.User] && !slices.Contains(r.askedToMove, p.User) && side.Invites(r.present.presentSince(p.User))
 		if d.Stage[p.User] = ask; ask {
-			r.invited, asks = append(r.invited, p.User), true
+			r.askedToMove, asks = append(r.askedToMove, p.User), true
 		}
 	}
 	if d.Listeners || asks {
@@ -134,9 +134,10 @@ func (r *server) evacuate(e *Evacuation) {
 	}
 }
 
-// awaitMajority delays the claim of a standby that has taken over, until a survey shows that the standby is not the one that was
-// cut off. If only UDP is blocked, it could write to the log, and would become a home that no other node can receive. It reports
-// false if the claim is no longer needed. Listeners do not wait for a claim.
+// awaitMajority delays the claim of a standby that has taken over, until the partition monitor shows that the standby
+// is not the isolated node. If only UDP is blocked, an isolated standby could still write to the log, and would become
+// a home that no other node can receive. awaitMajority returns false if the claim is no longer needed. The delay does
+// not affect listeners, who receive the new program before it is claimed.
 func (r *server) awaitMajority(ctx context.Context, epoch rotunda.Epoch) bool {
 	if r.cfg.Monitor == nil {
 		return true

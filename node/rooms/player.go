@@ -239,7 +239,7 @@ func (a *audience) frame(epoch rotunda.Epoch, origin rotunda.NodeID, f *rotunda.
 		a.metrics.ProgramGap.Observe(gap.Seconds())
 	}
 	a.fan.Program(now, &a.packet)
-	a.rewind.keep(now, &a.packet)
+	a.rewind.push(now, &a.packet)
 	a.plain.Program(now, &a.packet)
 	a.enforced.mixed(now, &f.Sources)
 }

@@ -8,7 +8,7 @@ import (
 	"rotunda/node/rooms/desired"
 )
 
-// A user who left the stage keeps receiving it while waiting for the program, at most for lingerMax.
+// A user who left the stage keeps receiving the speakers directly while waiting for the program, at most for lingerMax.
 func TestLingering(t *testing.T) {
 	at := time.Unix(1e9, 0)
 	p := newPlayer("bob", "Bob", discard{})

@@ -18,14 +18,14 @@ import (
 )
 
 const (
-	// reportAll is how often presence is recomputed even if no user has joined or left.
-	reportAll = 2 * time.Second
-	// stageEvery is how often a node compares its local speakers with the log.
+	// recomputeEvery is how often presence is recomputed even if no user has joined or left.
+	recomputeEvery = 2 * time.Second
+	// stageEvery is how often a node compares its connected speakers with those that the log lists for it.
 	stageEvery = time.Second
 	// absentAfter is how long a speaker may be without a session before that is logged. A page reload takes less.
 	absentAfter = 5 * time.Second
-	// lostSpread is the jitter with which a room's nodes report a dead node, so that usually only one of them does.
-	lostSpread = 2 * time.Second
+	// lostJitter is the maximum random delay before a room's nodes report a dead node, so that usually only one does.
+	lostJitter = 2 * time.Second
 	// unknownNodeAfter is how long a node must be unknown to count as dead. Gossip needs time to spread the members.
 	unknownNodeAfter = time.Minute
 )
@@ -52,7 +52,7 @@ func (rs *Rooms) Joined(id rotunda.RoomID) int {
 	return sum.Joined
 }
 
-// Follow calls fn with the room's newest summary, and again with each new one.
+// Follow calls fn with the room's current presence summary, and again with each new one.
 func (rs *Rooms) Follow(ctx context.Context, id rotunda.RoomID, fn func(summary json.RawMessage) error) error {
 	r := rs.hold(id)
 	defer rs.release(r)
@@ -73,15 +73,15 @@ func (rs *Rooms) Follow(ctx context.Context, id rotunda.RoomID, fn func(summary 
 	}
 }
 
-// Changes calls fn with the room's newest summary, and then with the fields that change.
+// Changes calls fn with the room's current presence summary, and afterwards with only the fields that changed.
 func (rs *Rooms) Changes(ctx context.Context, id rotunda.RoomID, fn func(change json.RawMessage) error) error {
 	r := rs.hold(id)
 	defer rs.release(r)
 	var told presenceView
 	var at time.Time
 	for {
-		now, changed := r.present.people()
-		change, counts := now.since(told)
+		now, changed := r.present.currentView()
+		change, counts := now.diff(told)
 		var due <-chan time.Time
 		if wait := countsEvery - time.Since(at); counts && wait > 0 {
 			due = time.After(wait)
@@ -100,15 +100,15 @@ func (rs *Rooms) Changes(ctx context.Context, id rotunda.RoomID, fn func(change 
 	}
 }
 
-// React counts a reaction in a room that this node serves. A user who reacts already follows the room's events or
-// listens, so the room is served.
+// React counts a reaction. It does nothing unless this node serves the room, which it does if the user follows the
+// room's events or listens here.
 func (rs *Rooms) React(id rotunda.RoomID, u rotunda.UserID, emoji string) {
 	if r := rs.peek(id); r != nil {
 		r.present.react(time.Now(), u, emoji)
 	}
 }
 
-// Attend adds a follower of the room's events until leave is called.
+// Attend registers a client that follows the room's events, until leave is called.
 func (rs *Rooms) Attend(id rotunda.RoomID, who api.Attendee) (leave func()) {
 	r := rs.hold(id)
 	gone := r.present.attend(who)
@@ -138,21 +138,21 @@ func (rs *Rooms) State(id rotunda.RoomID) *room.State {
 
 // housekeeping is the state of a room's periodic work. It is owned by the room's timer.
 type housekeeping struct {
-	stage      stageTracker
-	compare    time.Time // when to compare the stage with the log next
-	hands      time.Time // when to check next for requests of users who have left
-	lowered    presence.Hands
-	release    func()      // releases the hold that lasts until the log has recorded that local speakers left; nil: not held
-	submitting atomic.Bool // stage changes are being written to the log
-	searching  atomic.Bool // a query for the users in the queue is running
+	stage          stageTracker
+	nextCompare    time.Time // when to next compare the stage with the log
+	nextHandsCheck time.Time // when to next check for raised hands of users who have left
+	lowered        presence.Hands
+	release        func()      // keeps the room served until the log records that local speakers have left; may be nil
+	submitting     atomic.Bool // stage changes are being written to the log
+	searching      atomic.Bool // a query for the users in the queue is running
 
-	players *[]*player // as of the last report; this and what follows are guarded by server.mu
-	state   *room.State
-	all     time.Time // when the next report is due even without changes
+	players    *[]*player // as of the last report; server.mu guards this field and those below
+	state      *room.State
+	nextReport time.Time // when the next report is due even without changes
 }
 
-// housekeep reports local presence to the mesh, and that of speakers to the log. It returns when to run again, or zero
-// if the server has ended.
+// housekeep does the room's periodic work: it reports local presence to the mesh, and the speakers' presence to the
+// log. It returns when to run again, or zero if the server has ended.
 func (r *server) housekeep(now time.Time) time.Time {
 	if r.life.Err() != nil {
 		return time.Time{}
@@ -161,22 +161,22 @@ func (r *server) housekeep(now time.Time) time.Time {
 	r.report(now)
 	r.enforced.settle(now)
 	r.audience.rewind.expire(now, false)
-	if !now.Before(a.compare) && r.cfg.Control.Available() && !a.submitting.Load() {
-		a.compare = now.Add(stageEvery)
+	if !now.Before(a.nextCompare) && r.cfg.Control.Available() && !a.submitting.Load() {
+		a.nextCompare = now.Add(stageEvery)
 		r.submitStage(r.stageCommands(now, &a.stage))
 		switch {
-		case a.stage.owed && a.release == nil:
-			a.release = r.keep()
-		case !a.stage.owed && a.release != nil:
+		case a.stage.listed && a.release == nil:
+			a.release = r.retain()
+		case !a.stage.listed && a.release != nil:
 			a.release()
 			a.release = nil
 		}
 	}
-	if a.hands.IsZero() {
-		a.hands = now.Add(r.cfg.HandsEvery)
+	if a.nextHandsCheck.IsZero() {
+		a.nextHandsCheck = now.Add(r.cfg.HandsEvery)
 	}
-	if !now.Before(a.hands) && !a.searching.Load() {
-		a.hands = now.Add(r.cfg.HandsEvery)
+	if !now.Before(a.nextHandsCheck) && !a.searching.Load() {
+		a.nextHandsCheck = now.Add(r.cfg.HandsEvery)
 		r.lowerHands()
 	}
 	return onGrid(now.Add(reportEvery))
@@ -208,10 +208,10 @@ func (r *server) report(now time.Time) {
 		return
 	}
 	a, list := &r.housekeeping, r.audience.players.Load()
-	if !r.present.dirty.Swap(false) && list == a.players && r.state == a.state && now.Before(a.all) {
+	if !r.present.dirty.Swap(false) && list == a.players && r.state == a.state && now.Before(a.nextReport) {
 		return
 	}
-	a.players, a.state, a.all = list, r.state, now.Add(reportAll)
+	a.players, a.state, a.nextReport = list, r.state, now.Add(recomputeEvery)
 	players := r.audience.users()
 	onStage := func(u rotunda.UserID) bool { return u != "" && r.state.Role(u).OnStage() }
 	connected, waiting := r.present.unconnected.update(now, *list)
@@ -249,19 +249,19 @@ func (r *server) renamed() (names map[rotunda.UserID]string, profiles uint32) {
 	return names, profiles
 }
 
-// here returns the users who have a session of any kind on this node. The caller holds r.mu.
-func (r *server) here(players []rotunda.UserID) map[rotunda.UserID]bool {
+// presentUsers returns the users who have a session of any kind on this node. The caller holds r.mu.
+func (r *server) presentUsers(players []rotunda.UserID) map[rotunda.UserID]bool {
 	sessions := slices.Clone(players)
 	for u := range r.mics {
 		sessions = append(sessions, u)
 	}
-	return r.present.here(sessions)
+	return r.present.presentUsers(sessions)
 }
 
 // inside reports for each local user whether they count as in the room. They do not if the room is not live, or if they
 // only follow the events of a locked room. The caller holds r.mu.
 func (r *server) inside(players []rotunda.UserID) map[rotunda.UserID]bool {
-	here := r.here(players)
+	here := r.presentUsers(players)
 	switch {
 	case r.state.Phase != room.Live:
 		for u := range here {
@@ -273,7 +273,7 @@ func (r *server) inside(players []rotunda.UserID) map[rotunda.UserID]bool {
 			listening[u] = true
 		}
 		for u := range here {
-			here[u] = listening[u] || r.state.Admitted(u, r.present.sinceWhen(u)) == nil
+			here[u] = listening[u] || r.state.Admitted(u, r.present.presentSince(u)) == nil
 		}
 	}
 	return here
@@ -281,23 +281,23 @@ func (r *server) inside(players []rotunda.UserID) map[rotunda.UserID]bool {
 
 // stageTracker is the state kept between two comparisons of the stage with the log.
 type stageTracker struct {
-	away map[rotunda.UserID]time.Time // speakers who have left this node, and when
-	dead map[rotunda.NodeID]time.Time // when to report a dead node
-	owed bool                         // the log lists a speaker on this node, or soon will
+	absent map[rotunda.UserID]time.Time // when each absent speaker left this node
+	dead   map[rotunda.NodeID]time.Time // when to report each dead node
+	listed bool                         // the log lists a speaker on this node, or soon will
 }
 
-// stageCommands returns the commands that update the log with speakers who joined or left this node, dead nodes, and a
-// better standby.
+// stageCommands returns the commands that update the log: they record speakers who joined or left this node, report
+// dead nodes, and choose a better standby.
 func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 	members := r.cfg.Mesh.Members()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	n.owed = false
+	n.listed = false
 	if r.state == nil || r.state.Phase != room.Live {
 		return nil
 	}
 	var cmds []room.Command
-	here, away, dead := r.here(r.audience.users()), map[rotunda.UserID]time.Time{}, map[rotunda.NodeID]time.Time{}
+	here, away, dead := r.presentUsers(r.audience.users()), map[rotunda.UserID]time.Time{}, map[rotunda.NodeID]time.Time{}
 	nodes := map[rotunda.NodeID]bool{r.state.Home: true}
 	for _, p := range r.state.Stage() {
 		if p.Live {
@@ -307,12 +307,12 @@ func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 			nodes[at] = true
 		}
 		known := slices.Contains(p.Nodes, r.cfg.Node)
-		n.owed = n.owed || known || here[p.User]
+		n.listed = n.listed || known || here[p.User]
 		switch {
 		case here[p.User] && !known:
 			cmds = append(cmds, room.Present{User: p.User, Node: r.cfg.Node})
 		case !here[p.User] && known:
-			away[p.User] = n.away[p.User]
+			away[p.User] = n.absent[p.User]
 			if away[p.User].IsZero() {
 				away[p.User] = now
 			}
@@ -322,7 +322,7 @@ func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 		}
 	}
 	if r.cfg.partition().Defers(now) {
-		n.away, n.dead = away, nil
+		n.absent, n.dead = away, nil
 		return cmds
 	}
 	for id := range nodes {
@@ -332,17 +332,17 @@ func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 		}
 		dead[id] = n.dead[id]
 		if dead[id].IsZero() {
-			dead[id] = now.Add(rand.N(lostSpread))
+			dead[id] = now.Add(rand.N(lostJitter))
 			if !known {
 				dead[id] = dead[id].Add(unknownNodeAfter)
 			}
 		}
 		if now.After(dead[id]) {
 			cmds = append(cmds, room.Lost{Node: id})
-			dead[id] = now.Add(lostSpread) // repeat if it was refused
+			dead[id] = now.Add(lostJitter) // retry then if the log rejects the command
 		}
 	}
-	n.away, n.dead = away, dead
+	n.absent, n.dead = away, dead
 	if cmd, needed := r.standbyCommand(members); needed {
 		cmds = append(cmds, cmd)
 	}

@@ -19,22 +19,22 @@ import (
 const (
 	// reportEvery is how often a node reports its local presence.
 	reportEvery = 300 * time.Millisecond
-	// reactionFor is how long a reaction counts, in steps of reactionStep.
-	reactionFor  = 2 * time.Second
-	reactionStep = 500 * time.Millisecond
-	// returnMax is the longest absence that does not interrupt a user's stay.
+	// reactionWindow is how long a reaction is counted. Reactions expire in buckets of reactionStep.
+	reactionWindow = 2 * time.Second
+	reactionStep   = 500 * time.Millisecond
+	// returnMax is how long a user may be disconnected and still count as continuously present.
 	returnMax = 30 * time.Second
 )
 
 // stay is a user's uninterrupted presence on this node.
 type stay struct {
 	since  time.Time
-	inside bool // counts as in the room; false outside a locked room or before the room starts
+	inside bool // whether the user counts as in the room; false outside a locked room or before the start
 }
 
-// roomPresence tracks a room's users on this node, and their aggregate across the mesh. The aggregate travels on its
-// own stream, the program of epoch 0. That stream carries no frames: it uses the program's tree and does not start the
-// mixer.
+// roomPresence tracks a room's users on this node, and their aggregate across the mesh. The aggregate is attached to a
+// stream of its own, the program with epoch 0. That stream carries no frames, so it builds the same distribution tree
+// as the program without starting the mixer.
 type roomPresence struct {
 	room  *server     // the room's server
 	dirty atomic.Bool // a user has joined, left or reacted since the last report
@@ -42,13 +42,13 @@ type roomPresence struct {
 	unconnected unconnected
 
 	mu         sync.Mutex // guards what follows; not held during calls into the mesh
-	attending  map[*api.Attendee]struct{}
+	followers  map[*api.Attendee]struct{}
 	stays      map[rotunda.UserID]stay
 	left       map[rotunda.UserID]time.Time // when absent users left
-	joined     int                          // since refreshed
+	joined     int                          // number of users who have joined since the room was refreshed
 	refreshed  time.Time
-	reactions  map[int64]map[string]int // by time step
-	lastReport []byte                   // the last report
+	reactions  map[int64]map[string]int // counts by time bucket and emoji
+	lastReport []byte                   // the last summary sent to the mesh
 	sum        presence.Summary
 	profiles   uint32                    // changes when a user's avatar or bio changes
 	names      map[rotunda.UserID]string // current names of speakers and queued users, where the log has an older one
@@ -56,7 +56,7 @@ type roomPresence struct {
 	json       json.RawMessage           // view, encoded
 	changed    chan struct{}             // closed and replaced with each change
 
-	// guarded by server.mu
+	// The fields below are guarded by server.mu.
 	origin rotunda.NodeID
 	sub    *cascade.Subscription
 	pub    *cascade.Publication
@@ -64,7 +64,7 @@ type roomPresence struct {
 
 func newRoomPresence(room *server) *roomPresence {
 	return &roomPresence{
-		room: room, attending: map[*api.Attendee]struct{}{}, stays: map[rotunda.UserID]stay{},
+		room: room, followers: map[*api.Attendee]struct{}{}, stays: map[rotunda.UserID]stay{},
 		left: map[rotunda.UserID]time.Time{}, reactions: map[int64]map[string]int{}, changed: make(chan struct{}),
 	}
 }
@@ -143,7 +143,7 @@ func (c *roomPresence) notify() {
 	if now == c.view {
 		return
 	}
-	c.view, c.json = now, now.whole()
+	c.view, c.json = now, now.full()
 	close(c.changed)
 	c.changed = make(chan struct{})
 }
@@ -156,26 +156,26 @@ func (c *roomPresence) newest() (sum presence.Summary, b json.RawMessage, change
 	return c.sum, c.json, c.changed
 }
 
-// people returns what followers receive, field by field; zero if nothing is known yet. changed is closed on the next
-// change.
-func (c *roomPresence) people() (now presenceView, changed <-chan struct{}) {
+// currentView returns the presence view that followers receive, which is zero before the first aggregate. changed is
+// closed on the next change.
+func (c *roomPresence) currentView() (now presenceView, changed <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.view, c.changed
 }
 
-// attend adds a follower of the room's events.
+// attend registers a client that follows the room's events, until leave is called.
 func (c *roomPresence) attend(who api.Attendee) (leave func()) {
 	a := &who
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.attending[a] = struct{}{}
+	c.followers[a] = struct{}{}
 	c.dirty.Store(true)
 	c.beginStay(time.Now(), who.User)
 	return sync.OnceFunc(func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		delete(c.attending, a)
+		delete(c.followers, a)
 		c.dirty.Store(true)
 	})
 }
@@ -195,13 +195,13 @@ func (c *roomPresence) react(now time.Time, u rotunda.UserID, emoji string) {
 	}
 	c.reactions[step][emoji]++
 	c.dirty.Store(true)
-	if named != "" && len(c.reactions[step]) < presence.KindsMax { // a larger sum names nobody
+	if named != "" && len(c.reactions[step]) < presence.KindsMax { // with this many kinds, no user would be named anyway
 		c.reactions[step][named]++
 	}
 }
 
-// beginStay records that u is here. It cannot wait for the next report, because the room may be locked by then. The
-// caller holds c.mu.
+// beginStay records that u is present. This cannot wait for the next report, because the room may be locked by then.
+// The caller holds c.mu.
 func (c *roomPresence) beginStay(now time.Time, u rotunda.UserID) {
 	if _, known := c.stays[u]; !known && u != "" {
 		c.stays[u] = stay{since: now}
@@ -209,16 +209,16 @@ func (c *roomPresence) beginStay(now time.Time, u rotunda.UserID) {
 	}
 }
 
-// arrive records that u, who was admitted, has a media session here.
+// arrive records that u was admitted and has a media session on this node.
 func (c *roomPresence) arrive(u rotunda.UserID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.beginStay(time.Now(), u)
 }
 
-// sinceWhen returns when u's current stay began, or zero if u is not here. It truncates to milliseconds, as the log
+// presentSince returns when u's current stay began, or zero if u is not here. It truncates to milliseconds, as the log
 // does, so that a user who joined in the millisecond in which the room was locked counts as inside.
-func (c *roomPresence) sinceWhen(u rotunda.UserID) time.Time {
+func (c *roomPresence) presentSince(u rotunda.UserID) time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.stays[u].since.Truncate(time.Millisecond)
@@ -240,23 +240,23 @@ func (c *roomPresence) backdateStay(u rotunda.UserID, since time.Time) {
 	}
 }
 
-// here returns the users who follow the room's events, plus those in sessions, who have media sessions.
-func (c *roomPresence) here(sessions []rotunda.UserID) map[rotunda.UserID]bool {
+// presentUsers returns the users who follow the room's events on this node, plus the given users with media sessions.
+func (c *roomPresence) presentUsers(sessions []rotunda.UserID) map[rotunda.UserID]bool {
 	here := map[rotunda.UserID]bool{}
 	for _, u := range sessions {
 		here[u] = true
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for a := range c.attending {
+	for a := range c.followers {
 		here[a.User] = true
 	}
 	delete(here, "") // anonymous listeners
 	return here
 }
 
-// update records who is here and whether they are inside. It returns this node's part of the aggregate, and whether
-// that changed. Speakers are shown on stage, so the roster omits them.
+// update records the users on this node and whether each counts as in the room. It returns this node's part of the
+// aggregate, and whether that part changed. The roster omits speakers, because they are shown on stage.
 func (c *roomPresence) update(now time.Time, listeners []rotunda.UserID, onStage func(rotunda.UserID) bool, here map[rotunda.UserID]bool, refreshed time.Time) (part []byte, changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -311,11 +311,11 @@ func distinct(users []rotunda.UserID) int {
 	return n
 }
 
-// recent counts the reactions of the last reactionFor. The caller holds c.mu.
+// recent counts the reactions of the last reactionWindow. The caller holds c.mu.
 func (c *roomPresence) recent(now time.Time) map[string]int {
 	var counts map[string]int
 	for step, some := range c.reactions {
-		if now.UnixNano()/int64(reactionStep)-step > int64(reactionFor/reactionStep) {
+		if now.UnixNano()/int64(reactionStep)-step > int64(reactionWindow/reactionStep) {
 			delete(c.reactions, step)
 			continue
 		}
@@ -332,7 +332,7 @@ func (c *roomPresence) recent(now time.Time) map[string]int {
 // roster returns a sample of the users who may be listed. The caller holds c.mu.
 func (c *roomPresence) roster(onStage func(rotunda.UserID) bool) []presence.Person {
 	seen := map[rotunda.UserID]presence.Person{}
-	for a := range c.attending {
+	for a := range c.followers {
 		if !c.stays[a.User].inside || c.unconnected.failing(a.User) {
 			continue
 		}

@@ -12,14 +12,14 @@ import (
 // room.
 const countsEvery = 2 * time.Second
 
-// The fields that followers receive, in order. The first countFields are counts.
+// viewFields lists the JSON fields that followers receive, in order. The first countFields of them are counts.
 var (
 	viewFields  = [...]string{"listeners", "joined", "reactions", "roster", "names", "profiles", "reactedBy"}
 	countFields = 2
 )
 
-// presenceView is what followers of a room's events receive about its users. Each field is encoded as JSON once for all
-// followers.
+// presenceView holds the presence fields that clients of a room's event feed receive. Each field is encoded as JSON
+// once and shared by all clients.
 type presenceView [len(viewFields)]string
 
 // newPresenceView builds the view from an aggregate, the names that are newer than the log's, and the hash of the
@@ -39,8 +39,8 @@ func newPresenceView(sum presence.Summary, names map[rotunda.UserID]string, prof
 	return s
 }
 
-// since returns a JSON object of the fields that differ from before, or nil. counts reports whether only counts differ.
-func (s presenceView) since(before presenceView) (change json.RawMessage, counts bool) {
+// diff returns a JSON object of the fields that differ from before, or nil. counts reports whether only counts differ.
+func (s presenceView) diff(before presenceView) (change json.RawMessage, counts bool) {
 	for i, field := range s {
 		if field == before[i] {
 			continue
@@ -55,14 +55,14 @@ func (s presenceView) since(before presenceView) (change json.RawMessage, counts
 	return append(change, '}'), counts
 }
 
-// whole returns a JSON object of all fields. It leaves out the last three if they are empty.
-func (s presenceView) whole() json.RawMessage {
+// full returns a JSON object of all fields. It omits names, profiles and reactedBy if they are empty.
+func (s presenceView) full() json.RawMessage {
 	var without presenceView
 	for i, none := range map[int]string{4: "{}", 5: "0", 6: "{}"} {
 		if s[i] == none {
 			without[i] = none
 		}
 	}
-	b, _ := s.since(without)
+	b, _ := s.diff(without)
 	return b
 }

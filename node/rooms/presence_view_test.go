@@ -27,15 +27,15 @@ func TestPresenceView(t *testing.T) {
 		{after: presence.Summary{Reactions: map[string]int{"👏": 4, reactorKind("a", "👏"): 1, reactorKind("b", "👏"): 1, reactorKind("c", "👏"): 1, reactorKind("d", "👏"): 1}}, want: `{"reactions":{"👏":4}}`},
 		{},
 	} {
-		got, counts := newPresenceView(c.after, c.names, 0).since(newPresenceView(c.before, nil, 0))
+		got, counts := newPresenceView(c.after, c.names, 0).diff(newPresenceView(c.before, nil, 0))
 		if string(got) != c.want || counts != c.counts {
 			t.Errorf("%s, counts alone: %t; want %s, %t", got, counts, c.want, c.counts)
 		}
 	}
-	if got, _ := newPresenceView(presence.Summary{}, nil, 7).since(newPresenceView(presence.Summary{}, nil, 6)); string(got) != `{"profiles":7}` {
+	if got, _ := newPresenceView(presence.Summary{}, nil, 7).diff(newPresenceView(presence.Summary{}, nil, 6)); string(got) != `{"profiles":7}` {
 		t.Errorf("a profile has changed: %s", got)
 	}
-	if got := string(newPresenceView(presence.Summary{Reactions: map[string]int{}, Roster: ada[:0]}, nil, 0).whole()); got != `{"listeners":0,"joined":0,"reactions":{},"roster":[]}` {
+	if got := string(newPresenceView(presence.Summary{Reactions: map[string]int{}, Roster: ada[:0]}, nil, 0).full()); got != `{"listeners":0,"joined":0,"reactions":{},"roster":[]}` {
 		t.Errorf("whole: %s", got)
 	}
 }

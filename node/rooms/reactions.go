@@ -9,16 +9,16 @@ import (
 	"rotunda/control/api"
 )
 
-// If few users react, the others see who they are. The aggregate then holds each reaction twice: under the emoji, and
-// under a kind made of a private-use character, which stands for the emoji, and the user's id. Nodes add up these kinds
-// like any other, and keep the emoji first if there are too many kinds.
+// If only a few users react, clients show who they are. For that, the aggregate counts each reaction under two keys
+// (kinds): the emoji, and a private-use character that encodes the emoji followed by the user's ID. Nodes sum both
+// alike. If there are too many kinds, the plain emojis take priority.
 const (
-	reactorRune = 0x10ff00 // stands for the first emoji
-	reactorsMax = 3        // most users named at a time
-	reactorSize = 32       // longest kind, in bytes; users with longer ids are not named
+	reactorRune = 0x10ff00 // the private-use character for api.Reactions[0]
+	reactorsMax = 3        // maximum number of users named at a time
+	reactorSize = 32       // maximum length of a kind in bytes; users with longer IDs are not named
 )
 
-// reactorKind returns the kind that names a user and an emoji, or "".
+// reactorKind returns the aggregate key for a user's reaction, or "" if the user cannot be named.
 func reactorKind(u rotunda.UserID, emoji string) string {
 	i := slices.Index(api.Reactions, emoji)
 	kind := string(rune(reactorRune+i)) + string(u)

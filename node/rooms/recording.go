@@ -45,8 +45,8 @@ func recordable(s *room.State) map[rotunda.SSRC]bool {
 	return voices
 }
 
-// Recordable returns the log's record of a room's recording, and when the room ended. A room that the log does not know is reported as unknown, not as deleted:
-// the log may be empty or restored from an older backup.
+// Recordable returns what the log says about a room's recording, and when the room ended. A room that is not in the log
+// is reported as unknown rather than deleted, because the log may be empty or restored from an older backup.
 func (rs *Rooms) Recordable(ctx context.Context, id rotunda.RoomID) (r recording.Room, ended time.Time, err error) {
 	s, err := rs.cfg.Control.Get(ctx, id)
 	switch {
@@ -92,7 +92,7 @@ func (rs *Rooms) submitWithdrawal(id rotunda.RoomID, u rotunda.UserID) {
 	})
 }
 
-// Withdraw writes a withdrawal to the log again after a restore has brought the consent back.
+// Withdraw writes a speaker's withdrawal of consent to the log again, after a restore from backup has undone it.
 func (rs *Rooms) Withdraw(ctx context.Context, id rotunda.RoomID, voice rotunda.SSRC) {
 	s, err := rs.cfg.Control.Get(ctx, id)
 	if err != nil {

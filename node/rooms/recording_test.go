@@ -41,8 +41,8 @@ func (a *testNode) withRecordings(dir string) *recording.Store {
 	return store
 }
 
-// written returns the size of a room's recorded segments on disk.
-func written(dir string, id rotunda.RoomID) (n int64) {
+// recordedBytes returns the size of a room's recorded segments on disk.
+func recordedBytes(dir string, id rotunda.RoomID) (n int64) {
 	files, _ := filepath.Glob(filepath.Join(dir, string(id), "*", "*.voice"))
 	for _, f := range files {
 		if info, err := os.Stat(f); err == nil {
@@ -65,7 +65,7 @@ func TestARoomIsRecorded(t *testing.T) {
 	for i, u := range []rotunda.UserID{"ada", "bob", "cyd"} {
 		a.speak(r, u, 440+260*float64(i))
 	}
-	a.eventually("two tracks are on disk", func() bool { return written(dir, r.id) > 15_000 })
+	a.eventually("two tracks are on disk", func() bool { return recordedBytes(dir, r.id) > 15_000 })
 	mixes := func() bool { kept, _, err := a.Recordable(t.Context(), r.id); must(t, err); return kept.Premix }
 	if !mixes() {
 		t.Error("the home of a live room does not premix")

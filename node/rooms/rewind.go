@@ -17,22 +17,23 @@ import (
 )
 
 const (
-	// rewindRoomsMax is how many rooms keep their last minute: 90 MiB at 32 kbit/s, 256 MiB at the highest rate. Other
-	// rooms have no rewind.
+	// rewindRoomsMax is how many rooms may buffer their last minute of audio. That takes 90 MiB at 32 kbit/s and 256
+	// MiB at the highest bit rate. Additional rooms cannot be rewound.
 	rewindRoomsMax = 256
 	// rewindsMax is how many clients may fetch the last minute at once. Each needs a file of about 500 kB in memory.
 	rewindsMax = 32
 )
 
-// rewinds bounds how many files are made and sent at once.
+// rewinds limits how many rewind files are encoded and sent concurrently.
 type rewinds struct {
-	open atomic.Int32
-	turn sync.Mutex // serializes encoding, to leave CPU time for live audio
+	open     atomic.Int32
+	encoding sync.Mutex // serializes encoding, to leave CPU time for live audio
 }
 
 var _ api.Replay = (*Rooms)(nil)
 
-// Rewind makes a file of a room's last minute, or of a part of its recording.
+// Rewind returns an Ogg Opus file of a room's last minute, or of a part of its recording. The caller must call release
+// after sending it.
 func (rs *Rooms) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuery) (r api.Rewound, release func(), err error) {
 	none := func() {}
 	server := rs.peek(id)
@@ -45,9 +46,9 @@ func (rs *Rooms) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuer
 		return api.Rewound{}, none, fmt.Errorf("limit of %d concurrent rewinds reached: %w", rewindsMax, api.ErrOverloaded)
 	}
 	if q.Recorded {
-		r, err = rs.recorded(ctx, id, q.Since)
+		r, err = rs.rewindRecording(ctx, id, q.Since)
 	} else {
-		r, err = rs.rewinds.make(ctx, &server.audience.rewind, q)
+		r, err = rs.rewinds.encode(ctx, &server.audience.rewind, q)
 	}
 	if err != nil || r.Ogg == nil {
 		release()
@@ -56,18 +57,18 @@ func (rs *Rooms) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuer
 	return r, release, nil
 }
 
-// make encodes a rewind buffer as a file, one request at a time.
-func (r *rewinds) make(ctx context.Context, t *rewindBuffer, q api.RewindQuery) (api.Rewound, error) {
-	r.turn.Lock()
-	defer r.turn.Unlock()
+// encode encodes a rewind buffer as a file, one request at a time.
+func (r *rewinds) encode(ctx context.Context, t *rewindBuffer, q api.RewindQuery) (api.Rewound, error) {
+	r.encoding.Lock()
+	defer r.encoding.Unlock()
 	if ctx.Err() != nil {
 		return api.Rewound{}, nil
 	}
 	return encodeRewind(t.replay(time.Now(), q))
 }
 
-// recorded returns a part of a room's recording, for a listener who plays the room from its start.
-func (rs *Rooms) recorded(ctx context.Context, id rotunda.RoomID, since time.Time) (api.Rewound, error) {
+// rewindRecording returns a part of a room's recording, for a listener who plays the room from its start.
+func (rs *Rooms) rewindRecording(ctx context.Context, id rotunda.RoomID, since time.Time) (api.Rewound, error) {
 	e, err := rs.cfg.Recordings.Since(ctx, id, since)
 	if errors.Is(err, recording.ErrNone) {
 		return api.Rewound{}, nil
@@ -98,7 +99,7 @@ func encodeRewind(kept []egress.Kept) (api.Rewound, error) {
 	return r, nil
 }
 
-// rewindBuffer holds the last minute of a program. It allocates a ring only if the node's budget allows.
+// rewindBuffer holds the last minute of a program. It allocates its ring buffer only if the node's budget allows.
 type rewindBuffer struct {
 	budget *atomic.Int32 // how many more rings the node may allocate; nil: none
 
@@ -106,8 +107,8 @@ type rewindBuffer struct {
 	ring *egress.Ring
 }
 
-// keep stores a packet that goes to the listeners.
-func (t *rewindBuffer) keep(now time.Time, p *egress.Packet) {
+// push stores a packet that is sent to the listeners.
+func (t *rewindBuffer) push(now time.Time, p *egress.Packet) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ring == nil {
@@ -142,7 +143,7 @@ func (t *rewindBuffer) expire(now time.Time, over bool) {
 	}
 }
 
-// replay returns what the query asks for, in order of arrival.
+// replay returns the packets that match the query, in order of arrival.
 func (t *rewindBuffer) replay(now time.Time, q api.RewindQuery) (kept []egress.Kept) {
 	since := now.Add(-egress.RewindMax)
 	if q.Since.IsZero() {

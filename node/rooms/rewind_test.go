@@ -11,7 +11,7 @@ import (
 	"rotunda/node/media/egress"
 )
 
-// A node keeps the last minute of a limited number of rooms, and releases a ring a minute after its last packet.
+// A node buffers the last minute of a limited number of rooms, and releases a buffer a minute after its last packet.
 func TestRewindBuffersAreBounded(t *testing.T) {
 	var spare atomic.Int32
 	spare.Store(2)
@@ -20,7 +20,7 @@ func TestRewindBuffersAreBounded(t *testing.T) {
 	tapes := make([]rewindBuffer, 3)
 	for i := range tapes {
 		tapes[i].budget = &spare
-		tapes[i].keep(now, &p)
+		tapes[i].push(now, &p)
 		if got := len(tapes[i].replay(now, api.RewindQuery{Last: time.Second})); got != map[bool]int{true: 1, false: 0}[i < 2] {
 			t.Errorf("tape %d has %d packets", i, got)
 		}
@@ -34,7 +34,7 @@ func TestRewindBuffersAreBounded(t *testing.T) {
 	if spare.Load() != 2 {
 		t.Errorf("%d rings to spare, want 2", spare.Load())
 	}
-	tapes[2].keep(now, &p)
+	tapes[2].push(now, &p)
 	if len(tapes[2].replay(now, api.RewindQuery{Last: time.Second})) != 1 {
 		t.Error("a released ring is not reused")
 	}
@@ -60,7 +60,7 @@ func BenchmarkRewind(b *testing.B) {
 	now := time.Unix(1_700_000_000, 0)
 	for i := range 3000 {
 		now = now.Add(rotunda.FrameDuration)
-		tp.keep(now, &egress.Packet{Timestamp: uint32(i) * rotunda.FrameTicks, Sources: rotunda.SourcesOf(1), Payload: append([]byte{0x78}, fmt.Sprintf("%79d", i)...)})
+		tp.push(now, &egress.Packet{Timestamp: uint32(i) * rotunda.FrameTicks, Sources: rotunda.SourcesOf(1), Payload: append([]byte{0x78}, fmt.Sprintf("%79d", i)...)})
 	}
 	b.ReportAllocs()
 	for b.Loop() {

@@ -1,7 +1,7 @@
 // Package rooms runs this node's part of each room. It follows the room's log, holds the local sessions, and
 // publishes, subscribes to and mixes the streams that package desired asks for.
 //
-// Everything that a Rooms starts ends before the node's background tasks do. Its methods may be called concurrently.
+// All work that a Rooms starts ends before Config.Tasks stops. The methods of Rooms are safe for concurrent use.
 //
 // # Lock order
 //
@@ -67,15 +67,16 @@ type Config struct {
 	SubscribeOptions func(room.Hitless) []cascade.Option // subscription options for a room's program and its sources
 	Tasks            *tasks.Tasks
 	Profile          func(rotunda.UserID) (people.Profile, bool)
-	// Forgotten returns when a user deleted their profile, and when any user last did. Zero means not recently.
+	// Forgotten returns when the user deleted their profile, and the time of the latest deletion by any user. Each is
+	// zero if there was no recent deletion.
 	Forgotten func(rotunda.UserID) (at, latest time.Time)
-	Refused   func(token.Claims) error // why a token is no longer valid, or nil
-	Players   func() int               // the limit on open HTTP streams
+	Refused   func(token.Claims) error // returns why a token is no longer valid, or nil
+	Players   func() int               // returns the limit on open HTTP streams
 
 	Recordings *recording.Store // nil: no room is recorded here
 
-	ListenerCountsKind uint8         // the flood kind of listener counts
-	Patient            bool          // keep mixing all speakers, and hand over no room, even when overloaded
+	ListenerCountsKind uint8         // the message kind used to flood listener counts
+	IgnoreOverload     bool          // keep mixing all speakers, and hand over no room, even when overloaded
 	HandsEvery         time.Duration // how often to check that queued users are still present; 0: presence.HandsEvery
 
 	Metrics *metrics.Set
@@ -89,10 +90,10 @@ type Rooms struct {
 
 	mu      sync.Mutex // guards what follows, and refs of every server
 	served  map[rotunda.RoomID]*server
-	homes   map[rotunda.RoomID]bool      // held because this node is home (true) or standby (false)
-	lookups map[rotunda.RoomID]time.Time // time of the last outside lookup, for rooms held because of one
+	homes   map[rotunda.RoomID]bool      // rooms served because this node is their home (true) or standby (false)
+	lookups map[rotunda.RoomID]time.Time // rooms served because of a call of lookup, with the time of the last call
 
-	rings    atomic.Int32 // how many more rooms may keep their last minute
+	rings    atomic.Int32 // how many more rewind buffers may be allocated
 	rewinds  rewinds
 	counts   listenerCounts
 	sessions struct{ listeners, speakers, players atomic.Int32 }
@@ -111,7 +112,8 @@ func New(cfg Config) *Rooms {
 	return rs
 }
 
-// hold returns a room's server, and starts it if needed. The server lives until each hold is released.
+// hold returns a room's server and increments its reference count, starting the server if needed. The server runs until
+// every hold has been matched by a release.
 func (rs *Rooms) hold(id rotunda.RoomID) *server {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -128,15 +130,15 @@ func (rs *Rooms) hold(id rotunda.RoomID) *server {
 func (rs *Rooms) newServer(id rotunda.RoomID) *server {
 	fan := rs.cfg.Media.Room()
 	r := &server{
-		id: id, cfg: rs.cfg, clocks: rs.clocks, fan: fan, audience: newAudience(rs.cfg.Metrics, fan, uint16(rand.Uint32()), rand.Uint32()),
-		known: make(chan struct{}), mics: map[rotunda.UserID]*mic{}, voices: map[rotunda.UserID]struct{}{}, leaving: map[*home]struct{}{},
+		id: id, cfg: rs.cfg, clocks: rs.clocks, fanout: fan, audience: newAudience(rs.cfg.Metrics, fan, uint16(rand.Uint32()), rand.Uint32()),
+		loaded: make(chan struct{}), mics: map[rotunda.UserID]*mic{}, hadMic: map[rotunda.UserID]struct{}{}, leaving: map[*home]struct{}{},
 		enforced: &enforcement{metrics: rs.cfg.Metrics},
 	}
 	r.life, r.end = context.WithCancel(context.Background())
 	r.timer = rs.clocks.newTimer(r.housekeep)
 	r.present = newRoomPresence(r)
 	r.audience.enforced, r.audience.onNewer, r.audience.rewind.budget = r.enforced, r.epochChanged, &rs.rings
-	r.keep = func() func() { held := rs.hold(id); return func() { rs.release(held) } }
+	r.retain = func() func() { held := rs.hold(id); return func() { rs.release(held) } }
 	r.stage = pulls{
 		mesh: rs.cfg.Mesh, logger: rs.cfg.Logger,
 		sink:  func(now time.Time, p desired.Pull, f *rotunda.Frame) { r.audience.voice(now, voiceOf(p), f) },
@@ -159,14 +161,14 @@ func (rs *Rooms) release(r *server) {
 }
 
 const (
-	// lookupHold is how long a node serves a room after an outside lookup. The lobby polls every 15 s.
+	// lookupHold is how long a node serves a room after a call of lookup. The lobby polls every 15 s.
 	lookupHold = 20 * time.Second
-	// lookupsMax is how many rooms may be held for that reason.
+	// lookupsMax is how many rooms a node may serve only because of lookups.
 	lookupsMax = 256
 )
 
-// lookup returns a room's server for a caller outside the room, or nil. If there is none, the node serves the room for
-// a while, so that the next lookup succeeds.
+// lookup returns a room's server for a caller that has not joined the room, such as the lobby. If the node does not
+// serve the room, lookup returns nil and starts serving it for lookupHold, so that the next call succeeds.
 func (rs *Rooms) lookup(id rotunda.RoomID) *server {
 	rs.mu.Lock()
 	r := rs.served[id]
@@ -199,8 +201,8 @@ func (rs *Rooms) releaseWhenIdle(r *server, wait time.Duration) {
 	})
 }
 
-// recoverMax is how long a starting node may spend in Recover before it serves anyway.
-const recoverMax = 10 * time.Second
+// recoverTimeout is how long a starting node may spend in Recover before it serves anyway.
+const recoverTimeout = 10 * time.Second
 
 // Recover records in the log that this node has restarted: its microphone sessions are gone, and its programs start
 // again. Call it before the first session opens.
@@ -210,7 +212,7 @@ func (rs *Rooms) Recover(ctx context.Context) {
 		return
 	case <-rs.cfg.Control.RoomsChanged(): // the directory has been read
 	}
-	ctx, cancel := context.WithTimeout(ctx, recoverMax)
+	ctx, cancel := context.WithTimeout(ctx, recoverTimeout)
 	defer cancel()
 	var g errgroup.Group
 	g.SetLimit(8)
@@ -250,7 +252,7 @@ func (rs *Rooms) Run(ctx context.Context) error {
 	for {
 		if placed := rs.cfg.Control.Placements(); placed != seen {
 			seen = placed
-			rs.keepHomes()
+			rs.syncHomes()
 		}
 		select {
 		case <-ctx.Done():
@@ -260,8 +262,8 @@ func (rs *Rooms) Run(ctx context.Context) error {
 	}
 }
 
-// keepHomes holds the rooms whose home or standby this node is, and releases the others.
-func (rs *Rooms) keepHomes() {
+// syncHomes holds the rooms whose home or standby this node is, and releases the others.
+func (rs *Rooms) syncHomes() {
 	live := rs.cfg.Control.List(room.Live)
 	mine := map[rotunda.RoomID]bool{}
 	for _, s := range live.Entries() {

@@ -43,8 +43,8 @@ func (r *server) listening() []presence.Named {
 	}
 	r.present.mu.Lock()
 	defer r.present.mu.Unlock()
-	all = slices.Grow(all, len(r.present.attending))
-	for a := range r.present.attending {
+	all = slices.Grow(all, len(r.present.followers))
+	for a := range r.present.followers {
 		all = append(all, presence.Named{User: a.User, Name: a.Name})
 	}
 	return all
@@ -76,7 +76,7 @@ func (r *server) candidates(state *room.State, listening []presence.Named) iter.
 func (r *server) localUsers() iter.Seq[rotunda.UserID] {
 	return func(yield func(rotunda.UserID) bool) {
 		r.mu.Lock()
-		here := r.here(r.audience.users())
+		here := r.presentUsers(r.audience.users())
 		r.mu.Unlock()
 		for u := range here {
 			if !yield(u) {
@@ -103,7 +103,7 @@ func (rs *Rooms) Since(id rotunda.RoomID, user rotunda.UserID) time.Time {
 	if r == nil {
 		return time.Time{}
 	}
-	return r.present.sinceWhen(user)
+	return r.present.presentSince(user)
 }
 
 // Roster returns one page of the listeners in the whole mesh.

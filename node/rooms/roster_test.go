@@ -29,7 +29,7 @@ func TestJoinInMillisecondOfLock(t *testing.T) {
 	u := rotunda.UserID("g_00000000")
 	locked := time.Now().UTC().Truncate(time.Millisecond) // the log's precision
 	r.present.stays = map[rotunda.UserID]stay{u: {since: locked.Add(999 * time.Microsecond)}}
-	if since := r.present.sinceWhen(u); since.After(locked) {
+	if since := r.present.presentSince(u); since.After(locked) {
 		t.Errorf("the user counts as outside: %v is after %v", since, locked)
 	}
 }

@@ -18,7 +18,8 @@ import (
 )
 
 // server runs one room on this node. It follows the room's log and holds the local sessions. After every change to
-// either, it applies the desired state: it opens and closes gates, subscribes to streams, and starts or stops mixing.
+// either, it applies the desired state: it enables and disables microphones, subscribes to streams, and starts or stops
+// mixing.
 //
 // mu serializes decisions. The media path never takes it: mic.packet, audience.frame, audience.voice and home have
 // their own locks.
@@ -29,31 +30,31 @@ type server struct {
 	options []cascade.Option // subscription options for the program and the microphones; set with the first state
 
 	audience *audience
-	fan      *media.Room // sends the program to the audience
+	fanout   *media.Room // sends the program to the audience
 	present  *roomPresence
 	enforced *enforcement
-	known    chan struct{} // closed when state or gone is set
+	loaded   chan struct{} // closed when state or loadErr is set
 	timeline timeline
 
-	mu             sync.Mutex // guards what follows
-	state          *room.State
-	gone           error // set if the room does not exist
-	mics           map[rotunda.UserID]*mic
-	old            []*mic                      // being replaced by another session
-	listen         []*pulled                   // the program, and its possible successor, for listeners here
-	stage          pulls                       // the other speakers, for speakers here
-	home           *home                       // nil if this node neither mixes nor stands by
-	leaving        map[*home]struct{}          // replaced homes, which run until the next home's program arrives
-	taken          rotunda.Epoch               // the epoch of a takeover that is not in the log yet; 0: none
-	backoff        failover.HandoverBackoff    // backoff between handovers caused by overload
-	reportingEpoch bool                        // reportEpoch is running
-	unmixed        bool                        // listeners receive the speakers' own streams
-	invited        []rotunda.UserID            // users on stage who were asked to move during this isolation
-	awaits         bool                        // a task is waiting for the program to become ready
-	voices         map[rotunda.UserID]struct{} // users who have had a microphone session since this server started
-	silent         []rotunda.UserID            // those among them whose frames this node drops
+	mu              sync.Mutex // guards what follows
+	state           *room.State
+	loadErr         error // set if the room does not exist
+	mics            map[rotunda.UserID]*mic
+	oldMics         []*mic                      // microphones that are being replaced by a newer session
+	programs        []*pulled                   // subscriptions to the program and its possible successor, for local listeners
+	stage           pulls                       // subscriptions to the other speakers, for local speakers
+	home            *home                       // nil if this node is neither the home nor the standby
+	leaving         map[*home]struct{}          // replaced homes, which run until the next home's program arrives
+	takeoverEpoch   rotunda.Epoch               // the epoch of a takeover that is not in the log yet; 0: none
+	backoff         failover.HandoverBackoff    // backoff between handovers caused by overload
+	reportingEpoch  bool                        // reportEpoch is running
+	unmixed         bool                        // listeners receive the speakers' own streams
+	askedToMove     []rotunda.UserID            // users on stage who were asked to move during this isolation
+	awaitingProgram bool                        // a task is waiting for the program to become ready
+	hadMic          map[rotunda.UserID]struct{} // users who have had a microphone session since this server started
+	silenced        []rotunda.UserID            // the users in hadMic whose frames this node drops
 
-	keep func() (release func()) // holds this server
+	retain func() (release func()) // increments this server's reference count
 
 	timer        *roomTimer // calls housekeep
 	housekeeping housekeeping
@@ -84,7 +85,8 @@ const (
 	followRetryMax = 5 * time.Second
 )
 
-// follow applies the changes after a sequence number as they arrive, and calls over when there will be no more.
+// follow applies the room's changes after the given sequence number as they arrive, and calls done when it stops. wait
+// is the delay before the next retry.
 func (r *server) follow(ctx context.Context, after uint64, wait time.Duration, over func()) {
 	r.cfg.Control.Attend(ctx, r.id, after, func(c control.Change) error {
 		after, wait = c.State.Seq, followRetry
@@ -92,7 +94,7 @@ func (r *server) follow(ctx context.Context, after uint64, wait time.Duration, o
 		return nil
 	}, func(err error) {
 		if ctx.Err() == nil && errors.Is(err, control.ErrUnknownRoom) {
-			r.setGone(err)
+			r.setLoadErr(err)
 			over()
 			return
 		}
@@ -106,12 +108,12 @@ func (r *server) follow(ctx context.Context, after uint64, wait time.Duration, o
 	})
 }
 
-func (r *server) setGone(err error) {
+func (r *server) setLoadErr(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.state == nil && r.gone == nil {
-		r.gone = err
-		close(r.known)
+	if r.state == nil && r.loadErr == nil {
+		r.loadErr = err
+		close(r.loaded)
 	}
 }
 
@@ -120,11 +122,11 @@ func (r *server) current(ctx context.Context) (*room.State, error) {
 	select {
 	case <-ctx.Done():
 		return nil, control.ErrUnavailable
-	case <-r.known:
+	case <-r.loaded:
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.state, r.gone
+	return r.state, r.loadErr
 }
 
 // change receives each change from the log.
@@ -137,7 +139,7 @@ func (r *server) change(c control.Change) {
 	r.countTurn(c)
 }
 
-// countTurn counts a finished turn if this node is the room's home, so that one node counts it.
+// countTurn records a finished speaking turn in the metrics. Only the room's home does so, to count each turn once.
 func (r *server) countTurn(c control.Change) {
 	if c.Before == nil || c.State.Home != r.cfg.Node || time.Since(c.Event.At) > historyAge {
 		return
@@ -147,28 +149,28 @@ func (r *server) countTurn(c control.Change) {
 	}
 }
 
-// advance accepts a newer state and ignores an older one. Two states with the same sequence number can differ by
-// offline decisions.
+// advance replaces the room's state, unless s is older. A state with the same sequence number is accepted, because it
+// can differ by offline decisions.
 func (r *server) advance(s *room.State) {
 	if r.state == nil {
 		r.options = r.cfg.SubscribeOptions(s.Hitless)
-		close(r.known)
+		close(r.loaded)
 	} else if s.Seq < r.state.Seq {
 		return
 	}
 	r.state = s
 }
 
-// reconcile applies the desired state that follows from the log and the sessions. The caller holds r.mu.
+// reconcile computes the desired state from the log and the sessions, and applies it. The caller holds r.mu.
 func (r *server) reconcile() {
 	r.unmixed = r.side().Unmixed(desiredRoom(r.state))
 	view := r.view()
 	r.silence(view)
-	local := desired.Local{Node: r.cfg.Node, Players: r.audience.users(), Taken: r.taken}
+	local := desired.Local{Node: r.cfg.Node, Players: r.audience.users(), Taken: r.takeoverEpoch}
 	for _, m := range r.mics {
 		local.Mics = append(local.Mics, m.desired())
 	}
-	for _, m := range r.old {
+	for _, m := range r.oldMics {
 		local.Mics = append(local.Mics, m.desired())
 	}
 	lingering := r.lingering(view)
@@ -186,7 +188,7 @@ func (r *server) reconcile() {
 			r.audience.set(p, view.Hears(p.user))
 		}
 	}
-	r.pullProgram(d.Listen)
+	r.subscribeProgram(d.Listen)
 	r.stage.set(d.Stage)
 	r.mix(d)
 	if view.Live {
@@ -197,8 +199,8 @@ func (r *server) reconcile() {
 	r.reportEpoch()
 }
 
-// lingering lists the players who left the stage and still receive it because the program has not arrived. The room is
-// reconciled again when it arrives, or after lingerMax.
+// lingering returns the players who left the stage but still receive the speakers directly, because the program has not
+// arrived yet. The room is reconciled again when the program arrives, or after lingerMax.
 func (r *server) lingering(view desired.Room) (who []*player) {
 	now := time.Now()
 	if !view.Live || r.audience.programReady(now) {
@@ -209,12 +211,12 @@ func (r *server) lingering(view desired.Room) (who []*player) {
 			who = append(who, p)
 		}
 	}
-	if len(who) > 0 && !r.awaits {
-		r.awaits = r.cfg.Tasks.Start(func(ctx context.Context) {
+	if len(who) > 0 && !r.awaitingProgram {
+		r.awaitingProgram = r.cfg.Tasks.Start(func(ctx context.Context) {
 			r.audience.awaitProgram(ctx)
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			r.awaits = false
+			r.awaitingProgram = false
 			if ctx.Err() == nil {
 				r.reconcile()
 			}
@@ -234,16 +236,16 @@ func desiredRoom(s *room.State) desired.Room {
 	return v
 }
 
-// pullProgram subscribes to the programs that local listeners need. It keeps an old subscription until the new program
+// subscribeProgram subscribes to the programs that local listeners need. It keeps an old subscription until the new program
 // arrives, at most for failover.AfterMax, because a gap is audible and an overlap is not.
-func (r *server) pullProgram(want []desired.Pull) {
+func (r *server) subscribeProgram(want []desired.Pull) {
 	var have, old []*pulled
 	for _, w := range want {
-		if i := slices.IndexFunc(r.listen, func(p *pulled) bool { return p.Pull == w }); i >= 0 {
-			have = append(have, r.listen[i])
+		if i := slices.IndexFunc(r.programs, func(p *pulled) bool { return p.Pull == w }); i >= 0 {
+			have = append(have, r.programs[i])
 			continue
 		}
-		a, epoch, origin := r.audience, w.Stream.Epoch, w.Origin // the closure stays within a cache line
+		a, epoch, origin := r.audience, w.Stream.Epoch, w.Origin // copied so that the closure fits in a cache line
 		sub, err := r.cfg.Mesh.Subscribe(w.Stream, w.Origin, func(f *rotunda.Frame) { a.frame(epoch, origin, f) }, r.options...)
 		if err != nil {
 			r.cfg.Logger.Error("cannot subscribe to the program", "room", r.id, "origin", w.Origin, "error", err)
@@ -251,12 +253,12 @@ func (r *server) pullProgram(want []desired.Pull) {
 		}
 		have = append(have, &pulled{Pull: w, sub: sub})
 	}
-	for _, p := range r.listen {
+	for _, p := range r.programs {
 		if !slices.Contains(have, p) {
 			old = append(old, p)
 		}
 	}
-	r.listen = have
+	r.programs = have
 	letGo := func() {
 		for _, p := range old {
 			p.sub.Close()
@@ -299,7 +301,7 @@ func (r *server) mix(d desired.Duties) {
 		r.home = h
 	}
 	r.record()
-	r.fan.Mixes(d.Talkers())
+	r.fanout.Mixes(d.Talkers())
 	if r.home != nil {
 		r.home.set(d.Mix, d.Watch)
 		if d.Home {
@@ -312,13 +314,13 @@ func (r *server) mix(d desired.Duties) {
 func (r *server) shutDown() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, m := range append(slices.Collect(maps.Values(r.mics)), r.old...) {
+	for _, m := range append(slices.Collect(maps.Values(r.mics)), r.oldMics...) {
 		m.end()
 	}
 	for _, p := range *r.audience.players.Load() {
 		p.session.Close()
 	}
-	r.pullProgram(nil)
+	r.subscribeProgram(nil)
 	r.stage.set(nil)
 	r.audience.rewind.expire(time.Now(), true)
 	r.present.setHome("")

@@ -15,7 +15,7 @@ import (
 	"rotunda/node/media/whip"
 )
 
-// Open opens a media session for a WHIP or WHEP request. All audio enters and leaves through it.
+// Open opens a media session for a WHIP or WHEP request.
 func (rs *Rooms) Open(ctx context.Context, q whip.Request) (whip.Session, string, error) {
 	r := rs.hold(q.Room)
 	s, answer, err := rs.openIn(ctx, r, q)
@@ -52,11 +52,11 @@ func (rs *Rooms) openIn(ctx context.Context, r *server, q whip.Request) (whip.Se
 	if q.Claims.User != "" && state.Passes(q.Claims.User, q.Pass) {
 		r.present.backdateStay(q.Claims.User, state.LockedAt)
 	}
-	if err := state.Admitted(q.Claims.User, r.present.sinceWhen(q.Claims.User)); err != nil {
+	if err := state.Admitted(q.Claims.User, r.present.presentSince(q.Claims.User)); err != nil {
 		return nil, "", err
 	}
 	if q.Kind == whip.Play || state.CanSpeak(q.Claims.User) {
-		if err := r.deliverable(q.Claims.User); err != nil {
+		if err := r.checkPartition(q.Claims.User); err != nil {
 			return nil, "", err
 		}
 	}
@@ -83,7 +83,7 @@ func mediaError(err error) error {
 
 // openPlayer opens a session that receives audio.
 func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whip.Session, string, error) {
-	s, answer, err := rs.cfg.Media.Play(ctx, r.fan, q.Offer)
+	s, answer, err := rs.cfg.Media.Play(ctx, r.fanout, q.Offer)
 	if err != nil {
 		return nil, "", err
 	}
@@ -108,7 +108,7 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 }
 
 // openMic opens a session that sends audio, if the log lets the user speak. The log assigns the session's epoch once it
-// is connected. Until then, and while the user is muted, the gate is closed.
+// is connected. Until then, and while the user is muted, its packets are dropped.
 func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.Session, string, error) {
 	actor, err := api.Actor(q.Claims, r.id)
 	if err != nil {
@@ -126,7 +126,7 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 		return nil, "", err
 	}
 	before, _ := state.Participant(q.Claims.User)
-	opens := !q.Muted && before.Node == "" && !state.Details.Policy.MuteOnEntry // their first microphone since they came on stage
+	opens := !q.Muted && before.Node == "" && !state.Details.Policy.MuteOnEntry // the user's first microphone since coming on stage
 	m := newMic(q.Claims.User, rs.cfg.Metrics)
 	m.roomTime = r.roomTime
 	s, answer, err := rs.cfg.Media.Publish(ctx, q.Offer, m.packet)
@@ -134,7 +134,7 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 		return nil, "", err
 	}
 	m.session = s
-	if why := silence(q.Muted, before, state.Details.Policy.MuteOnEntry); why != "" {
+	if why := mutedReason(q.Muted, before, state.Details.Policy.MuteOnEntry); why != "" {
 		rs.cfg.Logger.Info("microphone begins muted", "room", r.id, "user", m.user, "session", s.ID(), "why", why)
 		if q.Silent != nil {
 			q.Silent(why)
@@ -167,11 +167,11 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 	return s, answer, nil
 }
 
-// silence returns why a new microphone session starts muted although its client did not ask for that, or "". before is
-// the user's previous state on stage.
-func silence(asked bool, before room.Participant, onEntry bool) whip.Silence {
+// mutedReason returns why a new microphone session starts muted although its client did not ask for that, or "". before
+// is the user's previous state on stage.
+func mutedReason(asked bool, before room.Participant, onEntry bool) whip.Silence {
 	switch {
-	case asked, before.Live && !before.Muted: // an open microphone that moves stays open
+	case asked, before.Live && !before.Muted: // an unmuted speaker who reconnects stays unmuted
 		return ""
 	case onEntry:
 		return whip.SilentOnEntry
@@ -181,14 +181,14 @@ func silence(asked bool, before room.Participant, onEntry bool) whip.Silence {
 	return ""
 }
 
-// activateMicMax is how long the log may take to assign an epoch. The user's old session stays active meanwhile.
-const activateMicMax = 3 * time.Second
+// activateMicTimeout is how long the log may take to assign an epoch. The user's old session stays active meanwhile.
+const activateMicTimeout = 3 * time.Second
 
-// activateMic gets an epoch from the log for a connected session, which then replaces the user's old one. If the log
-// refuses or does not answer, the new session ends. If opens is set, the user is unmuted at once, because their client
-// has no mute button.
+// activateMic gets an epoch from the log for a connected session, which then replaces the user's old session. If the
+// log refuses or does not respond, the new session ends. If unmute is set, the user is unmuted immediately, because
+// their client has no mute button.
 func (rs *Rooms) activateMic(ctx context.Context, r *server, m *mic, actor room.Actor, opens bool) {
-	dctx, cancel := context.WithTimeout(ctx, activateMicMax)
+	dctx, cancel := context.WithTimeout(ctx, activateMicTimeout)
 	defer cancel()
 	state, err := rs.cfg.Control.Do(dctx, r.id, actor, room.Publish{Node: rs.cfg.Node})
 	if err != nil {
@@ -254,7 +254,7 @@ func (rs *Rooms) unpublish(ctx context.Context, id rotunda.RoomID, m *mic) {
 func (r *server) join(p *player) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err := r.state.Admitted(p.user, r.present.sinceWhen(p.user)); err != nil { // may have changed since openIn
+	if err := r.state.Admitted(p.user, r.present.presentSince(p.user)); err != nil { // may have changed since openIn
 		return err
 	}
 	removal, _ := r.state.Removed(p.user)
@@ -274,7 +274,7 @@ func (r *server) leave(p *player) {
 	}
 }
 
-// addMic adds a microphone that the log knows, as of state.
+// addMic adds a microphone session. state is a room state in which the log has recorded that session.
 func (r *server) addMic(m *mic, state *room.State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -11,14 +11,14 @@ import (
 )
 
 // The error for a refused offer does not repeat its prefix.
-func TestOfferIsRefusedInOneSentence(t *testing.T) {
+func TestOfferErrorHasOnePrefix(t *testing.T) {
 	err := mediaError(fmt.Errorf("%w: no line of audio", media.ErrOffer))
 	if !errors.Is(err, whip.ErrOffer) || err.Error() != "the offer cannot be answered: no line of audio" {
 		t.Errorf("%v", err)
 	}
 }
 
-// A streaming client has no mute button, so it receives the reason if it starts muted.
+// A streaming client has no mute button, so it receives the reason if its microphone starts muted.
 func TestMutedStartHasReason(t *testing.T) {
 	for what, c := range map[string]struct {
 		asked   bool
@@ -35,7 +35,7 @@ func TestMutedStartHasReason(t *testing.T) {
 		"open, to another node":                {false, room.Participant{Node: "n1", Live: true}, true, ""},
 		"muted, to another node":               {false, room.Participant{Node: "n1", Live: true, Muted: true}, false, whip.SilentBefore},
 	} {
-		if got := silence(c.asked, c.before, c.onEntry); got != c.want {
+		if got := mutedReason(c.asked, c.before, c.onEntry); got != c.want {
 			t.Errorf("%s: %q, want %q", what, got, c.want)
 		}
 	}

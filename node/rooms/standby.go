@@ -22,8 +22,9 @@ func (h *home) writes() bool {
 	return h.role.Writes()
 }
 
-// pullOther subscribes to the other home's program if it must be watched. The caller holds h.mu.
-func (h *home) pullOther() {
+// watchOther subscribes to the other node's program if failover requires watching it, and unsubscribes otherwise. The
+// caller holds h.mu.
+func (h *home) watchOther() {
 	want := h.other
 	h.mixMu.Lock()
 	if !h.mixing || want != nil && !h.role.Watches(want.Stream.Epoch) {
@@ -77,7 +78,7 @@ func (h *home) promote() {
 	if changed {
 		h.mu.Lock()
 		h.updateMixing()
-		h.pullOther()
+		h.watchOther()
 		h.mu.Unlock()
 		h.timer.schedule(time.Now())
 	}
@@ -90,11 +91,11 @@ func (h *home) step(now time.Time) (next time.Time) {
 	h.mu.Unlock()
 	h.mixMu.Lock()
 	if h.idle {
-		h.armed = time.Time{}
+		h.nextStep = time.Time{}
 		h.mixMu.Unlock()
 		return time.Time{}
 	}
-	h.mixer.Spare(h.timer.clock.overloaded.Load() && !h.patient)
+	h.mixer.Spare(h.timer.clock.overloaded.Load() && !h.ignoreOverload)
 	s := h.role.Step(now, h.watches.Load())
 	if s.Drop {
 		h.mixer.Pause()
@@ -105,7 +106,7 @@ func (h *home) step(now time.Time) (next time.Time) {
 		}
 		h.role.Due(s.Next)
 	}
-	h.armed = s.Next
+	h.nextStep = s.Next
 	talked := now.Sub(h.reported) >= talkEvery
 	if talked {
 		h.reported = now
@@ -113,7 +114,7 @@ func (h *home) step(now time.Time) (next time.Time) {
 	h.mixMu.Unlock()
 	if s.Rewatch() {
 		h.mu.Lock()
-		h.pullOther()
+		h.watchOther()
 		h.mu.Unlock()
 	}
 	if s.Claim {
@@ -128,8 +129,8 @@ func (h *home) step(now time.Time) (next time.Time) {
 	return s.Next
 }
 
-// trust records that the log still names this node as home.
-func (h *home) trust() {
+// confirm records that the log still names this node as home.
+func (h *home) confirm() {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
 	h.role.Trust(time.Now())
@@ -142,8 +143,8 @@ func (h *home) yield() {
 	h.role.Yield()
 }
 
-// outdone reports whether this home stops because a program of that epoch has arrived.
-func (h *home) outdone(epoch rotunda.Epoch) bool {
+// superseded records that a program of the given epoch has arrived, and reports whether this home stops as a result.
+func (h *home) superseded(epoch rotunda.Epoch) bool {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
 	return h.role.Superseded(epoch)
@@ -161,7 +162,7 @@ func (r *server) epochChanged(epoch rotunda.Epoch) {
 	r.cfg.Tasks.Start(func(context.Context) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if r.home != nil && r.home.outdone(epoch) {
+		if r.home != nil && r.home.superseded(epoch) {
 			r.cfg.Logger.Info("another node is home of the room", "room", r.id, "epoch", epoch)
 		}
 		r.reportEpoch()
@@ -263,7 +264,7 @@ func (r *server) verifyHome(h *home, handOver bool) {
 	r.cfg.Tasks.Start(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, failover.AfterMax)
 		defer cancel()
-		if handOver && !r.cfg.Patient {
+		if handOver && !r.cfg.IgnoreOverload {
 			s, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, room.HandOver{By: r.cfg.Node})
 			if err == nil && s.Home != r.cfg.Node {
 				r.cfg.Logger.Warn("this node is overloaded: room handed to its standby", "room", r.id, "home", s.Home)
@@ -276,7 +277,7 @@ func (r *server) verifyHome(h *home, handOver bool) {
 		switch {
 		case err != nil: // the log is unavailable; h resumes by itself after a timeout
 		case s.Epoch <= h.stream.Epoch: // if lower, this node's takeover is not in the log yet
-			h.trust()
+			h.confirm()
 		default:
 			r.cfg.Logger.Info("another node is home of the room", "room", r.id, "home", s.Home, "epoch", s.Epoch)
 			h.yield()
@@ -287,9 +288,9 @@ func (r *server) verifyHome(h *home, handOver bool) {
 // claim runs when this node's standby takes over. It retries until the log has this epoch or a higher one.
 func (r *server) claim(epoch rotunda.Epoch) {
 	r.cfg.Tasks.Start(func(ctx context.Context) {
-		defer r.keep()()
+		defer r.retain()()
 		r.mu.Lock()
-		r.taken = epoch
+		r.takeoverEpoch = epoch
 		r.mu.Unlock()
 		r.cfg.Logger.Warn("home is silent: taking over the room", "room", r.id, "epoch", epoch)
 		for try, needed := 1, r.awaitMajority(ctx, epoch); needed; try++ {
@@ -305,8 +306,8 @@ func (r *server) claim(epoch rotunda.Epoch) {
 		}
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if r.taken == epoch {
-			r.taken = 0
+		if r.takeoverEpoch == epoch {
+			r.takeoverEpoch = 0
 		}
 		if r.state != nil {
 			r.reconcile()
@@ -334,12 +335,13 @@ func (r *server) standbyCommand(members []rotunda.Member) (cmd room.StandBy, nee
 	return cmd, cmd.Node != r.state.Standby.Node
 }
 
-// HandOver gives the rooms that are mixed here to their standbys, until ctx ends. A room without a standby keeps its home.
+// HandOver hands the rooms whose home is this node to their standbys, and retries until ctx ends. A room without a
+// standby keeps its home.
 func (rs *Rooms) HandOver(ctx context.Context) {
 	tick := time.NewTicker(handOverEvery)
 	defer tick.Stop()
 	for {
-		for _, id := range rs.homeOf() {
+		for _, id := range rs.homeRooms() {
 			_, err := rs.cfg.Control.Do(ctx, id, room.Actor{System: true}, room.HandOver{By: rs.cfg.Node})
 			if err != nil && ctx.Err() == nil {
 				rs.cfg.Logger.Debug("cannot hand over the room yet", "room", id, "error", err)
@@ -357,10 +359,10 @@ func (rs *Rooms) HandOver(ctx context.Context) {
 const handOverEvery = 100 * time.Millisecond
 
 // Homes counts the rooms whose home is this node.
-func (rs *Rooms) Homes() int { return len(rs.homeOf()) }
+func (rs *Rooms) Homes() int { return len(rs.homeRooms()) }
 
-// homeOf lists the rooms whose home is this node.
-func (rs *Rooms) homeOf() []rotunda.RoomID {
+// homeRooms lists the rooms whose home is this node.
+func (rs *Rooms) homeRooms() []rotunda.RoomID {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	var list []rotunda.RoomID

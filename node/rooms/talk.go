@@ -10,7 +10,7 @@ import (
 	"rotunda/control/room"
 )
 
-// talkEvery is how often a home reports talk times to the log. A room accepts one report in 20 s.
+// talkEvery is how often a home reports talk times to the log. A room accepts at most one report every 20 s.
 const talkEvery = 30 * time.Second
 
 // reportTalk writes the talk times since the last report, and the listener count, to the log.
@@ -20,15 +20,15 @@ func (r *server) reportTalk(h *home) {
 	})
 }
 
-// finalTalkMax is how long a retired home tries to report its last talk times.
-const finalTalkMax = time.Minute
+// finalTalkTimeout is how long a retired home tries to report its last talk times.
+const finalTalkTimeout = time.Minute
 
 // reportFinalTalk is reportTalk for a retired home. There is no next report, so it retries until the log accepts this
 // one.
 func (r *server) reportFinalTalk(h *home) {
 	r.cfg.Tasks.Start(func(ctx context.Context) {
-		defer r.keep()()
-		ctx, cancel := context.WithTimeout(ctx, finalTalkMax)
+		defer r.retain()()
+		ctx, cancel := context.WithTimeout(ctx, finalTalkTimeout)
 		defer cancel()
 		for {
 			err := r.submitTalk(ctx, h)
@@ -39,7 +39,7 @@ func (r *server) reportFinalTalk(h *home) {
 			case <-ctx.Done():
 				r.cfg.Logger.Warn("cannot write the room's final talk times to the log", "room", r.id, "error", err)
 				return
-			case <-time.After(finalTalkMax / 60):
+			case <-time.After(finalTalkTimeout / 60):
 			}
 		}
 	})
@@ -66,25 +66,25 @@ func (r *server) submitTalk(ctx context.Context, h *home) error {
 	return err
 }
 
-// talkRun is the duration of consecutive frames of one speaker. It saves two map lookups per frame while one user
-// speaks.
+// talkRun accumulates the duration of consecutive frames from one speaker. It saves two map lookups per frame while
+// only one user speaks.
 type talkRun struct {
-	ssrc  rotunda.SSRC
-	heard time.Duration
+	ssrc     rotunda.SSRC
+	duration time.Duration
 }
 
 // countTalk adds a frame to a speaker's talk time. The caller holds h.mixMu.
 func (h *home) countTalk(ssrc rotunda.SSRC) {
-	if ssrc != h.run.ssrc || h.run.heard >= time.Second {
+	if ssrc != h.run.ssrc || h.run.duration >= time.Second {
 		h.flushRun()
 	}
-	h.run = talkRun{ssrc, h.run.heard + rotunda.FrameDuration}
+	h.run = talkRun{ssrc, h.run.duration + rotunda.FrameDuration}
 }
 
 // flushRun adds the current run to h.talk. The caller holds h.mixMu.
 func (h *home) flushRun() {
-	if h.run.heard > 0 {
-		h.talk[h.users[h.run.ssrc]] += h.run.heard
+	if h.run.duration > 0 {
+		h.talk[h.users[h.run.ssrc]] += h.run.duration
 	}
 	h.run = talkRun{}
 }

@@ -7,8 +7,8 @@ import (
 	meshclock "rotunda/cascade/clock"
 )
 
-// timeline is the clock that stamps and records one room's packets. It follows the mesh's wall clock but never goes
-// back. The zero value is ready for use, and may be used concurrently.
+// timeline is the clock used to timestamp and record one room's packets. It follows the mesh's wall clock but never
+// goes backward. The zero value is ready for use, and is safe for concurrent use.
 type timeline struct {
 	mu   sync.Mutex // guards core
 	core meshclock.Timeline
@@ -27,14 +27,15 @@ func (r *server) roomTime(now time.Time) time.Time {
 	return meshNow.Round(0).Add(r.timeline.lead(meshNow, now.Sub(processStart)))
 }
 
-// recordingStart is when a recording starts.
+// recordingStart holds the start time of a recording.
 type recordingStart struct {
 	logged time.Time // according to the room's log
 	actual time.Time // on the room's timeline
 }
 
-// update places a start time from the log on the timeline, once for each value. The start is at most recordAfter in the future,
-// even if the clock was stepped back since it was logged.
+// update converts a start time from the log to the room's timeline and returns it. The result is cached until the
+// logged time changes. It is at most recordAfter in the future, even if the clock was set back after the start was
+// logged.
 func (s *recordingStart) update(logged, meshNow, roomNow time.Time) time.Time {
 	if !s.logged.Equal(logged) {
 		s.logged, s.actual = logged, roomNow.Add(min(logged.Round(0).Sub(meshNow), recordAfter))

@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// Recording starts two seconds after it was announced, wherever the clock has been stepped to.
+// Recording starts two seconds after it was announced, even if the wall clock is stepped.
 func TestRecordingStart(t *testing.T) {
 	noon := time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
 	const s = time.Second
 	for _, c := range []struct {
 		name                     string
-		logged, mesh, room, want time.Duration // after noon
+		logged, mesh, room, want time.Duration // offsets from noon
 	}{
 		{"no step", 2 * s, 0, 0, 2 * s},
 		{"a standby joins later", 2 * s, 60 * s, 60 * s, 2 * s},

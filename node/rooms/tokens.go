@@ -13,8 +13,8 @@ func (rs *Rooms) EndRefused() { rs.tokens.endRefused() }
 // closer is a media session.
 type closer interface{ Close() }
 
-// end closes a session and records the reason for clients that ask.
-func end(s closer, why string) {
+// closeWithReason closes a session, and records the reason if the session can report one to its client.
+func closeWithReason(s closer, why string) {
 	if asked, ok := s.(interface{ Because(why string) }); ok {
 		asked.Because(why)
 	}
@@ -33,8 +33,8 @@ func (h *sessionTokens) add(s closer, c token.Claims) {
 	h.mu.Lock()
 	h.open[s] = c
 	h.mu.Unlock()
-	if h.refused(c) != nil { // revoked since the request
-		end(s, whip.Expired)
+	if h.refused(c) != nil { // the token may have been revoked since the request was checked
+		closeWithReason(s, whip.Expired)
 	}
 }
 
@@ -55,6 +55,6 @@ func (h *sessionTokens) endRefused() {
 	}
 	h.mu.Unlock()
 	for _, s := range over {
-		end(s, whip.Expired)
+		closeWithReason(s, whip.Expired)
 	}
 }

@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// traceFor bounds the duration of a trace, and tracePages its number of queries. A page holds about a hundred
-	// nodes.
-	traceFor   = 8 * time.Second
-	tracePages = 64
-	// joinTreeMax is how long a node that did not serve the room may take to join its tree.
-	joinTreeMax = time.Second
+	// traceTimeout limits the duration of a trace, and tracePages limits its number of queries. Each query returns a
+	// page of about a hundred nodes.
+	traceTimeout = 8 * time.Second
+	tracePages   = 64
+	// joinTreeTimeout is how long a trace waits for this node to join the room's distribution tree.
+	joinTreeTimeout = time.Second
 )
 
 // MergeAggregates merges a room's presence aggregates as they travel up the tree.
@@ -50,7 +50,7 @@ func RelayAnswer(node rotunda.NodeID, region rotunda.Region, mesh *cascade.Mesh,
 	return trace.Own(trace.Part{Node: node, Region: region, Streams: streamsOf(mesh.Trace(id))}).Encode()
 }
 
-// localTrace describes this node's part in the room.
+// localTrace returns this node's part of the room's trace.
 func (r *server) localTrace() trace.Part {
 	p := trace.Part{Node: r.cfg.Node, Region: r.cfg.Region, Streams: streamsOf(r.cfg.Mesh.Trace(r.id))}
 	var rtts []time.Duration
@@ -94,7 +94,7 @@ func streamsOf(all []cascade.Carried) []trace.Stream {
 		}
 		for _, w := range c.Ways {
 			s.Ways = append(s.Ways, trace.Way{
-				Path: w.Path, RTT: milliseconds(w.RTT), Heard: w.Heard, Lost: share(w.Lost), Frames: w.Frames, First: share(w.First),
+				Path: w.Path, RTT: milliseconds(w.RTT), Heard: w.Heard, Lost: roundFraction(w.Lost), Frames: w.Frames, First: roundFraction(w.First),
 			})
 		}
 		streams = append(streams, s)
@@ -102,16 +102,16 @@ func streamsOf(all []cascade.Carried) []trace.Stream {
 	return streams
 }
 
-// milliseconds and share drop meaningless digits, which would cost space in an answer.
+// milliseconds and roundFraction round their results, because extra digits would only enlarge the response.
 func milliseconds(d time.Duration) float64 {
 	return float64(d.Round(10*time.Microsecond).Microseconds()) / 1000
 }
 
-func share(f float64) float64 { return float64(int(f*1e5+.5)) / 1e5 }
+func roundFraction(f float64) float64 { return float64(int(f*1e5+.5)) / 1e5 }
 
 // Trace queries all nodes that serve or relay a room. This node serves the room for the duration of the call.
 func (rs *Rooms) Trace(ctx context.Context, id rotunda.RoomID) (trace.Room, error) {
-	ctx, cancel := context.WithTimeout(ctx, traceFor)
+	ctx, cancel := context.WithTimeout(ctx, traceTimeout)
 	defer cancel()
 	r := rs.hold(id)
 	defer rs.release(r)
@@ -119,7 +119,7 @@ func (rs *Rooms) Trace(ctx context.Context, id rotunda.RoomID) (trace.Room, erro
 	if err != nil {
 		return trace.Room{}, err
 	}
-	out := describe(state)
+	out := newRoomTrace(state)
 	if state.Phase != room.Live {
 		out.Complete = true
 		return out, nil
@@ -147,9 +147,9 @@ func (rs *Rooms) Trace(ctx context.Context, id rotunda.RoomID) (trace.Room, erro
 	return out, nil
 }
 
-// awaitTree waits until a node that has just joined the room can reach the others.
+// awaitTree waits until this node has joined the room's distribution tree, at most for joinTreeTimeout.
 func (r *server) awaitTree(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, joinTreeMax)
+	ctx, cancel := context.WithTimeout(ctx, joinTreeTimeout)
 	defer cancel()
 	for {
 		_, sum, changed := r.present.newest()
@@ -164,7 +164,7 @@ func (r *server) awaitTree(ctx context.Context) {
 	}
 }
 
-func describe(s *room.State) trace.Room {
+func newRoomTrace(s *room.State) trace.Room {
 	out := trace.Room{
 		Room: s.ID, Title: s.Details.Title, State: string(s.Phase), At: time.Now().UTC(), Home: s.Home, Epoch: s.Epoch, Standby: s.Standby.Node,
 		Stage: []trace.Voice{}, Nodes: []trace.Part{},

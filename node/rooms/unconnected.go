@@ -8,10 +8,11 @@ import (
 )
 
 const (
-	// unconnectedMax limits the time that a user is listed as a listener while all their media sessions fail to connect. A page that
-	// falls back to the HTTP stream stops its rapid retries earlier, and so stays listed.
+	// unconnectedMax is how long a user stays listed as a listener while all their media sessions fail to connect. The
+	// web client stops its rapid retries sooner when it falls back to the HTTP stream, so its user stays listed.
 	unconnectedMax = time.Minute
-	// retryGapMax is the longest pause between two sessions of a client that keeps retrying. The page waits at most 15 s.
+	// retryGapMax is the longest pause between two sessions of a client that keeps retrying. The web client waits at
+	// most 15 s.
 	retryGapMax = 20 * time.Second
 )
 
@@ -35,10 +36,11 @@ type unconnected struct {
 	users map[rotunda.UserID]attempts
 }
 
-// attempts is the period in which a user had unconnected sessions only.
+// attempts is the period during which none of a user's sessions connected.
 type attempts struct{ first, last time.Time }
 
-// update records the state of a room's players. It returns the users of the connected ones, and whether any others remain.
+// update records which of a room's players are connected. It returns the users of the connected players, and whether
+// any player is still connecting.
 func (u *unconnected) update(now time.Time, players []*player) (connected []rotunda.UserID, waiting bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

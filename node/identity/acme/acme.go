@@ -1,9 +1,10 @@
-// Package acme gets the page's certificates from an authority that speaks ACME (RFC 8555), Let's Encrypt or one's own. It proves the names by
-// TLS-ALPN-01 (RFC 8737), within the page's own door: no other port and no other server.
+// Package acme obtains the web server's certificates from an ACME CA (RFC 8555), such as Let's Encrypt or a private
+// one. It uses the TLS-ALPN-01 challenge (RFC 8737) on the web port, so it needs no other port or server.
 //
-// The invariant: each name is certified by itself, an order goes out only from Run, less often each time it fails, and no visitor causes one.
-// Certificates and the account's key are kept in a folder for each authority, so that a restart asks for nothing and no authority's certificate is
-// shown in place of another's. A Manager may be used concurrently; Run once.
+// Each host name gets its own certificate. Only Run places orders, with exponential backoff after failures; a client's
+// request never causes one. Certificates and the account key are cached in one directory per CA, so a restart needs no
+// new order and a certificate from a previously configured CA is never served. A Manager is safe for concurrent use.
+// Call Run once.
 package acme
 
 import (
@@ -26,54 +27,54 @@ import (
 )
 
 const (
-	// lookEvery is how often it is looked whether a certificate was renewed; the library does that 30 days before it runs out.
-	lookEvery = time.Hour
-	// againMin and againMax are how long after a failure the next order for a name goes out: authorities bear five failures an hour.
-	againMin = time.Minute
-	againMax = time.Hour
-	// answerMax bounds one request to the authority.
-	answerMax = 30 * time.Second
+	// checkEvery is how often to check for a renewed certificate. autocert renews it 30 days before it expires.
+	checkEvery = time.Hour
+	// retryMin and retryMax bound the backoff after a failed order. CAs allow five failures per name and hour.
+	retryMin = time.Minute
+	retryMax = time.Hour
+	// requestTimeout is the timeout of one request to the CA.
+	requestTimeout = 30 * time.Second
 )
 
-// Config is what a Manager needs. Hosts and Folder are required.
+// Config configures a Manager. Hosts and Folder are required.
 type Config struct {
-	Hosts     []string // names to be certified
-	Email     string   // of the account; "": none
-	Directory string   // of the authority
-	Roots     string   // PEM file of the authorities that its server is believed by; "": the system's
-	Folder    string   // where certificates and the account's key are kept, a folder in it for each authority
-	// Got is told until when the certificates are good, the first to run out, and how many names have none; called from Run, one call at a
-	// time. until is zero while there is no certificate at all. nil: nobody hears.
-	Got    func(until time.Time, missing int)
-	Logger *slog.Logger // nil: silent
+	Hosts     []string // host names to obtain certificates for
+	Email     string   // contact address of the ACME account; optional
+	Directory string   // the CA's ACME directory URL
+	Roots     string   // PEM file of the root CAs that verify the ACME server; "": the system roots
+	Folder    string   // cache directory for certificates and account keys, with one subdirectory per CA
+	// OnStatus, if set, receives the earliest expiry of all certificates and the number of hosts without one. until is
+	// zero if there are no certificates. Run calls it, never concurrently.
+	OnStatus func(until time.Time, missing int)
+	Logger   *slog.Logger // nil disables logging
 }
 
-// Manager has the certificates.
+// Manager obtains, renews and serves the certificates.
 type Manager struct {
 	cfg     Config
 	manager *autocert.Manager
 	client  *http.Client
-	names   []*name
+	hosts   []*hostState
 
-	telling sync.Mutex // held while Got is called
+	statusMu sync.Mutex // serializes calls of Config.OnStatus
 }
 
-// name is one of the names to be certified.
-type name struct {
+// hostState is the certificate status of one host name.
+type hostState struct {
 	host        string
-	certificate atomic.Pointer[tls.Certificate] // with Leaf; nil: none yet
-	why         atomic.Pointer[string]          // there is none; nil: not known yet
-	said        atomic.Pointer[string]          // what the authority last said against the name
+	certificate atomic.Pointer[tls.Certificate] // has Leaf set; nil until the first certificate is obtained
+	lastError   atomic.Pointer[string]          // why the last order failed; nil if none has failed
+	caError     atomic.Pointer[string]          // the CA's explanation of the last failed challenge
 }
 
-// New reads the roots.
+// New returns a Manager. It reads cfg.Roots and prepares the cache directory, but does not contact the CA.
 func New(cfg Config) (*Manager, error) {
 	if len(cfg.Hosts) == 0 || cfg.Folder == "" {
 		return nil, errors.New("acme: Hosts and Folder are required")
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	if cfg.Got == nil {
-		cfg.Got = func(time.Time, int) {}
+	if cfg.OnStatus == nil {
+		cfg.OnStatus = func(time.Time, int) {}
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	if cfg.Roots != "" {
@@ -83,13 +84,13 @@ func New(cfg Config) (*Manager, error) {
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: roots}
 	}
-	folder, err := folderOf(cfg.Folder, cfg.Directory)
+	folder, err := cacheDir(cfg.Folder, cfg.Directory)
 	if err != nil {
 		return nil, err
 	}
-	m := &Manager{cfg: cfg, client: &http.Client{Timeout: answerMax, Transport: transport}}
+	m := &Manager{cfg: cfg, client: &http.Client{Timeout: requestTimeout, Transport: transport}}
 	for _, host := range slices.Compact(slices.Sorted(slices.Values(cfg.Hosts))) {
-		m.names = append(m.names, &name{host: host})
+		m.hosts = append(m.hosts, &hostState{host: host})
 	}
 	m.manager = &autocert.Manager{
 		Prompt: autocert.AcceptTOS, Cache: autocert.DirCache(folder), HostPolicy: autocert.HostWhitelist(cfg.Hosts...), Email: cfg.Email,
@@ -98,7 +99,7 @@ func New(cfg Config) (*Manager, error) {
 	return m, nil
 }
 
-// Roots reads a file of authorities (PEM).
+// Roots reads a PEM file of CA certificates.
 func Roots(file string) (*x509.CertPool, error) {
 	b, err := os.ReadFile(file)
 	if err != nil {
@@ -111,18 +112,18 @@ func Roots(file string) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// TLS is how the page's door speaks TLS.
+// TLS returns the TLS configuration for the web server.
 func (m *Manager) TLS() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1", acme.ALPNProto}, GetCertificate: m.certificate}
 }
 
-// certificate answers the authority, which looks for its proof, from the library, and visitors from what Run has got: the library would order
-// whatever a visitor lacks.
+// certificate implements tls.Config.GetCertificate. It passes the CA's challenge handshakes to autocert. Other clients
+// get only the certificates that Run has obtained, because autocert would place an order for a missing one.
 func (m *Manager) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	if slices.Equal(hello.SupportedProtos, []string{acme.ALPNProto}) {
 		return m.manager.GetCertificate(hello)
 	}
-	for _, n := range m.names {
+	for _, n := range m.hosts {
 		if c := n.certificate.Load(); c != nil && c.Leaf.VerifyHostname(hello.ServerName) == nil {
 			return c, nil
 		}
@@ -133,12 +134,12 @@ func (m *Manager) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, err
 // Missing lists the names that have no certificate, each with the reason.
 func (m *Manager) Missing() []string {
 	var missing []string
-	for _, n := range m.names {
+	for _, n := range m.hosts {
 		if n.certificate.Load() != nil {
 			continue
 		}
 		why := "the request is in progress"
-		if w := n.why.Load(); w != nil {
+		if w := n.lastError.Load(); w != nil {
 			why = *w
 		}
 		missing = append(missing, n.host+" ("+why+")")
@@ -146,10 +147,10 @@ func (m *Manager) Missing() []string {
 	return missing
 }
 
-// Run gets the certificates and keeps them fresh until ctx ends.
+// Run obtains and renews the certificates until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
 	under := m.client.Transport
-	m.client.Transport = transport(func(q *http.Request) (*http.Response, error) {
+	m.client.Transport = roundTripFunc(func(q *http.Request) (*http.Response, error) {
 		answer, err := under.RoundTrip(q.WithContext(ctx))
 		if err == nil {
 			err = m.captureFailure(answer)
@@ -157,39 +158,39 @@ func (m *Manager) Run(ctx context.Context) error {
 		return answer, err
 	})
 	var all sync.WaitGroup
-	for _, n := range m.names {
-		all.Go(func() { m.keep(ctx, n) })
+	for _, n := range m.hosts {
+		all.Go(func() { m.maintain(ctx, n) })
 	}
 	all.Wait()
 	return nil
 }
 
-// keep gets the certificate of one name and keeps it fresh until ctx ends.
-func (m *Manager) keep(ctx context.Context, n *name) {
-	for again := againMin; ; {
-		n.said.Store(nil)
+// maintain obtains and renews the certificate of one host until ctx ends.
+func (m *Manager) maintain(ctx context.Context, n *hostState) {
+	for again := retryMin; ; {
+		n.caError.Store(nil)
 		c, err := m.manager.GetCertificate(&tls.ClientHelloInfo{
-			ServerName: n.host, CipherSuites: []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256}, // what every browser can: a key on P-256
+			ServerName: n.host, CipherSuites: []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256}, // requests a P-256 key, which all browsers support
 		})
-		wait := lookEvery
+		wait := checkEvery
 		switch {
 		case ctx.Err() != nil:
 			return
 		case err != nil:
 			why := err.Error()
-			if said := n.said.Load(); said != nil {
+			if said := n.caError.Load(); said != nil {
 				why = *said
 			}
-			n.why.Store(&why)
+			n.lastError.Store(&why)
 			m.cfg.Logger.Warn("no certificate for the page", "host", n.host, "error", why, "again_in", again)
-			wait, again = again, min(2*again, againMax)
+			wait, again = again, min(2*again, retryMax)
 		default:
 			if n.certificate.Swap(c) == nil {
 				m.cfg.Logger.Info("certificate for the page", "host", n.host, "good_until", c.Leaf.NotAfter.UTC())
 			}
-			again = againMin
+			again = retryMin
 		}
-		m.tell()
+		m.reportStatus()
 		select {
 		case <-ctx.Done():
 			return
@@ -198,13 +199,13 @@ func (m *Manager) keep(ctx context.Context, n *name) {
 	}
 }
 
-// tell says how things stand.
-func (m *Manager) tell() {
-	m.telling.Lock()
-	defer m.telling.Unlock()
+// reportStatus calls Config.OnStatus with the current status.
+func (m *Manager) reportStatus() {
+	m.statusMu.Lock()
+	defer m.statusMu.Unlock()
 	var until time.Time
 	missing := 0
-	for _, n := range m.names {
+	for _, n := range m.hosts {
 		c := n.certificate.Load()
 		switch {
 		case c == nil:
@@ -213,9 +214,9 @@ func (m *Manager) tell() {
 			until = c.Leaf.NotAfter
 		}
 	}
-	m.cfg.Got(until, missing)
+	m.cfg.OnStatus(until, missing)
 }
 
-type transport func(*http.Request) (*http.Response, error)
+type roundTripFunc func(*http.Request) (*http.Response, error)
 
-func (t transport) RoundTrip(q *http.Request) (*http.Response, error) { return t(q) }
+func (t roundTripFunc) RoundTrip(q *http.Request) (*http.Response, error) { return t(q) }

@@ -61,11 +61,11 @@ func TestAuthoritiesAreKeptApart(t *testing.T) {
 	}
 	for _, c := range [][2]string{{real, "b.example.org"}, {test, "a.example.org"}, {"https://ca.internal:9000/acme/acme/directory", ""}} { // in the order in which they are configured
 		directory, want := c[0], c[1]
-		folder, err := folderOf(base, directory)
+		folder, err := cacheDir(base, directory)
 		if err != nil {
 			t.Fatal(err)
 		}
-		again, err := folderOf(base, directory)
+		again, err := cacheDir(base, directory)
 		if err != nil || again != folder {
 			t.Errorf("%s: %s, then %s, %v", directory, folder, again, err)
 		}

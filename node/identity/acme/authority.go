@@ -16,13 +16,13 @@ import (
 	"strings"
 )
 
-// answerSizeMax bounds how many bytes of a CA's response are read.
-const answerSizeMax = 1 << 20
+// responseSizeMax bounds how many bytes of a CA's response are read.
+const responseSizeMax = 1 << 20
 
-// captureFailure records why the CA rejected a host, which the library does not report. It leaves the response body
+// captureFailure records why the CA rejected a host, because autocert does not report it. The response body remains
 // readable.
 func (m *Manager) captureFailure(answer *http.Response) error {
-	body, err := io.ReadAll(io.LimitReader(answer.Body, answerSizeMax))
+	body, err := io.ReadAll(io.LimitReader(answer.Body, responseSizeMax))
 	if err := errors.Join(err, answer.Body.Close()); err != nil {
 		return err
 	}
@@ -32,23 +32,23 @@ func (m *Manager) captureFailure(answer *http.Response) error {
 		Challenges []struct{ Error struct{ Detail string } }
 	}
 	if json.Unmarshal(body, &authorization) != nil {
-		return nil // a certificate, for example
+		return nil // not an authorization; for example, a certificate
 	}
-	for _, n := range m.names {
+	for _, n := range m.hosts {
 		for _, c := range authorization.Challenges {
 			if n.host == authorization.Identifier.Value && c.Error.Detail != "" {
 				said := fmt.Sprintf("the authority says: %.300q", c.Error.Detail)
-				n.said.Store(&said)
+				n.caError.Store(&said)
 			}
 		}
 	}
 	return nil
 }
 
-// folderOf returns the cache directory under base for a CA's directory URL. Each CA has its own, so that a staging
-// certificate is not served once the production CA is configured. Files directly in base come from older versions and
-// are moved into it.
-func folderOf(base, directory string) (string, error) {
+// cacheDir returns the cache directory under base for a CA's directory URL. Each CA has its own directory, so that a
+// staging certificate is not served once the production CA is configured. Older versions stored files directly in base;
+// cacheDir moves those into the new directory.
+func cacheDir(base, directory string) (string, error) {
 	u, err := url.Parse(directory)
 	if err != nil {
 		return "", fmt.Errorf("acme: invalid directory URL: %w", err)

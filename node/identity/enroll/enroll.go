@@ -6,8 +6,8 @@
 // authenticates the client by the token's secret. The node's private key never leaves its machine, which sends a
 // certificate request (PKCS #10).
 //
-// The invariant: a token yields one bundle, and only while its server runs. Call Serve once; everything else is safe
-// for concurrent use.
+// A token yields one bundle, and only while its server runs. Call Serve once; everything else is safe for concurrent
+// use.
 package enroll
 
 import (
@@ -45,13 +45,13 @@ const (
 	exchangeTimeout = 30 * time.Second
 )
 
-// Bundle is the bundle of files that a node receives, keyed by base name.
+// Bundle holds the files that a new node receives, keyed by base name.
 type Bundle struct {
 	Node  string            `json:"node"`
 	Files map[string][]byte `json:"files"`
 }
 
-// Server is a server that enrolls one node.
+// Server enrolls one node.
 type Server struct {
 	address     string
 	secret      [fieldLen]byte

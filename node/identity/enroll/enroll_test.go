@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// open returns a server and its loopback listener.
-func open(t *testing.T) (*Server, net.Listener) {
+// newTestServer returns a server and its loopback listener.
+func newTestServer(t *testing.T) (*Server, net.Listener) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -26,7 +26,7 @@ func open(t *testing.T) (*Server, net.Listener) {
 
 // Of a hundred concurrent requests with one token, exactly one gets the bundle.
 func TestTokenIsSingleUse(t *testing.T) {
-	d, l := open(t)
+	d, l := newTestServer(t)
 	var served sync.WaitGroup
 	served.Go(func() {
 		to, err := d.Serve(t.Context(), l, func(request []byte) (Bundle, error) {
@@ -60,7 +60,7 @@ func TestTokenIsSingleUse(t *testing.T) {
 
 // Enrollment fails with a wrong token, with the wrong server, and after the server has stopped.
 func TestEnrollmentFailures(t *testing.T) {
-	d, l := open(t)
+	d, l := newTestServer(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	refuse := errors.New("there is such a node already")

@@ -1,4 +1,4 @@
-// Package cputime says how much processor time this process has used, on every system that the command runs on.
+// Package cputime reports the CPU time that this process has used, on every supported platform.
 //
-// The invariant: CPU never goes back. It may be called concurrently.
+// The result of CPU never decreases. CPU is safe for concurrent use.
 package cputime

@@ -1,8 +1,9 @@
 // Package fdlimit keeps clients from using up the process's file descriptors, so that the control log and recordings can always
 // open files.
 //
-// The kernel assigns the lowest free descriptor, so a connection with a high number shows that all lower ones are in use. The
-// invariant: no connection is admitted whose descriptor is in the reserve at the top of the range. A Listener may be used concurrently.
+// The kernel assigns the lowest free descriptor, so a connection with a high number shows that all lower ones are in
+// use. The top of the range is reserved, and a connection whose descriptor falls into that reserve is refused. A
+// Listener is safe for concurrent use.
 package fdlimit
 
 import (
@@ -19,9 +20,9 @@ import (
 const (
 	// reserveMin and reserveMax bound the reserve, which is a quarter of the limit.
 	reserveMin, reserveMax = 64, 4096
-	// answersMax bounds the refused connections that are being answered. They use descriptors of the reserve.
+	// answersMax limits how many refused connections are answered concurrently. They use reserved descriptors.
 	answersMax = 16
-	// answerWait is how long a refused connection waits for its turn before it is closed without an answer.
+	// answerWait is how long a refused connection waits for a free slot before it is closed without a response.
 	answerWait = 20 * time.Millisecond
 	// answerTimeout bounds the handshake, request and response of a refused connection.
 	answerTimeout = 2 * time.Second
@@ -31,27 +32,27 @@ const (
 	problem = `{"type":"urn:rotunda:problem:overloaded","title":"This node is full; try another","status":503}` + "\n"
 )
 
-// Admitted returns how many descriptors may be in use, under a limit of open files, before connections are refused.
+// Admitted returns how many descriptors may be in use before connections are refused, given the open file limit.
 func Admitted(limit int) int {
 	return limit - min(max(limit/4, reserveMin), reserveMax, limit/2)
 }
 
 // Config configures a Listener.
 type Config struct {
-	// Limit is the process's limit of open files; 0 means that there is none.
+	// Limit is the process's open file limit, or 0 for no limit.
 	Limit int
-	// HTTP makes the listener answer refused connections with status 503, over TLS if that is set. Otherwise they are closed.
+	// If HTTP is set, refused connections get a 503 response, over TLS if TLS is not nil. Otherwise they are closed.
 	HTTP bool
 	TLS  *tls.Config
 	// Refused is called for each refused connection. It must not block.
 	Refused func()
 }
 
-// Listener is a TCP listener that refuses connections while descriptors are scarce. Make it with New.
+// Listener is a TCP listener that refuses connections while descriptors are scarce. Create it with New.
 type Listener struct {
 	tcp     *net.TCPListener
 	cfg     Config
-	answers chan struct{} // holds a token for each refused connection that is being answered; never closed
+	answers chan struct{} // semaphore for the refused connections being answered; never closed
 
 	mu        sync.Mutex // guards closed, and additions to answering
 	closed    bool
@@ -81,7 +82,7 @@ func (l *Listener) AcceptTCP() (*net.TCPConn, error) {
 	}
 }
 
-// Accept is AcceptTCP for net.Listener.
+// Accept implements net.Listener by calling AcceptTCP.
 func (l *Listener) Accept() (net.Conn, error) {
 	conn, err := l.AcceptTCP()
 	if err != nil {
@@ -90,10 +91,10 @@ func (l *Listener) Accept() (net.Conn, error) {
 	return conn, nil
 }
 
-// Addr returns the address of the port.
+// Addr returns the listener's address.
 func (l *Listener) Addr() net.Addr { return l.tcp.Addr() }
 
-// Close closes the port and waits until the refused connections are answered.
+// Close closes the listener and waits until pending refusals have been sent.
 func (l *Listener) Close() error {
 	l.mu.Lock()
 	l.closed = true
@@ -110,7 +111,7 @@ func descriptor(conn *net.TCPConn) (n int) {
 	return n
 }
 
-// startAnswer answers a connection in the background, and reports false if there is no capacity for that.
+// startAnswer sends a refusal in the background. It returns false if too many are in progress or l is closed.
 func (l *Listener) startAnswer(conn net.Conn) bool {
 	select {
 	case l.answers <- struct{}{}:
@@ -132,7 +133,7 @@ func (l *Listener) startAnswer(conn net.Conn) bool {
 
 // answer responds with 503 and closes the connection. It reads the request first, because closing with unread data resets the connection.
 func (l *Listener) answer(conn net.Conn) {
-	_ = conn.SetDeadline(time.Now().Add(answerTimeout)) // fails only if it is closed, and so does the read
+	_ = conn.SetDeadline(time.Now().Add(answerTimeout)) // fails only on a closed connection, where the read fails too
 	if l.cfg.TLS != nil {
 		conn = tls.Server(conn, l.cfg.TLS)
 	}
@@ -148,6 +149,6 @@ func (l *Listener) answer(conn net.Conn) {
 	_, err = fmt.Fprintf(conn, "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n"+
 		"Retry-After: 5\r\nCache-Control: no-store\r\nAccess-Control-Allow-Origin: *\r\nConnection: close\r\n\r\n%s", len(problem), body)
 	if err == nil {
-		_, _ = io.Copy(io.Discard, request.Body) // the response is sent, whatever happens here
+		_, _ = io.Copy(io.Discard, request.Body) // the response has been sent, so errors do not matter
 	}
 }

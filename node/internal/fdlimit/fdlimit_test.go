@@ -22,7 +22,7 @@ func TestAdmitted(t *testing.T) {
 	}
 }
 
-// Requests get 503 while only the reserve is free, and are served again afterwards.
+// Requests get 503 while only reserved descriptors are free, and succeed again once descriptors are released.
 func TestRefusesInReserve(t *testing.T) {
 	const limit = 200
 	for name, secure := range map[string]bool{"plain": false, "TLS": true} {

@@ -2,5 +2,5 @@
 
 package fdlimit
 
-// Limit returns 0: this system has no limit of open files for a process.
+// Limit returns 0, because this platform has no per-process open file limit.
 func Limit() int { return 0 }

@@ -1,7 +1,8 @@
-// Package geo guesses the nearest node from a client's IP address, for players that cannot measure. It reads GeoIP files in the MaxMind DB
-// format, with coordinates or only with countries.
+// Package geo estimates the nearest node from a client's IP address, for players that cannot measure latency. It reads
+// GeoIP files in the MaxMind DB format, which may contain coordinates or only countries.
 //
-// A guess is used only if it is much nearer than the node that the client asked. A Locator may be used concurrently.
+// A client is redirected only to a node that is much nearer than the one it contacted. A Locator is safe for concurrent
+// use.
 package geo
 
 import (
@@ -17,8 +18,8 @@ import (
 	"rotunda"
 )
 
-// The target of a redirect must be this many kilometres nearer to the client than the node it asked. 500 km are about 8 ms of round trip.
-// The threshold is higher if only the client's country is known.
+// The target of a redirect must be at least this many kilometres nearer to the client than the node it contacted. 500
+// km add about 8 ms of round-trip time. The threshold is higher if only the client's country is known.
 const (
 	gainMin        = 500
 	gainMinCountry = 1500
@@ -65,14 +66,14 @@ func ParseRegions(entries []string) (map[rotunda.Region]Point, error) {
 	return regions, nil
 }
 
-// pointOf reads coordinates that are numbers or text.
+// pointOf parses coordinates given as numbers or strings, and reports whether they are valid.
 func pointOf(latitude, longitude any) (Point, bool) {
 	lat, err1 := strconv.ParseFloat(fmt.Sprint(latitude), 64)
 	lon, err2 := strconv.ParseFloat(fmt.Sprint(longitude), 64)
 	return Point{lat, lon}, err1 == nil && err2 == nil && math.Abs(lat) <= 90 && math.Abs(lon) <= 180
 }
 
-// Locator looks up addresses in one file.
+// Locator looks up addresses in one GeoIP file.
 type Locator struct {
 	db      *maxminddb.Reader
 	regions map[rotunda.Region]Point
@@ -92,13 +93,13 @@ func Open(file string, regions map[rotunda.Region]Point) (*Locator, error) {
 	return &Locator{db, regions}, nil
 }
 
-// Where vendors keep the fields: MaxMind and DB-IP, ip-location-db, and IPinfo.
+// The paths of the location fields in the record layouts of MaxMind and DB-IP, ip-location-db, and IPinfo.
 var (
 	coordinatePaths = [][2][]any{{{"location", "latitude"}, {"location", "longitude"}}, {{"latitude"}, {"longitude"}}, {{"lat"}, {"lng"}}}
 	countryPaths    = [][]any{{"country", "iso_code"}, {"country_code"}, {"country"}}
 )
 
-// locate returns where an address is, and the threshold for redirecting it.
+// locate returns an address's location, and how many kilometres nearer a node must be to justify a redirect.
 func (l *Locator) locate(address netip.Addr) (p Point, gain float64, ok bool) {
 	record := l.db.Lookup(address.Unmap())
 	field := func(path []any) (value any) {
@@ -119,7 +120,7 @@ func (l *Locator) locate(address netip.Addr) (p Point, gain float64, ok bool) {
 	return Point{}, 0, false
 }
 
-// Locate returns where a node is: its region's configured place, or else the place of its gossip address.
+// Locate returns a node's location: the one configured for its region, or else that of its gossip address.
 func (l *Locator) Locate(m rotunda.Member) (Point, bool) {
 	if p, ok := l.regions[m.Region]; ok {
 		return p, true
@@ -132,8 +133,8 @@ func (l *Locator) Locate(m rotunda.Member) (Point, bool) {
 	return p, ok
 }
 
-// Nearer returns the node that is nearest to a client, if that is much nearer than self. If the client or self cannot be located, the
-// client stays.
+// Nearer returns the node that is nearest to a client, if it is much nearer than self. ok is false otherwise, and if
+// the client or self cannot be located.
 func (l *Locator) Nearer(client netip.Addr, self rotunda.Member, nodes []rotunda.Member) (nearest rotunda.Member, ok bool) {
 	from, gain, known := l.locate(client)
 	here, located := l.Locate(self)

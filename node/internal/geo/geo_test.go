@@ -10,7 +10,7 @@ import (
 	"rotunda"
 )
 
-// testdata/sample.mmdb is made up. It has one documentation network for each vendor's layout:
+// testdata/sample.mmdb is synthetic. It has one documentation network for each vendor's layout:
 //
 //	192.0.2.0/26       location.latitude, location.longitude   Melbourne
 //	192.0.2.64/26      latitude, longitude (float32)           Osaka
@@ -38,7 +38,7 @@ func TestNearer(t *testing.T) {
 	for client, want := range map[string]rotunda.Region{
 		"192.0.2.1": "au-east", "::ffff:192.0.2.1": "au-east", "192.0.2.65": "ap-northeast", "198.51.100.1": "sa-east", "2001:db8::1": "au-east",
 		"192.0.2.129":    "", // no node is much nearer to Paris than Frankfurt
-		"198.51.100.129": "", // a country is too vague for 1,100 km
+		"198.51.100.129": "", // a gain of 1,100 km is too small if only the country is known
 		"203.0.113.1":    "", "10.0.0.1": "",
 	} {
 		if got, ok := l.Nearer(netip.MustParseAddr(client), nodes[0], nodes); got.Region != want || ok != (want != "") {

@@ -7,7 +7,7 @@ import (
 	"unsafe"
 )
 
-// Memory is a run of cache lines that can be prefetched, 63 at most. The zero value is none.
+// Memory is a range of at most 63 cache lines that can be prefetched. The zero value is an empty range.
 //
 // It is one word: the address of the first line, with the number of lines in its low bits. The garbage collector does
 // not see it, so it keeps nothing alive. That is safe, because prefetching any address only affects the cache.
@@ -36,7 +36,7 @@ func Of(p any) Memory {
 	return linesOf(v.UnsafePointer(), v.Type().Elem().Size())
 }
 
-// Slice is the memory of the elements of s.
+// Slice returns the memory that holds the elements of s.
 func Slice[T any](s []T) Memory {
 	return linesOf(unsafe.Pointer(unsafe.SliceData(s)), uintptr(len(s))*unsafe.Sizeof(s[0]))
 }

@@ -11,13 +11,13 @@ import (
 // ErrStopping means that the node no longer accepts work.
 var ErrStopping = errors.New("the node is stopping")
 
-// Tasks run in the background until Run ends.
+// Tasks is a group of background tasks that run until Run's context ends.
 type Tasks struct {
 	tasks   chan task     // unbuffered; never closed
 	stopped chan struct{} // closed when tasks are no longer accepted
 }
 
-// task calls done when it finishes, which may be after it has returned.
+// A task calls done when its work is finished, which may be after the function has returned.
 type task func(ctx context.Context, done func())
 
 // New returns a Tasks that accepts work once Run is called.

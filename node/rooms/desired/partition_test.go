@@ -9,7 +9,7 @@ import (
 	"rotunda/node/rooms/desired"
 )
 
-// isolated is the side of nodes a1 and a2, which have lost b1 and c1.
+// isolated returns the side of nodes a1 and a2, which cannot reach b1 and c1.
 func isolated(probe plan.Probe) desired.Side {
 	p := plan.Partition{Isolated: true, Since: time.Unix(2e9, 0), Unreachable: map[rotunda.NodeID]plan.Probe{}}
 	for _, id := range []rotunda.NodeID{"b1", "c1"} {

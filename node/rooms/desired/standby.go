@@ -8,20 +8,24 @@ import (
 	"rotunda"
 )
 
-// Choice is what home chooses a standby from.
+// Choice holds the inputs from which a room's home chooses its standby.
 type Choice struct {
 	Room    rotunda.RoomID
 	Home    rotunda.NodeID
-	Now     rotunda.NodeID   // who stands by; empty: nobody
-	Members []rotunda.Member // home's view, in any order
-	// Speak and Attend are where speakers of this room are, and where others of its stage are connected.
+	Now     rotunda.NodeID   // the current standby, or ""
+	Members []rotunda.Member // the members as the home sees them, in any order
+	// [Speak] lists the nodes that receive the speakers' microphones. [Attend] lists the nodes to which users on stage
+	// are connected.
 	Speak, Attend []rotunda.NodeID
 }
 
-// Choose returns the node that shall stand by, empty where there is nobody: in another region than home's where there is
-// one, because regions fail too; of those where somebody speaks, who would not be cut off with home; then where somebody of the
-// stage listens; and else by a hash of room and node, so that rooms spread over the nodes. Who stands by stays as long as
-// they can, except that another region is worth a change.
+// Choose returns the best standby, or "" if no node is eligible. In order of priority, it prefers:
+//
+//  1. a node outside the home's region, because a whole region can fail;
+//  2. the current standby;
+//  3. a node with a speaker, because that speaker stays connected if the home fails;
+//  4. a node to which another user on stage is connected;
+//  5. the highest hash of room and node, which spreads rooms over the nodes.
 func Choose(c Choice) rotunda.NodeID {
 	var region rotunda.Region
 	for _, m := range c.Members {
@@ -40,7 +44,7 @@ func Choose(c Choice) rotunda.NodeID {
 	}
 	var best rotunda.Member
 	for _, m := range c.Members {
-		able := m.State == rotunda.Alive || m.State == rotunda.Suspect && m.ID == c.Now // who only may be dead is not replaced yet
+		able := m.State == rotunda.Alive || m.State == rotunda.Suspect && m.ID == c.Now // a suspect standby is not replaced yet
 		if m.ID == c.Home || !able {
 			continue
 		}

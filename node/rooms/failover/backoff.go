@@ -6,9 +6,9 @@ const (
 	// claimFirst and claimMax bound the backoff between attempts to record a takeover in the log.
 	claimFirst, claimMax = 100 * time.Millisecond, 2 * time.Second
 	// ReportAfter is the minimum delay before a node reports an epoch that the log has not assigned
-	// (desired.Room.Unknown). Normally the epoch's owner reports it first.
+	// (desired.Room.Unknown). The delay lets the node that took over record its epoch first.
 	ReportAfter = time.Second
-	// reportJitter is added to that delay, so that the receiving nodes do not all report at once.
+	// reportJitter is the maximum random addition to ReportAfter, so that nodes do not all report at once.
 	reportJitter  = time.Second
 	reportWaitMax = 8 * time.Second
 )

@@ -3,8 +3,8 @@
 // Home represents both.
 //
 // The package has no clock and does no I/O. The caller reports events with their times and carries out the returned
-// steps, so the simulator and the node share it. Its invariant: if two nodes write, the one with the lower epoch stops
-// as soon as it receives the other's program or learns of it from the log.
+// steps, so the simulator and the node can share the code. The invariant is that if two nodes write, the one with the
+// lower epoch stops as soon as it receives the other's program or learns of it from the log.
 //
 // A Home is not safe for concurrent use.
 package failover
@@ -18,31 +18,32 @@ import (
 const (
 	// CheckEvery is how often a standby checks that the home's program still arrives.
 	CheckEvery = 25 * time.Millisecond
-	// AfterMax is the longest time that an old program continues while waiting for the new one.
+	// AfterMax is the longest time that a replaced home's program continues while the new program has not arrived.
 	AfterMax = time.Second
-	// heldMax is how long a stalled home waits for a sign of another home if the log does not answer.
-	heldMax = 300 * time.Millisecond
-	// hushMax is how long a new home suppresses silent frames. Its first frames are mixed before the speakers' streams
-	// arrive, while the old home, if it is alive, still carries their audio.
-	hushMax = 200 * time.Millisecond
+	// suspendMax is how long a home suspends writing after a stall, unless the log confirms sooner that it is still the
+	// home. Meanwhile it watches for a program from the standby.
+	suspendMax = 300 * time.Millisecond
+	// suppressSilenceMax is how long a new home suppresses silent frames. It mixes its first frames before the
+	// speakers' streams arrive, while the old home, if it is alive, still carries their audio.
+	suppressSilenceMax = 200 * time.Millisecond
 )
 
 // Home is one node's role in a room's program: home or standby. Create it with New.
 type Home struct {
-	epoch  rotunda.Epoch
-	writes bool
-	over   bool          // another node has permanently taken over
-	alone  bool          // the room has no standby
-	watch  Watch         // watches the home's frames while this is the standby
-	stalls StallDetector // counts stalls since this node became home
-	due    time.Time     // when Step is due next; zero before the first step
-	wrote  time.Time     // when the last frame was written
-	held   time.Time     // writing is suspended until then, because another node may be home; zero: not suspended
-	hushed time.Time     // silent frames are suppressed until then; zero: not suppressed
+	epoch          rotunda.Epoch
+	writes         bool
+	replaced       bool          // another node has permanently taken over
+	alone          bool          // the room has no standby
+	watch          Watch         // watches the home's frames while this is the standby
+	stalls         StallDetector // counts stalls since this node became home
+	due            time.Time     // when Step is due next; zero before the first step
+	lastWrite      time.Time     // when the last frame was written
+	suspendedUntil time.Time     // when writing resumes after a stall; zero if not suspended
+	suppressUntil  time.Time     // silent frames are suppressed until this time; zero if they are not
 }
 
-// New returns a home or a standby that starts now. As home, it does not hand the room over before least has passed; see
-// HandoverBackoff.
+// New returns a Home that starts now, as the home or as the standby. minTenure is the minimum time that it keeps the
+// room before a handover; see HandoverBackoff.
 func New(now time.Time, epoch rotunda.Epoch, home bool, least time.Duration) Home {
 	h := Home{epoch: epoch, writes: home}
 	h.watch.Begin(now)
@@ -54,25 +55,25 @@ func New(now time.Time, epoch rotunda.Epoch, home bool, least time.Duration) Hom
 func (h *Home) Writes() bool { return h.writes }
 
 // Alone sets whether the room lacks a standby. Such a room cannot be taken over without the log, so its home keeps
-// writing after a stall. If every room of an overloaded node queried the log instead, the queries would cause the next
-// stall.
+// writing after a stall. Otherwise every room of an overloaded node would query the log, and those queries would cause
+// the next stall.
 func (h *Home) Alone(alone bool) { h.alone = alone }
 
-// Promote promotes a standby to home. It reports whether the role changed, in which case the caller must drop the mixer's
+// Promote makes a standby the home. It reports whether the role changed, in which case the caller must drop the mixer's
 // buffered input.
 func (h *Home) Promote(now time.Time) bool {
 	if h.writes {
 		return false
 	}
-	h.writes, h.due, h.hushed = true, time.Time{}, now.Add(hushMax)
-	h.stalls.Begin(now, h.stalls.least)
+	h.writes, h.due, h.suppressUntil = true, time.Time{}, now.Add(suppressSilenceMax)
+	h.stalls.Begin(now, h.stalls.minTenure)
 	return true
 }
 
 // Watches reports whether to subscribe to the other node's program, which has the given epoch. A standby always watches
 // the home. A home watches the standby only while it is suspended after a stall.
 func (h *Home) Watches(epoch rotunda.Epoch) bool {
-	return !h.writes || !h.held.IsZero() && epoch >= h.epoch
+	return !h.writes || !h.suspendedUntil.IsZero() && epoch >= h.epoch
 }
 
 // Listen records that the subscription to the other node's program starts now.
@@ -81,8 +82,8 @@ func (h *Home) Listen(now time.Time) { h.watch.Begin(now) }
 // Path records whether a working path to the other node exists.
 func (h *Home) Path(works bool) { h.watch.Path(works) }
 
-// Receive records a frame of the other node's program. speech is whether the frame names a source. A home stops if the
-// epoch is higher than its own, and ignores frames of older epochs.
+// Receive records a frame of the other node's program. speech is whether the frame contains any speaker. A home stops
+// if the epoch is higher than its own, and ignores frames of older epochs.
 func (h *Home) Receive(now time.Time, epoch rotunda.Epoch, speech bool) {
 	if h.writes {
 		h.Superseded(epoch)
@@ -101,7 +102,7 @@ type Step struct {
 	Next     time.Time
 }
 
-// Rewatch reports whether Watches may have changed.
+// Rewatch reports whether the result of Home.Watches may have changed, so that the caller must check it again.
 func (s Step) Rewatch() bool { return s.Drop || s.Verify }
 
 // Step returns what to do now. watching is whether the caller is subscribed to the other node's program.
@@ -113,28 +114,28 @@ func (h *Home) Step(now time.Time, watching bool) Step {
 		}
 		h.Promote(now)
 		return Step{Drop: true, Claim: true, Next: now}
-	case h.over:
+	case h.replaced:
 		return Step{Next: now.Add(rotunda.FrameDuration)}
 	case h.stalled(now): // also while suspended, so that repeated stalls lead to a handover
-		h.held, h.due = now.Add(heldMax), now
+		h.suspendedUntil, h.due = now.Add(suspendMax), now
 		return Step{Verify: true, HandOver: h.stalls.Stalled(now), Next: now}
-	case now.Before(h.held):
+	case now.Before(h.suspendedUntil):
 		h.due = now.Add(rotunda.FrameDuration)
 		return Step{Next: h.due}
-	case !h.held.IsZero():
-		h.held, h.due = time.Time{}, time.Time{}
+	case !h.suspendedUntil.IsZero():
+		h.suspendedUntil, h.due = time.Time{}, time.Time{}
 		return Step{Drop: true, Next: now}
 	}
 	return Step{Write: true}
 }
 
 // Late reports whether writing must wait for Step, because this process stalled and another node may be home.
-func (h *Home) Late(now time.Time) bool { return !h.held.IsZero() || h.stalled(now) }
+func (h *Home) Late(now time.Time) bool { return !h.suspendedUntil.IsZero() || h.stalled(now) }
 
 // stalled reports whether this process has stalled. If Step is late but frames are still written, the process is only
 // busy, and no standby has taken over.
 func (h *Home) stalled(now time.Time) bool {
-	return !h.alone && !h.due.IsZero() && now.Sub(h.due) > StallMax && now.Sub(h.wrote) > StallMax
+	return !h.alone && !h.due.IsZero() && now.Sub(h.due) > StallMax && now.Sub(h.lastWrite) > StallMax
 }
 
 // Due records when the next frame is due.
@@ -145,34 +146,34 @@ func (h *Home) Pause() { h.due = time.Time{} }
 
 // Trust records that the log still names this node as home.
 func (h *Home) Trust(now time.Time) {
-	if !h.held.IsZero() {
-		h.held = now
+	if !h.suspendedUntil.IsZero() {
+		h.suspendedUntil = now
 	}
 }
 
 // Yield records that another node is home.
-func (h *Home) Yield() { h.over = true }
+func (h *Home) Yield() { h.replaced = true }
 
 // Superseded records that a program of the given epoch has arrived, and reports whether this home stops because of it.
 func (h *Home) Superseded(epoch rotunda.Epoch) bool {
-	if !h.writes || h.over || epoch <= h.epoch {
+	if !h.writes || h.replaced || epoch <= h.epoch {
 		return false
 	}
-	h.over = true
+	h.replaced = true
 	return true
 }
 
-// ShouldWrite reports whether to write a frame that is due. silence is whether the frame names no source.
+// ShouldWrite reports whether to write a frame that is due. silence is whether the frame contains no speaker.
 func (h *Home) ShouldWrite(now time.Time, silence bool) bool {
-	if h.over || silence && now.Before(h.hushed) {
+	if h.replaced || silence && now.Before(h.suppressUntil) {
 		return false
 	}
-	h.hushed, h.wrote = time.Time{}, now
+	h.suppressUntil, h.lastWrite = time.Time{}, now
 	return true
 }
 
-// Lingers reports whether a home that the log has replaced with epoch next keeps writing until that program arrives, at
-// most for AfterMax.
+// Lingers reports whether this home should keep writing after the log has replaced it with a home of epoch next. If so,
+// it writes until the new program arrives, at most for AfterMax.
 func (h *Home) Lingers(next rotunda.Epoch) bool {
-	return next > h.epoch && h.writes && !h.over && h.held.IsZero()
+	return next > h.epoch && h.writes && !h.replaced && h.suspendedUntil.IsZero()
 }

@@ -7,13 +7,13 @@ import (
 	"rotunda"
 )
 
-// clock is a simulated clock. Steps run when Step asks for them, or later to simulate a stall.
+// clock drives a Home in simulated time. A test advances now directly to simulate a stall.
 type clock struct {
 	now  time.Time
 	home Home
 }
 
-// until runs the home until the given time, and passes each step to each.
+// until runs the home until the given time, and calls each with every step.
 func (c *clock) until(at time.Duration, watching bool, each func(Step)) {
 	for end := time.Unix(1e9, 0).Add(at); c.now.Before(end); {
 		s := c.home.Step(c.now, watching)
@@ -26,15 +26,15 @@ func (c *clock) until(at time.Duration, watching bool, each func(Step)) {
 	}
 }
 
-func begin(home bool) *clock {
+func newTestClock(home bool) *clock {
 	now := time.Unix(1e9, 0)
-	return &clock{now, New(now, 4, home, termMin)}
+	return &clock{now, New(now, 4, home, tenureMin)}
 }
 
 // A standby writes nothing while the home's frames arrive, and takes over when they stop. It suppresses silence at
 // first.
 func TestStandbyTakesOver(t *testing.T) {
-	c := begin(false)
+	c := newTestClock(false)
 	for at := time.Duration(0); at < time.Second; at += rotunda.FrameDuration {
 		c.home.Receive(c.now, 3, true)
 		c.until(at, true, func(s Step) {
@@ -58,7 +58,7 @@ func TestStandbyTakesOver(t *testing.T) {
 	if after := claimed.Sub(heard); after < 200*time.Millisecond || after > 300*time.Millisecond {
 		t.Errorf("taken over %v after the last frame", after)
 	}
-	if c.home.ShouldWrite(claimed.Add(hushMax-1), true) || !c.home.ShouldWrite(claimed.Add(hushMax), true) {
+	if c.home.ShouldWrite(claimed.Add(suppressSilenceMax-1), true) || !c.home.ShouldWrite(claimed.Add(suppressSilenceMax), true) {
 		t.Error("want silence suppressed for exactly hushMax")
 	}
 	c.home.Receive(c.now, 3, true) // a frame of the old home that was in flight
@@ -74,7 +74,7 @@ func TestStandbyTakesOver(t *testing.T) {
 // A stalled home writes nothing until the log confirms it or a timeout passes. After repeated stalls, even while it is
 // suspended, it hands the room over.
 func TestStalledHome(t *testing.T) {
-	c := begin(true)
+	c := newTestClock(true)
 	wrote := 0
 	c.until(6*time.Second, true, func(s Step) {
 		if wrote++; s.Verify || !s.Write {
@@ -92,8 +92,8 @@ func TestStalledHome(t *testing.T) {
 			again = c.now
 		}
 	})
-	if after := again.Sub(stood); after != heldMax {
-		t.Errorf("written again after %v, want %v", after, heldMax)
+	if after := again.Sub(stood); after != suspendMax {
+		t.Errorf("written again after %v, want %v", after, suspendMax)
 	}
 	c.now = c.now.Add(150 * time.Millisecond)
 	c.home.Step(c.now, true)
@@ -113,7 +113,7 @@ func TestStalledHome(t *testing.T) {
 	}
 }
 
-func TestWaits(t *testing.T) {
+func TestRetryDelays(t *testing.T) {
 	for n, want := range map[int]time.Duration{1: 100 * time.Millisecond, 2: 200 * time.Millisecond, 99: 2 * time.Second} {
 		if got := ClaimWait(n); got != want {
 			t.Errorf("claim %d after %v, want %v", n, got, want)
@@ -126,7 +126,7 @@ func TestWaits(t *testing.T) {
 
 // A stall stops a home only while a standby could have taken over.
 func TestAHomeWithoutStandbyWritesThroughStalls(t *testing.T) {
-	c := begin(true)
+	c := newTestClock(true)
 	c.until(time.Second, false, func(Step) {})
 	for _, alone := range []bool{true, true, false} {
 		c.home.Alone(alone)

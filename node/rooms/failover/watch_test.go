@@ -7,7 +7,7 @@ import (
 
 func TestWatch(t *testing.T) {
 	type step struct {
-		at time.Duration // "frame": speech; "still": silence; "broken", "works": the path; "": only check
+		at time.Duration // time of the step
 		do string
 	}
 	const ms = time.Millisecond
@@ -59,7 +59,7 @@ func TestWatch(t *testing.T) {
 func TestWatchOnOverloadedStandby(t *testing.T) {
 	const ms = time.Millisecond
 	for _, c := range []struct {
-		every, frames, want time.Duration // time between checks; time between bursts, 0: no frames; when it stops, 0: never
+		every, frames, want time.Duration // check interval; burst interval (0: no frames); time until Stopped (0: never)
 	}{
 		{25 * ms, 0, 250 * ms},
 		{50 * ms, 0, 250 * ms},
@@ -91,7 +91,7 @@ func TestWatchOnOverloadedStandby(t *testing.T) {
 func TestStallDetector(t *testing.T) {
 	const second = time.Second
 	for _, c := range []struct {
-		stood []time.Duration // since it became home
+		stood []time.Duration // times of the stalls, since the node became the home
 		want  bool            // result of the last stall
 	}{
 		{[]time.Duration{10 * second}, false},
@@ -103,9 +103,9 @@ func TestStallDetector(t *testing.T) {
 	} {
 		start := time.Unix(1e9, 0)
 		var s StallDetector
-		s.Begin(start.Add(-time.Hour), termMin)
+		s.Begin(start.Add(-time.Hour), tenureMin)
 		s.Stalled(start.Add(-time.Millisecond))
-		s.Begin(start, termMin) // forgets earlier stalls
+		s.Begin(start, tenureMin) // forgets earlier stalls
 		var got bool
 		for _, at := range c.stood {
 			got = s.Stalled(start.Add(at))
@@ -127,7 +127,7 @@ func TestHandoverBackoff(t *testing.T) {
 		terms.Record(now)
 		now = now.Add(time.Minute)
 	}
-	if got := terms.Least(now.Add(termMax)); got != termMin {
-		t.Errorf("after a calm period the minimum is %v, want %v", got, termMin)
+	if got := terms.Least(now.Add(tenureMax)); got != tenureMin {
+		t.Errorf("after a calm period the minimum is %v, want %v", got, tenureMin)
 	}
 }

@@ -17,12 +17,12 @@ import (
 //	rest    each room: id (text), listeners (varint), in the order of their ids
 type ListenerCounts map[rotunda.RoomID]int
 
-// turnoutFormat is the version of the wire format.
-const turnoutFormat = 1
+// listenerCountsFormat is the version of the wire format.
+const listenerCountsFormat = 1
 
-// Roughly rounds a listener count down to two significant digits, so that a large room does not need a new report
+// RoundCount rounds a listener count down to two significant digits, so that a large room does not need a new report
 // whenever a listener joins or leaves.
-func Roughly(n int) int {
+func RoundCount(n int) int {
 	unit := 1
 	for n/unit >= 100 {
 		unit *= 10
@@ -38,7 +38,7 @@ func (t ListenerCounts) Encode(toldMs int64, sizeMax int) [][]byte {
 		one := binary.AppendUvarint(appendText(nil, string(id)), uint64(add(t[id], 0)))
 		if b == nil || len(b)+len(one) > sizeMax {
 			all = append(all, b)
-			b = binary.AppendUvarint([]byte{turnoutFormat}, uint64(max(0, toldMs)))
+			b = binary.AppendUvarint([]byte{listenerCountsFormat}, uint64(max(0, toldMs)))
 		}
 		b = append(b, one...)
 		all[len(all)-1] = b
@@ -46,9 +46,9 @@ func (t ListenerCounts) Encode(toldMs int64, sizeMax int) [][]byte {
 	return all
 }
 
-// DecodeListenerCounts reads what Encode wrote.
+// DecodeListenerCounts decodes one message produced by Encode.
 func DecodeListenerCounts(b []byte) (ListenerCounts, error) {
-	if len(b) == 0 || b[0] != turnoutFormat {
+	if len(b) == 0 || b[0] != listenerCountsFormat {
 		return nil, fmt.Errorf("%w: format", ErrMalformed)
 	}
 	if _, n := binary.Uvarint(b[1:]); n <= 0 {

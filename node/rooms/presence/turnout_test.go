@@ -11,7 +11,7 @@ import (
 )
 
 // Changing these bytes changes the protocol.
-func TestTurnoutIsGolden(t *testing.T) {
+func TestListenerCountsGolden(t *testing.T) {
 	said := presence.ListenerCounts{"k3v9": 300, "abcd": 0}
 	const want = "01e807" + "0461626364" + "00" + "046b337639" + "ac02"
 	all := said.Encode(1000, 100)
@@ -23,7 +23,7 @@ func TestTurnoutIsGolden(t *testing.T) {
 	}
 }
 
-func TestTurnoutInManyMessages(t *testing.T) {
+func TestListenerCountsSplitIntoMessages(t *testing.T) {
 	said, heard := presence.ListenerCounts{}, presence.ListenerCounts{}
 	for i := range 5000 {
 		said[rotunda.RoomID(fmt.Sprintf("room%08d", i))] = i
@@ -41,15 +41,15 @@ func TestTurnoutInManyMessages(t *testing.T) {
 	}
 }
 
-func TestRoughly(t *testing.T) {
+func TestRoundCount(t *testing.T) {
 	for n, want := range map[int]int{0: 0, 7: 7, 99: 99, 100: 100, 109: 100, 123: 120, 9876: 9800, 1_234_567: 1_200_000} {
-		if got := presence.Roughly(n); got != want {
+		if got := presence.RoundCount(n); got != want {
 			t.Errorf("Roughly(%d) = %d, want %d", n, got, want)
 		}
 	}
 }
 
-func FuzzTurnout(f *testing.F) {
+func FuzzListenerCounts(f *testing.F) {
 	f.Add(presence.ListenerCounts{"k3v9": 300}.Encode(1000, 100)[0])
 	f.Fuzz(func(t *testing.T, b []byte) {
 		said, err := presence.DecodeListenerCounts(b)
