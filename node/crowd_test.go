@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/timing"
 	"rotunda/node/client/rtc"
 	"rotunda/node/rooms/presence"
 )
@@ -44,9 +45,24 @@ func testCrowd(t *testing.T, m *testMesh) {
 	for range 3 {
 		bob.do("POST", "/rooms/"+id+"/reactions", map[string]any{"emoji": "👏"}, nil, http.StatusAccepted)
 	}
-	until("three clap", func(s presence.Summary) bool { return s.Reactions["👏"] == 3 })
-	t.Logf("applause was everywhere after %v", time.Since(began))
-	until("and it fades", func(s presence.Summary) bool { return s.Reactions["👏"] == 0 })
+	peak := 0
+	until("the reactions arrive and then expire", func(s presence.Summary) bool {
+		n := s.Reactions["👏"]
+		if n == 3 && peak < 3 {
+			t.Logf("a feed showed all reactions after %v", time.Since(began))
+		}
+		if peak = max(peak, n); peak == 0 || n > 0 || s.Reactions == nil {
+			return false
+		}
+		if peak > 3 {
+			t.Errorf("got %d reactions at once, want 3", peak)
+		}
+		if peak < 3 { // on a slow machine, the first reaction can expire before the last is counted
+			timing.Errorf(t, "got at most %d reactions at once, want 3", peak)
+		}
+		peak = 0 // for the next feed
+		return true
+	})
 	ears[0].player.Close(t.Context())
 	until("one listens no more", func(s presence.Summary) bool { return s.Listeners == 2 })
 	var v struct{ Listeners int }
