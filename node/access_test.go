@@ -128,7 +128,7 @@ func (m *testMesh) accessRows(routes []string, visibility, phase string, r *acce
 				missing := *r
 				missing.id, missing.title = string(rotunda.PrivateID("000000000000")), "secret0000000000"
 				if other, otherBody := missing.call(m.t, route, caller); other != cell || requestID.ReplaceAllString(strings.ReplaceAll(otherBody, missing.id, r.id), "") != requestID.ReplaceAllString(body, "") {
-					m.t.Errorf("%s tells the caller %q that a private room exists: %s %.200s; for a missing room: %s %.200s", route, caller, cell, body, other, otherBody)
+					m.t.Errorf("%s reveals to caller %q that a private room exists: %s %.200s; for a missing room: %s %.200s", route, caller, cell, body, other, otherBody)
 				}
 			}
 			after, _ := m.nodes[0].control.Load().Room(rotunda.RoomID(r.id))

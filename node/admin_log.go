@@ -163,7 +163,7 @@ func verifyLog(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
 func (n *Node) mendLog(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
 	c := n.control.Load()
 	if c == nil {
-		fail(w, http.StatusServiceUnavailable, errors.New("this node does not follow any room yet"))
+		fail(w, http.StatusServiceUnavailable, errors.New("this node has not loaded its rooms yet"))
 		return nil
 	}
 	return verify(w, q, log, func(r eventlog.Report) Verdict {
@@ -178,7 +178,7 @@ func (n *Node) mendLog(w http.ResponseWriter, q *http.Request, log *etcd.Log) er
 		v := VerdictOf(again)
 		v.Mended = names
 		if err != nil && v.Error != "" {
-			v.Error += "; not mended: " + err.Error()
+			v.Error += "; repair failed: " + err.Error()
 		}
 		return v
 	})

@@ -88,8 +88,8 @@ func (p mediaAddresses) offered() []netip.AddrPort {
 	var list []netip.AddrPort
 	for _, ip := range all {
 		a := netip.AddrPortFrom(ip.Unmap(), p.bound.Port())
-		heard := a.Addr().Is4() == bound.Is4() || bound == netip.IPv6Unspecified()
-		if heard && !slices.Contains(list, a) && len(list) < offeredMax {
+		reachable := a.Addr().Is4() == bound.Is4() || bound == netip.IPv6Unspecified()
+		if reachable && !slices.Contains(list, a) && len(list) < offeredMax {
 			list = append(list, a)
 		}
 	}

@@ -24,16 +24,16 @@ func TestOfferedAddresses(t *testing.T) {
 	}
 	const any4, any6 = "0.0.0.0:8081", "[::]:8081"
 	for _, c := range []struct{ what, advertise, host, named, own, bound, want string }{
-		{"up on 127.0.0.1", "", "", "", "127.0.0.1 ::1 10.0.0.2 fd00::2", "127.0.0.1:8081", "127.0.0.1"},
-		{"the same with media everywhere, for Firefox", "", "127.0.0.1", "", "127.0.0.1 ::1 10.0.0.2 fd00::2", any6, "127.0.0.1 10.0.0.2"},
-		{"a machine at home", "", "", "", "127.0.0.1 ::1 10.0.0.2 fd00::2", any6, "10.0.0.2 fd00::2"},
-		{"the same by IPv4 alone", "", "", "", "127.0.0.1 ::1 10.0.0.2 fd00::2", any4, "10.0.0.2"},
+		{"bound to loopback", "", "", "", "127.0.0.1 ::1 10.0.0.2 fd00::2", "127.0.0.1:8081", "127.0.0.1"},
+		{"loopback host with a wildcard bind, for Firefox", "", "127.0.0.1", "", "127.0.0.1 ::1 10.0.0.2 fd00::2", any6, "127.0.0.1 10.0.0.2"},
+		{"private addresses", "", "", "", "127.0.0.1 ::1 10.0.0.2 fd00::2", any6, "10.0.0.2 fd00::2"},
+		{"private addresses, IPv4 only", "", "", "", "127.0.0.1 ::1 10.0.0.2 fd00::2", any4, "10.0.0.2"},
 		{"no network", "", "", "", "127.0.0.1 ::1", any4, "127.0.0.1"},
 		{"a public address before a private one", "", "", "", "10.0.0.2 192.0.2.2", any4, "192.0.2.2 10.0.0.2"},
 		{"a name, behind 1:1 NAT", "", "fra1.example.org", "192.0.2.7", "127.0.0.1 10.0.0.2", any6, "192.0.2.7 10.0.0.2"},
 		{"a name that resolves to the machine", "", "fra1.example.org", "192.0.2.7", "192.0.2.7", any6, "192.0.2.7"},
-		{"a name that /etc/hosts has", "", "fra1.example.org", "127.0.1.1", "10.0.0.2", any6, "10.0.0.2"},
-		{"a name without an answer", "", "fra1.example.org", "", "10.0.0.2", any6, "10.0.0.2"},
+		{"a name that resolves to loopback", "", "fra1.example.org", "127.0.1.1", "10.0.0.2", any6, "10.0.0.2"},
+		{"a name that does not resolve", "", "fra1.example.org", "", "10.0.0.2", any6, "10.0.0.2"},
 		{"an address as host", "", "192.0.2.7", "", "10.0.0.2", any6, "192.0.2.7"},
 		{"as configured", "192.0.2.9", "192.0.2.7", "", "10.0.0.2", any6, "192.0.2.9"},
 		{"seventeen addresses", "", "", "", many, any4, strings.Join(strings.Fields(many)[:16], " ")},
@@ -48,11 +48,11 @@ func TestOfferedAddresses(t *testing.T) {
 			want = append(want, netip.AddrPortFrom(a, 8081))
 		}
 		if got := p.offered(); !slices.Equal(got, want) {
-			t.Errorf("%s: %v, want %v", c.what, got, want)
+			t.Errorf("%s: got %v, want %v", c.what, got, want)
 		}
 	}
 	if got, err := advertised([]string{"192.0.2.9:5000", "2001:db8::1"}, 8081); err != nil || fmt.Sprint(got) != "[192.0.2.9:5000 [2001:db8::1]:8081]" {
-		t.Errorf("with a port: %v, %v", got, err)
+		t.Errorf("got %v, %v; want the explicit port kept and the default added", got, err)
 	}
 }
 
@@ -61,11 +61,11 @@ func TestCheckMedia(t *testing.T) {
 	for _, c := range []struct {
 		host      string
 		advertise []string
-		asks      bool
+		wantErr   bool
 	}{{"localhost", nil, true}, {"localhost", []string{"192.0.2.9"}, false}, {"192.0.2.9", nil, false}, {"", nil, false}} {
 		err := CheckMedia(t.Context(), config.Config{Host: c.host, Media: config.Media{Advertise: c.advertise}})
-		if (err != nil) != c.asks || c.asks && !strings.Contains(err.Error(), "media.advertise: needed") {
-			t.Errorf("host %q, media.advertise %v: %v", c.host, c.advertise, err)
+		if (err != nil) != c.wantErr || c.wantErr && !strings.Contains(err.Error(), "media.advertise: needed") {
+			t.Errorf("host %q, media.advertise %v: got %v, want error = %t", c.host, c.advertise, err, c.wantErr)
 		}
 	}
 }
@@ -87,7 +87,7 @@ func TestOfferedTCP(t *testing.T) {
 	} {
 		p := mediaAddresses{advertise: media, web: netip.MustParseAddr(c.web), shared: c.shared, tlsPort: c.tlsPort}
 		if got := fmt.Sprint(p.offeredTCP()); got != c.want {
-			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
 		}
 	}
 }

@@ -26,11 +26,11 @@ func TestExpiredCertificates(t *testing.T) {
 	n.identity.Store(id)
 	n.webCertificate.Store(&id.Certificate)
 	if faults := n.uncertified(now); len(faults) > 0 {
-		t.Errorf("valid certificates: %v", faults)
+		t.Errorf("valid certificates: got %v, want no problems", faults)
 	}
 	faults := strings.Join(n.uncertified(now.Add(2*time.Hour)), "; ")
 	if !strings.Contains(faults, "http.cert") || !strings.Contains(faults, "tls.cert") {
-		t.Errorf("want both reported as expired: %q", faults)
+		t.Errorf("got %q, want both certificates reported as expired", faults)
 	}
 }
 
@@ -50,13 +50,13 @@ func TestCheckFiles(t *testing.T) {
 		HTTP: config.HTTP{Cert: in("a.crt"), Key: in("a.key")}, ACME: config.ACME{Roots: in("ca.crt")},
 	}
 	if problems := CheckFiles(good); len(problems) > 0 {
-		t.Errorf("good files: %v", problems)
+		t.Errorf("valid files: got %v, want no problems", problems)
 	}
 	good.HTTP.URL = "https://live.example.org"
 	if err := CheckPage(good); err == nil || !strings.Contains(err.Error(), "browsers refuse it") {
-		t.Errorf("a certificate of another name: %v", err)
+		t.Errorf("certificate for another host: got %v, want a mismatch error", err)
 	}
-	for key, spoil := range map[string]func(*config.Config){
+	for key, corrupt := range map[string]func(*config.Config){
 		"http.cert":          func(c *config.Config) { c.HTTP.Key = in("b.key") },
 		"acme.roots":         func(c *config.Config) { c.ACME.Roots = in("empty") },
 		"turn.secret_file":   func(c *config.Config) { c.TURN.SecretFile = in("empty") },
@@ -64,9 +64,9 @@ func TestCheckFiles(t *testing.T) {
 		"tls.region":         func(c *config.Config) { c.TLS.Region = in("b.region") },
 	} {
 		bad := good
-		spoil(&bad)
+		corrupt(&bad)
 		if problems := CheckFiles(bad); len(problems) != 1 || problems[0].Key != key {
-			t.Errorf("%s: %v", key, problems)
+			t.Errorf("invalid %s: got %v, want one problem for that key", key, problems)
 		}
 	}
 }

@@ -28,8 +28,8 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 	fail("geoip.file", err)
 	_, err = openBucket(cfg.Recording)
 	fail("recording.store_secret_file", err)
-	_, unfit := openTargets(cfg.Webhooks)
-	problems = append(problems, unfit...)
+	_, targetProblems := openTargets(cfg.Webhooks)
+	problems = append(problems, targetProblems...)
 	if cfg.ACME.Roots != "" {
 		_, err := acme.Roots(cfg.ACME.Roots)
 		fail("acme.roots", err)

@@ -48,7 +48,7 @@ func CheckDescriptors(cfg config.Config) error { return checkDescriptors(cfg, fd
 func checkDescriptors(cfg config.Config, limit int) error {
 	wanted := cfg.Limits.Streams + cfg.Limits.Players
 	if admitted := fdlimit.Admitted(limit); limit > 0 && limit < sufficientFileLimit && admitted < wanted {
-		return fmt.Errorf("the limit of %d open files admits fewer than %d connections, and limits.streams and limits.players allow %d: %s", limit, admitted, wanted, raiseLimitHint)
+		return fmt.Errorf("the limit of %d open files allows fewer than %d connections, but limits.streams and limits.players allow %d: %s", limit, admitted, wanted, raiseLimitHint)
 	}
 	return nil
 }

@@ -250,7 +250,7 @@ func (n *Node) hearOrders() {
 		case o.Node != n.cfg.ID: // for another node
 		case o.Given.Before(n.began): // to the process before this one, which has obeyed: the mesh repeats itself to newcomers
 		case age > orderLife || age < -orderLife:
-			n.logger.Warn("drain order is too old, or the clocks differ", "by", by, "age", age)
+			n.logger.Warn("ignoring a drain order: it is too old, or the nodes' clocks differ", "by", by, "age", age)
 		default:
 			n.logger.Info("drain order received", "by", by, "until", o.Until)
 			n.drain.take(o)

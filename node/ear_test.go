@@ -19,7 +19,7 @@ type testListener struct {
 	player *rtc.Player
 
 	mu      sync.Mutex // guards what follows
-	samples []float32  // the last second, decoded, of track 0
+	samples []float32  // the last second of track 0, decoded
 	packets int
 	sources rotunda.Sources
 	seqs    []uint16
@@ -58,7 +58,7 @@ func (p *person) dialListener(room string, tracks int, client *http.Client) *tes
 	must(p.m.t, err)
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	take := func(r rtc.Received) {
+	onPacket := func(r rtc.Received) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		out := make([]float32, 5760)
@@ -74,7 +74,7 @@ func (p *person) dialListener(room string, tracks int, client *http.Client) *tes
 	}
 	p.m.eventually("a node has capacity for another listener", func() bool {
 		var busy *rtc.HTTPError
-		e.player, err = rtc.DialPlayer(ctx, rtc.ClientConfig{URL: p.whepURL(room), Token: p.Token, Tracks: tracks, HTTP: client}, take)
+		e.player, err = rtc.DialPlayer(ctx, rtc.ClientConfig{URL: p.whepURL(room), Token: p.Token, Tracks: tracks, HTTP: client}, onPacket)
 		return !errors.As(err, &busy) || busy.Status != http.StatusServiceUnavailable
 	})
 	must(p.m.t, err)
@@ -86,7 +86,7 @@ func (p *person) dialListener(room string, tracks int, client *http.Client) *tes
 	return e
 }
 
-// hasTone reports whether the last half second holds the tone, and none of the others.
+// hasTone reports whether the last half second contains the tone at hertz and none of the other tones.
 func (e *testListener) hasTone(hertz float64, others ...float64) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -121,17 +121,17 @@ func (e *testListener) level() uint8 {
 func (e *testListener) gaps() int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	came := map[int]bool{}
+	received := map[int]bool{}
 	first, at, last := 0, 0, 0
 	for i, s := range e.seqs {
 		if i == 0 {
 			first, at, last = int(s), int(s), int(s)
 		}
 		at += int(int16(s - uint16(at)))
-		came[at] = true
+		received[at] = true
 		first, last = min(first, at), max(last, at)
 	}
-	return last - first + 1 - len(came)
+	return last - first + 1 - len(received)
 }
 
 // checkNoLoss checks that the listener received packets and that none were lost. A stalled machine loses packets, so

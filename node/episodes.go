@@ -37,7 +37,8 @@ func (r recordingService) Export(ctx context.Context, s *room.State, format api.
 	return f, tags.FileName(s.ID) + string(format), err
 }
 
-// tags returns the metadata of a room's recording. It depends only on the log and the audio, so it is the same on every node.
+// tags returns the metadata of a room's recording. It depends only on the log and the audio, so it is the same on every
+// node.
 func (r recordingService) tags(ctx context.Context, s *room.State) (podcast.Tags, error) {
 	index, err := r.Index(ctx, s.ID)
 	if err != nil {

@@ -64,7 +64,7 @@ func (f *feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "The recordings are not available yet.", http.StatusServiceUnavailable)
 		return
 	case err != nil:
-		f.node.logger.Error("cannot write a feed", "user", name, "error", err)
+		f.node.logger.Error("cannot build a podcast feed", "user", name, "error", err)
 		http.Error(w, "", http.StatusInternalServerError)
 		return
 	}
@@ -131,7 +131,7 @@ func (f *feeds) buildShow(ctx context.Context, user rotunda.UserID, rooms []*lob
 		if err != nil {
 			gone := errors.Is(err, fs.ErrNotExist)
 			if !gone && ctx.Err() == nil {
-				f.node.logger.Warn("episode is left out of a feed", "room", e.ID, "error", err)
+				f.node.logger.Warn("episode omitted from a podcast feed", "room", e.ID, "error", err)
 			}
 			complete = complete && gone
 			continue

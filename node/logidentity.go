@@ -78,7 +78,7 @@ func (l *logAnnouncements) allAnnounced(members []rotunda.Member) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, m := range members {
-		if _, said := l.latest[m.ID]; m.State.Up() && !said {
+		if _, announced := l.latest[m.ID]; m.State.Up() && !announced {
 			return false
 		}
 	}
@@ -113,7 +113,7 @@ func (l *logAnnouncements) split(self rotunda.NodeID, members []rotunda.Member) 
 func (l *logAnnouncements) updateMembers(members []rotunda.Member, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	met := map[rotunda.NodeID]time.Time{}
+	seen := map[rotunda.NodeID]time.Time{}
 	for _, m := range members {
 		if !m.State.Up() {
 			continue
@@ -122,23 +122,23 @@ func (l *logAnnouncements) updateMembers(members []rotunda.Member, now time.Time
 		if !known {
 			since, l.newcomer = now, true
 		}
-		met[m.ID] = since
+		seen[m.ID] = since
 	}
 	for id := range l.firstSeen { // not l.latest: an announcement may arrive before gossip knows its node
-		if _, there := met[id]; !there {
+		if _, present := seen[id]; !present {
 			delete(l.latest, id)
 		}
 	}
-	l.firstSeen = met
+	l.firstSeen = seen
 }
 
 // newcomers reports whether a node has joined or restarted since the last call.
 func (l *logAnnouncements) newcomers() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	came := l.newcomer
+	joined := l.newcomer
 	l.newcomer = false
-	return came
+	return joined
 }
 
 // bootstrapBlocker returns why a control node with an empty log may not bootstrap a new log yet, or "" if it may.
@@ -151,9 +151,9 @@ func (l *logAnnouncements) bootstrapBlocker(self rotunda.NodeID, control []confi
 		}
 	}
 	for _, c := range control {
-		_, said := l.latest[c.ID]
-		since, there := l.firstSeen[c.ID]
-		if c.ID != self && !said && (!there || now.Sub(since) < silenceTimeout) {
+		_, announced := l.latest[c.ID]
+		since, present := l.firstSeen[c.ID]
+		if c.ID != self && !announced && (!present || now.Sub(since) < silenceTimeout) {
 			return fmt.Sprintf("%s has not reported whether it has a control log: start it, or remove it from log.control", c.ID)
 		}
 	}
@@ -170,16 +170,16 @@ type logSplit struct {
 // compareLogs compares the nodes' announcements. Nodes of the first release send none, and count as having the same
 // log. A log with rooms is preferred, and then the log that most nodes use. In an even split, Abandon is set on both
 // sides.
-func compareLogs(self rotunda.NodeID, nodes int, said map[rotunda.NodeID]logAnnouncement) (s logSplit) {
-	own := said[self]
+func compareLogs(self rotunda.NodeID, nodes int, announced map[rotunda.NodeID]logAnnouncement) (s logSplit) {
+	own := announced[self]
 	if own.Log == "" {
 		return s
 	}
-	having, rooms := map[string]int{}, map[string]int{}
-	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(said)), func(id rotunda.NodeID) bool { return said[id].Log == "" })
+	nodesByLog, rooms := map[string]int{}, map[string]int{}
+	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(announced)), func(id rotunda.NodeID) bool { return announced[id].Log == "" })
 	for _, id := range ids {
-		w := said[id]
-		having[w.Log]++
+		w := announced[id]
+		nodesByLog[w.Log]++
 		rooms[w.Log] = max(rooms[w.Log], w.Rooms)
 		if w.Log != own.Log {
 			s.Others = append(s.Others, id)
@@ -188,12 +188,12 @@ func compareLogs(self rotunda.NodeID, nodes int, said map[rotunda.NodeID]logAnno
 	if len(s.Others) == 0 {
 		return s
 	}
-	best := slices.MaxFunc(slices.Sorted(maps.Keys(having)), func(a, b string) int {
-		return cmp.Or(cmp.Compare(min(rooms[a], 1), min(rooms[b], 1)), cmp.Compare(having[a], having[b]), cmp.Compare(rooms[a], rooms[b]))
+	best := slices.MaxFunc(slices.Sorted(maps.Keys(nodesByLog)), func(a, b string) int {
+		return cmp.Or(cmp.Compare(min(rooms[a], 1), min(rooms[b], 1)), cmp.Compare(nodesByLog[a], nodesByLog[b]), cmp.Compare(rooms[a], rooms[b]))
 	})
 	s.Abandon = own.Log != best || 2*len(s.Others) == nodes
 	for _, id := range ids {
-		if w := said[id]; w.Log == best && w.Section != "" {
+		if w := announced[id]; w.Log == best && w.Section != "" {
 			s.Section = w.Section
 			break
 		}
@@ -223,21 +223,21 @@ func (n *Node) watchLogIdentity(ctx context.Context) error {
 		}
 		return err
 	})
-	told, due := logAnnouncement{Started: time.Now().UnixMilli()}, time.Time{}
+	previous, due := logAnnouncement{Started: time.Now().UnixMilli()}, time.Time{}
 	splits := 0 // consecutive checks that found another log
 	for {
-		members, now, again := n.mesh.Members(), time.Now(), logCheckEvery
+		members, now, interval := n.mesh.Members(), time.Now(), logCheckEvery
 		n.logs.updateMembers(members, now)
 		log := n.log.Load()
 		if log == nil || log.ID() == "" {
-			again = logCheckStarting
+			interval = logCheckStarting
 		}
 		if soon := now.Add(rand.N(time.Duration(len(members)+1) * announcePerNode)); n.logs.newcomers() && soon.Before(due) {
 			due = soon
 		}
-		if w := n.ownLog(told, !now.Before(due), now); w != told {
+		if w := n.ownLog(previous, !now.Before(due), now); w != previous {
 			n.announceLog(w)
-			told, due = w, now.Add(announceEvery)
+			previous, due = w, now.Add(announceEvery)
 			if w.Log == "" {
 				due = now.Add(announceStarting)
 			}
@@ -272,30 +272,30 @@ func (n *Node) watchLogIdentity(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(again):
+		case <-time.After(interval):
 		}
 	}
 }
 
 // ownLog returns the announcement of this node's log. It returns previous if nothing has changed and no repeat is due.
-func (n *Node) ownLog(told logAnnouncement, due bool, now time.Time) logAnnouncement {
+func (n *Node) ownLog(previous logAnnouncement, due bool, now time.Time) logAnnouncement {
 	log, control, begins := n.log.Load(), n.control.Load(), n.begins.Load()
-	w := logAnnouncement{Private: true, IsControl: begins != nil, At: now.UnixMilli(), Started: told.Started}
+	w := logAnnouncement{Private: true, IsControl: begins != nil, At: now.UnixMilli(), Started: previous.Started}
 	if log != nil && control != nil && log.ID() != "" {
 		w.Log, w.Section = log.ID(), n.cfg.LogSection()
 	} else if w.IsControl {
 		w.Empty = *begins
 	} else {
-		return told
+		return previous
 	}
-	if w.Log != "" && (due || told.Rooms == 0) { // otherwise the count is not needed
+	if w.Log != "" && (due || previous.Rooms == 0) { // otherwise the count is not needed
 		rooms := control.List("")
 		w.Rooms = len(rooms.Entries())
 	}
-	if due || w.Log != told.Log || w.Empty != told.Empty || w.Rooms > 0 && told.Rooms == 0 {
+	if due || w.Log != previous.Log || w.Empty != previous.Empty || w.Rooms > 0 && previous.Rooms == 0 {
 		return w
 	}
-	return told
+	return previous
 }
 
 // bootstrapBlocker returns why this node may not bootstrap a control log yet, or "" if it may.

@@ -15,30 +15,30 @@ func TestCompareLogs(t *testing.T) {
 	one, two := logAnnouncement{Log: "1", Section: "{control: [one]}", Rooms: 3}, logAnnouncement{Log: "2", Section: "{control: [two]}", Rooms: 1}
 	none := logAnnouncement{Log: "3", Section: "{control: [none]}"}
 	for name, tc := range map[string]struct {
-		said   map[rotunda.NodeID]logAnnouncement
-		nodes  int
-		others []rotunda.NodeID // of a
-		behind bool
-		write  string
+		announced map[rotunda.NodeID]logAnnouncement
+		nodes     int
+		others    []rotunda.NodeID // as seen by node a
+		abandon   bool
+		section   string
 	}{
-		"alone":                       {map[rotunda.NodeID]logAnnouncement{"a": one}, 1, nil, false, ""},
-		"not known yet":               {map[rotunda.NodeID]logAnnouncement{"b": two}, 2, nil, false, ""},
-		"one log":                     {map[rotunda.NodeID]logAnnouncement{"a": one, "b": one}, 2, nil, false, ""},
-		"one says nothing":            {map[rotunda.NodeID]logAnnouncement{"a": one}, 2, nil, false, ""},
-		"two logs":                    {map[rotunda.NodeID]logAnnouncement{"a": one, "b": two}, 2, []rotunda.NodeID{"b"}, true, "{control: [one]}"},
-		"two logs, the other has it":  {map[rotunda.NodeID]logAnnouncement{"a": two, "b": one}, 2, []rotunda.NodeID{"b"}, true, "{control: [one]}"},
-		"a stranger among three":      {map[rotunda.NodeID]logAnnouncement{"a": one, "b": one, "c": two}, 3, []rotunda.NodeID{"c"}, false, "{control: [one]}"},
-		"a is the stranger":           {map[rotunda.NodeID]logAnnouncement{"a": one, "b": two, "c": two}, 3, []rotunda.NodeID{"b", "c"}, true, "{control: [two]}"},
-		"two begin without a's rooms": {map[rotunda.NodeID]logAnnouncement{"a": one, "b": none, "c": none}, 3, []rotunda.NodeID{"b", "c"}, false, "{control: [one]}"},
-		"a has begun without rooms":   {map[rotunda.NodeID]logAnnouncement{"a": none, "b": none, "c": one}, 3, []rotunda.NodeID{"c"}, true, "{control: [one]}"},
-		"a stranger beside old nodes": {map[rotunda.NodeID]logAnnouncement{"a": one, "c": two}, 3, []rotunda.NodeID{"c"}, false, "{control: [one]}"},
+		"alone":                          {map[rotunda.NodeID]logAnnouncement{"a": one}, 1, nil, false, ""},
+		"not known yet":                  {map[rotunda.NodeID]logAnnouncement{"b": two}, 2, nil, false, ""},
+		"one log":                        {map[rotunda.NodeID]logAnnouncement{"a": one, "b": one}, 2, nil, false, ""},
+		"one node does not announce":     {map[rotunda.NodeID]logAnnouncement{"a": one}, 2, nil, false, ""},
+		"two logs":                       {map[rotunda.NodeID]logAnnouncement{"a": one, "b": two}, 2, []rotunda.NodeID{"b"}, true, "{control: [one]}"},
+		"two logs, the peer's is better": {map[rotunda.NodeID]logAnnouncement{"a": two, "b": one}, 2, []rotunda.NodeID{"b"}, true, "{control: [one]}"},
+		"one of three differs":           {map[rotunda.NodeID]logAnnouncement{"a": one, "b": one, "c": two}, 3, []rotunda.NodeID{"c"}, false, "{control: [one]}"},
+		"only a differs":                 {map[rotunda.NodeID]logAnnouncement{"a": one, "b": two, "c": two}, 3, []rotunda.NodeID{"b", "c"}, true, "{control: [two]}"},
+		"only a has rooms":               {map[rotunda.NodeID]logAnnouncement{"a": one, "b": none, "c": none}, 3, []rotunda.NodeID{"b", "c"}, false, "{control: [one]}"},
+		"a has no rooms":                 {map[rotunda.NodeID]logAnnouncement{"a": none, "b": none, "c": one}, 3, []rotunda.NodeID{"c"}, true, "{control: [one]}"},
+		"one differs, one is old":        {map[rotunda.NodeID]logAnnouncement{"a": one, "c": two}, 3, []rotunda.NodeID{"c"}, false, "{control: [one]}"},
 	} {
-		s := compareLogs("a", tc.nodes, tc.said)
-		if !slices.Equal(s.Others, tc.others) || s.Abandon != tc.behind || s.Section != tc.write {
-			t.Errorf("%s: %+v", name, s)
+		s := compareLogs("a", tc.nodes, tc.announced)
+		if !slices.Equal(s.Others, tc.others) || s.Abandon != tc.abandon || s.Section != tc.section {
+			t.Errorf("%s: got %+v, want Others %v, Abandon %t, Section %q", name, s, tc.others, tc.abandon, tc.section)
 		}
-		if len(s.Others) > 0 && !strings.Contains(s.String(), "set `log: "+tc.write+"`") {
-			t.Errorf("%s: it says %s", name, s)
+		if len(s.Others) > 0 && !strings.Contains(s.String(), "set `log: "+tc.section+"`") {
+			t.Errorf("%s: got message %q, want it to recommend %s", name, s, tc.section)
 		}
 	}
 }
@@ -70,29 +70,29 @@ func TestLogBootstrapConditions(t *testing.T) {
 	start := time.Unix(1e9, 0)
 	empty := logAnnouncement{IsControl: true, Empty: true, At: 1}
 	var l logAnnouncements
-	wants := func(step string, now time.Time, want string) {
+	check := func(step string, now time.Time, want string) {
 		t.Helper()
 		if got := l.bootstrapBlocker("a", control, now); !strings.HasPrefix(got, want) || want == "" && got != "" {
-			t.Errorf("%s: %q, want %q", step, got, want)
+			t.Errorf("%s: got %q, want %q", step, got, want)
 		}
 	}
 	l.updateMembers(members, start)
-	wants("no announcements", start, "b has not reported")
+	check("no announcements", start, "b has not reported")
 	l.record("b", empty)
 	l.record("d", logAnnouncement{Log: "1", At: 1}) // not a control node; it remembers a log that is lost
-	wants("one announcement", start, "c has not reported")
-	wants("one is not there", start.Add(time.Hour), "c has not reported")
+	check("one announcement", start, "c has not reported")
+	check("c is not a member", start.Add(time.Hour), "c has not reported")
 	members = append(members, rotunda.Member{ID: "c", State: rotunda.Alive})
 	l.updateMembers(members, start)
-	wants("it has just come", start.Add(silenceTimeout-1), "c has not reported")
-	wants("it is of the first release", start.Add(silenceTimeout), "")
+	check("c has just joined", start.Add(silenceTimeout-1), "c has not reported")
+	check("c runs the first release", start.Add(silenceTimeout), "")
 	l.record("c", logAnnouncement{IsControl: true, At: 1})
-	wants("it has a log that is not open yet", start, "c has a control log")
+	check("c has a log that is not open yet", start, "c has a control log")
 	l.record("c", logAnnouncement{IsControl: true, Empty: true, At: 2})
-	wants("all are empty", start, "")
+	check("all are empty", start, "")
 	members[3].State = rotunda.Left
 	l.updateMembers(members, start)
-	wants("one has left again", start, "c has not reported")
+	check("c has left again", start, "c has not reported")
 }
 
 // A node announces again soon after a member joins or restarts, even if gossip missed the restart.
@@ -110,7 +110,7 @@ func TestNewcomersTriggerAnnouncement(t *testing.T) {
 		{func() { l.record("b", logAnnouncement{Log: "1", At: 5, Started: 5}) }, true},
 	} {
 		if tc.do(); l.newcomers() != tc.want || l.newcomers() {
-			t.Errorf("step %d: want %v, once", step, tc.want)
+			t.Errorf("step %d: want newcomers to return %v and then false", step, tc.want)
 		}
 	}
 }

@@ -47,13 +47,13 @@ func (n *Node) logAvailable() bool {
 }
 
 // evacuate sends clients to the other side of a partition, until ctx ends.
-func (n *Node) evacuate(ctx context.Context, door *api.API, here *rooms.Rooms) error {
+func (n *Node) evacuate(ctx context.Context, apiServer *api.API, localRooms *rooms.Rooms) error {
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	tick := time.NewTicker(evacuateEvery)
 	defer tick.Stop()
 	var was plan.Partition
-	evacuator := door.NewEvacuator()
+	evacuator := apiServer.NewEvacuator()
 	for {
 		select {
 		case <-ctx.Done():
@@ -69,7 +69,7 @@ func (n *Node) evacuate(ctx context.Context, door *api.API, here *rooms.Rooms) e
 		}
 		var e rooms.Evacuation
 		if len(p.Unreachable)+len(was.Unreachable) > 0 {
-			e = here.Evacuate()
+			e = localRooms.Evacuate()
 		}
 		n.audible.Store(e.Audible)
 		if moves := evacuator.Due(time.Now(), e.Rooms); len(moves) > 0 {
@@ -86,9 +86,9 @@ func describeIsolation(p plan.Partition) string {
 	for _, m := range p.Lost[:min(len(p.Lost), listed)] {
 		ids = append(ids, m.ID)
 	}
-	cause := "they are down, or the network is cut"
+	cause := "they are down, or the network is partitioned"
 	if p.Confirmed {
-		cause = "TCP passes, so check the firewall for UDP"
+		cause = "TCP works, so check the firewall for UDP"
 	}
 	return fmt.Sprintf("isolated: %d nodes do not answer on the cascade port, among them %v (%s)", len(p.Lost), ids, cause)
 }

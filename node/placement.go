@@ -44,7 +44,7 @@ func (n *Node) applyGeoIP(l *geo.Locator) {
 
 // redirectToNearer wraps the WHIP, WHEP and listen.opus endpoints. It redirects a new session if the client's IP
 // address suggests that another node is much nearer.
-func (n *Node) redirectToNearer(door *api.API, next http.Handler) http.Handler {
+func (n *Node) redirectToNearer(apiServer *api.API, next http.Handler) http.Handler {
 	var unlocated sync.Map // regions for which a warning has been logged
 	address := api.Behind(n.cfg.HTTP.Proxies())
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -53,7 +53,7 @@ func (n *Node) redirectToNearer(door *api.API, next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		self, nodes := door.RegionEdges(rotunda.RoomID(r.PathValue("room")))
+		self, nodes := apiServer.RegionEdges(rotunda.RoomID(r.PathValue("room")))
 		for _, m := range nodes {
 			if _, ok := l.Locate(m); !ok {
 				if _, warned := unlocated.LoadOrStore(m.Region, true); !warned {

@@ -24,7 +24,7 @@ func TestGeoIPRedirect(t *testing.T) {
 	var fenced struct{ ID string }
 	ada.do("POST", "/rooms", map[string]any{"title": "Only here", "regions": testRegions[:1]}, &fenced, http.StatusCreated)
 	far, near := m.nodes[0].cfg.HTTP.URL+"/v1/rooms/", m.nodes[1].cfg.HTTP.URL+"/v1/rooms/"
-	ask := func(client *http.Client, method, path, from, origin string) *http.Response {
+	send := func(client *http.Client, method, path, from, origin string) *http.Response {
 		req, err := http.NewRequestWithContext(t.Context(), method, far+path, strings.NewReader(""))
 		must(t, err)
 		req.Header.Set("X-Forwarded-For", from)
@@ -36,7 +36,7 @@ func TestGeoIPRedirect(t *testing.T) {
 		must(t, res.Body.Close())
 		return res
 	}
-	stays := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	noRedirect := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	for _, c := range []struct{ method, path, from, origin, want string }{
 		{"GET", room + "/listen.opus", melbourne, "", near + room + "/listen.opus?moved=geoip"},
 		{"POST", room + "/whep?pass=p", melbourne, "", near + room + "/whep?moved=geoip&pass=p"},
@@ -47,11 +47,11 @@ func TestGeoIPRedirect(t *testing.T) {
 		{"POST", room + "/whep", melbourne, "https://app.example", ""},
 		{"POST", fenced.ID + "/whep", melbourne, "", ""},
 	} {
-		if got := ask(stays, c.method, c.path, c.from, c.origin).Header.Get("Location"); got != c.want {
+		if got := send(noRedirect, c.method, c.path, c.from, c.origin).Header.Get("Location"); got != c.want {
 			t.Errorf("%s %s from %s redirects to %q, want %q", c.method, c.path, c.from, got, c.want)
 		}
 	}
-	res := ask(http.DefaultClient, "GET", room+"/listen.opus", melbourne, "")
+	res := send(http.DefaultClient, "GET", room+"/listen.opus", melbourne, "")
 	if res.StatusCode != http.StatusOK || !strings.HasPrefix(res.Request.URL.String(), near) {
 		t.Errorf("a player that follows the redirect gets %s from %s", res.Status, res.Request.URL)
 	}

@@ -51,7 +51,7 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 		degraded = append(degraded, "no new decisions, because the control log is not available"+n.logUnavailableCause())
 	}
 	if log := n.log.Load(); log != nil && log.Trouble() != "" && n.control.Load().Available() {
-		degraded = append(degraded, log.Trouble()+": the other control nodes keep the log without it")
+		degraded = append(degraded, log.Trouble()+": the log continues on the other control nodes")
 	}
 	if peers := n.mesh.Unheard(); len(peers) > 0 {
 		degraded = append(degraded, fmt.Sprintf("no link to %v: is the cascade port open to UDP?", peers))

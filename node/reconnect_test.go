@@ -32,7 +32,7 @@ func TestASpeakerReconnectsWithoutTheLog(t *testing.T) {
 	state, err := m.nodes[2].control.Load().Newest(t.Context(), rotunda.RoomID(room))
 	must(t, err)
 	if p, _ := state.Participant(rotunda.UserID(ada.User)); !p.Live || p.Node != m.nodes[2].cfg.ID || p.Epoch != 2 {
-		t.Errorf("after the log has returned: %+v, want the second session", p)
+		t.Errorf("after the log has returned: got %+v, want the second session", p)
 	}
 	m.eventually("Dan still hears Ada", func() bool { return ear.hasTone(after, before) })
 }

@@ -47,12 +47,13 @@ func openBucket(cfg config.Recording) (*bucket.Bucket, error) {
 	}
 	secret := strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff"))
 	if secret == "" || strings.ContainsAny(secret, "\r\n") {
-		return nil, fmt.Errorf("recording.store_secret_file: %s must have one line, the secret access key", cfg.StoreSecretFile)
+		return nil, fmt.Errorf("recording.store_secret_file: %s must contain only the secret access key, on one line", cfg.StoreSecretFile)
 	}
 	return bucket.New(bucket.Config{URL: cfg.Store, Region: cfg.StoreRegion, AccessKey: strings.TrimSpace(cfg.StoreKeyID), SecretKey: secret})
 }
 
-// openRecordings opens the node's recordings. If recording is no longer allowed, existing recordings stay until they expire.
+// openRecordings opens the node's recordings. If recording is no longer allowed, existing recordings stay until they
+// expire.
 func (n *Node) openRecordings(decisions *control.Control, persons *people.Store) (r recordingService, err error) {
 	keep := n.cfg.Recording.Kept()
 	r.allowed, r.retention = n.cfg.Recording.Allowed, keep
@@ -60,7 +61,7 @@ func (n *Node) openRecordings(decisions *control.Control, persons *people.Store)
 	if err != nil {
 		return r, err
 	}
-	away := downSince{}
+	down := downSince{}
 	r.Store, err = recording.New(recording.Config{
 		Node: n.cfg.ID, Dir: filepath.Join(n.cfg.Data, "recordings"), Max: n.cfg.Recording.Bytes(), Codecs: opus.Codecs(), Logger: n.logger,
 		Bucket: store, BucketRegion: rotunda.Region(n.cfg.Recording.StoreResidency),
@@ -87,7 +88,7 @@ func (n *Node) openRecordings(decisions *control.Control, persons *people.Store)
 			return replicaCandidates(id, []rotunda.NodeID{n.cfg.ID}, r.Residency.Within(n.mesh.Members()))
 		},
 		Replacement: func(id rotunda.RoomID, r recording.Room) rotunda.NodeID {
-			return away.replacement(time.Now(), id, append(r.Others, n.cfg.ID), r.Residency.Within(n.mesh.Members()))
+			return down.replacement(time.Now(), id, append(r.Others, n.cfg.ID), r.Residency.Within(n.mesh.Members()))
 		},
 		Copied: func(ctx context.Context, id rotunda.RoomID) error {
 			_, err := decisions.Do(ctx, id, room.Actor{System: true}, room.KeepRecord{Node: n.cfg.ID})
@@ -147,7 +148,8 @@ func (n *Node) listRecordings(w http.ResponseWriter, q *http.Request) {
 	answer(w, http.StatusOK, n.recordings.Load().Locate(q.Context(), nodes, ended))
 }
 
-// replicaCandidates returns the live members that are not draining and not excluded, in an order that all nodes agree on (rendezvous hashing).
+// replicaCandidates returns the live members that are not draining and not excluded, in an order that all nodes agree
+// on (rendezvous hashing).
 func replicaCandidates(id rotunda.RoomID, exclude []rotunda.NodeID, members []rotunda.Member) (all []rotunda.NodeID) {
 	for _, m := range members {
 		if m.State == rotunda.Alive && !slices.Contains(exclude, m.ID) {

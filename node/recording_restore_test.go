@@ -65,7 +65,7 @@ func TestRecordingOfAnEarlierVersionSurvivesARestore(t *testing.T) {
 		t.Errorf("drain: %d %s, want a refusal", status, text)
 	}
 	n.drain.take(order{Until: n.began})
-	m.eventually("the order is taken", func() bool { return len(n.drain.orders) == 0 })
+	m.eventually("the drain order is processed", func() bool { return len(n.drain.orders) == 0 })
 	n.drain.take(order{Until: n.began.Add(drainMax)}) // only a node that refused the first order acts on this one
 	m.eventually("the node waits for its recording", func() bool {
 		until, _ := n.drain.deadline()

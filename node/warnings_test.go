@@ -19,11 +19,11 @@ func TestSkewWarning(t *testing.T) {
 func TestCheckNamesTheDescriptorLimit(t *testing.T) {
 	cfg := config.Config{}.WithDefaults()
 	if err := checkDescriptors(cfg, 1024); err == nil || !strings.Contains(err.Error(), "1024 open files") {
-		t.Errorf("a limit of 1024: %v", err)
+		t.Errorf("limit 1024: got %v, want an error that names the limit", err)
 	}
 	for _, limit := range []int{0, 524_288} {
 		if err := checkDescriptors(cfg, limit); err != nil {
-			t.Errorf("a limit of %d: %v", limit, err)
+			t.Errorf("limit %d: got %v, want no error", limit, err)
 		}
 	}
 }

@@ -94,22 +94,22 @@ func (n *Node) adminWebhooks(mux *http.ServeMux) {
 			return nil
 		},
 		"POST /v1/webhooks/{id}/test": func(w http.ResponseWriter, q *http.Request, h *webhook.Hooks) error {
-			tried, err := h.Test(q.Context(), q.PathValue("id"))
+			result, err := h.Test(q.Context(), q.PathValue("id"))
 			if err == nil {
-				answer(w, http.StatusOK, tried)
+				answer(w, http.StatusOK, result)
 			}
 			return err
 		},
 		"POST /v1/webhooks/{id}/replay": func(w http.ResponseWriter, q *http.Request, h *webhook.Hooks) error {
-			var again struct {
+			var replay struct {
 				Room  rotunda.RoomID `json:"room"`
 				After uint64         `json:"after"`
 			}
-			if err := json.NewDecoder(io.LimitReader(q.Body, 4096)).Decode(&again); err != nil {
+			if err := json.NewDecoder(io.LimitReader(q.Body, 4096)).Decode(&replay); err != nil {
 				fail(w, http.StatusBadRequest, err)
 				return nil
 			}
-			if err := h.Replay(q.Context(), q.PathValue("id"), again.Room, again.After); err != nil {
+			if err := h.Replay(q.Context(), q.PathValue("id"), replay.Room, replay.After); err != nil {
 				return err
 			}
 			answer(w, http.StatusOK, map[string]bool{"ok": true})

@@ -28,7 +28,7 @@ type testEndpoint struct {
 	secret string // path of the secret file
 
 	mu     sync.Mutex
-	bodies []string // bodies
+	bodies []string // request bodies, in order of arrival
 	at     map[string]time.Time
 }
 
@@ -60,8 +60,8 @@ func (h *testEndpoint) receivedAt(what string) (at time.Time) {
 	return h.at[what]
 }
 
-// Endpoints receive events promptly, whichever node sends them. Events of a room with a residency go only to endpoints
-// configured in its regions.
+// Endpoints receive events promptly, whichever node sends them. Events of a room that is restricted to certain regions go
+// only to endpoints configured in those regions.
 func TestWebhooksOfAMesh(t *testing.T) {
 	t.Parallel()
 	inside, outside := newTestEndpoint(t), newTestEndpoint(t)
@@ -97,7 +97,7 @@ func TestWebhooksOfAMesh(t *testing.T) {
 		host.do("POST", "/rooms/"+room+"/end", nil, nil, http.StatusOK)
 	}
 	slices.Sort(took)
-	t.Logf("from the request for a room to two endpoints that know it: p50 %v, p99 %v", took[100], took[198])
+	t.Logf("time from creating a room to delivery at both endpoints: p50 %v, p99 %v", took[100], took[198])
 	if took[198] > time.Second {
 		timing.Errorf(t, "p99 delivery time is %v, want at most 1s", took[198])
 	}
@@ -115,17 +115,17 @@ func TestWebhooksOfAMesh(t *testing.T) {
 	room := left.createRoom("After the storm")
 	began := time.Now()
 	m.eventually("another node takes over", func() bool { return !inside.receivedAt("created " + room).IsZero() })
-	t.Logf("another node went on after %v", time.Since(began))
+	t.Logf("another node took over after %v", time.Since(began))
 	m.eventually("the endpoint outside the region has the event too", func() bool { return !outside.receivedAt("created " + room).IsZero() })
 	outside.mu.Lock()
 	defer outside.mu.Unlock()
 	if all := strings.Join(outside.bodies, "\n"); strings.Contains(all, kept.ID) || strings.Contains(all, "Zanzibar") {
-		t.Error("an endpoint outside the region received an event of a room with a residency")
+		t.Error("an endpoint outside the region received an event of a region-restricted room")
 	}
 }
 
-// The feed of all rooms resumes on another node where the reader left off, and omits rooms whose residency excludes the
-// node.
+// The event feed of all rooms resumes on another node where the client left off. It omits rooms that are restricted to
+// other regions than the node's.
 func TestEventFeedResumesOnAnotherNode(t *testing.T) {
 	t.Parallel()
 	m := startNodes(t, 3)
@@ -141,7 +141,7 @@ func TestEventFeedResumesOnAnotherNode(t *testing.T) {
 		a, err := http.DefaultClient.Do(q)
 		must(t, err)
 		if a.StatusCode != http.StatusOK {
-			t.Fatalf("node %d answers %d", node, a.StatusCode)
+			t.Fatalf("node %d: got status %d, want 200", node, a.StatusCode)
 		}
 		lines := bufio.NewScanner(a.Body)
 		return func() (what string) { // returns the next created or ended event
@@ -178,10 +178,10 @@ func TestEventFeedResumesOnAnotherNode(t *testing.T) {
 	second := ada.createRoom("Two")
 	next, stop = follow(0, last)
 	defer stop()
-	either := []string{next(), next()} // in each room's order, whichever room comes first
+	either := []string{next(), next()} // the order between rooms is undefined
 	slices.Sort(either)
 	if !strings.HasPrefix(either[0], "created "+second) || !strings.HasPrefix(either[1], "ended "+first) {
-		t.Errorf("after a pause %q, want the end of %s and %s", either, first, second)
+		t.Errorf("after resuming: got %q, want the end of %s and the creation of %s", either, first, second)
 	}
 	ada.do("POST", "/rooms/"+second+"/end", nil, nil, http.StatusOK)
 	want("ended " + second)
@@ -202,11 +202,11 @@ func TestWebhooksReload(t *testing.T) {
 	m.eventually("the endpoint has the event", func() bool { return !h.receivedAt("created " + room).IsZero() })
 	must(t, os.WriteFile(h.secret, []byte("no secret"), 0o600))
 	if err := n.Reload(cfg); err == nil || !strings.Contains(err.Error(), "webhooks[0].secret_files[0]") || listed() != 1 {
-		t.Errorf("with a mistake: %v, and %d endpoints", err, listed())
+		t.Errorf("invalid secret: got error %v and %d endpoints, want an error that names the key and 1 endpoint", err, listed())
 	}
 	cfg.Webhooks = nil
 	must(t, n.Reload(cfg))
 	if listed() != 0 {
-		t.Errorf("%d endpoints are left", listed())
+		t.Errorf("got %d endpoints after removing all, want 0", listed())
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"rotunda/node/media/whip"
 )
 
-// webPort serves the TCP port of http.listen. If the node terminates TLS, the port also carries ICE-TCP and TURN over TLS. If it
-// is the media port as well, it carries ICE-TCP even without TLS.
+// webPort serves the TCP port of http.listen. If the node terminates TLS, the port also carries ICE-TCP and TURN over
+// TLS. If it is the media port as well, it carries ICE-TCP even without TLS.
 type webPort struct {
 	listener net.Listener
 	mux      *portmux.Mux // nil if the port carries HTTP only

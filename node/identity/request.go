@@ -40,17 +40,17 @@ func (a *Authority) Sign(request []byte, r NodeRequest, trusted []byte, now time
 	if block == nil || block.Type != "CERTIFICATE REQUEST" {
 		return nil, errors.New("not a PEM certificate request")
 	}
-	asked, err := x509.ParseCertificateRequest(block.Bytes)
+	csr, err := x509.ParseCertificateRequest(block.Bytes)
 	if err == nil {
-		err = asked.CheckSignature() // proves possession of the key
+		err = csr.CheckSignature() // proves possession of the key
 	}
 	if err != nil {
 		return nil, fmt.Errorf("invalid certificate request: %w", err)
 	}
-	if key, ok := asked.PublicKey.(*ecdsa.PublicKey); !ok || key.Curve != elliptic.P256() {
+	if key, ok := csr.PublicKey.(*ecdsa.PublicKey); !ok || key.Curve != elliptic.P256() {
 		return nil, errors.New("the certificate request must have a P-256 key")
 	}
-	cert, err := a.issue(r, asked.PublicKey, now)
+	cert, err := a.issue(r, csr.PublicKey, now)
 	if err != nil {
 		return nil, err
 	}

@@ -27,7 +27,7 @@ func TestRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := NodeRequest{ID: "sin-1", Region: "ap-southeast", Hosts: []string{"192.0.2.30"}}
-	trusted := append(certPEM(other.cert.Raw), certPEM(a.cert.Raw)...) // an authority is being replaced
+	trusted := append(certPEM(other.cert.Raw), certPEM(a.cert.Raw)...) // two CAs, as during a CA rotation
 	files, err := a.Sign(request, r, trusted, now)
 	if err != nil {
 		t.Fatal(err)
@@ -40,13 +40,13 @@ func TestRequest(t *testing.T) {
 	in := func(name string) string { return filepath.Join(dir, name) }
 	n, err := LoadNode(in("ca.crt"), in("sin-1.crt"), in("sin-1.key"), now)
 	if err != nil || n.ID != r.ID || n.Region != r.Region || n.Certificate.Leaf.VerifyHostname("192.0.2.30") != nil {
-		t.Errorf("%+v, %v", n, err)
+		t.Errorf("LoadNode = %+v, %v; want the requested identity", n, err)
 	}
 	if _, err := n.LoadRegionKeys(in("sin-1.region"), now); err != nil {
 		t.Error(err)
 	}
 	if err := Install(dir, files); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("installed over it: %v", err)
+		t.Errorf("second Install: got %v, want fs.ErrExist", err)
 	}
 	for what, try := range map[string]func() error{
 		"an untrusted authority": func() error { _, err := a.Sign(request, r, certPEM(other.cert.Raw), now); return err },
@@ -89,7 +89,7 @@ func TestModes(t *testing.T) {
 			got[name] = info.Mode().Perm()
 		}
 		if !maps.Equal(got, want) {
-			t.Errorf("in a folder of %v: %v, want %v", folder, got, want)
+			t.Errorf("directory mode %v: got %v, want %v", folder, got, want)
 		}
 	}
 }

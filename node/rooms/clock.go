@@ -73,10 +73,10 @@ func (all clocks) run(ctx context.Context) error {
 }
 
 func (c *clock) run(ctx context.Context) {
-	ring := timer.New()
-	defer ring.Close()
+	wakeup := timer.New()
+	defer wakeup.Close()
 	c.mu.Lock()
-	c.alarm = ring
+	c.alarm = wakeup
 	c.mu.Unlock()
 	for {
 		for h, due := c.next(); h != nil; h, due = c.next() {
@@ -89,7 +89,7 @@ func (c *clock) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ring.C:
+		case <-wakeup.C:
 		}
 	}
 }
@@ -103,13 +103,13 @@ const (
 
 // observeDelay records how late a timer fired. The rooms of an overloaded clock reduce their mixing work, so that the
 // delay does not keep growing.
-func (c *clock) observeDelay(now time.Time, late time.Duration) {
-	c.delay += (late - c.delay) / delayWeight
+func (c *clock) observeDelay(now time.Time, delay time.Duration) {
+	c.delay += (delay - c.delay) / delayWeight
 	if c.delay > delayMax {
 		c.overloadedAt = now
 	}
-	if short := now.Sub(c.overloadedAt) < overloadHold; short != c.overloaded.Load() {
-		c.overloaded.Store(short)
+	if overloaded := now.Sub(c.overloadedAt) < overloadHold; overloaded != c.overloaded.Load() {
+		c.overloaded.Store(overloaded)
 	}
 }
 

@@ -29,7 +29,7 @@ func TestPacketsAfterUnmuteAreNotCounted(t *testing.T) {
 	e.voice(decided.Add(60*time.Millisecond), 2)
 	e.settle(decided.Add(500 * time.Millisecond))
 	if list := e.watches.Load(); list == nil || len(*list) != 1 {
-		t.Fatal("the other measurement ended too")
+		t.Fatal("the unmute of user1 also ended the measurement of user2")
 	}
 	e.settle(decided.Add(enforceFor))
 	e.finish(decided.Add(enforceFor), "user2", decided) // no measurement is left to finish
@@ -58,19 +58,19 @@ func TestDuplicateDecisionCountsOnce(t *testing.T) {
 	s = apply(s, room.Event{Type: room.EventUnmuted, At: at, User: "bob"})
 	for _, kind := range []room.EventType{room.EventMuted, room.EventRemoved} {
 		event := room.Event{ID: "event", Type: kind, At: at, User: "bob"}
-		fact := room.Event{ID: "fact", Type: kind, At: at.Add(150 * time.Millisecond), User: "bob", Fact: true}
-		for _, order := range [][2]room.Event{{event, fact}, {fact, event}} {
+		offline := room.Event{ID: "fact", Type: kind, At: at.Add(150 * time.Millisecond), User: "bob", Fact: true}
+		for _, order := range [][2]room.Event{{event, offline}, {offline, event}} {
 			first := control.Change{State: apply(s, order[0]), Event: order[0]}
 			if got := restricted(s, first); len(got) != 1 || got[decision{order[0].ID, "bob"}] != order[0].At {
-				t.Errorf("%s, first received as %s: %v", kind, order[0].ID, got)
+				t.Errorf("%s, first received as %s: got %v, want one decision", kind, order[0].ID, got)
 			}
 			second := control.Change{State: first.State, Facts: order[1:]}
 			if got := restricted(first.State, second); len(got) != 0 {
-				t.Errorf("%s, received as %s and then as %s: %v", kind, order[0].ID, order[1].ID, got)
+				t.Errorf("%s, received as %s and then as %s: got %v, want no new decision", kind, order[0].ID, order[1].ID, got)
 			}
 			both := control.Change{State: first.State, Facts: order[:1], Event: order[1]}
 			if got := restricted(s, both); len(got) != 1 || got[decision{order[0].ID, "bob"}] != order[0].At {
-				t.Errorf("%s, received as %s and %s at once: %v", kind, order[0].ID, order[1].ID, got)
+				t.Errorf("%s, received as %s and %s at once: got %v, want one decision", kind, order[0].ID, order[1].ID, got)
 			}
 		}
 	}
@@ -90,7 +90,7 @@ func TestRemovalInSnapshotEndsSession(t *testing.T) {
 	r := startNode(t).open("A node was away")
 	_, err := r.current(t.Context())
 	must(t, err)
-	become := func(events ...room.Event) {
+	apply := func(events ...room.Event) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		was, next := r.state, r.state.Clone()
@@ -104,10 +104,10 @@ func TestRemovalInSnapshotEndsSession(t *testing.T) {
 	first, second := &closeCounter{}, &closeCounter{}
 	locked, unlocked := room.Event{Type: room.EventLocked}, room.Event{Type: room.EventUnlocked}
 	must(t, r.join(newPlayer("bob", "Bob", first)))
-	become(room.Event{Type: room.EventRemoved, User: "bob", By: "ada"}, locked, unlocked)
+	apply(room.Event{Type: room.EventRemoved, User: "bob", By: "ada"}, locked, unlocked)
 	must(t, r.join(newPlayer("bob", "Bob", second)))
-	become(locked)
+	apply(locked)
 	if first.closed == 0 || second.closed != 0 {
-		t.Errorf("the session from before the removal was closed %d times, the one after it %d times", first.closed, second.closed)
+		t.Errorf("the session from before the removal was closed %d times, and the one after it %d times; want at least 1 and 0", first.closed, second.closed)
 	}
 }

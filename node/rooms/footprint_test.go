@@ -55,7 +55,7 @@ func TestARoomIsSmall(t *testing.T) {
 	}
 	speak(100)
 	if each := (used() - memory) / rooms; each > most {
-		t.Errorf("a room takes %d bytes, more than %d", each, most)
+		t.Errorf("a room takes %d bytes, want at most %d", each, most)
 	}
 	a.eventually("the goroutines that started the rooms have ended", func() bool { return runtime.NumGoroutine() < goroutines+rooms/4 })
 }

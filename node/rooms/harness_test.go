@@ -63,9 +63,9 @@ func startNodeOn(t *testing.T, log *eventlog.Memory) *testNode {
 		Gossip: gossip.Config{Listen: "127.0.0.1:0"}, Sum: MergeAggregates, Join: JoinAnswers, Metrics: set,
 	})
 	must(t, err)
-	sound, err := net.ListenPacket("udp", "127.0.0.1:0")
+	mediaConn, err := net.ListenPacket("udp", "127.0.0.1:0")
 	must(t, err)
-	sessions, err := media.New(media.Config{Conn: sound, Addresses: []netip.AddrPort{sound.LocalAddr().(*net.UDPAddr).AddrPort()}, Metrics: set})
+	sessions, err := media.New(media.Config{Conn: mediaConn, Addresses: []netip.AddrPort{mediaConn.LocalAddr().(*net.UDPAddr).AddrPort()}, Metrics: set})
 	must(t, err)
 	c := control.New(control.Config{Log: log, Node: self, Region: id.Region, Metrics: set})
 	tasks := tasks.New()

@@ -135,10 +135,10 @@ func (h *home) updateMixing() {
 
 // retainSources permanently drops the speakers for whom audible returns false, including their buffered frames. It is
 // used on a home that is being replaced.
-func (h *home) retainSources(heard func(rotunda.UserID) bool) {
+func (h *home) retainSources(audible func(rotunda.UserID) bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.sources = slices.DeleteFunc(slices.Clone(h.sources), func(p desired.Pull) bool { return !heard(voiceOf(p).user) })
+	h.sources = slices.DeleteFunc(slices.Clone(h.sources), func(p desired.Pull) bool { return !audible(voiceOf(p).user) })
 	h.updateSubscriptions()
 }
 

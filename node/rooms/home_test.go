@@ -9,6 +9,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/internal/timing"
 	"rotunda/node/audio/mix"
 	"rotunda/node/audio/opus"
 	"rotunda/node/rooms/desired"
@@ -50,7 +51,7 @@ func TestReplacedHomeAppliesMutes(t *testing.T) {
 			}
 		}
 	}
-	happens := func(events ...room.Event) {
+	apply := func(events ...room.Event) {
 		next := r.state.Clone()
 		for _, e := range events {
 			e.Seq = next.Seq + 1
@@ -60,16 +61,16 @@ func TestReplacedHomeAppliesMutes(t *testing.T) {
 		r.reconcile()
 	}
 	mute := func(u rotunda.UserID) room.Event { return room.Event{Type: room.EventMuted, User: u, By: "ada"} }
-	happens(mute("eve"), room.Event{Type: room.EventHomed, Node: "elsewhere", Epoch: r.state.Epoch + 1})
+	apply(mute("eve"), room.Event{Type: room.EventHomed, Node: "elsewhere", Epoch: r.state.Epoch + 1})
 	if _, leaving := r.leaving[old]; !leaving || r.home != nil {
 		t.Fatal("the old home is not running")
 	}
 	mixed("ada", "ben", "cyd")
-	happens(mute("ben"))
+	apply(mute("ben"))
 	mixed("ada", "cyd")
-	happens(room.Event{Type: room.EventRemoved, User: "cyd", By: "ada"})
+	apply(room.Event{Type: room.EventRemoved, User: "cyd", By: "ada"})
 	mixed("ada")
-	happens(room.Event{Type: room.EventUnmuted, User: "ben"})
+	apply(room.Event{Type: room.EventUnmuted, User: "ben"})
 	mixed("ada") // a replaced home adds no speakers
 }
 
@@ -97,11 +98,11 @@ func TestTakeTalk(t *testing.T) {
 	h := &home{talk: map[rotunda.UserID]time.Duration{"ada": 2900 * time.Millisecond, "bob": 980 * time.Millisecond}}
 	took := h.takeTalk()
 	if diff := cmp.Diff(map[rotunda.UserID]room.Seconds{"ada": 2}, took); diff != "" {
-		t.Errorf("taken (-want +got):\n%s", diff)
+		t.Errorf("first takeTalk (-want +got):\n%s", diff)
 	}
 	h.talk["bob"] += 20 * time.Millisecond
 	if diff := cmp.Diff(map[rotunda.UserID]room.Seconds{"bob": 1}, h.takeTalk()); diff != "" {
-		t.Errorf("then (-want +got):\n%s", diff)
+		t.Errorf("second takeTalk (-want +got):\n%s", diff)
 	}
 	h.returnTalk(took)
 	if diff := cmp.Diff(map[rotunda.UserID]room.Seconds{"ada": 2}, h.takeTalk()); diff != "" {
@@ -119,7 +120,7 @@ func TestHomeCountsTalk(t *testing.T) {
 			a.listen(r, "dan")
 		}
 		a.speak(r, "bob", 660)
-		a.eventually("a second of each is counted", func() bool {
+		a.eventually("a second of each speaker is counted", func() bool {
 			r.mu.Lock()
 			h := r.home
 			r.mu.Unlock()
@@ -191,7 +192,7 @@ func TestNodeReportsUnassignedEpoch(t *testing.T) {
 	}
 	a.eventually("Bob hears Ada again, with a higher epoch", heard(unknown+1))
 	if s := a.State(r.id); s.Home != self {
-		t.Errorf("home went to %s", s.Home)
+		t.Errorf("the home is %s, want %s", s.Home, self)
 	}
 }
 
@@ -205,13 +206,18 @@ func TestSteppingDownWaitsForTheProgram(t *testing.T) {
 	if bob.hears() != desired.Stage || r.audience.programReady(time.Now()) {
 		t.Fatal("the program arrives although the node has no listener")
 	}
+	began := time.Now()
 	a.do(r, "ada", room.SetRole{User: "bob", Role: rotunda.Listener})
 	a.eventually("Bob switches to the program", func() bool {
 		if bob.hears() == desired.Stage {
 			return false
 		}
-		if !r.audience.programReady(time.Now()) {
+		switch now := time.Now(); {
+		case r.audience.programReady(now):
+		case now.Sub(began) < lingerMax:
 			t.Error("Bob switched before the program was ready")
+		default: // after lingerMax he switches regardless
+			timing.Errorf(t, "the program was not ready within %v", lingerMax)
 		}
 		return true
 	})
@@ -227,7 +233,7 @@ func TestRestartClearsPresence(t *testing.T) {
 	s, err := a.cfg.Control.Newest(t.Context(), r.id)
 	must(t, err)
 	if p, _ := s.Participant("ada"); slices.Contains(p.Nodes, "us-west-1") {
-		t.Errorf("she is at %v", p.Nodes)
+		t.Errorf("Ada is listed at %v, want the restarted node removed", p.Nodes)
 	}
 }
 

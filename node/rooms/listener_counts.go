@@ -39,13 +39,13 @@ type countReport struct {
 }
 
 // record stores a report.
-func (t *listenerCounts) record(said presence.ListenerCounts) {
+func (t *listenerCounts) record(reported presence.ListenerCounts) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.reports == nil {
 		t.reports = map[rotunda.RoomID]countReport{}
 	}
-	for id, n := range said {
+	for id, n := range reported {
 		if before, known := t.reports[id]; !known || before.listeners != n {
 			t.cached = nil
 		}
@@ -84,7 +84,7 @@ func (rs *Rooms) Turnout() map[rotunda.RoomID]int { return rs.counts.snapshot() 
 
 // ExchangeListenerCounts exchanges listener counts with all nodes until ctx ends.
 func (rs *Rooms) ExchangeListenerCounts(ctx context.Context) error {
-	said := presence.ListenerCounts{}
+	reported := presence.ListenerCounts{}
 	rs.cfg.Mesh.OnFlood(rs.cfg.ListenerCountsKind, func(_ rotunda.NodeID, b []byte) {
 		if t, err := presence.DecodeListenerCounts(b); err == nil { // ignoring a newer format only affects the order of room lists
 			rs.counts.record(t)
@@ -98,23 +98,23 @@ func (rs *Rooms) ExchangeListenerCounts(ctx context.Context) error {
 		case <-time.After(every + rand.N(every/10)): // so that nodes do not all report at once
 		}
 		if rs.counts.next()%fullReportRounds == 0 {
-			clear(said)
+			clear(reported)
 		}
 		own := rs.ownListenerCounts()
 		rs.counts.record(own)
-		news := presence.ListenerCounts{}
+		changed := presence.ListenerCounts{}
 		for id, n := range own {
-			if before, known := said[id]; !id.Fenced() && (!known || before != n) {
-				news[id] = n
+			if before, known := reported[id]; !id.Fenced() && (!known || before != n) {
+				changed[id] = n
 			}
 		}
-		for _, b := range news.Encode(time.Now().UnixMilli(), cascade.FloodMax) {
+		for _, b := range changed.Encode(time.Now().UnixMilli(), cascade.FloodMax) {
 			if rs.cfg.Mesh.Flood(rs.cfg.ListenerCountsKind, b) != nil {
-				clear(said) // the flood was refused: resend all counts next round
+				clear(reported) // the flood was refused: resend all counts next round
 				break
 			}
 		}
-		maps.Copy(said, news)
+		maps.Copy(reported, changed)
 	}
 }
 

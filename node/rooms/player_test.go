@@ -18,12 +18,12 @@ func TestLingering(t *testing.T) {
 		want  bool
 	}{{0, true}, {lingerMax / 2, true}, {lingerMax - 1, true}, {lingerMax, false}} {
 		if got := p.lingers(at.Add(c.after)); got != c.want {
-			t.Errorf("lingers after %v: %v", c.after, got)
+			t.Errorf("after %v: lingers = %v, want %v", c.after, got, c.want)
 		}
 	}
 	p.setHearing(desired.Stage) // on stage again
 	if !p.lingers(at.Add(time.Hour)) {
-		t.Error("does not linger the second time")
+		t.Error("the player does not linger after leaving the stage again")
 	}
 }
 

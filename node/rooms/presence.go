@@ -77,11 +77,11 @@ func (rs *Rooms) Follow(ctx context.Context, id rotunda.RoomID, fn func(summary 
 func (rs *Rooms) Changes(ctx context.Context, id rotunda.RoomID, fn func(change json.RawMessage) error) error {
 	r := rs.hold(id)
 	defer rs.release(r)
-	var told presenceView
+	var sent presenceView
 	var at time.Time
 	for {
 		now, changed := r.present.currentView()
-		change, counts := now.diff(told)
+		change, counts := now.diff(sent)
 		var due <-chan time.Time
 		if wait := countsEvery - time.Since(at); counts && wait > 0 {
 			due = time.After(wait)
@@ -89,7 +89,7 @@ func (rs *Rooms) Changes(ctx context.Context, id rotunda.RoomID, fn func(change 
 			if err := fn(change); err != nil {
 				return err
 			}
-			told, at = now, time.Now()
+			sent, at = now, time.Now()
 		}
 		select {
 		case <-ctx.Done():
@@ -187,10 +187,10 @@ func (r *server) submitStage(cmds []room.Command) {
 	if len(cmds) == 0 {
 		return
 	}
-	told := &r.housekeeping.submitting
-	told.Store(true)
+	submitting := &r.housekeeping.submitting
+	submitting.Store(true)
 	r.cfg.Tasks.Start(func(ctx context.Context) {
-		defer told.Store(false)
+		defer submitting.Store(false)
 		for _, cmd := range cmds {
 			_, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, cmd)
 			if err != nil && ctx.Err() == nil && !errors.Is(err, control.ErrUnavailable) && !errors.Is(err, control.ErrUnknownOutcome) {
@@ -230,13 +230,13 @@ func (r *server) report(now time.Time) {
 func (r *server) renamed() (names map[rotunda.UserID]string, profiles uint32) {
 	names = map[rotunda.UserID]string{}
 	note := func(u rotunda.UserID, name string) {
-		said, _ := r.cfg.Profile(u)
-		if said.Name != "" && said.Name != name {
-			names[u] = said.Name
+		profile, _ := r.cfg.Profile(u)
+		if profile.Name != "" && profile.Name != name {
+			names[u] = profile.Name
 		}
-		if said.Avatar != "" || said.Bio != "" {
+		if profile.Avatar != "" || profile.Bio != "" {
 			h := fnv.New32a()
-			h.Write([]byte(string(u) + " " + string(said.Avatar) + " " + said.Bio))
+			h.Write([]byte(string(u) + " " + string(profile.Avatar) + " " + profile.Bio))
 			profiles ^= h.Sum32()
 		}
 	}

@@ -106,8 +106,8 @@ func (c *roomPresence) setHome(origin rotunda.NodeID) {
 }
 
 // receive handles a new aggregate from the mesh.
-func (c *roomPresence) receive(note []byte) {
-	sum, err := presence.Decode(note)
+func (c *roomPresence) receive(aggregate []byte) {
+	sum, err := presence.Decode(aggregate)
 	if err != nil {
 		return
 	}
@@ -184,7 +184,7 @@ func (c *roomPresence) react(now time.Time, u rotunda.UserID, emoji string) {
 	step := now.UnixNano() / int64(reactionStep)
 	named := reactorKind(u, emoji)
 	if named != "" {
-		if said, _ := c.room.cfg.Profile(u); said.Hidden {
+		if profile, _ := c.room.cfg.Profile(u); profile.Hidden {
 			named = ""
 		}
 	}
@@ -336,10 +336,10 @@ func (c *roomPresence) roster(onStage func(rotunda.UserID) bool) []presence.Pers
 		if !c.stays[a.User].inside || c.unconnected.failing(a.User) {
 			continue
 		}
-		if said, known := c.room.cfg.Profile(a.User); !said.Hidden && !onStage(a.User) {
-			p := presence.Person{User: a.User, Name: cmp.Or(said.Name, a.Name), Avatar: a.Avatar}
+		if profile, known := c.room.cfg.Profile(a.User); !profile.Hidden && !onStage(a.User) {
+			p := presence.Person{User: a.User, Name: cmp.Or(profile.Name, a.Name), Avatar: a.Avatar}
 			if known {
-				p.Avatar = api.PicturePath(said.Avatar)
+				p.Avatar = api.PicturePath(profile.Avatar)
 			}
 			seen[a.User] = p
 		}

@@ -29,14 +29,14 @@ func TestPresenceView(t *testing.T) {
 	} {
 		got, counts := newPresenceView(c.after, c.names, 0).diff(newPresenceView(c.before, nil, 0))
 		if string(got) != c.want || counts != c.counts {
-			t.Errorf("%s, counts alone: %t; want %s, %t", got, counts, c.want, c.counts)
+			t.Errorf("got %s, only counts = %t; want %s, %t", got, counts, c.want, c.counts)
 		}
 	}
 	if got, _ := newPresenceView(presence.Summary{}, nil, 7).diff(newPresenceView(presence.Summary{}, nil, 6)); string(got) != `{"profiles":7}` {
-		t.Errorf("a profile has changed: %s", got)
+		t.Errorf("after a profile change: got %s, want only the profiles field", got)
 	}
 	if got := string(newPresenceView(presence.Summary{Reactions: map[string]int{}, Roster: ada[:0]}, nil, 0).full()); got != `{"listeners":0,"joined":0,"reactions":{},"roster":[]}` {
-		t.Errorf("whole: %s", got)
+		t.Errorf("full view of an empty room: got %s, want the first four fields", got)
 	}
 }
 
@@ -49,12 +49,12 @@ func TestChangesSendOnlyDeltas(t *testing.T) {
 		rs := &Rooms{served: map[rotunda.RoomID]*server{"k3": r}}
 		sum := presence.Summary{Listeners: 3000, Reactions: map[string]int{}, Roster: []presence.Person{{User: "ada", Name: "Ada"}}}
 		ctx, cancel := context.WithCancel(t.Context())
-		var told []string
+		var sent []string
 		var at []time.Duration
 		began, done := time.Now(), make(chan error, 1)
 		go func() {
 			done <- rs.Changes(ctx, "k3", func(change json.RawMessage) error {
-				told, at = append(told, string(change)), append(at, time.Since(began))
+				sent, at = append(sent, string(change)), append(at, time.Since(began))
 				return nil
 			})
 		}()
@@ -71,14 +71,14 @@ func TestChangesSendOnlyDeltas(t *testing.T) {
 			t.Error(err)
 		}
 		bytes, reaction := 0, time.Duration(0)
-		for i, change := range told[1:] {
+		for i, change := range sent[1:] {
 			bytes += len(change)
 			if reaction == 0 && len(change) > len(`{"listeners":3055}`) {
 				reaction = at[i+1]
 			}
 		}
-		if len(told) != 6 || bytes > 150 || reaction != 5500*time.Millisecond {
-			t.Errorf("%d changes of %d bytes, the reaction after %v: %q", len(told), bytes, reaction, told)
+		if len(sent) != 6 || bytes > 150 || reaction != 5500*time.Millisecond {
+			t.Errorf("got %d changes of %d bytes and the reaction after %v, want 6, at most 150 and 5.5s: %q", len(sent), bytes, reaction, sent)
 		}
 	})
 }

@@ -16,7 +16,8 @@ import (
 // recordAfter is the delay between announcing the recording and recording the first packet.
 const recordAfter = 2 * time.Second
 
-// record starts or stops this node's recorder. The home and the standby record while recording is on. The caller holds r.mu.
+// record starts or stops this node's recorder. The home and the standby record while recording is on. The caller holds
+// r.mu.
 func (r *server) record() {
 	store := r.cfg.Recordings
 	if store == nil {

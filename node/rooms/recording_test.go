@@ -82,15 +82,15 @@ func TestARoomIsRecorded(t *testing.T) {
 		}
 		must(t, err)
 		defer f.Close()
-		sound, err := opus.DecodeFile(f, 60*pcm.Rate)
+		audio, err := opus.DecodeFile(f, 60*pcm.Rate)
 		must(t, err)
-		if len(sound) < pcm.Rate {
-			t.Fatalf("%d samples", len(sound))
+		if len(audio) < pcm.Rate {
+			t.Fatalf("got %d samples, want at least one second", len(audio))
 		}
 		loud := map[rotunda.UserID]bool{}
 		for i, u := range []rotunda.UserID{"ada", "bob", "cyd"} {
-			for piece := range slices.Chunk(sound, pcm.Rate/10) { // the tones have gaps where the machine stalled
-				loud[u] = loud[u] || pcm.ToneAmplitude(piece, 440+260*float64(i)) > .2
+			for chunk := range slices.Chunk(audio, pcm.Rate/10) { // the tones have gaps where the machine stalled
+				loud[u] = loud[u] || pcm.ToneAmplitude(chunk, 440+260*float64(i)) > .2
 			}
 			if !loud[u] {
 				delete(loud, u)
@@ -104,11 +104,11 @@ func TestARoomIsRecorded(t *testing.T) {
 		got := heard()
 		for _, u := range want {
 			if !got[u] {
-				t.Errorf("%s is not heard: %v", u, got)
+				t.Errorf("%s is missing from the recording, which has %v", u, got)
 			}
 		}
 		if len(got) != len(want) {
-			t.Errorf("%v are heard, want %v", got, want)
+			t.Errorf("the recording has %v, want %v", got, want)
 		}
 	}
 	check("ada", "cyd")
@@ -123,7 +123,7 @@ func TestARoomIsRecorded(t *testing.T) {
 	a.do(r, "ada", room.Erase{})
 	check()
 	if left, _ := os.ReadDir(filepath.Join(dir, string(r.id))); len(left) > 0 {
-		t.Errorf("%v are left of an erased room", left)
+		t.Errorf("files %v remain after the room was erased", left)
 	}
 }
 
@@ -144,13 +144,13 @@ func TestWithdrawalSurvivesLogRestore(t *testing.T) {
 		must(t, err)
 		return len(all)
 	}
-	before.eventually("both are on the disk", func() bool { return voices() == 2 })
+	before.eventually("both tracks are on disk", func() bool { return voices() == 2 })
 	before.do(r, "ada", room.End{})
 	copyRoom(t, old, before.log, r.id)
 	before.do(r, "bob", room.RefuseRecord{})
 	store.Compare(t.Context())
 	if voices() != 1 {
-		t.Fatalf("%d voices are on the disk, want Ada's", voices())
+		t.Fatalf("%d tracks are on disk, want only Ada's", voices())
 	}
 
 	after := startNodeOn(t, old)

@@ -87,7 +87,7 @@ const (
 
 // follow applies the room's changes after the given sequence number as they arrive, and calls done when it stops. wait
 // is the delay before the next retry.
-func (r *server) follow(ctx context.Context, after uint64, wait time.Duration, over func()) {
+func (r *server) follow(ctx context.Context, after uint64, wait time.Duration, done func()) {
 	r.cfg.Control.Attend(ctx, r.id, after, func(c control.Change) error {
 		after, wait = c.State.Seq, followRetry
 		r.change(c)
@@ -95,15 +95,15 @@ func (r *server) follow(ctx context.Context, after uint64, wait time.Duration, o
 	}, func(err error) {
 		if ctx.Err() == nil && errors.Is(err, control.ErrUnknownRoom) {
 			r.setLoadErr(err)
-			over()
+			done()
 			return
 		}
 		select {
 		case <-ctx.Done(): // at shutdown, the log closes slightly before the rooms
-			over()
+			done()
 		case <-time.After(wait):
 			r.cfg.Logger.Warn("cannot follow the room's log; keeping the last known state", "room", r.id, "error", err)
-			r.follow(ctx, after, min(2*wait, followRetryMax), over)
+			r.follow(ctx, after, min(2*wait, followRetryMax), done)
 		}
 	})
 }
@@ -201,17 +201,17 @@ func (r *server) reconcile() {
 
 // lingering returns the players who left the stage but still receive the speakers directly, because the program has not
 // arrived yet. The room is reconciled again when the program arrives, or after lingerMax.
-func (r *server) lingering(view desired.Room) (who []*player) {
+func (r *server) lingering(view desired.Room) (players []*player) {
 	now := time.Now()
 	if !view.Live || r.audience.programReady(now) {
 		return nil
 	}
 	for _, p := range *r.audience.stage.Load() {
 		if view.Hears(p.user) == desired.Mixed && p.lingers(now) {
-			who = append(who, p)
+			players = append(players, p)
 		}
 	}
-	if len(who) > 0 && !r.awaitingProgram {
+	if len(players) > 0 && !r.awaitingProgram {
 		r.awaitingProgram = r.cfg.Tasks.Start(func(ctx context.Context) {
 			r.audience.awaitProgram(ctx)
 			r.mu.Lock()
@@ -222,7 +222,7 @@ func (r *server) lingering(view desired.Room) (who []*player) {
 			}
 		})
 	}
-	return who
+	return players
 }
 
 // desiredRoom returns the part of a room's state that package desired needs.
@@ -259,16 +259,16 @@ func (r *server) subscribeProgram(want []desired.Pull) {
 		}
 	}
 	r.programs = have
-	letGo := func() {
+	unsubscribe := func() {
 		for _, p := range old {
 			p.sub.Close()
 		}
 	}
 	if len(old) == 0 || len(want) == 0 || !r.cfg.Tasks.Start(func(ctx context.Context) {
 		r.audience.awaitEpoch(ctx, want[0].Stream.Epoch, failover.AfterMax)
-		letGo()
+		unsubscribe()
 	}) {
-		letGo()
+		unsubscribe()
 	}
 	if len(want) == 0 {
 		r.audience.pause()
@@ -297,7 +297,7 @@ func (r *server) mix(d desired.Duties) {
 			r.cfg.Logger.Error("cannot publish the program", "room", r.id, "error", err)
 			return
 		}
-		r.cfg.Logger.Info("home or standby of a room", "room", r.id, "home", d.Home, "epoch", stream.Epoch)
+		r.cfg.Logger.Info("started as the room's home or standby", "room", r.id, "home", d.Home, "epoch", stream.Epoch)
 		r.home = h
 	}
 	r.record()

@@ -102,7 +102,7 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 		rs.tokens.remove(s)
 		r.leave(p)
 		rs.release(r)
-		rs.cfg.Logger.Info("media session over", "kind", kind, "room", r.id, "user", p.user, "session", s.ID())
+		rs.cfg.Logger.Info("media session ended", "kind", kind, "room", r.id, "user", p.user, "session", s.ID())
 	})
 	return s, answer, nil
 }
@@ -126,7 +126,7 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 		return nil, "", err
 	}
 	before, _ := state.Participant(q.Claims.User)
-	opens := !q.Muted && before.Node == "" && !state.Details.Policy.MuteOnEntry // the user's first microphone since coming on stage
+	unmute := !q.Muted && before.Node == "" && !state.Details.Policy.MuteOnEntry // the user's first microphone since coming on stage
 	m := newMic(q.Claims.User, rs.cfg.Metrics)
 	m.roomTime = r.roomTime
 	s, answer, err := rs.cfg.Media.Publish(ctx, q.Offer, m.packet)
@@ -135,14 +135,14 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 	}
 	m.session = s
 	if why := mutedReason(q.Muted, before, state.Details.Policy.MuteOnEntry); why != "" {
-		rs.cfg.Logger.Info("microphone begins muted", "room", r.id, "user", m.user, "session", s.ID(), "why", why)
+		rs.cfg.Logger.Info("microphone session starts muted", "room", r.id, "user", m.user, "session", s.ID(), "why", why)
 		if q.Silent != nil {
 			q.Silent(why)
 		}
 	}
 	rs.sessions.speakers.Add(1)
 	rs.tokens.add(s, q.Claims)
-	over := func(ctx context.Context) {
+	cleanup := func(ctx context.Context) {
 		rs.sessions.speakers.Add(-1)
 		rs.tokens.remove(s)
 		if m.epoch != 0 {
@@ -150,17 +150,17 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 			rs.unpublish(ctx, r.id, m)
 		}
 		rs.release(r)
-		rs.cfg.Logger.Info("media session over", "kind", whip.Publish, "room", r.id, "user", m.user, "session", s.ID())
+		rs.cfg.Logger.Info("media session ended", "kind", whip.Publish, "room", r.id, "user", m.user, "session", s.ID())
 	}
 	rs.cfg.Tasks.Start(func(ctx context.Context) { // the closure must not capture q, or the offer stays in memory
 		select {
 		case <-s.Connected():
-			rs.activateMic(ctx, r, m, actor, opens)
+			rs.activateMic(ctx, r, m, actor, unmute)
 		case <-s.Done():
 		}
 		s.AfterDone(func() {
-			if !rs.cfg.Tasks.Start(over) {
-				over(ctx)
+			if !rs.cfg.Tasks.Start(cleanup) {
+				cleanup(ctx)
 			}
 		})
 	})
@@ -187,7 +187,7 @@ const activateMicTimeout = 3 * time.Second
 // activateMic gets an epoch from the log for a connected session, which then replaces the user's old session. If the
 // log refuses or does not respond, the new session ends. If unmute is set, the user is unmuted immediately, because
 // their client has no mute button.
-func (rs *Rooms) activateMic(ctx context.Context, r *server, m *mic, actor room.Actor, opens bool) {
+func (rs *Rooms) activateMic(ctx context.Context, r *server, m *mic, actor room.Actor, unmute bool) {
 	dctx, cancel := context.WithTimeout(ctx, activateMicTimeout)
 	defer cancel()
 	state, err := rs.cfg.Control.Do(dctx, r.id, actor, room.Publish{Node: rs.cfg.Node})
@@ -197,7 +197,7 @@ func (rs *Rooms) activateMic(ctx context.Context, r *server, m *mic, actor room.
 		return
 	}
 	m.epoch = state.MicEpoch(m.user)
-	if opens && state.Muted(m.user) {
+	if unmute && state.Muted(m.user) {
 		if open, err := rs.cfg.Control.Do(dctx, r.id, actor, room.Unmute{User: m.user}); err == nil {
 			state = open
 		} else {

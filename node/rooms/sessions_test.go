@@ -14,7 +14,7 @@ import (
 func TestOfferErrorHasOnePrefix(t *testing.T) {
 	err := mediaError(fmt.Errorf("%w: no line of audio", media.ErrOffer))
 	if !errors.Is(err, whip.ErrOffer) || err.Error() != "the offer cannot be answered: no line of audio" {
-		t.Errorf("%v", err)
+		t.Errorf("got %q, want whip.ErrOffer with a single prefix", err)
 	}
 }
 
@@ -26,17 +26,17 @@ func TestMutedStartHasReason(t *testing.T) {
 		onEntry bool
 		want    whip.Silence
 	}{
-		"for the first time":                   {false, room.Participant{Muted: true}, false, ""},
-		"into a room that mutes":               {false, room.Participant{Muted: true}, true, whip.SilentOnEntry},
-		"a page":                               {true, room.Participant{Muted: true}, true, ""},
-		"muted by a host, and again":           {false, room.Participant{Muted: true, Node: "n1"}, false, whip.SilentBefore},
-		"open, and again":                      {false, room.Participant{Node: "n1"}, false, ""},
-		"open, and again in a room that mutes": {false, room.Participant{Node: "n1"}, true, whip.SilentOnEntry},
-		"open, to another node":                {false, room.Participant{Node: "n1", Live: true}, true, ""},
-		"muted, to another node":               {false, room.Participant{Node: "n1", Live: true, Muted: true}, false, whip.SilentBefore},
+		"first session":                   {false, room.Participant{Muted: true}, false, ""},
+		"room mutes on entry":             {false, room.Participant{Muted: true}, true, whip.SilentOnEntry},
+		"client asked to start muted":     {true, room.Participant{Muted: true}, true, ""},
+		"reconnects after a host's mute":  {false, room.Participant{Muted: true, Node: "n1"}, false, whip.SilentBefore},
+		"reconnects unmuted":              {false, room.Participant{Node: "n1"}, false, ""},
+		"reconnects, room mutes on entry": {false, room.Participant{Node: "n1"}, true, whip.SilentOnEntry},
+		"moves to another node unmuted":   {false, room.Participant{Node: "n1", Live: true}, true, ""},
+		"moves to another node muted":     {false, room.Participant{Node: "n1", Live: true, Muted: true}, false, whip.SilentBefore},
 	} {
 		if got := mutedReason(c.asked, c.before, c.onEntry); got != c.want {
-			t.Errorf("%s: %q, want %q", what, got, c.want)
+			t.Errorf("%s: got %q, want %q", what, got, c.want)
 		}
 	}
 }

@@ -163,7 +163,7 @@ func (r *server) epochChanged(epoch rotunda.Epoch) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.home != nil && r.home.superseded(epoch) {
-			r.cfg.Logger.Info("another node is home of the room", "room", r.id, "epoch", epoch)
+			r.cfg.Logger.Info("another node has become the room's home", "room", r.id, "epoch", epoch)
 		}
 		r.reportEpoch()
 	})
@@ -196,7 +196,7 @@ func (r *server) reportEpoch() {
 				return
 			}
 			epoch, origin := r.audience.last()
-			r.cfg.Logger.Warn("program received that the log has not assigned", "room", r.id, "home", origin, "epoch", epoch)
+			r.cfg.Logger.Warn("receiving a program whose epoch the log has not assigned", "room", r.id, "home", origin, "epoch", epoch)
 			_, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, room.TakeHome{Node: origin, Epoch: epoch})
 			if errors.Is(err, room.ErrConflict) || errors.Is(err, control.ErrUnknownRoom) {
 				return
@@ -239,10 +239,10 @@ func (r *server) retire(h *home, d desired.Duties) {
 
 // awaitFrame waits for a frame of a stream, or until atMost has passed.
 func (r *server) awaitFrame(ctx context.Context, p desired.Pull, atMost time.Duration) {
-	heard := make(chan struct{}, 1)
+	arrived := make(chan struct{}, 1)
 	sub, err := r.cfg.Mesh.Subscribe(p.Stream, p.Origin, func(*rotunda.Frame) {
 		select {
-		case heard <- struct{}{}:
+		case arrived <- struct{}{}:
 		default:
 		}
 	}, r.options...)
@@ -251,7 +251,7 @@ func (r *server) awaitFrame(ctx context.Context, p desired.Pull, atMost time.Dur
 	}
 	defer sub.Close()
 	select {
-	case <-heard:
+	case <-arrived:
 	case <-time.After(atMost):
 	case <-r.life.Done():
 	case <-ctx.Done():
@@ -279,7 +279,7 @@ func (r *server) verifyHome(h *home, handOver bool) {
 		case s.Epoch <= h.stream.Epoch: // if lower, this node's takeover is not in the log yet
 			h.confirm()
 		default:
-			r.cfg.Logger.Info("another node is home of the room", "room", r.id, "home", s.Home, "epoch", s.Epoch)
+			r.cfg.Logger.Info("another node has become the room's home", "room", r.id, "home", s.Home, "epoch", s.Epoch)
 			h.yield()
 		}
 	})
@@ -292,7 +292,7 @@ func (r *server) claim(epoch rotunda.Epoch) {
 		r.mu.Lock()
 		r.takeoverEpoch = epoch
 		r.mu.Unlock()
-		r.cfg.Logger.Warn("home is silent: taking over the room", "room", r.id, "epoch", epoch)
+		r.cfg.Logger.Warn("the home's program has stopped: taking over the room", "room", r.id, "epoch", epoch)
 		for try, needed := 1, r.awaitMajority(ctx, epoch); needed; try++ {
 			s, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, room.TakeHome{Node: r.cfg.Node, Epoch: epoch})
 			if err == nil && s.Epoch >= epoch || errors.Is(err, room.ErrConflict) || errors.Is(err, control.ErrUnknownRoom) {

@@ -34,6 +34,6 @@ func TestRoomTimeAfterAStepBack(t *testing.T) {
 	before := now.Round(0).Add(20 * time.Second) // what the clock showed before the step
 	r.timeline.lead(before, now.Sub(processStart))
 	if got := r.roomTime(now.Add(time.Second)).Sub(before); got != time.Second {
-		t.Errorf("one second after the step, the room's time has advanced by %v", got)
+		t.Errorf("one second after the step, the room's time has advanced by %v, want 1s", got)
 	}
 }

@@ -15,8 +15,8 @@ type closer interface{ Close() }
 
 // closeWithReason closes a session, and records the reason if the session can report one to its client.
 func closeWithReason(s closer, why string) {
-	if asked, ok := s.(interface{ Because(why string) }); ok {
-		asked.Because(why)
+	if reporter, ok := s.(interface{ Because(why string) }); ok {
+		reporter.Because(why)
 	}
 	s.Close()
 }
@@ -47,14 +47,14 @@ func (h *sessionTokens) remove(s closer) {
 // endRefused closes the sessions whose tokens are refused.
 func (h *sessionTokens) endRefused() {
 	h.mu.Lock()
-	var over []closer
+	var expired []closer
 	for s, c := range h.open {
 		if h.refused(c) != nil {
-			over = append(over, s)
+			expired = append(expired, s)
 		}
 	}
 	h.mu.Unlock()
-	for _, s := range over {
+	for _, s := range expired {
 		closeWithReason(s, whip.Expired)
 	}
 }

@@ -63,11 +63,11 @@ func (r *server) localTrace() trace.Part {
 		if !ok {
 			continue // plain HTTP players report nothing
 		}
-		if said, ok := s.Reception(); ok {
-			lost += said.Lost
+		if reception, ok := s.Reception(); ok {
+			lost += reception.Lost
 			reports++
-			if said.RoundTrip > 0 {
-				rtts = append(rtts, said.RoundTrip)
+			if reception.RoundTrip > 0 {
+				rtts = append(rtts, reception.RoundTrip)
 			}
 		}
 	}

@@ -107,7 +107,7 @@ func Roots(file string) (*x509.CertPool, error) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(b) {
-		return nil, fmt.Errorf("%s has no certificate", file)
+		return nil, fmt.Errorf("%s contains no certificate", file)
 	}
 	return pool, nil
 }
@@ -138,24 +138,24 @@ func (m *Manager) Missing() []string {
 		if n.certificate.Load() != nil {
 			continue
 		}
-		why := "the request is in progress"
+		reason := "the request is in progress"
 		if w := n.lastError.Load(); w != nil {
-			why = *w
+			reason = *w
 		}
-		missing = append(missing, n.host+" ("+why+")")
+		missing = append(missing, n.host+" ("+reason+")")
 	}
 	return missing
 }
 
 // Run obtains and renews the certificates until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
-	under := m.client.Transport
+	base := m.client.Transport
 	m.client.Transport = roundTripFunc(func(q *http.Request) (*http.Response, error) {
-		answer, err := under.RoundTrip(q.WithContext(ctx))
+		resp, err := base.RoundTrip(q.WithContext(ctx))
 		if err == nil {
-			err = m.captureFailure(answer)
+			err = m.captureFailure(resp)
 		}
-		return answer, err
+		return resp, err
 	})
 	var all sync.WaitGroup
 	for _, n := range m.hosts {
@@ -167,7 +167,7 @@ func (m *Manager) Run(ctx context.Context) error {
 
 // maintain obtains and renews the certificate of one host until ctx ends.
 func (m *Manager) maintain(ctx context.Context, n *hostState) {
-	for again := retryMin; ; {
+	for backoff := retryMin; ; {
 		n.caError.Store(nil)
 		c, err := m.manager.GetCertificate(&tls.ClientHelloInfo{
 			ServerName: n.host, CipherSuites: []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256}, // requests a P-256 key, which all browsers support
@@ -177,18 +177,18 @@ func (m *Manager) maintain(ctx context.Context, n *hostState) {
 		case ctx.Err() != nil:
 			return
 		case err != nil:
-			why := err.Error()
-			if said := n.caError.Load(); said != nil {
-				why = *said
+			reason := err.Error()
+			if caError := n.caError.Load(); caError != nil {
+				reason = *caError
 			}
-			n.lastError.Store(&why)
-			m.cfg.Logger.Warn("no certificate for the page", "host", n.host, "error", why, "again_in", again)
-			wait, again = again, min(2*again, retryMax)
+			n.lastError.Store(&reason)
+			m.cfg.Logger.Warn("no certificate for the page", "host", n.host, "error", reason, "again_in", backoff)
+			wait, backoff = backoff, min(2*backoff, retryMax)
 		default:
 			if n.certificate.Swap(c) == nil {
-				m.cfg.Logger.Info("certificate for the page", "host", n.host, "good_until", c.Leaf.NotAfter.UTC())
+				m.cfg.Logger.Info("obtained a web certificate", "host", n.host, "good_until", c.Leaf.NotAfter.UTC())
 			}
-			again = retryMin
+			backoff = retryMin
 		}
 		m.reportStatus()
 		select {

@@ -21,12 +21,12 @@ const responseSizeMax = 1 << 20
 
 // captureFailure records why the CA rejected a host, because autocert does not report it. The response body remains
 // readable.
-func (m *Manager) captureFailure(answer *http.Response) error {
-	body, err := io.ReadAll(io.LimitReader(answer.Body, responseSizeMax))
-	if err := errors.Join(err, answer.Body.Close()); err != nil {
+func (m *Manager) captureFailure(resp *http.Response) error {
+	body, err := io.ReadAll(io.LimitReader(resp.Body, responseSizeMax))
+	if err := errors.Join(err, resp.Body.Close()); err != nil {
 		return err
 	}
-	answer.Body = io.NopCloser(bytes.NewReader(body))
+	resp.Body = io.NopCloser(bytes.NewReader(body))
 	var authorization struct { // RFC 8555 §7.1.4
 		Identifier struct{ Value string }
 		Challenges []struct{ Error struct{ Detail string } }
@@ -37,8 +37,8 @@ func (m *Manager) captureFailure(answer *http.Response) error {
 	for _, n := range m.hosts {
 		for _, c := range authorization.Challenges {
 			if n.host == authorization.Identifier.Value && c.Error.Detail != "" {
-				said := fmt.Sprintf("the authority says: %.300q", c.Error.Detail)
-				n.caError.Store(&said)
+				caError := fmt.Sprintf("the authority says: %.300q", c.Error.Detail)
+				n.caError.Store(&caError)
 			}
 		}
 	}

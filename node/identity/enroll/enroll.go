@@ -85,8 +85,8 @@ func (d *Server) Token() string {
 // its certificate request. It returns the client's address, or an error if ctx ends first. An error from issue is sent
 // to the client and does not use up the token.
 func (d *Server) Serve(ctx context.Context, l net.Listener, issue func(request []byte) (Bundle, error)) (to string, err error) {
-	taken := make(chan string, 1)
-	var given atomic.Bool
+	delivered := make(chan string, 1)
+	var used atomic.Bool
 	s := &http.Server{
 		ReadTimeout: exchangeTimeout, WriteTimeout: exchangeTimeout, ErrorLog: log.New(io.Discard, "", 0), // any client can cause handshake errors
 		TLSConfig: &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{d.certificate}},
@@ -101,25 +101,25 @@ func (d *Server) Serve(ctx context.Context, l net.Listener, issue func(request [
 				http.Error(w, "the request is too long or incomplete", http.StatusBadRequest)
 				return
 			}
-			if !given.CompareAndSwap(false, true) {
+			if !used.CompareAndSwap(false, true) {
 				http.Error(w, "the token has been used", http.StatusGone)
 				return
 			}
-			parcel, err := issue(request)
+			bundle, err := issue(request)
 			if err != nil {
-				given.Store(false)
+				used.Store(false)
 				http.Error(w, err.Error(), http.StatusUnprocessableEntity)
 				return
 			}
-			if json.NewEncoder(w).Encode(parcel) == nil {
-				taken <- q.RemoteAddr
+			if json.NewEncoder(w).Encode(bundle) == nil {
+				delivered <- q.RemoteAddr
 			}
 		}),
 	}
 	served := make(chan error, 1)
 	go func() { served <- s.ServeTLS(l, "", "") }()
 	select {
-	case to = <-taken:
+	case to = <-delivered:
 	case <-ctx.Done():
 		err = ctx.Err()
 	case err := <-served:
@@ -157,16 +157,16 @@ func Fetch(ctx context.Context, token string, request []byte) (Bundle, error) {
 		return Bundle{}, fmt.Errorf("the token contains an invalid address: %w", err)
 	}
 	q.Header.Set("Authorization", "Bearer "+base64.RawURLEncoding.EncodeToString(secret))
-	answer, err := transport.RoundTrip(q)
+	resp, err := transport.RoundTrip(q)
 	if err != nil {
 		return Bundle{}, fmt.Errorf("cannot connect to %s (is `certs join-token` still running there, and is its port open?): %w", address, err)
 	}
-	defer answer.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(answer.Body, bundleMax))
+	defer resp.Body.Close()
+	b, err := io.ReadAll(io.LimitReader(resp.Body, bundleMax))
 	if err != nil {
 		return Bundle{}, err
 	}
-	if answer.StatusCode != http.StatusOK {
+	if resp.StatusCode != http.StatusOK {
 		return Bundle{}, fmt.Errorf("%s refused the request: %.300s", address, strings.TrimSpace(string(b)))
 	}
 	var p Bundle

@@ -33,7 +33,7 @@ func TestTokenIsSingleUse(t *testing.T) {
 			return Bundle{Node: "sin-1", Files: map[string][]byte{"ca.crt": append([]byte("for "), request...)}}, nil
 		})
 		if err != nil || !strings.HasPrefix(to, "127.0.0.1:") {
-			t.Errorf("%q, %v", to, err)
+			t.Errorf("Serve = %q, %v; want a loopback address and no error", to, err)
 		}
 	})
 	got := make(chan Bundle, 100)
@@ -51,7 +51,7 @@ func TestTokenIsSingleUse(t *testing.T) {
 		t.Fatalf("got %d bundles, want 1", len(got))
 	}
 	if p := <-got; p.Node != "sin-1" || string(p.Files["ca.crt"]) != "for me" {
-		t.Errorf("%+v", p)
+		t.Errorf("got bundle %+v, want the one issued for the request", p)
 	}
 	if _, err := Fetch(t.Context(), d.Token(), nil); err == nil {
 		t.Error("a used token was accepted again")
@@ -75,27 +75,27 @@ func TestEnrollmentFailures(t *testing.T) {
 	forged := *other
 	forged.certificate = d.certificate // the right server with the wrong secret
 	for what, c := range map[string]struct{ token, want string }{
-		"another server's token":       {other.Token(), "does not match the token"},
-		"a guessed secret":             {forged.Token(), "invalid join token"},
-		"a truncated token":            {d.Token()[:30], "must be complete"},
-		"some other text":              {"hello", "malformed join token"},
-		"what the authority refuses":   {d.Token(), refuse.Error()},
-		"the same once more, with \\n": {d.Token() + "\n", refuse.Error()},
+		"another server's token":        {other.Token(), "does not match the token"},
+		"a guessed secret":              {forged.Token(), "invalid join token"},
+		"a truncated token":             {d.Token()[:30], "must be complete"},
+		"some other text":               {"hello", "malformed join token"},
+		"a request that the CA refuses": {d.Token(), refuse.Error()},
+		"the same once more, with \\n":  {d.Token() + "\n", refuse.Error()},
 	} {
 		if p, err := Fetch(t.Context(), c.token, nil); err == nil || !strings.Contains(err.Error(), c.want) || p.Files != nil {
-			t.Errorf("%s: %+v, %v, want %q", what, p, err, c.want)
+			t.Errorf("%s: got %+v, %v; want an error containing %q", what, p, err, c.want)
 		}
 	}
 	cancel()
 	select {
 	case err := <-ended:
 		if !errors.Is(err, context.Canceled) {
-			t.Errorf("closed: %v", err)
+			t.Errorf("Serve returned %v, want context.Canceled", err)
 		}
 	case <-time.After(exchangeTimeout):
 		t.Fatal("the server is still running")
 	}
 	if _, err := Fetch(t.Context(), d.Token(), nil); err == nil || !strings.Contains(err.Error(), "still running") {
-		t.Errorf("a stopped server: %v", err)
+		t.Errorf("stopped server: got %v, want a connection error", err)
 	}
 }

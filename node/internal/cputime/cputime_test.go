@@ -13,6 +13,6 @@ func TestCPU(t *testing.T) {
 		}
 	}
 	if now := CPU(); now < before || now > time.Hour {
-		t.Errorf("%v, and then %v", before, now)
+		t.Errorf("CPU returned %v and then %v, want an increase to less than an hour", before, now)
 	}
 }

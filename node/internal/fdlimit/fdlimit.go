@@ -1,5 +1,5 @@
-// Package fdlimit keeps clients from using up the process's file descriptors, so that the control log and recordings can always
-// open files.
+// Package fdlimit keeps clients from using up the process's file descriptors, so that the control log and recordings
+// can always open files.
 //
 // The kernel assigns the lowest free descriptor, so a connection with a high number shows that all lower ones are in
 // use. The top of the range is reserved, and a connection whose descriptor falls into that reserve is refused. A
@@ -131,7 +131,8 @@ func (l *Listener) startAnswer(conn net.Conn) bool {
 	return true
 }
 
-// answer responds with 503 and closes the connection. It reads the request first, because closing with unread data resets the connection.
+// answer responds with 503 and closes the connection. It reads the request first, because closing with unread data
+// resets the connection.
 func (l *Listener) answer(conn net.Conn) {
 	_ = conn.SetDeadline(time.Now().Add(answerTimeout)) // fails only on a closed connection, where the read fails too
 	if l.cfg.TLS != nil {

@@ -58,17 +58,17 @@ func TestRefusesInReserve(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			var said struct{ Status int }
-			err = json.NewDecoder(res.Body).Decode(&said)
+			var body struct{ Status int }
+			err = json.NewDecoder(res.Body).Decode(&body)
 			res.Body.Close()
-			if err != nil || res.StatusCode != 503 || said.Status != 503 || res.Header.Get("Retry-After") == "" || refused.Load() != 1 {
-				t.Errorf("in the reserve: %s, %+v, %d refused, %v", res.Status, said, refused.Load(), err)
+			if err != nil || res.StatusCode != 503 || body.Status != 503 || res.Header.Get("Retry-After") == "" || refused.Load() != 1 {
+				t.Errorf("got %s, %+v, %d refusals, error %v; want one refusal with 503 and Retry-After", res.Status, body, refused.Load(), err)
 			}
 			for _, f := range files {
 				f.Close()
 			}
 			if res, err = certified.Client().Get(url); err != nil || res.StatusCode != 200 {
-				t.Fatalf("afterwards: %v, %v", res, err)
+				t.Fatalf("after releasing descriptors: got %v, %v; want 200", res, err)
 			}
 			res.Body.Close()
 		})

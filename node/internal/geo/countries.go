@@ -1,7 +1,8 @@
 package geo
 
-// countries holds one point for each ISO 3166 country code, for files without coordinates. Most are the median of the country's cities in
-// zone.tab of the IANA time zone database (public domain). For large or scattered countries the point is near most of the population.
+// countries holds one point for each ISO 3166 country code, for files without coordinates. Most are the median of the
+// country's cities in zone.tab of the IANA time zone database (public domain). For large or scattered countries the
+// point is near most of the population.
 var countries = map[string]Point{
 	"AD": {42, 2}, "AE": {25, 55}, "AF": {35, 69}, "AG": {17, -62}, "AI": {18, -63}, "AL": {41, 20}, "AM": {40, 44}, "AO": {-9, 13},
 	"AQ": {-69, 63}, "AR": {-32, -66}, "AS": {-14, -171}, "AT": {48, 16}, "AU": {-33, 148}, "AW": {12, -70}, "AX": {60, 20}, "AZ": {40, 50},

@@ -79,8 +79,8 @@ type Locator struct {
 	regions map[rotunda.Region]Point
 }
 
-// Open reads a GeoIP file into memory, so the file may be replaced afterwards. A region that is missing from regions is located by the
-// addresses of its nodes.
+// Open reads a GeoIP file into memory, so the file may be replaced afterwards. A region that is missing from regions is
+// located by the addresses of its nodes.
 func Open(file string, regions map[rotunda.Region]Point) (*Locator, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {

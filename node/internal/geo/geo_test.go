@@ -64,7 +64,7 @@ func TestBadInput(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := Open(file, nil); err == nil || !strings.Contains(err.Error(), "unpack") {
-		t.Errorf("Open of an archive: %v", err)
+		t.Errorf("Open of an archive: got %v, want advice to unpack it", err)
 	}
 }
 

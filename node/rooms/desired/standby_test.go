@@ -19,22 +19,22 @@ func TestChoose(t *testing.T) {
 		want    rotunda.NodeID
 	}{
 		{"alone", Choice{}, []rotunda.Member{home}, ""},
-		{"nobody knows home", Choice{}, []rotunda.Member{eu}, "eu-1"},
+		{"the home is not a member", Choice{}, []rotunda.Member{eu}, "eu-1"},
 		{"the same region is better than none", Choice{}, []rotunda.Member{home, near}, "us-2"},
 		{"another region is better, even than a speaker", Choice{Speak: []rotunda.NodeID{"us-2"}}, []rotunda.Member{home, near, eu}, "eu-1"},
-		{"where somebody speaks", Choice{Speak: []rotunda.NodeID{"ap-1"}, Attend: []rotunda.NodeID{"eu-1"}}, []rotunda.Member{home, eu, ap}, "ap-1"},
-		{"and otherwise", Choice{Speak: []rotunda.NodeID{"eu-1"}, Attend: []rotunda.NodeID{"ap-1"}}, []rotunda.Member{home, eu, ap}, "eu-1"},
-		{"where somebody listens", Choice{Attend: []rotunda.NodeID{"ap-1"}}, []rotunda.Member{home, eu, ap}, "ap-1"},
-		{"who stands by stays", Choice{Now: "eu-1", Speak: []rotunda.NodeID{"ap-1"}}, []rotunda.Member{home, eu, ap}, "eu-1"},
-		{"except for another region", Choice{Now: "us-2"}, []rotunda.Member{home, near, ap}, "ap-1"},
-		{"suspect, it stays", Choice{Now: "eu-1"}, []rotunda.Member{home, member("eu-1", "eu", rotunda.Suspect), ap}, "eu-1"},
-		{"suspect, it is not chosen", Choice{Attend: []rotunda.NodeID{"eu-1"}}, []rotunda.Member{home, member("eu-1", "eu", rotunda.Suspect), near}, "us-2"},
-		{"draining, it goes", Choice{Now: "eu-1"}, []rotunda.Member{home, member("eu-1", "eu", rotunda.Draining), ap}, "ap-1"},
-		{"dead, it goes", Choice{Now: "eu-1"}, []rotunda.Member{home, member("eu-1", "eu", rotunda.Dead)}, ""},
+		{"a node with a speaker", Choice{Speak: []rotunda.NodeID{"ap-1"}, Attend: []rotunda.NodeID{"eu-1"}}, []rotunda.Member{home, eu, ap}, "ap-1"},
+		{"a node with a speaker, reversed", Choice{Speak: []rotunda.NodeID{"eu-1"}, Attend: []rotunda.NodeID{"ap-1"}}, []rotunda.Member{home, eu, ap}, "eu-1"},
+		{"a node with a user on stage", Choice{Attend: []rotunda.NodeID{"ap-1"}}, []rotunda.Member{home, eu, ap}, "ap-1"},
+		{"the current standby is kept", Choice{Now: "eu-1", Speak: []rotunda.NodeID{"ap-1"}}, []rotunda.Member{home, eu, ap}, "eu-1"},
+		{"another region beats the current standby", Choice{Now: "us-2"}, []rotunda.Member{home, near, ap}, "ap-1"},
+		{"a suspect standby is kept", Choice{Now: "eu-1"}, []rotunda.Member{home, member("eu-1", "eu", rotunda.Suspect), ap}, "eu-1"},
+		{"a suspect node is not chosen", Choice{Attend: []rotunda.NodeID{"eu-1"}}, []rotunda.Member{home, member("eu-1", "eu", rotunda.Suspect), near}, "us-2"},
+		{"a draining standby is replaced", Choice{Now: "eu-1"}, []rotunda.Member{home, member("eu-1", "eu", rotunda.Draining), ap}, "ap-1"},
+		{"a dead standby is removed", Choice{Now: "eu-1"}, []rotunda.Member{home, member("eu-1", "eu", rotunda.Dead)}, ""},
 	} {
 		c.c.Room, c.c.Home, c.c.Members = "r", "us-1", c.members
 		if got := Choose(c.c); got != c.want {
-			t.Errorf("%s: %q, want %q", c.name, got, c.want)
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
 	}
 }

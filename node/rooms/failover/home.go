@@ -44,10 +44,10 @@ type Home struct {
 
 // New returns a Home that starts now, as the home or as the standby. minTenure is the minimum time that it keeps the
 // room before a handover; see HandoverBackoff.
-func New(now time.Time, epoch rotunda.Epoch, home bool, least time.Duration) Home {
+func New(now time.Time, epoch rotunda.Epoch, home bool, minTenure time.Duration) Home {
 	h := Home{epoch: epoch, writes: home}
 	h.watch.Begin(now)
-	h.stalls.Begin(now, least)
+	h.stalls.Begin(now, minTenure)
 	return h
 }
 

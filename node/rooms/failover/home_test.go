@@ -39,11 +39,11 @@ func TestStandbyTakesOver(t *testing.T) {
 		c.home.Receive(c.now, 3, true)
 		c.until(at, true, func(s Step) {
 			if s.Claim || s.Write {
-				t.Fatalf("%v: %+v while the home's frames arrive", at, s)
+				t.Fatalf("at %v: got %+v, want no claim or write while the home's frames arrive", at, s)
 			}
 		})
 	}
-	heard, claimed := c.now, time.Time{}
+	lastFrame, claimed := c.now, time.Time{}
 	c.until(2*time.Second, true, func(s Step) {
 		if s.Claim {
 			if !claimed.IsZero() {
@@ -52,22 +52,22 @@ func TestStandbyTakesOver(t *testing.T) {
 			claimed = c.now
 		}
 		if s.Write && claimed.IsZero() {
-			t.Fatal("written before it was claimed")
+			t.Fatal("the standby wrote before claiming the room")
 		}
 	})
-	if after := claimed.Sub(heard); after < 200*time.Millisecond || after > 300*time.Millisecond {
-		t.Errorf("taken over %v after the last frame", after)
+	if after := claimed.Sub(lastFrame); after < 200*time.Millisecond || after > 300*time.Millisecond {
+		t.Errorf("took over %v after the last frame, want 200 to 300 ms", after)
 	}
 	if c.home.ShouldWrite(claimed.Add(suppressSilenceMax-1), true) || !c.home.ShouldWrite(claimed.Add(suppressSilenceMax), true) {
-		t.Error("want silence suppressed for exactly hushMax")
+		t.Error("want silence suppressed for exactly suppressSilenceMax")
 	}
 	c.home.Receive(c.now, 3, true) // a frame of the old home that was in flight
 	if !c.home.Lingers(5) {
-		t.Error("a home stops for an older one")
+		t.Error("the home stopped after a frame of an older epoch")
 	}
 	c.home.Receive(c.now, 5, true)
 	if c.home.ShouldWrite(c.now, false) {
-		t.Error("a home keeps writing beside a newer one")
+		t.Error("the home kept writing after a frame of a newer epoch")
 	}
 }
 
@@ -78,34 +78,34 @@ func TestStalledHome(t *testing.T) {
 	wrote := 0
 	c.until(6*time.Second, true, func(s Step) {
 		if wrote++; s.Verify || !s.Write {
-			t.Fatalf("%+v from a healthy home", s)
+			t.Fatalf("healthy home: got %+v, want Write without Verify", s)
 		}
 	})
 	c.now = c.now.Add(150 * time.Millisecond)
-	stood := c.now
+	stalledAt := c.now
 	if s := c.home.Step(c.now, true); !s.Verify || s.HandOver || !c.home.Watches(5) || c.home.Watches(3) {
-		t.Fatalf("%+v after 150 ms, watches the next %v and the last %v", s, c.home.Watches(5), c.home.Watches(3))
+		t.Fatalf("after a 150 ms stall: got %+v, Watches(5) = %v, Watches(3) = %v; want Verify without HandOver, true, false", s, c.home.Watches(5), c.home.Watches(3))
 	}
-	var again time.Time
+	var resumed time.Time
 	c.until(7*time.Second, true, func(s Step) {
-		if s.Write && again.IsZero() {
-			again = c.now
+		if s.Write && resumed.IsZero() {
+			resumed = c.now
 		}
 	})
-	if after := again.Sub(stood); after != suspendMax {
-		t.Errorf("written again after %v, want %v", after, suspendMax)
+	if after := resumed.Sub(stalledAt); after != suspendMax {
+		t.Errorf("writing resumed after %v, want %v", after, suspendMax)
 	}
 	c.now = c.now.Add(150 * time.Millisecond)
 	c.home.Step(c.now, true)
 	c.home.Trust(c.now)
 	if s := c.home.Step(c.now, true); !s.Drop {
-		t.Errorf("%+v after the log says that it is home", s)
+		t.Errorf("after the log confirmed the home: got %+v, want Drop", s)
 	}
 	c.home.Step(c.now, true)
 	c.home.Due(c.now.Add(rotunda.FrameDuration))
 	c.now = c.now.Add(150 * time.Millisecond)
 	if s := c.home.Step(c.now, true); !s.HandOver {
-		t.Errorf("%+v after another stall", s)
+		t.Errorf("after another stall: got %+v, want HandOver", s)
 	}
 	c.now = c.now.Add(rotunda.FrameDuration + StallMax + 1) // while it is suspended
 	if s := c.home.Step(c.now, true); !s.Verify {
@@ -116,11 +116,11 @@ func TestStalledHome(t *testing.T) {
 func TestRetryDelays(t *testing.T) {
 	for n, want := range map[int]time.Duration{1: 100 * time.Millisecond, 2: 200 * time.Millisecond, 99: 2 * time.Second} {
 		if got := ClaimWait(n); got != want {
-			t.Errorf("claim %d after %v, want %v", n, got, want)
+			t.Errorf("ClaimWait(%d) = %v, want %v", n, got, want)
 		}
 	}
 	if first, later := ReportWait(1, .5), ReportWait(99, .5); first != 1500*time.Millisecond || later != reportWaitMax {
-		t.Errorf("reported after %v, later %v", first, later)
+		t.Errorf("ReportWait = %v at first and %v later, want 1.5s and %v", first, later, reportWaitMax)
 	}
 }
 

@@ -97,8 +97,8 @@ type StallDetector struct {
 }
 
 // Begin records that this node becomes the home now, and must keep the room for at least minTenure.
-func (s *StallDetector) Begin(now time.Time, least time.Duration) {
-	*s = StallDetector{began: now, minTenure: least}
+func (s *StallDetector) Begin(now time.Time, minTenure time.Duration) {
+	*s = StallDetector{began: now, minTenure: minTenure}
 }
 
 // Stalled records a stall of at least StallMax, and reports whether to hand the room to the standby.

@@ -8,7 +8,7 @@ import (
 func TestWatch(t *testing.T) {
 	type step struct {
 		at time.Duration // time of the step
-		do string
+		do string        // "frame" (speech), "silence", "broken" or "works" (the path), "stall" or "wake" (this process)
 	}
 	const ms = time.Millisecond
 	for _, c := range []struct {
@@ -17,10 +17,10 @@ func TestWatch(t *testing.T) {
 		want  time.Duration // when Stopped first returns true, checked every 20 ms
 	}{
 		{"in the middle of a word", []step{{0, "frame"}, {20 * ms, "frame"}}, 280 * ms},
-		{"in silence", []step{{0, "frame"}, {20 * ms, "still"}, {420 * ms, "still"}}, 1080 * ms},
+		{"in silence", []step{{0, "frame"}, {20 * ms, "silence"}, {420 * ms, "silence"}}, 1080 * ms},
 		{"all paths are broken", []step{{0, "frame"}, {20 * ms, "broken"}}, 180 * ms},
-		{"paths look broken while the home stalls", []step{{0, "frame"}, {80 * ms, "broken"}, {160 * ms, "works"}, {160 * ms, "frame"}, {180 * ms, "still"}}, 840 * ms},
-		{"paths break in silence", []step{{0, "still"}, {200 * ms, "broken"}}, 200 * ms},
+		{"paths look broken while the home stalls", []step{{0, "frame"}, {80 * ms, "broken"}, {160 * ms, "works"}, {160 * ms, "frame"}, {180 * ms, "silence"}}, 840 * ms},
+		{"paths break in silence", []step{{0, "silence"}, {200 * ms, "broken"}}, 200 * ms},
 		{"repaired in time", []step{{0, "frame"}, {20 * ms, "broken"}, {80 * ms, "works"}}, 260 * ms},
 		{"no frame ever arrives", []step{{0, "broken"}}, 3020 * ms},
 		{"this process stalled", []step{{0, "frame"}, {120 * ms, "stall"}, {900 * ms, "wake"}}, 1160 * ms},
@@ -36,7 +36,7 @@ func TestWatch(t *testing.T) {
 					continue
 				}
 				switch s.do {
-				case "frame", "still":
+				case "frame", "silence":
 					w.Frame(start.Add(at), s.do == "frame")
 				case "broken", "works":
 					w.Path(s.do == "works")
@@ -49,7 +49,7 @@ func TestWatch(t *testing.T) {
 			}
 		}
 		if got != c.want {
-			t.Errorf("%s: after %v, want %v", c.name, got, c.want)
+			t.Errorf("%s: stopped after %v, want %v", c.name, got, c.want)
 		}
 	}
 }
@@ -91,8 +91,8 @@ func TestWatchOnOverloadedStandby(t *testing.T) {
 func TestStallDetector(t *testing.T) {
 	const second = time.Second
 	for _, c := range []struct {
-		stood []time.Duration // times of the stalls, since the node became the home
-		want  bool            // result of the last stall
+		stalls []time.Duration // times of the stalls, since the node became the home
+		want   bool            // result of the last stall
 	}{
 		{[]time.Duration{10 * second}, false},
 		{[]time.Duration{10 * second, 10*second + 300*time.Millisecond}, true},
@@ -107,27 +107,27 @@ func TestStallDetector(t *testing.T) {
 		s.Stalled(start.Add(-time.Millisecond))
 		s.Begin(start, tenureMin) // forgets earlier stalls
 		var got bool
-		for _, at := range c.stood {
+		for _, at := range c.stalls {
 			got = s.Stalled(start.Add(at))
 		}
 		if got != c.want {
-			t.Errorf("stalls at %v: hand over = %t, want %t", c.stood, got, c.want)
+			t.Errorf("stalls at %v: hand over = %t, want %t", c.stalls, got, c.want)
 		}
 	}
 }
 
 // The time between handovers doubles while all nodes are overloaded, and resets after five minutes without one.
 func TestHandoverBackoff(t *testing.T) {
-	var terms HandoverBackoff
+	var backoff HandoverBackoff
 	now := time.Unix(1e9, 0)
 	for i, want := range []time.Duration{5, 10, 20, 40, 80, 160, 300, 300} {
-		if got := terms.Least(now); got != want*time.Second {
-			t.Errorf("term %d lasts %v at least, want %v", i, got, want*time.Second)
+		if got := backoff.Least(now); got != want*time.Second {
+			t.Errorf("after %d handovers: got minimum tenure %v, want %v", i, got, want*time.Second)
 		}
-		terms.Record(now)
+		backoff.Record(now)
 		now = now.Add(time.Minute)
 	}
-	if got := terms.Least(now.Add(tenureMax)); got != tenureMin {
+	if got := backoff.Least(now.Add(tenureMax)); got != tenureMin {
 		t.Errorf("after a calm period the minimum is %v, want %v", got, tenureMin)
 	}
 }

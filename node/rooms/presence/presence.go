@@ -173,7 +173,7 @@ var ErrMalformed = errors.New("malformed summary")
 func Decode(b []byte) (Summary, error) {
 	var s Summary
 	if len(b) == 0 || len(b) > SizeMax || b[0] != format {
-		return s, fmt.Errorf("%w: length or format", ErrMalformed)
+		return s, fmt.Errorf("%w: invalid length or format", ErrMalformed)
 	}
 	p := parser{b: b[1:]}
 	s.Listeners, s.Joined = p.count(0), p.count(0)
@@ -197,7 +197,7 @@ func Decode(b []byte) (Summary, error) {
 		s.Roster = append(s.Roster, one)
 	}
 	if p.bad || len(p.b) > 0 {
-		return Summary{}, fmt.Errorf("%w: its fields", ErrMalformed)
+		return Summary{}, fmt.Errorf("%w: invalid fields", ErrMalformed)
 	}
 	return s, nil
 }

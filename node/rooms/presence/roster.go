@@ -188,7 +188,7 @@ func DecodePage(b []byte) (Page, error) {
 	}
 	page.More = more == 1
 	if kind != kindList || p.bad || len(p.b) > 0 || page.More && len(page.People) == 0 {
-		return Page{}, fmt.Errorf("%w: a page", ErrMalformed)
+		return Page{}, fmt.Errorf("%w: invalid page", ErrMalformed)
 	}
 	return page, nil
 }
@@ -220,7 +220,7 @@ func DecodeFound(b []byte) (Found, error) {
 		last, f[i] = i, node
 	}
 	if kind != kindFind || p.bad || len(p.b) > 0 {
-		return nil, fmt.Errorf("%w: search result", ErrMalformed)
+		return nil, fmt.Errorf("%w: invalid search result", ErrMalformed)
 	}
 	return f, nil
 }
@@ -258,7 +258,7 @@ func DecodeQuestion(b []byte) (Question, error) {
 		p.fail()
 	}
 	if p.bad {
-		return Question{}, fmt.Errorf("%w: a question", ErrMalformed)
+		return Question{}, fmt.Errorf("%w: invalid query", ErrMalformed)
 	}
 	return q, nil
 }

@@ -31,14 +31,14 @@ func RoundCount(n int) int {
 }
 
 // Encode splits the counts into messages of at most sizeMax bytes. sizeMax must be at least 100.
-func (t ListenerCounts) Encode(toldMs int64, sizeMax int) [][]byte {
+func (t ListenerCounts) Encode(sentMs int64, sizeMax int) [][]byte {
 	var all [][]byte
 	var b []byte
 	for _, id := range slices.Sorted(maps.Keys(t)) {
 		one := binary.AppendUvarint(appendText(nil, string(id)), uint64(add(t[id], 0)))
 		if b == nil || len(b)+len(one) > sizeMax {
 			all = append(all, b)
-			b = binary.AppendUvarint([]byte{listenerCountsFormat}, uint64(max(0, toldMs)))
+			b = binary.AppendUvarint([]byte{listenerCountsFormat}, uint64(max(0, sentMs)))
 		}
 		b = append(b, one...)
 		all[len(all)-1] = b
@@ -49,10 +49,10 @@ func (t ListenerCounts) Encode(toldMs int64, sizeMax int) [][]byte {
 // DecodeListenerCounts decodes one message produced by Encode.
 func DecodeListenerCounts(b []byte) (ListenerCounts, error) {
 	if len(b) == 0 || b[0] != listenerCountsFormat {
-		return nil, fmt.Errorf("%w: format", ErrMalformed)
+		return nil, fmt.Errorf("%w: unknown format", ErrMalformed)
 	}
 	if _, n := binary.Uvarint(b[1:]); n <= 0 {
-		return nil, fmt.Errorf("%w: time", ErrMalformed)
+		return nil, fmt.Errorf("%w: invalid time", ErrMalformed)
 	} else {
 		b = b[1+n:]
 	}
@@ -61,7 +61,7 @@ func DecodeListenerCounts(b []byte) (ListenerCounts, error) {
 		id := rotunda.RoomID(p.text(textMax))
 		n := p.count(0)
 		if p.bad || id.Valid() != nil {
-			return nil, fmt.Errorf("%w: a room", ErrMalformed)
+			return nil, fmt.Errorf("%w: invalid room entry", ErrMalformed)
 		}
 		t[id] = n
 	}

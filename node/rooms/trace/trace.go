@@ -76,10 +76,10 @@ func Question(after rotunda.NodeID) []byte { return append([]byte{Kind}, after..
 // Asked reads what Question wrote.
 func Asked(b []byte) (after rotunda.NodeID, err error) {
 	if len(b) == 0 || b[0] != Kind {
-		return "", fmt.Errorf("%w: no question", ErrMalformed)
+		return "", fmt.Errorf("%w: invalid query", ErrMalformed)
 	}
 	if after = rotunda.NodeID(b[1:]); after != "" && after.Valid() != nil {
-		return "", fmt.Errorf("%w: no question", ErrMalformed)
+		return "", fmt.Errorf("%w: invalid query", ErrMalformed)
 	}
 	return after, nil
 }
@@ -120,17 +120,17 @@ func (p Page) Encode() []byte {
 func Decode(b []byte) (Page, error) {
 	var p Page
 	if len(b) == 0 || len(b) > PageMax || b[0] != Kind {
-		return Page{}, fmt.Errorf("%w: no page", ErrMalformed)
+		return Page{}, fmt.Errorf("%w: invalid page", ErrMalformed)
 	}
 	if err := json.Unmarshal(b[1:], &p); err != nil {
 		return Page{}, fmt.Errorf("%w: %v", ErrMalformed, err)
 	}
 	if p.More && len(p.Parts) == 0 {
-		return Page{}, fmt.Errorf("%w: an empty page announces more", ErrMalformed)
+		return Page{}, fmt.Errorf("%w: empty page claims that more follow", ErrMalformed)
 	}
 	for i, part := range p.Parts {
 		if !part.good() || i > 0 && part.Node <= p.Parts[i-1].Node {
-			return Page{}, fmt.Errorf("%w: part %d", ErrMalformed, i)
+			return Page{}, fmt.Errorf("%w: invalid part %d", ErrMalformed, i)
 		}
 	}
 	return p, nil
