@@ -83,14 +83,14 @@ type Config struct {
 	// Wanted reports whether any event of a room up to upTo still awaits delivery. That delays compaction, within
 	// limits. nil never delays it.
 	Wanted func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool
-	Disk   *atomicfile.Disk // holds Witness and Outage.Dir; nil: the real file system
+	Disk   *atomicfile.Disk // holds Config.Witness and Outage.Dir; nil: the real file system
 }
 
 // Summary is a room in the directory.
 type Summary = room.Summary
 
 // Change is a snapshot (Event.Type is empty, Before is nil) or an event with the states before and after it. A snapshot
-// may come at any time. If offline decisions changed the state, Facts holds their events.
+// may come at any time. If offline decisions changed the state, Change.Facts holds their events.
 type Change struct {
 	State  *room.State
 	Event  room.Event

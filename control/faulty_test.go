@@ -128,7 +128,7 @@ func start(t *testing.T, log eventlog.Log, name rotunda.NodeID) *node {
 	return startWith(t, Config{Log: log, Node: name})
 }
 
-// compactedEvery is snapshotEvery in tests: rooms need not be long to have been folded.
+// compactedEvery replaces snapshotEvery in tests, so that short rooms are compacted too.
 const compactedEvery = 50
 
 // startWith runs a control until stop is called, or the test ends.

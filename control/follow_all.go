@@ -14,11 +14,11 @@ import (
 // cachedPositionsMax is how many room positions one FollowAll call caches. Other positions are looked up in the log.
 const cachedPositionsMax = 10_000
 
-// ErrPlace means that a string is not a valid Place.
+// ErrPlace means that a string is not a valid [Place].
 var ErrPlace = errors.New("invalid log cursor")
 
 // Place is a cursor for FollowAll. The reader has received all changes up to the log revision Revision, and also the
-// changes of Room up to Seq. The zero Place means the current end of the log.
+// changes of Room up to Seq. The zero value means the current end of the log.
 type Place struct {
 	Log      string // ID of the log that Revision refers to
 	Revision uint64

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// restrictTimeout is how long a command that restricts a user, such as a mute or a ban, waits for the log before it
-	// is decided offline.
+	// restrictTimeout is the log timeout for a command that restricts a user, such as a mute or a ban. After the timeout,
+	// the command is decided offline.
 	restrictTimeout = 150 * time.Millisecond
 	// outageAssumedFor is how long commands bypass the log after one has timed out. By then the periodic probe has
 	// detected the outage.

@@ -11,8 +11,8 @@ import (
 	"rotunda/control/room"
 )
 
-// OfflineDecision is an offline decision: one that a node made without the log, to be appended when the log is back. Its events
-// revoke something or move a speaker's microphone to another session.
+// OfflineDecision is a decision that a node made while the log was unavailable. It is appended once the log is
+// available again. Its events revoke a right or move a speaker's microphone to another session.
 type OfflineDecision struct {
 	sealed []byte            // the message as received; nil if decided on this node
 	ID     string            // unique; the prefix of its event IDs

@@ -30,12 +30,12 @@ type overlays struct {
 
 // overlay holds one room's offline decisions.
 type overlay struct {
-	users   int       // lenses
-	facts   []*held   // replaced or longer, never changed in place
-	gone    []*held   // recently settled; still applied to older states; copy-on-write like facts
-	version uint64    // grows with every change of facts
-	changed bell      // rung and replaced with every change
-	retryAt time.Time // when to look for the room in the log again; zero unless it was missing
+	users     int       // lenses
+	decisions []*held   // replaced or longer, never changed in place
+	gone      []*held   // recently settled; still applied to older states; copy-on-write like decisions
+	version   uint64    // grows with every change of decisions
+	changed   bell      // rung and replaced with every change
+	retryAt   time.Time // when to look for the room in the log again; zero unless it was missing
 
 	// the latest answer of over
 	base *room.State
@@ -65,7 +65,7 @@ func newOverlays(c *Control) *overlays {
 	o.outbox = outbox.New(o.cfg, c.cfg.Disk, c.cfg.Logger)
 	o.outbox.Restore(o.restore)
 	for _, r := range o.rooms {
-		slices.SortFunc(r.facts, func(x, y *held) int { return x.Events[0].At.Compare(y.Events[0].At) })
+		slices.SortFunc(r.decisions, func(x, y *held) int { return x.Events[0].At.Compare(y.Events[0].At) })
 	}
 	return o
 }
@@ -106,7 +106,7 @@ func (o *overlays) pending(id rotunda.RoomID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	r := o.rooms[id]
-	return r != nil && slices.ContainsFunc(r.facts, func(h *held) bool { return h.Logged == 0 })
+	return r != nil && slices.ContainsFunc(r.decisions, func(h *held) bool { return h.Logged == 0 })
 }
 
 // of returns the room's pending decisions.
@@ -117,17 +117,17 @@ func (o *overlays) of(id rotunda.RoomID) []OfflineDecision {
 	if r == nil {
 		return nil
 	}
-	facts := make([]OfflineDecision, len(r.facts))
-	for i, h := range r.facts {
-		facts[i] = h.OfflineDecision
+	decisions := make([]OfflineDecision, len(r.decisions))
+	for i, h := range r.decisions {
+		decisions[i] = h.OfflineDecision
 	}
-	return facts
+	return decisions
 }
 
 // eventsOf returns the events of the decisions that may not be in the log yet.
-func eventsOf(facts []OfflineDecision) []room.Event {
+func eventsOf(decisions []OfflineDecision) []room.Event {
 	var events []room.Event
-	for _, f := range facts {
+	for _, f := range decisions {
 		if f.Logged == 0 {
 			events = append(events, f.Events...)
 		}
@@ -147,15 +147,15 @@ func (o *overlays) add(f OfflineDecision, own bool) bool {
 		return true
 	}
 	if r := o.rooms[f.Room]; r != nil {
-		if i := slices.IndexFunc(r.facts, func(h *held) bool { return h.ID == f.ID }); i >= 0 {
-			r.facts[i].heard = now
+		if i := slices.IndexFunc(r.decisions, func(h *held) bool { return h.ID == f.ID }); i >= 0 {
+			r.decisions[i].heard = now
 			return true
 		}
 	}
 	if own && len(o.own) >= ownDecisionsMax || !own && o.all-len(o.own) >= peerDecisionsMax {
 		return false
 	}
-	if r := o.rooms[f.Room]; r != nil && len(r.facts) >= roomDecisionsMax {
+	if r := o.rooms[f.Room]; r != nil && len(r.decisions) >= roomDecisionsMax {
 		return false
 	}
 	r := o.overlay(f.Room)
@@ -163,7 +163,7 @@ func (o *overlays) add(f OfflineDecision, own bool) bool {
 	if own {
 		o.own[f.ID] = struct{}{}
 	}
-	r.change(append(r.facts, &held{OfflineDecision: f, own: own, version: r.version + 1, heard: now}))
+	r.change(append(r.decisions, &held{OfflineDecision: f, own: own, version: r.version + 1, heard: now}))
 	return true
 }
 
@@ -188,7 +188,7 @@ func (o *overlays) overlay(id rotunda.RoomID) *overlay {
 
 // lies returns the decisions that apply on top of s. The caller holds o.mu.
 func (r *overlay) lies(s *room.State) (over []*held) {
-	for _, h := range r.facts {
+	for _, h := range r.decisions {
 		if h.Logged == 0 || h.Logged > s.Seq {
 			over = append(over, h)
 		}
@@ -202,8 +202,8 @@ func (r *overlay) lies(s *room.State) (over []*held) {
 }
 
 // change replaces the decisions and wakes the readers. The caller holds o.mu.
-func (r *overlay) change(facts []*held) {
-	r.facts, r.base, r.over = facts, nil, nil
+func (r *overlay) change(decisions []*held) {
+	r.decisions, r.base, r.over = decisions, nil, nil
 	r.version++
 	r.changed.ring()
 	r.changed = newBell()
@@ -211,9 +211,9 @@ func (r *overlay) change(facts []*held) {
 
 // drop settles decisions that were appended or obsolete as of seq. They still apply to older states for settledKeep, so
 // that a lagging reader never sees a decision undone.
-func (o *overlays) drop(id rotunda.RoomID, facts []OfflineDecision, seq uint64) {
+func (o *overlays) drop(id rotunda.RoomID, decisions []OfflineDecision, seq uint64) {
 	gone := map[string]bool{}
-	for _, f := range facts {
+	for _, f := range decisions {
 		gone[f.ID] = true
 	}
 	o.mu.Lock()
@@ -223,7 +223,7 @@ func (o *overlays) drop(id rotunda.RoomID, facts []OfflineDecision, seq uint64) 
 		return
 	}
 	var keep []*held
-	for _, h := range r.facts {
+	for _, h := range r.decisions {
 		if !gone[h.ID] {
 			keep = append(keep, h)
 			continue
@@ -234,7 +234,7 @@ func (o *overlays) drop(id rotunda.RoomID, facts []OfflineDecision, seq uint64) 
 		past := &held{OfflineDecision: h.OfflineDecision, version: h.version, settled: seq, dropped: time.Now()}
 		r.gone = append(slices.Clip(r.gone[max(0, len(r.gone)+1-roomDecisionsMax):]), past)
 	}
-	if len(keep) != len(r.facts) {
+	if len(keep) != len(r.decisions) {
 		r.change(keep)
 	}
 	o.forget(id, r)
@@ -252,7 +252,7 @@ func (o *overlays) settle1(id string) {
 
 // forget deletes a room's overlay if it is unused. The caller holds o.mu.
 func (o *overlays) forget(id rotunda.RoomID, r *overlay) {
-	if r.users == 0 && len(r.facts) == 0 && len(r.gone) == 0 {
+	if r.users == 0 && len(r.decisions) == 0 && len(r.gone) == 0 {
 		delete(o.rooms, id)
 	}
 }
@@ -274,13 +274,13 @@ func (o *overlays) overAt(id rotunda.RoomID, s *room.State) (*room.State, uint64
 		defer o.mu.Unlock()
 		return r.over, r.at
 	}
-	facts, version := r.lies(s), r.version
+	decisions, version := r.lies(s), r.version
 	o.mu.Unlock()
-	if len(facts) == 0 {
+	if len(decisions) == 0 {
 		return s, version
 	}
 	var events []room.Event
-	for _, h := range facts {
+	for _, h := range decisions {
 		events = append(events, h.Events...)
 	}
 	over := s.Overlay(events)
@@ -313,7 +313,7 @@ func (o *overlays) review(now time.Time, here, late bool) []rotunda.RoomID {
 		if r := o.rooms[id]; r != nil {
 			r.gone = slices.DeleteFunc(slices.Clone(r.gone), func(h *held) bool { return now.Sub(h.dropped) > settledKeep })
 			o.forget(id, r)
-			for _, h := range r.facts {
+			for _, h := range r.decisions {
 				switch {
 				case s != nil && (h.adopted(s) || s.Phase == room.Ended), s == nil && here && !h.own && now.Sub(h.heard) > peerDecisionTTL:
 					gone = append(gone, h.OfflineDecision)
@@ -387,7 +387,7 @@ func (l *lens) change(c Change) Change {
 	if l == nil { // the reader wants committed changes only
 		return c
 	}
-	facts := l.since(c.State)
+	decisions := l.since(c.State)
 	over, version := l.o.overAt(l.id, c.State)
 	if c.Before != nil && c.Before == l.base {
 		c.Before = l.last
@@ -395,7 +395,7 @@ func (l *lens) change(c Change) Change {
 		c.Before = l.o.over(l.id, c.Before)
 	}
 	l.base, l.last, l.version = c.State, over, version
-	c.State, c.Facts = over, facts
+	c.State, c.Facts = over, decisions
 	return c
 }
 
@@ -408,11 +408,11 @@ func (l *lens) news(s *room.State) (c Change, changed bool, more bell) {
 	if version == l.version {
 		return Change{}, false, more
 	}
-	facts, before := l.since(s), l.last
+	decisions, before := l.since(s), l.last
 	over, version := l.o.overAt(l.id, s)
 	l.base, l.last, l.version = s, over, version
 	changed = over != before && !(before == nil && over == s) // a resuming reader has already seen the log's state
-	return Change{State: over, Facts: facts}, changed, more
+	return Change{State: over, Facts: decisions}, changed, more
 }
 
 // since returns the undelivered events of offline decisions. s is the state delivered with them.
@@ -420,7 +420,7 @@ func (l *lens) since(s *room.State) []room.Event {
 	l.o.mu.Lock()
 	defer l.o.mu.Unlock()
 	var events []room.Event
-	for _, h := range l.entry.facts {
+	for _, h := range l.entry.decisions {
 		if h.version > l.version {
 			events = append(events, h.Events...)
 		}

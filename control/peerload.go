@@ -204,7 +204,7 @@ func (fs *followers) candidatePeers(id rotunda.RoomID) []rotunda.NodeID {
 }
 
 // acceptPeerState validates a stateResponse: it must be for the requested room and no older than this node's
-// checkpoint. Its offline decisions are passed to Heard.
+// checkpoint. Its offline decisions are passed to Control.Heard.
 func (fs *followers) acceptPeerState(id rotunda.RoomID, answer []byte) (opened, error) {
 	if len(answer) == 0 {
 		return opened{}, errNoPeerState

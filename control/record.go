@@ -21,8 +21,8 @@ func (c *Control) keeps(id rotunda.RoomID) func(eventlog.Entry) bool {
 	}
 }
 
-// recorded reports whether an event belongs to the moderation record: what somebody has done to somebody else, who
-// was host, and the room's beginning, end, rules and ways to the stage. It stays in the log when all else is folded.
+// recorded reports whether an event belongs to the moderation record: one user's actions on another, changes of host,
+// the room's start and end, and changes to its rules and stage policy. These events survive compaction.
 func recorded(e room.Event) bool {
 	switch e.Type {
 	case room.EventCreated, room.EventStarted, room.EventEnded, room.EventEdited, room.EventLocked, room.EventUnlocked,
@@ -44,7 +44,7 @@ func (c *Control) Record(ctx context.Context, id rotunda.RoomID, after uint64) (
 	for range foldedMax {
 		events, err := c.record(ctx, id, after)
 		if errors.Is(err, eventlog.ErrPruned) {
-			continue // folded just now
+			continue // compacted during the read
 		}
 		if err != nil && !errors.Is(err, ErrUnknownRoom) {
 			err = translate(id, err)

@@ -114,7 +114,7 @@ func TestAnotherLogCounts(t *testing.T) {
 	})
 }
 
-// restoredMeanwhile is a log that somebody restores a backup to while a node mends it: the first time Mend finds that the log has changed.
+// restoredMeanwhile simulates a restore from backup during a repair: the first repair finds that the log has changed.
 type restoredMeanwhile struct {
 	*eventlog.Memory
 	restore func()

@@ -24,9 +24,9 @@ var knownTypes = []room.EventType{
 
 // decode reads an event. What does not parse was written by a newer version and is passed on as an event of unknown type.
 //
-// understood says whether this version knows all that the entry says. While versions are mixed a node meets events and fields of
-// a newer one and folds on without them; but what it folds is its own business only as long as it makes no snapshot of it, which
-// the newer nodes would start from.
+// understood reports whether this version knows every field and event type in the entry. During a rolling upgrade, a
+// node skips the parts that it does not know. It must not make a snapshot of the resulting state, because newer nodes
+// would load that incomplete snapshot.
 func decode(entry eventlog.Entry) (e room.Event, understood bool) {
 	d := json.NewDecoder(bytes.NewReader(entry.Data))
 	d.DisallowUnknownFields()

@@ -27,7 +27,7 @@ func (s Snapshot) sum(room rotunda.RoomID) Hash {
 	return sum([]byte("rotunda snapshot 1"), []byte(room), seq[:], s.At.Hash[:], s.Data)
 }
 
-// Sound reports whether the snapshot is as it was made, and of this room.
+// Sound reports whether the snapshot's checksum is correct and the snapshot belongs to room.
 func (s Snapshot) Sound(room rotunda.RoomID) bool { return s.At.Seq > 0 && s.Sum == s.sum(room) }
 
 // Check wraps ErrTooLarge where the snapshot is over its bound.
@@ -38,13 +38,14 @@ func (s Snapshot) Check() error {
 	return nil
 }
 
-// Segment is what has become of entries that were folded: their digests, from which every hash of the chain follows, and
-// some of the entries whole. A concluded one (Conclude) has no digests any more, but where it ends.
+// Segment replaces a run of compacted entries. It holds their digests, from which every hash of the chain can be
+// recomputed, and some of the entries in full. A finalized segment (see [Conclude]) has no digests and records its end
+// position instead.
 type Segment struct {
 	From    Position // before the first of them
-	Digests []Hash   // of the entries From.Seq+1, From.Seq+2, …; none: it is concluded
-	Kept    []Entry  // ascending; in a concluded one without Prev
-	To      Position // where a concluded one ends; else zero
+	Digests []Hash   // of the entries From.Seq+1, From.Seq+2, …; empty if finalized
+	Kept    []Entry  // ascending; without Prev if finalized
+	To      Position // end position if finalized; otherwise zero
 }
 
 // Len is how many entries the segment is about.
@@ -71,8 +72,8 @@ func Compact(room rotunda.RoomID, from Position, entries []Entry, keep func(Entr
 	return s, end, nil
 }
 
-// End walks the segment and returns the position after it. It wraps ErrBroken where an entry that was kept is not the one
-// that was folded.
+// End verifies the segment and returns the position after it. The error wraps ErrBroken if a kept entry does not match
+// its digest.
 func (s Segment) End(room rotunda.RoomID) (Position, error) {
 	if s.To.Seq > 0 {
 		return s.To, nil
@@ -80,8 +81,8 @@ func (s Segment) End(room rotunda.RoomID) (Position, error) {
 	return s.walk(room, s.From.Seq+uint64(len(s.Digests)))
 }
 
-// Has reports whether p is a position of the chain, where the segment covers its number; covered says whether it does. A
-// position within a concluded one is believed.
+// Has reports whether p is a position of the stream. covered reports whether the segment includes p.Seq; has is false
+// if it does not. A position inside a finalized segment cannot be verified and is accepted.
 func (s Segment) Has(room rotunda.RoomID, p Position) (has, covered bool) {
 	switch {
 	case p.Seq < s.From.Seq || p.Seq > s.From.Seq+uint64(s.Len()):

@@ -250,7 +250,7 @@ type Log interface {
 
 	// Conclude performs the final compaction of an ended room. The stream must end at end and have a valid snapshot
 	// there; otherwise the error wraps ErrConflict. Only that snapshot, the entries that keep selects and the end
-	// position are preserved. Conclude is safe to retry after any error, to repeat with a keep that selects fewer
+	// position are preserved. It is safe to retry after any error, to repeat with a keep that selects fewer
 	// entries, and to run on several nodes at once. The stream still accepts appends afterwards.
 	Conclude(ctx context.Context, room rotunda.RoomID, end Position, keep func(Entry) bool) error
 

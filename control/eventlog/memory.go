@@ -121,7 +121,7 @@ func (m *Memory) after(room rotunda.RoomID, after Position, limit int) (entries 
 	return entries, c.head.Position, m.changed, err
 }
 
-// has reports whether p is a position of the folded part.
+// has reports whether p is a position of the compacted part.
 func (c *chain) has(room rotunda.RoomID, p Position) bool {
 	for _, s := range c.segments {
 		if has, covered := s.Has(room, p); covered {

@@ -6,8 +6,9 @@ import (
 	"rotunda"
 )
 
-// Page makes the entries after a position, at most limit, of what a store has from that position's own record on, which lies
-// between base, where the folded part ends, and end. It wraps ErrBroken where that contradicts what the caller knows, or itself.
+// Page returns up to limit entries after a position. slots are the stored records, starting with the position's own.
+// The position lies between base, the end of the compacted part, and end. The error wraps ErrBroken if the records
+// contradict the position or each other.
 func Page(room rotunda.RoomID, after Position, limit int, base, end Position, slots []Slot) ([]Entry, error) {
 	broken := func(format string, args ...any) ([]Entry, error) {
 		return nil, fmt.Errorf("room %s: %s: %w", room, fmt.Sprintf(format, args...), ErrBroken)

@@ -8,7 +8,7 @@ import (
 	"rotunda"
 )
 
-// Stored is what a store has of a room, whether or not it fits together: what Mend compares with a copy.
+// Stored is a room's raw data in a store, which may be inconsistent. Stored.Mend compares it with a node's copy.
 type Stored struct {
 	Head     Mark
 	Base     Mark
@@ -98,7 +98,7 @@ type repairer struct {
 	slots       map[uint64]Slot     // of stored.Entries
 	own         Position            // the copy's end
 	chain       map[uint64]Position // of the history: the copy's, and what of the store leads to it and on from it
-	from        Position            // the folded part ends here
+	from        Position            // end of the compacted part
 	segmentsEnd Position            // where the segments end
 	end         Position            // where the store's history ends when it is whole
 	repair      Repair
@@ -132,7 +132,7 @@ func (m *repairer) copied(seq uint64) (Entry, bool) {
 	return m.copy.Entries[seq-m.copy.From.Seq-1], true
 }
 
-// segments walks the folded part. What of it is damaged or gone is folded again where the copy reaches back so far.
+// segments verifies the compacted part. It rebuilds damaged or missing segments if the copy still has their entries.
 func (m *repairer) segments(keep func(Entry) bool) error {
 	for i, s := range m.stored.Segments {
 		if s.Seq > m.segmentsEnd.Seq && !s.Unreadable {
@@ -182,7 +182,7 @@ func (m *repairer) rebuildSegments(to Position, keep func(Entry) bool) error {
 // has reports whether a position is one of the copy.
 func (m *repairer) has(p Position) bool { at, known := m.chain[p.Seq]; return known && at == p }
 
-// base is where the folded part ends; the segments say so too.
+// base checks the stored end of the compacted part against the end of the segments.
 func (m *repairer) base() error {
 	m.from = m.segmentsEnd
 	if b := m.stored.Base; !b.Unreadable && b.Position == m.from {

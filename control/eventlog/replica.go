@@ -20,7 +20,7 @@ type Replica struct {
 	Report  func(string, error) // reports non-fatal errors
 
 	Lock  sync.Locker            // held during Apply and Load; also guards Tail and the snapshot position
-	Look  sync.Locker            // the read side of Lock, held during Pack
+	Look  sync.Locker            // the read side of Lock, held during Replica.Pack
 	Apply func(Entry)            // applies the next entry to the state
 	Load  func([]byte) error     // replaces the state with a snapshot; changes nothing on error
 	Pack  func() ([]byte, error) // encodes the state as snapshot data

@@ -15,8 +15,9 @@ const (
 	TailBytesMax = 1 << 20 // bytes of their data, but for one that is larger by itself
 )
 
-// Tail is the end of a chain as a node has it that follows the chain: what it puts right with in a log that has lost or changed
-// something, and where it looks whether something has been appended before. It begins at At. A copy of a Tail is a snapshot.
+// Tail is a node's copy of the most recent entries of a stream that it follows. It is used to repair the log and to
+// check whether a record was already appended. An empty Tail starts at At. A copy of a Tail value is unaffected by
+// later entries.
 type Tail struct {
 	Chain rotunda.RoomID
 	At    Position // after the last entry that was taken
@@ -49,7 +50,7 @@ func (t Tail) Has(id string) bool {
 	return slices.ContainsFunc(t.entries, func(e Entry) bool { return e.ID == id })
 }
 
-// Copy is what Log.Mend takes.
+// Copy returns the tail in the form that Log.Mend takes.
 func (t Tail) Copy() Copy {
 	if len(t.entries) == 0 {
 		return Copy{From: t.At}
@@ -57,18 +58,19 @@ func (t Tail) Copy() Copy {
 	return Copy{From: t.from, Entries: t.entries}
 }
 
-// Upkeep is what the log needs to know of a chain to put it right, and cannot tell itself.
+// Upkeep is the information about a stream that a repair needs and the log cannot derive itself.
 type Upkeep struct {
-	Keep     func(Entry) bool         // which entries stay whole when they are folded, see Log.Prune
+	Keep     func(Entry) bool         // selects the entries that survive compaction; see Log.Prune
 	Summary  []byte                   // of the state at the Tail's end
 	Snapshot func() (Snapshot, error) // of that state or a later one; nil: none is to be made
 }
 
-// Mend compares what the log has of the chain with the tail, puts right what is damaged, puts back an end that is lost, and makes
-// a snapshot in the place of a damaged one. It returns what that was. Each step happens only if nothing has changed meanwhile: if
-// anybody was faster, with the same or with something else, it does nothing.
+// Mend compares the stream in the log with the tail. It repairs damaged data, restores entries lost from the end, and
+// replaces a damaged snapshot. It returns descriptions of what it repaired. Each step is conditional: if another node
+// changes the stream first, the step does nothing.
 //
-// What is not mended is refused (ErrBroken): a log with another history (somebody has to choose), and what the tail does not have.
+// The error wraps ErrBroken if the log has a different history, which an operator must resolve, or if the tail does not
+// contain the damaged entries.
 func (t Tail) Mend(ctx context.Context, log Log, u Upkeep) (names []string, err error) {
 	if t.At.Seq == 0 {
 		return nil, nil // nothing of the chain is known: others look after it

@@ -12,7 +12,7 @@ import (
 type Report struct {
 	Room      rotunda.RoomID
 	End       Position // of the chain, as far as it is whole
-	Folded    uint64   // entries that are folded
+	Folded    uint64   // number of compacted entries
 	Kept      int      // those of them that are kept whole
 	Snapshots int      // sound ones
 	Err       error    // the first bad record; nil: the chain is whole
@@ -122,7 +122,7 @@ func (r *Report) walk(ctx context.Context, log Reader) error {
 	return nil
 }
 
-// segments walks the folded part of the chain.
+// segments verifies the compacted part of the stream.
 func (r *Report) segments(ctx context.Context, log Reader, arrive func(has func(Position) bool, from, to uint64) error) error {
 	for {
 		segments, err := log.Segments(ctx, r.Room, r.End.Seq)

@@ -26,7 +26,7 @@ type Config struct {
 	Seal func(message []byte) (sealed []byte, err error)
 	Open func(sealed []byte) (node rotunda.NodeID, message []byte, err error)
 	// Spread broadcasts a sealed message to every node. The receiving node must pass it to the package that interprets
-	// this kind of decision. Spread must not block.
+	// this kind of decision. The function must not block.
 	Spread func(sealed []byte) error
 	// Dir is the directory for this node's pending decisions. It is created if necessary. If empty, nothing is saved.
 	Dir string
@@ -39,8 +39,8 @@ const (
 	// a time.
 	resendEvery = 30 * time.Second
 	resendBatch = 4
-	// OthersWait is how long this node waits, after the log becomes available, before it appends decisions that other
-	// nodes made and have not appended yet.
+	// OthersWait is the time that other nodes get to append their own decisions after an outage. After that, this node
+	// appends those decisions for them.
 	OthersWait = 5 * time.Second
 )
 

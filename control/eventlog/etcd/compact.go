@@ -79,7 +79,7 @@ func (r reader) snapshots(ctx context.Context, room rotunda.RoomID) (out []event
 		}
 		s, err := decodeSnapshot(row.value)
 		if err != nil || s.At.Seq != seq {
-			s = eventlog.Snapshot{At: eventlog.Position{Seq: seq}} // no checksum, so Sound reports false
+			s = eventlog.Snapshot{At: eventlog.Position{Seq: seq}} // no checksum, so the snapshot is invalid
 		}
 		out = append(out, s)
 	}

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// repairMax limits the uncompacted entries, and the segments, that Mend compares with a copy. No room reaches it while compaction works.
+	// repairMax limits the uncompacted entries, and the segments, that one repair compares with a copy. No room reaches
+	// this limit while compaction works.
 	repairMax = 20_000
 	// repairOps and repairBytes limit one transaction. etcd accepts 128 operations and 1.5 MiB.
 	repairOps   = 50

@@ -37,7 +37,7 @@ func Stream(t testing.TB, log eventlog.Log, room rotunda.RoomID, n int) []eventl
 // Tens says of every tenth entry of a Chain that it is to be kept.
 func Tens(e eventlog.Entry) bool { return strings.HasSuffix(string(e.Data), "0") }
 
-// Compacted makes a chain of n entries with snapshots at two numbers, folded up to the first of them.
+// Compacted creates a stream of n entries with snapshots at older and newer, compacted up to older.
 func Compacted(t testing.TB, log eventlog.Log, room rotunda.RoomID, n, older, newer int) []eventlog.Position {
 	t.Helper()
 	at := Stream(t, log, room, n)

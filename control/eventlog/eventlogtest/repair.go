@@ -65,7 +65,7 @@ func under(s eventlog.Slot, n int, of *eventlog.Stored) eventlog.Slot {
 	return s
 }
 
-// Repair checks a log that can be damaged against what Log says of Mend.
+// Repair tests a log's implementation of repair. damage corrupts the log's stored data.
 func Repair(t *testing.T, log eventlog.Log, damage Damage) {
 	for name, test := range map[string]func(*testing.T, eventlog.Log, Damage){
 		"Records": repairRecords, "Folded": repairCompacted, "Histories": repairHistories, "Newer": repairNewer, "Meanwhile": repairConcurrent,
@@ -95,7 +95,7 @@ func CopyOf(t testing.TB, log eventlog.Log, room rotunda.RoomID, from eventlog.P
 	}
 }
 
-// wantRepaired mends a room and wants it whole, up to end.
+// wantRepaired repairs a room and checks that its stream is intact up to end.
 func wantRepaired(t *testing.T, log eventlog.Log, room rotunda.RoomID, c eventlog.Copy, end eventlog.Position) {
 	t.Helper()
 	r, err := log.Mend(t.Context(), room, c, Tens)
