@@ -1,8 +1,8 @@
-# Three nodes in three regions on one machine, with Prometheus and Grafana beside them:
+# Three nodes in three regions on one machine, with Prometheus and Grafana. To start them:
 #
 #   docker compose build && ./keys.sh && docker compose up
 #
-# The page is at http://127.0.0.1:8080 (eu-west: 8180, ap-south: 8280), Prometheus at :9091, Grafana at :3000.
+# The web page is at http://127.0.0.1:8080 (eu-west: 8180, ap-south: 8280), Prometheus at :9091, Grafana at :3000.
 name: rotunda
 
 x-node: &node
@@ -18,7 +18,7 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
 
 services:
-  keys: # what keys.sh runs
+  keys: # used by keys.sh to generate the keys
     image: rotunda
     profiles: [setup]
     network_mode: none

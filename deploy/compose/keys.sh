@@ -1,5 +1,6 @@
 #!/bin/sh
-# Makes the demonstration's authority, certificates and keys, once and for ten years. ROTUNDA and KEYS say what to run and where the files go.
+# Creates the CA, certificates and keys for the demo. Run it once; the certificates are valid for ten years.
+# ROTUNDA overrides the command to run, and KEYS overrides the output directory.
 set -eu
 cd "$(dirname "$0")"
 rotunda=${ROTUNDA:-docker compose run --rm --no-deps -T keys}

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Before the package goes for good (dpkg says remove, rpm 0), and not before an upgrade. Configuration, keys and data stay.
+# Runs before the package is removed (dpkg passes "remove", rpm passes 0), and does nothing on an upgrade. The
+# configuration, keys and data are kept.
 set -e
 case "$1" in
 remove | 0)

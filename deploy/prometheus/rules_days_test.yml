@@ -1,5 +1,6 @@
-# promtool test rules rules_days_test.yml: the alerts that look back over days. Each rule is read every four minutes here: by the minute it would take
-# four times as long, and what is recorded counts for five.
+# Tests for the alerts whose windows span days. Run them with `promtool test rules rules_days_test.yml`. Rules are
+# evaluated every four minutes, which is four times as fast as every minute and still within the five-minute lookback
+# for recorded series.
 rule_files: [rules.yml]
 evaluation_interval: 4m
 tests:
@@ -14,8 +15,8 @@ tests:
         alertname: RotundaCertificateExpires
         exp_alerts:
           - exp_labels: {severity: ticket, instance: a, cert: node}
-            exp_annotations: {summary: "The node certificate of a runs out in 13d 0h 0m 0s", runbook: docs/runbooks/RotundaCertificateExpires.md}
-  - name: budgets of a day
+            exp_annotations: {summary: "The node certificate of a expires in 13d 0h 0m 0s", runbook: docs/runbooks/RotundaCertificateExpires.md}
+  - name: one-day budgets
     interval: 5m
     input_series:
       - {series: 'rotunda_joins_total{instance="a",result="ok"}', values: '0+995x600'}
@@ -35,19 +36,19 @@ tests:
         alertname: RotundaJoinsBudget
         exp_alerts:
           - exp_labels: {severity: ticket}
-            exp_annotations: {summary: "0.5% of joins fail, for a day now", runbook: docs/runbooks/RotundaJoinsBudget.md}
+            exp_annotations: {summary: "0.5% of joins failed in the last two hours, and the one-day failure rate is over budget", runbook: docs/runbooks/RotundaJoinsBudget.md}
       - eval_time: 48h
         alertname: RotundaProgramBudget
         exp_alerts:
           - exp_labels: {severity: ticket}
-            exp_annotations: {summary: "0.3984% of what people should hear is silence, for a day now", runbook: docs/runbooks/RotundaProgramBudget.md}
+            exp_annotations: {summary: "0.3984% of program audio was lost to gaps in the last two hours, and the one-day rate is over budget", runbook: docs/runbooks/RotundaProgramBudget.md}
       - eval_time: 48h
         alertname: RotundaEnforcementBudget
         exp_alerts:
           - exp_labels: {severity: ticket}
-            exp_annotations: {summary: "5% of mutes and removals take more than 250 ms to hold", runbook: docs/runbooks/RotundaEnforcementBudget.md}
+            exp_annotations: {summary: "5% of mutes and removals take more than 250 ms to take effect", runbook: docs/runbooks/RotundaEnforcementBudget.md}
       - eval_time: 48h
         alertname: RotundaLogBudget
         exp_alerts:
           - exp_labels: {severity: ticket}
-            exp_annotations: {summary: "The control log was away for 50% of the last two hours", runbook: docs/runbooks/RotundaLogBudget.md}
+            exp_annotations: {summary: "The control log was unavailable for 50% of the last two hours", runbook: docs/runbooks/RotundaLogBudget.md}

@@ -1,4 +1,4 @@
-# promtool test rules rules_test.yml: each alert fires when it should and is silent when it should be.
+# Checks when each alert fires and when it does not. Run with `promtool test rules rules_test.yml`.
 rule_files: [rules.yml]
 evaluation_interval: 1m
 tests:
@@ -14,7 +14,7 @@ tests:
         alertname: RotundaJoinsFail
         exp_alerts:
           - exp_labels: {severity: page}
-            exp_annotations: {summary: "2% of those who want to listen or speak do not get in", runbook: docs/runbooks/RotundaJoinsFail.md}
+            exp_annotations: {summary: "2% of attempts to listen or speak are failing", runbook: docs/runbooks/RotundaJoinsFail.md}
   - name: log
     interval: 1m
     input_series:
@@ -26,7 +26,7 @@ tests:
         alertname: RotundaLogUnavailable
         exp_alerts:
           - exp_labels: {severity: page, instance: a}
-            exp_annotations: {summary: "a cannot reach the control log: no decisions there", runbook: docs/runbooks/RotundaLogUnavailable.md}
+            exp_annotations: {summary: "a cannot reach the control log, so it cannot commit decisions", runbook: docs/runbooks/RotundaLogUnavailable.md}
   - name: split
     interval: 1m
     input_series:
@@ -38,7 +38,7 @@ tests:
         alertname: RotundaLogSplit
         exp_alerts:
           - exp_labels: {severity: page, instance: a}
-            exp_annotations: {summary: "a has another control log than 1 nodes of its mesh: they do not know each other's rooms", runbook: docs/runbooks/RotundaLogSplit.md}
+            exp_annotations: {summary: "a uses a different control log from 1 other node(s) in its mesh, so they cannot see each other's rooms", runbook: docs/runbooks/RotundaLogSplit.md}
   - name: recordings
     interval: 1m
     input_series:
@@ -49,7 +49,7 @@ tests:
         alertname: RotundaRecordingFails
         exp_alerts:
           - exp_labels: {severity: ticket, instance: a}
-            exp_annotations: {summary: "a has stopped recording rooms that were to be recorded", runbook: docs/runbooks/RotundaRecordingFails.md}
+            exp_annotations: {summary: "a failed to record one or more rooms", runbook: docs/runbooks/RotundaRecordingFails.md}
       - {eval_time: 40m, alertname: RotundaRecordingFails}
   - name: RotundaRecordingsUnderReplicated
     interval: 1m
@@ -75,7 +75,7 @@ tests:
         alertname: RotundaRecordingsUnknown
         exp_alerts:
           - exp_labels: {severity: ticket, instance: a}
-            exp_annotations: {summary: "a keeps 2 recordings that the control log does not account for", runbook: docs/runbooks/RotundaRecordingsUnknown.md}
+            exp_annotations: {summary: "a keeps 2 recordings that are unknown to the control log", runbook: docs/runbooks/RotundaRecordingsUnknown.md}
       - {eval_time: 45m, alertname: RotundaRecordingsUnknown}
   - name: RotundaRecordingStoreFails
     interval: 1m
@@ -114,7 +114,7 @@ tests:
         alertname: RotundaWebhookFails
         exp_alerts:
           - exp_labels: {severity: ticket, instance: a}
-            exp_annotations: {summary: "An endpoint of webhooks has taken nothing from a for 18m 0s", runbook: docs/runbooks/RotundaWebhookFails.md}
+            exp_annotations: {summary: "A webhook endpoint has accepted no messages from a for 18m 0s", runbook: docs/runbooks/RotundaWebhookFails.md}
       - {eval_time: 35m, alertname: RotundaWebhookFails}
   - name: disk
     interval: 1m
@@ -126,7 +126,7 @@ tests:
         alertname: RotundaDiskFull
         exp_alerts:
           - exp_labels: {severity: page, instance: a}
-            exp_annotations: {summary: "The disk of a is full or fails, and the node does not keep the control log meanwhile", runbook: docs/runbooks/RotundaDiskFull.md}
+            exp_annotations: {summary: "The disk of a is full or failing, so the node has stopped serving the control log", runbook: docs/runbooks/RotundaDiskFull.md}
       - {eval_time: 20m, alertname: RotundaDiskFull}
   - name: nearly full
     interval: 1m
@@ -141,7 +141,7 @@ tests:
         alertname: RotundaLogNearlyFull
         exp_alerts:
           - exp_labels: {severity: ticket, instance: a}
-            exp_annotations: {summary: "The control log of a is at 90% of the size at which it takes no more decisions", runbook: docs/runbooks/RotundaLogNearlyFull.md}
+            exp_annotations: {summary: "The control log of a is at 90% of its size limit", runbook: docs/runbooks/RotundaLogNearlyFull.md}
   - name: damaged
     interval: 1m
     input_series:
@@ -153,7 +153,7 @@ tests:
         alertname: RotundaLogDamaged
         exp_alerts:
           - exp_labels: {severity: page, instance: a}
-            exp_annotations: {summary: "a has found a room's log damaged and cannot mend it", runbook: docs/runbooks/RotundaLogDamaged.md}
+            exp_annotations: {summary: "a found a damaged room log and cannot repair it", runbook: docs/runbooks/RotundaLogDamaged.md}
       - {eval_time: 25m, alertname: RotundaLogDamaged}
   - name: enforcement
     interval: 1m
@@ -167,7 +167,7 @@ tests:
         alertname: RotundaEnforcementSlow
         exp_alerts:
           - exp_labels: {severity: page}
-            exp_annotations: {summary: "A mute takes 497.5ms to be heard (p99; goal 250 ms)", runbook: docs/runbooks/RotundaEnforcementSlow.md}
+            exp_annotations: {summary: "A mute takes 497.5ms to take effect (p99; the target is 250 ms)", runbook: docs/runbooks/RotundaEnforcementSlow.md}
   - name: no certificate
     interval: 1m
     input_series:
@@ -179,7 +179,7 @@ tests:
         alertname: RotundaCertificateMissing
         exp_alerts:
           - exp_labels: {severity: page, instance: a}
-            exp_annotations: {summary: "a has no certificate for 1 of its names: browsers are refused there", runbook: docs/runbooks/RotundaCertificateMissing.md}
+            exp_annotations: {summary: "a has no certificate for 1 of its host names, so browsers cannot connect to them", runbook: docs/runbooks/RotundaCertificateMissing.md}
   - name: reload
     interval: 1m
     input_series:
@@ -190,7 +190,7 @@ tests:
         alertname: RotundaReloadFailed
         exp_alerts:
           - exp_labels: {severity: ticket, instance: a}
-            exp_annotations: {summary: "a did not take its new configuration over", runbook: docs/runbooks/RotundaReloadFailed.md}
+            exp_annotations: {summary: "a failed to reload its configuration", runbook: docs/runbooks/RotundaReloadFailed.md}
   - name: gaps
     interval: 1m
     input_series:
@@ -202,7 +202,7 @@ tests:
         alertname: RotundaProgramGaps
         exp_alerts:
           - exp_labels: {severity: page}
-            exp_annotations: {summary: "5% of what people should hear is silence", runbook: docs/runbooks/RotundaProgramGaps.md}
+            exp_annotations: {summary: "5% of program audio is lost to gaps", runbook: docs/runbooks/RotundaProgramGaps.md}
   - name: members
     interval: 1m
     input_series:
@@ -214,4 +214,4 @@ tests:
         alertname: RotundaMemberDead
         exp_alerts:
           - exp_labels: {severity: ticket, region: eu}
-            exp_annotations: {summary: "1 nodes of eu are given up by the others", runbook: docs/runbooks/RotundaMemberDead.md}
+            exp_annotations: {summary: "1 node(s) in eu are considered dead by the other nodes", runbook: docs/runbooks/RotundaMemberDead.md}

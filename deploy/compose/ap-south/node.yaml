@@ -1,7 +1,7 @@
-# One of three nodes that compose.yaml runs on one machine. Every key: docs/reference/config.md
+# One of three nodes that compose.yaml runs on one machine. See docs/reference/config.md for all keys.
 id: ap-south
 region: ap-south
-host: 172.30.7.13 # in compose's network; browsers come through the published ports below
+host: 172.30.7.13 # address in the Compose network; browsers use the published ports
 http: {url: "http://127.0.0.1:8280"}
 media: {listen: ":8281", advertise: [127.0.0.1]}
 gossip:
@@ -13,6 +13,6 @@ log:
     - {id: us-east, peer: "172.30.7.11:2380", client: "172.30.7.11:2379"}
     - {id: eu-west, peer: "172.30.7.12:2380", client: "172.30.7.12:2379"}
     - {id: ap-south, peer: "172.30.7.13:2380", client: "172.30.7.13:2379"}
-admin: {metrics_listen: ":9091"} # for Prometheus; orders are given inside: docker compose exec ap-south rotunda drain …
+admin: {metrics_listen: ":9091"} # for Prometheus; run admin commands in the container: docker compose exec ap-south rotunda drain …
 tls: {ca: keys/ca.crt, cert: keys/ap-south.crt, key: keys/ap-south.key, region: keys/ap-south.region}
 tokens: {signing_key: keys/token.key, guests: true}

@@ -1,7 +1,7 @@
-# One of three nodes that compose.yaml runs on one machine. Every key: docs/reference/config.md
+# One of three nodes that compose.yaml runs on one machine. See docs/reference/config.md for all keys.
 id: us-east
 region: us-east
-host: 172.30.7.11 # in compose's network; browsers come through the published ports below
+host: 172.30.7.11 # address in the Compose network; browsers use the published ports
 http: {url: "http://127.0.0.1:8080"}
 media: {listen: ":8081", advertise: [127.0.0.1]}
 gossip:
@@ -13,6 +13,6 @@ log:
     - {id: us-east, peer: "172.30.7.11:2380", client: "172.30.7.11:2379"}
     - {id: eu-west, peer: "172.30.7.12:2380", client: "172.30.7.12:2379"}
     - {id: ap-south, peer: "172.30.7.13:2380", client: "172.30.7.13:2379"}
-admin: {metrics_listen: ":9091"} # for Prometheus; orders are given inside: docker compose exec us-east rotunda drain …
+admin: {metrics_listen: ":9091"} # for Prometheus; run admin commands in the container: docker compose exec us-east rotunda drain …
 tls: {ca: keys/ca.crt, cert: keys/us-east.crt, key: keys/us-east.key, region: keys/us-east.region}
 tokens: {signing_key: keys/token.key, guests: true}

@@ -1,33 +1,36 @@
-# The nodes of one region in one cluster: a release for each region. docs/operate/cluster.md goes through it; docs/reference/config.md has every key of config.
+# Each release deploys the nodes of one region in one cluster. See README.md for the setup, and
+# docs/reference/config.md for the keys under config.
 
-# region is where these nodes stand, for example eu-central. Needed.
+# region is the region of these nodes, for example eu-central. Required.
 region: ""
-# replicas is how many nodes there are, each on a machine of its own: pods are named RELEASE-0, RELEASE-1, …, and so are their nodes. An id
-# stands for one node of the whole mesh, so every region's release has a name of its own.
+# replicas is the number of nodes. Each runs on its own machine. Pods and their nodes are named RELEASE-0, RELEASE-1
+# and so on. Node IDs must be unique in the mesh, so use a different release name in each region.
 replicas: 1
-# host is the address under which browsers and other nodes reach the machine. Empty: what Kubernetes calls the machine's own address.
-# Where a cloud translates addresses, give each machine a release of its own with nodeSelector and its outer address here.
+# host is the address at which browsers and other nodes reach the machine. It defaults to the machine's address in
+# Kubernetes. Behind cloud NAT, create one release per machine, with a nodeSelector and the public address here.
 host: ""
-# url is what browsers put in front of a room's path; $(POD_NAME) in it is the pod's name. Empty: http://HOST:8080, of which browsers
-# give the microphone to nobody.
+# url is the public base URL of the web page. $(POD_NAME) is replaced by the pod's name. It defaults to
+# http://HOST:8080, where browsers do not allow microphone access.
 url: ""
 
 image:
   repository: rotunda
-  tag: "" # empty: the chart's appVersion
+  tag: "" # defaults to the chart's appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# keysSecret names a Secret with ca.crt, gossip.key, token.key and, of each pod, POD.crt, POD.key and (with regionKeys) POD.region, as
-# rotunda certs and rotunda keygen make them. Needed.
+# keysSecret names a Secret with ca.crt, gossip.key, token.key and each pod's POD.crt and POD.key. With regionKeys,
+# it also needs each pod's POD.region. Create the files with rotunda certs and rotunda keygen. Required.
 keysSecret: ""
 regionKeys: false
-# webSecret names a Secret of type kubernetes.io/tls: the page's certificate. Empty: plain HTTP, for a proxy in front.
+# webSecret names a Secret of type kubernetes.io/tls with the web certificate. If it is empty, the node serves plain
+# HTTP, for use behind a proxy.
 webSecret: ""
 
-# control says that these nodes are in config.log.control: the ports of the control log are opened then.
+# control opens the control log's ports. Set it if these nodes are listed in config.log.control.
 control: false
-# config is anything of the configuration file, over what the chart sets: gossip.label and gossip.seeds, log.control, limits, oidc, …
+# config accepts any key of the configuration file, such as gossip.seeds, log.control, limits or oidc. It overrides the
+# chart's defaults.
 config:
   gossip:
     label: rotunda
@@ -35,15 +38,16 @@ config:
     guests: false
   recording:
     space: 5 # gigabytes; keep it about 3 below persistence.size, which also holds the control log
-  rooms: # how long rooms that are over are remembered, and their moderation records; leave a key out to keep them for ever
+  rooms: # retention of ended rooms and of their moderation records; omit a key to keep them forever
     keep: 30d
     keep_record: 1y
 
-# hostPorts are ports of the machine. Those of media, cascade, gossip and the log are the same outside and inside, since nodes tell them to others.
+# hostPorts sets ports on the machine. The media, cascade, gossip and log ports are the same on the machine and in the pod,
+# because nodes advertise them.
 hostPorts:
-  http: 0 # 0: none; the page is reached through the service
+  http: 0 # 0 opens no host port; clients reach the web page through the Service
 
-# drainSeconds is how long a pod that ends moves its people to other nodes before it is stopped.
+# drainSeconds is how long a terminating pod may take to move its clients to other nodes.
 drainSeconds: 120
 
 persistence:
@@ -63,15 +67,15 @@ podDisruptionBudget:
 
 networkPolicy:
   enabled: true
-  # scrapers are who may reach the port of metrics and health. Peers of a NetworkPolicy.
+  # scrapers lists the NetworkPolicy peers that may reach the metrics and health port.
   scrapers:
     - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}
 
 monitoring:
-  serviceMonitor: false # kinds of prometheus-operator
+  serviceMonitor: false # serviceMonitor and rules need the prometheus-operator CRDs
   rules: false
-  dashboards: false # a ConfigMap that Grafana's sidecar finds
-  labels: {} # of all three, for operators that look for some
+  dashboards: false # creates a ConfigMap for Grafana's dashboard sidecar
+  labels: {} # added to all three resources, for label selectors
   interval: 15s
 
 podAnnotations: {}

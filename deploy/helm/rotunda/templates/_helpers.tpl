@@ -10,7 +10,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- end }}
 
-{{/* The configuration file: what the chart knows, and .Values.config over it. What differs between pods comes from the environment. */}}
+{{/* The configuration file: the chart's defaults merged with .Values.config. Per-pod settings come from environment variables. */}}
 {{- define "rotunda.config" -}}
 {{- $config := dict "region" .Values.region "admin" (dict "metrics_listen" ":9091")
       "gossip" (dict "key_file" "/etc/rotunda/keys/gossip.key")
@@ -22,7 +22,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- toYaml (mergeOverwrite $config (deepCopy .Values.config)) }}
 {{- end }}
 
-{{/* The port of a listen address such as ":8081"; the second of the arguments where it is not given. */}}
+{{/* Returns the port of a listen address such as ":8081", or the second argument if the address is not set. */}}
 {{- define "rotunda.port" -}}
 {{- $address := index . 0 | default "" }}{{ ternary (index . 1) (regexFind "[0-9]+$" (toString $address)) (empty $address) }}
 {{- end }}

@@ -1,6 +1,7 @@
 {{- if .Values.networkPolicy.enabled }}
-# What people and other nodes need is open to everybody: it proves itself by tokens, DTLS, mutual TLS or the gossip key. Metrics and health
-# are open to those who scrape, and the operator's verbs to nobody outside the pod (kubectl exec); the kubelet's probes come from the pod's own machine, which a policy does not keep out.
+# The client and node-to-node ports are open to all, because tokens, DTLS, mutual TLS or the gossip key authenticate
+# their traffic. Only scrapers can reach the metrics and health port. Admin commands work only inside the pod (kubectl
+# exec). The kubelet's probes come from the pod's own machine, which a NetworkPolicy does not block.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -12,7 +12,7 @@ spec:
   ports:
     - {name: http, port: {{ ternary 443 80 (not (empty .Values.webSecret)) }}, targetPort: http, protocol: TCP}
 ---
-# Names for the pods, those that are not ready yet included, and what Prometheus looks for.
+# This service gives every pod a DNS name, even before the pod is ready. Prometheus also discovers the pods through it.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,5 +1,5 @@
 {{- if and .Values.host (gt (int .Values.replicas) 1) }}
-{{- fail "host is the address of one machine: with it, replicas is 1" }}
+{{- fail "host is the address of one machine, so replicas must be 1 when host is set" }}
 {{- end }}
 {{- $config := include "rotunda.config" . | fromYaml }}
 {{- $media := include "rotunda.port" (list (dig "media" "listen" "" $config) 8081) | int }}
@@ -14,7 +14,7 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ .Release.Name }}-nodes
-  # All at once: control nodes are ready when most of them are there.
+  # Start all pods at once, because control nodes become ready only when a majority of them are running.
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   selector:
@@ -28,7 +28,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # Time to move everybody, and half a minute for the node to end.
+      # Allow time to drain the node, plus 30 seconds for it to shut down.
       terminationGracePeriodSeconds: {{ add .Values.drainSeconds 30 }}
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ . }}
@@ -97,7 +97,7 @@ spec:
             - {name: log-peer, containerPort: 2380, hostPort: 2380, protocol: TCP}
             {{- end }}
             - {name: metrics, containerPort: 9091, protocol: TCP}
-          # It lives, for minutes if need be, before it is ready: the control log may be on the way.
+          # A node can be live for minutes before it is ready, while it waits for the control log.
           livenessProbe:
             httpGet: {path: /healthz, port: metrics}
             periodSeconds: 10
