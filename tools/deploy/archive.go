@@ -22,7 +22,8 @@ type entry struct {
 // pages lists the documentation that ships with the binary, including every file that it links to.
 var pages = []string{"LICENSE", "NOTICE", "README.md", "CHANGELOG.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "SECURITY.md", "docs", "deploy"}
 
-// fromSource builds an image from the sources, which a release does not include. fromRelease needs only the binary.
+// The two container files. fromSource builds an image from the sources, which a release does not include. fromRelease
+// needs only the binary.
 const (
 	fromSource  = "deploy/container/Dockerfile"
 	fromRelease = "deploy/container/release.Dockerfile"
@@ -90,8 +91,8 @@ func (r release) tarball(name string, all []entry) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// zipped returns a zip archive for Windows. It omits symbolic links, which only the Helm chart uses.
-func (r release) zipped(name string, all []entry) ([]byte, error) {
+// zipArchive returns a zip archive for Windows. It omits symbolic links, which only the Helm chart uses.
+func (r release) zipArchive(name string, all []entry) ([]byte, error) {
 	var out bytes.Buffer
 	z := zip.NewWriter(&out)
 	for _, e := range all {

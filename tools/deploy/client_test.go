@@ -10,8 +10,8 @@ import (
 
 // The client package installs in an empty directory, passes the type check, and can be bundled for a page.
 func TestClientPackage(t *testing.T) {
-	released, _ := released(t)
-	packed, err := filepath.Abs(filepath.Join(released, "rotunda-client-test.tgz"))
+	folder, _ := released(t)
+	packed, err := filepath.Abs(filepath.Join(folder, "rotunda-client-test.tgz"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,6 +50,6 @@ room.on("nonsense", () => undefined);
 		}
 	}
 	if script, err := os.ReadFile(filepath.Join(app, "app.js")); err != nil || !strings.Contains(string(script), "whep") {
-		t.Errorf("the script has no client: %d bytes, %v", len(script), err)
+		t.Errorf("the bundle does not contain the client: %d bytes, %v", len(script), err)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The first make takes minutes, so each step that downloads something announces itself.
+// The first run of make takes minutes, so each step that downloads something must print a notice first.
 func TestLongStepsAreAnnounced(t *testing.T) {
 	c := exec.CommandContext(t.Context(), "make", "-C", "../..", "--dry-run", "--always-make", "web", "build")
 	c.Env = append(os.Environ(), "MAKEFLAGS=", "MAKELEVEL=")

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// growing is a mesh that grows and shrinks as docs/operate/resize.md says it.
-type growing struct {
+// resizeMesh is a mesh that is resized by following docs/operate/resize.md.
+type resizeMesh struct {
 	*guide
 	first    machine
 	machines map[string]machine // by node ID
@@ -20,13 +20,13 @@ type growing struct {
 }
 
 var (
-	nodeNames = regexp.MustCompile(`\b[a-z]{3}-\d\b`)
-	keepers   = regexp.MustCompile(`\{id: (\S+), peer: "([\d.]+):`)
+	nodeNames      = regexp.MustCompile(`\b[a-z]{3}-\d\b`)
+	controlEntries = regexp.MustCompile(`\{id: (\S+), peer: "([\d.]+):`)
 )
 
-// follow runs the commands of a code block on the machines that its comments name, and waits for the documented
+// runBlock runs the commands of a code block on the machines that its comments name, and waits for the documented
 // output.
-func (g *growing) follow(begin string) {
+func (g *resizeMesh) runBlock(begin string) {
 	g.t.Helper()
 	there := []machine{g.first}
 	for _, s := range steps(g.take(begin)) {
@@ -45,19 +45,19 @@ func (g *growing) follow(begin string) {
 			case strings.HasPrefix(s.line, "systemctl "):
 				m.systemctl(s.line)
 			case s.says == "":
-				m.ok("/", s.line)
+				m.mustRun("/", s.line)
 			default:
 				g.eventually(m.name+": "+s.line+" says\n"+s.says, func() (any, bool) {
-					said := says(m, s.line)
-					return said, alike(said) == alike(s.says)
+					said := outputOf(m, s.line)
+					return said, normalize(said) == normalize(s.says)
 				})
 			}
 		}
 	}
 }
 
-// says returns the output of a command on m, or "" while the node does not answer.
-func says(m machine, line string) string {
+// outputOf returns the output of a command on m, or "" while the node does not answer.
+func outputOf(m machine, line string) string {
 	out, err := m.command("/", line).Output()
 	if err != nil {
 		return ""
@@ -65,31 +65,32 @@ func says(m machine, line string) string {
 	return string(out)
 }
 
-// eventually polls is until it reports true. Its first result describes the current state for the failure message.
-func (g *growing) eventually(what string, is func() (instead any, so bool)) {
+// eventually polls is until it reports true. The first result of is describes the current state for the failure
+// message.
+func (g *resizeMesh) eventually(what string, is func() (instead any, so bool)) {
 	g.t.Helper()
 	deadline := time.Now().Add(time.Minute)
 	for instead, so := is(); !so; instead, so = is() {
 		if time.Now().After(deadline) {
-			g.t.Fatalf("after a minute it is not so that %s\nbut %v", what, instead)
+			g.t.Fatalf("timed out after a minute waiting until %s\ngot %v", what, instead)
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
 }
 
-// keep waits until there are n control nodes.
-func (g *growing) keep(n int) {
+// waitForControlNodes waits until there are n control nodes.
+func (g *resizeMesh) waitForControlNodes(n int) {
 	g.t.Helper()
 	g.eventually(fmt.Sprint(n, " nodes keep the log"), func() (any, bool) {
-		said := says(g.first, "rotunda log members")
+		said := outputOf(g.first, "rotunda log members")
 		return said, strings.Count(said, "keeps the log") == n
 	})
 }
 
-// ask sends an API request to a node with the given token. The status is 0 if the node does not answer.
-func (g *growing) ask(id, method, path, token, body string) (status int, answer map[string]any) {
+// request sends an API request to a node with the given token. The status is 0 if the node does not answer.
+func (g *resizeMesh) request(id, method, path, token, body string) (status int, answer map[string]any) {
 	g.t.Helper()
-	q, err := http.NewRequestWithContext(g.t.Context(), method, "http://"+inGuide[id+".example.org"]+":8080/v1"+path, strings.NewReader(body))
+	q, err := http.NewRequestWithContext(g.t.Context(), method, "http://"+guideHosts[id+".example.org"]+":8080/v1"+path, strings.NewReader(body))
 	if err != nil {
 		g.t.Fatal(err)
 	}
@@ -108,13 +109,13 @@ func (g *growing) ask(id, method, path, token, body string) (status int, answer 
 	return a.StatusCode, answer
 }
 
-// know creates a room on each of these nodes, and waits until all of them know every room.
-func (g *growing) know(step string, ids ...string) {
+// checkReplication creates a room on each of the given nodes, and waits until all of them have every room.
+func (g *resizeMesh) checkReplication(step string, ids ...string) {
 	g.t.Helper()
 	for _, id := range ids {
 		g.eventually(step+": a room is opened at "+id, func() (any, bool) {
-			_, guest := g.ask(id, "POST", "/guests", "", `{"name":"Ada"}`)
-			status, room := g.ask(id, "POST", "/rooms", fmt.Sprint(guest["token"]), `{"title":"While they are `+step+`"}`)
+			_, guest := g.request(id, "POST", "/guests", "", `{"name":"Ada"}`)
+			status, room := g.request(id, "POST", "/rooms", fmt.Sprint(guest["token"]), `{"title":"While they are `+step+`"}`)
 			if status == http.StatusCreated {
 				g.rooms = append(g.rooms, fmt.Sprint(room["id"]))
 			}
@@ -124,7 +125,7 @@ func (g *growing) know(step string, ids ...string) {
 	for _, id := range ids {
 		for _, room := range g.rooms {
 			g.eventually(step+": "+id+" has room "+room, func() (any, bool) {
-				status, answer := g.ask(id, "GET", "/rooms/"+room, "", "")
+				status, answer := g.request(id, "GET", "/rooms/"+room, "", "")
 				return answer, status == http.StatusOK
 			})
 		}
@@ -132,96 +133,96 @@ func (g *growing) know(step string, ids ...string) {
 	g.t.Log(step, "good")
 }
 
-// well waits until these nodes are healthy, and then calls know.
-func (g *growing) well(step string, ids ...string) {
+// waitHealthy waits until the given nodes are healthy, and then calls checkReplication.
+func (g *resizeMesh) waitHealthy(step string, ids ...string) {
 	g.t.Helper()
 	for _, id := range ids {
-		g.machines[id].well()
+		g.machines[id].waitHealthy()
 	}
-	g.know(step, ids...)
+	g.checkReplication(step, ids...)
 }
 
-// configure writes the documented configuration for each node, without domain names and with more appended to
-// log.control.
-func (g *growing) configure(config, more string, ids ...string) {
+// configure writes the documented configuration for each node. It removes the domain names and appends the entries in
+// more to log.control.
+func (g *resizeMesh) configure(config, more string, ids ...string) {
 	g.t.Helper()
 	for _, id := range ids {
-		text := with(without(of(config, id, id[:3]), "acme"), "http: {listen: \":8080\"}\n")
-		text = strings.Replace(text, "\ntls:", "\n"+more+"tls:", 1) // tls follows log
+		text := withKeys(withoutKey(configFor(config, id, id[:3]), "acme"), "http: {listen: \":8080\"}\n")
+		text = strings.Replace(text, "\ntls:", "\n"+more+"tls:", 1) // the tls section directly follows the log section
 		g.first.write(g.machines[id], "/etc/rotunda/node.yaml", text)
 	}
 }
 
-// begin starts the initial machines and those that join later, and gives each its keys.
-func (g *growing) begin(list string) (ids []string) {
+// startMachines starts the initial machines and those that join later, and gives each its keys.
+func (g *resizeMesh) startMachines(list string) (ids []string) {
 	g.t.Helper()
 	n := newNetwork(g.t)
-	for _, k := range keepers.FindAllStringSubmatch(list, -1) {
+	for _, k := range controlEntries.FindAllStringSubmatch(list, -1) {
 		id, address := k[1], k[2]
 		ids = append(ids, id)
-		inGuide[id+".example.org"] = address
+		guideHosts[id+".example.org"] = address
 		g.machines[id] = n.start(id, address)
 	}
 	g.first = g.machines[ids[0]]
-	g.first.ok("/root", "rotunda certs init --dir certs; rotunda keygen gossip --dir certs; rotunda keygen token --dir certs")
+	g.first.mustRun("/root", "rotunda certs init --dir certs; rotunda keygen gossip --dir certs; rotunda keygen token --dir certs")
 	for _, id := range ids {
-		g.first.ok("/root", fmt.Sprintf("rotunda certs node %s --region %s --host %s --dir certs", id, id[:3], inGuide[id+".example.org"]))
-		g.machines[id].equip(g.first, "")
+		g.first.mustRun("/root", fmt.Sprintf("rotunda certs node %s --region %s --host %s --dir certs", id, id[:3], guideHosts[id+".example.org"]))
+		g.machines[id].copyKeys(g.first, "")
 		g.machines[id].install()
 	}
 	return ids
 }
 
-// TestAMeshGrows does what docs/operate/resize.md says of one node with rooms in it: it becomes three, and then five; a dead one is replaced; then they are
-// three again. Every room is known on every node after each step.
+// TestAMeshGrows follows docs/operate/resize.md. A single node that has rooms grows to three control nodes and then to
+// five. A dead node is replaced, and the mesh shrinks to three again. After each step, every node must have every room.
 func TestAMeshGrows(t *testing.T) {
-	if !alone(t) {
+	if !runIsolated(t) {
 		return
 	}
 	page, section := readGuide(t)
-	g := &growing{guide: section, machines: map[string]machine{}}
+	g := &resizeMesh{guide: section, machines: map[string]machine{}}
 	config, more := page.take("id: fra-1"), section.take("    - {id: gru-1")
-	all := g.begin(config + more)
+	all := g.startMachines(config + more)
 	three, fourth, fifth := all[:3], g.machines[all[3]], g.machines[all[4]]
 	second, third := g.machines[all[1]], g.machines[all[2]]
 
-	g.configure(with(without(config, "log"), "gossip: {key_file: gossip.key, label: example}\n"), "", all[0])
-	g.first.serve()
-	g.well("one", all[0])
+	g.configure(withKeys(withoutKey(config, "log"), "gossip: {key_file: gossip.key, label: example}\n"), "", all[0])
+	g.first.startService()
+	g.waitHealthy("one", all[0])
 	said, err := g.first.command("/", "rotunda log add https://198.51.100.20:2380").CombinedOutput()
 	if err == nil || !strings.Contains(string(said), "list both in log.control") {
-		t.Errorf("adding a node to one that keeps its log alone: %v\n%s", err, said)
+		t.Errorf("adding a node to a standalone log: got %v, want a refusal\n%s", err, said)
 	}
 
 	g.configure(config, "", three...)
-	g.follow("# on fra-1")
-	g.well("three", three...)
+	g.runBlock("# on fra-1")
+	g.waitHealthy("three", three...)
 
 	g.configure(config, more, all...)
-	g.follow("# on gru-1 and syd-1")
-	g.keep(5)
-	g.well("five", all...)
+	g.runBlock("# on gru-1 and syd-1")
+	g.waitForControlNodes(5)
+	g.waitHealthy("five", all...)
 
-	second.end(syscall.SIGKILL)
-	second.ok("/", "rm -r /var/lib/rotunda/*")
-	g.follow("# on the new iad-1")
-	g.well("five, one of them new", all...)
+	second.stopNode(syscall.SIGKILL)
+	second.mustRun("/", "rm -r /var/lib/rotunda/*")
+	g.runBlock("# on the new iad-1")
+	g.waitHealthy("five, one of them new", all...)
 
-	fifth.end(syscall.SIGKILL)
+	fifth.stopNode(syscall.SIGKILL)
 	g.configure(config, "", all...)
-	g.follow("rotunda log remove gru-1")
-	g.keep(3)
-	g.well("three again", all...)
-	if said := g.first.ok("/", "rotunda log compact"); !strings.Contains(said, "MiB of 8192, before ") {
+	g.runBlock("rotunda log remove gru-1")
+	g.waitForControlNodes(3)
+	g.waitHealthy("three again", all...)
+	if said := g.first.mustRun("/", "rotunda log compact"); !strings.Contains(said, "MiB of 8192, before ") {
 		t.Errorf("log compact: %s", said)
 	}
 
 	g.configure(config, more, all...)
-	fourth.serve() // both keep their old data directories
-	fifth.serve()
-	g.keep(5)
-	second.end(syscall.SIGKILL)
-	third.end(syscall.SIGKILL)
-	g.know("five without two", all[0], all[3], all[4])
+	fourth.startService() // both keep their old data directories
+	fifth.startService()
+	g.waitForControlNodes(5)
+	second.stopNode(syscall.SIGKILL)
+	third.stopNode(syscall.SIGKILL)
+	g.checkReplication("five without two", all[0], all[3], all[4])
 	g.done()
 }

@@ -16,9 +16,9 @@ import (
 // isolated is the environment variable that names the binary under test inside the isolated process.
 const isolated = "ISOLATED_ROTUNDA"
 
-// alone reruns the test as root in new mount, PID and network namespaces. It reports whether the caller is that
+// runIsolated reruns the test as root in new mount, PID and network namespaces. It reports whether the caller is that
 // isolated process.
-func alone(t *testing.T) bool {
+func runIsolated(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(isolated) != "" {
 		return true
@@ -98,7 +98,7 @@ cp "$0/hosts" /etc/hosts
 test ! -e "$0/../roots.crt" || cp "$0/../roots.crt" /etc/roots.crt
 touch /usr/local/bin/rotunda
 mount --bind "$1" /usr/local/bin/rotunda
-echo 0 >/proc/sys/net/ipv4/ip_unprivileged_port_start # what the unit's capability is for
+echo 0 >/proc/sys/net/ipv4/ip_unprivileged_port_start # replaces the unit's CAP_NET_BIND_SERVICE
 echo begun
 exec cat`
 	own := filepath.Join(n.folder, name)
@@ -114,14 +114,14 @@ exec cat`
 	}
 	n.t.Cleanup(func() { _ = in.Close(); _ = keeper.Wait() })
 	if line, err := bufio.NewReader(out).ReadString('\n'); err != nil || line != "begun\n" {
-		n.t.Fatalf("%s does not begin: %q, %v", name, line, err)
+		n.t.Fatalf("%s did not start: %q, %v", name, line, err)
 	}
 	m := machine{n, name, fmt.Sprint(keeper.Process.Pid)}
 	n.cables++
 	n.do("ip", strings.Fields(fmt.Sprintf("link add port%d type veth peer name eth0 netns %s", n.cables, m.pid))...)
 	n.do("ip", strings.Fields(fmt.Sprintf("link set port%d master hub up", n.cables))...)
 	for _, line := range []string{"link set lo up", "addr add " + address + "/32 dev eth0", "link set eth0 up", "route add default dev eth0"} {
-		m.ok("/", "ip "+line)
+		m.mustRun("/", "ip "+line)
 	}
 	return m
 }
@@ -140,11 +140,11 @@ func (n *network) write(m machine, file, text string) {
 	if err := os.WriteFile(at, []byte(text), 0o644); err != nil {
 		n.t.Fatal(err)
 	}
-	m.ok("/", "cp "+at+" "+file)
+	m.mustRun("/", "cp "+at+" "+file)
 }
 
-// ok runs a shell line on m and returns its standard output. The test fails if the command does.
-func (m machine) ok(folder, line string) string {
+// mustRun runs a shell line on m and returns its standard output. The test fails if the command does.
+func (m machine) mustRun(folder, line string) string {
 	m.t.Helper()
 	c := m.command(folder, line)
 	var out, said bytes.Buffer
@@ -155,9 +155,9 @@ func (m machine) ok(folder, line string) string {
 	return out.String()
 }
 
-// running starts a shell line on m and returns its first non-empty line of output. The command is stopped when the
+// startCommand starts a shell line on m and returns its first non-empty line of output. The command is stopped when the
 // test ends.
-func (m machine) running(folder, line string) string {
+func (m machine) startCommand(folder, line string) string {
 	m.t.Helper()
 	c := m.command(folder, "exec "+line)
 	var said bytes.Buffer
@@ -179,23 +179,24 @@ func (m machine) running(folder, line string) string {
 			return lines.Text()
 		}
 	}
-	m.t.Fatalf("%s: %s ends without a word: %s", m.name, line, said.String())
+	m.t.Fatalf("%s: %s exited without output: %s", m.name, line, said.String())
 	return ""
 }
 
-// equip copies a node's files to m as documented: its own three, the three shared ones, and its configuration.
-func (m machine) equip(desk machine, config string) {
+// copyKeys copies a node's files to m as documented: its certificate, key and region key, the three files that all nodes
+// share, and its configuration.
+func (m machine) copyKeys(desk machine, config string) {
 	m.t.Helper()
 	copied := filepath.Join(m.folder, "copied")
-	desk.ok("/root/certs", fmt.Sprintf("mkdir -p %[2]s; cp -p ca.crt gossip.key token.key %[1]s.crt %[1]s.key %[1]s.region %[2]s", m.name, copied))
-	m.ok("/", "mkdir -p /etc/rotunda; cp -p "+copied+"/* /etc/rotunda; rm -r "+copied)
+	desk.mustRun("/root/certs", fmt.Sprintf("mkdir -p %[2]s; cp -p ca.crt gossip.key token.key %[1]s.crt %[1]s.key %[1]s.region %[2]s", m.name, copied))
+	m.mustRun("/", "mkdir -p /etc/rotunda; cp -p "+copied+"/* /etc/rotunda; rm -r "+copied)
 	m.write(m, "/etc/rotunda/node.yaml", config)
 }
 
-// install creates the unit's user and makes it the owner of the keys.
+// install creates the service user and lets its group read the keys.
 func (m machine) install() {
 	m.t.Helper()
-	m.ok("/", "useradd --system --shell /usr/sbin/nologin rotunda; chown root:rotunda /etc/rotunda/*; chmod 0640 /etc/rotunda/*")
+	m.mustRun("/", "useradd --system --shell /usr/sbin/nologin rotunda; chown root:rotunda /etc/rotunda/*; chmod 0640 /etc/rotunda/*")
 }
 
 // systemctl emulates systemd, which these machines do not run.
@@ -203,22 +204,22 @@ func (m machine) systemctl(line string) {
 	m.t.Helper()
 	switch line {
 	case "systemctl restart rotunda", "systemctl enable --now rotunda":
-		m.serve()
+		m.startService()
 	default:
-		m.t.Fatalf("what is %q to do?", line)
+		m.t.Fatalf("unsupported command %q", line)
 	}
 }
 
-// end stops the machine's node, if one runs, and waits for it.
-func (m machine) end(by syscall.Signal) {
+// stopNode stops the machine's node, if one runs, and waits for it.
+func (m machine) stopNode(by syscall.Signal) {
 	if c := m.nodes[m.name]; c != nil {
 		_ = c.Process.Signal(by) // it may be gone already
 		_ = c.Wait()
 	}
 }
 
-// serve starts a node as its unit does.
-func (m machine) serve() {
+// startService starts a node with the command and user of the systemd unit.
+func (m machine) startService() {
 	m.t.Helper()
 	unit, err := os.ReadFile(filepath.Join(repository, "deploy/systemd/rotunda.service"))
 	if err != nil {
@@ -226,15 +227,15 @@ func (m machine) serve() {
 	}
 	_, rest, _ := strings.Cut(string(unit), "\nExecStart=")
 	line, _, _ := strings.Cut(rest, "\n")
-	m.ok("/", "install -d -o rotunda -g rotunda -m 0700 /var/lib/rotunda") // StateDirectory
-	m.begin("/", "setpriv --reuid rotunda --regid rotunda --init-groups "+line)
+	m.mustRun("/", "install -d -o rotunda -g rotunda -m 0700 /var/lib/rotunda") // StateDirectory
+	m.startNode("/", "setpriv --reuid rotunda --regid rotunda --init-groups "+line)
 }
 
-// begin runs a node from a shell line until the test ends or another node starts on m.
-func (m machine) begin(folder, line string) {
+// startNode runs a node from a shell line until the test ends or another node starts on m.
+func (m machine) startNode(folder, line string) {
 	m.t.Helper()
 	log := filepath.Join(m.folder, m.name, "log")
-	m.end(syscall.SIGTERM)
+	m.stopNode(syscall.SIGTERM)
 	c := m.command(folder, "exec "+line)
 	file, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
@@ -247,7 +248,7 @@ func (m machine) begin(folder, line string) {
 	}
 	if m.nodes[m.name] == nil {
 		m.t.Cleanup(func() {
-			m.end(syscall.SIGTERM)
+			m.stopNode(syscall.SIGTERM)
 			if b, err := os.ReadFile(log); err == nil && m.t.Failed() {
 				m.t.Logf("%s:\n%s", m.name, b[max(0, len(b)-8000):])
 			}
@@ -256,8 +257,8 @@ func (m machine) begin(folder, line string) {
 	m.nodes[m.name] = c
 }
 
-// well waits until the node is ready and not degraded.
-func (m machine) well() {
+// waitHealthy waits until the node is ready and not degraded.
+func (m machine) waitHealthy() {
 	m.t.Helper()
 	var said []byte
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
@@ -265,5 +266,5 @@ func (m machine) well() {
 			return
 		}
 	}
-	m.t.Fatalf("%s is not well: %s", m.name, said)
+	m.t.Fatalf("%s is not healthy: %s", m.name, said)
 }

@@ -114,7 +114,7 @@ func (r release) platform(platform, binary string) (map[string][]byte, error) {
 	system, arch, _ := strings.Cut(platform, "/")
 	name := "rotunda-" + r.version + "-" + system + "-" + arch
 	if system == "windows" {
-		made[".zip"], err = r.zipped(name, append([]entry{{name: "rotunda.exe", data: program, mode: 0o755}}, all...))
+		made[".zip"], err = r.zipArchive(name, append([]entry{{name: "rotunda.exe", data: program, mode: 0o755}}, all...))
 		return made, err
 	}
 	if made[".tar.gz"], err = r.tarball(name, append([]entry{{name: "rotunda", data: program, mode: 0o755}}, all...)); err != nil || system != "linux" {

@@ -37,7 +37,7 @@ func (r release) commandPage(binary string) ([]byte, error) {
 	}
 	about, list, _ := strings.Cut(all, "\nUsage:\n")
 	var b strings.Builder
-	r.head(&b, "ROTUNDA", "1", "rotunda", "live audio rooms on a mesh of edge nodes")
+	r.writeHeader(&b, "ROTUNDA", "1", "rotunda", "live audio rooms on a mesh of edge nodes")
 	b.WriteString(".SH SYNOPSIS\n.B rotunda\n.I command\n[argument ...]\n.SH DESCRIPTION\n" + verbatim(about) + ".SH COMMANDS\n")
 	for _, m := range verb.FindAllStringSubmatch(list, -1) {
 		if m[1] == "help" {
@@ -53,8 +53,8 @@ func (r release) commandPage(binary string) ([]byte, error) {
 	return []byte(b.String()), nil
 }
 
-// head writes the header of a man page.
-func (r release) head(b *strings.Builder, title, section, name, what string) {
+// writeHeader writes the header of a man page.
+func (r release) writeHeader(b *strings.Builder, title, section, name, what string) {
 	fmt.Fprintf(b, ".TH %s %s %s \"rotunda %s\"\n.SH NAME\n%s \\- %s\n", title, section, r.at.Format("2006-01-02"), r.version, name, what)
 }
 
@@ -63,13 +63,13 @@ func verbatim(text string) string {
 	var b strings.Builder
 	b.WriteString(".nf\n")
 	for line := range strings.Lines(strings.TrimRight(text, "\n") + "\n") {
-		b.WriteString(plain(line))
+		b.WriteString(escapeTroff(line))
 	}
 	return b.String() + ".fi\n"
 }
 
-// plain escapes a line for troff, so that it contains no requests and its hyphens can be copied into a shell.
-func plain(line string) string {
+// escapeTroff escapes a line for troff, so that it contains no requests and its hyphens can be copied into a shell.
+func escapeTroff(line string) string {
 	line = strings.NewReplacer(`\`, `\e`, "-", `\-`, "“", "\\(lq", "”", "\\(rq", "…", "...", "–", "\\(en").Replace(line)
 	if strings.HasPrefix(line, ".") || strings.HasPrefix(line, "'") {
 		line = `\&` + line
@@ -78,37 +78,37 @@ func plain(line string) string {
 }
 
 var (
-	stressed = regexp.MustCompile(`\*([a-z]+)\*`)
-	linked   = regexp.MustCompile(`\[([^]]+)\]\([^)]+\)`)
-	marked   = regexp.MustCompile("`([^`]+)`")
-	told     = regexp.MustCompile(`(?s)<!--.*?-->\n`)
+	emphasisPattern = regexp.MustCompile(`\*([a-z]+)\*`)
+	linkPattern     = regexp.MustCompile(`\[([^]]+)\]\([^)]+\)`)
+	codePattern     = regexp.MustCompile("`([^`]+)`")
+	commentPattern  = regexp.MustCompile(`(?s)<!--.*?-->\n`)
 )
 
 // configPage converts the configuration reference to troff. It supports headings, lists, code and paragraphs.
 func (r release) configPage(page string) []byte {
-	_, page, _ = strings.Cut(told.ReplaceAllString(page, ""), "\n") // drop the title
+	_, page, _ = strings.Cut(commentPattern.ReplaceAllString(page, ""), "\n") // drop the title
 	var b strings.Builder
-	r.head(&b, "ROTUNDA.YAML", "5", "rotunda.yaml", "configuration of a node")
+	r.writeHeader(&b, "ROTUNDA.YAML", "5", "rotunda.yaml", "configuration of a node")
 	b.WriteString(".SH DESCRIPTION\n")
 	code := false
 	for line := range strings.Lines(page) {
-		line = stressed.ReplaceAllString(linked.ReplaceAllString(line, "$1"), "$1")
+		line = emphasisPattern.ReplaceAllString(linkPattern.ReplaceAllString(line, "$1"), "$1")
 		switch {
 		case strings.HasPrefix(line, "```"):
 			code = !code
 			b.WriteString(map[bool]string{true: ".nf\n", false: ".fi\n"}[code])
 		case code:
-			b.WriteString(plain(line))
+			b.WriteString(escapeTroff(line))
 		case strings.HasPrefix(line, "## "):
-			b.WriteString(".SH " + strings.ToUpper(plain(line[3:])))
+			b.WriteString(".SH " + strings.ToUpper(escapeTroff(line[3:])))
 		case strings.HasPrefix(line, "### "):
-			b.WriteString(".SS " + plain(strings.ReplaceAll(line[4:], "`", "")))
+			b.WriteString(".SS " + escapeTroff(strings.ReplaceAll(line[4:], "`", "")))
 		case strings.HasPrefix(line, "- "):
-			b.WriteString(".br\n\\(bu " + marked.ReplaceAllString(plain(line[2:]), `\fB$1\fP`))
+			b.WriteString(".br\n\\(bu " + codePattern.ReplaceAllString(escapeTroff(line[2:]), `\fB$1\fP`))
 		case strings.TrimSpace(line) == "":
 			b.WriteString(".PP\n")
 		default:
-			b.WriteString(marked.ReplaceAllString(plain(line), `\fB$1\fP`))
+			b.WriteString(codePattern.ReplaceAllString(escapeTroff(line), `\fB$1\fP`))
 		}
 	}
 	return []byte(b.String())

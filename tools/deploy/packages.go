@@ -37,7 +37,7 @@ func (r release) packages(arch, binary string, all []entry) (map[string][]byte, 
 		return nil, err
 	}
 	defer os.RemoveAll(stage)
-	placed, err := r.placed(all)
+	packageFiles, err := r.packageFiles(all)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (r release) packages(arch, binary string, all []entry) (map[string][]byte, 
 		{Source: binary, Destination: packageBinary, FileInfo: &files.ContentFileInfo{Mode: 0o755, MTime: r.at}},
 		{Destination: packageKeys, Type: files.TypeDir, FileInfo: &files.ContentFileInfo{Mode: 0o750, MTime: r.at}},
 	}
-	for i, e := range placed {
+	for i, e := range packageFiles {
 		c := &files.Content{Destination: e.name, FileInfo: &files.ContentFileInfo{Mode: e.mode, MTime: r.at}}
 		switch {
 		case e.link != "":
@@ -86,44 +86,45 @@ func (r release) packages(arch, binary string, all []entry) (map[string][]byte, 
 	return made, nil
 }
 
-// compression is three times as fast as the highest level, and its output is 1 % larger.
+// compression is the gzip level of the packages. It is three times as fast as the highest level, and its output is 1 %
+// larger.
 const compression = "gzip:6"
 
-// placed returns the files of a package except the binary, named by their installation paths.
-func (r release) placed(all []entry) ([]entry, error) {
-	var placed []entry
+// packageFiles returns the files of a package except the binary, named by their installation paths.
+func (r release) packageFiles(all []entry) ([]entry, error) {
+	var packageFiles []entry
 	for _, e := range all {
 		switch e.name {
 		case "deploy/systemd/rotunda.service":
 			unit := e
 			unit.name, unit.data = packageUnit, bytes.ReplaceAll(e.data, []byte("/usr/local/bin/rotunda"), []byte(packageBinary))
-			placed = append(placed, unit)
+			packageFiles = append(packageFiles, unit)
 		case "deploy/systemd/node.yaml":
 			example := e
 			example.name = packageKeys + "/node.yaml.example"
-			placed = append(placed, example)
+			packageFiles = append(packageFiles, example)
 		}
 		e.name = path.Join(packagePages, e.name)
-		placed = append(placed, e)
+		packageFiles = append(packageFiles, e)
 	}
 	manual, err := r.manual(r.native)
 	if err != nil {
 		return nil, err
 	}
 	for name, page := range manual {
-		packed, err := packed(page)
+		packed, err := gzipPage(page)
 		if err != nil {
 			return nil, err
 		}
-		placed = append(placed, entry{name: "/usr/share/man/man" + path.Ext(name)[1:] + "/" + name + ".gz", data: packed, mode: 0o644})
+		packageFiles = append(packageFiles, entry{name: "/usr/share/man/man" + path.Ext(name)[1:] + "/" + name + ".gz", data: packed, mode: 0o644})
 	}
 	completion, err := exec.Command(r.native, "completion", "bash").Output()
-	placed = append(placed, entry{name: "/usr/share/bash-completion/completions/rotunda", data: completion, mode: fs.FileMode(0o644)})
-	return placed, err
+	packageFiles = append(packageFiles, entry{name: "/usr/share/bash-completion/completions/rotunda", data: completion, mode: fs.FileMode(0o644)})
+	return packageFiles, err
 }
 
-// packed compresses a man page with gzip.
-func packed(page []byte) ([]byte, error) {
+// gzipPage compresses a man page with gzip.
+func gzipPage(page []byte) ([]byte, error) {
 	var out bytes.Buffer
 	z, err := gzip.NewWriterLevel(&out, gzip.BestCompression)
 	if err != nil {

@@ -38,7 +38,7 @@ exec chroot "$1/all" sh -eu -c "$2"`
 func TestDebInstalls(t *testing.T) {
 	folder, _ := released(t)
 	said := asRoot(t, `
-rm -f /var/lib/man-db/auto-update # or the system's own index of manual pages is made anew
+rm -f /var/lib/man-db/auto-update # avoid rebuilding the system's man page index
 dpkg -i /tmp/*.deb
 dpkg -V rotunda
 test "$(stat -c %U:%G:%a /etc/rotunda)" = root:rotunda:2750
@@ -61,7 +61,7 @@ done
 kill $!
 wait $!
 man=$(zcat /usr/share/man/man1/rotunda.1.gz /usr/share/man/man5/rotunda.yaml.5.gz)
-case "$man" in *'.SS rotunda drain'*'http.idle_timeout'*) ;; *) echo "the man pages lack something"; exit 1 ;; esac
+case "$man" in *'.SS rotunda drain'*'http.idle_timeout'*) ;; *) echo "the man pages are incomplete"; exit 1 ;; esac
 dpkg -r rotunda
 test -e node.yaml -a -e token.key -a ! -e /usr/bin/rotunda
 echo all is well
@@ -80,17 +80,17 @@ func TestUnit(t *testing.T) {
 	}
 	lines := strings.Split(string(unit), "\n")
 	if slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, "ProcSubset=") }) {
-		t.Error("it hides /proc/sys from the node")
+		t.Error("the unit sets ProcSubset, which hides /proc/sys from the node")
 	}
 	for _, line := range []string{"StartLimitIntervalSec=0", "RestartSteps=5", "RestartMaxDelaySec=60", "Type=notify"} {
 		if !slices.Contains(lines, line) {
-			t.Errorf("it does not say %s", line)
+			t.Errorf("the unit does not contain %s", line)
 		}
 	}
 }
 
 // The RPM package passes rpm's own verification and has the same files as the Debian package.
-func TestRPMIsWhole(t *testing.T) {
+func TestRPMContents(t *testing.T) {
 	folder, _ := released(t)
 	list := func(command string, args ...string) []string {
 		t.Helper()
@@ -118,7 +118,7 @@ func TestRPMIsWhole(t *testing.T) {
 	there, deb := list("rpm", "--query", "--list", "--package", rpm), list("dpkg", "--contents", filepath.Join(folder, name+".deb"))
 	for _, file := range []string{packageBinary, packageUnit, packageKeys, packageKeys + "/node.yaml.example", packagePages + "/docs/operate/cluster.md", "/usr/share/man/man1/rotunda.1.gz"} {
 		if !slices.Contains(there, file) || !slices.Contains(deb, file) {
-			t.Errorf("%s is not in both packages", file)
+			t.Errorf("%s is missing from at least one package", file)
 		}
 	}
 }
@@ -128,7 +128,7 @@ func TestRPMInstalls(t *testing.T) {
 	folder, _ := released(t)
 	said := asRoot(t, `
 rpm --initdb
-rpm --install --nodeps --force-debian /tmp/*.rpm # dependencies are packages of another system
+rpm --install --nodeps --force-debian /tmp/*.rpm # the dependencies have RPM names, which Debian lacks
 test "$(stat -c %U:%G:%a /etc/rotunda)" = root:rotunda:2750
 rotunda version
 rpm --erase --force-debian rotunda
@@ -145,7 +145,7 @@ func TestPackageVersion(t *testing.T) {
 		"v1.2.0": "1.2.0", "v1.2.0-rc.1": "1.2.0~rc.1", "v1.2.0-5-gd2cb9d9": "1.2.0.5.gd2cb9d9", "d2cb9d9": "0.0.d2cb9d9", "4a1": "0.0.4a1", "unknown": "0.0.unknown",
 	} {
 		if got := packageVersion(version); got != want {
-			t.Errorf("%s is %s, want %s", version, got, want)
+			t.Errorf("packageVersion(%q) = %q, want %q", version, got, want)
 		}
 	}
 }

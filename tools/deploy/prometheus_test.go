@@ -92,7 +92,7 @@ func TestEveryAlertHasItsSeries(t *testing.T) {
 	}
 	for deadline := time.Now().Add(time.Minute); ask("rotunda_build_info") == 0; time.Sleep(100 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatal("Prometheus has nothing of the node")
+			t.Fatal("Prometheus did not scrape the node within a minute")
 		}
 	}
 	looked := 0
@@ -101,13 +101,13 @@ func TestEveryAlertHasItsSeries(t *testing.T) {
 			for _, series := range selector.FindAllString(r.Expr, -1) {
 				looked++
 				if ask(series) == 0 {
-					t.Errorf("%s%s looks at %s, which is not there", r.Alert, r.Record, series)
+					t.Errorf("%s%s uses %s, which the node does not export", r.Alert, r.Record, series)
 				}
 			}
 		}
 	}
 	if looked < 30 {
-		t.Errorf("only %d series were looked for", looked)
+		t.Errorf("checked %d series, want at least 30", looked)
 	}
 }
 
@@ -126,7 +126,7 @@ func TestEveryAlertFires(t *testing.T) {
 	for _, g := range readRules(t, "rules.yml").Groups {
 		for _, r := range g.Rules {
 			if r.Alert != "" && (!slices.Contains(fires, r.Alert) || !slices.Contains(silent, r.Alert)) {
-				t.Errorf("%s fires: %v, is silent: %v", r.Alert, slices.Contains(fires, r.Alert), slices.Contains(silent, r.Alert))
+				t.Errorf("%s: tested firing: %v, tested not firing: %v; want both", r.Alert, slices.Contains(fires, r.Alert), slices.Contains(silent, r.Alert))
 			}
 		}
 	}

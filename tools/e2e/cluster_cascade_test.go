@@ -12,7 +12,7 @@ import (
 )
 
 // Twenty listeners on a node cost the node that mixes for them no more than one.
-func TestOneCopyCrosses(t *testing.T) { trials(t, oneCopyCrosses) }
+func TestCascadeTrafficIsConstant(t *testing.T) { trials(t, oneCopyCrosses) }
 
 func oneCopyCrosses(t *testing.T, r *trial) {
 	mesh := startMesh(t)

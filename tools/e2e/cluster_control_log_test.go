@@ -24,7 +24,7 @@ type machine struct {
 	site
 	id, address string
 	seed        string // host:port of the first node
-	runs        *command
+	process     *command
 }
 
 func newSite(t *testing.T) site {
@@ -54,23 +54,23 @@ func (s site) machine(n int) *machine {
 	return m
 }
 
-// control is the entry of log.control for this node.
-func (m *machine) control() string {
+// controlEntry returns this node's entry for log.controlEntry.
+func (m *machine) controlEntry() string {
 	return fmt.Sprintf("{id: %s, peer: '%s:2380', client: '%s:2379'}", m.id, m.address, m.address)
 }
 
-// start runs the node with the given log section and waits until it serves clients or reports why it cannot.
+// start runs the node with the given log section, and waits until it is ready and not degraded.
 func (m *machine) start(log string) {
 	m.t.Helper()
-	m.boot(log)
+	m.launch(log)
 	until(m.t, m.id+" is ready", func() bool {
 		select {
-		case err := <-m.runs.ended:
-			m.t.Fatalf("%s ended with %v:\n%s", m.id, err, m.runs.stderr.tail(3000))
+		case err := <-m.process.ended:
+			m.t.Fatalf("%s ended with %v:\n%s", m.id, err, m.process.stderr.tail(3000))
 		default:
 		}
-		said, good := m.health()
-		return good && !strings.Contains(said, "but")
+		status, ready := m.health()
+		return ready && !strings.Contains(status, "but")
 	})
 }
 
@@ -101,8 +101,8 @@ log: LOG
 	return file
 }
 
-// boot runs the node with the given log section.
-func (m *machine) boot(log string) {
+// launch runs the node with the given log section. It does not wait for the node to become ready.
+func (m *machine) launch(log string) {
 	m.t.Helper()
 	args := []string{"node", "--config", m.configure(log)}
 	if strings.Contains(log, m.id) { // on separate hosts the defaults would be enough
@@ -111,10 +111,10 @@ func (m *machine) boot(log string) {
 			args = append(args, "--log-listen-peer", m.address+":2380")
 		}
 	}
-	m.runs = terminal(m.t, args...)
+	m.process = terminal(m.t, args...)
 	m.t.Cleanup(func() {
 		if m.t.Failed() {
-			m.t.Logf("%s:\n%s", m.id, m.runs.stderr.tail(6000))
+			m.t.Logf("%s:\n%s", m.id, m.process.stderr.tail(6000))
 		}
 	})
 }
@@ -122,22 +122,22 @@ func (m *machine) boot(log string) {
 // stop stops the node as systemd does.
 func (m *machine) stop() {
 	m.t.Helper()
-	_ = m.runs.cmd.Process.Signal(syscall.SIGTERM)
-	m.runs.wait(30 * time.Second)
+	_ = m.process.cmd.Process.Signal(syscall.SIGTERM)
+	m.process.wait(30 * time.Second)
 }
 
-// die kills the node as a power failure would.
-func (m *machine) die() {
+// kill kills the node as a power failure would.
+func (m *machine) kill() {
 	m.t.Helper()
-	_ = m.runs.cmd.Process.Kill()
-	<-m.runs.ended
+	_ = m.process.cmd.Process.Kill()
+	<-m.process.ended
 }
 
-// data is the node's data folder.
-func (m *machine) data() string { return filepath.Join(m.dir, "data-"+m.id) }
+// dataDir returns the node's data directory.
+func (m *machine) dataDir() string { return filepath.Join(m.dir, "data-"+m.id) }
 
 // health returns the result of `rotunda health --ready` for the node.
-func (m *machine) health() (said string, good bool) {
+func (m *machine) health() (status string, ready bool) {
 	out, err := exec.Command(builtBinary(m.t), "health", "--ready", "--admin", m.address+":9090").CombinedOutput()
 	return string(out), err == nil
 }
@@ -146,8 +146,8 @@ func (m *machine) series(name string) float64 { return scraped(m.t, m.address+":
 
 func (m *machine) url() string { return "http://" + m.address + ":8080" }
 
-// knows waits until every node has the room, then makes a decision at each node and checks that all the others see it.
-func knows(t *testing.T, step string, rooms *[]string, nodes ...*machine) {
+// checkReplication creates a room at each node and appends it to rooms. It then waits until every node has every room.
+func checkReplication(t *testing.T, step string, rooms *[]string, nodes ...*machine) {
 	t.Helper()
 	for _, m := range nodes {
 		*rooms = append(*rooms, newCaller(t, m.url(), "Ada").room(step+" at "+m.id))
@@ -163,88 +163,88 @@ func knows(t *testing.T, step string, rooms *[]string, nodes ...*machine) {
 
 // Two nodes that list each other as seeds but configure no control log share gossip and have separate logs. Both report the split,
 // and the configuration that they suggest merges them. The first node keeps its room.
-func TestTwoNodesWithTwoLogs(t *testing.T) {
+func TestSplitLogIsReportedAndMerged(t *testing.T) {
 	s := newSite(t)
 	first, second := s.machine(1), s.machine(2)
 	first.start("")
 	var rooms []string
-	knows(t, "one node", &rooms, first)
-	second.boot("")
+	checkReplication(t, "one node", &rooms, first)
+	second.launch("")
 	var log string
 	for _, m := range []*machine{first, second} {
-		until(t, m.id+" says that there are two logs", func() bool {
-			said, good := m.health()
-			write := regexp.MustCompile("`log: (.*)`").FindStringSubmatch(said)
+		until(t, m.id+" reports the split log", func() bool {
+			status, ready := m.health()
+			write := regexp.MustCompile("`log: (.*)`").FindStringSubmatch(status)
 			if write != nil {
 				log = write[1]
 			}
-			return !good && strings.Contains(said, "another control log") && strings.Contains(log, "id: node-1") // node-1 has the room
+			return !ready && strings.Contains(status, "another control log") && strings.Contains(log, "id: node-1") // node-1 has the room
 		})
 	}
 	if out := s.run("node", "--config", filepath.Join(s.dir, "node-2.yaml"), "--check"); !strings.Contains(out, "but log.control is not set") {
-		t.Errorf("--check says nothing of it: %s", out)
+		t.Errorf("--check does not report the missing log.control: %s", out)
 	}
 	second.stop()
 	first.stop()
 	t.Log("log:", log)
 	first.start(log)
 	second.start(log)
-	knows(t, "two nodes", &rooms, first, second)
+	checkReplication(t, "two nodes", &rooms, first, second)
 }
 
 // Two nodes start with the list of three control nodes before the first node, which has rooms, is reconfigured. They report that
 // they are waiting for it, and join once it restarts with the same list. The order does not matter.
-func TestTheOthersStartFirst(t *testing.T) {
+func TestNewControlNodesStartFirst(t *testing.T) {
 	s := newSite(t)
 	first, second, third := s.machine(1), s.machine(2), s.machine(3)
-	control := "{control: [" + strings.Join([]string{first.control(), second.control(), third.control()}, ", ") + "]}"
+	control := "{control: [" + strings.Join([]string{first.controlEntry(), second.controlEntry(), third.controlEntry()}, ", ") + "]}"
 	first.start("")
 	var rooms []string
-	knows(t, "one node", &rooms, first)
-	second.boot(control)
-	third.boot(control)
+	checkReplication(t, "one node", &rooms, first)
+	second.launch(control)
+	third.launch(control)
 	for _, m := range []*machine{second, third} {
 		until(t, m.id+" waits for the first one", func() bool {
-			said, good := m.health()
-			return !good && strings.Contains(said, "node-1 has a control log that this node cannot join")
+			status, ready := m.health()
+			return !ready && strings.Contains(status, "node-1 has a control log that this node cannot join")
 		})
 	}
-	if said, good := first.health(); !good || strings.Contains(said, "but") {
-		t.Errorf("the node with the rooms says %s", said)
+	if status, ready := first.health(); !ready || strings.Contains(status, "but") {
+		t.Errorf("the first node reports %q, want it to be healthy", status)
 	}
 	first.stop()
 	first.start(control)
 	for _, m := range []*machine{second, third} {
-		until(t, m.id+" is ready", func() bool { said, good := m.health(); return good && !strings.Contains(said, "but") })
+		until(t, m.id+" is ready", func() bool { status, ready := m.health(); return ready && !strings.Contains(status, "but") })
 	}
-	knows(t, "three nodes", &rooms, first, second, third)
+	checkReplication(t, "three nodes", &rooms, first, second, third)
 }
 
 // Three standalone nodes, one of them with rooms, start simultaneously with the same new list, as in an automated rollout. They form
 // one mesh that has those rooms.
-func TestAllStartAtOnceWithANewList(t *testing.T) {
+func TestControlNodesRestartTogether(t *testing.T) {
 	s := newSite(t)
 	var m []*machine
 	var entries []string
 	for n := range 3 {
 		m = append(m, s.machine(n+1))
-		entries = append(entries, m[n].control())
+		entries = append(entries, m[n].controlEntry())
 	}
 	for _, node := range m {
-		node.boot("")
+		node.launch("")
 	}
 	for _, node := range m {
-		until(t, node.id+" runs", func() bool { said, _ := node.health(); return strings.Contains(said, "another control log") })
+		until(t, node.id+" runs", func() bool { status, _ := node.health(); return strings.Contains(status, "another control log") })
 	}
 	rooms := []string{newCaller(t, m[1].url(), "Ada").room("One of the three has it")}
 	for _, node := range m {
 		node.stop()
 	}
 	for _, node := range m {
-		node.boot("{control: [" + strings.Join(entries, ", ") + "]}")
+		node.launch("{control: [" + strings.Join(entries, ", ") + "]}")
 	}
 	for _, node := range m {
-		until(t, node.id+" is ready", func() bool { said, good := node.health(); return good && !strings.Contains(said, "but") })
+		until(t, node.id+" is ready", func() bool { status, ready := node.health(); return ready && !strings.Contains(status, "but") })
 	}
-	knows(t, "one mesh", &rooms, m...)
+	checkReplication(t, "one mesh", &rooms, m...)
 }

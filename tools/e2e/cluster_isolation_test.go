@@ -10,13 +10,14 @@ import (
 	"time"
 )
 
-// isolationMax is how long the listeners of an isolated node may be without the room's audio.
+// isolationMax is the longest time that the listeners of an isolated node may receive no audio.
 const isolationMax = 10 * time.Second
 
-// falseAlarmStall is how long the machine must stand still before a client suspects its node and moves for that reason.
+// falseAlarmStall is how long the machine must stall before a client suspects its node and moves to another one.
 const falseAlarmStall = 250 * time.Millisecond
 
-// blockUDP drops all UDP between node i and the others, or lets it pass again. It routes the packets to a gateway that does not exist.
+// blockUDP blocks or unblocks all UDP traffic between node i and the other nodes. It drops the packets by routing them
+// to a gateway that does not exist.
 func (m *islands) blockUDP(i int, blocked bool) {
 	verb := map[bool]string{true: "add", false: "del"}[blocked]
 	for j, node := range m.nodes {
@@ -30,8 +31,8 @@ func (m *islands) blockUDP(i int, blocked bool) {
 	}
 }
 
-// fetch sends a GET and follows no redirect.
-func fetch(t *testing.T, url string) *http.Response {
+// getNoRedirect sends a GET request without following redirects.
+func getNoRedirect(t *testing.T, url string) *http.Response {
 	t.Helper()
 	q, err := http.NewRequestWithContext(t.Context(), "GET", url, http.NoBody)
 	if err != nil {
@@ -49,25 +50,26 @@ func fetch(t *testing.T, url string) *http.Response {
 func (m *mesh) readiness(t *testing.T, i int) (int, string) {
 	t.Helper()
 	admin, _ := m.row(t, i)
-	a := fetch(t, "http://"+admin+"/readyz")
+	a := getNoRedirect(t, "http://"+admin+"/readyz")
 	body, _ := io.ReadAll(a.Body)
 	return a.StatusCode, string(body)
 }
 
-// TestAnIsolatedNodeGivesUpItsListeners cuts off a room's standby: first UDP alone, then everything. Its listeners move, newcomers are
-// redirected, and the listeners of the other nodes notice nothing.
-func TestAnIsolatedNodeGivesUpItsListeners(t *testing.T) {
+// TestListenersLeaveIsolatedNode isolates a room's standby, first by blocking UDP and then by blocking all
+// traffic. The node's listeners move to other nodes, new listeners are redirected, and the listeners of the other nodes
+// are not affected.
+func TestListenersLeaveIsolatedNode(t *testing.T) {
 	if os.Getenv("ROTUNDA_URLS") != "" {
 		t.Skip("cannot partition the external mesh in ROTUNDA_URLS")
 	}
 	trials(t, func(t *testing.T, r *trial) {
 		m := startIslands(t)
-		standbyIsIsolated(t, r, m, "udp_blocked", m.blockUDP)
-		standbyIsIsolated(t, r, m, "cut_off", m.cut)
+		isolateStandby(t, r, m, "udp_blocked", m.blockUDP)
+		isolateStandby(t, r, m, "cut_off", m.cut)
 	})
 }
 
-func standbyIsIsolated(t *testing.T, r *trial, m *islands, name string, fault func(i int, on bool)) {
+func isolateStandby(t *testing.T, r *trial, m *islands, name string, fault func(i int, on bool)) {
 	ada, cyd := newCaller(t, m.urls[0], "Ada"), newCaller(t, m.urls[1], "Cyd")
 	room, unknown := m.roomWithStandby(t, ada, name, m.ids[2]), m.roomWithStandby(t, ada, "Elsewhere", m.ids[1])
 	ada.speak(room)
@@ -76,7 +78,7 @@ func standbyIsIsolated(t *testing.T, r *trial, m *islands, name string, fault fu
 	sent := func(i int) float64 { return m.series(t, i, "rotunda_egress_packets_total") }
 	from := sent(2)
 	until(t, "the listener hears", func() bool { return listen.said("listening") && sent(2) > from+25 })
-	stream := fetch(t, m.urls[2]+"/v1/rooms/"+room+"/listen.opus")
+	stream := getNoRedirect(t, m.urls[2]+"/v1/rooms/"+room+"/listen.opus")
 	ended := make(chan time.Time, 1)
 	go func() { _, _ = io.Copy(io.Discard, stream.Body); ended <- time.Now() }()
 	until(t, "the node counts both listeners", func() bool { return m.series(t, 2, "rotunda_listeners") == 2 })
@@ -85,7 +87,7 @@ func standbyIsIsolated(t *testing.T, r *trial, m *islands, name string, fault fu
 	fault(2, true)
 	began := time.Now()
 	until(t, "the node has no listeners left", func() bool { return m.series(t, 2, "rotunda_listeners") == 0 })
-	r.within(name+"_listener_moved", time.Since(began), isolationMax) // it leaves when it receives audio from the next node
+	r.within(name+"_listener_moved", time.Since(began), isolationMax) // the listener leaves once it receives audio from its new node
 	r.within(name+"_http_stream_ended", (<-ended).Sub(began), isolationMax)
 	if status, body := m.readiness(t, 2); status != http.StatusServiceUnavailable || !strings.Contains(body, "isolated") {
 		t.Errorf("%s: /readyz of the isolated node: %d %s", name, status, body)
@@ -94,7 +96,7 @@ func standbyIsIsolated(t *testing.T, r *trial, m *islands, name string, fault fu
 		t.Errorf("%s: /readyz of a connected node: %d %s", name, status, body)
 	}
 	for _, id := range []string{room, unknown} {
-		a := fetch(t, m.urls[2]+"/v1/rooms/"+id+"/listen.opus")
+		a := getNoRedirect(t, m.urls[2]+"/v1/rooms/"+id+"/listen.opus")
 		if to := a.Header.Get("Location"); a.StatusCode != http.StatusTemporaryRedirect || strings.HasPrefix(to, m.urls[2]) {
 			t.Errorf("%s: a new HTTP player gets %s, Location %q", name, a.Status, to)
 		}
@@ -113,8 +115,8 @@ func standbyIsIsolated(t *testing.T, r *trial, m *islands, name string, fault fu
 	until(t, "the node is ready again", func() bool { status, _ := m.readiness(t, 2); return status == http.StatusOK })
 }
 
-// TestAnIsolatedHostMoves cuts off the node with the host, the home and a listener. The host moves to the larger side and the listener follows, so
-// that everyone hears the host again.
+// TestAnIsolatedHostMoves isolates the room's home, to which the host and a listener are connected. Both must move to
+// the majority partition, so that all listeners hear the host again.
 func TestAnIsolatedHostMoves(t *testing.T) {
 	if os.Getenv("ROTUNDA_URLS") != "" {
 		t.Skip("cannot partition the external mesh in ROTUNDA_URLS")
@@ -152,8 +154,8 @@ func isolatedHostMoves(t *testing.T, r *trial) {
 	}
 }
 
-// TestASpeakerReconnectsWithoutTheLog kills two of three nodes, the speaker's among them. The speaker reconnects at the survivor and is heard there,
-// whether or not that is the room's standby.
+// TestASpeakerReconnectsWithoutTheLog kills two of three nodes, including the speaker's node. The speaker reconnects to
+// the remaining node and is heard there, whether or not that node is the room's standby.
 func TestASpeakerReconnectsWithoutTheLog(t *testing.T) {
 	for _, survivor := range []string{"standby", "neither"} {
 		t.Run(survivor, func(t *testing.T) {

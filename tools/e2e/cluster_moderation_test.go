@@ -207,9 +207,9 @@ func (c *caller) stage(host *caller, room string) {
 	until(c.t, "the node knows who is on stage", func() bool { _, on := c.member(room, c.User); return on })
 }
 
-// TestItSticks is what people say of every other system: a kick does not keep the person out, a mute does not survive a
+// TestBansAndMutesPersist is what people say of every other system: a kick does not keep the person out, a mute does not survive a
 // reconnect. Ada hosts at one node, Bob speaks at another, Cyd listens at the third.
-func TestItSticks(t *testing.T) {
+func TestBansAndMutesPersist(t *testing.T) {
 	mesh := startMesh(t)
 	if mesh.output == nil {
 		t.Skip("nodes of a mesh that ran already are not stopped")

@@ -13,16 +13,16 @@ import (
 	"rotunda/internal/timing"
 )
 
-// distant returns an address of a node that answers HTTP requests 120 ms late. Until release is called it holds back the list of regions,
-// so clients cannot search.
-func distant(t *testing.T, node string) (address string, release func()) {
+// startDelayProxy starts a proxy that delays HTTP requests to a node by 120 ms, and returns its URL. The proxy blocks requests
+// for the list of regions until release is called, so clients cannot search for a nearer node before then.
+func startDelayProxy(t *testing.T, node string) (address string, release func()) {
 	t.Helper()
 	target, err := url.Parse(node)
 	if err != nil {
 		t.Fatal(err)
 	}
 	through := httputil.NewSingleHostReverseProxy(target)
-	through.FlushInterval = -1 // the event feed
+	through.FlushInterval = -1 // do not buffer the event feed
 	released := make(chan struct{})
 	far := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/edges/regions" {
@@ -43,8 +43,8 @@ func distant(t *testing.T, node string) (address string, release func()) {
 	return far.URL, sync.OnceFunc(func() { close(released) })
 }
 
-// moves returns how many sessions have moved to the mesh's nodes because they are nearer.
-func (m *mesh) moves(t *testing.T) (sum float64) {
+// nearerMoves returns how many sessions in the mesh have moved to a nearer node.
+func (m *mesh) nearerMoves(t *testing.T) (sum float64) {
 	t.Helper()
 	for i := range m.urls {
 		sum += m.series(t, i, `rotunda_moves_total{reason="nearer"}`)
@@ -55,7 +55,7 @@ func (m *mesh) moves(t *testing.T) (sum float64) {
 // TestAPageGoesToTheNearestNode checks that a user who opens a room's link at a distant node listens at a nearby one.
 func TestAPageGoesToTheNearestNode(t *testing.T) {
 	mesh := startMesh(t)
-	far, release := distant(t, mesh.urls[0])
+	far, release := startDelayProxy(t, mesh.urls[0])
 	release()
 
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
@@ -73,14 +73,14 @@ func TestAPageGoesToTheNearestNode(t *testing.T) {
 	bob.until("listens there", `performance.getEntriesByType("resource").some(e => new URL(e.name).pathname.endsWith("/whep") && !e.name.startsWith(location.origin))`, patience)
 }
 
-// TestAListenerMovesWithoutAGap: audio starts at the far node, and moves to a near one while it plays. The connection details show where
-// it comes from. A pinned page stays.
+// TestAListenerMovesWithoutAGap checks that a page starts playing at a distant node and moves to a nearby one without
+// an audible gap. The connection details show the node's region. A page opened with ?pin does not move.
 func TestAListenerMovesWithoutAGap(t *testing.T) { trials(t, listenerMoves) }
 
 func listenerMoves(t *testing.T, r *trial) {
 	const posted = `performance.getEntriesByType("resource").filter(e => new URL(e.name).pathname.endsWith("/whep"))`
 	mesh, _, room := spoken(t, "Near and far")
-	far, release := distant(t, mesh.urls[1])
+	far, release := startDelayProxy(t, mesh.urls[1])
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
 	bob.open(far + "/r/" + room)
 	bob.fill("Your name", "Bob")
@@ -90,10 +90,10 @@ func listenerMoves(t *testing.T, r *trial) {
 	release()
 	bob.until("hears a second connection", `Object.keys(testSilences.first).length > 1`, patience)
 	until(t, "only one session is left", func() bool {
-		return mesh.moves(t) == 1 && mesh.series(t, 0, "rotunda_listeners")+mesh.series(t, 1, "rotunda_listeners")+mesh.series(t, 2, "rotunda_listeners") == 1
+		return mesh.nearerMoves(t) == 1 && mesh.series(t, 0, "rotunda_listeners")+mesh.series(t, 1, "rotunda_listeners")+mesh.series(t, 2, "rotunda_listeners") == 1
 	})
 	bob.hears(voice{440, 440}, false)
-	r.within("nearer_longest_silence", time.Duration(number(bob, `testSilences.longest`)*float64(time.Millisecond)), gapMax)
+	r.within("nearer_longest_silence", time.Duration(evalNumber(bob, `testSilences.longest`)*float64(time.Millisecond)), gapMax)
 
 	bob.press("More")
 	bob.press("Connection details")
@@ -106,13 +106,14 @@ func listenerMoves(t *testing.T, r *trial) {
 	bob.until("has not searched", posted+`.every(e => e.name.startsWith(location.origin)) && !performance.getEntriesByType("resource").some(e => /finder|ping/.test(e.name))`, patience)
 }
 
-// TestTheTerminalMovesToTheNearestNode: listen and speak leave a far node without an audible gap, and a new room's home follows its host.
+// TestTheTerminalMovesToTheNearestNode checks that `rotunda listen` and `rotunda speak` leave a distant node without an
+// audible gap, and that a new room's home moves with its host.
 func TestTheTerminalMovesToTheNearestNode(t *testing.T) { trials(t, terminalMoves) }
 
 func terminalMoves(t *testing.T, r *trial) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	mesh := startMesh(t)
-	far, release := distant(t, mesh.urls[0])
+	far, release := startDelayProxy(t, mesh.urls[0])
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	room := ada.room("Near and far")
 	speaks := terminal(t, "speak", far+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "120s")
@@ -121,7 +122,7 @@ func terminalMoves(t *testing.T, r *trial) {
 	until(t, "both listen", func() bool { return moving.said("listening") && pinned.said("listening") })
 	release()
 	until(t, "both have moved", func() bool {
-		return mesh.moves(t) == 2 && strings.Count(moving.stderr.String(), "listening") == 2 && strings.Count(speaks.stderr.String(), "speaking") == 2
+		return mesh.nearerMoves(t) == 2 && strings.Count(moving.stderr.String(), "listening") == 2 && strings.Count(speaks.stderr.String(), "speaking") == 2
 	})
 	until(t, "the room's home is where its host is", func() bool {
 		host, _ := ada.member(room, ada.User)

@@ -169,9 +169,9 @@ func nodesFail(t *testing.T, r *trial) {
 	}
 }
 
-// TestARelayFailsOnTheOnlyWay: where a room has one way (hitless off), what a relay that dies or stands still did not bring is sent once more
+// TestRelayFailsOnSinglePath: where a room has one way (hitless off), what a relay that dies or stands still did not bring is sent once more
 // by the next one. Each fault has a mesh of its own: a link that was silent and came back is given more time for five minutes.
-func TestARelayFailsOnTheOnlyWay(t *testing.T) {
+func TestRelayFailsOnSinglePath(t *testing.T) {
 	for name, fail := range map[string]func(*mesh, *testing.T, int){
 		"killed": (*mesh).kill,
 		"hung":   func(m *mesh, t *testing.T, relay int) { m.pause(t, relay) },

@@ -202,9 +202,9 @@ func (c *caller) chorus(room string) *chorus {
 	return h
 }
 
-// TestTheMeshIsCutInTwo: speakers and listeners on both sides. Each side goes on hearing its own; when the sides meet again, all
+// TestNetworkPartition: speakers and listeners on both sides. Each side goes on hearing its own; when the sides meet again, all
 // hear all, and there is one home, without anybody's help.
-func TestTheMeshIsCutInTwo(t *testing.T) {
+func TestNetworkPartition(t *testing.T) {
 	if os.Getenv("ROTUNDA_URLS") != "" {
 		t.Skip("cannot partition the external mesh in ROTUNDA_URLS")
 	}

@@ -15,14 +15,14 @@ import (
 	"rotunda/internal/timing"
 )
 
-// For a longer run, use make kills.
-var killRecorded = flag.Int("kill.recorded", 3, "TestRecordedRoomsLoseTheirHome goes on until so many rooms have lost their home")
+// killRecorded sets the length of TestRecordedRoomsLoseTheirHome. `make kills` uses a much higher value.
+var killRecorded = flag.Int("kill.recorded", 3, "number of rooms whose home TestRecordedRoomsLoseTheirHome kills")
 
 // recordedMax is the maximum number of rooms with active speakers when a node is killed.
 const recordedMax = 10
 
-// The home of recorded rooms is killed at a random moment. The other nodes must have what it wrote. TestARecordingOutlivesANode
-// kills a standby.
+// TestRecordedRoomsLoseTheirHome kills the home of several recorded rooms at a random moment. The other nodes must have
+// every packet that the home wrote. TestRecordingSurvivesNodeLoss covers the loss of a standby.
 func TestRecordedRoomsLoseTheirHome(t *testing.T) {
 	mesh := startMesh(t)
 	lost, packets, missing := 0, 0, 0
@@ -42,39 +42,39 @@ func TestRecordedRoomsLoseTheirHome(t *testing.T) {
 			speakers = append(speakers, terminal(t, "speak", mesh.urls[speaker]+"/r/"+room, "--token", bob.Token, "--tone", "440", "--duration", "5m"))
 			rooms = append(rooms, room)
 		}
-		said := func(room string, nodes ...int) map[rotunda.Seq]bool {
+		recordedSeqs := func(room string, nodes ...int) map[rotunda.Seq]bool {
 			all := map[rotunda.Seq]bool{}
 			for _, i := range nodes {
-				readVoices(t, filepath.Join(mesh.data, mesh.ids[i]), room, all)
+				readRecordedSeqs(t, filepath.Join(mesh.data, mesh.ids[i]), room, all)
 			}
 			return all
 		}
 		until(t, "all rooms are recorded", func() bool {
 			for _, room := range rooms {
-				if len(said(room, host, speaker, third)) < 50 {
+				if len(recordedSeqs(room, host, speaker, third)) < 50 {
 					return false
 				}
 			}
 			return true
 		})
 		time.Sleep(rand.N(2 * time.Second)) // the random timing is the point of the test
-		var dies int
+		var victim int
 		until(t, "the first room has a standby", func() bool {
 			home, standby := ada.placed(rooms[0])
-			dies = slices.Index(mesh.ids, home)
-			return standby != "" && dies >= 0 && dies != speaker
+			victim = slices.Index(mesh.ids, home)
+			return standby != "" && victim >= 0 && victim != speaker
 		})
 		had := map[string]int{}
 		for _, room := range rooms {
-			if home, _ := ada.placed(room); home == mesh.ids[dies] {
+			if home, _ := ada.placed(room); home == mesh.ids[victim] {
 				lost++
 			}
-			had[room] = len(said(room, speaker, host+third-dies))
+			had[room] = len(recordedSeqs(room, speaker, host+third-victim))
 		}
-		mesh.kill(t, dies)
+		mesh.kill(t, victim)
 		until(t, "the others have recorded two seconds more", func() bool {
 			for _, room := range rooms {
-				if len(said(room, speaker, host+third-dies)) < had[room]+100 {
+				if len(recordedSeqs(room, speaker, host+third-victim)) < had[room]+100 {
 					return false
 				}
 			}
@@ -85,10 +85,10 @@ func TestRecordedRoomsLoseTheirHome(t *testing.T) {
 			<-s.ended
 		}
 		for _, room := range rooms {
-			have := said(room, speaker, host+third-dies)
+			have := recordedSeqs(room, speaker, host+third-victim)
 			all := slices.Sorted(maps.Keys(have))
 			first, last := all[0], all[len(all)-1]
-			for seq := range said(room, dies) {
+			for seq := range recordedSeqs(room, victim) {
 				first = min(first, seq)
 			}
 			for seq := first; seq <= last; seq++ {
@@ -100,8 +100,8 @@ func TestRecordedRoomsLoseTheirHome(t *testing.T) {
 		if *killRecorded > recordedMax {
 			fmt.Printf("%d kills: %d rooms have lost their home; %d of %d packets are missing\n", round+1, lost, missing, packets)
 		}
-		mesh.restart(t, dies)
-		until(t, "all nodes live", func() bool { return mesh.alive(t, speaker) == len(mesh.ids) })
+		mesh.restart(t, victim)
+		until(t, "all nodes are alive", func() bool { return mesh.alive(t, speaker) == len(mesh.ids) })
 		for _, room := range rooms { // free the machine and the room list for the next rooms
 			ada.call("POST", "/v1/rooms/"+room+"/end", "", http.StatusOK, nil)
 		}

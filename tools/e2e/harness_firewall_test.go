@@ -21,12 +21,14 @@ import (
 	"time"
 )
 
-// Chromium ignores candidates on port 443 of a private address, so the node has one from a documentation range.
+// Chromium ignores ICE candidates on port 443 of a private address, so the node uses an address from a documentation
+// range.
 const (
 	publicAddress = "203.0.113.10"
 	publicName    = "node.example.org" // only the proxy resolves it
 	proxyAddress  = publicAddress + ":3128"
-	// managementAddress is on a second link, without a firewall. The test uses it for the API and for metrics. It is never a candidate.
+	// managementAddress is on a second link that has no firewall. The test uses it for the API and for metrics. The node
+	// never offers it as an ICE candidate.
 	managementAddress = "10.78.0.2"
 )
 
@@ -100,7 +102,8 @@ func (s *netHost) start(args ...string) (stop func()) {
 	return stop
 }
 
-// firewalled is a host with one node. The test's namespace, where the clients run, reaches the node's public address on one TCP port only.
+// firewalled is a host that runs one node behind a firewall. Clients in the test's namespace can reach only one TCP
+// port of the node's public address.
 type firewalled struct{ *netHost }
 
 // behindFirewall makes the namespace, the firewall and the node's keys.
@@ -120,12 +123,12 @@ func behindFirewall(t *testing.T, openPort int) *firewalled {
 		add rule inet wall in iifname wan tcp dport %d accept; add rule inet wall in iifname wan drop`, openPort))
 	f.makeKeys()
 	f.run(builtBinary(t), "certs", "node", "one", "--dir", ".", "--region", "here", "--host", publicAddress)
-	f.certify()
+	f.installWebCertificate()
 	return f
 }
 
-// certify writes the web certificate, and makes the test and its terminal clients trust it.
-func (f *firewalled) certify() {
+// installWebCertificate writes the web certificate, and makes the test and its terminal clients trust it.
+func (f *firewalled) installWebCertificate() {
 	f.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -152,7 +155,7 @@ func (f *firewalled) certify() {
 	f.t.Cleanup(func() { http.DefaultClient.Transport = nil })
 }
 
-// startNode checks the configuration with these additional lines, runs the node and waits until it is ready.
+// startNode appends settings to the node's configuration, validates it, starts the node and waits until it is ready.
 func (f *firewalled) startNode(settings string) {
 	f.t.Helper()
 	config := f.write("node.yaml", fmt.Sprintf(`id: one

@@ -16,43 +16,50 @@ import (
 	"rotunda/internal/timing"
 )
 
-// inside is set in the process of a single test.
-const inside = "E2E_INSIDE"
+// childEnv is the environment variable that marks the child process of a single test.
+const childEnv = "E2E_INSIDE"
 
-var atOnce = flag.Int("at-once", 6, "how many tests run at once at most")
+var atOnce = flag.Int("at-once", 6, "maximum number of tests that run in parallel")
 
 // measuring lists the tests that assert a time limit or zero packet loss. They run at a higher priority if the user is allowed to
 // raise it.
 var measuring = []string{
-	"TestItSoundsLikeADirectLine", "TestRollingUpgrade", "TestTheMeshIsCutInTwo", "TestAListenersNodeFallsSilent", "TestAPlayerIsSoonBackAfterAPause",
-	"TestTheLogsAuthorityIsReplaced", "TestHomeDies", "TestSiege", "TestATunnel", "TestNodesFail", "TestAPauseInFirefox", "TestSpeechFromTheTerminal",
-	"TestARoomIsKeptInItsRegions", "TestASpeakersNodeIsDrained", "TestARelayFailsOnTheOnlyWay", "TestASpeakersPageFallsSilent", "TestKeysAreReplacedUnheard",
-	"TestANodeIsDrained", "TestASpeakersPageIsDrained", "TestTheOnlyNodeRestarts", "TestJoinsWhileTheLogsLeaderHangs", "TestBadInput", "TestNewcomer",
-	"TestAListenerMovesWithoutAGap", "TestTheTerminalMovesToTheNearestNode", "TestOneCopyCrosses", "TestAFramedPlayersNodeDies", "TestAnIsolatedNodeGivesUpItsListeners", "TestAnIsolatedHostMoves",
+	"TestAudioMatchesDirectCall", "TestRollingUpgrade", "TestNetworkPartition", "TestAListenersNodeFallsSilent",
+	"TestHTTPPlayerLatencyAfterPause", "TestTheLogsAuthorityIsReplaced", "TestHomeDies", "TestHostileMediaTraffic",
+	"TestCatchUpAfterOutage", "TestNodesFail", "TestComfortNoiseInFirefox", "TestSpeechFromTheTerminal",
+	"TestARoomIsKeptInItsRegions", "TestASpeakersNodeIsDrained", "TestRelayFailsOnSinglePath",
+	"TestASpeakersPageFallsSilent", "TestKeysAreReplacedUnheard", "TestANodeIsDrained", "TestASpeakersPageIsDrained",
+	"TestTheOnlyNodeRestarts", "TestJoinsWhileTheLogsLeaderHangs", "TestBadInput", "TestNewcomer",
+	"TestAListenerMovesWithoutAGap", "TestTheTerminalMovesToTheNearestNode", "TestCascadeTrafficIsConstant",
+	"TestEmbeddedPlayerFailover", "TestListenersLeaveIsolatedNode", "TestAnIsolatedHostMoves",
 }
 
 // timed lists the other tests that report wall-clock bounds through package timing. `make test-timing` runs both lists.
 var timed = []string{
-	"TestASpeakersNodeDies", "TestInterop", "TestRecordedRoomsLoseTheirHome", "TestOnlyPort443", "TestPlainHTTPSharesTheMediaPort",
-	"TestTheOnlyDiskFillsUp", "TestARecordingOutlivesANode", "TestBackEnds",
+	"TestASpeakersNodeDies", "TestInterop", "TestRecordedRoomsLoseTheirHome", "TestOnlyPort443",
+	"TestPlainHTTPSharesTheMediaPort", "TestTheOnlyDiskFillsUp", "TestRecordingSurvivesNodeLoss", "TestExampleBackends",
 }
 
 const (
-	// measuringMax is how many of them run at once.
+	// measuringMax is the maximum number of measuring tests that run in parallel.
 	measuringMax = 2
-	// spareMin is how many cores must be spare for one more test to begin, and spareForHeavy for a second heavy one.
-	spareMin, spareForHeavy = 0.5, 0.7
+	// minIdleCores is how many cores must be idle before another test starts. minIdleCoresHeavy applies to a second heavy test.
+	minIdleCores, minIdleCoresHeavy = 0.5, 0.7
 )
 
-// heavy are the tests that keep a core busy for a long time. Each begins before any other test that waits. The first one needs three
-// browsers in real time, so none of the others runs beside it.
+// heavy lists the tests that keep a core busy for a long time. They start before all other tests. The first one runs
+// three browsers in real time, so no other heavy test runs in parallel with it.
 var heavy = []string{
-	"TestItSoundsLikeADirectLine", "TestARoomIsHeardAgain", "TestAPlannedEvening", "TestEveryControlCanBePressed", "TestThePageOfAHost", "TestScreens",
-	"TestOnePersonTwoDevices", "TestModes", "TestTheLobby", "TestPeopleSignIn", "TestThePageOfAFencedRoom", "TestReasons", "TestAHostKeepsOrder",
+	"TestAudioMatchesDirectCall", "TestRecordAndReplay", "TestScheduledRoom", "TestEveryControlCanBePressed",
+	"TestThePageOfAHost", "TestScreens", "TestOnePersonTwoDevices", "TestModes", "TestTheLobby", "TestPeopleSignIn",
+	"TestResidencyInThePage", "TestModerationReasons", "TestHostModeration",
 }
 
-// waitsLong are the tests that mostly wait. They begin before the short ones, so that no core is idle at the end.
-var waitsLong = []string{"TestItSticks", "TestTheLastDiskHasEverything", "TestARecordingOutlivesANode", "TestOwnEtcd", "TestAPageHearsByARelay"}
+// longRunning lists long tests that use little CPU. They start before the short tests, so that no core is idle at the end.
+var longRunning = []string{
+	"TestBansAndMutesPersist", "TestRestoreFromLastControlNode", "TestRecordingSurvivesNodeLoss", "TestExternalEtcd",
+	"TestPageListensThroughTURN",
+}
 
 // TestMain runs each test in its own process and network namespace. Several run at once, because a test mostly waits for real-time
 // events. Anything that a test leaves running is terminated with it.
@@ -61,7 +68,7 @@ func TestMain(m *testing.M) {
 	if timing.Enforced() { // the timed tests then need the same priority and limit on parallelism
 		measuring = append(measuring, timed...)
 	}
-	if os.Getenv(inside) != "" || os.Getenv("ROTUNDA_URLS") != "" || flag.Lookup("test.list").Value.String() != "" {
+	if os.Getenv(childEnv) != "" || os.Getenv("ROTUNDA_URLS") != "" || flag.Lookup("test.list").Value.String() != "" {
 		os.Exit(m.Run())
 	}
 	if err := runAll(); err != nil {
@@ -73,79 +80,79 @@ func TestMain(m *testing.M) {
 
 // runAll runs the selected tests. It starts the next one when the machine has capacity (see load).
 func runAll() error {
-	top, below, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
+	top, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
 	list, err := exec.Command(os.Args[0], "-test.list", cmp.Or(top, ".")).Output()
 	if err != nil {
 		return fmt.Errorf("list the tests: %w", err)
 	}
-	asked := strings.Fields(string(list))
-	if len(asked) == 0 {
-		return errors.New("no test has that name")
+	selected := strings.Fields(string(list))
+	if len(selected) == 0 {
+		return errors.New("no test matches -run")
 	}
 	var waiting, running, failed []string
-	for _, name := range slices.Concat(heavy, measuring, waitsLong, asked) {
-		if slices.Contains(asked, name) && !slices.Contains(waiting, name) {
+	for _, name := range slices.Concat(heavy, measuring, longRunning, selected) {
+		if slices.Contains(selected, name) && !slices.Contains(waiting, name) {
 			waiting = append(waiting, name)
 		}
 	}
-	var machine load
-	results, look := make(chan result), time.NewTicker(loadEvery)
-	defer look.Stop()
+	var machine loadMonitor
+	results, ticker := make(chan result), time.NewTicker(loadInterval)
+	defer ticker.Stop()
 	for len(waiting)+len(running) > 0 {
-		if i := next(waiting, running, machine.spare()); i >= 0 {
+		if i := nextToStart(waiting, running, machine.idleCores()); i >= 0 {
 			name := waiting[i]
 			waiting, running = slices.Delete(waiting, i, i+1), append(running, name)
-			machine.forget()
-			go func() { results <- runOne(name, below) }()
+			machine.reset()
+			go func() { results <- runOne(name, subtests) }()
 		}
 		select {
-		case <-look.C:
-			machine.look()
+		case <-ticker.C:
+			machine.sample()
 		case r := <-results:
 			running = slices.DeleteFunc(running, func(name string) bool { return name == r.name })
 			if r.err != nil {
 				failed = append(failed, r.name)
 			}
-			fmt.Printf("%s%s took %.0f s, and %.0f s of processor time\n", r.said, r.name, r.took.Seconds(), r.spent.Seconds())
+			fmt.Printf("%s%s took %.0f s, and %.0f s of processor time\n", r.output, r.name, r.took.Seconds(), r.cpu.Seconds())
 		}
 	}
 	if len(failed) > 0 {
-		return fmt.Errorf("%d of %d tests: %s", len(failed), len(asked), strings.Join(failed, " "))
+		return fmt.Errorf("%d of %d tests: %s", len(failed), len(selected), strings.Join(failed, " "))
 	}
 	return nil
 }
 
-// next returns the index of the first waiting test that may start, given the running tests and the number of spare cores, or -1.
-func next(waiting, running []string, spare float64) int {
-	of := func(kind []string) int {
+// nextToStart returns the index of the first waiting test that may start, given the running tests and the number of spare cores, or -1.
+func nextToStart(waiting, running []string, spare float64) int {
+	countRunning := func(kind []string) int {
 		return len(slices.DeleteFunc(slices.Clone(running), func(name string) bool { return !slices.Contains(kind, name) }))
 	}
 	return slices.IndexFunc(waiting, func(name string) bool {
 		switch {
 		case len(running) == 0:
 			return true
-		case len(running) >= *atOnce, slices.Contains(measuring, name) && of(measuring) >= measuringMax:
+		case len(running) >= *atOnce, slices.Contains(measuring, name) && countRunning(measuring) >= measuringMax:
 			return false
-		case slices.Contains(heavy, name) && of(heavy) > 0:
-			return of(heavy) == 1 && !slices.Contains(running, heavy[0]) && spare >= spareForHeavy
+		case slices.Contains(heavy, name) && countRunning(heavy) > 0:
+			return countRunning(heavy) == 1 && !slices.Contains(running, heavy[0]) && spare >= minIdleCoresHeavy
 		}
-		return spare >= spareMin
+		return spare >= minIdleCores
 	})
 }
 
-// result is how a test ended.
+// result is the outcome of one test.
 type result struct {
-	name        string
-	said        []byte
-	took, spent time.Duration // wall-clock time; CPU time, including the test's child processes
-	err         error
+	name      string
+	output    []byte
+	took, cpu time.Duration // wall-clock time; CPU time, including the test's child processes
+	err       error
 }
 
-// runOne runs a test by itself. below selects its subtests.
-func runOne(name, below string) result {
+// runOne runs one test in a child process. subtests is the pattern that selects its subtests.
+func runOne(name, subtests string) result {
 	run := "^" + name + "$"
-	if below != "" {
-		run += "/" + below
+	if subtests != "" {
+		run += "/" + subtests
 	}
 	args := []string{"../apart", os.Args[0]}
 	switch {
@@ -161,12 +168,12 @@ func runOne(name, below string) result {
 		}
 	}
 	test := exec.Command(args[0], append(args[1:], "-test.run="+run)...)
-	test.Env = append(os.Environ(), inside+"=1")
+	test.Env = append(os.Environ(), childEnv+"=1")
 	began := time.Now()
 	said, err := test.CombinedOutput()
-	r := result{name: name, said: bytes.TrimSuffix(said, []byte("PASS\n")), took: time.Since(began), err: err} // the parent prints PASS
+	r := result{name: name, output: bytes.TrimSuffix(said, []byte("PASS\n")), took: time.Since(began), err: err} // the parent prints PASS
 	if used := test.ProcessState; used != nil {
-		r.spent = used.UserTime() + used.SystemTime()
+		r.cpu = used.UserTime() + used.SystemTime()
 	}
 	return r
 }

@@ -14,11 +14,12 @@ func (p *page) press(name string) {
 	p.click(fmt.Sprintf(`//*[self::button or self::a][not(@disabled)][@aria-label=%[1]q or contains(normalize-space(.), %[1]q)]`, name), name)
 }
 
-// atPath is a page script that returns the first element at a path, or null.
-const atPath = `document.evaluate(%q, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue`
+// findByXPath is a page script that returns the first element that matches an XPath, or null.
+const findByXPath = `document.evaluate(%q, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue`
 
-// watchClick is a page script that records whether the next click lands on the control at a path. A browser drops the click if the
-// control is re-rendered between mousedown and mouseup. The script returns whether the mouse is over the control.
+// watchClick is a page script that records whether the next click lands on the control that matches an XPath. A browser
+// drops the click if the control is re-rendered between mousedown and mouseup. The script returns whether the mouse is
+// over the control.
 const watchClick = `(path => {
 	const control = () => document.evaluate(path, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue;
 	const wanted = control();
@@ -28,15 +29,15 @@ const watchClick = `(path => {
 	return true;
 })(%q)`
 
-// click clicks the control at a path with the mouse. If the page moves or re-renders the control between locating and clicking it,
-// click retries, as a user would.
+// click clicks the control that matches an XPath with the mouse. If the page moves or re-renders the control just
+// before the click, click retries, as a user would.
 func (p *page) click(xpath, name string) {
 	p.t.Helper()
-	found := fmt.Sprintf(atPath, xpath)
+	found := fmt.Sprintf(findByXPath, xpath)
 	var at point
 	for began := time.Now(); time.Since(began) < patience; {
 		p.until(fmt.Sprintf("can press %q", name), `(e => e?.getClientRects().length > 0 && (e.scrollIntoViewIfNeeded(), true))(`+found+`)`, patience)
-		at = p.stands(found)
+		at = p.stablePosition(found)
 		x, y := at.X*p.scale, at.Y*p.scale
 		if err := chromedp.Do(p.ctx, chromedp.MouseEvent(chromedp.MouseMoved, x, y)); err != nil {
 			p.t.Fatalf("%s: move the mouse to %q: %v", p.who, name, err)
@@ -50,21 +51,21 @@ func (p *page) click(xpath, name string) {
 		if landed, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](`window.testLanded !== false`)); err != nil || landed { // a link may have left the page
 			return
 		}
-		p.t.Logf("%s pressed beside %q, which had moved", p.who, name)
+		p.t.Logf("%s missed %q because it moved; retrying", p.who, name)
 	}
 	p.t.Fatalf("%s: could not press %q within %v; it is at %+v", p.who, name, patience, at)
 }
 
-// point is the middle of a control, in the page's pixels.
+// point is the center of a control, in CSS pixels.
 type point struct {
 	X, Y  float64
-	Under string // the beginning of another element that covers this point
+	Under string // the start of the HTML of the element that covers this point, if any
 }
 
-// stands waits until a control has been uncovered and in the same position for two frames, because the mouse hits what was painted,
-// not the layout after a pending scroll. It returns the last position if the control never settles, and the zero point if the
-// control is gone.
-func (p *page) stands(found string) (at point) {
+// stablePosition returns a control's position once the control is uncovered and has not moved for two frames. The wait is
+// needed because the mouse hits what was last painted, not the layout after a pending scroll. It returns the last
+// position if the control never settles, and the zero point if the control is gone.
+func (p *page) stablePosition(found string) (at point) {
 	where := `(e => { const r = e.getClientRects()[0], x = r.left + r.width / 2, y = r.top + r.height / 2, top = document.elementFromPoint(x, y);
 		return {X: x, Y: y, Under: e.contains(top) ? "" : top?.outerHTML.slice(0, 80) ?? "the edge of the screen"} })(` + found + `)`
 	for range 20 {

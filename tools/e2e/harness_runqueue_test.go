@@ -8,15 +8,16 @@ import (
 	"time"
 )
 
-// runQueueEvery is the interval within which a thread's waits add up.
-const runQueueEvery = 250 * time.Millisecond
+// runQueueInterval is the sampling interval. A thread's run queue waits within one interval are summed.
+const runQueueInterval = 250 * time.Millisecond
 
-// watchRunQueue measures how long our nodes and terminals wait for a core. Package stall does not see that, because the scheduler prefers its idle
-// thread. stop returns the longest wait of one thread within one interval. A thread that sleeps, computes or waits for a lock adds nothing.
+// watchRunQueue measures how long rotunda processes wait in the run queue for a core. Package stall misses these waits,
+// because the scheduler favors its mostly idle thread. stop returns the longest total wait of any thread within one
+// interval. Time spent sleeping, computing or waiting for a lock does not count.
 func watchRunQueue() (stop func() time.Duration) {
 	result := make(chan time.Duration)
 	go func() {
-		ticker := time.NewTicker(runQueueEvery)
+		ticker := time.NewTicker(runQueueInterval)
 		defer ticker.Stop()
 		var longest time.Duration
 		for before := runQueueWaits(); ; {
@@ -35,7 +36,8 @@ func watchRunQueue() (stop func() time.Duration) {
 	return func() time.Duration { return <-result }
 }
 
-// runQueueWaits returns how long each thread of a rotunda process has waited so far. tools/apart hides the processes of other tests.
+// runQueueWaits returns the total run queue wait of each thread of every rotunda process. It sees only this test's
+// processes, because tools/apart gives each test its own PID namespace.
 func runQueueWaits() map[string]time.Duration {
 	waits := map[string]time.Duration{}
 	processes, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid

@@ -17,10 +17,10 @@ import (
 // tunnel is a hole that is worth a word: three seconds, and what looking for its ends may take of them.
 const tunnel = 3500 * time.Millisecond
 
-// TestATunnel: a listener's connection is away for some seconds, in which Cyd speaks. The page offers to hear it, and plays it faster than it was
+// TestCatchUpAfterOutage: a listener's connection is away for some seconds, in which Cyd speaks. The page offers to hear it, and plays it faster than it was
 // said while the room is silent there, until the room is caught up with or the listener goes back. Where nobody spoke it says so, and a shorter hole
 // is not worth a word.
-func TestATunnel(t *testing.T) {
+func TestCatchUpAfterOutage(t *testing.T) {
 	mesh, ada, room := spoken(t, "A tunnel")
 	cyd := newCaller(t, mesh.urls[1], "Cyd")
 	cyd.stage(ada, room)
@@ -34,7 +34,7 @@ func TestATunnel(t *testing.T) {
 
 	bob.awayFor(time.Second)
 	bob.hearsTone(live)
-	if number(bob, `Number(`+offered+` !== null)`) != 0 {
+	if evalNumber(bob, `Number(`+offered+` !== null)`) != 0 {
 		timing.Errorf(t, "the page offers to replay an outage of one second")
 	}
 

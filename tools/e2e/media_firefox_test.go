@@ -16,16 +16,16 @@ import (
 	"rotunda/node/audio/opus"
 )
 
-// fox is a page in Firefox, driven by tools/interop/firefox.mjs.
-type fox struct {
-	t    *testing.T
-	in   io.Writer
-	out  *bufio.Scanner
-	said *lines
+// firefox is a page in Firefox, driven by tools/interop/firefox.mjs.
+type firefox struct {
+	t      *testing.T
+	in     io.Writer
+	out    *bufio.Scanner
+	stderr *lines
 }
 
-// seen is what the page displays and plays.
-type seen struct {
+// firefoxState is what the page displays and plays.
+type firefoxState struct {
 	Level    float64
 	Levels   []float64 // result of the step "listen N": N levels, 50 ms apart
 	Phase    string
@@ -36,15 +36,15 @@ type seen struct {
 }
 
 // openFirefox joins a room as a listener.
-func openFirefox(t *testing.T, link string) *fox {
+func openFirefox(t *testing.T, link string) *firefox {
 	t.Helper()
 	f := startFirefox(t, link)
-	f.does("open")
+	f.do("open")
 	return f
 }
 
 // startFirefox starts Firefox and opens a link.
-func startFirefox(t *testing.T, link string) *fox {
+func startFirefox(t *testing.T, link string) *firefox {
 	t.Helper()
 	c := exec.CommandContext(t.Context(), "node", "firefox.mjs", link)
 	c.Dir = filepath.Join(root(t), "tools", "interop")
@@ -56,9 +56,9 @@ func startFirefox(t *testing.T, link string) *fox {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := &fox{t: t, in: in, out: bufio.NewScanner(out), said: &lines{}}
+	f := &firefox{t: t, in: in, out: bufio.NewScanner(out), stderr: &lines{}}
 	f.out.Buffer(nil, 1<<20)
-	c.Stderr = f.said
+	c.Stderr = f.stderr
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -66,14 +66,14 @@ func startFirefox(t *testing.T, link string) *fox {
 	return f
 }
 
-// does runs a step and returns the page's state afterwards.
-func (f *fox) does(step string) (s seen) {
+// do runs a step and returns the page's state afterwards.
+func (f *firefox) do(step string) (s firefoxState) {
 	f.t.Helper()
 	if _, err := io.WriteString(f.in, step+"\n"); err != nil {
-		f.t.Fatalf("%s: %v\n%s", step, err, f.said.tail(3000))
+		f.t.Fatalf("%s: %v\n%s", step, err, f.stderr.tail(3000))
 	}
 	if !f.out.Scan() {
-		f.t.Fatalf("%s: Firefox has ended\n%s", step, f.said.tail(3000))
+		f.t.Fatalf("%s: Firefox exited\n%s", step, f.stderr.tail(3000))
 	}
 	if err := json.Unmarshal(f.out.Bytes(), &s); err != nil {
 		f.t.Fatal(err)
@@ -82,15 +82,15 @@ func (f *fox) does(step string) (s seen) {
 }
 
 // until polls the page until its state satisfies the condition.
-func (f *fox) until(what string, right func(seen) bool) {
+func (f *firefox) until(what string, right func(firefoxState) bool) {
 	f.t.Helper()
-	var last seen
+	var last firefoxState
 	defer func() {
 		if f.t.Failed() {
 			f.t.Logf("Firefox hears %.3f, shows %q, %v and\n%s", last.Level, last.Phase, last.Speaking, last.Text)
 		}
 	}()
-	until(f.t, "Firefox "+what, func() bool { last = f.does("look"); return right(last) })
+	until(f.t, "Firefox "+what, func() bool { last = f.do("look"); return right(last) })
 }
 
 // TestFirefox opens the address that rotunda up prints in Firefox. The user listens, sees who is speaking, goes on stage, is heard
@@ -101,11 +101,11 @@ func TestFirefox(t *testing.T) {
 	room := ada.room("For foxes")
 	speak := terminal(t, "speak", mesh.urls[0]+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "5m")
 	fay := openFirefox(t, mesh.urls[1]+"/r/"+room)
-	fay.until("hears Ada and sees that it is she", func(s seen) bool {
+	fay.until("plays Ada and marks her as speaking", func(s firefoxState) bool {
 		return s.Phase == "live" && s.Level > loud && slices.Contains(s.Speaking, "Ada")
 	})
 
-	fay.does("press Ask to speak")
+	fay.do("press Ask to speak")
 	user := ""
 	until(t, "she has asked", func() bool {
 		var v struct{ Requests map[string]any }
@@ -115,9 +115,9 @@ func TestFirefox(t *testing.T) {
 		return user != ""
 	})
 	ada.call("POST", "/v1/rooms/"+room+"/requests/"+user+"/approve", "{}", http.StatusOK, nil)
-	fay.does("press Turn on microphone")
-	fay.does("press Unmute")
-	fay.until("is told that she is heard", func(s seen) bool { return strings.Contains(s.Text, "You are heard") })
+	fay.do("press Turn on microphone")
+	fay.do("press Unmute")
+	fay.until("shows that Fay is heard", func(s firefoxState) bool { return strings.Contains(s.Text, "You are heard") })
 	_ = speak.cmd.Process.Kill() // any audio forwarded from now on is Fay's, at whichever node her page chose as the nearest
 	speak.ended <- <-speak.ended
 	passed := func() (n float64) {
@@ -128,12 +128,12 @@ func TestFirefox(t *testing.T) {
 	}
 	before := passed()
 	until(t, "a second of Fay passes", func() bool { return passed() > before+50 })
-	fay.does("press Mute")
+	fay.do("press Mute")
 	until(t, "she is muted", func() bool { p, _ := ada.member(room, user); return p.Muted })
 }
 
-// discontinuous encodes audio as an Ogg Opus file with DTX: pauses have one packet every 400 ms, as in browsers.
-func discontinuous(t *testing.T, sound []float32) string {
+// encodeWithDTX encodes audio as an Ogg Opus file with DTX: pauses have one packet every 400 ms, as in browsers.
+func encodeWithDTX(t *testing.T, sound []float32) string {
 	t.Helper()
 	encoder, err := opus.NewEncoder(opus.EncoderConfig{DTX: true})
 	if err != nil {
@@ -164,22 +164,23 @@ func discontinuous(t *testing.T, sound []float32) string {
 	return file.Name()
 }
 
-// TestAPauseInFirefox checks that a speaker's background noise stays audible between sentences, as the player generates it from Opus
-// DTX packets. The speaker is a terminal client, because a browser suppresses noise by a different amount in each run.
-func TestAPauseInFirefox(t *testing.T) {
+// TestComfortNoiseInFirefox checks that a speaker's background noise stays audible between sentences, because the player
+// generates comfort noise from Opus DTX packets. The speaker is a terminal client, because a browser suppresses noise
+// by a different amount in each run.
+func TestComfortNoiseInFirefox(t *testing.T) {
 	mesh := startNode(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	link := mesh.urls[0] + "/r/" + ada.room("Pauses for foxes")
-	terminal(t, "speak", link, "--token", ada.Token, "--file", discontinuous(t, slices.Repeat(sounds()["pauses"][0][0], 40)))
+	terminal(t, "speak", link, "--token", ada.Token, "--file", encodeWithDTX(t, slices.Repeat(testSignals()["pauses"][0][0], 40)))
 	fay := openFirefox(t, link)
-	const speech, room = .05, .002 // peak levels; her background noise has .005
-	fay.until("hears Ada", func(s seen) bool { return s.Level > speech })
+	const speech, room = .05, .002 // level thresholds; Ada's background noise has a level of .005
+	fay.until("hears Ada", func(s firefoxState) bool { return s.Level > speech })
 	var pauses []float64
 	for round := 0; len(pauses) < 100; round++ {
-		if round == 10 { // she pauses half of the time
-			t.Fatalf("%d of 500 levels are those of a pause", len(pauses))
+		if round == 10 { // Ada pauses half of the time
+			t.Fatalf("%d of 500 samples are from a pause, want at least 100", len(pauses))
 		}
-		pauses = append(pauses, slices.DeleteFunc(fay.does("listen 50").Levels, func(level float64) bool { return level >= speech })...)
+		pauses = append(pauses, slices.DeleteFunc(fay.do("listen 50").Levels, func(level float64) bool { return level >= speech })...)
 	}
 	silent := 0
 	for _, level := range pauses {

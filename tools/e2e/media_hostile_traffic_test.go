@@ -25,7 +25,7 @@ const (
 // Strangers besiege the media port while people listen: checks with a wrong password, DTLS from addresses that have not been
 // checked, handshakes that never end by the hundred a second, somebody's check replayed. Nobody misses a packet, no attacker
 // gets more bytes than they have sent before they have proven who they are, and nothing of it stays.
-func TestSiege(t *testing.T) { trials(t, siege) }
+func TestHostileMediaTraffic(t *testing.T) { trials(t, siege) }
 
 func siege(t *testing.T, try *trial) {
 	mesh := startMesh(t)

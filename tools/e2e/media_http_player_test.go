@@ -9,12 +9,12 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// lateMost is the maximum latency of a browser that plays a room by its URL.
-const lateMost = 5 * time.Second
+// maxPlayerLatency is the maximum latency of a browser that plays a room by its URL.
+const maxPlayerLatency = 5 * time.Second
 
-// A listener who plays a room by its URL must hear speech promptly after a pause. A browser buffers a fixed number of bytes,
-// regardless of their duration.
-func TestAPlayerIsSoonBackAfterAPause(t *testing.T) { trials(t, playAfterAPause) }
+// A listener who plays a room's HTTP stream must hear speech promptly after a pause. The risk is that a browser buffers
+// a fixed number of bytes, regardless of their duration.
+func TestHTTPPlayerLatencyAfterPause(t *testing.T) { trials(t, playAfterAPause) }
 
 func playAfterAPause(t *testing.T, r *trial) {
 	mesh := startMeshOf(t, builtBinary(t), []string{"eu-west"})
@@ -30,7 +30,7 @@ func playAfterAPause(t *testing.T, r *trial) {
 			start.remove();
 			for (const autoplay of [false, true]) {
 				const sound = document.createElement("audio");
-				sound.autoplay = autoplay; // it begins by itself, once it thinks that it can play on
+				sound.autoplay = autoplay; // autoplay starts once the browser has buffered enough
 				sound.src = "/v1/rooms/` + room + `/listen.opus";
 				document.body.append(sound);
 				if (!autoplay) void sound.play();
@@ -42,7 +42,7 @@ func playAfterAPause(t *testing.T, r *trial) {
 		t.Fatal(err)
 	}
 	p.press("Play")
-	tone := func(hertz float64) (late time.Duration) { // until both hear it
+	tone := func(hertz float64) (late time.Duration) { // returns the time until both players play the tone
 		speak := terminal(t, "speak", mesh.urls[0]+"/r/"+room, "--token", ada.Token, "--tone", fmt.Sprint(hertz), "--duration", "10s")
 		until(t, "the tone begins", func() bool { return speak.said("speaking") })
 		late = p.waitFor(fmt.Sprintf("hears %v Hz", hertz), []float64{hertz}, func(all []heard) bool {
@@ -54,6 +54,6 @@ func playAfterAPause(t *testing.T, r *trial) {
 	first := tone(440)
 	time.Sleep(20 * time.Second) // a pause in the audio
 	after := tone(880)
-	t.Logf("heard after %v at first and after %v behind a pause", first, after)
-	r.within("player_after_a_pause", after, lateMost)
+	t.Logf("latency: %v for the first tone, %v after the pause", first, after)
+	r.within("player_after_a_pause", after, maxPlayerLatency)
 }

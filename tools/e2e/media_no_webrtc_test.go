@@ -2,9 +2,9 @@ package e2e
 
 import "testing"
 
-// TestABrowserThatTakesNoCalls covers browsers without WebRTC: an iPhone in Lockdown Mode, Tor Browser and some corporate
+// TestBrowserWithoutWebRTC covers browsers without WebRTC: an iPhone in Lockdown Mode, Tor Browser and some corporate
 // configurations. The page says that this browser can only listen, and plays the room's HTTP stream.
-func TestABrowserThatTakesNoCalls(t *testing.T) {
+func TestBrowserWithoutWebRTC(t *testing.T) {
 	mesh, _, room := spoken(t, "For everybody")
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
 	bob.first(`delete window.RTCPeerConnection; delete window.webkitRTCPeerConnection`)
@@ -13,6 +13,6 @@ func TestABrowserThatTakesNoCalls(t *testing.T) {
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.hearsTone(again) // over HTTP, not WebRTC
-	bob.until("is told so", phase("live"), patience)
+	bob.until("shows that it is live", phase("live"), patience)
 	bob.noErrors()
 }

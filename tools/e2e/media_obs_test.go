@@ -17,9 +17,9 @@ import (
 	"rotunda/node/client/rtc"
 )
 
-// TestAStreamingProgramIsHeard connects a program like OBS with a speaker's token. It is heard at another node without any user
+// TestOBSStylePublisher connects a program like OBS with a speaker's token. It is heard at another node without any user
 // action. Its audio is forwarded without re-encoding, even though it sends no audio levels.
-func TestAStreamingProgramIsHeard(t *testing.T) {
+func TestOBSStylePublisher(t *testing.T) {
 	mesh := startMesh(t)
 	ada, bob, cyd := newCaller(t, mesh.urls[0], "Ada"), newCaller(t, mesh.urls[1], "Bob"), newCaller(t, mesh.urls[2], "Cyd")
 	room := ada.room("From a studio")
@@ -33,7 +33,7 @@ func TestAStreamingProgramIsHeard(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.Process.Kill(); _ = c.Wait() })
-	sendsTone(t, port)
+	sendTone(t, port)
 
 	var mu sync.Mutex // guards payloads
 	var payloads [][]byte
@@ -64,11 +64,11 @@ func TestAStreamingProgramIsHeard(t *testing.T) {
 		t.Errorf("Bob is %+v\n%s", p, said.tail(2000))
 	}
 	ada.call("POST", "/v1/rooms/"+room+"/participants/"+bob.User+"/mute", "", 200, nil) // a host can still mute it
-	until(t, "Cyd hears it no more", func() bool { time.Sleep(time.Second); return !heard() })
+	until(t, "Cyd no longer hears the tone", func() bool { time.Sleep(time.Second); return !heard() })
 }
 
-// sendsTone sends RTP packets of a tone to a port on the loopback, until the test ends.
-func sendsTone(t *testing.T, port int) {
+// sendTone sends RTP packets of a tone to a port on the loopback, until the test ends.
+func sendTone(t *testing.T, port int) {
 	t.Helper()
 	enc, err := opus.NewEncoder(opus.EncoderConfig{Bitrate: 64000})
 	if err != nil {
@@ -97,7 +97,7 @@ func sendsTone(t *testing.T, port int) {
 			binary.BigEndian.PutUint32(packet[4:], i*rotunda.FrameTicks)
 			binary.BigEndian.PutUint32(packet[8:], 42)
 			if n, err := enc.Encode(samples, packet[12:]); err == nil {
-				_, _ = conn.Write(packet[:12+n]) // refused until the program listens
+				_, _ = conn.Write(packet[:12+n]) // fails until publish.mjs listens on the port
 			}
 		}
 	}()

@@ -16,7 +16,8 @@ import (
 
 var anyCertificate = chromedp.Flag("ignore-certificate-errors", true)
 
-// TestOnlyPort443 allows nothing but TCP 443 to a node whose media port has its default. The terminal, Chromium and Firefox listen and speak.
+// TestOnlyPort443 allows only TCP port 443 to a node that uses the default media port. The terminal clients, Chromium
+// and Firefox must be able to listen and speak.
 func TestOnlyPort443(t *testing.T) {
 	f := behindFirewall(t, 443)
 	f.startNode(`http: {listen: ':443', cert: web.crt, key: web.key}`)
@@ -29,8 +30,9 @@ func TestOnlyPort443(t *testing.T) {
 	f.waitForSessions(4, "tcp")
 }
 
-// TestTURNThroughAProxy leaves squid as the only way out. It tunnels to the node's name but not to an address, which blocks ICE-TCP. Chromium
-// and Firefox listen and speak through the embedded relay, and so does the embed, which has no token. HTTP and media share port 443.
+// TestTURNThroughAProxy makes squid the only route to the node. Squid tunnels to the node's host name but not to an IP
+// address, which blocks ICE-TCP. Chromium and Firefox listen and speak through the built-in TURN relay. The embedded
+// player, which has no token, also uses the relay. HTTP and media share port 443.
 func TestTURNThroughAProxy(t *testing.T) {
 	f := behindFirewall(t, 3128)
 	f.startNode("http: {listen: ':443', url: 'https://" + publicName + "', cert: web.crt, key: web.key, embed: ['*']}\nmedia: {listen: ':443'}")
@@ -52,8 +54,8 @@ func TestTURNThroughAProxy(t *testing.T) {
 	bob.doesNotSee("a few seconds behind")
 }
 
-// TestHTTPStreamThroughAProxy leaves a squid that refuses tunnels as the only way out, so WebRTC cannot pass. The page plays the HTTP stream
-// and says that it is behind.
+// TestHTTPStreamThroughAProxy makes a squid that refuses CONNECT the only route to the node, so WebRTC cannot work. The
+// page falls back to the HTTP stream and tells the user that the audio is delayed.
 func TestHTTPStreamThroughAProxy(t *testing.T) {
 	f := behindFirewall(t, 3128)
 	f.startNode("http: {listen: ':80', url: 'http://" + publicName + "'}\nmedia: {listen: ':80'}")
@@ -100,7 +102,8 @@ func speakAndListen(f *firewalled, host *caller, link string) (speaker *command)
 	return speaker
 }
 
-// converse joins a room in Chromium and Firefox. Both hear the host, whom stopHost then silences. Both go on stage and hear each other.
+// converse joins a room in Chromium and Firefox and checks that both hear the host. It then calls stopHost, brings both
+// on stage, and checks that they hear each other.
 func converse(t *testing.T, host *caller, room, link string, bob *page, stopHost func()) {
 	t.Helper()
 	bob.open(link + "?raw")
@@ -108,11 +111,11 @@ func converse(t *testing.T, host *caller, room, link string, bob *page, stopHost
 	bob.press("Start listening")
 	fay := openFirefox(t, link)
 	bob.hearsLive("the host")
-	fay.until("hears the host", func(s seen) bool { return s.Phase == "live" && s.Level > loud })
+	fay.until("hears the host", func(s firefoxState) bool { return s.Phase == "live" && s.Level > loud })
 	stopHost()
 
 	bob.press("Ask to speak")
-	fay.does("press Ask to speak")
+	fay.do("press Ask to speak")
 	var view struct{ Requests map[string]any }
 	until(t, "both have asked to speak", func() bool {
 		host.call("GET", "/v1/rooms/"+room, "", http.StatusOK, &view)
@@ -122,10 +125,10 @@ func converse(t *testing.T, host *caller, room, link string, bob *page, stopHost
 		host.call("POST", "/v1/rooms/"+room+"/requests/"+user+"/approve", "{}", http.StatusOK, nil)
 	}
 	bob.speaksUp()
-	fay.until("hears Bob", func(s seen) bool { return s.Level > loud && slices.Contains(s.Speaking, "Bob") })
-	fay.does("press Turn on microphone")
-	fay.does("press Unmute")
-	fay.until("is heard", func(s seen) bool { return strings.Contains(s.Text, "You are heard") })
+	fay.until("hears Bob", func(s firefoxState) bool { return s.Level > loud && slices.Contains(s.Speaking, "Bob") })
+	fay.do("press Turn on microphone")
+	fay.do("press Unmute")
+	fay.until("is heard", func(s firefoxState) bool { return strings.Contains(s.Text, "You are heard") })
 	bob.hearsLive("Fay")
 }
 

@@ -20,12 +20,13 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// lineLength is the length of the looped recording in 20 ms steps. lineSteps is the number of steps that are captured.
-const lineLength, lineSteps = 250, 450
+// loopSteps is the length of the looped recording in 20 ms steps. captureSteps is the number of steps that are captured.
+const loopSteps, captureSteps = 250, 450
 
-// powers is a page script. It returns the start and end of the capture in 20 ms steps, followed by the power per channel of
-// everything that audio elements play, for each consecutive step. In a speaker's page, that is only the direct connection.
-const powers = `(async (steps) => {
+// powerScript is a page script that measures what the page's audio elements play. It returns the start and end time of the
+// capture, in 20 ms steps, followed by the power of each channel in each step. In a speaker's page, it measures only
+// the direct connection.
+const powerScript = `(async (steps) => {
 	const context = new AudioContext({ sampleRate: 48000 });
 	const listen = context.createScriptProcessor(1024, 2, 2);
 	const direct = document.querySelectorAll("audio[data-direct]");
@@ -54,15 +55,16 @@ const powers = `(async (steps) => {
 	return [began, ended, ...found.slice(0, 2 * steps)];
 })(%d)`
 
-// remembers is a page script that saves the page's microphone for use by direct.
-const remembers = `(() => {
+// saveMicrophoneScript is a page script that saves the page's microphone stream for the direct connection.
+const saveMicrophoneScript = `(() => {
 	const take = MediaDevices.prototype.getUserMedia;
 	MediaDevices.prototype.getUserMedia = async function (what) { return (window.testSound = await take.call(this, what)); };
 })()`
 
-// direct is a page script that sends the page's microphone to a second connection in the same page and plays it there. Both paths
-// share one capture: a second capture would play the file from a different offset, and would stall independently on a busy machine.
-const direct = `(async (stereo) => {
+// directConnectionScript is a page script that sends the page's microphone over a loopback peer connection and plays it, as a
+// reference. Both paths share one capture: a second capture would play the file from a different offset, and would
+// stall independently on a busy machine.
+const directConnectionScript = `(async (stereo) => {
 	const sound = new MediaStream([window.testSound.getAudioTracks()[0].clone()]);
 	const from = new RTCPeerConnection(), to = new RTCPeerConnection();
 	from.onicecandidate = (e) => e.candidate && to.addIceCandidate(e.candidate);
@@ -75,8 +77,8 @@ const direct = `(async (stereo) => {
 	return true;
 })(%t)`
 
-// recording writes a WAV file from the samples of two channels. The second may be nil.
-func recording(t *testing.T, left, right []float32) string {
+// writeWAV writes a WAV file from the samples of two channels. The second may be nil.
+func writeWAV(t *testing.T, left, right []float32) string {
 	t.Helper()
 	var b bytes.Buffer
 	if err := pcm.WriteWAV(&b, sampleRate, left); err != nil {
@@ -84,7 +86,7 @@ func recording(t *testing.T, left, right []float32) string {
 	}
 	wav := b.Bytes()
 	if right != nil {
-		wav = inStereo(wav, left, right)
+		wav = stereoWAV(wav, left, right)
 	}
 	file := filepath.Join(t.TempDir(), "sound.wav")
 	if err := os.WriteFile(file, wav, 0o644); err != nil {
@@ -93,8 +95,8 @@ func recording(t *testing.T, left, right []float32) string {
 	return file
 }
 
-// inStereo builds a 16-bit WAV file from two channels.
-func inStereo(mono []byte, left, right []float32) []byte {
+// stereoWAV builds a 16-bit WAV file from two channels.
+func stereoWAV(mono []byte, left, right []float32) []byte {
 	var b bytes.Buffer
 	put := func(n int, v uint32) {
 		for range n {
@@ -122,16 +124,16 @@ func inStereo(mono []byte, left, right []float32) []byte {
 	return b.Bytes()
 }
 
-// sounds are the test inputs, for one or two microphones. A room must not change any of them audibly.
-func sounds() map[string][][2][]float32 {
-	const seconds = lineLength * 20 / 1000
+// testSignals returns the test inputs by name, each for one or two microphones. A room must not change any of them audibly.
+func testSignals() map[string][][2][]float32 {
+	const seconds = loopSteps * 20 / 1000
 	random := rand.New(rand.NewPCG(1, 1))
 	silent := func() []float32 { return make([]float32, seconds*sampleRate) }
 	// talks returns speech between two times in seconds, over background noise. Two speakers use separate frequency bands, because in a
 	// shared band their combined level depends on a millisecond of offset. Their background noise is as loud as that of a single
 	// speaker.
 	talks := func(seed uint64, from, to, low, high, room float64) [2][]float32 {
-		said, speech := silent(), between(pcm.Speech(seed, seconds*sampleRate), low, high)
+		said, speech := silent(), bandPass(pcm.Speech(seed, seconds*sampleRate), low, high)
 		for i := range said {
 			said[i] = float32(room * (random.Float64() - .5))
 			if at := float64(i) / sampleRate; at >= from && at < to {
@@ -140,21 +142,21 @@ func sounds() map[string][][2][]float32 {
 		}
 		return [2][]float32{said}
 	}
-	string_, left, right := silent(), silent(), silent()
-	for i := range string_ {
+	note, left, right := silent(), silent(), silent()
+	for i := range note {
 		at := float64(i) / sampleRate
-		string_[i] = float32(.5 * math.Sin(2*math.Pi*440*at) * math.Exp(-at/.75))
+		note[i] = float32(.5 * math.Sin(2*math.Pi*440*at) * math.Exp(-at/.75))
 		left[i] = float32(.3 * math.Sin(2*math.Pi*330*at) * (.6 + .4*math.Sin(2*math.Pi*2*at)))
 		right[i] = float32(.1 * math.Sin(2*math.Pi*550*at) * (.6 + .4*math.Sin(2*math.Pi*3*at)))
 	}
 	return map[string][][2][]float32{
-		"pauses": {talks(4, 0, 2.5, 0, sampleRate/2, .012)}, "string": {{string_}}, "music": {{left, right}},
+		"pauses": {talks(4, 0, 2.5, 0, sampleRate/2, .012)}, "string": {{note}}, "music": {{left, right}},
 		"two": {talks(4, 0, 3, 0, 800, .012), talks(9, 1.5, 4.5, 1400, 6000, .012)},
 	}
 }
 
-// between band-pass filters audio between two frequencies in Hz, and scales it to the level of speech.
-func between(sound []float32, low, high float64) []float32 {
+// bandPass band-pass filters audio between two frequencies in Hz, and scales it to the level of speech.
+func bandPass(sound []float32, low, high float64) []float32 {
 	const reach = 240 // samples on each side, for a transition band of 400 Hz
 	var taps [2*reach + 1]float32
 	for i := range taps {
@@ -180,28 +182,28 @@ func between(sound []float32, low, high float64) []float32 {
 	return out
 }
 
-// TestItSoundsLikeADirectLine sends the same recording over a direct connection and through a room, between pages at two nodes. The
+// TestAudioMatchesDirectCall sends the same recording over a direct connection and through a room, between pages at two nodes. The
 // levels must match in 100 ms steps for speech, pauses with background noise, a fading note, stereo music and two simultaneous
 // speakers.
-func TestItSoundsLikeADirectLine(t *testing.T) {
+func TestAudioMatchesDirectCall(t *testing.T) {
 	mesh := startMesh(t)
-	for name, voices := range sounds() {
+	for name, voices := range testSignals() {
 		t.Run(name, func(t *testing.T) {
-			trials(t, func(t *testing.T, r *trial) { mesh.soundsDirect(t, r, name, voices) })
+			trials(t, func(t *testing.T, r *trial) { mesh.compareWithDirect(t, r, name, voices) })
 		})
 	}
 }
 
-// soundsDirect plays audio over both paths at once. Some of it may differ in level, because packets arrive late even on a
-// healthy machine.
-func (m *mesh) soundsDirect(t *testing.T, r *trial, name string, voices [][2][]float32) {
-	const lateMost = 200 * time.Millisecond
+// compareWithDirect plays audio over the direct connection and through a room at the same time, and compares the levels. A
+// short difference is tolerated, because packets arrive late even on a healthy machine.
+func (m *mesh) compareWithDirect(t *testing.T, r *trial, name string, voices [][2][]float32) {
+	const maxDiffering = 200 * time.Millisecond
 	var speakers []*page
 	for i, voice := range voices {
-		speakers = append(speakers, openBrowser(t, []string{"Ada", "Cyd"}[i], recording(t, voice[0], voice[1])))
-		speakers[i].first(remembers)
+		speakers = append(speakers, openBrowser(t, []string{"Ada", "Cyd"}[i], writeWAV(t, voice[0], voice[1])))
+		speakers[i].first(saveMicrophoneScript)
 	}
-	ada, bob := speakers[0], openBrowser(t, "Bob", recording(t, voices[0][0], nil))
+	ada, bob := speakers[0], openBrowser(t, "Bob", writeWAV(t, voices[0][0], nil))
 	ada.opensRoom(m.urls[0], "A line for "+name)
 	if voices[0][1] != nil {
 		ada.press("Microphone settings")
@@ -222,58 +224,58 @@ func (m *mesh) soundsDirect(t *testing.T, r *trial, name string, voices [][2][]f
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.until("hears something", phase("live"), patience)
-	for i, speaks := range speakers { // now that their page no longer navigates
-		speaks.promises(fmt.Sprintf(direct, voices[i][1] != nil))
+	for i, speaks := range speakers { // wait until now, because navigation would close the direct connection
+		speaks.await(fmt.Sprintf(directConnectionScript, voices[i][1] != nil))
 	}
-	heard := settled(t, append([]*page{bob}, speakers...))
+	heard := captureSettled(t, append([]*page{bob}, speakers...))
 	for _, l := range heard {
-		r.starved = max(r.starved, l.lagged)
+		r.starved = max(r.starved, l.lag)
 	}
-	for ear, side := range []string{"left", "right"} {
-		if slices.Max(heard[0].ears[ear]) < quiet*quiet {
+	for channel, side := range []string{"left", "right"} {
+		if slices.Max(heard[0].channels[channel]) < quiet*quiet {
 			t.Errorf("the listener's %s channel is silent", side)
 		}
-		unlike, want := lineLength, []float64(nil)
-		for shift := -unsure; shift <= unsure; shift++ {
-			direct := together(heard[1:], ear, shift)
-			if n := apart(direct, heard[0].ears[ear]); n < unlike {
-				unlike, want = n, direct
+		differing, want := loopSteps, []float64(nil)
+		for shift := -maxShift; shift <= maxShift; shift++ {
+			direct := sumPower(heard[1:], channel, shift)
+			if n := countDifferences(direct, heard[0].channels[channel]); n < differing {
+				differing, want = n, direct
 			}
 		}
-		took := time.Duration(unlike) * perStep * rotunda.FrameDuration
-		r.within(fmt.Sprintf("line_%s_%s_apart", name, side), took, lateMost)
-		if took > lateMost {
-			r.miss(0, "directly and through the room\n%.0f\n%.0f", steps(want), steps(heard[0].ears[ear]))
+		took := time.Duration(differing) * stepsPerWindow * rotunda.FrameDuration
+		r.within(fmt.Sprintf("line_%s_%s_apart", name, side), took, maxDiffering)
+		if took > maxDiffering {
+			r.miss(0, "levels in dB, direct and through the room:\n%.0f\n%.0f", windowLevels(want), windowLevels(heard[0].channels[channel]))
 		}
 	}
 }
 
-// promises waits for a promise, which must resolve to true.
-func (p *page) promises(script string) {
+// await evaluates a script that returns a promise. The test fails unless the promise resolves to true.
+func (p *page) await(script string) {
 	p.t.Helper()
 	if ok, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](script, chromedp.EvalAwaitPromise)); err != nil || !ok {
 		p.t.Fatalf("%s: %v", p.who, err)
 	}
 }
 
-// line is the audio captured from one path.
-type line struct {
-	began  int           // in steps of 20 ms
-	lagged time.Duration // how much longer the capture took than the audio lasts, because the browser stalled
-	ears   [2][]float64
+// capture is the audio captured from one path.
+type capture struct {
+	start    int           // start time, in 20 ms steps
+	lag      time.Duration // how much longer the capture took than the audio lasts, because the browser stalled
+	channels [2][]float64
 }
 
-// settled captures what each page hears simultaneously, starting with the second loop of the recording. During the first loop, a
-// player's buffer and comfort noise estimate are still adapting: a direct connection differs from itself by up to 13 dB then, and by
-// less than 2 dB afterwards.
-func settled(t *testing.T, pages []*page) []line {
+// captureSettled captures the audio of all pages at the same time, starting with the second loop of the recording. During the
+// first loop, a player's jitter buffer and comfort noise estimate are still adapting: two direct connections differ by
+// up to 13 dB then, and by less than 2 dB afterwards.
+func captureSettled(t *testing.T, pages []*page) []capture {
 	t.Helper()
-	heard, failed := make([]line, len(pages)), make([]error, len(pages))
+	heard, failed := make([]capture, len(pages)), make([]error, len(pages))
 	var all sync.WaitGroup
 	for i, p := range pages {
 		all.Go(func() {
-			if _, failed[i] = p.powers(lineLength); failed[i] == nil {
-				heard[i], failed[i] = p.powers(lineSteps)
+			if _, failed[i] = p.capturePower(loopSteps); failed[i] == nil {
+				heard[i], failed[i] = p.capturePower(captureSteps)
 			}
 		})
 	}
@@ -284,65 +286,65 @@ func settled(t *testing.T, pages []*page) []line {
 	return heard
 }
 
-// powers captures the given number of 20 ms steps and returns the result for each channel.
-func (p *page) powers(steps int) (heard line, err error) {
-	found, err := chromedp.Run(p.ctx, chromedp.Evaluate[[]float64](fmt.Sprintf(powers, steps), chromedp.EvalAwaitPromise))
+// capturePower captures the given number of 20 ms steps and returns the result for each channel.
+func (p *page) capturePower(steps int) (heard capture, err error) {
+	found, err := chromedp.Run(p.ctx, chromedp.Evaluate[[]float64](fmt.Sprintf(powerScript, steps), chromedp.EvalAwaitPromise))
 	if err != nil || len(found) != 2+2*steps {
-		return heard, fmt.Errorf("%s: %d steps were heard: %w", p.who, len(found)/2, err)
+		return heard, fmt.Errorf("%s: captured only %d steps: %w", p.who, len(found)/2, err)
 	}
-	heard.began = int(found[0])
-	heard.lagged = time.Duration(int(found[1]-found[0])-steps) * rotunda.FrameDuration
+	heard.start = int(found[0])
+	heard.lag = time.Duration(int(found[1]-found[0])-steps) * rotunda.FrameDuration
 	for i, v := range found[2:] {
-		heard.ears[i%2] = append(heard.ears[i%2], v)
+		heard.channels[i%2] = append(heard.channels[i%2], v)
 	}
 	return heard, nil
 }
 
-// unsure is the maximum offset, in steps, between two pages' clocks and player delays.
-const unsure = 5
+// maxShift is the maximum offset, in steps, between two pages' clocks and player delays.
+const maxShift = 5
 
-// together returns the combined power of one or two lines, with the second delayed by the given number of steps relative to its
-// clock.
-func together(lines []line, ear, shift int) []float64 {
-	sum := slices.Clone(lines[0].ears[ear])
+// sumPower returns the summed power of one channel of one or two captures. It aligns the second capture by its start
+// time plus shift steps.
+func sumPower(lines []capture, channel, shift int) []float64 {
+	sum := slices.Clone(lines[0].channels[channel])
 	for _, l := range lines[1:] {
 		for i := range sum { // the recording loops, so it continues before and after the capture
-			at := (lines[0].began + i - l.began + shift) % lineLength
-			sum[i] += l.ears[ear][(at+lineLength)%lineLength]
+			at := (lines[0].start + i - l.start + shift) % loopSteps
+			sum[i] += l.channels[channel][(at+loopSteps)%loopSteps]
 		}
 	}
 	return sum
 }
 
-const perStep = 5 // 20 ms steps in 100 ms
+const stepsPerWindow = 5 // number of 20 ms steps in 100 ms
 
 // loudness returns the level in dB of the 100 ms that start at a 20 ms step. Levels far below -55 dB are inaudible.
 func loudness(of []float64, from int) float64 {
 	sum := 0.
-	for _, v := range of[from : from+perStep] {
+	for _, v := range of[from : from+stepsPerWindow] {
 		sum += v
 	}
-	return 10 * math.Log10(sum/perStep+3e-6)
+	return 10 * math.Log10(sum/stepsPerWindow+3e-6)
 }
 
-func steps(of []float64) (out []float64) {
-	for at := 0; at+perStep <= len(of); at += perStep {
+func windowLevels(of []float64) (out []float64) {
+	for at := 0; at+stepsPerWindow <= len(of); at += stepsPerWindow {
 		out = append(out, loudness(of, at))
 	}
 	return out
 }
 
-// apart counts the 100 ms steps of a recording that differ by more than 3 dB. A player's delay drifts constantly, and jumps after a
-// machine stall. Only the step with the jump counts, not all the steps after it.
-func apart(want, got []float64) int {
-	const jumpMost = 25                               // steps of 20 ms
-	bad := make([]int, len(got)-lineSteps+lineLength) // count so far, indexed by delay
-	for at := 2; at+perStep+2 < lineSteps-lineLength; at += perStep {
+// countDifferences counts the 100 ms windows in which the levels of want and got differ by more than 3 dB. A player's delay drifts
+// constantly, and jumps after a machine stall. Only the window with the jump counts, not the windows after it.
+func countDifferences(want, got []float64) int {
+	const maxJump = 25                                  // steps of 20 ms
+	bad := make([]int, len(got)-captureSteps+loopSteps) // count so far, indexed by delay
+	for at := 2; at+stepsPerWindow+2 < captureSteps-loopSteps; at += stepsPerWindow {
 		before := slices.Clone(bad)
 		for lag := range bad {
 			near := func(by int) int { return slices.Min(before[max(0, lag-by):min(len(bad), lag+by+1)]) }
-			bad[lag] = min(near(1), 1+near(jumpMost))
-			if !alike(want, got, at, lag) {
+			bad[lag] = min(near(1), 1+near(maxJump))
+			if !levelsMatch(want, got, at, lag) {
 				bad[lag]++
 			}
 		}
@@ -350,8 +352,8 @@ func apart(want, got []float64) int {
 	return slices.Min(bad)
 }
 
-// alike reports whether a step has the same level as another at the given delay, within 40 ms either way.
-func alike(want, got []float64, at, lag int) bool {
+// levelsMatch reports whether the window of want that starts at step at is within 3 dB of got, delayed by lag steps ± 40 ms.
+func levelsMatch(want, got []float64, at, lag int) bool {
 	for off := -2; off <= 2; off++ {
 		if math.Abs(loudness(want, at)-loudness(got, at+lag+off)) <= 3 {
 			return true
@@ -360,14 +362,14 @@ func alike(want, got []float64, at, lag int) bool {
 	return false
 }
 
-// TestApart checks that louder, softer or missing audio counts as a difference, and delayed audio does not.
-func TestApart(t *testing.T) {
+// TestCountDifferences checks that louder, softer or missing audio counts as a difference, and delayed audio does not.
+func TestCountDifferences(t *testing.T) {
 	random := rand.New(rand.NewPCG(2, 2))
-	sound := make([]float64, lineSteps)
+	sound := make([]float64, captureSteps)
 	for i := range sound {
 		switch {
-		case i >= lineLength:
-			sound[i] = sound[i-lineLength]
+		case i >= loopSteps:
+			sound[i] = sound[i-loopSteps]
 		case i%8 == 0:
 			sound[i] = math.Pow(10, -2-2*random.Float64())
 		default:
@@ -377,22 +379,22 @@ func TestApart(t *testing.T) {
 	changed := func(by float64) []float64 {
 		out := slices.Clone(sound)
 		for i := range out {
-			if i%lineLength >= 50 && i%lineLength < 100 {
+			if i%loopSteps >= 50 && i%loopSteps < 100 {
 				out[i] *= by
 			}
 		}
 		return out
 	}
-	late := slices.Concat(sound[:75], make([]float64, 25), sound[75:lineSteps-25])
+	late := slices.Concat(sound[:75], make([]float64, 25), sound[75:captureSteps-25])
 	for _, c := range []struct {
 		what     string
 		got      []float64
 		from, to int
 	}{
-		{"the same", sound, 0, 0}, {"later", slices.Concat(sound[30:lineLength], sound[:lineSteps-lineLength+30]), 0, 0}, {"louder by 2 dB", changed(1.6), 0, 0},
+		{"the same", sound, 0, 0}, {"later", slices.Concat(sound[30:loopSteps], sound[:captureSteps-loopSteps+30]), 0, 0}, {"louder by 2 dB", changed(1.6), 0, 0},
 		{"a second louder by 9 dB", changed(8), 3, 11}, {"a second missing", changed(0), 3, 11}, {"half a second missing, and what follows later", late, 0, 7},
 	} {
-		if n := apart(sound, c.got); n < c.from || n > c.to {
+		if n := countDifferences(sound, c.got); n < c.from || n > c.to {
 			t.Errorf("%s: %d steps differ, want %d to %d", c.what, n, c.from, c.to)
 		}
 	}

@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// TestSecondAddresses runs two nodes whose host is not the address that the kernel sends from by default. Media, gossip and the cascade must
-// reply from the address that was contacted.
-func TestSecondAddresses(t *testing.T) {
+// TestSecondaryIPAddresses runs two nodes that each advertise a secondary IP address, which is not the kernel's default
+// source address. Media, gossip and the cascade must reply from the address that was contacted.
+func TestSecondaryIPAddresses(t *testing.T) {
 	t.Run("IPv4", func(t *testing.T) { secondAddresses(t, "ip", "198.51.100.%d", "/24") })
 	t.Run("IPv6", func(t *testing.T) { secondAddresses(t, "ip6", "2001:db8::%d", "/64 nodad") })
 }
@@ -27,7 +27,7 @@ func secondAddresses(t *testing.T, family, pattern, suffix string) {
 		n.network.ip("addr add " + first(i) + suffix + " dev wan")
 		n.network.ip("addr add " + second(i) + suffix + " dev wan preferred_lft 0") // IPv6 never chooses a deprecated address
 		n.network.ip("link set wan up")
-		// Only a new cascade link may leave from a first address, and it goes to a second one.
+		// Only a new cascade link may use a primary address as its source, and its destination must be a secondary address.
 		n.run("nft", fmt.Sprintf(`add table inet wall; add counter inet wall wrong; add chain inet wall out { type filter hook output priority 0; };
 			add rule inet wall out %[1]s saddr %[2]s udp sport { 8081, 7946 } counter name wrong drop;
 			add rule inet wall out %[1]s saddr %[2]s %[1]s daddr %[3]s udp sport 7443 counter name wrong drop`, family, first(i), first(1-i)))
@@ -61,7 +61,7 @@ func secondAddresses(t *testing.T, family, pattern, suffix string) {
 	})
 	for i, n := range nodes {
 		if counter := n.run("nft", "list", "counter", "inet", "wall", "wrong"); !strings.Contains(counter, "packets 0 ") {
-			t.Errorf("node %d sent from its first address: %s", i, counter)
+			t.Errorf("node %d sent from its primary address: %s", i, counter)
 		}
 	}
 }

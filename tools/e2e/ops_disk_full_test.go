@@ -15,28 +15,28 @@ import (
 	"rotunda/internal/timing"
 )
 
-// disk gives the node a small disk of its own.
-func (m *machine) disk(size string) {
+// mountDisk mounts a tmpfs of the given size as the node's data directory.
+func (m *machine) mountDisk(size string) {
 	m.t.Helper()
-	if err := os.MkdirAll(m.data(), 0o700); err != nil {
+	if err := os.MkdirAll(m.dataDir(), 0o700); err != nil {
 		m.t.Fatal(err)
 	}
-	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size="+size, "tmpfs", m.data()).CombinedOutput(); err != nil {
-		m.t.Fatalf("a disk for %s: %v\n%s", m.id, err, out)
+	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size="+size, "tmpfs", m.dataDir()).CombinedOutput(); err != nil {
+		m.t.Fatalf("mount a tmpfs for %s: %v\n%s", m.id, err, out)
 	}
-	m.t.Cleanup(func() { _ = exec.Command("umount", "--lazy", m.data()).Run() })
+	m.t.Cleanup(func() { _ = exec.Command("umount", "--lazy", m.dataDir()).Run() })
 }
 
-// fill fills the node's disk and returns a function that frees the space.
-func (m *machine) fill() (free func()) {
+// fillDisk fills the node's disk and returns a function that frees the space.
+func (m *machine) fillDisk() (free func()) {
 	m.t.Helper()
-	name := filepath.Join(m.data(), "filler")
+	name := filepath.Join(m.dataDir(), "filler")
 	f, err := os.Create(name)
 	if err != nil {
 		m.t.Fatal(err)
 	}
 	defer f.Close()
-	for _, block := range []int64{1 << 20, 4 << 10} { // to the last page
+	for _, block := range []int64{1 << 20, 4 << 10} { // the small blocks fill the last pages
 		for err = nil; err == nil; {
 			_, err = io.CopyN(f, zeros{}, block)
 		}
@@ -60,7 +60,7 @@ func (zeros) Read(b []byte) (int, error) { return copy(b, make([]byte, len(b))),
 func TestTheOnlyDiskFillsUp(t *testing.T) {
 	s := newSite(t)
 	m := s.machine(1)
-	m.disk("128m")
+	m.mountDisk("128m")
 	m.start("")
 	ada := newCaller(t, m.url(), "Ada")
 	room := ada.room("On a full disk")
@@ -68,17 +68,17 @@ func TestTheOnlyDiskFillsUp(t *testing.T) {
 	listen := terminal(t, "listen", m.url()+"/r/"+room, "--json", "--duration", "600s")
 	until(t, "the room is heard", func() bool { return m.series("rotunda_egress_packets_total") > 50 })
 	for round := range 2 {
-		free := m.fill()
-		until(t, "the disk is named", func() bool {
-			said, _ := m.health()
-			return strings.Contains(said, "no new decisions") && strings.Contains(said, "the disk of node-1 is full") && m.series("rotunda_log_disk_full") == 1
+		free := m.fillDisk()
+		until(t, "the node reports the full disk", func() bool {
+			status, _ := m.health()
+			return strings.Contains(status, "no new decisions") && strings.Contains(status, "the disk of node-1 is full") && m.series("rotunda_log_disk_full") == 1
 		})
 		if status, answer := ada.ask("POST", "/v1/rooms", "application/json", `{"title":"No room for it"}`); status != http.StatusServiceUnavailable {
 			t.Errorf("round %d: a room was opened on a full disk: %d %s", round, status, answer)
 		}
 		ada.call("POST", fmt.Sprintf("/v1/rooms/%s/participants/%s/mute", room, ada.User), "{}", http.StatusOK, nil) // still takes effect
 		free()
-		until(t, "decisions come back", func() bool {
+		until(t, "decisions resume", func() bool {
 			status, _ := ada.ask("POST", "/v1/rooms", "application/json", `{"title":"There is space again"}`)
 			return status == http.StatusCreated && m.series("rotunda_log_disk_full") == 0
 		})
@@ -102,27 +102,27 @@ func TestOneOfThreeDisksFillsUp(t *testing.T) {
 	var entries []string
 	for n := range 3 {
 		m = append(m, s.machine(n+1))
-		entries = append(entries, m[n].control())
+		entries = append(entries, m[n].controlEntry())
 	}
-	m[0].disk("160m")
+	m[0].mountDisk("160m")
 	control := "{control: [" + strings.Join(entries, ", ") + "]}"
 	for _, node := range m {
-		node.boot(control)
+		node.launch(control)
 	}
 	for _, node := range m {
-		until(t, node.id+" is ready", func() bool { said, good := node.health(); return good && !strings.Contains(said, "but") })
+		until(t, node.id+" is ready", func() bool { status, ready := node.health(); return ready && !strings.Contains(status, "but") })
 	}
 	var rooms []string
-	knows(t, "three disks", &rooms, m...)
-	free := m[0].fill()
-	until(t, "the disk is named", func() bool {
-		said, good := m[0].health()
-		return good && strings.Contains(said, "the disk of node-1 is full") && !strings.Contains(said, "no new decisions")
+	checkReplication(t, "three disks", &rooms, m...)
+	free := m[0].fillDisk()
+	until(t, "the node reports the full disk", func() bool {
+		status, ready := m[0].health()
+		return ready && strings.Contains(status, "the disk of node-1 is full") && !strings.Contains(status, "no new decisions")
 	})
-	knows(t, "one of them full", &rooms, m...)
+	checkReplication(t, "one of them full", &rooms, m...)
 	free()
-	until(t, "all is well", func() bool { said, good := m[0].health(); return good && !strings.Contains(said, "but") })
-	knows(t, "space again", &rooms, m...)
-	m[1].die() // so both of the others are needed
-	knows(t, "one away", &rooms, m[0], m[2])
+	until(t, "the node is healthy again", func() bool { status, ready := m[0].health(); return ready && !strings.Contains(status, "but") })
+	checkReplication(t, "space again", &rooms, m...)
+	m[1].kill() // the quorum now needs the node whose disk was full
+	checkReplication(t, "one node down", &rooms, m[0], m[2])
 }

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// etcd starts an external etcd, as packaged by Debian, and returns its address.
-func (s site) etcd(address string, args ...string) string {
+// startEtcd starts an external etcd, as packaged by Debian, and returns its address.
+func (s site) startEtcd(address string, args ...string) string {
 	s.t.Helper()
 	scheme := "http"
 	if len(args) > 0 {
@@ -33,16 +33,16 @@ func (s site) etcd(address string, args ...string) string {
 
 // The control log is in the operator's existing etcd, first in plaintext and then over TLS with a private CA and client
 // certificates. A node that cannot connect reports the specific cause.
-func TestOwnEtcd(t *testing.T) {
+func TestExternalEtcd(t *testing.T) {
 	s := newSite(t)
 	first, second := s.machine(1), s.machine(2)
 	var rooms []string
-	plain := `{endpoints: ["` + s.etcd("127.0.0.2") + `"]}`
+	plain := `{endpoints: ["` + s.startEtcd("127.0.0.2") + `"]}`
 	first.start(plain)
 	second.start(plain)
-	knows(t, "in clear", &rooms, first, second)
+	checkReplication(t, "plaintext", &rooms, first, second)
 	if out, err := exec.Command(builtBinary(t), "log", "remove", "127.0.0.2", "--admin", first.address+":9090").CombinedOutput(); err == nil || !strings.Contains(string(out), "your own etcd") {
-		t.Errorf("removing a member of somebody's etcd: %v\n%s", err, out)
+		t.Errorf("removing a member of an external etcd: got %v, want a refusal\n%s", err, out)
 	}
 	first.stop()
 	second.stop()
@@ -53,32 +53,32 @@ func TestOwnEtcd(t *testing.T) {
 		own.run("certs", "node", name, "--region", "eu-west", "--host", "127.0.0.3", "--dir", own.dir)
 	}
 	file := func(name string) string { return filepath.Join(own.dir, name) }
-	address := own.etcd("127.0.0.3", "--cert-file", file("etcd.crt"), "--key-file", file("etcd.key"), "--client-cert-auth", "--trusted-ca-file", file("ca.crt"))
+	address := own.startEtcd("127.0.0.3", "--cert-file", file("etcd.crt"), "--key-file", file("etcd.key"), "--client-cert-auth", "--trusted-ca-file", file("ca.crt"))
 	keys := `, ca: own/ca.crt, cert: own/client.crt, key: own/client.key}`
-	for _, m := range []*machine{first, second} { // their saved state of the other log's rooms no longer applies
-		if err := os.RemoveAll(m.data()); err != nil {
+	for _, m := range []*machine{first, second} { // discard the state that came from the first etcd
+		if err := os.RemoveAll(m.dataDir()); err != nil {
 			t.Fatal(err)
 		}
 	}
 	rooms = nil
 	first.start(`{endpoints: ["` + address + `"]` + keys)
 	second.start(`{endpoints: ["https://` + address + `"]` + keys)
-	knows(t, "by TLS", &rooms, first, second)
+	checkReplication(t, "TLS", &rooms, first, second)
 	second.stop()
 
 	for name, tc := range map[string]struct{ log, want string }{
-		"another authority": {`{endpoints: ["https://` + address + `"]}`, "certificate signed by unknown authority"},
-		"no certificate":    {`{endpoints: ["` + address + `"], ca: own/ca.crt}`, "tls: "},
-		"in clear":          {`{endpoints: ["http://` + address + `"]}`, "write https://"},
-		"TLS where none is": {`{endpoints: ["https://127.0.0.2:2379"]}`, "an etcd without TLS is http://"},
-		"nobody there":      {`{endpoints: ["127.0.0.4:2379"]}`, "127.0.0.4:2379: connect: connection refused"},
+		"unknown CA":              {`{endpoints: ["https://` + address + `"]}`, "certificate signed by unknown authority"},
+		"no certificate":          {`{endpoints: ["` + address + `"], ca: own/ca.crt}`, "tls: "},
+		"plaintext to a TLS etcd": {`{endpoints: ["http://` + address + `"]}`, "write https://"},
+		"TLS to a plaintext etcd": {`{endpoints: ["https://127.0.0.2:2379"]}`, "an etcd without TLS is http://"},
+		"connection refused":      {`{endpoints: ["127.0.0.4:2379"]}`, "127.0.0.4:2379: connect: connection refused"},
 	} {
-		second.boot(tc.log)
-		until(t, name+" is said", func() bool { said, good := second.health(); return !good && strings.Contains(said, tc.want) })
+		second.launch(tc.log)
+		until(t, "the node reports: "+name, func() bool { status, ready := second.health(); return !ready && strings.Contains(status, tc.want) })
 		second.stop()
-		t.Log(name, "is said")
+		t.Log(name, "is reported")
 	}
 	if out := s.run("node", "--config", second.configure(`{endpoints: ["https://`+address+`"]}`), "--check"); !strings.Contains(out, "but log.endpoints: "+address+": tls: ") {
-		t.Errorf("--check says %s", out)
+		t.Errorf("--check does not report the TLS error: %s", out)
 	}
 }

@@ -7,11 +7,11 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// backMax is the time limit for audio to resume after the only node starts.
-const backMax = 2 * time.Second
+// maxResumeDelay is the time limit for audio to resume after the only node starts.
+const maxResumeDelay = 2 * time.Second
 
-// TestTheOnlyNodeRestarts upgrades a single-node mesh during a conversation. The page says that the server is coming back, shows no
-// one as audible, and resumes automatically right after the restart.
+// TestTheOnlyNodeRestarts restarts a single-node mesh during a conversation. The page says that the server is
+// restarting, no longer tells speakers that they are heard, and resumes automatically right after the restart.
 func TestTheOnlyNodeRestarts(t *testing.T) { trials(t, theOnlyNodeRestarts) }
 
 func theOnlyNodeRestarts(t *testing.T, r *trial) {
@@ -26,34 +26,34 @@ func theOnlyNodeRestarts(t *testing.T, r *trial) {
 	bob.hears(adasVoice, true)
 	cyd := terminal(t, "listen", ada.location(), "--json", "--duration", "300s")
 	until(t, "Cyd hears something", func() bool { return cyd.said("listening") })
-	bob.firstSoundAfterSilence()
+	bob.watchNextTrack()
 
 	ended := time.Now()
 	mesh.terminate(t, 0)
 	for _, p := range []*page{ada, bob} {
 		p.sees("The server is starting again.")
-		p.until("does not pretend to hear the room", phase("reconnecting"), patience)
+		p.until("shows that it is reconnecting", phase("reconnecting"), patience)
 		p.doesNotSee("You are heard")
 	}
-	away := backAgain(t, r, "restart", mesh, ada, bob, ended)
+	away := restartAndResume(t, r, "restart", mesh, ada, bob, ended)
 	bob.doesNotSee("you missed") // the missed audio does not exist anywhere
 
 	ended = time.Now()
 	mesh.kill(t, 0)
-	bob.until("does not pretend to hear the room", phase("reconnecting"), patience)
+	bob.until("shows that it is reconnecting", phase("reconnecting"), patience)
 	until(t, "the process is gone", func() bool { return mesh.ended(t, 0) })
-	away = max(away, backAgain(t, r, "crash", mesh, ada, bob, ended))
+	away = max(away, restartAndResume(t, r, "crash", mesh, ada, bob, ended))
 	h := cyd.stopped()
-	r.within("terminal_restart_longest_gap", h.gap()-away, backMax)
+	r.within("terminal_restart_longest_gap", h.gap()-away, maxResumeDelay)
 
-	// The check of the screen comes last: it can take longer than a terminal waits for its node.
+	// The accessibility check comes last, because it can take longer than a terminal client waits for its node.
 	mesh.terminate(t, 0)
 	bob.sees("The server is starting again.")
 	bob.look("restart-waits")
 }
 
-// backAgain starts the node and returns the downtime.
-func backAgain(t *testing.T, r *trial, name string, mesh *mesh, ada, bob *page, ended time.Time) (away time.Duration) {
+// restartAndResume restarts the node, checks that audio resumes, and returns the downtime.
+func restartAndResume(t *testing.T, r *trial, name string, mesh *mesh, ada, bob *page, ended time.Time) (away time.Duration) {
 	t.Helper()
 	began := time.Now()
 	mesh.restart(t, 0)
@@ -62,19 +62,19 @@ func backAgain(t *testing.T, r *trial, name string, mesh *mesh, ada, bob *page, 
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.within("heard_after_a_"+name, time.UnixMilli(int64(at)).Sub(began), backMax)
+	r.within("heard_after_a_"+name, time.UnixMilli(int64(at)).Sub(began), maxResumeDelay)
 	bob.hears(adasVoice, true)
 	for _, p := range []*page{ada, bob} {
-		p.until("is calm", phase("live"), patience)
+		p.until("is live again", phase("live"), patience)
 		p.doesNotSee("The server is starting again.")
 	}
 	ada.sees("You are heard")
-	bob.firstSoundAfterSilence()
+	bob.watchNextTrack()
 	return began.Sub(ended)
 }
 
-// firstSoundAfterSilence makes the page record when a new track first becomes audible (Unix time in ms).
-func (p *page) firstSoundAfterSilence() {
+// watchNextTrack makes the page record when a new track first becomes audible (Unix time in ms).
+func (p *page) watchNextTrack() {
 	p.t.Helper()
 	p.measureSilences()
 	script := `(() => {

@@ -14,74 +14,75 @@ import (
 // The three control nodes lose their disks. A fourth node, which is not a control node, has seen decisions newer than the last
 // backup. It has since restarted and remembers only each room's log position. The restore brings all nodes into agreement.
 func TestRestoreAfterDisksWereLost(t *testing.T) {
-	restoresAfterLoss(t, true, "Open", "Closed, in the backup")
+	restoreAfterLoss(t, true, "Open", "Closed, in the backup")
 }
 
-// As above, but the fourth node stayed up, so it writes the newer decisions back.
-func TestRestorePutsBackWhatNodesKnow(t *testing.T) {
-	restoresAfterLoss(t, false, "Open, after the backup", "Closed, after the backup")
+// This is like TestRestoreAfterDisksWereLost, but the fourth node stays up, so it writes the newer decisions back to
+// the log.
+func TestRestoreKeepsNewerDecisions(t *testing.T) {
+	restoreAfterLoss(t, false, "Open, after the backup", "Closed, after the backup")
 }
 
 // Two of three control nodes lose their disks permanently. The third has all the data but can no longer make decisions. The log is
 // restored from a backup taken on that node alone.
-func TestTheLastDiskHasEverything(t *testing.T) {
+func TestRestoreFromLastControlNode(t *testing.T) {
 	s := newSite(t)
 	var m []*machine
 	var entries []string
 	for n := range 3 {
 		m = append(m, s.machine(n+1))
-		entries = append(entries, m[n].control())
+		entries = append(entries, m[n].controlEntry())
 	}
 	control := "{control: [" + strings.Join(entries, ", ") + "]}"
 	for _, node := range m {
-		node.boot(control)
+		node.launch(control)
 	}
 	for _, node := range m {
-		until(t, node.id+" is ready", func() bool { said, good := node.health(); return good && !strings.Contains(said, "but") })
+		until(t, node.id+" is ready", func() bool { status, ready := node.health(); return ready && !strings.Contains(status, "but") })
 	}
 	var rooms []string
-	knows(t, "three disks", &rooms, m...)
+	checkReplication(t, "three disks", &rooms, m...)
 	for _, node := range m[1:] {
-		node.die()
-		if err := os.RemoveAll(node.data()); err != nil {
+		node.kill()
+		if err := os.RemoveAll(node.dataDir()); err != nil {
 			t.Fatal(err)
 		}
 	}
-	until(t, "the log is away", func() bool { said, _ := m[0].health(); return strings.Contains(said, "no new decisions") })
+	until(t, "the log is unavailable", func() bool { status, _ := m[0].health(); return strings.Contains(status, "no new decisions") })
 	out, err := exec.Command(builtBinary(t), "log", "remove", m[1].id, "--admin", m[0].address+":9090").CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "begins anew from a backup") {
-		t.Errorf("taking a dead node out without a majority: %v\n%s", err, out)
+		t.Errorf("removing a dead node without a quorum: got %v, want advice to restore a backup\n%s", err, out)
 	}
 	file := filepath.Join(s.dir, "rooms.backup")
 	s.run("log", "backup", "--out", file, "--admin", m[0].address+":9090")
 	m[0].stop()
-	if err := os.RemoveAll(filepath.Join(m[0].data(), "log")); err != nil {
+	if err := os.RemoveAll(filepath.Join(m[0].dataDir(), "log")); err != nil {
 		t.Fatal(err)
 	}
 	for _, node := range m {
-		node.boot(control)
+		node.launch(control)
 	}
 	for _, node := range m {
-		until(t, node.id+" is ready again", func() bool { _, good := node.health(); return good })
+		until(t, node.id+" is ready again", func() bool { _, ready := node.health(); return ready })
 	}
 	s.run("log", "restore", file, "--admin", m[0].address+":9090")
-	knows(t, "restored", &rooms, m...)
+	checkReplication(t, "restored", &rooms, m...)
 }
 
-func restoresAfterLoss(t *testing.T, restarted bool, wantOpen, wantClosed string) {
+func restoreAfterLoss(t *testing.T, restarted bool, wantOpen, wantClosed string) {
 	s := newSite(t)
 	var m []*machine
 	var entries []string
 	for n := range 4 {
 		m = append(m, s.machine(n+1))
-		entries = append(entries, m[n].control())
+		entries = append(entries, m[n].controlEntry())
 	}
 	control := "{control: [" + strings.Join(entries[:3], ", ") + "]}"
 	for _, node := range m {
-		node.boot(control)
+		node.launch(control)
 	}
 	for _, node := range m {
-		until(t, node.id+" is ready", func() bool { said, good := node.health(); return good && !strings.Contains(said, "but") })
+		until(t, node.id+" is ready", func() bool { status, ready := node.health(); return ready && !strings.Contains(status, "but") })
 	}
 	ada := newCaller(t, m[3].url(), "Ada")
 	title := func(m *machine, room string) string {
@@ -112,20 +113,20 @@ func restoresAfterLoss(t *testing.T, restarted bool, wantOpen, wantClosed string
 	rename(closed, "Closed, after the backup")
 
 	for _, node := range m[:3] {
-		node.die()
-		if err := os.RemoveAll(node.data()); err != nil {
+		node.kill()
+		if err := os.RemoveAll(node.dataDir()); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, node := range m[:3] {
-		node.boot(control)
+		node.launch(control)
 	}
 	if restarted {
 		m[3].stop()
-		m[3].boot(control)
+		m[3].launch(control)
 	}
 	for _, node := range m {
-		until(t, node.id+" is ready again", func() bool { _, good := node.health(); return good })
+		until(t, node.id+" is ready again", func() bool { _, ready := node.health(); return ready })
 	}
 	restore := exec.Command(builtBinary(t), "log", "restore", "-", "--admin", m[0].address+":9090")
 	restore.Stdin = bytes.NewReader(backup)
@@ -139,7 +140,7 @@ func restoresAfterLoss(t *testing.T, restarted bool, wantOpen, wantClosed string
 	}
 	rename(open, "Open, and decided anew")
 	for _, node := range m {
-		until(t, node.id+" hears of a new decision", func() bool { return title(node, open) == "Open, and decided anew" })
+		until(t, node.id+" receives a new decision", func() bool { return title(node, open) == "Open, and decided anew" })
 	}
 	if out := s.run("verify", "--admin", m[3].address+":9090"); strings.Count(out, "whole") < 2 {
 		t.Error(out)

@@ -31,10 +31,10 @@ func TestReverseProxies(t *testing.T) {
 		ada := newCaller(t, "https://"+publicAddress, "Ada")
 		room := ada.url + "/v1/rooms/" + ada.room("Behind "+command[0])
 		for range 10 { // Caddy's compression held back most streams, but not all
-			wantPrompt(t, command[0], room+"/events", "event: snapshot")
-			wantPrompt(t, command[0], room+"/events?brief=true", "event: snapshot")
+			wantUnbuffered(t, command[0], room+"/events", "event: snapshot")
+			wantUnbuffered(t, command[0], room+"/events?brief=true", "event: snapshot")
 		}
-		wantPrompt(t, command[0], room+"/listen.opus", "OpusHead")
+		wantUnbuffered(t, command[0], room+"/listen.opus", "OpusHead")
 		stopProxy()
 	}
 }
@@ -54,8 +54,8 @@ func networksSnippet(t *testing.T, language string) string {
 	return snippet
 }
 
-// wantPrompt requests a stream as a browser does, and reads it until want appears.
-func wantPrompt(t *testing.T, proxy, url, want string) {
+// wantUnbuffered requests a stream as a browser does, and reads it until want appears.
+func wantUnbuffered(t *testing.T, proxy, url, want string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 14*time.Second) // before the first keepalive could flush the stream
 	defer cancel()

@@ -16,9 +16,9 @@ import (
 	"rotunda/control/webhook"
 )
 
-// The receivers in the guide work as printed. The npm library and a Python program without a library accept our signatures and
-// reject all others. So does the Python library.
-func TestTheGuidesReceivers(t *testing.T) {
+// The webhook receivers in the documentation work as printed: they accept valid signatures and reject all others. The
+// test covers the npm library, a Python program without a library, and the Python library.
+func TestDocumentedWebhookReceivers(t *testing.T) {
 	folder := filepath.Join(root(t), "tools", "interop")
 	receiver, err := os.ReadFile(filepath.Join(folder, "webhook.mjs"))
 	if err != nil {
@@ -26,26 +26,27 @@ func TestTheGuidesReceivers(t *testing.T) {
 	}
 	guide, err := os.ReadFile(filepath.Join(root(t), "docs", "develop", "webhooks.md"))
 	if err != nil || !strings.Contains(string(guide), "```js\n"+string(receiver)+"```") {
-		t.Errorf("docs/develop/webhooks.md shows another receiver than tools/interop/webhook.mjs: %v", err)
+		t.Errorf("docs/develop/webhooks.md does not contain the receiver from tools/interop/webhook.mjs: %v", err)
 	}
-	t.Run("JavaScript", func(t *testing.T) { receives(t, folder, "node", "webhook.mjs") })
+	t.Run("JavaScript", func(t *testing.T) { checkReceiver(t, folder, "node", "webhook.mjs") })
 	t.Run("Python", func(t *testing.T) {
-		receives(t, filepath.Join(root(t), "docs", "examples"), "/usr/bin/python3", "webhook.py")
+		checkReceiver(t, filepath.Join(root(t), "docs", "examples"), "/usr/bin/python3", "webhook.py")
 	})
 	t.Run("Python with standardwebhooks", func(t *testing.T) {
-		// Its authors publish all their libraries in one Go module.
+		// The Standard Webhooks project publishes all its libraries, including the Python one, in one Go module.
 		module, err := exec.Command("go", "-C", root(t), "list", "-m", "-f", "{{.Dir}}", "github.com/standard-webhooks/standard-webhooks/libraries").Output()
 		if err != nil {
 			t.Fatalf("find the library: %v", err)
 		}
 		t.Setenv("PYTHONPATH", filepath.Join(strings.TrimSpace(string(module)), "python"))
 		t.Setenv("PYTHONDONTWRITEBYTECODE", "1")
-		receives(t, folder, "/usr/bin/python3", "webhook.py")
+		checkReceiver(t, folder, "/usr/bin/python3", "webhook.py")
 	})
 }
 
-// receives sends a receiver program messages that are signed in several ways.
-func receives(t *testing.T, folder, runs, program string) {
+// checkReceiver starts a webhook receiver, and checks that it accepts a correctly signed message and rejects one signed with
+// another secret.
+func checkReceiver(t *testing.T, folder, runs, program string) {
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -84,6 +85,6 @@ func receives(t *testing.T, folder, runs, program string) {
 	}
 	until(t, "the receiver accepts a message with the old secret and the new one", func() bool { return try(webhook.NewSecret(), secret).Accepted })
 	if got := try(webhook.NewSecret()); got.Status != 401 {
-		t.Errorf("with a stranger's secret: %+v\n%s", got, said.tail(1000))
+		t.Errorf("with an unknown secret: got %+v, want status 401\n%s", got, said.tail(1000))
 	}
 }

@@ -6,25 +6,25 @@ import (
 	"testing"
 )
 
-// remembersTrack is a page script that exposes the microphone track, so that the test can simulate system events on it.
-const remembersTrack = `(() => {
+// exposeTrackScript is a page script that exposes the microphone track, so that the test can simulate system events on it.
+const exposeTrackScript = `(() => {
 	const take = navigator.mediaDevices.getUserMedia.bind(navigator.mediaDevices);
 	navigator.mediaDevices.getUserMedia = async (asked) => { const stream = await take(asked); window.testTrack = stream.getAudioTracks()[0]; return stream; };
 })()`
 
-// TestTheSystemTakesSoundAway covers a saved microphone that is missing, a phone call that takes the current one, and a microphone
-// whose battery runs out. The page explains each event, and other users see a muted microphone instead of a silent one. A listener's
-// audio is paused, and resumes on a tap if the browser requires one.
-func TestTheSystemTakesSoundAway(t *testing.T) {
+// TestAudioInterruptions covers a saved microphone that is missing, a phone call that interrupts the current one,
+// and a microphone whose battery runs out. The page explains each event, and other users see a muted microphone instead
+// of a silent one. It also checks that paused playback resumes on a tap if the browser requires one.
+func TestAudioInterruptions(t *testing.T) {
 	mesh := startNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
-	ada.first(remembersTrack)
+	ada.first(exposeTrackScript)
 	ada.first(`localStorage.setItem("rotunda.microphone", JSON.stringify({device: "yesterday's"}))`)
 	room := strings.TrimPrefix(ada.opensRoom(mesh.urls[0], "Taken away"), "/r/")
 	bob := newCaller(t, mesh.urls[0], "Bob")
 	othersSee := func(muted bool) {
 		t.Helper()
-		until(t, "others see how her microphone is", func() bool {
+		until(t, "other users see Ada's mute state", func() bool {
 			var v struct {
 				Host         string
 				Participants map[string]member
@@ -55,8 +55,8 @@ func TestTheSystemTakesSoundAway(t *testing.T) {
 	cyd := openBrowser(t, "Cyd", bobsVoice.record(t))
 	cyd.first(`localStorage.getItem("rotunda.identity") ?? localStorage.setItem("rotunda.identity", JSON.stringify({user: "g_cyd", name: "Cyd", token: "of.yesterdays.mesh"}))`)
 	cyd.open(mesh.urls[0] + "/r/" + room)
-	cyd.sees("Say your name again") // the token is not recognized,
-	cyd.fill("Your name", "Cyd")    // and the field appears immediately
+	cyd.sees("Say your name again") // the saved token is not valid in this mesh
+	cyd.fill("Your name", "Cyd")    // the name field appears without another tap
 	cyd.press("Start listening")
 	cyd.hears(adasVoice, true)
 	cyd.run(`(HTMLMediaElement.prototype.testPlay = HTMLMediaElement.prototype.play,

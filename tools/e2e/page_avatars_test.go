@@ -20,9 +20,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestFaces: somebody makes a profile with a picture, on one node, and others see it on another; and whatever else is sent as a picture
+// TestAvatars: somebody makes a profile with a picture, on one node, and others see it on another; and whatever else is sent as a picture
 // or a name is refused, or shown as what it is: a picture, a name.
-func TestFaces(t *testing.T) {
+func TestAvatars(t *testing.T) {
 	mesh := startMesh(t)
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	link := ada.opensRoom(mesh.urls[0], "Faces")

@@ -9,9 +9,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestTheWayBack: who looks into one room after another by their links waits for none, though the browser keeps the pages for the way
+// TestBackButton: who looks into one room after another by their links waits for none, though the browser keeps the pages for the way
 // back and has six connections to a node; and a page that is come back to is live again.
-func TestTheWayBack(t *testing.T) {
+func TestBackButton(t *testing.T) {
 	mesh := startNode(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	eve := openBrowser(t, "Eve", adasVoice.record(t))

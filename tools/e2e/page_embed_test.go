@@ -18,8 +18,8 @@ import (
 
 // blog is a third-party page that embeds a room in which Ada speaks.
 type blog struct {
-	url  string
-	ways map[string]string // ways of embedding the room, by path
+	url    string
+	embeds map[string]string // HTML that embeds the room, by URL path
 }
 
 func startBlog(t *testing.T, mesh *mesh) blog {
@@ -52,71 +52,71 @@ func startBlog(t *testing.T, mesh *mesh) blog {
 	return blog{site.URL, ways}
 }
 
-// A third-party page embeds a room in each of the three supported ways, and also in a frame without an origin or storage. The player
-// continues when its node dies.
-func TestARoomInAnotherPage(t *testing.T) {
+// A third-party page embeds a room in each of the three supported ways. One of them is a sandboxed frame without an
+// origin or storage. The player continues when its node dies.
+func TestEmbeddedPlayer(t *testing.T) {
 	mesh := startMesh(t)
 	site := startBlog(t, mesh)
 	p := openBrowser(t, "a reader", bobsVoice.record(t))
-	for way := range site.ways {
+	for way := range site.embeds {
 		p.open(site.url + way)
-		p.untilFramed(way+": the title is there", `document.querySelector("h1")?.textContent === "In another page"`)
+		p.untilInFrame(way+": the title is there", `document.querySelector("h1")?.textContent === "In another page"`)
 		if way == "/frame" {
-			p.until("is told how high the player is", `window.told?.message === "height" && window.told.secret === "abc"`, patience)
+			p.until("receives the player's height", `window.told?.message === "height" && window.told.secret === "abc"`, patience)
 		}
-		p.untilFramed(way+": it plays", plays)
-		p.untilFramed(way+": it marks who talks", `document.querySelector("[role=status] strong")?.textContent === "Ada"`)
+		p.untilInFrame(way+": it plays", playScript)
+		p.untilInFrame(way+": it marks who talks", `document.querySelector("[role=status] strong")?.textContent === "Ada"`)
 	}
 	p.picture("framed")
-	p.untilFramed("the pause key leaves it paused", `(document.querySelectorAll("audio").forEach((a) => a.pause()), document.querySelector("button").textContent === "Listen")`)
-	p.untilFramed("it plays again", plays+` && document.querySelector("button").textContent === "Pause" && !document.querySelector("audio").paused`)
+	p.untilInFrame("the pause key leaves it paused", `(document.querySelectorAll("audio").forEach((a) => a.pause()), document.querySelector("button").textContent === "Listen")`)
+	p.untilInFrame("it plays again", playScript+` && document.querySelector("button").textContent === "Pause" && !document.querySelector("audio").paused`)
 	fay := startFirefox(t, site.url)
-	for way := range site.ways {
-		fay.does("visit " + site.url + way)
-		fay.does("press Listen")
-		fay.until("hears Ada by "+way, func(s seen) bool { return s.Level > loud && strings.Contains(s.Text, "In another page") })
+	for way := range site.embeds {
+		fay.do("visit " + site.url + way)
+		fay.do("press Listen")
+		fay.until("hears Ada by "+way, func(s firefoxState) bool { return s.Level > loud && strings.Contains(s.Text, "In another page") })
 	}
 
 	mesh.kill(t, 1)
-	fay.until("hears Ada at another node", func(s seen) bool { return s.Level > loud && s.Connections > 1 })
+	fay.until("hears Ada at another node", func(s firefoxState) bool { return s.Level > loud && s.Connections > 1 })
 }
 
-// TestAFramedPlayersNodeDies checks that an embedded player's audio resumes within a second.
-func TestAFramedPlayersNodeDies(t *testing.T) {
+// TestEmbeddedPlayerFailover checks that an embedded player's audio resumes within a second.
+func TestEmbeddedPlayerFailover(t *testing.T) {
 	trials(t, func(t *testing.T, r *trial) {
 		mesh := startMesh(t)
 		site := startBlog(t, mesh)
 		p := openBrowser(t, "a reader", bobsVoice.record(t))
 		free := p.openAndStayAt(site.url+"/frame", mesh.urls[1], mesh)
-		p.untilFramed("it plays", plays)
-		p.untilFramed("its silences are counted", `(window.testSilences || `+silences+`, testSilences.looks > 50 && (testSilences.longest = 0, true))`)
+		p.untilInFrame("it plays", playScript)
+		p.untilInFrame("its silences are counted", `(window.testSilences || `+silences+`, testSilences.looks > 50 && (testSilences.longest = 0, true))`)
 		free()
 		mesh.kill(t, 1)
-		p.untilFramed("it is heard at another node", `Object.keys(testSilences.first).length > 1`)
-		silent, ok := p.framed(`testSilences.longest`).(float64)
+		p.untilInFrame("it is heard at another node", `Object.keys(testSilences.first).length > 1`)
+		silent, ok := p.evalInFrame(`testSilences.longest`).(float64)
 		if !ok {
-			t.Fatal("nothing is known of its silences")
+			t.Fatal("the player has no measurement of its longest silence")
 		}
 		r.within("framed_player_silent", time.Duration(silent*float64(time.Millisecond)), time.Second)
 	})
 }
 
-// plays is a script for the player. It checks that play was pressed and the room is audible.
-const plays = `(() => {
+// playScript is a script for the embedded player. It presses Listen if necessary, and returns whether the room is playing.
+const playScript = `(() => {
 	const button = document.querySelector("button");
 	if (button.textContent === "Listen") button.click();
 	return document.body.dataset.phase === "live" && [...document.querySelectorAll("audio")].some((a) => a.srcObject?.getAudioTracks().length > 0 && a.currentTime > 0);
 })()`
 
-// untilFramed waits until a script is true in the frame that the page shows.
-func (p *page) untilFramed(what, script string) {
+// untilInFrame waits until a script returns true in the page's iframe.
+func (p *page) untilInFrame(what, script string) {
 	p.t.Helper()
-	until(p.t, what, func() bool { return p.framed(script) == true })
+	until(p.t, what, func() bool { return p.evalInFrame(script) == true })
 }
 
-// framed returns the result of a script in the page's frame, or nil if it fails. Scripts share variables with each other, but not
-// with the frame's own scripts.
-func (p *page) framed(script string) (said any) {
+// evalInFrame returns the result of a script in the page's iframe, or nil if the script fails. These scripts share variables
+// with each other, but not with the iframe's own scripts.
+func (p *page) evalInFrame(script string) (said any) {
 	_ = chromedp.Do(p.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 		tree, err := chromedp.Call(ctx, cdppage.GetFrameTree, struct{}{})
 		if err != nil || len(tree.FrameTree.ChildFrames) != 1 {

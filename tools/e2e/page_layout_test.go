@@ -18,28 +18,28 @@ var layoutScript string
 // layoutSizes are screens from the narrowest phone to a desktop, and a phone held sideways.
 var layoutSizes = []size{{"", 320, 568}, {"", 360, 740}, {"", 390, 844}, {"", 600, 960}, {"", 768, 1024}, {"", 1024, 768}, {"", 1280, 800}, {"", 844, 390}}
 
-// letters are the reader's font settings: one of two fonts of very different widths, at normal or double size.
-type letters struct {
+// fontSetting are the reader's font settings: one of two fonts of very different widths, at normal or double size.
+type fontSetting struct {
 	font    string
 	percent int
 }
 
-var layoutLetters = []letters{{"DejaVu Sans", 100}, {"Noto Sans", 200}, {"Noto Sans", 100}, {"DejaVu Sans", 200}}
+var layoutFonts = []fontSetting{{"DejaVu Sans", 100}, {"Noto Sans", 200}, {"Noto Sans", 100}, {"DejaVu Sans", 200}}
 
 // TestEveryControlCanBePressed visits the pages, sheets, hints and notices. It checks that no control's center is covered, that the
 // bar's buttons do not move and that the first row of the stage is unobstructed. It does so in every language, with narrow and wide
 // fonts, at small and large sizes.
 func TestEveryControlCanBePressed(t *testing.T) {
-	for _, l := range layoutLetters {
+	for _, l := range layoutFonts {
 		if err := exec.Command("fc-list", "-q", ":family="+l.font).Run(); err != nil {
-			t.Fatalf("the font %s is not there: `make packages` installs it (%v)", l.font, err)
+			t.Fatalf("the font %s is not installed: `make packages` installs it (%v)", l.font, err)
 		}
 	}
 	mesh := startNode(t)
-	l := &layouts{page: openBrowser(t, "Ada", adasVoice.record(t))}
+	l := &layoutChecker{page: openBrowser(t, "Ada", adasVoice.record(t))}
 	l.first(`const take = navigator.mediaDevices.getUserMedia.bind(navigator.mediaDevices);
 		navigator.mediaDevices.getUserMedia = async (asked) => { const stream = await take(asked); window.testTrack = stream.getAudioTracks()[0]; return stream; };
-		const ask = RTCPeerConnection.prototype.getStats; // while testAway stands, nothing new has come
+		const ask = RTCPeerConnection.prototype.getStats; // while testAway is set, the statistics show no new packets
 		RTCPeerConnection.prototype.getStats = async function () { return (window.testAway &&= await window.testAway) || ask.call(this); }`)
 	zoe, bo := newCaller(t, mesh.urls[0], "Zoë Ångström-Fernández"), newCaller(t, mesh.urls[0], "Bo")
 	var room struct{ ID string }
@@ -53,7 +53,7 @@ func TestEveryControlCanBePressed(t *testing.T) {
 	l.check("lobby")
 	l.press("Start a room")
 	l.clickOn(`//summary[contains(., "More options")]`)
-	l.sheet("create")
+	l.checkDialog("create")
 	l.closes()
 
 	l.press("An evening with old radios")
@@ -61,7 +61,7 @@ func TestEveryControlCanBePressed(t *testing.T) {
 	l.check("preview")
 	l.fill("Your name", "Ada")
 	l.press("Start listening")
-	l.sheet("rules")
+	l.checkDialog("rules")
 	l.press("I will keep to the house rules")
 	l.until("listens", phase("live"), patience)
 	ada := l.identity()
@@ -71,7 +71,7 @@ func TestEveryControlCanBePressed(t *testing.T) {
 	l.check("listening")
 	l.press("React")
 	l.press("What would you like to say? (optional)")
-	l.sheet("ask")
+	l.checkDialog("ask")
 	l.clickOn(`//dialog//button[contains(., "Ask to speak")]`)
 	l.sees("You are next")
 	l.until("was away for long enough", `performance.now() - window.testSince > 3500`, patience)
@@ -87,22 +87,22 @@ func TestEveryControlCanBePressed(t *testing.T) {
 	l.sees("Turn on microphone")
 	l.check("on stage")
 
-	// Ada is made the host, so that one page has everything.
+	// Make Ada the host, so that her page shows every control.
 	zoe.call("PUT", path+"/participants/"+ada.User+"/role", `{"role":"host"}`, http.StatusOK, nil)
 	l.sees("You are the host now")
-	l.sheet("host")
+	l.checkDialog("host")
 	l.closes()
 	bo.call("POST", path+"/requests", `{"note":"About crystal sets"}`, http.StatusOK, nil)
 	l.press("Turn on microphone")
 	l.sees("You are talking, but you are muted.")
 	l.run(`(() => { const note = document.createElement("div"); note.className = "note"; note.textContent = "A host warns you: let others finish. ".repeat(6); document.querySelector(".notes").append(note); return true })()`)
-	l.look("host, talking while muted, and a long note", 1, len(layoutLetters))
+	l.checkCombinations("host, talking while muted, and a long note", 1, len(layoutFonts))
 	l.run(`window.testTrack.dispatchEvent(new Event("mute"))`)
 	l.sees("Your microphone is in use")
 	l.check("interrupted")
 	for _, sheet := range []string{"Share", "Microphone settings", "Zoë Ångström-Fernández, Co-host"} {
 		l.press(sheet)
-		l.sheet(sheet)
+		l.checkDialog(sheet)
 		l.closes()
 	}
 	for _, item := range []string{"", "People in the room", "Show a link", "Talk time", "Your profile", "Report this room", "Change title and settings", "Turns", "Record of decisions", "End room"} {
@@ -110,7 +110,7 @@ func TestEveryControlCanBePressed(t *testing.T) {
 		if item != "" {
 			l.press(item)
 		}
-		l.sheet("menu, " + item)
+		l.checkDialog("menu, " + item)
 		l.closes()
 	}
 	terminal(t, "speak", mesh.urls[0]+"/r/"+room.ID, "--token", ada.Token, "--tone", "440", "--duration", "5m")
@@ -121,45 +121,45 @@ func TestEveryControlCanBePressed(t *testing.T) {
 	l.check("unknown")
 }
 
-// layouts is a page whose layout is checked on every kind of screen.
-type layouts struct {
+// layoutChecker checks a page's layout in many combinations of viewport size, language and font.
+type layoutChecker struct {
 	*page
 	checked int // number of screens checked
 }
 
-// check checks the page in its current state, at each screen size and in each language. The font settings rotate, also between
-// screens.
-func (l *layouts) check(name string) { l.t.Helper(); l.look(name, 1, 1) }
+// check checks the page in its current state, at each screen size and in each language. The font settings rotate from
+// one language to the next and from one call to the next.
+func (l *layoutChecker) check(name string) { l.t.Helper(); l.checkCombinations(name, 1, 1) }
 
-// sheet checks a dialog in the same way, but in every second language at each screen size, because it is a list that either fits or
-// scrolls.
-func (l *layouts) sheet(name string) { l.t.Helper(); l.look(name, 2, 1) }
+// checkDialog is like check, but covers half as many combinations. That is enough for a dialog, because its content either
+// fits or scrolls.
+func (l *layoutChecker) checkDialog(name string) { l.t.Helper(); l.checkCombinations(name, 2, 1) }
 
-// look checks the screen in every nth language at each screen size, with the given number of font settings. Without ROTUNDA_THOROUGH
-// it skips every second pair of language and size. It still covers each language and each size.
-func (l *layouts) look(name string, nth, kinds int) {
+// checkCombinations checks every nth combination of language and screen size, each with the given number of font settings. Without
+// ROTUNDA_THOROUGH it checks half as many combinations, which still cover each language and each size.
+func (l *layoutChecker) checkCombinations(name string, nth, kinds int) {
 	l.t.Helper()
 	if os.Getenv("ROTUNDA_THOROUGH") == "" {
 		nth *= 2
 	}
-	if there, err := chromedp.Run(l.ctx, chromedp.Evaluate[bool](`"look" in window`)); err != nil || !there {
+	if there, err := chromedp.Run(l.ctx, chromedp.Evaluate[bool](`"findProblems" in window`)); err != nil || !there {
 		l.run(layoutScript)
 	}
 	l.checked++
 	where := map[string][]string{} // keyed by problem
 	for i, language := range []string{"es", "pt", "fr", "ar", "hi", "id", "en"} {
-		if _, err := chromedp.Run(l.ctx, chromedp.Evaluate[bool](fmt.Sprintf("speaks(%q)", language), chromedp.EvalAwaitPromise)); err != nil {
+		if _, err := chromedp.Run(l.ctx, chromedp.Evaluate[bool](fmt.Sprintf("setLanguage(%q)", language), chromedp.EvalAwaitPromise)); err != nil {
 			l.t.Fatal(err)
 		}
 		for k := range kinds {
-			as := layoutLetters[(l.checked+i+k)%len(layoutLetters)]
-			l.run(fmt.Sprintf("write({font: %q, size: %d})", as.font, as.percent))
+			as := layoutFonts[(l.checked+i+k)%len(layoutFonts)]
+			l.run(fmt.Sprintf("setFont({font: %q, size: %d})", as.font, as.percent))
 			for j, s := range layoutSizes {
 				if (i+j+k+l.checked)%nth != 0 {
 					continue
 				}
 				l.resize(s, small)
-				wrong, err := chromedp.Run(l.ctx, chromedp.Evaluate[[]string](fmt.Sprintf("look(%d, %d)", s.width, s.height)))
+				wrong, err := chromedp.Run(l.ctx, chromedp.Evaluate[[]string](fmt.Sprintf("findProblems(%d, %d)", s.width, s.height)))
 				if err != nil {
 					l.t.Fatal(err)
 				}
@@ -169,7 +169,7 @@ func (l *layouts) look(name string, nth, kinds int) {
 			}
 		}
 	}
-	l.run("plain()")
+	l.run("resetFont()")
 	for what, at := range where {
 		l.t.Errorf("%s: %s (%d times, first on %s)", name, what, len(at), at[0])
 	}
@@ -177,7 +177,7 @@ func (l *layouts) look(name string, nth, kinds int) {
 }
 
 // identity returns the identity of the page's user at the node.
-func (l *layouts) identity() caller {
+func (l *layoutChecker) identity() caller {
 	l.t.Helper()
 	var who caller
 	text, err := chromedp.Run(l.ctx, chromedp.Evaluate[string](`localStorage.getItem("rotunda.identity")`))
@@ -185,7 +185,7 @@ func (l *layouts) identity() caller {
 		err = json.Unmarshal([]byte(text), &who)
 	}
 	if err != nil || who.User == "" {
-		l.t.Fatalf("%s is nobody: %s (%v)", l.who, text, err)
+		l.t.Fatalf("%s has no identity: %s (%v)", l.who, text, err)
 	}
 	return who
 }

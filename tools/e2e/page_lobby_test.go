@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestTheLobby opens more live rooms than fit on a page. The user sees the total, scrolls to the last room, searches for one, and
-// returns from it to the same position. Nothing is sent while nothing changes.
+// TestTheLobby opens more live rooms than fit on a page. The user sees the total, scrolls to the last room, opens a
+// room and returns to the same scroll position, and searches. While nothing changes, the node answers polls with 304.
 func TestTheLobby(t *testing.T) {
 	mesh := startMesh(t)
 	const rooms = 75
@@ -25,12 +25,12 @@ func TestTheLobby(t *testing.T) {
 
 	eve := openBrowser(t, "Eve", adasVoice.record(t))
 	eve.open(mesh.urls[1] + "/")
-	eve.until("is told how many there are", fmt.Sprintf(`document.querySelector("#live-now .count")?.textContent === "%d"`, rooms), patience)
+	eve.until("shows the number of rooms", fmt.Sprintf(`document.querySelector("#live-now .count")?.textContent === "%d"`, rooms), patience)
 	const cards = `document.querySelectorAll("[data-room]").length`
 	eve.until("begins with those in her language", `[...document.querySelectorAll("[data-room] .card-title")].slice(0, 30).every(e => parseInt(e.textContent.slice(5)) % 2 === 1)`, patience)
 	eve.look("lobby-long")
 	eve.until("scrolls to the last", fmt.Sprintf(`(scrollTo(0, document.body.scrollHeight), %s === %d)`, cards, rooms), patience)
-	eve.until("is sent nothing while nothing changes", `performance.getEntriesByType("resource").filter(e => e.name.includes("state=live")).slice(-3).every(e => e.responseStatus === 304)`, patience)
+	eve.until("gets 304 while nothing changes", `performance.getEntriesByType("resource").filter(e => e.name.includes("state=live")).slice(-3).every(e => e.responseStatus === 304)`, patience)
 
 	// The browser's Back button returns her from the room to her previous position.
 	eve.run(`document.querySelectorAll("[data-room]")[60].scrollIntoView({block: "center"}), true`)
@@ -48,11 +48,11 @@ func TestTheLobby(t *testing.T) {
 	eve.press("Show all rooms")
 	eve.until("sees them all again", fmt.Sprintf(`document.querySelector("#live-now .count")?.textContent === "%d"`, rooms), patience)
 
-	listensOn(t, mesh, eve)
+	checkListeningInLobby(t, mesh, eve)
 }
 
-// listensOn checks that a user who goes from a room to the lobby keeps hearing the room until they open another.
-func listensOn(t *testing.T, mesh *mesh, eve *page) {
+// checkListeningInLobby checks that a user who goes from a room to the lobby keeps hearing the room until they open another.
+func checkListeningInLobby(t *testing.T, mesh *mesh, eve *page) {
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	link := ada.opensRoom(mesh.urls[0], "A long evening")
 	ada.speaksUp()
@@ -91,5 +91,5 @@ func listensOn(t *testing.T, mesh *mesh, eve *page) {
 	ada.press("More")
 	ada.press("End room")
 	ada.press("End it")
-	eve.until("has nothing to hear any more", `document.querySelector(".player") === null`, patience)
+	eve.until("removes the player", `document.querySelector(".player") === null`, patience)
 }

@@ -87,8 +87,8 @@ func TestAHostSpeaksOnOneNodeAndIsHeardOnAnother(t *testing.T) {
 	bob.until("finds it among those that have ended", `document.querySelector("[data-room]") === null && document.querySelector(".past")?.innerText.includes("`+title+`")`, patience)
 }
 
-// TestAHostKeepsOrder is what a host does to somebody on stage, and what that person sees.
-func TestAHostKeepsOrder(t *testing.T) {
+// TestHostModeration is what a host does to somebody on stage, and what that person sees.
+func TestHostModeration(t *testing.T) {
 	mesh := startMesh(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))

@@ -6,9 +6,9 @@ import (
 	"github.com/chromedp/cdproto/network"
 )
 
-// TestAPartOfThePageIsMissing simulates a phone that changes networks during page load, so that the script does not arrive. The page
+// TestScriptLoadIsRetried simulates a phone that changes networks during page load, so that the script does not arrive. The page
 // reports the failure and recovers as soon as it can.
-func TestAPartOfThePageIsMissing(t *testing.T) {
+func TestScriptLoadIsRetried(t *testing.T) {
 	mesh := startMesh(t)
 	eve := openBrowser(t, "Eve", adasVoice.record(t))
 	eve.block([]*network.BlockPattern{{URLPattern: mesh.urls[0] + "/assets/*.js", Block: true}})

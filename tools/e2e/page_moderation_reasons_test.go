@@ -37,9 +37,9 @@ func (p *page) unbroken() {
 	}
 }
 
-// TestReasons: whoever is turned down, muted, warned, removed or banned reads why, in the host's own words and as words; nobody
+// TestModerationReasons: whoever is turned down, muted, warned, removed or banned reads why, in the host's own words and as words; nobody
 // else in the room does.
-func TestReasons(t *testing.T) {
+func TestModerationReasons(t *testing.T) {
 	mesh := startMesh(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))

@@ -9,8 +9,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestAPrivateRoom: a host opens a private room in the page. Strangers find nothing, holders of the invitation link listen at other nodes,
-// and revoking the link disconnects them.
+// TestAPrivateRoom opens a private room in the page. Users without the invitation link cannot find the room. Users with
+// the link can listen at other nodes, and revoking the link disconnects them.
 func TestAPrivateRoom(t *testing.T) {
 	mesh := startMesh(t)
 	var probe struct{ ID string } // nodes accept private rooms once they know that all others support them
@@ -64,7 +64,8 @@ func TestAPrivateRoom(t *testing.T) {
 	until(t, "listen reports the lost access", func() bool { return listens.said("you no longer have access") })
 }
 
-// TestAnOlderNodeCannotServeAPrivateRoom replaces a node by the last release, as a rollback does.
+// TestAnOlderNodeCannotServeAPrivateRoom rolls one node back to a release without private rooms. That node must not
+// reveal or serve a private room.
 func TestAnOlderNodeCannotServeAPrivateRoom(t *testing.T) {
 	mesh := startMesh(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")

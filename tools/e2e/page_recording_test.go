@@ -24,9 +24,10 @@ import (
 	"rotunda/node/recording/segment"
 )
 
-// A host records a room. A latecomer plays it from the beginning while it is live. After it ends, speakers who consented can be
-// heard at a node that did not serve the room. A speaker who withdraws cannot, and none of their audio remains on any node.
-func TestARoomIsHeardAgain(t *testing.T) {
+// A host records a room. A listener who joins late plays it from the beginning while it is live. After it ends, the
+// speakers who consented can be heard at a node that did not serve the room. When a speaker withdraws consent, their
+// audio is deleted from every node.
+func TestRecordAndReplay(t *testing.T) {
 	mesh := startMesh(t)
 	ada, bob, cyd := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t)), openBrowser(t, "Cyd", bobsVoice.record(t))
 	link := ada.opensRoom(mesh.urls[0], "To be heard again")
@@ -48,8 +49,8 @@ func TestARoomIsHeardAgain(t *testing.T) {
 	bob.screen("recorded-ask")
 	bob.press("Yes, record me")
 	bob.sees("Your voice is recorded.")
-	until(t, "two nodes have some seconds of both", func() bool { return len(mesh.recorded(t, 24_000, 2)) == 2 })
-	until(t, "there is a while to hear from the beginning", func() bool { return len(mesh.recorded(t, 48_000, 1)) > 0 })
+	until(t, "two nodes have a few seconds of both speakers", func() bool { return len(mesh.recordedSpeakers(t, 24_000, 2)) == 2 })
+	until(t, "enough audio is recorded for a replay", func() bool { return len(mesh.recordedSpeakers(t, 48_000, 1)) > 0 })
 	cyd.open(mesh.urls[2] + link + "?raw")
 	cyd.fill("Your name", "Cyd")
 	cyd.press("Start listening")
@@ -69,33 +70,33 @@ func TestARoomIsHeardAgain(t *testing.T) {
 	ada.press("End room")
 	ada.press("End it")
 
-	cyd.replays(mesh.urls[2] + link)
+	cyd.replay(mesh.urls[2] + link)
 	cyd.until("sees who talks when", `/\d:\d\d Ada/.test(document.querySelector(".turns")?.textContent)`, patience)
 	cyd.screen("replay")
 	cyd.hears(adasVoice, false)
 	cyd.hears(bobsVoice, false)
-	inMP4 := number(cyd, `new Promise((done) => {
+	inMP4 := evalNumber(cyd, `new Promise((done) => {
 		const a = new Audio("/v1" + location.pathname.replace("/r/", "/rooms/") + "/recording.m4a");
 		a.onloadedmetadata = () => done(a.duration);
 		a.onerror = () => done(-1);
 	})`)
-	if long := length(cyd); math.Abs(inMP4-long) > .1 {
-		t.Errorf("as an MP4 file it has %.2f s, and %.2f in Ogg", inMP4, long)
+	if long := recordingDuration(cyd); math.Abs(inMP4-long) > .1 {
+		t.Errorf("the MP4 file lasts %.2f s and the Ogg file %.2f s, want the same", inMP4, long)
 	}
 	fay := startFirefox(t, mesh.urls[1]+link)
-	fay.does("visit")
-	fay.until("has read the file, and lists who talks when", func(s seen) bool { return regexp.MustCompile(`\d:\d\d\s+Ada`).MatchString(s.Text) })
+	fay.do("visit")
+	fay.until("has read the file, and lists who talks when", func(s firefoxState) bool { return regexp.MustCompile(`\d:\d\d\s+Ada`).MatchString(s.Text) })
 
-	ada.trims(cyd, bob, mesh.urls[2]+link)
+	ada.editRecording(cyd, bob, mesh.urls[2]+link)
 
 	elsewhere := openBrowser(t, "Bob elsewhere", bobsVoice.record(t))
-	elsewhere.open(mesh.urls[2] + link + "?raw#token=" + bob.keyToAgreement())
+	elsewhere.open(mesh.urls[2] + link + "?raw#token=" + bob.withdrawalToken())
 	elsewhere.sees("Everything you said in this recording will be permanently deleted.")
 	elsewhere.screen("withdrawal-link")
 	elsewhere.press("Remove my voice")
 	elsewhere.sees("Your voice is not in the recording any more.")
-	until(t, "nobody has Bob's voice", func() bool { return len(mesh.recorded(t, 1, 1)) == 1 })
-	cyd.replays(mesh.urls[2] + link)
+	until(t, "no node has Bob's audio", func() bool { return len(mesh.recordedSpeakers(t, 1, 1)) == 1 })
+	cyd.replay(mesh.urls[2] + link)
 	cyd.hears(adasVoice, true)
 	cyd.waitFor("plays past the moment at which Bob agreed", bobsVoice[:], func(all []heard) bool {
 		for _, h := range all {
@@ -103,7 +104,7 @@ func TestARoomIsHeardAgain(t *testing.T) {
 				t.Fatalf("Bob is still heard: %+v", h)
 			}
 		}
-		return number(cyd, `document.querySelector(".replay audio").currentTime`) > 4
+		return evalNumber(cyd, `document.querySelector(".replay audio").currentTime`) > 4
 	})
 
 	ada.until("sees how long the room was, how many listened, and who talked", `/Length: \d+:\d\d.*Most listeners at once: \d.*Ada/s.test(document.querySelector("[aria-labelledby=was]")?.textContent)`, patience)
@@ -111,17 +112,18 @@ func TestARoomIsHeardAgain(t *testing.T) {
 	ada.press("Delete the recording")
 	ada.press("Delete it")
 	ada.sees("The recording is deleted.")
-	until(t, "nothing is left", func() bool { return len(mesh.recorded(t, 0, 1)) == 0 })
+	until(t, "all recorded audio is deleted", func() bool { return len(mesh.recordedSpeakers(t, 0, 1)) == 0 })
 	for _, p := range []*page{ada, bob, cyd, elsewhere} {
 		p.noErrors()
 	}
 }
 
-// trims makes the host edit the recording and another user play the result.
-func (p *page) trims(other, speaker *page, url string) {
+// editRecording edits the recording as the host: it adds a chapter, trims the start and restricts access. It checks the effect
+// on the pages of another user and of a speaker, and then undoes the trim and the restriction.
+func (p *page) editRecording(other, speaker *page, url string) {
 	p.t.Helper()
-	length(p) // waits for the player
-	from := began(p)
+	recordingDuration(p) // waits for the player
+	from := recordingStart(p)
 	p.clickOn(`//summary[.="Edit the recording"]`)
 	p.run(`(document.querySelector(".replay audio").currentTime = 2, true)`)
 	p.press("New chapter here")
@@ -130,9 +132,9 @@ func (p *page) trims(other, speaker *page, url string) {
 	p.until("has a chapter of their own", `/0:02 The moon <b>/.test(document.querySelector(".turns")?.textContent)`, patience)
 	p.run(`(document.querySelector(".replay audio").currentTime = 2, true)`)
 	p.press("Begin here")
-	p.playsFrom(from + 2000)
+	p.waitForRecordingStart(from + 2000)
 	p.screen("edition")
-	moment := fmt.Sprintf("?raw&t=%d", int(began(p)/1000)+2)
+	moment := fmt.Sprintf("?raw&t=%d", int(recordingStart(p)/1000)+2)
 	other.open(url + moment)
 	other.until("is at the moment that the link names", `Math.abs(document.querySelector(".replay audio")?.currentTime - 2) <= 1.1 && document.querySelector(".replay audio").currentTime > 0`, patience)
 	other.until("sees the chapter", `/0:00 The moon <b>/.test(document.querySelector(".turns")?.textContent)`, patience)
@@ -159,22 +161,23 @@ func (p *page) trims(other, speaker *page, url string) {
 	speaker.press("Keep it")
 	access("link")
 	p.press("Undo trimming")
-	p.playsFrom(from)
+	p.waitForRecordingStart(from)
 }
 
-// playsFrom waits until the recording starts at the given wall-clock time in milliseconds, and the player has loaded that file. The
-// first file's length is not a reliable reference, because a home that learns of the room's end late keeps recording until then.
-func (p *page) playsFrom(at float64) {
+// waitForRecordingStart waits until the recording starts at the given Unix time in milliseconds, and the player has loaded that
+// version. It does not compare with the original length, because a home that learns of the room's end late keeps
+// recording until then.
+func (p *page) waitForRecordingStart(at float64) {
 	p.t.Helper()
-	until(p.t, "the recording begins there", func() bool { late := began(p) - at; return late >= -20 && late <= 420 }) // frames of a pause are 400 ms apart
-	p.until("plays that file", fmt.Sprintf(`Math.abs(document.querySelector(".replay audio")?.duration - %f) < .3`, number(p, listing+`.then((r) => r.duration)`)), patience)
+	until(p.t, "the recording begins there", func() bool { late := recordingStart(p) - at; return late >= -20 && late <= 420 }) // frames of a pause are 400 ms apart
+	p.until("plays that file", fmt.Sprintf(`Math.abs(document.querySelector(".replay audio")?.duration - %f) < .3`, evalNumber(p, recordingInfoScript+`.then((r) => r.duration)`)), patience)
 }
 
-// listing is a page script that returns a promise of the node's description of the recording.
-const listing = `fetch("/v1" + location.pathname.replace("/r/", "/rooms/") + "/recording").then((r) => r.json())`
+// recordingInfoScript is a page script that returns a promise of the node's description of the recording.
+const recordingInfoScript = `fetch("/v1" + location.pathname.replace("/r/", "/rooms/") + "/recording").then((r) => r.json())`
 
-// keyToAgreement gets the link that lets the page's guest withdraw their audio from another device, and returns its token.
-func (p *page) keyToAgreement() (token string) {
+// withdrawalToken gets the link that lets the page's guest withdraw their audio from another device, and returns its token.
+func (p *page) withdrawalToken() (token string) {
 	p.t.Helper()
 	p.run(`(navigator.clipboard.writeText = async (text) => { window.testCopied = text }, true)`)
 	p.press("Copy a link to remove it later")
@@ -186,20 +189,20 @@ func (p *page) keyToAgreement() (token string) {
 	return token
 }
 
-// length returns the duration in seconds of the audio that a page plays.
-func length(p *page) float64 {
+// recordingDuration returns the duration in seconds of the audio that a page plays.
+func recordingDuration(p *page) float64 {
 	p.t.Helper()
 	p.until("has the recording", `document.querySelector(".replay audio")?.duration > 2`, patience)
-	return number(p, `document.querySelector(".replay audio").duration`)
+	return evalNumber(p, `document.querySelector(".replay audio").duration`)
 }
 
-// began returns the wall-clock time at which the recording starts, in milliseconds.
-func began(p *page) float64 {
+// recordingStart returns the wall-clock time at which the recording starts, in milliseconds.
+func recordingStart(p *page) float64 {
 	p.t.Helper()
-	return number(p, listing+`.then((r) => Date.parse(r.began))`)
+	return evalNumber(p, recordingInfoScript+`.then((r) => Date.parse(r.began))`)
 }
 
-func number(p *page, script string) float64 {
+func evalNumber(p *page, script string) float64 {
 	p.t.Helper()
 	n, err := chromedp.Run(p.ctx, chromedp.Evaluate[float64](script, chromedp.EvalAwaitPromise))
 	if err != nil {
@@ -208,8 +211,8 @@ func number(p *page, script string) float64 {
 	return n
 }
 
-// replays opens the page of an ended room and loops its recording. It starts near the end, where everyone has consented.
-func (p *page) replays(url string) {
+// replay opens the page of an ended room and loops its recording. It starts near the end, where everyone has consented.
+func (p *page) replay(url string) {
 	p.t.Helper()
 	p.open(url + "?raw")
 	p.sees("Replay")
@@ -219,9 +222,9 @@ func (p *page) replays(url string) {
 	p.run(`(a => { a.loop = true; a.currentTime = Math.max(0, a.duration - 8); a.play(); return true })(document.querySelector(".replay audio"))`)
 }
 
-// recorded lists the speakers for which at least the given number of nodes hold at least the given number of bytes. A room may have
-// moved, so nodes other than its home and standby can hold them.
-func (m *mesh) recorded(t *testing.T, bytes int64, nodes int) (voices []string) {
+// recordedSpeakers lists the speakers who have at least the given number of bytes recorded on at least the given number of
+// nodes. It searches all nodes, because the room's home and standby may have changed.
+func (m *mesh) recordedSpeakers(t *testing.T, bytes int64, nodes int) (voices []string) {
 	t.Helper()
 	folders, err := filepath.Glob(filepath.Join(m.data, "*", "data", "recordings", "*", "*", "key"))
 	if err != nil {
@@ -230,8 +233,8 @@ func (m *mesh) recorded(t *testing.T, bytes int64, nodes int) (voices []string) 
 	have := map[string]int{}
 	for _, f := range folders {
 		var all int64
-		pieces, _ := filepath.Glob(filepath.Join(filepath.Dir(f), "*.voice"))
-		for _, p := range pieces {
+		segments, _ := filepath.Glob(filepath.Join(filepath.Dir(f), "*.voice"))
+		for _, p := range segments {
 			all += sizeOf(p)
 		}
 		if all >= bytes {
@@ -253,7 +256,7 @@ func sizeOf(path string) int64 {
 
 // The standby of a recorded room is killed while the host speaks. No packet is missing from the other nodes' copies, and a third
 // node soon has a copy.
-func TestARecordingOutlivesANode(t *testing.T) {
+func TestRecordingSurvivesNodeLoss(t *testing.T) {
 	mesh := startMesh(t)
 	ada := newCaller(t, mesh.urls[1], "Ada")
 	room := ada.room("On two disks")
@@ -266,24 +269,26 @@ func TestARecordingOutlivesANode(t *testing.T) {
 		t.Errorf("speak does not warn that it is left out of the recording:\n%s", log)
 	}
 	terminal(t, "speak", mesh.urls[1]+"/r/"+room, "--token", ada.Token, "--agree", "--tone", "440", "--duration", "5m")
-	until(t, "two nodes have some seconds", func() bool { return len(mesh.recorded(t, 20_000, 2)) == 1 })
+	until(t, "two nodes have a few seconds of audio", func() bool { return len(mesh.recordedSpeakers(t, 20_000, 2)) == 1 })
 	home, standby := ada.placed(room)
-	dies := at(home)
-	if dies == 1 { // Ada speaks there
-		dies = at(standby)
+	victim := at(home)
+	if victim == 1 { // Ada speaks there
+		victim = at(standby)
 	}
-	mesh.kill(t, dies)
-	until(t, "both others have some seconds more", func() bool { return len(mesh.recorded(t, 60_000, 1)) == 1 && len(mesh.recorded(t, 20_000, 3)) == 1 })
+	mesh.kill(t, victim)
+	until(t, "both remaining nodes have recorded more audio", func() bool {
+		return len(mesh.recordedSpeakers(t, 60_000, 1)) == 1 && len(mesh.recordedSpeakers(t, 20_000, 3)) == 1
+	})
 	ada.call("POST", path+"/end", "", http.StatusOK, nil)
 
 	for i, url := range mesh.urls {
-		if i == dies {
+		if i == victim {
 			continue
 		}
 		until(t, "the node knows that the room is over", func() bool { return bytes.Contains(fetched(t, url+path), []byte(`"state":"ended"`)) })
 		sound, err := opus.DecodeFile(bytes.NewReader(fetched(t, url+path+"/recording.opus")), 300*pcm.Rate)
 		if err != nil || len(sound) < 10*pcm.Rate {
-			t.Errorf("%s plays %d seconds (%v)", url, len(sound)/pcm.Rate, err)
+			t.Errorf("%s serves %d s of audio (%v), want at least 10 s", url, len(sound)/pcm.Rate, err)
 		}
 	}
 	ada.call("PATCH", path+"/recording", `{"access":"public"}`, http.StatusOK, nil)
@@ -302,30 +307,31 @@ func TestARecordingOutlivesANode(t *testing.T) {
 			t.Errorf("%s: status %d and %d bytes; want audio with a title and a chapter", format, status, len(file))
 		}
 	}
-	said := map[rotunda.Seq]bool{}
+	seqs := map[rotunda.Seq]bool{}
 	for i, id := range mesh.ids {
-		if i != dies {
-			readVoices(t, filepath.Join(mesh.data, id), room, said)
+		if i != victim {
+			readRecordedSeqs(t, filepath.Join(mesh.data, id), room, seqs)
 		}
 	}
-	first, last := slices.Min(slices.Collect(maps.Keys(said))), slices.Max(slices.Collect(maps.Keys(said)))
-	if missing := int(last-first) + 1 - len(said); missing > len(said) || len(said) < 500 {
-		t.Errorf("%d packets are recorded and %d are missing, want at least 500 and at most half missing", len(said), missing)
+	first, last := slices.Min(slices.Collect(maps.Keys(seqs))), slices.Max(slices.Collect(maps.Keys(seqs)))
+	if missing := int(last-first) + 1 - len(seqs); missing > len(seqs) || len(seqs) < 500 {
+		t.Errorf("%d packets are recorded and %d are missing, want at least 500 and at most half missing", len(seqs), missing)
 	} else if missing != 0 {
-		timing.Errorf(t, "%d packets are recorded and %d are missing, want 0 missing", len(said), missing)
+		timing.Errorf(t, "%d packets are recorded and %d are missing, want 0 missing", len(seqs), missing)
 	}
 }
 
-// readVoices adds the sequence numbers of the packets that a node has recorded for a room with one speaker.
-func readVoices(t *testing.T, node, room string, said map[rotunda.Seq]bool) {
+// readRecordedSeqs adds to seqs the sequence numbers of the packets that a node has recorded. The room must have only one
+// speaker.
+func readRecordedSeqs(t *testing.T, node, room string, seqs map[rotunda.Seq]bool) {
 	t.Helper()
-	pieces, err := filepath.Glob(filepath.Join(node, "data", "recordings", room, "*", "*.voice"))
+	segments, err := filepath.Glob(filepath.Join(node, "data", "recordings", room, "*", "*.voice"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, piece := range pieces {
-		b, err1 := os.ReadFile(piece)
-		key, err2 := os.ReadFile(filepath.Join(filepath.Dir(piece), "key"))
+	for _, path := range segments {
+		b, err1 := os.ReadFile(path)
+		key, err2 := os.ReadFile(filepath.Join(filepath.Dir(path), "key"))
 		if err := errors.Join(err1, err2); err != nil {
 			t.Fatal(err)
 		}
@@ -334,7 +340,7 @@ func readVoices(t *testing.T, node, room string, said map[rotunda.Seq]bool) {
 			t.Fatal(err)
 		}
 		for _, p := range packets {
-			said[p.Seq] = true
+			seqs[p.Seq] = true
 		}
 	}
 }

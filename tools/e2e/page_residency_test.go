@@ -9,10 +9,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestThePageOfAFencedRoom: on the page of the node in us-east a host makes a room that is kept in ap-south and eu-west. Whoever
+// TestResidencyInThePage: on the page of the node in us-east a host makes a room that is kept in ap-south and eu-west. Whoever
 // opens its link in us-east is taken to a node inside and hears it there; nothing of it is in us-east. When no node inside is left
 // the page says in every language where the room may be heard.
-func TestThePageOfAFencedRoom(t *testing.T) {
+func TestResidencyInThePage(t *testing.T) {
 	mesh := startMeshOf(t, builtBinary(t), regions)
 	outside := mesh.urls[0]
 	until(t, "the regions' keys are in the log", func() bool {

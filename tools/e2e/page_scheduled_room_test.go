@@ -21,10 +21,10 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// TestAPlannedEvening is a room from the day it is planned until it is among those that are over: the form, the calendar, the preview of
+// TestScheduledRoom is a room from the day it is planned until it is among those that are over: the form, the calendar, the preview of
 // its link, going live under the same address, a question with its subject, loudness and loudspeaker of one's own, the lock screen, the
 // wake lock, reactions in the air, muting all, talk time, newcomers; on three nodes, both sides of each.
-func TestAPlannedEvening(t *testing.T) {
+func TestScheduledRoom(t *testing.T) {
 	mesh := startMesh(t)
 	ada, bob, cyd := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t)), openBrowser(t, "Cyd", bobsVoice.record(t))
 	for _, p := range []*page{ada, bob, cyd} {

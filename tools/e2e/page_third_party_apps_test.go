@@ -22,8 +22,9 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// examples serves the pages of docs/examples from an origin of their own, for a room.
-func examples(t *testing.T, node, room string) (url string) {
+// serveExamples serves the pages in docs/examples from a separate origin, with the given node and room filled in. It returns
+// the server's URL.
+func serveExamples(t *testing.T, node, room string) (url string) {
 	t.Helper()
 	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		page, err := os.ReadFile(filepath.Join(root(t), "docs", "examples", path.Base(r.URL.Path)))
@@ -38,24 +39,24 @@ func examples(t *testing.T, node, room string) (url string) {
 	return site.URL
 }
 
-// TestOtherPeoplesPages checks that the documentation's example pages work as printed, from a separate origin. Users listen in
+// TestExamplePages checks that the documentation's example pages work as printed, from a separate origin. Users listen in
 // Chromium and Firefox, see who is speaking, keep hearing the room when their node dies, and speak.
-func TestOtherPeoplesPages(t *testing.T) {
+func TestExamplePages(t *testing.T) {
 	mesh := startMesh(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	room := ada.room("Tides")
 	terminal(t, "speak", mesh.urls[0]+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "10m")
-	site := examples(t, mesh.urls[1], room)
+	site := serveExamples(t, mesh.urls[1], room)
 
 	fay := startFirefox(t, site+"/listen.html")
-	fay.does("visit")
+	fay.do("visit")
 	eve := openBrowser(t, "Eve", bobsVoice.record(t))
 	eve.open(site + "/listen.html")
 	eve.press("Listen")
 	eve.hearsTone(true)
 	eve.sees("Tides: Ada")
-	fay.does("press Listen")
-	fay.until("hears Ada", func(s seen) bool { return s.Level > loud && strings.Contains(s.Text, "Tides: Ada") })
+	fay.do("press Listen")
+	fay.until("hears Ada", func(s firefoxState) bool { return s.Level > loud && strings.Contains(s.Text, "Tides: Ada") })
 
 	bob := openBrowser(t, "Grace", bobsVoice.record(t))
 	bob.open(site + "/speak.html")
@@ -82,12 +83,12 @@ func TestOtherPeoplesPages(t *testing.T) {
 	mesh.kill(t, 1)
 	eve.until("is at another node", `performance.getEntriesByType("resource").some((e) => new URL(e.name).pathname.endsWith("/whep") && !e.name.startsWith("`+mesh.urls[1]+`"))`, patience)
 	eve.hearsTone(true)
-	fay.until("hears Ada again", func(s seen) bool { return s.Level > loud })
+	fay.until("hears Ada again", func(s firefoxState) bool { return s.Level > loud })
 }
 
-// TestBackEnds runs the documentation's example back ends, in three languages and in a separate directory. Each opens a room, admits
+// TestExampleBackends runs the documentation's example back ends, in three languages and in a separate directory. Each opens a room, admits
 // a user, follows the room until it ends and saves the recording.
-func TestBackEnds(t *testing.T) {
+func TestExampleBackends(t *testing.T) {
 	mesh := startMesh(t)
 	for name, run := range map[string][]string{"mjs": {"node"}, "py": {"/usr/bin/python3"}, "go": {"go", "run"}} {
 		t.Run(name, func(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"rotunda/control/auth/token"
 )
 
-// TestOnePersonTwoDevices has a speaker open a personal link from a back end on two devices. One tap puts them on stage. When they
-// start speaking on the second device, the first shows a notice, stays silent and offers to take over. Playback that the system
-// pauses, for example for a call, resumes.
+// TestOnePersonTwoDevices opens a speaker's personal link on two devices. One tap puts the speaker on stage. When the
+// speaker starts speaking on the second device, the first shows a notice, stops sending and offers to take over. The
+// test also checks that playback resumes after a phone call, but not after the headphones are unplugged.
 func TestOnePersonTwoDevices(t *testing.T) {
 	mesh := startMesh(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")

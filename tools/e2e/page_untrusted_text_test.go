@@ -24,9 +24,9 @@ var hostile = []string{
 	"مرحبا \u200f\u200e abc \u200f<b>نور</b>",
 }
 
-// TestHostileWords: whatever people call themselves and their rooms is shown as words, in its own place, and runs nothing; in a language
+// TestUntrustedText: whatever people call themselves and their rooms is shown as words, in its own place, and runs nothing; in a language
 // from left to right and in one from right to left.
-func TestHostileWords(t *testing.T) {
+func TestUntrustedText(t *testing.T) {
 	mesh := startNode(t)
 	var rooms []string
 	for i, words := range hostile {

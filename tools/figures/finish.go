@@ -11,14 +11,15 @@ import (
 	"rotunda/node/client/bench"
 )
 
-// The number of listeners, spread over three nodes, and how long the nodes are observed after the room ends.
+// roomEndListeners is the number of listeners, spread over three nodes. roomEndWatch is how long the nodes are observed after
+// the room ends.
 const (
-	finishCrowd = 10_000
-	finishWatch = 10 * time.Second
+	roomEndListeners = 10_000
+	roomEndWatch     = 10 * time.Second
 )
 
-// finish measures ending a large room, which disconnects all listeners at once, while another room is created.
-func finish(ctx context.Context, root string) (figures []figure, err error) {
+// roomEnd measures ending a large room, which disconnects all listeners at once, while another room is created.
+func roomEnd(ctx context.Context, root string) (figures []figure, err error) {
 	keepTo(loadCore)
 	defer keepTo("0-1")
 	m, err := startMeshOn(ctx, root, serverCore)
@@ -30,12 +31,12 @@ func finish(ctx context.Context, root string) (figures []figure, err error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = stop() }() // it has already stopped with the room
+	defer func() { _ = stop() }() // the speaker has already stopped, because the room ended
 	var crowds sync.WaitGroup
 	results, failed := make([]bench.Result, len(m.nodes)), make([]error, len(m.nodes))
 	for i, n := range m.nodes {
 		crowds.Go(func() {
-			results[i], failed[i] = load(ctx, loadMax, root, n, room, "--listeners", strconv.Itoa(finishCrowd/len(m.nodes)), "--join-within", "1m", "--duration", "20s", "--raw=false", "--hands", "0")
+			results[i], failed[i] = load(ctx, loadMax, root, n, room, "--listeners", strconv.Itoa(roomEndListeners/len(m.nodes)), "--join-within", "1m", "--duration", "20s", "--raw=false", "--hands", "0")
 		})
 	}
 	next, err := newGuest(ctx, m.nodes[0].url, "Next")
@@ -43,16 +44,16 @@ func finish(ctx context.Context, root string) (figures []figure, err error) {
 		return nil, err
 	}
 	there := 0
-	for end := time.Now().Add(loadMax); there < finishCrowd*95/100; time.Sleep(time.Second) {
+	for end := time.Now().Add(loadMax); there < roomEndListeners*95/100; time.Sleep(time.Second) {
 		var now struct{ Listeners int }
 		if err := next.call(ctx, "GET", "/v1/rooms/"+room, nil, &now); err != nil {
 			return nil, err
 		}
 		if there = now.Listeners; time.Now().After(end) {
-			return nil, fmt.Errorf("%d of %d listen", there, finishCrowd)
+			return nil, fmt.Errorf("only %d of %d listeners joined", there, roomEndListeners)
 		}
 	}
-	busiest, opened, err := m.ends(ctx, ada, room, next)
+	busiest, opened, err := m.endRoom(ctx, ada, room, next)
 	crowds.Wait()
 	if err := errors.Join(append(failed, err)...); err != nil {
 		return nil, err
@@ -64,9 +65,9 @@ func finish(ctx context.Context, root string) (figures []figure, err error) {
 	}, nil
 }
 
-// ends ends a room. It returns the highest CPU share of any node in any second afterwards, and the time taken to
+// endRoom ends a room. It returns the highest CPU share of any node in any second afterwards, and the time taken to
 // create another room.
-func (m *mesh) ends(ctx context.Context, host *guest, room string, next *guest) (busiest float64, opened time.Duration, err error) {
+func (m *mesh) endRoom(ctx context.Context, host *guest, room string, next *guest) (busiest float64, opened time.Duration, err error) {
 	if err := host.call(ctx, "POST", "/v1/rooms/"+room+"/end", nil, nil); err != nil {
 		return 0, 0, err
 	}
@@ -76,7 +77,7 @@ func (m *mesh) ends(ctx context.Context, host *guest, room string, next *guest) 
 	}
 	opened = time.Since(began)
 	before := make([]bench.Usage, len(m.nodes))
-	for time.Since(began) < finishWatch {
+	for time.Since(began) < roomEndWatch {
 		for i, n := range m.nodes {
 			now, err := bench.UsageOf(n.pid)
 			if err != nil {

@@ -12,60 +12,60 @@ import (
 )
 
 const (
-	crowdLarge = 10_000
-	crowdShort = 1500 // listeners with 20 ms packets; limited by what the load generator can read
+	largeRoomListeners   = 10_000
+	shortPacketListeners = 1500 // listeners with 20 ms packets; limited by what the load generator can read
 
-	// crowdLoads is the number of load generator processes for the large crowd. Each listener needs two sockets, for
+	// loadGenerators is the number of load generator processes for the large crowd. Each listener needs two sockets, for
 	// audio and the event feed, and many systems limit a process to 20,000 open files.
-	crowdLoads = 2
+	loadGenerators = 2
 
-	// oneAddress is the number of users behind one address who open a link within a minute.
-	oneAddress = 2000
+	// sharedAddressUsers is the number of users behind one address who open a link within a minute.
+	sharedAddressUsers = 2000
 
-	onePacket = "20ms" // --packet-max of listeners whose packets hold one frame
+	singleFramePacketMax = "20ms" // --packet-max of listeners whose packets hold one frame
 )
 
-// large measures 10,000 listeners with event feeds, a crowd with one frame per packet, and a crowd behind one
+// largeRooms measures 10,000 listeners with event feeds, a crowd with one frame per packet, and a crowd behind one
 // address.
-func large(ctx context.Context, root string) ([]figure, error) {
-	return pinned(ctx, root, shortPackets, fullHouse, behindOneAddress)
+func largeRooms(ctx context.Context, root string) ([]figure, error) {
+	return pinned(ctx, root, shortPackets, largeRoom, behindOneAddress)
 }
 
 func behindOneAddress(ctx context.Context, root string, m *mesh) ([]figure, error) {
-	r, err := listening(ctx, root, m, 1, "--listeners", strconv.Itoa(oneAddress), "--ramp", strconv.Itoa(oneAddress/60+1), "--raw=false", "--hands", "0")
+	r, err := listening(ctx, root, m, 1, "--listeners", strconv.Itoa(sharedAddressUsers), "--ramp", strconv.Itoa(sharedAddressUsers/60+1), "--raw=false", "--hands", "0")
 	if err != nil {
 		return nil, err
 	}
 	if r.Joins == nil {
-		return nil, errors.New("nobody behind one address could join")
+		return nil, errors.New("no listener behind the shared address could join")
 	}
-	return []figure{{fmt.Sprintf("%d people behind one address open a link within a minute: the slowest hears after", oneAddress), fmt.Sprintf("%.0f ms", r.Joins.Max), "≤ 10 s, all hear",
+	return []figure{{fmt.Sprintf("%d people behind one address open a link within a minute: the slowest hears after", sharedAddressUsers), fmt.Sprintf("%.0f ms", r.Joins.Max), "≤ 10 s, all hear",
 		fmt.Sprintf("%d hear, with their event feeds; p99 %.0f ms", r.Listeners-r.Gone-r.Silent, r.Joins.P99)}}, nil
 }
 
 func shortPackets(ctx context.Context, root string, m *mesh) ([]figure, error) {
-	r, err := listening(ctx, root, m, 1, "--listeners", strconv.Itoa(crowdShort), "--join-within", "2m", "--packet-max", onePacket, "--feeds=false")
+	r, err := listening(ctx, root, m, 1, "--listeners", strconv.Itoa(shortPacketListeners), "--join-within", "2m", "--packet-max", singleFramePacketMax, "--feeds=false")
 	if err != nil {
 		return nil, err
 	}
 	if r.ServerCorePercent == nil || r.Ratio == nil {
-		return nil, errors.New("rotunda bench measured too little of those who take short packets")
+		return nil, errors.New("rotunda bench returned incomplete results for 20 ms packets")
 	}
 	return []figure{{"egress: packets of 20 ms that one core sends", fmt.Sprintf("%.0f %% of what the plain loop does", 100 / *r.Ratio), "≥ 75 %",
 		fmt.Sprintf("by processor time: %.0f a second to %d listeners took %.0f %% of a core; %d of %d lost", float64(r.Packets)/r.Seconds, r.Listeners-r.Gone-r.Silent, *r.ServerCorePercent, r.Lost, r.Packets+uint64(r.Lost))}}, nil
 }
 
-// fullHouse measures a room of 10,000 listeners in which ten are replaced every second.
-func fullHouse(ctx context.Context, root string, m *mesh) ([]figure, error) {
+// largeRoom measures a room of 10,000 listeners in which ten are replaced every second.
+func largeRoom(ctx context.Context, root string, m *mesh) ([]figure, error) {
 	room, stop, err := talk(ctx, m.nodes[0].url, 1)
 	if err != nil {
 		return nil, err
 	}
-	loads := make([]bench.Result, crowdLoads)
+	loads := make([]bench.Result, loadGenerators)
 	g, gctx := errgroup.WithContext(ctx)
 	for i := range loads {
 		g.Go(func() (err error) {
-			loads[i], err = load(gctx, loadMax, root, m.nodes[0], room, "--listeners", strconv.Itoa(crowdLarge/crowdLoads), "--join-within", "2m",
+			loads[i], err = load(gctx, loadMax, root, m.nodes[0], room, "--listeners", strconv.Itoa(largeRoomListeners/loadGenerators), "--join-within", "2m",
 				"--raw=false", "--hands", "0", "--duration", crowdFor.String())
 			return err
 		})
@@ -73,15 +73,16 @@ func fullHouse(ctx context.Context, root string, m *mesh) ([]figure, error) {
 	if err := errors.Join(g.Wait(), stop()); err != nil {
 		return nil, err
 	}
-	return ofLoads(loads)
+	return combineLoads(loads)
 }
 
-// ofLoads combines the results of concurrent load generators. Each of them measured the node's total usage.
-func ofLoads(loads []bench.Result) ([]figure, error) {
+// combineLoads combines the results of concurrent load generators. Each generator reports the node's total resource usage,
+// not just its own share.
+func combineLoads(loads []bench.Result) ([]figure, error) {
 	var listeners, packets, lost, came, feed, joins, joined, memory, goroutines, core float64
 	for _, r := range loads {
 		if r.ServerCorePercent == nil || r.Joins == nil || r.ServerPerListener == nil || r.ServerGoroutines == nil || r.FeedBytes == nil {
-			return nil, errors.New("rotunda bench measured too little of the large crowd")
+			return nil, errors.New("rotunda bench returned incomplete results for the large room")
 		}
 		listeners += float64(r.Listeners - r.Gone - r.Silent)
 		packets, lost, came = packets+float64(r.Packets), lost+float64(r.Lost), came+float64(r.Came)/r.Seconds

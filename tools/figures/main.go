@@ -43,7 +43,7 @@ func run(ctx context.Context) error {
 	for _, group := range []struct {
 		name    string
 		measure func(context.Context, string) ([]figure, error)
-	}{{"idle", idle}, {"nearby", nearby}, {"enforcement", enforcement}, {"crowded", crowded}, {"small", small}, {"large", large}, {"faraway", faraway}, {"hands", hands}, {"finish", finish}, {"reactions", reactions}, {"page", page}, {"benchmarks", benchmarks}, {"soak", soak}} {
+	}{{"idle", idle}, {"nearby", nearby}, {"enforcement", enforcement}, {"crowded", crowded}, {"small", smallRooms}, {"large", largeRooms}, {"faraway", faraway}, {"hands", hands}, {"finish", roomEnd}, {"reactions", reactions}, {"page", page}, {"benchmarks", benchmarks}, {"soak", soak}} {
 		if wanted := slices.Contains(named, group.name); !wanted && (len(named) > 0 || group.name == "soak") {
 			continue
 		}

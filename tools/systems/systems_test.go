@@ -30,7 +30,7 @@ func TestTheCommandCompiles(t *testing.T) {
 				if strings.HasPrefix(name, root+string(filepath.Separator)) {
 					return parser.ParseFile(files, name, source, parser.AllErrors|parser.SkipObjectResolution)
 				}
-				return exported(files, name, source)
+				return parseDeclarations(files, name, source)
 			},
 		}, "./cmd/rotunda")
 		if err != nil {
@@ -52,8 +52,8 @@ func TestTheCommandCompiles(t *testing.T) {
 	}
 }
 
-// exported parses a file and drops its function bodies.
-func exported(files *token.FileSet, name string, source []byte) (*ast.File, error) {
+// parseDeclarations parses a file and drops its function bodies.
+func parseDeclarations(files *token.FileSet, name string, source []byte) (*ast.File, error) {
 	f, err := parser.ParseFile(files, name, source, parser.SkipObjectResolution)
 	if f != nil {
 		for _, d := range f.Decls {
