@@ -311,7 +311,7 @@ func TestGuide(t *testing.T) {
 	g.done()
 }
 
-// TestReadme runs the README's instructions for one node on a real machine.
+// TestReadme runs the documented instructions for one node on a real machine.
 func TestReadme(t *testing.T) {
 	if !runIsolated(t) {
 		return
@@ -329,7 +329,7 @@ func TestReadme(t *testing.T) {
 	_, section, _ := strings.Cut(string(page), "\n## One node on a real machine\n")
 	blocks := codeBlock.FindAllStringSubmatch(section, 2)
 	if len(blocks) != 2 {
-		t.Fatalf("the README section has %d code blocks, want 2", len(blocks))
+		t.Fatalf("the section has %d code blocks, want 2", len(blocks))
 	}
 	m.mustRun("/root", "mkdir mesh")
 	n.write(m, "/root/mesh/rotunda.yaml", blocks[1][1])

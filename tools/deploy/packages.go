@@ -37,7 +37,7 @@ func (r release) packages(arch, binary string, all []entry) (map[string][]byte, 
 		return nil, err
 	}
 	defer os.RemoveAll(stage)
-	packageFiles, err := r.packageFiles(all)
+	installed, err := r.packageFiles(all)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (r release) packages(arch, binary string, all []entry) (map[string][]byte, 
 		{Source: binary, Destination: packageBinary, FileInfo: &files.ContentFileInfo{Mode: 0o755, MTime: r.at}},
 		{Destination: packageKeys, Type: files.TypeDir, FileInfo: &files.ContentFileInfo{Mode: 0o750, MTime: r.at}},
 	}
-	for i, e := range packageFiles {
+	for i, e := range installed {
 		c := &files.Content{Destination: e.name, FileInfo: &files.ContentFileInfo{Mode: e.mode, MTime: r.at}}
 		switch {
 		case e.link != "":
@@ -92,20 +92,20 @@ const compression = "gzip:6"
 
 // packageFiles returns the files of a package except the binary, named by their installation paths.
 func (r release) packageFiles(all []entry) ([]entry, error) {
-	var packageFiles []entry
+	var installed []entry
 	for _, e := range all {
 		switch e.name {
 		case "deploy/systemd/rotunda.service":
 			unit := e
 			unit.name, unit.data = packageUnit, bytes.ReplaceAll(e.data, []byte("/usr/local/bin/rotunda"), []byte(packageBinary))
-			packageFiles = append(packageFiles, unit)
+			installed = append(installed, unit)
 		case "deploy/systemd/node.yaml":
 			example := e
 			example.name = packageKeys + "/node.yaml.example"
-			packageFiles = append(packageFiles, example)
+			installed = append(installed, example)
 		}
 		e.name = path.Join(packagePages, e.name)
-		packageFiles = append(packageFiles, e)
+		installed = append(installed, e)
 	}
 	manual, err := r.manual(r.native)
 	if err != nil {
@@ -116,11 +116,11 @@ func (r release) packageFiles(all []entry) ([]entry, error) {
 		if err != nil {
 			return nil, err
 		}
-		packageFiles = append(packageFiles, entry{name: "/usr/share/man/man" + path.Ext(name)[1:] + "/" + name + ".gz", data: packed, mode: 0o644})
+		installed = append(installed, entry{name: "/usr/share/man/man" + path.Ext(name)[1:] + "/" + name + ".gz", data: packed, mode: 0o644})
 	}
 	completion, err := exec.Command(r.native, "completion", "bash").Output()
-	packageFiles = append(packageFiles, entry{name: "/usr/share/bash-completion/completions/rotunda", data: completion, mode: fs.FileMode(0o644)})
-	return packageFiles, err
+	installed = append(installed, entry{name: "/usr/share/bash-completion/completions/rotunda", data: completion, mode: fs.FileMode(0o644)})
+	return installed, err
 }
 
 // gzipPage compresses a man page with gzip.

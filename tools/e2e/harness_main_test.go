@@ -78,7 +78,7 @@ func TestMain(m *testing.M) {
 	fmt.Println("PASS")
 }
 
-// runAll runs the selected tests. It starts the next one when the machine has capacity (see load).
+// runAll runs the selected tests. It starts the next one when the machine has capacity (see loadMonitor).
 func runAll() error {
 	top, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
 	list, err := exec.Command(os.Args[0], "-test.list", cmp.Or(top, ".")).Output()

@@ -19,7 +19,7 @@ const (
 	handsRuns     = 5
 )
 
-// latencies collects response times and the first error.
+// latencies collects response times and the last error.
 type latencies struct {
 	mu      sync.Mutex // guards the fields below
 	samples []time.Duration
