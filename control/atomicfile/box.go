@@ -49,7 +49,7 @@ func (d *Disk) Box(dir string) (*Box, map[string][]byte, error) {
 		}
 		name, err := hex.DecodeString(coded)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("%s: not a name", path))
+			errs = append(errs, fmt.Errorf("%s: invalid name", path))
 			continue
 		}
 		data, err := read(path)

@@ -138,7 +138,7 @@ func (g *Gallery) Add(ctx context.Context, upload []byte) (Hash, error) {
 	select {
 	case g.decoding <- struct{}{}:
 	case <-ctx.Done():
-		return "", fmt.Errorf("others' pictures come first: %w", ErrUnavailable)
+		return "", fmt.Errorf("other users' avatars are being processed: %w", ErrUnavailable)
 	}
 	picture, err := Square(upload)
 	<-g.decoding
@@ -271,14 +271,14 @@ func (g *Gallery) ask(ctx context.Context, m rotunda.Member, h Hash) ([]byte, er
 	}
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answers %d: %w", m.ID, res.StatusCode, ErrUnknown)
+		return nil, fmt.Errorf("%s responded with status %d: %w", m.ID, res.StatusCode, ErrUnknown)
 	}
 	picture, err := io.ReadAll(io.LimitReader(res.Body, PictureMax+1))
 	if err != nil {
 		return nil, err
 	}
 	if HashOf(picture) != h {
-		return nil, fmt.Errorf("%s answers with another picture: %w", m.ID, ErrInvalid)
+		return nil, fmt.Errorf("%s returned a different picture: %w", m.ID, ErrInvalid)
 	}
 	return picture, nil
 }
@@ -293,7 +293,7 @@ func (g *Gallery) keep(h Hash, picture []byte) error {
 	}
 	// A file that is cut short by a crash does not fit its name, and is found out when it is read.
 	if err := g.root.WriteFile(string(h), picture, 0o600); err != nil {
-		return fmt.Errorf("keep a picture: %w", err)
+		return fmt.Errorf("store a picture: %w", err)
 	}
 	g.mu.Lock()
 	if _, have := g.kept[h]; !have {

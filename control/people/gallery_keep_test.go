@@ -9,7 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A current upload to this node is never deleted, regardless of cache contents or of restarts with an empty log.
+// An avatar that was uploaded to this node and is still in use is never deleted, even if the cache is full or the node
+// restarts with an empty log.
 func TestUploadsAreKept(t *testing.T) {
 	parent := t.TempDir()
 	rapid.Check(t, func(t *rapid.T) {
@@ -49,7 +50,7 @@ func TestUploadsAreKept(t *testing.T) {
 		defer g.Close()
 		for h, origin := range log {
 			if _, err := g.Here(h); origin == "here" && err != nil {
-				t.Fatalf("an upload is lost: %v", err)
+				t.Fatalf("an upload was deleted: %v", err)
 			}
 		}
 	})
@@ -79,6 +80,6 @@ func TestUnreadableAndForeignFilesAreKept(t *testing.T) {
 	}
 	g.root = root
 	if _, err := g.Here(HashOf(picture)); err != nil {
-		t.Errorf("afterwards: %v", err)
+		t.Errorf("after reads recover: %v", err)
 	}
 }

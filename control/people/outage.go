@@ -33,14 +33,14 @@ func restricts(kind FactType) bool {
 func (s *Store) withoutLog(f Fact) error {
 	message, err := json.Marshal(f)
 	if err != nil {
-		return fmt.Errorf("encode a fact: %v", err)
+		return fmt.Errorf("encode log entry: %v", err)
 	}
 	if err := s.hold(f, true); err != nil {
 		return err
 	}
 	if err := s.outbox.Put(f.ID, message, s.sealer(message)); err != nil {
-		s.cfg.Logger.Error("a refusal is in force and may be lost if this node ends before the log is back", "error", err)
-		return fmt.Errorf("refusal: %w: %v", ErrUnknownOutcome, err)
+		s.cfg.Logger.Error("a ban or revocation is in effect, but may be lost if this node stops before the control log is available again", "error", err)
+		return fmt.Errorf("offline ban or revocation: %w: %v", ErrUnknownOutcome, err)
 	}
 	return nil
 }
@@ -65,7 +65,7 @@ func (s *Store) restore(name string, message []byte) (outbox.Seal, error) {
 // Heard takes in what another node has spread. Errors: ErrInvalid, ErrFull, those of Outage.Open.
 func (s *Store) Heard(sealed []byte) error {
 	if s.cfg.Outage == nil {
-		return fmt.Errorf("refusal: %w: this node takes none", ErrInvalid)
+		return fmt.Errorf("offline ban or revocation: %w: not enabled on this node", ErrInvalid)
 	}
 	_, message, err := s.cfg.Outage.Open(sealed)
 	if err != nil {
@@ -73,7 +73,7 @@ func (s *Store) Heard(sealed []byte) error {
 	}
 	var f Fact
 	if err := json.Unmarshal(message, &f); err != nil {
-		return fmt.Errorf("refusal: %w: %v", ErrInvalid, err)
+		return fmt.Errorf("offline ban or revocation: %w: %v", ErrInvalid, err)
 	}
 	named := f.User
 	if f.Type == FactRevoked {
@@ -81,7 +81,7 @@ func (s *Store) Heard(sealed []byte) error {
 	}
 	age := s.cfg.Now().Sub(f.At) // a sign-out in the future would refuse what is issued until then
 	if !restricts(f.Type) || named.Valid() != nil || rotunda.UserID(f.ID).Valid() != nil || age < -time.Minute || age > heardMax || f.Profile != nil || f.Report != nil {
-		return fmt.Errorf("refusal: %w", ErrInvalid)
+		return fmt.Errorf("offline ban or revocation: %w", ErrInvalid)
 	}
 	if err := clean("reason", &f.Reason, ReasonMax, false); err != nil {
 		return err
@@ -97,7 +97,7 @@ func (s *Store) hold(f Fact, own bool) error {
 		return nil
 	}
 	if len(s.held) >= heldMax {
-		return fmt.Errorf("refusals that wait for the log: %w", ErrFull)
+		return fmt.Errorf("bans and revocations waiting for the control log: %w", ErrFull)
 	}
 	s.held[f.ID] = heldFact{f, own}
 	s.over.Apply(f)

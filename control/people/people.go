@@ -28,11 +28,11 @@ var (
 	// ErrUnknown: there is no such report, ban or picture.
 	ErrUnknown = errors.New("unknown")
 	// ErrFull: the mesh keeps no more of these, or this person has too many.
-	ErrFull = errors.New("no place left")
+	ErrFull = errors.New("limit reached")
 	// ErrUnavailable: the control log cannot be reached; nothing has happened. Try again later.
 	ErrUnavailable = errors.New("the log is not available")
 	// ErrUnknownOutcome: the log did not answer; look before trying again.
-	ErrUnknownOutcome = errors.New("the outcome is not known")
+	ErrUnknownOutcome = errors.New("the change may or may not have been saved")
 	// ErrRevoked: the token was good and was taken back.
 	ErrRevoked = errors.New("token revoked")
 	// ErrBanned: the operator has banned the token's user from the mesh.

@@ -70,7 +70,7 @@ func Square(upload []byte) ([]byte, error) {
 		}
 		w, h := size.Width, size.Height
 		if w < 1 || h < 1 || w > uploadSideMax || h > uploadSideMax || w*h > uploadPixelsMax {
-			return nil, fmt.Errorf("picture: %w: %d × %d pixels, at most %d in all", ErrInvalid, w, h, uploadPixelsMax)
+			return nil, fmt.Errorf("picture: %w: %d × %d pixels; the limit is %d pixels in total", ErrInvalid, w, h, uploadPixelsMax)
 		}
 		img, err := c.decode(bytes.NewReader(upload))
 		if err != nil || img.Bounds().Empty() {

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rotunda/internal/timing"
 )
 
 // halves is a picture whose left half has one colour and whose right half another.
@@ -180,7 +182,7 @@ func TestPicturesRefused(t *testing.T) {
 			t.Errorf("%s: %d bytes, %v, want ErrInvalid", what, len(out), err)
 		}
 		if took := time.Since(began); took > time.Second {
-			t.Errorf("%s: refused after %v", what, took)
+			timing.Errorf(t, "%s: refused after %v, want at most 1s", what, took)
 		}
 	}
 }

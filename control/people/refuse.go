@@ -30,7 +30,7 @@ func (s *Store) Revoke(ctx context.Context, by rotunda.UserID, jti string, until
 func (s *Store) SignOut(ctx context.Context, by, u rotunda.UserID) error {
 	_, err := s.write(ctx, FactSignedOut, func(st *State, now time.Time) (Fact, error) {
 		if _, known := st.SignedOut[u]; !known && len(st.SignedOut) >= revokedMax {
-			return Fact{}, fmt.Errorf("people signed out: %w", ErrFull)
+			return Fact{}, fmt.Errorf("signed-out users: %w", ErrFull)
 		}
 		return Fact{At: now, By: by, User: u}, nil
 	})

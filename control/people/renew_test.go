@@ -12,55 +12,56 @@ import (
 	"rotunda/control/people"
 )
 
-// lost is a log that is replaced by another during the test.
-type lost struct {
+// replacedLog is a log that is replaced by another during the test.
+type replacedLog struct {
 	eventlog.Log // the original log
 	next         atomic.Pointer[eventlog.Memory]
-	gone         context.Context // done when the log is replaced
+	replaced     context.Context // done when the log is replaced
 }
 
-func (l *lost) now() eventlog.Log {
+func (l *replacedLog) current() eventlog.Log {
 	if next := l.next.Load(); next != nil {
 		return next
 	}
 	return l.Log
 }
 
-func (l *lost) Ping(ctx context.Context) (string, error) { return l.now().Ping(ctx) }
+func (l *replacedLog) Ping(ctx context.Context) (string, error) { return l.current().Ping(ctx) }
 
-func (l *lost) Head(ctx context.Context, id rotunda.RoomID) (eventlog.Position, error) {
-	return l.now().Head(ctx, id)
+func (l *replacedLog) Head(ctx context.Context, id rotunda.RoomID) (eventlog.Position, error) {
+	return l.current().Head(ctx, id)
 }
 
-func (l *lost) Read(ctx context.Context, id rotunda.RoomID, after eventlog.Position, limit int) ([]eventlog.Entry, eventlog.Position, error) {
-	return l.now().Read(ctx, id, after, limit)
+func (l *replacedLog) Read(ctx context.Context, id rotunda.RoomID, after eventlog.Position, limit int) ([]eventlog.Entry, eventlog.Position, error) {
+	return l.current().Read(ctx, id, after, limit)
 }
 
-func (l *lost) Mend(ctx context.Context, id rotunda.RoomID, from eventlog.Copy, keep func(eventlog.Entry) bool) (eventlog.Repair, error) {
-	return l.now().Mend(ctx, id, from, keep)
+func (l *replacedLog) Mend(ctx context.Context, id rotunda.RoomID, from eventlog.Copy, keep func(eventlog.Entry) bool) (eventlog.Repair, error) {
+	return l.current().Mend(ctx, id, from, keep)
 }
 
-func (l *lost) Append(ctx context.Context, id rotunda.RoomID, b eventlog.Batch) (eventlog.Position, error) {
-	return l.now().Append(ctx, id, b)
+func (l *replacedLog) Append(ctx context.Context, id rotunda.RoomID, b eventlog.Batch) (eventlog.Position, error) {
+	return l.current().Append(ctx, id, b)
 }
 
-func (l *lost) Listen(ctx context.Context, id rotunda.RoomID, fn func(rotunda.RoomID, []eventlog.Entry) error) error {
+func (l *replacedLog) Listen(ctx context.Context, id rotunda.RoomID, fn func(rotunda.RoomID, []eventlog.Entry) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if l.next.Load() == nil {
-		defer context.AfterFunc(l.gone, cancel)()
+		defer context.AfterFunc(l.replaced, cancel)()
 	}
-	return l.now().Listen(ctx, id, fn)
+	return l.current().Listen(ctx, id, fn)
 }
 
-// The log is lost and replaced by one that was restored from the last backup and has advanced since. The new log is authoritative, even on a
-// node that had seen more events. Users that this node knows were refused after the backup stay refused on all nodes.
-func TestAnotherLogCounts(t *testing.T) {
+// The control log is lost and replaced by a restored backup, which then receives new entries. The new log is
+// authoritative, even for a node that had seen more of the old one. Tokens that were revoked after the backup stay
+// revoked on all nodes.
+func TestRestoredLogIsAuthoritative(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first, next := new(eventlog.Memory), &eventlog.Memory{ID: "another"}
-		gone, goes := context.WithCancel(t.Context())
-		a := open(t, &lost{Log: first, gone: gone})
-		l := &lost{Log: first, gone: gone}
+		replaced, replace := context.WithCancel(t.Context())
+		a := open(t, &replacedLog{Log: first, replaced: replaced})
+		l := &replacedLog{Log: first, replaced: replaced}
 		b := open(t, l)
 		ctx, now := t.Context(), time.Now()
 		must := func(err error) {
@@ -79,12 +80,12 @@ func TestAnotherLogCounts(t *testing.T) {
 		c := open(t, next)
 		must(c.Revoke(ctx, "olga", "since-the-restore", now.Add(time.Hour)))
 		l.next.Store(next)
-		goes()
+		replace()
 		time.Sleep(time.Minute)
-		for name, s := range map[string]*people.Store{"the node that knew more": b, "another": c} {
+		for name, s := range map[string]*people.Store{"the node that saw the old log": b, "the new node": c} {
 			for _, jti := range []string{"kept", "after-the-backup", "since-the-restore"} {
 				if err := s.Refused(claims("bob", jti, now)); err == nil {
-					t.Errorf("%s takes the token that was revoked %s", name, jti)
+					t.Errorf("%s accepts the revoked token %q", name, jti)
 				}
 			}
 		}

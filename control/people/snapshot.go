@@ -41,7 +41,7 @@ func decodeState(data []byte) (*State, error) {
 		return nil, fmt.Errorf("decode the state: %v", err)
 	}
 	if s.Profiles == nil || s.Reports == nil || s.Revoked == nil || s.SignedOut == nil || s.Banned == nil {
-		return nil, errors.New("decode the state: a part is missing")
+		return nil, errors.New("decode the state: a required field is missing")
 	}
 	profiles := s.Profiles
 	s.Profiles = make(map[rotunda.UserID]Profile, len(profiles))

@@ -74,7 +74,7 @@ func New(cfg Config) *Store {
 	}
 	s.copy = eventlog.Replica{
 		Log: cfg.Log, Chain: Chain, Every: snapshotEvery, Keep: keeps, Lock: &s.mu, Look: s.mu.RLocker(), Tail: eventlog.Tail{Chain: Chain},
-		Report: func(what string, err error) { cfg.Logger.Warn("the people's chain: "+what, "error", err) },
+		Report: func(what string, err error) { cfg.Logger.Warn("user stream in the control log: "+what, "error", err) },
 		Apply:  s.apply,
 		Pack:   func() ([]byte, error) { return s.state.encode() },
 		Load: func(data []byte) error {
@@ -117,7 +117,7 @@ func (s *Store) follow(ctx context.Context) error {
 		}
 		wait := retryWait
 		if errors.Is(err, eventlog.ErrBroken) {
-			s.cfg.Logger.Error("the people's chain does not continue what this node has seen", "error", err)
+			s.cfg.Logger.Error("the user stream in the control log has diverged from this node's copy", "error", err)
 			wait = brokenWait
 			if now := s.which(ctx); log != "" && now != "" && now != log && s.renew(ctx) == nil {
 				log, wait = now, 0
@@ -167,7 +167,7 @@ func (s *Store) renew(ctx context.Context) error {
 	s.mu.Unlock()
 	for _, f := range lost {
 		if _, err := s.append(ctx, f.ID, f.Type, func(*State, time.Time) (Fact, error) { return f, nil }); err != nil {
-			s.cfg.Logger.Error("somebody who was refused is not any more", "type", f.Type, "user", f.User, "error", err)
+			s.cfg.Logger.Error("a ban or revocation is no longer in effect", "type", f.Type, "user", f.User, "error", err)
 		}
 	}
 	s.tell()
@@ -215,7 +215,7 @@ func (s *Store) apply(e eventlog.Entry) {
 	s.settle(e.ID)
 	var f Fact
 	if err := json.Unmarshal(e.Data, &f); err != nil {
-		s.cfg.Logger.Warn("fact that cannot be read", "seq", e.Seq, "error", err)
+		s.cfg.Logger.Warn("cannot decode an entry of the user stream", "seq", e.Seq, "error", err)
 		return
 	}
 	s.state.Apply(f)
@@ -286,7 +286,7 @@ func (s *Store) append(ctx context.Context, id string, kind FactType, decide fun
 	case s.writing <- struct{}{}:
 		defer func() { <-s.writing }()
 	case <-ctx.Done():
-		return Fact{}, fmt.Errorf("others are writing: %w", ErrUnavailable)
+		return Fact{}, fmt.Errorf("timed out waiting for other writes: %w", ErrUnavailable)
 	}
 	if ctx.Value(keyOf{}) != nil { // it may be a repetition of what another node has just written
 		_ = s.copy.CatchUp(ctx) // away or not, the append finds out too
@@ -308,7 +308,7 @@ func (s *Store) append(ctx context.Context, id string, kind FactType, decide fun
 		f.ID, f.Type = id, kind
 		data, err := json.Marshal(f)
 		if err != nil {
-			return f, fmt.Errorf("encode a fact: %v", err)
+			return f, fmt.Errorf("encode log entry: %v", err)
 		}
 		batch := eventlog.Batch{After: at, Records: []eventlog.Record{{ID: id, Data: data}}}
 		switch err := eventlog.Commit(ctx, s.cfg.Log, Chain, batch); {
@@ -320,7 +320,7 @@ func (s *Store) append(ctx context.Context, id string, kind FactType, decide fun
 		case errors.Is(err, eventlog.ErrUnknown):
 			return f, ErrUnknownOutcome
 		case errors.Is(err, eventlog.ErrTooLarge):
-			return f, fmt.Errorf("fact: %w: %v", ErrInvalid, err)
+			return f, fmt.Errorf("log entry: %w: %v", ErrInvalid, err)
 		case !errors.Is(err, eventlog.ErrConflict):
 			return f, fmt.Errorf("%w: %w", ErrUnavailable, err)
 		}
@@ -328,7 +328,7 @@ func (s *Store) append(ctx context.Context, id string, kind FactType, decide fun
 			return f, fmt.Errorf("%w: %w", ErrUnavailable, err)
 		}
 	}
-	return Fact{}, fmt.Errorf("others were faster: %w", ErrUnavailable)
+	return Fact{}, fmt.Errorf("too many conflicting writes: %w", ErrUnavailable)
 }
 
 // applied reports whether the fact of this id was applied lately. s.mu is held.

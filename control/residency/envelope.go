@@ -123,11 +123,11 @@ func (l *Lock) Open(k Kind, place uint64, envelope []byte) ([]byte, error) {
 	}
 	plain, err := l.aead.Open(nil, rest[:nonceSize], rest[nonceSize:], l.data(k, place, header))
 	if err != nil {
-		return nil, fmt.Errorf("%w: it does not open", ErrSealed)
+		return nil, fmt.Errorf("%w: decryption failed", ErrSealed)
 	}
 	content, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(plain)), contentMax+1))
 	if err != nil || len(content) > contentMax {
-		return nil, fmt.Errorf("%w: its content does not inflate", ErrSealed)
+		return nil, fmt.Errorf("%w: decompression failed", ErrSealed)
 	}
 	return content, nil
 }
@@ -141,11 +141,11 @@ func (l *Lock) data(k Kind, place uint64, header []byte) []byte {
 
 func split(envelope []byte) (header, rest []byte, err error) {
 	if len(envelope) < 3 || envelope[0] != format {
-		return nil, nil, fmt.Errorf("%w: not in the format of this version", ErrSealed)
+		return nil, nil, fmt.Errorf("%w: unsupported format version", ErrSealed)
 	}
 	n := int(binary.BigEndian.Uint16(envelope[1:]))
 	if n > headerMax || len(envelope) < 3+n {
-		return nil, nil, fmt.Errorf("%w: cut short", ErrSealed)
+		return nil, nil, fmt.Errorf("%w: truncated", ErrSealed)
 	}
 	return envelope[3 : 3+n], envelope[3+n:], nil
 }
@@ -168,7 +168,7 @@ func parseHeader(b []byte) (fence rotunda.Fence, keys [][]byte, err error) {
 	n, b := int(b[0]), b[1:]
 	for range n {
 		if len(b) < 1 || len(b) < 1+int(b[0])+wrapped {
-			return nil, nil, fmt.Errorf("%w: header cut short", ErrSealed)
+			return nil, nil, fmt.Errorf("%w: truncated header", ErrSealed)
 		}
 		size := int(b[0])
 		fence = append(fence, rotunda.Region(b[1:1+size]))

@@ -51,18 +51,18 @@ const (
 
 var (
 	// ErrNoKey: this node has no key of its region, so it can neither make nor read a fenced room.
-	ErrNoKey = errors.New("this node has no key of its region")
+	ErrNoKey = errors.New("this node has no region key")
 	// ErrUnknownRegion: no node of a region has ever been in the mesh with a key, so nothing can be sealed for it.
-	ErrUnknownRegion = errors.New("no node of that region has been in this mesh")
+	ErrUnknownRegion = errors.New("no node of that region has ever joined this mesh")
 
-	errBusy = fmt.Errorf("others were faster too often: %w", eventlog.ErrUnavailable)
+	errBusy = fmt.Errorf("too many conflicting writes: %w", eventlog.ErrUnavailable)
 )
 
 // Outside is the error of who wants into a room from outside of its regions.
 type Outside struct{ Fence rotunda.Fence }
 
 func (o *Outside) Error() string {
-	return fmt.Sprintf("the room is kept in %v", []rotunda.Region(o.Fence))
+	return fmt.Sprintf("the room is restricted to the regions %v", []rotunda.Region(o.Fence))
 }
 
 // Is makes all of them one for errors.Is.
@@ -139,7 +139,7 @@ func (r *Ring) Publish(ctx context.Context) error {
 			return nil
 		}
 		if n >= proofsMax {
-			return fmt.Errorf("the mesh has %d keys of regions already", n)
+			return fmt.Errorf("the mesh already has %d region keys", n)
 		}
 		if _, err := r.cfg.Log.Append(ctx, Chain, b); err != nil && !errors.Is(err, eventlog.ErrConflict) && !errors.Is(err, eventlog.ErrUnknown) {
 			return err

@@ -8,7 +8,7 @@ import (
 	"rotunda"
 )
 
-// Visibility says who can find a room and who can enter it.
+// Visibility determines who can find a room and who can enter it.
 type Visibility string
 
 // The kinds of visibility.
@@ -18,13 +18,14 @@ const (
 	Private  Visibility = "private"  // open only to users that its Admission allows; hidden from all others
 )
 
-// MembersMax is how many users a private room can name. Larger audiences use tokens for the room, sign-in or the invitation link.
+// MembersMax is the maximum length of a private room's member list. Larger audiences use tokens for the room, sign-in
+// or the invitation link.
 const MembersMax = 200
 
 // Admission holds a room's visibility and, for a private room, who may enter. It is zero for a room that has always been public.
 type Admission struct {
 	Unlisted bool             `json:"unlisted,omitempty"`
-	Creator  rotunda.UserID   `json:"creator,omitempty"`  // keeps access after handing the room over
+	Creator  rotunda.UserID   `json:"creator,omitempty"`  // keeps access after transferring the room to another host
 	SignedIn bool             `json:"signedIn,omitempty"` // everyone who is not a guest may enter
 	Members  []rotunda.UserID `json:"members,omitempty"`  // sorted; never changed in place
 	Link     string           `json:"link,omitempty"`     // hash of the invitation link's key; empty: there is no link
@@ -46,7 +47,7 @@ func (SetAdmission) subject(*State, Actor) rotunda.UserID { return "" }
 type Visitor struct {
 	User     rotunda.UserID // empty: no token
 	SignedIn bool           // the user is not a guest
-	Ticket   bool           // the token names this room, or is an operator's
+	Ticket   bool           // the token names this room or is an operator token
 	Key      string         // from an invitation link or the link for speakers
 }
 
@@ -63,20 +64,20 @@ func (s *State) Visibility() Visibility {
 
 // Admits reports whether a visitor may access the room. Bans and locks are checked separately, by Admitted.
 //
-// A private room also admits the users on stage or invited to it, the owner of its recording, and after its end the speakers
-// in the recording.
+// Besides the users that its Admission allows, a private room admits users who are on stage or invited to it, and the
+// owner of its recording. After the room has ended, it also admits the recorded speakers.
 func (s *State) Admits(v Visitor) bool {
 	a, u := s.Admission, v.User
-	if !s.ID.Private() || v.Ticket || v.SignedIn && a.SignedIn || proves(v.Key, a.Link) || proves(v.Key, s.Link.Proof) {
+	if !s.ID.Private() || v.Ticket || v.SignedIn && a.SignedIn || matchesHash(v.Key, a.Link) || matchesHash(v.Key, s.Link.Proof) {
 		return true
 	}
 	_, member := slices.BinarySearch(a.Members, u)
-	recorded := s.Phase == Ended && s.Recorded(u) && s.SSRC(u) != 0 // any listener can consent, so that alone admits nobody
+	recorded := s.Phase == Ended && s.Recorded(u) && s.SSRC(u) != 0 // any listener can consent, so also require a track
 	return u != "" && (member || u == a.Creator || u == s.Recording.Owner || s.Role(u).OnStage() || s.invited[u].Open || recorded)
 }
 
-// proves reports whether hash is the hash of key.
-func proves(key, hash string) bool {
+// matchesHash reports whether hash is the hash of key.
+func matchesHash(key, hash string) bool {
 	return key != "" && hash != "" && subtle.ConstantTimeCompare([]byte(hash), []byte(proof(key))) == 1
 }
 
@@ -96,11 +97,11 @@ func (c SetAdmission) applied(s *State, by rotunda.UserID) (Admission, error) {
 	replace(&a.Members, c.Members)
 	switch {
 	case !slices.Contains([]Visibility{Public, Unlisted, Private}, visibility):
-		return a, fmt.Errorf("visibility: %w: public, unlisted or private", ErrInvalid)
+		return a, fmt.Errorf("visibility: %w: must be public, unlisted or private", ErrInvalid)
 	case (visibility == Private) != s.ID.Private():
-		return a, fmt.Errorf("visibility: a room is private from its creation or never; lock this room, or create a new one: %w", ErrConflict)
+		return a, fmt.Errorf("visibility: cannot change to or from private after creation; lock this room, or create a new one: %w", ErrConflict)
 	case visibility != Private && (a.SignedIn || len(a.Members) > 0 || c.Key != nil && *c.Key != ""):
-		return a, fmt.Errorf("signedIn, members and key: %w: only a private room has them", ErrInvalid)
+		return a, fmt.Errorf("signedIn, members and key: %w: allowed only for a private room", ErrInvalid)
 	case len(a.Members) > MembersMax:
 		return a, fmt.Errorf("members: %w: at most %d; use tokens for the room or the invitation link for more", ErrInvalid, MembersMax)
 	}
@@ -125,7 +126,7 @@ func (c SetAdmission) applied(s *State, by rotunda.UserID) (Admission, error) {
 	return a, nil
 }
 
-// ViewAdmission says who may enter a private room.
+// ViewAdmission is the API representation of who may enter a private room.
 type ViewAdmission struct {
 	SignedIn bool             `json:"signedIn" doc:"Whether every signed-in user may enter." example:"false"`
 	Members  []rotunda.UserID `json:"members" nullable:"false" doc:"The users who may enter." example:"[\"ada\"]"`
@@ -140,5 +141,6 @@ func (s *State) viewAdmission(v *View, u rotunda.UserID) {
 	}
 }
 
-// Listed reports whether the room appears in public lists. A room that ended locked does not, because its ID leads to its recording.
+// Listed reports whether the room appears in public lists. A room that was locked when it ended is not listed, because
+// its ID gives access to its recording.
 func (s *Summary) Listed() bool { return s.Visibility == "" && !(s.Locked && s.State == Ended) }

@@ -8,7 +8,7 @@ import (
 	"rotunda"
 )
 
-// restoredAfter applies a command and returns the state as a snapshot restores it.
+// restoredAfter applies a command, then encodes the state as a snapshot and returns the decoded copy.
 func restoredAfter(t *testing.T, s *State, by string, cmd Command) *State {
 	t.Helper()
 	events, err := s.Decide(time.Unix(1, 0), who(by), cmd)
@@ -28,7 +28,7 @@ func restoredAfter(t *testing.T, s *State, by string, cmd Command) *State {
 	return s
 }
 
-func TestWhomAPrivateRoomAdmits(t *testing.T) {
+func TestPrivateRoomAdmission(t *testing.T) {
 	const invitation, other = "an-invitation-key-of-some-length", "another-key-of-the-same-length"
 	s := restoredAfter(t, New(rotunda.PrivateID("r")), "ada", Create{Title: "T", Node: "n1", Admission: SetAdmission{
 		Visibility: new(Private), Members: &[]rotunda.UserID{"zoe", "bob"}, Key: new(invitation),
@@ -46,7 +46,7 @@ func TestWhomAPrivateRoomAdmits(t *testing.T) {
 		{User: "ada"}: true, {User: "bob"}: true, {User: "zoe"}: true, {User: "eve", Ticket: true}: true, {Key: invitation}: true,
 	})
 	s = restoredAfter(t, s, "ada", SetAdmission{SignedIn: new(true), Members: &[]rotunda.UserID{}, Key: new("")})
-	s = restoredAfter(t, s, "bob", AgreeRecord{}) // consent does not keep a listener in
+	s = restoredAfter(t, s, "bob", AgreeRecord{}) // consenting to the recording does not grant access
 	s = restoredAfter(t, s, "ada", OpenLink{other})
 	s = restoredAfter(t, s, "ada", Invite{User: "cyd"})
 	check("after changes", map[Visitor]bool{

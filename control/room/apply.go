@@ -138,10 +138,10 @@ func (s *State) applyCreated(e Event) {
 
 func (s *State) applyEnded(e Event) {
 	if e.Count > 0 {
-		s.applyHeads(Heads{e.At, e.Count - 1})
+		s.addAudienceSample(Heads{e.At, e.Count - 1})
 	}
 	s.Phase, s.EndedAt, s.Standby, s.Recording.On = Ended, e.At, Standby{}, false
-	s.queue, s.invited, s.formers, s.HeldSince = line{}, nil, nil, time.Time{}
+	s.queue, s.invited, s.formers, s.HeldSince = speakerQueue{}, nil, nil, time.Time{}
 	s.endTurn(s.Rotation.User, e.At)
 	s.Rotation, s.pace = Rotation{}, pace{}
 	for u := range s.stage {
@@ -152,7 +152,7 @@ func (s *State) applyEnded(e Event) {
 // applyDeniedAll empties the queue. That says nothing about anybody, so that whose token grants a place on stage keeps it.
 func (s *State) applyDeniedAll() {
 	maps.DeleteFunc(s.invited, func(u rotunda.UserID, _ Invitation) bool { return s.queue.has(u) })
-	s.queue, s.pace.Since = line{}, time.Time{}
+	s.queue, s.pace.Since = speakerQueue{}, time.Time{}
 }
 
 func (s *State) applyDenied(e Event) {

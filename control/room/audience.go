@@ -14,8 +14,9 @@ type Heads struct {
 // Audience returns the samples taken while the room was live, oldest first. The caller must not modify the slice.
 func (s *State) Audience() []Heads { return s.audience }
 
-// applyHeads adds a sample. If there are too many, it merges pairs and keeps the larger one, which preserves the peak.
-func (s *State) applyHeads(h Heads) {
+// addAudienceSample adds a sample. If there are too many, it merges adjacent pairs and keeps the larger count of each,
+// which preserves the peak.
+func (s *State) addAudienceSample(h Heads) {
 	if len(s.audience) < audienceMax {
 		s.audience = append(s.audience[:len(s.audience):len(s.audience)], h)
 		return

@@ -7,28 +7,28 @@ import (
 )
 
 // However long a room lasts, its audience samples stay bounded and in time order, and they preserve the peak.
-func TestHeads(t *testing.T) {
+func TestAudienceSamples(t *testing.T) {
 	s, began := New("r"), time.Unix(1e9, 0)
 	for i := range 5000 {
 		n := i % 7
 		if i == 3333 {
 			n = 900
 		}
-		s.applyHeads(Heads{began.Add(time.Duration(i) * time.Minute), n})
+		s.addAudienceSample(Heads{began.Add(time.Duration(i) * time.Minute), n})
 	}
 	most := 0
 	for i, h := range s.Audience() {
 		most = max(most, h.Listeners)
 		if i > 0 && !h.At.After(s.Audience()[i-1].At) {
-			t.Errorf("%v comes after %v", h, s.Audience()[i-1])
+			t.Errorf("sample %v follows %v, want increasing times", h, s.Audience()[i-1])
 		}
 	}
 	if n := len(s.Audience()); n > audienceMax || n < audienceMax/4 || most != 900 || !s.Audience()[0].At.Equal(began) {
-		t.Errorf("%d counts, the highest %d, from %v on", n, most, s.Audience()[0].At)
+		t.Errorf("got %d samples with peak %d starting at %v, want a bounded number with peak 900 from the start", n, most, s.Audience()[0].At)
 	}
 }
 
-// A room that ends before its first report uses the listener count at its end.
+// A room that ends before its home node first reports statistics gets one audience sample, taken at its end.
 func TestAudienceOfAShortRoom(t *testing.T) {
 	s, began := New("r"), time.Unix(1e9, 0)
 	for i, c := range []Command{Create{Title: "T", Node: "n1"}, End{Heard: true, Listeners: 7}} {
@@ -42,7 +42,7 @@ func TestAudienceOfAShortRoom(t *testing.T) {
 			s.Apply(e)
 		}
 	}
-	if heads := s.Audience(); len(heads) != 1 || heads[0].Listeners != 7 {
-		t.Errorf("the audience was %v, want 7 at the end", heads)
+	if samples := s.Audience(); len(samples) != 1 || samples[0].Listeners != 7 {
+		t.Errorf("got samples %v, want one with 7 listeners", samples)
 	}
 }

@@ -60,7 +60,7 @@ func (d *draft) admit(cmd Command) error {
 	_, creating := cmd.(Create)
 	switch {
 	case creating && d.Seq > 0:
-		return fmt.Errorf("create: the room exists: %w", ErrConflict)
+		return fmt.Errorf("create: the room already exists: %w", ErrConflict)
 	case !creating && d.Seq == 0:
 		return fmt.Errorf("%s: there is no such room: %w", cmd.Name(), ErrConflict)
 	case creating:
@@ -160,7 +160,7 @@ func (c Create) decide(d *draft) error {
 		return err
 	}
 	if !c.Hitless.valid() {
-		return fmt.Errorf("hitless: %w: program or off", ErrInvalid)
+		return fmt.Errorf("hitless: %w: must be program or off", ErrInvalid)
 	}
 	mode := c.Mode
 	mode = cmp.Or(mode, Discussion)
@@ -239,7 +239,7 @@ func (c Edit) decide(d *draft) error {
 			return fmt.Errorf("cannot change startsAt after the room has started: %w", ErrConflict)
 		}
 		if c.StartsAt.IsZero() {
-			return fmt.Errorf("startsAt: %w: a time", ErrInvalid)
+			return fmt.Errorf("startsAt: %w: must be a time", ErrInvalid)
 		}
 		next.StartsAt = at(c.StartsAt)
 		if err := d.planned(next.StartsAt); err != nil {
@@ -251,10 +251,10 @@ func (c Edit) decide(d *draft) error {
 		return err
 	}
 	if n := len(d.stage); next.Policy.SpeakersMax < n && next.Policy.SpeakersMax != d.Details.Policy.SpeakersMax {
-		return fmt.Errorf("policy.speakersMax %d with %d on stage: %w", next.Policy.SpeakersMax, n, ErrConflict)
+		return fmt.Errorf("policy.speakersMax %d is less than the %d users on stage: %w", next.Policy.SpeakersMax, n, ErrConflict)
 	}
 	if n := d.cohosts(""); next.Policy.CohostsMax < n && next.Policy.CohostsMax != d.Details.Policy.CohostsMax {
-		return fmt.Errorf("policy.cohostsMax %d with %d co-hosts: %w", next.Policy.CohostsMax, n, ErrConflict)
+		return fmt.Errorf("policy.cohostsMax %d is less than the current %d co-hosts: %w", next.Policy.CohostsMax, n, ErrConflict)
 	}
 	before := d.Details.Mode
 	if len(next.changed(d.Details)) > 0 {

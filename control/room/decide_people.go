@@ -111,7 +111,7 @@ func (s *State) place() error {
 
 func (c SetRole) decide(d *draft) error {
 	if c.Role.Rank() == 0 {
-		return fmt.Errorf("role: %w: host, cohost, speaker or listener", ErrInvalid)
+		return fmt.Errorf("role: %w: must be host, cohost, speaker or listener", ErrInvalid)
 	}
 	mine, before := d.effective(d.actor).Rank(), d.Role(c.User)
 	if c.User == d.actor.User {
@@ -122,7 +122,7 @@ func (c SetRole) decide(d *draft) error {
 	case c.Role == before:
 		return nil
 	case c.Role.Rank() >= mine && !handover:
-		return fmt.Errorf("%s to %s: %w", c.User, c.Role, ErrForbidden)
+		return fmt.Errorf("cannot change the role of %s to %s: %w", c.User, c.Role, ErrForbidden)
 	case before == rotunda.Host:
 		return fmt.Errorf("the host must first transfer or end the room: %w", ErrConflict)
 	}
@@ -158,7 +158,7 @@ func (c SetRole) decide(d *draft) error {
 // placeForCohost reports whether u may be one more co-host.
 func (s *State) placeForCohost(u rotunda.UserID) error {
 	if n := s.Details.Policy.CohostsMax; s.cohosts(u) >= n {
-		return fmt.Errorf("%d co-hosts: %w", n, ErrFull)
+		return fmt.Errorf("the room already has %d co-hosts: %w", n, ErrFull)
 	}
 	return nil
 }
@@ -231,7 +231,7 @@ func (c Remove) decide(d *draft) error {
 	}
 	switch {
 	case c.User == "":
-		return fmt.Errorf("user: %w: nobody named", ErrInvalid)
+		return fmt.Errorf("user: %w: must not be empty", ErrInvalid)
 	case c.User == d.actor.User, c.User == d.Host && !d.actor.System:
 		return fmt.Errorf("%s: the target cannot be yourself or the host: %w", c.User, ErrConflict)
 	case c.Everywhere && !d.actor.System && d.effective(d.actor) != rotunda.Host:

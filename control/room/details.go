@@ -90,7 +90,7 @@ func (d Details) checked() (Details, error) {
 		return d, err
 	}
 	if !d.Mode.known() {
-		return d, fmt.Errorf("mode: %w: discussion, qa, lecture or rotation", ErrInvalid)
+		return d, fmt.Errorf("mode: %w: must be discussion, qa, lecture or rotation", ErrInvalid)
 	}
 	if d.Askers, err = askers(d.Askers); err != nil {
 		return d, err
@@ -149,7 +149,7 @@ func language(s string) error {
 			ok = ok && (c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9')
 		}
 		if !ok {
-			return fmt.Errorf("language: %w: a tag like en or pt-BR", ErrInvalid)
+			return fmt.Errorf("language: %w: must be a language tag such as en or pt-BR", ErrInvalid)
 		}
 	}
 	return nil

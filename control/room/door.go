@@ -112,7 +112,7 @@ func (Unlock) decide(d *draft) error {
 func (c Refresh) decide(d *draft) error {
 	switch {
 	case c.Joined < 0:
-		return fmt.Errorf("joined: %w: from 0", ErrInvalid)
+		return fmt.Errorf("joined: %w: must not be negative", ErrInvalid)
 	case d.Phase != Live:
 		return ErrNotLive
 	}

@@ -10,20 +10,20 @@ import (
 	"rotunda/control/sanitize"
 )
 
-// Bounds of a recording's chapters.
+// Limits on a recording's chapters.
 const (
 	ChaptersMax     = 100
 	ChapterTitleMax = 120 // characters
 )
 
-// Access says who may play a recording.
+// Access determines who may play a recording.
 type Access string
 
 // The kinds of access.
 const (
 	AccessLink    Access = ""        // anyone with the room's link
 	AccessPublic  Access = "public"  // everyone; listed in the owner's podcast feed
-	AccessPrivate Access = "private" // the owner
+	AccessPrivate Access = "private" // only the owner
 )
 
 // Edition holds the owner's non-destructive edits to a recording. It uses wall-clock times, because file positions
@@ -32,7 +32,7 @@ type Edition struct {
 	Begins   time.Time `json:"begins,omitzero"` // zero: the start of the audio
 	Ends     time.Time `json:"ends,omitzero"`   // zero: the end of the audio
 	Access   Access    `json:"access,omitempty"`
-	Chapters []Chapter `json:"chapters,omitempty"` // nil: derived from titles and pins; never changed in place
+	Chapters []Chapter `json:"chapters,omitempty"` // nil means derived from the room's titles and pins; never modified in place
 }
 
 // Chapter is a titled section of a recording.
@@ -63,7 +63,7 @@ func (c EditRecord) decide(d *draft) error {
 		return fmt.Errorf("ends: %w: must be later than begins", ErrInvalid)
 	}
 	if !slices.Contains([]Access{AccessLink, AccessPublic, AccessPrivate}, next.Access) {
-		return fmt.Errorf("access: %w: link, public or private", ErrInvalid)
+		return fmt.Errorf("access: %w: must be link, public or private", ErrInvalid)
 	}
 	if next.Access == AccessPublic && d.ID.Private() {
 		return fmt.Errorf("access: the recording of a private room cannot be public: %w", ErrConflict)
@@ -76,13 +76,13 @@ func (c EditRecord) decide(d *draft) error {
 		for _, chapter := range *c.Chapters {
 			title, err := sanitize.Line(chapter.Title, ChapterTitleMax)
 			if err != nil || title == "" {
-				return fmt.Errorf("chapters: %w: a title of 1 to %d characters each", ErrInvalid, ChapterTitleMax)
+				return fmt.Errorf("chapters: %w: each title must have 1 to %d characters", ErrInvalid, ChapterTitleMax)
 			}
 			next.Chapters = append(next.Chapters, Chapter{chapter.At, title})
 		}
 		slices.SortStableFunc(next.Chapters, func(a, b Chapter) int { return a.At.Compare(b.At) })
 	}
-	if !next.same(d.Recording.Edition) {
+	if !next.equal(d.Recording.Edition) {
 		d.emit(Event{Type: EventRecordEdited, Edition: &next})
 	}
 	return nil
@@ -94,7 +94,7 @@ func replace[T any](to, from *T) {
 	}
 }
 
-func (e Edition) same(o Edition) bool {
+func (e Edition) equal(o Edition) bool {
 	return e.Begins.Equal(o.Begins) && e.Ends.Equal(o.Ends) && e.Access == o.Access &&
 		slices.EqualFunc(e.Chapters, o.Chapters, func(a, b Chapter) bool { return a.At.Equal(b.At) && a.Title == b.Title })
 }

@@ -15,8 +15,8 @@ type Erase struct {
 func (Erase) Name() string                         { return "erase" }
 func (Erase) subject(*State, Actor) rotunda.UserID { return "" }
 
-// withRecord is the Note of an EventErased that keeps the moderation log.
-const withRecord = "record"
+// keepModerationLog is the value of Event.Note in an EventErased that keeps the moderation log.
+const keepModerationLog = "record"
 
 // Erased records when a room was erased. It is zero if the room was not.
 type Erased struct {
@@ -33,7 +33,7 @@ func (c Erase) decide(d *draft) error {
 	}
 	e := Event{Type: EventErased}
 	if c.Record {
-		e.Note = withRecord
+		e.Note = keepModerationLog
 	}
 	d.emit(e)
 	return nil
@@ -41,16 +41,16 @@ func (c Erase) decide(d *draft) error {
 
 func (s *State) applyErased(e Event) {
 	host := s.stage[s.Host]
-	bars := map[rotunda.UserID]Removal{}
+	bans := map[rotunda.UserID]Removal{}
 	for u, r := range s.removed {
 		if r.Bar != "" {
-			bars[u] = Removal{By: r.By, At: r.At, Ban: r.Ban, Bar: r.Bar}
+			bans[u] = Removal{By: r.By, At: r.At, Ban: r.Ban, Bar: r.Bar}
 		}
 	}
 	*s = State{
 		ID: s.ID, Seq: s.Seq, Phase: Ended, CreatedAt: s.CreatedAt, StartedAt: s.StartedAt, EndedAt: s.EndedAt, Host: s.Host, HostSince: s.HostSince,
 		Home: s.Home, Epoch: s.Epoch, Fence: s.Fence, Hitless: s.Hitless, Details: Details{Mode: s.Details.Mode, Policy: s.Details.Policy},
-		Admission: Admission{Unlisted: s.Admission.Unlisted}, given: s.given, epochFloor: s.epochFloor, adopted: s.adopted, removed: bars, Erased: Erased{At: e.At, Record: e.Note == withRecord},
+		Admission: Admission{Unlisted: s.Admission.Unlisted}, given: s.given, epochFloor: s.epochFloor, adopted: s.adopted, removed: bans, Erased: Erased{At: e.At, Record: e.Note == keepModerationLog},
 	}
 	put(&s.stage, s.Host, Participant{User: host.User, Role: rotunda.Host, Muted: true, SSRC: host.SSRC, Epoch: host.Epoch, Since: host.Since})
 	put(&s.voices, s.Host, voice{ssrc: host.SSRC, epoch: host.Epoch})

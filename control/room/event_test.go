@@ -10,7 +10,7 @@ import (
 )
 
 // EventTypes returns every type that event.go declares, except the placeholder for withheld events.
-func TestEventTypesAreAll(t *testing.T) {
+func TestEventTypesIsComplete(t *testing.T) {
 	file, err := parser.ParseFile(token.NewFileSet(), "event.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)

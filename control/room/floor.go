@@ -9,7 +9,7 @@ import (
 )
 
 // ErrFloorTaken is the ErrConflict of somebody who wants to speak while another has the floor.
-var ErrFloorTaken = fmt.Errorf("somebody else has the floor: %w", ErrConflict)
+var ErrFloorTaken = fmt.Errorf("another user has the floor: %w", ErrConflict)
 
 // Floor is who has the one open microphone of a room with a floor lock; empty: nobody, or there is no lock.
 func (s *State) Floor() rotunda.UserID {

@@ -54,9 +54,9 @@ func (c StandBy) decide(d *draft) error {
 	case d.Phase != Live:
 		return ErrNotLive
 	case c.By != d.Home:
-		return fmt.Errorf("%s is home, not %s: %w", d.Home, c.By, ErrConflict)
+		return fmt.Errorf("the room's home is %s, not %s: %w", d.Home, c.By, ErrConflict)
 	case c.Node == d.Home:
-		return fmt.Errorf("%s is home already: %w", c.Node, ErrConflict)
+		return fmt.Errorf("%s is already the room's home: %w", c.Node, ErrConflict)
 	case c.Node == d.Standby.Node:
 		return nil
 	case c.Node == "":
@@ -75,7 +75,7 @@ func (c TakeHome) decide(d *draft) error {
 	case d.Phase != Live:
 		return ErrNotLive
 	case c.Epoch > d.given:
-		return fmt.Errorf("epoch %d was given to nobody: %w", c.Epoch, ErrConflict)
+		return fmt.Errorf("epoch %d has not been assigned: %w", c.Epoch, ErrConflict)
 	case c.Epoch <= d.Epoch:
 		return nil // it is so, or over
 	case d.Standby == Standby(c):
@@ -93,7 +93,7 @@ func (c HandOver) decide(d *draft) error {
 	case c.By != d.Home:
 		return nil // done
 	case d.Standby.Node == "":
-		return fmt.Errorf("nobody stands by: %w", ErrConflict)
+		return fmt.Errorf("the room has no standby: %w", ErrConflict)
 	}
 	d.emit(Event{Type: EventHomed, Node: d.Standby.Node, Epoch: d.Standby.Epoch})
 	return nil
@@ -119,7 +119,7 @@ func (s *State) applyHomed(e Event) {
 	if s.Standby.Node == e.Node || s.Standby.Epoch <= e.Epoch {
 		s.Standby = Standby{}
 	}
-	s.recorders()
+	s.addRecorders()
 }
 
 func (s *State) applyStandby(e Event) {
@@ -128,5 +128,5 @@ func (s *State) applyStandby(e Event) {
 	if e.Node == s.Home || e.Epoch <= s.Epoch {
 		s.Standby = Standby{} // written by somebody who knew of no standby: of no use
 	}
-	s.recorders()
+	s.addRecorders()
 }

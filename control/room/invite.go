@@ -47,15 +47,15 @@ func (c Invite) decide(d *draft) error {
 	}
 	switch {
 	case c.User == "":
-		return fmt.Errorf("user: %w: nobody named", ErrInvalid)
+		return fmt.Errorf("user: %w: must not be empty", ErrInvalid)
 	case d.Role(c.User).OnStage():
-		return fmt.Errorf("%s is on stage: %w", c.User, ErrConflict)
+		return fmt.Errorf("%s is already on stage: %w", c.User, ErrConflict)
 	case d.Banned(c.User):
 		return fmt.Errorf("%s is banned: %w", c.User, ErrConflict)
 	case d.invited[c.User].Open:
 		return nil
 	case d.open() >= InvitationsMax:
-		return fmt.Errorf("%d invitations wait: %w", InvitationsMax, ErrFull)
+		return fmt.Errorf("%d invitations are already pending: %w", InvitationsMax, ErrFull)
 	}
 	d.emit(Event{Type: EventInvited, User: c.User})
 	return nil
@@ -67,7 +67,7 @@ func (c Accept) decide(d *draft) error {
 	case d.Role(u).OnStage():
 		return nil
 	case d.actor.Role == rotunda.Listener:
-		return fmt.Errorf("with a token for a listener: %w", ErrForbidden)
+		return fmt.Errorf("the token is limited to the role listener: %w", ErrForbidden)
 	case !d.invited[u].Open:
 		return fmt.Errorf("%s is not invited: %w", u, ErrConflict)
 	}

@@ -9,43 +9,43 @@ import (
 	"rotunda"
 )
 
-// partAsks is the average number of requests per shard above which the queue adds shards.
-const partAsks = 32
+// requestsPerShard is the average number of requests per shard above which the queue adds shards.
+const requestsPerShard = 32
 
-// line is the speaker queue. It is sharded and copy-on-write, so a request costs the same whether ten users wait or
-// thousands. The zero value is an empty queue.
-type line struct {
-	parts [][]Ask // shards by user hash; a power of two; never changed in place
-	n     int
+// speakerQueue holds the pending requests to speak. It is sharded and copy-on-write, so adding a request stays cheap
+// even when thousands of users are waiting. The zero value is an empty queue.
+type speakerQueue struct {
+	shards [][]Ask // indexed by user hash; length is a power of two; never modified in place
+	n      int
 }
 
-// part returns the index of u's shard. The queue must have at least one shard.
-func (l line) part(u rotunda.UserID) int {
+// shardOf returns the index of u's shard. The queue must have at least one shard.
+func (l speakerQueue) shardOf(u rotunda.UserID) int {
 	h := uint32(2166136261) // FNV-1a
 	for i := range len(u) {
 		h = (h ^ uint32(u[i])) * 16777619
 	}
-	return int(h) & (len(l.parts) - 1)
+	return int(h) & (len(l.shards) - 1)
 }
 
-func (l line) get(u rotunda.UserID) (a Ask, ok bool) {
+func (l speakerQueue) get(u rotunda.UserID) (a Ask, ok bool) {
 	if l.n == 0 {
 		return Ask{}, false
 	}
-	part := l.parts[l.part(u)]
-	if i := slices.IndexFunc(part, func(a Ask) bool { return a.User == u }); i >= 0 {
-		return part[i], true
+	shard := l.shards[l.shardOf(u)]
+	if i := slices.IndexFunc(shard, func(a Ask) bool { return a.User == u }); i >= 0 {
+		return shard[i], true
 	}
 	return Ask{}, false
 }
 
-func (l line) has(u rotunda.UserID) bool {
+func (l speakerQueue) has(u rotunda.UserID) bool {
 	_, ok := l.get(u)
 	return ok
 }
 
 // all yields the requests in no particular order.
-func (l line) all() iter.Seq[Ask] {
+func (l speakerQueue) all() iter.Seq[Ask] {
 	return func(yield func(Ask) bool) {
 		for a := range l.each() {
 			if !yield(*a) {
@@ -56,11 +56,11 @@ func (l line) all() iter.Seq[Ask] {
 }
 
 // each is like all but avoids copies, for loops over large queues. The caller must not modify the requests.
-func (l line) each() iter.Seq[*Ask] {
+func (l speakerQueue) each() iter.Seq[*Ask] {
 	return func(yield func(*Ask) bool) {
-		for _, part := range l.parts {
-			for i := range part {
-				if !yield(&part[i]) {
+		for _, shard := range l.shards {
+			for i := range shard {
+				if !yield(&shard[i]) {
 					return
 				}
 			}
@@ -71,10 +71,10 @@ func (l line) each() iter.Seq[*Ask] {
 func older(a, b Ask) int { return cmp.Compare(a.Order, b.Order) }
 
 // sorted returns the requests, oldest first.
-func (l line) sorted() []Ask { return slices.SortedFunc(l.all(), older) }
+func (l speakerQueue) sorted() []Ask { return slices.SortedFunc(l.all(), older) }
 
 // first returns up to n of the oldest requests.
-func (l line) first(n int) []Ask {
+func (l speakerQueue) first(n int) []Ask {
 	if n >= l.n {
 		return l.sorted()
 	}
@@ -91,39 +91,39 @@ func (l line) first(n int) []Ask {
 }
 
 // put adds a request, replacing any earlier one from the same user.
-func (l *line) put(a Ask) {
+func (l *speakerQueue) put(a Ask) {
 	l.drop(a.User)
-	if l.n >= partAsks*len(l.parts) {
+	if l.n >= requestsPerShard*len(l.shards) {
 		l.grow()
 	}
-	at := l.part(a.User)
-	l.parts = slices.Clone(l.parts)
-	l.parts[at] = append(slices.Clip(l.parts[at]), a)
+	at := l.shardOf(a.User)
+	l.shards = slices.Clone(l.shards)
+	l.shards[at] = append(slices.Clip(l.shards[at]), a)
 	l.n++
 }
 
 // grow doubles the number of shards.
-func (l *line) grow() {
-	more := line{parts: make([][]Ask, max(1, 2*len(l.parts)))}
+func (l *speakerQueue) grow() {
+	more := speakerQueue{shards: make([][]Ask, max(1, 2*len(l.shards)))}
 	for a := range l.all() {
-		at := more.part(a.User)
-		more.parts[at] = append(more.parts[at], a)
+		at := more.shardOf(a.User)
+		more.shards[at] = append(more.shards[at], a)
 	}
-	l.parts = more.parts
+	l.shards = more.shards
 }
 
-func (l *line) drop(u rotunda.UserID) {
+func (l *speakerQueue) drop(u rotunda.UserID) {
 	if !l.has(u) {
 		return
 	}
-	at := l.part(u)
-	l.parts = slices.Clone(l.parts)
-	l.parts[at] = slices.DeleteFunc(slices.Clone(l.parts[at]), func(a Ask) bool { return a.User == u })
+	at := l.shardOf(u)
+	l.shards = slices.Clone(l.shards)
+	l.shards[at] = slices.DeleteFunc(slices.Clone(l.shards[at]), func(a Ask) bool { return a.User == u })
 	l.n--
 }
 
-// byUser returns the queue in its snapshot form.
-func (l line) byUser() map[rotunda.UserID]Ask {
+// byUser returns the requests as a map keyed by user, which is how snapshots store them.
+func (l speakerQueue) byUser() map[rotunda.UserID]Ask {
 	if l.n == 0 {
 		return nil
 	}
@@ -136,7 +136,7 @@ func (l line) byUser() map[rotunda.UserID]Ask {
 	})
 }
 
-func lineOf(asks map[rotunda.UserID]Ask) (l line) {
+func newSpeakerQueue(asks map[rotunda.UserID]Ask) (l speakerQueue) {
 	for _, a := range asks {
 		l.put(a)
 	}

@@ -10,13 +10,13 @@ import (
 	"rotunda"
 )
 
-// A line behaves like a map, and changing it never affects a copy.
-func TestLineIsAMapThatCopiesShare(t *testing.T) {
+// A speakerQueue behaves like a map, and changing it never affects a copy.
+func TestSpeakerQueueIsCopyOnWrite(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	var l line
+	var l speakerQueue
 	want := map[rotunda.UserID]Ask{}
 	type kept struct {
-		line line
+		line speakerQueue
 		asks map[rotunda.UserID]Ask
 	}
 	var copies []kept
@@ -56,12 +56,12 @@ func TestLineIsAMapThatCopiesShare(t *testing.T) {
 		}
 	}
 	if l.has("nobody") {
-		t.Error("somebody who never asked")
+		t.Error("the queue has a user who never asked to speak")
 	}
 }
 
 func BenchmarkRequestAmongThousands(b *testing.B) {
-	var l line
+	var l speakerQueue
 	for i := range QueueMax {
 		l.put(Ask{User: rotunda.UserID(fmt.Sprintf("g_%026d", i)), Order: uint64(i + 1)})
 	}
@@ -73,4 +73,4 @@ func BenchmarkRequestAmongThousands(b *testing.B) {
 }
 
 // Equal lets cmp.Diff ignore the shard layout, which depends on insertion order.
-func (l line) Equal(o line) bool { return maps.Equal(l.byUser(), o.byUser()) }
+func (l speakerQueue) Equal(o speakerQueue) bool { return maps.Equal(l.byUser(), o.byUser()) }

@@ -72,11 +72,11 @@ func (c TakeLink) decide(d *draft) error {
 	case d.Role(u).OnStage():
 		return nil
 	case d.actor.Role == rotunda.Listener:
-		return fmt.Errorf("with a token for a listener: %w", ErrForbidden)
-	case !proves(c.Key, d.Link.Proof):
+		return fmt.Errorf("the token is limited to the role listener: %w", ErrForbidden)
+	case !matchesHash(c.Key, d.Link.Proof):
 		return fmt.Errorf("no such link: %w", ErrForbidden)
 	case d.Role(maker).Rank() < rotunda.Cohost.Rank(): // what they gave away ends with what they may give
-		return fmt.Errorf("the link is of somebody who may not invite any more: %w", ErrForbidden)
+		return fmt.Errorf("the link's creator is no longer allowed to invite speakers: %w", ErrForbidden)
 	}
 	by, before := d.actor, len(d.events)
 	d.actor = Actor{User: maker}

@@ -62,9 +62,9 @@ func (c Warn) decide(d *draft) error {
 	case reason == "":
 		return blank("reason", NoteMax)
 	case c.User == "":
-		return fmt.Errorf("user: %w: nobody named", ErrInvalid)
+		return fmt.Errorf("user: %w: must not be empty", ErrInvalid)
 	case c.User == d.actor.User, c.User == d.Host:
-		return fmt.Errorf("%s: neither oneself nor the host: %w", c.User, ErrConflict)
+		return fmt.Errorf("%s: the target cannot be yourself or the host: %w", c.User, ErrConflict)
 	case d.Banned(c.User):
 		return fmt.Errorf("%s is banned: %w", c.User, ErrConflict)
 	}
@@ -105,7 +105,7 @@ func (c Report) decide(d *draft) error {
 	case reason == "":
 		return blank("reason", NoteMax)
 	case d.reporters[d.actor.User] >= ReportedMax, d.reports >= ReportsMax:
-		return fmt.Errorf("%d reports of one person, %d of all: %w", ReportedMax, ReportsMax, ErrFull)
+		return fmt.Errorf("too many reports (%d from this user, %d in total): %w", ReportedMax, ReportsMax, ErrFull)
 	}
 	d.emit(Event{Type: EventReported, User: c.User, Reason: reason, Note: note})
 	return nil

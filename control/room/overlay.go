@@ -10,7 +10,7 @@ import (
 
 // ErrGrants is the refusal of a command that gives something to somebody while the log is away: only what takes away may
 // be decided without it.
-var ErrGrants = errors.New("needs the room's log")
+var ErrGrants = errors.New("this action requires the control log")
 
 // adoptedMax is how many facts a state remembers to have in its log.
 const adoptedMax = 512
@@ -23,7 +23,7 @@ func (s *State) Restrict(now time.Time, a Actor, cmd Command) ([]Event, error) {
 		return nil, fmt.Errorf("%s: %w", cmd.Name(), ErrGrants)
 	}
 	if c, ok := cmd.(Remove); ok && a.System && c.User == s.Host {
-		return nil, fmt.Errorf("%s: the host's role passes on by the log only: %w", cmd.Name(), ErrGrants)
+		return nil, fmt.Errorf("%s: cannot transfer the host role while the control log is unavailable: %w", cmd.Name(), ErrGrants)
 	}
 	a.Grant = false
 	d := &draft{State: s, now: now.UTC().Truncate(time.Millisecond), actor: a}
@@ -88,7 +88,7 @@ func (s *State) restricts(e Event, fact *Event) bool {
 		}
 		return len(fact.Users) > 0
 	case EventPublished, EventUnpublished:
-		return s.reconnects(e, fact)
+		return s.reconnectApplies(e, fact)
 	case EventDenied:
 		return s.queue.has(e.User)
 	case EventLocked:

@@ -15,8 +15,9 @@ func (s *State) RecordingOwner() (rotunda.UserID, string) {
 	return s.Recording.Owner, s.Recording.OwnerName
 }
 
-// OwnsRecording reports whether a may edit, publish and delete the recording, and play it while it is private. The user's present
-// role in the room does not matter, but a token that is limited to a role below host does not carry the right.
+// OwnsRecording reports whether the actor may edit, publish and delete the recording, and play it while it is private.
+// The user's current role in the room does not matter, but a token that is limited to a role below host does not grant
+// this right.
 func (s *State) OwnsRecording(a Actor) bool {
 	owner, _ := s.RecordingOwner()
 	return a.User == owner && (a.Role == rotunda.NoRole || a.Role == rotunda.Host)
@@ -31,8 +32,9 @@ func (s *State) Publisher() rotunda.UserID {
 	return cmp.Or(s.Recording.PublishedBy, owner)
 }
 
-// restrictLockedRecording makes the recording of a locked room private, unless its owner has published it. It runs just before the
-// room ends. The change is an event of its own, so that older nodes enforce it and existing recordings keep their access.
+// restrictLockedRecording makes the recording of a locked room private, unless its owner has published it. It runs just
+// before the room ends. The change is a separate event, so that older nodes also enforce it and earlier recordings are
+// not affected.
 func (d *draft) restrictLockedRecording() {
 	edition := d.Recording.Edition
 	if !d.Locked() || d.Recording.Since.IsZero() || edition.Access != AccessLink {

@@ -103,7 +103,7 @@ func (c ProposePin) decide(d *draft) error {
 	if d.effective(d.actor).Rank() >= rotunda.Cohost.Rank() {
 		e.Type = EventPinned
 		if len(shown) >= PinsMax {
-			return fmt.Errorf("%d pins: %w", PinsMax, ErrFull)
+			return fmt.Errorf("the room already has %d pins: %w", PinsMax, ErrFull)
 		}
 	} else {
 		mine := 0
@@ -128,7 +128,7 @@ func webLink(s string) (string, error) {
 	}
 	u, err := url.Parse(s)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.Opaque != "" {
-		return "", fmt.Errorf("url: %w: an http or https link", ErrInvalid)
+		return "", fmt.Errorf("url: %w: must be an http or https link", ErrInvalid)
 	}
 	for _, r := range u.Host {
 		if sanitize.Hidden(r) || r == ' ' {
@@ -173,7 +173,7 @@ func (c ApprovePin) decide(d *draft) error {
 	case p.Approved:
 		return nil
 	case len(shown) >= PinsMax:
-		return fmt.Errorf("%d pins: %w", PinsMax, ErrFull)
+		return fmt.Errorf("the room already has %d pins: %w", PinsMax, ErrFull)
 	}
 	d.emit(Event{Type: EventPinned, Pin: c.Pin, User: p.User})
 	return nil
@@ -188,7 +188,7 @@ func (c MovePin) decide(d *draft) error {
 	case !ok || !p.Approved:
 		return errNoPin
 	case c.Place < 1:
-		return fmt.Errorf("place: %w: from 1", ErrInvalid)
+		return fmt.Errorf("place: %w: must be at least 1", ErrInvalid)
 	}
 	if place := min(c.Place, len(shown)); place != p.Place {
 		d.emit(Event{Type: EventPinMoved, Pin: c.Pin, Place: place})

@@ -173,17 +173,17 @@ func (p Policy) check() error {
 	switch p.Requests {
 	case Everyone, Listed, Invited, Closed:
 	default:
-		return fmt.Errorf("policy.requests: %w: everyone, list, invited or closed", ErrInvalid)
+		return fmt.Errorf("policy.requests: %w: must be everyone, list, invited or closed", ErrInvalid)
 	}
 	switch p.Reactions {
 	case ReactAll, ReactStage, ReactNobody:
 	default:
-		return fmt.Errorf("policy.reactions: %w: everyone, stage or nobody", ErrInvalid)
+		return fmt.Errorf("policy.reactions: %w: must be everyone, stage or nobody", ErrInvalid)
 	}
 	switch p.Sanction {
 	case SanctionMute, SanctionRemove, SanctionBan:
 	default:
-		return fmt.Errorf("policy.sanction: %w: mute, remove or ban", ErrInvalid)
+		return fmt.Errorf("policy.sanction: %w: must be mute, remove or ban", ErrInvalid)
 	}
 	return nil
 }

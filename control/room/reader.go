@@ -12,9 +12,9 @@ type Reader struct {
 
 // Limits on how many requests a view lists from the front of the queue. The reader's own request is listed in addition.
 const (
-	ListedMax    = 500 // in a full view
-	listedChairs = 100 // in a brief view, for hosts and co-hosts
-	listedOthers = 1   // in a brief view, for other users
+	ListedMax      = 500 // in a full view
+	listedForHosts = 100 // in a brief view, for hosts and co-hosts
+	listedOthers   = 1   // in a brief view, for other users
 )
 
 // ViewLine is the part of a view that describes the speaker queue.
@@ -25,7 +25,7 @@ type ViewLine struct {
 	Place    int                            `json:"place,omitempty"`
 }
 
-// OfLine reports whether e changes only the ViewLine part of a view.
+// OfLine reports whether e changes only the speaker queue, that is, the [ViewLine] part of a view.
 func (e Event) OfLine() bool { return e.Type == EventRequested || e.Type == EventWithdrawn }
 
 func (s *State) listed(r Reader) int {
@@ -33,13 +33,13 @@ func (s *State) listed(r Reader) int {
 	case !r.Brief:
 		return ListedMax
 	case r.User != "" && s.Role(r.User).Rank() >= rotunda.Cohost.Rank():
-		return listedChairs
+		return listedForHosts
 	}
 	return listedOthers
 }
 
-// lineFor returns r's view of the queue.
-func (s *State) lineFor(r Reader) ViewLine {
+// queueFor returns r's view of the queue.
+func (s *State) queueFor(r Reader) ViewLine {
 	line := ViewLine{Seq: s.Seq, Requests: map[rotunda.UserID]ViewRequest{}, Queue: s.Wait()}
 	list := func(a Ask) { line.Requests[a.User] = ViewRequest{Name: a.Name, At: a.At, Order: a.Order, Note: a.Note} }
 	for _, a := range s.queue.first(s.listed(r)) {
@@ -54,8 +54,8 @@ func (s *State) lineFor(r Reader) ViewLine {
 	return line
 }
 
-// LineStep returns r's view of the queue before and after e. The event must satisfy OfLine and lead from s to after. seen is false if only the
-// queue's length changes for r.
+// LineStep returns r's view of the speaker queue before and after the event e. The event must satisfy [Event.OfLine],
+// and after must be the result of applying it to s. seen is false if r sees no change other than the queue's length.
 func (s *State) LineStep(e Event, after *State, r Reader) (was, is ViewLine, seen bool) {
 	place := s.Place(e.User)
 	if e.Type == EventRequested {
@@ -64,5 +64,5 @@ func (s *State) LineStep(e Event, after *State, r Reader) (was, is ViewLine, see
 	if e.User != r.User && place > s.listed(r) {
 		return ViewLine{Seq: s.Seq, Queue: s.Wait()}, ViewLine{Seq: after.Seq, Queue: after.Wait()}, false
 	}
-	return s.lineFor(r), after.lineFor(r), true
+	return s.queueFor(r), after.queueFor(r), true
 }

@@ -2,8 +2,8 @@ package room
 
 import "rotunda"
 
-// Reconnects reports whether cmd opens or closes a microphone session. Restrict decides these commands while the log is
-// unavailable: they change where a speaker is connected, and not who may speak.
+// Reconnects reports whether cmd opens or closes a microphone session. Such commands are allowed while the control log
+// is unavailable (see Restrict), because they change only where a speaker is connected, not who may speak.
 func Reconnects(cmd Command) bool {
 	switch cmd.(type) {
 	case Publish, Unpublish:
@@ -12,8 +12,8 @@ func Reconnects(cmd Command) bool {
 	return false
 }
 
-// publishOffline decides Publish while the log is unavailable. The home does not move, because only the log assigns program epochs. The
-// event's Note is the node of the replaced session.
+// publishOffline decides a Publish command while the control log is unavailable. The room's home does not change,
+// because only the log can assign a new program epoch. The event's Note holds the node of the session that is replaced.
 func (d *draft) publishOffline(c Publish) error {
 	before := d.stage[d.actor.User].Node
 	if err := c.open(d); err != nil {
@@ -23,12 +23,14 @@ func (d *draft) publishOffline(c Publish) error {
 	return nil
 }
 
-// reconnects reports whether the offline decision e about a microphone session applies to this state, and completes fact.
-// The two sides of a partition may assign the same epoch, so a session is identified by its epoch and its node. A decision
-// applies only to the session that it was made for, which lets the log's side win.
-func (s *State) reconnects(e Event, fact *Event) bool {
+// reconnectApplies reports whether e, an offline decision that opens or closes a microphone session, still applies to
+// s. It also copies the session's node and epoch to out.
+//
+// Both sides of a partition may assign the same epoch, so a session is identified by its epoch and its node. A decision
+// applies only to the session that it was made for, so in a conflict the side with the control log wins.
+func (s *State) reconnectApplies(e Event, out *Event) bool {
 	p := s.stage[e.User]
-	fact.Node, fact.Epoch = e.Node, e.Epoch
+	out.Node, out.Epoch = e.Node, e.Epoch
 	switch {
 	case !s.CanSpeak(e.User) || e.Node.Valid() != nil:
 		return false

@@ -9,19 +9,19 @@ import (
 )
 
 // offline decides commands of one user without the log and returns the offline decisions.
-func offline(t *testing.T, s *State, u rotunda.UserID, cmds ...Command) (facts []Event) {
+func offline(t *testing.T, s *State, u rotunda.UserID, cmds ...Command) (decisions []Event) {
 	t.Helper()
 	for i, cmd := range cmds {
-		events, err := s.Overlay(facts).Restrict(time.Unix(2e9+int64(i), 0), Actor{User: u}, cmd)
+		events, err := s.Overlay(decisions).Restrict(time.Unix(2e9+int64(i), 0), Actor{User: u}, cmd)
 		if err != nil {
 			t.Fatalf("%s: %v", cmd.Name(), err)
 		}
 		for _, e := range events {
-			e.ID = fmt.Sprint("f-", len(facts))
-			facts = append(facts, e)
+			e.ID = fmt.Sprint("f-", len(decisions))
+			decisions = append(decisions, e)
 		}
 	}
-	return facts
+	return decisions
 }
 
 func TestReconnectWithoutTheLog(t *testing.T) {
@@ -30,7 +30,7 @@ func TestReconnectWithoutTheLog(t *testing.T) {
 		name    string
 		user    rotunda.UserID
 		offline []Command
-		logged  []Command // decided by the log meanwhile
+		logged  []Command // commands decided through the log in the meantime
 		want    string
 	}{
 		{"the host moves", "ada", []Command{Publish{"n2"}}, nil, "live at n2, epoch 2, muted false"},
@@ -41,7 +41,7 @@ func TestReconnectWithoutTheLog(t *testing.T) {
 		{"more moves than the log has", "ada", []Command{Publish{"n2"}, Publish{"n3"}}, []Command{Publish{"n4"}}, "live at n4, epoch 2, muted false"},
 		{"the end of a session at another node", "ada", nil, []Command{Unpublish{Epoch: 1, Node: "n2"}, Publish{"n4"}}, "live at n4, epoch 2, muted false"},
 	} {
-		facts, s := offline(t, base, c.user, c.offline...), base.Clone()
+		decisions, s := offline(t, base, c.user, c.offline...), base.Clone()
 		for _, cmd := range c.logged {
 			events, err := s.Decide(time.Unix(2e9, 0), Actor{User: c.user}, cmd)
 			if _, ends := cmd.(Unpublish); err != nil || ends && len(events) > 0 {
@@ -49,8 +49,8 @@ func TestReconnectWithoutTheLog(t *testing.T) {
 			}
 			fold(s, events)
 		}
-		over, logged := s.Overlay(facts), s.Clone()
-		fold(logged, s.Adopt(facts))
+		over, logged := s.Overlay(decisions), s.Clone()
+		fold(logged, s.Adopt(decisions))
 		for _, got := range []*State{over, logged} {
 			p, _ := got.Participant(c.user)
 			if is := fmt.Sprintf("%s at %s, epoch %d, muted %v", map[bool]string{true: "live", false: "off"}[p.Live], p.Node, p.Epoch, p.Muted); is != c.want {
@@ -68,9 +68,9 @@ func TestReconnectWithoutTheLog(t *testing.T) {
 
 func TestReconnectAfterRemoval(t *testing.T) {
 	s := after(t, "ada create Talk", "sue+speaker claim", "sue publish n1").state
-	facts := offline(t, s, "sue", Publish{"n2"})
+	decisions := offline(t, s, "sue", Publish{"n2"})
 	fold(s, decided(t, s, "ada", SetRole{"sue", rotunda.Listener}))
-	if over := s.Overlay(facts); over != s {
+	if over := s.Overlay(decisions); over != s {
 		t.Error("an offline decision opened the microphone of a user who is no longer on stage")
 	}
 }

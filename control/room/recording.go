@@ -10,8 +10,8 @@ import (
 	"rotunda"
 )
 
-// RecordingWords is the version of the consent question. Version 2 says who can play the recording, for how long it is kept, and
-// that it may be published.
+// RecordingWords is the version of the consent text that users are shown. Version 2 says who can play the recording,
+// how long it is kept, and that it may be published.
 const RecordingWords = 2
 
 // recordersMax is the maximum length of Recording.Nodes. The most recent nodes are kept.
@@ -26,24 +26,26 @@ type Recording struct {
 
 	Edition Edition `json:"edition,omitzero"`
 
-	Owner       rotunda.UserID `json:"owner,omitempty"` // use State.RecordingOwner
+	Owner       rotunda.UserID `json:"owner,omitempty"` // read it through State.RecordingOwner
 	OwnerName   string         `json:"ownerName,omitempty"`
-	PublishedBy rotunda.UserID `json:"publishedBy,omitempty"` // use State.Publisher
+	PublishedBy rotunda.UserID `json:"publishedBy,omitempty"` // read it through State.Publisher
 
-	// WithdrawalKeys has the hashes of each user's withdrawal keys. It is never changed in place.
+	// WithdrawalKeys holds the hashes of the keys that each user can withdraw consent with. It is never modified in
+	// place.
 	WithdrawalKeys map[rotunda.UserID][]string `json:"withdrawalKeys,omitempty"`
-	// Withdrawn has the time of each track's latest withdrawal. Audio of the track from before that time must be deleted, even if
-	// the user has consented again. A track's times strictly increase. The map holds the latest voicesMax withdrawals and is never changed in place.
+	// Withdrawn holds, for each track, the last time that its speaker withdrew consent. Audio of the track from before
+	// that time must be deleted, even if the user has consented again. A track's times strictly increase. The map holds
+	// the latest voicesMax withdrawals and is never modified in place.
 	Withdrawn map[rotunda.SSRC]time.Time `json:"withdrawn,omitempty"`
-	// DroppedAt is when the recording was deleted, or zero. Only it and Owner survive the deletion.
+	// DroppedAt is when the recording was deleted, or zero. Deletion clears every other field except Owner.
 	DroppedAt time.Time `json:"droppedAt,omitzero"`
 }
 
 // Agreement is a user's consent to be recorded.
 type Agreement struct {
-	Words int       `json:"words"` // RecordingWords at that time
+	Words int       `json:"words"` // version of the consent text; see [RecordingWords]
 	At    time.Time `json:"at"`
-	Name  string    `json:"name,omitempty"` // the user's display name at that time
+	Name  string    `json:"name,omitempty"` // the user's display name when they consented
 }
 
 // Record starts recording all users who consent. It also counts as the actor's consent.
@@ -159,11 +161,11 @@ func (s *State) applyRecording(e Event) {
 			s.Recording.OwnerName = s.stage[s.Recording.Owner].Name
 		}
 		s.Recording.On, s.Recording.Since = e.Type == EventRecording, e.At
-		s.recorders()
+		s.addRecorders()
 	case EventRecordDropped:
 		s.Recording, s.agreed = Recording{DroppedAt: e.At, Owner: s.Recording.Owner}, nil
 	case EventRecordKept:
-		s.Recording.recordedBy(e.Node)
+		s.Recording.addNode(e.Node)
 	case EventRecordEdited:
 		if e.Edition == nil {
 			return
@@ -182,12 +184,13 @@ func (s *State) applyRecording(e Event) {
 	}
 }
 
-// withdraw records a withdrawal of the track ssrc. A user who was never on stage has the SSRC 0 and no audio.
+// withdraw records that the speaker of the track ssrc has withdrawn consent. It ignores the SSRC 0, which means that
+// the user was never on stage and has no audio.
 func (r *Recording) withdraw(ssrc rotunda.SSRC, at time.Time) {
 	if ssrc == 0 {
 		return
 	}
-	if before := r.Withdrawn[ssrc]; !at.After(before) { // clocks differ, and the store relies on the order
+	if before := r.Withdrawn[ssrc]; !at.After(before) { // node clocks may differ, but the recording store needs increasing times
 		at = before.Add(time.Millisecond)
 	}
 	all := maps.Clone(r.Withdrawn)
@@ -200,17 +203,17 @@ func (r *Recording) withdraw(ssrc rotunda.SSRC, at time.Time) {
 	r.Withdrawn = all
 }
 
-// recorders adds the standby and the home to Recording.Nodes if recording is on.
-func (s *State) recorders() {
+// addRecorders adds the standby and the home to Recording.Nodes if recording is on.
+func (s *State) addRecorders() {
 	if !s.Recording.On {
 		return
 	}
-	s.Recording.recordedBy(s.Standby.Node)
-	s.Recording.recordedBy(s.Home)
+	s.Recording.addNode(s.Standby.Node)
+	s.Recording.addNode(s.Home)
 }
 
-// recordedBy makes id the most recent node that stores part of the recording. It ignores an empty id.
-func (r *Recording) recordedBy(id rotunda.NodeID) {
+// addNode makes id the most recent node that stores part of the recording. It ignores an empty id.
+func (r *Recording) addNode(id rotunda.NodeID) {
 	if id == "" || len(r.Nodes) > 0 && r.Nodes[len(r.Nodes)-1] == id {
 		return
 	}

@@ -38,11 +38,11 @@ var (
 	// ErrBanned is the ErrForbidden of a person who is banned from the room.
 	ErrBanned = fmt.Errorf("banned from this room: %w", ErrForbidden)
 	// ErrConflict: the command does not fit the state that the room is in.
-	ErrConflict = errors.New("does not fit the state of the room")
+	ErrConflict = errors.New("conflicts with the room's state")
 	// ErrFull is the ErrConflict of a stage or a queue that has no place left.
-	ErrFull = fmt.Errorf("no place left: %w", ErrConflict)
+	ErrFull = fmt.Errorf("limit reached: %w", ErrConflict)
 	// ErrEnded is the ErrConflict of a room that is over.
-	ErrEnded = fmt.Errorf("the room is over: %w", ErrConflict)
+	ErrEnded = fmt.Errorf("the room has ended: %w", ErrConflict)
 	// ErrNotLive is the ErrConflict of a room that has not started yet.
 	ErrNotLive = fmt.Errorf("the room is not live: %w", ErrConflict)
 	// ErrInvalid: the command itself is malformed; the text says which field and what is allowed.
@@ -100,7 +100,7 @@ type State struct {
 	Recording    Recording
 
 	stage     map[rotunda.UserID]Participant
-	queue     line
+	queue     speakerQueue
 	invited   map[rotunda.UserID]Invitation
 	removed   map[rotunda.UserID]Removal
 	spent     map[rotunda.UserID]rotunda.Role // grants up to this role no longer count

@@ -59,7 +59,7 @@ func (c Rotate) decide(d *draft) error {
 	warn := min(warnUsual, turn/2)
 	set(&warn, c.Warn)
 	if warn < 0 || warn > turn/2 {
-		return fmt.Errorf("warn: %w: 0 to %d seconds, half a turn", ErrInvalid, turn/2)
+		return fmt.Errorf("warn: %w: must be 0 to %d seconds (half a turn)", ErrInvalid, turn/2)
 	}
 	if d.Phase != Live {
 		return ErrNotLive
@@ -72,7 +72,7 @@ func (c Rotate) decide(d *draft) error {
 
 func (NextTurn) decide(d *draft) error {
 	if d.Rotation.User == "" {
-		return fmt.Errorf("nobody has a turn: %w", ErrConflict)
+		return fmt.Errorf("no turn is in progress: %w", ErrConflict)
 	}
 	d.emit(Event{Type: EventTurnEnded, User: d.Rotation.User})
 	return nil
@@ -84,7 +84,7 @@ func (c ExtendTurn) decide(d *draft) error {
 	case c.By < 1 || c.By > turnMax:
 		return fmt.Errorf("by: %w: 1 to %d seconds", ErrInvalid, turnMax)
 	case r.User == "":
-		return fmt.Errorf("nobody has a turn: %w", ErrConflict)
+		return fmt.Errorf("no turn is in progress: %w", ErrConflict)
 	case r.Until.Sub(r.Began)+c.By.Duration() > 4*turnMax.Duration():
 		return fmt.Errorf("a turn cannot be longer than %v: %w", 4*turnMax.Duration(), ErrConflict)
 	}

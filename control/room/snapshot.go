@@ -117,13 +117,13 @@ func Decode(b []byte) (*State, error) {
 		return nil, fmt.Errorf("decode room: %w", err)
 	}
 	if in.Version != snapshotVersion {
-		return nil, fmt.Errorf("decode room %s: version %d, this node knows %d", in.ID, in.Version, snapshotVersion)
+		return nil, fmt.Errorf("decode room %s: unsupported version %d; this node supports %d", in.ID, in.Version, snapshotVersion)
 	}
 	s := &State{
 		ID: in.ID, Seq: in.Seq, Phase: in.Phase, Details: in.Details, CreatedAt: in.CreatedAt, StartedAt: in.StartedAt,
 		EndedAt: in.EndedAt, Host: in.Host, Home: in.Home, Epoch: in.Epoch, RulesVersion: in.RulesVersion, LockedAt: in.LockedAt, lockKey: in.LockKey,
 		HostSince: in.HostSince, HeldSince: in.HeldSince, Rotation: in.Rotation, Refreshed: in.Refreshed, Link: in.Link, stage: in.Stage,
-		queue: lineOf(in.Queue), invited: in.Invited, removed: in.Removed, spent: in.Spent, spentAll: in.SpentAll, warnings: in.Warnings, pins: in.Pins,
+		queue: newSpeakerQueue(in.Queue), invited: in.Invited, removed: in.Removed, spent: in.Spent, spentAll: in.SpentAll, warnings: in.Warnings, pins: in.Pins,
 		reporters: in.Reporters, history: in.History, adopted: in.Adopted, audience: in.Audience, asked: in.Asked, pinned: in.Pinned, reports: in.Reports,
 		epochFloor: in.EpochFloor, spokeAt: in.SpokeAt, Standby: in.Standby, given: max(in.Given, in.Epoch, in.Standby.Epoch), Fence: in.Fence, Hitless: in.Hitless, External: in.External, pace: in.Pace, Erased: in.Erased,
 		Admission: in.Admission, Recording: in.Recording, agreed: in.Agreed,

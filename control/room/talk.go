@@ -57,7 +57,7 @@ func (c Speaking) decide(d *draft) error {
 	case d.Phase == Scheduled:
 		return ErrNotLive
 	case d.Phase == Ended && d.spokeAt.After(d.EndedAt):
-		return fmt.Errorf("the last report has come: %w", ErrEnded)
+		return fmt.Errorf("the final report was already received: %w", ErrEnded)
 	case c.Node != d.Home:
 		return fmt.Errorf("%s is not the room's home: %w", c.Node, ErrConflict)
 	case len(talk) == 0:
@@ -76,7 +76,7 @@ func (c Speaking) decide(d *draft) error {
 func (s *State) applySpoke(e Event) {
 	s.spokeAt = e.At
 	if e.Count > 0 { // older homes do not say it
-		s.applyHeads(Heads{e.At, e.Count - 1})
+		s.addAudienceSample(Heads{e.At, e.Count - 1})
 	}
 	for u, n := range e.Talk {
 		s.talked(u, func(t *Talk) { t.Spoke += max(0, n.Duration()) })

@@ -168,7 +168,7 @@ func (s *State) ViewFor(u rotunda.UserID) View { return s.ViewAs(Reader{User: u}
 
 // ViewAs is ViewFor, for somebody who may read in brief.
 func (s *State) ViewAs(r Reader) View {
-	u, line := r.User, s.lineFor(r)
+	u, line := r.User, s.queueFor(r)
 	v := View{
 		ID: s.ID, Seq: s.Seq, State: s.Phase, Title: s.Details.Title, Description: s.Details.Description,
 		Rules: s.Details.Rules, Mode: s.Details.Mode, Tags: append([]string{}, s.Details.Tags...), Language: s.Details.Language,

@@ -10,17 +10,19 @@ import (
 )
 
 const (
-	// withdrawalKeysMax is how many withdrawal keys a user has in one room: the first one and the latest ones.
+	// withdrawalKeysMax is the maximum number of withdrawal keys per user and room. The first key and the most recent
+	// ones are kept.
 	withdrawalKeysMax = 4
 	// withdrawalHashLen is the length of a stored key hash in base64 characters: 132 bits.
 	withdrawalHashLen = 22
 )
 
-// AddWithdrawalKey registers a secret that withdraws the actor's consent and does nothing else. The log stores only its hash, so
-// the key does not depend on signing keys or sessions, and is valid for as long as the recording exists.
+// AddWithdrawalKey registers a secret key that can be used only to withdraw the actor's consent. The log stores only
+// its hash. The key does not depend on signing keys or sessions, and is valid for as long as the recording exists.
 type AddWithdrawalKey struct{ Key string }
 
-// Name returns the name of AgreeRecord, because the key is part of the consent and has the same permissions.
+// Name returns the command name of [AgreeRecord], because adding a key is part of consenting and needs the same
+// permissions.
 func (AddWithdrawalKey) Name() string                             { return AgreeRecord{}.Name() }
 func (AddWithdrawalKey) subject(_ *State, a Actor) rotunda.UserID { return a.User }
 

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// A withdrawal survives a new consent and a snapshot. Withdrawal times strictly increase despite clock skew.
-func TestWithdrawalsAreRemembered(t *testing.T) {
+// The time of a withdrawal is kept after the user consents again and after a snapshot. Withdrawal times strictly
+// increase despite clock skew.
+func TestWithdrawalsPersist(t *testing.T) {
 	s, now := cast(t), time.Unix(1e9, 0)
 	do := func(at time.Time, user string, cmds ...Command) {
 		t.Helper()
@@ -34,10 +35,10 @@ func TestWithdrawalsAreRemembered(t *testing.T) {
 		t.Errorf("withdrawals at %v and %v, want %v and later", first, second, now)
 	}
 	if !s.IsWithdrawalKey("sue", linkKey) || s.IsWithdrawalKey("sam", linkKey) || s.IsWithdrawalKey("sue", "") {
-		t.Errorf("withdrawal keys: %v", s.Recording.WithdrawalKeys)
+		t.Errorf("got withdrawal keys %v, want the key to be valid only for sue", s.Recording.WithdrawalKeys)
 	}
 	do(now, "ada", End{}, DropRecord{})
 	if !s.Recording.DroppedAt.Equal(now) || s.IsWithdrawalKey("sue", linkKey) {
-		t.Errorf("after the deletion: %+v", s.Recording)
+		t.Errorf("after deletion: got %+v, want DroppedAt set and no withdrawal keys", s.Recording)
 	}
 }

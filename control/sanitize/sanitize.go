@@ -29,17 +29,17 @@ var (
 	// ErrLong is wrapped by the errors of Line and Lines.
 	ErrLong = errors.New("too long")
 	// ErrBlank is for callers to return when a required text has no visible characters.
-	ErrBlank = errors.New("nothing that people see")
+	ErrBlank = errors.New("no visible characters")
 )
 
 // Line cleans a single line of text. It returns "" if nothing in s is visible. If the result has more than lenMax characters (Unicode code
 // points), it returns an error that wraps ErrLong.
-func Line(s string, lenMax int) (string, error) { return within(s, lenMax, false) }
+func Line(s string, lenMax int) (string, error) { return cleanWithLimit(s, lenMax, false) }
 
 // Lines is like Line, but allows multiple lines.
-func Lines(s string, lenMax int) (string, error) { return within(s, lenMax, true) }
+func Lines(s string, lenMax int) (string, error) { return cleanWithLimit(s, lenMax, true) }
 
-func within(s string, lenMax int, lines bool) (string, error) {
+func cleanWithLimit(s string, lenMax int, lines bool) (string, error) {
 	if len(s) > 4*utf8.UTFMax*lenMax { // reject before cleaning; composing combining marks can shrink the text fourfold
 		return "", fmt.Errorf("%w: at most %d characters", ErrLong, lenMax)
 	}
@@ -76,10 +76,10 @@ func Clean(s string, lines bool) string {
 			continue
 		}
 		switch {
-		case breaks(r) && lines:
+		case isLineBreak(r) && lines:
 			r = '\n'
 		case r == '\t' && lines:
-		case breaks(r), r == '\t':
+		case isLineBreak(r), r == '\t':
 			r = ' '
 		case Hidden(r):
 			continue
@@ -88,7 +88,7 @@ func Clean(s string, lines bool) string {
 		}
 		b.WriteRune(r)
 	}
-	s = strings.TrimFunc(norm.NFC.String(b.String()), edge)
+	s = strings.TrimFunc(norm.NFC.String(b.String()), trimmable)
 	if rotunda.Blank(s) {
 		return ""
 	}
@@ -108,20 +108,21 @@ func Fold(s string) string {
 		switch {
 		case unicode.IsSpace(r):
 			return ' '
-		case edge(r):
+		case trimmable(r):
 			return -1
 		}
 		return r
 	}, norm.NFC.String(strings.ToLower(Clean(s, false))))
 }
 
-// breaks reports whether r ends a line (UAX #14: BK, CR, LF, NL).
-func breaks(r rune) bool {
+// isLineBreak reports whether r ends a line (UAX #14: BK, CR, LF, NL).
+func isLineBreak(r rune) bool {
 	return r == '\n' || r == '\v' || r == '\f' || r == '\r' || r == '\u0085' || r == '\u2028' || r == '\u2029'
 }
 
-// edge reports whether r is trimmed from both ends of a text, where an invisible character has nothing to join, separate or reorder.
-func edge(r rune) bool {
+// trimmable reports whether r is trimmed from both ends of a text. That covers white space and the invisible joiners
+// and direction marks, which have no effect there.
+func trimmable(r rune) bool {
 	return unicode.IsSpace(r) || r >= '\u200b' && r <= '\u200f' || r == '\u061c' || r == '\u2060'
 }
 
@@ -129,7 +130,7 @@ func edge(r rune) bool {
 // returns true for tag characters, although Clean keeps them in a regional flag.
 func Hidden(r rune) bool {
 	switch {
-	case unicode.IsControl(r), breaks(r), r == '\u00ad', r == '\ufeff': // soft hyphen, byte order mark
+	case unicode.IsControl(r), isLineBreak(r), r == '\u00ad', r == '\ufeff': // soft hyphen, byte order mark
 		return true
 	case r >= '\u202a' && r <= '\u202e', r >= '\u2066' && r <= '\u2069': // embeddings, overrides and isolates reorder the following text
 		return true

@@ -26,10 +26,10 @@ func TestNames(t *testing.T) {
 		{"two lines of a business card", "Ada\r\nLovelace", "Ada Lovelace"},
 		{"a variant of a Japanese letter", "\u845b\U000E0100\u57ce", "\u845b\U000E0100\u57ce"},
 		{"a family", "Ada 👩\u200d👧", "Ada 👩\u200d👧"},
-		{"turned letters", "Ada\u202etsoh", "Adatsoh"},
-		{"tags that are no flag", "Ada\U000E0068\U000E0069", "Ada"},
+		{"a right-to-left override", "Ada\u202etsoh", "Adatsoh"},
+		{"tag characters outside a flag", "Ada\U000E0068\U000E0069", "Ada"},
 		{"a flag whose tags do not end", "🏴\U000E0067\U000E0062\U000E0073", "🏴"},
-		{"nothing that is seen", " \u200b\u3164\u200f", ""},
+		{"only invisible characters", " \u200b\u3164\u200f", ""},
 	} {
 		if got := sanitize.Name(c.name); got != c.want {
 			t.Errorf("%s: Name(%+q) = %+q, want %+q", c.why, c.name, got, c.want)
@@ -82,13 +82,13 @@ func FuzzClean(f *testing.F) {
 	f.Fuzz(func(t *testing.T, s string, lines bool) {
 		once := sanitize.Clean(s, lines)
 		if twice := sanitize.Clean(once, lines); twice != once {
-			t.Errorf("Clean(%+q) = %+q, and again %+q", s, once, twice)
+			t.Errorf("Clean(%+q) = %+q, but cleaning that again gives %+q", s, once, twice)
 		}
 		if strings.ContainsAny(once, "\u202a\u202b\u202c\u202d\u202e\u2066\u2067\u2068\u2069\u00ad\ufeff\u2028\u2029\x00\r") {
-			t.Errorf("Clean(%+q) = %+q", s, once)
+			t.Errorf("Clean(%+q) = %+q, want no hidden characters", s, once)
 		}
 		if !lines && strings.ContainsAny(once, "\n\t") {
-			t.Errorf("Clean(%+q) = %+q has lines", s, once)
+			t.Errorf("Clean(%+q) = %+q, want no line breaks or tabs", s, once)
 		}
 	})
 }

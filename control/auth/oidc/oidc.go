@@ -110,11 +110,11 @@ func New(cfg Config) (*Provider, error) {
 	for name, raw := range map[string]string{"issuer": cfg.Issuer, "redirect URL": cfg.RedirectURL} {
 		u, err := url.Parse(raw)
 		if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil || u.Fragment != "" {
-			errs = append(errs, fmt.Errorf("oidc: %s %.80q is no URL", name, raw))
+			errs = append(errs, fmt.Errorf("oidc: %s %.80q is not a valid URL", name, raw))
 		}
 	}
 	if cfg.ClientID == "" {
-		errs = append(errs, errors.New("oidc: no client id"))
+		errs = append(errs, errors.New("oidc: the client ID is missing"))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
@@ -198,7 +198,7 @@ func (p *Provider) Begin(ctx context.Context, back string) (location, secret str
 func (p *Provider) word() (string, error) {
 	var b [32]byte
 	if _, err := io.ReadFull(p.cfg.Rand, b[:]); err != nil {
-		return "", fmt.Errorf("randomness: %w", err)
+		return "", fmt.Errorf("generate random bytes: %w", err)
 	}
 	return base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(b[:]), nil
 }
@@ -243,14 +243,14 @@ type Return struct {
 func (p *Provider) Finish(ctx context.Context, r Return) (who Identity, back string, err error) {
 	f, ok := p.take(r.State)
 	if !ok {
-		return Identity{}, "", fmt.Errorf("%w: no such flow, or no longer", ErrRefused)
+		return Identity{}, "", fmt.Errorf("%w: the sign-in is unknown or has expired", ErrRefused)
 	}
 	secret := sha256.Sum256([]byte(r.Secret))
 	if subtle.ConstantTimeCompare(secret[:], f.browser[:]) != 1 {
-		return Identity{}, "", fmt.Errorf("%w: another browser began it", ErrRefused)
+		return Identity{}, "", fmt.Errorf("%w: the sign-in was started in another browser", ErrRefused)
 	}
 	if r.Error != "" || r.Code == "" {
-		return Identity{}, f.back, fmt.Errorf("%w: the provider says %.40q %.200q", ErrCancelled, r.Error, r.Detail)
+		return Identity{}, f.back, fmt.Errorf("%w: the provider returned the error %.40q %.200q", ErrCancelled, r.Error, r.Detail)
 	}
 	d, err := p.discover(ctx)
 	if err != nil {
@@ -261,7 +261,7 @@ func (p *Provider) Finish(ctx context.Context, r Return) (who Identity, back str
 	var refused *oauth2.RetrieveError
 	switch {
 	case errors.As(err, &refused) && refused.Response != nil && refused.Response.StatusCode < http.StatusInternalServerError:
-		return Identity{}, "", fmt.Errorf("%w: the code is not taken: %.80q", ErrRefused, refused.ErrorCode)
+		return Identity{}, "", fmt.Errorf("%w: the provider rejected the authorization code: %.80q", ErrRefused, refused.ErrorCode)
 	case err != nil:
 		return Identity{}, "", fmt.Errorf("%w: %v", ErrUnavailable, err)
 	}
@@ -274,7 +274,7 @@ func (p *Provider) Finish(ctx context.Context, r Return) (who Identity, back str
 		return Identity{}, "", fmt.Errorf("%w: %v", ErrRefused, err)
 	}
 	if subtle.ConstantTimeCompare([]byte(id.Nonce), []byte(f.nonce)) != 1 {
-		return Identity{}, "", fmt.Errorf("%w: the nonce is not this flow's", ErrRefused)
+		return Identity{}, "", fmt.Errorf("%w: the nonce does not match this sign-in", ErrRefused)
 	}
 	who, err = p.identity(id)
 	if err == nil && who.Name == "" {
@@ -318,19 +318,19 @@ func (p *Provider) named(ctx context.Context, d *discovered, id *oidc.IDToken, a
 	if d.provider.UserInfoEndpoint() != "" {
 		info, err := d.provider.UserInfo(ctx, oauth2.StaticTokenSource(access))
 		if err == nil && info.Subject != id.Subject { // §5.3.2
-			err = errors.New("it speaks of another subject")
+			err = errors.New("the user info is for another subject")
 		}
 		if err == nil {
 			err = info.Claims(&more)
 		}
 		if err != nil {
 			more = names{}
-			p.cfg.Logger.Warn("the identity provider does not say what somebody is called", "endpoint", d.provider.UserInfoEndpoint(), "error", fmt.Sprintf("%.300v", err))
+			p.cfg.Logger.Warn("failed to get the user's name from the identity provider", "endpoint", d.provider.UserInfoEndpoint(), "error", fmt.Sprintf("%.300v", err))
 		}
 	}
 	name := cmp.Or(more.full(), token.short(), more.short())
 	if name == "" {
-		p.cfg.Logger.Warn("somebody signs in without a name: is profile among oidc.scopes?", "scopes", p.cfg.Scopes)
+		p.cfg.Logger.Warn("a user signed in without a name; check that oidc.scopes includes profile", "scopes", p.cfg.Scopes)
 	}
 	return name
 }
@@ -346,10 +346,10 @@ func (p *Provider) identity(id *oidc.IDToken) (Identity, error) {
 	}
 	// OpenID Connect Core §3.1.3.7, steps 4 and 5: azp is required with multiple audiences, and must name this client if present.
 	if (len(id.Audience) > 1 || said.Party != "") && said.Party != p.cfg.ClientID {
-		return Identity{}, fmt.Errorf("%w: the token is another party's", ErrRefused)
+		return Identity{}, fmt.Errorf("%w: the ID token was issued to another client", ErrRefused)
 	}
 	if id.Subject == "" {
-		return Identity{}, fmt.Errorf("%w: no subject", ErrRefused)
+		return Identity{}, fmt.Errorf("%w: the ID token has no subject", ErrRefused)
 	}
 	sum := sha256.Sum256([]byte(id.Issuer + "\x00" + id.Subject))
 	letters := base32.NewEncoding("0123456789abcdefghjkmnpqrstvwxyz").WithPadding(base32.NoPadding)
@@ -374,7 +374,7 @@ func (p *Provider) discover(ctx context.Context) (*discovered, error) {
 	if err != nil {
 		if ctx.Err() == nil {
 			p.failed = p.cfg.Now()
-			p.cfg.Logger.Warn("nobody can sign in", "issuer", p.cfg.Issuer, "error", err)
+			p.cfg.Logger.Warn("sign-in is unavailable", "issuer", p.cfg.Issuer, "error", err)
 		}
 		return nil, fmt.Errorf("%w: %v", ErrUnavailable, err)
 	}
@@ -401,7 +401,7 @@ func (p *Provider) ask(ctx context.Context) (*oidc.Provider, error) {
 	}
 	switch {
 	case errors.As(err, &other):
-		err = fmt.Errorf("oidc.issuer: the provider calls itself %.200q: write that", other.Discovered)
+		err = fmt.Errorf("oidc.issuer: the provider reports its issuer as %.200q; use that value", other.Discovered)
 	case err != nil:
 		err = fmt.Errorf("%s/.well-known/openid-configuration: %.300v", strings.TrimSuffix(p.cfg.Issuer, "/"), err)
 	}

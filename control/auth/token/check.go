@@ -17,21 +17,22 @@ import (
 	"rotunda/control/sanitize"
 )
 
-// secondsMax is the last second of the year 9999, the end of RFC 3339.
+// secondsMax is the Unix time of the last second of the year 9999, the latest time that RFC 3339 can represent.
 const secondsMax = 253402300799
 
-// rememberedMax is the size of a Keyring's LRU cache of valid tokens. A full cache takes about 5 MB, or 50 MB if every token is SizeMax long.
-const rememberedMax = 10_000
+// cacheSize is the size of a Keyring's LRU cache of valid tokens. A full cache takes about 5 MB, or 50 MB if every token is SizeMax long.
+const cacheSize = 10_000
 
 // Keyring is a fixed set of trusted verification keys. It caches recently verified tokens, because a client sends the same token with every
 // request.
 type Keyring struct {
-	keys map[string]ed25519.PublicKey
-	good *lru.Cache // maps a raw token to a good
+	keys  map[string]ed25519.PublicKey
+	cache *lru.Cache // maps a raw token to its cacheEntry
 }
 
-// good is a cache entry. The token was valid at the time at, so it stays valid until it expires.
-type good struct {
+// cacheEntry holds the claims of a verified token and the time of verification. The token is valid from then until it
+// expires.
+type cacheEntry struct {
 	at     time.Time
 	claims Claims
 }
@@ -46,11 +47,11 @@ func NewKeyring(keys map[string]ed25519.PublicKey) (*Keyring, error) {
 			return nil, fmt.Errorf("verification key %s: %d bytes, want %d", kid, len(key), ed25519.PublicKeySize)
 		}
 	}
-	remembered, err := lru.New(rememberedMax)
+	cache, err := lru.New(cacheSize)
 	if err != nil {
 		return nil, err
 	}
-	return &Keyring{keys: maps.Clone(keys), good: remembered}, nil
+	return &Keyring{keys: maps.Clone(keys), cache: cache}, nil
 }
 
 // validKeyID checks that kid has the same format as a user ID.
@@ -68,20 +69,20 @@ func (k *Keyring) Check(now time.Time, raw string) (Claims, error) {
 	if len(raw) > SizeMax {
 		return Claims{}, fmt.Errorf("%w: longer than %d bytes", ErrInvalid, SizeMax)
 	}
-	if known, ok := k.good.Get(raw); ok {
-		if g := known.(good); !now.Before(g.at) && now.Before(g.claims.Expires) {
+	if known, ok := k.cache.Get(raw); ok {
+		if g := known.(cacheEntry); !now.Before(g.at) && now.Before(g.claims.Expires) {
 			return g.claims, nil
 		}
 	}
 	c, err := k.check(now, raw, Audience)
 	if err == nil {
-		k.good.Add(strings.Clone(raw), good{now, c}) // raw may be a substring of a larger string
+		k.cache.Add(strings.Clone(raw), cacheEntry{now, c}) // clone raw, which may be a substring of a much larger string
 	}
 	return c, err
 }
 
-// Mint is like s.Mint, but also caches the token as verified if k trusts the signer's key. It is for clients that are about to present the
-// token to this node.
+// Mint is like [Signer.Mint], but also caches the token as verified if k trusts the signer's key. Use it when the
+// client is about to present the token to this node.
 func (k *Keyring) Mint(now time.Time, s *Signer, c Claims) (string, error) {
 	raw, err := s.Mint(c)
 	if key, ours := k.keys[s.kid]; err != nil || !ours || !key.Equal(s.key.Public()) {
@@ -94,7 +95,7 @@ func (k *Keyring) Mint(now time.Time, s *Signer, c Claims) (string, error) {
 	if !c.Issued.IsZero() {
 		c.Issued = c.Issued.UTC().Truncate(time.Second)
 	}
-	k.good.Add(raw, good{now, c})
+	k.cache.Add(raw, cacheEntry{now, c})
 	return raw, nil
 }
 
@@ -102,24 +103,24 @@ func (k *Keyring) check(now time.Time, raw, audience string) (Claims, error) {
 	if err := guard(raw); err != nil {
 		return Claims{}, fmt.Errorf("%w: %v", ErrInvalid, err)
 	}
-	said := payload{}
-	// The library checks what guard does not: the signature, iss, aud, exp, nbf and iat.
+	decoded := payload{}
+	// guard has checked the token's structure. The library checks the signature, iss, aud, exp, nbf and iat.
 	_, err := jwt.NewParser(
 		jwt.WithValidMethods([]string{jwt.SigningMethodEdDSA.Alg()}), jwt.WithStrictDecoding(),
 		jwt.WithIssuer(Issuer), jwt.WithAudience(audience), jwt.WithExpirationRequired(), jwt.WithIssuedAt(),
 		jwt.WithLeeway(Leeway), jwt.WithTimeFunc(func() time.Time { return now }),
-	).ParseWithClaims(raw, &said, k.key)
+	).ParseWithClaims(raw, &decoded, k.key)
 	for _, e := range []error{jwt.ErrTokenMalformed, jwt.ErrTokenUnverifiable, jwt.ErrTokenSignatureInvalid} {
 		if errors.Is(err, e) { // the claims are unverified, so do not report on them
 			return Claims{}, fmt.Errorf("%w: %v", ErrInvalid, err)
 		}
 	}
-	c, malformed := claims(said.MapClaims)
+	c, malformed := claims(decoded.MapClaims)
 	if malformed != nil {
 		return Claims{}, fmt.Errorf("%w: %w", ErrInvalid, malformed)
 	}
 	if err != nil {
-		return Claims{}, refusal(now, c, err)
+		return Claims{}, claimError(now, c, err)
 	}
 	return c, nil
 }
@@ -136,15 +137,16 @@ func (p *payload) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// refusal explains which well-formed claim the library rejected. It returns ErrExpired only if expiry is the token's sole fault.
-func refusal(now time.Time, c Claims, err error) error {
+// claimError converts a validation error from the JWT library into an error that names the rejected claim. The result
+// wraps ErrExpired only if expiry is the token's sole fault.
+func claimError(now time.Time, c Claims, err error) error {
 	for _, r := range []struct {
 		is  error
 		say string
 	}{
 		{jwt.ErrTokenInvalidIssuer, `iss is not "` + Issuer + `"`},
-		{jwt.ErrTokenInvalidAudience, `aud is not "` + Audience + `", and no list that holds it`},
-		{jwt.ErrTokenUsedBeforeIssued, fmt.Sprintf("iat is %v ahead of this node's clock, at most %v are allowed", c.Issued.Sub(now).Round(time.Second), Leeway)},
+		{jwt.ErrTokenInvalidAudience, `aud is not "` + Audience + `" or a list that contains it`},
+		{jwt.ErrTokenUsedBeforeIssued, fmt.Sprintf("iat is %v ahead of this node's clock; the limit is %v", c.Issued.Sub(now).Round(time.Second), Leeway)},
 		{jwt.ErrTokenNotValidYet, fmt.Sprintf("nbf is more than %v ahead of this node's clock", Leeway)},
 		{jwt.ErrTokenRequiredClaimMissing, "iss, aud or exp is missing"},
 	} {
@@ -163,52 +165,52 @@ func (k *Keyring) key(t *jwt.Token) (any, error) {
 	kid, _ := t.Header["kid"].(string)
 	key, ok := k.keys[kid]
 	if !ok {
-		return nil, fmt.Errorf("kid %.64q is no key that is believed here", kid)
+		return nil, fmt.Errorf("kid %.64q is not a trusted key", kid)
 	}
 	return key, nil
 }
 
 // claims parses and validates a token's claims. An empty string is treated as an absent claim.
-func claims(said jwt.MapClaims) (c Claims, err error) {
-	wrong := func(name, what string) {
+func claims(decoded jwt.MapClaims) (c Claims, err error) {
+	invalid := func(name, what string) {
 		if err == nil {
 			err = fmt.Errorf("%s is not %s", name, what)
 		}
 	}
 	text := func(name string) string {
-		v, there := said[name]
+		v, present := decoded[name]
 		s, ok := v.(string)
-		if there && !ok {
-			wrong(name, "a text")
+		if present && !ok {
+			invalid(name, "a string")
 		}
 		return s
 	}
-	moment := func(name string) time.Time {
-		v, there := said[name]
-		if !there {
+	timestamp := func(name string) time.Time {
+		v, present := decoded[name]
+		if !present {
 			return time.Time{}
 		}
 		f, ok := v.(float64)
 		switch {
 		case !ok:
-			wrong(name, "a number: seconds since 1970, without quotation marks")
+			invalid(name, "a number (seconds since 1970, without quotation marks)")
 		case !(f >= 1 && f <= secondsMax):
-			wrong(name, "a time in seconds since 1970")
+			invalid(name, "a time in seconds since 1970")
 		default:
 			return time.Unix(int64(f), 0).UTC()
 		}
 		return time.Time{}
 	}
-	if _, there := said["exp"]; !there {
+	if _, present := decoded["exp"]; !present {
 		return Claims{}, errors.New("exp is missing")
 	}
 	scopes := strings.Split(text("scope"), " ")
 	c = Claims{
 		User: rotunda.UserID(text("sub")), Name: text("name"), Room: rotunda.RoomID(text("room")), Role: rotunda.Role(text("role")),
-		Issued: moment("iat"), Expires: moment("exp"), ID: text("jti"),
+		Issued: timestamp("iat"), Expires: timestamp("exp"), ID: text("jti"),
 		Operator: slices.Contains(scopes, ScopeOperator), Create: slices.Contains(scopes, ScopeCreate), Manage: slices.Contains(scopes, ScopeManage),
 	}
-	moment("nbf")
+	timestamp("nbf")
 	if err != nil {
 		return Claims{}, err
 	}

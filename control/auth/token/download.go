@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// AudienceDownload is the aud claim of a download token, which opens the audio files of one room's recording. Check refuses
-// such a token because of its audience, and so do older versions.
+// AudienceDownload is the aud claim of a download token, which grants access to the audio files of one room's
+// recording. Check rejects such a token because of its audience, and so do older versions.
 const AudienceDownload = "rotunda:download"
 
 // MintDownload signs a download token for the recording of c.Room.

@@ -18,12 +18,12 @@ const depthMax = 4
 func guard(raw string) error {
 	for i := range len(raw) {
 		if !isTokenByte(raw[i]) { // a newline is skipped by encoding/base64, even by its strict decoder
-			return fmt.Errorf("byte %#02x at %d", raw[i], i)
+			return fmt.Errorf("invalid byte %#02x at offset %d", raw[i], i)
 		}
 	}
 	part := strings.SplitN(raw, ".", 4)
 	if len(part) != 3 {
-		return errors.New("not three parts")
+		return errors.New("the token must have three parts separated by dots")
 	}
 	header, err := object(part[0], 1)
 	if err != nil {
@@ -32,7 +32,7 @@ func guard(raw string) error {
 	// alg is checked here as well as by the library, so that the code of other algorithms is never reached.
 	for name := range header {
 		if name != "alg" && name != "typ" && name != "kid" {
-			return fmt.Errorf("header: %.40q is not allowed there, only alg, typ and kid", name)
+			return fmt.Errorf("header: %.40q is not allowed; use only alg, typ and kid", name)
 		}
 	}
 	if typ, said := header["typ"]; said && !strings.EqualFold(typ, "JWT") { // RFC 7519 §5.1: optional, and a media type
@@ -42,7 +42,7 @@ func guard(raw string) error {
 		return fmt.Errorf(`header: alg is %.40q, not "EdDSA"`, header["alg"])
 	}
 	if header["kid"] == "" {
-		return errors.New("header: kid is missing: the thumbprint of the key")
+		return errors.New("header: kid is missing; set it to the key's thumbprint")
 	}
 	if _, err := object(part[1], depthMax); err != nil {
 		return fmt.Errorf("payload: %w", err)
@@ -73,7 +73,7 @@ func object(part string, depth int) (map[string]string, error) {
 		return nil, err
 	}
 	if d.InputOffset() != int64(len(b)) {
-		return nil, errors.New("bytes after the object")
+		return nil, errors.New("unexpected data after the JSON object")
 	}
 	return texts, nil
 }
@@ -88,7 +88,7 @@ func members(d *json.Decoder, depth int) (map[string]string, error) {
 		}
 		name, ok := t.(string)
 		if !ok || seen[name] {
-			return nil, fmt.Errorf("member %.40q twice", name)
+			return nil, fmt.Errorf("duplicate member %.40q", name)
 		}
 		seen[name] = true
 		text, isText, err := value(d, depth)
@@ -116,7 +116,7 @@ func value(d *json.Decoder, depth int) (text string, isText bool, err error) {
 		return t, true, nil
 	case json.Delim:
 		if depth <= 1 {
-			return "", false, errors.New("nested too deep")
+			return "", false, errors.New("nested too deeply")
 		}
 		if t == '{' {
 			_, err = members(d, depth-1)

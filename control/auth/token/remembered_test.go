@@ -10,7 +10,7 @@ import (
 )
 
 // A verified token is cached until it expires, and only by the keyring that verified it.
-func TestATokenIsShownAgain(t *testing.T) {
+func TestVerifiedTokenIsCached(t *testing.T) {
 	k, raw := ring(t), mint(t, ada)
 	for range 2 {
 		if got, err := k.Check(now, raw); err != nil || got != ada {
@@ -18,10 +18,10 @@ func TestATokenIsShownAgain(t *testing.T) {
 		}
 	}
 	if n := testing.AllocsPerRun(20, func() { _, _ = k.Check(now, raw) }); n > 0 {
-		t.Errorf("a token that is shown again costs %v allocations, want none", n)
+		t.Errorf("checking a cached token costs %v allocations, want none", n)
 	}
 	if _, err := k.Check(ada.Expires.Add(time.Hour), raw); !errors.Is(err, token.ErrExpired) {
-		t.Errorf("an hour after its end: %v, want %v", err, token.ErrExpired)
+		t.Errorf("an hour after expiry: got %v, want %v", err, token.ErrExpired)
 	}
 	if _, err := k.Check(ada.Issued.Add(-time.Hour), raw); !errors.Is(err, token.ErrInvalid) {
 		t.Errorf("an hour before it was issued: %v, want %v", err, token.ErrInvalid)
@@ -32,7 +32,7 @@ func TestATokenIsShownAgain(t *testing.T) {
 			continue
 		}
 		if c, err := k.Check(now, string(changed)); err == nil {
-			t.Errorf("with another byte at %d: %+v", i, c)
+			t.Errorf("a token with byte %d changed was accepted: %+v", i, c)
 		}
 	}
 	others, err := token.NewKeyring(map[string]ed25519.PublicKey{"k2": pub})
@@ -40,13 +40,13 @@ func TestATokenIsShownAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := others.Check(now, raw); !errors.Is(err, token.ErrInvalid) {
-		t.Errorf("where its key is not believed: %v, want %v", err, token.ErrInvalid)
+		t.Errorf("with an untrusted key: got %v, want %v", err, token.ErrInvalid)
 	}
 }
 
 // A keyring caches the tokens that it mints, with the same claims that full verification returns. It does not cache tokens from an untrusted
 // key.
-func TestATokenIsKnownWhereItIsMinted(t *testing.T) {
+func TestMintedTokenIsCached(t *testing.T) {
 	began := now.In(time.FixedZone("", 3600)).Add(300 * time.Millisecond)
 	c := token.Claims{User: "ada", Name: "  Ada \n Lovelace ", ID: "t9", Issued: began, Expires: began.Add(time.Hour), Create: true}
 	here, there := ring(t), ring(t)
@@ -63,9 +63,9 @@ func TestATokenIsKnownWhereItIsMinted(t *testing.T) {
 			t.Fatal(err)
 		}
 		known, err := here.Check(now, raw)
-		looked, again := there.Check(now, raw)
-		if known != looked || (err == nil) != test.good || (again == nil) != test.good {
-			t.Errorf("the ring that minted it says %+v, %v; another %+v, %v; good: %v", known, err, looked, again, test.good)
+		verified, otherErr := there.Check(now, raw)
+		if known != verified || (err == nil) != test.good || (otherErr == nil) != test.good {
+			t.Errorf("Check = %+v, %v on the minting keyring and %+v, %v on another; want equal results, valid: %v", known, err, verified, otherErr, test.good)
 		}
 	}
 }

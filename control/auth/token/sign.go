@@ -49,7 +49,7 @@ func (s *Signer) mint(c Claims, audience string) (string, error) {
 		return "", fmt.Errorf("mint: name: %w", err)
 	}
 	if exp := c.Expires.Unix(); exp <= 0 || exp > secondsMax {
-		return "", errors.New("mint: no time of expiry")
+		return "", errors.New("mint: the expiry time is missing")
 	}
 	m := jwt.MapClaims{"iss": Issuer, "aud": audience, "sub": string(c.User), "exp": c.Expires.Unix(), "jti": c.ID}
 	if name != "" {

@@ -9,7 +9,7 @@
 //	         exp  end of validity, seconds since 1970       required
 //	         jti  the token ID, used for revocation         required, 1 to 64 characters like a user id
 //	         name display name, at most 64 characters       optional; cleaned by package sanitize
-//	         room the only room that the token opens        optional
+//	         room the only room that the token is valid for optional
 //	         role the highest role that the token allows    optional
 //	         iat, nbf                                       optional; never more than Leeway ahead
 //
@@ -51,13 +51,13 @@ const (
 	ScopeManage = "room:manage"
 )
 
-// The errors of this package. An error of Check wraps exactly one of the first two.
+// Errors returned by this package. Every error from Check wraps either ErrInvalid or ErrExpired.
 var (
 	// ErrInvalid means that the token was never valid or is not valid yet.
 	ErrInvalid = errors.New("invalid token")
 	// ErrExpired means that the token was valid but has expired. The user needs a new one.
 	ErrExpired = errors.New("expired token")
-	// ErrWrongRoom is wrapped by the errors of Claims.For.
+	// ErrWrongRoom means that the token is limited to a different room. See [Claims.For].
 	ErrWrongRoom = errors.New("token is for another room")
 )
 
@@ -96,7 +96,7 @@ func (c Claims) scope() string {
 // Runs reports whether the holder administers room, either as the mesh's operator or as the room's own backend.
 func (c Claims) Runs(room rotunda.RoomID) bool { return c.Operator || c.Manage && c.Room == room }
 
-// For reports whether the token may be used in room; a non-nil error wraps ErrWrongRoom.
+// For returns nil if the token may be used in room, and ErrWrongRoom otherwise.
 func (c Claims) For(room rotunda.RoomID) error {
 	if c.Room != "" && c.Room != room {
 		return ErrWrongRoom
@@ -108,20 +108,20 @@ func (c Claims) For(room rotunda.RoomID) error {
 func (c Claims) valid() error {
 	for _, id := range []struct{ name, value string }{{"sub", string(c.User)}, {"jti", c.ID}} {
 		if rotunda.UserID(id.value).Valid() != nil {
-			return fmt.Errorf("%s %.80q may have only a–z, A–Z, 0–9 and -_.: in it, 1 to 64 of them", id.name, id.value)
+			return fmt.Errorf("%s %.80q must be 1 to 64 characters from a–z, A–Z, 0–9 and -_.:", id.name, id.value)
 		}
 	}
 	if c.Room != "" && c.Room.Valid() != nil {
-		return fmt.Errorf("room %.80q is no room's id", string(c.Room))
+		return fmt.Errorf("room %.80q is not a valid room ID", string(c.Room))
 	}
 	if c.Role != rotunda.NoRole && c.Role.Rank() == 0 {
 		return fmt.Errorf("role %.20q is not host, cohost, speaker or listener", string(c.Role))
 	}
 	if c.Operator && (c.Room != "" || c.Role != rotunda.NoRole) {
-		return errors.New("an operator's token names neither room nor role")
+		return errors.New("an operator token must not have a room or role claim")
 	}
 	if c.Manage && c.Room == "" {
-		return errors.New("scope " + ScopeManage + " needs the claim room")
+		return errors.New("scope " + ScopeManage + " requires the room claim")
 	}
 	return nil
 }

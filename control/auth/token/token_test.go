@@ -143,7 +143,7 @@ func TestRefusalsNameTheClaim(t *testing.T) {
 		{"clock ahead", with("iat", at(45*time.Second)), "iat is 45s ahead"}, {"exp a text", with("exp", `"9999999999"`), "exp is not a number"},
 		{"exp missing", with("exp", ""), "exp is missing"}, {"exp null", with("exp", "null"), "exp is missing"},
 		{"exp in milliseconds", with("exp", fmt.Sprint(now.UnixMilli())), "exp is not a time in seconds"}, {"expired", with("exp", at(-time.Minute)), "exp was 1m0s ago"},
-		{"aud another", with("aud", `"other"`), "aud is not"}, {"iss missing", with("iss", ""), "iss"}, {"sub a number", with("sub", "7"), "sub is not a text"},
+		{"aud another", with("aud", `"other"`), "aud is not"}, {"iss missing", with("iss", ""), "iss"}, {"sub a number", with("sub", "7"), "sub is not a string"},
 		{"sub null", with("sub", "null"), "sub"}, {"jti missing", with("jti", ""), "jti"}, {"role absurd", with("role", `"god"`), `role "god"`},
 		{"room a path", with("room", `"a/b"`), `room "a/b"`}, {"nbf ahead", with("nbf", at(time.Hour)), "nbf is more than"},
 		{"name too long", with("name", `"`+strings.Repeat("é", 65)+`"`), "name: too long"}, {"kid", signed(`{"alg":"EdDSA","kid":"k9","typ":"JWT"}`, payload(nil)), `kid "k9"`},
