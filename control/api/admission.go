@@ -19,7 +19,8 @@ const KeyParameter = "key"
 var errUpgrading = errors.New("private rooms need every node of the mesh to run a version that supports them")
 
 type (
-	// AdmissionFields say who may enter a private room. The type is exported because the schema leaves out unexported embedded types.
+	// AdmissionFields holds the request fields that control who may enter a private room. The type is exported because
+	// the OpenAPI schema omits unexported embedded types.
 	AdmissionFields struct {
 		SignedIn *bool             `json:"signedIn,omitempty" example:"false" doc:"Admit every user who is not a guest: those who signed in, and holders of your back end's tokens that name no room."`
 		Members  *[]rotunda.UserID `json:"members,omitempty" nullable:"false" maxItems:"200" example:"[]" doc:"Admit these users. Replaces the list."`
@@ -48,7 +49,7 @@ func (a *API) registerAdmission() {
 	})
 }
 
-// visibilityFor returns the visibility of a new room: the one that was asked for, or the mesh's default.
+// visibilityFor returns the visibility of a new room: the requested value, or else the mesh's default.
 func (a *API) visibilityFor(asked room.Visibility) (room.Visibility, error) {
 	v := cmp.Or(asked, a.cfg.Visibility, room.Public)
 	if v == room.Private && a.cfg.PrivateRooms != nil && !a.cfg.PrivateRooms() {
@@ -59,14 +60,16 @@ func (a *API) visibilityFor(asked room.Visibility) (room.Visibility, error) {
 
 type visitorKey struct{}
 
-// VisitorOf returns the credentials that the request of ctx presented to enter a private room. For other rooms it returns the zero value.
+// VisitorOf returns the private-room credentials that [API.Admit] stored in a request's context. For a room that is not
+// private, it returns the zero value.
 func VisitorOf(ctx context.Context) room.Visitor {
 	v, _ := ctx.Value(visitorKey{}).(room.Visitor)
 	return v
 }
 
-// Admit guards every route of a private room. It reads the room ID from the path or the query parameter "room". A caller without access gets
-// the same response whether or not the room exists. For other rooms, only the ID is checked.
+// Admit is middleware that checks access to a private room. It reads the room ID from the path or the query parameter
+// "room". A caller without access gets the same response whether or not the room exists. Requests for other rooms pass
+// through, because the ID alone shows whether a room is private.
 func (a *API) Admit(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := rotunda.RoomID(r.PathValue("room"))
@@ -106,7 +109,7 @@ func (a *API) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
 		if err != nil {
 			return v, err
 		}
-		v = visitorWith(c, id, v.Key) // a special-purpose token names the room, so it passes on its own routes
+		v = visitorWith(c, id, v.Key) // download and withdrawal tokens name the room, so they are admitted on their own routes
 	}
 	if v == (room.Visitor{}) {
 		return v, control.ErrUnknownRoom
@@ -117,7 +120,7 @@ func (a *API) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
 		return v, control.ErrUnknownRoom
 	case err != nil:
 		return v, err
-	case a.purposes[pattern] == forWithdrawal && s.Recorded(v.User): // nobody loses the right to withdraw
+	case a.purposes[pattern] == forWithdrawal && s.Recorded(v.User): // a user can always withdraw consent
 		return v, nil
 	case !s.Admits(v):
 		return v, control.ErrUnknownRoom
@@ -141,7 +144,8 @@ func visitorWith(c token.Claims, id rotunda.RoomID, key string) room.Visitor {
 	return room.Visitor{User: c.User, SignedIn: !strings.HasPrefix(string(c.User), guestPrefix), Ticket: c.Room == id || c.Operator, Key: key}
 }
 
-// withoutKey removes the invitation key from the query, which Admit has read and no operation declares.
+// withoutKey removes the invitation key from the query. Admit has already read it, and operations reject parameters
+// that they do not declare.
 func withoutKey(r *http.Request) *http.Request {
 	if !strings.Contains(r.URL.RawQuery, KeyParameter+"=") {
 		return r
@@ -153,7 +157,7 @@ func withoutKey(r *http.Request) *http.Request {
 	return r
 }
 
-// EndUnadmitted ends the event streams of visitors whom their private room no longer admits.
+// EndUnadmitted closes the event streams of clients that have lost access to a private room.
 func (a *API) EndUnadmitted(ctx context.Context) {
 	rooms := map[rotunda.RoomID][]*seat{}
 	a.seats.mu.Lock()

@@ -112,22 +112,22 @@ func (a *API) SetKeys(keyring *token.Keyring, signer *token.Signer) error {
 
 // API is the HTTP side of one node.
 type API struct {
-	cfg       Config
-	keys      atomic.Pointer[keys]
-	localKeys keys // sign and check download tokens if there is no signing key
-	limits    limiters
-	answers   *answers
-	feeds     *feeds
-	groups    *groups
-	signedIn  *signedIn
-	seats     *seats
-	turnouts  turnouts
-	untold    atomic.Uint64 // refusals since the last one that the log was told of
-	huma      huma.API
-	mux       *http.ServeMux
-	bodies    map[string]int         // pattern of a call → its longest body, where that is not bodyMax; never changed after New
-	purposes  map[string]purpose     // pattern of a call → the special-purpose token that it accepts; never changed after New
-	openapi   func() ([]byte, error) // the document, encoded on the first request
+	cfg          Config
+	keys         atomic.Pointer[keys]
+	localKeys    keys // sign and check download tokens if there is no signing key
+	limits       limiters
+	answers      *answers
+	feeds        *feeds
+	groups       *groups
+	signedIn     *signedIn
+	seats        *seats
+	countHistory countHistory
+	untold       atomic.Uint64 // refusals since the last one that the log was told of
+	huma         huma.API
+	mux          *http.ServeMux
+	bodies       map[string]int         // pattern of a call → its longest body, where that is not bodyMax; never changed after New
+	purposes     map[string]purpose     // pattern of a call → the special-purpose token that it accepts; never changed after New
+	openapi      func() ([]byte, error) // the document, encoded on the first request
 }
 
 // New checks the configuration, reporting every problem at once, and makes an API.
@@ -140,7 +140,7 @@ func New(cfg Config) (*API, error) {
 		errs = append(errs, fmt.Errorf("config: Self: %w", err))
 	}
 	if (cfg.Guests || cfg.SignIn != nil) && cfg.Signer == nil {
-		errs = append(errs, errors.New("config: guests and people who sign in need a Signer"))
+		errs = append(errs, errors.New("config: guest access and sign-in require a Signer"))
 	}
 	switch cfg.Creator {
 	case "":

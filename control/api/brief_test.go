@@ -16,15 +16,16 @@ import (
 	"rotunda/control/room"
 )
 
-// After any change to a long queue, the patches bring each reader to its own view of the queue, in both brief and full mode.
-func TestPatchesLeadToTheQueue(t *testing.T) {
+// After any change to a long speaker queue, applying the patches gives each client the correct view of the queue, in
+// both brief and full mode.
+func TestPatchesReproduceQueue(t *testing.T) {
 	readers := []rotunda.UserID{"", "ada", "u0", "u3", "u190", "late"}
 	for _, brief := range []bool{false, true} {
 		f := newFeed(brief)
 		s := room.New("r")
 		views := map[rotunda.UserID]any{}
-		told := 0
-		tell := func(c control.Change) {
+		messages := 0
+		deliver := func(c control.Change) {
 			t.Helper()
 			for _, u := range readers {
 				b, _, err := f.message(c, u)
@@ -34,7 +35,7 @@ func TestPatchesLeadToTheQueue(t *testing.T) {
 				if len(b) == 0 {
 					continue
 				}
-				told++
+				messages++
 				e, err := readEvent(bufio.NewReader(bytes.NewReader(b)))
 				if err != nil {
 					t.Fatal(err)
@@ -52,7 +53,7 @@ func TestPatchesLeadToTheQueue(t *testing.T) {
 			s = before.Clone()
 			e.Seq, e.At = before.Seq+1, time.Unix(int64(before.Seq), 0).UTC()
 			s.Apply(e)
-			tell(control.Change{State: s, Event: e, Before: before})
+			deliver(control.Change{State: s, Event: e, Before: before})
 		}
 		check := func(when string) {
 			t.Helper()
@@ -73,30 +74,30 @@ func TestPatchesLeadToTheQueue(t *testing.T) {
 					}
 				}
 				if !reflect.DeepEqual(withoutNull(got), withoutNull(any(want))) {
-					t.Errorf("%s, brief %v: the messages lead %q to %d requests, of %d", when, brief, u, len(got["requests"].(map[string]any)), len(want["requests"].(map[string]any)))
+					t.Errorf("%s, brief %v: the view of %q differs: got %d requests, want %d", when, brief, u, len(got["requests"].(map[string]any)), len(want["requests"].(map[string]any)))
 				}
 			}
 		}
 		s.Apply(room.Event{Seq: 1, Type: room.EventCreated, User: "ada", SSRC: 1, Node: "n1", Details: &room.Details{Title: "x"}})
-		tell(control.Change{State: s})
+		deliver(control.Change{State: s})
 		for i := range 210 {
 			do(room.Event{Type: room.EventRequested, User: rotunda.UserID(fmt.Sprint("u", i)), Name: "Somebody"})
 		}
-		if check("all have asked"); brief && told > 3*len(readers)+listedInBrief {
-			t.Errorf("%d messages to %d readers of 210 requests", told, len(readers))
+		if check("after 210 requests"); brief && messages > 3*len(readers)+listedInBrief {
+			t.Errorf("too many messages for 210 requests: %d to %d readers", messages, len(readers))
 		}
 		do(room.Event{Type: room.EventWithdrawn, User: "u200"})
 		do(room.Event{Type: room.EventWithdrawn, User: "u0"})
 		do(room.Event{Type: room.EventApproved, User: "u1", SSRC: 2})
-		check("some are gone")
+		check("after withdrawals and an approval")
 		do(room.Event{Type: room.EventRole, User: "u1", Role: rotunda.Cohost})
 		do(room.Event{Type: room.EventDenied, User: "u190", By: "ada", Reason: "Later."})
 		do(room.Event{Type: room.EventRemoved, User: "u3", By: "ada"})
-		check("others are declined")
+		check("after a denial and a removal")
 		do(room.Event{Type: room.EventDeniedAll, Count: s.Waiting()})
-		check("nobody waits")
+		check("with an empty queue")
 		do(room.Event{Type: room.EventRequested, User: "late", Name: "Late"})
-		check("one asks again")
+		check("after a new request")
 	}
 }
 
@@ -104,17 +105,17 @@ func TestPatchesLeadToTheQueue(t *testing.T) {
 const listedInBrief = 100
 
 // Readers in brief mode share a group. They receive a snapshot and then changes, resume after reconnecting, and are removed when they leave.
-func TestReadersInBrief(t *testing.T) {
+func TestBriefMode(t *testing.T) {
 	for name, start := range map[string]func(*httptest.Server){
 		"HTTP/1.1":          (*httptest.Server).Start,
 		"HTTP/1.1 with TLS": (*httptest.Server).StartTLS,
 		"HTTP/2":            func(s *httptest.Server) { s.EnableHTTP2 = true; s.StartTLS() },
 	} {
-		t.Run(name, func(t *testing.T) { readersInBrief(t, start) })
+		t.Run(name, func(t *testing.T) { testBriefMode(t, start) })
 	}
 }
 
-func readersInBrief(t *testing.T, start func(*httptest.Server)) {
+func testBriefMode(t *testing.T, start func(*httptest.Server)) {
 	p := newCrowd()
 	n := newNode(t, "us-east-1", new(eventlog.Memory), func(c *Config) {
 		c.Presence = p
@@ -137,7 +138,7 @@ func readersInBrief(t *testing.T, start func(*httptest.Server)) {
 		next, stop := listenTo(t, s.Client(), s.URL+path+"/events?brief=true", "Authorization", bearer(t, rotunda.UserID(fmt.Sprint("bob", i)), nil))
 		readers = append(readers, reader{next, stop})
 		if e, err := next(); err != nil || e.event != "snapshot" {
-			t.Fatalf("first came %+v, %v", e, err)
+			t.Fatalf("first event = %+v, %v; want a snapshot", e, err)
 		}
 	}
 	// until returns the next event with the given name, skipping presence events.
@@ -152,7 +153,7 @@ func readersInBrief(t *testing.T, start func(*httptest.Server)) {
 				return e
 			}
 			if e.id != "" && e.event != "snapshot" {
-				t.Fatalf("%+v came, want %s", e, name)
+				t.Fatalf("got event %+v, want %s", e, name)
 			}
 		}
 	}
@@ -168,10 +169,10 @@ func readersInBrief(t *testing.T, start func(*httptest.Server)) {
 		last = until(r, "unmuted").id
 	}
 	if e := until(readers[1], "queue"); at(e.data, "waiting") == nil {
-		t.Errorf("the queue came as %+v", e)
+		t.Errorf("queue event = %+v, want a waiting count", e)
 	}
 	readers[5].stop()
-	waitFor(t, "who left is missed", func() bool { return p.attending("bob5") == 0 })
+	waitFor(t, "the disconnected reader is no longer present", func() bool { return p.attending("bob5") == 0 })
 	n.want(200, "POST", path+"/participants/ada/mute", ada, "")
 	seen, err := strconv.Atoi(last)
 	if err != nil {
@@ -179,13 +180,13 @@ func readersInBrief(t *testing.T, start func(*httptest.Server)) {
 	}
 	next, _ := listenTo(t, s.Client(), s.URL+path+"/events?brief=true", "Last-Event-ID", last)
 	if e, err := next(); err != nil || e.event != "muted" || e.id != strconv.Itoa(seen+1) {
-		t.Errorf("after %s came %+v, %v", last, e, err)
+		t.Errorf("first event after %s = %+v, %v; want muted with the next ID", last, e, err)
 	}
 	n.want(200, "DELETE", path+"/participants/bob7", ada, `{"ban":true}`)
 	until(readers[7], "muted")
 	until(readers[7], "removed")
 	if e, err := readers[7].next(); err == nil {
-		t.Errorf("who is banned hears %+v", e)
+		t.Errorf("the banned user received %+v, want the stream to end", e)
 	}
 	n.api.CloseStreams()
 	for {
@@ -193,7 +194,7 @@ func readersInBrief(t *testing.T, start func(*httptest.Server)) {
 			break
 		}
 	}
-	waitFor(t, "nobody is left", func() bool {
+	waitFor(t, "all groups are released", func() bool {
 		n.api.groups.mu.Lock()
 		defer n.api.groups.mu.Unlock()
 		return len(n.api.groups.byRoom) == 0

@@ -48,7 +48,7 @@ func (a *API) browser(cookies string) (secret string, err error) {
 	}
 	var b [browserSize]byte
 	if _, err := io.ReadFull(a.cfg.Rand, b[:]); err != nil {
-		return "", fmt.Errorf("randomness: %w", err)
+		return "", fmt.Errorf("generate random bytes: %w", err)
 	}
 	return hex.EncodeToString(b[:]), nil
 }

@@ -16,13 +16,14 @@ import (
 	"rotunda/control/room"
 )
 
-// withdrawalPrefix starts a withdrawal token: "withdraw.USER.KEY". It is not a JWT, so no other route and no older node accepts it.
+// withdrawalPrefix is the prefix of a withdrawal token, which has the form "withdraw.USER.KEY" and lets a user withdraw
+// consent to a recording. The token is not a JWT, so other routes and older nodes reject it.
 const withdrawalPrefix = "withdraw."
 
-// errWithdrawalOnly refuses a withdrawal token on another route.
+// errWithdrawalOnly is returned when a withdrawal token is used on any other route.
 var errWithdrawalOnly = fmt.Errorf("%w: it can only withdraw consent to a recording", token.ErrInvalid)
 
-func (a *API) registerAgreement() {
+func (a *API) registerConsent() {
 	const tag, path = "Recording", "/v1/rooms/{room}/recording/agreement"
 	command(a, operation{
 		id: "agreeRecording", method: http.MethodPut, path: path, tag: tag, summary: "Consent to be recorded",
@@ -91,8 +92,8 @@ func (a *API) withdraw(ctx context.Context, in *roomCall) (*roomAnswer, error) {
 	return &roomAnswer{ETag: etag(s.Seq), Body: a.roomBody(s, reader)}, nil
 }
 
-// isWithdrawalToken reports whether c are the claims of a withdrawal token. Older versions issued these as JWTs: a guest's listener
-// token for one room, without iat. No other token has that shape.
+// isWithdrawalToken reports whether c holds the claims of a withdrawal token. Older versions issued withdrawal tokens
+// as JWTs: a guest's listener token for one room, without iat. No other token has that combination of claims.
 func isWithdrawalToken(c token.Claims) bool {
 	return strings.HasPrefix(string(c.User), guestPrefix) && c.Room != "" && c.Role == rotunda.Listener && c.Issued.IsZero() || c.ID == withdrawalPrefix
 }
@@ -113,7 +114,7 @@ func (a *API) authenticateWithdrawal(r *http.Request, id rotunda.RoomID) (token.
 	}
 	checked := c
 	if isWithdrawalToken(c) {
-		checked.Issued = c.Expires // a sign-out does not revoke it, but revoking its jti does
+		checked.Issued = c.Expires // the token survives a sign-out, but can still be revoked by its jti
 	}
 	if err := a.cfg.People.Refused(checked); err != nil && !errors.Is(err, people.ErrBanned) {
 		return token.Claims{}, err
@@ -130,7 +131,7 @@ func (a *API) checkWithdrawalKey(ctx context.Context, id rotunda.RoomID, userAnd
 	dot := strings.LastIndexByte(userAndKey, '.') // user ids may contain dots
 	if dot < 0 || !s.IsWithdrawalKey(rotunda.UserID(userAndKey[:dot]), userAndKey[dot+1:]) {
 		if id.Private() {
-			return token.Claims{}, control.ErrUnknownRoom // the same answer as for a room that does not exist
+			return token.Claims{}, control.ErrUnknownRoom // respond as if the room did not exist
 		}
 		return token.Claims{}, fmt.Errorf("%w: it is not for this recording, or the recording was deleted", token.ErrInvalid)
 	}

@@ -20,19 +20,19 @@ import (
 )
 
 const (
-	// downloadLife is how long a download token is valid.
-	downloadLife = time.Hour
-	// recordingReadMax is how long a client may take to read a recording: three hours at playback speed, plus a margin.
-	recordingReadMax = 4 * time.Hour
+	// downloadTokenLifetime is how long a download token is valid.
+	downloadTokenLifetime = time.Hour
+	// downloadTimeout is how long a client may take to read a recording: three hours at playback speed, plus a margin.
+	downloadTimeout = 4 * time.Hour
 )
 
 // AudioFormat is a file format of recordings. Its value is the file name extension.
 type AudioFormat string
 
-// The formats.
+// The supported audio formats.
 const (
 	FormatOpus AudioFormat = ".opus" // Opus in Ogg
-	FormatM4A  AudioFormat = ".m4a"  // the same packets in MP4
+	FormatM4A  AudioFormat = ".m4a"  // Opus in MP4
 	FormatMP3  AudioFormat = ".mp3"  // only where ffmpeg is installed
 )
 
@@ -60,19 +60,19 @@ func (a *API) registerDownloads() {
 	}
 	register(a, file("getRecording", root+".opus", "Download a recording",
 		"An Ogg Opus file with tags and chapters, once the room has ended. Every node serves the same bytes and ETag, and supports ranges. A token is needed if "+
-			"guests are not allowed or the recording is private; a download token is enough. The first request waits until the file is built. "+
-			"A 404 of the type nothing-kept names the cause in its detail. Unknown query parameters are ignored.", "audio/ogg"), as(FormatOpus))
+			"guests are not allowed or the recording is private; a download token is sufficient. The first request waits until the file is built. "+
+			"A 404 error of type nothing-kept gives the cause in its detail field. Unknown query parameters are ignored.", "audio/ogg"), as(FormatOpus))
 	register(a, file("getRecordingMP4", root+".m4a", "Download a recording as MP4",
 		"The same Opus packets in an MP4 file, for older versions of Safari. Otherwise like recording.opus.", "audio/mp4"), as(FormatM4A))
 	register(a, file("getRecordingFile", root+"/files/{name}", "Download a recording under a file name",
-		"For programs that name a download after its URL. Only the extension counts: .opus, .m4a, or .mp3 where ffmpeg is installed. Otherwise like recording.opus.",
+		"For programs that name a download after its URL. Only the extension matters: .opus, .m4a, or .mp3 where ffmpeg is installed. Otherwise like recording.opus.",
 		"audio/ogg", "audio/mp4", "audio/mpeg"),
 		func(ctx context.Context, in *recordingFileCall) (*huma.StreamResponse, error) {
 			return a.download(ctx, in.Room, AudioFormat(path.Ext(in.Name)))
 		})
 	register(a, operation{
 		id: "createDownloadToken", method: http.MethodPost, path: root + "/download-token", tag: "Recording", summary: "Get a download token",
-		about: "For links and players, which cannot send headers. As `?token=` it opens the audio files of this recording for an hour, and nothing else. " +
+		about: "For links and players, which cannot send headers. As `?token=` it grants access to the audio files of this recording for an hour, and to nothing else. " +
 			"If the node has no signing key, only that node accepts it.",
 		user: true, status: http.StatusCreated, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 	}, a.createDownloadToken)
@@ -112,7 +112,7 @@ func (a *API) download(ctx context.Context, id string, format AudioFormat) (*hum
 	return &huma.StreamResponse{Body: func(ctx huma.Context) {
 		defer f.File.Close()
 		r, w := humago.Unwrap(ctx)
-		_ = http.NewResponseController(w).SetWriteDeadline(a.cfg.Now().Add(recordingReadMax)) // if unsupported, the server's timeouts apply
+		_ = http.NewResponseController(w).SetWriteDeadline(a.cfg.Now().Add(downloadTimeout)) // if unsupported, the server's timeouts apply
 		h := w.Header()
 		h.Set("Content-Type", contentTypes[format])
 		h.Set("Content-Disposition", mime.FormatMediaType("inline", map[string]string{"filename": name}))
@@ -135,8 +135,8 @@ func (a *API) createDownloadToken(ctx context.Context, in *downloadCall) (*bodyO
 	if signer == nil {
 		signer = a.localKeys.signer
 	}
-	// It keeps the caller's jti, so that revoking the caller's token revokes it too.
-	c := token.Claims{User: who.User, Room: s.ID, Role: who.Role, Manage: who.Runs(s.ID), ID: who.ID, Issued: who.Issued, Expires: now.Add(downloadLife)}
+	// The download token reuses the caller's jti, so revoking the caller's token also revokes the download token.
+	c := token.Claims{User: who.User, Room: s.ID, Role: who.Role, Manage: who.Runs(s.ID), ID: who.ID, Issued: who.Issued, Expires: now.Add(downloadTokenLifetime)}
 	raw, err := signer.MintDownload(c)
 	if err != nil {
 		return nil, err
@@ -166,7 +166,7 @@ func (a *API) authenticateDownload(r *http.Request) (token.Claims, error) {
 	return a.Authenticate(r)
 }
 
-// newLocalKeys generates the key with which a node that has no signing key signs download tokens.
+// newLocalKeys generates a key pair for signing download tokens on a node that has no configured signing key.
 func newLocalKeys() (keys, error) {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {

@@ -39,7 +39,7 @@ type (
 		Total      int          `json:"total" example:"612" doc:"The total number of rooms across all pages."`
 		NextCursor string       `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
 	}
-	listAnswer struct {
+	listResponse struct {
 		Status int
 		Link   string `header:"Link" doc:"The next page, rel=\"next\" (RFC 8288)."`
 		ETag   string `header:"ETag" example:"W/\"5f0c6b1d2e3a4958\"" doc:"Identifies the page's content. Changes to a room's seq, home or standby do not affect it."`
@@ -59,49 +59,49 @@ func (a *API) registerLobby() {
 	}, a.listRooms)
 }
 
-func (a *API) listRooms(_ context.Context, in *listCall) (*listAnswer, error) {
+func (a *API) listRooms(_ context.Context, in *listCall) (*listResponse, error) {
 	tag, err := room.Tag(in.Tag)
 	if err != nil {
 		return nil, err
 	}
-	q, shelf := lobby.NewQuery(tag, in.Search, in.External).For(a.lobbyCaller(in.Authorization)), a.cfg.Control.List(in.State)
-	heard := a.turnouts.at(time.Time{}, a.cfg.Now(), a.turnout)
+	q, index := lobby.NewQuery(tag, in.Search, in.External).For(a.lobbyCaller(in.Authorization)), a.cfg.Control.List(in.State)
+	counts := a.countHistory.at(time.Time{}, a.cfg.Now(), a.listenerCounts)
 	var rooms []*lobby.Entry
-	out := &listAnswer{Status: http.StatusOK}
+	out := &listResponse{Status: http.StatusOK}
 	if in.Order == suggested && in.State == room.Live {
-		var after suggestionsSeen
+		var after suggestionsCursor
 		if after, err = parseSuggestions(in.Cursor); err != nil {
 			return nil, err
 		}
 		if in.Cursor != "" {
-			heard = a.turnouts.at(time.UnixMilli(after.At), a.cfg.Now(), a.turnout)
+			counts = a.countHistory.at(time.UnixMilli(after.At), a.cfg.Now(), a.listenerCounts)
 		}
-		after.At = heard.when.UnixMilli()
+		after.At = counts.when.UnixMilli()
 		var next *lobby.Seen
-		rooms, out.Body.Total, next = shelf.Suggest(q, lobby.Reader{Languages: in.Languages, At: heard.when, Listeners: heard.listeners}, after.Seen, in.Limit)
+		rooms, out.Body.Total, next = index.Suggest(q, lobby.Reader{Languages: in.Languages, At: counts.when, Listeners: counts.listeners}, after.Seen, in.Limit)
 		if next != nil {
-			out.Body.NextCursor = suggestionsSeen{after.At, *next}.cursor()
+			out.Body.NextCursor = suggestionsCursor{after.At, *next}.cursor()
 		}
 	} else {
 		p, ok, err := parseCursor(in.Cursor)
 		if err != nil {
 			return nil, err
 		}
-		var after, next *lobby.Place
+		var after, next *lobby.SortKey
 		if ok {
-			after = &lobby.Place{Rank: p.rank, ID: rotunda.RoomID(p.id)}
+			after = &lobby.SortKey{Rank: p.rank, ID: rotunda.RoomID(p.id)}
 		}
-		rooms, out.Body.Total, next = shelf.List(q, after, in.Limit)
+		rooms, out.Body.Total, next = index.List(q, after, in.Limit)
 		if next != nil {
 			out.Body.NextCursor = place{next.Rank, string(next.ID)}.cursor()
 		}
 	}
-	out.Body.Rooms = listed(rooms, heard.listeners)
+	out.Body.Rooms = listed(rooms, counts.listeners)
 	out.Link = nextLink("/v1/rooms", map[string]string{
 		"state": string(in.State), "tag": in.Tag, "q": in.Search, "externalId": in.External, "order": string(in.Order), "languages": strings.Join(in.Languages, ","),
 	}, in.Limit, out.Body.NextCursor)
 	if out.ETag = out.Body.etag(); out.ETag == in.IfNoneMatch {
-		return &listAnswer{Status: http.StatusNotModified, ETag: out.ETag}, nil
+		return &listResponse{Status: http.StatusNotModified, ETag: out.ETag}, nil
 	}
 	return out, nil
 }
@@ -119,8 +119,8 @@ func listed(rooms []*lobby.Entry, listeners map[rotunda.RoomID]int) []listedRoom
 	out := make([]listedRoom, len(rooms))
 	for i, e := range rooms {
 		out[i].Summary = e.Summary
-		out[i].Tags = append([]string{}, e.Tags...) // [] and not null
-		if n, told := listeners[e.ID]; told && e.State == room.Live {
+		out[i].Tags = append([]string{}, e.Tags...) // encode an empty list as [], not null
+		if n, known := listeners[e.ID]; known && e.State == room.Live {
 			out[i].Listeners = &n
 		}
 	}
@@ -140,13 +140,14 @@ func (b listBody) etag() string {
 	return fmt.Sprintf(`W/"%016x"`, h.Sum64())
 }
 
-// suggestionsSeen is the cursor for suggested rooms: the client's position and the time of the listener counts that its first page used.
-type suggestionsSeen struct {
-	At int64 `json:"at"` // Unix milliseconds
+// suggestionsCursor is the pagination cursor for suggested rooms. It holds the client's position and identifies the
+// snapshot of listener counts that ranked the first page.
+type suggestionsCursor struct {
+	At int64 `json:"at"` // time of the snapshot, in Unix milliseconds
 	lobby.Seen
 }
 
-func (s suggestionsSeen) cursor() string {
+func (s suggestionsCursor) cursor() string {
 	b, err := json.Marshal(s)
 	if err != nil {
 		panic(err) // numbers and ids always encode
@@ -154,8 +155,8 @@ func (s suggestionsSeen) cursor() string {
 	return base64.RawURLEncoding.EncodeToString(b)
 }
 
-// parseSuggestions decodes a suggestionsSeen cursor. An empty cursor means the first page. Errors wrap errCursor.
-func parseSuggestions(cursor string) (s suggestionsSeen, err error) {
+// parseSuggestions decodes a suggestionsCursor. An empty cursor means the first page. Errors wrap errCursor.
+func parseSuggestions(cursor string) (s suggestionsCursor, err error) {
 	if cursor == "" {
 		return s, nil
 	}
@@ -164,12 +165,12 @@ func parseSuggestions(cursor string) (s suggestionsSeen, err error) {
 		err = json.Unmarshal(b, &s)
 	}
 	if err != nil {
-		return suggestionsSeen{}, fmt.Errorf("cursor: %w", errCursor)
+		return suggestionsCursor{}, fmt.Errorf("cursor: %w", errCursor)
 	}
 	return s, nil
 }
 
-func (a *API) turnout() map[rotunda.RoomID]int {
+func (a *API) listenerCounts() map[rotunda.RoomID]int {
 	if a.cfg.Presence == nil {
 		return nil
 	}
@@ -177,37 +178,39 @@ func (a *API) turnout() map[rotunda.RoomID]int {
 }
 
 const (
-	// turnoutFor is how long one snapshot of listener counts is used to rank suggestions.
-	turnoutFor = 5 * time.Second
-	// turnoutsMax is how many snapshots are kept for clients that are paging: five minutes' worth. A slower client may miss a room.
-	turnoutsMax = 60
+	// countsInterval is how long one snapshot of listener counts is used to rank suggestions.
+	countsInterval = 5 * time.Second
+	// countSnapshotsMax is how many snapshots are kept for clients that are paging: five minutes' worth. A slower
+	// client may miss a room.
+	countSnapshotsMax = 60
 )
 
-// turnouts holds recent snapshots of listener counts, so that a client's later pages use the same ranking as its first.
-type turnouts struct {
-	mu   sync.Mutex // guards the rest
-	kept []turnout  // oldest first
+// countHistory holds recent snapshots of listener counts, so that a client's later pages use the same ranking as its
+// first.
+type countHistory struct {
+	mu        sync.Mutex      // guards the rest
+	snapshots []countSnapshot // oldest first
 }
 
-type turnout struct {
+type countSnapshot struct {
 	when      time.Time
 	listeners map[rotunda.RoomID]int // immutable
 }
 
 // at returns the snapshot taken at began, or the oldest one if that has been evicted. If began is zero, it returns the current snapshot.
-func (t *turnouts) at(began, now time.Time, newest func() map[rotunda.RoomID]int) turnout {
+func (t *countHistory) at(began, now time.Time, newest func() map[rotunda.RoomID]int) countSnapshot {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if n := len(t.kept); n == 0 || now.Sub(t.kept[n-1].when).Abs() >= turnoutFor {
-		t.kept = append(t.kept[max(0, n+1-turnoutsMax):], turnout{now.Truncate(time.Millisecond), newest()})
+	if n := len(t.snapshots); n == 0 || now.Sub(t.snapshots[n-1].when).Abs() >= countsInterval {
+		t.snapshots = append(t.snapshots[max(0, n+1-countSnapshotsMax):], countSnapshot{now.Truncate(time.Millisecond), newest()})
 	}
 	if began.IsZero() {
-		return t.kept[len(t.kept)-1]
+		return t.snapshots[len(t.snapshots)-1]
 	}
-	for _, one := range t.kept {
+	for _, one := range t.snapshots {
 		if !one.when.Before(began) {
 			return one
 		}
 	}
-	return t.kept[len(t.kept)-1]
+	return t.snapshots[len(t.snapshots)-1]
 }

@@ -169,7 +169,7 @@ func (a *API) listBans(_ context.Context, in *bansCall) (*pageOf[bansBody], erro
 func (a *API) banEverywhere(ctx context.Context, in *banCall) (*emptyAnswer, error) {
 	by := claimsOf(ctx).User
 	if in.User == by {
-		return nil, fmt.Errorf("oneself: %w", room.ErrInvalid)
+		return nil, fmt.Errorf("you cannot ban yourself: %w", room.ErrInvalid)
 	}
 	a.audit(ctx, "ban", "user", in.User)
 	if err := a.cfg.People.Ban(ctx, by, in.User, in.Body.text()); err != nil {

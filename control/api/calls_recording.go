@@ -23,9 +23,9 @@ import (
 type Recordings interface {
 	// Allowed reports whether hosts may record. Earlier recordings may exist even if it returns false.
 	Allowed() bool
-	// Export returns the recording of a room that has ended as a tagged file, and a name for the file. The error wraps fs.ErrNotExist if
-	// there is no recording, ErrRecordingUnavailable if no copy of it is reachable, and errors.ErrUnsupported if this node cannot
-	// make the format.
+	// Export returns the recording of an ended room as an audio file with metadata tags, and a name for the file. The
+	// error wraps fs.ErrNotExist if there is no recording, ErrRecordingUnavailable if no copy of it is reachable, and
+	// errors.ErrUnsupported if this node cannot produce the format.
 	Export(ctx context.Context, s *room.State, format AudioFormat) (f RecordedFile, name string, err error)
 	// Index describes the recording's content. It returns the same errors as Export.
 	Index(ctx context.Context, id rotunda.RoomID) (RecordedIndex, error)
@@ -38,7 +38,7 @@ type RecordedFile struct {
 	File *os.File
 	// ETag identifies the content and is the same on every node. The API adds the quotes if they are missing.
 	ETag string
-	// Complete is false if segments may be missing because a node or the bucket was unreachable.
+	// Complete is false if segments may be missing because a node or the object store was unreachable.
 	Complete bool
 }
 
@@ -63,7 +63,8 @@ type RecordedIndex struct {
 	Complete bool // as in RecordedFile
 }
 
-// RecordedSkip says that Length of silence was removed at the position At of the file.
+// RecordedSkip describes a silence that was removed from the file. At is its position in the file and Length its
+// duration.
 type RecordedSkip struct{ At, Length time.Duration }
 
 // RecordedPause is an interval of silence, measured from the start of the file.
@@ -101,7 +102,7 @@ func (a *API) registerRecording() {
 		about: "Permanently deletes the recording on every node. The room must have ended. Only the user who started the recording " +
 			"and the operator can delete it.", operator: true,
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.DropRecord{} })
-	a.registerAgreement()
+	a.registerConsent()
 	a.registerDownloads()
 	register(a, operation{
 		id: "getRecordingIndex", method: http.MethodGet, path: root, tag: tag, summary: "Get a recording's index",
@@ -207,7 +208,7 @@ func (a *API) playable(ctx context.Context, id rotunda.RoomID) (*room.State, err
 	return s, nil
 }
 
-// recordingError explains an error of Recordings to the caller.
+// recordingError converts an error from [Recordings] into one that tells the client why the recording is unavailable.
 func (a *API) recordingError(s *room.State, err error) error {
 	switch edition := s.Recording.Edition; {
 	case !errors.Is(err, fs.ErrNotExist):
@@ -283,8 +284,8 @@ type RecordedChapter struct {
 	room.Chapter
 }
 
-// Position returns the position in the file of a time of day. A time within a removed silence maps to the cut, and a time before
-// the file to 0.
+// Position converts a wall-clock time to a position in the file. A time within a removed silence maps to the point of
+// removal, and a time before the start of the file maps to 0.
 func (i RecordedIndex) Position(t time.Time) time.Duration {
 	position := max(0, t.Sub(i.Began))
 	for _, skip := range i.Skips {
@@ -305,7 +306,7 @@ func (i RecordedIndex) Chapters(all []room.Chapter) (in []RecordedChapter) {
 		if from == 0 {
 			in, c.At = in[:0], i.Began
 		}
-		if n := len(in); n > 0 && in[n-1].From == from { // both lie in one removed silence
+		if n := len(in); n > 0 && in[n-1].From == from { // both chapters start in the same removed silence; keep the later one
 			in = in[:n-1]
 		}
 		in = append(in, RecordedChapter{from, c})

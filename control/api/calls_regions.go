@@ -13,7 +13,8 @@ import (
 	"rotunda/control"
 )
 
-// crowdedCPU is the CPU share above which a node stops preferring itself to the other nodes in its region.
+// crowdedCPU is the CPU utilization (0 to 1) above which a node stops preferring itself to the other nodes in its
+// region.
 const crowdedCPU = 0.5
 
 type (
@@ -33,48 +34,50 @@ type (
 func (a *API) registerRegionEdges() {
 	register(a, operation{
 		id: "listRegionEdges", method: http.MethodGet, path: "/v1/edges/regions", tag: "Mesh", summary: "List one node for each region",
-		about: "Clients time /v1/ping on these nodes to find the nearest region. The choice within a region is random and favours nodes with " +
-			"less load. Busy, draining and unresponsive nodes are left out. For a room that is restricted to regions, only those are listed.",
+		about: "Clients measure the latency of /v1/ping on these nodes to find the nearest region. The choice within a region is random and favours nodes with " +
+			"less load. Busy, draining and unresponsive nodes are left out. For a room that is restricted to regions, only those regions are listed.",
 		errors: []int{http.StatusNotFound, http.StatusServiceUnavailable},
 	}, a.listRegionEdges)
 }
 
 func (a *API) listRegionEdges(ctx context.Context, in *edgesCall) (*bodyOf[regionEdgesBody], error) {
-	var fence rotunda.Fence
+	var residency rotunda.Fence
 	if id := rotunda.RoomID(in.Room); id != "" {
 		_, err := a.cfg.Control.Get(ctx, id)
 		if outside, ok := errors.AsType[*control.Outside](err); ok {
-			fence = outside.Fence
+			residency = outside.Fence
 		} else if err != nil {
 			return nil, err
 		} else {
-			fence, _ = a.cfg.Control.Fence(id)
+			residency, _ = a.cfg.Control.Fence(id)
 		}
 	}
 	self, members := a.view()
 	body := regionEdgesBody{Self: regionEdgeOf(self), Edges: []regionEdge{}}
-	for _, m := range onePerRegion(self, fence.Within(members), rand.IntN) {
+	for _, m := range onePerRegion(self, residency.Within(members), rand.IntN) {
 		body.Edges = append(body.Edges, regionEdgeOf(m))
 	}
 	return &bodyOf[regionEdgesBody]{Body: body}, nil
 }
 
-// RegionEdges returns this node, and one node for each region that may serve a room. The list is empty if the room's regions are not known here.
+// RegionEdges returns this node, and one node from each region that may serve the room. The list is empty if this node
+// does not know the room's regions.
 func (a *API) RegionEdges(id rotunda.RoomID) (self rotunda.Member, edges []rotunda.Member) {
-	fence, known := a.cfg.Control.Fence(id)
+	residency, known := a.cfg.Control.Fence(id)
 	if !known {
 		return self, nil
 	}
 	self, members := a.view()
-	return self, onePerRegion(self, fence.Within(members), rand.IntN)
+	return self, onePerRegion(self, residency.Within(members), rand.IntN)
 }
 
 func regionEdgeOf(m rotunda.Member) regionEdge {
 	return regionEdge{Node: m.ID, Region: m.Region, URL: m.Addresses.HTTP, Load: int(100 * m.Load.CPU), Position: m.Coordinate.Position()}
 }
 
-// onePerRegion picks a node with spare capacity in each region: the less loaded of two random ones. Gossiped load is seconds old, so
-// always picking the least loaded node would send a whole crowd to it. Self stands for its own region unless it is crowded.
+// onePerRegion picks one node with spare capacity in each region, by choosing the less loaded of two random nodes. Load
+// reports are several seconds old, so always picking the least loaded node would overload it. In its own region, self
+// is picked unless its load exceeds crowdedCPU.
 func onePerRegion(self rotunda.Member, members []rotunda.Member, intN func(int) int) (picked []rotunda.Member) {
 	regions := map[rotunda.Region][]rotunda.Member{}
 	for _, m := range members {

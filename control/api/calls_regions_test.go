@@ -31,8 +31,8 @@ func TestRegionEdges(t *testing.T) {
 	n.want(404, "GET", "/v1/edges/regions?room=nothing", "", "")
 }
 
-// A crowd is spread over the nodes of a region, and less loaded nodes get more of it.
-func TestRegionEdgesSpreadACrowd(t *testing.T) {
+// Clients are spread over the nodes of a region, and nodes with less load get more of them.
+func TestRegionEdgesSpreadLoad(t *testing.T) {
 	var world members
 	for i := range 10 {
 		world = append(world, member(fmt.Sprint("n", i), "r", rotunda.Alive, 0, float64(i)*0.08))
@@ -42,6 +42,6 @@ func TestRegionEdgesSpreadACrowd(t *testing.T) {
 		named[onePerRegion(world[9], world, random.IntN)[0].ID]++
 	}
 	if named["n0"] > 250 || named["n0"] < 5*named["n9"] || len(named) < 9 {
-		t.Errorf("1000 clients of a crowded node go to %v", named)
+		t.Errorf("1000 clients were assigned as %v, want a spread that favours less loaded nodes", named)
 	}
 }

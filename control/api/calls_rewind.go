@@ -60,7 +60,7 @@ func (a *API) registerRewind(tag string) {
 			"it contains only speakers who consented.",
 		user: true, loose: true, rate: a.limits.rewinds, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 		more: map[string]*huma.Response{
-			"200": {Description: "The sound.", Headers: headers, Content: map[string]*huma.MediaType{"audio/ogg": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}},
+			"200": {Description: "The audio.", Headers: headers, Content: map[string]*huma.MediaType{"audio/ogg": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}},
 		},
 	}, a.rewind)
 }

@@ -166,7 +166,7 @@ func (a *API) registerRooms() {
 		}
 	})
 	command(a, operation{
-		id: "muteAll", method: http.MethodPost, path: one + "/mute-all", tag: tag, summary: "Mute everybody",
+		id: "muteAll", method: http.MethodPost, path: one + "/mute-all", tag: tag, summary: "Mute everyone",
 		about: "Mutes everyone with a lower role than the caller. Requires the host or co-host role.", operator: true,
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.MuteAll{} })
 	command(a, operation{

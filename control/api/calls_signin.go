@@ -38,7 +38,7 @@ type (
 		SetCookie string `header:"Set-Cookie" doc:"The cookie that binds the sign-in to this browser."`
 	}
 	callbackCall struct {
-		State  string `query:"state" maxLength:"128" doc:"The flow."`
+		State  string `query:"state" maxLength:"128" doc:"The value that identifies this sign-in attempt."`
 		Code   string `query:"code" maxLength:"8192" doc:"The authorization code."`
 		Error  string `query:"error" maxLength:"256" doc:"The provider's error code, if authorization failed."`
 		Detail string `query:"error_description" maxLength:"2048" doc:"A human-readable description of the error."`
@@ -199,7 +199,7 @@ func (a *API) comeBack(ctx context.Context, in *callbackCall) (*signInAnswer, er
 func (a *API) newClaims(user rotunda.UserID, name string) (token.Claims, error) {
 	var random [16]byte
 	if _, err := io.ReadFull(a.cfg.Rand, random[:]); err != nil {
-		return token.Claims{}, fmt.Errorf("randomness: %w", err)
+		return token.Claims{}, fmt.Errorf("generate random bytes: %w", err)
 	}
 	now := a.cfg.Now()
 	return token.Claims{

@@ -140,7 +140,7 @@ func (a *API) registerPins() {
 	})
 	command(a, operation{
 		id: "unpin", method: http.MethodDelete, path: one, tag: tag, summary: "Remove a pinned or proposed link",
-		about: "One's own; the host's, co-hosts' and operator's anybody's.", operator: true,
+		about: "Users can remove their own links. The host, co-hosts and the operator can remove any link.", operator: true,
 	}, func(in *pinCall) (string, room.Command) { return in.Room, room.Unpin{Pin: in.Pin} })
 }
 

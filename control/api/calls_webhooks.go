@@ -27,7 +27,7 @@ type (
 		Room  rotunda.RoomID `json:"room,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_-]*$" example:"k3v9q7m2x4ab" doc:"The room whose events to resend. If omitted, only pending messages are retried, immediately."`
 		After uint64         `json:"after,omitempty" example:"16" doc:"Resend the events after this sequence number. Defaults to all events."`
 	}
-	againCall struct {
+	replayCall struct {
 		ID   string `path:"id" maxLength:"64" pattern:"^[a-z0-9]+$" example:"a7h2k9m4p3v8x" doc:"The endpoint's id."`
 		Body *againBody
 	}
@@ -57,7 +57,7 @@ func (a *API) registerWebhooks() {
 			return nil, errWebhooks
 		}
 		a.audit(ctx, "add webhook", "url", in.Body.URL)
-		id, secret, err := a.cfg.Webhooks.Make(ctx, claimsOf(ctx).User, in.Body.URL, in.Body.Events)
+		id, secret, err := a.cfg.Webhooks.Create(ctx, claimsOf(ctx).User, in.Body.URL, in.Body.Events)
 		if err != nil {
 			return nil, err
 		}
@@ -82,16 +82,16 @@ func (a *API) registerWebhooks() {
 			return nil, errWebhooks
 		}
 		a.audit(ctx, "renew webhook secret", "webhook", in.ID)
-		secret, err := a.cfg.Webhooks.Renew(ctx, in.ID)
+		secret, err := a.cfg.Webhooks.RotateSecret(ctx, in.ID)
 		if err != nil {
 			return nil, err
 		}
 		return &bodyOf[endpointMade]{Body: endpointMade{ID: in.ID, Secret: secret}}, nil
 	})
-	a.registerWebhookTries(root, missing)
+	a.registerWebhookDelivery(root, missing)
 }
 
-func (a *API) registerWebhookTries(root string, missing []int) {
+func (a *API) registerWebhookDelivery(root string, missing []int) {
 	const tag = "Operator"
 	register(a, operation{
 		id: "testWebhook", method: http.MethodPost, path: root + "/{id}/test", tag: tag, summary: "Send a test message", user: true, only: true,
@@ -110,7 +110,7 @@ func (a *API) registerWebhookTries(root string, missing []int) {
 	register(a, operation{
 		id: "replayWebhook", method: http.MethodPost, path: root + "/{id}/replay", tag: tag, summary: "Retry pending messages or replay a room's events",
 		about: "Also works for an endpoint that has responded with 410. Resent messages keep their IDs.", user: true, only: true, status: http.StatusNoContent, errors: missing,
-	}, func(ctx context.Context, in *againCall) (*emptyAnswer, error) {
+	}, func(ctx context.Context, in *replayCall) (*emptyAnswer, error) {
 		if a.cfg.Webhooks == nil {
 			return nil, errWebhooks
 		}

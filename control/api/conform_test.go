@@ -18,8 +18,8 @@ import (
 	"rotunda/control/room"
 )
 
-// committed returns the OpenAPI document that is checked into the repository.
-var committed = sync.OnceValues(func() (doc map[string]any, err error) {
+// committedDocument returns the OpenAPI document that is checked into the repository.
+var committedDocument = sync.OnceValues(func() (doc map[string]any, err error) {
 	b, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "openapi.json"))
 	if err != nil {
 		return nil, err
@@ -27,11 +27,11 @@ var committed = sync.OnceValues(func() (doc map[string]any, err error) {
 	return doc, json.Unmarshal(b, &doc)
 })
 
-// checkAnswer checks a response's status, media type and body against the OpenAPI document. pattern is the matched route, or "" if there is
-// none.
-func checkAnswer(t testing.TB, pattern string, a answered) {
+// checkResponse checks a response's status, media type and body against the OpenAPI document. pattern is the matched
+// route, or "" if there is none.
+func checkResponse(t testing.TB, pattern string, a answered) {
 	t.Helper()
-	doc, err := committed()
+	doc, err := committedDocument()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,13 +39,13 @@ func checkAnswer(t testing.TB, pattern string, a answered) {
 	op := at(doc, "paths", path, strings.ToLower(method))
 	if op == nil { // unknown path or method, or a CORS preflight request
 		if a.status >= 400 {
-			faulty(t, pattern, a, conforms(doc, map[string]any{"$ref": "#/components/schemas/Problem"}, a.body, "body"))
+			reportViolations(t, pattern, a, conforms(doc, map[string]any{"$ref": "#/components/schemas/Problem"}, a.body, "body"))
 		}
 		return
 	}
 	response := at(op, "responses", fmt.Sprint(a.status))
 	if response == nil {
-		t.Errorf("%s answers %d, of which the document says nothing: %.300s", pattern, a.status, a.raw)
+		t.Errorf("%s returned the undocumented status %d: %.300s", pattern, a.status, a.raw)
 		return
 	}
 	content, _ := at(response, "content").(map[string]any)
@@ -59,18 +59,18 @@ func checkAnswer(t testing.TB, pattern string, a answered) {
 		media, ok = content[plain]
 	}
 	if !ok {
-		t.Errorf("%s answers %d with %q, the document says %v", pattern, a.status, kind, content)
+		t.Errorf("%s returned %d with content type %q, want one of %v", pattern, a.status, kind, content)
 		return
 	}
 	if a.body != nil && strings.HasSuffix(kind, "json") {
-		faulty(t, pattern, a, conforms(doc, at(media, "schema"), a.body, "body"))
+		reportViolations(t, pattern, a, conforms(doc, at(media, "schema"), a.body, "body"))
 	}
 }
 
-func faulty(t testing.TB, pattern string, a answered, faults []string) {
+func reportViolations(t testing.TB, pattern string, a answered, faults []string) {
 	t.Helper()
 	if len(faults) > 0 {
-		t.Errorf("%s answers %d against the document: %s\n%.300s", pattern, a.status, strings.Join(faults, "; "), a.raw)
+		t.Errorf("%s returned %d with a body that violates the schema: %s\n%.300s", pattern, a.status, strings.Join(faults, "; "), a.raw)
 	}
 }
 
@@ -103,7 +103,7 @@ func conforms(doc, schema, v any, where string) (faults []string) {
 			} else if more, ok := s["additionalProperties"].(map[string]any); ok {
 				faults = append(faults, conforms(doc, more, member, where+"."+name)...)
 			} else if properties != nil {
-				wrong("has %s, of which the document says nothing", name)
+				wrong("has the undocumented member %s", name)
 			}
 		}
 	case []any:
@@ -113,7 +113,7 @@ func conforms(doc, schema, v any, where string) (faults []string) {
 	case float64:
 		most := map[any]float64{"int32": math.MaxInt32, "int64": math.MaxInt64}[s["format"]]
 		if most != 0 && math.Abs(v) > most {
-			wrong("is %v, which is no %v", v, s["format"])
+			wrong("is %v, which does not fit in %v", v, s["format"])
 		}
 		if low, ok := s["minimum"].(float64); ok && v < low {
 			wrong("is %v, below %v", v, low)
@@ -122,14 +122,14 @@ func conforms(doc, schema, v any, where string) (faults []string) {
 			wrong("is %v, above %v", v, high)
 		}
 	case string:
-		if fault := textFault(s, v); fault != "" {
+		if fault := stringViolation(s, v); fault != "" {
 			wrong("%s", fault)
 		}
 	}
 	return faults
 }
 
-func textFault(s map[string]any, v string) string {
+func stringViolation(s map[string]any, v string) string {
 	var err error
 	switch s["format"] {
 	case "date-time":
@@ -137,7 +137,7 @@ func textFault(s map[string]any, v string) string {
 	case "uri":
 		var u *url.URL
 		if u, err = url.Parse(v); err == nil && !u.IsAbs() {
-			err = fmt.Errorf("%q is no absolute URL", v)
+			err = fmt.Errorf("%q is not an absolute URL", v)
 		}
 	case "uri-reference":
 		_, err = url.Parse(v)
@@ -146,7 +146,7 @@ func textFault(s map[string]any, v string) string {
 		err = fmt.Errorf("%q does not match %s", v, pattern)
 	}
 	if err != nil {
-		return "is no " + fmt.Sprint(s["format"]) + ": " + err.Error()
+		return "is not a valid " + fmt.Sprint(s["format"]) + ": " + err.Error()
 	}
 	return ""
 }
@@ -182,7 +182,7 @@ func isKind(name string, v any) bool {
 
 // documented reports whether the OpenAPI document lists the given stream event.
 func documented(event string) bool {
-	doc, err := committed()
+	doc, err := committedDocument()
 	if err != nil {
 		return false
 	}
@@ -191,7 +191,7 @@ func documented(event string) bool {
 }
 
 // Every kind of room conforms to the OpenAPI document. The ask helper validates each response.
-func TestKindsOfRoomsAreInTheDocument(t *testing.T) {
+func TestAllRoomKindsConformToDocument(t *testing.T) {
 	n := newNode(t, "us-east-1", new(eventlog.Memory), nil)
 	ada := bearer(t, "ada", nil)
 	for _, mode := range []room.Mode{room.Discussion, room.Questions, room.Lecture, room.Rotating} {
@@ -207,9 +207,10 @@ func TestKindsOfRoomsAreInTheDocument(t *testing.T) {
 	}
 }
 
-// A uint32 does not fit in an int32, so a client generated from the document could not decode a field declared that way.
+// Fields of type uint32 must not be declared as int32 in the OpenAPI document, or generated clients could not decode
+// large values.
 func TestIntegersFitTheirFormats(t *testing.T) {
-	doc, err := committed()
+	doc, err := committedDocument()
 	if err != nil {
 		t.Fatal(err)
 	}

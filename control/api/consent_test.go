@@ -18,22 +18,23 @@ import (
 	"rotunda/control/room"
 )
 
-// recordedRoom returns a node with a live room that ada records, and the room's path.
-func recordedRoom(t *testing.T, edit func(*Config)) (n *node, has *shelf, path string) {
+// recordedRoom starts a node with a live room that the user ada is recording. It returns the node, its fake recording
+// store and the room's path.
+func recordedRoom(t *testing.T, edit func(*Config)) (n *node, store *fakeRecordings, path string) {
 	t.Helper()
-	has = &shelf{file: filepath.Join(t.TempDir(), "recording.opus")}
-	if err := os.WriteFile(has.file, []byte("audio"), 0o600); err != nil {
+	store = &fakeRecordings{file: filepath.Join(t.TempDir(), "recording.opus")}
+	if err := os.WriteFile(store.file, []byte("audio"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	n = newNode(t, "us-east-1", new(eventlog.Memory), func(c *Config) {
-		c.Recordings, c.Guests = has, true
+		c.Recordings, c.Guests = store, true
 		if edit != nil {
 			edit(c)
 		}
 	})
 	path = n.room(bearer(t, "ada", nil))
 	n.want(200, "POST", path+"/recording", bearer(t, "ada", nil), "")
-	return n, has, path
+	return n, store, path
 }
 
 func roomID(path string) rotunda.RoomID {
@@ -52,7 +53,7 @@ func TestRecordingBelongsToItsStarter(t *testing.T) {
 	n.want(200, "DELETE", path+"/participants/ada", bob, `{"ban":true}`)
 	n.want(200, "PUT", path+"/lock", bob, "")
 	if a := n.want(200, "POST", path+"/end", bob, ""); at(a.body, "recording", "owner") != "ada" || at(a.body, "recording", "access") != "private" {
-		t.Errorf("a room that ended locked: %s", a.raw)
+		t.Errorf("a room that ended locked: got %s, want a private recording owned by ada", a.raw)
 	}
 	n.want(404, "GET", path+"/recording.opus", "", "")
 	n.want(404, "GET", path+"/recording.opus", bob, "")
@@ -86,13 +87,13 @@ func TestWithdrawalToken(t *testing.T) {
 	}
 	n.want(401, "DELETE", n.room(ada)+"/recording/agreement", tokens[0], "")
 	n.want(401, "DELETE", agreement, strings.Replace(tokens[0], "g_bob", "ada", 1), "")
-	n.want(401, "DELETE", agreement, tokens[1], "") // neither the first nor one of the latest three
+	n.want(401, "DELETE", agreement, tokens[1], "") // only the first token and the latest three are valid
 	n.want(200, "POST", path+"/end", ada, "")
 
 	n.want(204, "POST", "/v1/profile/sign-out", bob, "")
 	n.want(401, "DELETE", agreement, bob, "")
 	if a := n.want(200, "DELETE", agreement, legacy, ""); fmt.Sprint(at(a.body, "recording", "agreed")) != "[ada]" {
-		t.Errorf("after the withdrawal: %s", a.raw)
+		t.Errorf("after the withdrawal: got %s, want only the consent of ada", a.raw)
 	}
 	rotated, err := token.NewKeyring(map[string]ed25519.PublicKey{})
 	if err != nil {
@@ -131,16 +132,16 @@ func TestDownloadToken(t *testing.T) {
 			n.want(401, "POST", path+"/recording/download-token", raw, "")
 			n.want(401, "DELETE", path+"/recording.opus", raw, "")
 			n.want(401, "DELETE", path+"/recording/agreement", raw, "")
-			ahead.Store(int64(downloadLife + time.Minute))
+			ahead.Store(int64(downloadTokenLifetime + time.Minute))
 			if a := n.want(401, "GET", path+"/recording.opus", raw, ""); a.slug() != "expired-token" {
-				t.Errorf("after an hour: %s", a.raw)
+				t.Errorf("after an hour: got %s, want expired-token", a.raw)
 			}
 		})
 	}
 }
 
 func TestRecordingFiles(t *testing.T) {
-	n, has, path := recordedRoom(t, nil)
+	n, store, path := recordedRoom(t, nil)
 	n.want(200, "POST", path+"/end", bearer(t, "ada", nil), "")
 	for _, file := range []string{".opus", ".m4a", ".vtt", "/files/talk.opus"} {
 		n.want(200, "GET", path+"/recording"+file+"?_=1&fbclid=x", "", "")
@@ -148,13 +149,13 @@ func TestRecordingFiles(t *testing.T) {
 	n.want(404, "GET", path+"/recording/files/talk.wav", "", "")
 	h := n.want(200, "GET", path+"/recording.opus", "", "").header
 	if h.Get("Content-Disposition") != "inline; filename*=utf-8''Ebbe%20&%20Fl%C3%BCt.opus" || h.Get("ETag") != `"abc"` || h.Get("Last-Modified") != "" {
-		t.Errorf("headers: %v", h)
+		t.Errorf("got headers %v, want the file name and ETag, and no Last-Modified", h)
 	}
-	has.file = ""
+	store.file = ""
 	if a := n.want(404, "GET", path+"/recording.opus", "", ""); !strings.Contains(a.raw, "no speaker who agreed") {
-		t.Errorf("without consent: %s", a.raw)
+		t.Errorf("without consent: got %s, want an explanation that no speaker agreed", a.raw)
 	}
-	has.err = ErrRecordingUnavailable
+	store.err = ErrRecordingUnavailable
 	if a := n.want(503, "GET", path+"/recording.opus", "", ""); a.header.Get("Retry-After") == "" {
 		t.Errorf("503 without Retry-After: %v", a.header)
 	}
@@ -176,7 +177,7 @@ func TestChaptersAccountForSkips(t *testing.T) {
 	}
 }
 
-// Special-purpose tokens pass a private room's guard on their own routes and on no other.
+// In a private room, download and withdrawal tokens are accepted only on their own routes.
 func TestSpecialTokensInPrivateRoom(t *testing.T) {
 	n, _, _ := recordedRoom(t, nil)
 	mux := http.NewServeMux()
@@ -208,6 +209,6 @@ func TestSpecialTokensInPrivateRoom(t *testing.T) {
 	want(401, "DELETE", path+"/recording/agreement", download)
 	want(404, "DELETE", path+"/recording/agreement", withdrawal+"X")
 	if body := want(200, "DELETE", path+"/recording/agreement", withdrawal); strings.Contains(body, "Secret") || strings.Contains(body, "ada") {
-		t.Errorf("a withdrawal token reads the room: %s", body)
+		t.Errorf("the response to a withdrawal token reveals private content: %s", body)
 	}
 }

@@ -34,7 +34,7 @@ func (a *API) documentMedia() {
 			parameter("moved", "query", "Why the client left its previous node: nearer, sent or failed. Any value disables the GeoIP redirect.", "nearer"),
 		}
 	}
-	redirect := &huma.Response{Description: "Another node should serve the client. Location names its endpoint."}
+	redirect := &huma.Response{Description: "Another node should serve the client. The Location header has its URL."}
 	for _, kind := range []struct {
 		path, id, name, about string
 		extra                 *huma.Param
@@ -44,12 +44,12 @@ func (a *API) documentMedia() {
 	} {
 		endpoint, listens := "/v1/rooms/{room}/"+kind.path, kind.path == "whep"
 		session := func() []*huma.Param {
-			return []*huma.Param{parameter("session", "path", "The session's id, from Location.", "6229d9c6e2964cfe9becba7b7bf9a88f")}
+			return []*huma.Param{parameter("session", "path", "The session ID, from the Location header.", "6229d9c6e2964cfe9becba7b7bf9a88f")}
 		}
 		add(huma.Operation{
 			OperationID: "start" + kind.id, Method: http.MethodPost, Path: endpoint, Summary: "Open a " + kind.name + " session", Description: kind.about,
 			Parameters: append(placement(), kind.extra), RequestBody: &huma.RequestBody{Required: true, Description: "The SDP offer.", Content: content("application/sdp")},
-			Responses: map[string]*huma.Response{"201": {Description: "The SDP answer. Location names the session, and Link the TURN servers.", Content: content("application/sdp")}, "307": redirect},
+			Responses: map[string]*huma.Response{"201": {Description: "The SDP answer. The Location header has the session URL, and Link headers list the TURN servers.", Content: content("application/sdp")}, "307": redirect},
 		}, listens, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType, http.StatusServiceUnavailable)
 		add(huma.Operation{
 			OperationID: "update" + kind.id, Method: http.MethodPatch, Path: endpoint + "/{session}", Summary: "Trickle candidates or restart ICE in a " + kind.name + " session",

@@ -14,37 +14,40 @@ import (
 )
 
 const (
-	// evacuateAgain is the interval between move events to a listener who has not left.
-	evacuateAgain = 5 * time.Second
-	// recallAfter is how long a client may take to reach another node.
+	// moveRepeatInterval is the interval between move events to a listener who has not left.
+	moveRepeatInterval = 5 * time.Second
+	// recallAfter is how long a client is given to reach another node before it is asked to return to this one.
 	recallAfter = 10 * time.Second
-	// stageExitsMax is how many nodes are offered to a user on stage. If all are down, the client must have time to try each and return before it
-	// gives up.
-	stageExitsMax = 3
-	// loadMax is how long an isolated node tries to load a room before it redirects the client.
-	loadMax = time.Second
-	// sentOn is the query parameter that marks a redirected media request. Such a request is not redirected again.
-	sentOn = "sent-on"
+	// stageTargetsMax is the maximum number of nodes in a move event for a user on stage. The list is short so that, if
+	// all of them are down, the client can try each and still return here before it gives up.
+	stageTargetsMax = 3
+	// isolatedLoadTimeout is how long an isolated node tries to load a room before it redirects the client.
+	isolatedLoadTimeout = time.Second
+	// redirectedParam is the query parameter that marks a redirected media request. Such a request is not redirected
+	// again.
+	redirectedParam = "sent-on"
 )
 
-// Departure says which clients of a room must move to the other side of a partition.
+// Departure specifies which clients of a room must move to the other side of a network partition.
 type Departure struct {
 	To        []rotunda.Member
-	Listeners bool                    // all clients that are not on stage
-	Stage     map[rotunda.UserID]bool // the users on stage; true: this one moves
+	Listeners bool                    // whether all clients that are not on stage must move
+	Stage     map[rotunda.UserID]bool // has a key for each user on stage; the value is true if the user must move
 }
 
-// Evacuator turns departures into move events. It is not safe for concurrent use.
+// Evacuator generates the move events that send clients to the other side of a network partition. It is not safe for
+// concurrent use.
 type Evacuator struct {
 	a    *API
-	sent map[*seat]time.Time // when a feed got its last move event
+	sent map[*seat]time.Time // time of the last move event on each stream
 }
 
-// NewEvacuator returns an Evacuator of a's event feeds.
+// NewEvacuator returns an Evacuator for the API's event streams.
 func (a *API) NewEvacuator() *Evacuator { return &Evacuator{a: a} }
 
-// Due returns the move events to send now. A listener gets one every evacuateAgain. A client that is no longer asked to leave and
-// is still here recallAfter its last one could not reach the other nodes, so it gets a move event that names this node.
+// Due returns the move events to send now. For a listener, the event repeats every moveRepeatInterval. If a client no
+// longer has to move and is still connected recallAfter its last move event, it evidently could not reach the other
+// nodes. It then gets a move event that points back to this node.
 func (e *Evacuator) Due(now time.Time, rooms map[rotunda.RoomID]Departure) Moves {
 	if len(rooms)+len(e.sent) == 0 {
 		return nil
@@ -55,14 +58,14 @@ func (e *Evacuator) Due(now time.Time, rooms map[rotunda.RoomID]Departure) Moves
 	defer e.a.seats.mu.Unlock()
 	for s := range e.a.seats.open {
 		d := rooms[s.stream.room]
-		asked, onStage := d.Stage[s.claims.User]
+		mustMove, onStage := d.Stage[s.claims.User]
 		last, was := e.sent[s]
 		switch {
 		case s.stream.to == nil:
-		case asked:
-			sent[s], moves = now, append(moves, e.away(s, d.To, stageExitsMax))
-		case d.Listeners && !onStage && now.Sub(last) >= evacuateAgain:
-			sent[s], moves = now, append(moves, e.away(s, d.To, edgesMax))
+		case mustMove:
+			sent[s], moves = now, append(moves, e.moveAway(s, d.To, stageTargetsMax))
+		case d.Listeners && !onStage && now.Sub(last) >= moveRepeatInterval:
+			sent[s], moves = now, append(moves, e.moveAway(s, d.To, edgesMax))
 		case was && now.Sub(last) < recallAfter:
 			sent[s] = last
 		case was && !e.a.seats.moving:
@@ -73,16 +76,17 @@ func (e *Evacuator) Due(now time.Time, rooms map[rotunda.RoomID]Departure) Moves
 	return moves
 }
 
-// away returns a move event that lists up to most of the members.
-func (e *Evacuator) away(s *seat, to []rotunda.Member, most int) move {
+// moveAway returns a move event that lists the best nodes from to. The argument most limits their number.
+func (e *Evacuator) moveAway(s *seat, to []rotunda.Member, most int) move {
 	return move{s.stream.to, func(nth int) []byte {
-		edges := e.a.exits(to, nth)
+		edges := e.a.rankTargets(to, nth)
 		return encodeMoveTo(edges[:min(len(edges), most)])
 	}}
 }
 
-// exits ranks members on the other side of a partition for the nth client. It ignores whether gossip considers them alive.
-func (a *API) exits(members []rotunda.Member, nth int) []edgeEntry {
+// rankTargets ranks members on the other side of a partition for the nth client. It includes members that gossip
+// reports as dead, because a client may be able to reach them even though this node cannot.
+func (a *API) rankTargets(members []rotunda.Member, nth int) []edgeEntry {
 	self, _ := a.view()
 	members = slices.Clone(members)
 	for i := range members {
@@ -93,16 +97,18 @@ func (a *API) exits(members []rotunda.Member, nth int) []edgeEntry {
 	return inTurn(self, members, nth)
 }
 
-// Exit returns the base URL of one of members, which are on the other side of a partition; "" if none accepts sessions.
+// Exit picks one of members, which are on the other side of a partition, and returns its base URL. It returns "" if
+// none of them accepts sessions.
 func (a *API) Exit(members []rotunda.Member) string {
-	if edges := a.exits(members, rand.Int()); len(edges) > 0 {
+	if edges := a.rankTargets(members, rand.Int()); len(edges) > 0 {
 		return edges[0].URL
 	}
 	return ""
 }
 
-// unloadable returns the nodes to ask instead if this node is isolated and cannot load a room.
-func (a *API) unloadable(ctx context.Context, id rotunda.RoomID) []edgeEntry {
+// fallbackNodes returns the nodes that a client should try if this node is isolated and cannot load the room. Otherwise
+// it returns nil.
+func (a *API) fallbackNodes(ctx context.Context, id rotunda.RoomID) []edgeEntry {
 	if a.cfg.Lost == nil {
 		return nil
 	}
@@ -110,25 +116,26 @@ func (a *API) unloadable(ctx context.Context, id rotunda.RoomID) []edgeEntry {
 	if len(lost) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, loadMax)
+	ctx, cancel := context.WithTimeout(ctx, isolatedLoadTimeout)
 	defer cancel()
 	if _, err := a.cfg.Control.Get(ctx, id); !errors.Is(err, control.ErrUnavailable) {
 		return nil
 	}
 	f, _ := a.cfg.Control.Fence(id) // if the residency is unknown here, the next node enforces it
-	return a.exits(f.Within(lost), rand.Int())
+	return a.rankTargets(f.Within(lost), rand.Int())
 }
 
-// sendOn answers a request for a room that this isolated node cannot load. Players are redirected once, and all other clients
-// get a problem that lists edges.
-func sendOn(w http.ResponseWriter, r *http.Request, edges []edgeEntry) {
+// redirectElsewhere responds to a request for a room that this isolated node cannot load. Media players and other
+// non-browser clients are redirected, media requests at most once. All other requests get a 503 error that lists the
+// nodes to try.
+func redirectElsewhere(w http.ResponseWriter, r *http.Request, edges []edgeEntry) {
 	secure(w.Header())
 	share(w.Header())
 	media := slices.ContainsFunc([]string{"/whep", "/whip", "/listen.opus"}, func(s string) bool { return strings.HasSuffix(r.URL.Path, s) })
-	if query := r.URL.Query(); !query.Has(sentOn) && r.Header.Get("Origin") == "" && (media || r.Header.Get("Sec-Fetch-Mode") == "") {
+	if query := r.URL.Query(); !query.Has(redirectedParam) && r.Header.Get("Origin") == "" && (media || r.Header.Get("Sec-Fetch-Mode") == "") {
 		to := *r.URL
 		if media {
-			query.Set(sentOn, "")
+			query.Set(redirectedParam, "")
 			to.RawQuery = query.Encode()
 		}
 		w.Header().Set("Location", edges[0].URL+to.RequestURI())

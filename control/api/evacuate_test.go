@@ -12,10 +12,10 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// recorded is an event feed that keeps what is written to it.
-type recorded struct{ events []string }
+// recordedStream is a fake event stream that records what is written to it.
+type recordedStream struct{ events []string }
 
-func (r *recorded) write(b []byte) error {
+func (r *recordedStream) write(b []byte) error {
 	r.events = append(r.events, string(b))
 	return nil
 }
@@ -23,13 +23,13 @@ func (r *recorded) write(b []byte) error {
 func TestEvacuator(t *testing.T) {
 	self, lost := member("self", "ap-south", rotunda.Alive, 0, 0), member("lost", "us-east", rotunda.Dead, 0.09, 0)
 	n := newNode(t, "self", new(eventlog.Memory), func(c *Config) { c.Mesh, c.Self = members{lost, self}, self })
-	feeds := map[rotunda.UserID]*recorded{}
+	feeds := map[rotunda.UserID]*recordedStream{}
 	for user, id := range map[rotunda.UserID]rotunda.RoomID{"host": "cut", "listener": "cut", "other": "local"} {
 		s, err := n.api.seats.take(string(user), token.Claims{User: user}, func() {})
 		if err != nil {
 			t.Fatal(err)
 		}
-		feeds[user] = &recorded{}
+		feeds[user] = &recordedStream{}
 		n.api.seats.seatAt(s, feeds[user], id)
 	}
 	e, began := n.api.NewEvacuator(), time.Unix(2e9, 0)
@@ -63,7 +63,7 @@ func TestEvacuator(t *testing.T) {
 	}
 }
 
-func TestSendOn(t *testing.T) {
+func TestRedirectElsewhere(t *testing.T) {
 	for _, c := range []struct{ path, header, location string }{
 		{"/v1/rooms/r/whep?pass=p", "", "https://lost.example/v1/rooms/r/whep?pass=p&sent-on="},
 		{"/v1/rooms/r/listen.opus", "Sec-Fetch-Mode", "https://lost.example/v1/rooms/r/listen.opus?sent-on="},
@@ -76,7 +76,7 @@ func TestSendOn(t *testing.T) {
 		if c.header != "" {
 			q.Header.Set(c.header, "x")
 		}
-		sendOn(w, q, []edgeEntry{{URL: "https://lost.example"}})
+		redirectElsewhere(w, q, []edgeEntry{{URL: "https://lost.example"}})
 		if got := w.Header().Get("Location"); got != c.location {
 			t.Errorf("%s with %q: Location %q, want %q", c.path, c.header, got, c.location)
 		}

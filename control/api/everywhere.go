@@ -22,15 +22,15 @@ type (
 		LastEventID string `header:"Last-Event-ID" example:"4711.k3v9q7m2x4ab.17.f3c1" doc:"The ID of the last event received. The stream resumes after it."`
 	}
 
-	// everywhereBody is a room change in the event stream of all rooms. It is also the body of a webhook.
-	everywhereBody struct {
+	// allRoomsChange is a room change in the event stream of all rooms. It is also the body of a webhook.
+	allRoomsChange struct {
 		Room     rotunda.RoomID `json:"room" example:"k3v9q7m2x4ab" doc:"The room."`
 		External string         `json:"externalId,omitempty" example:"lesson-42" doc:"The external ID set when the room was created."`
 		changeBody
 		Cut bool `json:"cut,omitempty" doc:"Whether the patch was omitted because it is too large for a webhook. If true, fetch the room."`
 	}
-	// wholeBody is a room snapshot. It replaces changes that were compacted out of the log.
-	wholeBody struct {
+	// allRoomsSnapshot is a room snapshot. It replaces changes that were compacted out of the log.
+	allRoomsSnapshot struct {
 		Room     rotunda.RoomID `json:"room" example:"k3v9q7m2x4ab" doc:"The room."`
 		External string         `json:"externalId,omitempty" example:"lesson-42" doc:"The external ID set when the room was created."`
 		Seq      uint64         `json:"seq" example:"17" doc:"The room's sequence number."`
@@ -44,7 +44,7 @@ type (
 // anonymous client. If the result would exceed max bytes, the patch or state is omitted and Cut is set. A max of 0 means no limit.
 func Message(c control.Change, max int) ([]byte, error) {
 	if c.Event.Type == "" {
-		b := wholeBody{Room: c.State.ID, External: c.State.External, Seq: c.State.Seq, Type: "snapshot"}
+		b := allRoomsSnapshot{Room: c.State.ID, External: c.State.External, Seq: c.State.Seq, Type: "snapshot"}
 		for _, brief := range []bool{false, true} {
 			b.State = &roomBody{View: c.State.ViewAs(room.Reader{Brief: brief})}
 			if out, err := json.Marshal(b); err != nil || max == 0 || len(out) <= max {
@@ -58,7 +58,7 @@ func Message(c control.Change, max int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := everywhereBody{Room: c.State.ID, External: c.State.External, changeBody: changeOf(c.Event.For(c.State, ""), mergeDiff(before, after))}
+	b := allRoomsChange{Room: c.State.ID, External: c.State.External, changeBody: changeOf(c.Event.For(c.State, ""), mergeDiff(before, after))}
 	out, err := json.Marshal(b)
 	if err == nil && max > 0 && len(out) > max {
 		b.Patch, b.Cut = map[string]any{}, true
@@ -82,10 +82,10 @@ func views(c control.Change) (before, after map[string]any, err error) {
 	return before, after, err
 }
 
-func (a *API) registerEverywhere() {
+func (a *API) registerAllRooms() {
 	schemas := a.huma.OpenAPI().Components.Schemas
-	whole := schemas.Schema(reflect.TypeFor[wholeBody](), true, "")
-	change := schemas.Schema(reflect.TypeFor[everywhereBody](), true, "")
+	whole := schemas.Schema(reflect.TypeFor[allRoomsSnapshot](), true, "")
+	change := schemas.Schema(reflect.TypeFor[allRoomsChange](), true, "")
 	register(a, operation{
 		id: "followAllRooms", method: http.MethodGet, path: "/v1/events", tag: "Operator", summary: "Stream the events of all rooms",
 		about: "A Server-Sent Events stream of future changes to all rooms. Each event names its room and contains what the room's " +

@@ -36,7 +36,7 @@ func TestFollowAllRooms(t *testing.T) {
 			room, _ := e.data["room"].(string)
 			got[room] = append(got[room], fmt.Sprint(e.event, " ", e.data["seq"]))
 			if e.data["type"] != e.event || e.data["patch"] == nil {
-				t.Errorf("event %s has %v", e.event, e.data)
+				t.Errorf("event %s has data %v, want the same type and a patch", e.event, e.data)
 			}
 			last = e.id
 		}
@@ -58,7 +58,7 @@ func TestFollowAllRooms(t *testing.T) {
 	id := func(path string) string { return path[strings.LastIndexByte(path, '/')+1:] }
 	want := map[string][]string{id(before): {"locked 2", "ended 3"}, id(after): {"created 1", "locked 2", "ended 3"}}
 	if !maps.EqualFunc(got, want, slices.Equal) {
-		t.Errorf("told %v, want %v", got, want)
+		t.Errorf("got events %v, want %v", got, want)
 	}
 }
 
@@ -67,12 +67,12 @@ func TestAllRoomsAreForOperators(t *testing.T) {
 	n.want(401, "GET", "/v1/events", "", "")
 	n.want(403, "GET", "/v1/events", bearer(t, "ada", nil), "")
 	if a := n.want(422, "GET", "/v1/events", operator(t), "", "Last-Event-ID", "yesterday"); a.slug() == "" {
-		t.Errorf("a made-up place: %s", a.raw)
+		t.Errorf("invalid Last-Event-ID: got %s, want a problem type", a.raw)
 	}
 }
 
-// A message matches the room's own event, and is marked as cut if it exceeds the size limit.
-func TestMessagesHaveABound(t *testing.T) {
+// An encoded message contains the room's event, and has the field cut set if it would exceed the size limit.
+func TestMessageSizeLimit(t *testing.T) {
 	s := room.New("r")
 	step := func(e room.Event) control.Change {
 		before := s
@@ -87,10 +87,10 @@ func TestMessagesHaveABound(t *testing.T) {
 			b, err := Message(c, max)
 			var m map[string]any
 			if err != nil || json.Unmarshal(b, &m) != nil || max > 0 && len(b) > max {
-				t.Fatalf("%d bytes, at most %d: %v", len(b), max, err)
+				t.Fatalf("got %d bytes, want valid JSON of at most %d: %v", len(b), max, err)
 			}
 			if cut := m["cut"] == true; cut != (max == 1000) || m["room"] != "r" || m["externalId"] != "lesson-42" || m["seq"] != 1.0 || !cut && !strings.Contains(string(b), "Tides") {
-				t.Errorf("at most %d bytes: %.200s", max, b)
+				t.Errorf("limit of %d bytes: unexpected message %.200s", max, b)
 			}
 		}
 	}

@@ -206,7 +206,7 @@ func encodeLine(c control.Change, to room.Reader) ([]byte, error) {
 	return encodeStep(c, to, before, after)
 }
 
-// encodeStep makes the message of a change from two views. Who reads in brief is told the counts now and then (group.count).
+// encodeStep makes the message of a change from two views. Who reads in brief is told the counts now and then (group.sendQueue).
 func encodeStep(c control.Change, to room.Reader, before, after map[string]any) ([]byte, error) {
 	patch := mergeDiff(before, after)
 	if to.Brief {

@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	// recentMax is how many changes a group keeps for readers that reconnect. A reader that has missed more gets a snapshot.
+	// recentMax is how many changes a group keeps for clients that reconnect. A client that has missed more gets a
+	// snapshot.
 	recentMax = 64
 	// queueEvery is the minimum interval between queue events, which report the length of the speaker queue.
 	queueEvery = 2 * time.Second
@@ -25,23 +26,23 @@ const (
 // group is the set of clients that follow a room on this node in brief mode (see room.Reader). Each event is encoded once for all of them and
 // written by one goroutine.
 type group struct {
-	api   *API
-	id    rotunda.RoomID
-	feed  *feed
-	gone  *hangups           // if nil, each connection has its own goroutine to detect a disconnect
-	end   context.CancelFunc // ends the group's goroutines
-	users int                // guarded by groups.mu
+	api         *API
+	id          rotunda.RoomID
+	feed        *feed
+	disconnects *disconnectWatcher // detects disconnects; if nil, each connection uses its own goroutine for that
+	end         context.CancelFunc // ends the group's goroutines
+	users       int                // reference count; guarded by groups.mu
 
-	mu      sync.Mutex                 // guards the fields below; held during a broadcast, so no reader misses an event
-	state   *room.State                // the last state sent; nil until known
-	recent  []control.Change           // the latest changes; the last one produced state
-	changed chan struct{}              // closed and replaced with every change of state
-	over    bool                       // the room is no longer followed
-	people  map[string]json.RawMessage // the last presence sent; nil until known
-	readers map[*reader]struct{}
-	wrote   time.Time // time of the last call to all
-	moved   bool      // the queue has changed since the last queue event
-	counted time.Time // time of the last queue event
+	mu           sync.Mutex                 // guards the fields below; held during a broadcast, so no reader misses an event
+	state        *room.State                // the last state sent; nil until known
+	recent       []control.Change           // the latest changes; the last one produced state
+	changed      chan struct{}              // closed and replaced with every change of state
+	stopped      bool                       // the group has stopped following the room
+	presence     map[string]json.RawMessage // the last presence sent; nil until known
+	readers      map[*reader]struct{}
+	wrote        time.Time // time of the last broadcast
+	queueChanged bool      // the queue has changed since the last queue event
+	queueSent    time.Time // time of the last queue event
 }
 
 // groups holds the group of each room.
@@ -50,8 +51,8 @@ type groups struct {
 	byRoom map[rotunda.RoomID]*group
 }
 
-// use returns the room's group, creating it if needed. The caller must release it with leave. The group's goroutines outlive ctx.
-func (gs *groups) use(ctx context.Context, a *API, id rotunda.RoomID) *group {
+// acquire returns the room's group, creating it if needed. The caller must release it with leave. The group's goroutines outlive ctx.
+func (gs *groups) acquire(ctx context.Context, a *API, id rotunda.RoomID) *group {
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
 	g := gs.byRoom[id]
@@ -60,7 +61,7 @@ func (gs *groups) use(ctx context.Context, a *API, id rotunda.RoomID) *group {
 		gs.byRoom[id] = g
 		ctx, g.end = context.WithCancel(context.WithoutCancel(ctx))
 		var err error
-		if g.gone, err = newHangups(); err != nil {
+		if g.disconnects, err = newDisconnectWatcher(); err != nil {
 			a.cfg.Logger.Warn("cannot share the room's event stream; using one goroutine per client", "room", id, "error", err)
 		}
 		go g.run(ctx)
@@ -69,7 +70,7 @@ func (gs *groups) use(ctx context.Context, a *API, id rotunda.RoomID) *group {
 	return g
 }
 
-func (gs *groups) leave(g *group) {
+func (gs *groups) release(g *group) {
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
 	if g.users--; g.users == 0 {
@@ -89,13 +90,13 @@ func (gs *groups) drop(g *group) {
 func (g *group) run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	if g.gone != nil {
-		defer g.gone.close()
-		wg.Go(g.gone.run)
+	if g.disconnects != nil {
+		defer g.disconnects.close()
+		wg.Go(g.disconnects.run)
 	}
 	if p := g.api.cfg.Presence; p != nil {
 		wg.Go(func() {
-			_ = p.Changes(ctx, g.id, g.takePeople) // ends with ctx: takePeople never fails
+			_ = p.Changes(ctx, g.id, g.onPresence) // ends only with ctx, because onPresence never fails
 		})
 	}
 	wg.Go(func() {
@@ -110,7 +111,7 @@ func (g *group) run(ctx context.Context) {
 			}
 		}
 	})
-	if err := g.api.cfg.Control.Follow(ctx, g.id, 0, g.take); err != nil {
+	if err := g.api.cfg.Control.Follow(ctx, g.id, 0, g.onChange); err != nil {
 		g.api.cfg.Logger.Warn("closing the room's event streams; clients must reconnect", "room", g.id, "error", err)
 	}
 	g.api.groups.mu.Lock()
@@ -118,15 +119,15 @@ func (g *group) run(ctx context.Context) {
 	g.api.groups.mu.Unlock()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.over = true
+	g.stopped = true
 	close(g.changed)
 	for r := range g.readers {
 		r.leave()
 	}
 }
 
-// take records a change and sends it to all readers.
-func (g *group) take(c control.Change) error {
+// onChange records a room change and sends it to all readers.
+func (g *group) onChange(c control.Change) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if c.Event.Type == "" {
@@ -134,22 +135,22 @@ func (g *group) take(c control.Change) error {
 	} else if g.recent = append(g.recent, c); len(g.recent) > 2*recentMax {
 		g.recent = append([]control.Change(nil), g.recent[recentMax:]...)
 	}
-	g.moved = g.moved || c.Before == nil || c.Event.OfLine() || c.Before.Waiting() != c.State.Waiting()
+	g.queueChanged = g.queueChanged || c.Before == nil || c.Event.OfLine() || c.Before.Waiting() != c.State.Waiting()
 	g.state = c.State
 	close(g.changed)
 	g.changed = make(chan struct{})
 	for r := range g.readers {
-		g.tell(r, c)
+		g.sendChange(r, c)
 	}
-	g.count(time.Now())
+	g.sendQueue(time.Now())
 	return nil
 }
 
-// tell writes the events for c to one reader. The caller holds g.mu.
-func (g *group) tell(r *reader, c control.Change) {
-	b, last, err := g.api.news(g.feed, c, r.who, &r.stay)
+// sendChange writes the events for c to one reader. The caller holds g.mu.
+func (g *group) sendChange(r *reader, c control.Change) {
+	b, last, err := g.api.news(g.feed, c, r.claims, &r.lastPass)
 	if err != nil {
-		g.api.cfg.Logger.Error("event feed", "room", g.id, "error", err)
+		g.api.cfg.Logger.Error("failed to send an event stream", "room", g.id, "error", err)
 		r.leave()
 		return
 	}
@@ -158,24 +159,24 @@ func (g *group) tell(r *reader, c control.Change) {
 	}
 }
 
-// takePeople records a presence change and sends it to all readers.
-func (g *group) takePeople(change json.RawMessage) error {
+// onPresence records a presence change and sends it to all readers.
+func (g *group) onPresence(change json.RawMessage) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	fields := map[string]json.RawMessage{}
 	if err := json.Unmarshal(change, &fields); err != nil {
-		panic(fmt.Sprintf("the people of room %s are no JSON object: %v", g.id, err))
+		panic(fmt.Sprintf("the presence of room %s is not a JSON object: %v", g.id, err))
 	}
-	if g.people == nil {
-		g.people = map[string]json.RawMessage{}
+	if g.presence == nil {
+		g.presence = map[string]json.RawMessage{}
 	}
-	maps.Copy(g.people, fields)
-	g.all(time.Now(), encodeAside("presence_change", change))
+	maps.Copy(g.presence, fields)
+	g.broadcast(time.Now(), encodeAside("presence_change", change))
 	return nil
 }
 
-// all writes b to every reader. The caller holds g.mu.
-func (g *group) all(now time.Time, b []byte) {
+// broadcast writes b to every reader. The caller holds g.mu.
+func (g *group) broadcast(now time.Time, b []byte) {
 	for r := range g.readers {
 		_ = r.write(b) // a failed write disconnects the reader
 	}
@@ -186,9 +187,9 @@ func (g *group) all(now time.Time, b []byte) {
 func (g *group) tick(now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.count(now)
+	g.sendQueue(now)
 	if now.Sub(g.wrote) >= keepaliveEvery {
-		g.all(now, []byte(": keepalive\n\n"))
+		g.broadcast(now, []byte(": keepalive\n\n"))
 	}
 }
 
@@ -198,12 +199,12 @@ type waitBody struct {
 	Place int `json:"place,omitempty" doc:"The caller's position in the queue, starting at 1."`
 }
 
-// count sends a queue event if one is due. Readers in the speaker queue also get their position. The caller holds g.mu.
-func (g *group) count(now time.Time) {
-	if !g.moved || now.Sub(g.counted) < queueEvery {
+// sendQueue sends a queue event if one is due. Readers in the speaker queue also get their position. The caller holds g.mu.
+func (g *group) sendQueue(now time.Time) {
+	if !g.queueChanged || now.Sub(g.queueSent) < queueEvery {
 		return
 	}
-	g.moved, g.counted = false, now
+	g.queueChanged, g.queueSent = false, now
 	places := map[rotunda.UserID]int{}
 	for i, a := range g.state.Queue() {
 		places[a.User] = i + 1
@@ -212,7 +213,7 @@ func (g *group) count(now time.Time) {
 	others := encodeQueue(waitBody{Wait: wait})
 	for r := range g.readers {
 		b := others
-		if place := places[r.who.User]; place > 0 {
+		if place := places[r.claims.User]; place > 0 {
 			b = encodeQueue(waitBody{wait, place})
 		}
 		_ = r.write(b) // a failed write disconnects the reader
@@ -227,12 +228,12 @@ func encodeQueue(q waitBody) []byte {
 	return encodeAside("queue", b)
 }
 
-// join adds r to the group. The client has seen the room up to sequence number after, or not at all if after is 0. join waits until the group
-// reaches sequence number least, and then sends what the client has missed.
+// join adds r to the group. The argument after is the last sequence number that the client has seen, or 0 for none.
+// join waits until the group reaches the sequence number least, and then sends the events that the client has missed.
 func (g *group) join(ctx context.Context, r *reader, after, least uint64) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for !g.over && (g.state == nil || g.state.Seq < least) {
+	for !g.stopped && (g.state == nil || g.state.Seq < least) {
 		changed := g.changed
 		g.mu.Unlock()
 		select {
@@ -244,24 +245,24 @@ func (g *group) join(ctx context.Context, r *reader, after, least uint64) error 
 			return ctx.Err()
 		}
 	}
-	if g.over {
+	if g.stopped {
 		return control.ErrUnavailable
 	}
 	missed := g.missed(after)
 	for _, c := range missed {
-		g.tell(r, c)
+		g.sendChange(r, c)
 	}
-	if g.people != nil {
-		whole, err := json.Marshal(g.people)
+	if g.presence != nil {
+		whole, err := json.Marshal(g.presence)
 		if err != nil {
-			return fmt.Errorf("encode who is there: %w", err)
+			return fmt.Errorf("encode presence: %w", err)
 		}
 		if err := r.write(encodeAside("presence_change", whole)); err != nil {
 			return err
 		}
 	}
 	if len(missed) == 0 || missed[0].Event.Type != "" { // otherwise the snapshot includes the queue
-		if err := r.write(encodeQueue(waitBody{g.state.Wait(), g.state.Place(r.who.User)})); err != nil {
+		if err := r.write(encodeQueue(waitBody{g.state.Wait(), g.state.Place(r.claims.User)})); err != nil {
 			return err
 		}
 	}
@@ -269,7 +270,8 @@ func (g *group) join(ctx context.Context, r *reader, after, least uint64) error 
 	return nil
 }
 
-// missed returns the changes from sequence number after to g.state, or a snapshot if they are not retained. The caller holds g.mu.
+// missed returns the changes that follow the sequence number after, or a snapshot if they are no longer retained. The
+// caller holds g.mu.
 func (g *group) missed(after uint64) []control.Change {
 	for i, c := range g.recent {
 		if c.Before.Seq == after {

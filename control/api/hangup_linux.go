@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// hangups detects when peers close their connections. One goroutine watches all connections.
-type hangups struct {
+// disconnectWatcher detects when peers close their connections. One goroutine watches all connections.
+type disconnectWatcher struct {
 	file *os.File // an epoll set, which the runtime polls like a socket
 	raw  syscall.RawConn
 
@@ -18,7 +18,7 @@ type hangups struct {
 	last int32
 }
 
-func newHangups() (*hangups, error) {
+func newDisconnectWatcher() (*disconnectWatcher, error) {
 	fd, err := syscall.EpollCreate1(syscall.EPOLL_CLOEXEC)
 	if err != nil {
 		return nil, fmt.Errorf("epoll: %w", err)
@@ -33,12 +33,12 @@ func newHangups() (*hangups, error) {
 		_ = file.Close()
 		return nil, fmt.Errorf("epoll: %w", err)
 	}
-	return &hangups{file: file, raw: raw, gone: map[int32]func(){}}, nil
+	return &disconnectWatcher{file: file, raw: raw, gone: map[int32]func(){}}, nil
 }
 
 // watch arranges for gone to be called once when the peer closes the connection or becomes unreachable. forget cancels the watch. Call it
 // before closing the connection.
-func (h *hangups) watch(c syscall.Conn, gone func()) (forget func(), err error) {
+func (h *disconnectWatcher) watch(c syscall.Conn, gone func()) (forget func(), err error) {
 	conn, err := c.SyscallConn()
 	if err != nil {
 		return nil, err
@@ -67,11 +67,11 @@ func (h *hangups) watch(c syscall.Conn, gone func()) (forget func(), err error) 
 	return forget, nil
 }
 
-// epollOneShot is EPOLLONESHOT.
+// epollOneShot is the EPOLLONESHOT flag of epoll_ctl(2).
 const epollOneShot = 1 << 30
 
 // run calls the callbacks of disconnected connections until close is called.
-func (h *hangups) run() {
+func (h *disconnectWatcher) run() {
 	var events [64]syscall.EpollEvent
 	for {
 		n := 0
@@ -80,7 +80,7 @@ func (h *hangups) run() {
 			return n > 0
 		})
 		if err != nil {
-			return // closed
+			return // the watcher was closed
 		}
 		for _, e := range events[:n] {
 			h.mu.Lock()
@@ -94,4 +94,4 @@ func (h *hangups) run() {
 	}
 }
 
-func (h *hangups) close() { _ = h.file.Close() }
+func (h *disconnectWatcher) close() { _ = h.file.Close() }

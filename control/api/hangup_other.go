@@ -7,14 +7,16 @@ import (
 	"syscall"
 )
 
-// hangups is implemented only on Linux. On other systems, each connection has a goroutine that waits for it to close.
-type hangups struct{ closed chan struct{} }
+// disconnectWatcher is implemented only on Linux. On other systems, each connection has a goroutine that waits for it to close.
+type disconnectWatcher struct{ closed chan struct{} }
 
-func newHangups() (*hangups, error) { return &hangups{closed: make(chan struct{})}, nil }
+func newDisconnectWatcher() (*disconnectWatcher, error) {
+	return &disconnectWatcher{closed: make(chan struct{})}, nil
+}
 
-func (*hangups) watch(syscall.Conn, func()) (forget func(), err error) {
+func (*disconnectWatcher) watch(syscall.Conn, func()) (forget func(), err error) {
 	return nil, errors.ErrUnsupported
 }
 
-func (h *hangups) run()   { <-h.closed }
-func (h *hangups) close() { close(h.closed) }
+func (h *disconnectWatcher) run()   { <-h.closed }
+func (h *disconnectWatcher) close() { close(h.closed) }

@@ -158,7 +158,7 @@ func (n *node) ask(method, path, bearer, body string, headers ...string) answere
 	}
 	if n.api != nil {
 		_, pattern := n.api.mux.Handler(r)
-		checkAnswer(n.t, pattern, a)
+		checkResponse(n.t, pattern, a)
 	}
 	return a
 }

@@ -103,7 +103,7 @@ func (b *body) Close() error { return nil }
 // bodyError is the net.Error of a body that did not arrive.
 type bodyError struct{}
 
-func (bodyError) Error() string   { return "the body did not arrive" }
+func (bodyError) Error() string   { return "timed out reading the request body" }
 func (bodyError) Timeout() bool   { return true }
 func (bodyError) Temporary() bool { return true }
 

@@ -48,16 +48,16 @@ func TestLobbySuggests(t *testing.T) {
 	waitFor(t, "the rooms are listed", func() bool { return n.want(200, "GET", list, "", "").body["total"] == 3.0 })
 	a := n.want(200, "GET", list, "", "")
 	if titles(a) != "Large Little Groß" || a.body["total"] != 3.0 || at(a.body["rooms"].([]any)[0], "listeners") != 50.0 {
-		t.Errorf("suggested are %s", a.raw)
+		t.Errorf("got suggestions %s, want Large (50 listeners), Little, Groß", a.raw)
 	}
 	first := n.want(200, "GET", list+"&limit=2", "", "")
 	next := strings.TrimSuffix(strings.TrimPrefix(first.header.Get("Link"), "<"), `>; rel="next"`)
 	if got := n.want(200, "GET", next, "", ""); titles(first) != "Large Little" || titles(got) != "Groß" || got.body["total"] != 3.0 || got.body["nextCursor"] != nil {
-		t.Errorf("in pages: %s, then %s", titles(first), got.raw)
+		t.Errorf("got pages %s and %s, want Large Little and then Groß", titles(first), got.raw)
 	}
 	for search, want := range map[string]string{"LITTLE": "Little", "ada gross": "", "ada groß": "Groß", "sea large": "Large"} {
 		if got := n.want(200, "GET", list+"&q="+url.QueryEscape(search), "", ""); titles(got) != want {
-			t.Errorf("%q finds %s", search, titles(got))
+			t.Errorf("search %q = %q, want %q", search, titles(got), want)
 		}
 	}
 	for _, cursor := range []string{"x", "e30x", "bnVsbA=="} {
@@ -66,21 +66,21 @@ func TestLobbySuggests(t *testing.T) {
 
 	// The response is 304 until something visible changes. Elapsed time and an opened microphone do not count as changes.
 	tag := a.header.Get("ETag")
-	now = now.Add(turnoutFor)
+	now = now.Add(countsInterval)
 	for id := range turnout {
 		n.want(200, "DELETE", "/v1/rooms/"+string(id)+"/participants/ada/mute", ada, "")
 	}
 	if got := n.want(304, "GET", list, "", "", "If-None-Match", tag); got.raw != "" || got.header.Get("ETag") != tag {
-		t.Errorf("304 with %q and the tag %s", got.raw, got.header.Get("ETag"))
+		t.Errorf("got 304 with body %q and ETag %s, want no body and the same ETag", got.raw, got.header.Get("ETag"))
 	}
 	n.room(ada)
 	if got := n.want(200, "GET", list, "", "", "If-None-Match", tag); got.body["total"] != 4.0 || got.header.Get("ETag") == tag {
-		t.Errorf("with another room: %s", got.raw)
+		t.Errorf("after adding a room: got %s, want 4 rooms and a new ETag", got.raw)
 	}
 }
 
-// crowdedNode returns a node with the given number of live rooms in its directory.
-func crowdedNode(tb testing.TB, rooms int) *node {
+// nodeWithRooms returns a node with the given number of live rooms in its directory.
+func nodeWithRooms(tb testing.TB, rooms int) *node {
 	tb.Helper()
 	log := new(eventlog.Memory)
 	for i := range rooms {
@@ -104,7 +104,7 @@ func crowdedNode(tb testing.TB, rooms int) *node {
 // BenchmarkLobby measures the cost and response size of a lobby request with 600 and 5,000 live rooms.
 func BenchmarkLobby(b *testing.B) {
 	for _, rooms := range []int{600, 5000} {
-		n := crowdedNode(b, rooms)
+		n := nodeWithRooms(b, rooms)
 		for name, path := range map[string]string{"newest": "", "suggested": "&order=suggested&languages=en", "searched": "&order=suggested&q=77"} {
 			path = "/v1/rooms?state=live&limit=30" + path
 			tag := n.want(200, "GET", path, "", "").header.Get("ETag")
@@ -131,12 +131,12 @@ func TestLobbyFindsExternalIDs(t *testing.T) {
 	ada := bearer(t, "ada", nil)
 	n.want(201, "POST", "/v1/rooms", ada, `{"title":"Tides"}`)
 	if made := n.want(201, "POST", "/v1/rooms", ada, `{"title":"Lesson","externalId":"lesson-42"}`); made.body["externalId"] != "lesson-42" {
-		t.Errorf("the room says %s", made.raw)
+		t.Errorf("got room %s, want externalId lesson-42", made.raw)
 	}
 	waitFor(t, "the rooms are listed", func() bool { return n.want(200, "GET", "/v1/rooms", "", "").body["total"] == 2.0 })
 	for id, want := range map[string]string{"lesson-42": "Lesson", "lesson-4": ""} {
 		if got := n.want(200, "GET", "/v1/rooms?externalId="+id, "", ""); titles(got) != want {
-			t.Errorf("%s finds %s", id, got.raw)
+			t.Errorf("externalId %s: got %s, want %q", id, got.raw, want)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"rotunda/control/sanitize"
 )
 
-// names pairs display names as devices enter them with their sanitized forms.
+// names lists display names as real devices enter them, each with its expected sanitized form.
 var names = []struct{ why, name, want string }{
 	{"Khmer keyboards type a zero-width space between words", "\u179f\u17bb\u1781\u17b6\u200b\u1785\u17b6\u1793\u17cb", "\u179f\u17bb\u1781\u17b6\u200b\u1785\u17b6\u1793\u17cb"},
 	{"copied Hebrew begins with a direction mark", "\u200f\u05d3\u05e0\u05d4 \u05db\u05d4\u05df", "\u05d3\u05e0\u05d4 \u05db\u05d4\u05df"},
@@ -62,18 +62,18 @@ func TestNamesInEveryField(t *testing.T) {
 			}
 		}
 		if got := room.body["tags"].([]any)[0]; got != strings.ToLower(c.want) {
-			t.Errorf("%s: the tag is %+q", c.why, got)
+			t.Errorf("%s: got tag %+q, want the sanitized name in lower case", c.why, got)
 		}
 		for _, q := range []string{c.name, c.want} {
 			if found := n.want(200, "GET", path+"/participants?q="+url.QueryEscape(q), "", "").body["participants"].([]any); len(found) != 1 {
-				t.Errorf("%s: searched for %+q: %v", c.why, q, found)
+				t.Errorf("%s: search for %+q = %v, want one user", c.why, q, found)
 			}
 		}
 	}
 }
 
 // Invalid text is reported with a machine-readable code, which the web client maps to its own message.
-func TestWhatIsWrongWithAText(t *testing.T) {
+func TestInvalidTextCodes(t *testing.T) {
 	n := newNode(t, "us-east-1", new(eventlog.Memory), nil)
 	ada := bearer(t, "ada", nil)
 	long := `"` + strings.Repeat("x", 121) + `"`
@@ -90,7 +90,7 @@ func TestWhatIsWrongWithAText(t *testing.T) {
 }
 
 // The reason for rejecting a token appears in the response and in the log, and clients cannot flood the log with rejections.
-func TestRefusedTokensSayWhy(t *testing.T) {
+func TestTokenRejectionReason(t *testing.T) {
 	var lines bytes.Buffer
 	n := newNode(t, "us-east-1", new(eventlog.Memory), func(c *Config) {
 		c.Logger = slog.New(slog.NewTextHandler(&lines, &slog.HandlerOptions{Level: slog.LevelDebug}))
@@ -98,10 +98,10 @@ func TestRefusedTokensSayWhy(t *testing.T) {
 	ahead := bearer(t, "ada", func(c *token.Claims) { c.Issued = c.Issued.Add(1e11) })
 	for range 20 {
 		if a := n.want(401, "GET", "/v1/profile", ahead, ""); a.slug() != "invalid-token" || !strings.Contains(a.body["detail"].(string), "iat is ") {
-			t.Fatalf("refused with %s", a.raw)
+			t.Fatalf("got %s, want invalid-token with a detail about iat", a.raw)
 		}
 	}
-	if told := strings.Count(lines.String(), "iat is "); told < 1 || told > 6 {
-		t.Errorf("20 refusals make %d lines:\n%s", told, lines.String())
+	if logged := strings.Count(lines.String(), "iat is "); logged < 1 || logged > 6 {
+		t.Errorf("20 rejections logged %d lines, want 1 to 6:\n%s", logged, lines.String())
 	}
 }

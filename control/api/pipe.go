@@ -9,20 +9,21 @@ import (
 	"time"
 )
 
-// pipe is the destination of an event stream.
+// pipe is the transport that an event stream is written to: an HTTP response or a hijacked connection.
 type pipe interface {
-	// write sends b without buffering and fails if that takes longer than within. It returns the number of bytes sent.
+	// write sends b without buffering and returns the number of bytes sent. It fails after the timeout within.
 	write(b []byte, within time.Duration) (sent int, err error)
 }
 
-// answerPipe writes to the body of an HTTP response.
-type answerPipe struct {
+// responsePipe writes to the body of an HTTP response.
+type responsePipe struct {
 	w  http.ResponseWriter
 	rc *http.ResponseController
 }
 
-// write clears the deadline afterwards, because HTTP/2 would reset an idle stream when it expires.
-func (p answerPipe) write(b []byte, within time.Duration) (int, error) {
+// write implements pipe. It clears the write deadline afterwards, because HTTP/2 resets an idle stream whose deadline
+// expires.
+func (p responsePipe) write(b []byte, within time.Duration) (int, error) {
 	if err := p.deadline(time.Now().Add(within)); err != nil {
 		return 0, err
 	}
@@ -36,7 +37,7 @@ func (p answerPipe) write(b []byte, within time.Duration) (int, error) {
 	return n, p.deadline(time.Time{})
 }
 
-func (p answerPipe) deadline(t time.Time) error {
+func (p responsePipe) deadline(t time.Time) error {
 	if err := p.rc.SetWriteDeadline(t); err != nil && !errors.Is(err, http.ErrNotSupported) {
 		return err
 	}
@@ -53,9 +54,9 @@ func (p connPipe) write(b []byte, within time.Duration) (int, error) {
 	return p.Write(b)
 }
 
-// takeOver hijacks the request's connection, so that the server keeps no goroutine or buffers for it. It writes the header of a response that
+// hijack hijacks the request's connection, so that the server keeps no goroutine or buffers for it. It writes the header of a response that
 // ends when the connection closes. It returns nil if the connection is multiplexed (HTTP/2) or cannot be hijacked.
-func takeOver(w http.ResponseWriter, r *http.Request) net.Conn {
+func hijack(w http.ResponseWriter, r *http.Request) net.Conn {
 	if r.ProtoMajor != 1 {
 		return nil
 	}
@@ -63,13 +64,13 @@ func takeOver(w http.ResponseWriter, r *http.Request) net.Conn {
 	if err != nil {
 		return nil
 	}
-	if wrapped, ok := conn.(interface{ TLSConn() *tls.Conn }); ok { // callers must recognize TLS: it cannot resume a write that timed out
+	if wrapped, ok := conn.(interface{ TLSConn() *tls.Conn }); ok { // unwrap so that callers can detect TLS, where a timed-out write cannot be resumed
 		conn = wrapped.TLSConn()
 	}
 	h := w.Header()
 	h.Set("Connection", "close")
 	h.Set("Date", time.Now().UTC().Format(http.TimeFormat))
-	_ = conn.SetWriteDeadline(time.Now().Add(writeMax)) // a connection that fails here fails at the next write too
+	_ = conn.SetWriteDeadline(time.Now().Add(writeMax)) // on failure, the next write fails too
 	fmt.Fprint(conn, "HTTP/1.1 200 OK\r\n")
 	_ = h.Write(conn)
 	fmt.Fprint(conn, "\r\n")

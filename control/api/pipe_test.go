@@ -23,14 +23,14 @@ func (l wrappingListener) Accept() (net.Conn, error) {
 	return wrappedTLS{conn.(*tls.Conn)}, nil
 }
 
-func TestTakeOverUnwrapsTLS(t *testing.T) {
+func TestHijackUnwrapsTLS(t *testing.T) {
 	source := httptest.NewTLSServer(nil)
 	defer source.Close()
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		conn := takeOver(w, r)
+		conn := hijack(w, r)
 		defer conn.Close()
 		if _, ok := conn.(*tls.Conn); !ok {
-			t.Errorf("takeOver returned a %T, want a *tls.Conn", conn)
+			t.Errorf("hijack returned a %T, want a *tls.Conn", conn)
 		}
 	}))
 	s.Listener = wrappingListener{tls.NewListener(s.Listener, source.TLS)}

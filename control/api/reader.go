@@ -10,25 +10,25 @@ import (
 )
 
 const (
-	// takesWithin is how long a write to one slow reader may block the rest of its group.
-	takesWithin = 5 * time.Millisecond
+	// directWriteTimeout is how long a write to one slow reader may block the rest of its group.
+	directWriteTimeout = 5 * time.Millisecond
 	// backlogMax is how many bytes are buffered for a slow reader. A reader that falls further behind is disconnected and must resume.
 	backlogMax = 256 << 10
 )
 
 // reader is one client in a group. It has a goroutine and a buffer only while it has data that could not be written immediately.
 type reader struct {
-	who   token.Claims
-	pipe  pipe
-	tries bool   // a write that timed out can be resumed: true for TCP, false for TLS
-	leave func() // ends the stream; does not block and is idempotent
-	stay  string // the last pass sent to the client for rejoining a locked room
+	claims    token.Claims
+	pipe      pipe
+	resumable bool   // a write that timed out can be resumed: true for TCP, false for TLS
+	leave     func() // ends the stream; does not block and is idempotent
+	lastPass  string // the last pass sent to the client for rejoining a locked room
 
-	mu      sync.Mutex // guards writing and what follows
+	mu      sync.Mutex // guards the fields below, and is held while writing
 	backlog []byte
 	behind  bool // a goroutine is writing the backlog
 	closed  bool
-	writing sync.WaitGroup // tracks that goroutine
+	writing sync.WaitGroup // tracks the goroutine that writes the backlog
 }
 
 // write sends b immediately if it can, and otherwise appends it to the backlog. It does not modify b.
@@ -38,8 +38,8 @@ func (r *reader) write(b []byte) error {
 	if r.closed {
 		return errBehind
 	}
-	if r.tries && !r.behind {
-		n, err := r.pipe.write(b, takesWithin)
+	if r.resumable && !r.behind {
+		n, err := r.pipe.write(b, directWriteTimeout)
 		if err == nil {
 			return nil
 		}
@@ -80,7 +80,7 @@ func (r *reader) catchUp() {
 		r.mu.Unlock()
 		if _, err := r.pipe.write(b, writeMax); err != nil {
 			r.mu.Lock()
-			_ = r.fail(err) // fail disconnects the client, so there is no one to report to
+			_ = r.fail(err) // the client is disconnected, so the error needs no further handling
 			r.mu.Unlock()
 			return
 		}

@@ -199,7 +199,7 @@ func (a *API) routes() {
 	names := map[reflect.Type]string{
 		reflect.TypeFor[roomBody](): "Room", reflect.TypeFor[room.ViewParticipant](): "Participant", reflect.TypeFor[listedRoom](): "RoomSummary",
 		reflect.TypeFor[room.ViewRequest](): "SpeakRequest", reflect.TypeFor[room.ViewRemoval](): "Removal", reflect.TypeFor[*roomBody](): "Room",
-		reflect.TypeFor[everywhereBody](): "RoomChange", reflect.TypeFor[wholeBody](): "RoomWhole",
+		reflect.TypeFor[allRoomsChange](): "RoomChange", reflect.TypeFor[allRoomsSnapshot](): "RoomWhole",
 	}
 	registry := huma.NewMapRegistry("#/components/schemas/", func(t reflect.Type, hint string) string {
 		if name, ok := names[t]; ok {
@@ -221,7 +221,7 @@ func (a *API) routes() {
 	a.registerProfiles()
 	a.registerReports()
 	a.registerOperator()
-	a.registerEverywhere()
+	a.registerAllRooms()
 	a.registerWebhooks()
 	a.registerSignIn()
 	a.registerMesh()

@@ -29,7 +29,7 @@ func TestTokenIsRenewed(t *testing.T) {
 		raw, _ := at(e.data, "token").(string)
 		fresh, err := n.api.keys.Load().keyring.Check(time.Now(), raw)
 		if err != nil || fresh.User != "bob" || fresh.ID != "j-bob" || !fresh.Issued.Equal(issued) || !fresh.Expires.After(issued.Add(3*time.Second)) {
-			t.Errorf("the fresh token says %+v, %v", fresh, err)
+			t.Errorf("renewed token = %+v, %v; want the same claims with a later expiry", fresh, err)
 		}
 		return
 	}

@@ -33,7 +33,7 @@ func (r *taped) Rewind(_ context.Context, _ rotunda.RoomID, q RewindQuery) (Rewo
 // Who may come in may hear the last minute again; nobody else, and with a bound.
 func TestRewind(t *testing.T) {
 	tape := &taped{file: []byte("OggS…")}
-	n := newNode(t, "us-east-1", new(eventlog.Memory), func(c *Config) { c.Replay, c.Recordings = tape, &shelf{}; c.Limits.Rewinds = Rate{0.001, 10} })
+	n := newNode(t, "us-east-1", new(eventlog.Memory), func(c *Config) { c.Replay, c.Recordings = tape, &fakeRecordings{}; c.Limits.Rewinds = Rate{0.001, 10} })
 	ada, bob, cyd := bearer(t, "ada", nil), bearer(t, "bob", nil), bearer(t, "cyd", nil)
 	room := n.room(ada)
 	path := room + "/rewind.opus"

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"rotunda"
 	"rotunda/control/auth/token"
@@ -254,7 +255,11 @@ func TestModerationRecord(t *testing.T) {
 
 func TestReactions(t *testing.T) {
 	p := newCrowd()
-	n := newNode(t, "us-east-1", new(eventlog.Memory), func(c *Config) { c.Presence, c.Limits.Reactions = p, Rate{0.5, 3} })
+	now := time.Now()
+	n := newNode(t, "us-east-1", new(eventlog.Memory), func(c *Config) {
+		c.Presence, c.Limits.Reactions = p, Rate{0.5, 3}
+		c.Now = func() time.Time { return now } // a fixed clock keeps the rate limit from refilling
+	})
 	ada, bob, eve := bearer(t, "ada", nil), bearer(t, "bob", nil), bearer(t, "eve", nil)
 	room := n.room(ada)
 	n.make(room, []call{

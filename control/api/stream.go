@@ -153,7 +153,7 @@ func (a *API) stream(w http.ResponseWriter, r *http.Request, in *eventsCall, who
 	streamHeaders(w.Header())
 	if in.Brief && r.Method != http.MethodHead {
 		defer end()
-		return a.together(ctx, w, r, place, s, after)
+		return a.streamGrouped(ctx, w, r, place, s, after)
 	}
 	defer a.seats.free(place)
 	defer end()
@@ -241,7 +241,7 @@ func (a *API) follow(ctx context.Context, o *outlet, f *feed, id rotunda.RoomID,
 			return err
 		}
 		if err != nil {
-			a.cfg.Logger.Error("event feed", "room", id, "error", err)
+			a.cfg.Logger.Error("failed to send an event stream", "room", id, "error", err)
 			return err
 		}
 		if err := o.write(b); err != nil {
@@ -329,7 +329,7 @@ type outlet struct {
 }
 
 func newOutlet(w http.ResponseWriter, end func()) *outlet {
-	o := &outlet{pipe: answerPipe{w, http.NewResponseController(w)}, end: end, begun: make(chan struct{})}
+	o := &outlet{pipe: responsePipe{w, http.NewResponseController(w)}, end: end, begun: make(chan struct{})}
 	o.begin = sync.OnceFunc(func() { close(o.begun) })
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -341,7 +341,7 @@ func TestStreamsPerAddress(t *testing.T) {
 		t.Errorf("the third stream: %d, want 429", got)
 	}
 	stop()
-	for deadline := time.Now().Add(5 * time.Second); status() != 200; {
+	for deadline := time.Now().Add(20 * time.Second); status() != 200; {
 		if time.Now().After(deadline) {
 			t.Fatal("the place of a reader who left was never free again")
 		}

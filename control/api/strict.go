@@ -53,7 +53,7 @@ func scan(d *json.Decoder, depth int) error {
 			}
 			folded := strings.ToLower(name.(string)) // an object's names are strings, or Token fails
 			if seen[folded] {
-				return fmt.Errorf("member %.40q twice", name)
+				return fmt.Errorf("duplicate member %.40q", name)
 			}
 			seen[folded] = true
 		}

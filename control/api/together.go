@@ -15,59 +15,61 @@ import (
 	"rotunda/control/room"
 )
 
-// writer is an event stream that accepts other events in addition to the room's own.
+// writer is an open event stream. It is used to send events that do not come from the room's log, such as move and
+// token.
 type writer interface{ write(b []byte) error }
 
-// together streams a room's events to a client in brief mode, as a member of the room's group. If the connection can be hijacked, it returns
-// after the initial events. Otherwise it returns when the client leaves. In both cases, place is freed when the client leaves.
-func (a *API) together(ctx context.Context, w http.ResponseWriter, q *http.Request, place *seat, s *room.State, after uint64) error {
-	g := a.groups.use(ctx, a, s.ID)
+// streamGrouped streams a room's events to a client in brief mode, as a member of the room's group. If the connection
+// can be hijacked, it returns after the initial events. Otherwise it returns when the client leaves. In both cases, the
+// client's stream slot is freed when the client leaves.
+func (a *API) streamGrouped(ctx context.Context, w http.ResponseWriter, q *http.Request, slot *seat, s *room.State, after uint64) error {
+	g := a.groups.acquire(ctx, a, s.ID)
 	least := s.Seq
-	if after > least { // another node was ahead of this one
+	if after > least { // the client was connected to a node that is ahead of this one
 		if newest, err := a.cfg.Control.Newest(ctx, s.ID); err == nil {
 			least = newest.Seq
 		}
 	}
-	conn := takeOver(w, q)
+	conn := hijack(w, q)
 	if conn == nil {
 		w.WriteHeader(http.StatusOK)
-		r := &reader{who: place.claims, pipe: answerPipe{w, http.NewResponseController(w)}, leave: place.end}
-		defer a.begin(g, r, place)()
-		if a.welcome(ctx, g, r, place, after, least) == nil {
+		r := &reader{claims: slot.claims, pipe: responsePipe{w, http.NewResponseController(w)}, leave: slot.end}
+		defer a.startReader(g, r, slot)()
+		if a.sendInitialEvents(ctx, g, r, slot, after, least) == nil {
 			<-ctx.Done()
 		}
 		return nil
 	}
-	r := a.keep(g, conn, place) // w and q are no longer needed
-	if a.welcome(ctx, g, r, place, after, least) != nil {
+	r := a.newHijackedReader(g, conn, slot) // w and q are no longer needed
+	if a.sendInitialEvents(ctx, g, r, slot, after, least) != nil {
 		r.leave()
 	}
 	return nil
 }
 
-// begin registers a reader's presence and starts renewing its token. It retains nothing from the request. The returned function undoes both
-// and releases the reader, its seat and its group.
-func (a *API) begin(g *group, r *reader, place *seat) (over func()) {
+// startReader marks a reader's user as present and starts renewing its token. It retains nothing from the request. The
+// returned function undoes both, and releases the reader, its stream slot and its group.
+func (a *API) startReader(g *group, r *reader, slot *seat) (cleanup func()) {
 	gone := func() {}
-	if p := a.cfg.Presence; p != nil && r.who.User != "" { // mark the user present before the first event is sent
-		gone = p.Attend(g.id, a.attendee(r.who.User, r.who.Name))
+	if p := a.cfg.Presence; p != nil && r.claims.User != "" { // mark the user present before the first event is sent
+		gone = p.Attend(g.id, a.attendee(r.claims.User, r.claims.Name))
 	}
-	renewal := a.renew(r, r.who)
+	renewal := a.renew(r, r.claims)
 	return func() {
 		renewal.stop()
 		g.remove(r)
 		a.farewell(r)
 		r.close()
 		gone()
-		a.seats.free(place)
-		a.groups.leave(g)
+		a.seats.free(slot)
+		a.groups.release(g)
 	}
 }
 
-// keep creates a reader for a hijacked connection. The reader's leave function releases everything and closes the connection.
-func (a *API) keep(g *group, conn net.Conn, place *seat) *reader {
+// newHijackedReader creates a reader for a hijacked connection. The reader's leave function releases everything and closes the connection.
+func (a *API) newHijackedReader(g *group, conn net.Conn, slot *seat) *reader {
 	_, encrypted := conn.(*tls.Conn)
-	r := &reader{who: place.claims, pipe: connPipe{conn}, tries: !encrypted}
+	r := &reader{claims: slot.claims, pipe: connPipe{conn}, resumable: !encrypted}
 	var end func()
 	begun := make(chan struct{}) // closed once end is set
 	r.leave = sync.OnceFunc(func() {
@@ -76,22 +78,22 @@ func (a *API) keep(g *group, conn net.Conn, place *seat) *reader {
 			end()
 		}()
 	})
-	over := a.begin(g, r, place)
-	forget := watch(g.gone, conn, r)
+	cleanup := a.startReader(g, r, slot)
+	forget := watch(g.disconnects, conn, r)
 	end = func() {
 		forget()
-		over()
+		cleanup()
 		_ = conn.Close()
 	}
 	close(begun)
-	if !a.seats.hand(place, r.leave) {
+	if !a.seats.hand(slot, r.leave) {
 		r.leave()
 	}
 	return r
 }
 
-// watch calls r.leave when the peer disconnects. Call forget before closing the connection.
-func watch(gone *hangups, conn net.Conn, r *reader) (forget func()) {
+// watch calls r.release when the peer disconnects. Call forget before closing the connection.
+func watch(gone *disconnectWatcher, conn net.Conn, r *reader) (forget func()) {
 	below := conn
 	if c, encrypted := conn.(*tls.Conn); encrypted {
 		below = c.NetConn()
@@ -108,25 +110,25 @@ func watch(gone *hangups, conn net.Conn, r *reader) (forget func()) {
 	return func() {}
 }
 
-// welcome writes the initial events of a stream and adds r to the group.
-func (a *API) welcome(ctx context.Context, g *group, r *reader, place *seat, after, least uint64) error {
+// sendInitialEvents writes the initial events of a stream and adds r to the group.
+func (a *API) sendInitialEvents(ctx context.Context, g *group, r *reader, slot *seat, after, least uint64) error {
 	if err := r.write(retry()); err != nil {
 		return err
 	}
-	if a.seats.seatAt(place, r, g.id) {
+	if a.seats.seatAt(slot, r, g.id) {
 		if b := a.encodeMove(rand.Int(), g.id); b != nil {
 			if err := r.write(b); err != nil {
 				return err
 			}
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, joinMax)
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	return g.join(ctx, r, after, least)
 }
 
-// joinMax is how long a new reader waits for its group to catch up with the room.
-const joinMax = 5 * time.Second
+// joinTimeout is how long a new reader waits for its group to catch up with the room.
+const joinTimeout = 5 * time.Second
 
 // retry returns an SSE retry field with two seconds of jitter, so that clients do not all reconnect at once when a node stops.
 func retry() []byte { return fmt.Appendf(nil, "retry: %d\n\n", 1000+rand.IntN(2000)) }

@@ -32,34 +32,34 @@ func TestWebhooksOfTheAPI(t *testing.T) {
 	for body, says := range map[string]string{
 		`{"url":"http://endpoint.invalid/hooks"}`:                       "https://",
 		`{"url":"https://127.0.0.1/hooks"}`:                             "in the configuration",
-		`{"url":"https://endpoint.invalid/hooks","events":["sneezed"]}`: "openapi.json lists their types",
+		`{"url":"https://endpoint.invalid/hooks","events":["sneezed"]}`: "openapi.json lists the valid types",
 	} {
 		if a := n.want(422, "POST", path, olga, body); !strings.Contains(a.raw, says) {
 			t.Errorf("%s: %s, want %q", body, a.raw, says)
 		}
 	}
 	var made answered
-	for made.status != 201 { // the node must first read the log stream
+	for made.status != 201 { // retry until the node has loaded the webhook stream
 		made = n.ask("POST", path, olga, `{"url":"https://endpoint.invalid/hooks","events":["started"]}`)
 	}
 	id, secret := made.body["id"].(string), made.body["secret"].(string)
 	list := n.want(200, "GET", path, olga, "")
 	if !strings.Contains(list.raw, id) || strings.Contains(list.raw, secret) {
-		t.Errorf("listed: %s", list.raw)
+		t.Errorf("list = %s, want the endpoint without its secret", list.raw)
 	}
 	renewed := n.want(201, "POST", path+"/"+id+"/secret", olga, "").body["secret"]
 	if _, err := webhook.ParseSecret(renewed.(string)); err != nil || renewed == secret {
-		t.Errorf("a new secret is %v, %v", renewed, err)
+		t.Errorf("rotated secret = %v, %v; want a new valid secret", renewed, err)
 	}
 	n.want(204, "POST", path+"/"+id+"/replay", olga, "")
 	n.want(404, "POST", path+"/nobody/test", olga, "")
 	n.want(204, "DELETE", path+"/"+id, olga, "")
 	n.want(404, "DELETE", path+"/"+id, olga, "")
 	if list := n.want(200, "GET", path, olga, ""); strings.Contains(list.raw, id) {
-		t.Errorf("removed, and listed: %s", list.raw)
+		t.Errorf("the deleted endpoint is still listed: %s", list.raw)
 	}
 	off := newNode(t, "n2", log, nil)
 	if a := off.want(403, "GET", path, olga, ""); a.slug() != "webhooks-off" {
-		t.Errorf("without webhooks: %s", a.raw)
+		t.Errorf("with webhooks disabled: got %s, want webhooks-off", a.raw)
 	}
 }

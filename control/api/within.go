@@ -35,8 +35,8 @@ func (a *API) Within(next http.Handler) http.Handler {
 			errors.As(a.cfg.Control.Enter(r.Context(), id), &outside)
 		}
 		if outside == nil && r.Method != http.MethodOptions {
-			if edges := a.unloadable(r.Context(), id); len(edges) > 0 {
-				sendOn(w, r, edges)
+			if edges := a.fallbackNodes(r.Context(), id); len(edges) > 0 {
+				redirectElsewhere(w, r, edges)
 				return
 			}
 		}

@@ -3,7 +3,7 @@
 // Invariant: a client that pages through a list sees each room that stays in the list exactly once, even while other
 // rooms are added or removed. To achieve this, a cursor holds a sort key, not an offset.
 //
-// All functions are pure. An Entry is immutable and safe to share; a Shelf has a single owner.
+// All functions are pure. An Entry is immutable and safe to share; a [Shelf] is not safe for concurrent use.
 package lobby
 
 import (
@@ -50,34 +50,35 @@ func primary(tag string) string {
 	return tag
 }
 
-// Place is a room's sort key in a list's default order.
-type Place struct {
+// SortKey is a room's sort key in a list's default order.
+type SortKey struct {
 	Rank int64
 	ID   rotunda.RoomID
 }
 
-func (p Place) compare(o Place) int {
+func (p SortKey) compare(o SortKey) int {
 	return cmp.Or(cmp.Compare(p.Rank, o.Rank), cmp.Compare(p.ID, o.ID))
 }
 
-// place returns the room's sort key in the list of a phase, or of all rooms for "". Scheduled rooms sort soonest
+// sortKey returns the room's sort key in the list of a phase, or of all rooms for "". Scheduled rooms sort soonest
 // first, and other lists newest first.
-func (e *Entry) place(list room.Phase) Place {
+func (e *Entry) sortKey(list room.Phase) SortKey {
 	if list == room.Scheduled && e.StartsAt != nil {
-		return Place{e.StartsAt.UnixMilli(), e.ID}
+		return SortKey{e.StartsAt.UnixMilli(), e.ID}
 	}
-	return Place{-e.start, e.ID}
+	return SortKey{-e.start, e.ID}
 }
 
-// Query chooses rooms of a list. The zero value takes all listed ones.
+// Query selects rooms from a list. The zero value matches all publicly listed rooms.
 type Query struct {
 	tag      string
 	words    []string
 	external string
-	reader   Caller
+	caller   Caller
 }
 
-// Caller is who asks for a list. Rooms that are not listed appear only for their host and creator, for tokens that name them, and for operators.
+// Caller identifies the user who requests a list. Unlisted rooms appear only for their host and creator, for tokens
+// that name them, and for operators.
 type Caller struct {
 	User     rotunda.UserID // empty if anonymous
 	Room     rotunda.RoomID // the room that the token is limited to, if any
@@ -90,7 +91,7 @@ func (c Caller) sees(e *Entry) bool {
 
 // For returns the query with c as its caller.
 func (q Query) For(c Caller) Query {
-	q.reader = c
+	q.caller = c
 	return q
 }
 
@@ -102,8 +103,8 @@ func NewQuery(tag, search, external string) Query {
 
 func (q Query) all() bool { return q.tag == "" && len(q.words) == 0 && q.external == "" }
 
-func (q Query) takes(e *Entry) bool {
-	if !q.reader.sees(e) || q.tag != "" && !slices.Contains(e.Tags, q.tag) || q.external != "" && q.external != e.External {
+func (q Query) matches(e *Entry) bool {
+	if !q.caller.sees(e) || q.tag != "" && !slices.Contains(e.Tags, q.tag) || q.external != "" && q.external != e.External {
 		return false
 	}
 	return !slices.ContainsFunc(q.words, func(word string) bool { return !strings.Contains(e.words, word) })
@@ -111,7 +112,7 @@ func (q Query) takes(e *Entry) bool {
 
 // List returns up to limit rooms in the default order, starting after the given key (nil for the first page). total is
 // the number of matches on all pages. next is the cursor of the next page, or nil on the last page.
-func (s *Shelf) List(q Query, after *Place, limit int) (rooms []*Entry, total int, next *Place) {
+func (s *Shelf) List(q Query, after *SortKey, limit int) (rooms []*Entry, total int, next *SortKey) {
 	entries := s.Entries()
 	from := 0
 	if after != nil {
@@ -124,13 +125,13 @@ func (s *Shelf) List(q Query, after *Place, limit int) (rooms []*Entry, total in
 		total = len(entries)
 		rooms = entries[from:min(from+limit, len(entries))]
 		if from+limit < len(entries) {
-			p := rooms[limit-1].place(s.phase)
+			p := rooms[limit-1].sortKey(s.phase)
 			next = &p
 		}
 		return rooms, total, next
 	}
 	for i, e := range entries {
-		if !q.takes(e) {
+		if !q.matches(e) {
 			continue
 		}
 		total++
@@ -139,7 +140,7 @@ func (s *Shelf) List(q Query, after *Place, limit int) (rooms []*Entry, total in
 		case len(rooms) < limit:
 			rooms = append(rooms, e)
 		case next == nil:
-			p := rooms[limit-1].place(s.phase)
+			p := rooms[limit-1].sortKey(s.phase)
 			next = &p
 		}
 	}

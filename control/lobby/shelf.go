@@ -11,25 +11,25 @@ type Shelf struct {
 	phase    room.Phase // empty for all rooms
 	entries  []*Entry
 	unlisted int  // number of entries hidden from the public
-	lent     bool // entries is shared with a reader; copy it before the next change
+	shared   bool // entries is shared with a reader; copy it before the next change
 }
 
 // NewShelf returns the index for a phase, or for all rooms if phase is empty.
 func NewShelf(phase room.Phase, rooms []*Entry) *Shelf {
 	s := &Shelf{phase: phase}
 	for _, e := range rooms {
-		if s.holds(e) {
+		if s.includes(e) {
 			s.entries = append(s.entries, e)
 			s.unlisted += unlisted(e)
 		}
 	}
-	slices.SortFunc(s.entries, func(a, b *Entry) int { return a.place(phase).compare(b.place(phase)) })
+	slices.SortFunc(s.entries, func(a, b *Entry) int { return a.sortKey(phase).compare(b.sortKey(phase)) })
 	return s
 }
 
 // Lend returns a snapshot of the index that later changes do not affect.
 func (s *Shelf) Lend() Shelf {
-	s.lent = true
+	s.shared = true
 	return *s
 }
 
@@ -38,22 +38,22 @@ func (s *Shelf) Entries() []*Entry { return s.entries }
 
 // Replace replaces the entry before with after. Either may be nil.
 func (s *Shelf) Replace(before, after *Entry) {
-	if before != nil && !s.holds(before) {
+	if before != nil && !s.includes(before) {
 		before = nil
 	}
-	if after != nil && !s.holds(after) {
+	if after != nil && !s.includes(after) {
 		after = nil
 	}
 	if before == nil && after == nil {
 		return
 	}
 	s.unlisted += unlisted(after) - unlisted(before)
-	if s.lent {
-		s.entries, s.lent = slices.Clone(s.entries), false
+	if s.shared {
+		s.entries, s.shared = slices.Clone(s.entries), false
 	}
 	if before != nil {
-		i, found := s.find(before.place(s.phase))
-		if found && after != nil && after.place(s.phase) == before.place(s.phase) {
+		i, found := s.find(before.sortKey(s.phase))
+		if found && after != nil && after.sortKey(s.phase) == before.sortKey(s.phase) {
 			s.entries[i] = after
 			return
 		}
@@ -62,7 +62,7 @@ func (s *Shelf) Replace(before, after *Entry) {
 		}
 	}
 	if after != nil {
-		i, _ := s.find(after.place(s.phase))
+		i, _ := s.find(after.sortKey(s.phase))
 		s.entries = slices.Insert(s.entries, i, after)
 	}
 }
@@ -74,8 +74,8 @@ func unlisted(e *Entry) int {
 	return 1
 }
 
-func (s *Shelf) holds(e *Entry) bool { return s.phase == "" || e.State == s.phase }
+func (s *Shelf) includes(e *Entry) bool { return s.phase == "" || e.State == s.phase }
 
-func (s *Shelf) find(p Place) (i int, found bool) {
-	return slices.BinarySearchFunc(s.entries, p, func(e *Entry, p Place) int { return e.place(s.phase).compare(p) })
+func (s *Shelf) find(p SortKey) (i int, found bool) {
+	return slices.BinarySearchFunc(s.entries, p, func(e *Entry, p SortKey) int { return e.sortKey(s.phase).compare(p) })
 }

@@ -25,43 +25,43 @@ var (
 	// ErrUnknownEndpoint means that the endpoint does not exist or is not in this node's configuration.
 	ErrUnknownEndpoint = errors.New("no such endpoint")
 	// ErrConfigured means that the endpoint is defined in the configuration and can only be changed there.
-	ErrConfigured = errors.New("the endpoint is in the configuration: change it there")
+	ErrConfigured = errors.New("the endpoint is defined in the configuration file and must be changed there")
 	// ErrEndpoint is wrapped by the validation errors for a new endpoint.
-	ErrEndpoint = errors.New("not an endpoint for webhooks")
+	ErrEndpoint = errors.New("invalid webhook endpoint")
 )
 
 const urlMax = 2000
 
-// Status is an endpoint as operators see it.
+// Status describes an endpoint and its delivery state for operators.
 type Status struct {
-	ID       string         `json:"id" example:"c0a1b2c3d4e5" doc:"The endpoint's ID."`
-	URL      string         `json:"url" example:"https://example.org/hooks" doc:"The endpoint's address."`
-	Events   []string       `json:"events,omitempty" nullable:"false" doc:"The event types to send. Defaults to all types."`
-	From     string         `json:"from" enum:"configuration,api" example:"api" doc:"Where the endpoint is defined."`
-	State    string         `json:"state" enum:"new,ok,failing,ended" example:"ok" doc:"The delivery state. ended means that the endpoint responded with 410 and receives nothing until you replay it."`
-	Sender   rotunda.NodeID `json:"sender,omitempty" example:"fra-1" doc:"The node that delivers to the endpoint."`
-	Waiting  int            `json:"waiting" example:"0" doc:"The number of rooms with undelivered events."`
-	Since    *time.Time     `json:"since,omitempty" doc:"When deliveries started failing."`
-	Reason   string         `json:"reason,omitempty" example:"it answers 401: check that both sides have the same secret" doc:"The cause of the failure and how to fix it."`
-	UpdateAt *time.Time     `json:"at,omitempty" doc:"When the delivering node reported this status."`
+	ID        string         `json:"id" example:"c0a1b2c3d4e5" doc:"The endpoint's ID."`
+	URL       string         `json:"url" example:"https://example.org/hooks" doc:"The endpoint's address."`
+	Events    []string       `json:"events,omitempty" nullable:"false" doc:"The event types to send. Defaults to all types."`
+	From      string         `json:"from" enum:"configuration,api" example:"api" doc:"Where the endpoint is defined."`
+	State     string         `json:"state" enum:"new,ok,failing,ended" example:"ok" doc:"The delivery state. ended means that the endpoint responded with 410 and receives nothing until you replay it."`
+	Sender    rotunda.NodeID `json:"sender,omitempty" example:"fra-1" doc:"The node that delivers to the endpoint."`
+	Waiting   int            `json:"waiting" example:"0" doc:"The number of rooms with undelivered events."`
+	Since     *time.Time     `json:"since,omitempty" doc:"When deliveries started failing."`
+	Reason    string         `json:"reason,omitempty" example:"HTTP status 401: check that both sides have the same secret" doc:"The cause of the failure and how to fix it."`
+	UpdatedAt *time.Time     `json:"at,omitempty" doc:"When the delivering node reported this status."`
 }
 
 // List returns the endpoints known to this node, sorted by ID.
 func (h *Hooks) List() []Status {
 	all := map[string]Status{}
 	h.mu.Lock()
-	for id, t := range h.named {
+	for id, t := range h.configured {
 		all[id] = Status{ID: id, URL: t.URL, Events: t.Events, From: "configuration"}
 	}
 	h.mu.Unlock()
-	h.store.look(func(s *queue.State) {
+	h.store.view(func(s *queue.State) {
 		for id, e := range s.Endpoints {
 			all[id] = Status{ID: id, URL: e.URL, Events: e.Events, From: "api"}
 		}
 		for id, status := range all {
 			status.State = "new"
-			for _, lane := range s.LanesOf(id) {
-				status.add(s.Lanes[lane])
+			for _, shard := range s.ShardsOf(id) {
+				status.add(s.Shards[shard])
 			}
 			all[id] = status
 		}
@@ -71,10 +71,11 @@ func (h *Hooks) List() []Status {
 	return out
 }
 
-// add merges one of the endpoint's lanes into the status. The lane of unrestricted rooms comes first.
-func (s *Status) add(l queue.Lane) {
+// add merges the state of one of the endpoint's shards into the status. Add the shard of unrestricted rooms first,
+// because the first shard determines Sender.
+func (s *Status) add(l queue.Shard) {
 	if s.State == "new" {
-		s.State, s.Sender, s.UpdateAt = "ok", l.Sender, &l.Heard
+		s.State, s.Sender, s.UpdatedAt = "ok", l.Sender, &l.ReportedAt
 	}
 	s.Waiting += l.Waiting
 	switch {
@@ -88,9 +89,9 @@ func (s *Status) add(l queue.Lane) {
 	s.Since, s.Reason = &l.Failing, l.Reason
 }
 
-// Make creates an endpoint and returns its ID and secret. The secret is shown only once. Errors wrap ErrEndpoint or
+// Create creates an endpoint and returns its ID and secret. The secret is shown only once. Errors wrap ErrEndpoint or
 // ErrUnavailable.
-func (h *Hooks) Make(ctx context.Context, by rotunda.UserID, address string, events []string) (id, secret string, err error) {
+func (h *Hooks) Create(ctx context.Context, by rotunda.UserID, address string, events []string) (id, secret string, err error) {
 	if err := CheckURL(address, nil); err != nil {
 		return "", "", err
 	}
@@ -98,12 +99,12 @@ func (h *Hooks) Make(ctx context.Context, by rotunda.UserID, address string, eve
 		return "", "", err
 	}
 	id, secret = "a"+strings.ToLower(rand.Text()[:12]), NewSecret()
-	err = h.store.write(ctx, func(s *queue.State, now time.Time) (f queue.Fact, err error) {
+	err = h.store.write(ctx, func(s *queue.State, now time.Time) (f queue.Entry, err error) {
 		if len(s.Endpoints) >= queue.EndpointsMax {
-			return f, fmt.Errorf("%w: there are %d already: remove one, or name it in the configuration", ErrEndpoint, len(s.Endpoints))
+			return f, fmt.Errorf("%w: the limit of %d endpoints is reached; delete one, or define this one in the configuration", ErrEndpoint, len(s.Endpoints))
 		}
 		e := queue.Endpoint{ID: id, URL: address, Events: events, Secrets: []string{secret}, By: by, At: now}
-		return queue.Fact{Type: queue.FactMade, Endpoint: &e}, nil
+		return queue.Entry{Type: queue.EntryCreated, Endpoint: &e}, nil
 	})
 	return id, secret, err
 }
@@ -114,12 +115,12 @@ func CheckURL(address string, networks []netip.Prefix) error {
 	u, err := url.Parse(address)
 	switch {
 	case err != nil || u.Hostname() == "" || u.User != nil || u.Fragment != "" || len(address) > urlMax:
-		return fmt.Errorf("%w: %.80q is no address like https://example.org/hooks", ErrEndpoint, address)
+		return fmt.Errorf("%w: %.80q is not a valid URL; use the form https://example.org/hooks", ErrEndpoint, address)
 	case u.Scheme != "https" && (u.Scheme != "http" || len(networks) == 0):
-		return fmt.Errorf("%w: %.80q does not begin with https://", ErrEndpoint, address)
+		return fmt.Errorf("%w: %.80q must start with https://", ErrEndpoint, address)
 	}
 	if a, err := netip.ParseAddr(u.Hostname()); err == nil && !allowed(a, networks) {
-		return fmt.Errorf("%w: %s is private: name the endpoint and its networks in the configuration (webhooks)", ErrEndpoint, a)
+		return fmt.Errorf("%w: %s is a private address; define the endpoint and its networks under webhooks in the configuration", ErrEndpoint, a)
 	}
 	return nil
 }
@@ -128,71 +129,71 @@ func CheckURL(address string, networks []netip.Prefix) error {
 func CheckEvents(events []string) error {
 	for _, e := range events {
 		if !slices.Contains(room.EventTypes(), room.EventType(e)) {
-			return fmt.Errorf("%w: there are no events %.40q; /v1/openapi.json lists their types", ErrEndpoint, e)
+			return fmt.Errorf("%w: unknown event type %.40q; /v1/openapi.json lists the valid types", ErrEndpoint, e)
 		}
 	}
 	return nil
 }
 
-// Renew rotates the secret of an endpoint created by Make and returns the new one. Messages are also signed with the
+// RotateSecret rotates the secret of an endpoint created through the API and returns the new one. Messages are also signed with the
 // previous secret until the next rotation. It returns the same errors as Remove.
-func (h *Hooks) Renew(ctx context.Context, id string) (secret string, err error) {
+func (h *Hooks) RotateSecret(ctx context.Context, id string) (secret string, err error) {
 	secret = NewSecret()
-	err = h.store.write(ctx, func(s *queue.State, _ time.Time) (f queue.Fact, err error) {
-		e, made := s.Endpoints[id]
-		if !made {
-			return f, h.notMade(id)
+	err = h.store.write(ctx, func(s *queue.State, _ time.Time) (f queue.Entry, err error) {
+		e, exists := s.Endpoints[id]
+		if !exists {
+			return f, h.notCreatedError(id)
 		}
 		e.Secrets = []string{secret, e.Secrets[0]}
-		return queue.Fact{Type: queue.FactMade, Endpoint: &e}, nil
+		return queue.Entry{Type: queue.EntryCreated, Endpoint: &e}, nil
 	})
 	return secret, err
 }
 
-// notMade returns the error for an endpoint that was not created through the API.
-func (h *Hooks) notMade(id string) error {
+// notCreatedError returns the error for an endpoint that was not created through the API.
+func (h *Hooks) notCreatedError(id string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.named[id] != nil {
+	if h.configured[id] != nil {
 		return ErrConfigured
 	}
 	return ErrUnknownEndpoint
 }
 
-// Remove deletes an endpoint created by Make. Errors: ErrUnknownEndpoint, ErrConfigured, ErrUnavailable.
+// Remove deletes an endpoint created through the API. Errors: ErrUnknownEndpoint, ErrConfigured, ErrUnavailable.
 func (h *Hooks) Remove(ctx context.Context, id string) error {
-	return h.store.write(ctx, func(s *queue.State, _ time.Time) (f queue.Fact, err error) {
-		if _, made := s.Endpoints[id]; !made {
-			return f, h.notMade(id)
+	return h.store.write(ctx, func(s *queue.State, _ time.Time) (f queue.Entry, err error) {
+		if _, exists := s.Endpoints[id]; !exists {
+			return f, h.notCreatedError(id)
 		}
-		return queue.Fact{Type: queue.FactRemoved, Endpoint: &queue.Endpoint{ID: id}}, nil
+		return queue.Entry{Type: queue.EntryRemoved, Endpoint: &queue.Endpoint{ID: id}}, nil
 	})
 }
 
 // Replay retries an endpoint's pending deliveries immediately, even if it has responded with 410. If a room is given,
-// Replay also resends its events after the sequence number after, individually if the log still has them. Errors:
-// ErrUnknownEndpoint, ErrUnavailable.
-func (h *Hooks) Replay(ctx context.Context, id string, of rotunda.RoomID, after uint64) error {
-	lane := queue.LaneOf(id, nil)
-	if of != "" {
-		if length, err := h.cfg.Rooms.Length(ctx, of); err != nil {
+// Replay also resends that room's events that follow the sequence number after. Events that have been compacted are
+// replaced by a snapshot. Errors: ErrUnknownEndpoint, ErrUnavailable.
+func (h *Hooks) Replay(ctx context.Context, id string, roomID rotunda.RoomID, after uint64) error {
+	shard := queue.ShardOf(id, nil)
+	if roomID != "" {
+		if length, err := h.cfg.Rooms.Length(ctx, roomID); err != nil {
 			return fmt.Errorf("%w: %w", ErrUnavailable, err)
 		} else if length == 0 {
-			return fmt.Errorf("room %.64q: %w: no such room", string(of), ErrUnknownEndpoint)
+			return fmt.Errorf("room %.64q: %w: no such room", string(roomID), ErrUnknownEndpoint)
 		}
-		lane = queue.LaneOf(id, h.fenceOf(ctx, of))
+		shard = queue.ShardOf(id, h.residencyOf(ctx, roomID))
 	}
-	made := h.target(id) != nil
-	err := h.store.write(ctx, func(s *queue.State, _ time.Time) (f queue.Fact, err error) {
-		if _, known := s.Lanes[lane]; !known && of == "" && made {
-			return f, errMoot // a new endpoint has no pending deliveries
+	exists := h.target(id) != nil
+	err := h.store.write(ctx, func(s *queue.State, _ time.Time) (f queue.Entry, err error) {
+		if _, known := s.Shards[shard]; !known && roomID == "" && exists {
+			return f, errNoChange // a new endpoint has no pending deliveries
 		} else if !known {
 			return f, ErrUnknownEndpoint
 		}
-		is := queue.Lane{Again: map[rotunda.RoomID]uint64{of: after}}
-		return queue.Fact{Type: queue.FactAgain, Lane: lane, Is: &is}, nil
+		update := queue.Shard{Replays: map[rotunda.RoomID]uint64{roomID: after}}
+		return queue.Entry{Type: queue.EntryReplay, Shard: shard, Update: &update}, nil
 	})
-	if errors.Is(err, errMoot) {
+	if errors.Is(err, errNoChange) {
 		return nil
 	}
 	return err
@@ -201,13 +202,13 @@ func (h *Hooks) Replay(ctx context.Context, id string, of rotunda.RoomID, after 
 // target returns the endpoint with the given ID, or nil if this node cannot send to it.
 func (h *Hooks) target(id string) *target {
 	h.mu.Lock()
-	t := cmp.Or(h.named[id], h.made[id])
+	t := cmp.Or(h.configured[id], h.created[id])
 	h.mu.Unlock()
 	if t != nil {
 		return t
 	}
-	h.store.look(func(s *queue.State) {
-		if e, ok := s.Endpoints[id]; ok { // created too recently to be in h.made
+	h.store.view(func(s *queue.State) {
+		if e, ok := s.Endpoints[id]; ok { // created too recently to be in h.created
 			t = newTarget(id, targetOf(e))
 		}
 	})
@@ -219,7 +220,7 @@ type Tried struct {
 	Status   int     `json:"status" example:"204" doc:"The HTTP status code, or 0 if there was no response."`
 	Accepted bool    `json:"accepted" doc:"Whether the endpoint accepted the message."`
 	Seconds  float64 `json:"seconds" example:"0.08" doc:"The duration of the request."`
-	Reason   string  `json:"reason,omitempty" example:"it answers 401: check that both sides have the same secret" doc:"The cause of the failure and how to fix it."`
+	Reason   string  `json:"reason,omitempty" example:"HTTP status 401: check that both sides have the same secret" doc:"The cause of the failure and how to fix it."`
 }
 
 // Test sends one signed message of type "test" to an endpoint, without retrying. Error: ErrUnknownEndpoint.
@@ -233,48 +234,48 @@ func (h *Hooks) Test(ctx context.Context, id string) (Tried, error) {
 	if err != nil {
 		return Tried{}, err
 	}
-	answer, err := t.post(ctx, now, message{id: "test_" + rand.Text(), body: body})
-	out := Tried{Status: answer.Status, Accepted: err == nil && answer.Verdict() == queue.Accepted, Seconds: h.cfg.Now().Sub(now).Seconds()}
+	response, err := t.post(ctx, now, message{id: "test_" + rand.Text(), body: body})
+	out := Tried{Status: response.Status, Accepted: err == nil && response.Verdict() == queue.Accepted, Seconds: h.cfg.Now().Sub(now).Seconds()}
 	if !out.Accepted {
-		out.Reason = explain(answer, err)
+		out.Reason = explain(response, err)
 	}
 	return out, nil
 }
 
 // explain describes why a delivery failed and how to fix it. err is the transport error if there was no response.
-func explain(a queue.Answer, err error) string {
+func explain(a queue.Response, err error) string {
 	var name *net.DNSError
 	var certificate *x509.UnknownAuthorityError
 	var host x509.HostnameError
-	var late net.Error
+	var netErr net.Error
 	switch {
 	case errors.Is(err, ErrPrivate):
-		return "its name leads to a private address: name that network under networks of the endpoint in the configuration, or give it a public address"
+		return "the host name resolves to a private address: add its network to the endpoint's networks in the configuration, or use a public address"
 	case errors.As(err, &name):
-		return fmt.Sprintf("its name %.100q cannot be resolved: check the address, and this node's name server", name.Name)
+		return fmt.Sprintf("cannot resolve the host name %.100q: check the URL and this node's DNS server", name.Name)
 	case errors.As(err, &certificate), errors.As(err, &host):
-		return "its certificate is not one for that name by an authority that this machine believes"
-	case errors.As(err, &late) && late.Timeout():
-		return fmt.Sprintf("it has not answered within %v: answer first, work later", answerMax)
+		return "the TLS certificate does not match the host name or is not signed by a trusted authority"
+	case errors.As(err, &netErr) && netErr.Timeout():
+		return fmt.Sprintf("no response within %v: make the endpoint respond before it processes the message", responseTimeout)
 	case err != nil:
-		return fmt.Sprintf("%.200s", fmt.Sprint("it cannot be reached: ", err))
+		return fmt.Sprintf("%.200s", fmt.Sprint("cannot connect to the endpoint: ", err))
 	}
 	hint := ""
 	switch {
 	case a.Status >= 300 && a.Status < 400:
-		hint = ": redirects are not followed; give the address that it leads to"
+		hint = ": redirects are not followed; use the redirect's target as the URL"
 	case a.Status == 401 || a.Status == 403:
 		hint = ": check that both sides have the same secret"
 	case a.Status == 404 || a.Status == 405:
-		hint = ": check the path; it has to take POST"
+		hint = ": check that the path is correct and accepts POST"
 	case a.Status == 410:
-		hint = ": it wants no more; `rotunda webhooks replay` begins again"
+		hint = ": deliveries have stopped; run `rotunda webhooks replay` to resume them"
 	case a.Status == 429 || a.Status == 503:
-		hint = ": it asks for a pause"
+		hint = ": the endpoint is overloaded or limits the request rate"
 	case a.Status == 400 || a.Status == 413 || a.Status == 415 || a.Status == 422:
-		hint = ": it refuses this message; its own log says why"
+		hint = ": the endpoint rejected this message; check its logs"
 	case a.Status >= 500:
-		hint = ": its own log says why"
+		hint = ": check the endpoint's logs"
 	}
-	return fmt.Sprintf("it answers %d%s", a.Status, hint)
+	return fmt.Sprintf("HTTP status %d%s", a.Status, hint)
 }

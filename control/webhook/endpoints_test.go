@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestAddressesOfEndpoints(t *testing.T) {
+func TestCheckURL(t *testing.T) {
 	office := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
 	for address, want := range map[string]struct{ open, office bool }{
 		"https://example.org/hooks": {true, true}, "https://192.0.2.7/": {true, true}, "https://10.1.2.3/": {false, true}, "http://10.1.2.3:8000/hooks": {false, true},
@@ -19,7 +19,7 @@ func TestAddressesOfEndpoints(t *testing.T) {
 				may = want.office
 			}
 			if (err == nil) != may || err != nil && !errors.Is(err, ErrEndpoint) {
-				t.Errorf("%q with networks %v: %v", address, networks, err)
+				t.Errorf("CheckURL(%q, %v) = %v, want allowed: %v", address, networks, err, may)
 			}
 		}
 	}

@@ -17,13 +17,13 @@ import (
 	"rotunda/control/webhook/queue"
 )
 
-// The stream written by the first version must remain readable, both as entries and as the snapshot that replaces them.
-func TestTheFirstVersionsChainOpens(t *testing.T) {
+// The stream format of the first release must remain readable, both as log entries and as a snapshot.
+func TestFirstStreamFormatIsReadable(t *testing.T) {
 	lines, err := os.ReadFile("testdata/chain.jsonl")
 	if err != nil {
 		t.Fatal(err)
 	}
-	folded, err := os.ReadFile("testdata/snapshot.gz")
+	snapshot, err := os.ReadFile("testdata/snapshot.gz")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,24 +32,24 @@ func TestTheFirstVersionsChainOpens(t *testing.T) {
 		Endpoints: map[string]queue.Endpoint{"a7h2k9m4p3v8": {
 			ID: "a7h2k9m4p3v8", URL: "https://example.org/hooks", Events: []string{"started", "ended"}, Secrets: []string{"whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}, By: "olga", At: day,
 		}},
-		Lanes: map[queue.LaneID]queue.Lane{
+		Shards: map[queue.ShardID]queue.Shard{
 			"a7h2k9m4p3v8": {
-				Sender: "lhr-1", Began: 40, Heard: day.Add(3 * time.Minute), Log: "7f3a", UpTo: 52, Rooms: map[rotunda.RoomID]uint64{"k3v9q7m2x4ab": 7},
-				Again: map[rotunda.RoomID]uint64{"k3v9q7m2x4ab": 3}, Failing: day.Add(30 * time.Second), Reason: "it answers 500: its own log says why", Waiting: 1,
+				Sender: "lhr-1", Began: 40, ReportedAt: day.Add(3 * time.Minute), Log: "7f3a", UpTo: 52, Rooms: map[rotunda.RoomID]uint64{"k3v9q7m2x4ab": 7},
+				Replays: map[rotunda.RoomID]uint64{"k3v9q7m2x4ab": 3}, Failing: day.Add(30 * time.Second), Reason: "it answers 500: its own log says why", Waiting: 1,
 			},
-			"c0a1b2c3d4e5+eu-central+eu-west": {Sender: "fra-1", Began: 40, Heard: day.Add(time.Second), Log: "7f3a", UpTo: 40},
+			"c0a1b2c3d4e5+eu-central+eu-west": {Sender: "fra-1", Began: 40, ReportedAt: day.Add(time.Second), Log: "7f3a", UpTo: 40},
 		},
 	}
 	for name, fill := range map[string]func(*eventlog.Memory) eventlog.Position{
 		"facts": func(log *eventlog.Memory) (at eventlog.Position) {
 			for line := range bytes.Lines(lines) {
-				at = append1(t, log, at, bytes.TrimSpace(line))
+				at = appendEntry(t, log, at, bytes.TrimSpace(line))
 			}
 			return at
 		},
 		"snapshot": func(log *eventlog.Memory) eventlog.Position {
-			at := append1(t, log, eventlog.Position{}, []byte("{}"))
-			if err := log.PutSnapshot(t.Context(), Chain, eventlog.NewSnapshot(Chain, at, folded)); err != nil {
+			at := appendEntry(t, log, eventlog.Position{}, []byte("{}"))
+			if err := log.PutSnapshot(t.Context(), Chain, eventlog.NewSnapshot(Chain, at, snapshot)); err != nil {
 				t.Fatal(err)
 			}
 			if err := log.Conclude(t.Context(), Chain, at, func(eventlog.Entry) bool { return false }); err != nil {
@@ -60,13 +60,13 @@ func TestTheFirstVersionsChainOpens(t *testing.T) {
 	} {
 		log := new(eventlog.Memory)
 		fill(log)
-		if d := cmp.Diff(want, opened(t, log)); d != "" {
+		if d := cmp.Diff(want, loadState(t, log)); d != "" {
 			t.Errorf("%s (-want +got):\n%s", name, d)
 		}
 	}
 }
 
-func append1(t *testing.T, log eventlog.Log, at eventlog.Position, data []byte) eventlog.Position {
+func appendEntry(t *testing.T, log eventlog.Log, at eventlog.Position, data []byte) eventlog.Position {
 	t.Helper()
 	at, err := log.Append(t.Context(), Chain, eventlog.Batch{After: at, Records: []eventlog.Record{{ID: fmt.Sprint(at.Seq), Data: data}}})
 	if err != nil {
@@ -75,15 +75,15 @@ func append1(t *testing.T, log eventlog.Log, at eventlog.Position, data []byte) 
 	return at
 }
 
-// opened returns the state that a node loads from log.
-func opened(t *testing.T, log eventlog.Log) (state *queue.State) {
+// loadState returns the state that a node loads from log.
+func loadState(t *testing.T, log eventlog.Log) (state *queue.State) {
 	t.Helper()
 	s := newStore(log, time.Now, func() bool { return true }, func(err error) { t.Error(err) })
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = s.run(ctx) })
 	<-s.ready
-	s.look(func(now *queue.State) {
+	s.view(func(now *queue.State) {
 		b, err := json.Marshal(now)
 		state = queue.NewState()
 		if err != nil || json.Unmarshal(b, state) != nil {
@@ -95,9 +95,9 @@ func opened(t *testing.T, log eventlog.Log) (state *queue.State) {
 	return state
 }
 
-// The stream does not grow with deliveries. After foldEvery entries it is compacted to a snapshot, and followers
+// The stream does not grow with deliveries. After compactEvery entries it is compacted to a snapshot, and its readers
 // continue.
-func TestTheChainStaysShort(t *testing.T) {
+func TestStreamIsCompacted(t *testing.T) {
 	log := new(eventlog.Memory)
 	writer := newStore(log, time.Now, func() bool { return true }, func(err error) { t.Error(err) })
 	reader := newStore(log, time.Now, func() bool { return true }, func(err error) { t.Error(err) })
@@ -109,22 +109,22 @@ func TestTheChainStaysShort(t *testing.T) {
 	running.Go(func() { _ = reader.run(ctx) })
 	<-writer.ready
 	<-reader.ready
-	for i := range 2*foldEvery + 10 {
+	for i := range 2*compactEvery + 10 {
 		by := []*store{writer, reader}[i%2]
-		if err := by.write(t.Context(), func(*queue.State, time.Time) (queue.Fact, error) {
-			return queue.Fact{Type: queue.FactTaken, Lane: "e", Is: &queue.Lane{Heard: time.Now(), UpTo: uint64(i + 1), Sender: rotunda.NodeID(fmt.Sprint("n", i))}}, nil
+		if err := by.write(t.Context(), func(*queue.State, time.Time) (queue.Entry, error) {
+			return queue.Entry{Type: queue.EntryClaimed, Shard: "e", Update: &queue.Shard{ReportedAt: time.Now(), UpTo: uint64(i + 1), Sender: rotunda.NodeID(fmt.Sprint("n", i))}}, nil
 		}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	segments, err := log.Segments(t.Context(), Chain, 0)
 	if err != nil || len(segments) != 1 || len(segments[0].Digests)+len(segments[0].Kept) > 0 {
-		t.Errorf("%d segments, %v", len(segments), err)
+		t.Errorf("got %d segments, %v; want one without digests or kept entries", len(segments), err)
 	}
-	if names, err := writer.copy.Mend(t.Context()); err != nil || len(names) > 0 {
-		t.Errorf("mended %v, %v", names, err)
+	if names, err := writer.replica.Mend(t.Context()); err != nil || len(names) > 0 {
+		t.Errorf("repaired %v, %v; want no repairs", names, err)
 	}
-	if got := opened(t, log).Lanes["e"]; got.Sender != rotunda.NodeID(fmt.Sprint("n", 2*foldEvery+9)) {
-		t.Errorf("the last sender is %s", got.Sender)
+	if got := loadState(t, log).Shards["e"]; got.Sender != rotunda.NodeID(fmt.Sprint("n", 2*compactEvery+9)) {
+		t.Errorf("got sender %s, want the last one written", got.Sender)
 	}
 }

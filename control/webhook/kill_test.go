@@ -26,91 +26,93 @@ import (
 )
 
 // For a longer run, use "make kills".
-var killEvents = flag.Int("kill.events", 3000, "TestNothingIsLostUnderKills goes on until so many events have happened")
+var killEvents = flag.Int("kill.events", 3000, "TestNothingIsLostUnderKills runs for this many events")
 
 const (
 	killRooms = 20
-	// aheadMax is the maximum number of undelivered events. The log retains several thousand per room for an endpoint.
+	// aheadMax is how far the test lets writes run ahead of deliveries, in events. It is well below the several
+	// thousand events per room that the log retains for an endpoint.
 	aheadMax = 1000
 )
 
-// mortal is one process's view of the log. Its writes fail after it is killed, and while the log is unavailable.
-type mortal struct {
+// killableLog is one process's view of the log. Its calls fail after the process is killed, and while the log is
+// unavailable.
+type killableLog struct {
 	eventlog.Log
-	dead atomic.Bool
-	away *atomic.Bool
+	dead        atomic.Bool
+	unavailable *atomic.Bool
 }
 
-func (m *mortal) gone() error {
-	if m.dead.Load() || m.away.Load() {
+func (m *killableLog) failure() error {
+	if m.dead.Load() || m.unavailable.Load() {
 		return eventlog.ErrUnavailable
 	}
 	return nil
 }
 
-func (m *mortal) Append(ctx context.Context, id rotunda.RoomID, b eventlog.Batch) (eventlog.Position, error) {
-	if err := m.gone(); err != nil {
+func (m *killableLog) Append(ctx context.Context, id rotunda.RoomID, b eventlog.Batch) (eventlog.Position, error) {
+	if err := m.failure(); err != nil {
 		return eventlog.Position{}, err
 	}
 	at, err := m.Log.Append(ctx, id, b)
-	if m.gone() != nil { // the write was applied, but the response is lost
+	if m.failure() != nil { // the write was applied, but the response is lost
 		return eventlog.Position{}, eventlog.ErrUnknown
 	}
 	return at, err
 }
 
-func (m *mortal) Read(ctx context.Context, id rotunda.RoomID, after eventlog.Position, limit int) ([]eventlog.Entry, eventlog.Position, error) {
-	if err := m.gone(); err != nil {
+func (m *killableLog) Read(ctx context.Context, id rotunda.RoomID, after eventlog.Position, limit int) ([]eventlog.Entry, eventlog.Position, error) {
+	if err := m.failure(); err != nil {
 		return nil, eventlog.Position{}, err
 	}
 	return m.Log.Read(ctx, id, after, limit)
 }
 
-func (m *mortal) Head(ctx context.Context, id rotunda.RoomID) (eventlog.Position, error) {
-	if err := m.gone(); err != nil {
+func (m *killableLog) Head(ctx context.Context, id rotunda.RoomID) (eventlog.Position, error) {
+	if err := m.failure(); err != nil {
 		return eventlog.Position{}, err
 	}
 	return m.Log.Head(ctx, id)
 }
 
-func (m *mortal) At(ctx context.Context, id rotunda.RoomID, revision uint64) (uint64, bool, error) {
-	if err := m.gone(); err != nil {
+func (m *killableLog) At(ctx context.Context, id rotunda.RoomID, revision uint64) (uint64, bool, error) {
+	if err := m.failure(); err != nil {
 		return 0, false, err
 	}
 	return m.Log.At(ctx, id, revision)
 }
 
-func (m *mortal) Ping(ctx context.Context) (string, error) {
-	if err := m.gone(); err != nil {
+func (m *killableLog) Ping(ctx context.Context) (string, error) {
+	if err := m.failure(); err != nil {
 		return "", err
 	}
 	return m.Log.Ping(ctx)
 }
 
-func (m *mortal) PutSnapshot(ctx context.Context, id rotunda.RoomID, s eventlog.Snapshot) error {
-	return errors.Join(m.gone(), m.Log.PutSnapshot(ctx, id, s)) // a snapshot adds no information, so a late write is harmless
+func (m *killableLog) PutSnapshot(ctx context.Context, id rotunda.RoomID, s eventlog.Snapshot) error {
+	return errors.Join(m.failure(), m.Log.PutSnapshot(ctx, id, s)) // a snapshot adds no information, so a late write is harmless
 }
 
-func (m *mortal) Prune(ctx context.Context, id rotunda.RoomID, keep func(eventlog.Entry) bool) error {
-	if err := m.gone(); err != nil {
+func (m *killableLog) Prune(ctx context.Context, id rotunda.RoomID, keep func(eventlog.Entry) bool) error {
+	if err := m.failure(); err != nil {
 		return err
 	}
 	return m.Log.Prune(ctx, id, keep)
 }
 
-// tally is an endpoint that counts events. It requires each room's events in order and allows duplicates.
-type tally struct {
+// countingEndpoint is an endpoint that counts events. It requires each room's events in order and allows duplicates.
+type countingEndpoint struct {
 	t      testing.TB
 	secret *standardwebhooks.Webhook
 
 	mu       sync.Mutex
-	known    map[string]uint64 // last in-order sequence number per room
+	lastSeq  map[string]uint64 // last in-order sequence number per room
 	all      int
 	repeated int
-	came     chan struct{} // capacity 1
+	received chan struct{} // signals a new message; capacity 1
 }
 
-func (y *tally) ServeHTTP(w http.ResponseWriter, q *http.Request) {
+func (y *countingEndpoint) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	body, err := io.ReadAll(q.Body)
 	if err != nil {
 		return // the sender was killed mid-request
@@ -125,27 +127,27 @@ func (y *tally) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	y.mu.Lock()
 	defer y.mu.Unlock()
 	if id := q.Header.Get("webhook-id"); id != fmt.Sprintf("%s_%d", m.Room, m.Seq) {
-		y.t.Errorf("event %d of room %s comes as %s, a %s", m.Seq, m.Room, id, m.Type)
+		y.t.Errorf("event %d of room %s has the wrong ID %s (type %s)", m.Seq, m.Room, id, m.Type)
 	}
-	switch last := y.known[m.Room]; {
+	switch last := y.lastSeq[m.Room]; {
 	case m.Seq == last+1:
-		y.known[m.Room]++
+		y.lastSeq[m.Room]++
 		y.all++
 	case m.Seq <= last:
 		y.repeated++
 	default:
-		y.t.Errorf("room %s: %d comes after %d", m.Room, m.Seq, last)
+		y.t.Errorf("room %s: got event %d after %d, want no gap", m.Room, m.Seq, last)
 	}
 	select {
-	case y.came <- struct{}{}:
+	case y.received <- struct{}{}:
 	default: // a wakeup is already pending
 	}
 }
 
-// reach waits until the endpoint has received the given number of events.
-func (y *tally) reach(events int) {
+// waitFor waits until the endpoint has received the given number of events.
+func (y *countingEndpoint) waitFor(events int) {
 	y.t.Helper()
-	late := time.After(patience)
+	timeout := time.After(stepTimeout)
 	for {
 		y.mu.Lock()
 		all := y.all
@@ -154,10 +156,10 @@ func (y *tally) reach(events int) {
 			return
 		}
 		select {
-		case <-y.came:
-			late = time.After(patience)
-		case <-late:
-			y.t.Fatalf("%d events have come, want %d", all, events)
+		case <-y.received:
+			timeout = time.After(stepTimeout)
+		case <-timeout:
+			y.t.Fatalf("received %d events, want %d", all, events)
 		}
 	}
 }
@@ -175,7 +177,7 @@ func TestNothingIsLostUnderKills(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	y := &tally{t: t, secret: check, known: map[string]uint64{}, came: make(chan struct{}, 1)}
+	y := &countingEndpoint{t: t, secret: check, lastSeq: map[string]uint64{}, received: make(chan struct{}, 1)}
 	endpoint := httptest.NewServer(y)
 	defer endpoint.Close()
 	parsed, err := webhook.ParseSecret(secret)
@@ -185,34 +187,34 @@ func TestNothingIsLostUnderKills(t *testing.T) {
 	target := webhook.Target{URL: endpoint.URL, Secrets: []webhook.Secret{parsed}, Networks: loopback}
 
 	m := newMesh(t)
-	away := new(atomic.Bool)
-	lives := map[rotunda.NodeID]*mortal{}
+	unavailable := new(atomic.Bool)
+	logs := map[rotunda.NodeID]*killableLog{}
 	nodes := map[rotunda.NodeID]*node{}
-	live := func(id rotunda.NodeID, targets ...webhook.Target) {
-		life := &mortal{Log: m.log, away: away}
-		m.seen = func(eventlog.Log) eventlog.Log { return life }
-		lives[id], nodes[id] = life, m.start(id, targets...)
+	startNode := func(id rotunda.NodeID, targets ...webhook.Target) {
+		nodeLog := &killableLog{Log: m.log, unavailable: unavailable}
+		m.wrapLog = func(eventlog.Log) eventlog.Log { return nodeLog }
+		logs[id], nodes[id] = nodeLog, m.start(id, targets...)
 	}
-	live("home")
-	live("n0", target)
-	live("n1", target)
+	startNode("home")
+	startNode("n0", target)
+	startNode("n1", target)
 	nodes["n0"].ready(t, target.ID())
 	kills := 0
 	fail := func() {
 		kills++
 		switch who := random.IntN(4); who {
 		case 0:
-			away.Store(true)
-			time.AfterFunc(time.Duration(random.IntN(300))*time.Millisecond, func() { away.Store(false) })
+			unavailable.Store(true)
+			time.AfterFunc(time.Duration(random.IntN(300))*time.Millisecond, func() { unavailable.Store(false) })
 		case 1:
-			lives["home"].dead.Store(true)
+			logs["home"].dead.Store(true)
 			nodes["home"].stop()
-			live("home")
+			startNode("home")
 		default:
 			id := rotunda.NodeID(fmt.Sprint("n", who-2))
-			lives[id].dead.Store(true)
+			logs[id].dead.Store(true)
 			nodes[id].stop()
-			live(id, target)
+			startNode(id, target)
 		}
 	}
 
@@ -233,15 +235,15 @@ func TestNothingIsLostUnderKills(t *testing.T) {
 			_, err := nodes["home"].control.Do(t.Context(), rooms[i%killRooms], ada, room.Edit{Title: &title})
 			if err == nil {
 				events++
-			} else if time.Since(began) > patience {
+			} else if time.Since(began) > stepTimeout {
 				t.Fatal(err)
 			}
 		}
 		if events%100 == 0 {
-			y.reach(events - aheadMax)
+			y.waitFor(events - aheadMax)
 		}
 	}
-	away.Store(false)
+	unavailable.Store(false)
 	events = 0
 	for _, id := range rooms {
 		at, err := m.log.Head(t.Context(), id)
@@ -250,11 +252,11 @@ func TestNothingIsLostUnderKills(t *testing.T) {
 		}
 		events += int(at.Seq)
 	}
-	y.reach(events)
+	y.waitFor(events)
 	y.mu.Lock()
 	defer y.mu.Unlock()
-	t.Logf("seed %d: %d events, %d failures; 0 were lost, %d came again", seed, events, kills, y.repeated)
+	t.Logf("seed %d: %d events, %d failures; 0 were lost, %d were duplicated", seed, events, kills, y.repeated)
 	if kills < 5 {
-		t.Error("too few failures: the test shows nothing")
+		t.Error("too few failures were injected for the test to be meaningful")
 	}
 }

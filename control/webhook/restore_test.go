@@ -10,12 +10,13 @@ import (
 	"rotunda/control/webhook"
 )
 
-// A node writes nothing into a replaced log that is still empty, so that a backup can be restored.
+// After the control log is replaced by an empty one, a node writes nothing to it, so that a backup can still be
+// restored.
 func TestEmptyLogStaysEmpty(t *testing.T) {
-	r, witness := receive(t, nil), filepath.Join(t.TempDir(), "witness")
+	r, checkpointFile := receive(t, nil), filepath.Join(t.TempDir(), "witness")
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
-		m.witness = witness
+		m.checkpointFile = checkpointFile
 		for _, c := range []struct {
 			log     string
 			written bool

@@ -19,42 +19,44 @@ import (
 )
 
 const (
-	// markEvery is the interval between checkpoints while there is progress. heartbeat is the interval while there is none.
-	markEvery = time.Second
-	heartbeat = time.Minute
-	// toldMax is the size above which idle rooms are evicted from post.told. Their progress is then read from the log.
-	toldMax = 10_000
+	// checkpointEvery is the interval between checkpoints while there is progress. heartbeat is the interval while
+	// there is none.
+	checkpointEvery = time.Second
+	heartbeat       = time.Minute
+	// deliveredMax is the size above which idle rooms are evicted from sender.delivered. Their progress is then read
+	// from the log.
+	deliveredMax = 10_000
 )
 
-// errLost means that another node has taken over the lane.
-var errLost = errors.New("another node sends")
+// errTakenOver means that another node has taken over the shard.
+var errTakenOver = errors.New("another node has taken over the deliveries")
 
-// errNotTaken means that the endpoint did not accept a message.
-var errNotTaken = errors.New("not taken")
+// errNotAccepted means that the endpoint did not accept a message.
+var errNotAccepted = errors.New("the endpoint did not accept the message")
 
-// post is the sender for one lane of an endpoint.
-type post struct {
+// sender delivers the events of one shard to its endpoint.
+type sender struct {
 	hooks *Hooks
-	id    queue.LaneID
+	id    queue.ShardID
 	to    *target
 	wake  chan struct{} // capacity 1; signals that there may be work; never closed
 
-	mu      sync.Mutex // guards the rest
-	queue   *queue.Queue
-	reached uint64                    // revision up to which the log was read
-	told    map[rotunda.RoomID]uint64 // cache of the last delivered sequence number per room
-	log     string
-	moved   bool // there are changes since the last checkpoint
-	failing time.Time
-	reason  string
+	mu        sync.Mutex // guards the rest
+	queue     *queue.Queue
+	reached   uint64                    // revision up to which the log was read
+	delivered map[rotunda.RoomID]uint64 // cache of the last delivered sequence number per room
+	log       string
+	dirty     bool // there are changes since the last checkpoint
+	failing   time.Time
+	reason    string
 }
 
-// send delivers a lane's events until ctx ends, another node takes over, or the log must be read again.
-func (h *Hooks) send(ctx context.Context, id queue.LaneID, of *target) {
-	p := &post{hooks: h, id: id, to: of, wake: make(chan struct{}, 1), told: map[rotunda.RoomID]uint64{}}
-	if err := p.begin(ctx); err != nil {
+// send delivers a shard's events until ctx ends, another node takes over, or the log must be read again.
+func (h *Hooks) send(ctx context.Context, id queue.ShardID, endpoint *target) {
+	p := &sender{hooks: h, id: id, to: endpoint, wake: make(chan struct{}, 1), delivered: map[rotunda.RoomID]uint64{}}
+	if err := p.restore(ctx); err != nil {
 		if ctx.Err() == nil {
-			h.cfg.Logger.Warn("webhook: the log does not say what there is to send", "endpoint", of.id, "error", err)
+			h.cfg.Logger.Warn("webhook: failed to load pending deliveries from the control log", "endpoint", endpoint.id, "error", err)
 		}
 		return
 	}
@@ -65,45 +67,45 @@ func (h *Hooks) send(ctx context.Context, id queue.LaneID, of *target) {
 		h.mu.Lock()
 		delete(h.senders, id)
 		h.mu.Unlock()
-		h.measure()
+		h.updateMetrics()
 	}()
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		return h.cfg.Rooms.Order(gctx, p.reached, func(upTo uint64, heads []eventlog.Head) error { return p.add(gctx, upTo, heads) })
 	})
 	g.Go(func() error { return p.dispatch(gctx) })
-	g.Go(func() error { return p.keepMarks(gctx) })
+	g.Go(func() error { return p.runCheckpoints(gctx) })
 	err := g.Wait()
 	if ctx.Err() != nil {
-		p.giveBack(ctx)
+		p.release(ctx)
 		return
 	}
-	if !errors.Is(err, errLost) {
-		h.cfg.Logger.Warn("webhook: sending begins anew", "endpoint", of.id, "error", err)
+	if !errors.Is(err, errTakenOver) {
+		h.cfg.Logger.Warn("webhook: restarting deliveries after an error", "endpoint", endpoint.id, "error", err)
 	}
 }
 
-// giveBack saves the progress and releases the lane, so that another node can resume immediately.
-func (p *post) giveBack(ctx context.Context) {
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeMax)
+// release saves the progress and releases the shard, so that another node can resume immediately.
+func (p *sender) release(ctx context.Context) {
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
 	defer cancel()
-	if p.moved && p.mark(last, nil) != nil {
+	if p.dirty && p.checkpoint(last, nil) != nil {
 		return // other nodes will detect that the sender is gone
 	}
-	_ = p.hooks.store.write(last, func(s *queue.State, _ time.Time) (f queue.Fact, err error) {
-		if s.Lanes[p.id].Sender != p.hooks.cfg.Node {
-			return f, errLost
+	_ = p.hooks.store.write(last, func(s *queue.State, _ time.Time) (f queue.Entry, err error) {
+		if s.Shards[p.id].Sender != p.hooks.cfg.Node {
+			return f, errTakenOver
 		}
-		return queue.Fact{Type: queue.FactTaken, Lane: p.id, Is: &queue.Lane{}}, nil
+		return queue.Entry{Type: queue.EntryClaimed, Shard: p.id, Update: &queue.Shard{}}, nil
 	})
 }
 
-// begin builds the queue from the lane's checkpoint in the webhook stream.
-func (p *post) begin(ctx context.Context) error {
-	var lane queue.Lane
-	p.hooks.store.look(func(s *queue.State) {
-		lane = s.Lanes[p.id]
-		lane.Rooms = maps.Clone(lane.Rooms)
+// restore builds the queue from the shard's checkpoint in the webhook stream.
+func (p *sender) restore(ctx context.Context) error {
+	var shard queue.Shard
+	p.hooks.store.view(func(s *queue.State) {
+		shard = s.Shards[p.id]
+		shard.Rooms = maps.Clone(shard.Rooms)
 	})
 	rooms := p.hooks.cfg.Rooms
 	log, err := rooms.LogID(ctx)
@@ -114,54 +116,54 @@ func (p *post) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.log, p.reached, p.failing, p.reason = log, lane.UpTo, lane.Failing, lane.Reason
-	left := lane.Rooms
-	if left == nil {
-		left = map[rotunda.RoomID]uint64{}
+	p.log, p.reached, p.failing, p.reason = log, shard.UpTo, shard.Failing, shard.Reason
+	positions := shard.Rooms
+	if positions == nil {
+		positions = map[rotunda.RoomID]uint64{}
 	}
-	if lane.Log != log || now < lane.UpTo { // a restore from backup reset the revisions, so resend the active rooms
+	if shard.Log != log || now < shard.UpTo { // a restore from backup reset the revisions, so resend the active rooms
 		p.reached = now
 		listed, err := rooms.RoomsNow(ctx)
 		if err != nil {
 			return err
 		}
 		for _, s := range listed {
-			if _, exact := left[s.ID]; !exact && s.EndedAt == nil && p.mine(ctx, s.ID) {
-				left[s.ID] = 0
+			if _, exact := positions[s.ID]; !exact && s.EndedAt == nil && p.owns(ctx, s.ID) {
+				positions[s.ID] = 0
 			}
 		}
 	}
 	p.queue = queue.NewQueue(p.reached)
-	if lane.Ended {
+	if shard.Ended {
 		p.queue.End()
 	}
-	for room, after := range left {
+	for room, after := range positions {
 		want, err := rooms.Length(ctx, room)
 		if err != nil {
 			return err
 		}
 		after = min(after, want)
-		p.told[room] = after
+		p.delivered[room] = after
 		p.queue.Add(queue.Job{Room: room, After: after, Want: want})
 	}
 	return nil
 }
 
-// mine reports whether a room belongs to this lane.
-func (p *post) mine(ctx context.Context, room rotunda.RoomID) bool {
-	if fence := p.id.Fence(); len(fence) > 0 {
-		return room.Fenced() && slices.Equal(p.hooks.fenceOf(ctx, room), fence)
+// owns reports whether a room belongs to this shard.
+func (p *sender) owns(ctx context.Context, room rotunda.RoomID) bool {
+	if residency := p.id.Residency(); len(residency) > 0 {
+		return room.Fenced() && slices.Equal(p.hooks.residencyOf(ctx, room), residency)
 	}
 	return !room.Fenced()
 }
 
 // add queues the events appended to the rooms' logs up to the revision upTo.
-func (p *post) add(ctx context.Context, upTo uint64, heads []eventlog.Head) error {
+func (p *sender) add(ctx context.Context, upTo uint64, heads []eventlog.Head) error {
 	for _, head := range heads {
-		if !p.mine(ctx, head.Room) {
+		if !p.owns(ctx, head.Room) {
 			continue
 		}
-		if !p.more(head) {
+		if !p.addKnown(head) {
 			after, sure, err := p.hooks.cfg.Rooms.At(ctx, head.Room, p.reached)
 			if err != nil {
 				return err // the whole batch will be read again
@@ -173,31 +175,32 @@ func (p *post) add(ctx context.Context, upTo uint64, heads []eventlog.Head) erro
 			p.queue.Add(queue.Job{Room: head.Room, After: after, Want: head.Position.Seq})
 			p.mu.Unlock()
 		}
-		p.nudge()
+		p.wakeUp()
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.reached = upTo
 	p.queue.Reached(upTo)
-	if len(p.told) > toldMax {
-		maps.DeleteFunc(p.told, func(room rotunda.RoomID, _ uint64) bool { return !p.queue.Knows(room) })
+	if len(p.delivered) > deliveredMax {
+		maps.DeleteFunc(p.delivered, func(room rotunda.RoomID, _ uint64) bool { return !p.queue.HasPending(room) })
 	}
 	return nil
 }
 
-// more queues a room's new events if this node knows the room's delivery progress, and reports whether it does.
-func (p *post) more(head eventlog.Head) bool {
+// addKnown queues a room's new events if this node knows the room's delivery progress. It returns false if the progress
+// is unknown.
+func (p *sender) addKnown(head eventlog.Head) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	after, remembered := p.told[head.Room]
-	if !remembered && !p.queue.Knows(head.Room) {
+	after, cached := p.delivered[head.Room]
+	if !cached && !p.queue.HasPending(head.Room) {
 		return false
 	}
 	p.queue.Add(queue.Job{Room: head.Room, After: after, Want: head.Position.Seq})
 	return true
 }
 
-func (p *post) nudge() {
+func (p *sender) wakeUp() {
 	select {
 	case p.wake <- struct{}{}:
 	default: // a wakeup is already pending
@@ -205,7 +208,7 @@ func (p *post) nudge() {
 }
 
 // dispatch starts the deliveries that are due, for several rooms concurrently.
-func (p *post) dispatch(ctx context.Context) error {
+func (p *sender) dispatch(ctx context.Context) error {
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	for {
@@ -214,10 +217,10 @@ func (p *post) dispatch(ctx context.Context) error {
 		next := p.queue.Timeout()
 		p.mu.Unlock()
 		if ok {
-			sending.Go(func() { p.tell(ctx, job) })
+			sending.Go(func() { p.deliver(ctx, job) })
 			continue
 		}
-		var due <-chan time.Time // never
+		var due <-chan time.Time // a nil channel blocks forever
 		if !next.IsZero() {
 			due = time.After(next.Sub(p.hooks.cfg.Now()))
 		}
@@ -230,8 +233,8 @@ func (p *post) dispatch(ctx context.Context) error {
 	}
 }
 
-// tell delivers one room's events in order and stops at the first one that the endpoint does not accept.
-func (p *post) tell(ctx context.Context, job queue.Job) {
+// deliver delivers one room's events in order and stops at the first one that the endpoint does not accept.
+func (p *sender) deliver(ctx context.Context, job queue.Job) {
 	h := p.hooks
 	err := h.cfg.Rooms.Changes(ctx, job.Room, job.After, job.Want, func(c control.Change) error {
 		if wanted(p.to.Events, c) {
@@ -241,24 +244,24 @@ func (p *post) tell(ctx context.Context, job queue.Job) {
 		}
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.queue.Told(job, c.State.Seq)
-		p.told[job.Room], p.moved = c.State.Seq, true
+		p.queue.Delivered(job, c.State.Seq)
+		p.delivered[job.Room], p.dirty = c.State.Seq, true
 		return nil
 	})
 	if errors.Is(err, control.ErrUnknownRoom) || errors.As(err, new(*control.Outside)) { // the room is gone or outside this node's region
 		p.mu.Lock()
-		p.queue.Told(job, job.Want)
+		p.queue.Delivered(job, job.Want)
 		p.mu.Unlock()
 		err = nil
 	}
-	failed := err != nil && !errors.Is(err, errNotTaken)
+	failed := err != nil && !errors.Is(err, errNotAccepted)
 	if failed && ctx.Err() == nil {
-		h.cfg.Logger.Warn("webhook: what has happened in a room cannot be read, this time", "room", job.Room, "error", err)
+		h.cfg.Logger.Warn("webhook: failed to read a room's events; will retry", "room", job.Room, "error", err)
 	}
 	p.mu.Lock()
 	p.queue.Put(h.cfg.Now(), job, failed)
 	p.mu.Unlock()
-	p.nudge()
+	p.wakeUp()
 }
 
 // wanted reports whether a change passes an endpoint's event filter. Snapshots always pass, because they may replace
@@ -277,69 +280,69 @@ func messageID(c control.Change) string {
 }
 
 // sendOne makes one attempt to deliver a change and records the result.
-func (p *post) sendOne(ctx context.Context, job queue.Job, c control.Change) error {
+func (p *sender) sendOne(ctx context.Context, job queue.Job, c control.Change) error {
 	h := p.hooks
 	body, err := h.cfg.Encode(c, BodyMax)
 	if err != nil {
 		return err
 	}
-	answer, err := p.to.post(ctx, h.cfg.Now(), message{id: messageID(c), body: body})
+	response, err := p.to.post(ctx, h.cfg.Now(), message{id: messageID(c), body: body})
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := h.cfg.Now()
-	verdict := p.queue.Answered(now, rand.Float64(), job, answer)
+	verdict := p.queue.RecordResponse(now, rand.Float64(), job, response)
 	h.cfg.Metrics.WebhookTries.With(string(verdict)).Inc()
 	if verdict == queue.Accepted {
 		if !c.Event.At.IsZero() {
 			h.cfg.Metrics.WebhookDelay.Observe(max(0, now.Sub(c.Event.At).Seconds()))
 		}
-		p.moved = p.moved || !p.failing.IsZero()
+		p.dirty = p.dirty || !p.failing.IsZero()
 		p.failing, p.reason = time.Time{}, ""
 		return nil
 	}
-	said := explain(answer, err)
+	reason := explain(response, err)
 	if p.failing.IsZero() || verdict == queue.Ended {
-		p.failing, p.moved = now.UTC(), true
-		h.cfg.Logger.Warn("webhook: an endpoint does not take a message", "endpoint", p.to.id, "room", job.Room, "verdict", verdict, "reason", said)
+		p.failing, p.dirty = now.UTC(), true
+		h.cfg.Logger.Warn("webhook: delivery failed", "endpoint", p.to.id, "room", job.Room, "verdict", verdict, "reason", reason)
 	}
-	p.reason = said
-	return errNotTaken
+	p.reason = reason
+	return errNotAccepted
 }
 
-// keepMarks periodically checkpoints the delivery progress and starts the replays that operators request.
-func (p *post) keepMarks(ctx context.Context) error {
-	tick := time.NewTicker(markEvery)
+// runCheckpoints periodically checkpoints the delivery progress and starts the replays that operators request.
+func (p *sender) runCheckpoints(ctx context.Context) error {
+	tick := time.NewTicker(checkpointEvery)
 	defer tick.Stop()
 	written := p.hooks.cfg.Now()
 	for {
-		var lane queue.Lane
-		p.hooks.store.look(func(s *queue.State) {
-			lane = s.Lanes[p.id]
-			lane.Again = maps.Clone(lane.Again)
+		var shard queue.Shard
+		p.hooks.store.view(func(s *queue.State) {
+			shard = s.Shards[p.id]
+			shard.Replays = maps.Clone(shard.Replays)
 		})
-		if lane.Sender != p.hooks.cfg.Node {
-			return errLost
+		if shard.Sender != p.hooks.cfg.Node {
+			return errTakenOver
 		}
-		if err := p.again(ctx, lane.Again); err != nil {
+		if err := p.replay(ctx, shard.Replays); err != nil {
 			return err
 		}
 		p.mu.Lock()
-		due := p.moved || len(lane.Again) > 0 || p.hooks.cfg.Now().Sub(written) >= heartbeat
+		due := p.dirty || len(shard.Replays) > 0 || p.hooks.cfg.Now().Sub(written) >= heartbeat
 		p.mu.Unlock()
 		if due {
-			err := p.mark(ctx, lane.Again)
-			if errors.Is(err, errLost) {
+			err := p.checkpoint(ctx, shard.Replays)
+			if errors.Is(err, errTakenOver) {
 				return err
 			}
 			if err == nil {
 				written = p.hooks.cfg.Now()
-			} // otherwise the next checkpoint includes this progress
+			} // after an error, the next checkpoint includes this progress
 		}
-		p.hooks.measure()
-		select { // rate limit: a checkpoint per message would cost as much as the delivery
+		p.hooks.updateMetrics()
+		select { // wait for the tick: a checkpoint per message would cost as much as the delivery
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-tick.C:
@@ -347,8 +350,8 @@ func (p *post) keepMarks(ctx context.Context) error {
 	}
 }
 
-// again queues the replays that an operator requested. An empty room ID retries all pending deliveries immediately.
-func (p *post) again(ctx context.Context, rooms map[rotunda.RoomID]uint64) error {
+// replay queues the replays that an operator requested. An empty room ID retries all pending deliveries immediately.
+func (p *sender) replay(ctx context.Context, rooms map[rotunda.RoomID]uint64) error {
 	for room, after := range rooms {
 		want := uint64(0)
 		if room != "" {
@@ -359,39 +362,39 @@ func (p *post) again(ctx context.Context, rooms map[rotunda.RoomID]uint64) error
 		}
 		p.mu.Lock()
 		if room == "" {
-			p.queue.Hurry()
+			p.queue.ResetBackoff()
 		} else {
-			p.queue.Again(room, after, want)
+			p.queue.Replay(room, after, want)
 		}
 		p.mu.Unlock()
-		p.nudge()
+		p.wakeUp()
 	}
 	return nil
 }
 
-// mark writes a checkpoint of the delivery progress. done lists the replays that have been started.
-func (p *post) mark(ctx context.Context, done map[rotunda.RoomID]uint64) error {
+// checkpoint writes a checkpoint of the delivery progress. done lists the replays that have been started.
+func (p *sender) checkpoint(ctx context.Context, done map[rotunda.RoomID]uint64) error {
 	p.mu.Lock()
-	m := p.queue.Mark()
-	is := queue.Lane{Log: p.log, UpTo: m.UpTo, Rooms: m.Rooms, Failing: p.failing, Reason: p.reason, Waiting: p.queue.Waiting(), Ended: p.queue.Ended()}
-	p.moved = false
+	m := p.queue.Checkpoint()
+	update := queue.Shard{Log: p.log, UpTo: m.UpTo, Rooms: m.Rooms, Failing: p.failing, Reason: p.reason, Waiting: p.queue.Waiting(), Ended: p.queue.Ended()}
+	p.dirty = false
 	p.mu.Unlock()
-	err := p.hooks.store.write(ctx, func(s *queue.State, _ time.Time) (queue.Fact, error) {
-		if s.Lanes[p.id].Sender != p.hooks.cfg.Node {
-			return queue.Fact{}, errLost
+	err := p.hooks.store.write(ctx, func(s *queue.State, _ time.Time) (queue.Entry, error) {
+		if s.Shards[p.id].Sender != p.hooks.cfg.Node {
+			return queue.Entry{}, errTakenOver
 		}
-		return queue.Fact{Type: queue.FactTold, Lane: p.id, Is: &is, Done: done}, nil
+		return queue.Entry{Type: queue.EntryProgress, Shard: p.id, Update: &update, Done: done}, nil
 	})
 	if err != nil {
 		p.mu.Lock()
-		p.moved = true
+		p.dirty = true
 		p.mu.Unlock()
 	}
 	return err
 }
 
-// measure updates the backlog and failure metrics for all lanes that this node sends.
-func (h *Hooks) measure() {
+// updateMetrics updates the backlog and failure metrics for all shards that this node sends.
+func (h *Hooks) updateMetrics() {
 	h.mu.Lock()
 	senders := slices.Collect(maps.Values(h.senders))
 	h.mu.Unlock()

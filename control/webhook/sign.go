@@ -36,14 +36,14 @@ func ParseSecret(s string) (Secret, error) {
 	text, shared := strings.CutPrefix(s, sharedPrefix)
 	text, private := strings.CutPrefix(text, privatePrefix)
 	if shared == private {
-		return Secret{}, fmt.Errorf("a secret begins with %s (shared) or %s (ed25519)", sharedPrefix, privatePrefix)
+		return Secret{}, fmt.Errorf("the secret must start with %s (shared) or %s (ed25519)", sharedPrefix, privatePrefix)
 	}
 	b, err := base64.StdEncoding.DecodeString(text)
 	switch {
 	case err != nil:
-		return Secret{}, errors.New("what follows the secret's prefix is not base64")
+		return Secret{}, errors.New("the secret is not valid base64 after its prefix")
 	case shared && (len(b) < sharedMin || len(b) > sharedMax):
-		return Secret{}, fmt.Errorf("a shared secret has %d to %d bytes, not %d", sharedMin, sharedMax, len(b))
+		return Secret{}, fmt.Errorf("a shared secret must have %d to %d bytes, got %d", sharedMin, sharedMax, len(b))
 	case shared:
 		return Secret{shared: b}, nil
 	case len(b) == ed25519.SeedSize:
@@ -51,7 +51,7 @@ func ParseSecret(s string) (Secret, error) {
 	case len(b) == ed25519.PrivateKeySize:
 		return Secret{private: ed25519.NewKeyFromSeed(b[:ed25519.SeedSize])}, nil
 	}
-	return Secret{}, fmt.Errorf("an ed25519 key has %d or %d bytes, not %d", ed25519.SeedSize, ed25519.PrivateKeySize, len(b))
+	return Secret{}, fmt.Errorf("an ed25519 key must have %d or %d bytes, got %d", ed25519.SeedSize, ed25519.PrivateKeySize, len(b))
 }
 
 // NewSecret generates a shared secret.

@@ -38,15 +38,15 @@ func TestSignaturesAreStandard(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := receiver.Verify(body, h); err != nil {
-			t.Errorf("the library says: %v", err)
+			t.Errorf("Verify failed: %v", err)
 		}
 		if receiver.Verify([]byte(`{"room":"r","seq":2}`), h) == nil {
-			t.Error("the signature fits another body")
+			t.Error("the signature is valid for a different body")
 		}
 	}
 	stranger, err := standardwebhooks.NewWebhook(NewSecret())
 	if err != nil || stranger.Verify(body, h) == nil {
-		t.Errorf("somebody else's secret fits: %v", err)
+		t.Errorf("want an unrelated secret to fail verification: %v", err)
 	}
 
 	public, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(all[2].Public(), publicPrefix))
@@ -58,21 +58,21 @@ func TestSignaturesAreStandard(t *testing.T) {
 	raw, err := base64.StdEncoding.DecodeString(signature)
 	message := h.Get("webhook-id") + "." + h.Get("webhook-timestamp") + "." + string(body)
 	if err != nil || !ok || !ed25519.Verify(public, []byte(message), raw) {
-		t.Errorf("the ed25519 signature %q does not fit", signature)
+		t.Errorf("the ed25519 signature %q is invalid", signature)
 	}
 }
 
-func TestSecretsThatAreNone(t *testing.T) {
+func TestInvalidSecrets(t *testing.T) {
 	for _, s := range []string{"", "hello", "whsec_", "whsec_!!", "whsec_c2hvcnQ=", "whsk_c2hvcnQ=", "whsec_whsk_" + strings.Repeat("A", 40)} {
 		if _, err := ParseSecret(s); err == nil {
-			t.Errorf("%q is taken for a secret", s)
+			t.Errorf("ParseSecret(%q) succeeded, want an error", s)
 		} else if s != "" && len(s) > 8 && strings.Contains(err.Error(), s[6:]) {
-			t.Errorf("the error repeats the secret: %v", err)
+			t.Errorf("the error reveals the secret: %v", err)
 		}
 	}
 }
 
-func TestAddressesThatAreNobodysServer(t *testing.T) {
+func TestAllowedAddresses(t *testing.T) {
 	office := []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")}
 	for address, want := range map[string]bool{
 		"192.0.2.7": true, "2001:db8::7": true, "10.1.2.3": true, "10.2.2.3": false, "127.0.0.1": false, "::1": false, "::ffff:127.0.0.1": false, "::ffff:10.1.2.3": true,

@@ -22,33 +22,33 @@ import (
 const Chain rotunda.RoomID = "_webhooks"
 
 const (
-	writeMax   = 2 * time.Second
-	retryWait  = 100 * time.Millisecond
-	brokenWait = 5 * time.Second
+	writeTimeout = 2 * time.Second
+	retryWait    = 100 * time.Millisecond
+	brokenWait   = 5 * time.Second
 	// attemptsMax is the maximum number of attempts for a write that conflicts with other nodes.
 	attemptsMax = 16
-	// foldEvery is the number of entries between compactions of the stream.
-	foldEvery = 500
-	stateMax  = 32 << 20 // maximum size of the decompressed state, in bytes
+	// compactEvery is the number of entries between compactions of the stream.
+	compactEvery = 500
+	stateMax     = 32 << 20 // maximum size of the decompressed state, in bytes
 )
 
 // ErrUnavailable means that the control log cannot be reached.
 var ErrUnavailable = errors.New("the control log is not available")
 
 // ErrUnknownOutcome means that the control log did not respond, so the write may or may not have been applied.
-var ErrUnknownOutcome = errors.New("the outcome is not known")
+var ErrUnknownOutcome = errors.New("the change may or may not have been saved")
 
-// errMoot means that a write is unnecessary in the current state.
-var errMoot = errors.New("another node was faster")
+// errNoChange means that a write is unnecessary in the current state.
+var errNoChange = errors.New("the write is no longer needed")
 
 // store is this node's replica of the webhook stream.
 type store struct {
-	now     func() time.Time
-	alike   func() bool
-	report  func(error)      // reports errors that the next write or read recovers from
-	ready   chan struct{}    // closed after the initial read of the stream
-	writing chan struct{}    // capacity 1: one write at a time; never closed
-	copy    eventlog.Replica // builds state from the stream; uses mu as its lock
+	now           func() time.Time
+	allCompatible func() bool
+	report        func(error)      // logs errors that the next write or read recovers from
+	ready         chan struct{}    // closed after the initial read of the stream
+	writing       chan struct{}    // semaphore that allows one write at a time; never closed
+	replica       eventlog.Replica // builds state from the stream; uses mu as its lock
 
 	mu      sync.Mutex // guards the rest
 	state   *queue.State
@@ -56,26 +56,26 @@ type store struct {
 	changed chan struct{} // closed and replaced on every change
 }
 
-func newStore(log eventlog.Log, now func() time.Time, alike func() bool, report func(error)) *store {
+func newStore(log eventlog.Log, now func() time.Time, allCompatible func() bool, report func(error)) *store {
 	s := &store{
-		now: now, alike: alike, report: report, ready: make(chan struct{}), writing: make(chan struct{}, 1), state: queue.NewState(), changed: make(chan struct{}),
+		now: now, allCompatible: allCompatible, report: report, ready: make(chan struct{}), writing: make(chan struct{}, 1), state: queue.NewState(), changed: make(chan struct{}),
 	}
-	s.copy = eventlog.Replica{
-		Log: log, Chain: Chain, Summary: []byte("{}"), Every: foldEvery, Keep: func(eventlog.Entry) bool { return false }, Lock: &s.mu, Look: &s.mu, Tail: eventlog.Tail{Chain: Chain},
+	s.replica = eventlog.Replica{
+		Log: log, Chain: Chain, Summary: []byte("{}"), Every: compactEvery, Keep: func(eventlog.Entry) bool { return false }, Lock: &s.mu, Look: &s.mu, Tail: eventlog.Tail{Chain: Chain},
 		Report: func(what string, err error) { report(fmt.Errorf("%s: %w", what, err)) },
 		Apply: func(e eventlog.Entry) {
-			var f queue.Fact
+			var f queue.Entry
 			if json.Unmarshal(e.Data, &f) == nil { // skip entries from a newer version
 				s.state.Apply(f)
 			}
-			s.tell()
+			s.notify()
 		},
 		Pack: func() ([]byte, error) { return encodeState(s.state) },
 		Load: func(data []byte) error {
 			state, err := decodeState(data)
 			if err == nil {
 				s.state = state
-				s.tell()
+				s.notify()
 			}
 			return err
 		},
@@ -86,7 +86,7 @@ func newStore(log eventlog.Log, now func() time.Time, alike func() bool, report 
 // run follows the stream until ctx ends.
 func (s *store) run(ctx context.Context) error {
 	for ctx.Err() == nil {
-		err := s.copy.CatchUp(ctx)
+		err := s.replica.CatchUp(ctx)
 		if err == nil {
 			s.mu.Lock()
 			if !s.loaded {
@@ -94,14 +94,14 @@ func (s *store) run(ctx context.Context) error {
 				close(s.ready)
 			}
 			s.mu.Unlock()
-			err = eventlog.Follow(ctx, s.copy.Log, Chain, s.copy.At(), s.copy.Take)
+			err = eventlog.Follow(ctx, s.replica.Log, Chain, s.replica.At(), s.replica.Take)
 		}
 		wait := retryWait
 		if errors.Is(err, eventlog.ErrBroken) { // the log was restored from a backup or needs an operator's attention
 			s.report(err)
 			wait = brokenWait
 			s.mu.Lock()
-			s.state, s.copy.Tail, s.copy.Folded = queue.NewState(), eventlog.Tail{Chain: Chain}, 0
+			s.state, s.replica.Tail, s.replica.Folded = queue.NewState(), eventlog.Tail{Chain: Chain}, 0
 			s.mu.Unlock()
 		}
 		select {
@@ -112,15 +112,15 @@ func (s *store) run(ctx context.Context) error {
 	return nil
 }
 
-// tell wakes the goroutines waiting for a change. The caller holds s.mu.
-func (s *store) tell() {
+// notify wakes the goroutines waiting for a change. The caller holds s.mu.
+func (s *store) notify() {
 	close(s.changed)
 	s.changed = make(chan struct{})
 }
 
-// look calls fn with the state while holding s.mu; fn must not retain it. The returned channel is closed on the next
+// view calls fn with the state while holding s.mu; fn must not retain it. The returned channel is closed on the next
 // change.
-func (s *store) look(fn func(*queue.State)) <-chan struct{} {
+func (s *store) view(fn func(*queue.State)) <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	fn(s.state)
@@ -129,8 +129,8 @@ func (s *store) look(fn func(*queue.State)) <-chan struct{} {
 
 // write calls decide with this node's latest state and appends the entry that it returns. On a conflict with another
 // node, write catches up and calls decide again. It returns decide's error, ErrUnavailable or ErrUnknownOutcome.
-func (s *store) write(ctx context.Context, decide func(*queue.State, time.Time) (queue.Fact, error)) error {
-	ctx, cancel := context.WithTimeout(ctx, writeMax)
+func (s *store) write(ctx context.Context, decide func(*queue.State, time.Time) (queue.Entry, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	select {
 	case s.writing <- struct{}{}:
@@ -140,7 +140,7 @@ func (s *store) write(ctx context.Context, decide func(*queue.State, time.Time) 
 	}
 	for range attemptsMax {
 		s.mu.Lock()
-		at, loaded := s.copy.Tail.At, s.loaded
+		at, loaded := s.replica.Tail.At, s.loaded
 		f, err := decide(s.state, s.now())
 		s.mu.Unlock()
 		if !loaded {
@@ -152,14 +152,14 @@ func (s *store) write(ctx context.Context, decide func(*queue.State, time.Time) 
 		f.At = s.now().UTC().Truncate(time.Millisecond)
 		data, err := json.Marshal(f)
 		if err != nil {
-			return fmt.Errorf("encode a fact: %v", err)
+			return fmt.Errorf("encode log entry: %v", err)
 		}
-		batch := eventlog.Batch{After: at, Records: []eventlog.Record{{ID: rand.Text(), Data: data}}, Summary: s.copy.Summary}
-		err = eventlog.Commit(ctx, s.copy.Log, Chain, batch)
+		batch := eventlog.Batch{After: at, Records: []eventlog.Record{{ID: rand.Text(), Data: data}}, Summary: s.replica.Summary}
+		err = eventlog.Commit(ctx, s.replica.Log, Chain, batch)
 		if err == nil {
 			entries, _ := batch.Entries(Chain)
-			err := s.copy.Take(entries[0])
-			s.copy.Fold(ctx, s.shrink)
+			err := s.replica.Take(entries[0])
+			s.replica.Fold(ctx, s.compact)
 			return err
 		}
 		if errors.Is(err, eventlog.ErrUnknown) {
@@ -168,20 +168,20 @@ func (s *store) write(ctx context.Context, decide func(*queue.State, time.Time) 
 		if !errors.Is(err, eventlog.ErrConflict) {
 			return fmt.Errorf("%w: %w", ErrUnavailable, err)
 		}
-		if err := s.copy.CatchUp(ctx); err != nil {
+		if err := s.replica.CatchUp(ctx); err != nil {
 			return fmt.Errorf("%w: %w", ErrUnavailable, err)
 		}
 	}
-	return fmt.Errorf("others were faster: %w", ErrUnavailable)
+	return fmt.Errorf("too many conflicting writes: %w", ErrUnavailable)
 }
 
-// shrink compacts the stream to its snapshot, because the delivery history is not needed later. If some nodes cannot
-// read that format, it reduces the entries to their hashes instead.
-func (s *store) shrink(ctx context.Context, at eventlog.Position) error {
-	if s.alike() {
-		return s.copy.Log.Conclude(ctx, Chain, at, s.copy.Keep)
+// compact replaces the stream's entries with its snapshot, because the delivery history is not needed later. If some
+// nodes are too old to read that format, it reduces the entries to their hashes instead.
+func (s *store) compact(ctx context.Context, at eventlog.Position) error {
+	if s.allCompatible() {
+		return s.replica.Log.Conclude(ctx, Chain, at, s.replica.Keep)
 	}
-	return s.copy.Log.Prune(ctx, Chain, s.copy.Keep)
+	return s.replica.Log.Prune(ctx, Chain, s.replica.Keep)
 }
 
 // encodeState encodes a state as gzipped JSON.
@@ -202,8 +202,8 @@ func decodeState(data []byte) (*queue.State, error) {
 	if err := json.NewDecoder(io.LimitReader(z, stateMax)).Decode(s); err != nil {
 		return nil, err
 	}
-	if s.Endpoints == nil || s.Lanes == nil {
-		return nil, errors.New("a part is missing")
+	if s.Endpoints == nil || s.Shards == nil {
+		return nil, errors.New("the snapshot has no endpoints or lanes field")
 	}
 	return s, nil
 }

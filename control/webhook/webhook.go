@@ -5,8 +5,9 @@
 // endpoint; it claims that role by appending to the stream. If it dies, another node resumes from the last checkpoint
 // and resends later messages with the same IDs. Package queue schedules the deliveries.
 //
-// Rooms with a residency restriction have separate checkpoints. Only nodes in the permitted regions send their events,
-// and only to endpoints in those nodes' own configuration.
+// An endpoint's deliveries are split into shards, each with its own sender and checkpoint. One shard covers all
+// unrestricted rooms. Rooms that are restricted to a set of regions (a residency) have one shard per residency. Only
+// nodes in those regions send their events, and only to endpoints in those nodes' own configuration.
 //
 // Invariant: an endpoint receives every event of a room in log order, or a snapshot of the room in place of events that
 // have been compacted.
@@ -38,10 +39,11 @@ import (
 )
 
 const (
-	// settleTime is how long after startup a node assumes that nodes it has not discovered yet are alive.
+	// settleTime is the grace period after startup during which nodes that have not been discovered yet are assumed to
+	// be alive.
 	settleTime = 10 * time.Second
-	// lookEvery is how often a node checks that an endpoint's sender is still alive.
-	lookEvery = time.Second
+	// senderCheckEvery is how often a node checks that an endpoint's sender is still alive.
+	senderCheckEvery = time.Second
 	// BodyMax is the maximum size of a message body, in bytes.
 	BodyMax = 20_000
 )
@@ -67,7 +69,7 @@ type Config struct {
 	Node    rotunda.NodeID
 	Fences  bool                    // whether this node serves rooms with a residency restriction
 	Members func() []rotunda.Member // nil for a standalone node
-	Alike   func() bool             // see control.Config
+	Alike   func() bool             // reports whether all nodes can read this version's compacted logs; nil means true
 	// Encode returns a message body of at most max bytes.
 	Encode  func(c control.Change, max int) ([]byte, error)
 	Now     func() time.Time // nil: time.Now
@@ -77,27 +79,28 @@ type Config struct {
 
 // Hooks runs webhook delivery on this node.
 type Hooks struct {
-	cfg   Config
-	store *store
-	began time.Time
-	// emptyAt maps each lane that waited for a restore to the last revision at which the log had no rooms.
+	cfg     Config
+	store   *store
+	started time.Time
+	// emptyAt records the shards that had to wait because the log was empty and might be restored (see firstRevision).
+	// It maps each of them to the last revision at which the log had no rooms.
 	emptyAt sync.Map
 
-	mu      sync.Mutex // guards the rest
-	named   map[string]*target
-	made    map[string]*target       // endpoints created through the API, cached from the stream
-	fences  map[string]rotunda.Fence // residencies of the rooms that this node serves
-	senders map[queue.LaneID]*post   // lanes that this node sends
-	changed chan struct{}            // closed and replaced when named or fences change
+	mu          sync.Mutex // guards the rest
+	configured  map[string]*target
+	created     map[string]*target        // endpoints created through the API, cached from the stream
+	residencies map[string]rotunda.Fence  // residencies of the rooms that this node serves
+	senders     map[queue.ShardID]*sender // shards that this node sends
+	changed     chan struct{}             // closed and replaced when configured or residencies change
 }
 
 // target is an endpoint that this node can send to.
 type target struct {
 	Target
-	id      string
-	secrets []Secret
-	texts   []string // encoded secrets, for endpoints created through the API
-	client  *http.Client
+	id             string
+	secrets        []Secret
+	encodedSecrets []string // encoded secrets, for endpoints created through the API
+	client         *http.Client
 }
 
 func newTarget(id string, t Target) *target {
@@ -107,7 +110,7 @@ func newTarget(id string, t Target) *target {
 // New returns a Hooks with no configured endpoints. It panics if a required field of cfg is missing.
 func New(cfg Config) *Hooks {
 	if cfg.Log == nil || cfg.Rooms == nil || cfg.Node == "" || cfg.Encode == nil {
-		panic("webhook: Config without Log, Rooms, Node or Encode")
+		panic("webhook: Config requires Log, Rooms, Node and Encode")
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -120,10 +123,12 @@ func New(cfg Config) *Hooks {
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	h := &Hooks{
-		cfg: cfg, named: map[string]*target{}, made: map[string]*target{}, fences: map[string]rotunda.Fence{}, senders: map[queue.LaneID]*post{},
+		cfg: cfg, configured: map[string]*target{}, created: map[string]*target{}, residencies: map[string]rotunda.Fence{}, senders: map[queue.ShardID]*sender{},
 		changed: make(chan struct{}),
 	}
-	h.store = newStore(cfg.Log, cfg.Now, cfg.Alike, func(err error) { cfg.Logger.Warn("chain of the webhooks", "error", err) })
+	h.store = newStore(cfg.Log, cfg.Now, cfg.Alike, func(err error) {
+		cfg.Logger.Warn("webhook: failed to read or compact the webhook stream in the control log", "error", err)
+	})
 	return h
 }
 
@@ -131,103 +136,103 @@ func New(cfg Config) *Hooks {
 func (h *Hooks) SetTargets(targets []Target) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	named := map[string]*target{}
+	configured := map[string]*target{}
 	for _, t := range targets {
-		named[t.ID()] = newTarget(t.ID(), t)
+		configured[t.ID()] = newTarget(t.ID(), t)
 	}
-	h.named = named
-	h.tell()
+	h.configured = configured
+	h.notify()
 }
 
-// tell signals that the set of lanes may have changed. The caller holds h.mu.
-func (h *Hooks) tell() {
+// notify signals that the set of shards may have changed. The caller holds h.mu.
+func (h *Hooks) notify() {
 	close(h.changed)
 	h.changed = make(chan struct{})
 }
 
-// Mend checks and repairs the webhook stream. It is intended for control.Config.Chains.
-func (h *Hooks) Mend(ctx context.Context) ([]string, error) { return h.store.copy.Mend(ctx) }
+// Mend checks and repairs the webhook stream. Pass it in control.Config so that it runs with the other log repairs.
+func (h *Hooks) Mend(ctx context.Context) ([]string, error) { return h.store.replica.Mend(ctx) }
 
 // Run delivers webhooks until ctx ends.
 func (h *Hooks) Run(ctx context.Context) error {
-	h.began = h.cfg.Now()
+	h.started = h.cfg.Now()
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return h.store.run(gctx) })
-	g.Go(func() error { return h.meetFences(gctx) })
+	g.Go(func() error { return h.discoverResidencies(gctx) })
 	g.Go(func() error { return h.supervise(gctx, g) })
 	err := g.Wait()
 	if ctx.Err() != nil {
-		return nil // being asked to stop is not an error
+		return nil // cancellation is not an error
 	}
 	return err
 }
 
-// running tracks the goroutine of one lane.
+// running tracks the goroutine of one shard.
 type running struct {
-	of   *target
-	stop context.CancelFunc
-	done chan struct{} // closed when the goroutine exits
+	target *target
+	stop   context.CancelFunc
+	done   chan struct{} // closed when the goroutine exits
 }
 
-// supervise runs one goroutine for each lane of each endpoint that this node can send to.
+// supervise runs one goroutine for each shard of each endpoint that this node can send to.
 func (h *Hooks) supervise(ctx context.Context, g *errgroup.Group) error {
 	select {
 	case <-h.store.ready:
 	case <-ctx.Done():
 		return nil
 	}
-	lanes := map[queue.LaneID]running{}
+	shards := map[queue.ShardID]running{}
 	for {
-		want, renamed, changed := h.lanes()
-		for id, r := range lanes {
-			if want[id] != r.of {
+		want, reconfigured, changed := h.shards()
+		for id, r := range shards {
+			if want[id] != r.target {
 				r.stop()
 				<-r.done
-				delete(lanes, id)
+				delete(shards, id)
 			}
 		}
-		for id, of := range want {
-			if _, runs := lanes[id]; runs {
+		for id, endpoint := range want {
+			if _, runs := shards[id]; runs {
 				continue
 			}
 			lctx, stop := context.WithCancel(ctx)
-			r := running{of: of, stop: stop, done: make(chan struct{})}
-			lanes[id] = r
+			r := running{target: endpoint, stop: stop, done: make(chan struct{})}
+			shards[id] = r
 			g.Go(func() error {
 				defer close(r.done)
 				defer stop()
-				h.attend(lctx, id, of)
+				h.runShard(lctx, id, endpoint)
 				return nil
 			})
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-renamed:
+		case <-reconfigured:
 		case <-changed:
 		}
 	}
 }
 
-// lanes returns the lanes that this node can send, and two channels that are closed when that set may have changed.
-func (h *Hooks) lanes() (want map[queue.LaneID]*target, renamed, changed <-chan struct{}) {
-	var made map[string]queue.Endpoint
-	changed = h.store.look(func(s *queue.State) { made = maps.Clone(s.Endpoints) })
+// shards returns the shards that this node can send, and two channels that are closed when that set may have changed.
+func (h *Hooks) shards() (want map[queue.ShardID]*target, reconfigured, changed <-chan struct{}) {
+	var created map[string]queue.Endpoint
+	changed = h.store.view(func(s *queue.State) { created = maps.Clone(s.Endpoints) })
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	maps.DeleteFunc(h.made, func(id string, _ *target) bool { _, still := made[id]; return !still })
-	want = map[queue.LaneID]*target{}
-	for id, e := range made {
-		if t := h.made[id]; t == nil || !slices.Equal(t.texts, e.Secrets) {
-			h.made[id] = newTarget(id, targetOf(e))
-			h.made[id].texts = e.Secrets
+	maps.DeleteFunc(h.created, func(id string, _ *target) bool { _, still := created[id]; return !still })
+	want = map[queue.ShardID]*target{}
+	for id, e := range created {
+		if t := h.created[id]; t == nil || !slices.Equal(t.encodedSecrets, e.Secrets) {
+			h.created[id] = newTarget(id, targetOf(e))
+			h.created[id].encodedSecrets = e.Secrets
 		}
-		want[queue.LaneOf(id, nil)] = h.made[id]
+		want[queue.ShardOf(id, nil)] = h.created[id]
 	}
-	for id, t := range h.named {
-		want[queue.LaneOf(id, nil)] = t
-		for _, f := range h.fences {
-			want[queue.LaneOf(id, f)] = t
+	for id, t := range h.configured {
+		want[queue.ShardOf(id, nil)] = t
+		for _, f := range h.residencies {
+			want[queue.ShardOf(id, f)] = t
 		}
 	}
 	return want, h.changed, changed
@@ -244,13 +249,13 @@ func targetOf(e queue.Endpoint) Target {
 	return t
 }
 
-// meetFences discovers the residencies of the rooms that this node serves. Each residency has its own lanes.
-func (h *Hooks) meetFences(ctx context.Context) error {
+// discoverResidencies discovers the residencies of the rooms that this node serves. Each residency has its own shards.
+func (h *Hooks) discoverResidencies(ctx context.Context) error {
 	for { // do not watch the log until an endpoint is configured
 		h.mu.Lock()
-		some, changed := h.cfg.Fences && len(h.named) > 0, h.changed
+		needed, changed := h.cfg.Fences && len(h.configured) > 0, h.changed
 		h.mu.Unlock()
-		if some {
+		if needed {
 			break
 		}
 		select {
@@ -262,8 +267,8 @@ func (h *Hooks) meetFences(ctx context.Context) error {
 	for ctx.Err() == nil {
 		_ = h.cfg.Rooms.Order(ctx, 0, func(_ uint64, heads []eventlog.Head) error {
 			for _, head := range heads {
-				if f := h.fenceOf(ctx, head.Room); len(f) > 0 {
-					h.meet(f)
+				if f := h.residencyOf(ctx, head.Room); len(f) > 0 {
+					h.addResidency(f)
 				}
 			}
 			return nil
@@ -276,8 +281,8 @@ func (h *Hooks) meetFences(ctx context.Context) error {
 	return nil
 }
 
-// fenceOf returns a room's residency, or nil if the room is unrestricted or this node does not serve it.
-func (h *Hooks) fenceOf(ctx context.Context, id rotunda.RoomID) rotunda.Fence {
+// residencyOf returns a room's residency, or nil if the room is unrestricted or this node does not serve it.
+func (h *Hooks) residencyOf(ctx context.Context, id rotunda.RoomID) rotunda.Fence {
 	if !id.Fenced() || !h.cfg.Fences || h.cfg.Rooms.Enter(ctx, id) != nil {
 		return nil
 	}
@@ -285,13 +290,13 @@ func (h *Hooks) fenceOf(ctx context.Context, id rotunda.RoomID) rotunda.Fence {
 	return f
 }
 
-func (h *Hooks) meet(f rotunda.Fence) {
-	name := string(queue.LaneOf("", f))
+func (h *Hooks) addResidency(f rotunda.Fence) {
+	name := string(queue.ShardOf("", f))
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.fences[name] == nil {
-		h.fences[name] = f
-		h.tell()
+	if h.residencies[name] == nil {
+		h.residencies[name] = f
+		h.notify()
 	}
 }
 
@@ -303,37 +308,37 @@ func (h *Hooks) up(node rotunda.NodeID) bool {
 	members := h.cfg.Members()
 	i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == node })
 	if i < 0 {
-		return h.cfg.Now().Sub(h.began) < settleTime
+		return h.cfg.Now().Sub(h.started) < settleTime
 	}
 	return members[i].State.Up() && members[i].State != rotunda.Suspect // a false suspicion only causes duplicate messages
 }
 
-// attend ensures that a lane has a sender until ctx ends. It claims the lane when possible and sends while this node
+// runShard ensures that a shard has a sender until ctx ends. It claims the shard when possible and sends while this node
 // holds it.
-func (h *Hooks) attend(ctx context.Context, id queue.LaneID, of *target) {
-	look := time.NewTicker(lookEvery)
-	defer look.Stop()
+func (h *Hooks) runShard(ctx context.Context, id queue.ShardID, endpoint *target) {
+	tick := time.NewTicker(senderCheckEvery)
+	defer tick.Stop()
 	for ctx.Err() == nil {
-		var lane queue.Lane
-		changed := h.store.look(func(s *queue.State) { lane = s.Lanes[id] })
+		var shard queue.Shard
+		changed := h.store.view(func(s *queue.State) { shard = s.Shards[id] })
 		switch {
-		case lane.Sender == h.cfg.Node:
-			h.send(ctx, id, of)
-		case lane.MayTake(h.cfg.Now(), h.cfg.Node, h.up):
-			if err := h.takeLane(ctx, id); err == nil || errors.Is(err, errMoot) {
+		case shard.Sender == h.cfg.Node:
+			h.send(ctx, id, endpoint)
+		case shard.CanClaim(h.cfg.Now(), h.cfg.Node, h.up):
+			if err := h.claimShard(ctx, id); err == nil || errors.Is(err, errNoChange) {
 				continue
 			}
 		}
 		select {
 		case <-ctx.Done():
 		case <-changed:
-		case <-look.C:
+		case <-tick.C:
 		}
 	}
 }
 
-// takeLane makes this node the lane's sender, unless another node claims it first.
-func (h *Hooks) takeLane(ctx context.Context, id queue.LaneID) error {
+// claimShard makes this node the shard's sender, unless another node claims it first.
+func (h *Hooks) claimShard(ctx context.Context, id queue.ShardID) error {
 	log, err := h.cfg.Rooms.LogID(ctx)
 	if err != nil {
 		return err
@@ -345,29 +350,30 @@ func (h *Hooks) takeLane(ctx context.Context, id queue.LaneID) error {
 	if revision, err = h.firstRevision(ctx, id, log, revision); err != nil {
 		return err
 	}
-	return h.store.write(ctx, func(s *queue.State, now time.Time) (f queue.Fact, err error) {
-		lane, known := s.Lanes[id]
-		if known && !lane.MayTake(now, h.cfg.Node, h.up) {
-			return f, errMoot
+	return h.store.write(ctx, func(s *queue.State, now time.Time) (f queue.Entry, err error) {
+		shard, known := s.Shards[id]
+		if known && !shard.CanClaim(now, h.cfg.Node, h.up) {
+			return f, errNoChange
 		}
-		is := queue.Lane{Sender: h.cfg.Node, Heard: now, Log: log, UpTo: revision, Began: revision}
-		if len(id.Fence()) > 0 && !known { // none of this lane's rooms has been delivered yet
-			open, there := s.Lanes[queue.LaneOf(id.Endpoint(), nil)]
-			if !there {
+		claim := queue.Shard{Sender: h.cfg.Node, ReportedAt: now, Log: log, UpTo: revision, Began: revision}
+		if len(id.Residency()) > 0 && !known { // none of this shard's rooms has been delivered yet
+			open, ok := s.Shards[queue.ShardOf(id.Endpoint(), nil)]
+			if !ok {
 				return f, errors.New("the endpoint is not known yet")
 			}
-			is.UpTo, is.Began = open.Began, open.Began
+			claim.UpTo, claim.Began = open.Began, open.Began
 		}
-		return queue.Fact{Type: queue.FactTaken, Lane: id, Is: &is}, nil
+		return queue.Entry{Type: queue.EntryClaimed, Shard: id, Update: &claim}, nil
 	})
 }
 
 var errAwaitsRestore = errors.New("the log is empty and may be restored")
 
-// firstRevision returns the revision after which a new lane starts. It fails while a replaced log is still empty, because a backup
-// cannot be restored once the webhook stream has entries. Rooms that are created instead lose no events by the wait.
-func (h *Hooks) firstRevision(ctx context.Context, id queue.LaneID, log string, revision uint64) (uint64, error) {
-	if h.store.copy.At().Seq == 0 && h.cfg.Rooms.LogReplaced(log) {
+// firstRevision returns the revision after which a new shard starts. While a replaced log is still empty, it returns
+// errAwaitsRestore, because a backup cannot be restored once the webhook stream has entries. If users create new rooms
+// instead, the shard starts from the revision at which the log was still empty, so no events are lost.
+func (h *Hooks) firstRevision(ctx context.Context, id queue.ShardID, log string, revision uint64) (uint64, error) {
+	if h.store.replica.At().Seq == 0 && h.cfg.Rooms.LogReplaced(log) {
 		rooms, err := h.cfg.Rooms.RoomsNow(ctx)
 		if err != nil {
 			return 0, err
@@ -383,58 +389,58 @@ func (h *Hooks) firstRevision(ctx context.Context, id queue.LaneID, log string, 
 	return revision, nil
 }
 
-// errEnough stops a call to Order early.
-var errEnough = errors.New("enough")
+// errStop stops a call to Order early.
+var errStop = errors.New("stop")
 
 // revision returns the log's current revision.
 func (h *Hooks) revision(ctx context.Context) (revision uint64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, writeMax)
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	err = h.cfg.Rooms.Order(ctx, eventlog.Newest, func(upTo uint64, _ []eventlog.Head) error {
 		revision = upTo
-		return errEnough
+		return errStop
 	})
-	if errors.Is(err, errEnough) {
+	if errors.Is(err, errStop) {
 		return revision, nil
 	}
 	return 0, err
 }
 
-// forgottenAfter is how long events are retained for an endpoint without a sender. After that, the endpoint is assumed
-// to be in no configuration.
-const forgottenAfter = 24 * time.Hour
+// retainFor is how long events are retained for an endpoint that has no sender. After that, the endpoint is assumed to
+// have been removed from every node's configuration.
+const retainFor = 24 * time.Hour
 
-// Wanted reports whether any endpoint still needs one of the room's events up to the sequence number upTo. It is
-// intended for control.Config.
+// Wanted reports whether any endpoint still needs one of the room's events up to the sequence number upTo. Pass it in
+// control.Config to postpone the compaction of those events.
 func (h *Hooks) Wanted(ctx context.Context, room rotunda.RoomID, upTo uint64) bool {
-	lanes := map[queue.LaneID]queue.Lane{}
-	h.store.look(func(s *queue.State) {
-		for id, l := range s.Lanes {
-			if room.Fenced() == (len(id.Fence()) > 0) && !l.Ended && h.cfg.Now().Sub(l.Heard) < forgottenAfter {
-				lanes[id] = l
+	shards := map[queue.ShardID]queue.Shard{}
+	h.store.view(func(s *queue.State) {
+		for id, l := range s.Shards {
+			if room.Fenced() == (len(id.Residency()) > 0) && !l.Ended && h.cfg.Now().Sub(l.ReportedAt) < retainFor {
+				shards[id] = l
 			}
 		}
 	})
-	if len(lanes) == 0 {
+	if len(shards) == 0 {
 		return false
 	}
-	var fence rotunda.Fence
+	var residency rotunda.Fence
 	if room.Fenced() {
-		fence, _ = h.cfg.Rooms.Fence(room)
+		residency, _ = h.cfg.Rooms.Fence(room)
 	}
-	for id, l := range lanes {
-		if !slices.Equal(id.Fence(), fence) {
+	for id, l := range shards {
+		if !slices.Equal(id.Residency(), residency) {
 			continue
 		}
-		told, exact := l.Rooms[room]
+		delivered, exact := l.Rooms[room]
 		if !exact {
 			seq, sure, err := h.cfg.Rooms.At(ctx, room, l.UpTo)
 			if err == nil && !sure {
 				continue // already compacted
 			}
-			told = seq
+			delivered = seq
 		}
-		if told < upTo {
+		if delivered < upTo {
 			return true
 		}
 	}

@@ -25,21 +25,22 @@ import (
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/control/webhook"
+	"rotunda/internal/timing"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience is the timeout for each expected step of a test.
-const patience = 30 * time.Second
+// stepTimeout is the timeout for each expected step of a test.
+const stepTimeout = 30 * time.Second
 
 var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 
 // mesh is a set of nodes that share a log.
 type mesh struct {
-	t       testing.TB
-	log     *eventlog.Memory
-	witness string                          // checkpoint file for the next node; empty for none
-	seen    func(eventlog.Log) eventlog.Log // wraps the next node's log; may be nil
+	t              testing.TB
+	log            *eventlog.Memory
+	checkpointFile string                          // checkpoint file for the next node; empty for none
+	wrapLog        func(eventlog.Log) eventlog.Log // wraps the next node's log; may be nil
 
 	mu sync.Mutex
 	up map[rotunda.NodeID]bool
@@ -72,10 +73,10 @@ type node struct {
 func (m *mesh) start(id rotunda.NodeID, targets ...webhook.Target) *node {
 	var hooks *webhook.Hooks
 	var log eventlog.Log = m.log
-	if m.seen != nil {
-		log = m.seen(log)
+	if m.wrapLog != nil {
+		log = m.wrapLog(log)
 	}
-	c := control.New(control.Config{Log: people.Rooms(log), Node: id, Witness: m.witness, Wanted: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool { return hooks.Wanted(ctx, id, upTo) }})
+	c := control.New(control.Config{Log: people.Rooms(log), Node: id, Witness: m.checkpointFile, Wanted: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool { return hooks.Wanted(ctx, id, upTo) }})
 	hooks = webhook.New(webhook.Config{Log: log, Rooms: c, Node: id, Members: m.members, Encode: api.Message})
 	hooks.SetTargets(targets)
 	m.mu.Lock()
@@ -122,20 +123,20 @@ type receiver struct {
 	*httptest.Server
 	t      testing.TB
 	secret string
-	answer func(seen int) int // the status of the nth message; nil: 204
+	status func(seen int) int // returns the status for the nth message; nil means 204
 
-	mu    sync.Mutex
-	seen  int
-	ids   map[string]bool
-	taken map[string][]uint64 // per room, in order of first arrival
-	types map[string]int
-	came  chan struct{} // capacity 1
+	mu       sync.Mutex
+	seen     int
+	ids      map[string]bool
+	accepted map[string][]uint64 // per room, in order of first arrival
+	types    map[string]int
+	received chan struct{} // signals a new message; capacity 1
 
 	bodies []string
 }
 
 func receive(t testing.TB, answer func(int) int) *receiver {
-	r := &receiver{t: t, secret: webhook.NewSecret(), answer: answer, ids: map[string]bool{}, taken: map[string][]uint64{}, types: map[string]int{}, came: make(chan struct{}, 1)}
+	r := &receiver{t: t, secret: webhook.NewSecret(), status: answer, ids: map[string]bool{}, accepted: map[string][]uint64{}, types: map[string]int{}, received: make(chan struct{}, 1)}
 	r.Server = httptest.NewServer(r)
 	t.Cleanup(r.Close)
 	return r
@@ -145,7 +146,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	body, err := io.ReadAll(q.Body)
 	check, _ := standardwebhooks.NewWebhook(r.secret)
 	if err != nil || check.Verify(body, q.Header) != nil {
-		r.t.Errorf("a message that is not signed: %v %s", q.Header, body)
+		r.t.Errorf("invalid signature: %v %s", q.Header, body)
 	}
 	var m struct {
 		Room, Type string
@@ -158,18 +159,18 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	r.seen++
 	r.bodies = append(r.bodies, string(body))
 	status := http.StatusNoContent
-	if r.answer != nil {
-		status = r.answer(r.seen)
+	if r.status != nil {
+		status = r.status(r.seen)
 	}
 	if id := q.Header.Get("webhook-id"); status < 300 && !r.ids[id] {
 		r.ids[id] = true
-		r.taken[m.Room] = append(r.taken[m.Room], m.Seq)
+		r.accepted[m.Room] = append(r.accepted[m.Room], m.Seq)
 		r.types[m.Type]++
 	}
 	r.mu.Unlock()
 	w.WriteHeader(status)
 	select {
-	case r.came <- struct{}{}:
+	case r.received <- struct{}{}:
 	default:
 	}
 }
@@ -185,10 +186,10 @@ func (r *receiver) target(events ...string) webhook.Target {
 // want waits for a room's events in the given range and checks that each was recorded once, in order.
 func (r *receiver) want(id rotunda.RoomID, from, to uint64) {
 	r.t.Helper()
-	late := time.After(patience)
+	late := time.After(stepTimeout)
 	for {
 		r.mu.Lock()
-		got := slices.Clone(r.taken[string(id)])
+		got := slices.Clone(r.accepted[string(id)])
 		r.mu.Unlock()
 		if len(got) > 0 && got[len(got)-1] >= to {
 			var all []uint64
@@ -201,8 +202,8 @@ func (r *receiver) want(id rotunda.RoomID, from, to uint64) {
 			return
 		}
 		select {
-		case <-r.came:
-			late = time.After(patience) // reset the timeout while events keep arriving
+		case <-r.received:
+			late = time.After(stepTimeout) // reset the timeout while events keep arriving
 		case <-late:
 			r.t.Fatalf("room %s: got %v, want %d to %d", id, got, from, to)
 		}
@@ -217,18 +218,18 @@ func (n *node) ready(t testing.TB, id string) webhook.Status {
 
 func (n *node) until(t testing.TB, id string, is func(webhook.Status) bool) webhook.Status {
 	t.Helper()
-	look := time.NewTicker(10 * time.Millisecond)
-	defer look.Stop()
-	late := time.After(patience)
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	late := time.After(stepTimeout)
 	for {
 		all := n.List()
 		if i := slices.IndexFunc(all, func(s webhook.Status) bool { return s.ID == id && is(s) }); i >= 0 {
 			return all[i]
 		}
 		select {
-		case <-look.C:
+		case <-tick.C:
 		case <-late:
-			t.Fatalf("endpoint %s: %+v", id, all)
+			t.Fatalf("timed out waiting for endpoint %s; got %+v", id, all)
 		}
 	}
 }
@@ -245,11 +246,11 @@ func TestEveryEventArrives(t *testing.T) {
 	r.want(a, 1, 21)
 	r.want(b, 1, 21)
 	if r.types["created"] != 2 || r.types["edited"] != 40 {
-		t.Errorf("types %v", r.types)
+		t.Errorf("got event types %v, want 2 created and 40 edited", r.types)
 	}
 }
 
-func TestAnEndpointTakesSomeEvents(t *testing.T) {
+func TestEventFilter(t *testing.T) {
 	m, r := newMesh(t), receive(t, nil)
 	n := m.start("n1", r.target("created", "ended"))
 	n.ready(t, r.target().ID())
@@ -261,12 +262,12 @@ func TestAnEndpointTakesSomeEvents(t *testing.T) {
 	n.until(t, r.target().ID(), func(webhook.Status) bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		return slices.Equal(r.taken[string(id)], []uint64{1, 3})
+		return slices.Equal(r.accepted[string(id)], []uint64{1, 3})
 	})
 }
 
 // A hung endpoint does not delay the others.
-func TestAnEndpointThatHangsDelaysNoOther(t *testing.T) {
+func TestHungEndpointDoesNotDelayOthers(t *testing.T) {
 	m, r := newMesh(t), receive(t, nil)
 	hangs := make(chan struct{})
 	dead := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, q *http.Request) {
@@ -288,14 +289,15 @@ func TestAnEndpointThatHangsDelaysNoOther(t *testing.T) {
 		began := time.Now()
 		r.want(id, 1, 1)
 		if late := time.Since(began); late > time.Second {
-			t.Errorf("it arrived after %v", late)
+			timing.Errorf(t, "the event arrived after %v, want at most 1s", late)
 		}
 	}
 	n.stop()
 }
 
-// Events written by a node without endpoints, while all other nodes are down, are delivered after those restart.
-func TestTheLogRemembersWhereAnEndpointIs(t *testing.T) {
+// A node without endpoints writes events while the node with the endpoint is down. The events are delivered after that
+// node restarts.
+func TestProgressSurvivesRestart(t *testing.T) {
 	m, r := newMesh(t), receive(t, nil)
 	n := m.start("n1", r.target())
 	n.ready(t, r.target().ID())
@@ -309,7 +311,7 @@ func TestTheLogRemembersWhereAnEndpointIs(t *testing.T) {
 	r.want(a, 1, 2)
 	r.want(b, 1, 1)
 	if len(n.List()) != 1 {
-		t.Errorf("endpoints %+v", n.List())
+		t.Errorf("got endpoints %+v, want one", n.List())
 	}
 }
 
@@ -332,21 +334,21 @@ func TestPrivateAddressesAndRedirectsAreNotFollowed(t *testing.T) {
 	n.create(t)
 	for _, id := range []string{private.ID(), redirected.ID()} {
 		if s := n.until(t, id, func(s webhook.Status) bool { return s.State == "failing" }); s.Reason == "" || s.Waiting != 1 {
-			t.Errorf("%+v", s)
+			t.Errorf("got status %+v, want a reason and one waiting room", s)
 		}
 	}
 	if r.seen != 0 {
-		t.Errorf("%d messages arrived", r.seen)
+		t.Errorf("%d messages arrived, want none", r.seen)
 	}
 }
 
 // An endpoint receives every event, even if it missed more than a room's log normally retains before compaction.
-func TestAnEndpointThatWasAwayGetsEverything(t *testing.T) {
+func TestRecoveredEndpointGetsAllEvents(t *testing.T) {
 	m := newMesh(t)
-	var away atomic.Bool
-	away.Store(true)
+	var unavailable atomic.Bool
+	unavailable.Store(true)
 	r := receive(t, func(int) int {
-		if away.Load() {
+		if unavailable.Load() {
 			return http.StatusServiceUnavailable
 		}
 		return http.StatusOK
@@ -358,7 +360,7 @@ func TestAnEndpointThatWasAwayGetsEverything(t *testing.T) {
 	for i := range events {
 		n.edit(t, a, i)
 	}
-	away.Store(false)
+	unavailable.Store(false)
 	if err := n.Replay(t.Context(), id, "", 0); err != nil {
 		t.Fatal(err)
 	}
@@ -371,14 +373,14 @@ func TestAnEndpointThatWasAwayGetsEverything(t *testing.T) {
 		return s[0].At.Seq
 	}
 	if at := snapshots(); at > 1000 {
-		t.Errorf("the log was folded up to %d", at)
+		t.Errorf("the log was compacted up to %d, want at most 1000", at)
 	}
 }
 
-// slow is a log whose Watch blocks callers that have no deadline.
-type slow struct{ eventlog.Log }
+// blockedWatchLog is a log whose Watch blocks callers that have no deadline.
+type blockedWatchLog struct{ eventlog.Log }
 
-func (s slow) Watch(ctx context.Context, fn func(bool, []eventlog.Head) error) error {
+func (s blockedWatchLog) Watch(ctx context.Context, fn func(bool, []eventlog.Head) error) error {
 	if _, soon := ctx.Deadline(); !soon {
 		<-ctx.Done()
 		return ctx.Err()
@@ -387,7 +389,7 @@ func (s slow) Watch(ctx context.Context, fn func(bool, []eventlog.Head) error) e
 }
 
 // A restore from backup resets the revisions and loses later entries. Events after the restore are still delivered.
-func TestTheLogIsPutBack(t *testing.T) {
+func TestDeliveryAfterRestore(t *testing.T) {
 	m, r := newMesh(t), receive(t, nil)
 	n := m.start("n1", r.target())
 	n.ready(t, r.target().ID())
@@ -408,7 +410,7 @@ func TestTheLogIsPutBack(t *testing.T) {
 			}
 		}
 	}
-	m.log, m.seen = backup, func(log eventlog.Log) eventlog.Log { return slow{log} }
+	m.log, m.wrapLog = backup, func(log eventlog.Log) eventlog.Log { return blockedWatchLog{log} }
 	n = m.start("n1", r.target())
 	b := n.create(t)
 	n.edit(t, a, 2)
@@ -417,12 +419,12 @@ func TestTheLogIsPutBack(t *testing.T) {
 }
 
 // An endpoint that was down when a room was erased is notified of the erasure but receives none of the room's content.
-func TestErasedRoomsAreNotToldOf(t *testing.T) {
+func TestErasedContentIsNotDelivered(t *testing.T) {
 	m := newMesh(t)
-	var away atomic.Bool
-	away.Store(true)
+	var unavailable atomic.Bool
+	unavailable.Store(true)
 	r := receive(t, func(int) int {
-		if away.Load() {
+		if unavailable.Load() {
 			return http.StatusBadGateway
 		}
 		return http.StatusOK
@@ -441,15 +443,15 @@ func TestErasedRoomsAreNotToldOf(t *testing.T) {
 	r.mu.Lock()
 	r.bodies = nil
 	r.mu.Unlock()
-	away.Store(false)
+	unavailable.Store(false)
 	if err := n.Replay(t.Context(), id, "", 0); err != nil {
 		t.Fatal(err)
 	}
 	n.until(t, id, func(s webhook.Status) bool { return s.State == "ok" && s.Waiting == 0 })
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if all := strings.Join(r.bodies, "\n"); r.types["snapshot"] != 1 || len(r.taken[string(a)]) != 1 || strings.Contains(all, "Tides") {
-		t.Errorf("types %v: %s", r.types, all)
+	if all := strings.Join(r.bodies, "\n"); r.types["snapshot"] != 1 || len(r.accepted[string(a)]) != 1 || strings.Contains(all, "Tides") {
+		t.Errorf("got types %v and bodies %s, want one snapshot without the title", r.types, all)
 	}
 }
 
@@ -478,6 +480,6 @@ func TestReplay(t *testing.T) {
 	n.until(t, id, func(webhook.Status) bool { r.mu.Lock(); defer r.mu.Unlock(); return r.seen == 5 })
 	r.want(a, 1, 2)
 	if err := n.Replay(t.Context(), "nobody", "", 0); err == nil {
-		t.Error("an endpoint that does not exist is told again")
+		t.Error("Replay succeeded for an unknown endpoint, want an error")
 	}
 }

@@ -13,24 +13,25 @@ import (
 
 // Limits of the retry backoff.
 const (
-	pauseMin = time.Second
-	// endpointPauseMax is the longest backoff for an endpoint that accepts nothing. roomPauseMax is the longest backoff
-	// for one room whose next message fails while other rooms succeed.
-	endpointPauseMax = 30 * time.Second
-	roomPauseMax     = 5 * time.Minute
-	// askedPauseMax caps the Retry-After value of a response.
-	askedPauseMax = time.Hour
-	// slowPause is the backoff for an endpoint that throttles us without Retry-After.
-	slowPause = 10 * time.Second
-	// awayAfter is the number of consecutive failures after which the endpoint, not one message, is considered at fault.
-	awayAfter = 3
+	backoffMin = time.Second
+	// endpointBackoffMax is the longest backoff for an endpoint that accepts nothing. roomBackoffMax is the longest
+	// backoff for one room whose next message fails while other rooms succeed.
+	endpointBackoffMax = 30 * time.Second
+	roomBackoffMax     = 5 * time.Minute
+	// retryAfterMax caps the Retry-After value of a response.
+	retryAfterMax = time.Hour
+	// throttleBackoff is the minimum backoff after a 429 or 503 response without Retry-After.
+	throttleBackoff = 10 * time.Second
+	// downAfter is the number of consecutive failures after which the whole endpoint is considered down, as opposed to
+	// rejecting a single message.
+	downAfter = 3
 )
 
 // ParallelMax is the maximum number of rooms delivered to one endpoint concurrently.
 const ParallelMax = 8
 
-// Answer is an endpoint's response to one message.
-type Answer struct {
+// Response is an endpoint's response to one message.
+type Response struct {
 	Status     int           // HTTP status; 0 if there was no response
 	RetryAfter time.Duration // 0 if the header was absent
 }
@@ -38,27 +39,27 @@ type Answer struct {
 // Verdict classifies a response.
 type Verdict string
 
-// The verdicts. They are the labels of rotunda_webhook_tries_total.
+// Verdict values. They are also the label values of the metric rotunda_webhook_tries_total.
 const (
-	Accepted Verdict = "accepted"
-	Ended    Verdict = "ended"   // the endpoint has unsubscribed permanently
-	Slower   Verdict = "slower"  // the endpoint is throttling deliveries
-	Refused  Verdict = "refused" // the endpoint rejected this message
-	Failed   Verdict = "failed"  // no response, or a temporary error
+	Accepted  Verdict = "accepted"
+	Ended     Verdict = "ended"   // the endpoint has unsubscribed permanently
+	Throttled Verdict = "slower"  // the endpoint is throttling deliveries
+	Refused   Verdict = "refused" // the endpoint rejected this message
+	Failed    Verdict = "failed"  // no response, or a temporary error
 )
 
 // Verdicts returns all verdicts.
 func Verdicts() []string {
-	return []string{string(Accepted), string(Ended), string(Slower), string(Refused), string(Failed)}
+	return []string{string(Accepted), string(Ended), string(Throttled), string(Refused), string(Failed)}
 }
 
-// Verdict classifies the response. Redirects are failures, because the target has not subscribed.
-func (a Answer) Verdict() Verdict {
+// Verdict classifies the response. A redirect counts as a failure, because redirects are not followed.
+func (a Response) Verdict() Verdict {
 	switch a.Status {
 	case 410:
 		return Ended
 	case 429, 503:
-		return Slower
+		return Throttled
 	case 400, 413, 415, 422:
 		return Refused
 	}
@@ -68,12 +69,12 @@ func (a Answer) Verdict() Verdict {
 	return Failed
 }
 
-// pause returns the backoff after the given number of consecutive failures. It doubles up to limit. random (0 to 1)
-// subtracts up to half as jitter, so that retries do not coincide.
-func pause(failures int, limit time.Duration, random float64) time.Duration {
+// backoff returns the delay after the given number of consecutive failures. The delay doubles with each failure, up to
+// limit. The argument random (0 to 1) shortens it by up to half, as jitter.
+func backoff(failures int, limit time.Duration, random float64) time.Duration {
 	d := limit
 	if n := failures - 1; n < 20 {
-		d = min(limit, pauseMin<<max(n, 0))
+		d = min(limit, backoffMin<<max(n, 0))
 	}
 	return d - time.Duration(random*float64(d)/2)
 }

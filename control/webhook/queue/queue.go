@@ -7,98 +7,98 @@ import (
 	"rotunda"
 )
 
-// Size limits of a Mark.
+// Size limits of a Checkpoint.
 const (
-	wholeMax = 200 // rooms in a full Mark
-	deltaMax = 500 // rooms in an incremental Mark
+	fullMax  = 200 // rooms in a full checkpoint
+	deltaMax = 500 // rooms in an incremental checkpoint
 )
 
 // Queue holds the pending deliveries of one endpoint. Create it with NewQueue.
 type Queue struct {
-	upTo  uint64 // log revision up to which all rooms have been added
-	rooms map[rotunda.RoomID]*line
-	came  uint64 // arrival counter; the oldest room goes first
+	upTo     uint64 // log revision up to which all rooms have been added
+	rooms    map[rotunda.RoomID]*roomQueue
+	arrivals uint64 // arrival counter; the oldest room goes first
 
-	moved    map[rotunda.RoomID]uint64 // progress since the last Mark
+	progress map[rotunda.RoomID]uint64 // progress since the last checkpoint
 	busy     int
 	failures int // consecutive, across all rooms
 	next     time.Time
 	ended    bool
 }
 
-// line is the delivery state of one room.
-type line struct {
-	told, want uint64
-	came       uint64
-	busy       bool
-	failures   int
-	next       time.Time
+// roomQueue is the delivery state of one room.
+type roomQueue struct {
+	delivered, want uint64
+	arrival         uint64
+	busy            bool
+	failures        int
+	next            time.Time
 }
 
 // NewQueue returns an empty queue for an endpoint that has received everything up to the log revision upTo.
 func NewQueue(upTo uint64) *Queue {
-	return &Queue{upTo: upTo, rooms: map[rotunda.RoomID]*line{}, moved: map[rotunda.RoomID]uint64{}}
+	return &Queue{upTo: upTo, rooms: map[rotunda.RoomID]*roomQueue{}, progress: map[rotunda.RoomID]uint64{}}
 }
 
-// Job is the delivery of one room's events after After, up to Want.
+// Job describes a range of one room's events to deliver: the sequence numbers from After+1 to Want.
 type Job struct {
 	Room        rotunda.RoomID
 	After, Want uint64 // if After has been compacted, a snapshot is sent
 
-	came uint64 // arrival number of the job's line
+	arrival uint64 // identifies the roomQueue that the job was taken from
 }
 
-// Knows reports whether the room has pending deliveries, in which case the queue tracks its progress.
-func (q *Queue) Knows(room rotunda.RoomID) bool { return q.rooms[room] != nil }
+// HasPending reports whether the room has pending deliveries, in which case the queue tracks its progress.
+func (q *Queue) HasPending(room rotunda.RoomID) bool { return q.rooms[room] != nil }
 
-// Add records that a room's log has reached j.Want. j.After is the endpoint's progress; it is used only if Knows is
-// false.
+// Add records that a room's log has reached the sequence number j.Want. j.After is the last event that the endpoint has
+// received; it is ignored if the room already has pending deliveries.
 func (q *Queue) Add(j Job) {
 	l := q.rooms[j.Room]
 	if l == nil {
 		if j.After >= j.Want {
 			return
 		}
-		q.came++
-		l = &line{told: j.After, came: q.came}
+		q.arrivals++
+		l = &roomQueue{delivered: j.After, arrival: q.arrivals}
 		q.rooms[j.Room] = l
 	}
 	l.want = max(l.want, j.Want)
 }
 
-// Again resends a room's events after the sequence number after, up to want.
-func (q *Queue) Again(room rotunda.RoomID, after, want uint64) {
+// Replay queues a room's events again, from the sequence number after+1 to want, and cancels all backoffs.
+func (q *Queue) Replay(room rotunda.RoomID, after, want uint64) {
 	delete(q.rooms, room)
 	q.Add(Job{Room: room, After: after, Want: want})
-	q.Hurry()
+	q.ResetBackoff()
 }
 
-// Hurry cancels all backoffs.
-func (q *Queue) Hurry() {
+// ResetBackoff cancels all backoffs.
+func (q *Queue) ResetBackoff() {
 	q.failures, q.next, q.ended = 0, time.Time{}, false
 	for _, l := range q.rooms {
 		l.failures, l.next = 0, time.Time{}
 	}
 }
 
-// End marks an endpoint that unsubscribed earlier.
+// End stops all deliveries. It restores the state of an endpoint that has unsubscribed with status 410.
 func (q *Queue) End() { q.ended = true }
 
 // Reached records that all rooms up to the given log revision have been added.
 func (q *Queue) Reached(revision uint64) { q.upTo = max(q.upTo, revision) }
 
-// Take returns the next room to deliver. The caller sends its events and calls Told and Answered. ok is false if no
-// room is ready.
+// Take returns the next job. The caller sends its events, calls RecordResponse and Delivered for them, and finishes
+// with Put. ok is false if no room is ready.
 func (q *Queue) Take(now time.Time) (j Job, ok bool) {
 	if q.ended || now.Before(q.next) || q.busy >= q.parallel() {
 		return j, false
 	}
-	var best *line
+	var best *roomQueue
 	for room, l := range q.rooms {
 		if l.busy || now.Before(q.ready(l)) || best != nil && best.before(l) {
 			continue
 		}
-		best, j = l, Job{Room: room, After: l.told, Want: l.want, came: l.came}
+		best, j = l, Job{Room: room, After: l.delivered, Want: l.want, arrival: l.arrival}
 	}
 	if best == nil {
 		return j, false
@@ -109,22 +109,23 @@ func (q *Queue) Take(now time.Time) (j Job, ok bool) {
 }
 
 // ready returns when a room's own backoff ends. That backoff is ignored while the whole endpoint is failing.
-func (q *Queue) ready(l *line) time.Time {
-	if q.failures >= awayAfter {
+func (q *Queue) ready(l *roomQueue) time.Time {
+	if q.failures >= downAfter {
 		return time.Time{}
 	}
 	return l.next
 }
 
 // before orders rooms by failure count, then by arrival.
-func (l *line) before(o *line) bool {
+func (l *roomQueue) before(o *roomQueue) bool {
 	if l.failures != o.failures {
 		return l.failures < o.failures
 	}
-	return l.came < o.came
+	return l.arrival < o.arrival
 }
 
-// parallel returns the concurrency limit. It is 1 while the endpoint is failing, so that it is only probed.
+// parallel returns the concurrency limit. While the endpoint is failing, the limit is 1, so that a single request
+// probes for recovery.
 func (q *Queue) parallel() int {
 	if q.failures > 0 {
 		return 1
@@ -132,50 +133,50 @@ func (q *Queue) parallel() int {
 	return ParallelMax
 }
 
-// line returns the job's line, or nil if Again has replaced it.
-func (q *Queue) line(j Job) *line {
-	if l := q.rooms[j.Room]; l != nil && l.came == j.came {
+// roomOf returns the delivery state of the job's room, or nil if Replay has replaced it since the job was taken.
+func (q *Queue) roomOf(j Job) *roomQueue {
+	if l := q.rooms[j.Room]; l != nil && l.arrival == j.arrival {
 		return l
 	}
 	return nil
 }
 
-// Told records that the job's room has been delivered up to seq.
-func (q *Queue) Told(j Job, seq uint64) {
-	if l := q.line(j); l != nil {
-		l.told = max(l.told, seq)
-		q.moved[j.Room] = l.told
+// Delivered records that the job's room has been delivered up to seq.
+func (q *Queue) Delivered(j Job, seq uint64) {
+	if l := q.roomOf(j); l != nil {
+		l.delivered = max(l.delivered, seq)
+		q.progress[j.Room] = l.delivered
 	}
 }
 
 // Put returns a finished job to the queue. failed means that its events could not be read from the log.
 func (q *Queue) Put(now time.Time, j Job, failed bool) {
 	q.busy--
-	l := q.line(j)
+	l := q.roomOf(j)
 	if l == nil {
 		return
 	}
 	l.busy = false
 	if failed {
 		l.failures++
-		l.next = latest(l.next, now.Add(pause(l.failures, endpointPauseMax, 0)))
+		l.next = latest(l.next, now.Add(backoff(l.failures, endpointBackoffMax, 0)))
 	}
-	if l.told >= l.want {
+	if l.delivered >= l.want {
 		delete(q.rooms, j.Room)
 	}
 }
 
-// Answered records the endpoint's response to one of the job's messages. random is between 0 and 1.
-func (q *Queue) Answered(now time.Time, random float64, j Job, a Answer) Verdict {
+// RecordResponse records the endpoint's response to one of the job's messages. random is between 0 and 1.
+func (q *Queue) RecordResponse(now time.Time, random float64, j Job, a Response) Verdict {
 	v := a.Verdict()
-	l := q.line(j)
+	l := q.roomOf(j)
 	if l == nil {
-		l = &line{}
+		l = &roomQueue{}
 	}
 	switch v {
 	case Accepted:
-		if q.failures >= awayAfter {
-			q.Hurry() // the endpoint has recovered, so retry all rooms
+		if q.failures >= downAfter {
+			q.ResetBackoff() // the endpoint has recovered, so retry all rooms
 		}
 		q.failures, q.next = 0, time.Time{}
 		l.failures, l.next = 0, time.Time{}
@@ -184,20 +185,20 @@ func (q *Queue) Answered(now time.Time, random float64, j Job, a Answer) Verdict
 		q.ended = true
 		return v
 	case Refused:
-	case Slower:
+	case Throttled:
 		q.failures++
-		wait := max(slowPause, pause(q.failures, endpointPauseMax, random))
+		wait := max(throttleBackoff, backoff(q.failures, endpointBackoffMax, random))
 		if a.RetryAfter > 0 {
-			wait = min(a.RetryAfter, askedPauseMax)
+			wait = min(a.RetryAfter, retryAfterMax)
 		}
 		q.next = latest(q.next, now.Add(wait))
 		return v
 	case Failed:
 		q.failures++
-		q.next = latest(q.next, now.Add(pause(q.failures, endpointPauseMax, random)))
+		q.next = latest(q.next, now.Add(backoff(q.failures, endpointBackoffMax, random)))
 	}
 	l.failures++
-	l.next = now.Add(pause(l.failures, roomPauseMax, random))
+	l.next = now.Add(backoff(l.failures, roomBackoffMax, random))
 	return v
 }
 
@@ -231,29 +232,30 @@ func (q *Queue) Failing() int { return q.failures }
 // Ended reports whether the endpoint has unsubscribed.
 func (q *Queue) Ended() bool { return q.ended }
 
-// Mark is a checkpoint of an endpoint's progress, as stored in the log.
-type Mark struct {
-	UpTo  uint64                    // 0 means unchanged; Rooms is then incremental
+// Checkpoint is an endpoint's delivery progress, as stored in the log.
+type Checkpoint struct {
+	UpTo  uint64                    // log revision delivered so far; 0 means unchanged, and Rooms is then incremental
 	Rooms map[rotunda.RoomID]uint64 // progress of the rooms that are behind or ahead of UpTo
 }
 
-// Mark returns the progress since the previous Mark. After a crash, later messages are resent with the same IDs.
-func (q *Queue) Mark() Mark {
-	if len(q.rooms) <= wholeMax {
-		m := Mark{UpTo: q.upTo, Rooms: map[rotunda.RoomID]uint64{}}
+// Checkpoint returns the progress to store in the log. It is incremental if more than fullMax rooms are pending. After
+// a crash, the messages sent since the last checkpoint are resent with the same IDs.
+func (q *Queue) Checkpoint() Checkpoint {
+	if len(q.rooms) <= fullMax {
+		m := Checkpoint{UpTo: q.upTo, Rooms: map[rotunda.RoomID]uint64{}}
 		for room, l := range q.rooms {
-			m.Rooms[room] = l.told
+			m.Rooms[room] = l.delivered
 		}
-		clear(q.moved)
+		clear(q.progress)
 		return m
 	}
-	m := Mark{Rooms: map[rotunda.RoomID]uint64{}}
-	for room, seq := range q.moved {
+	m := Checkpoint{Rooms: map[rotunda.RoomID]uint64{}}
+	for room, seq := range q.progress {
 		if len(m.Rooms) == deltaMax {
 			break
 		}
 		m.Rooms[room] = seq
 	}
-	maps.DeleteFunc(q.moved, func(room rotunda.RoomID, _ uint64) bool { _, said := m.Rooms[room]; return said })
+	maps.DeleteFunc(q.progress, func(room rotunda.RoomID, _ uint64) bool { _, included := m.Rooms[room]; return included })
 	return m
 }

@@ -25,7 +25,7 @@ func take(t *testing.T, q *Queue, now time.Time) Job {
 func wantIdle(t *testing.T, q *Queue, now time.Time) {
 	t.Helper()
 	if j, ok := q.Take(now); ok {
-		t.Fatalf("sends %v at %v, want a pause", j, now.Sub(start))
+		t.Fatalf("got job %v at %v, want none", j, now.Sub(start))
 	}
 }
 
@@ -35,18 +35,18 @@ func TestRoomsDoNotWaitForEachOther(t *testing.T) {
 	q.Add(Job{Room: "b", After: 4, Want: 5})
 	a, b := take(t, q, start), take(t, q, start)
 	if a.Room != "a" || a.After != 0 || b.Room != "b" || b.After != 4 {
-		t.Errorf("first %v and %v, want a after 0 and b after 4", a, b)
+		t.Errorf("got jobs %v and %v, want a after 0 and b after 4", a, b)
 	}
 	q.Add(Job{Room: "a", Want: 4})
 	wantIdle(t, q, start) // a room has at most one job in flight
-	q.Told(a, 3)
+	q.Delivered(a, 3)
 	q.Put(start, a, false)
 	if again := take(t, q, start); again.Room != "a" || again.After != 3 || again.Want != 4 {
-		t.Errorf("then %v, want a from 3 to 4", again)
+		t.Errorf("next job = %v, want a from 3 to 4", again)
 	}
 }
 
-func TestAnEndpointThatIsAwayIsAskedNowAndThen(t *testing.T) {
+func TestUnavailableEndpointIsProbed(t *testing.T) {
 	q := NewQueue(0)
 	for _, room := range []rotunda.RoomID{"a", "b", "c"} {
 		q.Add(Job{Room: room, Want: 1})
@@ -57,10 +57,10 @@ func TestAnEndpointThatIsAwayIsAskedNowAndThen(t *testing.T) {
 		if tries++; tries > 1 {
 			wantIdle(t, q, now) // only one job at a time after a failure
 		}
-		q.Answered(now, 0, j, Answer{})
+		q.RecordResponse(now, 0, j, Response{})
 		q.Put(now, j, false)
-		if q.Timeout().Sub(now) > endpointPauseMax {
-			t.Fatalf("rests for %v, at most %v", q.Timeout().Sub(now), endpointPauseMax)
+		if q.Timeout().Sub(now) > endpointBackoffMax {
+			t.Fatalf("backoff = %v, want at most %v", q.Timeout().Sub(now), endpointBackoffMax)
 		}
 		now = q.Timeout()
 	}
@@ -68,23 +68,23 @@ func TestAnEndpointThatIsAwayIsAskedNowAndThen(t *testing.T) {
 		t.Errorf("%d tries in an hour, want about 120", tries)
 	}
 	j := take(t, q, now)
-	q.Answered(now, 0, j, Answer{Status: 204})
+	q.RecordResponse(now, 0, j, Response{Status: 204})
 	take(t, q, now) // the other rooms' backoffs are cancelled too
 	take(t, q, now)
 }
 
-func TestOneMessageThatIsNotTakenHoldsUpItsRoomOnly(t *testing.T) {
+func TestRejectedMessageBlocksOnlyItsRoom(t *testing.T) {
 	for _, status := range []int{422, 500} {
 		q := NewQueue(0)
 		q.Add(Job{Room: "bad", Want: 1})
 		now, tries, late := start, 0, time.Duration(0)
 		for second := range 3600 {
-			came := at(time.Duration(second) * time.Second)
+			arrived := at(time.Duration(second) * time.Second)
 			q.Add(Job{Room: "good", After: uint64(second), Want: uint64(second) + 1})
-			for now = latest(now, came); now.Before(came.Add(time.Second)); {
+			for now = latest(now, arrived); now.Before(arrived.Add(time.Second)); {
 				j, ok := q.Take(now)
 				if !ok {
-					if next := q.Timeout(); !next.IsZero() && next.Before(came.Add(time.Second)) {
+					if next := q.Timeout(); !next.IsZero() && next.Before(arrived.Add(time.Second)) {
 						now = next
 						continue
 					}
@@ -92,17 +92,17 @@ func TestOneMessageThatIsNotTakenHoldsUpItsRoomOnly(t *testing.T) {
 				}
 				if j.Room == "bad" {
 					tries++
-					q.Answered(now, 0.5, j, Answer{Status: status})
+					q.RecordResponse(now, 0.5, j, Response{Status: status})
 				} else {
-					late = max(late, now.Sub(came))
-					q.Answered(now, 0.5, j, Answer{Status: 200})
-					q.Told(j, j.Want)
+					late = max(late, now.Sub(arrived))
+					q.RecordResponse(now, 0.5, j, Response{Status: 200})
+					q.Delivered(j, j.Want)
 				}
 				q.Put(now, j, false)
 			}
 		}
 		if tries < 10 || tries > 40 {
-			t.Errorf("status %d: %d tries with the message that is not taken, want 10 to 40 in an hour", status, tries)
+			t.Errorf("status %d: %d attempts for the rejected message, want 10 to 40 in an hour", status, tries)
 		}
 		if late > 2*time.Second {
 			t.Errorf("status %d: another room waited for %v", status, late)
@@ -110,50 +110,50 @@ func TestOneMessageThatIsNotTakenHoldsUpItsRoomOnly(t *testing.T) {
 	}
 }
 
-func TestWhatAnEndpointAsksFor(t *testing.T) {
+func TestBackoffByResponse(t *testing.T) {
 	for name, c := range map[string]struct {
-		answer Answer
+		answer Response
 		rests  time.Duration
 	}{
-		"429 with a time":    {Answer{Status: 429, RetryAfter: 90 * time.Second}, 90 * time.Second},
-		"503 without one":    {Answer{Status: 503}, slowPause},
-		"429 for a week":     {Answer{Status: 429, RetryAfter: 7 * 24 * time.Hour}, askedPauseMax},
-		"a redirect":         {Answer{Status: 307}, pauseMin},
-		"no answer":          {Answer{}, pauseMin},
-		"a refused message":  {Answer{Status: 400}, pauseMin},
-		"wrong secret there": {Answer{Status: 401}, pauseMin},
+		"429 with Retry-After":    {Response{Status: 429, RetryAfter: 90 * time.Second}, 90 * time.Second},
+		"503 without Retry-After": {Response{Status: 503}, throttleBackoff},
+		"429 for a week":          {Response{Status: 429, RetryAfter: 7 * 24 * time.Hour}, retryAfterMax},
+		"a redirect":              {Response{Status: 307}, backoffMin},
+		"no answer":               {Response{}, backoffMin},
+		"a refused message":       {Response{Status: 400}, backoffMin},
+		"wrong secret there":      {Response{Status: 401}, backoffMin},
 	} {
 		q := NewQueue(0)
 		q.Add(Job{Room: "a", Want: 1})
 		j := take(t, q, start)
-		q.Answered(start, 0, j, c.answer)
+		q.RecordResponse(start, 0, j, c.answer)
 		q.Put(start, j, false)
 		if got := q.Timeout().Sub(start); got != c.rests {
-			t.Errorf("%s: rests for %v, want %v", name, got, c.rests)
+			t.Errorf("%s: backoff = %v, want %v", name, got, c.rests)
 		}
 		wantIdle(t, q, start.Add(c.rests-1))
 		take(t, q, start.Add(c.rests))
 	}
 }
 
-func TestGoneEndsUntilSomebodyHurries(t *testing.T) {
+func TestGoneStopsDeliveriesUntilReset(t *testing.T) {
 	q := NewQueue(0)
 	q.Add(Job{Room: "a", Want: 1})
 	j := take(t, q, start)
-	if v := q.Answered(start, 0, j, Answer{Status: 410}); v != Ended {
-		t.Errorf("410 is %s", v)
+	if v := q.RecordResponse(start, 0, j, Response{Status: 410}); v != Ended {
+		t.Errorf("verdict for 410 = %s, want ended", v)
 	}
 	q.Put(start, j, false)
 	wantIdle(t, q, at(1000*time.Hour))
 	if !q.Timeout().IsZero() {
-		t.Error("it still means to send")
+		t.Error("a retry is scheduled after 410, want none")
 	}
-	q.Hurry()
+	q.ResetBackoff()
 	take(t, q, start)
 }
 
-// restore rebuilds a lane's queue as a new sender would. at returns a room's length at a revision.
-func restore(l Lane, at func(rotunda.RoomID, uint64) uint64, now map[rotunda.RoomID]uint64, revision uint64) *Queue {
+// restore rebuilds a shard's queue as a new sender would. at returns a room's length at a revision.
+func restore(l Shard, at func(rotunda.RoomID, uint64) uint64, now map[rotunda.RoomID]uint64, revision uint64) *Queue {
 	q := NewQueue(l.UpTo)
 	for room, want := range now {
 		after, exact := l.Rooms[room]
@@ -186,29 +186,29 @@ func TestNothingIsLostWhenSendersDie(t *testing.T) {
 			return n
 		}
 		s, got := NewState(), map[rotunda.RoomID][]uint64{}
-		s.Apply(Fact{Type: FactTaken, At: start, Lane: "e", Is: &Lane{Sender: "n1", Heard: start}})
-		q, now, rooms := NewQueue(0), start, 1+rnd.IntN(2*wholeMax)
+		s.Apply(Entry{Type: EntryClaimed, At: start, Shard: "e", Update: &Shard{Sender: "n1", ReportedAt: start}})
+		q, now, rooms := NewQueue(0), start, 1+rnd.IntN(2*fullMax)
 		mark := func() {
-			m := q.Mark()
-			s.Apply(Fact{Type: FactTold, At: now, Lane: "e", Is: &Lane{UpTo: m.UpTo, Rooms: m.Rooms}})
+			m := q.Checkpoint()
+			s.Apply(Entry{Type: EntryProgress, At: now, Shard: "e", Update: &Shard{UpTo: m.UpTo, Rooms: m.Rooms}})
 		}
-		step := func(away bool) {
+		step := func(down bool) {
 			j, ok := q.Take(now)
 			if !ok {
 				return
 			}
 			for seq := j.After + 1; seq <= j.Want; seq++ {
-				arrived, answer := !away, Answer{Status: 200}
-				if away || rnd.IntN(10) == 0 { // the message may have arrived despite the failure
-					answer, arrived = Answer{}, !away && rnd.IntN(2) == 0
+				arrived, answer := !down, Response{Status: 200}
+				if down || rnd.IntN(10) == 0 { // the message may have arrived despite the failure
+					answer, arrived = Response{}, !down && rnd.IntN(2) == 0
 				}
 				if arrived {
 					got[j.Room] = append(got[j.Room], seq)
 				}
-				if q.Answered(now, rnd.Float64(), j, answer) != Accepted {
+				if q.RecordResponse(now, rnd.Float64(), j, answer) != Accepted {
 					break
 				}
-				q.Told(j, seq)
+				q.Delivered(j, seq)
 			}
 			q.Put(now, j, false)
 		}
@@ -226,7 +226,7 @@ func TestNothingIsLostWhenSendersDie(t *testing.T) {
 			case n < 19:
 				mark()
 			default: // the sender dies
-				q = restore(s.Lanes["e"], lengthAt, length, uint64(len(log)))
+				q = restore(s.Shards["e"], lengthAt, length, uint64(len(log)))
 			}
 		}
 		for q.Waiting() > 0 {
@@ -241,58 +241,58 @@ func TestNothingIsLostWhenSendersDie(t *testing.T) {
 				}
 			}
 			if uint64(len(first)) != n || !slices.IsSorted(first) {
-				t.Fatalf("seed %d: of %d events of room %q it got %v", seed, n, room, first)
+				t.Fatalf("seed %d: want %d events of room %q in order, got %v", seed, n, room, first)
 			}
 		}
 	}
 }
 
-func TestWhoMaySend(t *testing.T) {
+func TestCanClaim(t *testing.T) {
 	up := func(n rotunda.NodeID) bool { return n != "dead" }
 	for name, c := range map[string]struct {
-		lane Lane
-		now  time.Time
-		may  bool
+		shard Shard
+		now   time.Time
+		may   bool
 	}{
-		"nobody does":            {Lane{Heard: start}, start, true},
-		"it does already":        {Lane{Sender: "self", Heard: start}, start, false},
-		"another node does":      {Lane{Sender: "other", Heard: start}, at(silentMax), false},
-		"another says nothing":   {Lane{Sender: "other", Heard: start}, at(silentMax + 1), true},
-		"the other node is dead": {Lane{Sender: "dead", Heard: start}, start, true},
+		"no sender":                    {Shard{ReportedAt: start}, start, true},
+		"already the sender":           {Shard{Sender: "self", ReportedAt: start}, start, false},
+		"another node is the sender":   {Shard{Sender: "other", ReportedAt: start}, at(senderTimeout), false},
+		"the sender stopped reporting": {Shard{Sender: "other", ReportedAt: start}, at(senderTimeout + 1), true},
+		"the other node is dead":       {Shard{Sender: "dead", ReportedAt: start}, start, true},
 	} {
-		if got := c.lane.MayTake(c.now, "self", up); got != c.may {
+		if got := c.shard.CanClaim(c.now, "self", up); got != c.may {
 			t.Errorf("%s: %v, want %v", name, got, c.may)
 		}
 	}
 }
 
-func TestLanesHaveTheirFenceInTheirName(t *testing.T) {
+func TestShardIDContainsResidency(t *testing.T) {
 	f := rotunda.Fence{"eu-central", "eu-west"}
-	if id := LaneOf("e1", f); id.Endpoint() != "e1" || !slices.Equal(id.Fence(), f) {
-		t.Errorf("%s is of %s, for %v", id, id.Endpoint(), id.Fence())
+	if id := ShardOf("e1", f); id.Endpoint() != "e1" || !slices.Equal(id.Residency(), f) {
+		t.Errorf("shard %s has the wrong endpoint %s or residency %v", id, id.Endpoint(), id.Residency())
 	}
-	if id := LaneOf("e1", nil); id.Endpoint() != "e1" || len(id.Fence()) != 0 {
-		t.Errorf("%s is of %s, for %v", id, id.Endpoint(), id.Fence())
+	if id := ShardOf("e1", nil); id.Endpoint() != "e1" || len(id.Residency()) != 0 {
+		t.Errorf("shard %s has the wrong endpoint %s or residency %v", id, id.Endpoint(), id.Residency())
 	}
 }
 
-func TestWhatIsAskedForAgainStaysUntilItIsTakenUp(t *testing.T) {
+func TestReplayRequestIsKeptUntilStarted(t *testing.T) {
 	s := NewState()
-	s.Apply(Fact{Type: FactTaken, At: start, Lane: "e", Is: &Lane{Sender: "n1", Heard: start, UpTo: 5, Ended: true}})
-	s.Apply(Fact{Type: FactAgain, At: start, Lane: "e", Is: &Lane{Again: map[rotunda.RoomID]uint64{"a": 3}}})
-	if l := s.Lanes["e"]; l.Again["a"] != 3 || l.Ended || l.UpTo != 5 {
-		t.Errorf("asked for a after 3: %+v", l)
+	s.Apply(Entry{Type: EntryClaimed, At: start, Shard: "e", Update: &Shard{Sender: "n1", ReportedAt: start, UpTo: 5, Ended: true}})
+	s.Apply(Entry{Type: EntryReplay, At: start, Shard: "e", Update: &Shard{Replays: map[rotunda.RoomID]uint64{"a": 3}}})
+	if l := s.Shards["e"]; l.Replays["a"] != 3 || l.Ended || l.UpTo != 5 {
+		t.Errorf("after a replay request: got %+v, want a pending replay of a after 3", l)
 	}
-	s.Apply(Fact{Type: FactTold, At: start, Lane: "e", Is: &Lane{UpTo: 6}})
-	if l := s.Lanes["e"]; l.Again["a"] != 3 {
-		t.Errorf("forgotten before it was taken up: %+v", l)
+	s.Apply(Entry{Type: EntryProgress, At: start, Shard: "e", Update: &Shard{UpTo: 6}})
+	if l := s.Shards["e"]; l.Replays["a"] != 3 {
+		t.Errorf("the replay request was dropped before it started: %+v", l)
 	}
-	s.Apply(Fact{Type: FactTold, At: start, Lane: "e", Is: &Lane{UpTo: 7}, Done: map[rotunda.RoomID]uint64{"a": 3}})
-	if l := s.Lanes["e"]; len(l.Again) != 0 || l.UpTo != 7 {
-		t.Errorf("taken up: %+v", l)
+	s.Apply(Entry{Type: EntryProgress, At: start, Shard: "e", Update: &Shard{UpTo: 7}, Done: map[rotunda.RoomID]uint64{"a": 3}})
+	if l := s.Shards["e"]; len(l.Replays) != 0 || l.UpTo != 7 {
+		t.Errorf("after the replay started: got %+v, want no pending replay", l)
 	}
-	s.Apply(Fact{Type: FactRemoved, At: start, Endpoint: &Endpoint{ID: "e"}})
-	if len(s.Lanes) != 0 {
-		t.Errorf("a removed endpoint has %v", s.Lanes)
+	s.Apply(Entry{Type: EntryRemoved, At: start, Endpoint: &Endpoint{ID: "e"}})
+	if len(s.Shards) != 0 {
+		t.Errorf("a removed endpoint still has shards: %v", s.Shards)
 	}
 }

@@ -9,10 +9,10 @@ import (
 	"rotunda"
 )
 
-// silentMax is how long a sender on a live node may go without reporting before another node replaces it.
-const silentMax = 3 * time.Minute
+// senderTimeout is how long a sender on a live node may go without reporting before another node replaces it.
+const senderTimeout = 3 * time.Minute
 
-// StaleAfter is how long an inactive lane is kept. After that, its endpoint counts as removed from every configuration.
+// StaleAfter is how long an inactive shard is kept. After that, its endpoint counts as removed from every configuration.
 const StaleAfter = 10 * 24 * time.Hour
 
 // EndpointsMax is the maximum number of endpoints created through the API.
@@ -28,29 +28,31 @@ type Endpoint struct {
 	At      time.Time      `json:"at"`
 }
 
-// LaneID identifies the deliveries that one node makes to an endpoint: either those of all unrestricted rooms, or
-// those of the rooms with one residency.
-type LaneID string
+// ShardID identifies a shard: the part of an endpoint's deliveries that a single node sends. An endpoint has one shard for
+// all unrestricted rooms, and one for each residency (a set of regions that rooms are restricted to).
+//
+// The stored JSON calls a shard a "lane".
+type ShardID string
 
-// LaneOf returns an endpoint's lane for rooms with the residency f.
-func LaneOf(endpoint string, f rotunda.Fence) LaneID {
+// ShardOf returns an endpoint's shard for rooms with the residency f.
+func ShardOf(endpoint string, f rotunda.Fence) ShardID {
 	id := endpoint
 	for _, r := range f {
 		id += "+" + string(r)
 	}
-	return LaneID(id)
+	return ShardID(id)
 }
 
-// Lane holds the delivery progress of a lane and the node that sends it.
-type Lane struct {
-	Sender rotunda.NodeID `json:"sender,omitempty"`
-	Began  uint64         `json:"began"` // the revision at which the endpoint was added
-	Heard  time.Time      `json:"heard"` // the sender's last report, by its clock
-	Log    string         `json:"log"`   // the log that the revisions refer to
-	UpTo   uint64         `json:"upTo"`
-	// Rooms holds the delivery position of each room whose position differs from UpTo.
-	Rooms map[rotunda.RoomID]uint64 `json:"rooms,omitempty"`
-	Again map[rotunda.RoomID]uint64 `json:"again,omitempty"` // requested replays: the sequence number to resend after
+// Shard holds the delivery progress of a shard and the node that sends it.
+type Shard struct {
+	Sender     rotunda.NodeID `json:"sender,omitempty"`
+	Began      uint64         `json:"began"` // the revision at which the endpoint was added
+	ReportedAt time.Time      `json:"heard"` // time of the sender's last report, by the sender's clock
+	Log        string         `json:"log"`   // ID of the control log that the revisions refer to
+	UpTo       uint64         `json:"upTo"`
+	// Rooms holds the last delivered sequence number of each room that is behind or ahead of the revision UpTo.
+	Rooms   map[rotunda.RoomID]uint64 `json:"rooms,omitempty"`
+	Replays map[rotunda.RoomID]uint64 `json:"again,omitempty"` // requested replays: the sequence number to resend after
 
 	Failing time.Time `json:"failing,omitzero"` // when deliveries started failing; zero if they succeed
 	Reason  string    `json:"reason,omitempty"` // why they fail
@@ -58,96 +60,96 @@ type Lane struct {
 	Ended   bool      `json:"ended,omitempty"` // the endpoint unsubscribed with status 410
 }
 
-// MayTake reports whether self may become the lane's sender. up reports whether a node is alive.
-func (l Lane) MayTake(now time.Time, self rotunda.NodeID, up func(rotunda.NodeID) bool) bool {
-	return l.Sender == "" || l.Sender != self && (!up(l.Sender) || now.Sub(l.Heard) > silentMax)
+// CanClaim reports whether the node self may become the shard's sender. The function up reports whether a node is alive.
+func (l Shard) CanClaim(now time.Time, self rotunda.NodeID, up func(rotunda.NodeID) bool) bool {
+	return l.Sender == "" || l.Sender != self && (!up(l.Sender) || now.Sub(l.ReportedAt) > senderTimeout)
 }
 
-// FactType is the type of a Fact.
-type FactType string
+// EntryType is the type of a Fact.
+type EntryType string
 
-// The types of facts.
+// The entry types.
 const (
-	FactMade    FactType = "made"    // an endpoint was created through the API
-	FactRemoved FactType = "removed" // such an endpoint was deleted
-	FactTaken   FactType = "taken"   // a node became a lane's sender
-	FactTold    FactType = "told"    // delivery progress
-	FactAgain   FactType = "again"   // an operator requested a replay
+	EntryCreated  EntryType = "made"    // an endpoint was created through the API
+	EntryRemoved  EntryType = "removed" // an endpoint was deleted through the API
+	EntryClaimed  EntryType = "taken"   // a node became a shard's sender
+	EntryProgress EntryType = "told"    // delivery progress
+	EntryReplay   EntryType = "again"   // an operator requested a replay
 )
 
-// Fact is one entry of the webhook stream in the log. Fields that its type does not use are empty.
-type Fact struct {
-	Type     FactType  `json:"type"`
+// Entry is one entry of the webhook stream in the log. Fields that its type does not use are empty.
+type Entry struct {
+	Type     EntryType `json:"type"`
 	At       time.Time `json:"at"`
-	Endpoint *Endpoint `json:"endpoint,omitempty"` // for FactMade; FactRemoved sets only the ID
-	Lane     LaneID    `json:"lane,omitempty"`
-	Is       *Lane     `json:"is,omitempty"` // FactTaken: a new lane or just its sender; FactTold: the changes
-	// Done lists the replays from Again that the sender has started.
+	Endpoint *Endpoint `json:"endpoint,omitempty"` // for EntryCreated; EntryRemoved sets only the ID
+	Shard    ShardID   `json:"lane,omitempty"`
+	Update   *Shard    `json:"is,omitempty"` // EntryClaimed: a new shard or its new sender; otherwise the changes
+	// Done lists the requested replays that the sender has started.
 	Done map[rotunda.RoomID]uint64 `json:"done,omitempty"`
 }
 
 // State is the replicated state of all endpoints.
 type State struct {
 	Endpoints map[string]Endpoint `json:"endpoints"`
-	Lanes     map[LaneID]Lane     `json:"lanes"`
+	Shards    map[ShardID]Shard   `json:"lanes"`
 }
 
 // NewState returns an empty State.
 func NewState() *State {
-	return &State{Endpoints: map[string]Endpoint{}, Lanes: map[LaneID]Lane{}}
+	return &State{Endpoints: map[string]Endpoint{}, Shards: map[ShardID]Shard{}}
 }
 
 // Apply applies f to the state. It ignores unknown types.
-func (s *State) Apply(f Fact) {
+func (s *State) Apply(f Entry) {
 	switch f.Type {
-	case FactMade:
+	case EntryCreated:
 		if f.Endpoint != nil {
 			s.Endpoints[f.Endpoint.ID] = *f.Endpoint
 		}
-	case FactRemoved:
+	case EntryRemoved:
 		if f.Endpoint != nil {
 			delete(s.Endpoints, f.Endpoint.ID)
-			maps.DeleteFunc(s.Lanes, func(id LaneID, _ Lane) bool { return id.Endpoint() == f.Endpoint.ID })
+			maps.DeleteFunc(s.Shards, func(id ShardID, _ Shard) bool { return id.Endpoint() == f.Endpoint.ID })
 		}
-	case FactTaken, FactTold, FactAgain:
-		if f.Is != nil {
-			s.applyLane(f)
+	case EntryClaimed, EntryProgress, EntryReplay:
+		if f.Update != nil {
+			s.applyShard(f)
 		}
 	}
-	maps.DeleteFunc(s.Lanes, func(_ LaneID, l Lane) bool { return f.At.Sub(l.Heard) > StaleAfter })
+	maps.DeleteFunc(s.Shards, func(_ ShardID, l Shard) bool { return f.At.Sub(l.ReportedAt) > StaleAfter })
 }
 
-func (s *State) applyLane(f Fact) {
-	l, known := s.Lanes[f.Lane]
+func (s *State) applyShard(f Entry) {
+	l, known := s.Shards[f.Shard]
 	switch {
-	case f.Type == FactTaken && !known:
-		l = *f.Is
-	case f.Type == FactTaken: // an empty sender releases the lane
-		l.Sender = f.Is.Sender
+	case f.Type == EntryClaimed && !known:
+		l = *f.Update
+	case f.Type == EntryClaimed: // an empty sender releases the shard
+		l.Sender = f.Update.Sender
 	case !known:
 		return // its endpoint was removed
-	case f.Type == FactAgain:
-		l.Again = merged(l.Again, f.Is.Again)
+	case f.Type == EntryReplay:
+		l.Replays = merged(l.Replays, f.Update.Replays)
 		l.Ended = false
 	default:
-		if f.Is.UpTo > 0 {
-			if l.Log != f.Is.Log { // the log was restored from a backup, so revisions restart
-				l.Log, l.Began = f.Is.Log, 0
+		if f.Update.UpTo > 0 {
+			if l.Log != f.Update.Log { // the log was restored from a backup, so revisions restart
+				l.Log, l.Began = f.Update.Log, 0
 			}
-			l.UpTo, l.Rooms = f.Is.UpTo, nil
+			l.UpTo, l.Rooms = f.Update.UpTo, nil
 		}
-		l.Rooms = merged(l.Rooms, f.Is.Rooms)
-		l.Again = merged(l.Again, nil)
-		maps.DeleteFunc(l.Again, func(room rotunda.RoomID, after uint64) bool {
+		l.Rooms = merged(l.Rooms, f.Update.Rooms)
+		l.Replays = merged(l.Replays, nil)
+		maps.DeleteFunc(l.Replays, func(room rotunda.RoomID, after uint64) bool {
 			done, ok := f.Done[room]
 			return ok && done == after
 		})
-		l.Failing, l.Reason, l.Waiting, l.Ended = f.Is.Failing, f.Is.Reason, f.Is.Waiting, f.Is.Ended
+		l.Failing, l.Reason, l.Waiting, l.Ended = f.Update.Failing, f.Update.Reason, f.Update.Waiting, f.Update.Ended
 	}
-	if f.Type != FactAgain {
-		l.Heard = f.At
+	if f.Type != EntryReplay {
+		l.ReportedAt = f.At
 	}
-	s.Lanes[f.Lane] = l
+	s.Shards[f.Shard] = l
 }
 
 // merged returns a new map with the entries of a and b. Entries of b take precedence.
@@ -158,23 +160,23 @@ func merged(a, b map[rotunda.RoomID]uint64) map[rotunda.RoomID]uint64 {
 	return out
 }
 
-// Endpoint returns the ID of the lane's endpoint.
-func (id LaneID) Endpoint() string {
+// Endpoint returns the ID of the shard's endpoint.
+func (id ShardID) Endpoint() string {
 	endpoint, _, _ := strings.Cut(string(id), "+")
 	return endpoint
 }
 
-// Fence returns the residency of the lane's rooms. It is empty for unrestricted rooms.
-func (id LaneID) Fence() (f rotunda.Fence) {
+// Residency returns the residency of the shard's rooms. It is empty for unrestricted rooms.
+func (id ShardID) Residency() (f rotunda.Fence) {
 	for _, r := range strings.Split(string(id), "+")[1:] {
 		f = append(f, rotunda.Region(r))
 	}
 	return f
 }
 
-// LanesOf returns an endpoint's lanes, sorted by ID.
-func (s *State) LanesOf(endpoint string) (out []LaneID) {
-	for id := range s.Lanes {
+// ShardsOf returns an endpoint's shards, sorted by ID.
+func (s *State) ShardsOf(endpoint string) (out []ShardID) {
+	for id := range s.Shards {
 		if id.Endpoint() == endpoint {
 			out = append(out, id)
 		}
