@@ -25,7 +25,7 @@ const described = status?.textContent ?? "";
 
 let room: Room | undefined;
 
-/** listen opens the room; it must run inside a tap. */
+/** listen opens the room and starts playback. It must be called during a user gesture. */
 function listen(): void {
   const opened = connect(`${own}/r/${id}${location.search}`);
   room = opened;

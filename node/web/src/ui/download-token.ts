@@ -1,7 +1,9 @@
 import { useEffect, useState } from "preact/hooks";
 import type { Session } from "../client/room/session.ts";
 
-/** A download token lasts an hour, so a link that is copied is valid for at least 45 minutes. */
+/**
+ * How often the download token is renewed. A token lasts an hour, so a copied link is valid for at least 45 minutes.
+ */
 const renewMs = 15 * 60_000;
 
 /** useDownloadToken returns a current download token: undefined while it is being fetched, and "" if none is needed or the node issues none. */

@@ -1,11 +1,12 @@
 /**
- * Offsets up to this many ms are ignored, because the Date header has whole seconds and responses take time to arrive.
+ * Clock offsets up to this many ms are ignored, because the Date header has a resolution of one second and responses
+ * take time to arrive.
  */
 const tolerance = 2_000;
 
 /**
- * Clock estimates the node's time. Turns, start times and tokens use that time, and the device's clock may be hours
- * off. Until the first response arrives, Clock returns the device's time.
+ * Clock estimates the time on the node. Speaking turns, start times and tokens use the node's time, and the device's
+ * clock may be hours off. Until the first response arrives, Clock returns the device's time.
  */
 export class Clock {
   readonly #device: () => number;

@@ -1,13 +1,14 @@
 /**
- * The search for the nearest node, and the policy for repeating it. This is the TypeScript twin of the Go package node/client/nearest,
- * which explains the constants. Both pass node/client/nearest/testdata/vectors.json. Times are in milliseconds.
+ * The search for the nearest node, and the policy for repeating it. This module mirrors the Go package
+ * node/client/nearest, which explains the constants. Both pass node/client/nearest/testdata/vectors.json. Times are in
+ * milliseconds.
  */
 
-/** The limit for one probe request. */
+/** The timeout of one probe request. */
 export const timeoutMs = 2_500;
 /** How long the result of a search may be used as a hint. */
 export const hintAgeMaxMs = 24 * 3_600_000;
-/** How much two measurements of one node may differ and still agree. */
+/** The largest difference at which two measurements of one node are considered equal. */
 export const noise = 10;
 
 const freeLoad = 50;
@@ -16,7 +17,7 @@ const freeLoad = 50;
 export interface MeshNode {
   base: string; // origin of its HTTP API
   region: string;
-  load?: number; // percent of its CPU
+  load?: number; // CPU utilization in percent
   position?: readonly number[]; // network coordinates; only a hint for which node to probe next
 }
 
@@ -35,8 +36,8 @@ export interface Probe {
 /** The outcome of a search. */
 export interface Result {
   node: MeshNode; // the node to use
-  rtt: number; // to that node; 0 if the current node did not answer
-  move: boolean; // it is not the current node
+  rtt: number; // round-trip time to that node; 0 if the current node did not answer
+  move: boolean; // the node to use is not the current node
   unsure: boolean; // a node did not answer, or the times were noisy
 }
 
@@ -62,14 +63,14 @@ const noisy = (c: Candidate): boolean => (c.times[1] ?? Infinity) - shortest(c) 
 const squaredDistance = ({ node: a }: Candidate, { node: b }: Candidate): number => (a.position ?? []).reduce((sum, x, i) => sum + (x - (b.position?.[i] ?? x)) ** 2, 0);
 
 /**
- * Search is one search for the nearest node. Call next() and start its probes in parallel. Whenever one ends, report it with observe() and
- * call next() again. When no probe is running any more, call result().
+ * Search is one search for the nearest node. Call next() and start its probes in parallel. Whenever a probe ends,
+ * report it with observe() and call next() again. When no probe is running any more, call result().
  */
 export class Search {
   readonly #all: Candidate[] = [];
   readonly #current: Candidate;
   readonly #remembered: Candidate | undefined; // a node in the hint's region
-  #hint: Hint | undefined; // until the first round has shown whether it still holds
+  #hint: Hint | undefined; // cleared once the first round has verified or refuted it
   #steps = [...explore, ...confirm];
   #round: Candidate[] = [];
 
@@ -92,7 +93,7 @@ export class Search {
         const holds = usable(this.#remembered) && Math.abs(shortest(this.#remembered) - this.#hint.rtt) <= noise;
         this.#hint = undefined;
         if (holds) {
-          this.#steps = [...confirm]; // the client is where it was last time
+          this.#steps = [...confirm]; // the hint is still valid, so only the confirming rounds remain
           continue;
         }
       }
@@ -122,14 +123,17 @@ export class Search {
     return { node: best.node, rtt: shortest(best), move: best !== current, unsure: noisy(current) || noisy(first) || this.#all.some((c) => c.failed) };
   }
 
-  /** ready reports whether the next step can start. Near nodes answer first, so a third of the last round is enough. */
+  /**
+   * ready reports whether the next step can start. Near nodes answer first, so it is enough that a third of the
+   * previous round's probes have ended.
+   */
   #ready(): boolean {
     const current = this.#current;
     const [best] = this.#ranked();
     if (!current.probed) return true;
     if (!best) return false;
     if (this.#hint) return !this.#remembered?.busy;
-    if (this.#steps.length <= confirm.length && (current.busy || best.busy)) return false; // these two take part in every confirming round
+    if (this.#steps.length <= confirm.length && (current.busy || best.busy)) return false; // every confirming round probes the current and the best node
     if (this.#steps.length === 1 && best === current) return !this.#all.some((c) => c.busy); // a slow first request may hide a better node
     return 3 * this.#round.filter((c) => !c.busy).length >= this.#round.length;
   }
@@ -188,7 +192,7 @@ export class Policy {
     return marginMin * 2 ** this.#moves.length;
   }
 
-  /** searched records the result of a search. If it named another node, the client has moved there. */
+  /** searched records the result of a search. If the result is another node, call it after the client has moved. */
   searched(now: number, { rtt, move, unsure }: Omit<Result, "node">): void {
     this.#searched = now;
     this.#rtt = rtt;
@@ -210,7 +214,7 @@ export class Policy {
     this.#soon(now);
   }
 
-  /** avoid records that a node failed, refused the client or sent it away. */
+  /** avoid records that a node failed, refused the client or redirected it. Searches skip that node for a while. */
   avoid(now: number, base: string): void {
     const span = Math.min(Math.max(avoidMin, 3 * (this.#avoided.get(base)?.span ?? 0)), period);
     this.#avoided.set(base, { until: now + span, span });

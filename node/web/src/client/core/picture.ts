@@ -1,6 +1,6 @@
 /**
- * The brands of HEIF files that contain HEVC (ISO/IEC 23008-12). Phones produce them, and most browsers cannot decode
- * them.
+ * The ftyp brands of HEIF files that contain HEVC (ISO/IEC 23008-12). Phones produce such files, and most browsers
+ * cannot decode them.
  */
 const brands = /^ftyp(hei[cmsx]|hev[cmsx]|mif1|msf1)/;
 

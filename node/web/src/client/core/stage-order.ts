@@ -1,11 +1,14 @@
-/** The number of front positions: two rows on a phone. A stage up to this size is never reordered. */
+/**
+ * The number of positions at the front of the stage, which fill two rows on a phone. A stage with at most this many
+ * people is never reordered.
+ */
 export const frontMax = 8;
 
 /** How long a person must talk to move to the front. It is longer than a laugh or a "yes". */
 const talkMs = 1_500;
 /** Pauses up to this length count as continuous speech. */
 const pauseMs = 1_000;
-/** The minimum time between two moves. */
+/** The minimum time between two changes of the order. */
 const cooldownMs = 4_000;
 
 /** When a person spoke, in ms. */
@@ -32,9 +35,10 @@ interface Snapshot {
 }
 
 /**
- * arrange returns the new stage order. A person outside the front who talks for a while swaps with the front person who
- * has been silent longest. Nobody else moves, and the first person stays first. Newcomers are appended. If nothing
- * changes, the order is the same array as before.
+ * arrange returns the new display order of the people on stage, so that active speakers stay visible. The first
+ * frontMax positions are the front. When someone further back has talked for talkMs, they swap places with the person
+ * in the front who has been silent longest. All others keep their positions, and the first position never changes. New
+ * people are appended. If the order is unchanged, the same array is returned.
  */
 export function arrange(before: Places, { people, speaking, now, still }: Snapshot): Places {
   const here = new Set(people);

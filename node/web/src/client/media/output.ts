@@ -1,4 +1,7 @@
-/** Speakers receive the loudest other speakers on separate tracks, which avoids the mixer's delay. */
+/**
+ * The number of audio tracks that a speaker receives. Speakers get the loudest other speakers on separate tracks, which
+ * avoids the mixer's delay.
+ */
 export const speakerTracks = 4;
 
 /** A file counts as nearly over when this many seconds remain. */
@@ -11,10 +14,10 @@ type Source = MediaStreamTrack | string;
 type AudioSession = EventTarget & { state?: string };
 
 /**
- * Output plays audio through real audio elements, because a phone's lock screen suspends Web Audio. The elements are first played inside
- * a tap, which lets browsers play what comes later.
- *
- * There are two sets of elements. A new connection starts muted on the spare set, and a swap makes it audible without reloading anything.
+ * Output plays audio through HTML audio elements, because a phone's lock screen suspends Web Audio. The elements are
+ * first played during a user gesture, so that the browser's autoplay policy allows later playback. There are two sets
+ * of elements. A new connection starts muted on the spare set, and swapping the sets makes it audible without reloading
+ * anything.
  */
 export class Output {
   readonly #blocked: (blocked: boolean) => void;
@@ -23,18 +26,20 @@ export class Output {
   #prepared: readonly Source[] = []; // what the spare elements play
   #device = "";
   #volume = 1;
-  #roomMuted = false; // a file plays in place of the room
-  #paused = false; // by the user or the system
+  #roomMuted = false; // the room is muted while a file plays instead
+  #paused = false; // playback was paused by the user or the system
   #call: { playing: boolean } | undefined; // during a phone call: whether audio played when it began
   #pausedAt = -Infinity;
   #open: AbortController | undefined;
 
-  /** blocked reports whether playback waits for a tap. */
+  /** The blocked callback is called with whether playback is waiting for a user gesture. */
   constructor(blocked: (blocked: boolean) => void) {
     this.#blocked = blocked;
   }
 
-  /** unlock must run inside a tap. It creates the elements if necessary, and starts or resumes playback. */
+  /**
+   * unlock creates the elements if necessary, and starts or resumes playback. It must be called during a user gesture.
+   */
   unlock(): void {
     if (!this.#open) {
       this.#open = new AbortController();
@@ -46,9 +51,9 @@ export class Output {
     this.#resume();
   }
 
-  /** interrupted reports the start or end of a phone call. Audio that the call paused resumes after it. */
+  /** interrupted handles the start or end of a phone call. If the call paused playback, playback resumes afterwards. */
   interrupted(is: boolean): void {
-    if (is) this.#call ??= { playing: !this.#paused || performance.now() - this.#pausedAt < 1_000 }; // the pause may be reported first
+    if (is) this.#call ??= { playing: !this.#paused || performance.now() - this.#pausedAt < 1_000 }; // the pause event may arrive before the call is reported
     else if (this.#call) {
       if (this.#call.playing) this.#resume();
       this.#call = undefined;
@@ -74,8 +79,8 @@ export class Output {
   }
 
   /**
-   * prepare starts tracks or a URL on the spare elements, muted. It returns the first of these elements, and a function that makes them
-   * audible in place of the others.
+   * prepare starts playing tracks or a URL on the spare elements, muted. It returns the first spare element, and a swap
+   * function that makes the spare elements audible instead of the current ones.
    */
   prepare(sources: readonly Source[]): { element: HTMLAudioElement | undefined; swap: () => void } {
     this.#load(sources);
@@ -88,12 +93,12 @@ export class Output {
     return { element: this.#spare[0], swap };
   }
 
-  /** stop ends an HTTP stream, wherever it plays. */
+  /** stop ends an HTTP stream, whether it is on a current or a spare element. */
   stop(element: HTMLAudioElement, url: string): void {
     if (element.getAttribute("src") === url) load(element);
   }
 
-  /** setTrackVolume sets the volume of one track, 0…1 of the room's volume. */
+  /** setTrackVolume sets the volume of one track, from 0 to 1, relative to the room's volume. */
   setTrackVolume(track: number, volume: number): void {
     const element = this.#audible[track];
     if (element) element.volume = this.#volume * volume;
@@ -112,12 +117,13 @@ export class Output {
   }
 
   /**
-   * aside mutes the room until signal aborts, and returns a function that plays a file in its place at the given speed. That function calls
-   * soon, perhaps more than once, when the file is nearly over. Like unlock, aside must run inside a tap.
+   * aside mutes the room until signal aborts, and returns a function that plays a file instead at the given speed. That
+   * function calls soon, possibly more than once, when the file is nearly over. Like unlock, aside must be called
+   * during a user gesture.
    */
   aside(signal: AbortSignal): (sound: Blob, pace: number, soon?: () => void) => Promise<void> {
     const element = this.#element();
-    void element.play().catch(() => undefined); // it is empty; this only gets the browser's permission
+    void element.play().catch(() => undefined); // the element is empty; this only obtains autoplay permission
     const muteRoom = (roomMuted: boolean) => {
       this.#roomMuted = roomMuted;
       this.#mute();
@@ -144,13 +150,14 @@ export class Output {
     element.setAttribute("playsinline", "");
     load(element);
     document.body.append(element);
-    if (this.#device !== "") void setSink(element, this.#device).catch(() => undefined); // unplugged: the default device plays
+    if (this.#device !== "") void setSink(element, this.#device).catch(() => undefined); // if the device was unplugged, the default device plays
     return element;
   }
 
   /**
-   * watched follows pauses that the page did not ask for: unplugged headphones, a pause key, a phone call. Playback stays paused, because
-   * resuming could play the room out loud. Browsers that resume after a call by themselves are followed too.
+   * watched tracks pauses of the element that the page did not request, for example by unplugged headphones, a pause
+   * key or a phone call. Playback stays paused, because resuming could play the room through the loudspeaker. It also
+   * detects when the browser resumes playback after a call.
    */
   #watched(element: HTMLAudioElement): HTMLAudioElement {
     element.addEventListener("pause", () => {
@@ -189,14 +196,14 @@ export class Output {
     for (const element of elements) {
       element.play().then(
         () => hasSound(element) && this.#audible.includes(element) && !this.#paused && this.#blocked(false),
-        // An AbortError means that a newer source replaced this one. Only a refusal needs a tap.
+        // An AbortError means that a newer source replaced this one. Only a NotAllowedError requires a user gesture.
         (error: unknown) => error instanceof DOMException && error.name === "NotAllowedError" && hasSound(element) && this.#blocked(true),
       );
     }
   }
 }
 
-/** load gives an element a track, a URL or nothing. Replacing a URL closes its connection. */
+/** load sets an element's source to a track, a URL or nothing. Replacing a URL closes its HTTP connection. */
 function load(element: HTMLAudioElement, source?: Source): void {
   element.removeAttribute("src");
   element.srcObject = typeof source === "string" ? null : new MediaStream(source ? [source] : []);
@@ -207,7 +214,7 @@ function load(element: HTMLAudioElement, source?: Source): void {
 async function played(element: HTMLAudioElement, sound: Blob, pace: number, signal: AbortSignal): Promise<void> {
   signal.throwIfAborted();
   const url = URL.createObjectURL(sound);
-  element.defaultPlaybackRate = pace; // the rate of whatever is loaded next
+  element.defaultPlaybackRate = pace; // applies to the next source that is loaded
   load(element, url);
   try {
     await new Promise<void>((resolve, reject) => {

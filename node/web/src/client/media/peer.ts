@@ -5,9 +5,12 @@ const connectMs = 10_000;
 /** How long a connection may stay "disconnected" before it is abandoned. ICE recovers from short outages by itself. */
 const disconnectedMs = 2_500;
 
-/** How long a direct connection may take if there are relays to try next. A firewall that drops packets reports no error. */
+/**
+ * How long to wait for a direct connection before trying TURN relays. A timeout is needed because a firewall that drops
+ * packets reports no error.
+ */
 const directMs = 3_000;
-/** How long the attempt through a relay may take after that. */
+/** The timeout of the subsequent attempt through a TURN relay. */
 const relayMs = 8_000;
 
 /** Whether the last connection needed a relay. The next one then uses relays from the start. */
@@ -52,8 +55,8 @@ export async function negotiate(options: {
     clearTimeout(timer);
     timer = setTimeout(() => limit.abort(new Error("no connection in time")), ms);
   };
-  // A node's embedded relay reaches only that node, so the relays come from this answer. Setting the local description starts gathering,
-  // and therefore waits for them (RFC 9725 §4.6).
+  // A node's embedded TURN relay reaches only that node, so the relays must come from this answer. Setting the local
+  // description starts ICE gathering, so it is delayed until the relays are known (RFC 9725 §4.6).
   const open = async (withRelays: boolean, iceRestart: boolean) => {
     const sdp = inStereo((await peer.createOffer({ iceRestart })).sdp ?? "");
     const { answer, session, relays } = await api.offer(base, room, kind, sdp, limit.signal, options.pass, iceRestart ? "" : options.moved);

@@ -11,13 +11,13 @@ import { hasWebRTC, ended, negotiate, openPeer } from "./peer.ts";
 /** A listener receives the room's mix on one track. */
 export const listenerTracks = 1;
 
-/** How long WebRTC may fail to connect to nodes that answer before the player falls back to the HTTP stream. */
+/** How long WebRTC connections to reachable nodes may keep failing before the player falls back to the HTTP stream. */
 const fallbackMs = 8_000;
 /** How long the player waits before it tries WebRTC again. The wait doubles up to retryMaxMs. */
 const retryMinMs = 15_000;
 const retryMaxMs = 240_000;
 
-/** A planned move waits for a pause in speech of pauseMs, for at most pauseWaitMs, and looks for one every pollMs. */
+/** A planned switchover waits up to pauseWaitMs for a pause in speech that lasts pauseMs. It checks every pollMs. */
 const pauseMs = 120;
 const pauseWaitMs = 1_000;
 const pollMs = 20;
@@ -40,7 +40,7 @@ export interface PlayerOptions {
 
 /** Player receives a room's audio: by WebRTC, or as an HTTP stream where that is not possible. */
 export class Player {
-  /** The origin of the node that supplies the audio, or last did. */
+  /** The origin of the node that supplies the audio, or that supplied it last. */
   base = "";
   readonly #reconnector: Reconnector;
   readonly #output: Output;
@@ -49,10 +49,10 @@ export class Player {
   #tracks = listenerTracks;
   #receivers: RTCRtpReceiver[] = [];
   #current: { peer: RTCPeerConnection; over: Promise<void> } | undefined;
-  #starting: MoveReason | undefined; // set while an attempt outside the route starts
-  #optional: AbortController | undefined; // the attempt that may fail without consequence
-  #failing: number | undefined; // since when WebRTC has failed to connect to nodes that answer
-  #streams = false; // WebRTC has failed for fallbackMs
+  #starting: MoveReason | undefined; // the reason for the move, set only while escape starts an attempt
+  #optional: AbortController | undefined; // cancels the attempt of approach, whose failure is harmless
+  #failing: number | undefined; // when WebRTC connections to reachable nodes began to fail
+  #streams = false; // use the HTTP stream, because WebRTC has failed for fallbackMs
 
   constructor(options: PlayerOptions) {
     this.#options = options;
@@ -69,7 +69,7 @@ export class Player {
     return this.#current?.peer;
   }
 
-  /** unlock must run inside a tap. It starts or resumes playback. */
+  /** unlock starts or resumes playback. It must be called during a user gesture. */
   unlock(): void {
     this.#output.unlock();
   }
@@ -80,8 +80,9 @@ export class Player {
   }
 
   /**
-   * play receives the room on that many tracks. If it plays on fewer, it changes connections without a gap. If it plays on more, it keeps
-   * its connection, because the node sends the mix on the first track to a speaker who has stepped down.
+   * play starts receiving the room on the given number of tracks. If the current connection has fewer tracks, it is
+   * replaced without a gap. If it has more, it is kept, because the node sends the mix on the first track to a speaker
+   * who has left the stage.
    */
   play(tracks: number): void {
     const idle = this.#reconnector.line.at === "off" || this.#reconnector.line.at === "refused";
@@ -98,7 +99,7 @@ export class Player {
     if (this.#reconnector.line.at !== "off") this.#reconnector.replace();
   }
 
-  /** escape switches to any node, if a session there connects before signal aborts. See Reconnector. */
+  /** escape fails over to the node at base if a session there connects before signal aborts. See Reconnector. */
   escape(base: string, signal: AbortSignal, reason: MoveReason = "failed"): Promise<boolean> {
     this.#optional?.abort();
     this.#starting = reason;
@@ -126,17 +127,20 @@ export class Player {
     return report ? { session: peer, bytes: receivedOf(report) } : undefined;
   }
 
-  /** kick retries immediately. */
+  /** kick retries the connection immediately. */
   kick(): void {
     this.#reconnector.kick();
   }
 
-  /** interrupted reports the start or end of a phone call. */
+  /** interrupted handles the start or end of a phone call. */
   interrupted(is: boolean): void {
     this.#output.interrupted(is);
   }
 
-  /** close ends the audio until the next unlock and play. If the room is over, the node ends all sessions itself, so none is deleted. */
+  /**
+   * close stops the audio until the next unlock and play. If the room is over, no DELETE request is sent, because the
+   * node ends all sessions itself.
+   */
   close(over = false): void {
     this.#over = over;
     this.#reconnector.stop();
@@ -206,8 +210,9 @@ export class Player {
   }
 
   /**
-   * handOver plays a new connection muted beside the old one until its jitter buffer is filled, and then swaps them. The two nodes differ
-   * in delay, so the swap skips or repeats a little. It therefore waits briefly for a pause in speech.
+   * handOver plays a new connection muted alongside the old one until its jitter buffer is filled, and then swaps them.
+   * The two nodes have different delays, so the swap skips or repeats a little audio. It therefore waits briefly for a
+   * pause in speech.
    */
   async #handOver(receivers: readonly RTCRtpReceiver[], signal: AbortSignal): Promise<void> {
     const { swap } = this.#output.prepare(receivers.map(({ track }) => track));
@@ -256,7 +261,7 @@ export class Player {
         element.addEventListener("error", () => reject(element.error), once);
       });
     } catch (error) {
-      this.#streams = false; // the next attempt tries WebRTC, whose refusals have a reason
+      this.#streams = false; // try WebRTC next, because its error responses include a reason
       throw error;
     } finally {
       listening.abort();

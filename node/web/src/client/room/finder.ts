@@ -6,7 +6,10 @@ import type { Route } from "../core/route.ts";
 
 /** How often the finder checks whether a search is due, and whether the client is idle again. */
 const tickMs = 100;
-/** How long probes wait for a connection. One that takes longer may never come up at this node. */
+/**
+ * How long probes wait for a connection that is being set up. The wait is limited because the connection may never
+ * succeed at this node.
+ */
 const busyMaxMs = 2_000;
 /** How often the round trip to the current node is measured between searches. */
 const measureMs = 45_000;
@@ -16,11 +19,13 @@ export interface FinderOptions {
   api: Api;
   room: string;
   route: Route;
-  /** Reports whether audio is wanted. Without it only the first search runs. */
+  /** Reports whether the user is listening. If not, only the first search runs. */
   listening: () => boolean;
   /** Reports whether a connection is being set up. Probes wait for it, so that they do not delay audio. */
   busy: () => boolean;
-  /** Moves the client to a nearer node, and reports whether that worked. If not, the client is where it was. */
+  /**
+   * Moves the client to a nearer node, and reports whether that succeeded. On failure, the client stays at its node.
+   */
   go: (base: string) => Promise<boolean>;
   /** Receives the nodes that the mesh has listed. */
   listed: (edges: readonly RegionEdge[]) => void;
@@ -51,12 +56,15 @@ export class Finder {
     this.#running = undefined;
   }
 
-  /** avoid keeps the client from returning to a node that failed or sent it away, for a while. */
+  /** avoid keeps the client from returning for a while to a node that failed or redirected it. */
   avoid(base: string): void {
     this.#policy.avoid(performance.now(), base);
   }
 
-  /** Browsers also report each new estimate of bandwidth as a change. Only a new type, such as Wi-Fi to cellular, is another network. */
+  /**
+   * connectionChanged ignores changes of the bandwidth estimate, which browsers also report. Only a new connection
+   * type, such as Wi-Fi to cellular, counts as a network change.
+   */
   #connectionChanged(): void {
     if (connection()?.type === this.#networkType) return;
     this.#networkType = connection()?.type;
@@ -80,7 +88,7 @@ export class Finder {
     }
   }
 
-  /** search runs one search and follows its result. It rejects if it could not finish. */
+  /** search runs one search and moves the client if it finds a nearer node. It rejects if it could not finish. */
   async #search(first: boolean, signal: AbortSignal): Promise<void> {
     const { route, go } = this.#options;
     const policy = this.#policy;
@@ -99,7 +107,7 @@ export class Finder {
       if (running.size === 0) break;
       await Promise.race(running);
     }
-    if (route.base !== base) return; // the result is about another node, so the search is still due
+    if (route.base !== base) return; // the client changed nodes during the search, so a new search is due
     const result = search.result(policy.margin(performance.now()));
     if (result.move && !(await go(result.node.base))) {
       policy.searched(performance.now(), { rtt: 0, move: false, unsure: false });
@@ -154,7 +162,10 @@ function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** Hints name a region and not an address, so a client only ever contacts nodes that the mesh lists today. */
+/**
+ * hintKey returns the storage key of a mesh's hint. A hint names a region and not an address, so the client contacts
+ * only nodes that the mesh currently lists.
+ */
 const hintKey = (mesh: string): string => `rotunda.nearest ${mesh}`;
 
 function loadHint(mesh: string): Hint | undefined {
@@ -166,12 +177,15 @@ function loadHint(mesh: string): Hint | undefined {
   }
 }
 
-/** saveHint keeps the age of a hint that was only confirmed, so that a full search runs at least once a day and finds new regions. */
+/**
+ * saveHint stores a hint. If it only confirms the stored one, the old timestamp is kept, so that a full search runs at
+ * least once a day and finds new regions.
+ */
 function saveHint(mesh: string, hint: Hint): void {
   try {
     const known = loadHint(mesh);
     if (known?.region !== hint.region || Math.abs(known.rtt - hint.rtt) > noise) localStorage.setItem(hintKey(mesh), JSON.stringify({ ...hint, at: Date.now() }));
   } catch {
-    // the next visit searches from the start
+    // without storage, the next visit runs a full search
   }
 }

@@ -1,4 +1,7 @@
-/** Keys of private rooms' invitation links that this browser has opened or created, by room. The map covers browsers without storage. */
+/**
+ * The invitation keys of private rooms that this browser has opened or created, by room. This in-memory copy serves
+ * browsers without storage.
+ */
 const keys = new Map<string, string>();
 
 const nameOf = (room: string): string => `rotunda.invitation.${room}`;
@@ -8,7 +11,7 @@ export function keepInvitation(room: string, key: string): void {
   try {
     localStorage.setItem(nameOf(room), key);
   } catch {
-    // the key lasts as long as the page
+    // without storage, the key is kept only until the page closes
   }
 }
 

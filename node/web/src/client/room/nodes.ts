@@ -7,7 +7,7 @@ import type { Candidate } from "../core/liveness.ts";
  * connections for a minute, so this keeps one open for a failover. Each client adds up to a third as jitter.
  */
 const refreshMs = 36_000;
-/** How many candidates are kept warm. */
+/** How many failover candidates the client keeps an HTTP connection to. */
 const warmMax = 2;
 const pingMs = 3_000;
 
@@ -25,7 +25,7 @@ export class Nodes {
     this.#route = route;
   }
 
-  /** list fetches the nodes to fail over to. If that fails, the known ones stay. */
+  /** list fetches the nodes to fail over to. If the request fails, the known nodes are kept. */
   async list(): Promise<void> {
     const edges = await this.#api.edges(this.#room).catch(() => undefined);
     if (!edges) return;

@@ -97,7 +97,7 @@ export class OpenRoom extends Session implements Room {
     await this.api.react(emoji);
   }
 
-  /** connected waits until the room is playing. */
+  /** connected resolves when the room's audio is playing. */
   #connected(): Promise<void> {
     return new Promise((resolve, reject) => {
       const check = () => {

@@ -11,7 +11,9 @@ import type { Player } from "../media/player.ts";
 import type { SessionContext, SessionOptions } from "./session-state.ts";
 import type { Settings } from "./settings.ts";
 
-/** Publisher controls the user's microphone. It keeps it consistent with the user's role, turn and mute state. */
+/**
+ * Publisher controls the user's microphone and keeps it consistent with the user's role, speaking turn and mute state.
+ */
 export class Publisher {
   /** level is the microphone level, from 0 to 1. */
   readonly level = new Store({ level: 0 });
@@ -36,8 +38,8 @@ export class Publisher {
   }
 
   /**
-   * ask requests to speak. In a room with timed turns it acquires the microphone first, because the turn may start
-   * immediately and the permission prompt must not use up its time.
+   * ask requests to speak. In a room with timed speaking turns it acquires the microphone first, because the turn may
+   * start immediately and the permission prompt must not use up the user's time.
    */
   async ask(note: string): Promise<void> {
     if (!this.#session.shown.value.view?.rotation) return this.#session.api.request(note);
@@ -120,8 +122,8 @@ export class Publisher {
   }
 
   /**
-   * syncTurn acquires the microphone when the user is next, unmutes it when their turn starts, and releases it when it
-   * is not needed.
+   * syncTurn acquires the microphone when the user is next in the queue, unmutes it when their speaking turn starts,
+   * and releases it when it is not needed.
    */
   syncTurn(before: View | null, view: View): void {
     const { joined } = this.#session.shown.value;
@@ -199,15 +201,15 @@ export class Publisher {
   }
 
   /**
-   * connectIfReady connects, muted, a microphone that was acquired for a turn if a host has put the user on stage
-   * early.
+   * connectIfReady handles a host putting the user on stage before their turn. If the microphone was already acquired
+   * for that turn, it is connected muted.
    */
   #connectIfReady(): void {
     if (!onStage(this.#session.role) || this.#session.shown.value.microphone !== "ready") return;
     this.open().catch((error: unknown) => this.#options.failed(error));
   }
 
-  /** startTurn connects and unmutes the microphone without a tap, because the user asked for this turn. */
+  /** startTurn connects and unmutes the microphone without a user gesture, because the user asked for this turn. */
   async #startTurn(): Promise<void> {
     try {
       await this.open();
@@ -241,7 +243,10 @@ export class Publisher {
     }
   }
 
-  /** interrupted mutes the user in the room while the system has the microphone, and unmutes them afterwards. */
+  /**
+   * interrupted mutes the user in the room while the system has taken the microphone, for example for a phone call, and
+   * unmutes them afterwards.
+   */
   async #interrupted(is: boolean): Promise<void> {
     const me = this.#session.me;
     const open = me !== undefined && this.#session.shown.value.view?.participants[me]?.muted === false;

@@ -92,8 +92,8 @@ export class Router {
   }
 
   /**
-   * move switches to one of the nodes that the current node has named. Open connections stay until their replacements
-   * are up.
+   * move switches to one of the nodes that the current node has suggested. Open connections are kept until their
+   * replacements are established.
    */
   move(bases: readonly string[]): void {
     if (!this.#options.route.move(bases)) return;
@@ -102,8 +102,9 @@ export class Router {
   }
 
   /**
-   * leaving handles a node's shutdown notice, which arrives long before the browser notices. It fails over, or waits
-   * for the only node to return.
+   * leaving handles the message that a node sends when it shuts down. The message arrives long before the browser would
+   * detect the lost connection, so the client can fail over at once. If there is no other node, the client waits for
+   * this one to restart.
    */
   leaving(): void {
     if (!this.#session.shown.value.joined) return;
@@ -114,7 +115,7 @@ export class Router {
   /** follow moves the player and the microphone to the route's node after the feed has failed over or was redirected. */
   follow(): void {
     if (this.#base === this.#options.route.base) return;
-    if (this.#guard.fleeing) return; // the guard is already choosing a live node
+    if (this.#guard.fleeing) return; // a failover is already in progress
     this.#finder?.avoid(this.#base);
     this.#base = this.#options.route.base;
     void this.#loadNodes();

@@ -135,7 +135,7 @@ export class Session implements SessionContext {
     this.#player.close();
   }
 
-  /** unlock must be called from the tap that leads to join, before any await. */
+  /** unlock enables playback. Call it in the user gesture that leads to join, before any await. */
   unlock(): void {
     this.#player.unlock();
   }
@@ -217,9 +217,9 @@ export class Session implements SessionContext {
   };
 
   /**
-   * A page that unloads closes its sessions, so that the user does not linger on stage. A page in the back/forward
-   * cache has no media and only stops the feed, because HTTP/1.1 allows a browser six connections per node across all
-   * pages.
+   * When the page unloads, it closes its sessions so that the user does not remain on stage. When it enters the
+   * back/forward cache, it has no media and only stops the event feed, because HTTP/1.1 limits a browser to six
+   * connections per node across all pages.
    */
   readonly #pageHide = (event: PageTransitionEvent): void => {
     if (event.persisted) this.#feed.stop();
@@ -251,9 +251,9 @@ export class Session implements SessionContext {
     const removal = me === undefined ? undefined : view.removed[me];
     if (removal && (removal.ban || (this.shown.value.joined && removal.at !== this.#joinedRemoval))) {
       this.leave();
-      // Older nodes send the reason only with the event itself.
+      // Older nodes send the reason only in the removal event, not in the room's state.
       this.shown.set({ gone: removal.ban ? "banned" : "removed", goneReason: removal.reason ?? reasonOf(change, "removed", me ?? "") });
-      this.#feed.stop(); // an open feed would keep the user on the roster
+      this.#feed.stop(); // an open feed would keep the user in the list of listeners
       return;
     }
     if (before) for (const news of newsOf(before, view, change, me)) this.#options.news(news);
