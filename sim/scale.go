@@ -81,7 +81,7 @@ func Scale(cfg Large, progress func(done float64) bool) (*Report, error) {
 	cfg.Regions = cmp.Or(cfg.Regions, RegionsMax)
 	cfg.Listeners = cmp.Or(cfg.Listeners, 1_000_000)
 	if cfg.Regions < 3 || cfg.Regions > RegionsMax || cfg.Nodes < 2*cfg.Regions || cfg.Nodes > NodesMax {
-		return nil, fmt.Errorf("a large world has 3 to %d regions and at least two nodes in each, at most %d: not %d and %d", RegionsMax, NodesMax, cfg.Regions, cfg.Nodes)
+		return nil, fmt.Errorf("the simulation needs 3 to %d regions, at least two nodes per region and at most %d nodes: got %d regions and %d nodes", RegionsMax, NodesMax, cfg.Regions, cfg.Nodes)
 	}
 	w, l := newLarge(cfg)
 	end := largeSettle + largeMeasure + largeAfter
@@ -213,9 +213,9 @@ func gaps(l *large) (points [][2]float64) {
 func (r *Report) Goals() []Goal {
 	return []Goal{
 		{"frame age above the one-way distance, p99", fmt.Sprintf("%.0f ms", r.Excess.P99), "≤ 60 ms", r.Excess.P99 <= 60},
-		{"copies that one node sends, most", fmt.Sprint(r.FanOutMax), "≤ 64", r.FanOutMax <= 64},
-		{"region lost: frames missing for all others", fmt.Sprintf("%d of %s", r.Lost.Missing+r.Lost.Late, thousands(r.Lost.Expected)), "0", r.Lost.Missing+r.Lost.Late == 0},
-		{"region lost: its listeners hear again, p95", thousands(int(r.Lost.GapP95+0.5)) + " ms", "≤ 2,000 ms", r.Lost.GapP95 <= 2000},
+		{"maximum copies sent by one node", fmt.Sprint(r.FanOutMax), "≤ 64", r.FanOutMax <= 64},
+		{"region failure: frames missing in other regions", fmt.Sprintf("%d of %s", r.Lost.Missing+r.Lost.Late, thousands(r.Lost.Expected)), "0", r.Lost.Missing+r.Lost.Late == 0},
+		{"region failure: time until audio resumes, p95", thousands(int(r.Lost.GapP95+0.5)) + " ms", "≤ 2,000 ms", r.Lost.GapP95 <= 2000},
 	}
 }
 
