@@ -160,7 +160,7 @@ func (t Top) Render(width, height int) []string {
 		plural(len(t.Rooms), "room", "rooms"), plural(listeners, "listener", "listeners"), plural(speakers, "speaker", "speakers"))
 	seen := fmt.Sprintf("seen by %s at %s", orNone(t.Node), clock(t.At))
 	if t.Ready != "" {
-		seen += ", which says: " + Printable(t.Ready)
+		seen += ", status: " + Printable(t.Ready)
 	}
 	blocks := [][]string{t.regionTable(width), t.nodeTable(width), t.roomTable(width)}
 	lines := []string{head, seen}
@@ -213,7 +213,7 @@ func clip(block []string, n int) []string {
 
 func (t Top) regionTable(width int) []string {
 	columns := []column{{name: "REGION"}, {name: "NODES", right: true}, {name: "LISTENERS", right: true}, {name: "SPEAKERS", right: true},
-		{name: "BUSIEST", right: true}, {name: "HOMES", right: true}}
+		{name: "MAX CPU", right: true}, {name: "HOMES", right: true}}
 	var rows [][]string
 	for _, r := range t.Regions {
 		nodes := fmt.Sprint(r.Nodes)
@@ -244,7 +244,7 @@ func (t Top) nodeTable(width int) []string {
 
 func (t Top) roomTable(width int) []string {
 	if len(t.Rooms) == 0 {
-		return []string{"No room is live."}
+		return []string{"No live rooms."}
 	}
 	columns := []column{{name: "ROOM"}, {name: "STAGE", right: true}, {name: "LISTENERS", right: true}, {name: "AGE", right: true}, {name: "LOST", right: true},
 		{name: "HOME"}, {name: "STANDBY"}, {name: "TITLE", grow: true}}

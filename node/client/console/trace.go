@@ -21,7 +21,7 @@ func Trace(r trace.Room, width int) []string {
 		fmt.Sprintf("home %s, standby %s, epoch %d, at %s", orNone(r.Home), orNone(r.Standby), r.Epoch, clock(r.At)),
 	}
 	if !r.Complete {
-		lines = append(lines, "not every node has answered: what follows may lack some")
+		lines = append(lines, "warning: some nodes did not respond, so the trace may be incomplete")
 	}
 	lines = append(append(lines, ""), stage(r, width)...)
 	if len(r.Nodes) > 0 {
@@ -40,9 +40,9 @@ func Trace(r trace.Room, width int) []string {
 
 func stage(r trace.Room, width int) []string {
 	if len(r.Stage) == 0 {
-		return []string{"Nobody is on stage."}
+		return []string{"No one is on stage."}
 	}
-	columns := []column{{name: "ON STAGE", grow: true}, {name: "ROLE"}, {name: "MICROPHONE"}, {name: "AT"}, {name: "AGE AT HOME", right: true}, {name: "LOST", right: true}}
+	columns := []column{{name: "ON STAGE", grow: true}, {name: "ROLE"}, {name: "MICROPHONE"}, {name: "NODE"}, {name: "AGE AT HOME", right: true}, {name: "LOST", right: true}}
 	var rows [][]string
 	for _, v := range r.Stage {
 		mic := "none"
@@ -50,11 +50,11 @@ func stage(r trace.Room, width int) []string {
 		case v.Live && v.Muted:
 			mic = "muted"
 		case v.Live:
-			mic = "open"
+			mic = "unmuted"
 		}
 		age, lost := none, none
 		if s, ok := r.Voices(v.User)[r.Home]; ok && v.Live {
-			age, lost = "here", none
+			age, lost = "local", none
 			if len(s.Ways) > 0 {
 				age, lost = millis(s.Age), percent(s.Lost())
 			}
@@ -67,8 +67,8 @@ func stage(r trace.Room, width int) []string {
 // places shows the program at each node. The delay from mouth to ear there is the age of the oldest open voice at home, the
 // age of the program and half the listeners' round trip. The mixer and the listener's buffer add theirs.
 func places(r trace.Room, width int) []string {
-	columns := []column{{name: "NODE"}, {name: "LISTENERS", right: true}, {name: "PROGRAM", right: true}, {name: "OLDEST", right: true}, {name: "LOST", right: true},
-		{name: "LAST MILE", right: true}, {name: "LOST THERE", right: true}, {name: "SUM", right: true}, {name: "WAYS"}}
+	columns := []column{{name: "NODE"}, {name: "LISTENERS", right: true}, {name: "AGE", right: true}, {name: "MAX AGE", right: true}, {name: "LOST", right: true},
+		{name: "LAST MILE", right: true}, {name: "CLIENT LOSS", right: true}, {name: "TOTAL", right: true}, {name: "PATHS"}}
 	voice := 0.0
 	for _, v := range r.Stage {
 		if v.Live && !v.Muted {
@@ -79,7 +79,7 @@ func places(r trace.Room, width int) []string {
 	for _, p := range r.Nodes {
 		row := []string{string(p.Node), count(p.Listeners), none, none, none, none, none, none, none}
 		if s, ok := r.Program(p); ok {
-			row[2], row[8] = "here", "mixed here"
+			row[2], row[8] = "local", "mixed locally"
 			if len(s.Ways) > 0 {
 				row[2], row[3], row[4], row[8] = millis(s.Age), millis(s.Oldest), percent(s.Lost()), ways(p.Node, s)
 			}
