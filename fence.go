@@ -22,14 +22,14 @@ func (f Fence) Holds(r Region) bool { return len(f) == 0 || slices.Contains(f, r
 // Valid reports whether f may be a room's fence; a non-nil error wraps ErrBadID.
 func (f Fence) Valid() error {
 	if len(f) < 1 || len(f) > FenceMax {
-		return fmt.Errorf("%d regions, 1 to %d: %w", len(f), FenceMax, ErrBadID)
+		return fmt.Errorf("%d regions, want 1 to %d: %w", len(f), FenceMax, ErrBadID)
 	}
 	for i, r := range f {
 		if err := r.Valid(); err != nil {
 			return err
 		}
 		if i > 0 && f[i-1] >= r {
-			return fmt.Errorf("regions are not sorted, or one comes twice: %w", ErrBadID)
+			return fmt.Errorf("regions are not sorted or contain a duplicate: %w", ErrBadID)
 		}
 	}
 	return nil

@@ -2,14 +2,15 @@ package rotunda
 
 import "strings"
 
-// privateMark starts the ids of private rooms, after the prefix of a fence if there is one. Generated ids have no '-'. A node can
-// therefore treat every such id alike for strangers, whether or not the room exists.
+// privateMark is the prefix of a private room's ID. In a room that is restricted to regions, it follows fencedPrefix.
+// Other generated IDs contain no '-', so the ID alone shows that a room is private. A node can therefore give
+// unauthorized users the same response whether or not the room exists.
 const privateMark = "pv-"
 
-// Private reports whether the room is private. A room is private from its creation or never.
+// Private reports whether the room is private. This is fixed when the room is created.
 func (r RoomID) Private() bool {
 	return strings.HasPrefix(strings.TrimPrefix(string(r), fencedPrefix), privateMark)
 }
 
-// PrivateID makes a private room's id of letters that name no other room.
+// PrivateID returns the ID of a private room. The caller must ensure that letters is unique among rooms.
 func PrivateID(letters string) RoomID { return RoomID(privateMark + letters) }

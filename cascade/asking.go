@@ -208,7 +208,7 @@ func (m *Mesh) doAsks(now time.Time, actions []ask.Action) {
 		case ask.Resume:
 			actions = append(actions, m.asking.core.Resume(now, a.Key, m.around(a.Key))...)
 		default:
-			panic("cascade: unknown action of a question")
+			panic("cascade: unknown query action")
 		}
 	}
 	token(m.asking.wake)
@@ -227,7 +227,7 @@ func (m *Mesh) sendAsk(a ask.Action) {
 	case wire.Answer:
 		l.Answer(msg)
 	default:
-		panic("cascade: neither a question nor an answer")
+		panic("cascade: message is neither a query nor a response")
 	}
 }
 

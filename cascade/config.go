@@ -48,7 +48,7 @@ type Config struct {
 }
 
 // ErrPublished is returned by Publish for a stream that this node publishes already.
-var ErrPublished = errors.New("stream is published already")
+var ErrPublished = errors.New("stream is already published")
 
 // ErrTooMany is returned by Publish and Subscribe when this node carries as many streams as it may, and by Flood when it has
 // sent as many messages as it may for now.

@@ -24,7 +24,7 @@ func (m *Mesh) Fetch(ctx context.Context, node rotunda.NodeID, question []byte) 
 	m.mu.Unlock()
 	i := slices.IndexFunc(members, func(n rotunda.Member) bool { return n.ID == node })
 	if i < 0 || node == m.cfg.Self.ID {
-		return nil, fmt.Errorf("%s is no other member", node)
+		return nil, fmt.Errorf("%s is not a peer of this node", node)
 	}
 	n := members[i]
 	return m.endpoint.Fetch(ctx, n.Addresses.Cascade, nodecert.Identity{Region: n.Region, ID: n.ID}, question)

@@ -67,7 +67,7 @@ type Mesh struct {
 // New checks the configuration and opens the sockets. It starts nothing: Run does.
 func New(cfg Config) (*Mesh, error) {
 	if cfg.Conn == nil || cfg.Roots == nil {
-		return nil, errors.New("cascade: a socket and roots are needed")
+		return nil, errors.New("cascade: a socket and root certificates are required")
 	}
 	m := &Mesh{
 		cfg: cfg, log: cfg.Logger, metrics: cfg.Metrics, wake: make(chan struct{}, 1), core: relay.New(cfg.Self.ID),
@@ -96,7 +96,7 @@ func (m *Mesh) open() (err error) {
 	if self.Addresses.Cascade == "" {
 		self.Addresses.Cascade = conn.LocalAddr().String()
 		if a, err := netip.ParseAddrPort(self.Addresses.Cascade); err != nil || a.Addr().IsUnspecified() {
-			return fmt.Errorf("%s is no address that others can use: an advertised address is needed", self.Addresses.Cascade)
+			return fmt.Errorf("other nodes cannot connect to %s: set an advertised address", self.Addresses.Cascade)
 		}
 	}
 	if m.cfg.Delay != nil {

@@ -15,21 +15,21 @@ import (
 )
 
 const (
-	// monitorEvery is how often the monitor looks for members in trouble.
+	// monitorEvery is how often the monitor checks for suspect members and failed links.
 	monitorEvery = 200 * time.Millisecond
-	// probeMax bounds one probe: five of the longest round trips on earth.
+	// probeMax is the timeout of one probe. It allows five of the longest round trips on earth.
 	probeMax = 2 * time.Second
-	// knockAfter is how long a probe waits for the cascade port before it tries TCP too.
-	knockAfter = probeMax / 4
+	// tcpProbeAfter is how long a probe waits for the cascade port before it tries TCP too.
+	tcpProbeAfter = probeMax / 4
 )
 
-// Monitor detects network partitions. Gossip is too slow for that, and falls back to TCP, which carries no audio. So when a
-// link fails or gossip doubts a member, the monitor probes the members' cascade ports. A healthy mesh sends no probes.
-// Its methods may be called concurrently.
+// Monitor detects network partitions. Gossip is too slow for this, and it falls back to TCP, so it can succeed where
+// audio over UDP fails. When a link fails or gossip suspects a member, the monitor therefore runs a survey: one round
+// of probes to the members' cascade ports. A healthy mesh sends no probes. The methods may be called concurrently.
 type Monitor struct {
 	m      *Mesh
 	log    func() bool
-	urgent chan struct{} // capacity 1; a token when Check was called. Never closed
+	urgent chan struct{} // capacity 1; signaled by Check; never closed
 	view   atomic.Pointer[plan.Partition]
 }
 
@@ -40,13 +40,13 @@ func NewMonitor(m *Mesh, log func() bool) *Monitor {
 	return o
 }
 
-// Partition returns the result of the last survey.
+// Partition returns the result of the last round of probes.
 func (o *Monitor) Partition() plan.Partition { return *o.view.Load() }
 
-// Check requests a survey that begins after the call. It does not block.
+// Check requests a new round of probes that begins after the call. It does not block.
 func (o *Monitor) Check() { token(o.urgent) }
 
-// Run surveys the members whenever that is due, until ctx ends.
+// Run probes the members whenever a round is due, until ctx ends.
 func (o *Monitor) Run(ctx context.Context) error {
 	survey := plan.NewSurvey(o.m.cfg.Self.ID)
 	tick := time.NewTicker(monitorEvery)
@@ -61,12 +61,12 @@ func (o *Monitor) Run(ctx context.Context) error {
 			urgent = true
 		case <-tick.C:
 		}
-		troubled := o.m.troubled(began)
-		if !urgent && !survey.Due(time.Now(), troubled) {
+		suspects := o.m.suspects(began)
+		if !urgent && !survey.Due(time.Now(), suspects) {
 			continue
 		}
 		began = time.Now()
-		probes := o.probeAll(ctx, began, survey.Targets(o.m.Members(), troubled))
+		probes := o.probeAll(ctx, began, survey.Targets(o.m.Members(), suspects))
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -75,7 +75,8 @@ func (o *Monitor) Run(ctx context.Context) error {
 	}
 }
 
-// probeAll probes members concurrently. It publishes a majority as soon as there is one, because takeovers wait for it.
+// probeAll probes members concurrently. As soon as a majority has responded, it publishes that result, because room
+// takeovers wait for it.
 func (o *Monitor) probeAll(ctx context.Context, began time.Time, members []rotunda.Member) map[rotunda.NodeID]plan.Probe {
 	var mu sync.Mutex // guards probes and reached
 	probes, reached := map[rotunda.NodeID]plan.Probe{}, 1
@@ -100,15 +101,15 @@ func (o *Monitor) probeAll(ctx context.Context, began time.Time, members []rotun
 	return probes
 }
 
-// probe tests a member's cascade port with a fetch, which nodes of all versions answer. If no answer comes soon, a TCP
-// connection to its gossip port shows whether the process is running.
+// probe tests a member's cascade port with a Fetch call, which nodes of all versions answer. If the call takes longer
+// than tcpProbeAfter, a TCP connection to the member's gossip port shows whether the process is running.
 func (m *Mesh) probe(ctx context.Context, n rotunda.Member) plan.Probe {
 	ctx, cancel := context.WithTimeout(ctx, probeMax)
 	defer cancel()
 	tcp := make(chan plan.Probe, 1)
-	go func() { tcp <- m.knock(ctx, n, cancel) }()
+	go func() { tcp <- m.probeTCP(ctx, n, cancel) }()
 	_, err := m.Fetch(ctx, n.ID, []byte{0})
-	if err != nil && !errors.Is(err, link.ErrFetch) { // ErrFetch comes after a handshake
+	if err != nil && !errors.Is(err, link.ErrFetch) { // ErrFetch means that the handshake succeeded
 		if probe := <-tcp; probe == plan.Down || !m.linked(n.ID) { // an overloaded node may keep its links and miss a handshake
 			return probe
 		}
@@ -122,14 +123,14 @@ func (m *Mesh) probe(ctx context.Context, n rotunda.Member) plan.Probe {
 	return plan.Reachable
 }
 
-// knock is the TCP half of a probe. It calls down if the host refuses the connection.
-func (m *Mesh) knock(ctx context.Context, n rotunda.Member, down func()) plan.Probe {
+// probeTCP is the TCP half of a probe. It calls down if the host refuses the connection.
+func (m *Mesh) probeTCP(ctx context.Context, n rotunda.Member, down func()) plan.Probe {
 	select {
 	case <-ctx.Done():
 		return plan.Silent
-	case <-time.After(knockAfter):
+	case <-time.After(tcpProbeAfter):
 	}
-	switch err := m.gossip.Knock(ctx, n.Addresses.Gossip); {
+	switch err := m.gossip.CheckTCP(ctx, n.Addresses.Gossip); {
 	case err == nil:
 		return plan.Blocked
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -147,8 +148,8 @@ func (m *Mesh) linked(id rotunda.NodeID) bool {
 	return p != nil && p.link != nil && !p.suspect
 }
 
-// troubled lists the members that gossip doubts, and those whose link has failed after since.
-func (m *Mesh) troubled(since time.Time) []rotunda.NodeID {
+// suspects returns the members that gossip suspects, and the members whose link failed after since.
+func (m *Mesh) suspects(since time.Time) []rotunda.NodeID {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var ids []rotunda.NodeID

@@ -91,7 +91,7 @@ func (m *Mesh) broke(w *want, a relay.Action, now time.Time) {
 		return
 	}
 	at := now
-	if pause := w.retry.Broke(now, w.key.Origin, a); pause > 0 {
+	if pause := w.retry.RecordFailure(now, w.key.Origin, a); pause > 0 {
 		at = now.Add(pause*3/4 + rand.N(pause/2)) // jitter, so that the edges of a region do not all retry at once
 	}
 	m.planAt(w, at)

@@ -2,7 +2,8 @@ package cascade
 
 import "time"
 
-// Now returns the mesh's time of day: the median of the members' clocks. While this node's clock agrees with it, Now is time.Now.
+// Now returns the mesh's time of day: the median of the members' clocks. While this node's clock agrees with it, Now is
+// time.Now.
 func (m *Mesh) Now() time.Time { return m.Correct(time.Now()) }
 
 // Correct converts a reading of time.Now to the mesh's time of day. It does not block or allocate.

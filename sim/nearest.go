@@ -10,7 +10,7 @@ import (
 	"rotunda/node/client/nearest"
 )
 
-// NearestOptions describe a mesh in all RegionsMax regions and the listeners that search it.
+// NearestOptions configure Nearest. The simulated mesh has nodes in all RegionsMax regions.
 type NearestOptions struct {
 	Seed      uint64
 	Nodes     int // at least RegionsMax
@@ -24,7 +24,7 @@ type NearestResult struct {
 	Requests  int // the most probe requests of any listener
 }
 
-// The goal that NearestResult.Near counts.
+// A listener counts towards NearestResult.Near if it is within NearestSlack of its best node after NearestDeadline.
 const (
 	NearestSlack    = 10 * time.Millisecond
 	NearestDeadline = 10 * time.Second
@@ -46,7 +46,7 @@ type nearestNode struct {
 	dead  bool
 }
 
-// Nearest runs the clients' search for listeners anywhere in the world, each entering at a random node.
+// Nearest simulates the nearest-node search for listeners all over the world. Each listener starts at a random node.
 func Nearest(o NearestOptions) NearestResult {
 	d := &dice{o.Seed}
 	regions := nearestMesh(d, o.Nodes)
@@ -102,8 +102,8 @@ type seeker struct {
 	requests int
 }
 
-// newSeeker places a listener between a region and one of its three closest neighbours. The listener reaches every other region through
-// the better of those two, on a route that is up to a tenth longer than the backbone's.
+// newSeeker places a listener between a region and one of its three closest neighbours. The listener reaches every
+// other region through the better of those two, on a route that is up to a tenth longer than the backbone's.
 func newSeeker(d *dice) *seeker {
 	home, others := d.n(RegionsMax), d.some(RegionsMax, RegionsMax)
 	slices.SortStableFunc(others, func(a, b int) int { return cmp.Compare(OneWay(home, a), OneWay(home, b)) })
@@ -120,7 +120,7 @@ func newSeeker(d *dice) *seeker {
 
 func (l *seeker) rtt(n *nearestNode) time.Duration { return l.distance[n.place] + n.extra }
 
-// trips draws the time of several round trips to a node.
+// trips returns a randomized total time for count round trips to a node.
 func (l *seeker) trips(n *nearestNode, count int) (sum time.Duration) {
 	for range count {
 		sum += l.rtt(n) + l.dice.exponential(l.jitter)
@@ -131,7 +131,8 @@ func (l *seeker) trips(n *nearestNode, count int) (sum time.Duration) {
 	return sum
 }
 
-// search returns the node where the listener ends up, and when. The search starts once the audio plays at the entry node.
+// search returns the node that the listener finally uses, and how long it took to get there. The search starts once
+// audio plays at the entry node.
 func (l *seeker) search(entry *nearestNode, regions [][]*nearestNode) (end *nearestNode, took time.Duration) {
 	listed, byBase := []nearest.Node{}, map[string]*nearestNode{entry.Base: entry}
 	for place, nodes := range regions {

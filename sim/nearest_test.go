@@ -2,7 +2,8 @@ package sim
 
 import "testing"
 
-// In 30 regions with 300 nodes, 95 % of listeners are within 10 ms of their best node 10 s after joining, with at most 60 probes each.
+// In 30 regions with 300 nodes, 95 % of listeners are within 10 ms of their best node 10 s after joining, with at most
+// 60 probes each.
 func TestListenersFindTheNearestNode(t *testing.T) {
 	var near, listeners, requests int
 	for seed := range uint64(5) {

@@ -1,10 +1,10 @@
 // Package clock derives a common time of day from the clocks of a mesh's nodes.
 //
-// A clock is described by its Base, which stays constant while the clock runs and changes when it is stepped. Samples of other
-// nodes therefore remain valid when the local clock is stepped, and the step is corrected at once.
+// A clock is described by its Base, which stays constant while the clock runs and changes when it is stepped. Samples
+// of other nodes therefore remain valid when the local clock is stepped, and the step is corrected at once.
 //
-// The invariant: a node whose clock agrees with the others uses it unchanged. The package is pure. Peers is immutable; a Timeline
-// is not safe for concurrent use.
+// A node whose clock agrees with the other nodes' clocks uses it unchanged. The package is pure. Peers is immutable; a
+// Timeline is not safe for concurrent use.
 package clock
 
 import (
@@ -16,13 +16,13 @@ import (
 const (
 	// SkewMax is the largest skew that is not reported to the operator.
 	SkewMax = time.Second
-	// tolerance is the largest offset, beyond the error of its measurement, that is not corrected.
+	// tolerance is the largest clock offset that is left uncorrected, in addition to the measurement error.
 	tolerance = 200 * time.Millisecond
 	// correctionMax is the largest offset that is corrected. It bounds the effect of a wrong clock on other nodes.
 	correctionMax = 10 * time.Minute
 )
 
-// Base is the time of day, since 1970, that a clock showed when the local monotonic clock was at zero.
+// Base is the wall-clock time, since 1970, that a clock showed when the local monotonic clock was zero.
 type Base time.Duration
 
 // BaseOf returns the base of a clock that shows wall when the local monotonic clock shows elapsed.
@@ -33,10 +33,11 @@ func BaseOf(wall time.Time, elapsed time.Duration) Base {
 // Sample is a measurement of another node's clock.
 type Sample struct {
 	Base  Base
-	Error time.Duration // the true base is within this distance
+	Error time.Duration // maximum measurement error of the base
 }
 
-// Measure returns the sample for a reply that carries the time remote and arrived at elapsed, rtt after its request was sent.
+// Measure returns the sample for a ping reply. remote is the peer's time in the reply, elapsed is the local monotonic
+// time at which the reply arrived, and rtt is the round-trip time.
 func Measure(remote time.Time, elapsed, rtt time.Duration) Sample {
 	return Sample{Base: BaseOf(remote, elapsed-rtt/2), Error: rtt / 2}
 }
@@ -50,8 +51,8 @@ func NewPeers(samples []Sample) Peers {
 	return Peers{samples}
 }
 
-// Correction returns what to add to the local clock to get the median of all clocks, including the local one. Of two middle clocks
-// the later one counts.
+// Correction returns the duration to add to the local clock to get the median of all clocks, including the local one.
+// With an even number of clocks, the median is the later of the two middle clocks.
 func (p Peers) Correction(own Base) time.Duration {
 	middle := (len(p.sorted) + 1) / 2
 	offset, uncertainty := p.distance(own, middle-1, middle)
@@ -61,14 +62,15 @@ func (p Peers) Correction(own Base) time.Duration {
 	return offset
 }
 
-// Skew returns how far the local clock is ahead of the median of the other clocks. It is zero between two middle clocks, so that
-// one wrong clock among three is reported only by its own node.
+// Skew returns how far the local clock is ahead of the median of the other clocks. The skew is zero if the local clock
+// lies between the two middle clocks. If one of three clocks is wrong, only that clock's node therefore reports a skew.
 func (p Peers) Skew(own Base) time.Duration {
 	offset, _ := p.distance(own, (len(p.sorted)-1)/2, len(p.sorted)/2)
 	return -offset
 }
 
-// distance returns the offset from own to the range between two samples, and its error. A missing sample leaves that end open.
+// distance returns the offset from own to the range between the samples at indexes low and high, and the measurement
+// error of that offset. If an index has no sample, the range is open at that end.
 func (p Peers) distance(own Base, low, high int) (offset, uncertainty time.Duration) {
 	if low >= 0 && low < len(p.sorted) && own < p.sorted[low].Base {
 		return time.Duration(p.sorted[low].Base - own), p.sorted[low].Error
@@ -79,8 +81,8 @@ func (p Peers) distance(own Base, low, high int) (offset, uncertainty time.Durat
 	return 0, 0
 }
 
-// Timeline follows a clock forwards, and keeps running at the monotonic rate when the clock is stepped back. The zero value has not
-// seen the clock yet.
+// Timeline is a time source that never goes backwards. It follows a clock, but keeps advancing at the monotonic rate
+// when that clock is stepped back. The zero value is ready to use.
 type Timeline struct{ base Base }
 
 // Lead returns how far the timeline is ahead of a clock that shows wall when the local monotonic clock shows elapsed.

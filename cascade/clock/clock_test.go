@@ -15,7 +15,7 @@ const (
 
 var noon = time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
 
-// peers measures clocks that are wrong by the given offsets, over a symmetric path.
+// peers returns samples of clocks that have the given offsets, measured over a symmetric network path.
 func peers(rtt time.Duration, offsets ...time.Duration) Peers {
 	var samples []Sample
 	for _, o := range offsets {

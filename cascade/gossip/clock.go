@@ -36,7 +36,7 @@ func (g *Gossip) peerClocks() clock.Peers {
 	return clock.Peers{}
 }
 
-// publishClocks collects the samples of the members that are up. The caller holds g.mu.
+// publishClocks stores the clock samples of the live members for Correct and ClockSkew. The caller holds g.mu.
 func (g *Gossip) publishClocks() {
 	var samples []clock.Sample
 	for _, e := range g.entries {

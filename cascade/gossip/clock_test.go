@@ -8,9 +8,9 @@ import (
 	"rotunda/cascade/nodecert/certtest"
 )
 
-// A node that is behind its peer reports that and uses the peer's time, until the peer leaves.
+// A node whose clock is behind its peer's reports the skew and uses the peer's time until the peer leaves.
 func TestClockFollowsPings(t *testing.T) {
-	t.Parallel() // it waits most of its time
+	t.Parallel() // the test mostly waits
 	ca := certtest.NewCA()
 	a := start(t, member(ca, "eu", "a"))
 	b := start(t, member(ca, "us", "b"), a.Address())

@@ -176,7 +176,7 @@ func (g *Gossip) suspected(id rotunda.NodeID) {
 
 // NotifyConflict reports one name with two addresses: a node has returned at a new address, or two nodes share a certificate.
 func (d delegate) NotifyConflict(existing, other *memberlist.Node) {
-	d.g.log.Warn("two nodes of one name, or one that changed its address", "id", existing.Name, "known", existing.Address(), "other", other.Address())
+	d.g.log.Warn("duplicate node ID, or a node changed its address", "id", existing.Name, "known", existing.Address(), "other", other.Address())
 }
 
 // NodeMeta is this node's record.
@@ -249,7 +249,7 @@ func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payl
 		g.dropped(dropMalformed)
 	default:
 		if _, err := g.vivaldi.Update(string(id), theirs(c), rtt); err != nil {
-			g.log.Debug("coordinate not used", "id", id, "err", err)
+			g.log.Debug("ignoring network coordinates", "id", id, "err", err)
 		}
 	}
 }
@@ -276,7 +276,7 @@ func encodeHello(id rotunda.NodeID, chain [][]byte) ([]byte, error) {
 	b = append(b, byte(len(chain)))
 	for _, der := range chain {
 		if len(der) > derMax {
-			return nil, fmt.Errorf("node certificate has %d octets, more than %d", len(der), derMax)
+			return nil, fmt.Errorf("node certificate has %d bytes, more than %d", len(der), derMax)
 		}
 		b = binary.BigEndian.AppendUint16(b, uint16(len(der)))
 		b = append(b, der...)

@@ -8,7 +8,7 @@ import (
 	"rotunda"
 )
 
-// ReceiveAck passes g an answer to a ping from a peer whose clock is wrong by offset.
+// ReceiveAck delivers to g a ping reply from a peer whose clock is off by offset.
 func (g *Gossip) ReceiveAck(peer *Gossip, offset time.Duration) error {
 	payload, err := sealPing(peer.self.ID, time.Now().Add(offset), ours(peer.vivaldi.GetCoordinate()), peer.key)
 	delegate{g}.NotifyPingComplete(&memberlist.Node{Name: string(peer.self.ID)}, time.Millisecond, payload)

@@ -112,7 +112,7 @@ func New(cfg Config, node Node) (*Gossip, error) {
 	}
 	key, ok := node.Certificate.PrivateKey.(crypto.Signer)
 	if !ok {
-		return nil, errors.New("node certificate has no key that signs")
+		return nil, errors.New("node certificate has no signing key")
 	}
 	vivaldi, err := coordinate.NewClient(coordinate.DefaultConfig())
 	if err != nil {
@@ -179,7 +179,7 @@ func (g *Gossip) open() (err error) {
 	}
 	g.address, err = resolve(advertise)
 	if err == nil && g.address.Addr().IsUnspecified() {
-		err = fmt.Errorf("%s is no address that others can use: an advertised address is needed", advertise)
+		err = fmt.Errorf("other nodes cannot connect to %s: set an advertised address", advertise)
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("gossip: %w", err), g.Close())
@@ -275,7 +275,7 @@ func (g *Gossip) Run(ctx context.Context) error {
 		err = nil
 	}
 	if lerr := g.goodbye(ml); lerr != nil {
-		g.log.Info("left without a goodbye", "err", lerr)
+		g.log.Info("cannot announce that this node is leaving", "err", lerr)
 	}
 	return errors.Join(err, ml.Shutdown())
 }
@@ -324,7 +324,7 @@ func (g *Gossip) join(ctx context.Context, ml *memberlist.Memberlist) error {
 				compared++
 				pause = compareEvery
 			case n == 0 && (compared == 0 || ml.NumMembers() == 1):
-				g.log.Debug("no seed answers", "seeds", seeds, "err", err)
+				g.log.Debug("cannot reach any seed", "seeds", seeds, "err", err)
 				pause = failed
 				failed = min(2*failed, joinMax)
 			}

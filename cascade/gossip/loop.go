@@ -128,7 +128,7 @@ func (g *Gossip) send(ml *memberlist.Memberlist, to rotunda.NodeID, answer bool)
 	}
 	return g.later(func() {
 		if err := ml.SendReliable(&n, b); err != nil {
-			g.log.Debug("certificate not delivered", "to", to, "err", err)
+			g.log.Debug("cannot send the certificate", "to", to, "err", err)
 		}
 	})
 }
@@ -179,12 +179,12 @@ func (g *Gossip) refresh(ml *memberlist.Memberlist, now time.Time) {
 		return
 	}
 	if err := g.reseal(now); err != nil {
-		g.log.Error("own record not signed", "err", err)
+		g.log.Error("cannot sign this node's gossip record", "err", err)
 		return
 	}
 	g.later(func() {
 		if err := ml.UpdateNode(streamTimeout); err != nil {
-			g.log.Debug("own record not spread yet", "err", err)
+			g.log.Debug("this node's gossip record has not propagated yet", "err", err)
 		}
 	})
 }

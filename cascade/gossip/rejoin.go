@@ -9,21 +9,21 @@ import (
 	"rotunda"
 )
 
-// rejoinEvery is the least time between two state exchanges with one member that is listed as dead.
+// rejoinEvery is the minimum time between two state exchanges with the same dead member.
 const rejoinEvery = 2 * time.Second
 
-// Rejoin exchanges state with a member that is listed as dead but answers again. Without it, the two sides of a healed
-// partition would meet at the next periodic join. It does not block.
+// Rejoin exchanges state with a member that is listed as dead but responds again. Otherwise the two sides of a healed
+// partition would not merge until the next periodic join. Rejoin does not block.
 func (g *Gossip) Rejoin(id rotunda.NodeID) {
 	select {
 	case g.rejoins <- id:
-	default: // the caller repeats it
+	default: // the queue is full; the caller will call again
 	}
 }
 
-// Knock opens a TCP connection to a member's gossip address and closes it. The error tells a host without the process, which
-// refuses the connection, from one that cannot be reached.
-func (g *Gossip) Knock(ctx context.Context, address string) error {
+// CheckTCP opens a TCP connection to a member's gossip address and closes it. The error shows whether the host refused
+// the connection, which means that the process is not running, or is unreachable.
+func (g *Gossip) CheckTCP(ctx context.Context, address string) error {
 	c, err := g.cfg.Network.Dial(ctx, address)
 	if err != nil {
 		return err
@@ -31,8 +31,8 @@ func (g *Gossip) Knock(ctx context.Context, address string) error {
 	return c.Close()
 }
 
-// followMoved gives memberlist the new addresses of members that have moved. It accepts one only after it has declared the
-// old address dead.
+// followMoved passes the new addresses of moved members to memberlist. memberlist accepts a new address only after it
+// has declared the member dead at the old address.
 func (g *Gossip) followMoved(ml *memberlist.Memberlist, now time.Time) {
 	var ids []rotunda.NodeID
 	g.mu.Lock()
@@ -47,8 +47,8 @@ func (g *Gossip) followMoved(ml *memberlist.Memberlist, now time.Time) {
 	}
 }
 
-// rejoin exchanges state with a member at the address in its newest record. A member that has moved and does not answer
-// there is dead.
+// rejoin exchanges state with a member at the address in its newest record. If a moved member does not respond at its
+// new address, it is considered dead.
 func (g *Gossip) rejoin(ml *memberlist.Memberlist, id rotunda.NodeID, now time.Time) {
 	g.mu.Lock()
 	e := g.entries[id]

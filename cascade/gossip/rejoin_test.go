@@ -13,7 +13,7 @@ import (
 	"rotunda/cascade/nodecert/certtest"
 )
 
-// killable is a network whose sockets can be closed under a running node, as by kill -9.
+// killable is a network whose sockets can be closed while the node is running, to simulate kill -9.
 type killable struct {
 	gossip.Network
 	packets net.PacketConn
@@ -30,7 +30,7 @@ func (k *killable) Listen(address string) (l net.Listener, err error) {
 	return k.streams, err
 }
 
-// startKillable runs a node until kill is called. It does not announce that it leaves.
+// startKillable runs a node until kill is called. The killed node sends no leave message.
 func startKillable(t *testing.T, n gossip.Node, seed string) (address string, kill func()) {
 	t.Helper()
 	network := &killable{Network: gossip.Sockets()}
@@ -41,7 +41,7 @@ func startKillable(t *testing.T, n gossip.Node, seed string) (address string, ki
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { _ = g.Run(ctx) }) // its sockets are closed under it
+	running.Go(func() { _ = g.Run(ctx) }) // fails when kill closes the sockets
 	kill = sync.OnceFunc(func() {
 		_, _ = network.packets.Close(), network.streams.Close()
 		cancel()
@@ -51,10 +51,10 @@ func startKillable(t *testing.T, n gossip.Node, seed string) (address string, ki
 	return g.Address(), kill
 }
 
-// A node that returns at another address is alive from its first record on, also when its old address is declared dead. If it
-// dies at the new address, that is noticed too.
+// A node that restarts at another address is alive as soon as its first record arrives, and stays alive when its old
+// address is declared dead. A later failure at the new address is detected too.
 func TestANodeReturnsAtAnotherAddress(t *testing.T) {
-	t.Parallel() // it waits most of its time
+	t.Parallel() // the test mostly waits
 	ca := certtest.NewCA()
 	a := start(t, member(ca, "eu", "a"))
 	b := member(ca, "us", "b")

@@ -21,7 +21,7 @@ import (
 func (g *Gossip) SetIdentity(certificate tls.Certificate, roots *x509.CertPool) error {
 	key, ok := certificate.PrivateKey.(crypto.Signer)
 	if !ok {
-		return errors.New("node certificate has no key that signs")
+		return errors.New("node certificate has no signing key")
 	}
 	hello, err := encodeHello(g.self.ID, certificate.Certificate)
 	if err != nil {
@@ -57,7 +57,7 @@ func (g *Gossip) disown() {
 			e.key, e.believed, e.asked = nil, false, time.Time{}
 		}
 		g.mu.Unlock()
-		g.log.Warn("a member's certificate is not believed any more", "peer", id)
+		g.log.Warn("a member's certificate is no longer trusted", "peer", id)
 	}
 	token(g.changed)
 }
@@ -68,7 +68,7 @@ func sameChain(a, b [][]byte) bool { return slices.EqualFunc(a, b, bytes.Equal) 
 // keys takes none, and one with keys is never left without.
 func (g *Gossip) SetKeys(keys [][]byte) error {
 	if g.ring == nil || len(keys) == 0 {
-		return errors.New("gossip is either encrypted from the start or not at all")
+		return errors.New("cannot enable or disable gossip encryption while running")
 	}
 	for i, k := range keys {
 		if err := memberlist.ValidateKey(k); err != nil {

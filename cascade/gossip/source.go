@@ -8,10 +8,11 @@ import (
 	"rotunda/cascade/pktinfo"
 )
 
-// contactsMax bounds the remembered senders. A full table is emptied, and the members refill it with their next packets.
+// contactsMax limits the size of the contacted table. A full table is cleared, and the members' next packets refill it.
 const contactsMax = 4096
 
-// sourcedConn is a socket bound to all addresses that sends from the address at which its peers know it.
+// sourcedConn is a UDP socket that is bound to all addresses. It sends each packet from the local address that the
+// recipient expects.
 type sourcedConn struct {
 	*net.UDPConn
 	advertised netip.Addr
@@ -51,11 +52,12 @@ func (c *sourcedConn) WriteTo(b []byte, to net.Addr) (int, error) {
 			return n, nil
 		}
 	}
-	return c.UDPConn.WriteTo(b, to) // the source is not on this host: it is a NAT's, or has moved
+	return c.UDPConn.WriteTo(b, to) // the source address is not local: it belongs to a NAT or has moved to another host
 }
 
-// source returns the address that the peer last contacted. Before the first contact, it returns the advertised address if that
-// is of the same kind as the peer's, and otherwise the zero address, which lets the kernel choose.
+// source returns the local address that the peer last sent to. Before the peer's first packet, it returns the
+// advertised address if that has the same IP version and scope (loopback, private or public) as the peer's. Otherwise
+// it returns the zero address, which lets the kernel choose.
 func (c *sourcedConn) source(to netip.AddrPort) netip.Addr {
 	peer := to.Addr().Unmap()
 	c.mu.Lock()

@@ -38,7 +38,7 @@ func TestSourceAddress(t *testing.T) {
 			t.Fatal(err)
 		}
 		wantSource("127.0.0.3")
-		node.(*sourcedConn).contacted[peer.LocalAddr().(*net.UDPAddr).AddrPort()] = netip.MustParseAddr("192.0.2.1") // has moved to another host
+		node.(*sourcedConn).contacted[peer.LocalAddr().(*net.UDPAddr).AddrPort()] = netip.MustParseAddr("192.0.2.1") // an address that has moved to another host
 		wantSource("127.0.0.1")
 	}
 }

@@ -113,7 +113,7 @@ func (e *Endpoint) SetIdentity(certificate tls.Certificate, roots *x509.CertPool
 		return fmt.Errorf("own certificate: %w", err)
 	}
 	if id != e.cfg.Self {
-		return fmt.Errorf("own certificate names %s, this node is %s", id, e.cfg.Self)
+		return fmt.Errorf("the certificate is for %s, but this node is %s", id, e.cfg.Self)
 	}
 	e.proof.Store(&proof{certificate, roots})
 	return nil

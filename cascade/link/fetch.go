@@ -35,7 +35,7 @@ var ErrFetch = errors.New("fetch")
 // at the latest; any other node there is an error that wraps ErrNotMember.
 func (e *Endpoint) Fetch(ctx context.Context, address string, want nodecert.Identity, question []byte) ([]byte, error) {
 	if len(question) < 1 || len(question) > QuestionMax {
-		return nil, fmt.Errorf("%w: a question of %d octets, 1 to %d", ErrFetch, len(question), QuestionMax)
+		return nil, fmt.Errorf("%w: request has %d bytes, want 1 to %d", ErrFetch, len(question), QuestionMax)
 	}
 	addr, err := resolve(ctx, address)
 	if err != nil {
@@ -68,7 +68,7 @@ func ask(conn *quic.Conn, question []byte) ([]byte, error) {
 	}
 	answer, err := io.ReadAll(io.LimitReader(s, FetchedMax+1))
 	if err == nil && len(answer) > FetchedMax {
-		err = fmt.Errorf("more than %d octets", FetchedMax)
+		err = fmt.Errorf("more than %d bytes", FetchedMax)
 	}
 	return answer, err
 }
@@ -106,7 +106,7 @@ func (e *Endpoint) answerOne(ctx context.Context, conn *quic.Conn) error {
 	}
 	if len(question) < 1 || len(question) > QuestionMax {
 		e.dropped(dropMalformed)
-		return fmt.Errorf("%w: a question of %d octets or more", ErrFetch, len(question))
+		return fmt.Errorf("%w: invalid request size (read %d bytes)", ErrFetch, len(question))
 	}
 	answer := e.cfg.Answer(ctx, id, question)
 	if len(answer) > FetchedMax {

@@ -62,12 +62,12 @@ const (
 // Why a link ended. Run's error wraps one of these or is something that happened to the network.
 var (
 	ErrClosed    = errors.New("closed by this node")
-	ErrLeaving   = errors.New("peer leaves")
-	ErrDuplicate = errors.New("there is another link to the peer")
-	ErrIdle      = errors.New("nothing to carry")
+	ErrLeaving   = errors.New("peer is leaving")
+	ErrDuplicate = errors.New("another link to the peer exists")
+	ErrIdle      = errors.New("link is idle")
 	ErrProtocol  = errors.New("protocol violation")
 	ErrSilent    = errors.New("peer is silent")
-	ErrOverflow  = errors.New("peer does not take its control messages")
+	ErrOverflow  = errors.New("peer is not reading control messages")
 )
 
 // codes are the application's close codes (RFC 9000 §20.2), part of the protocol.
@@ -331,7 +331,7 @@ func (l *Link) readControl(s *quic.Stream, h Handler) error {
 		_, newer := m.(wire.Unknown)
 		switch {
 		case first != is, is && hello.Revision < wire.RevisionMin: // a newer peer speaks ours as well, or has another ALPN
-			return l.violation(errors.New("no hello, or not the first"))
+			return l.violation(errors.New("missing or repeated hello"))
 		case newer:
 			continue
 		case is:

@@ -15,24 +15,24 @@ import (
 	"rotunda/cascade/nodecert/certtest"
 )
 
-// narrow is a network that loses what is longer than its packets.
-type narrow struct {
+// mtuNetwork is a simulated network that drops packets larger than its MTU.
+type mtuNetwork struct {
 	simnet.PerfectRouter
-	most int
+	mtu int
 }
 
-func (n *narrow) SendPacket(p simnet.Packet) error {
-	if len(p.Data) > n.most {
+func (n *mtuNetwork) SendPacket(p simnet.Packet) error {
+	if len(p.Data) > n.mtu {
 		return nil
 	}
 	return n.PerfectRouter.SendPacket(p)
 }
 
-// Links go through WireGuard, Tailscale and other tunnels, which carry 1,280 bytes: 1,232 without the headers of IPv6 and UDP. The longest frames
-// go through them too.
+// Links work through WireGuard, Tailscale and other tunnels with an MTU of 1,280 bytes, which leaves 1,232 bytes after
+// the IPv6 and UDP headers. The largest frames must get through too.
 func TestLinksGoThroughTunnels(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := &simnet.Simnet{Router: &narrow{most: 1232}}
+		network := &simnet.Simnet{Router: &mtuNetwork{mtu: 1232}}
 		ca := certtest.NewCA()
 		end := func(id rotunda.NodeID, ip string) *link.Endpoint {
 			conn := network.NewEndpoint(&net.UDPAddr{IP: net.ParseIP(ip).To4(), Port: 1}, simnet.NodeBiDiLinkSettings{Latency: 10 * time.Millisecond})

@@ -77,7 +77,7 @@ func (e *Endpoint) clientTLS(want nodecert.Identity) *tls.Config {
 func (e *Endpoint) verify(s tls.ConnectionState, usage nodecert.Usage) (nodecert.Identity, error) {
 	id, err := nodecert.Verify(s.PeerCertificates, e.proof.Load().roots, time.Now(), usage)
 	if err == nil && id.ID == e.cfg.Self.ID {
-		err = fmt.Errorf("%w: it is this node's own", ErrNotMember)
+		err = fmt.Errorf("%w: the peer presented this node's identity", ErrNotMember)
 	}
 	if err != nil {
 		e.dropped(dropNotMember)

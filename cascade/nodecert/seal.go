@@ -44,12 +44,12 @@ var ErrMalformed = errors.New("malformed sealed message")
 func Seal(c tls.Certificate, context string, message []byte) ([]byte, error) {
 	key, ok := c.PrivateKey.(crypto.Signer)
 	if !ok || len(c.Certificate) == 0 || len(c.Certificate) > chainMax || len(context) > 255 {
-		return nil, errors.New("seal: a certificate with its key, and a short context are needed")
+		return nil, errors.New("seal: a certificate, its key and a context of at most 255 bytes are required")
 	}
 	b := []byte{sealFormat, byte(len(c.Certificate))}
 	for _, der := range c.Certificate {
 		if len(der) > certificateMax {
-			return nil, fmt.Errorf("seal: a certificate of %d octets, at most %d", len(der), certificateMax)
+			return nil, fmt.Errorf("seal: certificate has %d bytes, more than %d", len(der), certificateMax)
 		}
 		b = append(binary.BigEndian.AppendUint16(b, uint16(len(der))), der...)
 	}

@@ -10,8 +10,8 @@ import (
 // localOffset is the position of ipi_spec_dst in struct in_pktinfo. In struct in6_pktinfo the address comes first.
 const localOffset = 4
 
-// Enable makes conn receive each datagram's destination address. It reports false if conn is bound to one address, which needs
-// no such help, or if the kernel refuses.
+// Enable makes conn receive each datagram's destination address. It reports false if the kernel refuses, or if conn is
+// bound to a single address and so always replies from that address.
 func Enable(conn *net.UDPConn) bool {
 	local, ok := conn.LocalAddr().(*net.UDPAddr)
 	raw, err := conn.SyscallConn()
@@ -27,7 +27,8 @@ func Enable(conn *net.UDPConn) bool {
 	return err == nil && refused == nil
 }
 
-// Destination returns the local address in a received control message, or the zero address if there is none. It does not allocate.
+// Destination returns the local address in a received control message, or the zero address if there is none. It does
+// not allocate.
 func Destination(control []byte) netip.Addr {
 	if len(control) < syscall.CmsgLen(0) {
 		return netip.Addr{}
@@ -43,8 +44,8 @@ func Destination(control []byte) netip.Addr {
 	return netip.Addr{}
 }
 
-// Source returns the control message that sends a datagram from a local address, or nil for the zero address. The message has
-// no trailing padding, so the kernel copies it to its stack instead of allocating.
+// Source returns the control message that sends a datagram from a local address, or nil for the zero address. The
+// message has no trailing padding, so the kernel copies it to its stack instead of allocating.
 func Source(local netip.Addr) []byte {
 	if !local.IsValid() {
 		return nil

@@ -7,7 +7,7 @@ import (
 	"net/netip"
 )
 
-// Enable reports false.
+// Enable reports false, because this platform is not supported.
 func Enable(*net.UDPConn) bool { return false }
 
 // Destination returns the zero address.

@@ -9,14 +9,18 @@ import (
 )
 
 const (
-	// surveySample is how many members a survey probes besides those in trouble. A minority then probes all of them.
+	// surveySample is how many members a survey probes in addition to the suspect ones. If it reaches only a minority,
+	// the next survey probes all members.
 	surveySample = 15
-	// surveyPause is the least time between two surveys, and surveyEvery the time between two while members are unreachable.
+	// surveyPause is the minimum time between two surveys. surveyEvery is the interval between surveys while members
+	// are unreachable.
 	surveyPause = time.Second
 	surveyEvery = 5 * time.Second
-	// writeOffAfter is how long a dead member must be unreachable from a majority before it no longer counts as a member.
+	// writeOffAfter is how long a dead member must be unreachable from the majority side before it is excluded from the
+	// member count.
 	writeOffAfter = 30 * time.Second
-	// IsolationGrace is how long an isolated node assumes that the members it lost are running, without evidence for it.
+	// IsolationGrace is how long an isolated node assumes, without evidence, that the unreachable members are still
+	// running.
 	IsolationGrace = time.Minute
 )
 
@@ -31,22 +35,23 @@ const (
 	Down      Probe = "down"      // its host refuses TCP: the process is not running
 )
 
-// Partition is what a node knows about the members that it cannot reach. It is immutable. The zero value reaches all members.
+// Partition describes the members that a node cannot reach. It is immutable. The zero value means that all members are
+// reachable.
 type Partition struct {
 	Unreachable map[rotunda.NodeID]Probe
 	// Lost are the unreachable members that clients may still reach, sorted by id.
 	Lost []rotunda.Member
-	// Isolated reports that this node's side is the smaller one.
+	// Isolated reports that this node is on the minority side of a partition.
 	Isolated bool
-	// Since is when the first survey began that found the minority; zero unless Isolated.
+	// Since is the start time of the first survey that reached only a minority. It is zero unless Isolated is set.
 	Since time.Time
-	// Confirmed reports that a lost member is known to be running.
+	// Confirmed reports that at least one member in Lost is known to be running.
 	Confirmed bool
-	// Majority is when the last survey began that reached a majority.
+	// Majority is the start time of the last survey that reached a majority.
 	Majority time.Time
 }
 
-// Reaches reports whether a member is on this node's side, as far as is known.
+// Reaches reports whether a member is on this node's side of the partition, as far as is known.
 func (p Partition) Reaches(id rotunda.NodeID) bool { return p.Unreachable[id] == "" }
 
 // Running reports whether a member is unreachable although both TCP and gossip show that it is running.
@@ -64,8 +69,9 @@ func (p Partition) Recent(now time.Time) bool {
 // Defers reports whether the node must leave the placement of rooms to the other side, even if it can write to the log.
 func (p Partition) Defers(now time.Time) bool { return p.Recent(now) || p.Isolated && p.Confirmed }
 
-// ForClients returns members with the states by which they are ranked for clients. An isolated node lists the members that it
-// lost before its own side, whatever gossip says. Other nodes list unreachable members last.
+// ForClients returns members with their states adjusted for ranking the nodes that are offered to clients. On an
+// isolated node, the members in Lost rank before the node's own side, regardless of their gossip state. On other nodes,
+// unreachable members rank last.
 func (p Partition) ForClients(now time.Time, members []rotunda.Member) []rotunda.Member {
 	if len(p.Unreachable) == 0 {
 		return members
@@ -85,40 +91,42 @@ func (p Partition) ForClients(now time.Time, members []rotunda.Member) []rotunda
 	return members
 }
 
-// Survey decides when to probe which members, and whether this node is isolated. It is for one goroutine at a time.
+// Survey decides when to probe which members, and whether this node is isolated. Each round of probes is called a
+// survey. A Survey is not safe for concurrent use.
 type Survey struct {
 	self       rotunda.NodeID
 	partition  Partition
-	ended      time.Time                    // of the last survey
-	minority   time.Time                    // when the first of the consecutive surveys began that found a minority; zero: none
-	missed     map[rotunda.NodeID]time.Time // since when a member is unreachable
-	writtenOff map[rotunda.NodeID]bool      // died while this node was in the majority
+	ended      time.Time                    // end time of the last survey
+	minority   time.Time                    // start of the current run of surveys that reached only a minority; zero: none
+	missed     map[rotunda.NodeID]time.Time // when each member became unreachable
+	writtenOff map[rotunda.NodeID]bool      // members that died while this node was in the majority
 }
 
-// NewSurvey returns the survey of a node that reaches all members.
+// NewSurvey returns a Survey that initially considers all members reachable.
 func NewSurvey(self rotunda.NodeID) *Survey { return &Survey{self: self} }
 
-// Due reports whether a survey should begin. troubled are the members whose link has failed or that gossip doubts.
-func (s *Survey) Due(now time.Time, troubled []rotunda.NodeID) bool {
+// Due reports whether a survey should begin. suspects are the members whose link has failed or that gossip suspects.
+func (s *Survey) Due(now time.Time, suspects []rotunda.NodeID) bool {
 	switch pause := now.Sub(s.ended); {
 	case !s.minority.IsZero() && !s.partition.Isolated:
-		return true // the second survey decides
-	case s.partition.Isolated, slices.ContainsFunc(troubled, s.partition.Reaches):
+		return true // a second survey must confirm the minority
+	case s.partition.Isolated, slices.ContainsFunc(suspects, s.partition.Reaches):
 		return pause >= surveyPause
 	default:
 		return pause >= surveyEvery && len(s.partition.Unreachable) > 0
 	}
 }
 
-// Targets returns the members to probe: a sample, and the regions of those in trouble. After a minority it returns all members.
-func (s *Survey) Targets(members []rotunda.Member, troubled []rotunda.NodeID) []rotunda.Member {
+// Targets returns the members to probe: a sample of all members, plus the members in the suspects' regions. If the last
+// survey reached only a minority, it returns all members.
+func (s *Survey) Targets(members []rotunda.Member, suspects []rotunda.NodeID) []rotunda.Member {
 	others := slices.DeleteFunc(slices.Clone(members), func(m rotunda.Member) bool { return m.ID == s.self || m.State == rotunda.Left })
 	if !s.minority.IsZero() || len(others) <= surveySample {
 		return others
 	}
 	regions := map[rotunda.Region]bool{}
 	for _, m := range others {
-		regions[m.Region] = regions[m.Region] || slices.Contains(troubled, m.ID) || !s.partition.Reaches(m.ID)
+		regions[m.Region] = regions[m.Region] || slices.Contains(suspects, m.ID) || !s.partition.Reaches(m.ID)
 	}
 	name := rotunda.RoomID(s.self)
 	slices.SortFunc(others, func(a, b rotunda.Member) int { return cmp.Compare(weight(name, a.ID), weight(name, b.ID)) })
@@ -126,16 +134,17 @@ func (s *Survey) Targets(members []rotunda.Member, troubled []rotunda.NodeID) []
 	return others[:surveySample+len(rest)]
 }
 
-// Round is one finished survey.
+// Round holds the results of one finished survey.
 type Round struct {
 	Began, Ended time.Time
-	Members      []rotunda.Member // gossip's view at its end
+	Members      []rotunda.Member // the gossip member list at the end of the survey
 	Probes       map[rotunda.NodeID]Probe
-	Log          bool // the control log is available here
+	Log          bool // the control log is available on this node
 }
 
-// Record takes the results of a survey and returns the new view. A node is isolated after two consecutive surveys that reach
-// less than half of the members, and until one reaches more. Members that left, are down or were written off do not count.
+// Record takes the results of a survey and returns the new Partition. A node becomes isolated after two consecutive
+// surveys that reach less than half of the members, and stays isolated until a survey reaches more. Members that left,
+// are down or have been dead for writeOffAfter are not counted.
 func (s *Survey) Record(r Round) Partition {
 	p := Partition{Unreachable: map[rotunda.NodeID]Probe{}, Majority: s.partition.Majority}
 	missed, writtenOff := map[rotunda.NodeID]time.Time{}, map[rotunda.NodeID]bool{}
@@ -149,7 +158,7 @@ func (s *Survey) Record(r Round) Partition {
 			side = append(side, m.ID)
 			continue
 		}
-		if probe == Reachable { // no path leads to it until gossip lists it again
+		if probe == Reachable { // no path can use the member until gossip lists it as alive again
 			probe = Blocked
 		}
 		p.Unreachable[m.ID], missed[m.ID] = probe, cmp.Or(s.missed[m.ID], r.Began)
@@ -173,8 +182,9 @@ func (s *Survey) Record(r Round) Partition {
 	return p
 }
 
-// smaller reports whether side loses against the lost members. Of two equal sides the one with the log wins. If TCP still
-// passes, both may have the log, and the one with the lowest id wins.
+// smaller reports whether this node's side of the partition is the minority, compared with the members in p.Lost. If
+// both sides are the same size, the side with the control log wins. If TCP still works, both sides may have the log,
+// and the side with the lowest node ID wins.
 func (p Partition) smaller(side []rotunda.NodeID, log bool) bool {
 	switch {
 	case len(side) != len(p.Lost):

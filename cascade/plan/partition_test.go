@@ -11,7 +11,7 @@ import (
 	"rotunda/cascade/plan"
 )
 
-// surveyed runs one node's survey in virtual time, as cascade.Monitor does.
+// surveyed drives one node's Survey in virtual time, in the same way as cascade.Monitor.
 type surveyed struct {
 	*plan.Survey
 	now     time.Time
@@ -22,7 +22,7 @@ type surveyed struct {
 	probes  int
 }
 
-// survey returns the survey of node self. The first letter of an id is its region.
+// survey returns a test driver for node self. The first letter of each node ID is its region.
 func survey(self rotunda.NodeID, ids string) *surveyed {
 	s := &surveyed{Survey: plan.NewSurvey(self), now: time.Unix(2e9, 0), faults: map[rotunda.NodeID]plan.Probe{}}
 	for id := range strings.FieldsSeq(ids) {
@@ -31,7 +31,7 @@ func survey(self rotunda.NodeID, ids string) *surveyed {
 	return s
 }
 
-// set says how members answer probes, and what gossip says of them.
+// set sets the probe result and the gossip state of the given members.
 func (s *surveyed) set(ids string, probe plan.Probe, state rotunda.MemberState) {
 	for i, m := range s.members {
 		if slices.Contains(strings.Fields(ids), string(m.ID)) {
@@ -42,19 +42,19 @@ func (s *surveyed) set(ids string, probe plan.Probe, state rotunda.MemberState) 
 
 func (s *surveyed) run(d time.Duration) plan.Partition {
 	for end := s.now.Add(d); s.now.Before(end); s.now = s.now.Add(200 * time.Millisecond) {
-		var troubled []rotunda.NodeID
+		var suspects []rotunda.NodeID
 		for id, probe := range s.faults {
 			if probe != plan.Reachable {
-				troubled = append(troubled, id)
+				suspects = append(suspects, id)
 			}
 		}
-		if !s.Due(s.now, troubled) {
+		if !s.Due(s.now, suspects) {
 			continue
 		}
 		r := plan.Round{Began: s.now, Ended: s.now, Members: s.members, Probes: map[rotunda.NodeID]plan.Probe{}, Log: s.log}
-		for _, m := range s.Targets(s.members, troubled) {
+		for _, m := range s.Targets(s.members, suspects) {
 			s.probes++
-			if r.Probes[m.ID] = plan.Reachable; slices.Contains(troubled, m.ID) {
+			if r.Probes[m.ID] = plan.Reachable; slices.Contains(suspects, m.ID) {
 				r.Probes[m.ID], r.Ended = s.faults[m.ID], s.now.Add(2*time.Second)
 			}
 		}

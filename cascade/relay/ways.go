@@ -192,7 +192,7 @@ func (c *Core) ask(u *upstream) {
 	}
 	c.alias++
 	if !c.alias.Valid() {
-		panic("relay: a thousand million aliases") // at one a millisecond, twelve days of nothing else
+		panic("relay: stream aliases exhausted") // at one a millisecond, twelve days of nothing else
 	}
 	u.in = Out{p, c.alias}
 	c.ups[u.in] = u

@@ -15,7 +15,8 @@ const (
 	PauseMin = 50 * time.Millisecond
 	// PauseMax is the longest pause between attempts.
 	PauseMax = 2 * time.Second
-	// HoldMax is the longest hold-down. A peer that has not failed for this long starts again at holdMin.
+	// HoldMax is the longest hold-down, the time for which a failed peer is not used as a relay. After this long
+	// without a failure, a peer's hold-down is reset to holdMin.
 	HoldMax = time.Minute
 
 	holdMin     = 10 * time.Second
@@ -28,14 +29,14 @@ type Path struct {
 	// Detour is set while the backup path is preferred, because the primary path broke beyond its relay.
 	Detour bool
 
-	failures int // consecutive
+	failures int // consecutive failures
 	failedAt time.Time
 	through  map[rotunda.NodeID]int       // consecutive failures beyond each relay
 	avoid    map[rotunda.NodeID]time.Time // until when each relay is avoided
 }
 
-// Broke records that a path to origin failed, and returns the pause before the next attempt, without jitter.
-func (p *Path) Broke(now time.Time, origin rotunda.NodeID, a relay.Action) time.Duration {
+// RecordFailure records that a path to origin failed, and returns the pause before the next attempt, without jitter.
+func (p *Path) RecordFailure(now time.Time, origin rotunda.NodeID, a relay.Action) time.Duration {
 	if p.Stable(now) {
 		p.failures = 0
 		clear(p.through)
@@ -45,12 +46,12 @@ func (p *Path) Broke(now time.Time, origin rotunda.NodeID, a relay.Action) time.
 		p.through, p.avoid = map[rotunda.NodeID]int{}, map[rotunda.NodeID]time.Time{}
 	}
 	switch {
-	case a.Node == origin: // a relay that could not reach the origin gets a second chance
+	case a.Node == origin: // a relay that could not reach the origin is avoided only after its second failure
 		p.Detour = !p.Detour
 		if p.through[a.Via]++; a.Via != origin && (a.Reason != wire.Unreachable || p.through[a.Via] >= 2) {
 			p.avoid[a.Via] = now.Add(avoidFor)
 		}
-	case a.Node != a.Via || a.Reason != wire.Unreachable: // an unreachable neighbour is held down instead, see Hold
+	case a.Node != a.Via || a.Reason != wire.Unreachable: // an unreachable neighbour gets a hold-down instead; see Hold
 		p.avoid[a.Node] = now.Add(avoidFor)
 	}
 	if p.failures++; p.failures == 1 {

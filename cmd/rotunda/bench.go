@@ -163,7 +163,7 @@ func endpointOf(ctx context.Context, link string, o *benchOptions) (*url.URL, er
 // whepOf is the endpoint of what was named: a room's, where it is a room's link, with a guest's token if there is none; else
 // the address itself.
 func whepOf(ctx context.Context, link string, o *benchOptions) (*url.URL, error) {
-	at, err := api.ReadLink(strings.TrimSuffix(link, "/whep"))
+	at, err := api.ParseLink(strings.TrimSuffix(link, "/whep"))
 	if err != nil || at.Room == "" {
 		u, err := url.Parse(link)
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
@@ -175,7 +175,7 @@ func whepOf(ctx context.Context, link string, o *benchOptions) (*url.URL, error)
 		return u, nil
 	}
 	at.Token = cmp.Or(o.Token, at.Token)
-	c, err := api.Enter(ctx, at, "Load")
+	c, err := api.SignIn(ctx, at, "Load")
 	if err != nil {
 		return nil, err
 	}
@@ -231,7 +231,7 @@ func tellBench(t *terminal, r bench.Result) {
 	if r.Deferred > 0 {
 		say("deferred", "%d joins were asked to retry later", r.Deferred)
 	}
-	say("joins", "%.0f a second; %s; %d packets lost while joining", r.JoinsPerSecond, spoken(r.Joins), r.LostJoining)
+	say("joins", "%.0f per second; %s; %d packets lost while joining", r.JoinsPerSecond, spoken(r.Joins), r.LostJoining)
 	share := 0.0
 	if n := float64(r.Packets) + float64(r.Lost); n > 0 {
 		share = float64(r.Lost) / n * 100
@@ -241,22 +241,22 @@ func tellBench(t *terminal, r bench.Result) {
 	say("checked", "%d decrypted and valid, %d invalid", r.Checked, r.Bad)
 	say("age", "%s", spoken(r.Ages))
 	if r.FeedBytes != nil {
-		say("feeds", "%.0f bytes a second each; %d disconnected", *r.FeedBytes, r.FeedsCut)
+		say("feeds", "%.0f bytes per second each; %d disconnected", *r.FeedBytes, r.FeedsCut)
 		say("churn", "%d joined; %d failed to join", r.Came, r.CameNot)
 		say("hands", "%s; %d refused %s", spoken(r.Hands), r.HandsRefused, r.HandsError)
 	}
 	if r.Delays != nil {
-		say("from a speaker", "%s; %.1f %% forwarded without re-encoding", spoken(r.Delays), *r.PassedOn)
+		say("delay from speaker", "%s; %.1f %% forwarded without re-encoding", spoken(r.Delays), *r.PassedOn)
 	}
 	say("spread", "%s", spoken(r.Spread))
 	for _, f := range []struct {
 		name, unit string
 		value      *float64
 	}{
-		{"server CPU", "µs a packet", r.ServerPerPacket}, {"  and while joining", "ms a join", r.ServerPerJoin}, {"  share", "% of a core", r.ServerCorePercent},
-		{"server memory", "KiB a listener", r.ServerPerListener}, {"server goroutines", "a listener", r.ServerGoroutines},
-		{"this process", "µs a packet", r.LoadPerPacket}, {"plain loop", "µs a packet", r.RawPerPacket},
-		{"ratio to the loop", "", r.Ratio},
+		{"server CPU", "µs per packet", r.ServerPerPacket}, {"  during joins", "ms per join", r.ServerPerJoin}, {"  share", "% of a core", r.ServerCorePercent},
+		{"server memory", "KiB per listener", r.ServerPerListener}, {"server goroutines", "per listener", r.ServerGoroutines},
+		{"this process", "µs per packet", r.LoadPerPacket}, {"plain loop", "µs per packet", r.RawPerPacket},
+		{"ratio to plain loop", "", r.Ratio},
 	} {
 		if f.value != nil {
 			say(f.name, "%.4g %s", *f.value, f.unit)
@@ -276,5 +276,5 @@ func spoken(p *bench.Percentiles) string {
 	if p == nil {
 		return "not measured"
 	}
-	return fmt.Sprintf("p50 %.4g, p95 %.4g, p99 %.4g, at most %.4g ms", p.P50, p.P95, p.P99, p.Max)
+	return fmt.Sprintf("p50 %.4g, p95 %.4g, p99 %.4g, max %.4g ms", p.P50, p.P95, p.P99, p.Max)
 }

@@ -47,7 +47,7 @@ func startChild(id rotunda.NodeID, file string, log io.Writer, environ []string)
 	c.cmd.SysProcAttr = childAttributes()
 	c.cmd.WaitDelay = outputWithin
 	if err := c.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start of node %s: %w", id, err)
+		return nil, fmt.Errorf("start node %s: %w", id, err)
 	}
 	return c, nil
 }
@@ -63,7 +63,7 @@ func (c *child) pid() int { return c.cmd.Process.Pid }
 
 // stop asks the process to end and waits for that, up to a bound; then it is killed.
 func (c *child) stop() {
-	askToEnd(c.cmd.Process)
+	terminate(c.cmd.Process)
 	select {
 	case <-c.ended:
 	case <-time.After(stopWithin):
@@ -76,14 +76,14 @@ func (c *child) stop() {
 func (c *child) how() string {
 	var exit *exec.ExitError
 	if c.err == nil {
-		return "ended by itself"
+		return "exited"
 	}
 	if errors.As(c.err, &exit) {
 		if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {
-			return "was ended by the signal " + status.Signal().String()
+			return "was terminated by signal " + status.Signal().String()
 		}
 	}
-	return "ended with " + c.err.Error()
+	return "failed with " + c.err.Error()
 }
 
 // ready waits until the node whose admin address this is can serve, and knows all the members of its mesh.

@@ -87,7 +87,7 @@ func TestPorts(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	if _, err := pickPorts(3, loopback, 0, first); err == nil || !strings.Contains(err.Error(), "the control log wants 127.0.0.1") {
+	if _, err := pickPorts(3, loopback, 0, first); err == nil || !strings.Contains(err.Error(), "the control log needs 127.0.0.1") {
 		t.Errorf("a remembered port that is taken: %v", err)
 	}
 }

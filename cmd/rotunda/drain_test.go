@@ -7,7 +7,8 @@ import (
 	"rotunda"
 )
 
-// Draining a node through its own admin address succeeds when that address stops answering. An unknown node is an error.
+// When a node is drained through its own admin address, the command succeeds once that address stops responding.
+// Draining an unknown node fails.
 func TestDrainAtItsOwnAddress(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
@@ -24,7 +25,7 @@ func TestDrainAtItsOwnAddress(t *testing.T) {
 		t.Errorf("drain of an unknown node: %d %s", status, stderr)
 	}
 	if status, stdout, stderr := call(t, "drain", "us-east-1", "--admin", admin); status != exitDone || !strings.Contains(stdout, "has stopped") {
-		t.Errorf("%d %s%s", status, stdout, stderr)
+		t.Errorf("drain: status %d, %s%s", status, stdout, stderr)
 	}
 	if err := node.Wait(); err != nil {
 		t.Errorf("node exited with %v", err)

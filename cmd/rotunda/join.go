@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// joinWithin is the default validity period of a join token.
-	joinWithin = 15 * time.Minute
+	// joinTokenTTL is the default validity period of a join token.
+	joinTokenTTL = 15 * time.Minute
 	// joinPort is the default TCP port for enrollment. It has the same number as the cascade's UDP port.
 	joinPort = "7443"
 	// joinedConfig is the name of the new node's configuration file.
@@ -72,7 +72,7 @@ The exit status is 0 if the machine joined, and 1 if the token expired first.`,
 	c.Flags().StringVar(&o.dir, "dir", "certs", "directory of the CA")
 	c.Flags().StringVar(&o.at, "at", "", "host:port at which the new machine reaches this one (default: host of --config, port "+joinPort+")")
 	c.Flags().StringVar(&o.listen, "listen", "", "address to listen on (default: all interfaces, on the port of --at)")
-	c.Flags().DurationVar(&o.within, "within", joinWithin, "validity period of the token")
+	c.Flags().DurationVar(&o.within, "within", joinTokenTTL, "validity period of the token")
 	c.Flags().DurationVar(&o.request.Life, "life", identity.NodeLife, "validity period of the certificate")
 	for _, needed := range []string{"region", "host", "config"} {
 		_ = c.MarkFlagRequired(needed) // fails only if the flag does not exist
@@ -80,7 +80,7 @@ The exit status is 0 if the machine joined, and 1 if the token expired first.`,
 	return c
 }
 
-// joinToken prints a join token and serves the one machine that presents it.
+// joinToken prints a join token, waits for a machine to present it, and sends that machine its files.
 func joinToken(ctx context.Context, t *terminal, o joinOptions) error {
 	a, err := identity.LoadAuthority(o.dir)
 	if err != nil {
@@ -90,7 +90,7 @@ func joinToken(ctx context.Context, t *terminal, o joinOptions) error {
 	if err != nil {
 		return err
 	}
-	text, shared, err := like.Another(config.Another{ID: o.request.ID, Region: o.request.Region, Host: o.request.Hosts[0], Page: o.page, Folder: filepath.Dir(o.config)})
+	text, shared, err := like.ForNewNode(config.NewNode{ID: o.request.ID, Region: o.request.Region, Host: o.request.Hosts[0], Domain: o.page, Dir: filepath.Dir(o.config)})
 	if err != nil {
 		return err
 	}
@@ -162,15 +162,15 @@ The node's private key is generated on this machine and never leaves it. Existin
 				}
 				args = []string{line}
 			}
-			return becomeNode(c.Context(), t, args[0], dir)
+			return redeemJoinToken(c.Context(), t, args[0], dir)
 		},
 	}
 	c.Flags().StringVar(&dir, "dir", ".", "output directory")
 	return c
 }
 
-// becomeNode redeems a join token and writes the node's files to dir.
-func becomeNode(ctx context.Context, t *terminal, token, dir string) error {
+// redeemJoinToken redeems a join token and writes the node's files to dir.
+func redeemJoinToken(ctx context.Context, t *terminal, token, dir string) error {
 	for _, name := range []string{joinedConfig, identity.AuthorityCert} { // check first: the token works only once
 		if _, err := os.Lstat(filepath.Join(dir, name)); !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("%s: %s already exists and will not be overwritten", dir, name)

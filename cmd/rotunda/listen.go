@@ -73,7 +73,7 @@ Without a token in --token or in the link, you join as a guest if the node allow
 }
 
 func listen(ctx context.Context, t *terminal, link string, o listenOptions) error {
-	at, err := api.ReadLink(link)
+	at, err := api.ParseLink(link)
 	if err == nil && at.Room == "" {
 		err = fmt.Errorf("%q does not name a room: append /r/ROOM", link)
 	}

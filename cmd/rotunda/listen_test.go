@@ -154,7 +154,7 @@ func TestHostSaysNo(t *testing.T) {
 	if status := guest.ended(t); status != exitFailed || !strings.Contains(guest.stderr.String(), "the host declined") {
 		t.Errorf("status %d, %s", status, guest.stderr)
 	}
-	eve, err := api.Enter(t.Context(), api.Place{Base: rows[0].url}, "Eve")
+	eve, err := api.SignIn(t.Context(), api.Target{Base: rows[0].url}, "Eve")
 	if err != nil {
 		t.Fatal(err)
 	}

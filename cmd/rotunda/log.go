@@ -281,7 +281,7 @@ func newLogMembers(t *terminal) *cobra.Command {
 		if m.Learner {
 			return []string{m.Name, m.Peer, "catching up"}
 		}
-		return []string{m.Name, m.Peer, "keeps the log"}
+		return []string{m.Name, m.Peer, "voting"}
 	})
 }
 

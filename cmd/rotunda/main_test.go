@@ -200,7 +200,7 @@ func TestToken(t *testing.T) {
 	if c, err := ring.Check(now, strings.TrimSpace(stdout2)); err != nil || !c.Create || c.Operator || claims.Create {
 		t.Errorf("with --create-rooms: %+v, %v; without: %+v", c, err, claims)
 	}
-	own, err := api.Enter(t.Context(), api.Place{Token: strings.TrimSpace(stdout)}, "")
+	own, err := api.SignIn(t.Context(), api.Target{Token: strings.TrimSpace(stdout)}, "")
 	if err != nil || own.Claims() != (api.Claims{User: "ada", Room: "k3v9", Role: rotunda.Speaker}) {
 		t.Errorf("the client's claims are %+v, %v", own, err)
 	}

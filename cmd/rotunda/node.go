@@ -97,12 +97,12 @@ func newNode(t *terminal) *cobra.Command {
 // good says that a configuration has no mistakes, and what there is to say of it all the same.
 func (t *terminal) good(ctx context.Context, cfg config.Config) {
 	fmt.Fprintf(t.out, "good: node %s in %s, page at %s\n", cfg.ID, cfg.Region, cfg.HTTP.URL)
-	for _, doubt := range cfg.Doubts() {
-		fmt.Fprintf(t.err, "but %s\n", doubt)
+	for _, warning := range cfg.Warnings() {
+		fmt.Fprintf(t.err, "warning: %s\n", warning)
 	}
 	for _, err := range []error{node.CheckMedia(ctx, cfg), node.CheckSignIn(ctx, cfg), node.CheckPage(cfg), node.CheckDescriptors(cfg), node.CheckLog(ctx, cfg, slog.New(slog.DiscardHandler))} {
 		if err != nil {
-			fmt.Fprintf(t.err, "but %v\n", err)
+			fmt.Fprintf(t.err, "warning: %v\n", err)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func TestHelpExampleIsValid(t *testing.T) {
 	}))
 	defer provider.Close()
 	status, stdout, stderr := call(t, "node", "--config", file, "--check", "--oidc-issuer", provider.URL, "--oidc-client-id", "rotunda")
-	if status != exitDone || stdout != want || !strings.HasPrefix(stderr, "but ") || !strings.Contains(stderr, "https://accounts.example.org/realm") {
+	if status != exitDone || stdout != want || !strings.HasPrefix(stderr, "warning: ") || !strings.Contains(stderr, "https://accounts.example.org/realm") {
 		t.Errorf("--check with another issuer: status %d, %q, %q", status, stdout, stderr)
 	}
 }

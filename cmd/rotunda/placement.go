@@ -9,7 +9,8 @@ import (
 
 const pinUsage = "stay on the link's node: do not move to a nearer one or fail over"
 
-// placement returns how listen and speak choose a node. They store the nearest region in the user's cache directory.
+// placement returns the node selection options for listen and speak. Both commands cache the nearest region in the
+// user's cache directory.
 func placement(pin bool) participant.Placement {
 	p := participant.Placement{Pin: pin}
 	if cache, err := os.UserCacheDir(); err == nil {

@@ -144,11 +144,11 @@ const adminDefaultPort = 9090
 // pickAsked takes the ports that are given.
 func (p *ports) pickAsked(picker *portPicker, host string) (err error) {
 	if p.HTTP, err = picker.tcp(host, p.HTTP); err != nil {
-		return taken("a node's page", err, "give another --http")
+		return taken("a node's web server", err, "choose another address with --http")
 	}
 	for _, port := range []*int{&p.Peer, &p.Client} {
 		if *port, err = picker.tcp(loopback, *port); err != nil {
-			return taken("the control log", err, "the data folder remembers this port")
+			return taken("the control log", err, "this port is stored in the data directory")
 		}
 	}
 	return nil
@@ -168,7 +168,7 @@ func (p *ports) pickFree(picker *portPicker, host string) (err error) {
 			continue
 		}
 		if *free.port, err = free.find(free.host, 0); err != nil {
-			return fmt.Errorf("a free port: %w", err)
+			return fmt.Errorf("find a free port: %w", err)
 		}
 	}
 	return nil
@@ -177,7 +177,7 @@ func (p *ports) pickFree(picker *portPicker, host string) (err error) {
 // taken says in plain words that an address cannot be had.
 func taken(what string, err error, advice string) error {
 	if where, ok := errors.AsType[*net.OpError](err); ok && where.Addr != nil {
-		return fmt.Errorf("%s wants %s, which is in use: is another `rotunda up` running? (%s)", what, where.Addr, advice)
+		return fmt.Errorf("%s needs %s, which is in use: is another `rotunda up` running? (%s)", what, where.Addr, advice)
 	}
 	return fmt.Errorf("%s: %w (%s)", what, err, advice)
 }

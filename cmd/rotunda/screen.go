@@ -34,7 +34,7 @@ func screenSize(w io.Writer) (width, height int) {
 	if !ok {
 		return width, height
 	}
-	if columns, lines := sizeOf(f); columns > 0 && lines > 0 {
+	if columns, lines := terminalSize(f); columns > 0 && lines > 0 {
 		return columns, lines
 	}
 	return width, height

@@ -129,10 +129,10 @@ func tellSimulated(t *terminal, o simOptions, sum simSummary) error {
 	case sum.Failure != nil:
 		tellStory(t.out, *sum.Failure)
 	default:
-		fmt.Fprintf(t.out, "%d worlds, %d faults, %d frames arrived, %d played, no rule broken\nhash %s\n", sum.Seeds, sum.Faults, sum.Frames, sum.Played, sum.Hash)
+		fmt.Fprintf(t.out, "%d worlds, %d faults, %d frames arrived, %d played, no invariant violated\nhash %s\n", sum.Seeds, sum.Faults, sum.Frames, sum.Played, sum.Hash)
 	}
 	if f := sum.Failure; f != nil {
-		return fmt.Errorf("seed %d: %s\nrotunda: `%s` runs it again", f.Seed, f.Broken, o.again(f.Seed))
+		return fmt.Errorf("seed %d: %s\nrotunda: to reproduce, run `%s`", f.Seed, f.Broken, o.again(f.Seed))
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func scale(ctx context.Context, t *terminal, o scaleOptions) error {
 		}
 	}
 	missed := 0
-	rows := [][]string{{"FIGURE", "HERE", "GOAL", ""}}
+	rows := [][]string{{"METRIC", "RESULT", "GOAL", ""}}
 	for _, g := range r.Goals() {
 		met := "met"
 		if !g.Met {

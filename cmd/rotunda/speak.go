@@ -62,7 +62,7 @@ Speaking starts at the link's node and moves to the nearest one without a gap, u
 	c.Flags().StringVar(&o.token, "token", "", "access token (default: join as a guest)")
 	c.Flags().StringVar(&o.name, "name", "Terminal", "display name when joining as a guest")
 	c.Flags().StringVar(&o.title, "title", "A room from the terminal", "title of a new room")
-	c.Flags().StringVar(&o.hitless, "hitless", "", "program sends a new room's audio over two paths between nodes, off over one (default: each node's cascade.hitless)")
+	c.Flags().StringVar(&o.hitless, "hitless", "", "redundancy of a new room's audio between nodes: program (two paths) or off (one path) (default: each node's cascade.hitless)")
 	c.Flags().StringVar(&o.visibility, "visibility", "", "visibility of a new room: public, unlisted or private; a private room's link is its invitation (default: rooms.visibility)")
 	c.Flags().StringSliceVar(&o.regions, "regions", nil, "permanently restrict a new room to these regions, which must include the node's (default: unrestricted)")
 	c.Flags().BoolVar(&o.keep, "keep", false, "keep a new room open after the command exits")
@@ -74,7 +74,7 @@ Speaking starts at the link's node and moves to the nearest one without a gap, u
 }
 
 func speak(ctx context.Context, t *terminal, link string, o speakOptions) error {
-	at, err := api.ReadLink(link)
+	at, err := api.ParseLink(link)
 	if err != nil {
 		return usageError{err}
 	}
@@ -90,7 +90,7 @@ func speak(ctx context.Context, t *terminal, link string, o speakOptions) error 
 	err = participant.Speak(ctx, participant.SpeakOptions{
 		At: at, Name: o.name, Log: t.logger(), Placement: placement(o.pin || at.Pin),
 		Source: source.Options{File: o.file, Stdin: t.in, Tone: o.tone, Duration: o.duration},
-		Title:  o.title, Regions: o.regions, Hitless: o.hitless, Visibility: strings.ToLower(o.visibility), Keep: o.keep, Agree: o.agree,
+		Title:  o.title, Regions: o.regions, Hitless: o.hitless, Visibility: strings.ToLower(o.visibility), Keep: o.keep, Consent: o.agree,
 		Opened: func(link string) { fmt.Fprintln(t.out, link) },
 	})
 	if errors.Is(err, source.ErrTone) {

@@ -9,16 +9,16 @@ import (
 	"unsafe"
 )
 
-// terminalsColour reports whether terminals on this platform support ANSI colors.
-const terminalsColour = true
+// supportsColor reports whether terminals on this platform support ANSI colors.
+const supportsColor = true
 
-// askToEnd asks a child process to shut down.
-func askToEnd(p *os.Process) { _ = p.Signal(syscall.SIGTERM) } // it may have exited already
+// terminate asks a child process to shut down.
+func terminate(p *os.Process) { _ = p.Signal(syscall.SIGTERM) } // it may have exited already
 
 func killGroup(pid int) { _ = syscall.Kill(-pid, syscall.SIGKILL) } // it may have exited already
 
-// sizeOf returns the terminal's size in columns and rows, or zeros if it is unknown.
-func sizeOf(f *os.File) (width, height int) {
+// terminalSize returns the terminal's size in columns and rows, or zeros if it is unknown.
+func terminalSize(f *os.File) (width, height int) {
 	var size struct{ rows, columns, x, y uint16 } // struct winsize, ioctl_tty(2)
 	_, _, failed := syscall.Syscall(syscall.SYS_IOCTL, f.Fd(), syscall.TIOCGWINSZ, uintptr(unsafe.Pointer(&size)))
 	if failed != 0 {

@@ -19,7 +19,7 @@ type terminal struct {
 
 func newTerminal(in io.Reader, out, err io.Writer) *terminal {
 	t := &terminal{in: in, out: out, err: err, errIsTerminal: isTerminal(err)}
-	t.colour = t.errIsTerminal && terminalsColour && os.Getenv("NO_COLOR") == "" || os.Getenv("CLICOLOR_FORCE") == "1"
+	t.colour = t.errIsTerminal && supportsColor && os.Getenv("NO_COLOR") == "" || os.Getenv("CLICOLOR_FORCE") == "1"
 	return t
 }
 

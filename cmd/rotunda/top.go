@@ -212,7 +212,7 @@ func lookAtMesh(ctx context.Context, admin string) (console.Top, error) {
 		return console.Top{}, err
 	}
 	var all []room.Summary
-	if err := fromAdmin(ctx, admin, "/v1/rooms", &all); err != nil && !api.Refused(err, http.StatusServiceUnavailable) {
+	if err := fromAdmin(ctx, admin, "/v1/rooms", &all); err != nil && !api.HasStatus(err, http.StatusServiceUnavailable) {
 		return console.Top{}, err
 	}
 	var live []console.RoomRow
@@ -268,15 +268,15 @@ and each speaker's stream take to each node, and the latency and loss there.
   rotunda trace http://127.0.0.1:8080/r/k3v9m2 --admin 127.0.0.1:9091 --json
 
 Columns:
-  PROGRAM     age of the program at the node, by the clocks of two nodes
-  OLDEST      highest recent value of PROGRAM
-  LOST        share of the last minute's frames lost on all paths, or on this path
-  LAST MILE   half the round-trip time to the node's listeners
-  LOST THERE  loss that those listeners report
-  SUM         age of the oldest unmuted stream at the home + PROGRAM + LAST MILE;
-              the mixer and the listener's buffer add about 40 to 100 ms
-  ADDED       latency that this hop adds
-  FIRST       share of frames that arrived on this path before the other one`,
+  AGE          age of the audio when it reaches the node, by the clocks of two nodes
+  MAX AGE      highest recent value of AGE
+  LOST         share of the last minute's frames lost on all paths, or on this path
+  LAST MILE    half the round-trip time to the node's listeners
+  CLIENT LOSS  packet loss that those listeners report
+  TOTAL        highest AGE AT HOME of an unmuted speaker + AGE + LAST MILE;
+               the mixer and the listener's buffer add about 40 to 100 ms
+  ADDED        latency that this hop adds
+  FIRST        share of frames that arrived on this path before the other one`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return usagef("specify one room; `rotunda rooms` lists them")
@@ -287,7 +287,7 @@ Columns:
 		RunE: func(c *cobra.Command, args []string) error {
 			id := rotunda.RoomID(args[0])
 			if strings.Contains(args[0], "://") {
-				named, err := api.ReadLink(args[0])
+				named, err := api.ParseLink(args[0])
 				if err != nil || named.Room == "" {
 					return usagef("%q is not a room link", args[0])
 				}
@@ -299,7 +299,7 @@ Columns:
 			var r trace.Room
 			err := fromAdmin(c.Context(), admin, tracePath(id), &r)
 			switch {
-			case api.Refused(err, http.StatusNotFound):
+			case api.HasStatus(err, http.StatusNotFound):
 				return errors.New("there is no room " + string(id) + " in this mesh: `rotunda rooms` lists them")
 			case err != nil:
 				return err

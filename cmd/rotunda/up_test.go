@@ -159,7 +159,7 @@ func gone(t *testing.T, pid int) {
 // openRoom opens a room as a new guest of the node.
 func openRoom(t *testing.T, base string) (*api.Client, rotunda.RoomID) {
 	t.Helper()
-	c, err := api.Enter(t.Context(), api.Place{Base: base}, "Ada")
+	c, err := api.SignIn(t.Context(), api.Target{Base: base}, "Ada")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -321,7 +321,7 @@ func TestUpDelaysTheLog(t *testing.T) {
 		}
 	}
 	_, rows := startUp(t, "--wan", "--regions", "us-east,sa-east,au-southeast")
-	c, err := api.Enter(t.Context(), api.Place{Base: rows[0].url}, "Ada")
+	c, err := api.SignIn(t.Context(), api.Target{Base: rows[0].url}, "Ada")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -44,7 +44,7 @@ each one's revision is at least the oldest revision that the other supports.
 				return t.printJSON(v)
 			}
 			fmt.Fprintf(t.out, "rotunda %s (%s, %s, %s/%s)\n", v.Version, v.Revision, v.Go, v.OS, v.Arch)
-			fmt.Fprintf(t.out, "links   %s, revision %d, understands %d and later\n", v.Links.ALPN, v.Links.Revision, v.Links.Oldest)
+			fmt.Fprintf(t.out, "links   %s, revision %d, supports %d and later\n", v.Links.ALPN, v.Links.Revision, v.Links.Oldest)
 			return nil
 		},
 	}

@@ -37,8 +37,8 @@ func newWebhooksList(t *terminal) *cobra.Command {
 	})
 }
 
-// oneEndpoint requires exactly one argument, an endpoint ID.
-func oneEndpoint(_ *cobra.Command, args []string) error {
+// requireEndpointID requires exactly one argument, an endpoint ID.
+func requireEndpointID(_ *cobra.Command, args []string) error {
 	if len(args) != 1 {
 		return usagef("specify one endpoint ID; `rotunda webhooks list` lists them")
 	}
@@ -51,7 +51,7 @@ func newWebhooksTest(t *terminal) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "test ID",
 		Short: "Send one signed test message to an endpoint",
-		Args:  oneEndpoint,
+		Args:  requireEndpointID,
 		RunE: func(c *cobra.Command, args []string) error {
 			var tried webhook.Tried
 			node := adminOf(admin)
@@ -89,7 +89,7 @@ the room's full state instead.
 
   rotunda webhooks replay a7h2k9m4p3v8
   rotunda webhooks replay a7h2k9m4p3v8 --room k3v9q7m2x4ab --after 16`,
-		Args: oneEndpoint,
+		Args: requireEndpointID,
 		RunE: func(c *cobra.Command, args []string) error {
 			if of == "" && after > 0 {
 				return usagef("--after requires --room")

@@ -82,7 +82,7 @@ func TestWebhooksSurviveNodeCrashes(t *testing.T) {
 	if err := os.WriteFile(secret, []byte(webhook.NewSecret()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var mu sync.Mutex // guards the rest
+	var mu sync.Mutex // guards the variables below
 	tries, got, ids, repeated, latest := 0, map[string][]uint64{}, map[string]bool{}, 0, time.Duration(0)
 	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var e struct {

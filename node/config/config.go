@@ -177,7 +177,7 @@ type Cascade struct {
 	// copy, and no audio is lost when a node on one path fails. With off, a failed path is replaced and the missed audio
 	// is resent late. A room can override the mode (hitless in POST /v1/rooms). Use the same value on all nodes.
 	// Default: "program".
-	Hitless string `yaml:"hitless" help:"program sends audio over two paths between nodes, off over one" example:"off"`
+	Hitless string `yaml:"hitless" help:"redundancy of audio between nodes: program (two paths) or off (one path)" example:"off"`
 }
 
 // Gossip configures how nodes discover each other and detect failures.

@@ -200,7 +200,7 @@ func (l *loader) placed(p Problem) Problem {
 
 // namesSecret reports whether people may paste a secret itself where the key wants the name of its file.
 func namesSecret(key string) bool {
-	return secretOfWebhook(key) || slices.ContainsFunc(new(Config).files(), func(f file) bool { return f.key == key && f.secret })
+	return mayHoldWebhookSecret(key) || slices.ContainsFunc(new(Config).files(), func(f file) bool { return f.key == key && f.secret })
 }
 
 func meant(word string) string {

@@ -8,7 +8,7 @@ import (
 )
 
 // Valid but suspicious settings produce a warning that suggests a fix.
-func TestDoubts(t *testing.T) {
+func TestWarnings(t *testing.T) {
 	nodes := func(ids ...rotunda.NodeID) (all []ControlNode) {
 		for _, id := range ids {
 			all = append(all, ControlNode{ID: id, Peer: string(id) + ":1", Client: string(id) + ":2"})
@@ -29,7 +29,7 @@ func TestDoubts(t *testing.T) {
 		"three control nodes": {nil, Log{Control: nodes("a", "b", "c")}, ""},
 	} {
 		c := Config{ID: "fra-1", Host: "192.0.2.7", Gossip: Gossip{Seeds: tc.seeds}, Log: tc.log}.WithDefaults()
-		got := strings.Join(c.Doubts(), "\n")
+		got := strings.Join(c.Warnings(), "\n")
 		if !strings.Contains(got, tc.want) || tc.want == "" && got != "" {
 			t.Errorf("%s: %q, want %q", name, got, tc.want)
 		}

@@ -11,18 +11,19 @@ import (
 	"rotunda"
 )
 
-// Another describes a node that is to be added to the mesh.
-type Another struct {
+// NewNode describes a node that is to be added to the mesh.
+type NewNode struct {
 	ID     rotunda.NodeID
 	Region rotunda.Region
 	Host   string // host name or IP address
-	Page   string // domain name of its web page, certified through ACME; empty for plain HTTP at Host
-	Folder string // directory of the configuration that serves as the template
+	Domain string // domain name of its web page, certified through ACME; empty for plain HTTP at Host
+	Dir    string // directory of the configuration that serves as the template
 }
 
-// Another derives a new node's configuration from c, which must come from Load, by replacing the node-specific
-// settings. The result expects all files in its own directory. shared holds the files that all nodes share, by name.
-func (c Config) Another(a Another) (text []byte, shared map[string][]byte, err error) {
+// ForNewNode derives a new node's configuration from c, which must come from Load, by replacing the node-specific
+// settings. The returned YAML text refers to files in its own directory. shared maps the name of each file that all
+// nodes share to its content.
+func (c Config) ForNewNode(a NewNode) (text []byte, shared map[string][]byte, err error) {
 	if len(c.Log.Control)+len(c.Log.Endpoints) == 0 {
 		return nil, nil, fmt.Errorf("log.control: %s has a private control log, which the new node could not use. Add this to its configuration and restart it: log: {control: [{id: %s, client: %q}]}",
 			c.ID, c.ID, advertised(c.Host, ":2379"))
@@ -32,12 +33,12 @@ func (c Config) Another(a Another) (text []byte, shared map[string][]byte, err e
 	c.HTTP.URL, c.HTTP.Cert, c.HTTP.Key, c.OIDC.RedirectURL = "", "", "", ""
 	c.ACME.Hosts = nil
 	switch {
-	case a.Page != "":
-		c.HTTP.URL, c.ACME.Hosts = "https://"+a.Page, []string{a.Page}
+	case a.Domain != "":
+		c.HTTP.URL, c.ACME.Hosts = "https://"+a.Domain, []string{a.Domain}
 	case tls:
 		c.HTTP.Listen, c.ACME = "", ACME{}
 	}
-	if data, err := filepath.Rel(a.Folder, c.Data); err == nil && filepath.IsLocal(data) {
+	if data, err := filepath.Rel(a.Dir, c.Data); err == nil && filepath.IsLocal(data) {
 		c.Data = data
 	}
 	c.Media.Advertise, c.Cascade.Advertise, c.Gossip.Advertise = nil, "", ""

@@ -8,7 +8,7 @@ import (
 )
 
 // A new node's configuration copies the first node's, omits node-specific and default values, and loads unchanged.
-func TestAnother(t *testing.T) {
+func TestForNewNode(t *testing.T) {
 	path := folder(t, `id: fra-1
 region: eu-central
 host: 192.0.2.7
@@ -29,7 +29,7 @@ webhooks: [{url: "https://example.org/hooks", secret_files: [hook.secret]}]
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, shared, err := c.Another(Another{ID: "sin-1", Region: "ap-southeast", Host: "192.0.2.30", Page: "sin-1.example.org", Folder: filepath.Dir(path)})
+	text, shared, err := c.ForNewNode(NewNode{ID: "sin-1", Region: "ap-southeast", Host: "192.0.2.30", Domain: "sin-1.example.org", Dir: filepath.Dir(path)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +58,7 @@ webhooks: [{url: "https://example.org/hooks", secret_files: [hook.secret]}]
 		t.Errorf("the configuration contains node-specific or default values:\n%s", text)
 	}
 	c.Log.Control = nil
-	if _, _, err := c.Another(Another{ID: "sin-1"}); err == nil || !strings.Contains(err.Error(), `control: [{id: fra-1, client: "192.0.2.7:2379"}]`) {
+	if _, _, err := c.ForNewNode(NewNode{ID: "sin-1"}); err == nil || !strings.Contains(err.Error(), `control: [{id: fra-1, client: "192.0.2.7:2379"}]`) {
 		t.Errorf("with a private control log: %v", err)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// SharesPort reports whether http.listen and media.listen name the same TCP port. The node then listens once, at http.listen,
-// and serves both HTTP and ICE-TCP there.
+// SharesPort reports whether http.listen and media.listen name the same TCP port. The node then listens once, at
+// http.listen, and serves both HTTP and ICE-TCP there.
 func (c *Config) SharesPort() bool { return overlap(c.HTTP.Listen, c.Media.Listen) }
 
 // overlap reports whether two listen addresses of one protocol cannot both be bound.

@@ -74,7 +74,7 @@ func (c *Config) checkWebhooks(k *checker) {
 	}
 }
 
-// secretOfWebhook reports whether the key's line may contain a webhook secret that was pasted in place of a file path.
-func secretOfWebhook(key string) bool {
+// mayHoldWebhookSecret reports whether the key's line may contain a webhook secret that was pasted in place of a file path.
+func mayHoldWebhookSecret(key string) bool {
 	return strings.HasPrefix(key, "webhooks")
 }

@@ -38,7 +38,7 @@ func TestWebhooks(t *testing.T) {
 		t.Errorf("networks %v", got)
 	}
 	if keys := Restart(Config{}, Config{Webhooks: want}); len(keys) > 0 {
-		t.Errorf("%v require a restart", keys)
+		t.Errorf("got %v as the keys that require a restart", keys)
 	}
 }
 

@@ -32,7 +32,7 @@ const (
 	feedRetryWait   = time.Second
 )
 
-// Client calls one node. Create it with New or Enter.
+// Client calls one node. Create it with New or SignIn.
 type Client struct {
 	Base   string         // the node's URL, without a trailing slash
 	User   rotunda.UserID // empty: anonymous
@@ -78,7 +78,7 @@ func (c *Client) RegionEdges(ctx context.Context, id rotunda.RoomID) (self Edge,
 		Edges []Edge
 	}
 	err = c.Call(ctx, http.MethodGet, "/v1/edges/regions?room="+url.QueryEscape(string(id)), nil, &body)
-	if Refused(err, http.StatusNotFound) {
+	if HasStatus(err, http.StatusNotFound) {
 		body.Edges, err = c.Edges(ctx, id)
 	}
 	return body.Self, body.Edges, err
@@ -95,28 +95,28 @@ type Edge struct {
 type Error struct {
 	Status        int
 	Title, Detail string
-	Said          string `json:"error"` // the admin API's error format
+	Message       string `json:"error"` // error message in the admin API's format
 	Reason        string // why a node is not ready
 	Body          []byte `json:"-"` // the start of the response body
 }
 
 func (e *Error) Error() string {
-	text := cmp.Or(e.Title, e.Said, fmt.Sprintf("%d %s", e.Status, http.StatusText(e.Status)))
+	text := cmp.Or(e.Title, e.Message, fmt.Sprintf("%d %s", e.Status, http.StatusText(e.Status)))
 	if e.Detail != "" && e.Detail != e.Title {
 		text += ": " + e.Detail
 	}
 	return text
 }
 
-// Refused reports whether err is an error response with the given status.
-func Refused(err error, status int) bool {
+// HasStatus reports whether err is an error response with the given status.
+func HasStatus(err error, status int) bool {
 	var e *Error
 	return errors.As(err, &e) && e.Status == status
 }
 
-// Enter returns a client that uses the token in at. Without a token, it signs in as a new guest with the given name.
-// For a malformed token it returns a TokenError.
-func Enter(ctx context.Context, at Place, name string) (*Client, error) {
+// SignIn returns a client that uses at.Token. If there is no token, it signs in as a new guest with the given name. It
+// returns a TokenError for a malformed token.
+func SignIn(ctx context.Context, at Target, name string) (*Client, error) {
 	c := New(at.Base, &http.Client{CheckRedirect: checkRedirect})
 	c.bearer.set(at.Token)
 	if at.Room.Private() {
@@ -125,7 +125,7 @@ func Enter(ctx context.Context, at Place, name string) (*Client, error) {
 	if at.Token == "" {
 		var guest struct{ Token string }
 		if err := c.Call(ctx, http.MethodPost, "/v1/guests", map[string]string{"name": name}, &guest); err != nil {
-			if Refused(err, http.StatusForbidden) || Refused(err, http.StatusUnauthorized) {
+			if HasStatus(err, http.StatusForbidden) || HasStatus(err, http.StatusUnauthorized) {
 				return nil, fmt.Errorf("%s does not allow guests (%w): pass a token with --token", c.Base, err)
 			}
 			return nil, err
@@ -269,13 +269,14 @@ func RoomPath(id rotunda.RoomID, rest string) string { return "/v1/rooms/" + str
 // Link returns the URL of the room's web page.
 func (c *Client) Link(id rotunda.RoomID) string { return c.Base + "/r/" + string(id) }
 
-// ErrPrivate means that a private room does not admit the caller, or does not exist. Nodes answer both cases in the same way.
+// ErrPrivate means that a private room does not admit the caller, or does not exist. Nodes answer both cases in the
+// same way.
 var ErrPrivate = errors.New("it is private")
 
 // Room fetches a room.
 func (c *Client) Room(ctx context.Context, id rotunda.RoomID) (v room.View, err error) {
 	err = c.Call(ctx, http.MethodGet, RoomPath(id, ""), nil, &v)
-	if Refused(err, http.StatusNotFound) {
+	if HasStatus(err, http.StatusNotFound) {
 		err = fmt.Errorf("there is no room %s at %s", id, c.Base)
 		if id.Private() {
 			err = fmt.Errorf("%w, or %w: use an invitation link that has not been revoked, in quotes, or a --token for the room", err, ErrPrivate)

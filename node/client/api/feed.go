@@ -18,7 +18,7 @@ import (
 type Events struct {
 	Changed func(room.View) (more bool, err error) // called with the current room, and after every change
 	Moved   func(to []Edge)                        // the node is draining and suggests other nodes
-	Pass    func(pass string)                      // delivers a pass to rejoin a locked room at another node
+	Pass    func(pass string)                      // receives a token that readmits the user to a locked room at another node
 	Broken  func()                                 // the feed was interrupted; Watch reconnects
 }
 

@@ -10,8 +10,8 @@ import (
 	"rotunda/control/room"
 )
 
-// Place is a parsed link. The web client parses links in the same way (node/web/src/client/core/place.ts).
-type Place struct {
+// Target is a parsed link. The web client parses links in the same way (node/web/src/client/core/place.ts).
+type Target struct {
 	Base       string         // the node's URL, without a trailing slash
 	Room       rotunda.RoomID // empty: the link is a node's address
 	Token      string         // token of the user that the link was made for; empty: none
@@ -20,13 +20,13 @@ type Place struct {
 	Pin        bool           // the link has ?pin: use only this node
 }
 
-// ReadLink parses a node's address or a room's link: /r/{room}, ?token=… or #token=…, #speak=…, #key=…, ?pin.
-func ReadLink(link string) (Place, error) {
+// ParseLink parses a node's address or a room's link: /r/{room}, ?token=… or #token=…, #speak=…, #key=…, ?pin.
+func ParseLink(link string) (Target, error) {
 	u, err := url.Parse(strings.TrimSpace(link))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return Place{}, fmt.Errorf("%q is not a room's link or a node's address: expected a URL like http://127.0.0.1:8080/r/k3v9", link)
+		return Target{}, fmt.Errorf("%q is not a room's link or a node's address: expected a URL like http://127.0.0.1:8080/r/k3v9", link)
 	}
-	p := Place{Base: u.Scheme + "://" + u.Host}
+	p := Target{Base: u.Scheme + "://" + u.Host}
 	fragment, err := url.ParseQuery(u.Fragment)
 	if err != nil {
 		fragment = url.Values{} // like the web client, ignore a malformed fragment
@@ -48,7 +48,7 @@ func ReadLink(link string) (Place, error) {
 	name, ok := strings.CutPrefix(path, "v1/rooms/")
 	p.Room = rotunda.RoomID(name)
 	if !ok || p.Room.Valid() != nil {
-		return Place{}, fmt.Errorf("%q is not a room's link: expected the path /r/ROOM", link)
+		return Target{}, fmt.Errorf("%q is not a room's link: expected the path /r/ROOM", link)
 	}
 	return p, nil
 }

@@ -3,9 +3,9 @@ package api
 import "testing"
 
 // The command line parses links in the same way as the web client.
-func TestReadLink(t *testing.T) {
+func TestParseLink(t *testing.T) {
 	const key = "abcdefghijklmnopqrstuvwx"
-	for link, want := range map[string]Place{
+	for link, want := range map[string]Target{
 		"http://127.0.0.1:8080":                               {Base: "http://127.0.0.1:8080"},
 		"http://127.0.0.1:8080/":                              {Base: "http://127.0.0.1:8080"},
 		"https://node.example.org/r/k3v9":                     {Base: "https://node.example.org", Room: "k3v9"},
@@ -25,9 +25,9 @@ func TestReadLink(t *testing.T) {
 		"http://node.example.org/r/%00":                       {},
 		"":                                                    {},
 	} {
-		got, err := ReadLink(link)
-		if (err != nil) != (want == Place{}) || got != want {
-			t.Errorf("ReadLink(%q) = %+v, %v, want %+v", link, got, err, want)
+		got, err := ParseLink(link)
+		if (err != nil) != (want == Target{}) || got != want {
+			t.Errorf("ParseLink(%q) = %+v, %v, want %+v", link, got, err, want)
 		}
 	}
 }

@@ -12,7 +12,7 @@ type activity struct {
 	stop  context.CancelFunc
 	done  sync.WaitGroup
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	joined  int
 	failed  int
 	hands   histogram

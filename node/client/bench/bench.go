@@ -1,13 +1,14 @@
-// Package bench makes load: thousands of listeners in one process, for any WHEP endpoint. To the server each is a real client:
-// an ICE agent with consent (RFC 8445, RFC 7675), a DTLS 1.2 handshake, SRTP, and receiver reports about every five seconds.
-// They are cheap because they share a reader: one goroutine reads all sockets and does everything that is due. A joined
-// listener has no goroutine, timer or queue of its own.
+// Package bench is a load generator that runs thousands of listeners in one process against any WHEP endpoint. To the
+// server, each listener is a real client: it runs ICE with consent checks (RFC 8445, RFC 7675), a DTLS 1.2 handshake
+// and SRTP, and sends a receiver report about every five seconds. Listeners are cheap because one goroutine reads all
+// sockets and does all periodic work. A joined listener has no goroutine, timer or queue of its own.
 //
-// Every packet is counted by its sequence number and timed. A sample is decrypted and must be well-formed Opus.
+// Every packet is timed and counted by its sequence number. A sample of the packets is decrypted and must be valid
+// Opus.
 //
-// A listener holds a fixed state, a handshake's eight datagrams and a resource.Client's answer, whatever the server sends.
-// Nothing is sent to an address that is not in the endpoint's answer. Run returns with every goroutine ended and every socket
-// closed. Run may be called concurrently.
+// A listener's memory is bounded regardless of what the server sends: it holds fixed-size state, eight handshake
+// datagrams and the SDP answer. Packets are sent only to addresses in that answer. Run ends all goroutines and closes
+// all sockets before it returns. It may be called concurrently.
 package bench
 
 import (
@@ -20,49 +21,49 @@ import (
 	"time"
 )
 
-// The bounds of a load.
+// Limits of a Config.
 const (
-	// ListenersMax is bounded by the ports that one address has towards another.
+	// ListenersMax is limited by the number of source ports available for one destination address.
 	ListenersMax   = 20_000
 	ConcurrencyMax = 256
 	holdMin        = time.Second
 )
 
-// Config describes a load. The zero value of a field means its documented default.
+// Config configures a load test. A field's zero value selects its documented default.
 type Config struct {
 	URL         string         // the WHEP endpoint
 	Token       string         // bearer token; empty: none is sent
-	HTTP        *http.Client   // nil: one of its own
+	HTTP        *http.Client   // nil: Run creates a client
 	Listeners   int            // 1 to ListenersMax
-	Duration    time.Duration  // how long everybody listens after joining; at least one second
-	Ramp        float64        // joins a second; 0: as fast as they are answered
-	Concurrency int            // joins under way at once, 1 to ConcurrencyMax; 0: 32
-	JoinWithin  time.Duration  // after this time, listening begins with those who have joined; 0: a minute, and what Ramp takes
-	Sample      int            // decrypt and check one packet in so many of each listener; 0: 50
-	PacketMax   time.Duration  // the most audio in a packet (a=maxptime, RFC 8866 §6.4), whole milliseconds; 0: the server's choice
-	Server      Server         // how to watch the server
-	Raw         bool           // also measure the machine's own limit, on the packets that arrive
-	Hostile     []Attack       // attacks on the server meanwhile
-	Rooms       int            // open so many small rooms at the node whose address URL is; 0: URL is an endpoint. Listeners are spread over them
-	Speakers    int            // with Rooms: in each of them
-	Voice       []SpeechPacket // with Rooms: what speakers say, over and over
-	Room        string         // URL of the room in a node's API: each listener is a guest with an event feed; empty: sound alone
-	Churn       float64        // with Room: how many people a second leave while others come
-	Hands       int            // with Room: how many raise their hands at once, halfway
+	Duration    time.Duration  // how long to listen after all listeners have joined; at least one second
+	Ramp        float64        // joins per second; 0: as fast as the server answers
+	Concurrency int            // concurrent joins, 1 to ConcurrencyMax; 0: 32
+	JoinWithin  time.Duration  // start measuring after this time even if joins are pending; 0: one minute plus the ramp time
+	Sample      int            // decrypt and check one in this many packets per listener; 0: 50
+	PacketMax   time.Duration  // maximum audio per packet (a=maxptime, RFC 8866 §6.4) in whole milliseconds; 0: the server chooses
+	Server      Server         // how to measure the server's resource usage
+	Raw         bool           // also measure a bare send loop with the same traffic, as a baseline
+	Hostile     []Attack       // attacks to run against the server during the test
+	Rooms       int            // create this many small rooms on the node at URL and spread the listeners over them; 0: URL is a WHEP endpoint
+	Speakers    int            // with Rooms: speakers per room
+	Voice       []SpeechPacket // with Rooms: the audio that speakers send in a loop
+	Room        string         // the room's API URL; if set, each listener is a guest with an event feed; empty: audio only
+	Churn       float64        // with Room: listeners replaced per second
+	Hands       int            // with Room: how many listeners ask to speak at once, at the halfway point
 	Progress    func(Progress)
-	Logger      *slog.Logger // nil: silent
+	Logger      *slog.Logger // nil: no logging
 }
 
-// Progress is how far a load has come. Packets and Missing are those of the phase.
+// Progress reports the state of a running load test. Packets and Missing count only the current phase.
 type Progress struct {
 	Phase             Phase
 	Wanted, Joined    int
 	Failed, Gone      int
 	Packets, Missing  uint64
-	Elapsed, Duration time.Duration // of the phase; Duration 0: open-ended
+	Elapsed, Duration time.Duration // of the current phase; Duration is 0 if the phase has no fixed length
 }
 
-// Phase is what a load is doing.
+// Phase is a stage of a load test.
 type Phase string
 
 // The phases, in order.
@@ -70,14 +71,14 @@ const (
 	Opening   Phase = "opening rooms"
 	Joining   Phase = "joining"
 	Listening Phase = "listening"
-	Raw       Phase = "measuring the machine"
+	Raw       Phase = "measuring the baseline"
 	Leaving   Phase = "leaving"
 )
 
 // progressEvery is how often Config.Progress is called.
 const progressEvery = 250 * time.Millisecond
 
-// Validate reports every problem of a configuration at once.
+// Validate returns an error that lists all problems of the configuration.
 func (c Config) Validate() error {
 	var errs []error
 	if c.URL == "" {
@@ -143,11 +144,11 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// ErrNobody says that not one listener could join.
-var ErrNobody = errors.New("nobody could join")
+// ErrNoListeners means that no listener could join.
+var ErrNoListeners = errors.New("no listener could join")
 
-// Run has the listeners join, listen and leave. If ctx ends early, it returns what was measured until then, without an error
-// unless nobody had joined.
+// Run runs a load test: the listeners join, receive audio and leave. If ctx ends early, Run returns the results so far,
+// with a nil error unless no listener had joined.
 func Run(ctx context.Context, cfg Config) (Result, error) {
 	if err := cfg.Validate(); err != nil {
 		return Result{}, err
@@ -156,8 +157,8 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	if err := descriptors(cfg); err != nil {
 		return Result{}, err
 	}
-	// One more than there are cores: the reader waits in a system call and keeps one of the runtime's processors until that
-	// notices, after 20 µs to 10 ms. With a single one, no handshake runs meanwhile, and half as many join in a second.
+	// Add one to GOMAXPROCS. The reader goroutine blocks in a system call and holds its P until the runtime retakes it,
+	// after 20 µs to 10 ms. With a single P, no handshake runs during that time, which halves the join rate.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1))
 	c, err := newCrowd(cfg)
 	if err != nil {

@@ -232,7 +232,7 @@ func TestRefused(t *testing.T) {
 	noLeaks(t)
 	r := newRoom(t)
 	got, err := Run(t.Context(), Config{URL: r.URL + "/whep", Listeners: 3, Duration: time.Second})
-	if !errors.Is(err, ErrNobody) || !strings.Contains(err.Error(), "401") || !strings.Contains(err.Error(), "no token") {
+	if !errors.Is(err, ErrNoListeners) || !strings.Contains(err.Error(), "401") || !strings.Contains(err.Error(), "no token") {
 		t.Errorf("error %v, want the server's words", err)
 	}
 	if got.Failed["answer"] != 3 {
@@ -249,7 +249,7 @@ func TestNeverLetIn(t *testing.T) {
 	r := newRoom(t)
 	r.busy = 1000
 	got, err := Run(t.Context(), Config{URL: r.URL + "/whep", Token: "good", Listeners: 5, Concurrency: 2, Duration: time.Second, JoinWithin: 1500 * time.Millisecond})
-	if !errors.Is(err, ErrNobody) || got.Failed["too_late"] != 5 {
+	if !errors.Is(err, ErrNoListeners) || got.Failed["too_late"] != 5 {
 		t.Errorf("Run = %+v, %v; want five joins that time out", got, err)
 	}
 	if got.Deferred < 2 {

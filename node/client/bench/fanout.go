@@ -2,11 +2,11 @@ package bench
 
 import "time"
 
-// fanout measures how much later a packet reaches each listener than the earliest one, which is the time that a server
-// needs to iterate over its listeners. Each session has its own timestamps, so fanout first has to align them. One
-// listener is the pilot, and all of its packets are decrypted. When another listener's payload equals one of the
-// pilot's, the difference of their timestamps is the offset for the rest of the session. The zero value is ready to
-// use.
+// fanout measures how much later a packet reaches each listener than it reaches the first listener. This is the time
+// that a server needs to iterate over its listeners. Each session has its own RTP timestamps, so fanout first has to
+// align them. One listener, the pilot, serves as the reference, and all of its packets are decrypted. When another
+// listener's payload equals one of the pilot's, the difference of their timestamps is the offset for the rest of that
+// session. The zero value is ready to use.
 type fanout struct {
 	frames       [frameSlots]frame
 	fingerprints [fingerprintSlots]fingerprint
@@ -67,7 +67,7 @@ func (f *fanout) arrived(now time.Duration, timestamp uint32) {
 	case s.used && s.timestamp == timestamp:
 		s.first = min(s.first, now) // a reader that is behind sees packets out of arrival order
 		f.spread.add(now - s.first)
-	case s.used && int32(timestamp-s.timestamp) < 0: // ten seconds old, or packets are shorter than slots
+	case s.used && int32(timestamp-s.timestamp) < 0: // the packet is ten seconds old, or shorter than a slot
 	default:
 		*s = frame{timestamp, now, true}
 		f.spread.add(0)

@@ -35,9 +35,9 @@ type pages struct {
 	http []*http.Client
 	open []page // indexed by listener; owned by the goroutine that joins that listener
 
-	octets atomic.Int64 // received by all feeds so far
-	cut    atomic.Int64 // feeds that the server ended
-	feeds  sync.WaitGroup
+	received     atomic.Int64 // bytes received by all feeds so far
+	disconnected atomic.Int64 // feeds that the server ended
+	feeds        sync.WaitGroup
 }
 
 type page struct {
@@ -125,13 +125,13 @@ func (p *pages) follow(ctx context.Context, i int) error {
 		buffer := make([]byte, feedBuffer)
 		for {
 			n, err := res.Body.Read(buffer)
-			p.octets.Add(int64(n))
+			p.received.Add(int64(n))
 			if bytes.Contains(buffer[:n], endedEvent) {
 				return // the room has ended, so the page closes
 			}
 			if err != nil {
 				if ctx.Err() == nil {
-					p.cut.Add(1)
+					p.disconnected.Add(1)
 				}
 				return
 			}
@@ -145,7 +145,7 @@ func (c *crowd) feedBytes() int64 {
 	if c.pages == nil {
 		return 0
 	}
-	return c.pages.octets.Load()
+	return c.pages.received.Load()
 }
 
 // raise sends a request to speak from n pages at once. It returns the response times, the number of failures and one of

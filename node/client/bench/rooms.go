@@ -11,8 +11,8 @@ import (
 	"rotunda/node/client/api"
 )
 
-// rooms holds the small rooms that a run creates. The first members of the crowd are speakers, and the rest are
-// listeners. Member i is in room i modulo the number of rooms.
+// rooms holds the small rooms that a load test creates. The crowd is the set of all simulated clients: its first
+// members are speakers, and the rest are listeners. Member i is in room i modulo the number of rooms.
 type rooms struct {
 	*talk
 	base     string
@@ -36,9 +36,9 @@ func newRooms(cfg Config) *rooms {
 // speakers returns how many members of the crowd speak.
 func (c Config) speakers() int { return c.Rooms * c.Speakers }
 
-// open creates the rooms and puts their speakers on stage.
+// open creates the rooms and puts their speakers on stage, working on atOnce rooms concurrently.
 func (r *rooms) open(ctx context.Context, atOnce int) (err error) {
-	if r.audience, err = api.Enter(ctx, api.Place{Base: r.base}, "Listener"); err != nil {
+	if r.audience, err = api.SignIn(ctx, api.Target{Base: r.base}, "Listener"); err != nil {
 		return err
 	}
 	next := make(chan *smallRoom) // closed here
@@ -71,7 +71,7 @@ func (r *rooms) open(ctx context.Context, atOnce int) (err error) {
 }
 
 func (r *rooms) openOne(ctx context.Context, room *smallRoom) error {
-	host, err := api.Enter(ctx, api.Place{Base: r.base}, "Speaker 1")
+	host, err := api.SignIn(ctx, api.Target{Base: r.base}, "Speaker 1")
 	if err != nil {
 		return err
 	}
@@ -80,8 +80,8 @@ func (r *rooms) openOne(ctx context.Context, room *smallRoom) error {
 		return fmt.Errorf("open a room: %w", err)
 	}
 	room.id, room.speakers = made.ID, []*api.Client{host}
-	for len(room.speakers) < r.each {
-		guest, err := api.Enter(ctx, api.Place{Base: r.base}, fmt.Sprintf("Speaker %d", len(room.speakers)+1))
+	for len(room.speakers) < r.perRoom {
+		guest, err := api.SignIn(ctx, api.Target{Base: r.base}, fmt.Sprintf("Speaker %d", len(room.speakers)+1))
 		if err == nil {
 			err = guest.Call(ctx, http.MethodPost, api.RoomPath(room.id, "/requests?brief=true"), nil, nil)
 		}
@@ -106,7 +106,7 @@ func (r *rooms) endpoint(i int) (url, token string) {
 }
 
 // speaks reports whether member i of the crowd speaks.
-func (r *rooms) speaks(i int) bool { return r != nil && i < len(r.all)*r.each }
+func (r *rooms) speaks(i int) bool { return r != nil && i < len(r.all)*r.perRoom }
 
 // begin unmutes a connected speaker and starts sending its audio.
 func (r *rooms) begin(ctx context.Context, i int, l *listener) error {

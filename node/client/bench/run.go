@@ -39,10 +39,10 @@ func (r *run) all(ctx context.Context) (Result, error) {
 	j := newJoins(r.crowd)
 	r.join(ctx, j)
 	if j.joined == 0 {
-		err := ErrNobody
+		err := ErrNoListeners
 		for _, at := range []stage{following, answering, checking, shaking, hearing, missed, stopping} {
 			if text := j.examples[at]; text != "" {
-				err = fmt.Errorf("%w: %s", ErrNobody, text)
+				err = fmt.Errorf("%w: %s", ErrNoListeners, text)
 				break
 			}
 		}
@@ -160,7 +160,7 @@ func (r *run) listen(ctx context.Context) {
 	r.result.Said = r.crowd.rooms.packetsSent() - said
 	if r.crowd.pages != nil {
 		r.result.FeedBytes = figure(float64(fed) / took.Seconds() / float64(r.result.Listeners))
-		r.result.FeedsCut = int(r.crowd.pages.cut.Load())
+		r.result.FeedsCut = int(r.crowd.pages.disconnected.Load())
 	}
 	if r.assault != nil {
 		r.result.Hostile = r.assault.stop()
@@ -315,7 +315,7 @@ func (r *run) beside(ctx context.Context) error {
 	packets, used = sent()-packets, r.watch.usage().CPU-used
 	res.RawPerPacket = figure(perPacket)
 	if before := float64(res.Packets) / res.Seconds; float64(packets) < keptUp*before*took {
-		r.cfg.Logger.Warn("no ratio to the plain loop: the packet rate fell while it ran, because the audio paused or this process is overloaded",
+		r.cfg.Logger.Warn("cannot compare with the plain loop: the packet rate fell while it ran, because the audio paused or this process is overloaded",
 			"packets/s", int(float64(packets)/took), "before", int(before))
 		return nil
 	}

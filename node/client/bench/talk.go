@@ -41,7 +41,8 @@ func Speech(seed uint64) (all []SpeechPacket, err error) {
 	return all, nil
 }
 
-// phases is the number of send times within a frame. Real speakers are not synchronized either.
+// phases is the number of send times within one frame interval. Speakers are spread over them, because real speakers
+// are not synchronized.
 const phases = 20
 
 // silentLevel is the level, in -dBov, from which a packet's voice activity flag is cleared.
@@ -49,22 +50,22 @@ const silentLevel = 60
 
 // talk sends the audio of all speakers in a run, from one goroutine.
 type talk struct {
-	each  int // speakers in a room
-	rooms int
-	voice []SpeechPacket
-	seed  maphash.Seed
-	place map[uint64]int // index in voice, by payload hash; -1: ambiguous
-	sent  atomic.Int64   // packets
+	perRoom     int // speakers in a room
+	rooms       int
+	voice       []SpeechPacket
+	seed        maphash.Seed
+	indexByHash map[uint64]int // index in voice, by payload hash; -1: ambiguous
+	sent        atomic.Int64   // packets sent by all speakers
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	speakers [phases][]*speaker
-	by       []atomic.Pointer[speaker] // indexed by crowd member; each is set once
+	byMember []atomic.Pointer[speaker] // indexed by crowd member; each is set once
 }
 
 // speaker is the state of one sender. Except for sentAt, it belongs to the sending goroutine.
 type speaker struct {
 	*listener
-	level     uint8 // id of the header extension; 0: none
+	level     uint8 // ID of the audio level header extension; 0: none
 	sequence  uint16
 	timestamp uint32
 	next      int            // index in voice
@@ -73,27 +74,27 @@ type speaker struct {
 
 func newTalk(cfg Config) *talk {
 	t := &talk{
-		each: cfg.Speakers, rooms: cfg.Rooms, voice: cfg.Voice, seed: maphash.MakeSeed(), place: map[uint64]int{}, by: make([]atomic.Pointer[speaker], cfg.speakers()),
+		perRoom: cfg.Speakers, rooms: cfg.Rooms, voice: cfg.Voice, seed: maphash.MakeSeed(), indexByHash: map[uint64]int{}, byMember: make([]atomic.Pointer[speaker], cfg.speakers()),
 	}
 	for i := range t.voice {
 		var frames [][]byte
 		for n := range packet.MergeMax { // an overloaded node merges frames into one packet
 			frames = append(frames, t.voice[(i+n)%len(t.voice)].Packet)
 			if merged, ok := packet.Merge(nil, frames); ok {
-				t.note(merged, i)
+				t.indexPayload(merged, i)
 			}
 		}
 	}
 	return t
 }
 
-// note records that a payload begins with frame i of the voice.
-func (t *talk) note(payload []byte, i int) {
+// indexPayload records that a payload begins with frame i of the voice.
+func (t *talk) indexPayload(payload []byte, i int) {
 	hash := maphash.Bytes(t.seed, payload)
-	if _, ok := t.place[hash]; ok {
+	if _, ok := t.indexByHash[hash]; ok {
 		i = -1
 	}
-	t.place[hash] = i
+	t.indexByHash[hash] = i
 }
 
 // packetsSent returns how many packets all speakers have sent.
@@ -107,13 +108,13 @@ func (r *rooms) packetsSent() int64 {
 // start makes member i of the crowd send audio.
 func (t *talk) start(i int, l *listener) {
 	s := &speaker{listener: l, level: l.session.remote.level, next: i * 37 % len(t.voice), sentAt: make([]atomic.Int64, len(t.voice))}
-	t.by[i].Store(s)
+	t.byMember[i].Store(s)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.speakers[i%phases] = append(t.speakers[i%phases], s)
 }
 
-// run sends until stop is closed.
+// run sends the speakers' packets until stop is closed.
 func (t *talk) run(c *crowd, stop, done chan struct{}) {
 	defer close(done)
 	plain, cipher := make([]byte, 0, datagramMax), make([]byte, 0, datagramMax)
@@ -169,19 +170,19 @@ func (s *speaker) packet(b []byte, p SpeechPacket) []byte {
 
 // forwarded reports whether a payload consists of a speaker's frames without re-encoding.
 func (t *talk) forwarded(payload []byte) bool {
-	_, ok := t.place[maphash.Bytes(t.seed, payload)]
+	_, ok := t.indexByHash[maphash.Bytes(t.seed, payload)]
 	return ok
 }
 
 // delay returns how long ago a speaker in the same room sent the first frame of the payload that member i just
 // received. ok is false if the payload was re-encoded or is ambiguous.
 func (t *talk) delay(i int, payload []byte, now time.Duration) (d time.Duration, ok bool) {
-	place, ok := t.place[maphash.Bytes(t.seed, payload)]
+	place, ok := t.indexByHash[maphash.Bytes(t.seed, payload)]
 	if !ok || place < 0 {
 		return 0, false
 	}
-	for n := range t.each {
-		s := t.by[i%t.rooms+n*t.rooms].Load()
+	for n := range t.perRoom {
+		s := t.byMember[i%t.rooms+n*t.rooms].Load()
 		if s == nil {
 			continue
 		}

@@ -8,7 +8,7 @@ import (
 	"rotunda/node/audio/opus/packet"
 )
 
-// The delay of a packet with several frames is that of its oldest.
+// The delay of a packet with several frames is measured from its oldest frame.
 func TestDelayOfMergedFrames(t *testing.T) {
 	var voice []SpeechPacket
 	for i := range byte(5) {
@@ -17,7 +17,7 @@ func TestDelayOfMergedFrames(t *testing.T) {
 	talk := newTalk(Config{Rooms: 1, Speakers: 1, Voice: voice})
 	talk.start(0, &listener{})
 	for i := range voice {
-		talk.by[0].Load().sentAt[i].Store(int64(time.Duration(i) * rotunda.FrameDuration))
+		talk.byMember[0].Load().sentAt[i].Store(int64(time.Duration(i) * rotunda.FrameDuration))
 	}
 	var frames [][]byte
 	for n := range packet.MergeMax {

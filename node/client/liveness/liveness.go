@@ -86,7 +86,7 @@ const ParallelMax = 3
 
 // Node is a failover candidate.
 type Node struct {
-	Base   string // its origin
+	Base   string // the node's URL origin
 	Region string // empty: not known
 }
 
@@ -106,7 +106,7 @@ func Order(nodes []Node, base string, randoms func() float64) (bases []string) {
 	}
 	var order []Node
 	for len(left) > 0 {
-		// Half of the clients take the first, half of the rest the next, and so on.
+		// Half of the clients pick the first node, half of the rest pick the second, and so on.
 		i, r := 0, randoms()
 		for ; r >= 0.5 && i < len(left)-1; i++ {
 			r = 2*r - 1

@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// vectors are the cases that the TypeScript implementation passes too. Times are in milliseconds.
+// vectors are the test cases shared with the TypeScript implementation. Times are in milliseconds.
 type vectors struct {
 	Search []struct {
 		Name  string
@@ -24,7 +24,7 @@ type vectors struct {
 		}
 		Margin int
 		Want   outcome
-		Probes string // in the order of their start: base×requests
+		Probes string // the expected probes in start order, each as base×requests
 	}
 	Policy []struct {
 		Name  string
@@ -36,7 +36,7 @@ type vectors struct {
 	}
 }
 
-// scripted is a node that answers its requests after Times, repeating the last one. A negative time is no answer.
+// scripted is a fake node. Times holds its response times; the last one repeats. A negative time means no response.
 type scripted struct {
 	Node
 	Times []int
@@ -62,7 +62,7 @@ func readVectors(t *testing.T) (v vectors) {
 	return v
 }
 
-// run plays a search in virtual time and returns its probes.
+// run runs a search in virtual time and returns it with the probes that it started.
 func run(nodes []scripted, hint Hint) (s *Search, started []Probe) {
 	var listed []Node
 	scripts := map[string][]int{}
@@ -139,7 +139,7 @@ func TestPolicyVectors(t *testing.T) {
 	}
 }
 
-// Whatever the nodes answer, a search ends within its budget, and it moves only to a node that answered faster.
+// For any response times, a search stays within its request budget and moves only to a node that responded faster.
 func TestSearchIsBounded(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		nodes := make([]scripted, rapid.IntRange(1, 80).Draw(t, "nodes"))
@@ -156,7 +156,7 @@ func TestSearchIsBounded(t *testing.T) {
 			requests += p.Requests
 		}
 		if requests > RequestsMax {
-			t.Errorf("%d requests", requests)
+			t.Errorf("the search sent %d requests, more than its budget", requests)
 		}
 		if len(s.steps) > 0 && !s.all[0].failed {
 			t.Errorf("the search is stuck with %d steps left", len(s.steps))

@@ -8,31 +8,34 @@ import (
 const (
 	// marginMin is how much nearer a node must be for a client's first move.
 	marginMin = 8 * time.Millisecond
-	// period is how often a client repeats a good search, and how long a move raises the margin.
+	// period is the interval between searches that had a clear result. It is also how long a move raises the margin.
 	period = 30 * time.Minute
-	// retryMin is the wait after an unsure search. It triples with each further one, up to period.
+	// retryMin is the delay after a search whose result is Unsure. It triples with each further such search, up to
+	// period.
 	retryMin = 15 * time.Second
-	// settle is the wait between a change of network or node and the search that it causes.
+	// settle is the delay between a change of network or node and the search that the change triggers.
 	settle = 3 * time.Second
-	// gapMin is the least time between the end of one search and the start of the next.
+	// gapMin is the minimum time between the end of one search and the start of the next.
 	gapMin = 10 * time.Second
 	// avoidMin is how long a node that failed or redirected the client is excluded. It triples each time, up to period.
 	avoidMin = time.Minute
-	// driftMin is the least change of the round trip that counts as a new network path.
+	// driftMin is the smallest change in round-trip time that indicates a new network path.
 	driftMin = 30 * time.Millisecond
 )
 
-// HintAgeMax is how long the result of a search may be used as a Hint. A client uses it only for its first search after joining.
+// HintAgeMax is how long the result of a search may be used as a Hint. A client uses it only for its first search after
+// joining.
 const HintAgeMax = 24 * time.Hour
 
-// Policy decides when a client searches, and keeps it from flapping between nodes. In the zero value a search is due at once.
+// Policy decides when a client searches, and keeps it from flapping between nodes. The zero value has a search due
+// immediately.
 type Policy struct {
 	due      time.Time
 	searched time.Time     // when the last search ended
 	rtt      time.Duration // measured by the last search; 0: unknown
 	retry    time.Duration // wait after the last search if it was unsure, otherwise 0
 	moves    []time.Time
-	avoided  map[string]avoidance // by base
+	avoided  map[string]avoidance // keyed by Node.Base
 }
 
 type avoidance struct {
@@ -43,8 +46,8 @@ type avoidance struct {
 // Due returns when the next search should start.
 func (p *Policy) Due() time.Time { return p.due }
 
-// Margin returns how much nearer a node must be to move there now. It doubles with each recent move, so noise or two nodes that are
-// equally near cannot move a client back and forth.
+// Margin returns how much nearer a node must be to move there now. It doubles with each recent move, so noise or two
+// nodes that are equally near cannot move a client back and forth.
 func (p *Policy) Margin(now time.Time) time.Duration {
 	p.moves = slices.DeleteFunc(p.moves, func(at time.Time) bool { return now.Sub(at) >= period })
 	return marginMin << len(p.moves)
@@ -64,7 +67,7 @@ func (p *Policy) Searched(now time.Time, r Result) {
 	}
 	for _, a := range p.avoided {
 		if a.until.After(now) && a.until.Before(p.due) {
-			p.due = a.until // that node may be the nearest again
+			p.due = a.until // the avoided node may be the nearest one once it is allowed again
 		}
 	}
 }
@@ -96,7 +99,7 @@ func (p *Policy) Avoid(now time.Time, base string) {
 // Allows reports whether a search may consider a node.
 func (p *Policy) Allows(now time.Time, base string) bool { return !now.Before(p.avoided[base].until) }
 
-// soon brings the next search forward.
+// soon schedules the next search earlier.
 func (p *Policy) soon(now time.Time) {
 	at := now.Add(settle)
 	if earliest := p.searched.Add(gapMin); at.Before(earliest) {

@@ -1,5 +1,6 @@
-// Package nearest decides which node of a mesh a client should use. A Search measures a few regions and converges on the nearest one, as
-// in Meridian (Wong, Slivkins and Sirer, SIGCOMM 2005). A Policy decides when to search again and how much a move must gain.
+// Package nearest decides which node of a mesh a client should use. A Search measures a few regions and converges on
+// the nearest one, as in Meridian (Wong, Slivkins and Sirer, SIGCOMM 2005). A Policy decides when to search again and
+// how much a move must gain.
 //
 // The package does no I/O: the caller sends the probes and reports their times. The web client has the same logic in
 // node/web/src/client/core/nearest.ts, and both pass testdata/vectors.json. Values are not safe for concurrent use.
@@ -19,13 +20,14 @@ const RequestsMax = 60
 const Timeout = 2500 * time.Millisecond
 
 const (
-	// spreadNodes regions, far apart from each other, are probed first.
+	// spreadNodes is how many nodes the first round probes. They are chosen to be far apart from each other.
 	spreadNodes = 6
-	// exploreRequests go to each new node. The first one pays for DNS, TCP and TLS, so only the second measures distance.
+	// exploreRequests is the number of requests to each new node. The first request includes DNS, TCP and TLS setup, so
+	// only the second measures distance.
 	exploreRequests = 2
 	// freeLoad is the load, in percent, up to which a node has no penalty. Each further percent counts as one millisecond.
 	freeLoad = 50
-	// noise is how much two measurements of one node may differ and still agree.
+	// noise is the largest difference at which two measurements of one node are considered equal.
 	noise = 10 * time.Millisecond
 )
 
@@ -48,7 +50,8 @@ func (h Hint) Agrees(other Hint) bool {
 	return h.Region == other.Region && (h.RTT-other.RTT).Abs() <= noise
 }
 
-// Probe asks the caller to send requests to one node, one after another. The caller stops at the first one that fails or times out.
+// Probe asks the caller to send requests to one node, one after another. The caller stops at the first one that fails
+// or times out.
 type Probe struct {
 	Base     string
 	Requests int
@@ -57,7 +60,7 @@ type Probe struct {
 // Result is the outcome of a search.
 type Result struct {
 	Node Node          // the node to use
-	RTT  time.Duration // to that node; 0 if the current node did not answer
+	RTT  time.Duration // round-trip time to Node; 0 if the current node did not answer
 	Move bool          // Node is not the current node
 	// Unsure reports that a node did not answer or that the times were noisy, so the search should be repeated soon.
 	Unsure bool
@@ -89,7 +92,8 @@ type candidate struct {
 // usable reports whether the node has answered every request.
 func (c *candidate) usable() bool { return !c.failed && len(c.times) > 0 }
 
-// cost is the shortest round trip plus a penalty for load. Queues only ever add delay, so the minimum is the best estimate of distance.
+// cost is the shortest round trip plus a penalty for load. Queues only ever add delay, so the minimum is the best
+// estimate of distance.
 func (c *candidate) cost() time.Duration {
 	return c.times[0] + time.Duration(max(0, c.Load-freeLoad))*time.Millisecond
 }
@@ -97,14 +101,14 @@ func (c *candidate) cost() time.Duration {
 // noisy reports whether the two shortest times differ by more than noise, or there is only one.
 func (c *candidate) noisy() bool { return len(c.times) < 2 || c.times[1]-c.times[0] > noise }
 
-// Search is one search for the nearest node. Call Next and start its probes in parallel. Whenever one ends, report it with Observe and
-// call Next again. When no probe is running any more, call Result.
+// Search is one search for the nearest node. Call Next and start its probes in parallel. Whenever one ends, report it
+// with Observe and call Next again. When no probe is running any more, call Result.
 type Search struct {
 	all   []*candidate // the current node first
 	hint  Hint
 	steps []step       // steps that have not started
 	round []*candidate // nodes probed by the latest step
-	// checksHint is set while the first round finds out whether the hint still holds.
+	// checksHint is set during the first round if that round verifies the hint.
 	checksHint bool
 }
 
@@ -129,7 +133,7 @@ func (s *Search) Next() (probes []Probe) {
 		if c := s.remembered(); s.checksHint && current.probed {
 			s.checksHint = false
 			if c.usable() && s.hint.Agrees(Hint{c.Region, c.times[0]}) {
-				s.steps = confirm // the client is where it was last time
+				s.steps = confirm // the hint is still valid, so only the confirming rounds remain
 				continue
 			}
 		}
@@ -146,8 +150,8 @@ func (s *Search) Next() (probes []Probe) {
 	return probes
 }
 
-// ready reports whether the next step can start. Near nodes answer first, so it starts when a third of the previous round's probes have ended.
-// The slower probes go on, and their times count when they arrive.
+// ready reports whether the next step can start. Near nodes answer first, so it starts when a third of the previous
+// round's probes have ended. The slower probes go on, and their times count when they arrive.
 func (s *Search) ready() bool {
 	ended, ranked := 0, s.ranked()
 	for _, c := range s.round {
@@ -163,7 +167,7 @@ func (s *Search) ready() bool {
 	case s.checksHint:
 		return !s.remembered().busy
 	case len(s.steps) <= len(confirm) && (s.all[0].busy || ranked[0].busy):
-		return false // these two take part in every confirming round
+		return false // every confirming round probes the current and the best node
 	case len(s.steps) == 1 && ranked[0] == s.all[0]:
 		return s.first(func(c *candidate) bool { return c.busy }) == nil // a slow first request may hide a better node
 	}
@@ -179,8 +183,8 @@ func (s *Search) Observe(p Probe, times []time.Duration) {
 	}
 }
 
-// Result returns the best node. It is the current one unless another is better by at least margin. If the current node does not answer,
-// the client stays too: replacing a dead node is the job of failover.
+// Result returns the best node. This is the current node unless another is better by at least margin. The client also
+// stays if the current node does not answer, because failover is responsible for replacing a dead node.
 func (s *Search) Result(margin time.Duration) Result {
 	current := s.all[0]
 	if !current.usable() {
@@ -223,7 +227,8 @@ func (s *Search) ranked() []*candidate {
 
 func (s *Search) hinted(int) []*candidate { return []*candidate{s.remembered()} }
 
-// spread picks up to n new nodes, each as far as possible from all that are probed or picked (farthest-point sampling).
+// spread picks up to n unprobed nodes, each as far as possible from the nodes already probed or picked (farthest-point
+// sampling).
 func (s *Search) spread(n int) (picked []*candidate) {
 	known := s.filter(func(c *candidate) bool { return c.probed || c == s.all[0] })
 	left := s.filter(func(c *candidate) bool { return !slices.Contains(known, c) })
@@ -241,7 +246,7 @@ func (s *Search) spread(n int) (picked []*candidate) {
 	return picked
 }
 
-// neighbours picks up to n new nodes that are closest to the best one so far.
+// neighbours picks up to n unprobed nodes that are closest to the best node so far.
 func (s *Search) neighbours(n int) []*candidate {
 	best, left := s.ranked()[0].Node, s.filter(func(c *candidate) bool { return !c.probed })
 	slices.SortStableFunc(left, func(a, b *candidate) int {
@@ -250,7 +255,8 @@ func (s *Search) neighbours(n int) []*candidate {
 	return left[:min(n, len(left))]
 }
 
-// leaders picks the current node and the n best others. It measures them again because a single slow request can make a near node look far.
+// leaders picks the current node and the n best other nodes. They are measured again because one slow request can make
+// a near node look far away.
 func (s *Search) leaders(n int) []*candidate {
 	picked := []*candidate{s.all[0]}
 	for _, c := range s.ranked() {

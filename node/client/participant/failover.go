@@ -27,7 +27,7 @@ type receiver interface {
 	Done() <-chan struct{}
 }
 
-// monitor applies package liveness to one session.
+// monitor runs the failure detector of package liveness for one session.
 type monitor struct {
 	*liveness.Watch
 	session receiver

@@ -30,7 +30,7 @@ type Placement struct {
 
 // finder searches for the nearest node in the background and proposes moves to the goroutine that owns the sessions.
 type finder struct {
-	client *api.Client // at the node that the link names
+	client *api.Client // client for the node in the link
 	room   rotunda.RoomID
 	Placement
 	nearer chan api.Edge // the newest proposal; never closed
@@ -44,7 +44,8 @@ func newFinder(c *api.Client, room rotunda.RoomID, p Placement, current string) 
 	return &finder{client: c, room: room, Placement: p, nearer: make(chan api.Edge, 1), current: current}
 }
 
-// arrived records that the client uses base now. Unless it moved there because base is nearer, the previous node is avoided for a while.
+// arrived records that the client now uses the node at base. Unless the client moved because that node is nearer,
+// searches avoid the previous node for a while.
 func (f *finder) arrived(base string, why reason) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -54,7 +55,7 @@ func (f *finder) arrived(base string, why reason) {
 	f.current = base
 }
 
-// locked calls do, if it is not nil, with the policy locked. It returns the current node.
+// locked calls do with f.mu held, unless do is nil. It returns the current node.
 func (f *finder) locked(do func(p *nearest.Policy, now time.Time)) (current string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -104,7 +105,7 @@ func (f *finder) search(ctx context.Context, current string, hint nearest.Hint) 
 	f.locked(func(p *nearest.Policy, now time.Time) {
 		margin = p.Margin(now)
 		for _, e := range edges {
-			// A token never goes from https to http.
+			// Never send the token to an http node if the current node uses https.
 			if base := originOf(e.URL); base != "" && p.Allows(now, base) && (strings.HasPrefix(base, "https:") || !strings.HasPrefix(current, "https:")) {
 				nodes = append(nodes, nodeOf(base, e))
 			}
@@ -112,7 +113,7 @@ func (f *finder) search(ctx context.Context, current string, hint nearest.Hint) 
 	})
 	r := f.measure(ctx, nearest.NewSearch(nodeOf(current, self), nodes, hint)).Result(margin)
 	if ctx.Err() != nil || f.locked(nil) != current {
-		return // the result is about another node, so the search is still due
+		return // the client changed nodes during the search, so a new search is due
 	}
 	if r.Move && !f.moveNearer(ctx, edges[slices.IndexFunc(edges, func(e api.Edge) bool { return originOf(e.URL) == r.Node.Base })]) {
 		f.locked(func(p *nearest.Policy, now time.Time) {
@@ -178,7 +179,7 @@ func nodeOf(base string, e api.Edge) nearest.Node {
 	return nearest.Node{Base: base, Region: e.Region, Load: e.Load, Position: e.Position}
 }
 
-// wait reports whether d has passed before ctx ended.
+// wait sleeps for d. It reports false if ctx ends first.
 func wait(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

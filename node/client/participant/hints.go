@@ -10,8 +10,8 @@ import (
 	"rotunda/node/client/nearest"
 )
 
-// savedHint is an entry of the hints file, a JSON object keyed by the origin of a link. The file is only a cache: one that is missing,
-// damaged or read-only costs a full search and nothing else.
+// savedHint is an entry of the hints file, a JSON object keyed by the origin of a link. The file is only a cache. If it
+// is missing, damaged or read-only, the client runs a full search.
 type savedHint struct {
 	Region string    `json:"region"`
 	RTT    int64     `json:"rtt_ms"`
@@ -36,7 +36,8 @@ func loadHint(file, mesh string, now time.Time) nearest.Hint {
 	return readHints(file, now)[mesh].hint()
 }
 
-// saveHint keeps the age of a hint that was only confirmed, so that a full search runs at least once a day and finds new regions.
+// saveHint stores a hint. If the hint only confirms the stored one, the old timestamp is kept, so that a full search
+// runs at least once a day and finds new regions.
 func saveHint(file, mesh string, h nearest.Hint, now time.Time) {
 	hints := readHints(file, now)
 	if file == "" || hints[mesh].hint().Agrees(h) {

@@ -24,8 +24,8 @@ import (
 
 // ListenOptions configure Listen.
 type ListenOptions struct {
-	At       api.Place // must name a room
-	Name     string    // guest name, used if At has no token
+	At       api.Target // must name a room
+	Name     string     // guest name, used if At has no token
 	Sink     sink.Options
 	Duration time.Duration // 0: until ctx or the room ends
 	Rewind   time.Duration // start the file with this much earlier audio, at most 60 s; requires a file
@@ -42,7 +42,7 @@ func Listen(ctx context.Context, o ListenOptions) (summary *sink.Summary, err er
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, e.Close()) }()
-	c, err := api.Enter(ctx, o.At, o.Name)
+	c, err := api.SignIn(ctx, o.At, o.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -69,16 +69,16 @@ type listener struct {
 	route    route
 	finder   *finder
 	edges    []api.Edge                // the nodes that serve the room
-	removal  atomic.Pointer[time.Time] // time of the last removal before joining, or zero; set by the first open
-	pass     string                    // pass to rejoin a locked room; owned by open, which never runs concurrently
+	removal  atomic.Pointer[time.Time] // when a host last removed the user before this join, or zero; set by the first open
+	pass     string                    // token that readmits the user to a locked room; owned by open, which never runs concurrently
 	sessions int
 }
 
 // errLost means that the media connection ended unexpectedly.
 var errLost = errors.New("the media connection was lost")
 
-// receivedMax is how many packets may wait between the network and the file: two seconds. If the disk is slower, packets are dropped and
-// count as missing.
+// receivedMax is how many packets (two seconds) may be queued between the network and the file. If the disk falls
+// further behind, packets are dropped and count as missing.
 const receivedMax = 100
 
 // listen receives the room's audio until ctx, the duration or the room ends. It returns the last node used.

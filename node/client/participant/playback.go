@@ -26,7 +26,7 @@ var errRemoved = errors.New("a host removed you from the room")
 // playback is one WHEP session at one node, together with the room's event feed from that node.
 type playback struct {
 	at      *api.Client
-	title   string // of the room, when the session was opened
+	title   string // the room's title when the session was opened
 	player  *rtc.Player
 	packets chan rtc.Received // never closed
 	session *sink.Session
@@ -35,14 +35,16 @@ type playback struct {
 	feeds   sync.WaitGroup
 }
 
-// removed reports whether a host has removed the listener since the first call.
+// removed reports whether a host has removed the listener since the first call of removed, which only records any
+// earlier removal.
 func (l *listener) removed(v room.View) bool {
 	at := v.Removed[l.User].At
 	l.removal.CompareAndSwap(nil, &at)
 	return !at.Equal(*l.removal.Load())
 }
 
-// open opens a session at base. It fails with errEnded if the room has ended, and with errRemoved if a host removed the listener.
+// open opens a session at base. It fails with errEnded if the room has ended, and with errRemoved if a host removed the
+// listener.
 func (l *listener) open(ctx context.Context, base string, query url.Values, within time.Duration) (*playback, error) {
 	at := l.Client.At(base)
 	dctx, cancel := context.WithTimeout(ctx, within)

@@ -20,8 +20,8 @@ const (
 	// overlapMax is how long a speaker sends to both sessions during a switchover. The old node ends its session once
 	// the new one delivers audio. The new node ends its session if the room's log does not accept it.
 	overlapMax = 4 * time.Second
-	// abandonedMax is how long an abandoned connection attempt can still replace the current session. The room's log
-	// has 3 s to accept the attempt, and the replaced session continues for up to 3 s.
+	// abandonedMax is how long after its cancellation a connection attempt can still replace the current session. The
+	// room's log has 3 s to accept the attempt, and the replaced session continues for up to 3 s.
 	abandonedMax = 10 * time.Second
 )
 
@@ -46,7 +46,7 @@ type publisher struct {
 
 	mu   sync.Mutex // guards pub and next
 	pub  *rtc.Publisher
-	next *rtc.Publisher // is replacing pub; nil: none
+	next *rtc.Publisher // the session that is replacing pub; nil: none
 }
 
 func newPublisher(ctx context.Context, p *speaker, first *rtc.Publisher) *publisher {
@@ -187,7 +187,7 @@ func (v *publisher) awaitChange(ctx context.Context, at *api.Client, mon *monito
 		case <-ctx.Done():
 			return healthy, ""
 		case view := <-v.updates.views:
-			v.p.warnIfLeftOut(view)
+			v.p.warnIfUnrecorded(view)
 		case v.edges = <-v.updates.edges:
 			v.route.learn(basesOf(v.edges))
 		case bases := <-v.updates.moves:
@@ -227,7 +227,7 @@ func (v *publisher) moveNearer(ctx context.Context) {
 	v.p.log.Info("moving to a nearer node", "node", v.target.Node, "region", v.target.Region)
 	var pub *rtc.Publisher
 	base := originOf(v.target.URL)
-	// An isolated node refuses listeners but still admits speakers, so a session there proves nothing.
+	// An isolated node refuses listeners but still admits speakers, so test the node with a listener's request.
 	err := v.p.At(base).Call(ctx, http.MethodHead, api.RoomPath(v.p.room, "/listen.opus?pin"), nil, nil)
 	if err == nil {
 		pub, err = v.publish(ctx, base, nearer)

@@ -22,7 +22,8 @@ import (
 	"rotunda/node/media/whip"
 )
 
-// stage is a node that accepts WHIP sessions. The test acts as the room's log.
+// stage is a fake node that accepts WHIP sessions. The test decides when a session is replaced, as the room's log
+// would.
 type stage struct {
 	url      string
 	sessions chan *media.Session
@@ -148,6 +149,6 @@ func TestReplacedByItsOwnAttempt(t *testing.T) {
 	}
 	s.replace()
 	if err := v.maintain(t.Context()); !errors.Is(err, errElsewhere) {
-		t.Errorf("replaced by another device: %v", err)
+		t.Errorf("after another device took over: got %v, want errElsewhere", err)
 	}
 }

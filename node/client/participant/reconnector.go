@@ -16,8 +16,8 @@ const (
 	// noAudioMax is how long a live node may send no audio before the client tries another one. It is long because the
 	// room may have lost its home, which the mesh repairs by itself.
 	noAudioMax = 5 * time.Second
-	// nextSessionMax is how long the next session may take to open, and then again to take over. A node sends the
-	// newest packet as soon as a client connects.
+	// nextSessionMax is the timeout for opening the next session, and also for that session to take over. A node sends
+	// the newest packet as soon as a client connects.
 	nextSessionMax = 3 * time.Second
 	// suspendMax is how long this process may be suspended, as in a closed laptop, before it opens a new session. A
 	// node stops sending to a client after 8 s of silence, and ends the session after 30 s.
@@ -145,8 +145,8 @@ func (c *reconnector) sessionEnded(now time.Time) {
 	c.request(lost)
 }
 
-// request asks for another session. The reason stays until the switchover, except that a later reason replaces silent
-// and nearer.
+// request asks for another session. The first reason is kept until the switchover, unless it is silent or nearer; a
+// later reason replaces those two.
 func (c *reconnector) request(why reason) {
 	if c.reason == healthy || c.reason == silent || c.reason == nearer {
 		c.reason = why
@@ -181,7 +181,7 @@ func (c *reconnector) step(ctx context.Context, now time.Time) error {
 		c.l.log.Warn("the process was suspended: reconnecting", "seconds", int(gap.Seconds()))
 		c.request(lost)
 		if !c.lostAt.IsZero() {
-			c.lostAt = now // nothing was tried meanwhile
+			c.lostAt = now // no attempts were made during the suspension
 		}
 	}
 	c.stepped = now

@@ -25,7 +25,7 @@ func rewind(ctx context.Context, c *api.Client, id rotunda.RoomID, last time.Dur
 	ctx, cancel := context.WithTimeout(ctx, rewindWithin)
 	defer cancel()
 	res, err := c.Send(ctx, http.MethodGet, api.RoomPath(id, fmt.Sprintf("/rewind.opus?seconds=%d", int(last.Seconds()))), nil, "audio/ogg")
-	if api.Refused(err, http.StatusNotFound) {
+	if api.HasStatus(err, http.StatusNotFound) {
 		return nil // the node has no buffered audio
 	}
 	if err != nil {

@@ -59,8 +59,8 @@ func (r *route) failed(base string) {
 	}
 }
 
-// sessionQuery returns the query parameters for a session at node to that replaces one at node from. They report why
-// the client moved, and that it chose the node itself, so no GeoIP redirect applies.
+// sessionQuery returns the query parameters for a session that moves from one node to another. The parameters give the
+// reason for the move, and tell the node that the client chose it, so that it does not redirect by GeoIP.
 func sessionQuery(pinned bool, why reason, from, to string) url.Values {
 	switch {
 	case pinned:

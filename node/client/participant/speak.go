@@ -26,11 +26,11 @@ const (
 
 // SpeakOptions configure Speak.
 type SpeakOptions struct {
-	At     api.Place // if it names no room, Speak creates one at that node
-	Name   string    // guest name, used if At has no token
-	Source source.Options
-	Agree  bool // consent to be recorded
-	Log    *slog.Logger
+	At      api.Target // if it names no room, Speak creates one at that node
+	Name    string     // guest name, used if At has no token
+	Source  source.Options
+	Consent bool // consent to be recorded
+	Log     *slog.Logger
 	Placement
 
 	// The remaining fields apply only to a new room.
@@ -50,7 +50,7 @@ func Speak(ctx context.Context, o SpeakOptions) (err error) {
 	if err != nil {
 		return unlessCanceled(ctx, err)
 	}
-	c, err := api.Enter(ctx, o.At, o.Name)
+	c, err := api.SignIn(ctx, o.At, o.Name)
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func Speak(ctx context.Context, o SpeakOptions) (err error) {
 			defer func() { err = errors.Join(err, p.end(ctx)) }()
 		}
 	}
-	if o.Agree {
+	if o.Consent {
 		if err := p.Call(ctx, http.MethodPut, api.RoomPath(p.room, "/recording/agreement"), nil, nil); err != nil {
 			return unlessCanceled(ctx, fmt.Errorf("consent to be recorded: %w", err))
 		}
@@ -95,7 +95,7 @@ func (p *speaker) speak(ctx context.Context, s source.Source) error {
 	gctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	if !errors.Is(err, errElsewhere) { // muting would silence the user's other device too
-		_ = p.setMuted(gctx, true) // disconnecting mutes as well
+		_ = p.setMuted(gctx, true) // on error, disconnecting mutes the speaker anyway
 	}
 	v.leave(v.session())
 	v.leaving.Wait()
@@ -144,17 +144,17 @@ type speaker struct {
 	key  string // key of the room's speaker link; empty: none
 	log  *slog.Logger
 
-	placement Placement
-	leftOut   bool // the room is being recorded without this speaker
+	placement  Placement
+	unrecorded bool // the room is being recorded without this speaker
 }
 
-// warnIfLeftOut logs a warning when the room starts to be recorded without the speaker.
-func (p *speaker) warnIfLeftOut(v room.View) {
+// warnIfUnrecorded logs a warning when the room starts to be recorded without the speaker.
+func (p *speaker) warnIfUnrecorded(v room.View) {
 	leftOut := v.Recording != nil && v.Recording.On && !slices.Contains(v.Recording.Agreed, p.User)
-	if leftOut && !p.leftOut {
+	if leftOut && !p.unrecorded {
 		p.log.Warn("the room is being recorded without your audio; use --agree to be included")
 	}
-	p.leftOut = leftOut
+	p.unrecorded = leftOut
 }
 
 // open opens a room with the speaker as its host, and returns its link. A private room gets an invitation link.
@@ -246,7 +246,7 @@ func (p *speaker) joinStage(ctx context.Context) error {
 
 // requestToSpeak asks to speak and waits for a host's decision.
 func (p *speaker) requestToSpeak(ctx context.Context) error {
-	var asked room.View // includes the request; older views cannot show the decision
+	var asked room.View // the room just after the request; older views cannot show the decision
 	if err := p.Call(ctx, http.MethodPost, api.RoomPath(p.room, "/requests"), struct{}{}, &asked); err != nil {
 		return fmt.Errorf("ask to speak: %w", err)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // The speaker notices a denial even if it happens before the speaker first fetches the room.
-func TestDeniedAtOnce(t *testing.T) {
+func TestImmediateDenial(t *testing.T) {
 	fetches := 0
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {

@@ -25,7 +25,7 @@ type updates struct {
 	moves  chan []string   // replacement nodes suggested by a draining node
 	lost   chan string     // the node whose event feed was interrupted
 	edges  chan []api.Edge // refreshed list of the nodes that serve the room
-	passes chan string     // pass to rejoin a locked room at another node
+	passes chan string     // token that readmits the user to a locked room at another node
 }
 
 func newUpdates() updates {

@@ -7,8 +7,8 @@ import (
 	"github.com/pion/webrtc/v4"
 )
 
-// udpHeadStart delays the first attempt over TCP. pion nominates the first pair that succeeds, so TCP would sometimes win a fair
-// race although it is worse under packet loss.
+// udpHeadStart delays the first connection attempt over TCP. pion nominates the first candidate pair that succeeds.
+// Without the delay it would sometimes choose TCP, which performs worse under packet loss.
 const udpHeadStart = 500 * time.Millisecond
 
 // splitTCP returns a session description without its TCP candidates, and those candidates.

@@ -48,10 +48,10 @@ func TestRecording(t *testing.T) {
 	}
 	first := size()
 	if err := record(false, packet); !errors.Is(err, ErrExists) || size() != first {
-		t.Errorf("a second time: %v, a file of %d bytes, want %d", err, size(), first)
+		t.Errorf("existing file: %v, a file of %d bytes, want %d", err, size(), first)
 	}
 	if err := record(true); err != nil || size() != first {
-		t.Errorf("a second time, and no audio was received: %v, a file of %d bytes, want %d", err, size(), first)
+		t.Errorf("existing file, no audio received: %v, a file of %d bytes, want %d", err, size(), first)
 	}
 	if err := record(true, packet); err != nil || size() >= first || size() < 100 {
 		t.Errorf("overwritten: %v, a file of %d bytes, want fewer than %d", err, size(), first)

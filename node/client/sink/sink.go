@@ -35,13 +35,13 @@ type Sink struct {
 	decoder *opus.Decoder
 	file    *recording // nil: none
 	meter   *meter     // nil: none
-	rewound uint32     // ticks at the start of the file that were written by Rewind
+	rewound uint32     // length in RTP ticks of the audio that Rewind wrote at the start of the file
 	shift   uint32     // offset from stream timestamps to file timestamps
 	begun   bool       // a live packet has been written to the file
 	err     error      // first error from writing the file
 	samples [opus.SamplesMax]float32
 
-	level   uint8 // of the newest packet, in -dBov
+	level   uint8 // audio level of the newest packet, in -dBov
 	age     time.Duration
 	sources rotunda.Sources
 }

@@ -21,7 +21,7 @@ type splicer struct {
 	begun bool
 	seq   uint64   // offset added to the switchover's sequence numbers
 	at    uint32   // offset added to its timestamps
-	next  struct { // expected after the newest packet
+	next  struct { // the values expected in the next packet
 		seq uint64
 		at  int64
 	}
@@ -49,8 +49,8 @@ type Session struct {
 // staleMin is the extra delay above which a packet is assumed to have been buffered while this machine was suspended.
 const staleMin = time.Second
 
-// arrivalTime returns a packet's arrival time, or its expected arrival time if it was buffered during a suspension. It
-// uses the wall clock, which keeps running while a machine sleeps.
+// arrivalTime returns a packet's arrival time, or its expected arrival time if it was buffered while the machine was
+// suspended. It uses the wall clock, which keeps running while a machine sleeps.
 func (s *Session) arrivalTime(arrival time.Time, at int64) time.Time {
 	now := arrival.Round(0)
 	began := now.Add(-ticksToDuration(at))

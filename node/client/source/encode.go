@@ -85,8 +85,8 @@ func (v *encoded) next() (chunk, error) {
 	return chunk{payload: v.packet[:size], duration: rotunda.FrameDuration, level: pcm.Level(v.samples)}, nil
 }
 
-// padded adds silence before and after a source. The leading silence gives the mesh time to open its voice gates, and
-// the trailing silence lets listeners hear the end.
+// padded adds silence before and after a source. The leading silence gives the nodes time to start forwarding the
+// stream, and the trailing silence lets listeners hear the end.
 type padded struct {
 	Source
 	before, after time.Duration

@@ -47,7 +47,7 @@ func readHeader(stdin io.Reader, path string) (Source, error) {
 		if err != nil {
 			return nil, err
 		}
-		in, name = closing{f}, path
+		in, name = autoClosingFile{f}, path
 	}
 	buffered := bufio.NewReader(in)
 	start, err := buffered.Peek(4)
@@ -97,10 +97,10 @@ func quoted(name string) string {
 	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 }
 
-// closing is a file that closes itself at EOF or after a read error.
-type closing struct{ *os.File }
+// autoClosingFile is a file that closes itself at EOF or after a read error.
+type autoClosingFile struct{ *os.File }
 
-func (c closing) Read(b []byte) (int, error) {
+func (c autoClosingFile) Read(b []byte) (int, error) {
 	n, err := c.File.Read(b)
 	if err != nil {
 		_ = c.Close() // the file is read-only
@@ -155,14 +155,14 @@ func (s *monoWAV) take(out []float32) int {
 	return n
 }
 
-// stereoWAV reads a stereo WAV file. It sends stereo only while the channels differ, because many talks are one voice
-// recorded in stereo.
+// stereoWAV reads a stereo WAV file. It sends stereo only while the channels differ, because many stereo files contain
+// the same speech on both channels.
 type stereoWAV struct {
 	monoWAV
 	right   *pcm.Resampler
 	mix     pcm.Mixdown
 	encoder *opus.Encoder
-	wide    bool // two channels are sent
+	stereo  bool // two channels are sent
 	mono    []float32
 	sides   [2][]float32
 }
@@ -204,8 +204,8 @@ func (p *stereoWAV) fill(out []float32) (int, error) {
 		}
 	}
 	var err error
-	if wide := p.mix.Wide(); wide != p.wide {
-		p.wide, err = wide, p.encoder.Spread(wide)
+	if wide := p.mix.Wide(); wide != p.stereo {
+		p.stereo, err = wide, p.encoder.Spread(wide)
 	}
 	return p.take(out), err
 }
@@ -217,9 +217,9 @@ type oggOpus struct {
 	in        *opus.Reader
 	unpacker  opus.Unpacker
 	ready     []float32        // samples to re-encode
-	reencoder *encoded         // encodes them
+	reencoder *encoded         // encodes the ready samples
 	stream    *opus.Head       // the logical stream that is being re-encoded
-	held      *opus.FilePacket // is sent after the ready samples
+	held      *opus.FilePacket // packet to send after the ready samples
 	pauses    bool             // the previous packet was DTX
 	ended     bool
 }

@@ -53,7 +53,7 @@ func TestFileIsStreamed(t *testing.T) {
 		}
 	}
 	if most := 2*2*44100 + 64<<10; rest.read > most {
-		t.Errorf("%d bytes were read for two seconds of sound, want at most %d", rest.read, most)
+		t.Errorf("%d bytes were read for two seconds of audio, want at most %d", rest.read, most)
 	}
 
 	minute, err := os.ReadFile(oggOf(t, speechPacket(t), rotunda.FrameTicks, 3000))
@@ -70,7 +70,7 @@ func TestFileIsStreamed(t *testing.T) {
 		}
 	}
 	if read := len(minute) - left.Len(); read > len(minute)/4 {
-		t.Errorf("%d of %d bytes of an Opus file were read for two seconds of a minute", read, len(minute))
+		t.Errorf("%d of %d bytes of an Opus file were read to play two seconds of a one-minute file", read, len(minute))
 	}
 }
 
@@ -142,16 +142,16 @@ func TestPipeIsStreamed(t *testing.T) {
 			t.Errorf("sent %v, %v, want 1.5 s", sent, err)
 		}
 		if first, last := m.at[0], m.at[len(m.at)-1]; first > 100*time.Millisecond || last < 4*time.Second || last > 4700*time.Millisecond {
-			t.Errorf("played from %v to %v, written from 0 to 4.5 s", first, last)
+			t.Errorf("played from %v to %v, want 0 to 4.5 s", first, last)
 		}
 		if m.skipped < 2500*time.Millisecond || m.skipped > 3200*time.Millisecond {
-			t.Errorf("a pause of three seconds is %v long", m.skipped)
+			t.Errorf("got a pause of %v, want 3 s", m.skipped)
 		}
 	})
 }
 
 // Concatenated Opus files play as one source, even if their streams differ.
-func TestJoinedFiles(t *testing.T) {
+func TestConcatenatedFiles(t *testing.T) {
 	packet := speechPacket(t)
 	long := append([]byte{packet[0] | 3, 6}, bytes.Repeat(packet[1:], 6)...) // 120 ms, which the mesh does not carry
 	var joined []byte
@@ -170,7 +170,7 @@ func TestJoinedFiles(t *testing.T) {
 	}
 	us := all(t, s)
 	if got := lengthOf(us); got != time.Second {
-		t.Errorf("%v of sound, want 0.2 + 0.6 + 0.2 s", got)
+		t.Errorf("got %v of audio, want 0.2 + 0.6 + 0.2 s", got)
 	}
 	if !bytes.Equal(us[9].payload, packet) || !bytes.Equal(us[len(us)-1].payload, packet) || bytes.Equal(us[20].payload, packet) {
 		t.Error("want the first and last streams unchanged and the middle one re-encoded")

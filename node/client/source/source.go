@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	leadIn  = 200 * time.Millisecond // leading silence, while the voice gates along the path open
+	leadIn  = 200 * time.Millisecond // leading silence, while the nodes start forwarding the stream
 	leadOut = 200 * time.Millisecond // trailing silence, so that no decoder stops in the middle of a word
 )
 
