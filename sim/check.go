@@ -63,7 +63,7 @@ func (n *node) check() {
 		n.w.fail("%s: %v", n.id, err)
 	}
 	if st := n.core.Stats(); st.Streams > n.w.streamsMax() || st.Out > n.w.streamsMax()*len(n.w.nodes) {
-		n.w.fail("%s: the table holds %+v", n.id, st)
+		n.w.fail("%s: the routing table is too large: %+v", n.id, st)
 	}
 	n.checkPromises()
 }
@@ -77,7 +77,7 @@ func (n *node) checkPromises() {
 			return true
 		}
 		if way := s.Shortest(); s.Key.Origin != n.id && (way == nil || len(way) > p.hops) {
-			n.w.fail("%s serves %v with %d hops left and pulls it by %v", n.id, s.Key, p.hops, way)
+			n.w.fail("%s serves %v with %d hops left but pulls it over %v", n.id, s.Key, p.hops, way)
 		}
 		return false
 	})
@@ -92,7 +92,7 @@ func (w *World) checkPaths(n *node, x *want, primary, backup []rotunda.NodeID) {
 			continue
 		}
 		if path[len(path)-1] != x.key.Origin || slices.Contains(path, n.id) || len(path) > rotunda.HopsMax {
-			w.fail("%s: path %v to %s", n.id, path, x.key.Origin)
+			w.fail("%s: invalid path %v to %s", n.id, path, x.key.Origin)
 		}
 		for i, id := range path {
 			if slices.Contains(path[:i], id) {
@@ -102,11 +102,11 @@ func (w *World) checkPaths(n *node, x *want, primary, backup []rotunda.NodeID) {
 	}
 	for _, id := range backup {
 		if id != x.key.Origin && slices.Contains(primary, id) {
-			w.fail("%s: both ways to %s go through %s: %v and %v", n.id, x.key.Origin, id, primary, backup)
+			w.fail("%s: both paths to %s go through %s: %v and %v", n.id, x.key.Origin, id, primary, backup)
 		}
 	}
 	if len(backup) == 1 && len(primary) == 1 {
-		w.fail("%s: both ways to %s are the same link", n.id, x.key.Origin)
+		w.fail("%s: both paths to %s are the same link", n.id, x.key.Origin)
 	}
 }
 
@@ -134,10 +134,10 @@ func (w *World) checkHome(n *node, room int, h *home) {
 	case h.higher == 0:
 		h.higher = w.now
 	case w.now-h.higher > failover.AfterMax+rotunda.FrameDuration:
-		w.fail("%s goes on as home of %s in epoch %d though it knows of epoch %d", n.id, w.rooms[room].id, epoch, s.state.Epoch)
+		w.fail("%s is still home of %s in epoch %d although it knows of epoch %d", n.id, w.rooms[room].id, epoch, s.state.Epoch)
 	}
 	if s.epoch > epoch {
-		w.fail("%s goes on as home of %s in epoch %d though it hears epoch %d", n.id, w.rooms[room].id, epoch, s.epoch)
+		w.fail("%s is still home of %s in epoch %d although it receives epoch %d", n.id, w.rooms[room].id, epoch, s.epoch)
 	}
 }
 
@@ -155,7 +155,7 @@ func (w *World) checkGrant(n *node, room int, u rotunda.UserID, epoch rotunda.Ep
 	l := w.rooms[room]
 	since, denied := l.denied[u]
 	if denied && w.now-since > grantLag && n.reachesSince < w.now-grantLag {
-		w.fail("%s still forwards %s, %v after the log took that away", n.id, u, w.now-since)
+		w.fail("%s still forwards %s, %v after the log revoked the grant", n.id, u, w.now-since)
 	}
 }
 
@@ -163,12 +163,12 @@ func (w *World) checkGrant(n *node, room int, u rotunda.UserID, epoch rotunda.Ep
 func (w *World) checkLiveness() {
 	for _, n := range w.nodes {
 		if !n.well() {
-			w.fail("%s is not well at the end", n.id)
+			w.fail("%s is not healthy at the end", n.id)
 			return
 		}
 		for i, m := range w.nodes {
 			if !n.view[i].state.Up() {
-				w.fail("%s still takes %s for %s", n.id, m.id, n.view[i].state)
+				w.fail("%s still lists %s as %s", n.id, m.id, n.view[i].state)
 			}
 		}
 		w.checkCircles(n)
@@ -181,7 +181,7 @@ func (w *World) checkLiveness() {
 				continue
 			}
 			if s.state.Seq != l.state.Seq || l.encoded(w, s.state) != truth {
-				w.fail("%s has %s at %d, other than the log at %d", n.id, l.id, s.state.Seq, l.state.Seq)
+				w.fail("%s has a state of %s at event %d that differs from the log at event %d", n.id, l.id, s.state.Seq, l.state.Seq)
 			}
 		}
 	}
@@ -197,7 +197,7 @@ func (w *World) checkCircles(n *node) {
 		for at.index != x.origin {
 			s := at.core.Find(x.key)
 			if s == nil || len(s.Shortest()) == 0 || left == 0 {
-				w.fail("%s: the pulls of %v lead to %s and not on", n.id, x.key, at.id)
+				w.fail("%s: the subscriptions to %v end at %s before they reach the origin", n.id, x.key, at.id)
 				return
 			}
 			at = w.nodes[w.index[s.Shortest()[0]]]
@@ -221,7 +221,7 @@ func (w *World) checkHears(p *person) {
 			continue
 		}
 		if !l.state.Audible(q.user) {
-			w.fail("%s is on stage of %s and still silent", q.user, l.id)
+			w.fail("%s is on stage in %s but still silent", q.user, l.id)
 			return
 		}
 		heard, ok := s.heard[q.user]

@@ -102,7 +102,7 @@ const trespassAlias = 1 << 20
 // checkFence is called with every frame that goes over a link.
 func (w *World) checkFence(n *node, peer int, p *packet) {
 	if l := w.rooms[p.room]; !n.within(l.fence) || !w.nodes[peer].within(l.fence) {
-		w.fail("a frame of %s goes from %s to %s, out of the fence %v", l.id, n.id, w.nodes[peer].id, l.fence)
+		w.fail("a frame of %s goes from %s to %s, leaving the allowed regions %v", l.id, n.id, w.nodes[peer].id, l.fence)
 	}
 }
 
@@ -110,7 +110,7 @@ func (w *World) checkFence(n *node, peer int, p *packet) {
 func (w *World) checkWayInside(n *node, f rotunda.Fence, path []rotunda.NodeID) {
 	for _, id := range path {
 		if !n.within(f) || !w.nodes[w.index[id]].within(f) {
-			w.fail("%s: path %v leads out of the fence %v", n.id, path, f)
+			w.fail("%s: path %v is leaving the allowed regions %v", n.id, path, f)
 		}
 	}
 }
@@ -119,7 +119,7 @@ func (w *World) checkWayInside(n *node, f rotunda.Fence, path []rotunda.NodeID) 
 func (w *World) checkHomesInside(l *roomLog) {
 	for _, id := range []rotunda.NodeID{l.state.Home, l.state.Standby.Node} {
 		if id != "" && !w.nodes[w.index[id]].within(l.fence) {
-			w.fail("%s is home or stands by outside the fence %v of %s", id, l.fence, l.id)
+			w.fail("%s is home or standby outside the allowed regions %v of %s", id, l.fence, l.id)
 		}
 	}
 }
@@ -128,7 +128,7 @@ func (w *World) checkHomesInside(l *roomLog) {
 func (w *World) checkSealed(n *node) {
 	for _, s := range n.served {
 		if !n.within(s.log.fence) && s.state.Seq > 0 {
-			w.fail("%s holds the content of %s outside the fence %v", n.id, s.log.id, s.log.fence)
+			w.fail("%s holds the content of %s outside the allowed regions %v", n.id, s.log.id, s.log.fence)
 		}
 	}
 }

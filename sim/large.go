@@ -136,7 +136,7 @@ func newLarge(cfg Large) (*World, *large) {
 	at := start
 	decide := func(a room.Actor, cmd room.Command) {
 		if !w.append(log, 0, at, a, cmd) {
-			w.fail("%s is refused to %s", cmd.Name(), a.User)
+			w.fail("command %s was refused for %s", cmd.Name(), a.User)
 		}
 	}
 	stage := []int{0, 11 % cfg.Regions, 25 % cfg.Regions, 7 % cfg.Regions} // Virginia, Frankfurt, Tokyo, São Paulo

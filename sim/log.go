@@ -111,7 +111,7 @@ func (w *World) append(l *roomLog, leader int, at time.Time, a room.Actor, cmd r
 		w.checkHomesInside(l)
 	}
 	if len(l.events) > eventsMax {
-		w.fail("%s: %d events", l.id, len(l.events))
+		w.fail("%s: too many events: %d", l.id, len(l.events))
 	}
 	for _, p := range w.people {
 		if p.room == l.index {

@@ -107,7 +107,7 @@ func (w *World) arrive(e *event) {
 // control sends a message over a link, in order and as often as it takes.
 func (w *World) control(n *node, e *end, m wire.Message) {
 	if len(e.queue) >= controlMax {
-		w.fail("%s has %d messages for %s", n.id, len(e.queue), w.nodes[e.peer].id)
+		w.fail("%s has %d queued messages for %s", n.id, len(e.queue), w.nodes[e.peer].id)
 		return
 	}
 	e.queue = append(e.queue, m)

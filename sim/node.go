@@ -320,7 +320,7 @@ func (n *node) want(k relay.Key, hitless bool) {
 	}
 	s, actions := n.core.Want(k, nil, nil)
 	if s == nil {
-		n.w.fail("%s: the table is full", n.id)
+		n.w.fail("%s: the routing table is full", n.id)
 		return
 	}
 	x := &want{key: k, origin: n.w.index[k.Origin], stream: s, hitless: hitless}
@@ -419,7 +419,7 @@ func (n *node) forward(s *relay.Stream, p *packet, hops uint8) {
 		n.passed[s] = seen
 	}
 	if !seen.first(uint64(p.frame.Seq)) {
-		n.w.fail("%s passes frame %d of %v on twice", n.id, p.frame.Seq, s.Key)
+		n.w.fail("%s forwards frame %d of %v twice", n.id, p.frame.Seq, s.Key)
 	}
 	if hops > rotunda.HopsMax {
 		n.w.fail("frame %d of %v has crossed %d links", p.frame.Seq, s.Key, hops)

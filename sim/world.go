@@ -175,7 +175,7 @@ func (w *World) run(end time.Duration) {
 			w.arrive(&e)
 		}
 		if len(w.queue.events) > w.queueMax() {
-			w.fail("%d events wait", len(w.queue.events))
+			w.fail("too many queued events: %d", len(w.queue.events))
 		}
 	}
 	w.now = max(w.now, end)
