@@ -125,7 +125,7 @@ func TestBackupAndRestore(t *testing.T) {
 		}
 	}
 	verify(old)
-	if status, answer := old.admin(0, "POST", "/v1/log/restore", bytes.NewReader(backup)); status != http.StatusOK || !strings.Contains(string(answer), "has all that the backup has") {
+	if status, answer := old.admin(0, "POST", "/v1/log/restore", bytes.NewReader(backup)); status != http.StatusOK || !strings.Contains(string(answer), "already contains everything in the backup") {
 		t.Errorf("restoring over the same rooms: %d %s, want 200 and the reason", status, answer)
 	}
 

@@ -181,7 +181,7 @@ func TestSplitLogIsReportedAndMerged(t *testing.T) {
 			return !ready && strings.Contains(status, "another control log") && strings.Contains(log, "id: node-1") // node-1 has the room
 		})
 	}
-	if out := s.run("node", "--config", filepath.Join(s.dir, "node-2.yaml"), "--check"); !strings.Contains(out, "but log.control is not set") {
+	if out := s.run("node", "--config", filepath.Join(s.dir, "node-2.yaml"), "--check"); !strings.Contains(out, "warning: log.control is not set") {
 		t.Errorf("--check does not report the missing log.control: %s", out)
 	}
 	second.stop()

@@ -78,7 +78,7 @@ func TestExternalEtcd(t *testing.T) {
 		second.stop()
 		t.Log(name, "is reported")
 	}
-	if out := s.run("node", "--config", second.configure(`{endpoints: ["https://`+address+`"]}`), "--check"); !strings.Contains(out, "but log.endpoints: "+address+": tls: ") {
+	if out := s.run("node", "--config", second.configure(`{endpoints: ["https://`+address+`"]}`), "--check"); !strings.Contains(out, "warning: log.endpoints: "+address+": tls: ") {
 		t.Errorf("--check does not report the TLS error: %s", out)
 	}
 }

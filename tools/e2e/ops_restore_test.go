@@ -50,7 +50,7 @@ func TestRestoreFromLastControlNode(t *testing.T) {
 	}
 	until(t, "the log is unavailable", func() bool { status, _ := m[0].health(); return strings.Contains(status, "no new decisions") })
 	out, err := exec.Command(builtBinary(t), "log", "remove", m[1].id, "--admin", m[0].address+":9090").CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "begins anew from a backup") {
+	if err == nil || !strings.Contains(string(out), "restore the log from a backup") {
 		t.Errorf("removing a dead node without a quorum: got %v, want advice to restore a backup\n%s", err, out)
 	}
 	file := filepath.Join(s.dir, "rooms.backup")
