@@ -65,37 +65,37 @@ const (
 
 // Config is what a Control needs. Log and Node are required.
 type Config struct {
-	Log     eventlog.Log
-	Node    rotunda.NodeID   // home of rooms created here
-	Now     func() time.Time // nil: time.Now
-	Rand    io.Reader        // source of room and event ids; nil: crypto/rand
-	Witness string           // checkpoint file with the last position seen of each room; empty: memory only
-	Outage  *outbox.Config   // nil disables offline decisions
+	Log            eventlog.Log
+	Node           rotunda.NodeID   // home of rooms created here
+	Now            func() time.Time // nil: time.Now
+	Rand           io.Reader        // source of room and event ids; nil: crypto/rand
+	CheckpointFile string           // checkpoint file with the last position seen of each room; empty: memory only
+	Outage         *outbox.Config   // nil disables offline decisions
 	// Neighbours loads rooms from peers while the log is unavailable, and forwards commands. nil disables both.
-	Neighbours *Neighbours
-	Chains     map[rotunda.RoomID]Mender // repair functions for the log's streams that are not rooms
-	Region     rotunda.Region            // this node's region; residency-restricted rooms created here must include it
-	Fence      *residency.Ring           // nil: this node cannot create or read residency-restricted rooms
-	Metrics    *metrics.Set              // nil: counts nothing
-	Logger     *slog.Logger              // nil: discards
-	Retention  Retention
-	Alike      func() bool // reports whether all nodes can read this version's compacted logs; nil: they can
-	// Wanted reports whether any event of a room up to upTo still awaits delivery. That delays compaction, within
+	Neighbours      *Neighbours
+	Streams         map[rotunda.RoomID]RepairFunc // repair functions for the log's streams that are not rooms
+	Region          rotunda.Region                // this node's region; residency-restricted rooms created here must include it
+	Fence           *residency.Ring               // nil: this node cannot create or read residency-restricted rooms
+	Metrics         *metrics.Set                  // nil: counts nothing
+	Logger          *slog.Logger                  // nil: discards
+	Retention       Retention
+	PeersCompatible func() bool // reports whether all nodes can read this version's compacted logs; nil: they can
+	// DeliveryPending reports whether any event of a room up to upTo still awaits delivery. That delays compaction, within
 	// limits. nil never delays it.
-	Wanted func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool
-	Disk   *atomicfile.Disk // holds Config.Witness and Outage.Dir; nil: the real file system
+	DeliveryPending func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool
+	Disk            *atomicfile.Disk // holds Config.CheckpointFile and Outage.Dir; nil: the real file system
 }
 
 // Summary is a room in the directory.
 type Summary = room.Summary
 
 // Change is a snapshot (Event.Type is empty, Before is nil) or an event with the states before and after it. A snapshot
-// may come at any time. If offline decisions changed the state, Change.Facts holds their events.
+// may come at any time. If offline decisions changed the state, Change.OfflineEvents holds their events.
 type Change struct {
-	State  *room.State
-	Event  room.Event
-	Before *room.State
-	Facts  []room.Event
+	State         *room.State
+	Event         room.Event
+	Before        *room.State
+	OfflineEvents []room.Event
 }
 
 // Control is a node's interface to the rooms. Create one with New and start it with Run.
@@ -134,7 +134,7 @@ func New(cfg Config) *Control {
 	c.followers = newFollowers(c)
 	c.writer = newWriter(c)
 	c.maintenance = newMaintenance(c)
-	c.checkpoints = newCheckpoints(cfg.Disk, cfg.Witness, cfg.Logger)
+	c.checkpoints = newCheckpoints(cfg.Disk, cfg.CheckpointFile, cfg.Logger)
 	c.directory.changed = make(chan struct{}, 1)
 	c.locks = newLocks()
 	c.offline = newOverlays(c)
@@ -231,8 +231,8 @@ func (c *Control) Available() bool {
 	return c.followers.available
 }
 
-// Away returns the error of the last probe, or nil if it succeeded or none has run.
-func (c *Control) Away() error {
+// ProbeError returns the error of the last probe, or nil if it succeeded or none has run.
+func (c *Control) ProbeError() error {
 	c.followers.mu.Lock()
 	defer c.followers.mu.Unlock()
 	return c.followers.probeErr

@@ -22,7 +22,7 @@ type directory struct {
 
 	mu      sync.Mutex // guards the rest
 	rooms   map[rotunda.RoomID]*lobby.Entry
-	shelves map[room.Phase]*lobby.Shelf // "": of all rooms
+	shelves map[room.Phase]*lobby.Index // "": of all rooms
 	placed  uint64                      // see Placements
 }
 
@@ -30,14 +30,14 @@ type directory struct {
 var phases = []room.Phase{room.Scheduled, room.Live, room.Ended}
 
 // List lends the rooms of a phase, "" for all of them, in the order of lists, as far as this node knows. No later change touches it.
-func (c *Control) List(phase room.Phase) lobby.Shelf {
+func (c *Control) List(phase room.Phase) lobby.Index {
 	d := &c.directory
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if s := d.shelves[phase]; s != nil {
-		return s.Lend()
+		return s.Snapshot()
 	}
-	return lobby.Shelf{}
+	return lobby.Index{}
 }
 
 // manyHeads at once, the shelves are made anew: that is quicker than to put each room in its place.
@@ -157,9 +157,9 @@ func (d *directory) take(c *Control, reset bool, heads []eventlog.Head) {
 	}
 	if many {
 		all := slices.Collect(maps.Values(d.rooms))
-		d.shelves = map[room.Phase]*lobby.Shelf{"": lobby.NewShelf("", all)}
+		d.shelves = map[room.Phase]*lobby.Index{"": lobby.NewIndex("", all)}
 		for _, p := range phases {
-			d.shelves[p] = lobby.NewShelf(p, all)
+			d.shelves[p] = lobby.NewIndex(p, all)
 		}
 	}
 	d.mu.Unlock()

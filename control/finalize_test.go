@@ -16,7 +16,7 @@ func TestCompactedRoomsNeedNoRepair(t *testing.T) {
 	}
 	wantNoRepair := func(when string) {
 		t.Helper()
-		names, err := c.Mend(t.Context(), id)
+		names, err := c.Repair(t.Context(), id)
 		if err != nil || len(names) > 0 {
 			t.Errorf("%s: repaired %q, %v; want no repair", when, names, err)
 		}

@@ -245,7 +245,7 @@ func (fs *followers) before(ctx context.Context, id rotunda.RoomID, seq uint64) 
 		return nil, eventlog.Position{}, err
 	}
 	for _, snapshot := range snapshots {
-		if snapshot.At.Seq > seq || !snapshot.Sound(id) {
+		if snapshot.At.Seq > seq || !snapshot.Valid(id) {
 			continue
 		}
 		if s, err := fs.c.unpack(id, snapshot); err == nil && s.ID == id && s.Seq == snapshot.At.Seq {

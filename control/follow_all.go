@@ -14,33 +14,33 @@ import (
 // cachedPositionsMax is how many room positions one FollowAll call caches. Other positions are looked up in the log.
 const cachedPositionsMax = 10_000
 
-// ErrPlace means that a string is not a valid [Place].
-var ErrPlace = errors.New("invalid log cursor")
+// ErrCursor means that a string is not a valid [Cursor].
+var ErrCursor = errors.New("invalid log cursor")
 
-// Place is a cursor for FollowAll. The reader has received all changes up to the log revision Revision, and also the
+// Cursor is a cursor for FollowAll. The reader has received all changes up to the log revision Revision, and also the
 // changes of Room up to Seq. The zero value means the current end of the log.
-type Place struct {
+type Cursor struct {
 	Log      string // ID of the log that Revision refers to
 	Revision uint64
 	Room     rotunda.RoomID
 	Seq      uint64
 }
 
-func (p Place) String() string {
+func (p Cursor) String() string {
 	return fmt.Sprintf("%d.%s.%d.%s", p.Revision, p.Room, p.Seq, p.Log)
 }
 
-// ParsePlace parses the output of String. It returns ErrPlace if s is malformed.
-func ParsePlace(s string) (p Place, err error) {
+// ParseCursor parses the output of String. It returns ErrCursor if s is malformed.
+func ParseCursor(s string) (p Cursor, err error) {
 	parts := strings.SplitN(s, ".", 4)
 	if len(parts) != 4 || parts[3] == "" {
-		return p, ErrPlace
+		return p, ErrCursor
 	}
 	revision, err1 := strconv.ParseUint(parts[0], 10, 63)
 	seq, err2 := strconv.ParseUint(parts[2], 10, 64)
-	p = Place{Log: parts[3], Revision: revision, Room: rotunda.RoomID(parts[1]), Seq: seq}
+	p = Cursor{Log: parts[3], Revision: revision, Room: rotunda.RoomID(parts[1]), Seq: seq}
 	if err1 != nil || err2 != nil || p.Room != "" && p.Room.Valid() != nil || revision == 0 {
-		return Place{}, ErrPlace
+		return Cursor{}, ErrCursor
 	}
 	return p, nil
 }
@@ -52,17 +52,17 @@ func ParsePlace(s string) (p Place, err error) {
 // room that has not ended is delivered as a snapshot. A reader that resumes after a long time may get duplicates.
 //
 // FollowAll returns nil when ctx ends. Otherwise it returns a callback's error or ErrUnavailable.
-func (c *Control) FollowAll(ctx context.Context, at Place, onStart func(Place) error, fn func(Place, Change) error) error {
+func (c *Control) FollowAll(ctx context.Context, at Cursor, onStart func(Cursor) error, fn func(Cursor, Change) error) error {
 	log, err := c.LogID(ctx)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	r := &allRoomsReader{c: c, fn: fn, onStart: onStart, at: Place{Log: log}, delivered: map[rotunda.RoomID]uint64{}}
+	r := &allRoomsReader{c: c, fn: fn, onStart: onStart, at: Cursor{Log: log}, delivered: map[rotunda.RoomID]uint64{}}
 	after := uint64(eventlog.Newest)
 	switch {
 	case at.Log == log:
 		after, r.at.Revision, r.delivered[at.Room] = at.Revision, at.Revision, at.Seq
-	case at != Place{}:
+	case at != Cursor{}:
 		r.logReplaced = true
 	}
 	err = c.cfg.Log.Order(ctx, after, func(upTo uint64, heads []eventlog.Head) error { return r.deliverUpTo(ctx, upTo, heads) })
@@ -78,9 +78,9 @@ func (c *Control) FollowAll(ctx context.Context, at Place, onStart func(Place) e
 // allRoomsReader is the state of one FollowAll call.
 type allRoomsReader struct {
 	c           *Control
-	onStart     func(Place) error // nil once called
-	fn          func(Place, Change) error
-	at          Place
+	onStart     func(Cursor) error // nil once called
+	fn          func(Cursor, Change) error
+	at          Cursor
 	delivered   map[rotunda.RoomID]uint64 // last sequence number delivered for each room
 	logReplaced bool                      // the cursor refers to another log
 }
@@ -108,7 +108,7 @@ func (r *allRoomsReader) deliverUpTo(ctx context.Context, upTo uint64, heads []e
 			return err
 		}
 	}
-	r.logReplaced, r.at = false, Place{Log: r.at.Log, Revision: upTo}
+	r.logReplaced, r.at = false, Cursor{Log: r.at.Log, Revision: upTo}
 	if len(r.delivered) > cachedPositionsMax {
 		clear(r.delivered)
 	}

@@ -129,12 +129,12 @@ func TestKilledChild(t *testing.T) {
 	seen := newCheckpoints(new(atomicfile.Disk), filepath.Join(dir, "witness", "seen"), slog.New(slog.DiscardHandler))
 	seen.load()
 	n := startWith(t, Config{
-		Log: log, Node: "n1", Rand: rand.Reader, Witness: seen.path, Disk: &atomicfile.Disk{Around: log.step},
+		Log: log, Node: "n1", Rand: rand.Reader, CheckpointFile: seen.path, Disk: &atomicfile.Disk{Around: log.step},
 		Outage: &outbox.Config{
-			Dir:    filepath.Join(dir, "outbox"),
-			Seal:   func(b []byte) ([]byte, error) { return b, nil },
-			Open:   func([]byte) (rotunda.NodeID, []byte, error) { return "", nil, errors.New("there is nobody else") },
-			Spread: func([]byte) error { return nil },
+			Dir:       filepath.Join(dir, "outbox"),
+			Seal:      func(b []byte) ([]byte, error) { return b, nil },
+			Open:      func([]byte) (rotunda.NodeID, []byte, error) { return "", nil, errors.New("there is nobody else") },
+			Broadcast: func([]byte) error { return nil },
 		},
 	})
 	n.followers.setAvailable(nil, false)

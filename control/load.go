@@ -211,12 +211,12 @@ type opened struct {
 
 // begin returns a room with state s at position at.
 func begin(s *room.State, at eventlog.Position) opened {
-	return opened{state: s, tail: eventlog.Tail{Chain: s.ID, At: at}}
+	return opened{state: s, tail: eventlog.Tail{Stream: s.ID, At: at}}
 }
 
 // take advances the tail by one entry and returns its event, which the caller applies.
 func (o *opened) take(c *Control, entry eventlog.Entry) (room.Event, error) {
-	e, understood, err := c.decode(o.tail.Chain, entry)
+	e, understood, err := c.decode(o.tail.Stream, entry)
 	if err == nil {
 		err = o.tail.Take(entry)
 	}
@@ -264,7 +264,7 @@ func (fs *followers) open(ctx context.Context, id rotunda.RoomID) (opened, error
 
 // openAt reads a room from a snapshot on.
 func (fs *followers) openAt(ctx context.Context, id rotunda.RoomID, s eventlog.Snapshot) (opened, error) {
-	if !s.Sound(id) {
+	if !s.Valid(id) {
 		return opened{}, fmt.Errorf("room %s: snapshot at %d is damaged: %w", id, s.At.Seq, eventlog.ErrBroken)
 	}
 	state, err := fs.c.unpack(id, s)

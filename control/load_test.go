@@ -56,7 +56,7 @@ func TestLongRoom(t *testing.T) {
 		}
 		wantSame(t, got, want)
 		r, err := eventlog.Verify(t.Context(), log, id)
-		if err != nil || r.Err != nil || r.End.Seq != want.Seq || r.Folded < compactedEvery || r.Snapshots != 2 {
+		if err != nil || r.Err != nil || r.End.Seq != want.Seq || r.Compacted < compactedEvery || r.Snapshots != 2 {
 			t.Errorf("verify: %+v, %v", r, err)
 		}
 		seen := map[rotunda.UserID]bool{}
@@ -188,7 +188,7 @@ func TestCompactedWhileDisconnected(t *testing.T) {
 func TestCheckpoints(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		path := filepath.Join(t.TempDir(), "witness")
-		n := startWith(t, Config{Log: log, Node: "n1", Witness: path})
+		n := startWith(t, Config{Log: log, Node: "n1", CheckpointFile: path})
 		id, other := n.create("Talk"), n.create("Other")
 		n.do(id, bob, room.Request{})
 		n.do(other, bob, room.Request{})
@@ -200,7 +200,7 @@ func TestCheckpoints(t *testing.T) {
 		for _, r := range []rotunda.RoomID{id, other} {
 			copyStream(t, old, log, r, map[rotunda.RoomID]uint64{id: 1, other: 2}[r])
 		}
-		again := startWith(t, Config{Log: old, Node: "n1", Witness: path})
+		again := startWith(t, Config{Log: old, Node: "n1", CheckpointFile: path})
 		synctest.Wait()
 		if _, err := again.Get(t.Context(), id); !errors.Is(err, eventlog.ErrBroken) {
 			t.Errorf("rolled back: %v, want ErrBroken", err)
@@ -218,7 +218,7 @@ func TestCheckpoints(t *testing.T) {
 		// It goes on differently from where it was cut off.
 		stranger := start(t, old, "n2")
 		stranger.do(id, cyd, room.Request{})
-		third := startWith(t, Config{Log: old, Node: "n1", Witness: path})
+		third := startWith(t, Config{Log: old, Node: "n1", CheckpointFile: path})
 		synctest.Wait()
 		if _, err := third.Get(t.Context(), id); !errors.Is(err, eventlog.ErrBroken) {
 			t.Errorf("two histories: %v, want ErrBroken", err)

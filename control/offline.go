@@ -105,7 +105,7 @@ func (o *overlays) announce(s *room.State, u rotunda.UserID) {
 		ID: f.eventID(0), At: r.At, By: r.By, Type: room.EventRemoved, User: u, Ban: r.Ban, Bar: r.Bar, Fact: true,
 		Reason: o.c.followers.removalReason(s.ID, u), // included in case this broadcast arrives before the log entry
 	}}
-	o.outbox.Spread(o.sealer(f))
+	o.outbox.Broadcast(o.sealer(f))
 }
 
 // removalReason returns the reason of u's removal if it is among the recent changes, and "" otherwise.
@@ -126,9 +126,9 @@ func (fs *followers) removalReason(id rotunda.RoomID, u rotunda.UserID) string {
 	return ""
 }
 
-// Heard accepts an offline decision that a peer broadcast. It returns an error if the message is malformed or was not
+// ReceiveDecision accepts an offline decision that a peer broadcast. It returns an error if the message is malformed or was not
 // signed by a member of the mesh. It does not block.
-func (c *Control) Heard(sealed []byte) error {
+func (c *Control) ReceiveDecision(sealed []byte) error {
 	o := c.offline
 	if o.cfg == nil {
 		return nil
@@ -180,8 +180,8 @@ func (o *overlays) sealer(f OfflineDecision) outbox.Seal {
 	}
 }
 
-// Over returns s with the room's pending offline decisions applied.
-func (c *Control) Over(s *room.State) *room.State { return c.offline.over(s.ID, s) }
+// WithOverlay returns s with the room's pending offline decisions applied.
+func (c *Control) WithOverlay(s *room.State) *room.State { return c.offline.over(s.ID, s) }
 
 // compare appends pending decisions if the log is available. If late is true, it includes the decisions of other nodes.
 // It reports whether the log was available and whether any room still has pending decisions.

@@ -70,14 +70,14 @@ func (m *mesh) outage(name rotunda.NodeID, dir string) *outbox.Config {
 			}
 			return n, b[80:], nil
 		},
-		Spread: func(b []byte) error {
+		Broadcast: func(b []byte) error {
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			for n, to := range m.nodes {
 				if n != name && !m.cut[n] && !m.cut[name] {
 					m.wg.Go(func() {
 						time.Sleep(m.delay)
-						if err := to.Heard(b); err != nil {
+						if err := to.ReceiveDecision(b); err != nil {
 							m.t.Errorf("%s: %v", n, err)
 						}
 					})
@@ -177,7 +177,7 @@ func (n *node) watch(id rotunda.RoomID) *watching {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			w.state = c.State
-			for _, f := range c.Facts {
+			for _, f := range c.OfflineEvents {
 				w.facts = append(w.facts, f)
 				w.at = append(w.at, time.Now())
 			}

@@ -395,7 +395,7 @@ func (l *lens) change(c Change) Change {
 		c.Before = l.o.over(l.id, c.Before)
 	}
 	l.base, l.last, l.version = c.State, over, version
-	c.State, c.Facts = over, decisions
+	c.State, c.OfflineEvents = over, decisions
 	return c
 }
 
@@ -412,7 +412,7 @@ func (l *lens) news(s *room.State) (c Change, changed bool, more bell) {
 	over, version := l.o.overAt(l.id, s)
 	l.base, l.last, l.version = s, over, version
 	changed = over != before && !(before == nil && over == s) // a resuming reader has already seen the log's state
-	return Change{State: over, Facts: decisions}, changed, more
+	return Change{State: over, OfflineEvents: decisions}, changed, more
 }
 
 // since returns the undelivered events of offline decisions. s is the state delivered with them.

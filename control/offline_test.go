@@ -352,7 +352,7 @@ func TestOfflineDecisionsFromPeers(t *testing.T) {
 			"no room":             encoded(func(f *OfflineDecision) { f.Room = "" }),
 			"more than a command": encoded(func(f *OfflineDecision) { f.Events = make([]room.Event, decisionEventsMax+1) }),
 		} {
-			if err := a.Heard(b); err == nil {
+			if err := a.ReceiveDecision(b); err == nil {
 				t.Errorf("%s: believed", name)
 			}
 		}
@@ -360,7 +360,7 @@ func TestOfflineDecisionsFromPeers(t *testing.T) {
 			t.Error("bob is muted by nobody")
 		}
 		// An event that gives is sealed by a node: it changes nothing all the same.
-		if err := a.Heard(encoded(func(f *OfflineDecision) {
+		if err := a.ReceiveDecision(encoded(func(f *OfflineDecision) {
 			f.ID, f.Events[0].ID, f.Events[0].Type, f.Events[0].User = "z", "z-0", room.EventApproved, "eve"
 		})); err != nil {
 			t.Error(err)
@@ -368,7 +368,7 @@ func TestOfflineDecisionsFromPeers(t *testing.T) {
 		if s := a.get(id); s.Role("eve").OnStage() {
 			t.Error("a fact has put somebody on stage")
 		}
-		must(t, a.Heard(encoded(func(*OfflineDecision) {})))
+		must(t, a.ReceiveDecision(encoded(func(*OfflineDecision) {})))
 		if !a.get(id).Muted("bob") {
 			t.Error("a good fact counts for nothing")
 		}

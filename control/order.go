@@ -103,7 +103,7 @@ func (c *Control) LogID(ctx context.Context) (string, error) {
 // delayCompaction reports whether a room's compaction must wait because events up to the sequence number before have
 // pending webhook deliveries. If so, it suspends the room's compaction for compactionRetry.
 func (m *maintenance) delayCompaction(ctx context.Context, f *follower, before, end uint64) bool {
-	if m.cfg.Wanted == nil || end-before > m.compactionDelayEvents+m.snapshotEvery || !m.cfg.Wanted(ctx, f.id, before) {
+	if m.cfg.DeliveryPending == nil || end-before > m.compactionDelayEvents+m.snapshotEvery || !m.cfg.DeliveryPending(ctx, f.id, before) {
 		return false
 	}
 	f.mu.Lock()
@@ -120,5 +120,5 @@ func (m *maintenance) delayEndedCompaction(ctx context.Context, s *room.State) b
 			limit = min(limit, keep)
 		}
 	}
-	return m.cfg.Wanted != nil && s.Erased.At.IsZero() && m.cfg.Now().Sub(s.EndedAt) < limit && m.cfg.Wanted(ctx, s.ID, s.Seq)
+	return m.cfg.DeliveryPending != nil && s.Erased.At.IsZero() && m.cfg.Now().Sub(s.EndedAt) < limit && m.cfg.DeliveryPending(ctx, s.ID, s.Seq)
 }

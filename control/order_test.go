@@ -49,7 +49,7 @@ func TestPendingDeliveriesDelayCompaction(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		var delivered atomic.Uint64
 		wanted := func(_ context.Context, _ rotunda.RoomID, upTo uint64) bool { return delivered.Load() < upTo }
-		n := startWith(t, Config{Log: log, Node: "n1", Wanted: wanted})
+		n := startWith(t, Config{Log: log, Node: "n1", DeliveryPending: wanted})
 		id := n.create("Talk")
 		delivered.Store(3)
 		n.toggleHand(id, 100)
@@ -86,7 +86,7 @@ func TestPendingDeliveriesDelayCompaction(t *testing.T) {
 // Loading a room reads all uncompacted events, so the delay of compaction is bounded.
 func TestCompactionDelayIsBounded(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
-		n := startWith(t, Config{Log: log, Node: "n1", Wanted: func(context.Context, rotunda.RoomID, uint64) bool { return true }})
+		n := startWith(t, Config{Log: log, Node: "n1", DeliveryPending: func(context.Context, rotunda.RoomID, uint64) bool { return true }})
 		id := n.create("Talk")
 		for range 2 * 10 {
 			n.toggleHand(id, compactedEvery)
@@ -107,7 +107,7 @@ func TestCompactionDelayIsBounded(t *testing.T) {
 
 func TestErasureIgnoresPendingDeliveries(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
-		n := startWith(t, Config{Log: log, Node: "n1", Wanted: func(context.Context, rotunda.RoomID, uint64) bool { return true }})
+		n := startWith(t, Config{Log: log, Node: "n1", DeliveryPending: func(context.Context, rotunda.RoomID, uint64) bool { return true }})
 		id := n.create("Whispers")
 		n.do(id, ada, room.End{})
 		if err := n.Erase(t.Context(), id, ada); err != nil {

@@ -204,7 +204,7 @@ func (fs *followers) candidatePeers(id rotunda.RoomID) []rotunda.NodeID {
 }
 
 // acceptPeerState validates a stateResponse: it must be for the requested room and no older than this node's
-// checkpoint. Its offline decisions are passed to Control.Heard.
+// checkpoint. Its offline decisions are passed to Control.ReceiveDecision.
 func (fs *followers) acceptPeerState(id rotunda.RoomID, answer []byte) (opened, error) {
 	if len(answer) == 0 {
 		return opened{}, errNoPeerState
@@ -233,7 +233,7 @@ func (fs *followers) acceptPeerState(id rotunda.RoomID, answer []byte) (opened, 
 		return opened{}, fmt.Errorf("the state belongs to room %s at %d", state.ID, state.Seq)
 	}
 	for _, sealed := range l.Facts {
-		if err := fs.c.Heard(sealed); err != nil {
+		if err := fs.c.ReceiveDecision(sealed); err != nil {
 			return opened{}, err
 		}
 	}

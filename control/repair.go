@@ -18,8 +18,8 @@ const (
 	auditMax = 10 * time.Second
 )
 
-// Mender compares a stream of the log with this node's copy and repairs what it can; see eventlog.Tail.Mend.
-type Mender func(context.Context) ([]string, error)
+// RepairFunc compares a stream of the log with this node's copy and repairs what it can; see eventlog.Tail.Repair.
+type RepairFunc func(context.Context) ([]string, error)
 
 // handleBroken tries to repair a room's log that is inconsistent with this node's copy. The follower keeps its last
 // state. handleBroken returns nil if the log was repaired, ErrBroken if the copy cannot repair it, and another error if
@@ -68,7 +68,7 @@ func (fs *followers) restoredToNewLog(ctx context.Context, f *follower) bool {
 }
 
 // repair runs repairFunc on a stream, logs the result and updates the metrics.
-func (c *Control) repair(ctx context.Context, id rotunda.RoomID, repairFunc Mender) (names []string, err error) {
+func (c *Control) repair(ctx context.Context, id rotunda.RoomID, repairFunc RepairFunc) (names []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, auditMax)
 	defer cancel()
 	names, err = repairFunc(ctx)
@@ -109,13 +109,13 @@ func (f *follower) repair(ctx context.Context) ([]string, error) {
 	if !o.odd {
 		u.Snapshot = func() (eventlog.Snapshot, error) { return c.snapshotOf(o) }
 	}
-	return o.tail.Mend(ctx, c.cfg.Log, u)
+	return o.tail.Repair(ctx, c.cfg.Log, u)
 }
 
 // auditStreams periodically checks and repairs the streams that do not belong to a room.
 func (m *maintenance) auditStreams(ctx context.Context) error {
 	return every(ctx, auditEvery, func() {
-		for id, repairFunc := range m.cfg.Chains {
+		for id, repairFunc := range m.cfg.Streams {
 			_, _ = m.c.repair(ctx, id, repairFunc) // repair logs the result
 		}
 	})
@@ -155,10 +155,10 @@ func (fs *followers) audit(ctx context.Context, f *follower) {
 	fs.auditing = false
 }
 
-// Mend audits a stream now and returns what it repaired. It returns ErrUnknownRoom if this node has no copy, and an
+// Repair audits a stream now and returns what it repaired. It returns ErrUnknownRoom if this node has no copy, and an
 // error wrapping eventlog.ErrBroken if damage remains.
-func (c *Control) Mend(ctx context.Context, id rotunda.RoomID) ([]string, error) {
-	repairFunc := c.cfg.Chains[id]
+func (c *Control) Repair(ctx context.Context, id rotunda.RoomID) ([]string, error) {
+	repairFunc := c.cfg.Streams[id]
 	if repairFunc == nil {
 		c.followers.mu.Lock()
 		f := c.followers.rooms[id]

@@ -120,13 +120,13 @@ type restoredMeanwhile struct {
 	restore func()
 }
 
-func (l *restoredMeanwhile) Mend(ctx context.Context, id roomID, from eventlog.Copy, keep func(eventlog.Entry) bool) (eventlog.Repair, error) {
+func (l *restoredMeanwhile) Repair(ctx context.Context, id roomID, from eventlog.Copy, keep func(eventlog.Entry) bool) (eventlog.Repair, error) {
 	if l.restore != nil {
 		l.restore()
 		l.restore = nil
 		return eventlog.Repair{}, eventlog.ErrConflict
 	}
-	return l.Memory.Mend(ctx, id, from, keep)
+	return l.Memory.Repair(ctx, id, from, keep)
 }
 
 // A backup is restored to a new log just when a node puts back what it knows: the decisions since the backup are kept.
@@ -230,7 +230,7 @@ func TestOtherStreamsAreRepaired(t *testing.T) {
 				}
 			}
 			synctest.Wait()
-			n := startWith(t, Config{Log: people.Rooms(log), Node: "n1", Chains: map[roomID]Mender{people.Chain: store.Mend, residency.Chain: ring.Mend}})
+			n := startWith(t, Config{Log: people.Rooms(log), Node: "n1", Streams: map[roomID]RepairFunc{people.Chain: store.Repair, residency.Chain: ring.Repair}})
 			for _, id := range []roomID{people.Chain, residency.Chain} {
 				end := headOf(t, log, id)
 				log.Log.(*eventlog.Memory).Damage(id, func(s *eventlog.Stored) { change.Do(s, 1) })
@@ -241,7 +241,7 @@ func TestOtherStreamsAreRepaired(t *testing.T) {
 				if r, err := eventlog.Verify(ctx, log, id); err != nil || r.Err != nil || r.End != end {
 					t.Errorf("%s in %s: %+v, %v, want %v", change.Name, id, r, err, end)
 				}
-				if names, err := n.Mend(ctx, id); err != nil || len(names) > 0 {
+				if names, err := n.Repair(ctx, id); err != nil || len(names) > 0 {
 					t.Errorf("%s: mending what is whole: %q, %v", id, names, err)
 				}
 			}
@@ -264,7 +264,7 @@ func TestNoNodeCanRepair(t *testing.T) {
 				t.Fatalf("%v, want ErrBroken", err)
 			}
 		}
-		if _, err := m.Mend(t.Context(), id); !errors.Is(err, ErrUnknownRoom) {
+		if _, err := m.Repair(t.Context(), id); !errors.Is(err, ErrUnknownRoom) {
 			t.Errorf("mending without a copy: %v, want ErrUnknownRoom", err)
 		}
 		r, err := eventlog.Verify(t.Context(), log, id)
@@ -299,15 +299,15 @@ func TestRepairLongRoom(t *testing.T) {
 				synctest.Wait()
 				want := n.get(id)
 				log.Log.(*eventlog.Memory).Damage(id, damage)
-				names, err := n.Mend(t.Context(), id)
+				names, err := n.Repair(t.Context(), id)
 				if err != nil || len(names) == 0 {
 					t.Errorf("mending: %q, %v", names, err)
 				}
 				r, err := eventlog.Verify(t.Context(), log, id)
-				if err != nil || r.Err != nil || r.End.Seq != want.Seq || r.Folded < compactedEvery || r.Snapshots != 2 {
+				if err != nil || r.Err != nil || r.End.Seq != want.Seq || r.Compacted < compactedEvery || r.Snapshots != 2 {
 					t.Errorf("verify: %+v, %v", r, err)
 				}
-				if names, err := n.Mend(t.Context(), id); err != nil || len(names) > 0 {
+				if names, err := n.Repair(t.Context(), id); err != nil || len(names) > 0 {
 					t.Errorf("mending what is whole: %q, %v", names, err)
 				}
 				wantSame(t, start(t, log, "n2").get(id), want)

@@ -43,7 +43,7 @@ type retentionState struct {
 func (m *maintenance) runRetention(ctx context.Context) error {
 	r := retentionState{finalized: map[rotunda.RoomID]uint64{}, skipUntil: map[rotunda.RoomID]time.Time{}}
 	return every(ctx, retainEvery, func() {
-		if !m.c.Available() || m.cfg.Alike != nil && !m.cfg.Alike() {
+		if !m.c.Available() || m.cfg.PeersCompatible != nil && !m.cfg.PeersCompatible() {
 			return
 		}
 		m.finalizeEnded(ctx, &r)
@@ -135,7 +135,7 @@ func (m *maintenance) finalize(ctx context.Context, id rotunda.RoomID) error {
 		}
 	}
 	if err == nil {
-		err = m.cfg.Log.Conclude(ctx, id, o.tail.At, keep)
+		err = m.cfg.Log.Finalize(ctx, id, o.tail.At, keep)
 	}
 	if err == nil && !o.state.Erased.At.IsZero() && len(o.state.Summary().Barred) == 0 {
 		if err = m.cfg.Log.Retire(ctx, id, o.tail.At); err == nil {
@@ -151,7 +151,7 @@ func (c *Control) Erase(ctx context.Context, id rotunda.RoomID, a room.Actor) er
 	if _, err := c.Do(ctx, id, a, room.Erase{}); err != nil {
 		return err
 	}
-	if c.cfg.Alike != nil && !c.cfg.Alike() {
+	if c.cfg.PeersCompatible != nil && !c.cfg.PeersCompatible() {
 		return nil // runRetention compacts the room once all nodes can read the compacted format
 	}
 	if err := c.maintenance.finalize(ctx, id); err != nil {

@@ -183,7 +183,7 @@ func fencedRoomIsSealed(t *testing.T, log *faulty) {
 	if err != nil || len(events) == 0 || events[0].Type != room.EventCreated {
 		t.Errorf("record: %d, %v", len(events), err)
 	}
-	if r, err := eventlog.Verify(t.Context(), log, id); err != nil || r.Err != nil || r.Folded == 0 {
+	if r, err := eventlog.Verify(t.Context(), log, id); err != nil || r.Err != nil || r.Compacted == 0 {
 		t.Errorf("verify: %+v, %v", r, err)
 	}
 }

@@ -128,7 +128,7 @@ func (m *maintenance) takeSnapshot(ctx context.Context, f *follower) error {
 		return err
 	}
 	f.mu.Lock()
-	if len(kept) > 0 && kept[0].Sound(f.id) {
+	if len(kept) > 0 && kept[0].Valid(f.id) {
 		f.snapshot = max(f.snapshot, kept[0].At.Seq)
 	}
 	o, at := f.opened, f.tail.At
@@ -157,7 +157,7 @@ func (m *maintenance) takeSnapshot(ctx context.Context, f *follower) error {
 
 func (c *Control) snapshotOf(o opened) (eventlog.Snapshot, error) {
 	data, err := c.pack(o.state)
-	return eventlog.NewSnapshot(o.tail.Chain, o.tail.At, data), err
+	return eventlog.NewSnapshot(o.tail.Stream, o.tail.At, data), err
 }
 
 // retireEnded removes long-ended rooms from the directory.

@@ -41,7 +41,7 @@ func TestWhatIsDueIsDoneOnce(t *testing.T) {
 			bubble(t, func(t *testing.T, log *faulty) {
 				var nodes []*node
 				for _, name := range []rotunda.NodeID{"n1", "n2", "n3"} {
-					nodes = append(nodes, startWith(t, Config{Log: log, Node: name, Alike: func() bool { return false }})) // so that all entries can be counted
+					nodes = append(nodes, startWith(t, Config{Log: log, Node: name, PeersCompatible: func() bool { return false }})) // so that all entries can be counted
 				}
 				creator := nodes[0]
 				if home == "dead" {

@@ -33,7 +33,7 @@ func newWriter(c *Control) *writer {
 // loop: each room's batcher has a goroutine only while commands are queued.
 func (wr *writer) Run(ctx context.Context) error {
 	offline := wr.c.offline
-	return offline.outbox.Run(ctx, outbox.Log{Lacks: offline.lacks, Compare: offline.compare})
+	return offline.outbox.Run(ctx, outbox.Log{Pending: offline.lacks, Compare: offline.compare})
 }
 
 // do executes a command through the log. If the log is unavailable, moderation and microphone commands fall back to an

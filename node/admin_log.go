@@ -44,7 +44,7 @@ func (n *Node) adminLog(mux *http.ServeMux) {
 			case err == nil:
 			case errors.Is(err, etcd.ErrUnknownMember):
 				fail(w, http.StatusNotFound, err)
-			case errors.Is(err, etcd.ErrNotEmpty), errors.Is(err, etcd.ErrAlone), errors.Is(err, etcd.ErrNoKeeper):
+			case errors.Is(err, etcd.ErrNotEmpty), errors.Is(err, etcd.ErrStandalone), errors.Is(err, etcd.ErrNotControlNode):
 				fail(w, http.StatusConflict, err)
 			case errors.Is(err, etcd.ErrBackup):
 				fail(w, http.StatusUnprocessableEntity, err)
@@ -146,7 +146,7 @@ type Verdict struct {
 
 // VerdictOf is the report of one room's chain, as it is printed.
 func VerdictOf(r eventlog.Report) Verdict {
-	v := Verdict{Room: string(r.Room), Seq: r.End.Seq, Hash: r.End.Hash.String(), Folded: r.Folded, Kept: r.Kept, Snapshots: r.Snapshots}
+	v := Verdict{Room: string(r.Room), Seq: r.End.Seq, Hash: r.End.Hash.String(), Folded: r.Compacted, Kept: r.Kept, Snapshots: r.Snapshots}
 	if r.Err != nil {
 		v.Error = r.Err.Error()
 	}
@@ -170,7 +170,7 @@ func (n *Node) mendLog(w http.ResponseWriter, q *http.Request, log *etcd.Log) er
 		if r.Err == nil {
 			return VerdictOf(r)
 		}
-		names, err := c.Mend(q.Context(), r.Room)
+		names, err := c.Repair(q.Context(), r.Room)
 		again, unread := eventlog.Verify(q.Context(), log, r.Room)
 		if unread != nil {
 			again = r

@@ -31,10 +31,10 @@ func (n *Node) openLog(ctx context.Context) (*etcd.Log, error) {
 // logConfig builds the etcd configuration from the node's configuration.
 func (n *Node) logConfig() etcd.Config {
 	c := etcd.Config{
-		Name: string(n.cfg.ID), DataDir: filepath.Join(n.cfg.Data, "log"), Beside: []rotunda.RoomID{residency.Chain},
+		Name: string(n.cfg.ID), DataDir: filepath.Join(n.cfg.Data, "log"), AutoStreams: []rotunda.RoomID{residency.Chain},
 		Join: n.cfg.Log.Join, ListenPeer: n.cfg.Log.ListenPeer, ListenClient: n.cfg.Log.ListenClient,
 		Endpoints: n.cfg.Log.Endpoints, TLS: etcd.TLS{CA: n.cfg.TLS.CA, Cert: n.cfg.TLS.Cert, Key: n.cfg.TLS.Key}, Logger: n.logger,
-		Waits: func(why string) { n.waits.Store(&why) }, MayBegin: n.bootstrapBlocker,
+		OnWait: func(why string) { n.waits.Store(&why) }, MayCreate: n.bootstrapBlocker,
 	}
 	if len(c.Endpoints) > 0 {
 		c.Endpoints, c.TLS = externalEtcd(n.cfg)

@@ -21,7 +21,7 @@ func (n *Node) listenHTTP(w http.ResponseWriter, q *http.Request) {
 			api.WriteProblem(w, q, err)
 			return
 		}
-		httpstream.Head(w.Header())
+		httpstream.SetHeaders(w.Header())
 		return
 	}
 	s, err := n.openStream(q.Context(), id)

@@ -247,7 +247,7 @@ func (n *Node) watchLogIdentity(ctx context.Context) error {
 			size, most, _ := log.Space()
 			n.metrics.LogSize.Set(float64(size))
 			n.metrics.LogSizeMax.Set(float64(most))
-			if log.Trouble() != "" {
+			if log.StorageProblem() != "" {
 				full = 1
 			}
 		}

@@ -346,11 +346,11 @@ func (n *Node) controlConfig(log eventlog.Log, store *people.Store, ring *reside
 	keep, _ := n.cfg.Rooms.Keep.Duration() // Load has checked both
 	record, _ := n.cfg.Rooms.KeepRecord.Duration()
 	return control.Config{
-		Retention: control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Kept()}, Alike: func() bool { return n.logs.allAnnounced(n.mesh.Members()) },
-		Now: n.mesh.Now, Log: people.Rooms(log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: ring, Witness: filepath.Join(n.cfg.Data, "witness"), Outage: n.outage("outbox", floodFact),
-		Neighbours: n.neighbours(), Chains: map[rotunda.RoomID]control.Mender{people.Chain: store.Mend, residency.Chain: ring.Mend, webhook.Chain: n.repairWebhooks},
-		Wanted: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
-			return n.hooks.Load().Wanted(ctx, id, upTo)
+		Retention: control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Retention()}, PeersCompatible: func() bool { return n.logs.allAnnounced(n.mesh.Members()) },
+		Now: n.mesh.Now, Log: people.Rooms(log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: ring, CheckpointFile: filepath.Join(n.cfg.Data, "witness"), Outage: n.outage("outbox", floodOfflineDecision),
+		Neighbours: n.neighbours(), Streams: map[rotunda.RoomID]control.RepairFunc{people.Chain: store.Repair, residency.Chain: ring.Repair, webhook.Stream: n.repairWebhooks},
+		DeliveryPending: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
+			return n.hooks.Load().DeliveryPending(ctx, id, upTo)
 		}, Metrics: n.metrics, Logger: n.logger,
 	}
 }

@@ -14,10 +14,10 @@ import (
 // mesh's links.
 func (n *Node) outage(dir string, kind uint8) *outbox.Config {
 	return &outbox.Config{
-		Dir:    filepath.Join(n.cfg.Data, dir),
-		Seal:   func(message []byte) ([]byte, error) { return n.seal(kind, message) },
-		Open:   func(sealed []byte) (rotunda.NodeID, []byte, error) { return n.unseal(kind, sealed) },
-		Spread: func(sealed []byte) error { return n.mesh.Flood(kind, sealed) },
+		Dir:       filepath.Join(n.cfg.Data, dir),
+		Seal:      func(message []byte) ([]byte, error) { return n.seal(kind, message) },
+		Open:      func(sealed []byte) (rotunda.NodeID, []byte, error) { return n.unseal(kind, sealed) },
+		Broadcast: func(sealed []byte) error { return n.mesh.Flood(kind, sealed) },
 	}
 }
 
@@ -34,5 +34,5 @@ func (n *Node) answerNeighbours(c *control.Control, kept *recording.Store) {
 		}
 		return c.Answer(ctx, question)
 	})
-	n.onFlood(floodFact, c.Heard)
+	n.onFlood(floodOfflineDecision, c.ReceiveDecision)
 }

@@ -232,7 +232,7 @@ func TestLogAway(t *testing.T) {
 	for _, node := range m.nodes[1:] {
 		m.eventually("nothing waits for the log", func() bool {
 			state, err := node.control.Load().Get(t.Context(), rotunda.RoomID(room))
-			return err == nil && node.control.Load().Over(state) == state && node.control.Load().Available()
+			return err == nil && node.control.Load().WithOverlay(state) == state && node.control.Load().Available()
 		})
 	}
 	dropped := m.counted(2, `rotunda_ingest_dropped_total{reason="muted"}`)

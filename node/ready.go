@@ -50,8 +50,8 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	if !n.control.Load().Available() { // live rooms continue and can be joined without the log; only commands wait
 		degraded = append(degraded, "no new decisions, because the control log is not available"+n.logUnavailableCause())
 	}
-	if log := n.log.Load(); log != nil && log.Trouble() != "" && n.control.Load().Available() {
-		degraded = append(degraded, log.Trouble()+": the log continues on the other control nodes")
+	if log := n.log.Load(); log != nil && log.StorageProblem() != "" && n.control.Load().Available() {
+		degraded = append(degraded, log.StorageProblem()+": the log continues on the other control nodes")
 	}
 	if peers := n.mesh.Unheard(); len(peers) > 0 {
 		degraded = append(degraded, fmt.Sprintf("no link to %v: is the cascade port open to UDP?", peers))
@@ -69,8 +69,8 @@ func (n *Node) logUnavailableCause() string {
 	if why := n.waits.Load(); why != nil && *why != "" {
 		return " (" + *why + ")"
 	}
-	if c := n.control.Load(); c != nil && c.Away() != nil {
-		return " (" + logErrorDetail(c.Away()) + ")"
+	if c := n.control.Load(); c != nil && c.ProbeError() != nil {
+		return " (" + logErrorDetail(c.ProbeError()) + ")"
 	}
 	return ""
 }

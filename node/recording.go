@@ -55,7 +55,7 @@ func openBucket(cfg config.Recording) (*bucket.Bucket, error) {
 // openRecordings opens the node's recordings. If recording is no longer allowed, existing recordings stay until they
 // expire.
 func (n *Node) openRecordings(decisions *control.Control, persons *people.Store) (r recordingService, err error) {
-	keep := n.cfg.Recording.Kept()
+	keep := n.cfg.Recording.Retention()
 	r.allowed, r.retention = n.cfg.Recording.Allowed, keep
 	store, err := openBucket(n.cfg.Recording)
 	if err != nil {
@@ -91,7 +91,7 @@ func (n *Node) openRecordings(decisions *control.Control, persons *people.Store)
 			return down.replacement(time.Now(), id, append(r.Others, n.cfg.ID), r.Residency.Within(n.mesh.Members()))
 		},
 		Copied: func(ctx context.Context, id rotunda.RoomID) error {
-			_, err := decisions.Do(ctx, id, room.Actor{System: true}, room.KeepRecord{Node: n.cfg.ID})
+			_, err := decisions.Do(ctx, id, room.Actor{System: true}, room.AddRecordingCopy{Node: n.cfg.ID})
 			return err
 		},
 		Used: n.reportRecordings,

@@ -142,8 +142,8 @@ func (n *Node) replayCard(door *api.API) func(*http.Request, rotunda.RoomID) (pr
 			return preview.Preview{}, false
 		}
 		s, err := n.control.Load().Get(r.Context(), id)
-		if err != nil || s.Phase != room.Ended || s.Recording.Since.IsZero() || s.Recording.Edition.Access == room.AccessPrivate ||
-			time.Since(s.EndedAt) > n.cfg.Recording.Kept() {
+		if err != nil || s.Phase != room.Ended || s.Recording.Since.IsZero() || s.Recording.Edit.Access == room.AccessPrivate ||
+			time.Since(s.EndedAt) > n.cfg.Recording.Retention() {
 			return preview.Preview{}, false
 		}
 		return preview.Preview{Room: id, Title: s.Details.Title, Host: s.Summary().HostName, State: room.Ended, Language: s.Details.Language}, true

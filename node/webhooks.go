@@ -74,7 +74,7 @@ func (n *Node) applyTargets(hooks []config.Webhook) error {
 // openWebhooks creates this node's webhook sender.
 func (n *Node) openWebhooks(log eventlog.Log, rooms *control.Control) *webhook.Hooks {
 	h := webhook.New(webhook.Config{
-		Log: log, Rooms: rooms, Node: n.cfg.ID, Fences: len(n.regions.Keys) > 0, Members: n.mesh.Members, Alike: func() bool { return n.logs.allAnnounced(n.mesh.Members()) },
+		Log: log, Rooms: rooms, Node: n.cfg.ID, ServesRestricted: len(n.regions.Keys) > 0, Members: n.mesh.Members, PeersCompatible: func() bool { return n.logs.allAnnounced(n.mesh.Members()) },
 		Encode: api.Message, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.hooks.Store(h)
@@ -84,7 +84,9 @@ func (n *Node) openWebhooks(log eventlog.Log, rooms *control.Control) *webhook.H
 
 // repairWebhooks repairs the webhook state in the log. It loads n.hooks at call time, because the component that calls
 // it is created before the hooks are.
-func (n *Node) repairWebhooks(ctx context.Context) ([]string, error) { return n.hooks.Load().Mend(ctx) }
+func (n *Node) repairWebhooks(ctx context.Context) ([]string, error) {
+	return n.hooks.Load().Repair(ctx)
+}
 
 // adminWebhooks registers the admin routes for webhooks.
 func (n *Node) adminWebhooks(mux *http.ServeMux) {

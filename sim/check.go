@@ -133,7 +133,7 @@ func (w *World) checkHome(n *node, room int, h *home) {
 		h.higher = 0
 	case h.higher == 0:
 		h.higher = w.now
-	case w.now-h.higher > failover.AfterMax+rotunda.FrameDuration:
+	case w.now-h.higher > failover.LingerMax+rotunda.FrameDuration:
 		w.fail("%s is still home of %s in epoch %d although it knows of epoch %d", n.id, w.rooms[room].id, epoch, s.state.Epoch)
 	}
 	if s.epoch > epoch {

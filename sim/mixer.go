@@ -49,13 +49,13 @@ func (s *served) mix() {
 		s.retire(old)
 	}
 	if mixes && s.home == nil {
-		h := &home{id: stream, stream: n.core.Publish(stream), part: failover.New(n.clock(), stream.Epoch, d.Home, new(failover.HandoverBackoff).Least(n.clock())), talking: map[rotunda.UserID]time.Duration{}}
+		h := &home{id: stream, stream: n.core.Publish(stream), part: failover.New(n.clock(), stream.Epoch, d.Home, new(failover.HandoverBackoff).MinTenure(n.clock())), talking: map[rotunda.UserID]time.Duration{}}
 		h.mixing = h.stream.Wanted() || n.w.cfg.broken.sameEpoch
 		s.home = h
 		s.tick(h)
 	}
 	if s.home != nil && d.Home {
-		s.home.part.Alone(d.Watch == nil)
+		s.home.part.SetAlone(d.Watch == nil)
 		s.home.part.Promote(n.clock())
 	}
 }
@@ -68,7 +68,7 @@ func (s *served) retire(h *home) {
 		return
 	}
 	s.retired = append(s.retired, h)
-	n.later(failover.AfterMax, func() { s.end(h) })
+	n.later(failover.LingerMax, func() { s.end(h) })
 }
 
 // end takes a home out of the mesh.
@@ -157,7 +157,7 @@ func (s *served) doubt(h *home) {
 		if s.log.state.Epoch > h.id.Epoch {
 			h.part.Yield()
 		} else {
-			h.part.Trust(n.clock())
+			h.part.Confirm(n.clock())
 		}
 	})
 }
@@ -234,15 +234,15 @@ func (s *served) standby() {
 		return
 	}
 	w.request(n, s.log.id, n.index, nil)
-	c := desired.Choice{Room: s.log.id, Home: n.id, Now: s.state.Standby.Node, Members: s.state.Fence.Within(w.members)}
+	c := desired.Choice{Room: s.log.id, Home: n.id, Current: s.state.Standby.Node, Members: s.state.Fence.Within(w.members)}
 	if w.cfg.broken.anyStandby {
 		c.Members = w.members
 	}
 	for _, p := range s.state.Stage() {
 		if p.Live {
-			c.Speak = append(c.Speak, p.Node)
+			c.SpeakerNodes = append(c.SpeakerNodes, p.Node)
 		}
-		c.Attend = append(c.Attend, p.Nodes...)
+		c.StageNodes = append(c.StageNodes, p.Nodes...)
 	}
 	if id := desired.Choose(c); id != s.state.Standby.Node {
 		w.command(n, s.log, room.Actor{System: true}, room.StandBy{Node: id, By: n.id}, nil)

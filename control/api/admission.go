@@ -120,7 +120,7 @@ func (a *API) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
 		return v, control.ErrUnknownRoom
 	case err != nil:
 		return v, err
-	case a.purposes[pattern] == forWithdrawal && s.Recorded(v.User): // a user can always withdraw consent
+	case a.purposes[pattern] == forWithdrawal && s.HasConsented(v.User): // a user can always withdraw consent
 		return v, nil
 	case !s.Admits(v):
 		return v, control.ErrUnknownRoom

@@ -69,8 +69,8 @@ func Message(c control.Change, max int) ([]byte, error) {
 
 // views returns the public view of a room before and after a change. If only the queue changed, the views contain only the queue.
 func views(c control.Change) (before, after map[string]any, err error) {
-	if c.Event.OfLine() {
-		was, is, _ := c.Before.LineStep(c.Event, c.State, room.Reader{})
+	if c.Event.ChangesOnlyQueue() {
+		was, is, _ := c.Before.QueueStep(c.Event, c.State, room.Reader{})
 		if before, err = tree(was); err == nil {
 			after, err = tree(is)
 		}
@@ -110,10 +110,10 @@ func (a *API) registerAllRooms() {
 
 // streamAll streams the events of all rooms until the client disconnects or falls behind, or the node closes its streams.
 func (a *API) streamAll(w http.ResponseWriter, r *http.Request, last string, who token.Claims) error {
-	var from control.Place
+	var from control.Cursor
 	if last != "" {
 		var err error
-		if from, err = control.ParsePlace(last); err != nil {
+		if from, err = control.ParseCursor(last); err != nil {
 			return fmt.Errorf("Last-Event-ID: %w", errCursor)
 		}
 	}
@@ -129,7 +129,7 @@ func (a *API) streamAll(w http.ResponseWriter, r *http.Request, last string, who
 		return nil
 	}
 	var o *outlet // set once the start position is known, so a client that has the headers misses no event
-	err = a.cfg.Control.FollowAll(ctx, from, func(at control.Place) error {
+	err = a.cfg.Control.FollowAll(ctx, from, func(at control.Cursor) error {
 		streamHeaders(w.Header())
 		w.WriteHeader(http.StatusOK)
 		o = newOutlet(w, end)
@@ -138,7 +138,7 @@ func (a *API) streamAll(w http.ResponseWriter, r *http.Request, last string, who
 			b = append(b, a.encodeMove(rand.Int(), "")...)
 		}
 		return o.write(b)
-	}, func(at control.Place, c control.Change) error {
+	}, func(at control.Cursor, c control.Change) error {
 		data, err := Message(c, 0)
 		if err != nil {
 			return err

@@ -28,7 +28,7 @@ func (a *API) registerConsent() {
 	command(a, operation{
 		id: "agreeRecording", method: http.MethodPut, path: path, tag: tag, summary: "Consent to be recorded",
 		about: "The caller's audio is recorded from now on, whenever the room is recorded. The recording's owner may publish it.",
-	}, func(in *roomCall) (string, room.Command) { return in.Room, room.AgreeRecord{} })
+	}, func(in *roomCall) (string, room.Command) { return in.Room, room.GiveConsent{} })
 	register(a, operation{
 		id: "refuseRecording", method: http.MethodDelete, path: path, tag: tag, summary: "Withdraw consent",
 		about: "Deletes all of the caller's audio from the recording within a minute, even if the room has ended or the caller is " +
@@ -78,7 +78,7 @@ func (a *API) withdraw(ctx context.Context, in *roomCall) (*roomAnswer, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := a.cfg.Control.Do(ctx, id, who, room.RefuseRecord{})
+	s, err := a.cfg.Control.Do(ctx, id, who, room.WithdrawConsent{})
 	if err != nil {
 		return nil, err
 	}

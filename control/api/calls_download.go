@@ -136,7 +136,7 @@ func (a *API) createDownloadToken(ctx context.Context, in *downloadCall) (*bodyO
 		signer = a.localKeys.signer
 	}
 	// The download token reuses the caller's jti, so revoking the caller's token also revokes the download token.
-	c := token.Claims{User: who.User, Room: s.ID, Role: who.Role, Manage: who.Runs(s.ID), ID: who.ID, Issued: who.Issued, Expires: now.Add(downloadTokenLifetime)}
+	c := token.Claims{User: who.User, Room: s.ID, Role: who.Role, Manage: who.Administers(s.ID), ID: who.ID, Issued: who.Issued, Expires: now.Add(downloadTokenLifetime)}
 	raw, err := signer.MintDownload(c)
 	if err != nil {
 		return nil, err

@@ -96,12 +96,12 @@ func (a *API) registerRecording() {
 	command(a, operation{
 		id: "stopRecording", method: http.MethodDelete, path: root, tag: tag, summary: "Stop recording",
 		about: "Audio that was already recorded is kept. Requires the host or co-host role.", operator: true,
-	}, func(in *roomCall) (string, room.Command) { return in.Room, room.StopRecord{} })
+	}, func(in *roomCall) (string, room.Command) { return in.Room, room.StopRecording{} })
 	command(a, operation{
 		id: "deleteRecording", method: http.MethodDelete, path: "/v1/rooms/{room}/recording.opus", tag: tag, summary: "Delete a recording",
 		about: "Permanently deletes the recording on every node. The room must have ended. Only the user who started the recording " +
 			"and the operator can delete it.", operator: true,
-	}, func(in *roomCall) (string, room.Command) { return in.Room, room.DropRecord{} })
+	}, func(in *roomCall) (string, room.Command) { return in.Room, room.DeleteRecording{} })
 	a.registerConsent()
 	a.registerDownloads()
 	register(a, operation{
@@ -188,7 +188,7 @@ func (a *API) playable(ctx context.Context, id rotunda.RoomID) (*room.State, err
 		return nil, err
 	}
 	who, known := ctx.Value(claimsKey{}).(token.Claims)
-	privileged := known && (who.Runs(id) || s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}))
+	privileged := known && (who.Administers(id) || s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}))
 	switch {
 	case !known && !a.cfg.Guests:
 		return nil, ErrNoToken
@@ -198,11 +198,11 @@ func (a *API) playable(ctx context.Context, id rotunda.RoomID) (*room.State, err
 		return nil, who.For(id)
 	case s.Phase != room.Ended:
 		return nil, errUnfinished
-	case !s.Erased.At.IsZero() || !s.Recording.DroppedAt.IsZero():
+	case !s.Erased.At.IsZero() || !s.Recording.DeletedAt.IsZero():
 		return nil, fmt.Errorf("%w: the recording was deleted", errNothingKept)
 	case s.Recording.Since.IsZero() || a.cfg.Recordings == nil:
 		return nil, fmt.Errorf("%w: the room was not recorded", errNothingKept)
-	case s.Recording.Edition.Access == room.AccessPrivate && !privileged:
+	case s.Recording.Edit.Access == room.AccessPrivate && !privileged:
 		return nil, fmt.Errorf("%w: the recording is private", errNothingKept)
 	}
 	return s, nil
@@ -210,7 +210,7 @@ func (a *API) playable(ctx context.Context, id rotunda.RoomID) (*room.State, err
 
 // recordingError converts an error from [Recordings] into one that tells the client why the recording is unavailable.
 func (a *API) recordingError(s *room.State, err error) error {
-	switch edition := s.Recording.Edition; {
+	switch edition := s.Recording.Edit; {
 	case !errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("recording: %w", err)
 	case a.cfg.Now().Sub(s.EndedAt) > a.cfg.Recordings.Kept():
@@ -225,7 +225,7 @@ func (a *API) recordingError(s *room.State, err error) error {
 var accesses = map[room.Access]string{room.AccessLink: "link", room.AccessPublic: "public", room.AccessPrivate: "private"}
 
 func editOf(in *recordingEdit) (string, room.Command) {
-	edit := room.EditRecord{Begins: in.Body.Begins, Ends: in.Body.Ends}
+	edit := room.EditRecording{Begins: in.Body.Begins, Ends: in.Body.Ends}
 	if in.Body.Whole {
 		edit.Begins, edit.Ends = new(time.Time), new(time.Time)
 	}
@@ -262,7 +262,7 @@ func (a *API) indexOf(ctx context.Context, in *recordingCall) (*recordingBody, e
 	if err != nil {
 		return nil, a.recordingError(s, err)
 	}
-	edition, pauses, chapters, skips := s.Recording.Edition, []recordingPause{}, []recordingChapter{}, []recordingSkip{}
+	edition, pauses, chapters, skips := s.Recording.Edit, []recordingPause{}, []recordingChapter{}, []recordingSkip{}
 	for _, skip := range index.Skips {
 		skips = append(skips, recordingSkip{skip.At.Seconds(), skip.Length.Seconds()})
 	}
@@ -317,13 +317,13 @@ func (i RecordedIndex) Chapters(all []room.Chapter) (in []RecordedChapter) {
 // turnsOf adds the speaker's user ID and name to each turn. It omits the turns of speakers who have no consent on record.
 func turnsOf(s *room.State, turns []RecordedTurn) []recordingTurn {
 	users := map[rotunda.SSRC]rotunda.UserID{}
-	for u := range s.Agreements() {
+	for u := range s.Consents() {
 		users[s.SSRC(u)] = u
 	}
 	all := []recordingTurn{}
 	for _, t := range turns {
 		if u, ok := users[t.SSRC]; ok {
-			all = append(all, recordingTurn{u, s.Agreements()[u].Name, t.From.Seconds(), t.Until.Seconds()})
+			all = append(all, recordingTurn{u, s.Consents()[u].Name, t.From.Seconds(), t.Until.Seconds()})
 		}
 	}
 	return all

@@ -83,7 +83,7 @@ func (a *API) rewind(ctx context.Context, in *rewindCall) (*huma.StreamResponse,
 	if err := s.Admitted(who.User, since); err != nil {
 		return nil, err
 	}
-	if in.Recorded && (s.Recording.Since.IsZero() || s.Recording.Edition.Access == room.AccessPrivate && !s.OwnsRecording(who)) {
+	if in.Recorded && (s.Recording.Since.IsZero() || s.Recording.Edit.Access == room.AccessPrivate && !s.OwnsRecording(who)) {
 		return nil, errNothingKept
 	}
 	var r Rewound

@@ -251,7 +251,7 @@ func (a *API) eraseRoom(ctx context.Context, in *roomCall) (*struct{}, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.Runs(id) {
+	if c.Administers(id) {
 		a.audit(ctx, "eraseRoom", "room", id)
 		actor = operatorActor()
 	}

@@ -110,7 +110,7 @@ func (a *API) onStage(s *room.State, in *rosterCall) []rosterEntry {
 	var people []rosterEntry
 	for _, p := range s.Stage() {
 		said, _ := a.cfg.People.Profile(p.User)
-		if in.Role != rotunda.NoRole && p.Role != in.Role || !sanitize.Holds(in.Query, p.Name, said.Bio) {
+		if in.Role != rotunda.NoRole && p.Role != in.Role || !sanitize.Contains(in.Query, p.Name, said.Bio) {
 			continue
 		}
 		people = append(people, rosterEntry{

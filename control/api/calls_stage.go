@@ -207,7 +207,7 @@ func (a *API) getLog(ctx context.Context, in *logCall) (*pageOf[logBody], error)
 	if c.Role != rotunda.NoRole && c.Role.Rank() < role.Rank() {
 		role = c.Role // a token's role is a maximum here too
 	}
-	if !c.Runs(id) && role.Rank() < rotunda.Cohost.Rank() {
+	if !c.Administers(id) && role.Rank() < rotunda.Cohost.Rank() {
 		return nil, fmt.Errorf("read the moderation log as %s: %w", role, room.ErrForbidden)
 	}
 	after := uint64(0)

@@ -79,11 +79,11 @@ func (f *feed) own(c control.Change, u rotunda.UserID) bool {
 	if u == "" {
 		return false
 	}
-	is, waiting := c.State.Asks(u), c.State.Waiting()
+	is, waiting := c.State.HasRequested(u), c.State.Waiting()
 	if c.Event.Type == "" {
 		return is && (f.brief || waiting > room.ListedMax)
 	}
-	if c.Before.Asks(u) == is {
+	if c.Before.HasRequested(u) == is {
 		return false
 	}
 	return f.brief && waiting > 0 || !f.brief && max(waiting, c.Before.Waiting()) > room.ListedMax
@@ -152,7 +152,7 @@ type changeBody struct {
 // encode makes the message of a change. f.mu is held.
 func (f *feed) encode(c control.Change) ([]byte, error) {
 	to := room.Reader{Brief: f.brief}
-	if c.Event.OfLine() {
+	if c.Event.ChangesOnlyQueue() {
 		return encodeLine(c, to)
 	}
 	before := f.tree
@@ -175,7 +175,7 @@ func encodeFor(c control.Change, to room.Reader) ([]byte, error) {
 	switch {
 	case c.Event.Type == "":
 		return encodeSnapshot(c.State, to)
-	case c.Event.OfLine():
+	case c.Event.ChangesOnlyQueue():
 		return encodeLine(c, to)
 	}
 	before, err := tree(c.Before.ViewAs(to))
@@ -191,7 +191,7 @@ func encodeFor(c control.Change, to room.Reader) ([]byte, error) {
 
 // encodeLine makes the message of a change that only the queue shows. Thousands may come at once, so the rest of the room is left alone.
 func encodeLine(c control.Change, to room.Reader) ([]byte, error) {
-	was, is, seen := c.Before.LineStep(c.Event, c.State, to)
+	was, is, seen := c.Before.QueueStep(c.Event, c.State, to)
 	if to.Brief && !seen {
 		return []byte{}, nil
 	}

@@ -135,7 +135,7 @@ func (g *group) onChange(c control.Change) error {
 	} else if g.recent = append(g.recent, c); len(g.recent) > 2*recentMax {
 		g.recent = append([]control.Change(nil), g.recent[recentMax:]...)
 	}
-	g.queueChanged = g.queueChanged || c.Before == nil || c.Event.OfLine() || c.Before.Waiting() != c.State.Waiting()
+	g.queueChanged = g.queueChanged || c.Before == nil || c.Event.ChangesOnlyQueue() || c.Before.Waiting() != c.State.Waiting()
 	g.state = c.State
 	close(g.changed)
 	g.changed = make(chan struct{})
@@ -262,7 +262,7 @@ func (g *group) join(ctx context.Context, r *reader, after, least uint64) error 
 		}
 	}
 	if len(missed) == 0 || missed[0].Event.Type != "" { // otherwise the snapshot includes the queue
-		if err := r.write(encodeQueue(waitBody{g.state.Wait(), g.state.Place(r.claims.User)})); err != nil {
+		if err := r.write(encodeQueue(waitBody{g.state.Wait(), g.state.QueuePosition(r.claims.User)})); err != nil {
 			return err
 		}
 	}

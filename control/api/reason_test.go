@@ -22,7 +22,7 @@ func TestReasonsWithoutTheLog(t *testing.T) {
 		t.Run(c.what, func(t *testing.T) {
 			log := new(faultyLog)
 			n := newNodeOf(t, control.Config{Log: people.Rooms(log), Node: "n1", Outage: &outbox.Config{
-				Dir: t.TempDir(), Spread: func([]byte) error { return nil },
+				Dir: t.TempDir(), Broadcast: func([]byte) error { return nil },
 				Seal: func(b []byte) ([]byte, error) { return b, nil },
 				Open: func(b []byte) (rotunda.NodeID, []byte, error) { return "n1", b, nil },
 			}}, log, nil)

@@ -177,7 +177,7 @@ func command[I any](a *API, op operation, decode func(*I) (id string, cmd room.C
 		if err != nil {
 			return nil, err
 		}
-		if op.operator && claimsOf(ctx).Runs(id) {
+		if op.operator && claimsOf(ctx).Administers(id) {
 			a.audit(ctx, op.id, "room", id)
 			actor = operatorActor()
 		}

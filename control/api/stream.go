@@ -276,7 +276,7 @@ func (a *API) news(f *feed, c control.Change, who token.Claims, stay *string) (b
 	if behind {
 		return nil, false, errBehind
 	}
-	why, err := encodeReasons(c.Facts, who.User)
+	why, err := encodeReasons(c.OfflineEvents, who.User)
 	if err != nil {
 		return nil, false, err
 	}

@@ -27,8 +27,8 @@ func (s Snapshot) sum(room rotunda.RoomID) Hash {
 	return sum([]byte("rotunda snapshot 1"), []byte(room), seq[:], s.At.Hash[:], s.Data)
 }
 
-// Sound reports whether the snapshot's checksum is correct and the snapshot belongs to room.
-func (s Snapshot) Sound(room rotunda.RoomID) bool { return s.At.Seq > 0 && s.Sum == s.sum(room) }
+// Valid reports whether the snapshot's checksum is correct and the snapshot belongs to room.
+func (s Snapshot) Valid(room rotunda.RoomID) bool { return s.At.Seq > 0 && s.Sum == s.sum(room) }
 
 // Check wraps ErrTooLarge where the snapshot is over its bound.
 func (s Snapshot) Check() error {
@@ -39,7 +39,7 @@ func (s Snapshot) Check() error {
 }
 
 // Segment replaces a run of compacted entries. It holds their digests, from which every hash of the chain can be
-// recomputed, and some of the entries in full. A finalized segment (see [Conclude]) has no digests and records its end
+// recomputed, and some of the entries in full. A finalized segment (see [Finalize]) has no digests and records its end
 // position instead.
 type Segment struct {
 	From    Position // before the first of them

@@ -196,7 +196,7 @@ type Reader interface {
 	Segments(ctx context.Context, room rotunda.RoomID, from uint64) ([]Segment, error)
 
 	// Snapshots returns up to SnapshotsMax snapshots of the room, latest first. The caller must verify each with
-	// Snapshot.Sound.
+	// Snapshot.Valid.
 	Snapshots(ctx context.Context, room rotunda.RoomID) ([]Snapshot, error)
 }
 
@@ -248,16 +248,16 @@ type Log interface {
 	// to retry after any error, and to run on several nodes at once.
 	Prune(ctx context.Context, room rotunda.RoomID, keep func(Entry) bool) error
 
-	// Conclude performs the final compaction of an ended room. The stream must end at end and have a valid snapshot
+	// Finalize performs the final compaction of an ended room. The stream must end at end and have a valid snapshot
 	// there; otherwise the error wraps ErrConflict. Only that snapshot, the entries that keep selects and the end
 	// position are preserved. It is safe to retry after any error, to repeat with a keep that selects fewer
 	// entries, and to run on several nodes at once. The stream still accepts appends afterwards.
-	Conclude(ctx context.Context, room rotunda.RoomID, end Position, keep func(Entry) bool) error
+	Finalize(ctx context.Context, room rotunda.RoomID, end Position, keep func(Entry) bool) error
 
-	// Mend compares a room's stored data with a copy of the end of its stream, repairs any damage and returns what it
+	// Repair compares a room's stored data with a copy of the end of its stream, repairs any damage and returns what it
 	// changed. It uses one transaction, or several retryable ones for a large repair. It fails with ErrConflict if the
 	// data changes meanwhile. It reads all uncompacted entries and every segment.
-	Mend(ctx context.Context, room rotunda.RoomID, from Copy, keep func(Entry) bool) (Repair, error)
+	Repair(ctx context.Context, room rotunda.RoomID, from Copy, keep func(Entry) bool) (Repair, error)
 
 	// Retire removes a room from the directory. The room's data remains, and the next append lists it again. The error
 	// wraps ErrConflict if the stream does not end at end.

@@ -6,11 +6,11 @@ import (
 	"rotunda"
 )
 
-// Conclude performs the final compaction of a finished stream. parts are all of the stream's segments, in order. The
+// Finalize performs the final compaction of a finished stream. parts are all of the stream's segments, in order. The
 // result holds only the entries that keep selects and each segment's end position. The hash chain cannot be verified
 // across the dropped entries, so stores save a checksum with each segment. The result has several segments if the kept
 // entries exceed KeptMax bytes.
-func Conclude(room rotunda.RoomID, parts []Segment, keep func(Entry) bool) (out []Segment, err error) {
+func Finalize(room rotunda.RoomID, parts []Segment, keep func(Entry) bool) (out []Segment, err error) {
 	var s Segment
 	bytes := 0
 	for _, part := range parts {

@@ -80,7 +80,7 @@ func (m *Memory) PutSnapshot(ctx context.Context, room rotunda.RoomID, s Snapsho
 		return err
 	}
 	return m.look(ctx, room, func(c *chain) error {
-		if c == nil || !c.reaches(room, s.At) || !s.Sound(room) {
+		if c == nil || !c.reaches(room, s.At) || !s.Valid(room) {
 			return fmt.Errorf("room %s: snapshot at %v does not match the stream: %w", room, s.At, ErrBroken)
 		}
 		if len(c.snapshots) > 0 && c.snapshots[0].At.Seq >= s.At.Seq {
@@ -116,10 +116,10 @@ func (m *Memory) Prune(ctx context.Context, room rotunda.RoomID, keep func(Entry
 	})
 }
 
-// Conclude implements Log.
-func (m *Memory) Conclude(ctx context.Context, room rotunda.RoomID, end Position, keep func(Entry) bool) error {
+// Finalize implements Log.
+func (m *Memory) Finalize(ctx context.Context, room rotunda.RoomID, end Position, keep func(Entry) bool) error {
 	return m.look(ctx, room, func(c *chain) error {
-		if c == nil || c.head.Position != end || len(c.snapshots) == 0 || c.snapshots[0].At != end || !c.snapshots[0].Sound(room) {
+		if c == nil || c.head.Position != end || len(c.snapshots) == 0 || c.snapshots[0].At != end || !c.snapshots[0].Valid(room) {
 			return fmt.Errorf("room %s: the stream does not end at %v with a snapshot: %w", room, end, ErrConflict)
 		}
 		parts := slices.Clone(c.segments)
@@ -134,7 +134,7 @@ func (m *Memory) Conclude(ctx context.Context, room rotunda.RoomID, end Position
 			}
 			parts, at = append(parts, s), next
 		}
-		segments, err := Conclude(room, parts, keep)
+		segments, err := Finalize(room, parts, keep)
 		if err != nil {
 			return err
 		}
@@ -183,13 +183,13 @@ func (m *Memory) Damage(room rotunda.RoomID, change func(*Stored)) {
 	m.tell()
 }
 
-// Mend implements Log.
-func (m *Memory) Mend(ctx context.Context, room rotunda.RoomID, from Copy, keep func(Entry) bool) (r Repair, err error) {
+// Repair implements Log.
+func (m *Memory) Repair(ctx context.Context, room rotunda.RoomID, from Copy, keep func(Entry) bool) (r Repair, err error) {
 	err = m.look(ctx, room, func(c *chain) error {
 		if c == nil {
 			return nil
 		}
-		if r, err = c.stored().Mend(room, from, keep); err != nil || len(r.Names()) == 0 {
+		if r, err = c.stored().Repair(room, from, keep); err != nil || len(r.Names()) == 0 {
 			return err
 		}
 		slots := slices.DeleteFunc(slices.Clone(c.slots), func(s Slot) bool {

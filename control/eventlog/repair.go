@@ -8,7 +8,7 @@ import (
 	"rotunda"
 )
 
-// Stored is a room's raw data in a store, which may be inconsistent. Stored.Mend compares it with a node's copy.
+// Stored is a room's raw data in a store, which may be inconsistent. Stored.Repair compares it with a node's copy.
 type Stored struct {
 	Head     Mark
 	Base     Mark
@@ -73,14 +73,14 @@ func (r Repair) Names() (out []string) {
 	return out
 }
 
-// Mend compares the stored data with a node's copy and returns the changes that would repair it. It trusts the copy
+// Repair compares the stored data with a node's copy and returns the changes that would repair it. It trusts the copy
 // only if the stored head or last record proves that both have the same history. Stored entries past the end of the
 // copy are left unchanged. Entries lost from the end of the store are not restored here, because an ordinary append
 // does that.
 //
 // The error wraps ErrBroken if the store is corrupt or has a different history, and the copy does not contain the
 // original data.
-func (s Stored) Mend(room rotunda.RoomID, c Copy, keep func(Entry) bool) (Repair, error) {
+func (s Stored) Repair(room rotunda.RoomID, c Copy, keep func(Entry) bool) (Repair, error) {
 	m := repairer{room: room, stored: s, copy: c, slots: map[uint64]Slot{}, chain: map[uint64]Position{}}
 	for _, step := range []func() error{m.learn, func() error { return m.segments(keep) }, m.base, m.walk, m.head, m.compare} {
 		if err := step(); err != nil {

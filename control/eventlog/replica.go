@@ -13,26 +13,26 @@ import (
 // owns the state built from the entries. One lock guards both that state and the replica's position.
 type Replica struct {
 	Log     Log
-	Chain   rotunda.RoomID
+	Stream  rotunda.RoomID
 	Summary []byte
 	Every   uint64              // number of entries between compactions
 	Keep    func(Entry) bool    // selects the entries that survive compaction
 	Report  func(string, error) // reports non-fatal errors
 
-	Lock  sync.Locker            // held during Apply and Load; also guards Tail and the snapshot position
-	Look  sync.Locker            // the read side of Lock, held during Replica.Pack
-	Apply func(Entry)            // applies the next entry to the state
-	Load  func([]byte) error     // replaces the state with a snapshot; changes nothing on error
-	Pack  func() ([]byte, error) // encodes the state as snapshot data
+	Lock   sync.Locker            // held during Apply and Load; also guards Tail and the snapshot position
+	RLock  sync.Locker            // the read side of Lock, held during Replica.Encode
+	Apply  func(Entry)            // applies the next entry to the state
+	Load   func([]byte) error     // replaces the state with a snapshot; changes nothing on error
+	Encode func() ([]byte, error) // encodes the state as snapshot data
 
-	Tail   Tail
-	Folded uint64 // sequence number of the latest known snapshot
+	Tail        Tail
+	SnapshotSeq uint64 // sequence number of the latest known snapshot
 }
 
 // At returns the replica's position.
 func (r *Replica) At() Position {
-	r.Look.Lock()
-	defer r.Look.Unlock()
+	r.RLock.Lock()
+	defer r.RLock.Unlock()
 	return r.Tail.At
 }
 
@@ -53,7 +53,7 @@ func (r *Replica) Take(e Entry) error {
 // CatchUp reads and applies the entries that the replica is missing.
 func (r *Replica) CatchUp(ctx context.Context) error {
 	for loaded := 0; ; {
-		entries, end, err := r.Log.Read(ctx, r.Chain, r.At(), ReadMax)
+		entries, end, err := r.Log.Read(ctx, r.Stream, r.At(), ReadMax)
 		if errors.Is(err, ErrPruned) && loaded < SnapshotsMax {
 			loaded++
 			if err = r.load(ctx); err == nil {
@@ -76,7 +76,7 @@ func (r *Replica) CatchUp(ctx context.Context) error {
 
 // load restores the latest valid snapshot.
 func (r *Replica) load(ctx context.Context) error {
-	snapshots, err := r.Log.Snapshots(ctx, r.Chain)
+	snapshots, err := r.Log.Snapshots(ctx, r.Stream)
 	if err != nil {
 		return err
 	}
@@ -87,38 +87,38 @@ func (r *Replica) load(ctx context.Context) error {
 			return nil // another goroutine has already caught up
 		}
 		err := fmt.Errorf("checksum mismatch: %w", ErrBroken)
-		if s.Sound(r.Chain) {
+		if s.Valid(r.Stream) {
 			err = r.Load(s.Data)
 		}
 		if err == nil {
-			r.Tail, r.Folded = Tail{Chain: r.Chain, At: s.At}, s.At.Seq
+			r.Tail, r.SnapshotSeq = Tail{Stream: r.Stream, At: s.At}, s.At.Seq
 			return nil
 		}
 		r.Report("a snapshot cannot be used", err)
 	}
-	return fmt.Errorf("stream %s is compacted after %v and has no usable snapshot: %w", r.Chain, r.Tail.At, ErrBroken)
+	return fmt.Errorf("stream %s is compacted after %v and has no usable snapshot: %w", r.Stream, r.Tail.At, ErrBroken)
 }
 
 // Snapshot returns a snapshot of the current state.
 func (r *Replica) Snapshot() (Snapshot, error) {
-	r.Look.Lock()
-	defer r.Look.Unlock()
-	data, err := r.Pack()
-	return NewSnapshot(r.Chain, r.Tail.At, data), err
+	r.RLock.Lock()
+	defer r.RLock.Unlock()
+	data, err := r.Encode()
+	return NewSnapshot(r.Stream, r.Tail.At, data), err
 }
 
-// Fold saves a snapshot if the last one is at least r.Every entries old, and then calls shrink to compact the entries
+// Compact saves a snapshot if the last one is at least r.Every entries old, and then calls shrink to compact the entries
 // before it. Failures are passed to Report, and the next call retries.
-func (r *Replica) Fold(ctx context.Context, shrink func(ctx context.Context, at Position) error) {
-	r.Look.Lock()
-	due := r.Tail.At.Seq >= r.Folded+r.Every
-	r.Look.Unlock()
+func (r *Replica) Compact(ctx context.Context, shrink func(ctx context.Context, at Position) error) {
+	r.RLock.Lock()
+	due := r.Tail.At.Seq >= r.SnapshotSeq+r.Every
+	r.RLock.Unlock()
 	if !due {
 		return
 	}
 	made, err := r.Snapshot()
 	if err == nil {
-		err = r.Log.PutSnapshot(ctx, r.Chain, made)
+		err = r.Log.PutSnapshot(ctx, r.Stream, made)
 	}
 	if err == nil {
 		err = shrink(ctx, made.At)
@@ -132,13 +132,13 @@ func (r *Replica) Fold(ctx context.Context, shrink func(ctx context.Context, at 
 	}
 	r.Lock.Lock()
 	defer r.Lock.Unlock()
-	r.Folded = max(r.Folded, made.At.Seq)
+	r.SnapshotSeq = max(r.SnapshotSeq, made.At.Seq)
 }
 
-// Mend compares the stream in the log with this replica and repairs what it can. See Tail.Mend.
-func (r *Replica) Mend(ctx context.Context) ([]string, error) {
-	r.Look.Lock()
+// Repair compares the stream in the log with this replica and repairs what it can. See Tail.Repair.
+func (r *Replica) Repair(ctx context.Context) ([]string, error) {
+	r.RLock.Lock()
 	tail := r.Tail
-	r.Look.Unlock()
-	return tail.Mend(ctx, r.Log, Upkeep{Keep: r.Keep, Summary: r.Summary, Snapshot: r.Snapshot})
+	r.RLock.Unlock()
+	return tail.Repair(ctx, r.Log, Upkeep{Keep: r.Keep, Summary: r.Summary, Snapshot: r.Snapshot})
 }

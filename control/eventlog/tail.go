@@ -19,8 +19,8 @@ const (
 // check whether a record was already appended. An empty Tail starts at At. A copy of a Tail value is unaffected by
 // later entries.
 type Tail struct {
-	Chain rotunda.RoomID
-	At    Position // after the last entry that was taken
+	Stream rotunda.RoomID
+	At     Position // after the last entry that was taken
 
 	from    Position // before the first of entries
 	entries []Entry  // never changed, only appended to and cut
@@ -29,7 +29,7 @@ type Tail struct {
 
 // Take takes the next entry. The error wraps ErrBroken where it does not follow, and then nothing has changed.
 func (t *Tail) Take(e Entry) error {
-	next, err := t.At.Next(t.Chain, e)
+	next, err := t.At.Next(t.Stream, e)
 	if err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (t Tail) Has(id string) bool {
 	return slices.ContainsFunc(t.entries, func(e Entry) bool { return e.ID == id })
 }
 
-// Copy returns the tail in the form that Log.Mend takes.
+// Copy returns the tail in the form that Log.Repair takes.
 func (t Tail) Copy() Copy {
 	if len(t.entries) == 0 {
 		return Copy{From: t.At}
@@ -65,17 +65,17 @@ type Upkeep struct {
 	Snapshot func() (Snapshot, error) // of that state or a later one; nil: none is to be made
 }
 
-// Mend compares the stream in the log with the tail. It repairs damaged data, restores entries lost from the end, and
+// Repair compares the stream in the log with the tail. It repairs damaged data, restores entries lost from the end, and
 // replaces a damaged snapshot. It returns descriptions of what it repaired. Each step is conditional: if another node
 // changes the stream first, the step does nothing.
 //
 // The error wraps ErrBroken if the log has a different history, which an operator must resolve, or if the tail does not
 // contain the damaged entries.
-func (t Tail) Mend(ctx context.Context, log Log, u Upkeep) (names []string, err error) {
+func (t Tail) Repair(ctx context.Context, log Log, u Upkeep) (names []string, err error) {
 	if t.At.Seq == 0 {
 		return nil, nil // nothing of the chain is known: others look after it
 	}
-	r, err := log.Mend(ctx, t.Chain, t.Copy(), u.Keep)
+	r, err := log.Repair(ctx, t.Stream, t.Copy(), u.Keep)
 	if err != nil {
 		return nil, err
 	}
@@ -97,17 +97,17 @@ func (t Tail) Mend(ctx context.Context, log Log, u Upkeep) (names []string, err 
 // putBack appends what the log has lost of its end, and returns how many entries that were. It is an ordinary append after the
 // place where the log ends.
 func (t Tail) putBack(ctx context.Context, log Log, summary []byte) (n int, err error) {
-	head, err := log.Head(ctx, t.Chain)
+	head, err := log.Head(ctx, t.Stream)
 	if err != nil || head.Seq >= t.At.Seq {
 		return 0, err
 	}
 	first := slices.IndexFunc(t.entries, func(e Entry) bool { return e.Seq == head.Seq+1 && e.Prev == head.Hash })
 	if first < 0 {
-		return 0, fmt.Errorf("room %s: the log ends at %v, which is not in this node's copy: %w", t.Chain, head, ErrBroken)
+		return 0, fmt.Errorf("room %s: the log ends at %v, which is not in this node's copy: %w", t.Stream, head, ErrBroken)
 	}
 	missing := t.entries[first:]
-	if entries, _, err := log.Read(ctx, t.Chain, head, 1); err != nil || len(entries) > 0 {
-		return 0, errors.Join(fmt.Errorf("room %s: the log is inconsistent before its end at %v", t.Chain, head), err)
+	if entries, _, err := log.Read(ctx, t.Stream, head, 1); err != nil || len(entries) > 0 {
+		return 0, errors.Join(fmt.Errorf("room %s: the log is inconsistent before its end at %v", t.Stream, head), err)
 	}
 	b := Batch{After: head, Summary: summary}
 	for len(missing) > 0 {
@@ -119,7 +119,7 @@ func (t Tail) putBack(ctx context.Context, log Log, summary []byte) (n int, err 
 			}
 			b.Records = append(b.Records, e.Record)
 		}
-		if b.After, err = log.Append(ctx, t.Chain, b); err != nil {
+		if b.After, err = log.Append(ctx, t.Stream, b); err != nil {
 			return n, err
 		}
 		n, missing = n+len(b.Records), missing[len(b.Records):]
@@ -129,13 +129,13 @@ func (t Tail) putBack(ctx context.Context, log Log, summary []byte) (n int, err 
 
 // freshSnapshot makes a snapshot in the place of one that is damaged, if anything has happened since the latest sound one.
 func (t Tail) freshSnapshot(ctx context.Context, log Log, make func() (Snapshot, error)) (bool, error) {
-	kept, err := log.Snapshots(ctx, t.Chain)
+	kept, err := log.Snapshots(ctx, t.Stream)
 	if err != nil {
 		return false, err
 	}
 	damaged := false
 	for _, s := range kept {
-		if !s.Sound(t.Chain) {
+		if !s.Valid(t.Stream) {
 			damaged = true
 		} else if s.At.Seq >= t.At.Seq {
 			return false, nil
@@ -148,5 +148,5 @@ func (t Tail) freshSnapshot(ctx context.Context, log Log, make func() (Snapshot,
 	if err != nil {
 		return false, err
 	}
-	return true, log.PutSnapshot(ctx, t.Chain, s)
+	return true, log.PutSnapshot(ctx, t.Stream, s)
 }

@@ -12,7 +12,7 @@ import (
 type Report struct {
 	Room      rotunda.RoomID
 	End       Position // of the chain, as far as it is whole
-	Folded    uint64   // number of compacted entries
+	Compacted uint64   // number of compacted entries
 	Kept      int      // those of them that are kept whole
 	Snapshots int      // sound ones
 	Err       error    // the first bad record; nil: the chain is whole
@@ -77,7 +77,7 @@ func (r *Report) walk(ctx context.Context, log Reader) error {
 			if s.At.Seq <= from || s.At.Seq > to {
 				continue
 			}
-			if !s.Sound(r.Room) {
+			if !s.Valid(r.Room) {
 				return broken("snapshot at %d is damaged", s.At.Seq)
 			}
 			if !has(s.At) {
@@ -144,7 +144,7 @@ func (r *Report) segments(ctx context.Context, log Reader, arrive func(has func(
 			if err := arrive(has, r.End.Seq, end.Seq); err != nil {
 				return err
 			}
-			r.End, r.Folded, r.Kept = end, r.Folded+uint64(s.Len()), r.Kept+len(s.Kept)
+			r.End, r.Compacted, r.Kept = end, r.Compacted+uint64(s.Len()), r.Kept+len(s.Kept)
 		}
 	}
 }

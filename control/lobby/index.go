@@ -6,17 +6,17 @@ import (
 	"rotunda/control/room"
 )
 
-// Shelf is a sorted index of the rooms in one list, so that requests need not sort them.
-type Shelf struct {
+// Index is a sorted index of the rooms in one list, so that requests need not sort them.
+type Index struct {
 	phase    room.Phase // empty for all rooms
 	entries  []*Entry
 	unlisted int  // number of entries hidden from the public
 	shared   bool // entries is shared with a reader; copy it before the next change
 }
 
-// NewShelf returns the index for a phase, or for all rooms if phase is empty.
-func NewShelf(phase room.Phase, rooms []*Entry) *Shelf {
-	s := &Shelf{phase: phase}
+// NewIndex returns the index for a phase, or for all rooms if phase is empty.
+func NewIndex(phase room.Phase, rooms []*Entry) *Index {
+	s := &Index{phase: phase}
 	for _, e := range rooms {
 		if s.includes(e) {
 			s.entries = append(s.entries, e)
@@ -27,17 +27,17 @@ func NewShelf(phase room.Phase, rooms []*Entry) *Shelf {
 	return s
 }
 
-// Lend returns a snapshot of the index that later changes do not affect.
-func (s *Shelf) Lend() Shelf {
+// Snapshot returns a snapshot of the index that later changes do not affect.
+func (s *Index) Snapshot() Index {
 	s.shared = true
 	return *s
 }
 
 // Entries returns the sorted rooms. The slice is read-only and valid until the index changes.
-func (s *Shelf) Entries() []*Entry { return s.entries }
+func (s *Index) Entries() []*Entry { return s.entries }
 
 // Replace replaces the entry before with after. Either may be nil.
-func (s *Shelf) Replace(before, after *Entry) {
+func (s *Index) Replace(before, after *Entry) {
 	if before != nil && !s.includes(before) {
 		before = nil
 	}
@@ -74,8 +74,8 @@ func unlisted(e *Entry) int {
 	return 1
 }
 
-func (s *Shelf) includes(e *Entry) bool { return s.phase == "" || e.State == s.phase }
+func (s *Index) includes(e *Entry) bool { return s.phase == "" || e.State == s.phase }
 
-func (s *Shelf) find(p SortKey) (i int, found bool) {
+func (s *Index) find(p SortKey) (i int, found bool) {
 	return slices.BinarySearchFunc(s.entries, p, func(e *Entry, p SortKey) int { return e.sortKey(s.phase).compare(p) })
 }

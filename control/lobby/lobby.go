@@ -3,7 +3,7 @@
 // Invariant: a client that pages through a list sees each room that stays in the list exactly once, even while other
 // rooms are added or removed. To achieve this, a cursor holds a sort key, not an offset.
 //
-// All functions are pure. An Entry is immutable and safe to share; a [Shelf] is not safe for concurrent use.
+// All functions are pure. An Entry is immutable and safe to share; a [Index] is not safe for concurrent use.
 package lobby
 
 import (
@@ -112,7 +112,7 @@ func (q Query) matches(e *Entry) bool {
 
 // List returns up to limit rooms in the default order, starting after the given key (nil for the first page). total is
 // the number of matches on all pages. next is the cursor of the next page, or nil on the last page.
-func (s *Shelf) List(q Query, after *SortKey, limit int) (rooms []*Entry, total int, next *SortKey) {
+func (s *Index) List(q Query, after *SortKey, limit int) (rooms []*Entry, total int, next *SortKey) {
 	entries := s.Entries()
 	from := 0
 	if after != nil {

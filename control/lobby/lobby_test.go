@@ -22,12 +22,12 @@ func live(id, language string, since time.Duration) room.Summary {
 	return room.Summary{ID: rotunda.RoomID(id), State: room.Live, Language: language, CreatedAt: start, StartedAt: &start, Title: "Room " + id, HostName: "Ada"}
 }
 
-func newIndex(rooms ...room.Summary) *lobby.Shelf {
+func newIndex(rooms ...room.Summary) *lobby.Index {
 	var entries []*lobby.Entry
 	for _, s := range rooms {
 		entries = append(entries, lobby.NewEntry(s, nil))
 	}
-	return lobby.NewShelf(room.Live, entries)
+	return lobby.NewIndex(room.Live, entries)
 }
 
 func ids(rooms []*lobby.Entry) string {
@@ -90,7 +90,7 @@ func TestPagingWhileRoomsChange(t *testing.T) {
 			listeners[rotunda.RoomID(id)] = rapid.IntRange(0, 5).Draw(t, "listeners")
 			return lobby.NewEntry(live(id, rapid.SampledFrom([]string{"", "en", "de"}).Draw(t, "language"), time.Duration(minutes)*time.Minute), nil)
 		}
-		s := lobby.NewShelf(room.Live, nil)
+		s := lobby.NewIndex(room.Live, nil)
 		for i := range rapid.IntRange(0, 40).Draw(t, "rooms") {
 			id := fmt.Sprint("r", i)
 			entries[id] = draw(id)
@@ -105,7 +105,7 @@ func TestPagingWhileRoomsChange(t *testing.T) {
 		var seen lobby.Seen
 		var after *lobby.SortKey
 		count := map[string]int{}
-		snapshot, before := s.Lend(), ids(s.Entries())
+		snapshot, before := s.Snapshot(), ids(s.Entries())
 		for page := 0; ; page++ {
 			var some []*lobby.Entry
 			more := false
@@ -162,7 +162,7 @@ func BenchmarkPage(b *testing.B) {
 			entries = append(entries, lobby.NewEntry(s, nil))
 			listeners[s.ID] = rooms / (i + 1)
 		}
-		s := lobby.NewShelf(room.Live, entries)
+		s := lobby.NewIndex(room.Live, entries)
 		reader := lobby.Reader{Languages: []string{"en"}, At: noon, Listeners: listeners}
 		b.Run(fmt.Sprint("newest/", rooms), func(b *testing.B) {
 			for b.Loop() {

@@ -46,7 +46,7 @@ type Seen struct {
 
 // Suggest returns up to limit rooms for r, best first, with some new rooms mixed in. total is the number of matches on
 // all pages. next is the cursor of the next page, or nil on the last page.
-func (s *Shelf) Suggest(q Query, r Reader, after Seen, limit int) (rooms []*Entry, total int, next *Seen) {
+func (s *Index) Suggest(q Query, r Reader, after Seen, limit int) (rooms []*Entry, total int, next *Seen) {
 	established, fresh := topRooms{max: limit + 1}, topRooms{max: limit + 1}
 	languages := make([]string, len(r.Languages))
 	for i, l := range r.Languages {

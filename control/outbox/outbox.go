@@ -25,9 +25,9 @@ type Config struct {
 	// returns that node.
 	Seal func(message []byte) (sealed []byte, err error)
 	Open func(sealed []byte) (node rotunda.NodeID, message []byte, err error)
-	// Spread broadcasts a sealed message to every node. The receiving node must pass it to the package that interprets
+	// Broadcast broadcasts a sealed message to every node. The receiving node must pass it to the package that interprets
 	// this kind of decision. The function must not block.
-	Spread func(sealed []byte) error
+	Broadcast func(sealed []byte) error
 	// Dir is the directory for this node's pending decisions. It is created if necessary. If empty, nothing is saved.
 	Dir string
 }
@@ -97,7 +97,7 @@ func (o *Outbox) Restore(restore func(name string, data []byte) (Seal, error)) {
 // Put broadcasts a decision that is already in effect on this node and keeps it until it is in the log. If Put
 // succeeds, data is on disk.
 func (o *Outbox) Put(name string, data []byte, seal Seal) (err error) {
-	o.Spread(seal) // Run resends it if this fails
+	o.Broadcast(seal) // Run resends it if this fails
 	switch {
 	case o.cfg.Dir == "":
 	case o.box == nil:
@@ -112,11 +112,11 @@ func (o *Outbox) Put(name string, data []byte, seal Seal) (err error) {
 	return err
 }
 
-// Spread broadcasts a decision once.
-func (o *Outbox) Spread(seal Seal) {
+// Broadcast broadcasts a decision once.
+func (o *Outbox) Broadcast(seal Seal) {
 	b, err := seal()
 	if err == nil {
-		err = o.cfg.Spread(b)
+		err = o.cfg.Broadcast(b)
 	}
 	if err != nil {
 		o.logger.Warn("failed to broadcast offline decision", "error", err)
@@ -133,8 +133,8 @@ func (o *Outbox) Wake() {
 
 // Log gives the outbox access to the control log. The package that interprets the decisions provides it.
 type Log struct {
-	// Lacks reports whether this node's decision with the given name is not yet in the log.
-	Lacks func(name string) bool
+	// Pending reports whether this node's decision with the given name is not yet in the log.
+	Pending func(name string) bool
 	// Compare checks the known decisions against the log and appends this node's missing ones. If late is true, it also
 	// appends those of other nodes. It reports whether the log was available and whether work remains.
 	Compare func(ctx context.Context, late bool) (available, more bool)
@@ -163,7 +163,7 @@ func (o *Outbox) Run(ctx context.Context, log Log) error {
 		} else if since.IsZero() {
 			since = time.Now()
 		}
-		more = o.pruneAndResend(time.Now(), log.Lacks) || more
+		more = o.pruneAndResend(time.Now(), log.Pending) || more
 	}
 }
 
@@ -189,7 +189,7 @@ func (o *Outbox) pruneAndResend(now time.Time, lacks func(name string) bool) boo
 		case now.Sub(i.sent) >= resendEvery && resent < resendBatch:
 			resent++
 			i.sent = now
-			o.Spread(i.seal)
+			o.Broadcast(i.seal)
 		}
 	}
 	return len(o.items) > 0

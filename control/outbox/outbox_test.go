@@ -26,7 +26,7 @@ func TestOutbox(t *testing.T) {
 		cfg := &outbox.Config{
 			Seal: func(m []byte) ([]byte, error) { return m, nil },
 			Open: func(b []byte) (rotunda.NodeID, []byte, error) { return "n", b, nil },
-			Spread: func([]byte) error {
+			Broadcast: func([]byte) error {
 				sent.Add(1)
 				return errors.New("no peers")
 			},
@@ -69,7 +69,7 @@ func TestOutbox(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() {
 			ended <- o.Run(ctx, outbox.Log{
-				Lacks:   func(string) bool { return !available.Load() },
+				Pending: func(string) bool { return !available.Load() },
 				Compare: func(context.Context, bool) (bool, bool) { return available.Load(), !available.Load() },
 			})
 		}()

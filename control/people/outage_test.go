@@ -35,7 +35,7 @@ func (l *links) outage(self int) *outbox.Config {
 			}
 			return "n", m, nil
 		},
-		Spread: func(b []byte) error {
+		Broadcast: func(b []byte) error {
 			for i, s := range l.stores {
 				if i != self {
 					if err := s.Heard(b); err != nil {

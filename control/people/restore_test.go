@@ -36,8 +36,8 @@ func (l *replacedLog) Read(ctx context.Context, id rotunda.RoomID, after eventlo
 	return l.current().Read(ctx, id, after, limit)
 }
 
-func (l *replacedLog) Mend(ctx context.Context, id rotunda.RoomID, from eventlog.Copy, keep func(eventlog.Entry) bool) (eventlog.Repair, error) {
-	return l.current().Mend(ctx, id, from, keep)
+func (l *replacedLog) Repair(ctx context.Context, id rotunda.RoomID, from eventlog.Copy, keep func(eventlog.Entry) bool) (eventlog.Repair, error) {
+	return l.current().Repair(ctx, id, from, keep)
 }
 
 func (l *replacedLog) Append(ctx context.Context, id rotunda.RoomID, b eventlog.Batch) (eventlog.Position, error) {

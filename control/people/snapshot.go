@@ -64,5 +64,5 @@ func keeps(e eventlog.Entry) bool {
 	return false
 }
 
-// Mend compares the chain in the log with this node's copy and puts right what it can, see eventlog.Tail.Mend.
-func (s *Store) Mend(ctx context.Context) ([]string, error) { return s.copy.Mend(ctx) }
+// Repair compares the chain in the log with this node's copy and puts right what it can, see eventlog.Tail.Repair.
+func (s *Store) Repair(ctx context.Context) ([]string, error) { return s.copy.Repair(ctx) }

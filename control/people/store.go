@@ -73,10 +73,10 @@ func New(cfg Config) *Store {
 		held: map[string]heldFact{}, over: NewState(),
 	}
 	s.copy = eventlog.Replica{
-		Log: cfg.Log, Chain: Chain, Every: snapshotEvery, Keep: keeps, Lock: &s.mu, Look: s.mu.RLocker(), Tail: eventlog.Tail{Chain: Chain},
+		Log: cfg.Log, Stream: Chain, Every: snapshotEvery, Keep: keeps, Lock: &s.mu, RLock: s.mu.RLocker(), Tail: eventlog.Tail{Stream: Chain},
 		Report: func(what string, err error) { cfg.Logger.Warn("user stream in the control log: "+what, "error", err) },
 		Apply:  s.apply,
-		Pack:   func() ([]byte, error) { return s.state.encode() },
+		Encode: func() ([]byte, error) { return s.state.encode() },
 		Load: func(data []byte) error {
 			state, err := decodeState(data)
 			if err == nil {
@@ -95,7 +95,7 @@ func New(cfg Config) *Store {
 func (s *Store) Run(ctx context.Context) error {
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.follow(gctx) })
-	g.Go(func() error { return s.outbox.Run(gctx, outbox.Log{Lacks: s.lacks, Compare: s.deliver}) })
+	g.Go(func() error { return s.outbox.Run(gctx, outbox.Log{Pending: s.lacks, Compare: s.deliver}) })
 	return g.Wait()
 }
 
@@ -147,7 +147,7 @@ func (s *Store) which(ctx context.Context) string {
 func (s *Store) renew(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, brokenWait)
 	defer cancel()
-	if _, err := s.Mend(ctx); !errors.Is(err, eventlog.ErrBroken) {
+	if _, err := s.Repair(ctx); !errors.Is(err, eventlog.ErrBroken) {
 		return err // with another error than that it may fit yet
 	}
 	head, err := s.cfg.Log.Head(ctx, Chain)
@@ -163,7 +163,7 @@ func (s *Store) renew(ctx context.Context) error {
 	}
 	s.mu.Lock()
 	lost := s.refusalsSince(fresh.copy.Tail)
-	s.state, s.copy.Tail, s.copy.Folded = fresh.state, fresh.copy.Tail, fresh.copy.Folded
+	s.state, s.copy.Tail, s.copy.SnapshotSeq = fresh.state, fresh.copy.Tail, fresh.copy.SnapshotSeq
 	s.mu.Unlock()
 	for _, f := range lost {
 		if _, err := s.append(ctx, f.ID, f.Type, func(*State, time.Time) (Fact, error) { return f, nil }); err != nil {
@@ -315,7 +315,7 @@ func (s *Store) append(ctx context.Context, id string, kind FactType, decide fun
 		case err == nil:
 			entries, _ := batch.Entries(Chain)
 			err := s.copy.Take(entries[0])
-			s.copy.Fold(ctx, func(ctx context.Context, _ eventlog.Position) error { return s.cfg.Log.Prune(ctx, Chain, keeps) })
+			s.copy.Compact(ctx, func(ctx context.Context, _ eventlog.Position) error { return s.cfg.Log.Prune(ctx, Chain, keeps) })
 			return f, err
 		case errors.Is(err, eventlog.ErrUnknown):
 			return f, ErrUnknownOutcome

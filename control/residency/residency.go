@@ -104,7 +104,7 @@ type chain struct {
 }
 
 func begin(log string) chain {
-	return chain{log: log, tail: eventlog.Tail{Chain: Chain}, public: map[rotunda.Region]*ecdh.PublicKey{}}
+	return chain{log: log, tail: eventlog.Tail{Stream: Chain}, public: map[rotunda.Region]*ecdh.PublicKey{}}
 }
 
 // New returns a Ring.
@@ -226,15 +226,15 @@ func (r *Ring) advance(ctx context.Context) error {
 	}
 }
 
-// Mend compares the chain in the log with this node's copy and puts right what it can, see eventlog.Tail.Mend.
-func (r *Ring) Mend(ctx context.Context) ([]string, error) {
+// Repair compares the chain in the log with this node's copy and puts right what it can, see eventlog.Tail.Repair.
+func (r *Ring) Repair(ctx context.Context) ([]string, error) {
 	if err := r.read(ctx); err != nil && !errors.Is(err, eventlog.ErrBroken) {
 		return nil, err
 	}
 	r.mu.Lock()
 	tail := r.tail
 	r.mu.Unlock()
-	return tail.Mend(ctx, r.cfg.Log, eventlog.Upkeep{Keep: func(eventlog.Entry) bool { return true }, Summary: noSummary})
+	return tail.Repair(ctx, r.cfg.Log, eventlog.Upkeep{Keep: func(eventlog.Entry) bool { return true }, Summary: noSummary})
 }
 
 // Regions lists, in order, the regions that a room may be kept in: those that ever had a node with a key in the mesh. Errors are

@@ -164,7 +164,7 @@ func TestAnotherLogCounts(t *testing.T) {
 		t.Errorf("while a backup is restored: %v, want ErrUnavailable", err)
 	}
 	up.cfg.Log = after
-	if names, err := up.Mend(t.Context()); err != nil || len(names) > 0 {
+	if names, err := up.Repair(t.Context()); err != nil || len(names) > 0 {
 		t.Errorf("the new log is taken for a damaged one: %q, %v", names, err)
 	}
 	for name, r := range map[string]*Ring{"up": up, "new": newRing(t, after, "c")} {

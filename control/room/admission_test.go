@@ -46,7 +46,7 @@ func TestPrivateRoomAdmission(t *testing.T) {
 		{User: "ada"}: true, {User: "bob"}: true, {User: "zoe"}: true, {User: "eve", Ticket: true}: true, {Key: invitation}: true,
 	})
 	s = restoredAfter(t, s, "ada", SetAdmission{SignedIn: new(true), Members: &[]rotunda.UserID{}, Key: new("")})
-	s = restoredAfter(t, s, "bob", AgreeRecord{}) // consenting to the recording does not grant access
+	s = restoredAfter(t, s, "bob", GiveConsent{}) // consenting to the recording does not grant access
 	s = restoredAfter(t, s, "ada", OpenLink{other})
 	s = restoredAfter(t, s, "ada", Invite{User: "cyd"})
 	check("after changes", map[Visitor]bool{

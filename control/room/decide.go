@@ -87,7 +87,7 @@ func (d *draft) admit(cmd Command) error {
 // settled commands make sense in a room that is over: most of them are carried out by its end already.
 func settled(cmd Command) bool {
 	switch cmd.(type) {
-	case End, Erase, SetAdmission, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecord, DropRecord, EditRecord, KeepRecord, RefuseRecord, AddWithdrawalKey, Speaking:
+	case End, Erase, SetAdmission, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecording, DeleteRecording, EditRecording, AddRecordingCopy, WithdrawConsent, AddWithdrawalKey, Speaking:
 		return true
 	}
 	return false
@@ -96,7 +96,7 @@ func settled(cmd Command) bool {
 // survivesBan reports whether a banned user may give the command. A ban does not end their control over their voice or their recording.
 func survivesBan(cmd Command) bool {
 	switch cmd.(type) {
-	case RefuseRecord, AddWithdrawalKey, EditRecord, DropRecord:
+	case WithdrawConsent, AddWithdrawalKey, EditRecording, DeleteRecording:
 		return true
 	}
 	return false

@@ -123,11 +123,11 @@ type Event struct {
 
 	Request string `json:"request,omitempty"` // whose id the logs of the node have; set by whoever appends
 
-	Details  *Details      `json:"details,omitempty"`
-	Fence    rotunda.Fence `json:"fence,omitempty"`
-	Hitless  Hitless       `json:"hitless,omitempty"`
-	External string        `json:"externalId,omitempty"`
-	Edition  *Edition      `json:"edition,omitempty"`
+	Details  *Details       `json:"details,omitempty"`
+	Fence    rotunda.Fence  `json:"fence,omitempty"`
+	Hitless  Hitless        `json:"hitless,omitempty"`
+	External string         `json:"externalId,omitempty"`
+	Edit     *RecordingEdit `json:"edition,omitempty"`
 
 	Admission *Admission `json:"admission,omitempty"`
 	// Owner is the recording's owner. Older nodes do not know the field, so they make no snapshot that would lose it.

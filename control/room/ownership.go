@@ -25,7 +25,7 @@ func (s *State) OwnsRecording(a Actor) bool {
 
 // Publisher returns the user whose podcast feed lists the recording, or "" if the recording is not public.
 func (s *State) Publisher() rotunda.UserID {
-	if s.Recording.Edition.Access != AccessPublic {
+	if s.Recording.Edit.Access != AccessPublic {
 		return ""
 	}
 	owner, _ := s.RecordingOwner()
@@ -36,10 +36,10 @@ func (s *State) Publisher() rotunda.UserID {
 // before the room ends. The change is a separate event, so that older nodes also enforce it and earlier recordings are
 // not affected.
 func (d *draft) restrictLockedRecording() {
-	edition := d.Recording.Edition
+	edition := d.Recording.Edit
 	if !d.Locked() || d.Recording.Since.IsZero() || edition.Access != AccessLink {
 		return
 	}
 	edition.Access = AccessPrivate
-	d.emitAsNode(Event{Type: EventRecordEdited, Edition: &edition})
+	d.emitAsNode(Event{Type: EventRecordEdited, Edit: &edition})
 }

@@ -143,14 +143,14 @@ func newSpeakerQueue(asks map[rotunda.UserID]Ask) (l speakerQueue) {
 	return l
 }
 
-// Asks reports whether u has asked to speak.
-func (s *State) Asks(u rotunda.UserID) bool { return s.queue.has(u) }
+// HasRequested reports whether u has asked to speak.
+func (s *State) HasRequested(u rotunda.UserID) bool { return s.queue.has(u) }
 
 // Waiting returns the length of the speaker queue.
 func (s *State) Waiting() int { return s.queue.n }
 
-// Place returns u's position in the queue, starting at 1, or 0 if u is not in the queue.
-func (s *State) Place(u rotunda.UserID) int {
+// QueuePosition returns u's position in the queue, starting at 1, or 0 if u is not in the queue.
+func (s *State) QueuePosition(u rotunda.UserID) int {
 	mine, asked := s.queue.get(u)
 	if !asked {
 		return 0

@@ -330,7 +330,7 @@ func (d dice) command(s *State) (Actor, Command) {
 		SetRole{u, oneOf(d, roles...)}, SetRole{u, oneOf(d, roles...)}, Mute{User: u}, Unmute{u}, Unmute{a.User}, Publish{node}, Publish{node},
 		Unpublish{User: u, Epoch: s.MicEpoch(u)}, Claim{}, NextTurn{}, ExtendTurn{Seconds(d(40))},
 		ProposePin{URL: fmt.Sprintf("https://example.org/%d", d(30))}, ApprovePin{PinID(fmt.Sprintf("p%d", d(20)))},
-		Record{}, StopRecord{}, DropRecord{}, EditRecord{Access: new(AccessPrivate)}, AgreeRecord{}, RefuseRecord{}, AddWithdrawalKey{"a key of twenty bytes"},
+		Record{}, StopRecording{}, DeleteRecording{}, EditRecording{Access: new(AccessPrivate)}, GiveConsent{}, WithdrawConsent{}, AddWithdrawalKey{"a key of twenty bytes"},
 		MovePin{PinID(fmt.Sprintf("p%d", d(20))), d(12)}, Unpin{PinID(fmt.Sprintf("p%d", d(20)))},
 	)
 }

@@ -17,16 +17,16 @@ const (
 	listedOthers   = 1   // in a brief view, for other users
 )
 
-// ViewLine is the part of a view that describes the speaker queue.
-type ViewLine struct {
+// ViewQueue is the part of a view that describes the speaker queue.
+type ViewQueue struct {
 	Seq      uint64                         `json:"seq"`
 	Requests map[rotunda.UserID]ViewRequest `json:"requests"`
 	Queue    Wait                           `json:"queue"`
 	Place    int                            `json:"place,omitempty"`
 }
 
-// OfLine reports whether e changes only the speaker queue, that is, the [ViewLine] part of a view.
-func (e Event) OfLine() bool { return e.Type == EventRequested || e.Type == EventWithdrawn }
+// ChangesOnlyQueue reports whether e changes only the speaker queue, that is, the [ViewQueue] part of a view.
+func (e Event) ChangesOnlyQueue() bool { return e.Type == EventRequested || e.Type == EventWithdrawn }
 
 func (s *State) listed(r Reader) int {
 	switch {
@@ -39,8 +39,8 @@ func (s *State) listed(r Reader) int {
 }
 
 // queueFor returns r's view of the queue.
-func (s *State) queueFor(r Reader) ViewLine {
-	line := ViewLine{Seq: s.Seq, Requests: map[rotunda.UserID]ViewRequest{}, Queue: s.Wait()}
+func (s *State) queueFor(r Reader) ViewQueue {
+	line := ViewQueue{Seq: s.Seq, Requests: map[rotunda.UserID]ViewRequest{}, Queue: s.Wait()}
 	list := func(a Ask) { line.Requests[a.User] = ViewRequest{Name: a.Name, At: a.At, Order: a.Order, Note: a.Note} }
 	for _, a := range s.queue.first(s.listed(r)) {
 		list(a)
@@ -48,21 +48,21 @@ func (s *State) queueFor(r Reader) ViewLine {
 	if own, asks := s.queue.get(r.User); asks {
 		list(own)
 		if r.Brief {
-			line.Place = s.Place(r.User)
+			line.Place = s.QueuePosition(r.User)
 		}
 	}
 	return line
 }
 
-// LineStep returns r's view of the speaker queue before and after the event e. The event must satisfy [Event.OfLine],
+// QueueStep returns r's view of the speaker queue before and after the event e. The event must satisfy [Event.ChangesOnlyQueue],
 // and after must be the result of applying it to s. seen is false if r sees no change other than the queue's length.
-func (s *State) LineStep(e Event, after *State, r Reader) (was, is ViewLine, seen bool) {
-	place := s.Place(e.User)
+func (s *State) QueueStep(e Event, after *State, r Reader) (was, is ViewQueue, seen bool) {
+	place := s.QueuePosition(e.User)
 	if e.Type == EventRequested {
 		place = after.queue.n
 	}
 	if e.User != r.User && place > s.listed(r) {
-		return ViewLine{Seq: s.Seq, Queue: s.Wait()}, ViewLine{Seq: after.Seq, Queue: after.Wait()}, false
+		return ViewQueue{Seq: s.Seq, Queue: s.Wait()}, ViewQueue{Seq: after.Seq, Queue: after.Wait()}, false
 	}
 	return s.queueFor(r), after.queueFor(r), true
 }

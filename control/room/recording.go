@@ -10,9 +10,9 @@ import (
 	"rotunda"
 )
 
-// RecordingWords is the version of the consent text that users are shown. Version 2 says who can play the recording,
+// ConsentTextVersion is the version of the consent text that users are shown. Version 2 says who can play the recording,
 // how long it is kept, and that it may be published.
-const RecordingWords = 2
+const ConsentTextVersion = 2
 
 // recordersMax is the maximum length of Recording.Nodes. The most recent nodes are kept.
 const recordersMax = 16
@@ -24,7 +24,7 @@ type Recording struct {
 	Title string           `json:"title,omitempty"` // the room's title when recording first started
 	Nodes []rotunda.NodeID `json:"nodes,omitempty"` // nodes that store a part or a copy, most recent last; never changed in place
 
-	Edition Edition `json:"edition,omitzero"`
+	Edit RecordingEdit `json:"edition,omitzero"`
 
 	Owner       rotunda.UserID `json:"owner,omitempty"` // read it through State.RecordingOwner
 	OwnerName   string         `json:"ownerName,omitempty"`
@@ -37,82 +37,82 @@ type Recording struct {
 	// that time must be deleted, even if the user has consented again. A track's times strictly increase. The map holds
 	// the latest voicesMax withdrawals and is never modified in place.
 	Withdrawn map[rotunda.SSRC]time.Time `json:"withdrawn,omitempty"`
-	// DroppedAt is when the recording was deleted, or zero. Deletion clears every other field except Owner.
-	DroppedAt time.Time `json:"droppedAt,omitzero"`
+	// DeletedAt is when the recording was deleted, or zero. Deletion clears every other field except Owner.
+	DeletedAt time.Time `json:"droppedAt,omitzero"`
 }
 
-// Agreement is a user's consent to be recorded.
-type Agreement struct {
-	Words int       `json:"words"` // version of the consent text; see [RecordingWords]
-	At    time.Time `json:"at"`
-	Name  string    `json:"name,omitempty"` // the user's display name when they consented
+// Consent is a user's consent to be recorded.
+type Consent struct {
+	TextVersion int       `json:"words"` // version of the consent text; see [ConsentTextVersion]
+	At          time.Time `json:"at"`
+	Name        string    `json:"name,omitempty"` // the user's display name when they consented
 }
 
 // Record starts recording all users who consent. It also counts as the actor's consent.
 type Record struct{}
 
-// StopRecord stops recording. Audio that was already recorded is kept.
-type StopRecord struct{}
+// StopRecording stops recording. Audio that was already recorded is kept.
+type StopRecording struct{}
 
-// AgreeRecord gives the actor's consent to be recorded whenever the room is recorded.
-type AgreeRecord struct{}
+// GiveConsent gives the actor's consent to be recorded whenever the room is recorded.
+type GiveConsent struct{}
 
-// RefuseRecord withdraws consent, including for audio that was already recorded. It is also allowed after the room has ended.
-type RefuseRecord struct {
+// WithdrawConsent withdraws consent, including for audio that was already recorded. It is also allowed after the room has ended.
+type WithdrawConsent struct {
 	User rotunda.UserID // empty: the actor
 }
 
-// DropRecord permanently deletes the recording of a room that has ended.
-type DropRecord struct{}
+// DeleteRecording permanently deletes the recording of a room that has ended.
+type DeleteRecording struct{}
 
-// KeepRecord registers another node that has a copy of the recording.
-type KeepRecord struct{ Node rotunda.NodeID }
+// AddRecordingCopy registers another node that has a copy of the recording.
+type AddRecordingCopy struct{ Node rotunda.NodeID }
 
-func (Record) Name() string       { return "record" }
-func (KeepRecord) Name() string   { return "record_keep" }
-func (StopRecord) Name() string   { return "record_stop" }
-func (AgreeRecord) Name() string  { return "record_agree" }
-func (RefuseRecord) Name() string { return "record_refuse" }
+func (Record) Name() string           { return "record" }
+func (AddRecordingCopy) Name() string { return "record_keep" }
+func (StopRecording) Name() string    { return "record_stop" }
+func (GiveConsent) Name() string      { return "record_agree" }
+func (WithdrawConsent) Name() string  { return "record_refuse" }
 
-func (DropRecord) Name() string { return "record_drop" }
+func (DeleteRecording) Name() string { return "record_drop" }
 
-func (DropRecord) subject(*State, Actor) rotunda.UserID      { return "" }
-func (Record) subject(*State, Actor) rotunda.UserID          { return "" }
-func (KeepRecord) subject(*State, Actor) rotunda.UserID      { return "" }
-func (StopRecord) subject(*State, Actor) rotunda.UserID      { return "" }
-func (AgreeRecord) subject(_ *State, a Actor) rotunda.UserID { return a.User }
-func (c RefuseRecord) subject(_ *State, a Actor) rotunda.UserID {
+func (DeleteRecording) subject(*State, Actor) rotunda.UserID  { return "" }
+func (Record) subject(*State, Actor) rotunda.UserID           { return "" }
+func (AddRecordingCopy) subject(*State, Actor) rotunda.UserID { return "" }
+func (StopRecording) subject(*State, Actor) rotunda.UserID    { return "" }
+func (GiveConsent) subject(_ *State, a Actor) rotunda.UserID  { return a.User }
+func (c WithdrawConsent) subject(_ *State, a Actor) rotunda.UserID {
 	if c.User != "" {
 		return c.User
 	}
 	return a.User
 }
 
-// Recorded reports whether u has consented to being recorded and to playback of the recording.
-func (s *State) Recorded(u rotunda.UserID) bool {
+// HasConsented reports whether u has consented to being recorded and to playback of the recording.
+func (s *State) HasConsented(u rotunda.UserID) bool {
 	_, agreed := s.agreed[u]
 	return agreed
 }
 
-// Agreements returns each user's consent. The caller must not modify the map.
-func (s *State) Agreements() map[rotunda.UserID]Agreement { return s.agreed }
+// Consents returns each user's consent. The caller must not modify the map.
+func (s *State) Consents() map[rotunda.UserID]Consent { return s.agreed }
 
 func (Record) decide(d *draft) error {
 	if !d.Recording.On {
 		owner, _ := d.RecordingOwner()
 		d.emit(Event{Type: EventRecording, Owner: owner})
 	}
-	return AgreeRecord{}.decide(d)
+	return GiveConsent{}.decide(d)
 }
 
-func (StopRecord) decide(d *draft) error {
+func (StopRecording) decide(d *draft) error {
 	if d.Recording.On {
 		d.emit(Event{Type: EventRecordingStopped})
 	}
 	return nil
 }
 
-func (DropRecord) decide(d *draft) error {
+func (DeleteRecording) decide(d *draft) error {
 	switch {
 	case d.Phase != Ended:
 		return fmt.Errorf("the recording can be deleted only after the room has ended: %w", ErrConflict)
@@ -122,7 +122,7 @@ func (DropRecord) decide(d *draft) error {
 	return nil
 }
 
-func (c KeepRecord) decide(d *draft) error {
+func (c AddRecordingCopy) decide(d *draft) error {
 	switch {
 	case c.Node.Valid() != nil:
 		return fmt.Errorf("node: %w", ErrInvalid)
@@ -134,20 +134,20 @@ func (c KeepRecord) decide(d *draft) error {
 	return nil
 }
 
-func (AgreeRecord) decide(d *draft) error {
+func (GiveConsent) decide(d *draft) error {
 	u := d.actor.User
 	switch {
-	case d.agreed[u].Words == RecordingWords:
+	case d.agreed[u].TextVersion == ConsentTextVersion:
 		return nil
-	case len(d.agreed) >= voicesMax && !d.Recorded(u):
+	case len(d.agreed) >= voicesMax && !d.HasConsented(u):
 		return fmt.Errorf("%d users have already consented: %w", voicesMax, ErrFull)
 	}
-	d.emit(Event{Type: EventRecordAgreed, User: u, Name: d.actor.Name, Count: RecordingWords})
+	d.emit(Event{Type: EventRecordAgreed, User: u, Name: d.actor.Name, Count: ConsentTextVersion})
 	return nil
 }
 
-func (c RefuseRecord) decide(d *draft) error {
-	if u := c.subject(d.State, d.actor); d.Recorded(u) {
+func (c WithdrawConsent) decide(d *draft) error {
+	if u := c.subject(d.State, d.actor); d.HasConsented(u) {
 		d.emit(Event{Type: EventRecordRefused, User: u})
 	}
 	return nil
@@ -163,21 +163,21 @@ func (s *State) applyRecording(e Event) {
 		s.Recording.On, s.Recording.Since = e.Type == EventRecording, e.At
 		s.addRecorders()
 	case EventRecordDropped:
-		s.Recording, s.agreed = Recording{DroppedAt: e.At, Owner: s.Recording.Owner}, nil
+		s.Recording, s.agreed = Recording{DeletedAt: e.At, Owner: s.Recording.Owner}, nil
 	case EventRecordKept:
 		s.Recording.addNode(e.Node)
 	case EventRecordEdited:
-		if e.Edition == nil {
+		if e.Edit == nil {
 			return
 		}
-		if e.Edition.Access == AccessPublic && s.Recording.Edition.Access != AccessPublic {
+		if e.Edit.Access == AccessPublic && s.Recording.Edit.Access != AccessPublic {
 			s.Recording.PublishedBy = e.By
 		}
-		s.Recording.Edition = *e.Edition
+		s.Recording.Edit = *e.Edit
 	case EventRecordKey:
 		s.Recording.addWithdrawalKey(e.User, e.Note)
 	case EventRecordAgreed:
-		put(&s.agreed, e.User, Agreement{Words: e.Count, At: e.At, Name: e.Name})
+		put(&s.agreed, e.User, Consent{TextVersion: e.Count, At: e.At, Name: e.Name})
 	case EventRecordRefused:
 		delete(s.agreed, e.User)
 		s.Recording.withdraw(s.SSRC(e.User), e.At)

@@ -26,9 +26,9 @@ const (
 	AccessPrivate Access = "private" // only the owner
 )
 
-// Edition holds the owner's non-destructive edits to a recording. It uses wall-clock times, because file positions
+// RecordingEdit holds the owner's non-destructive edits to a recording. It uses wall-clock times, because file positions
 // shift when a speaker withdraws consent.
-type Edition struct {
+type RecordingEdit struct {
 	Begins   time.Time `json:"begins,omitzero"` // zero: the start of the audio
 	Ends     time.Time `json:"ends,omitzero"`   // zero: the end of the audio
 	Access   Access    `json:"access,omitempty"`
@@ -41,21 +41,21 @@ type Chapter struct {
 	Title string    `json:"title"`
 }
 
-// EditRecord edits a recording. Nil fields are unchanged.
-type EditRecord struct {
+// EditRecording edits a recording. Nil fields are unchanged.
+type EditRecording struct {
 	Begins, Ends *time.Time
 	Access       *Access
 	Chapters     *[]Chapter
 }
 
-func (EditRecord) Name() string                         { return "record_edit" }
-func (EditRecord) subject(*State, Actor) rotunda.UserID { return "" }
+func (EditRecording) Name() string                         { return "record_edit" }
+func (EditRecording) subject(*State, Actor) rotunda.UserID { return "" }
 
-func (c EditRecord) decide(d *draft) error {
+func (c EditRecording) decide(d *draft) error {
 	if d.Recording.Since.IsZero() {
 		return fmt.Errorf("nothing was recorded: %w", ErrConflict)
 	}
-	next := d.Recording.Edition
+	next := d.Recording.Edit
 	replace(&next.Begins, c.Begins)
 	replace(&next.Ends, c.Ends)
 	replace(&next.Access, c.Access)
@@ -82,8 +82,8 @@ func (c EditRecord) decide(d *draft) error {
 		}
 		slices.SortStableFunc(next.Chapters, func(a, b Chapter) int { return a.At.Compare(b.At) })
 	}
-	if !next.equal(d.Recording.Edition) {
-		d.emit(Event{Type: EventRecordEdited, Edition: &next})
+	if !next.equal(d.Recording.Edit) {
+		d.emit(Event{Type: EventRecordEdited, Edit: &next})
 	}
 	return nil
 }
@@ -94,14 +94,14 @@ func replace[T any](to, from *T) {
 	}
 }
 
-func (e Edition) equal(o Edition) bool {
+func (e RecordingEdit) equal(o RecordingEdit) bool {
 	return e.Begins.Equal(o.Begins) && e.Ends.Equal(o.Ends) && e.Access == o.Access &&
 		slices.EqualFunc(e.Chapters, o.Chapters, func(a, b Chapter) bool { return a.At.Equal(b.At) && a.Title == b.Title })
 }
 
 // Chapters returns the owner's chapters or, by default, chapters derived from the room's titles and pinned links.
 func (s *State) Chapters() []Chapter {
-	if own := s.Recording.Edition.Chapters; own != nil {
+	if own := s.Recording.Edit.Chapters; own != nil {
 		return own
 	}
 	all := []Chapter{{s.StartedAt, cmp.Or(s.Recording.Title, s.Details.Title)}}

@@ -109,7 +109,7 @@ type State struct {
 	warnings  map[rotunda.UserID]Warning
 	pins      map[PinID]Pin
 	reporters map[rotunda.UserID]int // reports by person
-	agreed    map[rotunda.UserID]Agreement
+	agreed    map[rotunda.UserID]Consent
 
 	// Slices are never changed in place: clones share them.
 	formers  []former   // hosts who lost the room by being away, the first one first

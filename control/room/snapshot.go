@@ -64,9 +64,9 @@ type snapshot struct {
 	Pace       pace          `json:"pace,omitzero"`
 	Erased     Erased        `json:"erased,omitzero"`
 
-	Admission Admission                    `json:"admission,omitzero"`
-	Recording Recording                    `json:"recording,omitzero"`
-	Agreed    map[rotunda.UserID]Agreement `json:"agreed,omitempty"`
+	Admission Admission                  `json:"admission,omitzero"`
+	Recording Recording                  `json:"recording,omitzero"`
+	Agreed    map[rotunda.UserID]Consent `json:"agreed,omitempty"`
 }
 
 type snapshotVoice struct {

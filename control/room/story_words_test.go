@@ -30,7 +30,7 @@ func (s *story) ask(words []string) (string, bool) {
 		r := s.state.Recording
 		return fmt.Sprintf("%v by %v, of %v", r.On, r.Nodes, sortedKeys(s.state.agreed)), true
 	case "edition":
-		e := s.state.Recording.Edition
+		e := s.state.Recording.Edit
 		out = append(out, fmt.Sprintf("access %q", e.Access))
 		for _, c := range s.state.Chapters() {
 			out = append(out, c.Title)
@@ -230,17 +230,17 @@ func roomCommand(verb, text string, args []string) (Command, bool) {
 	case "record":
 		return Record{}, true
 	case "record_stop":
-		return StopRecord{}, true
+		return StopRecording{}, true
 	case "record_keep":
-		return KeepRecord{rotunda.NodeID(first)}, true
+		return AddRecordingCopy{rotunda.NodeID(first)}, true
 	case "record_edit": // public, private or link
-		return EditRecord{Access: new(Access(strings.TrimPrefix(first, "link")))}, true
+		return EditRecording{Access: new(Access(strings.TrimPrefix(first, "link")))}, true
 	case "record_drop":
-		return DropRecord{}, true
+		return DeleteRecording{}, true
 	case "record_agree":
-		return AgreeRecord{}, true
+		return GiveConsent{}, true
 	case "record_refuse":
-		return RefuseRecord{}, true
+		return WithdrawConsent{}, true
 	case "pin_approve":
 		return ApprovePin{PinID(first)}, true
 	case "pin_move":

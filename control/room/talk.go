@@ -115,7 +115,7 @@ func (s *State) forgetVoices() {
 	}
 	u, ok := first(s.voices, func(u rotunda.UserID, v voice) (int64, bool) {
 		_, on := s.stage[u]
-		if s.Recorded(u) { // forgotten last: a withdrawal needs the SSRC
+		if s.HasConsented(u) { // forgotten last: a withdrawal needs the SSRC
 			return int64(v.left) + 1<<62, !on
 		}
 		return int64(v.left), !on

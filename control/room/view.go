@@ -204,7 +204,7 @@ func (s *State) viewMore(v *View, u rotunda.UserID) {
 		v.Audience = slices.Clone(s.audience)
 	}
 	if r := s.Recording; !r.Since.IsZero() {
-		v.Recording = &ViewRecording{On: r.On, Since: r.Since, Access: r.Edition.Access, Agreed: append([]rotunda.UserID{}, slices.Sorted(maps.Keys(s.agreed))...)}
+		v.Recording = &ViewRecording{On: r.On, Since: r.Since, Access: r.Edit.Access, Agreed: append([]rotunda.UserID{}, slices.Sorted(maps.Keys(s.agreed))...)}
 		v.Recording.Owner, v.Recording.OwnerName = s.RecordingOwner()
 	}
 	v.Regions, v.Hitless, v.External = append([]rotunda.Region(nil), s.Fence...), s.Hitless, s.External
@@ -333,7 +333,7 @@ func (s *State) Summary() Summary {
 		Tags: append([]string{}, s.Details.Tags...), Language: s.Details.Language, StartsAt: unlessZero(s.Details.StartsAt),
 		CreatedAt: s.CreatedAt, StartedAt: unlessZero(s.StartedAt), EndedAt: unlessZero(s.EndedAt), Host: s.Host,
 		HostName: s.stage[s.Host].Name, Home: s.Home, Standby: s.Standby.Node, Speakers: len(s.stage), Locked: s.Locked(), Regions: slices.Clone(s.Fence), Barred: s.bars(),
-		Replay: s.Phase == Ended && s.Recording.Edition.Access == AccessPublic && !s.ID.Private(),
+		Replay: s.Phase == Ended && s.Recording.Edit.Access == AccessPublic && !s.ID.Private(),
 	}
 	if s.Visibility() != Public {
 		v.Visibility, v.Creator = s.Visibility(), s.Admission.Creator

@@ -21,9 +21,9 @@ const (
 // its hash. The key does not depend on signing keys or sessions, and is valid for as long as the recording exists.
 type AddWithdrawalKey struct{ Key string }
 
-// Name returns the command name of [AgreeRecord], because adding a key is part of consenting and needs the same
+// Name returns the command name of [GiveConsent], because adding a key is part of consenting and needs the same
 // permissions.
-func (AddWithdrawalKey) Name() string                             { return AgreeRecord{}.Name() }
+func (AddWithdrawalKey) Name() string                             { return GiveConsent{}.Name() }
 func (AddWithdrawalKey) subject(_ *State, a Actor) rotunda.UserID { return a.User }
 
 func (c AddWithdrawalKey) decide(d *draft) error {
@@ -31,7 +31,7 @@ func (c AddWithdrawalKey) decide(d *draft) error {
 	switch {
 	case len(c.Key) < LinkKeyMin || len(c.Key) > LinkKeyMax:
 		return fmt.Errorf("key: %w: %d to %d characters", ErrInvalid, LinkKeyMin, LinkKeyMax)
-	case !d.Recorded(u):
+	case !d.HasConsented(u):
 		return fmt.Errorf("the user has not consented to the recording: %w", ErrConflict)
 	case keys[u] == nil && len(keys) >= voicesMax:
 		return fmt.Errorf("%d users have withdrawal keys: %w", voicesMax, ErrFull)

@@ -20,9 +20,9 @@ func TestWithdrawalsPersist(t *testing.T) {
 		}
 	}
 	do(now, "ada", Record{})
-	do(now, "sue", AgreeRecord{}, AddWithdrawalKey{linkKey}, RefuseRecord{}, AgreeRecord{})
+	do(now, "sue", GiveConsent{}, AddWithdrawalKey{linkKey}, WithdrawConsent{}, GiveConsent{})
 	before := s.Clone()
-	do(now.Add(-time.Minute), "sue", RefuseRecord{})
+	do(now.Add(-time.Minute), "sue", WithdrawConsent{})
 	b, err := s.Encode()
 	if err != nil {
 		t.Fatal(err)
@@ -37,8 +37,8 @@ func TestWithdrawalsPersist(t *testing.T) {
 	if !s.IsWithdrawalKey("sue", linkKey) || s.IsWithdrawalKey("sam", linkKey) || s.IsWithdrawalKey("sue", "") {
 		t.Errorf("got withdrawal keys %v, want the key to be valid only for sue", s.Recording.WithdrawalKeys)
 	}
-	do(now, "ada", End{}, DropRecord{})
-	if !s.Recording.DroppedAt.Equal(now) || s.IsWithdrawalKey("sue", linkKey) {
+	do(now, "ada", End{}, DeleteRecording{})
+	if !s.Recording.DeletedAt.Equal(now) || s.IsWithdrawalKey("sue", linkKey) {
 		t.Errorf("after deletion: got %+v, want DroppedAt set and no withdrawal keys", s.Recording)
 	}
 }

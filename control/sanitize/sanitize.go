@@ -95,9 +95,9 @@ func Clean(s string, lines bool) string {
 	return s
 }
 
-// Holds reports whether any of texts contains search. It ignores differences in case, normalization form, kind of space and invisible
+// Contains reports whether any of texts contains search. It ignores differences in case, normalization form, kind of space and invisible
 // characters.
-func Holds(search string, texts ...string) bool {
+func Contains(search string, texts ...string) bool {
 	search = Fold(search)
 	return search == "" || slices.ContainsFunc(texts, func(s string) bool { return strings.Contains(Fold(s), search) })
 }

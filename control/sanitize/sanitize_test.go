@@ -65,11 +65,11 @@ func TestSearch(t *testing.T) {
 		{"Zo\u00eb", "zoe\u0308"}, {"Zoe\u0308", "ZO\u00cb"}, {"Ada\u00a0Lovelace", "ada lovelace"},
 		{"\u179f\u17bb\u1781\u17b6\u200b\u1785\u17b6\u1793\u17cb", "\u1781\u17b6\u1785"}, {"\u05d3\u05e0\u05d4", "\u200f\u05d3\u05e0"}, {"M\u00fcllerSchmidt", "M\u00fcller\u00adSch"},
 	} {
-		if !sanitize.Holds(c[1], "", c[0]) {
+		if !sanitize.Contains(c[1], "", c[0]) {
 			t.Errorf("%+q is not found by %+q", c[0], c[1])
 		}
 	}
-	if sanitize.Holds("Zoi", "Zo\u00eb") {
+	if sanitize.Contains("Zoi", "Zo\u00eb") {
 		t.Error("Zoë is found by Zoi")
 	}
 }

@@ -49,10 +49,10 @@ func TestFirstStreamFormatIsReadable(t *testing.T) {
 		},
 		"snapshot": func(log *eventlog.Memory) eventlog.Position {
 			at := appendEntry(t, log, eventlog.Position{}, []byte("{}"))
-			if err := log.PutSnapshot(t.Context(), Chain, eventlog.NewSnapshot(Chain, at, snapshot)); err != nil {
+			if err := log.PutSnapshot(t.Context(), Stream, eventlog.NewSnapshot(Stream, at, snapshot)); err != nil {
 				t.Fatal(err)
 			}
-			if err := log.Conclude(t.Context(), Chain, at, func(eventlog.Entry) bool { return false }); err != nil {
+			if err := log.Finalize(t.Context(), Stream, at, func(eventlog.Entry) bool { return false }); err != nil {
 				t.Fatal(err)
 			}
 			return at
@@ -68,7 +68,7 @@ func TestFirstStreamFormatIsReadable(t *testing.T) {
 
 func appendEntry(t *testing.T, log eventlog.Log, at eventlog.Position, data []byte) eventlog.Position {
 	t.Helper()
-	at, err := log.Append(t.Context(), Chain, eventlog.Batch{After: at, Records: []eventlog.Record{{ID: fmt.Sprint(at.Seq), Data: data}}})
+	at, err := log.Append(t.Context(), Stream, eventlog.Batch{After: at, Records: []eventlog.Record{{ID: fmt.Sprint(at.Seq), Data: data}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,11 +117,11 @@ func TestStreamIsCompacted(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	segments, err := log.Segments(t.Context(), Chain, 0)
+	segments, err := log.Segments(t.Context(), Stream, 0)
 	if err != nil || len(segments) != 1 || len(segments[0].Digests)+len(segments[0].Kept) > 0 {
 		t.Errorf("got %d segments, %v; want one without digests or kept entries", len(segments), err)
 	}
-	if names, err := writer.replica.Mend(t.Context()); err != nil || len(names) > 0 {
+	if names, err := writer.replica.Repair(t.Context()); err != nil || len(names) > 0 {
 		t.Errorf("repaired %v, %v; want no repairs", names, err)
 	}
 	if got := loadState(t, log).Shards["e"]; got.Sender != rotunda.NodeID(fmt.Sprint("n", 2*compactEvery+9)) {

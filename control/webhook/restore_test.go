@@ -25,7 +25,7 @@ func TestEmptyLogStaysEmpty(t *testing.T) {
 			n := m.start("n1", r.target())
 			time.Sleep(time.Minute) // synctest's fake clock
 			n.stop()
-			if head, err := m.log.Head(t.Context(), webhook.Chain); err != nil || head.Seq > 0 != c.written {
+			if head, err := m.log.Head(t.Context(), webhook.Stream); err != nil || head.Seq > 0 != c.written {
 				t.Errorf("the %s log has %d webhook entries (%v)", c.log, head.Seq, err)
 			}
 		}

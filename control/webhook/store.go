@@ -17,9 +17,9 @@ import (
 	"rotunda/control/webhook/queue"
 )
 
-// Chain is the name of the webhook stream in the control log. It cannot collide with a room ID, which has only letters
+// Stream is the name of the webhook stream in the control log. It cannot collide with a room ID, which has only letters
 // and digits.
-const Chain rotunda.RoomID = "_webhooks"
+const Stream rotunda.RoomID = "_webhooks"
 
 const (
 	writeTimeout = 2 * time.Second
@@ -61,7 +61,7 @@ func newStore(log eventlog.Log, now func() time.Time, allCompatible func() bool,
 		now: now, allCompatible: allCompatible, report: report, ready: make(chan struct{}), writing: make(chan struct{}, 1), state: queue.NewState(), changed: make(chan struct{}),
 	}
 	s.replica = eventlog.Replica{
-		Log: log, Chain: Chain, Summary: []byte("{}"), Every: compactEvery, Keep: func(eventlog.Entry) bool { return false }, Lock: &s.mu, Look: &s.mu, Tail: eventlog.Tail{Chain: Chain},
+		Log: log, Stream: Stream, Summary: []byte("{}"), Every: compactEvery, Keep: func(eventlog.Entry) bool { return false }, Lock: &s.mu, RLock: &s.mu, Tail: eventlog.Tail{Stream: Stream},
 		Report: func(what string, err error) { report(fmt.Errorf("%s: %w", what, err)) },
 		Apply: func(e eventlog.Entry) {
 			var f queue.Entry
@@ -70,7 +70,7 @@ func newStore(log eventlog.Log, now func() time.Time, allCompatible func() bool,
 			}
 			s.notify()
 		},
-		Pack: func() ([]byte, error) { return encodeState(s.state) },
+		Encode: func() ([]byte, error) { return encodeState(s.state) },
 		Load: func(data []byte) error {
 			state, err := decodeState(data)
 			if err == nil {
@@ -94,14 +94,14 @@ func (s *store) run(ctx context.Context) error {
 				close(s.ready)
 			}
 			s.mu.Unlock()
-			err = eventlog.Follow(ctx, s.replica.Log, Chain, s.replica.At(), s.replica.Take)
+			err = eventlog.Follow(ctx, s.replica.Log, Stream, s.replica.At(), s.replica.Take)
 		}
 		wait := retryWait
 		if errors.Is(err, eventlog.ErrBroken) { // the log was restored from a backup or needs an operator's attention
 			s.report(err)
 			wait = brokenWait
 			s.mu.Lock()
-			s.state, s.replica.Tail, s.replica.Folded = queue.NewState(), eventlog.Tail{Chain: Chain}, 0
+			s.state, s.replica.Tail, s.replica.SnapshotSeq = queue.NewState(), eventlog.Tail{Stream: Stream}, 0
 			s.mu.Unlock()
 		}
 		select {
@@ -155,11 +155,11 @@ func (s *store) write(ctx context.Context, decide func(*queue.State, time.Time) 
 			return fmt.Errorf("encode log entry: %v", err)
 		}
 		batch := eventlog.Batch{After: at, Records: []eventlog.Record{{ID: rand.Text(), Data: data}}, Summary: s.replica.Summary}
-		err = eventlog.Commit(ctx, s.replica.Log, Chain, batch)
+		err = eventlog.Commit(ctx, s.replica.Log, Stream, batch)
 		if err == nil {
-			entries, _ := batch.Entries(Chain)
+			entries, _ := batch.Entries(Stream)
 			err := s.replica.Take(entries[0])
-			s.replica.Fold(ctx, s.compact)
+			s.replica.Compact(ctx, s.compact)
 			return err
 		}
 		if errors.Is(err, eventlog.ErrUnknown) {
@@ -179,9 +179,9 @@ func (s *store) write(ctx context.Context, decide func(*queue.State, time.Time) 
 // nodes are too old to read that format, it reduces the entries to their hashes instead.
 func (s *store) compact(ctx context.Context, at eventlog.Position) error {
 	if s.allCompatible() {
-		return s.replica.Log.Conclude(ctx, Chain, at, s.replica.Keep)
+		return s.replica.Log.Finalize(ctx, Stream, at, s.replica.Keep)
 	}
-	return s.replica.Log.Prune(ctx, Chain, s.replica.Keep)
+	return s.replica.Log.Prune(ctx, Stream, s.replica.Keep)
 }
 
 // encodeState encodes a state as gzipped JSON.

@@ -64,12 +64,12 @@ func (t Target) ID() string {
 
 // Config configures Hooks. Log, Rooms, Node and Encode are required.
 type Config struct {
-	Log     eventlog.Log // holds the streams that do not belong to a room
-	Rooms   *control.Control
-	Node    rotunda.NodeID
-	Fences  bool                    // whether this node serves rooms with a residency restriction
-	Members func() []rotunda.Member // nil for a standalone node
-	Alike   func() bool             // reports whether all nodes can read this version's compacted logs; nil means true
+	Log              eventlog.Log // holds the streams that do not belong to a room
+	Rooms            *control.Control
+	Node             rotunda.NodeID
+	ServesRestricted bool                    // whether this node serves rooms with a residency restriction
+	Members          func() []rotunda.Member // nil for a standalone node
+	PeersCompatible  func() bool             // reports whether all nodes can read this version's compacted logs; nil means true
 	// Encode returns a message body of at most max bytes.
 	Encode  func(c control.Change, max int) ([]byte, error)
 	Now     func() time.Time // nil: time.Now
@@ -115,8 +115,8 @@ func New(cfg Config) *Hooks {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	if cfg.Alike == nil {
-		cfg.Alike = func() bool { return true }
+	if cfg.PeersCompatible == nil {
+		cfg.PeersCompatible = func() bool { return true }
 	}
 	if cfg.Metrics == nil {
 		cfg.Metrics = metrics.Discard()
@@ -126,7 +126,7 @@ func New(cfg Config) *Hooks {
 		cfg: cfg, configured: map[string]*target{}, created: map[string]*target{}, residencies: map[string]rotunda.Fence{}, senders: map[queue.ShardID]*sender{},
 		changed: make(chan struct{}),
 	}
-	h.store = newStore(cfg.Log, cfg.Now, cfg.Alike, func(err error) {
+	h.store = newStore(cfg.Log, cfg.Now, cfg.PeersCompatible, func(err error) {
 		cfg.Logger.Warn("webhook: failed to read or compact the webhook stream in the control log", "error", err)
 	})
 	return h
@@ -150,8 +150,8 @@ func (h *Hooks) notify() {
 	h.changed = make(chan struct{})
 }
 
-// Mend checks and repairs the webhook stream. Pass it in control.Config so that it runs with the other log repairs.
-func (h *Hooks) Mend(ctx context.Context) ([]string, error) { return h.store.replica.Mend(ctx) }
+// Repair checks and repairs the webhook stream. Pass it in control.Config so that it runs with the other log repairs.
+func (h *Hooks) Repair(ctx context.Context) ([]string, error) { return h.store.replica.Repair(ctx) }
 
 // Run delivers webhooks until ctx ends.
 func (h *Hooks) Run(ctx context.Context) error {
@@ -253,7 +253,7 @@ func targetOf(e queue.Endpoint) Target {
 func (h *Hooks) discoverResidencies(ctx context.Context) error {
 	for { // do not watch the log until an endpoint is configured
 		h.mu.Lock()
-		needed, changed := h.cfg.Fences && len(h.configured) > 0, h.changed
+		needed, changed := h.cfg.ServesRestricted && len(h.configured) > 0, h.changed
 		h.mu.Unlock()
 		if needed {
 			break
@@ -283,7 +283,7 @@ func (h *Hooks) discoverResidencies(ctx context.Context) error {
 
 // residencyOf returns a room's residency, or nil if the room is unrestricted or this node does not serve it.
 func (h *Hooks) residencyOf(ctx context.Context, id rotunda.RoomID) rotunda.Fence {
-	if !id.Fenced() || !h.cfg.Fences || h.cfg.Rooms.Enter(ctx, id) != nil {
+	if !id.Fenced() || !h.cfg.ServesRestricted || h.cfg.Rooms.Enter(ctx, id) != nil {
 		return nil
 	}
 	f, _ := h.cfg.Rooms.Fence(id)
@@ -410,9 +410,9 @@ func (h *Hooks) revision(ctx context.Context) (revision uint64, err error) {
 // have been removed from every node's configuration.
 const retainFor = 24 * time.Hour
 
-// Wanted reports whether any endpoint still needs one of the room's events up to the sequence number upTo. Pass it in
+// DeliveryPending reports whether any endpoint still needs one of the room's events up to the sequence number upTo. Pass it in
 // control.Config to postpone the compaction of those events.
-func (h *Hooks) Wanted(ctx context.Context, room rotunda.RoomID, upTo uint64) bool {
+func (h *Hooks) DeliveryPending(ctx context.Context, room rotunda.RoomID, upTo uint64) bool {
 	shards := map[queue.ShardID]queue.Shard{}
 	h.store.view(func(s *queue.State) {
 		for id, l := range s.Shards {

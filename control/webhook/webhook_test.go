@@ -76,7 +76,9 @@ func (m *mesh) start(id rotunda.NodeID, targets ...webhook.Target) *node {
 	if m.wrapLog != nil {
 		log = m.wrapLog(log)
 	}
-	c := control.New(control.Config{Log: people.Rooms(log), Node: id, Witness: m.checkpointFile, Wanted: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool { return hooks.Wanted(ctx, id, upTo) }})
+	c := control.New(control.Config{Log: people.Rooms(log), Node: id, CheckpointFile: m.checkpointFile, DeliveryPending: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
+		return hooks.DeliveryPending(ctx, id, upTo)
+	}})
 	hooks = webhook.New(webhook.Config{Log: log, Rooms: c, Node: id, Members: m.members, Encode: api.Message})
 	hooks.SetTargets(targets)
 	m.mu.Lock()
@@ -398,7 +400,7 @@ func TestDeliveryAfterRestore(t *testing.T) {
 	r.want(a, 1, 2)
 	n.stop()
 	backup := &eventlog.Memory{ID: "another"}
-	for _, chain := range []rotunda.RoomID{webhook.Chain, a} {
+	for _, chain := range []rotunda.RoomID{webhook.Stream, a} {
 		entries, _, err := m.log.Read(t.Context(), chain, eventlog.Position{}, eventlog.ReadMax)
 		if err != nil {
 			t.Fatal(err)

@@ -12,8 +12,8 @@ const (
 	recordingSpaceDefault = 10
 )
 
-// Kept returns the retention period of recordings.
-func (r Recording) Kept() time.Duration {
+// Retention returns the retention period of recordings.
+func (r Recording) Retention() time.Duration {
 	if d, err := r.Keep.Duration(); err == nil && d > 0 {
 		return d
 	}

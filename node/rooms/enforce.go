@@ -169,7 +169,7 @@ func restricted(before *room.State, c control.Change) map[decision]time.Time {
 		user rotunda.UserID
 	}
 	lost := map[loss]bool{}
-	for _, e := range append(slices.Clip(c.Facts), c.Event) {
+	for _, e := range append(slices.Clip(c.OfflineEvents), c.Event) {
 		users := []rotunda.UserID{e.User}
 		takes := func(rotunda.UserID) bool { return false }
 		switch e.Type {
@@ -204,7 +204,7 @@ func restricted(before *room.State, c control.Change) map[decision]time.Time {
 func (r *server) expel(c control.Change) {
 	gone := map[rotunda.UserID]bool{}
 	now := time.Now()
-	for _, e := range append(slices.Clip(c.Facts), c.Event) {
+	for _, e := range append(slices.Clip(c.OfflineEvents), c.Event) {
 		if e.Type != room.EventRemoved {
 			continue
 		}

@@ -64,11 +64,11 @@ func TestDuplicateDecisionCountsOnce(t *testing.T) {
 			if got := restricted(s, first); len(got) != 1 || got[decision{order[0].ID, "bob"}] != order[0].At {
 				t.Errorf("%s, first received as %s: got %v, want one decision", kind, order[0].ID, got)
 			}
-			second := control.Change{State: first.State, Facts: order[1:]}
+			second := control.Change{State: first.State, OfflineEvents: order[1:]}
 			if got := restricted(first.State, second); len(got) != 0 {
 				t.Errorf("%s, received as %s and then as %s: got %v, want no new decision", kind, order[0].ID, order[1].ID, got)
 			}
-			both := control.Change{State: first.State, Facts: order[:1], Event: order[1]}
+			both := control.Change{State: first.State, OfflineEvents: order[:1], Event: order[1]}
 			if got := restricted(s, both); len(got) != 1 || got[decision{order[0].ID, "bob"}] != order[0].At {
 				t.Errorf("%s, received as %s and %s at once: got %v, want one decision", kind, order[0].ID, order[1].ID, got)
 			}

@@ -75,7 +75,7 @@ func (r *server) openHome(stream rotunda.StreamID, active bool) (*home, error) {
 	now := time.Now()
 	h := &home{
 		stream: stream, pub: pub, mesh: r.cfg.Mesh, metrics: r.cfg.Metrics, logger: r.cfg.Logger, roomTime: r.roomTime,
-		onTakeover: func() { r.claim(stream.Epoch) }, onStall: r.verifyHome, report: r.reportTalk, role: failover.New(now, stream.Epoch, active, r.backoff.Least(now)), ignoreOverload: r.cfg.IgnoreOverload, idle: true, reported: now.Add(-rand.N(talkEvery)), // rooms that open together do not report together
+		onTakeover: func() { r.claim(stream.Epoch) }, onStall: r.verifyHome, report: r.reportTalk, role: failover.New(now, stream.Epoch, active, r.backoff.MinTenure(now)), ignoreOverload: r.cfg.IgnoreOverload, idle: true, reported: now.Add(-rand.N(talkEvery)), // rooms that open together do not report together
 
 		users: map[rotunda.SSRC]rotunda.UserID{}, talk: map[rotunda.UserID]time.Duration{},
 	}
@@ -103,7 +103,7 @@ func (h *home) set(sources []desired.Pull, other *desired.Pull) {
 	defer h.mu.Unlock()
 	h.sources, h.other = sources, other
 	h.mixMu.Lock()
-	h.role.Alone(other == nil)
+	h.role.SetAlone(other == nil)
 	h.mixMu.Unlock()
 	h.updateMixing()
 	h.updateSubscriptions()

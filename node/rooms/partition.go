@@ -41,7 +41,7 @@ func (c *Config) partition() plan.Partition {
 // side returns this node's side of a partition. The caller holds r.mu, and r.state must not be nil.
 func (r *server) side() desired.Side {
 	p := r.cfg.partition()
-	return desired.Side{Partition: p, Fence: r.state.Fence, Log: len(p.Unreachable) == 0 || r.cfg.Control.Available()}
+	return desired.Side{Partition: p, Residency: r.state.Fence, Log: len(p.Unreachable) == 0 || r.cfg.Control.Available()}
 }
 
 // view returns the result of desiredRoom, adjusted for a partition. The caller holds r.mu.
@@ -116,7 +116,7 @@ func (r *server) evacuate(e *Evacuation) {
 	d := api.Departure{To: side.Exits(), Listeners: r.strands(side), Stage: map[rotunda.UserID]bool{}}
 	feeds, asks := r.present.presentUsers(nil), false
 	for _, p := range r.state.Stage() {
-		ask := feeds[p.User] && !slices.Contains(r.askedToMove, p.User) && side.Invites(r.present.presentSince(p.User))
+		ask := feeds[p.User] && !slices.Contains(r.askedToMove, p.User) && side.AsksToMove(r.present.presentSince(p.User))
 		if d.Stage[p.User] = ask; ask {
 			r.askedToMove, asks = append(r.askedToMove, p.User), true
 		}

@@ -38,7 +38,7 @@ func (r *server) record() {
 // recordable returns the tracks of the users who consent and have been on stage.
 func recordable(s *room.State) map[rotunda.SSRC]bool {
 	voices := map[rotunda.SSRC]bool{}
-	for u := range s.Agreements() {
+	for u := range s.Consents() {
 		if ssrc := s.SSRC(u); ssrc != 0 {
 			voices[ssrc] = true
 		}
@@ -57,14 +57,14 @@ func (rs *Rooms) Recordable(ctx context.Context, id rotunda.RoomID) (r recording
 		return r, ended, err
 	case !s.Erased.At.IsZero():
 		return recording.Room{Delete: recording.Erased}, s.EndedAt, nil
-	case !s.Recording.DroppedAt.IsZero():
+	case !s.Recording.DeletedAt.IsZero():
 		return recording.Room{Delete: recording.Dropped}, s.EndedAt, nil
 	case s.Recording.Since.IsZero():
 		return recording.Room{Unknown: true}, s.EndedAt, nil
 	}
 	r.Speakers, r.ConsentedAt, r.Withdrawn = recordable(s), map[rotunda.SSRC]time.Time{}, map[rotunda.SSRC]time.Time{}
 	maps.Copy(r.Withdrawn, s.Recording.Withdrawn)
-	for u, agreement := range s.Agreements() {
+	for u, agreement := range s.Consents() {
 		ssrc := s.SSRC(u)
 		r.ConsentedAt[ssrc] = agreement.At
 		if at, _ := rs.cfg.Forgotten(u); at.After(agreement.At) { // deleting the profile is a withdrawal
@@ -74,7 +74,7 @@ func (rs *Rooms) Recordable(ctx context.Context, id rotunda.RoomID) (r recording
 			rs.submitWithdrawal(id, u)
 		}
 	}
-	r.TrimStart, r.TrimEnd = s.Recording.Edition.Begins, s.Recording.Edition.Ends
+	r.TrimStart, r.TrimEnd = s.Recording.Edit.Begins, s.Recording.Edit.Ends
 	r.Residency, r.Premix, r.Ended = s.Fence, s.Phase == room.Live && s.Home == rs.cfg.Node, s.Phase == room.Ended
 	r.Others = slices.DeleteFunc(slices.Clone(s.Recording.Nodes), func(n rotunda.NodeID) bool { return n == rs.cfg.Node })
 	r.Unlisted = len(r.Others) == len(s.Recording.Nodes)
@@ -87,7 +87,7 @@ func (rs *Rooms) Recordable(ctx context.Context, id rotunda.RoomID) (r recording
 // submitWithdrawal writes a user's withdrawal to the log in the background.
 func (rs *Rooms) submitWithdrawal(id rotunda.RoomID, u rotunda.UserID) {
 	rs.cfg.Tasks.Start(func(ctx context.Context) {
-		if _, err := rs.cfg.Control.Do(ctx, id, room.Actor{System: true}, room.RefuseRecord{User: u}); err != nil {
+		if _, err := rs.cfg.Control.Do(ctx, id, room.Actor{System: true}, room.WithdrawConsent{User: u}); err != nil {
 			rs.cfg.Logger.Warn("cannot write a withdrawal to the log yet", "room", id, "error", err)
 		}
 	})
@@ -99,7 +99,7 @@ func (rs *Rooms) Withdraw(ctx context.Context, id rotunda.RoomID, voice rotunda.
 	if err != nil {
 		return // the store retries
 	}
-	for u := range s.Agreements() {
+	for u := range s.Consents() {
 		if s.SSRC(u) == voice {
 			rs.submitWithdrawal(id, u)
 		}
@@ -109,7 +109,7 @@ func (rs *Rooms) Withdraw(ctx context.Context, id rotunda.RoomID, voice rotunda.
 // StopRecording switches recording off in the log because this node cannot record.
 func (rs *Rooms) StopRecording(id rotunda.RoomID) {
 	rs.cfg.Tasks.Start(func(ctx context.Context) {
-		if _, err := rs.cfg.Control.Do(ctx, id, room.Actor{System: true}, room.StopRecord{}); err != nil {
+		if _, err := rs.cfg.Control.Do(ctx, id, room.Actor{System: true}, room.StopRecording{}); err != nil {
 			rs.cfg.Logger.Warn("cannot write the end of a recording to the log", "room", id, "error", err)
 		}
 	})

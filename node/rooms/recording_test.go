@@ -61,7 +61,7 @@ func TestARoomIsRecorded(t *testing.T) {
 	store := a.withRecordings(dir)
 	r := a.open("Recorded", "bob", "cyd")
 	a.do(r, "ada", room.Record{})
-	a.do(r, "cyd", room.AgreeRecord{})
+	a.do(r, "cyd", room.GiveConsent{})
 	for i, u := range []rotunda.UserID{"ada", "bob", "cyd"} {
 		a.speak(r, u, 440+260*float64(i))
 	}
@@ -112,13 +112,13 @@ func TestARoomIsRecorded(t *testing.T) {
 		}
 	}
 	check("ada", "cyd")
-	a.do(r, "cyd", room.RefuseRecord{})
+	a.do(r, "cyd", room.WithdrawConsent{})
 	check("ada")
 	a.forgotten.Store(rotunda.UserID("ada"), time.Now())
 	check()
 	a.eventually("the log has the withdrawal of the deleted profile", func() bool {
 		s, err := a.cfg.Control.Get(t.Context(), r.id)
-		return err == nil && len(s.Agreements()) == 0
+		return err == nil && len(s.Consents()) == 0
 	})
 	a.do(r, "ada", room.Erase{})
 	check()
@@ -136,7 +136,7 @@ func TestWithdrawalSurvivesLogRestore(t *testing.T) {
 	store := before.withRecordings(dir)
 	r := before.open("Restored", "bob")
 	before.do(r, "ada", room.Record{})
-	before.do(r, "bob", room.AgreeRecord{})
+	before.do(r, "bob", room.GiveConsent{})
 	before.speak(r, "ada", 440)
 	before.speak(r, "bob", 700)
 	voices := func() int {
@@ -147,7 +147,7 @@ func TestWithdrawalSurvivesLogRestore(t *testing.T) {
 	before.eventually("both tracks are on disk", func() bool { return voices() == 2 })
 	before.do(r, "ada", room.End{})
 	copyRoom(t, old, before.log, r.id)
-	before.do(r, "bob", room.RefuseRecord{})
+	before.do(r, "bob", room.WithdrawConsent{})
 	store.Compare(t.Context())
 	if voices() != 1 {
 		t.Fatalf("%d tracks are on disk, want only Ada's", voices())
@@ -155,10 +155,10 @@ func TestWithdrawalSurvivesLogRestore(t *testing.T) {
 
 	after := startNodeOn(t, old)
 	store = after.withRecordings(dir)
-	agreed := func() map[rotunda.UserID]room.Agreement {
+	agreed := func() map[rotunda.UserID]room.Consent {
 		s, err := after.cfg.Control.Get(t.Context(), r.id)
 		must(t, err)
-		return s.Agreements()
+		return s.Consents()
 	}
 	if len(agreed()) != 2 {
 		t.Fatalf("the old log has the consent of %v, want that of both", agreed())

@@ -294,7 +294,7 @@ func (rs *Rooms) syncHomes() {
 		if !rs.cfg.Tasks.Start(func(ctx context.Context) {
 			select {
 			case <-ctx.Done():
-			case <-time.After(2 * failover.AfterMax):
+			case <-time.After(2 * failover.LingerMax):
 			}
 			rs.release(r)
 		}) {

@@ -265,7 +265,7 @@ func (r *server) subscribeProgram(want []desired.Pull) {
 		}
 	}
 	if len(old) == 0 || len(want) == 0 || !r.cfg.Tasks.Start(func(ctx context.Context) {
-		r.audience.awaitEpoch(ctx, want[0].Stream.Epoch, failover.AfterMax)
+		r.audience.awaitEpoch(ctx, want[0].Stream.Epoch, failover.LingerMax)
 		unsubscribe()
 	}) {
 		unsubscribe()

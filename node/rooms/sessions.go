@@ -278,7 +278,7 @@ func (r *server) leave(p *player) {
 func (r *server) addMic(m *mic, state *room.State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.advance(r.cfg.Control.Over(state)) // includes offline decisions
+	r.advance(r.cfg.Control.WithOverlay(state)) // includes offline decisions
 	if old := r.mics[m.user]; old != nil && old.epoch < m.epoch {
 		r.retireMic(old)
 	} else if old != nil { // a newer session was added first

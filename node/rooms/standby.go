@@ -95,7 +95,7 @@ func (h *home) step(now time.Time) (next time.Time) {
 		h.mixMu.Unlock()
 		return time.Time{}
 	}
-	h.mixer.Spare(h.timer.clock.overloaded.Load() && !h.ignoreOverload)
+	h.mixer.SetOverloaded(h.timer.clock.overloaded.Load() && !h.ignoreOverload)
 	s := h.role.Step(now, h.watches.Load())
 	if s.Drop {
 		h.mixer.Pause()
@@ -133,7 +133,7 @@ func (h *home) step(now time.Time) (next time.Time) {
 func (h *home) confirm() {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
-	h.role.Trust(time.Now())
+	h.role.Confirm(time.Now())
 }
 
 // yield stops writing because another node is home.
@@ -225,7 +225,7 @@ func (r *server) retire(h *home, d desired.Duties) {
 	next := desired.Pull{Stream: d.Program, Origin: r.state.Home}
 	lingers := d.Program != rotunda.StreamID{} && h.pub.Wanted() && h.lingers(d.Program.Epoch)
 	if !lingers || !r.cfg.Tasks.Start(func(ctx context.Context) {
-		r.awaitFrame(ctx, next, failover.AfterMax)
+		r.awaitFrame(ctx, next, failover.LingerMax)
 		r.mu.Lock()
 		delete(r.leaving, h)
 		r.mu.Unlock()
@@ -262,7 +262,7 @@ func (r *server) awaitFrame(ctx context.Context, p desired.Pull, atMost time.Dur
 // there is one.
 func (r *server) verifyHome(h *home, handOver bool) {
 	r.cfg.Tasks.Start(func(ctx context.Context) {
-		ctx, cancel := context.WithTimeout(ctx, failover.AfterMax)
+		ctx, cancel := context.WithTimeout(ctx, failover.LingerMax)
 		defer cancel()
 		if handOver && !r.cfg.IgnoreOverload {
 			s, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, room.HandOver{By: r.cfg.Node})
@@ -324,12 +324,12 @@ func (r *server) standbyCommand(members []rotunda.Member) (cmd room.StandBy, nee
 	members = slices.DeleteFunc(slices.Clone(members), func(m rotunda.Member) bool {
 		return partition.Unreachable[m.ID] == plan.Blocked || !partition.Reaches(m.ID) && m.ID != r.state.Standby.Node
 	})
-	c := desired.Choice{Room: r.id, Home: r.cfg.Node, Now: r.state.Standby.Node, Members: r.state.Fence.Within(members)}
+	c := desired.Choice{Room: r.id, Home: r.cfg.Node, Current: r.state.Standby.Node, Members: r.state.Fence.Within(members)}
 	for _, p := range r.state.Stage() {
 		if p.Live {
-			c.Speak = append(c.Speak, p.Node)
+			c.SpeakerNodes = append(c.SpeakerNodes, p.Node)
 		}
-		c.Attend = append(c.Attend, p.Nodes...)
+		c.StageNodes = append(c.StageNodes, p.Nodes...)
 	}
 	cmd = room.StandBy{Node: desired.Choose(c), By: r.cfg.Node}
 	return cmd, cmd.Node != r.state.Standby.Node

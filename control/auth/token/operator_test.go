@@ -66,7 +66,7 @@ func TestCreateScope(t *testing.T) {
 		t.Errorf("room:manage of no room: %v, want ErrInvalid", err)
 	}
 	m := token.Claims{User: "backend", ID: "t4", Room: "k3v9", Issued: now, Expires: now.Add(time.Hour), Manage: true}
-	if got, err := k.Check(now, mint(t, m)); err != nil || got != m || !got.Runs("k3v9") || got.Runs("k3v8") {
+	if got, err := k.Check(now, mint(t, m)); err != nil || got != m || !got.Administers("k3v9") || got.Administers("k3v8") {
 		t.Errorf("Check(Mint(%+v)) = %+v, %v", m, got, err)
 	}
 	c := token.Claims{User: "ada", ID: "t3", Role: rotunda.Host, Issued: now, Expires: now.Add(time.Hour), Create: true}

@@ -93,8 +93,10 @@ func (c Claims) scope() string {
 	return strings.Join(words, " ")
 }
 
-// Runs reports whether the holder administers room, either as the mesh's operator or as the room's own backend.
-func (c Claims) Runs(room rotunda.RoomID) bool { return c.Operator || c.Manage && c.Room == room }
+// Administers reports whether the holder administers room, either as the mesh's operator or as the room's own backend.
+func (c Claims) Administers(room rotunda.RoomID) bool {
+	return c.Operator || c.Manage && c.Room == room
+}
 
 // For returns nil if the token may be used in room, and ErrWrongRoom otherwise.
 func (c Claims) For(room rotunda.RoomID) error {

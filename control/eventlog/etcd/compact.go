@@ -94,7 +94,7 @@ func (l *Log) PutSnapshot(ctx context.Context, room rotunda.RoomID, s eventlog.S
 	if _, _, err := l.Read(ctx, room, s.At, 1); err != nil && !errors.Is(err, eventlog.ErrPruned) {
 		return err
 	}
-	if !s.Sound(room) {
+	if !s.Valid(room) {
 		return broken(room, "snapshot at %v has an invalid checksum", s.At)
 	}
 	before, rows, err := l.snapshots(ctx, room)
@@ -105,14 +105,14 @@ func (l *Log) PutSnapshot(ctx context.Context, room rotunda.RoomID, s eventlog.S
 	then := []clientv3.Op{clientv3.OpPut(snapshotKey(room, s.At.Seq), string(encodeSnapshot(s)))}
 	kept := false
 	for i, b := range before {
-		if b.At.Seq >= s.At.Seq && b.Sound(room) {
+		if b.At.Seq >= s.At.Seq && b.Valid(room) {
 			return nil
 		}
 		same = append(same, clientv3.Compare(clientv3.ModRevision(rows[i].key), "=", rows[i].changed))
 		switch {
 		case b.At.Seq == s.At.Seq: // corrupt, so overwrite it
 			same = same[1:]
-		case b.Sound(room) && !kept:
+		case b.Valid(room) && !kept:
 			kept = true
 		default:
 			then = append(then, clientv3.OpDelete(rows[i].key))
@@ -134,7 +134,7 @@ func (l *Log) Prune(ctx context.Context, room rotunda.RoomID, keep func(eventlog
 		return err
 	}
 	for _, s := range snapshots {
-		if !s.Sound(room) {
+		if !s.Valid(room) {
 			return nil // the entries may be needed
 		}
 	}

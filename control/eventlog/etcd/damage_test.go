@@ -115,7 +115,7 @@ func (tr truth) look(ctx context.Context, r eventlog.Reader) (fate, string) {
 			note(named, "%v", err)
 		}
 		for _, s := range snapshots {
-			if s.Sound(room) && k.snapshots[s.At.Seq] != string(s.Data) {
+			if s.Valid(room) && k.snapshots[s.At.Seq] != string(s.Data) {
 				note(silent, "room %s: snapshot at %d is served and was another", room, s.At.Seq)
 			}
 		}

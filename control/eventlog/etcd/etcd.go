@@ -73,8 +73,8 @@ type Config struct {
 	Clients []string
 	// Join declares that the log already exists. A node with an empty DataDir then waits for the others and never creates a log.
 	Join bool
-	// Beside lists the streams that nodes write automatically. A log that contains only these counts as empty.
-	Beside       []rotunda.RoomID
+	// AutoStreams lists the streams that nodes write automatically. A log that contains only these counts as empty.
+	AutoStreams  []rotunda.RoomID
 	ListenPeer   string // IP address and port on which a cluster member listens for the other control nodes
 	ListenClient string // IP address and port for non-control nodes; if empty, a standalone log opens no port
 	// Endpoints are the client URLs of the control nodes or of an external etcd: https://host:port, or http://host:port for plaintext. Without a
@@ -82,11 +82,11 @@ type Config struct {
 	Endpoints []string
 	TLS       TLS          // needed for a cluster and for https endpoints
 	Logger    *slog.Logger // receives etcd's warnings and errors; nil disables logging
-	// MayBegin is called when DataDir is empty and no other node serves a log. It returns a reason to wait, or "" to let this node create the log.
-	// If MayBegin is nil, the node does not wait.
-	MayBegin func() (wait string) `json:"-"`
-	// Waits, if not nil, is called with the reason why Open is waiting for other control nodes, and with "" when the wait ends.
-	Waits func(why string) `json:"-"`
+	// MayCreate is called when DataDir is empty and no other node serves a log. It returns a reason to wait, or "" to let this node create the log.
+	// If MayCreate is nil, the node does not wait.
+	MayCreate func() (wait string) `json:"-"`
+	// OnWait, if not nil, is called with the reason why Open is waiting for other control nodes, and with "" when the wait ends.
+	OnWait func(why string) `json:"-"`
 
 	batch time.Duration                   // overrides the batch constant in tests
 	space int64                           // overrides spaceMax in tests
@@ -133,8 +133,8 @@ const (
 // the Log then connects in the background.
 func Open(ctx context.Context, cfg Config) (*Log, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	if cfg.Waits == nil {
-		cfg.Waits = func(string) {}
+	if cfg.OnWait == nil {
+		cfg.OnWait = func(string) {}
 	}
 	if len(cfg.Endpoints) > 0 {
 		return openRemote(cfg)

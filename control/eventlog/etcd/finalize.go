@@ -21,14 +21,14 @@ const finalFormat = 2
 // finalSegmentMax is the maximum decompressed size of a segment in finalFormat, in bytes.
 const finalSegmentMax = 4 << 20
 
-// Conclude implements eventlog.Log.
-func (l *Log) Conclude(ctx context.Context, room rotunda.RoomID, end eventlog.Position, keep func(eventlog.Entry) bool) error {
+// Finalize implements eventlog.Log.
+func (l *Log) Finalize(ctx context.Context, room rotunda.RoomID, end eventlog.Position, keep func(eventlog.Entry) bool) error {
 	snapshots, err := l.Snapshots(ctx, room)
 	if err != nil {
 		return err
 	}
 	conflict := fmt.Errorf("room %s: the stream does not end at %v with a snapshot: %w", room, end, eventlog.ErrConflict)
-	if len(snapshots) == 0 || snapshots[0].At != end || !snapshots[0].Sound(room) {
+	if len(snapshots) == 0 || snapshots[0].At != end || !snapshots[0].Valid(room) {
 		return conflict
 	}
 	for {
@@ -64,7 +64,7 @@ func (l *Log) finalize(ctx context.Context, room rotunda.RoomID, end eventlog.Po
 		}
 		parts = append(parts, more...)
 	}
-	segments, err := eventlog.Conclude(room, parts, keep)
+	segments, err := eventlog.Finalize(room, parts, keep)
 	if err != nil || len(segments) == len(parts) && !omitsData(segments, parts) {
 		return err
 	}

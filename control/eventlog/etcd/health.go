@@ -88,8 +88,8 @@ func (l *Log) ensureID(ctx context.Context) error {
 	}
 }
 
-// Trouble returns the reason why this node cannot store or write the log, or "" if there is none.
-func (l *Log) Trouble() string {
+// StorageProblem returns the reason why this node cannot store or write the log, or "" if there is none.
+func (l *Log) StorageProblem() string {
 	if full := l.storageErr.Load(); full != nil {
 		return *full
 	}

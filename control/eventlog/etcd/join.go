@@ -47,7 +47,7 @@ var ErrOtherLog = errors.New("the other control nodes have another control log")
 // bootstrap configures ec with this node's role in the cluster of c.Peers. It waits until the others admit the node or ctx
 // ends.
 func (c Config) bootstrap(ctx context.Context, ec *embed.Config) error {
-	defer c.Waits("")
+	defer c.OnWait("")
 	within := peerProbeTimeout
 	if own, _ := c.ownMembers(ec.Dir); len(own) == 1 { // tryBootstrap reports the error
 		within = standaloneProbeTimeout
@@ -61,7 +61,7 @@ func (c Config) bootstrap(ctx context.Context, ec *embed.Config) error {
 		if err != nil || wait == "" {
 			return err
 		}
-		c.Waits(wait)
+		c.OnWait(wait)
 		if time.Since(last) > joinWarnEvery {
 			c.Logger.Warn("waiting to join or create the control log", "because", wait)
 			last = time.Now()
@@ -101,8 +101,8 @@ func (c Config) tryBootstrap(ctx context.Context, ec *embed.Config, served bool,
 	switch {
 	case len(others) == 0 && len(own) == 0 && c.Join:
 		return "no other control node is responding", nil
-	case len(others) == 0 && len(own) == 0 && c.MayBegin != nil:
-		return c.MayBegin(), nil
+	case len(others) == 0 && len(own) == 0 && c.MayCreate != nil:
+		return c.MayCreate(), nil
 	case len(others) == 0:
 		return "", nil
 	case len(own) > 0:
@@ -117,7 +117,7 @@ func (c Config) tryBootstrap(ctx context.Context, ec *embed.Config, served bool,
 }
 
 // Empty reports whether the data directory holds nothing worth keeping: either no log, or a standalone log with only
-// the streams in c.Beside.
+// the streams in c.AutoStreams.
 func (c Config) Empty() (bool, error) {
 	dir := filepath.Join(c.DataDir, "etcd")
 	own, err := c.ownMembers(dir)
@@ -127,7 +127,7 @@ func (c Config) Empty() (bool, error) {
 	if len(own) > 1 || own[0].Name != c.Name {
 		return false, nil
 	}
-	some, err := hasStreams(filepath.Join(dir, "member", "snap", "db"), c.Beside)
+	some, err := hasStreams(filepath.Join(dir, "member", "snap", "db"), c.AutoStreams)
 	return !some, err
 }
 

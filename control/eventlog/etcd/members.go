@@ -48,8 +48,8 @@ func (l *Log) Members(ctx context.Context) ([]Member, error) {
 	return out, nil
 }
 
-// ErrAlone means that the log is standalone and does not listen for other control nodes.
-var ErrAlone = errors.New("the log is standalone and does not accept a second control node: list both in log.control with peer and client addresses, " +
+// ErrStandalone means that the log is standalone and does not listen for other control nodes.
+var ErrStandalone = errors.New("the log is standalone and does not accept a second control node: list both in log.control with peer and client addresses, " +
 	"restart the existing node, then start the new node with an empty data directory; it joins automatically")
 
 // AddMember adds a control node at peer, https://host:port, before it starts. A node that starts with an empty data
@@ -64,7 +64,7 @@ func (l *Log) AddMember(ctx context.Context, peer string) error {
 		return err
 	}
 	if len(members) == 1 && !strings.HasPrefix(members[0].Peer, "https://") {
-		return ErrAlone
+		return ErrStandalone
 	}
 	err = retryMemberChange(ctx, func() error { _, err := l.client().MemberAddAsLearner(ctx, []string{peer}); return err })
 	if err != nil {

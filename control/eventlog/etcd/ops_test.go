@@ -294,7 +294,7 @@ func TestDiskFailsChild(t *testing.T) {
 		t.Errorf("nothing is said of it:\n%s", s)
 	}
 	eventually(t, "the disk is named", func() error {
-		if s := l.Trouble(); !strings.Contains(s, "check its disk") {
+		if s := l.StorageProblem(); !strings.Contains(s, "check its disk") {
 			return fmt.Errorf("trouble: %q", s)
 		}
 		return nil
@@ -317,8 +317,8 @@ func TestDiskFailsChild(t *testing.T) {
 	breakWAL(t, c.configs[2].DataDir)
 	at = appendUntilKept(t, logs[0], "r", at, "b")
 	at = appendUntilKept(t, logs[2], "r", at, "c")
-	if logs[2].server() != nil || !strings.Contains(logs[2].Trouble(), "node-2 cannot store the control log") {
-		t.Errorf("it still keeps the log, and says %q", logs[2].Trouble())
+	if logs[2].server() != nil || !strings.Contains(logs[2].StorageProblem(), "node-2 cannot store the control log") {
+		t.Errorf("it still keeps the log, and says %q", logs[2].StorageProblem())
 	}
 	eventlogtest.WantRead(t, logs[0], "r", at)
 }
@@ -465,7 +465,7 @@ func TestRestoreWhileANodePutsBack(t *testing.T) {
 	known := eventlogtest.CopyOf(t, l, "talk", eventlog.Position{})
 	back := open(t, Config{Name: "two", DataDir: t.TempDir()})
 	meanwhile := func() {
-		if r, err := back.Mend(t.Context(), "talk", known, eventlogtest.Tens); err != nil || r.Head == nil {
+		if r, err := back.Repair(t.Context(), "talk", known, eventlogtest.Tens); err != nil || r.Head == nil {
 			return // the entries are not restored yet, or the repair is already done
 		}
 		end = eventlogtest.MustAppend(t, back, "talk", end, "c")

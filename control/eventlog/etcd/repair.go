@@ -19,8 +19,8 @@ const (
 	repairBytes = 1 << 20
 )
 
-// Mend implements eventlog.Log.
-func (l *Log) Mend(ctx context.Context, room rotunda.RoomID, from eventlog.Copy, keep func(eventlog.Entry) bool) (eventlog.Repair, error) {
+// Repair implements eventlog.Log.
+func (l *Log) Repair(ctx context.Context, room rotunda.RoomID, from eventlog.Copy, keep func(eventlog.Entry) bool) (eventlog.Repair, error) {
 	if err := room.Valid(); err != nil {
 		return eventlog.Repair{}, nil // there is no such room
 	}
@@ -28,7 +28,7 @@ func (l *Log) Mend(ctx context.Context, room rotunda.RoomID, from eventlog.Copy,
 	if err != nil {
 		return eventlog.Repair{}, err
 	}
-	r, err := stored.Mend(room, from, keep)
+	r, err := stored.Repair(room, from, keep)
 	if err != nil || len(r.Names()) == 0 {
 		return r, err
 	}

@@ -39,7 +39,7 @@ func TestNodeRepairs(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "entry 4 follows") {
 		t.Errorf("verify: %v", err)
 	}
-	if names, err := c.Mend(ctx, id); err != nil || strings.Join(names, "; ") != "entry 3" {
+	if names, err := c.Repair(ctx, id); err != nil || strings.Join(names, "; ") != "entry 3" {
 		t.Errorf("mending: %q, %v", names, err)
 	}
 	if err := eventlog.VerifyAll(ctx, l, func(r eventlog.Report) error { return r.Err }); err != nil {

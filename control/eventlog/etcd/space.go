@@ -12,8 +12,8 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// ErrNoKeeper means that this node does not store the log.
-var ErrNoKeeper = errors.New("this node does not store the control log: use a node that `rotunda log members` lists, or etcd's own tools for an external etcd")
+// ErrNotControlNode means that this node does not store the log.
+var ErrNotControlNode = errors.New("this node does not store the control log: use a node that `rotunda log members` lists, or etcd's own tools for an external etcd")
 
 // Space returns the size of this node's store file and its quota, in bytes. At the quota the log rejects appends. ok is
 // false if this node does not store the log.
@@ -31,7 +31,7 @@ func (l *Log) Space() (size, quota int64, ok bool) {
 func (l *Log) Compact(ctx context.Context) (before, after int64, err error) {
 	before, _, ok := l.Space()
 	if !ok {
-		return 0, 0, ErrNoKeeper
+		return 0, 0, ErrNotControlNode
 	}
 	client := l.client()
 	now, err := client.Get(ctx, prefix+"ping")

@@ -33,7 +33,7 @@ func TestCompact(t *testing.T) {
 			break
 		}
 		if full = l.PutSnapshot(t.Context(), numberedRoom(room), eventlog.NewSnapshot(numberedRoom(room), end, nil)); full == nil {
-			full = l.Conclude(t.Context(), numberedRoom(room), end, func(eventlog.Entry) bool { return false })
+			full = l.Finalize(t.Context(), numberedRoom(room), end, func(eventlog.Entry) bool { return false })
 		}
 	}
 	if !errors.Is(full, eventlog.ErrUnavailable) {

@@ -87,7 +87,7 @@ func compaction(t *testing.T, log eventlog.Log) {
 		}
 	}
 	r, err := eventlog.Verify(t.Context(), log, room)
-	if err != nil || r.Err != nil || r.End != at[n] || r.Folded != older || r.Kept != older/10 || r.Snapshots != 2 {
+	if err != nil || r.Err != nil || r.End != at[n] || r.Compacted != older || r.Kept != older/10 || r.Snapshots != 2 {
 		t.Errorf("verify: %+v, %v", r, err)
 	}
 	if h, err := log.Head(t.Context(), room); err != nil || h != at[n] {
@@ -109,7 +109,7 @@ func compaction(t *testing.T, log eventlog.Log) {
 		t.Errorf("snapshots %v, %v", snapshots, err)
 	}
 	for _, s := range snapshots {
-		if !s.Sound(room) || s.Sound("other") {
+		if !s.Valid(room) || s.Valid("other") {
 			t.Errorf("snapshot at %v", s.At)
 		}
 	}
@@ -175,7 +175,7 @@ func compactionRace(t *testing.T, log eventlog.Log) {
 	}
 	wg.Wait()
 	r, err := eventlog.Verify(t.Context(), log, room)
-	if err != nil || r.Err != nil || r.End != end || r.Folded < 300-2*uint64(step) || r.Snapshots != 2 {
+	if err != nil || r.Err != nil || r.End != end || r.Compacted < 300-2*uint64(step) || r.Snapshots != 2 {
 		t.Errorf("verify: %+v, %v", r, err)
 	}
 }

@@ -12,22 +12,22 @@ func finalize(t *testing.T, log eventlog.Log) {
 	const n = 700
 	room := Room()
 	at := Compacted(t, log, room, n, 300, 600)
-	if err := log.Conclude(t.Context(), room, at[n], Tens); !errors.Is(err, eventlog.ErrConflict) {
+	if err := log.Finalize(t.Context(), room, at[n], Tens); !errors.Is(err, eventlog.ErrConflict) {
 		t.Errorf("without a snapshot of the end: %v, want ErrConflict", err)
 	}
 	MustPutSnapshot(t, log, room, at[n])
-	if err := log.Conclude(t.Context(), room, at[n-1], Tens); !errors.Is(err, eventlog.ErrConflict) {
+	if err := log.Finalize(t.Context(), room, at[n-1], Tens); !errors.Is(err, eventlog.ErrConflict) {
 		t.Errorf("with the wrong end position: %v, want ErrConflict", err)
 	}
 	wantVerified := func(end eventlog.Position, compacted uint64, kept int) {
 		t.Helper()
 		r, err := eventlog.Verify(t.Context(), log, room)
-		if err != nil || r.Err != nil || r.End != end || r.Folded != compacted || r.Kept != kept || r.Snapshots == 0 {
+		if err != nil || r.Err != nil || r.End != end || r.Compacted != compacted || r.Kept != kept || r.Snapshots == 0 {
 			t.Errorf("verify: %+v, %v; want end %v, %d compacted, %d kept", r, err, end, compacted, kept)
 		}
 	}
 	for range 2 {
-		if err := log.Conclude(t.Context(), room, at[n], Tens); err != nil {
+		if err := log.Finalize(t.Context(), room, at[n], Tens); err != nil {
 			t.Fatal(err)
 		}
 		wantVerified(at[n], n, n/10)
@@ -55,7 +55,7 @@ func finalize(t *testing.T, log eventlog.Log) {
 	wantVerified(end, n, n/10)
 	MustPutSnapshot(t, log, room, end)
 	nothing := func(eventlog.Entry) bool { return false }
-	if err := log.Conclude(t.Context(), room, end, nothing); err != nil {
+	if err := log.Finalize(t.Context(), room, end, nothing); err != nil {
 		t.Fatal(err)
 	}
 	wantVerified(end, n+2, 0)

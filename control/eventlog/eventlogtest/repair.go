@@ -98,12 +98,12 @@ func CopyOf(t testing.TB, log eventlog.Log, room rotunda.RoomID, from eventlog.P
 // wantRepaired repairs a room and checks that its stream is intact up to end.
 func wantRepaired(t *testing.T, log eventlog.Log, room rotunda.RoomID, c eventlog.Copy, end eventlog.Position) {
 	t.Helper()
-	r, err := log.Mend(t.Context(), room, c, Tens)
+	r, err := log.Repair(t.Context(), room, c, Tens)
 	if err != nil || len(r.Names()) == 0 {
 		t.Errorf("mending: %q, %v", r.Names(), err)
 	}
 	wantWhole(t, log, room, end)
-	if r, err := log.Mend(t.Context(), room, c, Tens); err != nil || len(r.Names()) > 0 {
+	if r, err := log.Repair(t.Context(), room, c, Tens); err != nil || len(r.Names()) > 0 {
 		t.Errorf("mending what is whole: %q, %v", r.Names(), err)
 	}
 }
@@ -120,7 +120,7 @@ func wantWhole(t *testing.T, log eventlog.Log, room rotunda.RoomID, end eventlog
 func wantRefused(t *testing.T, log eventlog.Log, room rotunda.RoomID, c eventlog.Copy) {
 	t.Helper()
 	before, _ := eventlog.Verify(t.Context(), log, room)
-	if r, err := log.Mend(t.Context(), room, c, Tens); !errors.Is(err, eventlog.ErrBroken) {
+	if r, err := log.Repair(t.Context(), room, c, Tens); !errors.Is(err, eventlog.ErrBroken) {
 		t.Errorf("mending: %q, %v, want ErrBroken", r.Names(), err)
 	}
 	after, _ := eventlog.Verify(t.Context(), log, room)
@@ -240,7 +240,7 @@ func repairHistories(t *testing.T, log eventlog.Log, damage Damage) {
 					}
 					damage(room, func(s *eventlog.Stored) { change.Do(s, i) })
 					before, _ := eventlog.Verify(t.Context(), log, room)
-					r, err := log.Mend(t.Context(), room, ours, Tens)
+					r, err := log.Repair(t.Context(), room, ours, Tens)
 					after, _ := eventlog.Verify(t.Context(), log, room)
 					if !errors.Is(err, eventlog.ErrBroken) || fmt.Sprint(before) != fmt.Sprint(after) {
 						t.Errorf("mending: %q, %v, want ErrBroken; it was %+v and is %+v", r.Names(), err, before, after)
@@ -289,7 +289,7 @@ func repairConcurrent(t *testing.T, log eventlog.Log, damage Damage) {
 		for range menders {
 			go func() {
 				for {
-					_, err := log.Mend(t.Context(), room, c, Tens)
+					_, err := log.Repair(t.Context(), room, c, Tens)
 					if !errors.Is(err, eventlog.ErrConflict) {
 						done <- err
 						return

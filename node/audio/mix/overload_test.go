@@ -28,14 +28,14 @@ func TestOverloadForwardsLoudestSpeaker(t *testing.T) {
 		now := start.Add(in[0][i].at)
 		switch i {
 		case 50:
-			m.Spare(true)
+			m.SetOverloaded(true)
 		case 60:
 			decoded = m.Stats().Decoded
 		case 200:
 			if n := m.Stats().Decoded - decoded; n > 0 {
 				t.Errorf("%d packets were decoded during overload", n)
 			}
-			m.Spare(false)
+			m.SetOverloaded(false)
 		}
 		for k := range in {
 			if at := i - 120; k == 2 && (at < 0 || at >= len(in[k])) {

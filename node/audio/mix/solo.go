@@ -246,8 +246,8 @@ func (p *solo) tick(m *Mixer, now time.Time) {
 	m.out(&m.made)
 }
 
-// Spare sets whether the node is overloaded. An overloaded mixer does not mix: it forwards only the loudest speaker.
-func (m *Mixer) Spare(on bool) { m.overloaded = on }
+// SetOverloaded sets whether the node is overloaded. An overloaded mixer does not mix: it forwards only the loudest speaker.
+func (m *Mixer) SetOverloaded(on bool) { m.overloaded = on }
 
 // displacesSolo reports whether s is loud enough to replace the speaker who is forwarded during overload.
 func (m *Mixer) displacesSolo(s *speaker, level uint8) bool {

@@ -209,9 +209,9 @@ func (s *Stream) Close() { s.once.Do(func() { close(s.done) }) }
 // Done returns a channel that is closed by Close.
 func (s *Stream) Done() <-chan struct{} { return s.done }
 
-// Head sets the HTTP response headers of a stream. The content type has no codecs parameter, because old players and
+// SetHeaders sets the HTTP response headers of a stream. The content type has no codecs parameter, because old players and
 // relays do not accept one.
-func Head(h http.Header) {
+func SetHeaders(h http.Header) {
 	h.Set("Content-Type", "audio/ogg")
 	h.Set("Cache-Control", "no-store")
 	h.Set("Content-Encoding", "identity") // a compressing proxy would buffer the stream
@@ -266,7 +266,7 @@ func (b *Broadcast) initialData(kind Kind, recent, newest *chunk) []byte {
 // Serve writes the program until the player leaves, the stream is closed or ctx ends.
 func (s *Stream) Serve(ctx context.Context, w http.ResponseWriter, kind Kind) {
 	defer s.Close()
-	Head(w.Header())
+	SetHeaders(w.Header())
 	g, recent := s.broadcast.join()
 	defer s.broadcast.leave(g)
 	out := &writer{to: w, control: http.NewResponseController(w)}

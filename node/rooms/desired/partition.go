@@ -15,8 +15,8 @@ const arrivalSlack = 2 * time.Second
 // Side describes this node's side of a network partition, for one room.
 type Side struct {
 	plan.Partition
-	Fence rotunda.Fence // the regions that the room is restricted to
-	Log   bool          // whether the control log is available
+	Residency rotunda.Fence // the regions that the room is restricted to
+	Log       bool          // whether the control log is available
 }
 
 // Exits returns the members on the other side of the partition that may serve the room. It is empty unless this node is
@@ -26,7 +26,7 @@ func (s Side) Exits() []rotunda.Member {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(s.Lost), func(m rotunda.Member) bool {
-		return !s.Fence.Holds(m.Region) || m.Addresses.HTTP == "" || m.State == rotunda.Draining
+		return !s.Residency.Holds(m.Region) || m.Addresses.HTTP == "" || m.State == rotunda.Draining
 	})
 }
 
@@ -58,10 +58,10 @@ func (s Side) Unmixed(r Room) bool {
 	return !mixed && (s.Isolated || !s.Log) && slices.ContainsFunc(r.Speakers, func(sp Speaker) bool { return s.Reaches(sp.Node) })
 }
 
-// Invites reports whether to ask a user on stage to move to the other side. arrived is when the user connected to this
+// AsksToMove reports whether to ask a user on stage to move to the other side. arrived is when the user connected to this
 // node. A user who arrived after the partition began probably could not reach the other side, and is asked only if a
 // node there is known to be running.
-func (s Side) Invites(arrived time.Time) bool {
+func (s Side) AsksToMove(arrived time.Time) bool {
 	exits := s.Exits()
 	running := slices.ContainsFunc(exits, func(m rotunda.Member) bool { return s.Running(m.ID) })
 	return running || len(exits) > 0 && arrived.Before(s.Since.Add(-arrivalSlack))

@@ -38,7 +38,7 @@ func TestStrands(t *testing.T) {
 		{"restricted to this region and a lost one", []desired.Speaker{far}, rotunda.Fence{"a", "b"}, false, true},
 	} {
 		s, r := isolated(plan.Silent), desired.Room{Live: true, Home: "b1", Standby: "a1", Speakers: c.speakers}
-		s.Fence = c.fence
+		s.Residency = c.fence
 		if got := s.Strands(r, c.attended); got != c.want {
 			t.Errorf("%s: Strands = %v, want %v", c.name, got, c.want)
 		}
@@ -80,8 +80,8 @@ func TestUnmixed(t *testing.T) {
 func TestSpeakersDoNotMoveInCircles(t *testing.T) {
 	cut, blocked := isolated(plan.Silent), isolated(plan.Blocked)
 	before, after := cut.Since.Add(-time.Minute), cut.Since.Add(time.Second)
-	if !cut.Invites(before) || cut.Invites(after) || !blocked.Invites(after) {
-		t.Errorf("Invites = %v before the cut, %v after it, %v if the others are running; want true, false, true", cut.Invites(before), cut.Invites(after), blocked.Invites(after))
+	if !cut.AsksToMove(before) || cut.AsksToMove(after) || !blocked.AsksToMove(after) {
+		t.Errorf("Invites = %v before the cut, %v after it, %v if the others are running; want true, false, true", cut.AsksToMove(before), cut.AsksToMove(after), blocked.AsksToMove(after))
 	}
 	r := desired.Room{Live: true, Speakers: []desired.Speaker{{User: "ada", Node: "b1"}}}
 	if cut.Refuses(r, "ada") || !blocked.Refuses(r, "ada") || blocked.Refuses(r, "bob") {

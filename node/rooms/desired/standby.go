@@ -12,11 +12,11 @@ import (
 type Choice struct {
 	Room    rotunda.RoomID
 	Home    rotunda.NodeID
-	Now     rotunda.NodeID   // the current standby, or ""
+	Current rotunda.NodeID   // the current standby, or ""
 	Members []rotunda.Member // the members as the home sees them, in any order
-	// [Speak] lists the nodes that receive the speakers' microphones. [Attend] lists the nodes to which users on stage
+	// [SpeakerNodes] lists the nodes that receive the speakers' microphones. [StageNodes] lists the nodes to which users on stage
 	// are connected.
-	Speak, Attend []rotunda.NodeID
+	SpeakerNodes, StageNodes []rotunda.NodeID
 }
 
 // Choose returns the best standby, or "" if no node is eligible. In order of priority, it prefers:
@@ -35,7 +35,7 @@ func Choose(c Choice) rotunda.NodeID {
 	}
 	rank := func(m rotunda.Member) int {
 		n := 0
-		for i, better := range []bool{slices.Contains(c.Attend, m.ID), slices.Contains(c.Speak, m.ID), m.ID == c.Now, m.Region != region} {
+		for i, better := range []bool{slices.Contains(c.StageNodes, m.ID), slices.Contains(c.SpeakerNodes, m.ID), m.ID == c.Current, m.Region != region} {
 			if better {
 				n |= 1 << i
 			}
@@ -44,7 +44,7 @@ func Choose(c Choice) rotunda.NodeID {
 	}
 	var best rotunda.Member
 	for _, m := range c.Members {
-		able := m.State == rotunda.Alive || m.State == rotunda.Suspect && m.ID == c.Now // a suspect standby is not replaced yet
+		able := m.State == rotunda.Alive || m.State == rotunda.Suspect && m.ID == c.Current // a suspect standby is not replaced yet
 		if m.ID == c.Home || !able {
 			continue
 		}

@@ -18,8 +18,8 @@ import (
 const (
 	// CheckEvery is how often a standby checks that the home's program still arrives.
 	CheckEvery = 25 * time.Millisecond
-	// AfterMax is the longest time that a replaced home's program continues while the new program has not arrived.
-	AfterMax = time.Second
+	// LingerMax is the longest time that a replaced home's program continues while the new program has not arrived.
+	LingerMax = time.Second
 	// suspendMax is how long a home suspends writing after a stall, unless the log confirms sooner that it is still the
 	// home. Meanwhile it watches for a program from the standby.
 	suspendMax = 300 * time.Millisecond
@@ -54,10 +54,10 @@ func New(now time.Time, epoch rotunda.Epoch, home bool, minTenure time.Duration)
 // Writes reports whether this is the home rather than the standby.
 func (h *Home) Writes() bool { return h.writes }
 
-// Alone sets whether the room lacks a standby. Such a room cannot be taken over without the log, so its home keeps
+// SetAlone sets whether the room lacks a standby. Such a room cannot be taken over without the log, so its home keeps
 // writing after a stall. Otherwise every room of an overloaded node would query the log, and those queries would cause
 // the next stall.
-func (h *Home) Alone(alone bool) { h.alone = alone }
+func (h *Home) SetAlone(alone bool) { h.alone = alone }
 
 // Promote makes a standby the home. It reports whether the role changed, in which case the caller must drop the mixer's
 // buffered input.
@@ -144,8 +144,8 @@ func (h *Home) Due(next time.Time) { h.due = next }
 // Pause records that the program is paused, so that the gap until the next Step does not count as a stall.
 func (h *Home) Pause() { h.due = time.Time{} }
 
-// Trust records that the log still names this node as home.
-func (h *Home) Trust(now time.Time) {
+// Confirm records that the log still names this node as home.
+func (h *Home) Confirm(now time.Time) {
 	if !h.suspendedUntil.IsZero() {
 		h.suspendedUntil = now
 	}
@@ -173,7 +173,7 @@ func (h *Home) ShouldWrite(now time.Time, silence bool) bool {
 }
 
 // Lingers reports whether this home should keep writing after the log has replaced it with a home of epoch next. If so,
-// it writes until the new program arrives, at most for AfterMax.
+// it writes until the new program arrives, at most for LingerMax.
 func (h *Home) Lingers(next rotunda.Epoch) bool {
 	return next > h.epoch && h.writes && !h.replaced && h.suspendedUntil.IsZero()
 }

@@ -97,7 +97,7 @@ func TestStalledHome(t *testing.T) {
 	}
 	c.now = c.now.Add(150 * time.Millisecond)
 	c.home.Step(c.now, true)
-	c.home.Trust(c.now)
+	c.home.Confirm(c.now)
 	if s := c.home.Step(c.now, true); !s.Drop {
 		t.Errorf("after the log confirmed the home: got %+v, want Drop", s)
 	}
@@ -129,7 +129,7 @@ func TestAHomeWithoutStandbyWritesThroughStalls(t *testing.T) {
 	c := newTestClock(true)
 	c.until(time.Second, false, func(Step) {})
 	for _, alone := range []bool{true, true, false} {
-		c.home.Alone(alone)
+		c.home.SetAlone(alone)
 		c.now = c.now.Add(3 * StallMax)
 		late := c.home.Late(c.now)
 		if s := c.home.Step(c.now, false); late == alone || s.Verify == alone || s.Write != alone {

@@ -77,8 +77,8 @@ type HandoverBackoff struct {
 	lastHandover time.Time
 }
 
-// Least returns the minimum time that a home which starts now must keep the room.
-func (t *HandoverBackoff) Least(now time.Time) time.Duration {
+// MinTenure returns the minimum time that a home which starts now must keep the room.
+func (t *HandoverBackoff) MinTenure(now time.Time) time.Duration {
 	if t.lastHandover.IsZero() || now.Sub(t.lastHandover) > tenureMax {
 		return tenureMin
 	}
@@ -86,7 +86,7 @@ func (t *HandoverBackoff) Least(now time.Time) time.Duration {
 }
 
 // Record records a handover.
-func (t *HandoverBackoff) Record(now time.Time) { t.minTenure, t.lastHandover = t.Least(now), now }
+func (t *HandoverBackoff) Record(now time.Time) { t.minTenure, t.lastHandover = t.MinTenure(now), now }
 
 // StallDetector decides when a home is too overloaded to keep a room. Such a home still writes between stalls, so its
 // standby does not take over. But the streams from other nodes, especially those of the speakers, may not recover

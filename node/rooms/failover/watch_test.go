@@ -121,13 +121,13 @@ func TestHandoverBackoff(t *testing.T) {
 	var backoff HandoverBackoff
 	now := time.Unix(1e9, 0)
 	for i, want := range []time.Duration{5, 10, 20, 40, 80, 160, 300, 300} {
-		if got := backoff.Least(now); got != want*time.Second {
+		if got := backoff.MinTenure(now); got != want*time.Second {
 			t.Errorf("after %d handovers: got minimum tenure %v, want %v", i, got, want*time.Second)
 		}
 		backoff.Record(now)
 		now = now.Add(time.Minute)
 	}
-	if got := backoff.Least(now.Add(tenureMax)); got != tenureMin {
+	if got := backoff.MinTenure(now.Add(tenureMax)); got != tenureMin {
 		t.Errorf("after a calm period the minimum is %v, want %v", got, tenureMin)
 	}
 }

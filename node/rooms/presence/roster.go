@@ -114,7 +114,7 @@ func (q List) Page(people iter.Seq[Candidate], limit int) Page {
 		}
 		one := Named{c.User, cut(c.Name)}
 		i, known := slices.BinarySearchFunc(p.People, one, compareNamed)
-		if known || !sanitize.Holds(q.Search, c.Name, c.About) {
+		if known || !sanitize.Contains(q.Search, c.Name, c.About) {
 			continue
 		}
 		if i > 0 && p.People[i-1].User == c.User {
