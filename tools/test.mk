@@ -175,7 +175,7 @@ test-timing: $(E2E_NEEDS) compiled-plain ## Check the promises in milliseconds; 
 
 thorough: ## Run all Go tests with the race detector, more random cases and more fault timings (hours)
 	CGO_ENABLED=1 ROTUNDA_THOROUGH=1 $(GO) test -race -vet=off -count=1 -shuffle=on -p 1 -timeout 3h ./...
-	ROTUNDA_THOROUGH=1 $(MAKE) test-e2e
+	ROTUNDA_THOROUGH=1 ROTUNDA_TIMING=1 $(MAKE) test-e2e
 
 screens: $(E2E_NEEDS) ## Save screenshots of every screen in artefacts/e2e
 	cd tools && ROTUNDA_PICTURES=1 $(E2E) ./e2e
@@ -192,7 +192,7 @@ KILLTIME ?= 15m
 kills: build packages ## Kill nodes repeatedly and check that no decision, webhook or recording is lost
 	$(GO) test ./control -count=1 -timeout 2h -v -run '^TestKilled$$' -kill.decisions 1000000 -kill.time $(KILLTIME)
 	$(GO) test ./control/webhook -count=1 -timeout 2h -v -run '^TestNothingIsLostUnderKills$$' -kill.events 1000000
-	cd tools && $(GO) test ./e2e -count=1 -timeout 2h -v -run '^TestRecordedRoomsLoseTheirHome$$' -kill.recorded 1000
+	cd tools && ROTUNDA_TIMING=1 $(GO) test ./e2e -count=1 -timeout 2h -v -run '^TestRecordedRoomsLoseTheirHome$$' -kill.recorded 1000
 
 # SEAWEEDFS is a directory that contains bin/weed. If it does not, micromamba installs conda-forge's build there.
 SEAWEEDFS ?= $(CURDIR)/bin/seaweedfs

@@ -85,7 +85,7 @@ func (c row) measure(t *testing.T) (r result, line string) {
 
 // together says of each goal whether its lines reach it, and writes that as a table.
 func together(t *testing.T, all []row, results []result) string {
-	text := "| loss | frames | missing | goal | longest run | later, p99 of the worst line |\n|---|---|---|---|---|---|\n"
+	text := "| loss | frames | missing | goal | longest run | added delay, p99 of the worst scenario |\n|---|---|---|---|---|---|\n"
 	for _, paths := range []int{1, 2} {
 		for _, share := range []float64{.05, .1} {
 			g, frames, missing, sum := goal{paths, share}, 0, 0., result{}
@@ -138,7 +138,7 @@ func TestLossTable(t *testing.T) {
 	if !ok || !ok2 {
 		t.Fatalf("%s has no place for the table", *tableTo)
 	}
-	const titles = "| loss | round trip | streams | frames | unrepaired | missing | longest run | later, p99 | later, max | copies a frame | octets, times |\n|---|---|---|---|---|---|---|---|---|---|---|\n"
+	const titles = "| loss | round trip | streams | frames | unrepaired | missing | longest run | added delay, p99 | added delay, max | copies per frame | traffic ratio |\n|---|---|---|---|---|---|---|---|---|---|---|\n"
 	if err := os.WriteFile(*tableTo, []byte(head+begin+together(t, all, results)+titles+strings.Join(lines, "")+end+tail), 0o644); err != nil {
 		t.Fatal(err)
 	}

@@ -123,11 +123,11 @@ func readGuide(t *testing.T) (guide, grows *guide) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			all = append(all, string(text))
+			all = append(all, strings.Split(string(text), "\n## Reverse proxies\n")[0]) // TestReverseProxies in tools/e2e runs that section
 		}
 		return strings.Join(all, "\n")
 	}
-	setup := read("operate/cluster.md", "operate/sign-in.md", "operate/restrictive-networks.md", "operate/external-etcd.md", "develop/webhooks.md")
+	setup := read("operate/cluster.md", "operate/sign-in.md", "operate/networks.md", "operate/external-etcd.md", "develop/webhooks.md")
 	return parseGuide(t, setup), parseGuide(t, read("operate/resize.md"))
 }
 
@@ -322,11 +322,11 @@ func TestReadme(t *testing.T) {
 	n.environ = append(n.environ, "SSL_CERT_FILE=/etc/roots.crt")
 	n.hosts += gateway + " " + letsEncrypt + "\n192.0.2.7 fra1.example.org\n"
 	m := n.start("fra-1", "192.0.2.7")
-	page, err := os.ReadFile(filepath.Join(repository, "README.md"))
+	page, err := os.ReadFile(filepath.Join(repository, "docs", "operate", "one-node.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "\n## One node on a real machine\n")
+	_, section, _ := strings.Cut(string(page), "\n## Start the node\n")
 	blocks := codeBlock.FindAllStringSubmatch(section, 2)
 	if len(blocks) != 2 {
 		t.Fatalf("the section has %d code blocks, want 2", len(blocks))

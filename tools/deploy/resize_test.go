@@ -83,7 +83,7 @@ func (g *resizeMesh) waitForControlNodes(n int) {
 	g.t.Helper()
 	g.eventually(fmt.Sprint(n, " nodes keep the log"), func() (any, bool) {
 		said := outputOf(g.first, "rotunda log members")
-		return said, strings.Count(said, "keeps the log") == n
+		return said, strings.Count(said, "voting") == n
 	})
 }
 

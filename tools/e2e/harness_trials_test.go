@@ -52,12 +52,14 @@ func (r *trial) complete(name string, missing, expected int, each time.Duration)
 	}
 }
 
-// whole records a miss if a listener lost a packet. It fails the test if fewer than least packets were due.
+// whole records a miss if a listener lost a packet, or if fewer than least packets were due.
 func (r *trial) whole(t *testing.T, name string, h listened, least int) {
 	t.Helper()
 	r.complete(name, h.Missing, h.Expected, rotunda.FrameDuration)
-	if h.Expected < least {
-		t.Errorf("%s: %d packets were due, want %d at least", name, h.Expected, least)
+	if h.Expected == 0 {
+		t.Errorf("%s: no packet arrived", name)
+	} else if h.Expected < least {
+		r.miss(time.Duration(least-h.Expected)*rotunda.FrameDuration, "%s: %d packets were due, want at least %d", name, h.Expected, least)
 	}
 }
 

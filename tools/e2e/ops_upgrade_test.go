@@ -58,11 +58,7 @@ func rollingUpgrade(t *testing.T, r *trial, release string) {
 	}
 	whole := func(what string, c *command) {
 		t.Helper()
-		h := c.heard(60e9)
-		r.complete("upgrade: "+what, h.Missing, h.Expected, rotunda.FrameDuration)
-		if h.Expected < 100 {
-			t.Errorf("%s: %d packets were expected\n%s", what, h.Expected, c.stderr.tail(1000))
-		}
+		r.whole(t, "upgrade: "+what, c.heard(60e9), 100)
 	}
 
 	// A bystander is replaced; then a new node serves what an old home mixes.

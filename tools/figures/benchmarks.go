@@ -14,37 +14,37 @@ import (
 var wanted = []struct {
 	pkg, bench, unit, name, target, how string
 }{
-	{"./node/audio/mix", "BenchmarkRoom/talking=1$", "%core", "mixing: 1 talking of 10 on stage", "≤ 1 %", "processor time of decode, mix and encode"},
-	{"./node/audio/mix", "BenchmarkRoom/passed$", "%core", "mixing: 1 talking of 10 on stage, passed on", "≤ 0.2 %", "the same, where the sender measures levels (RFC 6464)"},
-	{"./node/audio/mix", "BenchmarkRoom/silent$", "%core", "mixing: a silent room of 10", "–", "the same, nobody talking"},
-	{"./cascade", "BenchmarkHop", "ns/op", "cascade: a frame through a relay, without the sockets", "–", "parse, look up, encode"},
-	{"./cascade/link", "BenchmarkBurst", "ns/frame", "cascade: CPU of both ends per frame, in bursts of 20 over a loopback link", "≤ 5 µs", "real QUIC, real sockets; wall clock"},
-	{"./cascade/link", "BenchmarkCopies", "ns/frame", "cascade: CPU per frame and hop at 5,000 frames/s a link that loses 10 %, two copies of each", "≤ 5 µs", "both ends over loopback, processor time"},
-	{"./cascade/link", "BenchmarkCopies", "x-bare", "cascade: the same against bare quic-go", "≤ 1.5 ×", "the same octets in as many datagrams through the same loss"},
-	{"./node/media", "BenchmarkFanOut/without-kernel$", "ns/op", "fan-out: a packet to one of 500 listeners, without the kernel", "–", "header, encryption, its place in a batch; the keys of 500 are not in the cache"},
-	{"./node", `BenchmarkRoster/nodes=100/search=""/after=""$`, "ms/page", "roster of 100,000 people on 100 nodes: the first page", "≤ 200 ms", "what all nodes together spend, on one core"},
-	{"./node", `BenchmarkRoster/nodes=100/search="guest_99"/after=""$`, "ms/page", "roster of 100,000 people on 100 nodes: a search", "≤ 300 ms", "the same"},
-	{"./control/eventlog/etcd", "BenchmarkAppendAlone", "ns/op", "log: an append, synced, one node", "–", "compare-and-set"},
-	{"./control", "BenchmarkDo", "ns/op", "a command, decided and in the log, one node", "–", "over real etcd"},
+	{"./node/audio/mix", "BenchmarkRoom/talking=1$", "%core", "mixing: 1 talking of 10 on stage", "≤ 1 %", "CPU time to decode, mix and encode"},
+	{"./node/audio/mix", "BenchmarkRoom/passed$", "%core", "mixing: 1 talking of 10 on stage, forwarded without re-encoding", "≤ 0.2 %", "CPU time; the sender reports audio levels (RFC 6464)"},
+	{"./node/audio/mix", "BenchmarkRoom/silent$", "%core", "mixing: a silent room of 10", "–", "CPU time"},
+	{"./cascade", "BenchmarkHop", "ns/op", "cascade: relaying one frame, excluding socket I/O", "–", "parse, look up, encode"},
+	{"./cascade/link", "BenchmarkBurst", "ns/frame", "cascade: time per frame, in bursts of 20 frames", "≤ 5 µs", "wall-clock time for both ends of a QUIC link on loopback"},
+	{"./cascade/link", "BenchmarkCopies", "ns/frame", "cascade: CPU per frame and hop at 10 % packet loss", "≤ 5 µs", "both ends of a loopback link; 5,000 frames/s, with two redundant copies of each"},
+	{"./cascade/link", "BenchmarkCopies", "x-bare", "cascade: CPU at 10 % packet loss, relative to bare quic-go", "≤ 1.5 ×", "quic-go alone sends the same bytes in the same number of datagrams"},
+	{"./node/media", "BenchmarkFanOut/without-kernel$", "ns/op", "fan-out: one packet to one of 500 listeners, excluding the kernel", "–", "header, encryption and batching, with the keys not in the CPU cache"},
+	{"./node/rooms", `BenchmarkRoster/nodes=100/search=""/after=""$`, "ms/page", "roster of 100,000 people on 100 nodes: the first page", "≤ 200 ms", "total CPU time of all nodes"},
+	{"./node/rooms", `BenchmarkRoster/nodes=100/search="guest_99"/after=""$`, "ms/page", "roster of 100,000 people on 100 nodes: a search", "≤ 300 ms", "total CPU time of all nodes"},
+	{"./control/eventlog/etcd", "BenchmarkAppendAlone", "ns/op", "log: one synced append on a single node", "–", "compare-and-set"},
+	{"./control", "BenchmarkDo", "ns/op", "log: deciding and appending one command on a single node", "–", "with etcd"},
 }
 
 var measured = regexp.MustCompile(`^(Benchmark\S+?)(?:-\d+)?\s+\d+\s+(.*)$`)
 
-// applause is what TestReactionsCostNoAudio says of its measurement.
-var applause = regexp.MustCompile(`figure: (\d+) reactions a second .*?, (\d+ of \d+) packets lost, (\d+) in as long without; at most ([0-9.]+) messages a second to a reader`)
+// reactionsResult matches the log line of TestReactionsCostNoAudio.
+var reactionsResult = regexp.MustCompile(`figure: (\d+ reactions in \S+) .*?; (\d+ of \d+) packets lost, (\d+) in \S+ without; at most ([0-9.]+) messages a second to a reader`)
 
 // reactions runs the test that measures what reactions do to the sound beside them.
 func reactions(ctx context.Context, root string) ([]figure, error) {
 	c := exec.CommandContext(ctx, "go", "test", "-count=1", "-v", "-run", "^TestReactionsCostNoAudio$", "./node")
 	c.Dir = root
 	out, err := c.Output()
-	all := applause.FindAllStringSubmatch(string(out), -1)
+	all := reactionsResult.FindAllStringSubmatch(string(out), -1)
 	if err != nil || len(all) == 0 {
 		return nil, fmt.Errorf("TestReactionsCostNoAudio: %w\n%s", err, out)
 	}
 	f := all[len(all)-1]
-	return []figure{{"reactions beside sound: packets lost", f[2], "no more than without",
-		fmt.Sprintf("%s reactions a second in one room on three nodes of one process, three listeners; %s were lost in as long without them; a reader is sent %s messages a second", f[1], f[3], f[4])}}, nil
+	return []figure{{"reactions: audio packets lost", f[2], "no more than without reactions",
+		fmt.Sprintf("%s reactions/s in one room with three listeners, on three nodes in one process; %s lost without reactions; each event feed receives %s messages/s", f[1], f[3], f[4])}}, nil
 }
 
 // benchmarks runs the Go benchmarks.

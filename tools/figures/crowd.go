@@ -150,15 +150,15 @@ func ofCrowds(all []bench.Result) []figure {
 	first := all[0]
 	return []figure{
 		{"egress: CPU per packet, 1 speaker × 500 listeners",
-			fmt.Sprintf("%.1f µs (%.2f × the plain loop)", middle(func(r bench.Result) float64 { return *r.Ratio * *r.RawPerPacket }), middle(func(r bench.Result) float64 { return *r.Ratio })), "≤ 1.3 × the loop",
-			fmt.Sprintf("the middle of %d nodes (%s); packets of %.0f ms; all that the node does, over the packets that came; %d of %d lost", len(all), strings.Join(ratios, ", "), first.PacketMs, lost, packets)},
-		{"the machine's limit: the plain loop", fmt.Sprintf("%.1f µs", middle(func(r bench.Result) float64 { return *r.RawPerPacket })), "–",
-			fmt.Sprintf("encrypts and sends (sendmmsg) as many packets of %.0f bytes at that pace to as many sockets, beside the node", first.PacketBytes)},
+			fmt.Sprintf("%.1f µs (%.2f × the baseline)", middle(func(r bench.Result) float64 { return *r.Ratio * *r.RawPerPacket }), middle(func(r bench.Result) float64 { return *r.Ratio })), "≤ 1.3 × the baseline",
+			fmt.Sprintf("median of %d runs (%s); packets of %.0f ms; total CPU time divided by packets received; %d of %d lost", len(all), strings.Join(ratios, ", "), first.PacketMs, lost, packets)},
+		{"baseline: CPU per packet", fmt.Sprintf("%.1f µs", middle(func(r bench.Result) float64 { return *r.RawPerPacket })), "–",
+			fmt.Sprintf("packets of %.0f bytes, in the runs with 500 listeners", first.PacketBytes)},
 		{"egress: joins per second", fmt.Sprintf("%.0f (%.1f ms of CPU each)", middle(func(r bench.Result) float64 { return r.JoinsPerSecond }), middle(func(r bench.Result) float64 { return *r.ServerPerJoin })), "≥ 500",
-			fmt.Sprintf("HTTP, checks and DTLS, 32 at once; %d packets lost by those who listened meanwhile", joining)},
-		{"egress: last listener after the first, p99",
+			fmt.Sprintf("HTTP, ICE and DTLS, 32 at a time; existing listeners lost %d packets", joining)},
+		{"egress: delay between the first and the last listener, p99",
 			fmt.Sprintf("%.1f ms (p50 %.1f)", middle(func(r bench.Result) float64 { return r.Spread.P99 }), middle(func(r bench.Result) float64 { return r.Spread.P50 })), "≤ 3 ms",
-			"the same packet at each listener after the earliest; what the node adds before that is not in it"},
+			"arrival times of the same packet; excludes the delay before the first listener"},
 	}
 }
 
@@ -171,7 +171,7 @@ func oneAfterAnother(ctx context.Context, root string, m *mesh) ([]figure, error
 	if r.Joins == nil {
 		return nil, errors.New("rotunda bench measured no joins")
 	}
-	return []figure{{"egress: join, idle node, p95", fmt.Sprintf("%.0f ms", r.Joins.P95), "≤ 150 ms", fmt.Sprintf("request to first audio packet, %d one after another", oneByOne)}}, nil
+	return []figure{{"egress: join, idle node, p95", fmt.Sprintf("%.0f ms", r.Joins.P95), "≤ 150 ms", fmt.Sprintf("from request to first audio packet; %d sequential joins", oneByOne)}}, nil
 }
 
 // ofStages says the same of rooms in which ten people talk at once.
@@ -183,9 +183,9 @@ func ofStages(all []bench.Result) []figure {
 		shares, lost = append(shares, fmt.Sprintf("%.3f", each(r))), lost+r.Lost
 	}
 	return []figure{
-		{"egress: CPU of a listener, ten on stage", fmt.Sprintf("%.3f %% of a core", middle(all, each)), "≤ 0.03 %",
-			fmt.Sprintf("the middle of %d nodes (%s); ten talking at once, %d listeners; ingest and mixing are in it; %d packets lost", len(all), strings.Join(shares, ", "), all[0].Listeners, lost)},
-		{"egress: packets to that listener", fmt.Sprintf("%.0f a second", float64(all[0].Packets)/all[0].Seconds/float64(all[0].Listeners)), "≤ 50", ""},
+		{"egress: CPU per listener, ten speakers", fmt.Sprintf("%.3f %% of a core", middle(all, each)), "≤ 0.03 %",
+			fmt.Sprintf("median of %d runs (%s); ten talking at once, %d listeners; includes ingest and mixing; %d packets lost", len(all), strings.Join(shares, ", "), all[0].Listeners, lost)},
+		{"egress: packets per listener, ten speakers", fmt.Sprintf("%.0f per second", float64(all[0].Packets)/all[0].Seconds/float64(all[0].Listeners)), "≤ 50", ""},
 	}
 }
 

@@ -71,12 +71,12 @@ func hands(ctx context.Context, root string) ([]figure, error) {
 		})
 		p99 := func(i int) float64 { return percentile(of(runs[i]).samples, .99) }
 		return figure{what, fmt.Sprintf("%.0f ms (p50 %.0f)", p99(handsRuns/2), percentile(of(runs[handsRuns/2]).samples, .5)), goal,
-			fmt.Sprintf("the middle of %d runs (%.0f to %.0f); %s", handsRuns, p99(0), p99(handsRuns-1), how)}
+			fmt.Sprintf("median of %d runs (%.0f to %.0f); %s", handsRuns, p99(0), p99(handsRuns-1), how)}
 	}
 	return []figure{
-		line(fmt.Sprintf("hands: %d raised within %v, until the answer, p99", handsRaised, handsWithin), "≤ 1 s, none refused",
-			fmt.Sprintf("over three nodes that share two cores with those who ask; %d in line, %d refused", waiting, refused), func(q handsResult) *latencies { return q.raised }),
-		line("hands: the host's decisions meanwhile, p99", "≤ 250 ms, none refused", "the same runs", func(q handsResult) *latencies { return q.decided }),
+		line(fmt.Sprintf("hands: %d raised within %v, response time, p99", handsRaised, handsWithin), "≤ 1 s, none refused",
+			fmt.Sprintf("three nodes and the clients share two cores; %d queued, %d refused", waiting, refused), func(q handsResult) *latencies { return q.raised }),
+		line("hands: response time of the host's commands during the burst, p99", "≤ 250 ms, none refused", "the same runs", func(q handsResult) *latencies { return q.decided }),
 	}, nil
 }
 

@@ -39,8 +39,8 @@ func behindOneAddress(ctx context.Context, root string, m *mesh) ([]figure, erro
 	if r.Joins == nil {
 		return nil, errors.New("no listener behind the shared address could join")
 	}
-	return []figure{{fmt.Sprintf("%d people behind one address open a link within a minute: the slowest hears after", sharedAddressUsers), fmt.Sprintf("%.0f ms", r.Joins.Max), "≤ 10 s, all hear",
-		fmt.Sprintf("%d hear, with their event feeds; p99 %.0f ms", r.Listeners-r.Gone-r.Silent, r.Joins.P99)}}, nil
+	return []figure{{fmt.Sprintf("%d joins from one IP address within a minute: longest time to audio", sharedAddressUsers), fmt.Sprintf("%.0f ms", r.Joins.Max), "≤ 10 s, all receive audio",
+		fmt.Sprintf("%d listeners with event feeds received audio; p99 %.0f ms", r.Listeners-r.Gone-r.Silent, r.Joins.P99)}}, nil
 }
 
 func shortPackets(ctx context.Context, root string, m *mesh) ([]figure, error) {
@@ -51,8 +51,8 @@ func shortPackets(ctx context.Context, root string, m *mesh) ([]figure, error) {
 	if r.ServerCorePercent == nil || r.Ratio == nil {
 		return nil, errors.New("rotunda bench returned incomplete results for 20 ms packets")
 	}
-	return []figure{{"egress: packets of 20 ms that one core sends", fmt.Sprintf("%.0f %% of what the plain loop does", 100 / *r.Ratio), "≥ 75 %",
-		fmt.Sprintf("by processor time: %.0f a second to %d listeners took %.0f %% of a core; %d of %d lost", float64(r.Packets)/r.Seconds, r.Listeners-r.Gone-r.Silent, *r.ServerCorePercent, r.Lost, r.Packets+uint64(r.Lost))}}, nil
+	return []figure{{"egress: throughput per core, packets of 20 ms", fmt.Sprintf("%.0f %% of the baseline", 100 / *r.Ratio), "≥ 75 %",
+		fmt.Sprintf("from CPU time: %.0f packets/s to %d listeners used %.0f %% of a core; %d of %d lost", float64(r.Packets)/r.Seconds, r.Listeners-r.Gone-r.Silent, *r.ServerCorePercent, r.Lost, r.Packets+uint64(r.Lost))}}, nil
 }
 
 // largeRoom measures a room of 10,000 listeners in which ten are replaced every second.
@@ -95,9 +95,9 @@ func combineLoads(loads []bench.Result) ([]figure, error) {
 	}
 	return []figure{
 		{"egress: listeners on one core, each with an event feed", fmt.Sprintf("%.0f (%.0f %% of it)", listeners, core), "10,000, every packet delivered, ≤ 80 %",
-			fmt.Sprintf("packets of %.0f ms; %.0f of %.0f lost; %.0f a second come and as many go; joined at %.0f a second, p95 %.0f ms", loads[0].PacketMs, lost, packets+lost, came, joins, joined)},
-		{"egress: bytes of an event feed", fmt.Sprintf("%.2f kB/s", feed/1000), "≤ 0.3 kB/s", "the same, while people come and go"},
-		{"egress: memory per listener, feed included", fmt.Sprintf("%.1f KiB", memory), "≤ 32 KiB", "the same: resident at the end, less what it was before anybody came"},
-		{"egress: goroutines per listener, feed included", fmt.Sprintf("%.3f", goroutines), "–", "the same"},
+			fmt.Sprintf("packets of %.0f ms; %.0f of %.0f lost; %.0f listeners join and leave per second; ramp-up at %.0f joins/s, p95 %.0f ms", loads[0].PacketMs, lost, packets+lost, came, joins, joined)},
+		{"egress: traffic per event feed", fmt.Sprintf("%.2f kB/s", feed/1000), "≤ 0.3 kB/s", "in the one-core run, while listeners join and leave"},
+		{"egress: memory per listener, feed included", fmt.Sprintf("%.1f KiB", memory), "≤ 32 KiB", "in the one-core run; growth of resident memory"},
+		{"egress: goroutines per listener, feed included", fmt.Sprintf("%.3f", goroutines), "–", "in the one-core run"},
 	}, nil
 }

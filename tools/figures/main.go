@@ -77,7 +77,7 @@ func write(file string, all []figure, keep bool) error {
 		return fmt.Errorf("%s: no place for the table: %s … %s", file, tableBegin, tableEnd)
 	}
 	var b strings.Builder
-	head := fmt.Sprintf("On a machine with %d cores (%s), %s, server and load on a core each where the load is large.", runtime.NumCPU(), processor(), runtime.Version())
+	head := fmt.Sprintf("Measured on %d cores (%s) with %s. Under heavy load, the server and the load generator each have one core.", runtime.NumCPU(), processor(), runtime.Version())
 	if keep {
 		all = merge(table, all)
 		head, _, _ = strings.Cut(strings.TrimSpace(table), "\n")

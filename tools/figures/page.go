@@ -52,13 +52,13 @@ func page(ctx context.Context, root string) ([]figure, error) {
 		}
 		slices.Sort(taps)
 		slices.Sort(sounds)
-		name, goal, how := "page: from the link to the first sound", "≤ 1.5 s", "as this machine is"
+		name, goal, how := "page: from opening the link to first audio", "≤ 1.5 s", "no throttling"
 		if slow {
 			name, goal = name+", a cheap phone on slow 3G", "≤ 10 s"
-			how = fmt.Sprintf("CPU throttled %d ×, %d ms and %d kbit/s for all that the page does", pageCPU, pageLatency, pageBytes*8/1000)
+			how = fmt.Sprintf("CPU throttled %d ×, network limited to %d ms and %d kbit/s", pageCPU, pageLatency, pageBytes*8/1000)
 		}
 		figures = append(figures, figure{name, fmt.Sprintf("%.1f s (%.1f to %.1f)", sounds[pageLoads/2], sounds[0], sounds[pageLoads-1]), goal,
-			fmt.Sprintf("Chromium with an empty cache, %d loads, the median; something to tap on after %.1f s; %s", pageLoads, taps[pageLoads/2], how)})
+			fmt.Sprintf("Chromium with an empty cache, median of %d loads; interactive after %.1f s; %s", pageLoads, taps[pageLoads/2], how)})
 	}
 	return figures, nil
 }

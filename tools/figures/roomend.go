@@ -59,9 +59,9 @@ func roomEnd(ctx context.Context, root string) (figures []figure, err error) {
 		return nil, err
 	}
 	return []figure{
-		{"end of a room of 10,000 on three nodes: the busiest node, in its worst second", fmt.Sprintf("%.0f %% of a core", busiest), "≤ 80 %",
-			fmt.Sprintf("%d listen with their event feeds, and leave by themselves when the room ends; three nodes share one core", there)},
-		{"end of a room of 10,000: the next room is opened meanwhile, within", fmt.Sprintf("%.0f ms", float64(opened.Microseconds())/1e3), "–", "at the same node, right after the end"},
+		{"end of a room of 10,000 on three nodes: peak CPU of the busiest node over one second", fmt.Sprintf("%.0f %% of a core", busiest), "≤ 80 %",
+			fmt.Sprintf("%d listeners with event feeds disconnect when the room ends; three nodes share one core", there)},
+		{"end of a room of 10,000: time to open another room", fmt.Sprintf("%.0f ms", float64(opened.Microseconds())/1e3), "–", "on the same node, immediately after the end"},
 	}, nil
 }
 

@@ -51,11 +51,11 @@ func smallRooms(ctx context.Context, root string) ([]figure, error) {
 	}
 	return slices.Concat([]figure{
 		{fmt.Sprintf("%d small rooms: CPU per packet sent", typicalRooms),
-			fmt.Sprintf("%.1f µs (%.2f × the plain loop)", middle(func(r bench.Result) float64 { return *r.Ratio * *r.RawPerPacket }), middle(func(r bench.Result) float64 { return *r.Ratio })), "≤ 2 × the loop",
-			fmt.Sprintf("one talks, two listen; the middle of %d nodes (%s); all that the node does. The loop receives, decrypts, encrypts and sends as many packets at that pace, and nothing else", len(usual), strings.Join(ratios, ", "))},
-		{fmt.Sprintf("%d small rooms: from a speaker to a listener of the same node, p50", typicalRooms),
+			fmt.Sprintf("%.1f µs (%.2f × the baseline)", middle(func(r bench.Result) float64 { return *r.Ratio * *r.RawPerPacket }), middle(func(r bench.Result) float64 { return *r.Ratio })), "≤ 2 × the baseline",
+			fmt.Sprintf("median of %d runs (%s); total CPU time; this baseline also receives and decrypts", len(usual), strings.Join(ratios, ", "))},
+		{fmt.Sprintf("%d small rooms: latency from speaker to listener on one node, p50", typicalRooms),
 			fmt.Sprintf("%.1f ms (p99 %.1f)", middle(func(r bench.Result) float64 { return r.Delays.P50 }), middle(func(r bench.Result) float64 { return r.Delays.P99 })), "≤ 1 ms, p99 ≤ 5 ms",
-			"from one socket to the other, as the kernel noted it; the same runs"},
+			"socket to socket, from kernel timestamps; the same runs"},
 		manyRooms(most),
 	}, others), nil
 }
@@ -69,7 +69,7 @@ func manyRooms(all []bench.Result) figure {
 	return figure{"small rooms on one core",
 		fmt.Sprintf("%.0f (%.0f %% of it)", middle(all, func(r bench.Result) float64 { return float64(r.Listeners / 2) }), middle(all, func(r bench.Result) float64 { return *r.ServerCorePercent })),
 		fmt.Sprintf("%d, every packet delivered, ≤ 80 %%", targetRooms),
-		fmt.Sprintf("one talks, two listen, in each; the middle of %d nodes (%s %%); packets lost once all had joined: %s; %.0f ms of audio in a packet (ADR 18); p50 %.0f ms, p99 %.0f ms",
+		fmt.Sprintf("median of %d runs (%s %%); packets lost after ramp-up: %s; %.0f ms of audio per packet; latency p50 %.0f ms, p99 %.0f ms",
 			len(all), strings.Join(shares, ", "), strings.Join(lost, ", "), middle(all, func(r bench.Result) float64 { return r.PacketMs }),
 			middle(all, func(r bench.Result) float64 { return r.Delays.P50 }), middle(all, func(r bench.Result) float64 { return r.Delays.P99 }))}
 }
@@ -104,6 +104,6 @@ func overloadRecovery(ctx context.Context, root string, m *mesh) ([]figure, erro
 			meanwhile += s.Lost - before.Lost
 		}
 	}
-	return []figure{{"small rooms: lost from 2 s after a node was short of time", strconv.FormatInt(after, 10), "0",
-		fmt.Sprintf("%d rooms; %d others took its core for %v; %d lost until then", targetRooms/2, overloadProcesses, overloadDuration, meanwhile)}}, nil
+	return []figure{{"small rooms: packets lost later than 2 s after an overload", strconv.FormatInt(after, 10), "0",
+		fmt.Sprintf("%d rooms; %d busy loops shared the node's core for %v; %d packets lost before recovery", targetRooms/2, overloadProcesses, overloadDuration, meanwhile)}}, nil
 }

@@ -45,8 +45,8 @@ func soak(ctx context.Context, root string) ([]figure, error) {
 			return fmt.Sprintf("%.1f MiB, %d", float64(s.Resident)/(1<<10), s.Goroutines)
 		}
 		return []figure{{fmt.Sprintf("soak: memory and goroutines of a node with %d listeners", listeners),
-			fmt.Sprintf("%s → %s → %s", said(first), said(middle), said(end)), "≤ +5 %, 0 more",
-			fmt.Sprintf("at the start, the middle and the end of %v; last quarter against the second: %+.1f %% and %+.1f %%; %.0f %% of a core; %d of %d packets lost, %d listeners gone",
+			fmt.Sprintf("%s → %s → %s", said(first), said(middle), said(end)), "memory ≤ +5 %, no more goroutines",
+			fmt.Sprintf("at the start, the middle and the end of %v; growth from the second quarter to the last: %+.1f %% and %+.1f %%; %.0f %% of a core; %d of %d packets lost, %d listeners disconnected",
 				last, r.Growth.Resident, r.Growth.Goroutines, *r.ServerCorePercent, r.Lost, r.Packets+uint64(r.Lost), r.Gone)}}, nil
 	})
 }

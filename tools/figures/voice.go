@@ -37,15 +37,15 @@ func idle(ctx context.Context, root string) ([]figure, error) {
 	if err != nil {
 		return nil, err
 	}
-	figures := []figure{{"start of `rotunda up` to three ready nodes", fmt.Sprintf("%.1f s", ready.Seconds()), "≤ 3 s", "from exec to its last line"}}
+	figures := []figure{{"`rotunda up`: time until three nodes are ready", fmt.Sprintf("%.1f s", ready.Seconds()), "≤ 3 s", "from exec to the last line of output"}}
 	for _, n := range []struct {
 		name, what string
 		cost       idleCost
-	}{{"idle node", "a control node of three", control}, {"idle node that is no control node", "the fourth of four nodes", edge}} {
+	}{{"idle control node", "one of three control nodes", control}, {"idle non-control node", "the fourth node of four", edge}} {
 		figures = append(figures,
-			figure{n.name + ": resident", fmt.Sprintf("%.0f MiB, %.0f of it its own", mebi(n.cost.resident), mebi(n.cost.own)), "≤ 40 MiB",
-				n.what + "; the rest are pages of the binary's file, which processes share and the system takes back when it is short of memory"},
-			figure{n.name + ": share of a core", fmt.Sprintf("%.2f %%", 100*n.cost.share), "≤ 0.5 %", fmt.Sprintf("%s, over %v", n.what, idleFor)})
+			figure{n.name + ": resident memory", fmt.Sprintf("%.0f MiB, of which %.0f private", mebi(n.cost.resident), mebi(n.cost.own)), "≤ 40 MiB",
+				n.what + "; the rest is the mapped binary, which is shared and reclaimable"},
+			figure{n.name + ": CPU, share of one core", fmt.Sprintf("%.2f %%", 100*n.cost.share), "≤ 0.5 %", fmt.Sprintf("%s, over %v", n.what, idleFor)})
 	}
 	return figures, nil
 }
@@ -115,7 +115,7 @@ func nearby(ctx context.Context, root string) ([]figure, error) {
 		took = append(took, d)
 	}
 	return []figure{{"join: request to first audio packet, p95", fmt.Sprintf("%.0f ms", percentile(took, .95)), "≤ 150 ms",
-		fmt.Sprintf("%d joins of our own client, one after another, on another node than that of the speaker, who speaks", joins)}}, nil
+		fmt.Sprintf("%d sequential joins with the Go client, on a node other than the active speaker's", joins)}}, nil
 }
 
 // enforcement measures how soon a decision is carried out in a mesh without distances.
@@ -158,7 +158,7 @@ func enforcement(ctx context.Context, root string) ([]figure, error) {
 // there are for each speaker and way.
 func enforce(ctx context.Context, m *mesh, voices []*voice, decisions int) ([]figure, error) {
 	here, there, third := m.nodes[0], m.nodes[2], m.nodes[1]
-	const how = "by rotunda_enforcement_seconds; who holds a tone is listened to at both nodes, and the mixer holds 40 ms and more of it"
+	const how = "from `rotunda_enforcement_seconds`; speakers send a constant tone, and the mixer buffers at least 40 ms"
 	type place struct {
 		node         node
 		name, target string
@@ -170,10 +170,10 @@ func enforce(ctx context.Context, m *mesh, voices []*voice, decisions int) ([]fi
 		measured []place
 	}{
 		{here, []place{
-			{node: here, name: "enforcement: mute → last packet forwarded at the speaker's node, which decided, p99", target: "≤ 100 ms"},
-			{node: there, name: "enforcement: the same → last packet forwarded at another node, p99", target: "≤ 250 ms"},
+			{node: here, name: "mute at the speaker's node: last packet forwarded there, p99", target: "≤ 100 ms"},
+			{node: there, name: "mute at the speaker's node: last packet forwarded at another node, p99", target: "≤ 250 ms"},
 		}},
-		{third, []place{{node: here, name: "enforcement: mute decided elsewhere → last packet forwarded at the speaker's node, p99", target: "≤ 250 ms"}}},
+		{third, []place{{node: here, name: "mute at another node: last packet forwarded at the speaker's node, p99", target: "≤ 250 ms"}}},
 	} {
 		for i := range way.measured {
 			p, err := &way.measured[i], error(nil)
@@ -285,7 +285,7 @@ func faraway(ctx context.Context, root string) ([]figure, error) {
 	}
 	return []figure{
 		{fmt.Sprintf("mouth to ear at %.0f ms round trip, p95", rtt*1e3), fmt.Sprintf("%.0f ms (p50 %.0f)", percentile(heard, .95), percentile(heard, .5)), "≤ 200 ms at 80 ms",
-			fmt.Sprintf("%d clicks, from the first sample spoken to the decoded packet that holds it, packetisation, jitter buffer, mixing and both codecs included; the player's own buffer is not", len(heard))},
+			fmt.Sprintf("%d clicks, from input sample to decoded packet; includes packetization, jitter buffer, mixing and both codecs, but not the player's buffer", len(heard))},
 	}, nil
 }
 

@@ -1,5 +1,5 @@
-# Each release deploys the nodes of one region in one cluster. See README.md for the setup, and
-# docs/reference/config.md for the keys under config.
+# Each release deploys the nodes of one region in one cluster. See docs/operate/kubernetes.md for the setup,
+# and docs/reference/config.md for the keys under config.
 
 # region is the region of these nodes, for example eu-central. Required.
 region: ""
