@@ -9,15 +9,13 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/internal/peercall"
 )
 
 // Nodes forward crowd commands (raising or lowering a hand) to the room's home. If each node appended these commands
 // itself, most appends would conflict and need a retry.
 
 const (
-	// forwardVersion marks a request as a forwardRequest, so it must differ from stateVersion. Nodes of the first release
-	// do not answer such a request, and the sender then commits the commands itself.
-	forwardVersion = 2
 	// forwardMinCommands is the smallest batch that is forwarded to the home. forwardMaxCommands is the largest.
 	forwardMinCommands, forwardMaxCommands = 8, 800
 	// forwardBytes limits the request size: cascade.QuestionMax minus space for the room ID.
@@ -112,7 +110,7 @@ func (b *batcher) endForward(cmds []*pendingCommand, answered bool) (start bool)
 
 // sendToHome forwards commands, replies to those that the home committed, and returns the rest.
 func (wr *writer) sendToHome(f *follower, home rotunda.NodeID, cmds []*pendingCommand) (rest []*pendingCommand, answered bool) {
-	e, bytes := forwardRequest{Version: forwardVersion, Room: f.id}, 0
+	e, bytes := forwardRequest{Version: peercall.Forward.Version, Room: f.id}, 0
 	for i, p := range cmds {
 		b, err := json.Marshal(newForwardedCommand(p))
 		if bytes += len(b) + 1; err != nil || bytes > forwardBytes {
@@ -132,7 +130,7 @@ func (wr *writer) sendToHome(f *follower, home rotunda.NodeID, cmds []*pendingCo
 	defer cancel()
 	answer, err := wr.cfg.Neighbours.Ask(ctx, home, question)
 	var d forwardResponse
-	if err != nil || json.Unmarshal(answer, &d) != nil || d.Version != forwardVersion || len(d.Committed) != len(cmds) {
+	if err != nil || json.Unmarshal(answer, &d) != nil || d.Version != peercall.Forward.Version || len(d.Committed) != len(cmds) {
 		for _, p := range cmds { // the home may still have committed them
 			p.outcomeUnknown = true
 		}
@@ -167,14 +165,11 @@ func (f *follower) waitForSeq(ctx context.Context, seq uint64) *room.State {
 	}
 }
 
-// Answer handles a request that a peer sent with Neighbours.Ask. It returns nil if it has no answer. The request is
-// untrusted input.
-func (c *Control) Answer(ctx context.Context, question []byte) []byte {
+// ServeForward is the handler for [peercall.Forward]. Nodes of the first release do not answer such a request, and the
+// sender then commits the commands itself.
+func (c *Control) ServeForward(ctx context.Context, request []byte) []byte {
 	var e forwardRequest
-	if json.Unmarshal(question, &e) != nil || e.Version != forwardVersion {
-		return c.followers.serveState(question)
-	}
-	if len(e.Commands) > forwardMaxCommands || e.Room.Valid() != nil {
+	if json.Unmarshal(request, &e) != nil || len(e.Commands) > forwardMaxCommands || e.Room.Valid() != nil {
 		return nil
 	}
 	d, err := c.writer.commitForwarded(ctx, e)
@@ -198,7 +193,7 @@ func (wr *writer) commitForwarded(ctx context.Context, e forwardRequest) (d forw
 	if f.home() != wr.cfg.Node { // the home has moved; do not forward the commands a second time
 		return d, ErrUnavailable
 	}
-	d = forwardResponse{Version: forwardVersion, Committed: make([]bool, len(e.Commands))}
+	d = forwardResponse{Version: peercall.Forward.Version, Committed: make([]bool, len(e.Commands))}
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 	defer cancel()
 	cmds := make([]*pendingCommand, 0, len(e.Commands))

@@ -21,6 +21,7 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/outbox"
 	"rotunda/control/room"
+	"rotunda/internal/peercall"
 	"rotunda/metrics"
 )
 
@@ -110,7 +111,7 @@ func (m *mesh) neighbours(name rotunda.NodeID) *Neighbours {
 				return nil, ctx.Err()
 			}
 			time.Sleep(2 * m.delay)
-			answer := node.Answer(ctx, question)
+			answer := peercall.Table{peercall.RoomState: node.ServeState, peercall.Forward: node.ServeForward}.Serve(ctx, question)
 			if lie != nil {
 				answer = lie(answer)
 			}

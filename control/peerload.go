@@ -11,6 +11,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/internal/peercall"
 )
 
 // Neighbours gives access to peers. A Control uses it to load rooms while the log is unavailable, and to forward crowd
@@ -18,12 +19,11 @@ import (
 type Neighbours struct {
 	// Members returns the nodes of the mesh. It must not block.
 	Members func() []rotunda.Member
-	// Ask calls Control.Answer on another node and returns the result. It must return when ctx ends.
+	// Ask sends a request to another node (see package peercall) and returns the response. It must return when ctx ends.
 	Ask func(ctx context.Context, node rotunda.NodeID, question []byte) (answer []byte, err error)
 }
 
 const (
-	stateVersion = 1
 	// stateResponseMax limits a stateResponse, in bytes: the largest snapshot plus pending offline decisions.
 	stateResponseMax = 3 << 20
 	// peerLoadAttempts is how many peers are tried, and peerLoadTimeout the total timeout. The next peer is tried when the previous
@@ -51,11 +51,12 @@ type stateResponse struct {
 	Facts   [][]byte `json:"facts,omitempty"`
 }
 
-// serveState answers a stateRequest. It returns nil unless this node has loaded the room from the log and understands
-// all its events.
-func (fs *followers) serveState(question []byte) []byte {
+// ServeState is the handler for [peercall.RoomState]. It returns nil unless this node has loaded the room from the log
+// and understands all its events.
+func (c *Control) ServeState(_ context.Context, request []byte) []byte {
+	fs := c.followers
 	var w stateRequest
-	if json.Unmarshal(question, &w) != nil || w.Version != stateVersion || w.Room.Valid() != nil {
+	if json.Unmarshal(request, &w) != nil || w.Room.Valid() != nil {
 		return nil
 	}
 	fs.mu.Lock()
@@ -80,7 +81,7 @@ func (fs *followers) serveState(question []byte) []byte {
 		fs.cfg.Logger.Warn("failed to encode room state for a peer", "room", w.Room, "error", err)
 		return nil
 	}
-	l := stateResponse{Version: stateVersion, Seq: o.tail.At.Seq, Hash: o.tail.At.Hash[:], Data: data}
+	l := stateResponse{Version: peercall.RoomState.Version, Seq: o.tail.At.Seq, Hash: o.tail.At.Hash[:], Data: data}
 	bytes := len(data)
 	for _, sealed := range fs.c.offline.sealed(w.Room) {
 		if bytes += len(sealed); bytes > stateResponseMax/2 { // base64 adds a third; the remaining decisions are rebroadcast anyway
@@ -126,7 +127,7 @@ func (fs *followers) loadFromPeer(ctx context.Context, id rotunda.RoomID) (opene
 	if fs.cfg.Neighbours == nil {
 		return opened{}, errNoPeerState
 	}
-	question, err := json.Marshal(stateRequest{stateVersion, id})
+	question, err := json.Marshal(stateRequest{peercall.RoomState.Version, id})
 	if err != nil {
 		return opened{}, err
 	}
@@ -217,7 +218,7 @@ func (fs *followers) acceptPeerState(id rotunda.RoomID, answer []byte) (opened, 
 		return opened{}, err
 	}
 	at := eventlog.Position{Seq: l.Seq}
-	if l.Version != stateVersion || len(l.Hash) != len(at.Hash) || l.Seq == 0 || len(l.Data) > eventlog.SnapshotMax {
+	if l.Version != peercall.RoomState.Version || len(l.Hash) != len(at.Hash) || l.Seq == 0 || len(l.Data) > eventlog.SnapshotMax {
 		return opened{}, errors.New("peer response has an invalid version, position or size")
 	}
 	copy(at.Hash[:], l.Hash)

@@ -11,6 +11,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
+	"rotunda/internal/peercall"
 )
 
 // The log is away, and a node is asked for a room that it has never had to do with: it has it from another node, with what was
@@ -39,7 +40,7 @@ func TestLoadFromPeer(t *testing.T) {
 		if _, seen := b.checkpoints.position(id); seen {
 			t.Error("a node vouches for what it was lent")
 		}
-		if answer := b.followers.serveState(wishFor(t, id)); answer != nil {
+		if answer := b.ServeState(t.Context(), wishFor(t, id)); answer != nil {
 			t.Error("what was lent is lent on")
 		}
 		w := b.watch(id)
@@ -56,7 +57,7 @@ func TestLoadFromPeer(t *testing.T) {
 		if at, _ := b.checkpoints.position(id); at.Seq != uint64(before+3) {
 			t.Errorf("the node vouches for the log up to %d, want %d", at.Seq, before+3)
 		}
-		if b.followers.serveState(wishFor(t, id)) == nil {
+		if b.ServeState(t.Context(), wishFor(t, id)) == nil {
 			t.Error("what the log has confirmed is not lent")
 		}
 	})
@@ -171,7 +172,7 @@ func TestPeerStateIsValidated(t *testing.T) {
 		a, _, _ := m.three()
 		id := stage(a.node)
 		for _, q := range []string{"", "{", "[]", `{"v":1}`, `{"v":2,"room":"` + string(id) + `"}`, `{"v":1,"room":"../` + string(id) + `"}`, `{"v":1,"room":"abcdefghij"}`} {
-			if answer := a.followers.serveState([]byte(q)); answer != nil {
+			if answer := a.ServeState(t.Context(), []byte(q)); answer != nil {
 				t.Errorf("%s is answered", q)
 			}
 		}
@@ -223,7 +224,7 @@ func TestWhatNeverWasIsNotVouchedFor(t *testing.T) {
 			s.Apply(room.Event{ID: "made-up", Seq: s.Seq + 1, At: time.Now(), Type: room.EventLocked})
 			data, err := pack(s)
 			must(t, err)
-			lie, err := json.Marshal(stateResponse{Version: stateVersion, Seq: s.Seq, Hash: make([]byte, 32), Data: data})
+			lie, err := json.Marshal(stateResponse{Version: peercall.RoomState.Version, Seq: s.Seq, Hash: make([]byte, 32), Data: data})
 			must(t, err)
 			return lie
 		}
@@ -251,7 +252,7 @@ func TestWhatNeverWasIsNotVouchedFor(t *testing.T) {
 }
 
 func wishFor(t *testing.T, id rotunda.RoomID) []byte {
-	b, err := json.Marshal(stateRequest{stateVersion, id})
+	b, err := json.Marshal(stateRequest{peercall.RoomState.Version, id})
 	must(t, err)
 	return b
 }
@@ -263,7 +264,7 @@ func FuzzLoan(f *testing.F) {
 	f.Add([]byte(`{"v":1,"seq":1,"hash":"AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=","data":"AQEAAP//"}`))
 	c := New(Config{Log: new(eventlog.Memory), Node: "a"})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if answer := c.followers.serveState(b); answer != nil {
+		if answer := c.ServeState(t.Context(), b); answer != nil {
 			t.Error("a room is lent that nobody knows")
 		}
 		if o, err := c.followers.acceptPeerState("abcdefghij", b); err == nil && (o.state == nil || o.state.ID != "abcdefghij" || o.tail.At.Seq != o.state.Seq) {

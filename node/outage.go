@@ -7,11 +7,11 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/outbox"
+	"rotunda/internal/peercall"
 	"rotunda/node/recording"
 )
 
-// outage is how decisions that restrict get around while the control log is away: as a kind of message of their own, over the
-// mesh's links.
+// outage configures an outbox, which floods restrictive decisions over the mesh while the control log is unavailable.
 func (n *Node) outage(dir string, kind uint8) *outbox.Config {
 	return &outbox.Config{
 		Dir:       filepath.Join(n.cfg.Data, dir),
@@ -21,18 +21,18 @@ func (n *Node) outage(dir string, kind uint8) *outbox.Config {
 	}
 }
 
-// neighbours are the other nodes of the mesh, which lend rooms that this one does not know while the log is away.
+// neighbours gives the control plane access to the other nodes of the mesh.
 func (n *Node) neighbours() *control.Neighbours {
 	return &control.Neighbours{Members: n.mesh.Members, Ask: n.mesh.Fetch}
 }
 
-// answerNeighbours lends rooms and recordings to the others, and takes in what they have decided without the log.
-func (n *Node) answerNeighbours(c *control.Control, kept *recording.Store) {
-	n.mesh.OnFetch(func(ctx context.Context, _ rotunda.NodeID, question []byte) []byte {
-		if answer, ours := kept.Answer(ctx, question); ours {
-			return answer
-		}
-		return c.Answer(ctx, question)
-	})
+// answerNeighbours serves the calls of other nodes, and accepts the decisions that they made without the log.
+func (n *Node) answerNeighbours(c *control.Control, recordings *recording.Store) {
+	calls := peercall.Table{
+		peercall.RoomState:  c.ServeState,
+		peercall.Forward:    c.ServeForward,
+		peercall.Recordings: recordings.Serve,
+	}
+	n.mesh.OnFetch(func(ctx context.Context, _ rotunda.NodeID, request []byte) []byte { return calls.Serve(ctx, request) })
 	n.onFlood(floodOfflineDecision, c.ReceiveDecision)
 }

@@ -95,7 +95,7 @@ func (c *cluster) start(id rotunda.NodeID) *Store {
 			if c.partitioned[node] || c.partitioned[id] || c.stores[node] == nil {
 				return nil, errors.New("unreachable")
 			}
-			response, _ := c.stores[node].Answer(ctx, request)
+			response := c.stores[node].Serve(ctx, request)
 			return response, nil
 		},
 		RestoreWithdrawal: func(_ context.Context, _ rotunda.RoomID, ssrc rotunda.SSRC) { c.withdraw(ssrc) },

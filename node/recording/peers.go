@@ -12,12 +12,11 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
+	"rotunda/internal/peercall"
 	"rotunda/node/recording/segment"
 )
 
 const (
-	// protocolVersion is the version of requests between nodes. Added fields do not change it.
-	protocolVersion = 1
 	// batchMax is how many segments one request may name, so that the request fits in a call.
 	batchMax = 500
 )
@@ -26,7 +25,7 @@ const (
 // the response contains the key, the length (4 bytes, big-endian) and the data of each segment. A length of zero means
 // that the segment cannot be read.
 type request struct {
-	Recording int            `json:"recording"` // protocolVersion
+	Recording int            `json:"recording"` // see peercall.Recordings; added fields do not change it
 	Room      rotunda.RoomID `json:"room"`
 	Segments  []segmentInfo  `json:"pieces,omitempty"`
 	Copy      bool           `json:"copy,omitempty"`      // replicate the room; the response is empty
@@ -50,12 +49,11 @@ func (l listing) held() state {
 
 var errResponse = errors.New("invalid response about a recording")
 
-// Answer handles a request that another node sent with [Config.Call]. If the request is not about recordings, ours is
-// false. The request may be arbitrary bytes.
-func (s *Store) Answer(ctx context.Context, message []byte) (response []byte, ours bool) {
+// Serve is the handler for [peercall.Recordings], which other nodes call through [Config.Call].
+func (s *Store) Serve(ctx context.Context, message []byte) (response []byte) {
 	var q request
-	if json.Unmarshal(message, &q) != nil || q.Recording != protocolVersion {
-		return nil, false
+	if json.Unmarshal(message, &q) != nil {
+		return nil
 	}
 	switch {
 	case q.Inventory:
@@ -80,7 +78,7 @@ func (s *Store) Answer(ctx context.Context, message []byte) (response []byte, ou
 			response = append(response, sealed...)
 		}
 	}
-	return response, true
+	return response
 }
 
 // listing describes what this node stores for a room. It reads the state before the segments, so that it never lists a
@@ -96,7 +94,7 @@ func (s *Store) listing(id rotunda.RoomID) (listing, error) {
 }
 
 func (s *Store) call(ctx context.Context, node rotunda.NodeID, q request) ([]byte, error) {
-	q.Recording = protocolVersion
+	q.Recording = peercall.Recordings.Recording
 	b, err := json.Marshal(q)
 	if err != nil {
 		return nil, err

@@ -227,7 +227,7 @@ func FuzzPeerInput(f *testing.F) {
 	s, err := New(Config{Dir: f.TempDir()})
 	must(f, err)
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s.Answer(t.Context(), b)
+		s.Serve(t.Context(), b)
 		if o, ok := parseObject(string(b)); ok && (o.key() != string(b) || filepath.Base(o.name()) != o.name()) {
 			t.Errorf("%q parses as %+v, which does not round-trip or has an unsafe name", b, o)
 		}

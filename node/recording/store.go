@@ -72,7 +72,7 @@ type Config struct {
 	// RestoreWithdrawal writes a speaker's withdrawal back to a log that lost it in a restore from a backup. It is
 	// called repeatedly until the log no longer shows the speaker's outdated consent.
 	RestoreWithdrawal func(context.Context, rotunda.RoomID, rotunda.SSRC)
-	// Call sends a request to another node's Answer method.
+	// Call sends a request to another node's Serve method.
 	Call func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error)
 	// Peers returns the other nodes that are alive, not draining and allowed to hold the room, in order of preference.
 	Peers func(rotunda.RoomID, Room) []rotunda.NodeID

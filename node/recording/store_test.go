@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/peercall"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/recording/segment"
@@ -69,11 +70,7 @@ func (m *mesh) open(id rotunda.NodeID, dir string) {
 			if m.down[node] {
 				return nil, errors.New("unreachable")
 			}
-			response, ours := m.stores[node].Answer(ctx, request)
-			if !ours {
-				m.Errorf("request was not recognized: %s", request)
-			}
-			return response, nil
+			return peercall.Table{peercall.Recordings: m.stores[node].Serve}.Serve(ctx, request), nil
 		},
 		Failed:            func(_ rotunda.RoomID, err error) { m.failed = append(m.failed, err) },
 		RestoreWithdrawal: func(_ context.Context, _ rotunda.RoomID, voice rotunda.SSRC) { m.restored = append(m.restored, voice) },

@@ -44,7 +44,7 @@ func reactions(ctx context.Context, root string) ([]figure, error) {
 	}
 	f := all[len(all)-1]
 	return []figure{{"reactions: audio packets lost", f[2], "no more than without reactions",
-		fmt.Sprintf("%s reactions/s in one room with three listeners, on three nodes in one process; %s lost without reactions; each event feed receives %s messages/s", f[1], f[3], f[4])}}, nil
+		fmt.Sprintf("%s in one room with three listeners, on three nodes in one process; %s lost without reactions; each event feed receives %s messages/s", f[1], f[3], f[4])}}, nil
 }
 
 // benchmarks runs the Go benchmarks.
