@@ -102,7 +102,7 @@ func TestRefusals(t *testing.T) {
 		}
 		checkProblem(t, c.what, a)
 	}
-	for path, detail := range map[string]string{"/requests/eve/approve": "approve: eve has not asked to speak", "/rotation/next": "rotation_next: nobody has a turn"} {
+	for path, detail := range map[string]string{"/requests/eve/approve": "approve: eve has not asked to speak", "/rotation/next": "rotation_next: no turn is in progress"} {
 		if a := n.ask("POST", room+path, ada, ""); a.body["detail"] != detail {
 			t.Errorf("%s says %q, want %q: the title says the rest", path, a.body["detail"], detail)
 		}
