@@ -68,7 +68,7 @@ func publicRoutes(t *testing.T, base string) []string {
 	for route := range maps.Keys(routes) {
 		all = append(all, strings.Replace(route, "/v1/rooms/{room}", "~", 1))
 	}
-	// Reads come first, because they share one room with recorded audio.
+	// GET routes are sorted first, because they all share one room that has recorded audio.
 	writes := func(route string) bool { return !strings.HasPrefix(route, "GET ") }
 	slices.Sort(all)
 	return slices.Concat(slices.DeleteFunc(slices.Clone(all), writes), slices.DeleteFunc(all, func(route string) bool { return !writes(route) }))

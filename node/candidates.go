@@ -41,7 +41,9 @@ func (p mediaAddresses) offeredTCP() (list []netip.AddrPort) {
 		return list
 	}
 	var ips []netip.Addr
-	if p.web.IsUnspecified() || p.web.IsPrivate() { // a private address may be behind the same NAT as the media port
+	// If http.listen is bound to all interfaces or to a private address, offer the media port's addresses for it. A
+	// private address may be behind the same NAT as the media port.
+	if p.web.IsUnspecified() || p.web.IsPrivate() {
 		for _, a := range media {
 			ips = append(ips, a.Addr())
 		}
@@ -66,7 +68,9 @@ func (p mediaAddresses) offered() []netip.AddrPort {
 	}
 	if ip, err := netip.ParseAddr(p.host); err == nil {
 		list := []netip.AddrPort{netip.AddrPortFrom(ip.Unmap(), p.bound.Port())}
-		for _, own := range p.local { // local development: some browsers do not send to loopback, and the machine may be offline
+		// If host is a loopback address, as in local development, offer the machine's other addresses too, because some
+		// browsers do not send to loopback. Loopback is still offered, because the machine may be offline.
+		for _, own := range p.local {
 			if ip.IsLoopback() && p.bound.Addr().IsUnspecified() && !own.IsLoopback() && own.Is4() == ip.Unmap().Is4() && len(list) < offeredMax {
 				list = append(list, netip.AddrPortFrom(own, p.bound.Port()))
 			}
@@ -152,7 +156,7 @@ func (p *mediaAddresses) resolve(ctx context.Context) error {
 	for i, ip := range found {
 		found[i] = ip.Unmap()
 	}
-	slices.SortStableFunc(found, netip.Addr.Compare) // DNS servers vary the order
+	slices.SortStableFunc(found, netip.Addr.Compare) // DNS servers vary the order, which must not look like a change
 	p.resolved = found
 	return nil
 }

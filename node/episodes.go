@@ -69,7 +69,8 @@ func (r recordingService) export(ctx context.Context, s *room.State, tags podcas
 			if _, err := dst.Write(tags.ID3()); err != nil {
 				return err
 			}
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), encodeTimeout) // the store finishes the file for the next request
+			// Keep encoding if the request is canceled, so that the store can cache the file for the next request.
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), encodeTimeout)
 			defer cancel()
 			return encodeMP3(ctx, dst, src)
 		}

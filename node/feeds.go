@@ -150,7 +150,8 @@ func (f *feeds) episode(ctx context.Context, id rotunda.RoomID, user rotunda.Use
 	if err != nil {
 		return podcast.Episode{}, err
 	}
-	if s.Publisher() != user { // room summaries written by older versions have no publisher
+	// Check the publisher in the room's state, because the room summaries that older versions wrote do not name one.
+	if s.Publisher() != user {
 		return podcast.Episode{}, fs.ErrNotExist
 	}
 	e := podcast.Episode{Room: id, Description: s.Details.Description, Extension: string(api.FormatOpus), Type: "audio/ogg"}

@@ -15,26 +15,27 @@ import (
 	"rotunda/node/config"
 )
 
-// A mesh must have one control log, because a room in a second log is unknown to the other nodes. Each node therefore
-// announces which log it uses. A node that sees another log reports the split, and stops being ready if its own log
-// should be abandoned.
+// All nodes of a mesh must use the same control log, because a room in one log is unknown to the nodes that use
+// another. Each node therefore announces which log it uses. A node that learns of a different log reports the split to
+// the operator. If its own log is the one to abandon (see compareLogs), it also reports itself as not ready.
 
 const (
-	// logCheckEvery is how often a node checks for changes to announce or report. logCheckStarting replaces it until
-	// the node's log is open.
+	// logCheckEvery is how often a node checks whether it has a change to announce or a split to report. Until its log
+	// is open, it checks every logCheckStarting instead.
 	logCheckEvery, logCheckStarting = time.Second, 100 * time.Millisecond
-	// announceEvery is how often a node repeats its announcement in case a peer missed it. It is long, because each
-	// announcement makes idle nodes connect to each other. After a node joins, all nodes announce within
-	// announcePerNode times the number of nodes.
+	// announceEvery is how often a node repeats its announcement in case a peer missed it. The interval is long because
+	// each announcement makes idle nodes connect to each other. When a node joins, the others announce again sooner:
+	// within announcePerNode multiplied by the number of nodes.
 	announceEvery   = 10 * time.Minute
 	announcePerNode = 50 * time.Millisecond
-	// splitChecks is how many consecutive checks must find another log before the split is reported. When a log is
-	// replaced, nodes learn of it at slightly different times, and the room counts arrive later still.
+	// splitChecks is how many consecutive checks must find a different log before a node reports a split. This avoids
+	// false reports while a log is being replaced, because nodes learn of the new log at slightly different times, and
+	// its room counts arrive later still.
 	splitChecks = 3
 	// announceStarting is how often a node announces while its log is not open, because others may be waiting for it.
 	announceStarting = time.Second
-	// silenceTimeout is how long to wait for a member's announcement before assuming that it runs the first release,
-	// which sends none.
+	// silenceTimeout is how long a node waits for a member's announcement. After that, it assumes that the member runs
+	// Rotunda's first release, which sends no announcements.
 	silenceTimeout = 10 * time.Second
 )
 
@@ -124,7 +125,8 @@ func (l *logAnnouncements) updateMembers(members []rotunda.Member, now time.Time
 		}
 		seen[m.ID] = since
 	}
-	for id := range l.firstSeen { // not l.latest: an announcement may arrive before gossip knows its node
+	// Iterate over firstSeen rather than latest, to keep an announcement that arrived before gossip reported its node.
+	for id := range l.firstSeen {
 		if _, present := seen[id]; !present {
 			delete(l.latest, id)
 		}
@@ -167,9 +169,9 @@ type logSplit struct {
 	Section string           // the `log` configuration section that every node should use
 }
 
-// compareLogs compares the nodes' announcements. Nodes of the first release send none, and count as having the same
-// log. A log with rooms is preferred, and then the log that most nodes use. In an even split, Abandon is set on both
-// sides.
+// compareLogs compares the nodes' announcements and decides which log the mesh should keep. It prefers a log that
+// contains rooms, and then the log that most nodes use. If exactly half of the nodes use another log, Abandon is set on
+// both sides. Nodes of the first release send no announcement, and count as using the same log as self.
 func compareLogs(self rotunda.NodeID, nodes int, announced map[rotunda.NodeID]logAnnouncement) (s logSplit) {
 	own := announced[self]
 	if own.Log == "" {
@@ -288,7 +290,8 @@ func (n *Node) ownLog(previous logAnnouncement, due bool, now time.Time) logAnno
 	} else {
 		return previous
 	}
-	if w.Log != "" && (due || previous.Rooms == 0) { // otherwise the count is not needed
+	// Count the rooms only if the announcement may be sent: when a repeat is due, or the log had no rooms before.
+	if w.Log != "" && (due || previous.Rooms == 0) {
 		rooms := control.List("")
 		w.Rooms = len(rooms.Entries())
 	}

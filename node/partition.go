@@ -16,7 +16,8 @@ import (
 const (
 	// evacuateEvery is how often a node checks, during a partition, for listeners that it can no longer serve.
 	evacuateEvery = 250 * time.Millisecond
-	// evacuateOver is the longest time over which an isolated node spreads its move events.
+	// evacuateOver is the longest period over which an isolated node spreads its move events, so that its clients do
+	// not all reconnect at once.
 	evacuateOver = 3 * time.Second
 )
 

@@ -35,7 +35,9 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	partition := n.monitor.Partition()
-	if partition.Recent(time.Now()) && !n.audible.Load() { // only for a limited time, because the other nodes may be dead or isolated too
+	// An isolated node without an unmuted speaker reports itself as not ready, but only for a limited time. The other
+	// nodes may be dead or isolated too, and then clients would have no node to go to.
+	if partition.Recent(time.Now()) && !n.audible.Load() {
 		answer(w, http.StatusServiceUnavailable, map[string]any{"ready": false, "reason": describeIsolation(partition)})
 		return
 	}

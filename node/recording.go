@@ -139,7 +139,7 @@ func (n *Node) listRecordings(w http.ResponseWriter, q *http.Request) {
 			nodes = append(nodes, m.ID)
 		}
 	}
-	var ended []rotunda.RoomID // their recordings are listed even if no copy is reachable
+	var ended []rotunda.RoomID // ended rooms, whose recordings are listed even if no copy is reachable
 	for _, s := range n.control.Load().Rooms() {
 		if s.State == room.Ended {
 			ended = append(ended, s.ID)
@@ -165,8 +165,8 @@ func replicaCandidates(id rotunda.RoomID, exclude []rotunda.NodeID, members []ro
 	return all
 }
 
-// replaceHolderAfter is how long a node that holds a recording may be down before another node gets a copy. It is
-// longer than an upgrade takes.
+// replaceHolderAfter is how long a node that holds a recording may be down before the recording is copied to another
+// node. It is longer than an upgrade takes, so that upgrades cause no copying.
 const replaceHolderAfter = 10 * time.Minute
 
 // downSince maps nodes to the time when they were first seen down. Only the store's replication goroutine uses it.

@@ -66,7 +66,8 @@ func TestRecordingOfAnEarlierVersionSurvivesARestore(t *testing.T) {
 	}
 	n.drain.take(order{Until: n.began})
 	m.eventually("the drain order is processed", func() bool { return len(n.drain.orders) == 0 })
-	n.drain.take(order{Until: n.began.Add(drainMax)}) // only a node that refused the first order acts on this one
+	// The node acts on this second order only if it refused the first one and is therefore still running.
+	n.drain.take(order{Until: n.began.Add(drainMax)})
 	m.eventually("the node waits for its recording", func() bool {
 		until, _ := n.drain.deadline()
 		return until.After(n.began) && n.remaining().Recordings == 1

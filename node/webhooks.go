@@ -78,7 +78,7 @@ func (n *Node) openWebhooks(log eventlog.Log, rooms *control.Control) *webhook.H
 		Encode: api.Message, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.hooks.Store(h)
-	h.SetTargets(*n.targets.Load()) // the configuration may have been reloaded meanwhile
+	h.SetTargets(*n.targets.Load()) // set again, in case the configuration was reloaded before h was stored
 	return h
 }
 

@@ -18,7 +18,7 @@ const (
 	// excerptPauseMax is the length to which longer pauses are shortened.
 	excerptPauseMax = time.Second
 	// excerptBudget limits the time spent on building an excerpt, because a listener is waiting and overlapping speech
-	// may still need mixing. An excerpt that exceeds it ends as soon as it is excerptRushedMin long.
+	// may still need mixing. If a build takes longer, it stops as soon as the excerpt has excerptRushedMin of audio.
 	excerptBudget, excerptRushedMin = time.Second, 5 * time.Second
 )
 
@@ -31,7 +31,8 @@ type Excerpt struct {
 // Since returns about a minute of the recording, starting at since; the zero time means the beginning. It also works
 // while the room is live. Long pauses are shortened. Errors: ErrNone, and those of Config.Room.
 func (s *Store) Since(ctx context.Context, id rotunda.RoomID, since time.Time) (Excerpt, error) {
-	e, err, _ := s.builds.Do(fmt.Sprintf("%s since %d", id, since.UnixMicro()), func() (any, error) { // listeners who join together request the same excerpt
+	// Concurrent requests share one build, because listeners who join together request the same excerpt.
+	e, err, _ := s.builds.Do(fmt.Sprintf("%s since %d", id, since.UnixMicro()), func() (any, error) {
 		return s.since(context.WithoutCancel(ctx), id, since)
 	})
 	if err != nil {
@@ -67,7 +68,8 @@ func (s *Store) since(ctx context.Context, id rotunda.RoomID, since time.Time) (
 	return Excerpt{e.out.Bytes(), e.from.Time(), e.until.Time()}, err
 }
 
-// excerptWriter writes an Excerpt. It starts with speech, so that a decoder needs no earlier packets.
+// excerptWriter writes an Excerpt. The excerpt begins with a frame of speech, so that a decoder needs no earlier
+// packets.
 type excerptWriter struct {
 	ends       time.Time // the trim point; zero: not trimmed
 	began      time.Time // when the build started

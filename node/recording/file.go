@@ -28,8 +28,8 @@ const (
 	filePrefix, tempPrefix = "recording-", "making-"
 	partSuffix             = ".part"
 
-	// rebuildPause is how long an incomplete file is served before it is rebuilt, if a read from a holder failed during
-	// its build.
+	// If a file is incomplete because a read from a holder failed during its build, the store serves it for
+	// rebuildPause before it tries to build it again.
 	rebuildPause = 10 * time.Second
 	// stopWait is how long a build waits for holders that have not yet seen the end of the room.
 	stopWait = 2 * time.Second
@@ -217,7 +217,8 @@ func (s *Store) cache(id rotunda.RoomID, write func(io.Writer) error, place func
 	if err != nil {
 		return "", err
 	}
-	defer s.recheck(id) // a withdrawal may have been applied meanwhile
+	// Make the next Compare check the room, in case a withdrawal was applied while the file was being written.
+	defer s.recheck(id)
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	_, replaced, _ := measure(path)
@@ -230,7 +231,8 @@ func (s *Store) cache(id rotunda.RoomID, write func(io.Writer) error, place func
 }
 
 // reserveGuard is a writer that fails when less than half of the disk space reserved for the control log is free.
-// Recording stops earlier, at the full reserve, so files can still be built for playback after that.
+// Recording already stops when free space falls below the whole reserve. The lower limit here lets the store still
+// build files for playback after that.
 type reserveGuard struct{ store *Store }
 
 func (g reserveGuard) Write(b []byte) (int, error) {
@@ -240,8 +242,8 @@ func (g reserveGuard) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// settledView queries the room's holders. If the room has ended, it waits up to stopWait for holders that are still
-// recording, and then marks the view as incomplete.
+// settledView lists the segments of the room's holders. If the room has ended but a holder is still recording, it waits
+// up to stopWait for that holder to finish. If the holder does not, the returned view is marked as incomplete.
 func (s *Store) settledView(ctx context.Context, id rotunda.RoomID, room Room) (*view, error) {
 	for deadline := time.Now().Add(stopWait); ; {
 		v, err := s.survey(ctx, id, room, slowLimits)

@@ -8,7 +8,7 @@ import (
 	"rotunda"
 )
 
-// handOverTimeout is how long a draining node waits for one peer before it also asks the next.
+// handOverTimeout is how long a draining node waits for a peer to copy a recording before it also asks the next peer.
 const handOverTimeout = 10 * time.Second
 
 // HandOver copies a draining node's recordings to the bucket or to other nodes. It is not safe for concurrent use.
@@ -33,8 +33,9 @@ func (h *HandOver) Step(ctx context.Context, now time.Time) (pending, stuck int)
 		peers := s.cfg.Peers(id, room)
 		switch {
 		case err == nil && len(speech(own)) == 0 && (roomErr != nil || room.Unknown || room.Unlisted || len(peers) == 0):
-			// There is no audio to lose. If the log lists this node as a holder and a peer is available, the hand-over
-			// is still made, because the recording would otherwise count as incomplete once this node is gone.
+			// This node has no audio of the room, so there is nothing to hand over. The exception is a node that the
+			// log lists as a holder and that has a peer. It takes the cases below, because otherwise the recording
+			// would count as incomplete once this holder is gone.
 		case err != nil || roomErr != nil:
 			pending++
 		case room.Delete != "":
@@ -53,7 +54,7 @@ func (h *HandOver) step(ctx context.Context, now time.Time, id rotunda.RoomID, r
 	if room.Premix { // this node is still the home
 		return false
 	}
-	// Uploads run in the background. Peers are used too if the upload takes too long.
+	// The upload to the bucket runs in the background. If it takes too long, peers are asked to copy the recording too.
 	if s.inBucket(id, room) {
 		return true
 	}

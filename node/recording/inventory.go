@@ -121,7 +121,9 @@ func (s *Store) locate(ctx context.Context, l *Location) string {
 		peer, ok := v.peers[node]
 		if !ok {
 			l.Unreachable = append(l.Unreachable, node)
-		} else if peer.State == nil && len(peer.Segments) > 0 { // earlier Rotunda versions do not answer inventory requests
+			// A peer without State runs an earlier Rotunda version, which does not answer inventory requests. Its listing
+			// shows whether it has audio.
+		} else if peer.State == nil && len(peer.Segments) > 0 {
 			l.Nodes = append(l.Nodes, node)
 		}
 	}

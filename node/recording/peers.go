@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// batchMax is how many segments one request may name, so that the request fits in a call.
+	// batchMax is how many segments one request may name, so that the request stays within the size limit of an RPC.
 	batchMax = 500
 )
 
@@ -81,8 +81,8 @@ func (s *Store) Serve(ctx context.Context, message []byte) (response []byte) {
 	return response
 }
 
-// listing describes what this node stores for a room. It reads the state before the segments, so that it never lists a
-// segment that a withdrawal in that state has deleted.
+// listing describes what this node stores for a room. It reads the state before it lists the segments. In the opposite
+// order, a withdrawal between the two steps would make the deleted segments look as if they were recorded after it.
 func (s *Store) listing(id rotunda.RoomID) (listing, error) {
 	held, err := s.readState(id)
 	if err != nil {
@@ -164,7 +164,7 @@ func (f *fetcher) read(p segmentInfo) (key [segment.KeySize]byte, sealed []byte,
 }
 
 func (f *fetcher) fetch(first segmentInfo) error {
-	batch := []segmentInfo{first} // a segment that is read a second time is fetched alone
+	batch := []segmentInfo{first} // if first is no longer pending, it is being read again and is fetched alone
 	if from := slices.Index(f.pending, first); from >= 0 {
 		until, left := from, f.batchBytes
 		for until < len(f.pending) && until-from < batchMax {

@@ -16,7 +16,8 @@ const (
 	flushDelayMax = 5 * time.Second
 	// premixPause is the pause after each second of mixed audio, which leaves CPU time for live rooms.
 	premixPause = 20 * time.Millisecond
-	// remixWindow is how far back a new home starts mixing. The previous home has mixed the earlier spans.
+	// remixWindow is how far back in time a new home starts premixing. The previous home has premixed the earlier
+	// spans.
 	remixWindow = time.Minute
 )
 
@@ -121,8 +122,9 @@ func (s *Store) mixSpan(ctx context.Context, span segment.Span) (frames []*segme
 	return append(frames, segment.PackEnd(span.Until)), overlap, err
 }
 
-// storePremix stores a mixed span, unless one of its speakers has withdrawn consent since the room record before was
-// read. It also creates a directory for each speaker, because deleting that directory also deletes the premixes.
+// storePremix stores a mixed span. before is the room's record from before the span was mixed. If one of the span's
+// speakers has withdrawn consent since then, nothing is stored. storePremix also makes sure that each of those speakers
+// has a directory with a key on this node.
 func (s *Store) storePremix(ctx context.Context, id rotunda.RoomID, before Room, span segment.Span, frames []*segment.Packet) error {
 	s.mixing.Lock()
 	defer s.mixing.Unlock()

@@ -8,8 +8,8 @@ import (
 	"rotunda/node/recording/segment"
 )
 
-// program is a room's recorded program. Its frames depend only on the set of packets in tracks; premixed spans only
-// save time. It can be played once.
+// program is a room's recorded program. Its frames depend only on the set of packets in tracks. Premixed spans save
+// mixing time but do not change the result. A program can be played only once.
 type program struct {
 	codecs   mix.Codecs
 	tracks   []segment.Source                 // segments of the speakers who consented
@@ -50,9 +50,9 @@ func (p *program) play(from segment.Ticks, out segment.Sink) (unread int, err er
 	return unread, short.Flush()
 }
 
-// frames sends the program's frames from position from to out. If a span has no premix, the part before mixFrom is not
-// mixed. That saves time, but the output then depends on which premixes exist. With a mixFrom of 0, the output is
-// always the same.
+// frames sends the program's frames from position from to out. If a span has no premix, frames skips the part of it
+// before mixFrom instead of mixing it. That saves time, but the encoded output then depends on which premixes exist.
+// With a mixFrom of 0, the output is always the same.
 func (p *program) frames(from, mixFrom segment.Ticks, out segment.Sink) (unread int, err error) {
 	splicer := segment.Splicer{Out: func(at segment.Ticks, f *rotunda.Frame) error {
 		if at < from {
@@ -83,7 +83,7 @@ func (p *program) playPremix(span segment.Span, out segment.Sink) (found bool, e
 	for _, source := range p.premixed[premixName(span)] {
 		packets, err := source.Read()
 		if err != nil {
-			continue // the span can be mixed again
+			continue // try another copy; without one, the caller mixes the span again
 		}
 		if _, intact, err := segment.UnpackSpan(span.From, packets, out); intact {
 			return true, err

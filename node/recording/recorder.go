@@ -19,8 +19,8 @@ import (
 const (
 	// A segment is closed after segmentDuration, or earlier if it receives no packet for segmentIdleTimeout.
 	segmentDuration, segmentIdleTimeout = time.Minute, 5 * time.Second
-	// waitingMax is how many bytes of one track may be buffered while the disk is slow. That is a minute at the usual
-	// bitrate and a few seconds at the highest.
+	// waitingMax is how many bytes of one track may be buffered while the disk is slow. It holds a minute of audio at
+	// the usual bitrate and a few seconds at the highest.
 	waitingMax = 256 << 10
 	// retryFor is how long writes may fail before the recording is reported as failed. Until then no packet is lost.
 	retryFor = 15 * time.Second
@@ -275,7 +275,8 @@ func (t *Recorder) create(v *openSegment) error {
 	if err != nil {
 		return err
 	}
-	for name := v.segmentInfo; ; name.Begun-- { // a copy of another node's segment can have the same name
+	// A segment copied from another node may already have this name. If so, lower Begun until the name is unused.
+	for name := v.segmentInfo; ; name.Begun-- {
 		v.file, err = os.OpenFile(s.path(t.id, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if !errors.Is(err, fs.ErrExist) {
 			break

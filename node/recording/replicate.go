@@ -204,7 +204,8 @@ func (s *Store) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, node r
 		}
 		have := map[packetID]bool{}
 		for _, g := range own {
-			key, sealed, _ := s.load(ctx, id, g.segmentInfo) // an unreadable segment contributes nothing, so its packets are copied
+			// If a local segment is unreadable, its packets count as missing and are copied from the peer.
+			key, sealed, _ := s.load(ctx, id, g.segmentInfo)
 			_, packets, _ := segment.Read(key, sealed)
 			for _, p := range packets {
 				have[packetID{g.Epoch, p.Seq, p.Origin}] = true
@@ -240,7 +241,8 @@ func (s *Store) storeCopy(id rotunda.RoomID, known state, p segmentInfo, packets
 	if held.Withdrawn[p.SSRC] != known.Withdrawn[p.SSRC] {
 		return errors.New("a speaker withdrew consent during the copy")
 	}
-	if t, _ := s.recorder(id); t != nil { // the recorder creates keys and segments too
+	// Block the recorder's writes, because it creates keys and segments in the same directories.
+	if t, _ := s.recorder(id); t != nil {
 		t.writing.Lock()
 		defer t.writing.Unlock()
 	}

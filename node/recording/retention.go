@@ -22,8 +22,8 @@ const (
 	Withdrawn Reason = "withdrawn" // a speaker withdrew consent or deleted their profile
 )
 
-// Compare applies the erasures, withdrawals and expiries in the log to the stored rooms. It keeps and reports audio for
-// which the log has no room or no consent.
+// Compare applies the erasures, withdrawals and expiries in the log to the stored rooms. If the log has no record of a
+// room or of a speaker's consent, Compare keeps the audio and logs a warning.
 func (s *Store) Compare(ctx context.Context) {
 	for _, id := range s.stored() {
 		if ctx.Err() != nil {
@@ -33,7 +33,8 @@ func (s *Store) Compare(ctx context.Context) {
 		if st := s.update(id, nil); st.version == version && !st.unknown {
 			continue
 		}
-		s.update(id, func(st *status) { st.version = version }) // set first, so that a concurrent recheck is not lost
+		// Store the version before comparing, so that it does not overwrite a recheck requested during the comparison.
+		s.update(id, func(st *status) { st.version = version })
 		settled, err := s.compareRoom(ctx, id)
 		if err != nil {
 			s.cfg.Logger.Error("cannot apply the log to a recording", "room", id, "error", err)
@@ -88,16 +89,18 @@ func (s *Store) compareRoom(ctx context.Context, id rotunda.RoomID) (settled boo
 		return false, nil
 	}
 	err = errors.Join(s.removeCached(id, s.cacheStem(id, room)), s.editState(id, func(st *state) {
-		for _, node := range room.Recorders { // they have new audio
+		// Nodes that are still recording have new audio, so this node's copy of their audio is no longer complete.
+		for _, node := range room.Recorders {
 			delete(st.Covers, node)
 		}
 	}))
 	return err == nil && recorder == nil && len(outdated) == 0, err
 }
 
-// restoreWithdrawals rewrites the withdrawals that the log lost in a restore from a backup. If the speaker had
-// consented again, the rewritten withdrawal would also delete the audio recorded since then. The method therefore waits
-// until every holder has confirmed that there was no later consent. Until then, the speaker is left out of playback.
+// restoreWithdrawals writes back to the log the withdrawals that it lost in a restore from a backup. If the speaker
+// consented again after such a withdrawal, writing it again would also delete the audio recorded under the new consent.
+// The method therefore does nothing until every holder has confirmed that there was no later consent. Until then, the
+// speaker is left out of playback.
 func (s *Store) restoreWithdrawals(ctx context.Context, id rotunda.RoomID, room Room) {
 	// The restored log may not list all holders yet, so all live nodes are asked.
 	room.Others = slices.Compact(slices.Sorted(slices.Values(slices.Concat(room.Others, s.cfg.Peers(id, room)))))
@@ -132,8 +135,8 @@ func (s *Store) Observe(id rotunda.RoomID, withdrawn map[rotunda.SSRC]time.Time)
 	}
 }
 
-// followRecorders applies the withdrawals from Observe immediately, so that audio recorded after a new consent is not
-// deleted together with the withdrawn audio.
+// followRecorders applies each withdrawal that Observe reports as soon as it is reported. If it waited, the speaker
+// could consent again in the meantime, and their new audio would be deleted together with the withdrawn audio.
 func (s *Store) followRecorders(ctx context.Context) {
 	retry := time.NewTicker(compareEvery)
 	defer retry.Stop()
@@ -233,7 +236,7 @@ func (s *Store) purge(id rotunda.RoomID, known, held state) error {
 			paths = append(append(paths, s.path(id, g.segmentInfo)), g.receipts...)
 		}
 		if dir := s.speakerDir(id, ssrc); len(covered) == len(all) {
-			paths = []string{filepath.Join(dir, keyName), dir} // without the key, the rest is unreadable
+			paths = []string{filepath.Join(dir, keyName), dir} // delete the key first, which makes the segments unreadable
 		}
 		if err := s.remove(paths...); err != nil {
 			return err

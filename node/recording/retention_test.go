@@ -112,8 +112,8 @@ func TestWithdrawalThenConsent(t *testing.T) {
 	}
 }
 
-// Snapshots of earlier versions have no withdrawals. A node that missed one learns it from the marker file on another
-// holder.
+// The log snapshots of earlier Rotunda versions contain no withdrawals. A node that missed a withdrawal learns of it
+// from the marker file on another holder.
 func TestWithdrawalOfAnEarlierVersion(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	c.speak(1, "b")
@@ -186,7 +186,9 @@ func (h *history) step() {
 		ended := h.log.ended
 		h.log, h.clock = h.backup.clone(), h.clock.Add(10*time.Minute)
 		h.log.ended = ended
-		for id := range h.partitioned { // an unlisted, unreachable holder cannot be waited for
+		// Reconnect the nodes that the log does not list as holders, because the other nodes would not know to wait for
+		// them.
+		for id := range h.partitioned {
 			h.partitioned[id] = h.partitioned[id] && slices.Contains(h.log.holders, id)
 		}
 		h.maintain()
@@ -203,7 +205,8 @@ func (h *history) step() {
 	}
 }
 
-// anyHolder returns a holder. At least one must learn of a withdrawal before the log is lost.
+// anyHolder returns the store of one holder. The test needs it because a withdrawal survives the loss of the log only
+// if at least one holder has learned of it.
 func (h *history) anyHolder() *Store {
 	for _, id := range sortedKeys(h.stores) {
 		if len(h.stores[id].stored()) > 0 && slices.Contains(h.log.holders, id) {

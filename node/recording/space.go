@@ -17,7 +17,8 @@ const reserveMax = 512 << 20
 
 var errDiskLow = errors.New("the disk is nearly full; the remaining space is reserved for the control log")
 
-// measure returns the size of the files at or below path: used for segments and keys, and cached for cached files.
+// measure returns the total size of the files at or below path, in two parts: used counts segments and keys, and cached
+// counts files that can be rebuilt.
 func measure(path string) (used, cached int64, err error) {
 	err = filepath.WalkDir(path, func(_ string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -79,7 +80,8 @@ func (s *Store) freeSpace(now time.Time) {
 	if excess := max(s.used.Load()+s.cached.Load()-s.cfg.Max, s.shortage(2)); excess > 0 && s.cached.Load() > 0 {
 		s.evict(s.cachedFiles(now), excess)
 	}
-	// A quarter of the space stays free as a buffer for bucket outages.
+	// Evict uploaded segments down to three quarters of the limit, which leaves room to keep recording while the bucket
+	// is unavailable.
 	if excess := max(s.used.Load()-s.cfg.Max/4*3, s.shortage(2)); excess > 0 && s.cfg.Bucket != nil {
 		s.evict(s.uploadedSegments(now), excess)
 	}

@@ -51,8 +51,9 @@ func (t times) latest(other times) times {
 // from a backup, and the nodes that hold the room exchange it.
 type state struct {
 	// Withdrawn holds the time of each speaker's latest withdrawal that this node has applied. All of the speaker's
-	// segments on this node were recorded after it. The time therefore serves as a generation number, and audio
-	// timestamps never have to be compared with another node's clock.
+	// segments on this node were recorded after that withdrawal. To decide whether a holder's segments are still valid,
+	// nodes therefore compare these times like generation numbers. They never compare a withdrawal with audio
+	// timestamps, which come from another node's clock.
 	Withdrawn times `json:"withdrawn,omitempty"`
 	// Renewed holds the withdrawals after which the speaker consented again.
 	Renewed times `json:"renewed,omitempty"`
@@ -102,8 +103,8 @@ func (r Room) withdrawals() state {
 	return st
 }
 
-// correct returns r with the withdrawals in st added; a log that was restored from a backup may lack them. It also
-// returns the speakers whose consent in the log is outdated by such a withdrawal.
+// correct returns r with the withdrawals in st added, because a log that was restored from a backup may lack them. It
+// also returns the speakers for whom the log still shows a consent that one of those withdrawals has revoked.
 func (st state) correct(r Room) (_ Room, outdated []rotunda.SSRC) {
 	logged := timesOf(r.Withdrawn)
 	r.Speakers, r.Withdrawn = maps.Clone(r.Speakers), map[rotunda.SSRC]time.Time{}
@@ -149,7 +150,7 @@ func (s *Store) readState(id rotunda.RoomID) (st state, err error) {
 	case err != nil:
 		return st, err
 	case json.Unmarshal(b, &st) != nil:
-		st = state{Legacy: true} // the generations are lost, so withdrawals apply by time
+		st = state{Legacy: true} // the file is corrupt, so withdrawals are applied by the segments' start times
 	default:
 		return st, nil
 	}

@@ -65,8 +65,9 @@ func (s *Store) survey(ctx context.Context, id rotunda.RoomID, room Room, limits
 			v.missing = append(v.missing, node)
 		}
 	}
-	// Holders serve their own segments, even evicted ones, so an unreachable bucket matters only if a holder is missing
-	// too or no holder has a segment.
+	// If the bucket is unreachable, it counts as missing only if a holder is missing too, or if no holder has a
+	// segment. Otherwise the holders' listings already cover all audio, including the segments that they have evicted
+	// to the bucket.
 	if i := slices.Index(room.Others, bucketHolder); i >= 0 && errs[i] != nil && (len(v.missing) > 0 || v.empty()) {
 		v.missing = append(v.missing, bucketHolder)
 	}
@@ -101,7 +102,7 @@ func (v *view) source(p segmentInfo, load func() (key [segment.KeySize]byte, sea
 	return segment.Source{Track: p.Track, Begun: p.Begun, Read: func() ([]segment.Packet, error) {
 		key, sealed, err := load()
 		if err != nil {
-			if p.SSRC != premixSSRC { // a premix can be mixed again
+			if p.SSRC != premixSSRC { // an unreadable premix loses no audio, because its span can be mixed again
 				v.failed.Store(true)
 			}
 			return nil, err
@@ -121,7 +122,8 @@ func (s *Store) ownSources(ctx context.Context, id rotunda.RoomID, v *view) (all
 
 // peerSources returns the given segments of a peer.
 func (s *Store) peerSources(ctx context.Context, id rotunda.RoomID, v *view, node rotunda.NodeID, segments []segmentInfo, limits fetchLimits) (all []segment.Source) {
-	// Speech and premixes are fetched separately, because only one of them is read for any span.
+	// Speakers' segments and premixes get separate fetchers. Playback reads only one of the two kinds for each span, so
+	// a shared batch would download data that is never used.
 	tracks := s.newFetcher(ctx, id, node, speech(segments), limits)
 	premixes := s.newFetcher(ctx, id, node, slices.DeleteFunc(slices.Clone(segments), func(p segmentInfo) bool { return p.SSRC != premixSSRC }), limits)
 	for _, p := range segments {

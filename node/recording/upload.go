@@ -28,8 +28,9 @@ const (
 	// sweepEvery is how often all rooms in the bucket are compared with the log. A deletion on this node starts a sweep
 	// within compareEvery.
 	sweepEvery = 5 * time.Minute
-	// resweepEvery is how often all withdrawals are applied to the bucket again. A node may have uploaded withdrawn
-	// audio after the last sweep and then crashed.
+	// resweepEvery is how often all withdrawals are applied to the bucket again, even those that an earlier sweep
+	// applied. This removes withdrawn audio that a node uploaded after that sweep and could not delete because it
+	// crashed.
 	resweepEvery = 6 * time.Hour
 )
 
@@ -91,7 +92,8 @@ func (s *Store) listBucket(ctx context.Context, id rotunda.RoomID) (l bucketList
 	if err != nil {
 		return l, err
 	}
-	// A state may claim that an upload is complete, so the segments are listed again after the states were read.
+	// Read the state files first, and then list the segments again. A state file may declare an upload complete whose
+	// last segments arrived after the first listing.
 	for _, e := range entries {
 		if !strings.HasSuffix(e.Key, "/"+stateName) {
 			continue
@@ -219,7 +221,7 @@ func (s *Store) uploadRoom(ctx context.Context, now time.Time, id rotunda.RoomID
 			}
 		}
 	}
-	if room.Unlisted && len(segments) == 0 { // this node only caches the file
+	if room.Unlisted && len(segments) == 0 { // this node is not a holder; it only has a cached file
 		return nil
 	}
 	b, _, err := s.bucketState(id)

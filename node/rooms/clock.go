@@ -28,8 +28,8 @@ type clock struct {
 	alarm *timer.Alarm // nil until the clock runs
 }
 
-// grid is the interval to which imprecise timers are aligned. They share wakeups, because a wakeup costs more than the
-// work of most timers.
+// grid is the interval to which the deadlines of imprecise timers are rounded up. Timers with the same deadline share
+// one wakeup of the clock, which matters because a wakeup costs more CPU time than most timer callbacks.
 const grid = 20 * time.Millisecond
 
 // onGrid rounds a time up to the grid.
@@ -97,12 +97,12 @@ func (c *clock) run(ctx context.Context) {
 const (
 	// A clock is overloaded while its average delay exceeds delayMax, and for overloadHold afterwards.
 	delayMax, overloadHold = 15 * time.Millisecond, time.Second
-	// delayWeight is the inverse weight of the newest sample in that average.
+	// delayWeight smooths clock.delay: each new sample moves the average by 1/delayWeight of the difference.
 	delayWeight = 64
 )
 
-// observeDelay records how late a timer fired. The rooms of an overloaded clock reduce their mixing work, so that the
-// delay does not keep growing.
+// observeDelay records how late a timer fired and updates c.overloaded. While that flag is set, the rooms that use this
+// clock reduce their mixing work, so that the delay does not keep growing.
 func (c *clock) observeDelay(now time.Time, delay time.Duration) {
 	c.delay += (delay - c.delay) / delayWeight
 	if c.delay > delayMax {

@@ -13,7 +13,8 @@ import (
 	"rotunda/metrics"
 )
 
-// Packets that follow a quick unmute do not count toward the enforcement time of the mute.
+// If a user is muted and quickly unmuted again, the packets after the unmute do not count toward the measured time that
+// the mute took to take effect.
 func TestPacketsAfterUnmuteAreNotCounted(t *testing.T) {
 	e := &enforcement{metrics: metrics.New("", "")}
 	decided := time.Unix(1_700_000_000, 0)
@@ -42,8 +43,8 @@ func TestPacketsAfterUnmuteAreNotCounted(t *testing.T) {
 	}
 }
 
-// A decision that reached the log too slowly arrives both as an event and as an offline decision. It counts once, in
-// any order.
+// If writing a decision to the log is too slow, a node receives the decision twice: as a log event and as an offline
+// decision. The metrics count it once, whichever arrives first.
 func TestDuplicateDecisionCountsOnce(t *testing.T) {
 	at := time.Unix(1_700_000_000, 0)
 	s := room.New("r")

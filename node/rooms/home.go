@@ -109,11 +109,13 @@ func (h *home) set(sources []desired.Pull, other *desired.Pull) {
 	h.updateSubscriptions()
 }
 
-// talkCountSpeakersMin is the number of speakers at which a home counts talk time even without listeners.
+// talkCountSpeakersMin is the number of speakers from which a home mixes even if the program has no subscribers, in
+// order to count each speaker's talk time.
 const talkCountSpeakersMin = 2
 
-// updateMixing starts or stops mixing. Call it after anything that may change whether the program is needed. Speakers
-// receive each other without the program, but counting their talk time requires it. The caller holds h.mu.
+// updateMixing starts or stops mixing. Call it after anything that may change whether the program is needed. The
+// program is needed if it has subscribers, or if the room has at least talkCountSpeakersMin speakers. Speakers hear
+// each other without the program, but their talk time is counted from its frames. The caller holds h.mu.
 func (h *home) updateMixing() {
 	wanted := !h.closed && (h.pub.Wanted() || h.writes() && len(h.sources) >= talkCountSpeakersMin)
 	if wanted == h.mixing {
@@ -133,8 +135,9 @@ func (h *home) updateMixing() {
 	}
 }
 
-// retainSources permanently drops the speakers for whom audible returns false, including their buffered frames. It is
-// used on a home that is being replaced.
+// retainSources permanently removes from the mix every speaker for whom audible returns false, and discards that
+// speaker's buffered frames. The server calls it on a replaced home that is still publishing, so that mutes and
+// removals apply to the old program too.
 func (h *home) retainSources(audible func(rotunda.UserID) bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -174,9 +177,10 @@ func (h *home) record(t *recordingTarget) {
 	h.updateSubscriptions()
 }
 
-// recordFrame records a speaker's frame unchanged. The recording's start time is compared with the frame's origin
-// timestamp, so that the home and the standby record the same frames. It is also compared with the local timeline, so
-// that a wrong timestamp cannot start the recording before it was announced.
+// recordFrame passes a speaker's frame to the recorder, unchanged, if the speaker consents and recording has started.
+// It checks the start time against two clocks. The check against the frame's origin timestamp makes the home and the
+// standby record the same frames. The check against this node's timeline prevents a wrong timestamp from starting the
+// recording before it was announced.
 func (h *home) recordFrame(now time.Time, p *pulled, f *rotunda.Frame) {
 	t := h.recordTarget.Load()
 	if t != nil && t.consented[p.SSRC] && f.Origin >= t.from.UnixMicro() && h.roomTime(now).After(t.from.Add(-recordAfter/2)) && p.voice.audible() {
@@ -185,14 +189,16 @@ func (h *home) recordFrame(now time.Time, p *pulled, f *rotunda.Frame) {
 	}
 }
 
-// frame receives a speaker's frames. While only one user speaks, the mixer writes their frames immediately.
+// frame passes a speaker's frame to the mixer. While only one user speaks, the mixer forwards the frame immediately,
+// without waiting for its next tick.
 func (h *home) frame(now time.Time, p desired.Pull, f *rotunda.Frame) {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
 	if h.idle || !h.role.Writes() {
 		return
 	}
-	if h.role.Late(now) { // another node may have taken over; step checks that
+	if h.role.Late(now) {
+		// This process has stalled, so another node may have taken over. Drop frames until step has checked.
 		return
 	}
 	h.now = now
@@ -203,7 +209,8 @@ func (h *home) frame(now time.Time, p desired.Pull, f *rotunda.Frame) {
 // rearm reschedules step if the mixer's next deadline has moved earlier. The caller holds h.mixMu.
 func (h *home) rearm(now time.Time) {
 	next := h.mixer.Next()
-	if next.Before(now) { // the mixer's clock lags during silence, which must not count as a stall
+	if next.Before(now) {
+		// During silence, the mixer's deadline can lie in the past. Passing it to role.Due would look like a stall.
 		next = now
 	}
 	if !h.nextStep.IsZero() && next.Before(h.nextStep) {
@@ -240,7 +247,7 @@ func (h *home) tick() time.Time {
 	}
 }
 
-// write receives the mixer's frames. The caller holds h.mixMu.
+// write publishes a frame from the mixer and adds it to its speakers' talk times. The caller holds h.mixMu.
 func (h *home) write(f *rotunda.Frame) {
 	if !h.role.ShouldWrite(h.now, f.Sources.Len() == 0) {
 		return

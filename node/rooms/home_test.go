@@ -38,7 +38,7 @@ func TestReplacedHomeAppliesMutes(t *testing.T) {
 	})
 	a.listen(r, "dan")
 	a.eventually("the program arrives", func() bool { e, _ := r.audience.last(); return e != 0 })
-	r.mu.Lock() // freezes the room, so that the old home stays
+	r.mu.Lock() // blocks reconcile, so that the replaced home is not closed
 	defer r.mu.Unlock()
 	old := r.home
 	mixed := func(want ...rotunda.UserID) {
@@ -171,9 +171,10 @@ func TestRetiredHomeReportsTalk(t *testing.T) {
 	}
 }
 
-// A standby is replaced while it is partitioned. It takes over anyway, its program reaches this node, and it dies
-// before it can claim its epoch. Listeners then reject the real home's older epoch, until this node reports the
-// unassigned epoch to the log and the home gets a higher one.
+// The log replaces a standby that is cut off by a partition. The old standby takes over anyway, its program reaches
+// this node, and it dies before it can record its epoch in the log. Listeners now reject the real home's program,
+// because its epoch is lower. They recover when this node reports the unassigned epoch and the log gives the home a
+// higher one.
 func TestNodeReportsUnassignedEpoch(t *testing.T) {
 	a := startNode(t)
 	r := a.open("Unheard of")
@@ -216,7 +217,7 @@ func TestSteppingDownWaitsForTheProgram(t *testing.T) {
 		case r.audience.programReady(now):
 		case now.Sub(began) < lingerMax:
 			t.Error("Bob switched before the program was ready")
-		default: // after lingerMax he switches regardless
+		default: // after lingerMax, the player switches to the program even if it is not ready
 			timing.Errorf(t, "the program was not ready within %v", lingerMax)
 		}
 		return true

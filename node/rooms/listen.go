@@ -11,7 +11,7 @@ import (
 	"rotunda/node/media/httpstream"
 )
 
-// Listenable returns why a room cannot be listened to, or nil.
+// Listenable returns nil if this node can serve the room to a listener, and otherwise an error that says why not.
 func (rs *Rooms) Listenable(ctx context.Context, id rotunda.RoomID) error {
 	if err := id.Valid(); err != nil {
 		return control.ErrUnknownRoom
@@ -21,7 +21,7 @@ func (rs *Rooms) Listenable(ctx context.Context, id rotunda.RoomID) error {
 	return r.checkListenable(ctx)
 }
 
-// checkListenable returns why the room cannot be listened to on this node, or nil.
+// checkListenable returns an error if the room cannot be loaded, is not live, or is cut off by a partition.
 func (r *server) checkListenable(ctx context.Context) error {
 	state, err := r.current(ctx)
 	switch {
@@ -38,7 +38,8 @@ func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID) (*httpstream.Str
 	if err := id.Valid(); err != nil {
 		return nil, control.ErrUnknownRoom
 	}
-	if most := rs.cfg.Players(); int(rs.sessions.players.Add(1)) > most { // each player holds a connection
+	// Players are limited because each one keeps a connection open.
+	if most := rs.cfg.Players(); int(rs.sessions.players.Add(1)) > most {
 		rs.sessions.players.Add(-1)
 		return nil, fmt.Errorf("limit of %d players reached: %w", most, api.ErrOverloaded)
 	}

@@ -17,14 +17,15 @@ const (
 	// interval grows by listenerCountsPerNode for each node, so that the whole mesh sends about 20 messages a second.
 	listenerCountsEvery   = 2 * time.Second
 	listenerCountsPerNode = 50 * time.Millisecond
-	// fullReportRounds is the number of rounds after which a node repeats all counts, for new nodes. A count expires
-	// after countExpiryRounds.
+	// A node normally reports only the counts that changed. Every fullReportRounds rounds it reports all of them, so
+	// that new nodes learn them too. A node discards a count that has not been reported for countExpiryRounds.
 	fullReportRounds  = 20
 	countExpiryRounds = 3 * fullReportRounds
 )
 
 // listenerCounts holds the approximate listener count of each live room in the mesh. Each room's home floods the count
-// to all nodes, unless the room is restricted to certain regions, which its ID must not leave.
+// to all nodes. It does not flood the count of a room that is restricted to certain regions, because even the ID of
+// such a room must stay within those regions.
 type listenerCounts struct {
 	mu      sync.Mutex // guards the fields below
 	reports map[rotunda.RoomID]countReport
@@ -86,7 +87,8 @@ func (rs *Rooms) Turnout() map[rotunda.RoomID]int { return rs.counts.snapshot() 
 func (rs *Rooms) ExchangeListenerCounts(ctx context.Context) error {
 	reported := presence.ListenerCounts{}
 	rs.cfg.Mesh.OnFlood(rs.cfg.ListenerCountsKind, func(_ rotunda.NodeID, b []byte) {
-		if t, err := presence.DecodeListenerCounts(b); err == nil { // ignoring a newer format only affects the order of room lists
+		// A message in an unknown format is ignored. That is harmless, because the counts only order room lists.
+		if t, err := presence.DecodeListenerCounts(b); err == nil {
 			rs.counts.record(t)
 		}
 	})
@@ -95,7 +97,7 @@ func (rs *Rooms) ExchangeListenerCounts(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(every + rand.N(every/10)): // so that nodes do not all report at once
+		case <-time.After(every + rand.N(every/10)): // jitter keeps nodes from all reporting at once
 		}
 		if rs.counts.next()%fullReportRounds == 0 {
 			clear(reported)

@@ -17,7 +17,8 @@ import (
 	"rotunda/node/rooms/desired"
 )
 
-// mic is one microphone session. It publishes the packets as frames while the log keeps the gate open.
+// mic is one microphone session. It publishes the session's packets as frames while its gate is open, which it is while
+// the room's log allows the user to be heard.
 type mic struct {
 	user    rotunda.UserID
 	metrics *metrics.Set
@@ -57,14 +58,14 @@ func (m *mic) packet(p ingest.Packet) {
 	m.last = p.Arrival
 }
 
-// lastForwarded returns when a packet last passed the gate; zero: none has.
+// lastForwarded returns when a packet last passed the gate, or the zero time if no packet has.
 func (m *mic) lastForwarded() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.last
 }
 
-// apply opens or closes the gate according to the log, and publishes the stream on the first call.
+// apply opens or closes the gate as g specifies. The first call also publishes the session's stream.
 func (m *mic) apply(g desired.Gate, publish func(rotunda.StreamID) (*cascade.Publication, error)) (err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -123,12 +124,12 @@ func (m *mic) end() {
 	}
 }
 
-// replacedMics is the longest time that a replaced session overlaps with its successor. Subscribers leave it earlier
-// (pulls.go).
+// replacedMics is how long a microphone session may stay open after a newer session of the same user has replaced it.
+// It usually closes sooner, when its subscribers have switched to the new session (see pulls.go).
 const replacedMics = 3 * time.Second
 
-// replace ends the sessions that are over. A session that is being replaced ends when its stream has no subscribers.
-// The caller holds r.mu.
+// replace closes the microphone sessions in d.Over immediately. It keeps the sessions in d.Replaced open until their
+// streams have no subscribers; see retireMic. The caller holds r.mu.
 func (r *server) replace(d desired.Duties) {
 	for _, m := range r.mics {
 		if slices.Contains(d.Replaced, m.desired()) {
@@ -146,7 +147,7 @@ func (r *server) replace(d desired.Duties) {
 	}
 }
 
-// retireMic keeps a replaced session open until its subscribers have left. The caller holds r.mu.
+// retireMic closes a replaced session once its stream has no subscribers, or after replacedMics. The caller holds r.mu.
 func (r *server) retireMic(m *mic) {
 	m.session.Because(whip.Replaced)
 	r.oldMics = append(r.oldMics, m)
@@ -158,7 +159,7 @@ func (r *server) retireMic(m *mic) {
 	}
 }
 
-// forget ends a session. The caller holds r.mu.
+// forget closes a microphone session and removes it from the server. The caller holds r.mu.
 func (r *server) forget(m *mic) {
 	m.end()
 	if r.mics[m.user] == m {

@@ -61,8 +61,9 @@ func (r *server) strands(side desired.Side) bool {
 	return side.Strands(desiredRoom(r.state), attended)
 }
 
-// checkPartition returns an IsolatedError if a partition prevents a new session for u, and nil otherwise. Users on
-// stage are normally admitted, because this may be the last node that they can reach.
+// checkPartition returns an IsolatedError if this node is isolated and u should open the session on another node
+// instead. Otherwise it returns nil. Users on stage are normally admitted, because this may be the last node that they
+// can reach.
 func (r *server) checkPartition(u rotunda.UserID) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -83,8 +84,9 @@ type Evacuation struct {
 	Audible bool // an unmuted speaker is connected to this node
 }
 
-// Evacuate applies the current view of a partition to all rooms. It ends the sessions of stranded listeners who have no
-// event feed, so that they reconnect and are redirected. The caller sends a move event to the clients in the result.
+// Evacuate applies the current view of a partition to all rooms, and returns the clients that must move to another
+// node. The caller sends each of them a move event. A listener without an event feed cannot receive that event, so
+// Evacuate closes its session instead. The listener then reconnects and is redirected.
 func (rs *Rooms) Evacuate() Evacuation {
 	rs.mu.Lock()
 	servers := slices.Collect(maps.Values(rs.served))
@@ -134,10 +136,12 @@ func (r *server) evacuate(e *Evacuation) {
 	}
 }
 
-// awaitMajority delays the claim of a standby that has taken over, until the partition monitor shows that the standby
-// is not the isolated node. If only UDP is blocked, an isolated standby could still write to the log, and would become
-// a home that no other node can receive. awaitMajority returns false if the claim is no longer needed. The delay does
-// not affect listeners, who receive the new program before it is claimed.
+// awaitMajority runs on a standby that has taken over, before it records the takeover in the log. It waits until the
+// partition monitor shows that this node reaches a majority, or that it need no longer defer to the other side (see
+// plan.Partition.Defers). Without the wait, a standby whose UDP traffic is blocked could still write to the log, and
+// would become a home whose program no other node can receive. The wait does not affect listeners, because they receive
+// the new program even before the takeover is recorded. awaitMajority returns false if ctx ends or the takeover no
+// longer needs to be recorded.
 func (r *server) awaitMajority(ctx context.Context, epoch rotunda.Epoch) bool {
 	if r.cfg.Monitor == nil {
 		return true

@@ -22,11 +22,14 @@ const (
 	recomputeEvery = 2 * time.Second
 	// stageEvery is how often a node compares its connected speakers with those that the log lists for it.
 	stageEvery = time.Second
-	// absentAfter is how long a speaker may be without a session before that is logged. A page reload takes less.
+	// absentAfter is how long a speaker may have no session on this node before the node records them as absent in the
+	// log. It is longer than a page reload takes.
 	absentAfter = 5 * time.Second
-	// lostJitter is the maximum random delay before a room's nodes report a dead node, so that usually only one does.
+	// lostJitter is the maximum random delay before a node reports a dead node to a room's log. All nodes of the room
+	// notice the failure, and the delay usually lets one of them report it before the others try.
 	lostJitter = 2 * time.Second
-	// unknownNodeAfter is how long a node must be unknown to count as dead. Gossip needs time to spread the members.
+	// unknownNodeAfter is how long a node that the log names may be missing from the member list before it counts as
+	// dead. The delay gives gossip time to spread the news of a node that has just joined.
 	unknownNodeAfter = time.Minute
 )
 
@@ -42,7 +45,7 @@ func (rs *Rooms) Listeners(id rotunda.RoomID) (n int, ok bool) {
 	return sum.Listeners, b != nil
 }
 
-// Joined returns how many users have joined since the room was refreshed.
+// Joined returns how many users have joined since the room's topic was last announced with room.Refresh.
 func (rs *Rooms) Joined(id rotunda.RoomID) int {
 	r := rs.peek(id)
 	if r == nil {
@@ -100,8 +103,8 @@ func (rs *Rooms) Changes(ctx context.Context, id rotunda.RoomID, fn func(change 
 	}
 }
 
-// React counts a reaction. It does nothing unless this node serves the room, which it does if the user follows the
-// room's events or listens here.
+// React counts a user's reaction. It does nothing if this node does not serve the room. The node always serves the room
+// if the user follows its events or listens to it through this node.
 func (rs *Rooms) React(id rotunda.RoomID, u rotunda.UserID, emoji string) {
 	if r := rs.peek(id); r != nil {
 		r.present.react(time.Now(), u, emoji)
@@ -142,11 +145,11 @@ type housekeeping struct {
 	nextCompare    time.Time // when to next compare the stage with the log
 	nextHandsCheck time.Time // when to next check for raised hands of users who have left
 	lowered        presence.Hands
-	release        func()      // keeps the room served until the log records that local speakers have left; may be nil
+	release        func()      // drops the reference held while the log lists a speaker on this node; may be nil
 	submitting     atomic.Bool // stage changes are being written to the log
 	searching      atomic.Bool // a query for the users in the queue is running
 
-	players    *[]*player // as of the last report; server.mu guards this field and those below
+	players    *[]*player // the players at the last report; server.mu guards this field and those below
 	state      *room.State
 	nextReport time.Time // when the next report is due even without changes
 }
@@ -216,7 +219,7 @@ func (r *server) report(now time.Time) {
 	onStage := func(u rotunda.UserID) bool { return u != "" && r.state.Role(u).OnStage() }
 	connected, waiting := r.present.unconnected.update(now, *list)
 	if waiting {
-		r.present.dirty.Store(true) // count them as soon as they connect
+		r.present.dirty.Store(true) // recompute at the next report, to count players that connect meanwhile
 	}
 	listeners := slices.DeleteFunc(connected, onStage)
 	if part, changed := r.present.update(now, listeners, onStage, r.inside(players), r.state.Refreshed.At); changed && r.present.sub != nil {
@@ -225,8 +228,9 @@ func (r *server) report(now time.Time) {
 	r.present.setNames(r.renamed())
 }
 
-// renamed returns the current names of speakers and queued users for whom the log has an older name. profiles is a hash
-// that changes when one of them changes their avatar or bio. The caller holds r.mu.
+// renamed returns the current names of the speakers and queued users who have changed their name since the log recorded
+// it. profiles is a hash that changes whenever any speaker or queued user changes their avatar or bio. The caller holds
+// r.mu.
 func (r *server) renamed() (names map[rotunda.UserID]string, profiles uint32) {
 	names = map[rotunda.UserID]string{}
 	note := func(u rotunda.UserID, name string) {
@@ -258,8 +262,9 @@ func (r *server) presentUsers(players []rotunda.UserID) map[rotunda.UserID]bool 
 	return r.present.presentUsers(sessions)
 }
 
-// inside reports for each local user whether they count as in the room. They do not if the room is not live, or if they
-// only follow the events of a locked room. The caller holds r.mu.
+// inside returns a map from each user on this node to whether that user counts as in the room. If the room is not live,
+// no user does. If it is locked, only users who are listening or would be admitted do; following the room's events is
+// not enough. The caller holds r.mu.
 func (r *server) inside(players []rotunda.UserID) map[rotunda.UserID]bool {
 	here := r.presentUsers(players)
 	switch {
@@ -286,8 +291,8 @@ type stageTracker struct {
 	listed bool                         // the log lists a speaker on this node, or soon will
 }
 
-// stageCommands returns the commands that update the log: they record speakers who joined or left this node, report
-// dead nodes, and choose a better standby.
+// stageCommands compares the log with what this node observes, and returns the commands that bring the log up to date.
+// The commands record speakers who joined or left this node, report dead nodes, and name a better standby.
 func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 	members := r.cfg.Mesh.Members()
 	r.mu.Lock()
@@ -339,7 +344,7 @@ func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 		}
 		if now.After(dead[id]) {
 			cmds = append(cmds, room.Lost{Node: id})
-			dead[id] = now.Add(lostJitter) // retry then if the log rejects the command
+			dead[id] = now.Add(lostJitter) // report the node again at that time if the log still lists it
 		}
 	}
 	n.absent, n.dead = away, dead

@@ -32,9 +32,10 @@ type stay struct {
 	inside bool // whether the user counts as in the room; false outside a locked room or before the start
 }
 
-// roomPresence tracks a room's users on this node, and their aggregate across the mesh. The aggregate is attached to a
-// stream of its own, the program with epoch 0. That stream carries no frames, so it builds the same distribution tree
-// as the program without starting the mixer.
+// roomPresence tracks a room's users on this node, and the aggregate of all nodes' users. Nodes exchange the aggregate
+// along the distribution tree of a dedicated stream: the room's program track with epoch 0. Subscribing to that stream
+// builds the same tree as subscribing to the real program, but it carries no frames and does not make the home start
+// mixing.
 type roomPresence struct {
 	room  *server     // the room's server
 	dirty atomic.Bool // a user has joined, left or reacted since the last report
@@ -123,8 +124,8 @@ func (c *roomPresence) receive(aggregate []byte) {
 	c.notify()
 }
 
-// setNames sets the current names and the hash of the profiles. Every node has all profiles, so these are not
-// aggregated.
+// setNames stores the results of server.renamed and notifies the followers if they changed. These values are not part
+// of the aggregate, because every node has all profiles and computes them locally.
 func (c *roomPresence) setNames(names map[rotunda.UserID]string, profiles uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -195,13 +196,14 @@ func (c *roomPresence) react(now time.Time, u rotunda.UserID, emoji string) {
 	}
 	c.reactions[step][emoji]++
 	c.dirty.Store(true)
-	if named != "" && len(c.reactions[step]) < presence.KindsMax { // with this many kinds, no user would be named anyway
+	// Skip the per-user key once the bucket has presence.KindsMax keys. With that many, no user would be named anyway.
+	if named != "" && len(c.reactions[step]) < presence.KindsMax {
 		c.reactions[step][named]++
 	}
 }
 
-// beginStay records that u is present. This cannot wait for the next report, because the room may be locked by then.
-// The caller holds c.mu.
+// beginStay records when u joined. It runs immediately, not at the next presence report, so that u counts as inside if
+// the room is locked in between. The caller holds c.mu.
 func (c *roomPresence) beginStay(now time.Time, u rotunda.UserID) {
 	if _, known := c.stays[u]; !known && u != "" {
 		c.stays[u] = stay{since: now}
@@ -231,7 +233,8 @@ func (c *roomPresence) inside(u rotunda.UserID) bool {
 	return c.stays[u].inside
 }
 
-// backdateStay records that u has been in the room since the given time, on other nodes.
+// backdateStay moves the start of u's stay back to since. It is used for a user who was already in the room through
+// another node, so that this node admits them even though the room is now locked.
 func (c *roomPresence) backdateStay(u rotunda.UserID, since time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

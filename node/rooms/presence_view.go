@@ -8,8 +8,8 @@ import (
 	"rotunda/node/rooms/presence"
 )
 
-// countsEvery is the minimum interval between updates that contain only counts, which change constantly in a large
-// room.
+// countsEvery is the minimum interval between two updates to a client if only the counts have changed. In a large room,
+// the counts change constantly.
 const countsEvery = 2 * time.Second
 
 // viewFields lists the JSON fields that followers receive, in order. The first countFields of them are counts.

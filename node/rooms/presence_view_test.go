@@ -40,8 +40,8 @@ func TestPresenceView(t *testing.T) {
 	}
 }
 
-// While ten users a second join a large room, followers receive a few bytes every two seconds, and reactions
-// immediately.
+// While ten users a second join a large room, followers receive only a small update of the counts every two seconds.
+// Reactions still reach them immediately.
 func TestChangesSendOnlyDeltas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &server{id: "k3", refs: 1}

@@ -9,9 +9,10 @@ import (
 	"rotunda/control/api"
 )
 
-// If only a few users react, clients show who they are. For that, the aggregate counts each reaction under two keys
-// (kinds): the emoji, and a private-use character that encodes the emoji followed by the user's ID. Nodes sum both
-// alike. If there are too many kinds, the plain emojis take priority.
+// If only a few users react, clients show who they are. To make that possible, the presence aggregate counts each
+// reaction under two keys, called kinds. The first is the emoji itself. The second is a private-use character that
+// stands for the emoji, followed by the user's ID. Nodes sum both kinds in the same way. If an aggregate has too many
+// kinds, they drop the per-user kinds first.
 const (
 	reactorRune = 0x10ff00 // the private-use character for api.Reactions[0]
 	reactorsMax = 3        // maximum number of users named at a time
@@ -28,7 +29,8 @@ func reactorKind(u rotunda.UserID, emoji string) string {
 	return kind
 }
 
-// reactors splits aggregated reactions into the count of each emoji and, if they are few, the users who reacted.
+// reactors splits aggregated reactions into the count of each emoji and the users who sent each emoji. by is empty if
+// more than reactorsMax users have reacted.
 func reactors(sum map[string]int) (counts map[string]int, by map[string][]rotunda.UserID) {
 	counts, by = map[string]int{}, map[string][]rotunda.UserID{}
 	people := map[rotunda.UserID]struct{}{}

@@ -35,7 +35,7 @@ func (r *server) record() {
 	store.Observe(r.id, s.Recording.Withdrawn)
 }
 
-// recordable returns the tracks of the users who consent and have been on stage.
+// recordable returns the SSRCs of the users who consent to recording. A user who has never been on stage has no SSRC.
 func recordable(s *room.State) map[rotunda.SSRC]bool {
 	voices := map[rotunda.SSRC]bool{}
 	for u := range s.Consents() {
@@ -46,8 +46,9 @@ func recordable(s *room.State) map[rotunda.SSRC]bool {
 	return voices
 }
 
-// Recordable returns what the log says about a room's recording, and when the room ended. A room that is not in the log
-// is reported as unknown rather than deleted, because the log may be empty or restored from an older backup.
+// Recordable returns the log's record of a room's recording, and when the room ended. If the log does not contain the
+// room, Recordable marks it as unknown rather than deleted, so that the store keeps its audio. The log may merely be
+// empty, or restored from an older backup.
 func (rs *Rooms) Recordable(ctx context.Context, id rotunda.RoomID) (r recording.Room, ended time.Time, err error) {
 	s, err := rs.cfg.Control.Get(ctx, id)
 	switch {
@@ -67,7 +68,8 @@ func (rs *Rooms) Recordable(ctx context.Context, id rotunda.RoomID) (r recording
 	for u, agreement := range s.Consents() {
 		ssrc := s.SSRC(u)
 		r.ConsentedAt[ssrc] = agreement.At
-		if at, _ := rs.cfg.Forgotten(u); at.After(agreement.At) { // deleting the profile is a withdrawal
+		// A user who deleted their profile after consenting has thereby withdrawn consent.
+		if at, _ := rs.cfg.Forgotten(u); at.After(agreement.At) {
 			if delete(r.Speakers, ssrc); ssrc != 0 {
 				r.Withdrawn[ssrc] = at
 			}
@@ -97,7 +99,7 @@ func (rs *Rooms) submitWithdrawal(id rotunda.RoomID, u rotunda.UserID) {
 func (rs *Rooms) Withdraw(ctx context.Context, id rotunda.RoomID, voice rotunda.SSRC) {
 	s, err := rs.cfg.Control.Get(ctx, id)
 	if err != nil {
-		return // the store retries
+		return // the recording store calls Withdraw again later
 	}
 	for u := range s.Consents() {
 		if s.SSRC(u) == voice {

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// rewindRoomsMax is how many rooms may buffer their last minute of audio. That takes 90 MiB at 32 kbit/s and 256
-	// MiB at the highest bit rate. Additional rooms cannot be rewound.
+	// rewindRoomsMax is how many rooms on this node may buffer their last minute of audio. Together, the buffers use 90
+	// MiB at 32 kbit/s and 256 MiB at the highest bit rate. Listeners of any further rooms cannot rewind.
 	rewindRoomsMax = 256
 	// rewindsMax is how many clients may fetch the last minute at once. Each needs a file of about 500 kB in memory.
 	rewindsMax = 32
@@ -101,7 +101,7 @@ func encodeRewind(kept []egress.Kept) (api.Rewound, error) {
 
 // rewindBuffer holds the last minute of a program. It allocates its ring buffer only if the node's budget allows.
 type rewindBuffer struct {
-	budget *atomic.Int32 // how many more rings the node may allocate; nil: none
+	budget *atomic.Int32 // how many more rings the node may allocate; if nil, nothing is buffered
 
 	mu   sync.Mutex // guards ring; held while up to a second of audio is copied
 	ring *egress.Ring
@@ -133,7 +133,8 @@ func (t *rewindBuffer) withhold(now time.Time, ssrc rotunda.SSRC) {
 	}
 }
 
-// expire releases the ring when all its packets are too old, or when the room has ended.
+// expire releases the ring and returns it to the node's budget if all its packets are too old, or if over is set
+// because the room has ended.
 func (t *rewindBuffer) expire(now time.Time, over bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

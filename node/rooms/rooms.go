@@ -204,13 +204,14 @@ func (rs *Rooms) releaseWhenIdle(r *server, wait time.Duration) {
 // recoverTimeout is how long a starting node may spend in Recover before it serves anyway.
 const recoverTimeout = 10 * time.Second
 
-// Recover records in the log that this node has restarted: its microphone sessions are gone, and its programs start
-// again. Call it before the first session opens.
+// Recover records this node's restart in the log of each live room in which it was the home, the standby or a speaker's
+// node. The other nodes learn from this that its microphone sessions are gone and that its programs start again. Call
+// Recover before the first session opens.
 func (rs *Rooms) Recover(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 		return
-	case <-rs.cfg.Control.RoomsChanged(): // the directory has been read
+	case <-rs.cfg.Control.RoomsChanged(): // signals that the list of rooms has been loaded
 	}
 	ctx, cancel := context.WithTimeout(ctx, recoverTimeout)
 	defer cancel()
@@ -222,7 +223,7 @@ func (rs *Rooms) Recover(ctx context.Context) {
 		}
 	}
 	if err := g.Wait(); err != nil {
-		rs.cfg.Logger.Warn("cannot record this node's restart in every room", "error", err)
+		rs.cfg.Logger.Warn("failed to write this node's restart to the log of one or more rooms", "error", err)
 	}
 }
 
@@ -290,7 +291,9 @@ func (rs *Rooms) syncHomes() {
 	for _, id := range begin {
 		rs.hold(id)
 	}
-	for _, r := range over { // keep serving until the new home's program arrives
+	// Release these rooms only after a delay, so that a replaced home can keep publishing until the new home's program
+	// arrives.
+	for _, r := range over {
 		if !rs.cfg.Tasks.Start(func(ctx context.Context) {
 			select {
 			case <-ctx.Done():

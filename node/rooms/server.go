@@ -64,8 +64,8 @@ type server struct {
 	end  context.CancelFunc
 }
 
-// run follows the room until its last hold is released or ctx ends. It then shuts the room down and calls done. An idle
-// room has no goroutine.
+// run starts following the room's log and returns immediately, so that an idle room needs no goroutine. When the last
+// hold on the room is released or ctx ends, the room is shut down and done is called.
 func (r *server) run(ctx context.Context, done func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(r.life, cancel)
@@ -99,7 +99,7 @@ func (r *server) follow(ctx context.Context, after uint64, wait time.Duration, d
 			return
 		}
 		select {
-		case <-ctx.Done(): // at shutdown, the log closes slightly before the rooms
+		case <-ctx.Done(): // no warning: at shutdown, the log closes slightly before the rooms do
 			done()
 		case <-time.After(wait):
 			r.cfg.Logger.Warn("cannot follow the room's log; keeping the last known state", "room", r.id, "error", err)
@@ -117,7 +117,7 @@ func (r *server) setLoadErr(err error) {
 	}
 }
 
-// current waits for the room's state.
+// current returns the room's state. It waits if the state has not been loaded yet.
 func (r *server) current(ctx context.Context) (*room.State, error) {
 	select {
 	case <-ctx.Done():
@@ -129,7 +129,7 @@ func (r *server) current(ctx context.Context) (*room.State, error) {
 	return r.state, r.loadErr
 }
 
-// change receives each change from the log.
+// change applies one change from the room's log.
 func (r *server) change(c control.Change) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -149,8 +149,8 @@ func (r *server) countTurn(c control.Change) {
 	}
 }
 
-// advance replaces the room's state, unless s is older. A state with the same sequence number is accepted, because it
-// can differ by offline decisions.
+// advance replaces the room's state with s, unless s is older. It accepts a state with the same sequence number,
+// because offline decisions (made while the log is unavailable) change the state without advancing that number.
 func (r *server) advance(s *room.State) {
 	if r.state == nil {
 		r.options = r.cfg.SubscribeOptions(s.Hitless)
@@ -199,8 +199,9 @@ func (r *server) reconcile() {
 	r.reportEpoch()
 }
 
-// lingering returns the players who left the stage but still receive the speakers directly, because the program has not
-// arrived yet. The room is reconciled again when the program arrives, or after lingerMax.
+// lingering returns the players who have left the stage but must keep receiving the speakers' streams directly, because
+// the program has not reached this node yet. If there are any, it arranges for reconcile to run again when the program
+// arrives, or after lingerMax.
 func (r *server) lingering(view desired.Room) (players []*player) {
 	now := time.Now()
 	if !view.Live || r.audience.programReady(now) {
@@ -236,8 +237,9 @@ func desiredRoom(s *room.State) desired.Room {
 	return v
 }
 
-// subscribeProgram subscribes to the programs that local listeners need. It keeps an old subscription until the new program
-// arrives, at most for failover.AfterMax, because a gap is audible and an overlap is not.
+// subscribeProgram subscribes to the programs in want, for local listeners, and unsubscribes from the others. It keeps
+// an old subscription open until the new program arrives, for at most failover.LingerMax, because listeners would hear
+// a gap between the two but do not hear an overlap.
 func (r *server) subscribeProgram(want []desired.Pull) {
 	var have, old []*pulled
 	for _, w := range want {
@@ -280,8 +282,8 @@ func voiceOf(p desired.Pull) voice {
 	return voice{user: user, ssrc: p.SSRC, epoch: p.Stream.Epoch}
 }
 
-// mix starts or stops this node's role as home or standby. It also applies the new state to homes that are being
-// replaced.
+// mix starts or stops this node's role as home or standby. It also removes muted and departed speakers from replaced
+// homes that are still publishing.
 func (r *server) mix(d desired.Duties) {
 	stream, mixes := d.Mixes()
 	if old := r.home; old != nil && (!mixes || old.stream != stream) {

@@ -73,7 +73,7 @@ func (rs *Rooms) openIn(ctx context.Context, r *server, q whip.Request) (whip.Se
 func mediaError(err error) error {
 	switch {
 	case errors.Is(err, media.ErrOffer):
-		_, why, _ := strings.Cut(err.Error(), ": ") // drop the prefix: whip adds the same one
+		_, why, _ := strings.Cut(err.Error(), ": ") // drop the prefix, which whip.ErrOffer repeats
 		return fmt.Errorf("%w: %s", whip.ErrOffer, why)
 	case errors.Is(err, media.ErrBusy), errors.Is(err, media.ErrClosed):
 		return fmt.Errorf("%w: %v", whip.ErrBusy, err)
@@ -96,7 +96,7 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 	if q.Claims.User != "" {
 		rs.tokens.add(s, q.Claims)
 	}
-	kind := q.Kind // q would keep the offer in memory
+	kind := q.Kind // capturing q in the closure would keep the SDP offer in memory
 	s.AfterDone(func() {
 		rs.sessions.listeners.Add(-1)
 		rs.tokens.remove(s)
@@ -117,7 +117,7 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 	if q.Claims.Role != rotunda.NoRole && !q.Claims.Role.OnStage() {
 		return nil, "", fmt.Errorf("a token with role %s cannot open a microphone: %w", q.Claims.Role, room.ErrForbidden)
 	}
-	// Check the log first, so that a refused user costs no media session.
+	// Check the user's permission first, so that no media session is set up for a user who would be refused.
 	state, err := r.current(ctx)
 	if err != nil {
 		return nil, "", err
@@ -126,7 +126,8 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 		return nil, "", err
 	}
 	before, _ := state.Participant(q.Claims.User)
-	unmute := !q.Muted && before.Node == "" && !state.Details.Policy.MuteOnEntry // the user's first microphone since coming on stage
+	// Unmute automatically only for the user's first microphone session since they came on stage.
+	unmute := !q.Muted && before.Node == "" && !state.Details.Policy.MuteOnEntry
 	m := newMic(q.Claims.User, rs.cfg.Metrics)
 	m.roomTime = r.roomTime
 	s, answer, err := rs.cfg.Media.Publish(ctx, q.Offer, m.packet)
@@ -167,8 +168,9 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 	return s, answer, nil
 }
 
-// mutedReason returns why a new microphone session starts muted although its client did not ask for that, or "". before
-// is the user's previous state on stage.
+// mutedReason returns why a new microphone session starts muted although its client did not ask for that. It returns ""
+// if the session starts unmuted or the client asked to be muted. before is the user's state on stage before this
+// session.
 func mutedReason(asked bool, before room.Participant, onEntry bool) whip.Silence {
 	switch {
 	case asked, before.Live && !before.Muted: // an unmuted speaker who reconnects stays unmuted
@@ -184,9 +186,9 @@ func mutedReason(asked bool, before room.Participant, onEntry bool) whip.Silence
 // activateMicTimeout is how long the log may take to assign an epoch. The user's old session stays active meanwhile.
 const activateMicTimeout = 3 * time.Second
 
-// activateMic gets an epoch from the log for a connected session, which then replaces the user's old session. If the
-// log refuses or does not respond, the new session ends. If unmute is set, the user is unmuted immediately, because
-// their client has no mute button.
+// activateMic asks the log to assign an epoch to a connected microphone session, which then replaces the user's old
+// session. If the log refuses or does not respond, activateMic closes the new session. If unmute is set, it also
+// unmutes the user, because streaming clients have no unmute button.
 func (rs *Rooms) activateMic(ctx context.Context, r *server, m *mic, actor room.Actor, unmute bool) {
 	dctx, cancel := context.WithTimeout(ctx, activateMicTimeout)
 	defer cancel()
@@ -210,8 +212,9 @@ func (rs *Rooms) activateMic(ctx context.Context, r *server, m *mic, actor room.
 // rereadRate is how many times per second a node may reread the log before refusing a microphone.
 const rereadRate = 100
 
-// maySpeak returns why the log would refuse the actor's microphone, or nil. A user who was put on stage through another
-// node can arrive here before that event does. So the node rereads the log before it refuses, limited by rereadRate.
+// maySpeak returns nil if the actor may open a microphone, and otherwise the error with which the log would refuse it.
+// If the user was just put on stage through another node, their request can reach this node before the log event does.
+// Before it refuses, maySpeak therefore reads the newest state from the log, at most rereadRate times a second.
 func (rs *Rooms) maySpeak(ctx context.Context, r *server, state *room.State, a room.Actor) error {
 	try := func(s *room.State) error {
 		if _, err := s.Decide(time.Now(), a, room.Publish{Node: rs.cfg.Node}); err != nil {
@@ -225,7 +228,7 @@ func (rs *Rooms) maySpeak(ctx context.Context, r *server, state *room.State, a r
 	}
 	newest, failed := rs.cfg.Control.Newest(ctx, r.id)
 	if failed != nil {
-		return err // without the log, the local state decides
+		return err // the log is unavailable, so the refusal based on the local state stands
 	}
 	return try(newest)
 }
@@ -254,7 +257,8 @@ func (rs *Rooms) unpublish(ctx context.Context, id rotunda.RoomID, m *mic) {
 func (r *server) join(p *player) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err := r.state.Admitted(p.user, r.present.presentSince(p.user)); err != nil { // may have changed since openIn
+	// Check admission again, because the room's state may have changed since openIn checked it.
+	if err := r.state.Admitted(p.user, r.present.presentSince(p.user)); err != nil {
 		return err
 	}
 	removal, _ := r.state.Removed(p.user)

@@ -60,7 +60,8 @@ func (h *home) watchOther() {
 	h.watches.Store(true)
 }
 
-// otherFrame receives a frame of the other home's program.
+// otherFrame passes a frame of the watched program to the failover logic. On a standby, that is the home's program. On
+// a suspended home, it is the standby's.
 func (h *home) otherFrame(epoch rotunda.Epoch, f *rotunda.Frame) {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
@@ -150,14 +151,16 @@ func (h *home) superseded(epoch rotunda.Epoch) bool {
 	return h.role.Superseded(epoch)
 }
 
-// lingers reports whether a home that the log has replaced keeps writing for a while.
+// lingers reports whether h should keep publishing its program until the new home's program, of epoch next, arrives.
 func (h *home) lingers(next rotunda.Epoch) bool {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
 	return h.role.Lingers(next)
 }
 
-// epochChanged runs when local listeners start to receive another epoch. It must not block.
+// epochChanged is called when local listeners start to receive a program of another epoch. It stops this node's home if
+// that epoch supersedes it, and reports the epoch if the log has not assigned it. It runs on the media path, so it must
+// not block.
 func (r *server) epochChanged(epoch rotunda.Epoch) {
 	r.cfg.Tasks.Start(func(context.Context) {
 		r.mu.Lock()
@@ -169,8 +172,9 @@ func (r *server) epochChanged(epoch rotunda.Epoch) {
 	})
 }
 
-// reportEpoch reports to the log an epoch that this node receives but the log has not assigned. The node that sends it
-// may be unable to report it. The caller holds r.mu.
+// reportEpoch checks whether this node receives a program whose epoch the log has not assigned. That means that another
+// node has taken over without recording it, possibly because it cannot reach the log. After a delay, reportEpoch
+// records the takeover on that node's behalf. The caller holds r.mu.
 func (r *server) reportEpoch() {
 	if r.reportingEpoch || !r.epochUnassigned() {
 		return
@@ -211,8 +215,9 @@ func (r *server) epochUnassigned() bool {
 	return r.state != nil && desiredRoom(r.state).Unknown(epoch)
 }
 
-// retire ends a home that the log has replaced, or whose room has ended. If its program still has subscribers, it runs
-// until the new program arrives. The caller holds r.mu.
+// retire closes h because the room has ended or the log has assigned a new home. In the second case, if h has
+// subscribers, it may keep publishing until the new home's first frame arrives, for at most failover.LingerMax. The
+// caller holds r.mu.
 func (r *server) retire(h *home, d desired.Duties) {
 	if r.state.Phase == room.Ended {
 		h.close()
@@ -258,8 +263,8 @@ func (r *server) awaitFrame(ctx context.Context, p desired.Pull, atMost time.Dur
 	}
 }
 
-// verifyHome checks in the log whether h is still home. If handOver is set, it first hands the room to its standby, if
-// there is one.
+// verifyHome runs after a stall. It checks in the log whether this node is still the home, and then resumes or stops h
+// accordingly. If handOver is set, it first tries to hand the room to its standby.
 func (r *server) verifyHome(h *home, handOver bool) {
 	r.cfg.Tasks.Start(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, failover.LingerMax)
@@ -276,7 +281,7 @@ func (r *server) verifyHome(h *home, handOver bool) {
 		s, err := r.cfg.Control.Newest(ctx, r.id)
 		switch {
 		case err != nil: // the log is unavailable; h resumes by itself after a timeout
-		case s.Epoch <= h.stream.Epoch: // if lower, this node's takeover is not in the log yet
+		case s.Epoch <= h.stream.Epoch: // a lower epoch means that this node's takeover is not in the log yet
 			h.confirm()
 		default:
 			r.cfg.Logger.Info("another node has become the room's home", "room", r.id, "home", s.Home, "epoch", s.Epoch)
@@ -285,7 +290,8 @@ func (r *server) verifyHome(h *home, handOver bool) {
 	})
 }
 
-// claim runs when this node's standby takes over. It retries until the log has this epoch or a higher one.
+// claim records in the log that this node, the standby, has taken over the room with the given epoch. It retries in the
+// background until the log has that epoch or a higher one, or rejects the takeover.
 func (r *server) claim(epoch rotunda.Epoch) {
 	r.cfg.Tasks.Start(func(ctx context.Context) {
 		defer r.retain()()
@@ -315,7 +321,8 @@ func (r *server) claim(epoch rotunda.Epoch) {
 	})
 }
 
-// standbyCommand returns the command that names a better standby, if this node is home and there is one.
+// standbyCommand returns a command that changes the room's standby. needed is true only if this node is the home and
+// the best choice differs from the current standby.
 func (r *server) standbyCommand(members []rotunda.Member) (cmd room.StandBy, needed bool) {
 	if r.state.Home != r.cfg.Node {
 		return cmd, false

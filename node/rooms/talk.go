@@ -23,8 +23,8 @@ func (r *server) reportTalk(h *home) {
 // finalTalkTimeout is how long a retired home tries to report its last talk times.
 const finalTalkTimeout = time.Minute
 
-// reportFinalTalk is reportTalk for a retired home. There is no next report, so it retries until the log accepts this
-// one.
+// reportFinalTalk is like reportTalk, but for a home that has been retired. No later report could include these talk
+// times, so it retries for up to finalTalkTimeout.
 func (r *server) reportFinalTalk(h *home) {
 	r.cfg.Tasks.Start(func(ctx context.Context) {
 		defer r.retain()()
@@ -45,7 +45,7 @@ func (r *server) reportFinalTalk(h *home) {
 	})
 }
 
-// submitTalk sends one report. If that fails, the talk times stay in h.
+// submitTalk writes h's talk times to the log. If that fails, it returns them to h for the next report.
 func (r *server) submitTalk(ctx context.Context, h *home) error {
 	h.reporting.Lock()
 	defer h.reporting.Unlock()
@@ -104,7 +104,7 @@ func (h *home) takeTalk() map[rotunda.UserID]room.Seconds {
 	return talk
 }
 
-// returnTalk undoes takeTalk.
+// returnTalk adds talk times from takeTalk back to h, after they could not be reported.
 func (h *home) returnTalk(talk map[rotunda.UserID]room.Seconds) {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()

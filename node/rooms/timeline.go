@@ -14,7 +14,8 @@ type timeline struct {
 	core meshclock.Timeline
 }
 
-// lead returns how far the timeline is ahead of meshNow, which was read when the monotonic clock showed elapsed.
+// lead returns how far the timeline is ahead of the mesh's wall clock. meshNow is a reading of that clock, and elapsed
+// is the reading of the monotonic clock at the same moment.
 func (t *timeline) lead(meshNow time.Time, elapsed time.Duration) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -33,9 +34,9 @@ type recordingStart struct {
 	actual time.Time // on the room's timeline
 }
 
-// update converts a start time from the log to the room's timeline and returns it. The result is cached until the
-// logged time changes. It is at most recordAfter in the future, even if the clock was set back after the start was
-// logged.
+// update converts the recording's start time, as written in the log, to the room's timeline and returns it. It reuses
+// the result until the logged time changes. The result is never more than recordAfter in the future, so recording still
+// starts promptly if the wall clock was set back after the start was logged.
 func (s *recordingStart) update(logged, meshNow, roomNow time.Time) time.Time {
 	if !s.logged.Equal(logged) {
 		s.logged, s.actual = logged, roomNow.Add(min(logged.Round(0).Sub(meshNow), recordAfter))

@@ -27,7 +27,8 @@ const (
 func MergeAggregates(parts [][]byte) []byte {
 	var sums []presence.Summary
 	for _, p := range parts {
-		if s, err := presence.Decode(p); err == nil { // a malformed part loses only its sender's count
+		// A malformed part is skipped, so the total lacks only the counts from that part.
+		if s, err := presence.Decode(p); err == nil {
 			sums = append(sums, s)
 		}
 	}
@@ -42,7 +43,8 @@ func JoinAnswers(question []byte, parts [][]byte) (answer []byte, ok bool) {
 	return presence.Join(question, parts)
 }
 
-// RelayAnswer answers a query about a room that this node only relays.
+// RelayAnswer answers a trace query for a room whose streams this node relays but which it does not serve. It returns
+// nil for any other query.
 func RelayAnswer(node rotunda.NodeID, region rotunda.Region, mesh *cascade.Mesh, id rotunda.RoomID, question []byte) []byte {
 	if _, err := trace.Asked(question); err != nil {
 		return nil
@@ -81,7 +83,8 @@ func (r *server) localTrace() trace.Part {
 	return p
 }
 
-// streamsOf lists the streams that carry frames.
+// streamsOf converts the mesh's streams to their trace form. It omits the presence stream (the program with epoch 0),
+// which carries no frames.
 func streamsOf(all []cascade.Carried) []trace.Stream {
 	streams := []trace.Stream{}
 	for _, c := range all {

@@ -8,11 +8,12 @@ import (
 )
 
 const (
-	// unconnectedMax is how long a user stays listed as a listener while all their media sessions fail to connect. The
-	// web client stops its rapid retries sooner when it falls back to the HTTP stream, so its user stays listed.
+	// unconnectedMax is how long a user stays in the list of listeners while all their media sessions fail to connect.
+	// The web client falls back to the HTTP stream sooner than this and then retries WebRTC only occasionally, so a
+	// user who listens that way stays in the list.
 	unconnectedMax = time.Minute
-	// retryGapMax is the longest pause between two sessions of a client that keeps retrying. The web client waits at
-	// most 15 s.
+	// retryGapMax is the longest pause between two sessions that still counts as one series of attempts. The web client
+	// waits at most 15 s between retries.
 	retryGapMax = 20 * time.Second
 )
 

@@ -106,8 +106,8 @@ type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// client returns a client whose requests end with ctx. The library has no contexts, bounds or typed errors, so the
-// transport adds them.
+// client returns an S3 client whose requests are canceled when ctx ends. The S3 library supports neither contexts,
+// response size limits nor typed errors, so the client's HTTP transport adds them.
 func (b *Bucket) client(ctx context.Context) *simples3.S3 {
 	send := func(r *http.Request) (*http.Response, error) {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)

@@ -32,8 +32,8 @@ const (
 
 	magic      = "rotunda voice 1\n"
 	headerSize = len(magic) + SaltSize + 4 + 8
-	// blockMax is the largest block that Read accepts, in bytes. One second of the largest packets needs a twentieth of
-	// it.
+	// blockMax is the size of the largest block that Read accepts, in bytes. It is about twenty times the size of one
+	// second of the largest packets.
 	blockMax = 1 << 20
 )
 
@@ -146,8 +146,8 @@ func Read(key [KeySize]byte, data []byte) (v Track, packets []Packet, err error)
 	return v, packets, nil
 }
 
-// unpack appends the packets of a decrypted block. The block is authenticated, so malformed data was not written by
-// this package. It is dropped.
+// unpack appends the packets of a decrypted block to packets. It stops at malformed data and drops the rest of the
+// block. The block is authenticated, so such data can only come from another writer that has the key.
 func unpack(packets []Packet, b []byte) []Packet {
 	var last Packet
 	for len(b) > 0 {

@@ -27,11 +27,12 @@ const (
 	// warmUp is how much audio before a span is mixed and discarded, so that the mixer learns the speakers and their
 	// jitter.
 	warmUp = 2 * time.Second
-	// reorderMax is how late a packet can be relative to its successor. Ingest drops later ones.
+	// reorderMax is how long after the next packet in sequence a reordered packet can arrive. The speaker's node drops
+	// packets that arrive later.
 	reorderMax = 1500 * time.Millisecond
 	// idleMax is how long the mixer's output is kept after the last packet. It covers two DTX intervals.
 	idleMax = 900 * time.Millisecond
-	// SpanReach is how far beyond the start of its cell packets affect a span.
+	// SpanReach is how far a span's inputs extend past the start of its cell. Later packets do not affect the span.
 	SpanReach = SpanCell + cutSearch + warmUp
 	// SegmentMax is an upper bound on the time from a segment's first packet to its last.
 	SegmentMax = 2 * time.Minute
@@ -204,10 +205,10 @@ func (s Span) Complete() bool {
 
 var errSpanEnds = errors.New("end of the span")
 
-// Mix calls out with each frame of the span and its position, and returns the first error of out. A frame belongs to
-// the span during which the mixer emits it, so each forwarded packet is in exactly one span, although its position can
-// be slightly outside that span. Periods without recorded packets have no frames. A caller may raise s.From to get the
-// rest of the span faster, but the encoded bytes then differ.
+// Mix calls out with each frame of the span and its position, and returns the first error that out returns. A frame
+// belongs to the span during which the mixer emits it. Each forwarded packet is therefore in exactly one span, although
+// its position can be slightly outside that span. Periods without recorded packets have no frames. To mix only the end
+// of a span, which is faster, a caller may raise s.From; the encoded bytes then differ from those of a full mix.
 func (s Span) Mix(codecs mix.Codecs, out func(at Ticks, f *rotunda.Frame) error) error {
 	var zero Ticks // position of timestamp 0
 	from, until := s.From.Time(), s.Until.Time()

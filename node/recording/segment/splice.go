@@ -10,7 +10,8 @@ import (
 // Sink receives the frames of a program with their positions. f is valid only during the call.
 type Sink = func(at Ticks, f *rotunda.Frame) error
 
-// spliceMax is the longest gap in the audio between two spans that is attributed to jitter and closed.
+// spliceMax is the longest gap between the audio of two spans that a Splicer closes. It attributes shorter gaps to
+// jitter, and longer ones to a real pause.
 const spliceMax = 200 * time.Millisecond
 
 // Splicer joins consecutive spans without gaps or overlaps in the audio. Spans are mixed independently, so the
@@ -32,7 +33,7 @@ func (s *Splicer) Frame(at Ticks, f *rotunda.Frame) error {
 	audible := f.Sources.Len() > 0
 	if !s.joined {
 		if at < s.end && !audible {
-			return nil // dropping silence removes the delay that earlier spans have added
+			return nil // drop silence that overlaps the previous span, so that delay does not accumulate
 		}
 		s.joined, s.shift = true, 0
 		if at < s.end || s.audible && at < s.end.Add(spliceMax) {

@@ -8,8 +8,8 @@ import (
 	"rotunda/cascade/plan"
 )
 
-// arrivalSlack allows for the delay in detecting a partition. A speaker who arrived up to this long before it was
-// detected may have reconnected because of it.
+// arrivalSlack allows for the time that a node needs to detect a partition. If a speaker connected at most this long
+// before the detection, AsksToMove assumes that the partition had already begun and made the speaker reconnect.
 const arrivalSlack = 2 * time.Second
 
 // Side describes this node's side of a network partition, for one room.
@@ -19,8 +19,8 @@ type Side struct {
 	Log       bool          // whether the control log is available
 }
 
-// Exits returns the members on the other side of the partition that may serve the room. It is empty unless this node is
-// isolated.
+// Exits returns the nodes on the other side of the partition to which this node may send the room's clients. The result
+// is empty unless this node is isolated.
 func (s Side) Exits() []rotunda.Member {
 	if !s.Isolated {
 		return nil
@@ -30,9 +30,10 @@ func (s Side) Exits() []rotunda.Member {
 	})
 }
 
-// Strands reports whether the partition strands the room's listeners, so that the node must send them to the other
-// side. Listeners stay if a speaker on this side is unmuted, or if all speakers are on this side. attended is whether a
-// user on stage has a session at this node, which keeps the listeners here if the room has no microphones.
+// Strands reports whether this node must send the room's listeners to the other side of the partition, because they
+// would hear nothing here. Listeners stay if a speaker on this side is unmuted, or if all speakers are on this side.
+// attended is whether a user on stage has a session at this node. If no microphone is connected anywhere in the room,
+// listeners stay only if attended is true.
 func (s Side) Strands(r Room, attended bool) bool {
 	if !r.Live || len(s.Exits()) == 0 {
 		return false
@@ -51,16 +52,17 @@ func (s Side) Strands(r Room, attended bool) bool {
 	return there || !here
 }
 
-// Unmixed reports whether listeners must receive the speakers' streams directly. That is the case if a speaker is on
-// this side but neither the home nor the standby is, and the log cannot assign this side a new home.
+// Unmixed reports whether listeners must receive the speakers' streams directly, because no node on this side can mix
+// them. That is the case if a speaker is on this side but neither the home nor the standby is, and the log cannot
+// assign this side a new home.
 func (s Side) Unmixed(r Room) bool {
 	mixed := s.Reaches(r.Home) || r.Standby != "" && s.Reaches(r.Standby)
 	return !mixed && (s.Isolated || !s.Log) && slices.ContainsFunc(r.Speakers, func(sp Speaker) bool { return s.Reaches(sp.Node) })
 }
 
-// AsksToMove reports whether to ask a user on stage to move to the other side. arrived is when the user connected to this
-// node. A user who arrived after the partition began probably could not reach the other side, and is asked only if a
-// node there is known to be running.
+// AsksToMove reports whether this node should ask a user on stage to move to the other side of the partition. arrived
+// is when the user connected to this node. A user who arrived after the partition began probably could not reach the
+// other side, so this node asks such a user only if it knows that a node there is running.
 func (s Side) AsksToMove(arrived time.Time) bool {
 	exits := s.Exits()
 	running := slices.ContainsFunc(exits, func(m rotunda.Member) bool { return s.Running(m.ID) })

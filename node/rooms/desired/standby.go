@@ -14,8 +14,8 @@ type Choice struct {
 	Home    rotunda.NodeID
 	Current rotunda.NodeID   // the current standby, or ""
 	Members []rotunda.Member // the members as the home sees them, in any order
-	// [SpeakerNodes] lists the nodes that receive the speakers' microphones. [StageNodes] lists the nodes to which users on stage
-	// are connected.
+	// SpeakerNodes lists the nodes that receive the speakers' microphones. StageNodes lists the nodes to which users on
+	// stage are connected.
 	SpeakerNodes, StageNodes []rotunda.NodeID
 }
 
@@ -44,7 +44,8 @@ func Choose(c Choice) rotunda.NodeID {
 	}
 	var best rotunda.Member
 	for _, m := range c.Members {
-		able := m.State == rotunda.Alive || m.State == rotunda.Suspect && m.ID == c.Current // a suspect standby is not replaced yet
+		// The current standby stays eligible while gossip only suspects that it has failed.
+		able := m.State == rotunda.Alive || m.State == rotunda.Suspect && m.ID == c.Current
 		if m.ID == c.Home || !able {
 			continue
 		}

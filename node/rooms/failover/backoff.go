@@ -5,8 +5,9 @@ import "time"
 const (
 	// claimFirst and claimMax bound the backoff between attempts to record a takeover in the log.
 	claimFirst, claimMax = 100 * time.Millisecond, 2 * time.Second
-	// ReportAfter is the minimum delay before a node reports an epoch that the log has not assigned
-	// (desired.Room.Unknown). The delay lets the node that took over record its epoch first.
+	// ReportAfter is how long a node waits, at least, before it writes another node's takeover to the log. A node
+	// detects such a takeover when it receives a program whose epoch the log has not assigned (desired.Room.Unknown).
+	// The delay gives the node that took over time to record the takeover itself.
 	ReportAfter = time.Second
 	// reportJitter is the maximum random addition to ReportAfter, so that nodes do not all report at once.
 	reportJitter  = time.Second

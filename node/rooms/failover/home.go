@@ -18,13 +18,15 @@ import (
 const (
 	// CheckEvery is how often a standby checks that the home's program still arrives.
 	CheckEvery = 25 * time.Millisecond
-	// LingerMax is the longest time that a replaced home's program continues while the new program has not arrived.
+	// LingerMax is how long a replaced home may keep writing its program while it waits for the new home's first frame.
 	LingerMax = time.Second
-	// suspendMax is how long a home suspends writing after a stall, unless the log confirms sooner that it is still the
-	// home. Meanwhile it watches for a program from the standby.
+	// suspendMax is how long a home stops writing after its process has stalled, because the standby may have taken
+	// over during the stall. While it is suspended, the home watches for a program from the standby. It resumes sooner
+	// if the log confirms that it is still the home.
 	suspendMax = 300 * time.Millisecond
-	// suppressSilenceMax is how long a new home suppresses silent frames. It mixes its first frames before the
-	// speakers' streams arrive, while the old home, if it is alive, still carries their audio.
+	// suppressSilenceMax is how long a newly promoted home withholds silent frames. Its first frames are silent because
+	// the speakers' streams have not reached it yet. Sending them would make listeners switch away from the old home,
+	// which may still be alive and carrying the speakers' audio.
 	suppressSilenceMax = 200 * time.Millisecond
 )
 
@@ -42,8 +44,8 @@ type Home struct {
 	suppressUntil  time.Time     // silent frames are suppressed until this time; zero if they are not
 }
 
-// New returns a Home that starts now, as the home or as the standby. minTenure is the minimum time that it keeps the
-// room before a handover; see HandoverBackoff.
+// New returns a Home that starts now, as the home or as the standby. minTenure is how long it must be the home before
+// it may hand the room over because of overload; see HandoverBackoff.
 func New(now time.Time, epoch rotunda.Epoch, home bool, minTenure time.Duration) Home {
 	h := Home{epoch: epoch, writes: home}
 	h.watch.Begin(now)
@@ -54,9 +56,9 @@ func New(now time.Time, epoch rotunda.Epoch, home bool, minTenure time.Duration)
 // Writes reports whether this is the home rather than the standby.
 func (h *Home) Writes() bool { return h.writes }
 
-// SetAlone sets whether the room lacks a standby. Such a room cannot be taken over without the log, so its home keeps
-// writing after a stall. Otherwise every room of an overloaded node would query the log, and those queries would cause
-// the next stall.
+// SetAlone records whether the room has no standby. Without a standby, no node can take over during a stall unless the
+// log assigns it, so the home keeps writing after a stall and does not query the log. If it did, all rooms of an
+// overloaded node would query the log at once, and that load would cause the next stall.
 func (h *Home) SetAlone(alone bool) { h.alone = alone }
 
 // Promote makes a standby the home. It reports whether the role changed, in which case the caller must drop the mixer's
@@ -70,8 +72,9 @@ func (h *Home) Promote(now time.Time) bool {
 	return true
 }
 
-// Watches reports whether to subscribe to the other node's program, which has the given epoch. A standby always watches
-// the home. A home watches the standby only while it is suspended after a stall.
+// Watches reports whether the caller should be subscribed to the other node's program, which has the given epoch. A
+// standby always watches the home's program. A home watches the standby's program only while it is suspended after a
+// stall, to detect whether the standby has taken over.
 func (h *Home) Watches(epoch rotunda.Epoch) bool {
 	return !h.writes || !h.suspendedUntil.IsZero() && epoch >= h.epoch
 }
@@ -82,8 +85,9 @@ func (h *Home) Listen(now time.Time) { h.watch.Begin(now) }
 // Path records whether a working path to the other node exists.
 func (h *Home) Path(works bool) { h.watch.Path(works) }
 
-// Receive records a frame of the other node's program. speech is whether the frame contains any speaker. A home stops
-// if the epoch is higher than its own, and ignores frames of older epochs.
+// Receive records a frame of the other node's program. speech is whether the frame contains any speaker. On a standby,
+// the frame shows that the home is alive. A home stops writing if the frame's epoch is higher than its own, and
+// otherwise ignores the frame.
 func (h *Home) Receive(now time.Time, epoch rotunda.Epoch, speech bool) {
 	if h.writes {
 		h.Superseded(epoch)
@@ -97,7 +101,7 @@ type Step struct {
 	Drop     bool // drop the mixer's buffered input, which is stale
 	Claim    bool // this standby has taken over: record that in the log, with retries
 	HandOver bool // this node is overloaded: hand the room to the standby through the log
-	Verify   bool // this process stalled: check in the log who is home, then call Trust or Yield
+	Verify   bool // this process stalled: check in the log who is home, then call Confirm or Yield
 	Write    bool // write the frames that are due, then call Due
 	Next     time.Time
 }
@@ -116,7 +120,8 @@ func (h *Home) Step(now time.Time, watching bool) Step {
 		return Step{Drop: true, Claim: true, Next: now}
 	case h.replaced:
 		return Step{Next: now.Add(rotunda.FrameDuration)}
-	case h.stalled(now): // also while suspended, so that repeated stalls lead to a handover
+	// Stalls are also detected while the home is suspended, so that repeated stalls lead to a handover.
+	case h.stalled(now):
 		h.suspendedUntil, h.due = now.Add(suspendMax), now
 		return Step{Verify: true, HandOver: h.stalls.Stalled(now), Next: now}
 	case now.Before(h.suspendedUntil):
@@ -129,11 +134,12 @@ func (h *Home) Step(now time.Time, watching bool) Step {
 	return Step{Write: true}
 }
 
-// Late reports whether writing must wait for Step, because this process stalled and another node may be home.
+// Late reports whether this process has stalled, or is still suspended after a stall. If so, another node may have
+// become the home, and the caller must not write frames until Step allows it.
 func (h *Home) Late(now time.Time) bool { return !h.suspendedUntil.IsZero() || h.stalled(now) }
 
-// stalled reports whether this process has stalled. If Step is late but frames are still written, the process is only
-// busy, and no standby has taken over.
+// stalled reports whether Step is overdue by more than StallMax and no frame has been written for that long. If Step is
+// late but frames are still being written, the process is only busy, and the standby has no reason to take over.
 func (h *Home) stalled(now time.Time) bool {
 	return !h.alone && !h.due.IsZero() && now.Sub(h.due) > StallMax && now.Sub(h.lastWrite) > StallMax
 }
@@ -144,17 +150,18 @@ func (h *Home) Due(next time.Time) { h.due = next }
 // Pause records that the program is paused, so that the gap until the next Step does not count as a stall.
 func (h *Home) Pause() { h.due = time.Time{} }
 
-// Confirm records that the log still names this node as home.
+// Confirm records that the log still names this node as home. If the home is suspended, the next Step resumes it.
 func (h *Home) Confirm(now time.Time) {
 	if !h.suspendedUntil.IsZero() {
 		h.suspendedUntil = now
 	}
 }
 
-// Yield records that another node is home.
+// Yield records that the log names another node as home. This home then stops writing permanently.
 func (h *Home) Yield() { h.replaced = true }
 
-// Superseded records that a program of the given epoch has arrived, and reports whether this home stops because of it.
+// Superseded records that a program of the given epoch has arrived. If that epoch is higher than its own, an active
+// home stops writing permanently. Superseded reports whether this call stopped it.
 func (h *Home) Superseded(epoch rotunda.Epoch) bool {
 	if !h.writes || h.replaced || epoch <= h.epoch {
 		return false

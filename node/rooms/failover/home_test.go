@@ -31,8 +31,8 @@ func newTestClock(home bool) *clock {
 	return &clock{now, New(now, 4, home, tenureMin)}
 }
 
-// A standby writes nothing while the home's frames arrive, and takes over when they stop. It suppresses silence at
-// first.
+// A standby writes nothing while the home's frames arrive, and takes over when they stop. Immediately after the
+// takeover, it withholds silent frames.
 func TestStandbyTakesOver(t *testing.T) {
 	c := newTestClock(false)
 	for at := time.Duration(0); at < time.Second; at += rotunda.FrameDuration {
@@ -71,8 +71,8 @@ func TestStandbyTakesOver(t *testing.T) {
 	}
 }
 
-// A stalled home writes nothing until the log confirms it or a timeout passes. After repeated stalls, even while it is
-// suspended, it hands the room over.
+// After a stall, a home writes nothing until the log confirms that it is still the home, or a timeout passes. After
+// repeated stalls it hands the room over, even if the later stall occurs while it is suspended.
 func TestStalledHome(t *testing.T) {
 	c := newTestClock(true)
 	wrote := 0
@@ -124,7 +124,7 @@ func TestRetryDelays(t *testing.T) {
 	}
 }
 
-// A stall stops a home only while a standby could have taken over.
+// A home without a standby keeps writing after a stall, because no other node can have taken over.
 func TestAHomeWithoutStandbyWritesThroughStalls(t *testing.T) {
 	c := newTestClock(true)
 	c.until(time.Second, false, func(Step) {})

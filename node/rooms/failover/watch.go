@@ -3,20 +3,24 @@ package failover
 import "time"
 
 const (
-	// speechMax is how long to wait for the next frame during speech, when one arrives every 20 ms.
+	// speechMax is how long a standby waits for the home's next frame during speech before it takes over. During
+	// speech, a frame normally arrives every 20 ms.
 	speechMax = 240 * time.Millisecond
-	// silenceMax is how long to wait for the next frame during silence, when one arrives every 400 ms.
+	// silenceMax replaces speechMax during silence, when a frame normally arrives every 400 ms.
 	silenceMax = 400*time.Millisecond + speechMax
-	// brokenMax is how long to wait for the next frame when the cascade reports no working path to the home. A short
-	// stall of the home also causes such a report, so brokenMax exceeds StallMax.
+	// brokenMax is how long a standby waits for the next frame before it takes over, if the cascade reports that no
+	// path to the home works. A short stall of the home also causes that report. A home notices only stalls longer than
+	// StallMax, so with a lower limit the standby could take over while the home keeps writing, unaware of it.
 	brokenMax = StallMax + 60*time.Millisecond
-	// firstFrameMax is the timeout for the first frame after a standby subscribes.
+	// firstFrameMax is how long a standby waits for the first frame after it subscribes, before it takes over.
 	firstFrameMax = 3 * time.Second
-	// checkGapMax is the most time between two checks that counts toward the timeout, because a process that checks
-	// late also reads frames late. Checks are normally 25 ms apart. A standby that checks only every StallMax needs
-	// twice as long, half a second, to declare the home dead.
+	// checkGapMax limits how much of the time between two calls of Watch.Stopped counts toward the timeout. The calls
+	// are normally 25 ms apart. A longer gap means that this process is busy, so the home's frames may have arrived
+	// without being read yet. For example, a standby that checks only every StallMax takes half a second, twice the
+	// usual time, to declare the home dead.
 	checkGapMax = 50 * time.Millisecond
-	// StallMax is the pause after which this process counts as stalled and distrusts its own timers and queues.
+	// StallMax is the longest time for which this process may fail to run without counting as stalled. After a stall,
+	// its timeouts may have expired wrongly and its queued frames are stale.
 	StallMax = 100 * time.Millisecond
 )
 
@@ -38,9 +42,9 @@ func (w *Watch) Frame(now time.Time, speech bool) { w.last, w.received, w.speech
 // Path records whether a working path exists.
 func (w *Watch) Path(working bool) { w.broken = !working }
 
-// Stopped reports whether the program has stopped. Call it at least every checkGapMax. Only checkGapMax of a longer
-// pause counts toward the timeout, because this process was busy and may have unread frames. After a pause longer than
-// StallMax, the timeout restarts.
+// Stopped reports whether the program has stopped, that is, whether no frame has arrived within the timeout. Call it at
+// least every checkGapMax. If two calls are further apart, only checkGapMax of the gap counts toward the timeout,
+// because this process was busy and may have unread frames. If they are more than StallMax apart, the timeout restarts.
 func (w *Watch) Stopped(now time.Time) bool {
 	switch pause := now.Sub(w.checked); {
 	case pause > StallMax:
@@ -62,7 +66,7 @@ func (w *Watch) Stopped(now time.Time) bool {
 }
 
 const (
-	// stallWindow is the period in which two stalls make a home hand the room over.
+	// If a home stalls twice within stallWindow, it hands the room over to its standby.
 	stallWindow = 2 * time.Second
 	// tenureMin and tenureMax bound the minimum time that a home keeps a room; see HandoverBackoff.
 	tenureMin = 5 * time.Second
@@ -88,9 +92,10 @@ func (t *HandoverBackoff) MinTenure(now time.Time) time.Duration {
 // Record records a handover.
 func (t *HandoverBackoff) Record(now time.Time) { t.minTenure, t.lastHandover = t.MinTenure(now), now }
 
-// StallDetector decides when a home is too overloaded to keep a room. Such a home still writes between stalls, so its
-// standby does not take over. But the streams from other nodes, especially those of the speakers, may not recover
-// before the next stall. A StallDetector is not safe for concurrent use. Call Begin first.
+// StallDetector decides when a home stalls so often that it should hand the room to its standby. The standby does not
+// take over by itself, because the home still writes frames between stalls. The audio suffers nevertheless: the streams
+// that the home receives from other nodes, especially the speakers' streams, may not recover before the next stall. A
+// StallDetector is not safe for concurrent use. Call Begin first.
 type StallDetector struct {
 	began, lastStall time.Time
 	minTenure        time.Duration // minimum time that the home keeps the room

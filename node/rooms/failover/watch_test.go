@@ -54,8 +54,8 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// An overloaded standby extends its timeout by its own delay, so it does not declare a home dead whose frames it reads
-// in bursts.
+// An overloaded standby reads the home's frames late and in bursts. It extends its timeout by its own delay, so that it
+// does not mistake the gaps between bursts for a dead home.
 func TestWatchOnOverloadedStandby(t *testing.T) {
 	const ms = time.Millisecond
 	for _, c := range []struct {

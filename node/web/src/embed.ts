@@ -5,7 +5,8 @@ import { Api } from "./client/core/api.ts";
 import { placeOf } from "./client/core/place.ts";
 
 /**
- * How often an idle player polls the room's state. A busy page may have many idle players, so they hold no connection.
+ * How often an idle player polls the room's state. Idle players poll instead of keeping an event stream open, because a
+ * popular page can have very many of them.
  */
 const pollMs = 15_000;
 /** When a room starts or ends, its players reload at random times within this window. */
@@ -100,7 +101,8 @@ button?.addEventListener("click", () => {
 volume?.addEventListener("input", () => room?.setVolume(volume.valueAsNumber));
 if (shown === "ended") {
   const recorded = document.querySelector("audio");
-  // The last source fails if the room was not recorded, possibly before this script runs.
+  // If the room was not recorded, all of the element's sources fail to load, and the element is removed. The second
+  // check covers a failure that happened before this script ran.
   recorded?.lastElementChild?.addEventListener("error", () => recorded.remove());
   if (recorded?.networkState === HTMLMediaElement.NETWORK_NO_SOURCE && recorded.currentSrc !== "") recorded.remove();
 } else setInterval(() => void poll(), pollMs);

@@ -12,8 +12,9 @@ export function backoff(attempt: number, random: number): number {
 }
 
 /**
- * restartDelay returns the delay in milliseconds before polling an unavailable node that has no alternative. The delay
- * is about 3 % of the downtime so far, between 0.3 and 15 s before jitter, so clients reconnect soon after a restart.
+ * restartDelay returns how many milliseconds a client waits before it polls an unavailable node again, when it has no
+ * other node to use. The delay is about 3 % of the downtime so far, between 0.3 and 15 s before jitter, so that clients
+ * reconnect soon after a restart.
  */
 export function restartDelay(downMs: number, random: number): number {
   return jitter(Math.min(maxMs, Math.max(restartMinMs, downMs / 32)), random);

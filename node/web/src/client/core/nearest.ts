@@ -27,7 +27,10 @@ export interface Hint {
   rtt: number;
 }
 
-/** A probe asks the caller to send requests to one node, one after another, until one fails or times out. */
+/**
+ * A Probe instructs the caller to send the given number of requests to one node, one after another. The caller stops
+ * early if a request fails or times out.
+ */
 export interface Probe {
   base: string;
   requests: number;
@@ -124,8 +127,8 @@ export class Search {
   }
 
   /**
-   * ready reports whether the next step can start. Near nodes answer first, so it is enough that a third of the
-   * previous round's probes have ended.
+   * ready reports whether the next round of probes can start. It normally waits for only a third of the previous
+   * round's probes, because the nearest nodes answer first.
    */
   #ready(): boolean {
     const current = this.#current;
@@ -133,8 +136,11 @@ export class Search {
     if (!current.probed) return true;
     if (!best) return false;
     if (this.#hint) return !this.#remembered?.busy;
-    if (this.#steps.length <= confirm.length && (current.busy || best.busy)) return false; // every confirming round probes the current and the best node
-    if (this.#steps.length === 1 && best === current) return !this.#all.some((c) => c.busy); // a slow first request may hide a better node
+    // Each confirming round probes the current node and the best node, so their previous probes must have ended.
+    if (this.#steps.length <= confirm.length && (current.busy || best.busy)) return false;
+    // If the current node leads before the last round, wait for all probes. A nearer node may still be busy with a slow
+    // first request.
+    if (this.#steps.length === 1 && best === current) return !this.#all.some((c) => c.busy);
     return 3 * this.#round.filter((c) => !c.busy).length >= this.#round.length;
   }
 
@@ -201,7 +207,10 @@ export class Policy {
     this.due = Math.min(now + (this.#retry || period), ...[...this.#avoided.values()].map(({ until }) => until).filter((until) => until > now));
   }
 
-  /** measured records a round trip to the current node. A large change since the last search means that the path has changed. */
+  /**
+   * measured records a round-trip time to the current node. If it differs greatly from the last search's result, the
+   * network path has probably changed, so the next search is scheduled sooner.
+   */
   measured(now: number, rtt: number): void {
     if (this.#rtt > 0 && Math.abs(rtt - this.#rtt) > Math.max(driftMin, this.#rtt / 2)) this.#soon(now);
   }

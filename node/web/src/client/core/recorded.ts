@@ -27,7 +27,10 @@ export interface Recorded {
   cut: boolean;
   chapters: Chapter[];
   pauses: Span[];
-  /** Silence that was removed, in file order: length seconds at the position at. Older nodes do not send it. */
+  /**
+   * The silences that were removed, in file order. Each entry means that `length` seconds were removed at position
+   * `at`. Older nodes do not send this field.
+   */
   skips?: { at: number; length: number }[];
   /** False if parts are missing because a node is unreachable. */
   complete?: boolean;

@@ -53,7 +53,9 @@ export class Output {
 
   /** interrupted handles the start or end of a phone call. If the call paused playback, playback resumes afterwards. */
   interrupted(is: boolean): void {
-    if (is) this.#call ??= { playing: !this.#paused || performance.now() - this.#pausedAt < 1_000 }; // the pause event may arrive before the call is reported
+    // A pause in the last second still counts as playing, because the browser may pause playback before it reports the
+    // call.
+    if (is) this.#call ??= { playing: !this.#paused || performance.now() - this.#pausedAt < 1_000 };
     else if (this.#call) {
       if (this.#call.playing) this.#resume();
       this.#call = undefined;
@@ -117,9 +119,9 @@ export class Output {
   }
 
   /**
-   * aside mutes the room until signal aborts, and returns a function that plays a file instead at the given speed. That
-   * function calls soon, possibly more than once, when the file is nearly over. Like unlock, aside must be called
-   * during a user gesture.
+   * aside mutes the room until signal aborts, so that files can play in its place. It returns a function that plays one
+   * file at the speed `pace`. That function calls the callback `soon`, possibly more than once, when the file is nearly
+   * over. Like unlock, aside must be called during a user gesture.
    */
   aside(signal: AbortSignal): (sound: Blob, pace: number, soon?: () => void) => Promise<void> {
     const element = this.#element();
@@ -155,9 +157,9 @@ export class Output {
   }
 
   /**
-   * watched tracks pauses of the element that the page did not request, for example by unplugged headphones, a pause
-   * key or a phone call. Playback stays paused, because resuming could play the room through the loudspeaker. It also
-   * detects when the browser resumes playback after a call.
+   * watched adds listeners that detect when the element is paused without the page requesting it, for example by
+   * unplugged headphones, a pause key or a phone call. Output does not resume by itself then, because the room could
+   * play through the loudspeaker. The listeners also detect when the browser resumes playback after a call.
    */
   #watched(element: HTMLAudioElement): HTMLAudioElement {
     element.addEventListener("pause", () => {

@@ -50,7 +50,9 @@ export class Player {
   #receivers: RTCRtpReceiver[] = [];
   #current: { peer: RTCPeerConnection; over: Promise<void> } | undefined;
   #starting: MoveReason | undefined; // the reason for the move, set only while escape starts an attempt
-  #optional: AbortController | undefined; // cancels the attempt of approach, whose failure is harmless
+  // Cancels the connection attempt that approach started. That attempt is optional, because the current connection
+  // still plays.
+  #optional: AbortController | undefined;
   #failing: number | undefined; // when WebRTC connections to reachable nodes began to fail
   #streams = false; // use the HTTP stream, because WebRTC has failed for fallbackMs
 
@@ -99,7 +101,10 @@ export class Player {
     if (this.#reconnector.line.at !== "off") this.#reconnector.replace();
   }
 
-  /** escape fails over to the node at base if a session there connects before signal aborts. See Reconnector. */
+  /**
+   * escape tries to fail over to the node at base, and reports whether a session there connected before signal aborted.
+   * See Reconnector.
+   */
   escape(base: string, signal: AbortSignal, reason: MoveReason = "failed"): Promise<boolean> {
     this.#optional?.abort();
     this.#starting = reason;
@@ -109,8 +114,8 @@ export class Player {
   }
 
   /**
-   * approach tries a WebRTC session at a node while the current connection keeps playing. It reports whether it
-   * switched.
+   * approach tries to open a WebRTC session at the node at base while the current connection keeps playing. It reports
+   * whether the player switched to the new session.
    */
   approach(base: string, reason: MoveReason = "nearer"): Promise<boolean> {
     const optional = new AbortController();
@@ -261,7 +266,7 @@ export class Player {
         element.addEventListener("error", () => reject(element.error), once);
       });
     } catch (error) {
-      this.#streams = false; // try WebRTC next, because its error responses include a reason
+      this.#streams = false; // try WebRTC next: unlike an audio element, it reveals why a node refuses
       throw error;
     } finally {
       listening.abort();
@@ -269,7 +274,10 @@ export class Player {
     }
   }
 
-  /** recover tries WebRTC at one node after another while the HTTP stream plays. */
+  /**
+   * recover runs while the HTTP stream plays. It tries WebRTC at one node after another, so that the player can switch
+   * back.
+   */
   async #recover(signal: AbortSignal): Promise<void> {
     const { route, recovered } = this.#options;
     for (let n = 0; ; n++) {

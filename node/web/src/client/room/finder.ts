@@ -7,8 +7,8 @@ import type { Route } from "../core/route.ts";
 /** How often the finder checks whether a search is due, and whether the client is idle again. */
 const tickMs = 100;
 /**
- * How long probes wait for a connection that is being set up. The wait is limited because the connection may never
- * succeed at this node.
+ * The longest time that probes are postponed while a media connection is being set up. The limit is needed because the
+ * connection may never succeed at the current node, and the search could find a better one.
  */
 const busyMaxMs = 2_000;
 /** How often the round trip to the current node is measured between searches. */
@@ -178,8 +178,8 @@ function loadHint(mesh: string): Hint | undefined {
 }
 
 /**
- * saveHint stores a hint. If it only confirms the stored one, the old timestamp is kept, so that a full search runs at
- * least once a day and finds new regions.
+ * saveHint stores a hint. If the new hint only confirms the stored one, the old timestamp is kept. The hint therefore
+ * still expires after a day, and the full search that follows can find new regions.
  */
 function saveHint(mesh: string, hint: Hint): void {
   try {

@@ -3,8 +3,9 @@ import type { Route } from "../core/route.ts";
 import type { Candidate } from "../core/liveness.ts";
 
 /**
- * How often the node list is refreshed and the best failover candidates are pinged during playback. Nodes keep idle
- * connections for a minute, so this keeps one open for a failover. Each client adds up to a third as jitter.
+ * How often the client refreshes the node list and pings the best failover candidates during playback. Nodes close idle
+ * connections after a minute, so the pings keep a connection to each candidate open for a failover. Each client
+ * lengthens the interval by a random amount of up to a third.
  */
 const refreshMs = 36_000;
 /** How many failover candidates the client keeps an HTTP connection to. */

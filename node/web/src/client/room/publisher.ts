@@ -24,7 +24,7 @@ export class Publisher {
   #microphone: Microphone | undefined;
   #acquiring: Promise<void> | undefined; // set while the browser prompts for permission
   #requesting = false; // a request for a turn is in flight, so the microphone must stay acquired
-  #prepared = false; // acquiring the microphone for the next turn has been attempted
+  #prepared = false; // the client has already tried to acquire the microphone for the next turn
   #unmuteAfterInterruption = false;
 
   constructor(session: SessionContext, options: SessionOptions, player: Player) {
@@ -50,13 +50,14 @@ export class Publisher {
     } finally {
       this.#requesting = false;
       const { view } = this.#session.shown.value;
-      if (view && place(view, this.#session.me) > 0) this.syncTurn(view, view); // others are ahead in the queue
+      // If the user has to wait in the queue, let syncTurn release the microphone unless the user is next.
+      if (view && place(view, this.#session.me) > 0) this.syncTurn(view, view);
     }
   }
 
   /**
-   * open acquires the microphone and connects it muted, even if the room still lists the user as unmuted. It rejects
-   * with a DOMException if there is no microphone or permission is denied.
+   * open acquires the microphone and connects it muted. If the room still lists the user as unmuted and push-to-talk is
+   * off, it first mutes them there. It rejects with a DOMException if there is no microphone or permission is denied.
    */
   async open(): Promise<void> {
     const me = this.#session.me;
@@ -114,9 +115,10 @@ export class Publisher {
     const before = this.#session.shown.value.settings;
     const push = settings.push !== before.push;
     this.#session.shown.set(push ? { settings, held: false } : { settings });
-    // Enabling push-to-talk mutes only locally, because a mute request could arrive after the first press.
+    // When push-to-talk is enabled, mute only the local track and send no mute request to the node. The node could
+    // apply that request after the user's first press, and would then drop their audio while they hold the button.
     if (push && settings.push) this.syncMute();
-    else if (push) await this.setMuted(true); // disabling it must not leave the microphone open
+    else if (push) await this.setMuted(true); // when push-to-talk is disabled, the microphone must not stay open
     if (settings.speaker !== before.speaker) await this.#player.playOn(settings.speaker);
     if (settings.device !== before.device || settings.filters !== before.filters || settings.music !== before.music) await this.#microphone?.change(settings);
   }
@@ -141,7 +143,10 @@ export class Publisher {
     else if (!next && !this.#requesting) this.close();
   }
 
-  /** syncMute applies the room's mute state to the track. During an interruption it also mutes the user in the room. */
+  /**
+   * syncMute mutes or unmutes the local track to match the user's mute state in the room. If the room lists the user as
+   * unmuted while the system has taken the microphone, for example for a phone call, it asks the node to mute them.
+   */
   syncMute(): void {
     const { view, muting, interrupted } = this.#session.shown.value;
     const me = this.#session.me;
@@ -201,8 +206,8 @@ export class Publisher {
   }
 
   /**
-   * connectIfReady handles a host putting the user on stage before their turn. If the microphone was already acquired
-   * for that turn, it is connected muted.
+   * connectIfReady connects the microphone, muted, if the user is on stage and the microphone is acquired but not yet
+   * connected. That happens when a host puts the user on stage while they are waiting for their turn.
    */
   #connectIfReady(): void {
     if (!onStage(this.#session.role) || this.#session.shown.value.microphone !== "ready") return;

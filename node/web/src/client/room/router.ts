@@ -8,7 +8,7 @@ import type { Publisher } from "./publisher.ts";
 import type { Reconnector } from "./reconnector.ts";
 import type { SessionContext, SessionOptions } from "./session-state.ts";
 
-/** How long a nearer node may take to load the room. */
+/** How long the client waits for a nearer node to confirm that it can serve the room. */
 const servesMs = 3_000;
 
 /** The connections that a Router moves between nodes. */
@@ -126,7 +126,8 @@ export class Router {
   /** arrived moves the route, the feed and the microphone to the node that now supplies the audio. */
   arrived(base: string, reason: MoveReason): void {
     this.#clearRestart();
-    const elsewhere = base !== this.#base; // otherwise the microphone is already reconnecting there
+    // If the client is already assigned to this node, the microphone is reconnecting there and must not be moved again.
+    const elsewhere = base !== this.#base;
     const { route } = this.#options;
     if (!route.move([base, ...route.others.filter((other) => other !== base && other !== this.#base)], reason)) route.succeeded(base);
     this.#base = base;
@@ -141,8 +142,8 @@ export class Router {
   }
 
   /**
-   * startFinder starts the search for the nearest node. Its code is loaded on demand, because audio does not wait for
-   * it.
+   * startFinder starts the search for the nearest node. It loads the finder's code on demand, because playback can
+   * start without it.
    */
   async #startFinder(): Promise<void> {
     const { api, room, route } = this.#options;

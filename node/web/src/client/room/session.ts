@@ -48,7 +48,7 @@ export class Session implements SessionContext {
   readonly #router: Router;
   #received: View | null = null; // the view as received, before name changes are applied
   #reader: string | undefined; // the user that the feed was opened for
-  #joinedRemoval: string | undefined; // the time of a removal that predates the current join
+  #joinedRemoval: string | undefined; // the time of a removal from before this join, which the session ignores
   #renewed = false; // the identity was renewed since the player last connected
   #pass = ""; // readmits the user to a locked room at another node
 
@@ -217,9 +217,9 @@ export class Session implements SessionContext {
   };
 
   /**
-   * When the page unloads, it closes its sessions so that the user does not remain on stage. When it enters the
-   * back/forward cache, it has no media and only stops the event feed, because HTTP/1.1 limits a browser to six
-   * connections per node across all pages.
+   * pageHide closes the media sessions when the page unloads, so that the user does not remain on stage. A page that
+   * enters the back/forward cache has no media sessions, so pageHide only stops its event feed. That frees a
+   * connection, which matters because HTTP/1.1 limits a browser to six connections per node across all pages.
    */
   readonly #pageHide = (event: PageTransitionEvent): void => {
     if (event.persisted) this.#feed.stop();
