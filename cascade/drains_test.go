@@ -6,8 +6,8 @@ import (
 	"rotunda"
 )
 
-// drains reports that a member has begun to drain, even if the member was suspect just before. Streams are rerouted
-// when that happens.
+// The function drains detects a member that has begun to drain, even if gossip suspected that member just before. The
+// mesh relies on this to reroute streams away from the member.
 func TestDrains(t *testing.T) {
 	is := func(state rotunda.MemberState) []rotunda.Member { return []rotunda.Member{{ID: "n1", State: state}} }
 	for _, before := range []rotunda.MemberState{rotunda.Alive, rotunda.Suspect} {

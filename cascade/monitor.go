@@ -75,8 +75,8 @@ func (o *Monitor) Run(ctx context.Context) error {
 	}
 }
 
-// probeAll probes members concurrently. As soon as a majority has responded, it publishes that result, because room
-// takeovers wait for it.
+// probeAll probes members concurrently and returns the results. As soon as a majority has responded, it updates
+// Partition.Majority, so that a room takeover need not wait for the remaining probes to time out.
 func (o *Monitor) probeAll(ctx context.Context, began time.Time, members []rotunda.Member) map[rotunda.NodeID]plan.Probe {
 	var mu sync.Mutex // guards probes and reached
 	probes, reached := map[rotunda.NodeID]plan.Probe{}, 1
@@ -110,7 +110,7 @@ func (m *Mesh) probe(ctx context.Context, n rotunda.Member) plan.Probe {
 	go func() { tcp <- m.probeTCP(ctx, n, cancel) }()
 	_, err := m.Fetch(ctx, n.ID, []byte{0})
 	if err != nil && !errors.Is(err, link.ErrFetch) { // ErrFetch means that the handshake succeeded
-		if probe := <-tcp; probe == plan.Down || !m.linked(n.ID) { // an overloaded node may keep its links and miss a handshake
+		if probe := <-tcp; probe == plan.Down || !m.linked(n.ID) { // an overloaded node can miss a handshake, so a working link counts as reachable
 			return probe
 		}
 		return plan.Reachable
@@ -123,7 +123,8 @@ func (m *Mesh) probe(ctx context.Context, n rotunda.Member) plan.Probe {
 	return plan.Reachable
 }
 
-// probeTCP is the TCP half of a probe. It calls down if the host refuses the connection.
+// probeTCP waits for tcpProbeAfter and then connects to the member's gossip port over TCP. If the host refuses the
+// connection, probeTCP calls down, which cancels the rest of the probe.
 func (m *Mesh) probeTCP(ctx context.Context, n rotunda.Member, down func()) plan.Probe {
 	select {
 	case <-ctx.Done():

@@ -106,12 +106,13 @@ func (wr *writer) commitBatch(f *follower, cmds []*pendingCommand) {
 			cmds[0].result <- commandResult{err: err}
 			return
 		}
-		f.batcher.requeue(cmds[1:]) // one command caused the error, so try the first alone
+		f.batcher.requeue(cmds[1:]) // one of the commands caused the error; retry the first alone to isolate it
 		cmds = cmds[:1]
 	}
 }
 
-// mayChange reports whether a newer state could change the result.
+// mayChange reports whether the command could have a different result if it were evaluated against a newer state of the
+// room. Only an invalid command fails in every state.
 func (r commandResult) mayChange() bool { return !errors.Is(r.err, room.ErrInvalid) }
 
 // reply sends each result to the command with the same index.
@@ -125,9 +126,9 @@ func (wr *writer) reply(f *follower, cmds []*pendingCommand, results []commandRe
 	}
 }
 
-// postpone requeues the uncommitted commands whose deadline has not passed, and fails the others. If the log is
-// unavailable, it fails all queued commands. A nil err means that no new attempt was made, so each command keeps its
-// previous error.
+// postpone handles commands that could not be committed. It requeues those whose deadline has not passed, and fails the
+// others. If the log is unavailable, it fails all queued commands. err is the error of the last attempt. If err is nil,
+// no new attempt was made, and each command keeps its previous error.
 func (wr *writer) postpone(f *follower, cmds []*pendingCommand, err error) {
 	for _, p := range cmds {
 		p.outcomeUnknown, p.lastErr = p.outcomeUnknown || errors.Is(err, ErrUnknownOutcome), cmp.Or(err, p.lastErr, ErrUnavailable)

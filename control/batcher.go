@@ -16,8 +16,8 @@ const (
 	// crowdTimeout is how long a crowd command may wait in the queue while other commands are being committed. Thousands
 	// of commands may be ahead of it.
 	crowdTimeout = 10 * time.Second
-	// replyMargin is how long before a command's timeout its append is canceled. The caller then gets the log's error
-	// instead of an unknown outcome.
+	// replyMargin is how long before a command's timeout the writer cancels the command's append. The margin leaves
+	// time to return the log's error to the caller, who would otherwise time out with an unknown outcome.
 	replyMargin = 50 * time.Millisecond
 )
 
@@ -84,8 +84,8 @@ func (b *batcher) enqueue(cmds ...*pendingCommand) (start bool) {
 	return b.start()
 }
 
-// start marks the batcher busy and returns true if it has work and no writing goroutine. The caller holds b.mu and must
-// then start the goroutine.
+// start reports whether the caller must start the writing goroutine, which is the case if commands are ready and the
+// goroutine is not running. If so, start marks the batcher as busy. The caller holds b.mu.
 func (b *batcher) start() bool {
 	if b.busy || b.idle() {
 		return false
@@ -128,7 +128,7 @@ func (b *batcher) take() []*pendingCommand {
 	return cmds
 }
 
-// remove removes w from its queue and reports whether it was still queued.
+// remove removes p from its queue and reports whether it was still queued.
 func (b *batcher) remove(p *pendingCommand) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

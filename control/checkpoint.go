@@ -21,21 +21,25 @@ import (
 )
 
 const (
-	// checkpointsMax is how many rooms have a checkpoint. The least recently updated are evicted.
+	// checkpointsMax is the maximum number of rooms that have a checkpoint. Beyond it, the checkpoints that were
+	// updated least recently are evicted.
 	checkpointsMax = 10_000
-	// checkpointEvery is how often the file is written and synced. A power failure loses only the latest checkpoints.
+	// checkpointEvery is how often the checkpoint file is written and synced. A power failure loses only the
+	// checkpoints that were recorded since the last write.
 	checkpointEvery = time.Second
-	// checkpointBytesMax bounds the file: a line has at most 20 + 64 + 64 bytes and 3 more.
+	// checkpointBytesMax is the maximum size of the checkpoint file. A line has at most 151 bytes: a sequence number
+	// (20), a hash (64), a room ID (64) and three separators.
 	checkpointBytesMax = (checkpointsMax + 3) * 151
-	// logIDMax is the longest id of a log.
+	// logIDMax is the maximum length of a log's ID, in bytes.
 	logIDMax = 64
 )
 
-// checkpoints records the last position that this node has seen of each room, across restarts. A log with the same ID
-// that lacks such a position has lost data. Without a path, checkpoints are kept in memory only.
+// checkpoints records the last log position that this node has seen for each room, and keeps it across restarts. If the
+// log still has the same ID but no longer contains such a position, the log has lost data. If path is empty, the
+// checkpoints are kept in memory only.
 //
-// The file has the log's id, a line for each room, the latest last, and a sum over the lines before. Files of the first release
-// have no id:
+// The file contains the log's ID, one line for each room (most recently updated last), and a checksum of all preceding
+// lines. Files written by the first release have no line with the log's ID:
 //
 //	log <id>
 //	<seq> <hash, 64 hex digits> <room>
@@ -47,23 +51,23 @@ type checkpoints struct {
 	loading sync.Once
 
 	mu    sync.Mutex // guards the rest
-	log   string     // the log's id; empty: not known yet
-	logs  int        // how often the log was replaced
+	log   string     // ID of the log that the checkpoints refer to; empty if not known yet
+	logs  int        // number of times that the log was replaced since this node started
 	seen  map[rotunda.RoomID]seen
-	count uint64 // of notes
+	count uint64 // number of checkpoint updates so far
 	dirty bool
 }
 
 type seen struct {
 	at   eventlog.Position
-	note uint64 // grows with every note: the oldest are forgotten first
+	note uint64 // value of checkpoints.count at the last update; the lowest are evicted first
 }
 
 func newCheckpoints(d *atomicfile.Disk, path string, logger *slog.Logger) *checkpoints {
 	return &checkpoints{disk: d, path: path, logger: logger, seen: map[rotunda.RoomID]seen{}}
 }
 
-// note remembers a position, unless a later one is known.
+// note records at as the room's checkpoint, unless the room already has a checkpoint at the same or a later position.
 func (w *checkpoints) note(id rotunda.RoomID, at eventlog.Position) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -75,13 +79,14 @@ func (w *checkpoints) note(id rotunda.RoomID, at eventlog.Position) {
 	w.dirty = true
 	if len(w.seen) > checkpointsMax {
 		lines := w.sorted()
-		for _, l := range lines[:checkpointsMax/10] { // several at once: sorting takes a while
+		for _, l := range lines[:checkpointsMax/10] { // evict a tenth at once, because sorting is expensive
 			delete(w.seen, l.room)
 		}
 	}
 }
 
-// meet records the log's ID and reports whether it replaces another. If so, all checkpoints are discarded.
+// meet records the ID of the current log and reports whether it differs from a previously recorded ID. If so, the log
+// has been replaced, and meet discards all checkpoints.
 func (w *checkpoints) meet(log string) (another bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -97,14 +102,14 @@ func (w *checkpoints) meet(log string) (another bool) {
 	return another
 }
 
-// met returns how often the log was replaced.
+// met returns the number of times that the log has been replaced since this node started.
 func (w *checkpoints) met() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.logs
 }
 
-// position is the last position known of a room.
+// position returns a room's checkpoint and reports whether the room has one.
 func (w *checkpoints) position(id rotunda.RoomID) (eventlog.Position, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -117,7 +122,7 @@ type checkpointLine struct {
 	seen
 }
 
-// sorted lists what is known, the oldest notes first. The caller holds w.mu.
+// sorted returns all checkpoints, least recently updated first. The caller holds w.mu.
 func (w *checkpoints) sorted() []checkpointLine {
 	lines := make([]checkpointLine, 0, len(w.seen))
 	for id, s := range w.seen {
@@ -127,7 +132,8 @@ func (w *checkpoints) sorted() []checkpointLine {
 	return lines
 }
 
-// LogReplaced reports whether this node has used another log than the one with the given id, since it started or just before.
+// LogReplaced reports whether this node has used a control log whose ID differs from log, either since it started or
+// when it last saved its checkpoints.
 func (c *Control) LogReplaced(log string) bool {
 	w := c.checkpoints
 	w.load()
@@ -136,7 +142,7 @@ func (c *Control) LogReplaced(log string) bool {
 	return w.logs > 0 || w.log != "" && w.log != log
 }
 
-// load reads the file once. A damaged file is renamed and reported.
+// load reads the checkpoint file on its first call. If the file is damaged, load logs an error and renames the file.
 func (w *checkpoints) load() { w.loading.Do(w.read) }
 
 func (w *checkpoints) read() {
@@ -244,8 +250,9 @@ func (w *checkpoints) save() error {
 	return err
 }
 
-// verifyCheckpoints compares the saved checkpoints with the log, so that a rollback is reported at startup. It only
-// reports; affected rooms are refused when they are loaded.
+// verifyCheckpoints compares the checkpoints that were saved before the restart with the log, so that a rollback of the
+// log is reported at startup. It only logs and counts mismatches. The node refuses an affected room later, when it
+// loads the room.
 func (fs *followers) verifyCheckpoints(ctx context.Context, before []checkpointLine) error {
 	broken, logs := 0, fs.c.checkpoints.met()
 	for _, l := range before {

@@ -26,7 +26,7 @@ type followers struct {
 
 	mu          sync.Mutex // guards the fields below
 	rooms       map[rotunda.RoomID]*follower
-	pending     []*follower // followers whose read supervise has not started yet
+	pending     []*follower // followers that are waiting for supervise to start reading their log
 	resubscribe func()      // restarts the subscription to the log
 	available   bool        // the last probe succeeded
 	probeErr    error       // the error of the last probe
@@ -95,7 +95,7 @@ func (fs *followers) release(f *follower) {
 	select {
 	case <-f.loaded:
 	default:
-		fs.drop(f) // no caller is waiting for the load
+		fs.drop(f) // the last caller gave up before the room was loaded, so cancel the load
 	}
 }
 
@@ -209,7 +209,8 @@ func (fs *followers) forget(f *follower) {
 	fs.drop(f)
 }
 
-// probe checks whether the log accepts appends, and pauses for probeEvery after each check.
+// probe repeatedly checks whether the log accepts appends and records the result, until ctx ends. It pauses for
+// probeEvery after each check.
 func (fs *followers) probe(ctx context.Context) error {
 	for first := true; ; first = false {
 		pctx, cancel := context.WithTimeout(ctx, commandMax)

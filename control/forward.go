@@ -18,7 +18,7 @@ import (
 const (
 	// forwardMinCommands is the smallest batch that is forwarded to the home. forwardMaxCommands is the largest.
 	forwardMinCommands, forwardMaxCommands = 8, 800
-	// forwardBytes limits the request size: cascade.QuestionMax minus space for the room ID.
+	// forwardBytes is the maximum size of a forwarded request. It is cascade.QuestionMax minus space for the room ID.
 	forwardBytes = 127 << 10
 	// forwardTimeout limits a call to the home. forwardBackoff is how long forwarding pauses after a failed call.
 	forwardTimeout, forwardBackoff = 3 * time.Second, 10 * time.Second
@@ -131,7 +131,7 @@ func (wr *writer) sendToHome(f *follower, home rotunda.NodeID, cmds []*pendingCo
 	answer, err := wr.cfg.Neighbours.Ask(ctx, home, question)
 	var d forwardResponse
 	if err != nil || json.Unmarshal(answer, &d) != nil || d.Version != peercall.Forward.Version || len(d.Committed) != len(cmds) {
-		for _, p := range cmds { // the home may still have committed them
+		for _, p := range cmds { // the home may have committed the commands despite the failure
 			p.outcomeUnknown = true
 		}
 		return slices.Concat(cmds, rest), false
@@ -165,8 +165,8 @@ func (f *follower) waitForSeq(ctx context.Context, seq uint64) *room.State {
 	}
 }
 
-// ServeForward is the handler for [peercall.Forward]. Nodes of the first release do not answer such a request, and the
-// sender then commits the commands itself.
+// ServeForward handles a [peercall.Forward] call: it commits the commands that another node has forwarded to this node,
+// the room's home. Nodes of the first release do not answer this call, and the sender then commits the commands itself.
 func (c *Control) ServeForward(ctx context.Context, request []byte) []byte {
 	var e forwardRequest
 	if json.Unmarshal(request, &e) != nil || len(e.Commands) > forwardMaxCommands || e.Room.Valid() != nil {

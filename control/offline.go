@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// restrictTimeout is the log timeout for a command that restricts a user, such as a mute or a ban. After the timeout,
-	// the command is decided offline.
+	// restrictTimeout is how long a command that restricts a user, such as a mute or a ban, waits for the log. After
+	// that, this node decides the command offline.
 	restrictTimeout = 150 * time.Millisecond
-	// outageAssumedFor is how long commands bypass the log after one has timed out. By then the periodic probe has
-	// detected the outage.
+	// outageAssumedFor is how long this node decides commands offline without trying the log, after one command has
+	// timed out. By the end of that time, the periodic probe of the log has detected any real outage.
 	outageAssumedFor = probeEvery + commandMax
-	// peerDecisionTTL is how long a peer's offline decision is kept after it was last received, if this node does not
-	// follow the room.
+	// peerDecisionTTL is how long this node keeps another node's offline decision about a room that this node does not
+	// follow. The time starts again whenever the decision is received.
 	peerDecisionTTL = 10 * time.Minute
 	// unknownRetry is the interval between attempts to append offline decisions for a room that the log does not have.
 	unknownRetry = 5 * time.Second
@@ -29,7 +29,8 @@ const (
 
 var errTooManyPending = fmt.Errorf("%d offline decisions are already pending: %w", ownDecisionsMax, ErrUnavailable)
 
-// allows reports whether cmd may be decided offline: it restricts a user, or opens or closes a microphone session.
+// allows reports whether cmd may be decided offline. That is the case if cmd restricts a user, or opens or closes a
+// microphone session.
 func (o *overlays) allows(cmd room.Command) bool {
 	return o.cfg != nil && (room.Reconnects(cmd) || room.Restricts(cmd))
 }
@@ -51,8 +52,8 @@ func (o *overlays) appendPendingNow(ctx context.Context, id rotunda.RoomID) erro
 	return o.appendPending(ctx, id)
 }
 
-// decide makes an offline decision against the last known state. It takes effect on this node before it is stored or
-// broadcast, even if those steps fail.
+// decide evaluates cmd against the room's last known state, without the log. The resulting offline decision takes
+// effect on this node first. It stays in effect even if storing or broadcasting it then fails.
 func (o *overlays) decide(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
@@ -93,7 +94,8 @@ func (o *overlays) decide(ctx context.Context, id rotunda.RoomID, a room.Actor, 
 	return o.over(id, s), nil
 }
 
-// announce broadcasts a committed removal, so that nodes without access to the log also refuse the user.
+// announce broadcasts the removal of the user u, which is already in the log, so that nodes without access to the log
+// also refuse the user.
 func (o *overlays) announce(s *room.State, u rotunda.UserID) {
 	r, ok := s.Removed(u)
 	name, err := o.c.random.letters(20)
@@ -183,8 +185,9 @@ func (o *overlays) sealer(f OfflineDecision) outbox.Seal {
 // WithOverlay returns s with the room's pending offline decisions applied.
 func (c *Control) WithOverlay(s *room.State) *room.State { return c.offline.over(s.ID, s) }
 
-// compare appends pending decisions if the log is available. If late is true, it includes the decisions of other nodes.
-// It reports whether the log was available and whether any room still has pending decisions.
+// compare drops the offline decisions that are already in the log and, if the log is available, appends this node's
+// remaining ones. If late is true, it also appends the decisions of other nodes. It reports whether the log was
+// available and whether any room still has an overlay to check.
 func (o *overlays) compare(ctx context.Context, late bool) (available, more bool) {
 	available = !o.logUnavailable()
 	for _, id := range o.review(time.Now(), available, late) {
@@ -260,9 +263,9 @@ func (o *overlays) postpone(id rotunda.RoomID) {
 	}
 }
 
-// settlementEvents returns the events that record the decisions in the log of the room whose state is s. A decision
-// that no longer has an effect is recorded by ID as EventSettled, so that no node applies it later, when it might have
-// an effect again.
+// settlementEvents returns the events that must be appended to record the decisions in the log of a room whose state is
+// s. If a decision no longer has an effect, only its ID is recorded, in an EventSettled. That prevents a node from
+// applying the decision later, when it might have an effect again.
 func settlementEvents(s *room.State, decisions []OfflineDecision) []room.Event {
 	if s.Phase == room.Ended {
 		return nil

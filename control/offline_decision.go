@@ -17,28 +17,29 @@ type OfflineDecision struct {
 	sealed []byte            // the message as received; nil if decided on this node
 	ID     string            // unique; the prefix of its event IDs
 	Room   rotunda.RoomID    //
-	Node   rotunda.NodeID    // who decided
-	After  eventlog.Position // the room's log as that node knew it
+	Node   rotunda.NodeID    // the node that made the decision
+	After  eventlog.Position // the last position of the room's log that the deciding node knew
 	Events []room.Event      // 1 to decisionEventsMax
-	// Logged, if not 0, is a sequence number at which the room's log already contains the decision. It is then only for
-	// nodes without access to the log, and is not appended.
+	// Logged, if not 0, is a sequence number at which the room's log already contains the decision. Such a decision is
+	// never appended. It is broadcast only to inform the nodes that cannot reach the log.
 	Logged uint64
 }
 
 // Limits for offline decisions.
 const (
 	decisionVersion   = 1
-	decisionEventsMax = 8        // one command makes one, or a few
-	ownDecisionsMax   = 512      // decided by this node and not in the log yet
-	peerDecisionsMax  = 2048     // decided by others
-	roomDecisionsMax  = 512      // in one room; each costs some work with every change of the room
-	decisionBytesMax  = 16 << 10 // encoded
+	decisionEventsMax = 8        // events per decision; a command produces only a few
+	ownDecisionsMax   = 512      // pending decisions that this node made
+	peerDecisionsMax  = 2048     // pending decisions that other nodes made
+	roomDecisionsMax  = 512      // pending decisions per room; each is reapplied whenever the room changes
+	decisionBytesMax  = 16 << 10 // size of an encoded decision
 	decisionIDMax     = eventlog.IDMax - 4
 )
 
 var errMalformedDecision = errors.New("malformed offline decision")
 
-// decisionBody is the encoding of a Fact. Sent makes each retransmission unique, because the mesh drops duplicates.
+// decisionBody is the JSON encoding of an OfflineDecision. The field Sent makes each retransmission unique, because the
+// mesh would drop an identical message as a duplicate.
 type decisionBody struct {
 	Version int            `json:"v"`
 	ID      string         `json:"id"`
@@ -47,12 +48,13 @@ type decisionBody struct {
 	Seq     uint64         `json:"seq"`
 	Hash    []byte         `json:"hash"`
 	Events  []room.Event   `json:"events,omitempty"`
-	Sealed  []byte         `json:"sealed,omitempty"` // replaces Events in a residency-restricted room
+	Sealed  []byte         `json:"sealed,omitempty"` // the encrypted Events, if the room is restricted to regions
 	Logged  uint64         `json:"logged,omitempty"`
 	Sent    int64          `json:"sent"` // ms since 1970
 }
 
-// sealing is Control.seal or Control.unseal. openly replaces both for data that stays on this node.
+// sealing is a function that encrypts or decrypts a room's data: Control.seal or Control.unseal. For data that stays on
+// this node, the function plaintext is used instead and returns the data unchanged.
 type sealing func(id rotunda.RoomID, k residency.Kind, place uint64, data []byte) ([]byte, error)
 
 func plaintext(_ rotunda.RoomID, _ residency.Kind, _ uint64, data []byte) ([]byte, error) {
@@ -81,7 +83,8 @@ func (f OfflineDecision) encode(sent int64, seal sealing) ([]byte, error) {
 	return b, err
 }
 
-// parseDecision is the inverse of encode. Errors wrap errMalformedDecision, and also *Outside if this node may not read the room.
+// parseDecision decodes a decision that was encoded by encode. Errors wrap errMalformedDecision. If this node may not
+// read the room, the error also wraps *Outside.
 func parseDecision(b []byte, unseal sealing) (OfflineDecision, error) {
 	var body decisionBody
 	if len(b) > decisionBytesMax {
@@ -121,7 +124,7 @@ func parseDecision(b []byte, unseal sealing) (OfflineDecision, error) {
 
 func (f OfflineDecision) eventID(i int) string { return fmt.Sprintf("%s-%d", f.ID, i) }
 
-// adopted reports whether all of f is in the log that s comes from.
+// adopted reports whether the log contained all events of f when it produced the state s.
 func (f OfflineDecision) adopted(s *room.State) bool {
 	if f.Logged > 0 {
 		return s.Seq >= f.Logged

@@ -12,8 +12,8 @@ import (
 	"rotunda/control/room"
 )
 
-// overlays holds the offline decisions that are not in the log yet. Readers see them applied on top of the log's state,
-// and writers append them first.
+// overlays holds the offline decisions that are not in the log yet. Readers of a room see these decisions applied on
+// top of the log's state. The writer appends them to the log before it commits any other command for that room.
 type overlays struct {
 	c      *Control
 	cfg    *outbox.Config // nil disables offline decisions
@@ -25,36 +25,37 @@ type overlays struct {
 	own              map[string]struct{} // IDs of this node's decisions
 	all              int
 	settled          map[string]struct{} // IDs of recent decisions that were appended or became obsolete
-	order            []string            // of settled, the oldest first
+	order            []string            // the keys of settled, oldest first
 }
 
 // overlay holds one room's offline decisions.
 type overlay struct {
-	users     int       // lenses
-	decisions []*held   // replaced or longer, never changed in place
-	gone      []*held   // recently settled; still applied to older states; copy-on-write like decisions
-	version   uint64    // grows with every change of decisions
-	changed   bell      // rung and replaced with every change
+	users     int       // number of open lenses on this overlay
+	decisions []*held   // pending decisions; existing elements are never overwritten
+	gone      []*held   // recently settled decisions, which still apply to older states; never overwritten
+	version   uint64    // incremented whenever decisions changes
+	changed   bell      // signaled and replaced whenever decisions changes
 	retryAt   time.Time // when to look for the room in the log again; zero unless it was missing
 
-	// the latest answer of over
+	// The remaining fields cache the last result of overlays.over: over is the state base with the decisions applied.
 	base *room.State
-	at   uint64 // version
+	at   uint64 // the overlay's version when the result was cached
 	over *room.State
 }
 
 // held is an offline decision with its local bookkeeping.
 type held struct {
-	OfflineDecision        // never changed
-	own             bool   // never changed
-	version         uint64 // of the overlay, when it came; never changed
+	OfflineDecision        // immutable
+	own             bool   // this node made the decision; immutable
+	version         uint64 // the overlay's version when the decision was added; immutable
 
-	heard   time.Time // guarded by overlays.mu
-	settled uint64    // in gone: the sequence number at which it was settled; immutable
-	dropped time.Time // of gone; never changed then
+	heard   time.Time // when the decision was last received; guarded by overlays.mu
+	settled uint64    // only in overlay.gone: the sequence number at which the decision was settled; immutable
+	dropped time.Time // only in overlay.gone: when the decision was settled; immutable
 }
 
-// settledKeep is how long a settled decision is still applied to older states.
+// settledKeep is how long a decision that has been appended, or has become obsolete, is still applied to room states
+// from before that point.
 const settledKeep = time.Minute
 
 // settledMax is how many settled IDs are remembered in order to ignore late duplicates.
@@ -86,7 +87,8 @@ func (o *overlays) restore(name string, data []byte) (outbox.Seal, error) {
 	return o.sealer(f), nil
 }
 
-// logUnavailable reports whether restricting commands should skip the log.
+// logUnavailable reports whether the log is unavailable or has recently timed out. If so, commands that may be decided
+// offline do not try the log.
 func (o *overlays) logUnavailable() bool {
 	if !o.c.Available() {
 		return true
@@ -167,7 +169,7 @@ func (o *overlays) add(f OfflineDecision, own bool) bool {
 	return true
 }
 
-// lacks reports whether one of this node's decisions is still pending.
+// lacks reports whether this node's decision with the given name is still waiting to be appended to the log.
 func (o *overlays) lacks(name string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -175,7 +177,7 @@ func (o *overlays) lacks(name string) bool {
 	return waits
 }
 
-// overlay finds or makes the entry of a room. The caller holds o.mu.
+// overlay returns a room's overlay, creating it if needed. The caller holds o.mu.
 func (o *overlays) overlay(id rotunda.RoomID) *overlay {
 	r := o.rooms[id]
 	if r == nil {
@@ -209,8 +211,8 @@ func (r *overlay) change(decisions []*held) {
 	r.changed = newBell()
 }
 
-// drop settles decisions that were appended or obsolete as of seq. They still apply to older states for settledKeep, so
-// that a lagging reader never sees a decision undone.
+// drop marks decisions as settled: by the sequence number seq, they were either appended or had become obsolete. For
+// settledKeep they still apply to states before seq, so that a reader that lags behind never sees a decision undone.
 func (o *overlays) drop(id rotunda.RoomID, decisions []OfflineDecision, seq uint64) {
 	gone := map[string]bool{}
 	for _, f := range decisions {
@@ -295,8 +297,10 @@ func (o *overlays) overAt(id rotunda.RoomID, s *room.State) (*room.State, uint64
 	return over, version
 }
 
-// review drops the decisions that this node has seen in the log. If the log is available (here), it returns the rooms
-// to append to: those with decisions of this node and, if late, followed rooms with decisions of other nodes.
+// review drops the decisions that this node has seen in the log, and returns the rooms whose decisions should be
+// appended now. The argument here reports whether the log is available; if it is false, review returns no rooms.
+// Otherwise it returns the rooms for which this node has made pending decisions. If late is true, it also returns the
+// rooms that this node follows and that have pending decisions from other nodes.
 func (o *overlays) review(now time.Time, here, late bool) []rotunda.RoomID {
 	var todo []rotunda.RoomID
 	o.mu.Lock()
@@ -356,7 +360,7 @@ func (fs *followers) peek(id rotunda.RoomID) *room.State {
 	}
 }
 
-// lens applies offline decisions to the changes that one reader receives. That reader owns it.
+// lens applies a room's offline decisions to the changes that one reader receives. Only that reader may use the lens.
 type lens struct {
 	o       *overlays
 	id      rotunda.RoomID
@@ -399,8 +403,8 @@ func (l *lens) change(c Change) Change {
 	return c
 }
 
-// news returns the change caused by offline decisions since the last delivery, if any. s is the latest log state. more
-// fires when the decisions change again.
+// news reports whether the offline decisions have changed the room since the last delivery to the reader and, if so,
+// returns that change. s is the latest state from the log. The result more is signaled when the decisions change again.
 func (l *lens) news(s *room.State) (c Change, changed bool, more bell) {
 	l.o.mu.Lock()
 	version, more := l.entry.version, l.entry.changed
@@ -415,7 +419,8 @@ func (l *lens) news(s *room.State) (c Change, changed bool, more bell) {
 	return Change{State: over, OfflineEvents: decisions}, changed, more
 }
 
-// since returns the undelivered events of offline decisions. s is the state delivered with them.
+// since returns the events of the offline decisions that the reader has not received yet. s is the log's state that
+// will be delivered with them.
 func (l *lens) since(s *room.State) []room.Event {
 	l.o.mu.Lock()
 	defer l.o.mu.Unlock()

@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	// reconnectTimeout is the log timeout for a command that opens or closes a microphone session. After the timeout, the
-	// command is decided offline. The timeout is long enough for a commit across continents.
+	// reconnectTimeout is how long a command that opens or closes a microphone session waits for the log. After that,
+	// this node decides the command offline. The timeout is long enough for a commit across continents.
 	reconnectTimeout = 1500 * time.Millisecond
-	// reconnectsMax limits offline microphone commands. They are rejected once this node or the room has this many
-	// pending offline decisions. The remaining capacity is reserved for moderation.
+	// reconnectsMax limits the microphone commands that are decided offline. Such a command is rejected once this node
+	// or the room has this many pending offline decisions. The remaining capacity is reserved for moderation.
 	reconnectsMax = min(ownDecisionsMax, roomDecisionsMax) / 2
 )
 

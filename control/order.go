@@ -12,24 +12,26 @@ import (
 )
 
 const (
-	// compactionDelayEvents is how many extra events a room's log may keep uncompacted for pending webhook deliveries. It
-	// is limited because loading the room reads all of them.
+	// compactionDelayEvents is the maximum number of extra events that a room's log keeps uncompacted while webhook
+	// deliveries are pending. The number is limited because a node that loads the room must read all of those events.
 	compactionDelayEvents = 5000
 	// compactionDelayMax is how long pending webhook deliveries may delay the final compaction of an ended room. It is
 	// shorter than retiredAfter.
 	compactionDelayMax = 5 * 24 * time.Hour
 	// compactionRetry is the time before a delayed compaction is tried again.
 	compactionRetry = 10 * time.Second
-	// endedCompactionRetry replaces compactionRetry for ended rooms. It is longer because there are more of them.
+	// endedCompactionRetry is used instead of compactionRetry for ended rooms. It is longer because a mesh has many
+	// more ended rooms than open ones.
 	endedCompactionRetry = 10 * time.Minute
 )
 
 // errCompactionDelayed means that an ended room was not compacted because webhook deliveries are pending.
 var errCompactionDelayed = errors.New("events are awaiting delivery")
 
-// Changes calls fn with each change of a room whose sequence number is greater than after, at least up to upTo. Offline
-// decisions are not included until they are in the log. Changes that were compacted or that precede an erasure are
-// delivered as a snapshot. Changes returns fn's error unchanged, or ErrUnknownRoom, ErrUnavailable or *Outside.
+// Changes calls fn with each change of a room that follows the sequence number after, until it has reached or passed
+// the sequence number upTo. Offline decisions are not included until they are in the log. Changes that were compacted
+// or that precede an erasure are delivered as a snapshot. Changes returns fn's error unchanged, or ErrUnknownRoom,
+// ErrUnavailable or *Outside.
 func (c *Control) Changes(ctx context.Context, id rotunda.RoomID, after, upTo uint64, fn func(Change) error) error {
 	f, err := c.followers.acquireSoon(ctx, id)
 	if err != nil {

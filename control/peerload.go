@@ -26,8 +26,9 @@ type Neighbours struct {
 const (
 	// stateResponseMax limits a stateResponse, in bytes: the largest snapshot plus pending offline decisions.
 	stateResponseMax = 3 << 20
-	// peerLoadAttempts is how many peers are tried, and peerLoadTimeout the total timeout. The next peer is tried when the previous
-	// one fails or after nextPeerDelay.
+	// peerLoadAttempts is the maximum number of peers that are asked for a room's state, and peerLoadTimeout is the
+	// timeout for all attempts together. The next peer is asked when the previous one fails or has not answered within
+	// nextPeerDelay.
 	peerLoadAttempts = 8
 	peerLoadTimeout  = 1500 * time.Millisecond
 	nextPeerDelay    = 300 * time.Millisecond
@@ -84,7 +85,7 @@ func (c *Control) ServeState(_ context.Context, request []byte) []byte {
 	l := stateResponse{Version: peercall.RoomState.Version, Seq: o.tail.At.Seq, Hash: o.tail.At.Hash[:], Data: data}
 	bytes := len(data)
 	for _, sealed := range fs.c.offline.sealed(w.Room) {
-		if bytes += len(sealed); bytes > stateResponseMax/2 { // base64 adds a third; the remaining decisions are rebroadcast anyway
+		if bytes += len(sealed); bytes > stateResponseMax/2 { // leave space for base64; the decisions that do not fit are rebroadcast anyway
 			break
 		}
 		l.Facts = append(l.Facts, sealed)
@@ -96,8 +97,9 @@ func (c *Control) ServeState(_ context.Context, request []byte) []byte {
 	return b
 }
 
-// confirmPeerState verifies state that was loaded from a peer against the log, and then checkpoints it. It returns the
-// log's errors, or ErrBroken if the log does not contain that position.
+// confirmPeerState checks that the log contains the position of a room state that was loaded from a peer, and then
+// records that position as the room's checkpoint. It does nothing if the state came from the log. It returns ErrBroken
+// if the log does not contain the position, or the error from reading the log.
 func (fs *followers) confirmPeerState(ctx context.Context, f *follower) error {
 	f.mu.Lock()
 	lent, at := f.peer != "", f.tail.At
@@ -122,7 +124,8 @@ func (fs *followers) confirmPeerState(ctx context.Context, f *follower) error {
 	return nil
 }
 
-// loadFromPeer loads a room from another node. The state is at least as old as the outage.
+// loadFromPeer loads a room's state from another node while the log is unavailable. The state may be stale, because the
+// peer may not have been able to read the log since the outage began.
 func (fs *followers) loadFromPeer(ctx context.Context, id rotunda.RoomID) (opened, error) {
 	if fs.cfg.Neighbours == nil {
 		return opened{}, errNoPeerState
@@ -138,7 +141,7 @@ func (fs *followers) loadFromPeer(ctx context.Context, id rotunda.RoomID) (opene
 		err error
 	}
 	lenders := fs.candidatePeers(id)
-	replies := make(chan reply, len(lenders)) // each puts one
+	replies := make(chan reply, len(lenders)) // buffered, so that no request blocks when it sends its reply
 	next := time.NewTimer(0)
 	defer next.Stop()
 	failed := errNoPeerState
@@ -153,7 +156,7 @@ func (fs *followers) loadFromPeer(ctx context.Context, id rotunda.RoomID) (opene
 			lender := lenders[asked]
 			asked++
 			next.Reset(nextPeerDelay)
-			go func() { // ends when ctx does, if not before
+			go func() { // the goroutine exits at the latest when ctx ends
 				answer, err := fs.cfg.Neighbours.Ask(ctx, lender, question)
 				var o opened
 				if err == nil {

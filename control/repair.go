@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// auditEvery is how often a node compares a followed room's log with its own copy. Following reads only new
-	// entries, so it would miss damage to older ones.
+	// auditEvery is how often a node compares a followed room's log with its own copy. Without the audit, the node
+	// would read only new entries and would not notice damage to older ones.
 	auditEvery = time.Minute
 	// auditMax is the timeout for one audit, including the repair.
 	auditMax = 10 * time.Second
@@ -41,8 +41,8 @@ func (fs *followers) observeLogID(log string) {
 	}
 }
 
-// replaced pings the log and reports whether the log has been replaced by a different one. logs is an earlier result of
-// checkpoints.met, which counts the replacements.
+// replaced pings the log and reports whether it has been replaced by a different log since the caller called
+// checkpoints.met. The argument logs is the number of replacements that checkpoints.met returned then.
 func (fs *followers) replaced(ctx context.Context, logs int) bool {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
@@ -52,7 +52,8 @@ func (fs *followers) replaced(ctx context.Context, logs int) bool {
 	return fs.c.checkpoints.met() > logs
 }
 
-// restoredToNewLog reports whether a room diverges from this node's copy because it was restored into a new log.
+// restoredToNewLog reports whether the control log has been replaced and the new log contains f's room. If so, this
+// node's copy of the room must be discarded.
 func (fs *followers) restoredToNewLog(ctx context.Context, f *follower) bool {
 	if !fs.replaced(ctx, f.logs) {
 		return false
@@ -61,7 +62,7 @@ func (fs *followers) restoredToNewLog(ctx context.Context, f *follower) bool {
 	defer cancel()
 	head, err := fs.cfg.Log.Head(ctx, f.id)
 	if err != nil || head.Seq == 0 {
-		return false // keep the last state until the room is restored
+		return false // the new log may not have the room yet, so keep this node's copy
 	}
 	fs.cfg.Logger.Warn("room differs in the new log; discarding the local copy", "room", f.id, "seq", head.Seq)
 	return true

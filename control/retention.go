@@ -61,7 +61,7 @@ func (m *maintenance) responsibleFor(id rotunda.RoomID) bool {
 		fmt.Fprintf(h, "%s %s", node, id)
 		return h.Sum64()
 	}
-	if m.cfg.Neighbours == nil || id.Fenced() { // nodes that cannot read a residency-restricted room skip it
+	if m.cfg.Neighbours == nil || id.Fenced() { // every node tries a region-restricted room; those that cannot read it skip it
 		return true
 	}
 	own := weight(m.cfg.Node)
@@ -117,7 +117,7 @@ func (m *maintenance) finalize(ctx context.Context, id rotunda.RoomID) error {
 	f.mu.Lock()
 	o := f.opened
 	f.mu.Unlock()
-	if o.state.Phase != room.Ended || o.odd || o.peer != "" { // odd means unknown events; a newer version must compact those
+	if o.state.Phase != room.Ended || o.odd || o.peer != "" { // odd means that the room has events that only a newer version can compact
 		return nil
 	}
 	if m.delayEndedCompaction(ctx, o.state) {
@@ -139,7 +139,7 @@ func (m *maintenance) finalize(ctx context.Context, id rotunda.RoomID) error {
 	}
 	if err == nil && !o.state.Erased.At.IsZero() && len(o.state.Summary().Barred) == 0 {
 		if err = m.cfg.Log.Retire(ctx, id, o.tail.At); err == nil {
-			m.c.directory.take(m.c, false, []eventlog.Head{{Room: id, Retired: true}}) // the watch may miss a head that is written and deleted in quick succession
+			m.c.directory.take(m.c, false, []eventlog.Head{{Room: id, Retired: true}}) // update the directory now, because its watch can miss a short-lived head
 		}
 	}
 	return err
@@ -197,7 +197,7 @@ func (m *maintenance) eraseIfExpired(ctx context.Context, id rotunda.RoomID) err
 	snapshots, err := m.cfg.Log.Snapshots(rctx, id)
 	cancel()
 	if err != nil || len(snapshots) == 0 {
-		return err // still open, or not compacted yet
+		return err // without a snapshot, the room is still open or has not been compacted yet
 	}
 	s, err := m.c.unpack(id, snapshots[0])
 	if err != nil || s.Phase != room.Ended {

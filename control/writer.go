@@ -168,7 +168,7 @@ func (wr *writer) created(ctx context.Context, id rotunda.RoomID, commandID stri
 	if err == nil && entries[0].ID != eventID(commandID, 0) {
 		return nil, nil
 	}
-	s, _ := f.current() // if the first event was compacted, the 60 matching bits of the ID suffice
+	s, _ := f.current() // if the first event was compacted, rely on the room ID, which has 60 bits of commandID
 	return s, nil
 }
 
@@ -199,8 +199,8 @@ func (wr *writer) append(ctx context.Context, f *follower, next *room.State, at 
 	return nil
 }
 
-// currentFor is like current, and also reports whether the command with ID commandID is among the recent entries. done
-// is false if commandID is empty.
+// currentFor is like current, and also reports whether the room's recent entries contain the command with the ID
+// commandID. The result done is false if commandID is empty.
 func (f *follower) currentFor(commandID string) (s *room.State, at eventlog.Position, done bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -221,7 +221,8 @@ func (wr *writer) assignIDs(ctx context.Context, events []room.Event, commandID 
 	return err
 }
 
-// batch builds one append from events and from the summary of next, the state that results from them.
+// batch builds the input of one append. It contains the events and the summary of next, which is the room's state after
+// those events.
 func (wr *writer) batch(next *room.State, at eventlog.Position, events []room.Event) (eventlog.Batch, error) {
 	b := eventlog.Batch{After: at}
 	for _, e := range events {

@@ -52,7 +52,8 @@ func NewPeers(samples []Sample) Peers {
 }
 
 // Correction returns the duration to add to the local clock to get the median of all clocks, including the local one.
-// With an even number of clocks, the median is the later of the two middle clocks.
+// With an even number of clocks, the median is the later of the two middle clocks. The result is 0 if the offset is
+// within tolerance or exceeds correctionMax.
 func (p Peers) Correction(own Base) time.Duration {
 	middle := (len(p.sorted) + 1) / 2
 	offset, uncertainty := p.distance(own, middle-1, middle)
@@ -69,8 +70,8 @@ func (p Peers) Skew(own Base) time.Duration {
 	return -offset
 }
 
-// distance returns the offset from own to the range between the samples at indexes low and high, and the measurement
-// error of that offset. If an index has no sample, the range is open at that end.
+// distance returns how far the base own must move to lie between the sorted samples at the indexes low and high, and
+// the measurement error of that offset. If an index is out of range, that side has no bound.
 func (p Peers) distance(own Base, low, high int) (offset, uncertainty time.Duration) {
 	if low >= 0 && low < len(p.sorted) && own < p.sorted[low].Base {
 		return time.Duration(p.sorted[low].Base - own), p.sorted[low].Error

@@ -17,7 +17,8 @@ func (g *Gossip) ClockSkew() time.Duration {
 	return g.peerClocks().Skew(clock.BaseOf(now, now.Sub(g.started)))
 }
 
-// logSkew logs when the skew crosses clock.SkewMax.
+// logSkew logs a message when this node's clock skew exceeds clock.SkewMax, and another when the skew is back within
+// that limit.
 func (g *Gossip) logSkew() {
 	skew := g.ClockSkew()
 	switch skewed := skew.Abs() > clock.SkewMax; {

@@ -17,7 +17,7 @@ const rejoinEvery = 2 * time.Second
 func (g *Gossip) Rejoin(id rotunda.NodeID) {
 	select {
 	case g.rejoins <- id:
-	default: // the queue is full; the caller will call again
+	default: // the queue is full, so drop the request; the caller retries later
 	}
 }
 

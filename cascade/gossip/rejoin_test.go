@@ -41,7 +41,7 @@ func startKillable(t *testing.T, n gossip.Node, seed string) (address string, ki
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { _ = g.Run(ctx) }) // fails when kill closes the sockets
+	running.Go(func() { _ = g.Run(ctx) }) // Run fails when kill closes the sockets
 	kill = sync.OnceFunc(func() {
 		_, _ = network.packets.Close(), network.streams.Close()
 		cancel()

@@ -22,7 +22,9 @@ type sourcedConn struct {
 	contacted map[netip.AddrPort]netip.Addr // the local address that each sender last used
 }
 
-// withSource returns conn as a sourcedConn if the kernel would otherwise choose its source address.
+// withSource wraps a UDP socket that is bound to all addresses in a sourcedConn, so that the kernel does not choose the
+// source address. It returns conn unchanged for any other socket, and on platforms that package pktinfo does not
+// support.
 func withSource(conn net.PacketConn, advertised netip.Addr) net.PacketConn {
 	udp, ok := conn.(*net.UDPConn)
 	if !ok || !pktinfo.Enable(udp) {

@@ -16,8 +16,8 @@ const (
 	// are unreachable.
 	surveyPause = time.Second
 	surveyEvery = 5 * time.Second
-	// writeOffAfter is how long a dead member must be unreachable from the majority side before it is excluded from the
-	// member count.
+	// writeOffAfter is how long a node in the majority must fail to reach a dead member before it stops counting that
+	// member when it computes the majority.
 	writeOffAfter = 30 * time.Second
 	// IsolationGrace is how long an isolated node assumes, without evidence, that the unreachable members are still
 	// running.
@@ -66,7 +66,9 @@ func (p Partition) Recent(now time.Time) bool {
 	return p.Isolated && now.Sub(p.Since) < IsolationGrace
 }
 
-// Defers reports whether the node must leave the placement of rooms to the other side, even if it can write to the log.
+// Defers reports whether this node is isolated and must let the other side of the partition assign homes to rooms, even
+// if this node can write to the log. That is the case during IsolationGrace, and afterwards if a member on the other
+// side is known to be running.
 func (p Partition) Defers(now time.Time) bool { return p.Recent(now) || p.Isolated && p.Confirmed }
 
 // ForClients returns members with their states adjusted for ranking the nodes that are offered to clients. On an
@@ -109,7 +111,7 @@ func NewSurvey(self rotunda.NodeID) *Survey { return &Survey{self: self} }
 func (s *Survey) Due(now time.Time, suspects []rotunda.NodeID) bool {
 	switch pause := now.Sub(s.ended); {
 	case !s.minority.IsZero() && !s.partition.Isolated:
-		return true // a second survey must confirm the minority
+		return true // probe again at once, to confirm that this node is in the minority
 	case s.partition.Isolated, slices.ContainsFunc(suspects, s.partition.Reaches):
 		return pause >= surveyPause
 	default:
@@ -158,7 +160,7 @@ func (s *Survey) Record(r Round) Partition {
 			side = append(side, m.ID)
 			continue
 		}
-		if probe == Reachable { // no path can use the member until gossip lists it as alive again
+		if probe == Reachable { // gossip does not list the member as up, so no stream can be routed through it
 			probe = Blocked
 		}
 		p.Unreachable[m.ID], missed[m.ID] = probe, cmp.Or(s.missed[m.ID], r.Began)

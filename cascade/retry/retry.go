@@ -26,12 +26,13 @@ const (
 
 // Path is the failure history of one stream's path. The zero value has no failures.
 type Path struct {
-	// Detour is set while the backup path is preferred, because the primary path broke beyond its relay.
+	// Detour is set while the stream prefers its backup path, because the primary path failed between its relay and the
+	// origin.
 	Detour bool
 
 	failures int // consecutive failures
 	failedAt time.Time
-	through  map[rotunda.NodeID]int       // consecutive failures beyond each relay
+	through  map[rotunda.NodeID]int       // for each relay, the consecutive failures between it and the origin
 	avoid    map[rotunda.NodeID]time.Time // until when each relay is avoided
 }
 
@@ -51,7 +52,7 @@ func (p *Path) RecordFailure(now time.Time, origin rotunda.NodeID, a relay.Actio
 		if p.through[a.Via]++; a.Via != origin && (a.Reason != wire.Unreachable || p.through[a.Via] >= 2) {
 			p.avoid[a.Via] = now.Add(avoidFor)
 		}
-	case a.Node != a.Via || a.Reason != wire.Unreachable: // an unreachable neighbour gets a hold-down instead; see Hold
+	case a.Node != a.Via || a.Reason != wire.Unreachable: // an unreachable next hop is not avoided here, because Hold handles that case
 		p.avoid[a.Node] = now.Add(avoidFor)
 	}
 	if p.failures++; p.failures == 1 {

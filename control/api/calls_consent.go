@@ -59,7 +59,7 @@ func (a *API) createWithdrawalToken(ctx context.Context, in *roomCall) (*bodyOf[
 	if err != nil {
 		return nil, err
 	}
-	if !s.IsWithdrawalKey(who.User, key) { // another node answered the first request with this Idempotency-Key
+	if !s.IsWithdrawalKey(who.User, key) { // the key was not stored: this is a retry of a request that another node answered
 		return nil, fmt.Errorf("the token was issued before and cannot be shown again: %w", room.ErrConflict)
 	}
 	expires := s.EndedAt
@@ -114,7 +114,7 @@ func (a *API) authenticateWithdrawal(r *http.Request, id rotunda.RoomID) (token.
 	}
 	checked := c
 	if isWithdrawalToken(c) {
-		checked.Issued = c.Expires // the token survives a sign-out, but can still be revoked by its jti
+		checked.Issued = c.Expires // treat the token as issued after any sign-out, so that only its jti can revoke it
 	}
 	if err := a.cfg.People.Refused(checked); err != nil && !errors.Is(err, people.ErrBanned) {
 		return token.Claims{}, err

@@ -197,7 +197,9 @@ type countSnapshot struct {
 	listeners map[rotunda.RoomID]int // immutable
 }
 
-// at returns the snapshot taken at began, or the oldest one if that has been evicted. If began is zero, it returns the current snapshot.
+// at returns the snapshot that was taken at the time began, or the oldest remaining snapshot if that one has been
+// evicted. If began is zero, it returns the latest snapshot. Whenever a new snapshot is due, it calls newest to get the
+// listener counts.
 func (t *countHistory) at(began, now time.Time, newest func() map[rotunda.RoomID]int) countSnapshot {
 	t.mu.Lock()
 	defer t.mu.Unlock()

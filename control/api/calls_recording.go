@@ -296,7 +296,8 @@ func (i RecordedIndex) Position(t time.Time) time.Duration {
 	return position
 }
 
-// Chapters returns the chapters that fall within the file. The last one that starts before the file becomes the first chapter.
+// Chapters returns the chapters that start before the end of the file, with their positions. Of the chapters that start
+// before the file begins, only the last is kept, and it is moved to position 0.
 func (i RecordedIndex) Chapters(all []room.Chapter) (in []RecordedChapter) {
 	for _, c := range all {
 		from := i.Position(c.At)

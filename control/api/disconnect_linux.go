@@ -36,8 +36,8 @@ func newDisconnectWatcher() (*disconnectWatcher, error) {
 	return &disconnectWatcher{file: file, raw: raw, gone: map[int32]func(){}}, nil
 }
 
-// watch arranges for gone to be called once when the peer closes the connection or becomes unreachable. forget cancels the watch. Call it
-// before closing the connection.
+// watch arranges for gone to be called once when the peer closes the connection or becomes unreachable. The returned
+// function forget cancels the watch, and must be called before the connection is closed.
 func (h *disconnectWatcher) watch(c syscall.Conn, gone func()) (forget func(), err error) {
 	conn, err := c.SyscallConn()
 	if err != nil {

@@ -76,7 +76,8 @@ func (e *Evacuator) Due(now time.Time, rooms map[rotunda.RoomID]Departure) Moves
 	return moves
 }
 
-// moveAway returns a move event that lists the best nodes from to. The argument most limits their number.
+// moveAway returns a move event for the stream s. The event lists the best-ranked of the nodes in the argument to. The
+// argument most is the maximum length of that list.
 func (e *Evacuator) moveAway(s *seat, to []rotunda.Member, most int) move {
 	return move{s.stream.to, func(nth int) []byte {
 		edges := e.a.rankTargets(to, nth)
@@ -106,8 +107,8 @@ func (a *API) Exit(members []rotunda.Member) string {
 	return ""
 }
 
-// fallbackNodes returns the nodes that a client should try if this node is isolated and cannot load the room. Otherwise
-// it returns nil.
+// fallbackNodes returns the nodes on the other side of a partition that a client should try instead of this one. It
+// returns nil unless this node is isolated and cannot load the room.
 func (a *API) fallbackNodes(ctx context.Context, id rotunda.RoomID) []edgeEntry {
 	if a.cfg.Lost == nil {
 		return nil
@@ -121,7 +122,7 @@ func (a *API) fallbackNodes(ctx context.Context, id rotunda.RoomID) []edgeEntry 
 	if _, err := a.cfg.Control.Get(ctx, id); !errors.Is(err, control.ErrUnavailable) {
 		return nil
 	}
-	f, _ := a.cfg.Control.Fence(id) // if the residency is unknown here, the next node enforces it
+	f, _ := a.cfg.Control.Fence(id) // if this node does not know the room's regions, the client's next node enforces them
 	return a.rankTargets(f.Within(lost), rand.Int())
 }
 

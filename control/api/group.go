@@ -79,7 +79,7 @@ func (gs *groups) release(g *group) {
 	}
 }
 
-// drop unregisters g, so that the next call to use creates a new group. The caller holds gs.mu.
+// drop unregisters g, so that the next call to acquire creates a new group for the room. The caller holds gs.mu.
 func (gs *groups) drop(g *group) {
 	if gs.byRoom[g.id] == g {
 		delete(gs.byRoom, g.id)
@@ -229,7 +229,8 @@ func encodeQueue(q waitBody) []byte {
 }
 
 // join adds r to the group. The argument after is the last sequence number that the client has seen, or 0 for none.
-// join waits until the group reaches the sequence number least, and then sends the events that the client has missed.
+// join first waits until the sequence number of the group's state is no lower than the argument least. It then sends
+// the events that the client has missed.
 func (g *group) join(ctx context.Context, r *reader, after, least uint64) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -261,7 +262,7 @@ func (g *group) join(ctx context.Context, r *reader, after, least uint64) error 
 			return err
 		}
 	}
-	if len(missed) == 0 || missed[0].Event.Type != "" { // otherwise the snapshot includes the queue
+	if len(missed) == 0 || missed[0].Event.Type != "" { // send the queue, unless the client just got a snapshot that includes it
 		if err := r.write(encodeQueue(waitBody{g.state.Wait(), g.state.QueuePosition(r.claims.User)})); err != nil {
 			return err
 		}

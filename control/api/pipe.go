@@ -64,7 +64,7 @@ func hijack(w http.ResponseWriter, r *http.Request) net.Conn {
 	if err != nil {
 		return nil
 	}
-	if wrapped, ok := conn.(interface{ TLSConn() *tls.Conn }); ok { // unwrap so that callers can detect TLS, where a timed-out write cannot be resumed
+	if wrapped, ok := conn.(interface{ TLSConn() *tls.Conn }); ok { // expose the *tls.Conn, because callers must not resume a timed-out TLS write
 		conn = wrapped.TLSConn()
 	}
 	h := w.Header()

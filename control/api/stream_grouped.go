@@ -92,7 +92,8 @@ func (a *API) newHijackedReader(g *group, conn net.Conn, slot *seat) *reader {
 	return r
 }
 
-// watch calls r.release when the peer disconnects. Call forget before closing the connection.
+// watch arranges for r.release to be called when the peer disconnects. The caller must call the returned function
+// forget before it closes the connection.
 func watch(gone *disconnectWatcher, conn net.Conn, r *reader) (forget func()) {
 	below := conn
 	if c, encrypted := conn.(*tls.Conn); encrypted {

@@ -6,10 +6,10 @@ import (
 	"rotunda"
 )
 
-// Finalize performs the final compaction of a finished stream. parts are all of the stream's segments, in order. The
-// result holds only the entries that keep selects and each segment's end position. The hash chain cannot be verified
-// across the dropped entries, so stores save a checksum with each segment. The result has several segments if the kept
-// entries exceed KeptMax bytes.
+// Finalize performs the final compaction of a finished stream. The argument parts lists all of the stream's segments,
+// in order. The returned segments hold only their start and end positions and the entries for which keep returns true.
+// There are several if those entries exceed KeptMax bytes. The hash chain cannot be verified across the dropped
+// entries, so a store must save a checksum with each segment.
 func Finalize(room rotunda.RoomID, parts []Segment, keep func(Entry) bool) (out []Segment, err error) {
 	var s Segment
 	bytes := 0

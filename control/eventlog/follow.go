@@ -37,7 +37,8 @@ type follower struct {
 	failed bool
 }
 
-// handle delivers newly appended entries. If they do not continue the delivered ones, it reads the log instead.
+// handle delivers newly appended entries. If there are none, or they do not directly follow the entries that were
+// already delivered, handle catches up by reading from the log.
 func (f *follower) handle(ctx context.Context, entries []Entry) (err error) {
 	defer func() { f.failed = err != nil }()
 	follows := len(entries) > 0

@@ -58,7 +58,8 @@ func (m *Memory) Order(ctx context.Context, after uint64, fn func(upTo uint64, h
 	}
 }
 
-// since returns the head after each append since the given revision, in order.
+// since returns the current revision, one Head for each append made after revision after (oldest first), and a channel
+// that signals the next change.
 func (m *Memory) since(after uint64) (upTo uint64, appends []Head, more <-chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -3,7 +3,7 @@
 // Invariant: a client that pages through a list sees each room that stays in the list exactly once, even while other
 // rooms are added or removed. To achieve this, a cursor holds a sort key, not an offset.
 //
-// All functions are pure. An Entry is immutable and safe to share; a [Index] is not safe for concurrent use.
+// All functions are pure. An Entry is immutable and safe to share; an [Index] is not safe for concurrent use.
 package lobby
 
 import (
@@ -26,7 +26,8 @@ type Entry struct {
 	words    string // title, host name and tags, normalized for search
 }
 
-// NewEntry returns the entry for a room. before is the entry that it replaces, or nil; unchanged parts are reused.
+// NewEntry returns the entry for a room. The argument before is the room's previous entry, or nil. NewEntry reuses the
+// parts of that entry that have not changed.
 func NewEntry(s room.Summary, before *Entry) *Entry {
 	e := &Entry{Summary: s, start: startOf(&s).UnixMilli(), language: primary(s.Language)}
 	if before != nil && before.Title == s.Title && before.HostName == s.HostName && slices.Equal(before.Tags, s.Tags) {
@@ -60,8 +61,8 @@ func (p SortKey) compare(o SortKey) int {
 	return cmp.Or(cmp.Compare(p.Rank, o.Rank), cmp.Compare(p.ID, o.ID))
 }
 
-// sortKey returns the room's sort key in the list of a phase, or of all rooms for "". Scheduled rooms sort soonest
-// first, and other lists newest first.
+// sortKey returns the room's sort key in the list of the given phase. An empty phase means the list of all rooms. The
+// list of scheduled rooms is sorted soonest first, and the other lists newest first.
 func (e *Entry) sortKey(list room.Phase) SortKey {
 	if list == room.Scheduled && e.StartsAt != nil {
 		return SortKey{e.StartsAt.UnixMilli(), e.ID}

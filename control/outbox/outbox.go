@@ -158,7 +158,7 @@ func (o *Outbox) Run(ctx context.Context, log Log) error {
 		}
 		late := !since.IsZero() && time.Since(since) > OthersWait
 		available := false
-		if available, more = log.Compare(ctx, late); !available || !more { // availability is not tracked while idle
+		if available, more = log.Compare(ctx, late); !available || !more { // reset the time, because the log's availability is not tracked while idle
 			since = time.Time{}
 		} else if since.IsZero() {
 			since = time.Now()

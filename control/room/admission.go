@@ -72,7 +72,7 @@ func (s *State) Admits(v Visitor) bool {
 		return true
 	}
 	_, member := slices.BinarySearch(a.Members, u)
-	recorded := s.Phase == Ended && s.HasConsented(u) && s.SSRC(u) != 0 // any listener can consent, so also require a track
+	recorded := s.Phase == Ended && s.HasConsented(u) && s.SSRC(u) != 0 // any listener can consent, so check that the user also had an audio track
 	return u != "" && (member || u == a.Creator || u == s.Recording.Owner || s.Role(u).OnStage() || s.invited[u].Open || recorded)
 }
 

@@ -33,8 +33,8 @@ func (s *State) Publisher() rotunda.UserID {
 }
 
 // restrictLockedRecording makes the recording of a locked room private, unless its owner has published it. It runs just
-// before the room ends. The change is a separate event, so that older nodes also enforce it and earlier recordings are
-// not affected.
+// before the room ends. It emits the change as an ordinary edit event, so that nodes of older versions also enforce it
+// and the recordings of rooms that ended earlier keep their access.
 func (d *draft) restrictLockedRecording() {
 	edition := d.Recording.Edit
 	if !d.Locked() || d.Recording.Since.IsZero() || edition.Access != AccessLink {

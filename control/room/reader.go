@@ -54,8 +54,9 @@ func (s *State) queueFor(r Reader) ViewQueue {
 	return line
 }
 
-// QueueStep returns r's view of the speaker queue before and after the event e. The event must satisfy [Event.ChangesOnlyQueue],
-// and after must be the result of applying it to s. seen is false if r sees no change other than the queue's length.
+// QueueStep returns r's view of the speaker queue before and after the event e. The event must satisfy
+// [Event.ChangesOnlyQueue], and the argument after must be the result of applying e to s. The result seen is false if r
+// sees no change other than the queue's length.
 func (s *State) QueueStep(e Event, after *State, r Reader) (was, is ViewQueue, seen bool) {
 	place := s.QueuePosition(e.User)
 	if e.Type == EventRequested {

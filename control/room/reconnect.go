@@ -13,7 +13,8 @@ func Reconnects(cmd Command) bool {
 }
 
 // publishOffline decides a Publish command while the control log is unavailable. The room's home does not change,
-// because only the log can assign a new program epoch. The event's Note holds the node of the session that is replaced.
+// because a new home needs a new program epoch, which only the log can assign. The Note field of the emitted event
+// holds the node of the speaker's previous session.
 func (d *draft) publishOffline(c Publish) error {
 	before := d.stage[d.actor.User].Node
 	if err := c.open(d); err != nil {

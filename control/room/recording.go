@@ -26,9 +26,9 @@ type Recording struct {
 
 	Edit RecordingEdit `json:"edition,omitzero"`
 
-	Owner       rotunda.UserID `json:"owner,omitempty"` // read it through State.RecordingOwner
+	Owner       rotunda.UserID `json:"owner,omitempty"` // use State.RecordingOwner to read this field
 	OwnerName   string         `json:"ownerName,omitempty"`
-	PublishedBy rotunda.UserID `json:"publishedBy,omitempty"` // read it through State.Publisher
+	PublishedBy rotunda.UserID `json:"publishedBy,omitempty"` // use State.Publisher to read this field
 
 	// WithdrawalKeys holds the hashes of the keys that each user can withdraw consent with. It is never modified in
 	// place.

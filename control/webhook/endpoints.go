@@ -71,8 +71,8 @@ func (h *Hooks) List() []Status {
 	return out
 }
 
-// add merges the state of one of the endpoint's shards into the status. Add the shard of unrestricted rooms first,
-// because the first shard determines Sender.
+// add merges the state of one of the endpoint's shards into s. The first shard that is added determines s.Sender, so
+// the caller must add the shard of unrestricted rooms first.
 func (s *Status) add(l queue.Shard) {
 	if s.State == "new" {
 		s.State, s.Sender, s.UpdatedAt = "ok", l.Sender, &l.ReportedAt

@@ -30,8 +30,8 @@ var killEvents = flag.Int("kill.events", 3000, "TestNothingIsLostUnderKills runs
 
 const (
 	killRooms = 20
-	// aheadMax is how far the test lets writes run ahead of deliveries, in events. It is well below the several
-	// thousand events per room that the log retains for an endpoint.
+	// aheadMax is the maximum number of events that the test writes before they have been delivered. It is well below
+	// the several thousand events per room that the log retains for an endpoint.
 	aheadMax = 1000
 )
 

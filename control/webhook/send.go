@@ -121,7 +121,7 @@ func (p *sender) restore(ctx context.Context) error {
 	if positions == nil {
 		positions = map[rotunda.RoomID]uint64{}
 	}
-	if shard.Log != log || now < shard.UpTo { // a restore from backup reset the revisions, so resend the active rooms
+	if shard.Log != log || now < shard.UpTo { // the log was restored and its revisions restarted, so resend the active rooms
 		p.reached = now
 		listed, err := rooms.RoomsNow(ctx)
 		if err != nil {

@@ -82,8 +82,8 @@ type Hooks struct {
 	cfg     Config
 	store   *store
 	started time.Time
-	// emptyAt records the shards that had to wait because the log was empty and might be restored (see firstRevision).
-	// It maps each of them to the last revision at which the log had no rooms.
+	// emptyAt records the shards that could not start because the log was empty and a backup might still be restored
+	// into it (see firstRevision). It maps each such shard to the last revision at which the log had no rooms.
 	emptyAt sync.Map
 
 	mu          sync.Mutex // guards the rest
@@ -310,7 +310,7 @@ func (h *Hooks) up(node rotunda.NodeID) bool {
 	if i < 0 {
 		return h.cfg.Now().Sub(h.started) < settleTime
 	}
-	return members[i].State.Up() && members[i].State != rotunda.Suspect // a false suspicion only causes duplicate messages
+	return members[i].State.Up() && members[i].State != rotunda.Suspect // treating a healthy node as down only causes duplicate messages
 }
 
 // runShard ensures that a shard has a sender until ctx ends. It claims the shard when possible and sends while this node
@@ -369,9 +369,10 @@ func (h *Hooks) claimShard(ctx context.Context, id queue.ShardID) error {
 
 var errAwaitsRestore = errors.New("the log is empty and may be restored")
 
-// firstRevision returns the revision after which a new shard starts. While a replaced log is still empty, it returns
-// errAwaitsRestore, because a backup cannot be restored once the webhook stream has entries. If users create new rooms
-// instead, the shard starts from the revision at which the log was still empty, so no events are lost.
+// firstRevision returns the log revision after which a new shard starts to deliver events. If the log has been replaced
+// and is still empty, it returns errAwaitsRestore: starting the shard would write to the webhook stream, and a backup
+// could then no longer be restored. If users create new rooms in that log instead, the shard starts from the last
+// revision at which the log was empty, so that no events are lost.
 func (h *Hooks) firstRevision(ctx context.Context, id queue.ShardID, log string, revision uint64) (uint64, error) {
 	if h.store.replica.At().Seq == 0 && h.cfg.Rooms.LogReplaced(log) {
 		rooms, err := h.cfg.Rooms.RoomsNow(ctx)

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// backlog detects whether the socket reader keeps up. The reader forwards the audio of small rooms itself, so their
-// packets queue in the socket, where no shard can measure the delay. A backlog is safe for concurrent use.
+// backlog detects whether the goroutine that reads the media socket keeps up. That reader forwards the audio of small
+// rooms itself, so under overload their packets queue in the socket, where no shard can measure the delay. A backlog is
+// safe for concurrent use.
 type backlog struct {
 	full        atomic.Int32 // full batches since the last evaluation
 	emptied     atomic.Bool  // a batch has emptied the socket since the last evaluation

@@ -30,8 +30,9 @@ type scheduled[T any] struct {
 	due time.Time
 }
 
-// visit calls send for each entry that is due. send returns when the target was last sent a packet and whether it stays
-// in the list. visit returns the updated list and the earliest due time, which is no later than next.
+// visit calls send for each entry of list that is due. The function send returns the time at which the target was last
+// sent a packet, and whether the target stays in the list. visit returns the updated list and the earliest due time, or
+// the argument next if that is earlier.
 func visit[T any](list []scheduled[T], now, next time.Time, send func(T) (sentAt time.Time, stays bool)) ([]scheduled[T], time.Time) {
 	kept, soon := list[:0], now.Add(keepaliveEarly)
 	for _, o := range list {

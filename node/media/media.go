@@ -69,16 +69,16 @@ const (
 	// pausedAfter is how long a client may send nothing before the server stops sending to it. Sending resumes with the
 	// client's next packet. Clients send a consent check at least every five seconds (RFC 7675 §5.1, with 20 % jitter).
 	pausedAfter = 8 * time.Second
-	// dropGrace is how long no session is paused after the kernel has dropped incoming datagrams. Several consecutive
-	// checks of one client may have been among them.
+	// dropGrace is how long the server refrains from pausing silent sessions after the kernel has dropped incoming
+	// datagrams. The dropped datagrams may have included several consecutive consent checks of one client.
 	dropGrace = 20 * time.Second
 	// goneAfter is how long a client may send nothing before its session ends (RFC 7675 §5.1: consent expires after 30
 	// seconds).
 	goneAfter = 30 * time.Second
 	// sweepEvery is the interval between scans for expired sessions.
 	sweepEvery = time.Second
-	// lateMax is the mean queueing delay of a shard above which new listeners are refused. A node may add 3 ms at the
-	// 99th percentile, so a mean of 10 ms indicates overload.
+	// lateMax is the mean queueing delay of a shard above which the server refuses new listeners. The latency budget
+	// for a node is 3 ms at the 99th percentile, so a mean of 10 ms indicates overload.
 	lateMax = 10 * time.Millisecond
 	// busyMax is the utilization of a shard above which new listeners are refused. The headroom covers sessions that
 	// arrive before the next measurement, the node's other work, and catching up after a stall.
@@ -196,8 +196,8 @@ func (s *Server) Addresses() []netip.AddrPort { return *s.addresses.Load() }
 // OfferTCP replaces the additional ICE-TCP candidates, whose connections the caller passes to ServeTCP.
 func (s *Server) OfferTCP(addresses []netip.AddrPort) { s.tcpAddresses.Store(&addresses) }
 
-// checkCandidates returns an error unless all addresses are valid ICE candidates for a socket whose local address is
-// bound.
+// checkCandidates returns an error unless all addresses are valid ICE candidates for the media socket. The argument
+// bound is that socket's local address.
 func checkCandidates(bound net.Addr, addresses []netip.AddrPort) error {
 	if len(addresses) == 0 || len(addresses) > addressesMax {
 		return fmt.Errorf("media: got %d candidate addresses, want 1 to %d", len(addresses), addressesMax)
@@ -213,7 +213,8 @@ func checkCandidates(bound net.Addr, addresses []netip.AddrPort) error {
 	return nil
 }
 
-// reachable reports whether a socket with the local address bound can receive packets in the address family of a.
+// reachable reports whether a socket can receive packets in the address family of a. The argument bound is the socket's
+// local address.
 func reachable(bound net.Addr, a netip.Addr) bool {
 	udp, ok := bound.(*net.UDPAddr)
 	if !ok {

@@ -7,12 +7,13 @@ import (
 	"rotunda/node/media/egress"
 )
 
-// Overload control: an overloaded node puts two or three frames into each packet, in every room. Sending takes half of
-// its CPU time, and the kernel's cost is per packet. Adding a second frame delays the first by 20 ms, but a saturated
-// core delays all frames for longer and eventually drops them.
+// These constants tune overload control: an overloaded node puts two or three frames into each packet, in every room.
+// That helps because sending takes half of a node's CPU time, and the kernel's cost depends on the number of packets.
+// Adding a second frame delays the first by 20 ms, but a saturated core delays all frames for longer and eventually
+// drops them.
 const (
-	// mergeMoreAt is the utilization at which packets get one more frame. The garbage collector needs the remaining
-	// quarter of a core when it runs.
+	// mergeMoreAt is the CPU utilization at which a node puts one more frame into each packet. The remaining quarter of
+	// a core is needed when the garbage collector runs.
 	mergeMoreAt = 0.75
 	// mergeLessBelow is the predicted utilization below which a node returns to fewer frames per packet.
 	mergeLessBelow = 0.7
@@ -79,8 +80,8 @@ func (p *processLoad) measure(now time.Time) float64 {
 func (s *Server) controlOverload(now time.Time) {
 	reader, process := s.backlog.evaluate(now), s.process.measure(now)
 	l := load{busy: max(reader, process)}
-	// Listeners report packets that the reader drops as their own loss. Sending them redundancy would put the reader
-	// further behind.
+	// When the reader drops packets, listeners report them as lost. Sending those listeners redundant audio would put
+	// the reader further behind, so an overloaded node grants no redundancy.
 	overloaded := s.backlog.behind.Load() || s.dropped.sessionAt.Equal(now) || process > processFull
 	for _, sh := range s.shards {
 		sh.measure(now)
@@ -88,7 +89,7 @@ func (s *Server) controlOverload(now time.Time) {
 		sh.budget.renew(n, max(reader, process, sh.share()), sh.full() || overloaded)
 		l = load{max(l.busy, sh.share()), l.sending + sh.share(), l.sessions + n}
 	}
-	l.sending = min(l.sending, l.busy) // the reader may do the work of all shards
+	l.sending = min(l.sending, l.busy) // the shards' shares can add up to more, if the reader does their work
 	s.setFrames(l.frames(int(s.frames.Load())))
 }
 

@@ -91,7 +91,7 @@ func (q *queue) pop(j *job) (ok bool) {
 	*j, s.payload = *s, j.payload
 	s.room, s.session = nil, nil
 	q.head = (q.head + 1) % len(q.jobs)
-	if q.n--; q.n == 0 { // the first slots are still in the cache
+	if q.n--; q.n == 0 { // restart at the first slots, which are probably still in the CPU cache
 		q.head = 0
 	}
 	return true

@@ -24,8 +24,8 @@ const (
 	budgetBusyMax = 0.7
 )
 
-// take reports whether a listener may receive redundancy. has is true if the listener already receives single frames, which
-// uses no budget.
+// take reports whether a listener may receive redundancy, and deducts the grant from the budget. The argument has is
+// true if the listener already receives single frames, in which case nothing is deducted.
 func (r *redundancyBudget) take(has bool) bool {
 	for {
 		left := r.left.Load()

@@ -58,8 +58,8 @@ type peer struct {
 	stream *stream  // the TCP connection; nil for UDP
 	source *source  // the local address; nil lets the kernel choose
 	name   sockaddr // the address in the kernel's format
-	// needsSource is false if the kernel would choose source by default. Specifying it makes a packet about 5 % more
-	// expensive.
+	// needsSource reports whether each packet must specify its source address. It is false if the kernel would choose
+	// the same address by default, because specifying it makes sending about 5 % more expensive.
 	needsSource bool
 	at          netip.AddrPort
 }

@@ -104,14 +104,15 @@ func (k *Keyring) check(now time.Time, raw, audience string) (Claims, error) {
 		return Claims{}, fmt.Errorf("%w: %v", ErrInvalid, err)
 	}
 	decoded := payload{}
-	// guard has checked the token's structure. The library checks the signature, iss, aud, exp, nbf and iat.
+	// The call to guard has checked the token's structure. The JWT library checks the signature and the claims iss,
+	// aud, exp, nbf and iat.
 	_, err := jwt.NewParser(
 		jwt.WithValidMethods([]string{jwt.SigningMethodEdDSA.Alg()}), jwt.WithStrictDecoding(),
 		jwt.WithIssuer(Issuer), jwt.WithAudience(audience), jwt.WithExpirationRequired(), jwt.WithIssuedAt(),
 		jwt.WithLeeway(Leeway), jwt.WithTimeFunc(func() time.Time { return now }),
 	).ParseWithClaims(raw, &decoded, k.key)
 	for _, e := range []error{jwt.ErrTokenMalformed, jwt.ErrTokenUnverifiable, jwt.ErrTokenSignatureInvalid} {
-		if errors.Is(err, e) { // the claims are unverified, so do not report on them
+		if errors.Is(err, e) { // the signature was not verified, so the error must not describe the claims
 			return Claims{}, fmt.Errorf("%w: %v", ErrInvalid, err)
 		}
 	}

@@ -129,8 +129,8 @@ func (l *Log) Restore(ctx context.Context, r io.ReadSeeker, automatic ...rotunda
 	if err != nil {
 		return err
 	}
-	// Write the heads last, because a stream is invisible without its head. If a node restores or creates the stream in
-	// the meantime, the node's writes take precedence.
+	// The first pass writes all other keys and the second writes the heads, because readers see a stream only once it
+	// has a head. If a node restores or creates the stream in the meantime, the node's writes take precedence.
 	for _, last := range []bool{false, true} {
 		if _, err := r.Seek(start, io.SeekStart); err != nil {
 			return err
@@ -176,7 +176,7 @@ func (l *Log) missing(ctx context.Context, heads map[rotunda.RoomID]eventlog.Pos
 				return nil, fmt.Errorf("restore: %w", err)
 			}
 			if at.Seq == 0 || !missing[id] {
-				continue // a restore was interrupted, or the stream is newer than the backup
+				continue // the stream has no head (an interrupted restore), or was created after the backup
 			}
 			delete(missing, id)
 			if slices.Contains(automatic, id) {
@@ -206,7 +206,7 @@ type restoreBatch struct {
 	bytes int
 }
 
-// put queues a write of key that applies only if the key named by unless does not exist.
+// put queues a write of value to key. The write is skipped if the log contains the key given in the argument unless.
 func (r *restoreBatch) put(ctx context.Context, key string, value []byte, unless string) error {
 	if len(r.puts) == restoreOpsMax || r.bytes+len(value) > restoreBytes {
 		if err := r.flush(ctx); err != nil {

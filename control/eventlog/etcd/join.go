@@ -36,8 +36,9 @@ const (
 	joinWarnEvery = 5 * time.Second
 	// joinTimeout is the timeout for one request to the other nodes.
 	joinTimeout = 2 * time.Second
-	// standaloneProbeTimeout replaces peerProbeTimeout for a node whose log was standalone. It is longer because a node
-	// that mistook slow peers for absent ones would keep running a second, separate log.
+	// standaloneProbeTimeout is used instead of peerProbeTimeout when a node that had a standalone log looks for the
+	// other control nodes. It is longer because a node that mistook slow peers for absent ones would keep running a
+	// second, separate log.
 	standaloneProbeTimeout = 5 * time.Second
 )
 
@@ -49,7 +50,7 @@ var ErrOtherLog = errors.New("the other control nodes have another control log")
 func (c Config) bootstrap(ctx context.Context, ec *embed.Config) error {
 	defer c.OnWait("")
 	within := peerProbeTimeout
-	if own, _ := c.ownMembers(ec.Dir); len(own) == 1 { // tryBootstrap reports the error
+	if own, _ := c.ownMembers(ec.Dir); len(own) == 1 { // tryBootstrap reads the members again and reports any error
 		within = standaloneProbeTimeout
 	}
 	for last := time.Now(); ; {
@@ -78,7 +79,8 @@ func (c Config) bootstrap(ctx context.Context, ec *embed.Config) error {
 	}
 }
 
-// tryBootstrap makes one attempt for bootstrap. If the attempt must be retried, wait is the reason.
+// tryBootstrap makes one attempt to determine this node's role in the cluster. If bootstrap must try again later, the
+// result wait gives the reason.
 func (c Config) tryBootstrap(ctx context.Context, ec *embed.Config, served bool, within time.Duration) (wait string, err error) {
 	own, err := c.ownMembers(ec.Dir)
 	if err != nil {
@@ -94,7 +96,7 @@ func (c Config) tryBootstrap(ctx context.Context, ec *embed.Config, served bool,
 	}
 	var others []*membership.Member
 	if served {
-		if others, err = c.otherMembers(within); err != nil && len(own) <= 1 { // a cluster member learns its status from raft
+		if others, err = c.otherMembers(within); err != nil && len(own) <= 1 { // an existing cluster member can start without this list
 			return err.Error(), nil
 		}
 	}
@@ -221,7 +223,7 @@ func (c Config) configureJoin(ec *embed.Config, members []*etcdserverpb.Member) 
 		switch {
 		case slices.Contains(m.PeerURLs, c.Peers[c.Name]):
 			name = c.Name
-		case name == "" || name == c.Name: // the name is only used locally
+		case name == "" || name == c.Name: // any unique name works, because only this node uses it
 			name = fmt.Sprintf("member-%x", m.ID)
 		}
 		for _, u := range m.PeerURLs {
@@ -231,7 +233,8 @@ func (c Config) configureJoin(ec *embed.Config, members []*etcdserverpb.Member) 
 	ec.InitialCluster, ec.ClusterState = strings.Join(initial, ","), embed.ClusterStateFlagExisting
 }
 
-// sameLog reports whether this node's data belongs to the same log as the others'.
+// sameLog reports whether this node's data belongs to the same log as the other control nodes' data. That is the case
+// if this node's entry in own, its stored member list, also appears in others, the list that those nodes report.
 func (c Config) sameLog(own, others []*membership.Member) bool {
 	return slices.ContainsFunc(own, func(m *membership.Member) bool {
 		return m.Name == c.Name && slices.ContainsFunc(others, func(o *membership.Member) bool { return sameMember(m, o) })

@@ -73,8 +73,8 @@ func (l *Log) AddMember(ctx context.Context, peer string) error {
 	return nil
 }
 
-// retryMemberChange retries a membership change until etcd allows it. Members must have been connected for five seconds, so a
-// change right after another is rejected at first.
+// retryMemberChange retries a membership change until etcd allows it. etcd requires that all members have been
+// connected for five seconds, so it rejects a change that closely follows another one.
 func retryMemberChange(ctx context.Context, change func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
@@ -148,8 +148,8 @@ func retryUntilLeader(ctx context.Context, f func(context.Context) error) error 
 	}
 }
 
-// isRemoved reports whether a member has been removed. The response to a removal may be lost, and a retry would fail because
-// the member no longer exists.
+// isRemoved reports whether a member has been removed from the cluster. The caller needs this check because the
+// response to a removal may be lost, and a retry would then fail because the member no longer exists.
 func (l *Log) isRemoved(ctx context.Context, member uint64) (gone bool) {
 	err := retryUntilLeader(ctx, func(ctx context.Context) error {
 		resp, err := l.client().MemberList(ctx)
@@ -184,7 +184,7 @@ func (l *Log) advanceMembership(s *session, peer string) (done bool) {
 	etcd := s.server.Server
 	ctx, cancel := context.WithTimeout(context.Background(), promoteTimeout)
 	defer cancel()
-	served := s.wasReady() // read first, so that the member list is at least as recent
+	served := s.wasReady() // read this before the member list, so that the list is at least as recent
 	own := etcd.Cluster().Member(etcd.MemberID())
 	var err error
 	switch {
@@ -197,7 +197,8 @@ func (l *Log) advanceMembership(s *session, peer string) (done bool) {
 			l.logger.Info("control log: this node has caught up and is now a voting member")
 		}
 	default:
-		// A joining etcd lists itself as a full member until it has applied the entry that added it as a learner.
+		// A joining etcd lists itself as a full member until it has applied the entry that added it as a learner. The
+		// list can therefore be trusted only after etcd has become ready.
 		return served
 	}
 	if err != nil {

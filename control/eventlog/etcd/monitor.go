@@ -86,8 +86,9 @@ func (l *Log) handleFatal(cfg Config, fatalErr string) {
 	}
 }
 
-// checkDisk stops writes to the log if the disk is full. Otherwise it preallocates space if the store file differs from
-// before, its previous file info. It returns the file's current info, or nil if the disk is full.
+// checkDisk stops writes to the log and returns nil if the disk is full. Otherwise it returns the store file's current
+// info, which the caller passes as before in the next call. If the file has been resized or replaced since the previous
+// call, checkDisk preallocates more space for it.
 func (l *Log) checkDisk(cfg Config, free int64, before fs.FileInfo) fs.FileInfo {
 	spare := filepath.Join(cfg.DataDir, "spare")
 	if free >= diskLow {

@@ -50,7 +50,7 @@ func (l *Log) Order(ctx context.Context, after uint64, fn func(upTo uint64, head
 	}
 }
 
-// since returns the current revision and the heads written after the given one.
+// since returns the current revision and the stream heads that were written after the revision after.
 func (l *Log) since(ctx context.Context, after uint64) (upTo uint64, heads []eventlog.Head, err error) {
 	options := []clientv3.OpOption{clientv3.WithRange(end(headPrefix))}
 	if after == eventlog.Newest {
@@ -76,7 +76,7 @@ func (l *Log) since(ctx context.Context, after uint64) (upTo uint64, heads []eve
 // appendHead decodes a head from its key and value and appends it to heads.
 func (l *Log) appendHead(heads []eventlog.Head, key, value []byte) []eventlog.Head {
 	at, _, err := cutPosition(value)
-	if err != nil { // Verify also detects this, with more detail
+	if err != nil { // Verify also detects a corrupt head, and reports it in more detail
 		l.logger.Warn("cannot parse a stream head in the control log", "key", fmt.Sprintf("%.100q", key), "error", err)
 		return heads
 	}
@@ -86,7 +86,7 @@ func (l *Log) appendHead(heads []eventlog.Head, key, value []byte) []eventlog.He
 // At implements eventlog.Log.
 func (l *Log) At(ctx context.Context, room rotunda.RoomID, revision uint64) (seq uint64, sure bool, err error) {
 	if err := room.Valid(); err != nil {
-		return 0, true, nil // there is no such room
+		return 0, true, nil // an invalid ID names no room, so its stream is empty
 	}
 	later := clientv3.OpGet(entryPrefix(room), clientv3.WithPrefix(), clientv3.WithMinModRev(int64(revision)+1), clientv3.WithKeysOnly(),
 		clientv3.WithSort(clientv3.SortByKey, clientv3.SortAscend), clientv3.WithLimit(1))
@@ -108,7 +108,7 @@ func (l *Log) At(ctx context.Context, room rotunda.RoomID, revision uint64) (seq
 		return 0, false, err
 	case head.Seq == 0 || uint64(found[0][0].changed) <= revision:
 		return head.Seq, true, nil
-	case len(found[2]) == 0: // appended after the revision and already compacted
+	case len(found[2]) == 0: // the entries that follow the revision have been compacted, so the length is uncertain
 		return base.Seq, false, nil
 	}
 	first, err := entrySeq(room, found[2][0].key)

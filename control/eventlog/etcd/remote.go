@@ -168,9 +168,9 @@ func lacksTLS(err error) bool {
 	return errors.As(err, new(tls.RecordHeaderError)) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 }
 
-// firstReadConn is a connection that calls failed if its first read fails. That means the server rejected the client,
-// either because of its certificate, which TLS 1.3 reports after the handshake, or because the server expects TLS and
-// the client does not use it.
+// firstReadConn is a connection that calls its failed callback if the first read fails. Such a failure means that the
+// server rejected the client. Either it rejected the client's certificate, which TLS 1.3 reports only after the
+// handshake, or it expects TLS and the client does not use TLS.
 type firstReadConn struct {
 	net.Conn
 	failed func(error)

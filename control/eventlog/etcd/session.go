@@ -46,8 +46,8 @@ func (s *session) failureReason() string {
 	return ""
 }
 
-// wasRemoved reports whether the embedded etcd has stopped because the other members reject it as a removed member. It
-// may never have applied the entry that removed it.
+// wasRemoved reports whether the embedded etcd has stopped because the other members reject it as a removed member.
+// This can happen even if the embedded etcd never applied the entry that removed it.
 func (s *session) wasRemoved() bool {
 	select {
 	case <-s.server.Server.StoppingNotify():
@@ -112,8 +112,8 @@ func (s *session) transferLeadership(logger *slog.Logger) {
 	}
 }
 
-// reachable returns an error if no server that can forward a request to the leader is reachable. The caller then does
-// not send its request, and so knows that it was not applied.
+// reachable returns an error if this node cannot reach any etcd server that could pass a request to the leader. Callers
+// check it before they send a request, so that they know that a request that fails here was not applied.
 func (l *Log) reachable(ctx context.Context) error {
 	select {
 	case <-l.closed:

@@ -43,7 +43,7 @@ func NewQueue(upTo uint64) *Queue {
 // Job describes a range of one room's events to deliver: the sequence numbers from After+1 to Want.
 type Job struct {
 	Room        rotunda.RoomID
-	After, Want uint64 // if After has been compacted, a snapshot is sent
+	After, Want uint64 // if the events that follow After have been compacted, a snapshot is sent instead
 
 	arrival uint64 // identifies the roomQueue that the job was taken from
 }
@@ -108,7 +108,8 @@ func (q *Queue) Take(now time.Time) (j Job, ok bool) {
 	return j, true
 }
 
-// ready returns when a room's own backoff ends. That backoff is ignored while the whole endpoint is failing.
+// ready returns the time at which a room's own backoff ends. While the whole endpoint is considered down, it returns
+// the zero time, because only the endpoint's backoff applies then.
 func (q *Queue) ready(l *roomQueue) time.Time {
 	if q.failures >= downAfter {
 		return time.Time{}
@@ -149,7 +150,8 @@ func (q *Queue) Delivered(j Job, seq uint64) {
 	}
 }
 
-// Put returns a finished job to the queue. failed means that its events could not be read from the log.
+// Put returns a finished job to the queue. The argument failed is true if the job's events could not be read from the
+// log.
 func (q *Queue) Put(now time.Time, j Job, failed bool) {
 	q.busy--
 	l := q.roomOf(j)
@@ -234,12 +236,13 @@ func (q *Queue) Ended() bool { return q.ended }
 
 // Checkpoint is an endpoint's delivery progress, as stored in the log.
 type Checkpoint struct {
-	UpTo  uint64                    // log revision delivered so far; 0 means unchanged, and Rooms is then incremental
+	UpTo  uint64                    // log revision delivered so far; if 0, it is unchanged and Rooms holds only updates
 	Rooms map[rotunda.RoomID]uint64 // progress of the rooms that are behind or ahead of UpTo
 }
 
-// Checkpoint returns the progress to store in the log. It is incremental if more than fullMax rooms are pending. After
-// a crash, the messages sent since the last checkpoint are resent with the same IDs.
+// Checkpoint returns the progress to store in the log. If more than fullMax rooms have pending deliveries, the
+// checkpoint is incremental: it lists only rooms that have made progress since the previous checkpoint. After a crash,
+// the messages sent since the last checkpoint are resent with the same IDs.
 func (q *Queue) Checkpoint() Checkpoint {
 	if len(q.rooms) <= fullMax {
 		m := Checkpoint{UpTo: q.upTo, Rooms: map[rotunda.RoomID]uint64{}}

@@ -65,7 +65,7 @@ func (l Shard) CanClaim(now time.Time, self rotunda.NodeID, up func(rotunda.Node
 	return l.Sender == "" || l.Sender != self && (!up(l.Sender) || now.Sub(l.ReportedAt) > senderTimeout)
 }
 
-// EntryType is the type of a Fact.
+// EntryType is the type of an Entry.
 type EntryType string
 
 // The entry types.
@@ -83,7 +83,7 @@ type Entry struct {
 	At       time.Time `json:"at"`
 	Endpoint *Endpoint `json:"endpoint,omitempty"` // for EntryCreated; EntryRemoved sets only the ID
 	Shard    ShardID   `json:"lane,omitempty"`
-	Update   *Shard    `json:"is,omitempty"` // EntryClaimed: a new shard or its new sender; otherwise the changes
+	Update   *Shard    `json:"is,omitempty"` // for EntryClaimed, the new shard or sender; otherwise the changed fields
 	// Done lists the requested replays that the sender has started.
 	Done map[rotunda.RoomID]uint64 `json:"done,omitempty"`
 }

@@ -44,7 +44,7 @@ func (m *Mixer) emitRefresh(now time.Time) {
 	if !m.sent.IsZero() && m.clock.Sub(m.sent) < m.opt.Refresh-early {
 		return
 	}
-	m.limit.gain = 1 // the reset is inaudible during silence
+	m.limit.gain = 1 // reset the limiter, which is inaudible during silence
 	n := copy(m.packet[:], stillness[:])
 	if m.enc != nil {
 		var err error

@@ -14,11 +14,11 @@ const (
 	// primePackets is how many forwarded packets are decoded and re-encoded, with the output discarded, before their
 	// speaker is mixed. This primes the decoder, limiter and encoder as if they had been running all along.
 	primePackets = 3
-	// soloAfter is how long a speaker must have been the only active one before the mixer switches to forwarding in the
-	// middle of their speech.
+	// soloAfter is how long a speaker must have been the only active one before the mixer stops mixing and forwards
+	// that speaker's packets, even in the middle of their speech.
 	soloAfter = time.Second
-	// pauseLevel is the level, in -dBov, at or beyond which a packet is quiet enough for that switch. The jump in time
-	// is inaudible between two words.
+	// pauseLevel is the level, in -dBov, from which a packet is quiet enough for the mixer to switch from mixing to
+	// forwarding. The switch skips a little audio, which is inaudible between two words.
 	pauseLevel = 50
 	// sizeWeight is the weight of the newest packet in the running mean of packet sizes.
 	sizeWeight = 1. / 16
@@ -32,12 +32,13 @@ const (
 	// quieter packet is treated as a DTX comfort noise update.
 	onsetLevel = 40
 	// keepaliveAfter is how long after the last speech packet the mixer emits an empty frame if no other packet
-	// arrives. Without it, the room's standby would take over after 240 ms. During a pause the mixer waits for
-	// Options.Refresh plus refreshSlack instead, because DTX sends a packet every 400 ms.
+	// arrives. Without that frame, the room's standby would assume after 240 ms that the home has failed, and take
+	// over. During a pause the mixer waits for Options.Refresh plus refreshSlack instead, because DTX sends a packet
+	// every 400 ms.
 	keepaliveAfter, refreshSlack = 160 * time.Millisecond, 60 * time.Millisecond
-	// When a solo ends, the first mixed window starts between phaseMin and phaseMax after the arrival of the speaker's
-	// last packet, so that most later packets arrive in time. If the jitter buffer needs more delay, it stretches the
-	// audio.
+	// A solo is a period in which the mixer forwards one speaker's packets. When a solo ends, the first mixed window
+	// starts between phaseMin and phaseMax after the arrival of that speaker's last packet, so that most later packets
+	// arrive in time. If the jitter buffer needs more delay, it stretches the audio.
 	phaseMax = 30 * time.Millisecond
 	phaseMin = 4 * time.Millisecond
 	// If a sender does not report audio levels, the mixer decodes one packet in measureEvery to measure the level.
@@ -75,7 +76,8 @@ type solo struct {
 	recent      [primePackets][rotunda.PayloadMax]byte // ring buffer of the last forwarded packets
 }
 
-// packetStats describes a speaker's recent packets. A speaker has one for arriving packets and one for played packets.
+// packetStats describes a speaker's recent packets. Each speaker has two: one for packets as they arrive, and one for
+// packets as they are played.
 type packetStats struct {
 	meanSize  float64 // running mean, in bytes
 	level     uint8   // level of the last packet, in -dBov
@@ -95,8 +97,8 @@ func (p *packetStats) observe(payload []byte, level uint8) bool {
 	return err == nil && info.Ticks() == window && p.meanSize <= forwardBitrateMax/8/perSecond
 }
 
-// startsSolo reports whether a packet of s that has just arrived starts a solo. That requires that no speaker is
-// active.
+// startsSolo reports whether the mixer should start to forward the speaker s, whose packet with the given level has
+// just arrived. A solo starts only if no speaker is active and the packet is loud enough to be speech.
 func (m *Mixer) startsSolo(s *speaker, level uint8) bool {
 	for _, o := range m.speakers {
 		if o.active {
@@ -106,8 +108,8 @@ func (m *Mixer) startsSolo(s *speaker, level uint8) bool {
 	return !s.arriving.paused && (level <= m.opt.Threshold || s == m.last && level < skipLevel)
 }
 
-// maySwitchToSolo reports whether the mixer may switch from mixing to forwarding at the item, which is the next one in
-// the jitter buffer of s.
+// maySwitchToSolo reports whether the mixer may stop mixing and start to forward the speaker s. The argument it is the
+// next packet in that speaker's jitter buffer, which would be forwarded first.
 func (m *Mixer) maySwitchToSolo(s *speaker, it jitter.Item) bool {
 	for _, o := range m.speakers {
 		if o != s && (o.active || m.behind(o)) {
@@ -123,7 +125,8 @@ func (m *Mixer) maySwitchToSolo(s *speaker, it jitter.Item) bool {
 // stereo reports whether an Opus packet has two channels (RFC 6716 §3.1).
 func stereo(packet []byte) bool { return len(packet) > 0 && packet[0]&4 != 0 }
 
-// trySolo switches from mixing to forwarding at the item if that is allowed, and reports whether it switched.
+// trySolo starts to forward the speaker s, beginning with the given packet from the jitter buffer, if maySwitchToSolo
+// allows that. It reports whether it switched.
 func (m *Mixer) trySolo(now time.Time, s *speaker, it jitter.Item) bool {
 	if it.Kind != jitter.Play || !s.playing.observe(it.Payload, it.Level) || !m.maySwitchToSolo(s, it) {
 		return false
@@ -132,11 +135,11 @@ func (m *Mixer) trySolo(now time.Time, s *speaker, it jitter.Item) bool {
 	return true
 }
 
-// forwardFrom starts a solo. It forwards the item, which was due in the current window, and all later packets in the
-// speaker's jitter buffer.
+// forwardFrom starts a solo of s. It forwards the given packet, which was due to be mixed in the current window, and
+// then all later packets in the speaker's jitter buffer.
 func (m *Mixer) forwardFrom(now time.Time, s *speaker, it jitter.Item) {
 	s.n = 0
-	m.ts -= window // the item takes the place of the current window
+	m.ts -= window // the forwarded packet gets the timestamp of the current window
 	m.solo.begin(m, m.clock, s, it.Seq, it.Stamp)
 	for ok := true; ok && m.solo.speaker == s; it, ok = s.jit.Take() {
 		f := rotunda.Frame{Seq: it.Seq, Timestamp: it.Stamp, Level: it.Level, Payload: it.Payload}
@@ -188,7 +191,7 @@ func (m *Mixer) send(now time.Time, s *speaker, f *rotunda.Frame, level uint8) {
 		return
 	}
 	m.made = rotunda.Frame{Seq: f.Seq + p.seqOffset, Timestamp: f.Timestamp + p.tsOffset, Origin: rotunda.Micros(now), Level: level, Payload: f.Payload}
-	if s.active && len(f.Payload) > 1 { // an empty packet lists no speaker, because a gap may follow it
+	if s.active && len(f.Payload) > 1 { // an empty packet lists no speaker, so that a gap after it does not look like a failure
 		m.made.Sources.Add(s.ssrc)
 		m.last, m.heard = s, now
 	}
@@ -231,7 +234,8 @@ func (p *solo) tick(m *Mixer, now time.Time) {
 	if now.Before(p.due(m)) {
 		return
 	}
-	// Emit an empty packet in place of the next one. Players continue their comfort noise.
+	// Emit an empty packet in place of the speaker's next packet. Players respond to it by continuing their comfort
+	// noise.
 	windows := uint32(1)
 	if !p.listed {
 		windows = max(1, uint32(now.Sub(p.arrived)/rotunda.FrameDuration)-2) // leave room for a packet of the speaker that is in flight
@@ -331,11 +335,11 @@ func (m *Mixer) levelOf(s *speaker, f *rotunda.Frame) uint8 {
 	if info, _ := packet.Parse(f.Payload); info.Empty {
 		return pcm.Silence
 	}
-	if m.Mixes() { // mixing measures every packet
+	if m.Mixes() { // the mixer already measures every packet while it mixes
 		return s.level
 	}
 	switch s.guess++; s.guess % measureEvery {
-	case measureEvery - 1: // keep the preceding packet to prime the decoder
+	case measureEvery - 1: // keep this packet, to prime the decoder before the next one is measured
 		s.primerN = copy(s.primer[:], f.Payload)
 	case 0:
 		s.level = pcm.Level(m.decode(s, jitter.Item{Kind: jitter.Play, Payload: f.Payload, Ticks: window}))

@@ -141,7 +141,7 @@ type Writer struct {
 	buf     []byte
 	started bool
 	end     uint32 // timestamp of the end of the last packet
-	carry   int    // remainder of a gap, in ticks, that is added to the next packet's granule position
+	carry   int    // ticks of a gap too short to fill; added to the next packet's granule position
 	toc     byte   // TOC byte of the last packet
 }
 
@@ -155,8 +155,8 @@ const PreRoll = 80 * time.Millisecond
 // NewWriter writes the headers of a file to w. The stream has a random serial number, so that files can be concatenated.
 func NewWriter(w io.Writer) (*Writer, error) { return newWriter(w, rand.Uint32(), 0) }
 
-// NewTrimmedWriter is like NewWriter, but players decode and discard the first preSkip of the audio. The serial number
-// is fixed, so the same packets always produce the same bytes.
+// NewTrimmedWriter is like NewWriter, but the file's header makes players discard the duration preSkip from the start
+// of the decoded audio. The stream's serial number is fixed, so the same packets always produce the same bytes.
 func NewTrimmedWriter(w io.Writer, preSkip time.Duration) (*Writer, error) {
 	return newWriter(w, 1, preSkip)
 }
@@ -170,8 +170,9 @@ func newWriter(w io.Writer, serial uint32, preSkip time.Duration) (*Writer, erro
 	return out, nil
 }
 
-// appendHeaders appends the two header pages of a stream to dst. It also returns the next page, which is empty. padding
-// is the number of bytes added to the comment header, and preSkip the number of samples that players discard.
+// appendHeaders appends the two header pages of a stream to dst. It also returns an empty Page for the caller to use as
+// the stream's next page. padding is the number of bytes added to the comment header, and preSkip the number of samples
+// that players discard.
 func appendHeaders(dst []byte, serial uint32, padding, preSkip int) ([]byte, ogg.Page) {
 	head := append([]byte("OpusHead"), 1, 2) // version 1, stereo; mono packets play on both channels
 	head = binary.LittleEndian.AppendUint16(head, uint16(preSkip))

@@ -63,7 +63,7 @@ func (c *Client) At(base string) *Client {
 	return &other
 }
 
-// Edges lists the nodes that serve a room, best guess first.
+// Edges lists the nodes that serve a room. The node that is probably best for this client comes first.
 func (c *Client) Edges(ctx context.Context, id rotunda.RoomID) (edges []Edge, err error) {
 	var body struct{ Edges []Edge }
 	err = c.Call(ctx, http.MethodGet, "/v1/edges?room="+url.QueryEscape(string(id)), nil, &body)

@@ -62,7 +62,7 @@ func (l *activity) churn(ctx context.Context, perSecond float64, atOnce int) {
 		select {
 		case slots <- struct{}{}:
 		default:
-			continue // the server is too slow; the result reports how many joined
+			continue // too many joins are still pending, so skip this one; the result counts the actual joins
 		}
 		moving.Go(func() {
 			defer func() { <-slots }()

@@ -10,7 +10,7 @@ import "time"
 type fanout struct {
 	frames       [frameSlots]frame
 	fingerprints [fingerprintSlots]fingerprint
-	next         int // index in sounds
+	next         int // index of the next slot to fill in fingerprints
 	spread       histogram
 }
 
@@ -34,8 +34,8 @@ type fingerprint struct {
 	repeated  bool // received more than once, like silence or a steady tone, so it is ambiguous
 }
 
-// addPilot records a payload that the pilot received. A repeated payload becomes the newest entry again; if it were
-// evicted, its next occurrence would look unique.
+// addPilot records a payload that the pilot (the reference listener) received. A repeated payload becomes the newest
+// entry again, because its next occurrence would look unique if the entry were evicted.
 func (f *fanout) addPilot(hash uint64, timestamp uint32) {
 	repeated := false
 	for i := range f.fingerprints {
@@ -60,14 +60,15 @@ func (f *fanout) lookup(hash uint64) (timestamp uint32, ok bool) {
 	return 0, false
 }
 
-// arrived records a packet's arrival at any listener, by the pilot's timestamp.
+// arrived records that a packet reached one of the listeners at the time now. The packet is identified by its timestamp
+// in the pilot's session.
 func (f *fanout) arrived(now time.Duration, timestamp uint32) {
 	s := &f.frames[timestamp/frameTicks%frameSlots]
 	switch {
 	case s.used && s.timestamp == timestamp:
-		s.first = min(s.first, now) // a reader that is behind sees packets out of arrival order
+		s.first = min(s.first, now) // a reader that is behind may process the earliest arrival later than others
 		f.spread.add(now - s.first)
-	case s.used && int32(timestamp-s.timestamp) < 0: // the packet is ten seconds old, or shorter than a slot
+	case s.used && int32(timestamp-s.timestamp) < 0: // ignore a packet whose slot holds a newer one: it is ten seconds old or shorter than a slot
 	default:
 		*s = frame{timestamp, now, true}
 		f.spread.add(0)

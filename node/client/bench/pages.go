@@ -74,7 +74,7 @@ func clientFrom(n int) *http.Client {
 
 func (p *pages) client(i int) *http.Client { return p.http[i/pagesPerAddress] }
 
-// enter opens the page of listener i.
+// enter opens the page of listener i: it signs in as a guest and starts to follow the room's event feed.
 func (p *pages) enter(ctx context.Context, i int, deferred func()) error {
 	base, _, _ := strings.Cut(p.room, "/v1/")
 	var guest struct {

@@ -30,7 +30,7 @@ func relayLimit(ctx context.Context, cfg rawConfig) (perPacket float64, err erro
 	if err != nil {
 		return 0, err
 	}
-	stop, done := make(chan struct{}), make(chan struct{}) // closed here; closed by the reader
+	stop, done := make(chan struct{}), make(chan struct{}) // this function closes stop, and in.drain closes done
 	go in.drain(stop, done)
 	ctx, cancel := context.WithTimeout(ctx, cfg.atMost)
 	defer cancel()
@@ -39,7 +39,7 @@ func relayLimit(ctx context.Context, cfg rawConfig) (perPacket float64, err erro
 		err       error
 	}
 	result := make(chan outcome, 1)
-	ready := make(chan []byte, 1) // the packet that every speaker sends
+	ready := make(chan []byte, 1) // carries the packet that every speaker sends
 	go func() {
 		runtime.LockOSThread() // never unlocked: the thread and its affinity end with the goroutine
 		likeProcess(cfg.likePID)

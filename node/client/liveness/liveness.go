@@ -24,8 +24,8 @@ const (
 	TimeoutMax = 16 * TimeoutMin
 	// resetAfter is the time after the last false alarm at which the timeout returns to [TimeoutMin].
 	resetAfter = time.Minute
-	// checkGapMax is the most silence that one check can add. A longer gap between checks means that the client itself
-	// stalled.
+	// checkGapMax is the maximum time that one check adds to the measured silence. A longer gap between two checks
+	// means that the client itself stalled, which must not count against the node.
 	checkGapMax = 150 * time.Millisecond
 )
 
@@ -90,10 +90,11 @@ type Node struct {
 	Region string // empty: not known
 }
 
-// Order returns the order in which to query the nodes, ParallelMax at a time, when base falls silent. nodes lists the
-// best guesses first. The order is random but favours better guesses, so that the listeners of a failed node do not all
-// move to the same one. Because a whole region can fail, the first ParallelMax include a node in another region if
-// there is one. randoms returns values uniform in [0, 1) and is called once per node.
+// Order returns the order in which a client queries other nodes, ParallelMax at a time, when its current node base
+// stops sending. The argument nodes lists the preferred nodes first. The result is random but favours the preferred
+// nodes, so that the listeners of a failed node do not all move to the same one. Because a whole region can fail, the
+// first ParallelMax include a node in another region if there is one. The function randoms returns values uniform in
+// [0, 1) and is called once per node.
 func Order(nodes []Node, base string, randoms func() float64) (bases []string) {
 	var left []Node
 	region := ""

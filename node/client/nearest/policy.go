@@ -6,9 +6,11 @@ import (
 )
 
 const (
-	// marginMin is how much nearer a node must be for a client's first move.
+	// marginMin is how much lower another node's round-trip time must be for a client to move there. Each recent move
+	// doubles the margin.
 	marginMin = 8 * time.Millisecond
-	// period is the interval between searches that had a clear result. It is also how long a move raises the margin.
+	// period is the interval between searches that had a clear result. It is also how long the margin stays raised
+	// after a move.
 	period = 30 * time.Minute
 	// retryMin is the delay after a search whose result is Unsure. It triples with each further such search, up to
 	// period.
@@ -17,7 +19,8 @@ const (
 	settle = 3 * time.Second
 	// gapMin is the minimum time between the end of one search and the start of the next.
 	gapMin = 10 * time.Second
-	// avoidMin is how long a node that failed or redirected the client is excluded. It triples each time, up to period.
+	// avoidMin is how long searches exclude a node that failed or redirected the client. The time triples with each
+	// repetition, up to period.
 	avoidMin = time.Minute
 	// driftMin is the smallest change in round-trip time that indicates a new network path.
 	driftMin = 30 * time.Millisecond
@@ -67,12 +70,13 @@ func (p *Policy) Searched(now time.Time, r Result) {
 	}
 	for _, a := range p.avoided {
 		if a.until.After(now) && a.until.Before(p.due) {
-			p.due = a.until // the avoided node may be the nearest one once it is allowed again
+			p.due = a.until // search again when the node is allowed again, because it may be the nearest
 		}
 	}
 }
 
-// Measured records a round trip to the current node. A large change since the last search means that the path has changed.
+// Measured records a round-trip time to the current node. If the time differs greatly from that of the last search, the
+// network path has changed, and the next search is brought forward.
 func (p *Policy) Measured(now time.Time, rtt time.Duration) {
 	if p.rtt > 0 && (rtt-p.rtt).Abs() > max(driftMin, p.rtt/2) {
 		p.soon(now)
@@ -85,8 +89,8 @@ func (p *Policy) NetworkChanged(now time.Time) {
 	p.soon(now)
 }
 
-// Avoid records that a node failed, or refused or redirected the client. Its replacement may be far away, so a search
-// follows.
+// Avoid excludes the node at base from searches for a while, because it failed, or refused or redirected the client.
+// Avoid also schedules a search, because the node that the client uses instead may be far away.
 func (p *Policy) Avoid(now time.Time, base string) {
 	if p.avoided == nil {
 		p.avoided = map[string]avoidance{}

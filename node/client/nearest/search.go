@@ -150,8 +150,9 @@ func (s *Search) Next() (probes []Probe) {
 	return probes
 }
 
-// ready reports whether the next step can start. Near nodes answer first, so it starts when a third of the previous
-// round's probes have ended. The slower probes go on, and their times count when they arrive.
+// ready reports whether the next step of the search can start. Near nodes answer first, so a step starts as soon as a
+// third of the previous round's probes have ended. The slower probes keep running, and their times are used when they
+// arrive.
 func (s *Search) ready() bool {
 	ended, ranked := 0, s.ranked()
 	for _, c := range s.round {
@@ -167,9 +168,9 @@ func (s *Search) ready() bool {
 	case s.checksHint:
 		return !s.remembered().busy
 	case len(s.steps) <= len(confirm) && (s.all[0].busy || ranked[0].busy):
-		return false // every confirming round probes the current and the best node
+		return false // wait, because a confirming round must probe both the current and the best node
 	case len(s.steps) == 1 && ranked[0] == s.all[0]:
-		return s.first(func(c *candidate) bool { return c.busy }) == nil // a slow first request may hide a better node
+		return s.first(func(c *candidate) bool { return c.busy }) == nil // wait for all probes, because a near node's first request may be slow
 	}
 	return 3*ended >= len(s.round)
 }

@@ -71,8 +71,8 @@ func (s *monitor) ended() bool {
 	}
 }
 
-// watchRecovery monitors a silent session until ctx ends, and calls found if the session recovers. The returned
-// function waits for the monitoring to end and reports whether the session recovered.
+// watchRecovery monitors a silent session until ctx ends, and calls the function found if the session recovers. The
+// returned function waits for the monitoring to end and reports whether the session recovered.
 func (s *monitor) watchRecovery(ctx context.Context, found func()) (back func() bool) {
 	was := make(chan bool, 1)
 	go func() {

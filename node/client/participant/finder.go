@@ -44,8 +44,8 @@ func newFinder(c *api.Client, room rotunda.RoomID, p Placement, current string) 
 	return &finder{client: c, room: room, Placement: p, nearer: make(chan api.Edge, 1), current: current}
 }
 
-// arrived records that the client now uses the node at base. Unless the client moved because that node is nearer,
-// searches avoid the previous node for a while.
+// arrived records that the client now uses the node at base. If the client left its previous node for any reason other
+// than finding a nearer one, searches avoid the previous node for a while.
 func (f *finder) arrived(base string, why reason) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

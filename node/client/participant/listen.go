@@ -69,7 +69,7 @@ type listener struct {
 	route    route
 	finder   *finder
 	edges    []api.Edge                // the nodes that serve the room
-	removal  atomic.Pointer[time.Time] // when a host last removed the user before this join, or zero; set by the first open
+	removal  atomic.Pointer[time.Time] // time of the user's last removal before this join, or zero; set when the first session opens
 	pass     string                    // token that readmits the user to a locked room; owned by open, which never runs concurrently
 	sessions int
 }

@@ -35,8 +35,8 @@ type playback struct {
 	feeds   sync.WaitGroup
 }
 
-// removed reports whether a host has removed the listener since the first call of removed, which only records any
-// earlier removal.
+// removed reports whether the view v shows that a host has removed the listener since it joined. The first call records
+// the time of any earlier removal, so that later calls can ignore it, and returns false.
 func (l *listener) removed(v room.View) bool {
 	at := v.Removed[l.User].At
 	l.removal.CompareAndSwap(nil, &at)

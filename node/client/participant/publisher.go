@@ -20,8 +20,8 @@ const (
 	// overlapMax is how long a speaker sends to both sessions during a switchover. The old node ends its session once
 	// the new one delivers audio. The new node ends its session if the room's log does not accept it.
 	overlapMax = 4 * time.Second
-	// abandonedMax is how long after its cancellation a connection attempt can still replace the current session. The
-	// room's log has 3 s to accept the attempt, and the replaced session continues for up to 3 s.
+	// abandonedMax is how long a connection attempt that the client has canceled can still cause the current session to
+	// be replaced. The room's log has 3 s to accept the attempt, and the replaced session continues for up to 3 s.
 	abandonedMax = 10 * time.Second
 )
 
@@ -203,7 +203,7 @@ func (v *publisher) awaitChange(ctx context.Context, at *api.Client, mon *monito
 			if time.Since(v.abandoned) > abandonedMax {
 				return elsewhere, ""
 			}
-			v.abandoned = time.Time{} // one retry per attempt, so two devices cannot replace each other forever
+			v.abandoned = time.Time{} // reconnect only once per abandoned attempt, or two devices could replace each other forever
 			return lost, "an abandoned connection replaced the current one"
 		case <-v.updates.lost:
 			if !alive(ctx, at) && ctx.Err() == nil {
@@ -214,7 +214,7 @@ func (v *publisher) awaitChange(ctx context.Context, at *api.Client, mon *monito
 			case mon.poll(now) != liveness.Silent:
 			case mon.keepalives:
 				return silent, "the node stopped sending"
-			case !alive(ctx, at) && ctx.Err() == nil: // the session is too new to judge, or the node predates keepalives
+			case !alive(ctx, at) && ctx.Err() == nil: // no keepalives were seen (a new session or an older node), so ask the node directly
 				return lost, "the node does not answer"
 			}
 		}
@@ -255,7 +255,7 @@ func (v *publisher) arrived(pub *rtc.Publisher, why reason) {
 func (v *publisher) replace(ctx context.Context, why reason, mon *monitor) error {
 	began, here := time.Now(), v.route.base()
 	if why == moved {
-		here = "" // the route already starts with the new node
+		here = "" // a drain notice has already put the new node first in the route
 	}
 	bad := map[string]time.Time{}
 	for n := 1; ; n++ {
@@ -298,8 +298,9 @@ func (v *publisher) replace(ctx context.Context, why reason, mon *monitor) error
 	}
 }
 
-// publishElsewhere opens a session at a node other than here that has the room. If there is none, it retries here. If
-// here is "", it uses the route's current node.
+// publishElsewhere opens a session to replace the one at the node whose URL is given in the argument here. It prefers
+// another node that has the room, skipping the nodes in bad until their retry time. If it finds none, it tries the same
+// node again. If here is "", it does not search and uses the route's current node.
 func (v *publisher) publishElsewhere(ctx context.Context, why reason, here string, bad map[string]time.Time) (pub *rtc.Publisher, base string, err error) {
 	base = v.route.base()
 	if here != "" {

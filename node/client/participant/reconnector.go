@@ -67,7 +67,7 @@ type reconnector struct {
 	l        *listener
 	cur      *playback
 	monitor  *monitor  // watches cur
-	next     *playback // open, but not yet spliced onto cur; nil: none
+	next     *playback // the replacement session, which has not taken over from cur yet; nil: none
 	done     <-chan struct{}
 	reason   reason
 	target   string               // the nearer node, while reason is nearer
@@ -145,8 +145,8 @@ func (c *reconnector) sessionEnded(now time.Time) {
 	c.request(lost)
 }
 
-// request asks for another session. The first reason is kept until the switchover, unless it is silent or nearer; a
-// later reason replaces those two.
+// request records that the client needs another session for the reason why. If a reason is already recorded, it is kept
+// until the switchover, except that any new reason replaces the reasons silent and nearer.
 func (c *reconnector) request(why reason) {
 	if c.reason == healthy || c.reason == silent || c.reason == nearer {
 		c.reason = why

@@ -9,8 +9,9 @@ import (
 	"rotunda/node/client/liveness"
 )
 
-// route lists the nodes that serve a room, the current one first. The zero value is empty. Like the web client, it
-// learns nodes in advance, because a failed node cannot list them, and it does not return to an earlier node by itself.
+// route lists the nodes that serve a room, the current one first. The zero value is empty. As in the web client, the
+// list is fetched in advance, because a node that has failed cannot provide it. A route never switches back to an
+// earlier node merely because that node has recovered.
 type route struct {
 	bases  []string
 	pinned bool // the route never leaves its first node
@@ -41,8 +42,8 @@ func (r *route) candidates(edges []api.Edge) (nodes []liveness.Node) {
 	return nodes
 }
 
-// move switches to the first of the given nodes and reports whether it did. It stays if the current node is among them.
-// Otherwise the current node becomes the last resort.
+// move makes the first of the given nodes the current one, and puts the previous node at the end of the route. It does
+// nothing and returns false if the route is pinned, if bases is empty, or if bases includes the current node.
 func (r *route) move(bases []string) bool {
 	named := origins(bases)
 	if r.pinned || len(named) == 0 || slices.Contains(named, r.base()) {

@@ -114,7 +114,7 @@ func durationOf(payload []byte) time.Duration {
 	return ticksToDuration(int64(in.Ticks()))
 }
 
-// LastReceived returns the arrival time of the newest packet, or since if that is later.
+// LastReceived returns the later of two times: the arrival of the newest packet, and the argument since.
 func (e *Sink) LastReceived(since time.Time) time.Time {
 	if e.splicer.lastArrival.Before(since) {
 		return since
@@ -131,7 +131,7 @@ func (e *Sink) play(p packet) {
 	e.level = p.level
 	e.tally.played(p)
 	if e.file != nil && e.err == nil {
-		if !e.begun { // the file may start with rewound audio
+		if !e.begun { // place the first live packet after any audio that Rewind wrote
 			e.begun, e.shift = true, e.rewound-uint32(p.at)
 		}
 		e.err = e.file.write(uint32(p.at)+e.shift, p.payload)

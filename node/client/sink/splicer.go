@@ -43,7 +43,7 @@ type Session struct {
 	sender   SenderClock
 	number   rotunda.Epoch
 	counters unwrapper
-	began    time.Time // arrival time of timestamp 0 at the lowest delay seen; zero before the first packet
+	began    time.Time // estimated arrival time of timestamp 0, based on the fastest packet; zero before the first packet
 }
 
 // staleMin is the extra delay above which a packet is assumed to have been buffered while this machine was suspended.
@@ -70,9 +70,9 @@ func (u *splicer) addSession() *Session {
 	return &Session{number: u.latest}
 }
 
-// take processes a session's packet and calls play for each packet of the stream that it releases. joined reports that
-// a switchover has just completed. speech reports that the stream was not silent before; during silence, gaps between
-// packets are normal and do not count as loss.
+// take processes a packet of the session s and calls play for each packet of the joined stream that is now ready. The
+// argument speech is true if the stream was not silent before this packet. During silence, gaps between packets are
+// normal and do not count as loss. take reports whether a switchover has just completed.
 func (u *splicer) take(s *Session, r rtc.Received, speech bool, play func(packet)) (joined bool) {
 	seq, at := s.counters.unwrap(r.Sequence, r.Timestamp)
 	arrived := s.arrivalTime(r.Arrival, at)

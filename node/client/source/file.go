@@ -273,7 +273,7 @@ func (p *oggOpus) next() (chunk, error) {
 		if err != nil {
 			return chunk{}, err
 		}
-		if p.stream == packet.Head || !forwardable(*packet) || p.unpacker.OutOfPhase() { // the channels would cancel out in a room's mono mix
+		if p.stream == packet.Head || !forwardable(*packet) || p.unpacker.OutOfPhase() { // re-encode out-of-phase audio too, because it would cancel out in the mono mix
 			p.stream = packet.Head
 			p.ready = append(p.ready, decoded...)
 			continue

@@ -86,7 +86,7 @@ func (m *Merger) Push(now time.Time, p *Packet, out *Merged) (late bool) {
 		}
 		m.base = p.Sequence
 		if next := m.last + 1; m.begun && p.Sequence-next < uint16(max(1, m.nextFrames)) {
-			m.base = next // the missing frames may only be reordered
+			m.base = next // keep slots for the skipped frames, which may still arrive out of order
 		}
 		m.begin(now)
 	}

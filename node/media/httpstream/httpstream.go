@@ -28,15 +28,16 @@ const (
 	// groupMax is how many players are woken at the same time. Waking ten thousand at once would delay the packets of
 	// WebRTC listeners by 100 ms.
 	groupMax = 64
-	// A browser starts playing once it has 64 KiB that contain enough audio to last until the next 32 KiB arrive. With
-	// less, an element with the autoplay attribute waits another 5 s. A browser therefore starts with the newest
-	// browserChunks chunks, and the headers have headerPadding bytes of padding. Using audio instead of padding would
-	// double the delay. Other players start with the newest chunk only.
+	// A browser starts playing once it has received 64 KiB, provided that they contain enough audio to last until the
+	// next 32 KiB arrive. With less, an element with the autoplay attribute waits another 5 s. The stream for a browser
+	// therefore begins with the newest browserChunks chunks, and its headers contain headerPadding bytes of padding.
+	// Sending more audio instead of the padding would double the delay. Other players receive only the newest chunk at
+	// the start.
 	browserChunks, headerPadding = 11, 28_000
 	// behindMax is how many chunks a player may fall behind before it skips to the newest one.
 	behindMax = 8
-	// writeMax is the minimum time that a write may block before the player is disconnected. The maximum is twice as
-	// long.
+	// writeMax is the write timeout for a player. The deadline is not renewed for every write, so a blocked player is
+	// disconnected after one to two times writeMax.
 	writeMax = 5 * time.Second
 )
 

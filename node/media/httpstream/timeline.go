@@ -14,8 +14,8 @@ const (
 	// Players buffer a fixed number of bytes, so a lower bitrate means more delay. Chromium reads 32 KiB at a time, and
 	// MPlayer starts after 64 KiB.
 	packetMin = 300
-	// aheadMax is how far the stream may run ahead of the clock, because packets can have less delay than the first one
-	// had.
+	// aheadMax is how far the stream may run ahead of the clock. Some lead is needed, because later packets can arrive
+	// with less network delay than the first packet did.
 	aheadMax = 60 * time.Millisecond
 	// lateWait is how long a packet may be late before silence is written in its place.
 	lateWait = 120 * time.Millisecond
@@ -95,7 +95,8 @@ func (t *timeline) empty(ticks int) []byte {
 	return t.buf
 }
 
-// writeSilence writes up to ticks of silence, without getting further ahead of the clock than ahead.
+// writeSilence writes up to ticks of silence and returns how many ticks it wrote. It stops early if the stream would
+// lead the clock by more than the argument ahead.
 func (t *timeline) writeSilence(now time.Time, ticks int64, ahead time.Duration) (written int64) {
 	for ; written <= ticks-rotunda.FrameTicks && t.ahead(now)+rotunda.FrameDuration <= ahead; written += rotunda.FrameTicks {
 		b := silencePacket

@@ -136,7 +136,8 @@ func (m *Mux) classify(raw *net.TCPConn) (_ net.Conn, serve func(net.Conn), err 
 	}
 	secure := tls.Server(plain, m.cfg.TLS)
 	if secure.Handshake() != nil {
-		// The HTTP server gets the same error. It logs it, and explains it to clients that spoke plain HTTP.
+		// Pass the connection on despite the failed handshake. The HTTP server then gets the same error, logs it, and
+		// sends an explanation to clients that used plain HTTP.
 		return secure, m.serveHTTP, nil
 	}
 	if p := secure.ConnectionState().NegotiatedProtocol; p != "" && p != "http/1.1" && p != alpnTURN {

@@ -10,11 +10,11 @@ import (
 	"time"
 )
 
-// allocation takes the place of a relay's UDP socket. It is one end of a pipe whose other end the media server serves like an
-// ICE-TCP connection, with that server's queue and timeouts.
+// allocation is an in-memory replacement for the UDP socket of a TURN relay. It is one end of a pipe. The media server
+// serves the other end like an ICE-TCP connection, with its own queue and timeouts.
 //
-// All of the media server's addresses are equivalent here. An allocation serves the first one that its client sends to and
-// drops packets for the others, so that each reply comes from the address that was contacted.
+// All of the media server's addresses are equivalent here. An allocation serves the first one that its client sends to
+// and drops packets for the others, so that each reply comes from the address that was contacted.
 type allocation struct {
 	net.Conn
 	far     net.Conn // the media server's end

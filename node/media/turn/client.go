@@ -44,7 +44,7 @@ type client struct {
 
 	// The remaining fields are used only by pion's read loop.
 	requests  *rate.Limiter
-	username  string // accepted earlier, so it stays valid for this connection after it expires
+	username  string // the username that was accepted; it stays valid on this connection after it expires
 	key       []byte
 	allocated bool
 }

@@ -17,8 +17,9 @@ import (
 	"github.com/pion/logging"
 )
 
-// Connection limits. A connection is pending only until it has an allocation, which takes two round trips, so the limit
-// per network still lets many clients connect through one proxy.
+// These constants limit the connections. A connection counts as pending only until it has an allocation, which takes
+// two round trips. Many clients can therefore connect through one proxy despite the limit on pending connections per
+// network.
 const (
 	connectionsMax       = 4096
 	pendingMax           = 1024
