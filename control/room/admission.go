@@ -119,7 +119,7 @@ func (c SetAdmission) applied(s *State, by rotunda.UserID) (Admission, error) {
 			return a, nil
 		}
 		if len(*c.Key) < LinkKeyMin || len(*c.Key) > LinkKeyMax {
-			return a, fmt.Errorf("key: %w: %d to %d characters", ErrInvalid, LinkKeyMin, LinkKeyMax)
+			return a, fmt.Errorf("key: %w: must be %d to %d characters long", ErrInvalid, LinkKeyMin, LinkKeyMax)
 		}
 		a.Link = proof(*c.Key)
 	}

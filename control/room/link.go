@@ -51,7 +51,7 @@ func proof(key string) string {
 
 func (c OpenLink) decide(d *draft) error {
 	if len(c.Key) < LinkKeyMin || len(c.Key) > LinkKeyMax {
-		return fmt.Errorf("key: %w: %d to %d characters", ErrInvalid, LinkKeyMin, LinkKeyMax)
+		return fmt.Errorf("key: %w: must be %d to %d characters long", ErrInvalid, LinkKeyMin, LinkKeyMax)
 	}
 	if p := proof(c.Key); d.Link.Proof != p {
 		d.emit(Event{Type: EventLinkOpened, Note: p})

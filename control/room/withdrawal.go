@@ -30,7 +30,7 @@ func (c AddWithdrawalKey) decide(d *draft) error {
 	u, keys := d.actor.User, d.Recording.WithdrawalKeys
 	switch {
 	case len(c.Key) < LinkKeyMin || len(c.Key) > LinkKeyMax:
-		return fmt.Errorf("key: %w: %d to %d characters", ErrInvalid, LinkKeyMin, LinkKeyMax)
+		return fmt.Errorf("key: %w: must be %d to %d characters long", ErrInvalid, LinkKeyMin, LinkKeyMax)
 	case !d.HasConsented(u):
 		return fmt.Errorf("the user has not consented to the recording: %w", ErrConflict)
 	case keys[u] == nil && len(keys) >= voicesMax:
