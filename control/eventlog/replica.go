@@ -5,8 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"rotunda"
+)
+
+const (
+	// retryWait is how long a replica waits after the log has failed to respond.
+	retryWait = 100 * time.Millisecond
+	// divergedWait is how long a replica waits before it reads a diverged stream again.
+	divergedWait = 5 * time.Second
 )
 
 // Replica maintains a node's copy of a stream that does not belong to a room, such as the webhook stream. The caller
@@ -50,21 +58,53 @@ func (r *Replica) Take(e Entry) error {
 	return nil
 }
 
-// CatchUp reads and applies the entries that the replica is missing.
-func (r *Replica) CatchUp(ctx context.Context) error {
-	for loaded := 0; ; {
-		entries, end, err := r.Log.Read(ctx, r.Stream, r.At(), ReadMax)
-		if errors.Is(err, ErrPruned) && loaded < SnapshotsMax {
-			loaded++
-			if err = r.load(ctx); err == nil {
+// Run follows the stream until ctx ends. It calls caughtUp each time the replica has read to the end of the stream after
+// a start or an error. It calls diverged if the stream does not continue the replica, for example after a restore. If
+// diverged reports that it has recovered, Run continues at once; otherwise it waits first.
+func (r *Replica) Run(ctx context.Context, caughtUp func(), diverged func(error) (recovered bool)) {
+	for ctx.Err() == nil {
+		err := r.CatchUp(ctx)
+		if err == nil {
+			caughtUp()
+			err = Follow(ctx, r.Log, r.Stream, r.At(), r.Take)
+		}
+		wait := retryWait
+		if errors.Is(err, ErrBroken) {
+			if diverged(err) {
 				continue
 			}
+			wait = divergedWait
 		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(wait):
+		}
+	}
+}
+
+// CatchUp reads and applies the entries that the replica is missing.
+func (r *Replica) CatchUp(ctx context.Context) error {
+	for loaded := 0; ; loaded++ {
+		err := ReadToEnd(ctx, r.Log, r.Stream, r.At, r.Take)
+		if !errors.Is(err, ErrPruned) || loaded == SnapshotsMax {
+			return err
+		}
+		if err := r.load(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// ReadToEnd passes a stream's entries to take, in order, until it reaches the end. at returns the reader's position, which
+// take must advance.
+func ReadToEnd(ctx context.Context, log Log, stream rotunda.RoomID, at func() Position, take func(Entry) error) error {
+	for {
+		entries, end, err := log.Read(ctx, stream, at(), ReadMax)
 		if err != nil {
 			return err
 		}
 		for _, e := range entries {
-			if err := r.Take(e); err != nil {
+			if err := take(e); err != nil {
 				return err
 			}
 		}

@@ -27,10 +27,8 @@ const (
 	writeMax = 2 * time.Second
 	// attemptsMax is how often a write is tried again because other nodes were faster.
 	attemptsMax = 16
-	// retryWait is between two tries with a log that does not answer.
-	retryWait = 100 * time.Millisecond
-	// brokenWait is how long a follower waits before it looks at a broken log again.
-	brokenWait = 5 * time.Second
+	// renewMax limits how long the recovery from a replaced log may take.
+	renewMax = 5 * time.Second
 )
 
 // Config is what a Store needs. Log is required.
@@ -101,33 +99,25 @@ func (s *Store) Run(ctx context.Context) error {
 
 func (s *Store) follow(ctx context.Context) error {
 	log := "" // that the chain was read from
-	for ctx.Err() == nil {
-		err := s.copy.CatchUp(ctx)
-		if err == nil {
-			if log == "" {
-				log = s.which(ctx)
-			}
-			s.mu.Lock()
-			if !s.loaded {
-				s.loaded = true
-				close(s.ready)
-			}
-			s.mu.Unlock()
-			err = eventlog.Follow(ctx, s.cfg.Log, Chain, s.copy.At(), s.copy.Take)
+	s.copy.Run(ctx, func() {
+		if log == "" {
+			log = s.which(ctx)
 		}
-		wait := retryWait
-		if errors.Is(err, eventlog.ErrBroken) {
-			s.cfg.Logger.Error("the user stream in the control log has diverged from this node's copy", "error", err)
-			wait = brokenWait
-			if now := s.which(ctx); log != "" && now != "" && now != log && s.renew(ctx) == nil {
-				log, wait = now, 0
-			}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if !s.loaded {
+			s.loaded = true
+			close(s.ready)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait):
+	}, func(err error) bool {
+		s.cfg.Logger.Error("the user stream in the control log has diverged from this node's copy", "error", err)
+		now := s.which(ctx)
+		if log == "" || now == "" || now == log || s.renew(ctx) != nil {
+			return false
 		}
-	}
+		log = now
+		return true
+	})
 	return nil
 }
 
@@ -145,7 +135,7 @@ func (s *Store) which(ctx context.Context) string {
 // renew is for a log that has taken the place of another: what this node knows of the chain is put back there or, where that does not fit,
 // the chain is read anew, and who was refused since the backup is refused by a new entry.
 func (s *Store) renew(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, brokenWait)
+	ctx, cancel := context.WithTimeout(ctx, renewMax)
 	defer cancel()
 	if _, err := s.Repair(ctx); !errors.Is(err, eventlog.ErrBroken) {
 		return err // with another error than that it may fit yet

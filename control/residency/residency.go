@@ -201,29 +201,22 @@ func (r *Ring) putBack(ctx context.Context) error {
 	return nil
 }
 
-// advance takes what the chain has more. The caller holds r.mu.
+// advance applies the new entries of the key stream. The caller holds r.mu.
 func (r *Ring) advance(ctx context.Context) error {
-	for {
-		entries, end, err := r.cfg.Log.Read(ctx, Chain, r.tail.At, eventlog.ReadMax)
-		if err != nil {
+	at := func() eventlog.Position { return r.tail.At }
+	return eventlog.ReadToEnd(ctx, r.cfg.Log, Chain, at, func(e eventlog.Entry) error {
+		if err := r.tail.Take(e); err != nil {
 			return err
 		}
-		for _, e := range entries {
-			if err := r.tail.Take(e); err != nil {
-				return err
-			}
-			r.proofs++
-			if len(e.Data) > proofMax {
-				continue
-			}
-			if region, key, err := r.cfg.Prove(e.Data); err == nil { // else its authority is no longer believed
-				r.public[region] = key
-			}
-		}
-		if r.tail.At.Seq >= end.Seq {
+		r.proofs++
+		if len(e.Data) > proofMax {
 			return nil
 		}
-	}
+		if region, key, err := r.cfg.Prove(e.Data); err == nil { // otherwise its authority is no longer trusted
+			r.public[region] = key
+		}
+		return nil
+	})
 }
 
 // Repair compares the chain in the log with this node's copy and puts right what it can, see eventlog.Tail.Repair.

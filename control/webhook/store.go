@@ -24,7 +24,6 @@ const Stream rotunda.RoomID = "_webhooks"
 const (
 	writeTimeout = 2 * time.Second
 	retryWait    = 100 * time.Millisecond
-	brokenWait   = 5 * time.Second
 	// attemptsMax is the maximum number of attempts for a write that conflicts with other nodes.
 	attemptsMax = 16
 	// compactEvery is the number of entries between compactions of the stream.
@@ -85,30 +84,18 @@ func newStore(log eventlog.Log, now func() time.Time, allCompatible func() bool,
 
 // run follows the stream until ctx ends.
 func (s *store) run(ctx context.Context) error {
-	for ctx.Err() == nil {
-		err := s.replica.CatchUp(ctx)
-		if err == nil {
-			s.mu.Lock()
-			if !s.loaded {
-				s.loaded = true
-				close(s.ready)
-			}
-			s.mu.Unlock()
-			err = eventlog.Follow(ctx, s.replica.Log, Stream, s.replica.At(), s.replica.Take)
-		}
-		wait := retryWait
-		if errors.Is(err, eventlog.ErrBroken) { // the log was restored from a backup or needs an operator's attention
-			s.report(err)
-			wait = brokenWait
-			s.mu.Lock()
-			s.state, s.replica.Tail, s.replica.SnapshotSeq = queue.NewState(), eventlog.Tail{Stream: Stream}, 0
-			s.mu.Unlock()
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait):
-		}
-	}
+	s.replica.Run(ctx, sync.OnceFunc(func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.loaded = true
+		close(s.ready)
+	}), func(err error) bool { // the log was restored from a backup or needs an operator's attention
+		s.report(err)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.state, s.replica.Tail, s.replica.SnapshotSeq = queue.NewState(), eventlog.Tail{Stream: Stream}, 0
+		return false
+	})
 	return nil
 }
 
