@@ -256,15 +256,19 @@ func (r *runner) tell(t *terminal, took time.Duration) {
 	}
 	fmt.Fprintln(t.out)
 	_ = t.printTable(rows) // nobody is there to be told that nobody is there
+	listen := ""
+	if len(m.ids) > 1 {
+		listen = fmt.Sprintf(" Listen to it from another node at %s.", m.url(len(m.ids)-1))
+	}
 	fmt.Fprintf(t.out, `
-Open %s and start a room. Listen to it from another node at %s.
+Open %s and start a room.%s
 Or use the terminal. The first command creates a room and prints its link:
 
   rotunda speak %s --tone 440
   rotunda listen LINK --out heard.opus
 
 Ctrl-C stops all nodes.
-`, m.url(0), m.url(len(m.ids)-1), m.url(0))
+`, m.url(0), listen, m.url(0))
 	if m.wan {
 		fmt.Fprintf(t.out, "%s\n", farthest(m.regions))
 	}
