@@ -110,7 +110,7 @@ func (c Claims) For(room rotunda.RoomID) error {
 func (c Claims) valid() error {
 	for _, id := range []struct{ name, value string }{{"sub", string(c.User)}, {"jti", c.ID}} {
 		if rotunda.UserID(id.value).Valid() != nil {
-			return fmt.Errorf("%s %.80q must be 1 to 64 characters from a–z, A–Z, 0–9 and -_.:", id.name, id.value)
+			return fmt.Errorf("%s %.80q must be 1 to 64 characters from a–z, A–Z, 0–9 and [-_.:]", id.name, id.value)
 		}
 	}
 	if c.Room != "" && c.Room.Valid() != nil {

@@ -19,8 +19,8 @@ type SpeechPacket struct {
 	Level  uint8
 }
 
-// speechFrames is the number of packets that Speech returns. They last twelve seconds, which is longer than fanout
-// remembers a payload, so a looped packet is not mistaken for its earlier copy.
+// speechFrames is the number of packets that Speech returns. They last twelve seconds. The fanout type matches
+// packets by payload and keeps only the last 128, so it does not mistake a looped packet for its earlier copy.
 const speechFrames = 600
 
 // Speech returns synthetic speech with pauses. It is encoded in advance, so that speakers cost the load generator

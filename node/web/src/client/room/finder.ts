@@ -19,7 +19,7 @@ export interface FinderOptions {
   api: Api;
   room: string;
   route: Route;
-  /** Reports whether the user is listening. If not, only the first search runs. */
+  /** Reports whether the user is listening. The first search always runs; later ones run only while this is true. */
   listening: () => boolean;
   /** Reports whether a connection is being set up. Probes wait for it, so that they do not delay audio. */
   busy: () => boolean;

@@ -112,7 +112,7 @@ export class Session implements SessionContext {
     return this.#player.peer;
   }
 
-  /** open starts following the room. It needs neither a token nor a tap. */
+  /** open subscribes to the room's event feed. It requires neither a token nor a user gesture. */
   open(): void {
     this.#reader = this.me;
     this.#feed.start();
