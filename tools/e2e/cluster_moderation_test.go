@@ -78,15 +78,21 @@ func (c *caller) speak(room string) (*rtc.Publisher, func()) {
 // listen opens a listening session.
 func (c *caller) listen(room string) (*rtc.Player, error) {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
-	defer cancel()
 	var player *rtc.Player
 	var err error
 	until(c.t, "there is time for one more listener", func() bool {
-		player, err = rtc.DialPlayer(ctx, rtc.ClientConfig{URL: c.url + "/v1/rooms/" + room + "/whep", Token: c.Token}, func(rtc.Received) {})
+		player, err = c.dialPlayer("/v1/rooms/" + room + "/whep")
 		var busy *rtc.HTTPError
 		return !errors.As(err, &busy) || busy.Status != http.StatusServiceUnavailable
 	})
+	return player, err
+}
+
+// dialPlayer makes one attempt to open a WHEP session at path. The session is closed when the test ends.
+func (c *caller) dialPlayer(path string) (*rtc.Player, error) {
+	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
+	defer cancel()
+	player, err := rtc.DialPlayer(ctx, rtc.ClientConfig{URL: c.url + path, Token: c.Token}, func(rtc.Received) {})
 	if err == nil {
 		c.t.Cleanup(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
@@ -272,8 +278,9 @@ func TestBansAndMutesPersist(t *testing.T) {
 	resume()
 	until(t, "the node is alone", func() bool { return mesh.series(t, ap, "rotunda_log_available") == 0 })
 	var refusal *rtc.HTTPError
-	hearing, err = eve.listen(room)
-	if err != nil && (!errors.As(err, &refusal) || refusal.Status != http.StatusForbidden) {
+	// Once the node finds that it is isolated, it refuses listeners too. The pin stops it from redirecting to a paused node.
+	hearing, err = eve.dialPlayer("/v1/rooms/" + room + "/whep?pin")
+	if err != nil && (!errors.As(err, &refusal) || refusal.Status != http.StatusForbidden && refusal.Status != http.StatusServiceUnavailable) {
 		t.Errorf("a node that is alone goes by what it knows: %v", err)
 	}
 	t.Logf("alone, the node lets Eve listen: %v", err == nil)
