@@ -7,7 +7,10 @@ export interface Options {
     token?: string | (() => string | Promise<string>);
     /** name joins as a guest with this name, if the node accepts guests. */
     name?: string;
-    /** pin uses only the node that the link names: no search for a nearer one, and no failover. It is meant for tests and probes. */
+    /**
+     * pin keeps the client on the node that the link names. The client then neither searches for a nearer node nor fails
+     * over. It is meant for tests and probes.
+     */
     pin?: boolean;
 }
 /** Person is a participant on stage. */
@@ -41,7 +44,10 @@ export interface RoomState {
     role: Role;
     /** Whether the user's microphone is muted or absent. */
     muted: boolean;
-    /** The browser plays only after a tap, or the user paused playback, for example by unplugging headphones. Call listen() in a tap. */
+    /**
+     * Whether playback is waiting for a tap, because the browser blocks autoplay or the user paused playback, for example
+     * by unplugging headphones. To resume, call listen() from a tap or click handler.
+     */
     needsTap: boolean;
     /** WebRTC is not available, so the room plays as an HTTP stream, a few seconds behind. */
     delayed: boolean;
@@ -488,7 +494,10 @@ export interface Recorded {
     cut: boolean;
     chapters: Chapter[];
     pauses: Span[];
-    /** Silence that was removed, in file order: length seconds at the position at. Older nodes do not send it. */
+    /**
+     * The silences that were removed, in file order. Each entry means that `length` seconds were removed at position
+     * `at`. Older nodes do not send this field.
+     */
     skips?: {
         at: number;
         length: number;
