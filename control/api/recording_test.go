@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -159,6 +160,9 @@ func TestChapters(t *testing.T) {
 	ada := bearer(t, "ada", nil)
 	room := n.room(ada)
 	n.want(200, "POST", room+"/recording", ada, "")
+	for started := time.Now(); time.Since(started) < 2*time.Millisecond; { // chapters in the same millisecond are merged
+		runtime.Gosched()
+	}
 	n.want(200, "PATCH", room, ada, `{"title":"Ebb"}`)
 	n.want(200, "POST", room+"/end", ada, "")
 	s, err := n.control.Get(t.Context(), rotunda.RoomID(strings.TrimPrefix(room, "/v1/rooms/")))
