@@ -25,7 +25,7 @@ together = MAKEFLAGS= $(MAKE) $(DRY_RUN) --no-print-directory --output-sync=line
 # These packages only compute. The race detector would find nothing in them and makes them ten times slower.
 COMPUTING := . ./cascade/ask ./cascade/flood ./cascade/plan ./cascade/relay ./cascade/wire ./control/webhook/queue ./control/lobby ./control/room ./control/sanitize \
   ./node/web/preview ./node/client/console ./node/client/liveness ./node/rooms/desired ./node/media/egress ./node/media/ingest ./node/audio/jitter ./node/media/rtp ./node/media/srtp ./node/media/stun \
-  ./node/audio/mix ./node/audio/opus/... ./node/audio/pcm ./node/recording/podcast ./node/rooms/presence ./node/recording/segment ./node/rooms/failover ./node/rooms/trace ./sim/...
+  ./node/audio/conversation ./node/audio/mix ./node/audio/opus/... ./node/audio/pcm ./node/recording/podcast ./node/rooms/presence ./node/recording/segment ./node/rooms/failover ./node/rooms/trace ./sim/...
 # These run whole nodes or play long audio, and the race detector makes them four times slower. They use it in
 # `make thorough` and, except for ./node and ./node/recording, in `make check`.
 WHOLE := ./node ./node/rooms ./node/recording ./node/media ./node/client/bench ./cmd/rotunda

@@ -24,20 +24,17 @@ type benchOptions struct {
 	hostile []string
 	json    bool
 	feeds   bool
+	talk    talkOptions
 }
 
-func newBench(t *terminal) *cobra.Command {
-	var o benchOptions
-	c := &cobra.Command{
-		Use:   "bench ROOM_URL|WHEP_URL|NODE_URL",
-		Short: "Load-test a room or a WHEP endpoint",
-		Long: `Connect many listeners to a live room or any WHEP endpoint, and measure audio delivery and server load.
+const benchHelp = `Connect many listeners to a live room or any WHEP endpoint, and measure audio delivery and server load.
 
   rotunda bench http://127.0.0.1:8080/r/k3v9 --listeners 500
   rotunda bench http://127.0.0.1:8080/r/k3v9 --listeners 2000 --ramp 200 --duration 1m --json
   rotunda bench http://127.0.0.1:8080/r/k3v9 --listeners 1000 --duration 30m --admin 127.0.0.1:9090
   rotunda bench https://example.org/whep --token T --listeners 50
   rotunda bench http://127.0.0.1:8080 --rooms 300 --speakers 1 --listeners 2
+  rotunda bench http://127.0.0.1:8080 --rooms 15 --listeners 10 --talk conversation --speech a.wav,b.wav
 
 Each listener acts like a browser: it completes ICE and DTLS, receives SRTP, and sends consent checks and
 receiver reports. Every packet is counted and timed. One in --sample is decrypted and must be valid Opus.
@@ -46,7 +43,12 @@ In a Rotunda room each listener is also a guest with an event feed. --churn repl
 run, and --hands of them ask to speak at the halfway point. Use --feeds=false to test audio only.
 
 With --rooms, bench creates that many rooms on a node, each with --speakers speakers and --listeners
-listeners. The speakers take turns and sometimes overlap.
+listeners. By default all speakers talk at once. --talk chooses a realistic load, with three speakers
+unless --speakers is set:
+  conversation  the floor passes on every 8 s with 300 ms of overlap, and each of the other speakers
+                interjects for 0.5 s every 12 s
+  monologue     one speaker talks, and the others have open, silent microphones
+The speech is synthetic unless --speech names WAV files. Use a --duration of 24s to cover every turn.
 
 Result fields:
   lost          packets missing between each listener's first and last packet
@@ -65,11 +67,21 @@ Result fields:
 For reliable results, pin the server and bench to separate CPUs with taskset.
 --hostile attacks the media port during the run. Use it only against your own servers.
 
-Ctrl-C stops the run and prints the results so far. The exit status is 1 if no listener could join.`,
-		Args: oneArgument,
+Ctrl-C stops the run and prints the results so far. The exit status is 1 if no listener could join.`
+
+func newBench(t *terminal) *cobra.Command {
+	var o benchOptions
+	c := &cobra.Command{
+		Use:   "bench ROOM_URL|WHEP_URL|NODE_URL",
+		Short: "Load-test a room or a WHEP endpoint",
+		Long:  benchHelp,
+		Args:  oneArgument,
 		RunE: func(c *cobra.Command, args []string) error {
 			if o.Rooms > 0 && !c.Flags().Changed("listeners") {
 				o.Listeners = 2
+			}
+			if o.talk.kind != "" && !c.Flags().Changed("speakers") {
+				o.Speakers = 3
 			}
 			return runBench(c.Context(), t, args[0], o)
 		},
@@ -77,6 +89,7 @@ Ctrl-C stops the run and prints the results so far. The exit status is 1 if no l
 	c.Flags().IntVar(&o.Listeners, "listeners", 100, "number of listeners")
 	c.Flags().IntVar(&o.Rooms, "rooms", 0, "number of rooms to create on a node; --listeners then applies per room and defaults to 2")
 	c.Flags().IntVar(&o.Speakers, "speakers", 1, "speakers per room, with --rooms")
+	o.talk.addFlags(c)
 	c.Flags().DurationVar(&o.Duration, "duration", 10*time.Second, "how long to measure after the listeners have joined")
 	c.Flags().Float64Var(&o.Ramp, "ramp", 0, "joins per second (default: as fast as the server answers)")
 	c.Flags().IntVar(&o.Concurrency, "concurrency", 32, "maximum number of concurrent joins")
@@ -109,11 +122,13 @@ func runBench(ctx context.Context, t *terminal, link string, o benchOptions) err
 		o.Hands = o.Listeners / 100
 	}
 	if o.Rooms > 0 {
-		voice, err := bench.Speech(1)
+		voices, err := o.talk.voices(o.Speakers)
 		if err != nil {
 			return err
 		}
-		o.Voice, o.Listeners, o.Hands, o.Churn = voice, o.Listeners*o.Rooms, 0, 0
+		o.Voices, o.Listeners, o.Hands, o.Churn = voices, o.Listeners*o.Rooms, 0, 0
+	} else if o.talk.given() {
+		return usagef("--talk, --noise and --speech require --rooms")
 	}
 	o.URL = link
 	if err := o.Validate(); err != nil { // before anybody is asked for a token

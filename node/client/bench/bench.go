@@ -31,25 +31,25 @@ const (
 
 // Config configures a load test. A field's zero value selects its documented default.
 type Config struct {
-	URL         string         // the WHEP endpoint
-	Token       string         // bearer token; empty: none is sent
-	HTTP        *http.Client   // nil: Run creates a client
-	Listeners   int            // 1 to ListenersMax
-	Duration    time.Duration  // how long to listen after all listeners have joined; at least one second
-	Ramp        float64        // joins per second; 0: as fast as the server answers
-	Concurrency int            // concurrent joins, 1 to ConcurrencyMax; 0: 32
-	JoinWithin  time.Duration  // start measuring after this time even if joins are pending; 0: one minute plus the ramp time
-	Sample      int            // decrypt and check one in this many packets per listener; 0: 50
-	PacketMax   time.Duration  // maximum audio per packet (a=maxptime, RFC 8866 §6.4) in whole milliseconds; 0: the server chooses
-	Server      Server         // how to measure the server's resource usage
-	Raw         bool           // also measure a bare send loop with the same traffic, as a baseline
-	Hostile     []Attack       // attacks to run against the server during the test
-	Rooms       int            // create this many small rooms on the node at URL and spread the listeners over them; 0: URL is a WHEP endpoint
-	Speakers    int            // with Rooms: speakers per room
-	Voice       []SpeechPacket // with Rooms: the audio that speakers send in a loop
-	Room        string         // the room's API URL; if set, each listener is a guest with an event feed; empty: audio only
-	Churn       float64        // with Room: listeners replaced per second
-	Hands       int            // with Room: how many listeners ask to speak at once, at the halfway point
+	URL         string           // the WHEP endpoint
+	Token       string           // bearer token; empty: none is sent
+	HTTP        *http.Client     // nil: Run creates a client
+	Listeners   int              // 1 to ListenersMax
+	Duration    time.Duration    // how long to listen after all listeners have joined; at least one second
+	Ramp        float64          // joins per second; 0: as fast as the server answers
+	Concurrency int              // concurrent joins, 1 to ConcurrencyMax; 0: 32
+	JoinWithin  time.Duration    // start measuring after this time even if joins are pending; 0: one minute plus the ramp time
+	Sample      int              // decrypt and check one in this many packets per listener; 0: 50
+	PacketMax   time.Duration    // maximum audio per packet (a=maxptime, RFC 8866 §6.4) in whole milliseconds; 0: the server chooses
+	Server      Server           // how to measure the server's resource usage
+	Raw         bool             // also measure a bare send loop with the same traffic, as a baseline
+	Hostile     []Attack         // attacks to run against the server during the test
+	Rooms       int              // create this many small rooms on the node at URL and spread the listeners over them; 0: URL is a WHEP endpoint
+	Speakers    int              // with Rooms: speakers per room
+	Voices      [][]SpeechPacket // with Rooms: the audio that speakers send in a loop; one for all of them, or one for each speaker of a room
+	Room        string           // the room's API URL; if set, each listener is a guest with an event feed; empty: audio only
+	Churn       float64          // with Room: listeners replaced per second
+	Hands       int              // with Room: how many listeners ask to speak at once, at the halfway point
 	Progress    func(Progress)
 	Logger      *slog.Logger // nil: no logging
 }
@@ -87,7 +87,7 @@ func (c Config) Validate() error {
 	if c.Listeners < 1 || c.Listeners > ListenersMax {
 		errs = append(errs, fmt.Errorf("invalid number of listeners %d: must be between 1 and %d", c.Listeners, ListenersMax))
 	}
-	if c.Rooms < 0 || c.Rooms > 0 && (c.Speakers < 1 || len(c.Voice) == 0 || c.Listeners%c.Rooms != 0) {
+	if c.Rooms < 0 || c.Rooms > 0 && (c.Speakers < 1 || len(c.Voices) == 0 || c.Listeners%c.Rooms != 0) {
 		errs = append(errs, fmt.Errorf("invalid number of rooms %d: must not be negative, and each room needs audio, a speaker and an equal share of the listeners", c.Rooms))
 	}
 	if c.speakers()+c.Listeners > ListenersMax {

@@ -8,39 +8,8 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/audio/opus"
 	"rotunda/node/audio/opus/packet"
-	"rotunda/node/audio/pcm"
 )
-
-// SpeechPacket is an Opus packet with its audio level in -dBov (RFC 6464).
-type SpeechPacket struct {
-	Packet []byte
-	Level  uint8
-}
-
-// speechFrames is the number of packets that Speech returns. They last twelve seconds. The fanout type matches
-// packets by payload and keeps only the last 128, so it does not mistake a looped packet for its earlier copy.
-const speechFrames = 600
-
-// Speech returns synthetic speech with pauses. It is encoded in advance, so that speakers cost the load generator
-// almost nothing.
-func Speech(seed uint64) (all []SpeechPacket, err error) {
-	enc, err := opus.NewEncoder(opus.EncoderConfig{})
-	if err != nil {
-		return nil, err
-	}
-	samples := pcm.Speech(seed, speechFrames*rotunda.FrameTicks)
-	for ; len(samples) >= rotunda.FrameTicks; samples = samples[rotunda.FrameTicks:] {
-		packet := make([]byte, rotunda.PayloadMax)
-		n, err := enc.Encode(samples[:rotunda.FrameTicks], packet)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, SpeechPacket{packet[:n], pcm.Level(samples[:rotunda.FrameTicks])})
-	}
-	return all, nil
-}
 
 // phases is the number of send times within one frame interval. Speakers are spread over them, because real speakers
 // are not synchronized.
@@ -53,15 +22,18 @@ const silentLevel = 60
 type talk struct {
 	perRoom     int // speakers in a room
 	rooms       int
-	voice       []SpeechPacket
+	voices      [][]SpeechPacket
 	seed        maphash.Seed
-	indexByHash map[uint64]int // index in voice, by payload hash; -1: ambiguous
-	sent        atomic.Int64   // packets sent by all speakers
+	indexByHash map[uint64]position // by payload hash
+	sent        atomic.Int64        // packets sent by all speakers
 
 	mu       sync.Mutex // guards the fields below
 	speakers [phases][]*speaker
 	byMember []atomic.Pointer[speaker] // indexed by crowd member; each is set once
 }
+
+// position is a frame of one of the voices. frame is -1 for a payload that occurs more than once.
+type position struct{ voice, frame int }
 
 // speaker is the state of one sender. Except for sentAt, it belongs to the sending goroutine.
 type speaker struct {
@@ -69,33 +41,36 @@ type speaker struct {
 	level     uint8 // ID of the audio level header extension; 0: none
 	sequence  uint16
 	timestamp uint32
-	next      int            // index in voice
+	voice     []SpeechPacket
+	offset    int            // the frame of voice that belongs to the start of the run
 	sentAt    []atomic.Int64 // when each packet of voice was last sent, on the crowd's clock
 }
 
 func newTalk(cfg Config) *talk {
 	t := &talk{
-		perRoom: cfg.Speakers, rooms: cfg.Rooms, voice: cfg.Voice, seed: maphash.MakeSeed(), indexByHash: map[uint64]int{}, byMember: make([]atomic.Pointer[speaker], cfg.speakers()),
+		perRoom: cfg.Speakers, rooms: cfg.Rooms, voices: cfg.Voices, seed: maphash.MakeSeed(), indexByHash: map[uint64]position{}, byMember: make([]atomic.Pointer[speaker], cfg.speakers()),
 	}
-	for i := range t.voice {
-		var frames [][]byte
-		for n := range packet.MergeMax { // an overloaded node merges frames into one packet
-			frames = append(frames, t.voice[(i+n)%len(t.voice)].Packet)
-			if merged, ok := packet.Merge(nil, frames); ok {
-				t.indexPayload(merged, i)
+	for v, voice := range t.voices {
+		for i := range voice {
+			var frames [][]byte
+			for n := 0; n < packet.MergeMax && voice[(i+n)%len(voice)].Packet != nil; n++ { // an overloaded node merges frames
+				frames = append(frames, voice[(i+n)%len(voice)].Packet)
+				if merged, ok := packet.Merge(nil, frames); ok {
+					t.indexPayload(merged, position{v, i})
+				}
 			}
 		}
 	}
 	return t
 }
 
-// indexPayload records that a payload begins with frame i of the voice.
-func (t *talk) indexPayload(payload []byte, i int) {
+// indexPayload records the frame with which a payload begins.
+func (t *talk) indexPayload(payload []byte, at position) {
 	hash := maphash.Bytes(t.seed, payload)
 	if _, ok := t.indexByHash[hash]; ok {
-		i = -1
+		at.frame = -1
 	}
-	t.indexByHash[hash] = i
+	t.indexByHash[hash] = at
 }
 
 // packetsSent returns how many packets all speakers have sent.
@@ -108,7 +83,11 @@ func (r *rooms) packetsSent() int64 {
 
 // start makes member i of the crowd send audio.
 func (t *talk) start(i int, l *listener) {
-	s := &speaker{listener: l, level: l.session.remote.level, next: i * 37 % len(t.voice), sentAt: make([]atomic.Int64, len(t.voice))}
+	voice := t.voices[i/t.rooms%len(t.voices)]
+	s := &speaker{listener: l, level: l.session.remote.level, voice: voice, offset: i * 37, sentAt: make([]atomic.Int64, len(voice))}
+	if len(t.voices) > 1 { // the speakers of a room are in step, and the rooms are spread over the loop
+		s.offset = i % t.rooms * len(voice) / t.rooms
+	}
 	t.byMember[i].Store(s)
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -133,8 +112,13 @@ func (t *talk) run(c *crowd, stop, done chan struct{}) {
 		now := t.speakers[tick%phases]
 		t.mu.Unlock()
 		for _, s := range now {
-			plain = s.packet(plain[:0], t.voice[s.next])
-			s.sentAt[s.next].Store(int64(c.now()))
+			frame := (s.offset + tick/phases) % len(s.voice)
+			s.timestamp += rotunda.FrameTicks
+			if s.voice[frame].Packet == nil {
+				continue
+			}
+			plain = s.packet(plain[:0], s.voice[frame])
+			s.sentAt[frame].Store(int64(c.now()))
 			b, err := s.keys.Load().out.EncryptRTP(cipher[:0], plain, nil)
 			if err == nil {
 				err = c.sockets.write(s.fd, b)
@@ -143,8 +127,6 @@ func (t *talk) run(c *crowd, stop, done chan struct{}) {
 				t.sent.Add(1)
 			}
 			s.sequence++
-			s.timestamp += rotunda.FrameTicks
-			s.next = (s.next + 1) % len(t.voice)
 		}
 	}
 }
@@ -179,15 +161,15 @@ func (t *talk) forwarded(payload []byte) bool {
 // received. ok is false if the payload was re-encoded or is ambiguous.
 func (t *talk) delay(i int, payload []byte, now time.Duration) (d time.Duration, ok bool) {
 	place, ok := t.indexByHash[maphash.Bytes(t.seed, payload)]
-	if !ok || place < 0 {
+	if !ok || place.frame < 0 {
 		return 0, false
 	}
 	for n := range t.perRoom {
 		s := t.byMember[i%t.rooms+n*t.rooms].Load()
-		if s == nil {
+		if s == nil || n%len(t.voices) != place.voice {
 			continue
 		}
-		if was := now - time.Duration(s.sentAt[place].Load()); d == 0 || was < d {
+		if was := now - time.Duration(s.sentAt[place.frame].Load()); d == 0 || was < d {
 			d = was
 		}
 	}
