@@ -213,6 +213,17 @@ func (b *Buffer) Passed(now time.Time, f *rotunda.Frame, quiet bool) bool {
 	return same
 }
 
+// DiscardOverdue drops the oldest frames that should have been played more than grace ago. It keeps the newest frame.
+func (b *Buffer) DiscardOverdue(now time.Time, grace time.Duration) {
+	for b.held > 1 {
+		h := b.head()
+		if now.Sub(b.est.due(now, h.ts)) <= grace {
+			return
+		}
+		b.discardBefore(h.seq + 1)
+	}
+}
+
 // discardBefore lets go of all frames before seq.
 func (b *Buffer) discardBefore(seq rotunda.Seq) {
 	for i := range b.slots {

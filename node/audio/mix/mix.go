@@ -32,6 +32,7 @@ type Encoder interface {
 	Encode(pcm []float32, packet []byte) (int, error)
 	Reset()
 	Independent(yes bool)
+	SetFast(fast bool) // trades in-band error correction for CPU time
 }
 
 // Codecs makes codecs when they are needed: a decoder holds a fifth of a megabyte and an encoder two, so those who are silent
@@ -130,6 +131,8 @@ type Mixer struct {
 
 	last  *speaker  // who was active last
 	crowd time.Time // window in which more than one was active last
+	// For this many more frames, the current overlap counts as short and is encoded in the fast mode.
+	shortLeft, fastLeft int
 
 	enc     Encoder
 	encoded time.Time     // window in which it had sound to encode last
@@ -214,6 +217,7 @@ func (m *Mixer) Push(now time.Time, ssrc rotunda.SSRC, f *rotunda.Frame) {
 	}
 	s := m.speakers[i]
 	level := m.levelOf(s, f)
+	s.noise.observe(f.Payload, level)
 	plain := s.arriving.observe(f.Payload, level)
 	if m.solo.speaker == s && plain {
 		m.forward(now, s, f, level)
@@ -227,7 +231,14 @@ func (m *Mixer) Push(now time.Time, ssrc rotunda.SSRC, f *rotunda.Frame) {
 		m.forward(now, s, f, level)
 		return
 	}
-	if voice := level <= m.opt.Threshold && !s.arriving.paused && !m.overloaded; m.solo.speaker == s || m.solo.speaker != nil && voice {
+	voice := level <= m.threshold(s) && !s.arriving.paused && !m.overloaded
+	if voice {
+		s.spoke = now
+	}
+	if m.solo.speaker == s || m.solo.speaker != nil && voice {
+		if m.solo.speaker != s {
+			m.beginOverlap(now, s)
+		}
 		m.resumeMixing(now)
 	}
 	if level < skipLevel {
@@ -416,7 +427,7 @@ func (m *Mixer) mixSpeakers(now time.Time) (active bool) {
 func (m *Mixer) add(s *speaker) {
 	sounds := s.take(&m.part)
 	if sounds && !s.playing.paused {
-		s.hear(m.clock, pcm.Level(m.part[:]), m.opt.Threshold)
+		s.hear(m.clock, pcm.Level(m.part[:]), m.threshold(s))
 	}
 	talks := !s.voice.IsZero() && m.clock.Sub(s.voice) < m.opt.Hangover
 	s.aside = s.aside && talks

@@ -99,6 +99,7 @@ func (r *recorder) Encode(x []float32, b []byte) (int, error) {
 
 func (r *recorder) Reset()           {}
 func (r *recorder) Independent(bool) {}
+func (r *recorder) SetFast(bool)     {}
 
 // hum decodes every packet to a full-scale tone of its own.
 type hum struct{ pcm.Tone }

@@ -14,7 +14,7 @@ import (
 func TestOverloadForwardsLoudestSpeaker(t *testing.T) {
 	t.Parallel()
 	const length = 6 * time.Second
-	soft, loud, louder := talker{ssrc: 1, audio: tone(300, .01, length)}, talker{ssrc: 2, audio: tone(500, .1, length)}, talker{ssrc: 3, audio: tone(700, .6, time.Second)}
+	soft, loud, louder := talker{ssrc: 1, audio: tone(300, .02, length)}, talker{ssrc: 2, audio: tone(500, .1, length)}, talker{ssrc: 3, audio: tone(700, .6, time.Second)}
 	var in [3][]arrival
 	for i, k := range []talker{soft, loud, louder} {
 		in[i] = k.arrivals(t, nil)

@@ -15,6 +15,8 @@ func (m *Mixer) encode(now time.Time, active bool) {
 		if !m.ensureEncoder() {
 			return
 		}
+		m.enc.SetFast(m.fastLeft > 0)
+		m.shortLeft, m.fastLeft = max(0, m.shortLeft-1), max(0, m.fastLeft-1)
 		m.enc.Independent(m.solo.independent > 0)
 		m.solo.independent = max(0, m.solo.independent-1)
 		var err error

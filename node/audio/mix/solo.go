@@ -14,12 +14,6 @@ const (
 	// primePackets is how many forwarded packets are decoded and re-encoded, with the output discarded, before their
 	// speaker is mixed. This primes the decoder, limiter and encoder as if they had been running all along.
 	primePackets = 3
-	// soloAfter is how long a speaker must have been the only active one before the mixer stops mixing and forwards
-	// that speaker's packets, even in the middle of their speech.
-	soloAfter = time.Second
-	// pauseLevel is the level, in -dBov, from which a packet is quiet enough for the mixer to switch from mixing to
-	// forwarding. The switch skips a little audio, which is inaudible between two words.
-	pauseLevel = 50
 	// sizeWeight is the weight of the newest packet in the running mean of packet sizes.
 	sizeWeight = 1. / 16
 	// forwardBitrateMax is the highest mean bitrate, in bit/s, that is forwarded. It allows stereo music at 128 kbit/s
@@ -51,7 +45,7 @@ const (
 // players as such, and the players handle them as on a direct connection.
 //
 // Forwarding has less delay than mixing, which adds a jitter buffer and two codecs. To hide the jump in time, a solo
-// starts at the beginning of speech or in a pause. It can also start in the middle of stereo music, after soloAfter. A
+// starts at the beginning of speech or between two words (overlap.go). It can also start in the middle of stereo music. A
 // solo ends when another speaker becomes active (which masks the jump back), when the speaker mutes, or when a packet
 // cannot be forwarded because of its duration or size.
 //
@@ -68,6 +62,7 @@ type solo struct {
 	sent      time.Time   // when the program's last frame was emitted
 	listed    bool        // the last frame listed the speaker as a source
 	zero      time.Time   // time of program timestamp 0; each solo is aligned to it, which prevents drift
+	lead      int         // frames by which the program is still ahead of the clock
 	toc       byte        // TOC byte of the newest packet: mode, bandwidth and frame duration
 
 	sizes       [primePackets]int
@@ -81,6 +76,7 @@ type solo struct {
 type packetStats struct {
 	meanSize  float64 // running mean, in bytes
 	level     uint8   // level of the last packet, in -dBov
+	previous  uint8   // level of the packet before it
 	paused    bool    // the last packet was empty or a comfort noise update
 	dtxUpdate bool    // the last packet was a comfort noise update
 }
@@ -91,7 +87,7 @@ func (p *packetStats) observe(payload []byte, level uint8) bool {
 	// The isolated packets that Opus DTX sends during a pause must not count as speech.
 	p.dtxUpdate = !info.Empty && p.paused && !p.dtxUpdate && level > onsetLevel
 	p.paused = info.Empty || p.dtxUpdate
-	p.level = level
+	p.previous, p.level = p.level, level
 	p.meanSize += (float64(len(payload)) - p.meanSize) * sizeWeight
 	const perSecond = rotunda.ClockRate / window
 	return err == nil && info.Ticks() == window && p.meanSize <= forwardBitrateMax/8/perSecond
@@ -101,29 +97,12 @@ func (p *packetStats) observe(payload []byte, level uint8) bool {
 // just arrived. A solo starts only if no speaker is active and the packet is loud enough to be speech.
 func (m *Mixer) startsSolo(s *speaker, level uint8) bool {
 	for _, o := range m.speakers {
-		if o.active {
+		if o.active || o != s && m.behind(o) && level > onsetLevel { // one speaker's noise must not replace that of two
 			return false
 		}
 	}
-	return !s.arriving.paused && (level <= m.opt.Threshold || s == m.last && level < skipLevel)
+	return !s.arriving.paused && (level <= m.threshold(s) || s == m.last && level < skipLevel)
 }
-
-// maySwitchToSolo reports whether the mixer may stop mixing and start to forward the speaker s. The argument it is the
-// next packet in that speaker's jitter buffer, which would be forwarded first.
-func (m *Mixer) maySwitchToSolo(s *speaker, it jitter.Item) bool {
-	for _, o := range m.speakers {
-		if o != s && (o.active || m.behind(o)) {
-			return false
-		}
-	}
-	if !s.active { // the speaker is just starting to talk
-		return it.Level <= m.opt.Threshold || s == m.last && it.Level < skipLevel
-	}
-	return (it.Level >= pauseLevel || stereo(it.Payload)) && (m.crowd.IsZero() || m.clock.Sub(m.crowd) >= soloAfter)
-}
-
-// stereo reports whether an Opus packet has two channels (RFC 6716 §3.1).
-func stereo(packet []byte) bool { return len(packet) > 0 && packet[0]&4 != 0 }
 
 // trySolo starts to forward the speaker s, beginning with the given packet from the jitter buffer, if maySwitchToSolo
 // allows that. It reports whether it switched.
@@ -138,13 +117,23 @@ func (m *Mixer) trySolo(now time.Time, s *speaker, it jitter.Item) bool {
 // forwardFrom starts a solo of s. It forwards the given packet, which was due to be mixed in the current window, and
 // then all later packets in the speaker's jitter buffer.
 func (m *Mixer) forwardFrom(now time.Time, s *speaker, it jitter.Item) {
-	s.n = 0
+	for _, o := range m.speakers {
+		if o.n = 0; o != s {
+			o.active, o.gain = false, 0
+		}
+	}
 	m.ts -= window // the forwarded packet gets the timestamp of the current window
 	m.solo.begin(m, m.clock, s, it.Seq, it.Stamp)
 	for ok := true; ok && m.solo.speaker == s; it, ok = s.jit.Take() {
 		f := rotunda.Frame{Seq: it.Seq, Timestamp: it.Stamp, Level: it.Level, Payload: it.Payload}
 		m.send(now, s, &f, it.Level)
 	}
+	m.solo.measureLead(now)
+}
+
+// ticksAt returns the program timestamp that corresponds to the time now.
+func (p *solo) ticksAt(now time.Time) uint32 {
+	return uint32(now.Sub(p.zero) / time.Microsecond * rotunda.ClockRate / 1e6)
 }
 
 // begin starts a solo of s at the packet with the given sequence number and timestamp.
@@ -156,10 +145,10 @@ func (p *solo) begin(m *Mixer, now time.Time, s *speaker, seq rotunda.Seq, stamp
 		if p.zero.IsZero() {
 			p.zero = m.clock.Add(-time.Duration(m.ts) * time.Second / rotunda.ClockRate)
 		}
-		due := uint32(now.Sub(p.zero) / time.Microsecond * rotunda.ClockRate / 1e6)
-		next = m.ts + uint32(max(window, int32(due-m.ts)))
+		next = m.ts + uint32(max(window, int32(p.ticksAt(now)-m.ts)))
 	}
-	p.speaker, p.count = s, 0
+	p.speaker, p.count, p.lead = s, 0, 0
+	m.shortLeft, m.fastLeft = 0, 0
 	p.seqOffset, p.tsOffset, p.firstSeq, p.newestSeq = m.seq+1-seq, next-stamp, seq, seq-1
 	p.arrived, p.sent, p.newestTS = now, now, next-window
 	m.limit = newLimiter()
@@ -172,6 +161,10 @@ func (m *Mixer) forward(now time.Time, s *speaker, f *rotunda.Frame, level uint8
 		p.end(m, now)
 		p.begin(m, now, s, f.Seq, f.Timestamp)
 	}
+	if p.skipsGap(s, f) {
+		m.stats.Shortened += window
+		return
+	}
 	m.send(now, s, f, level)
 }
 
@@ -182,7 +175,7 @@ func (m *Mixer) send(now time.Time, s *speaker, f *rotunda.Frame, level uint8) {
 	}
 	s.loud = max(0, s.loud-loudFall)
 	if !s.arriving.paused {
-		s.hear(now, level, m.opt.Threshold)
+		s.hear(now, level, m.threshold(s))
 	}
 	s.active = !s.voice.IsZero() && now.Sub(s.voice) < m.opt.Hangover
 	if !s.active && level >= skipLevel { // the speaker has muted
@@ -274,9 +267,6 @@ func (m *Mixer) forwardLoudest(now time.Time) bool {
 	if !ok {
 		return true // wait for the speaker's next packet
 	}
-	for _, s := range m.speakers {
-		s.active = s == loudest
-	}
 	m.forwardFrom(now, loudest, it)
 	return true
 }
@@ -292,6 +282,7 @@ func (m *Mixer) resumeMixing(now time.Time) {
 		return
 	}
 	m.begin()
+	m.enc.SetFast(m.fastLeft > 0)
 	for i := max(0, p.count-primePackets); i < p.count; i++ {
 		n, err := s.dec.Decode(p.recent[i%primePackets][:p.sizes[i%primePackets]], m.scratch[:])
 		if err != nil || n != window || !sound(pcm.Power(m.scratch[:n])) {

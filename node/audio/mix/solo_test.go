@@ -114,7 +114,7 @@ func TestSecondVoice(t *testing.T) {
 				}
 				if n == 1 && sent[string(f.Payload)] && last == 1 && !sent[string(h.frames[i-1].Payload)] {
 					again++
-					if f.Level < 50 {
+					if f.Level < 40 { // a gap is at least 15 dB below her peaks
 						t.Errorf("at %v: her packets are passed on again in the middle of a word, at -%d dBov", h.times[i], f.Level)
 					}
 				}
@@ -178,7 +178,8 @@ func TestJoin(t *testing.T) {
 		}
 		for k := range like {
 			from := begin + (k-1)*480
-			like[k] += likeness(sum, h.audio[from:from+480], from-1900, 1100) // the mix is later than what is passed on
+			// The mix is later than the forwarded packets. The tone is not in the reference, because it has a delay of its own.
+			like[k] += likeness(ada.audio, h.audio[from:from+480], from-1900, 1100)
 		}
 	}
 	if joins < int(seeds*5/12) {
@@ -266,6 +267,7 @@ type deaf struct{}
 
 func (deaf) Encode(_ []float32, b []byte) (int, error) { return copy(b, []byte{15 << 3, 1}), nil }
 func (deaf) Reset()                                    {}
+func (deaf) SetFast(bool)                              {}
 func (deaf) Independent(bool)                          {}
 
 // Whatever people and paths do: numbers follow one another but for packets that were lost, time runs on, nobody is named who is not on stage, no packet is

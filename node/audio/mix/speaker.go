@@ -38,9 +38,11 @@ type speaker struct {
 
 	arriving packetStats // of the packets as they arrive
 	playing  packetStats // of the packets as they leave the jitter buffer
-	says     bool        // the sender measures its levels: not all are what ingest makes up
-	level    uint8       // as measured here last, where it does not
-	guess    int         // packets of which that was to be found out
+	noise    noiseFloor
+	spoke    time.Time // when a packet with a voice last went into the jitter buffer
+	says     bool      // the sender measures its levels: not all are what ingest makes up
+	level    uint8     // as measured here last, where it does not
+	guess    int       // packets of which that was to be found out
 
 	aside  bool // talks, and is not mixed: others have all the places
 	active bool
@@ -129,7 +131,7 @@ func (m *Mixer) skip(s *speaker, it jitter.Item) bool {
 		if s.aside = !m.place(s, it.Level); !s.aside || s.gain > 0 { // who has just lost the place is faded out
 			return false
 		}
-		s.hear(m.clock, it.Level, m.opt.Threshold)
+		s.hear(m.clock, it.Level, m.threshold(s))
 	}
 	s.primerN = copy(s.primer[:], it.Payload)
 	m.stats.Skipped++

@@ -132,6 +132,16 @@ func (e *Encoder) Reset() { e.enc.Reset() }
 // bits, or lets them depend on those before again.
 func (e *Encoder) Independent(yes bool) { e.enc.SetPredictionDisabled(yes) }
 
+// SetFast restricts the encoder to CELT, or lets it choose its mode again. CELT takes a fraction of the CPU time, but has no
+// in-band error correction.
+func (e *Encoder) SetFast(fast bool) {
+	mode := gopus.EncoderModeAuto
+	if fast {
+		mode = gopus.EncoderModeCELT
+	}
+	_ = e.enc.SetMode(mode) // both modes are valid
+}
+
 // Spread has an encoder of two channels spend a packet's bytes on both, at the bitrate it was made for, or on one at half of that.
 func (e *Encoder) Spread(both bool) error {
 	channels, bitrate := 1, e.bitrate/2
