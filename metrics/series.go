@@ -13,6 +13,8 @@ var (
 	roomStates    = []string{"scheduled", "live", "ended"}
 	joinResults   = []string{"ok", "refused", "unknown_room", "unauthorized", "bad_offer", "busy", "failed"}
 	ingestDrops   = []string{"muted", "not_granted", "rate", "size", "malformed", "late", "duplicate", "codec"}
+	ingestRepairs = []string{"red", "nack"}
+	renditions    = []string{"single", "merged", "redundant", "low"}
 	directions    = []string{"in", "out"}
 	cascadeDrops  = []string{"duplicate", "hops", "unknown_stream", "queue_full", "malformed", "late", "not_member", "silenced", "fenced"}
 	repairs       = []string{"redundancy", "second_path", "rerequest", "replay"}
@@ -74,30 +76,35 @@ type Set struct {
 	WebhookFailing *Gauge
 
 	// node
-	CertExpiry     *GaugeVec // cert
-	CertMissing    *Gauge
-	ConfigGood     *Gauge
-	ConfigLoaded   *Gauge
-	Listeners      *Gauge
-	Speakers       *Gauge
-	Joins          *CounterVec // result
-	JoinTime       *Histogram
-	IngestPackets  *Counter
-	IngestDropped  *CounterVec // reason
-	FrameAge       *Histogram
-	ProgramGap     *Histogram
-	EgressPackets  *Counter
-	EgressDropped  *CounterVec // reason
-	EgressLost     *Gauge
-	EgressResent   *Counter
-	EgressFrames   *Gauge
-	EgressRTT      *Histogram
-	EgressJitter   *Histogram
-	MixedFrames    *Counter
-	DrainRemaining *Gauge
-	HTTPResponses  *CounterVec // code
-	Transports     *GaugeVec   // transport
-	Moves          *CounterVec // reason
+	CertExpiry        *GaugeVec // cert
+	CertMissing       *Gauge
+	ConfigGood        *Gauge
+	ConfigLoaded      *Gauge
+	Listeners         *Gauge
+	Speakers          *Gauge
+	Joins             *CounterVec // result
+	JoinTime          *Histogram
+	IngestPackets     *Counter
+	IngestDropped     *CounterVec // reason
+	IngestMissed      *Counter
+	IngestRepaired    *CounterVec // method
+	IngestPoor        *Gauge
+	FrameAge          *Histogram
+	ProgramGap        *Histogram
+	EgressPackets     *Counter
+	EgressDropped     *CounterVec // reason
+	EgressLost        *Gauge
+	EgressResent      *Counter
+	EgressFrames      *Gauge
+	EgressListeners   *GaugeVec // rendition
+	EgressTranscoders *Gauge
+	EgressRTT         *Histogram
+	EgressJitter      *Histogram
+	MixedFrames       *Counter
+	DrainRemaining    *Gauge
+	HTTPResponses     *CounterVec // code
+	Transports        *GaugeVec   // transport
+	Moves             *CounterVec // reason
 
 	// cascade
 	CascadeFrames         *CounterVec // direction
@@ -166,6 +173,7 @@ func New(version, revision string) *Set {
 		CascadeDatagrams:      f.counters("rotunda_cascade_datagrams_total", "Datagrams on the links to other nodes, by direction. Frames per datagram shows how well frames are batched.", "direction", directions),
 		GossipDropped:         f.counters("rotunda_gossip_dropped_total", "Gossip messages that were rejected, by reason.", "reason", gossipDrops),
 	}
+	s.ofUplinks(f)
 	s.ofEgress(f)
 	s.ofPlacement(f)
 	s.ofLog(f)
@@ -190,6 +198,13 @@ func New(version, revision string) *Set {
 	return s
 }
 
+// ofUplinks adds the metrics of packet loss between speakers and this node.
+func (s *Set) ofUplinks(f factory) {
+	s.IngestMissed = f.counter("rotunda_ingest_missed_total", "RTP packets from speakers that were missing when a later one arrived, including those repaired afterwards.")
+	s.IngestRepaired = f.counters("rotunda_ingest_repaired_total", "Missing RTP packets from speakers that were recovered from redundant audio (red) or by retransmission (nack).", "method", ingestRepairs)
+	s.IngestPoor = f.gauge("rotunda_ingest_poor_connections", "Microphone sessions on this node whose connection is poor.", nil)
+}
+
 // ofEgress adds the series of what a node sends to its listeners.
 func (s *Set) ofEgress(f factory) {
 	s.EgressPackets = f.counter("rotunda_egress_packets_total", "RTP packets sent to listeners and speakers.")
@@ -197,6 +212,8 @@ func (s *Set) ofEgress(f factory) {
 	s.EgressLost = f.gauge("rotunda_egress_lost_ratio", "Share of packets lost on the way to listeners, from their latest receiver reports.", nil)
 	s.EgressResent = f.counter("rotunda_egress_resent_total", "RTP packets sent again because a listener missed them.")
 	s.EgressFrames = f.gauge("rotunda_egress_packet_frames", "Minimum number of frames per packet to listeners: normally 1, and 2 or 3 while the node is overloaded.", nil)
+	s.EgressListeners = f.gauges("rotunda_egress_listeners", "WebRTC listeners on this node, by the rendition of the program that they receive.", "rendition", renditions)
+	s.EgressTranscoders = f.gauge("rotunda_egress_transcoders", "Rooms for which this node re-encodes the program at a low bitrate.", nil)
 	s.EgressRTT = f.histogram("rotunda_egress_rtt_seconds", "Round-trip time to listeners, from their receiver reports.", ageBuckets)
 	s.EgressJitter = f.histogram("rotunda_egress_jitter_seconds", "Interarrival jitter at listeners, from their receiver reports.", ageBuckets)
 }

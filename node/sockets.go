@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rotunda/node/audio/opus"
 	"rotunda/node/identity"
 	"rotunda/node/internal/cputime"
 	"rotunda/node/media"
@@ -47,7 +48,10 @@ func (n *Node) openSockets(id *identity.Node) (err error) {
 		n.addresses.local, err = localAddresses()
 	}
 	if err == nil {
-		n.media, err = media.New(media.Config{Conn: socket, TCP: streams, Addresses: n.addresses.offered(), CPU: cputime.CPU, Metrics: n.metrics, Logger: n.logger})
+		n.media, err = media.New(media.Config{
+			Conn: socket, TCP: streams, Addresses: n.addresses.offered(), CPU: cputime.CPU, Metrics: n.metrics, Logger: n.logger,
+			NewTranscoder: func() (media.Transcoder, error) { return opus.NewTranscoder() },
+		})
 	}
 	if err != nil {
 		if streams != nil {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"rotunda/metrics"
-	"rotunda/node/media/rtp"
 )
 
 // After the handshake: the last flight is sent again to who has not got it, within bounds, and a goodbye is understood.
@@ -200,22 +199,23 @@ func TestLossyByReports(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	report := func(lost uint8, times int) bool {
+	var reports reporter
+	report := func(lost uint32, times int) bool {
 		for range times {
-			n.report(time.Now(), rtp.Report{Lost: lost})
+			reports.report(n, 256, lost)
 		}
 		return n.lossy.Load()
 	}
 	for _, c := range []struct {
-		lost  uint8
+		lost  uint32
 		times int
 		want  bool
-	}{{0, 5, false}, {12, 1, false}, {12, 3, true}, {4, 20, true}, {0, 3, false}, {5, 20, false}, {255, 1, true}} {
+	}{{0, 5, false}, {12, 1, false}, {12, 3, true}, {4, 20, true}, {0, 3, false}, {5, 20, false}, {51, 1, true}} {
 		if got := report(c.lost, c.times); got != c.want {
 			t.Errorf("%d of 256 lost, %d times: lossy %v, want %v", c.lost, c.times, got, c.want)
 		}
 	}
-	if r, ok := n.Reception(); !ok || r.Lost != 255.0/256 {
+	if r, ok := n.Reception(); !ok || r.Lost != 51.0/256 {
 		t.Errorf("Reception = %+v %v", r, ok)
 	}
 }

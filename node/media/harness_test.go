@@ -15,6 +15,7 @@ import (
 	"rotunda"
 	"rotunda/metrics"
 	"rotunda/node/media/egress"
+	"rotunda/node/media/rtp"
 	ours "rotunda/node/media/srtp"
 )
 
@@ -154,6 +155,15 @@ func join(t testing.TB, s *Server, w *wire, r *Room, offer string, p ours.Profil
 	n.to.Store(s.socket.peer(origin{at: e.at}))
 	n.connectedNow(sender, &secrets{receiver: receiver})
 	return e
+}
+
+// reporter sends a listener's receiver reports, which hold running totals.
+type reporter struct{ highest, lost uint32 }
+
+// report reports that lost of the next packets were lost.
+func (r *reporter) report(n *Session, packets, lost uint32) {
+	r.highest, r.lost = r.highest+packets, r.lost+lost
+	n.report(time.Now(), 0, rtp.Report{HighestIndex: r.highest, LostInAll: r.lost})
 }
 
 // gotPacket is an RTP packet that a testReceiver received.

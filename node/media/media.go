@@ -98,8 +98,10 @@ type Config struct {
 	SpeakersMax  int                  // sessions that send audio; 0: 4,000
 	Shards       int                  // 0: one per core
 	CPU          func() time.Duration // returns the CPU time used by the process; nil: unknown
-	Metrics      *metrics.Set         // nil: not counted
-	Logger       *slog.Logger         // nil: silent
+	// NewTranscoder makes the transcoder of a room's low-bitrate rendition. If it is nil, frames are only merged.
+	NewTranscoder func() (Transcoder, error)
+	Metrics       *metrics.Set // nil: not counted
+	Logger        *slog.Logger // nil: silent
 }
 
 // Server answers the offers of listeners and speakers.
@@ -119,6 +121,9 @@ type Server struct {
 	handshakes                handshakes
 	cert                      certificates
 	merged                    sync.Pool // of *egress.Merged
+	newTranscoder             func() (Transcoder, error)
+	transcoders               atomic.Int32             // rooms that have a transcoder
+	listeners                 [renditions]atomic.Int32 // sessions by rendition
 
 	frames   atomic.Int32 // minimum frames per packet, for all rooms
 	reading  atomic.Bool  // the reader is handling datagrams and will run small rooms' jobs next
@@ -152,7 +157,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("media: %v", err)
 	}
 	s := &Server{
-		metrics: cfg.Metrics, logger: cfg.Logger, socket: sock,
+		metrics: cfg.Metrics, logger: cfg.Logger, socket: sock, newTranscoder: cfg.NewTranscoder,
 		byFragment: map[string]*Session{}, byAddress: map[netip.AddrPort]*Session{}, sessions: map[*Session]struct{}{},
 	}
 	s.addresses.Store(&cfg.Addresses)
@@ -301,10 +306,11 @@ func (s *Server) closeSessions() {
 	}
 }
 
-// sweep closes sessions that never connected or whose clients have timed out, and counts the others by transport.
+// sweep closes sessions that never connected or whose clients have timed out, and updates the gauges of the others.
 func (s *Server) sweep(now time.Time) {
 	var expired []*Session
 	var connected [len(transportLabels)]int
+	poor := 0
 	s.mu.RLock()
 	for n := range s.sessions {
 		timeout := goneAfter
@@ -315,12 +321,20 @@ func (s *Server) sweep(now time.Time) {
 			expired = append(expired, n)
 		} else if to := n.to.Load(); to != nil && n.up.Load() {
 			connected[to.transport()]++
+			if n.PoorUplink() {
+				poor++
+			}
 		}
 	}
 	s.mu.RUnlock()
 	for transport, label := range transportLabels {
 		s.metrics.Transports.With(label).Set(float64(connected[transport]))
 	}
+	for what := singleFrames; what < renditions; what++ {
+		s.metrics.EgressListeners.With(renditionLabels[what]).Set(float64(s.listeners[what].Load()))
+	}
+	s.metrics.EgressTranscoders.Set(float64(s.transcoders.Load()))
+	s.metrics.IngestPoor.Set(float64(poor))
 	for _, n := range expired {
 		n.Close()
 	}

@@ -3,6 +3,7 @@ package media
 import (
 	"bytes"
 	"context"
+	"sync/atomic"
 	"time"
 
 	"rotunda"
@@ -20,16 +21,22 @@ const (
 	toldEvery = time.Second
 	// jitterWeight is the inverse weight of the newest packet in the mean jitter (RFC 3550 §6.4.1).
 	jitterWeight = 16
+	// blocksMax is the number of redundant blocks that are read from a packet. Browsers send one.
+	blocksMax = 8
 )
 
 // microphone is the part of a session that receives a speaker's audio. Session.mu guards it.
 type microphone struct {
-	sink  func(ingest.Packet)
 	types payloadTypes
 	audio *srtp.Stream // nil until the handshake is done
 	early [][]byte     // packets from before: the client finishes the handshake a moment sooner
 	ssrc  uint32       // of the stream, after its first packet
 	told  time.Time    // when the speaker was last told how their packets arrive
+
+	repair  ingest.Repairer
+	timer   *time.Timer // calls repair.Tick; nil until a packet is lost
+	quality ingest.Quality
+	poor    atomic.Bool // the latest result of quality; read without Session.mu
 
 	first, newest  uint64 // indices (package srtp)
 	received       uint64
@@ -41,15 +48,25 @@ type microphone struct {
 	reportReceived time.Time
 }
 
-// Publish answers the offer of somebody who sends exactly one track of audio. sink receives each packet in order of arrival,
-// one at a time. It must not block, and its payload is valid until it returns. sink may be called before Publish returns and
-// is not called after Done.
+// Publish answers the offer of somebody who sends exactly one track of audio. sink receives each packet once, including
+// recovered ones (see ingest.Repairer), one at a time. It must not block, and its payload is valid until it returns.
+// sink may be called before Publish returns and is not called after Done.
 //
 // ctx bounds the negotiation, not the session. An error wraps ErrOffer if the offer is at fault; after ErrBusy or ErrClosed no
 // other offer would help.
 func (s *Server) Publish(_ context.Context, offer string, sink func(ingest.Packet)) (*Session, string, error) {
-	return s.open(s.publishers, offer, &microphone{sink: sink})
+	m := new(microphone)
+	m.repair.Deliver = func(p ingest.Packet) {
+		if p.Repaired != "" {
+			s.metrics.IngestRepaired.With(string(p.Repaired)).Inc()
+		}
+		sink(p)
+	}
+	return s.open(s.publishers, offer, m)
 }
+
+// PoorUplink reports whether the session sends audio over a poor connection; see ingest.Quality.
+func (n *Session) PoorUplink() bool { return n.mic != nil && n.mic.poor.Load() }
 
 // spoken handles an RTP packet from a session's client. It decrypts b in place.
 func (n *Session) spoken(now time.Time, b []byte) {
@@ -76,14 +93,10 @@ func (n *Session) audible(audio *srtp.Stream) {
 // hear gives an RTP packet to the sink. The caller holds n.mu.
 func (n *Session) hear(now time.Time, b []byte) {
 	m := n.mic
-	defer func() {
-		if p := recover(); p != nil { // a packet that causes a panic ends only its own session
-			n.server.logger.Error("panic while handling a speaker's packet", "session", n.id, "panic", p)
-			n.Close()
-		}
-	}()
+	defer n.closeOnPanic()
 	packet, ok := rtp.Parse(b)
-	if !ok || packet.PayloadType != m.types.opus || m.received > 0 && packet.SSRC != m.ssrc { // one track has one stream: any other is not the microphone
+	red := m.types.red != 0 && packet.PayloadType == m.types.red
+	if !ok || packet.PayloadType != m.types.opus && !red || m.received > 0 && packet.SSRC != m.ssrc { // one track has one stream: any other is not the microphone
 		n.server.metrics.IngestDropped.With(string(ingest.Malformed)).Inc()
 		return
 	}
@@ -94,7 +107,12 @@ func (n *Session) hear(now time.Time, b []byte) {
 	n.heard.Store(now.UnixNano())
 	m.ssrc = packet.SSRC
 	m.count(now, index, packet.Timestamp)
-	if payload, ok = packet.Unpadded(payload); !ok {
+	var blocks [blocksMax]rtp.Block
+	var earlier []rtp.Block
+	if payload, ok = packet.Unpadded(payload); ok && red {
+		earlier, payload, ok = rtp.ParseRedundant(blocks[:], m.types.opus, payload)
+	}
+	if !ok {
 		n.server.metrics.IngestDropped.With(string(ingest.Malformed)).Inc()
 		return
 	}
@@ -103,7 +121,53 @@ func (n *Session) hear(now time.Time, b []byte) {
 		level, ok := packet.Level(m.types.level)
 		p.HasLevel, p.Voice, p.Level = ok, level&0x80 != 0, level&0x7f
 	}
-	m.sink(p)
+	missed := m.repair.Missed()
+	m.repair.Push(p, earlier)
+	if gap := m.repair.Missed() - missed; gap > 0 {
+		n.server.metrics.IngestMissed.Add(float64(gap))
+	}
+	n.tickRepair(now)
+	jitter := time.Duration(m.jitter/jitterWeight) * time.Second / rotunda.ClockRate
+	m.poor.Store(m.quality.Update(now, m.newest-m.first+1, m.repair.Missed(), jitter))
+}
+
+// closeOnPanic is deferred so that a packet that causes a panic ends only its own session.
+func (n *Session) closeOnPanic() {
+	if p := recover(); p != nil {
+		n.server.logger.Error("panic while handling a speaker's packet", "session", n.id, "panic", p)
+		n.Close()
+	}
+}
+
+// tickRepair requests the missing packets that are due, and schedules its next call. The caller holds n.mu.
+func (n *Session) tickRepair(now time.Time) {
+	m := n.mic
+	if missing, ok := m.repair.Tick(now); ok {
+		n.shard.order(order{kind: orderNACK, session: n, ssrc: m.ssrc, missing: missing})
+	}
+	switch due := m.repair.NextTimeout(); {
+	case due.IsZero():
+	case m.timer == nil:
+		m.timer = time.AfterFunc(due.Sub(now), n.repairTimeout)
+	default:
+		m.timer.Reset(due.Sub(now))
+	}
+}
+
+func (n *Session) repairTimeout() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	defer n.closeOnPanic()
+	if !n.over {
+		n.tickRepair(time.Now())
+	}
+}
+
+// sendNACK asks a speaker to retransmit packets of the stream ssrc.
+func (sh *shard) sendNACK(n *Session, ssrc uint32, missing rtp.Missing) {
+	if to := n.to.Load(); to != nil && n.sender != nil && !n.ended.Load() {
+		sh.put(to, n.sender.RTCP(sh.report[:0], rtp.AppendNACK(sh.plain[:0], n.tracks[0].ssrc, ssrc, missing)))
+	}
 }
 
 // count counts a packet (RFC 3550 §A.3) and measures its jitter (§A.8).

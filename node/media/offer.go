@@ -326,7 +326,12 @@ func (f *offerFacts) transport(m *sdp.MediaDescription, n *Session, certificate 
 	if f.passive {
 		setup = "active"
 	}
-	m.WithPropertyAttribute(direction).WithPropertyAttribute("rtcp-mux").WithPropertyAttribute("rtcp-rsize")
+	m.WithPropertyAttribute(direction).WithPropertyAttribute("rtcp-mux")
+	// Without reduced-size RTCP (RFC 5506), a listener sends a receiver report with each NACK. Congestion is then
+	// detected within seconds; browsers otherwise report only every five seconds.
+	if f.gives {
+		m.WithPropertyAttribute("rtcp-rsize")
+	}
 	m.WithValueAttribute("ice-ufrag", n.fragment).WithValueAttribute("ice-pwd", n.password)
 	m.WithValueAttribute("fingerprint", "sha-256 "+certificate).WithValueAttribute("setup", setup)
 }
@@ -337,15 +342,16 @@ func (n *Session) describe(m *sdp.MediaDescription, index int) {
 	number := strconv.Itoa(int(t.payload.opus))
 	m.MediaName.Formats = []string{number}
 	m.WithValueAttribute("rtpmap", number+" opus/48000/2").WithValueAttribute("fmtp", number+" "+opusFormat)
-	if n.mic == nil { // nobody offers it for audio, but Chromium and others use it
-		m.WithValueAttribute("rtcp-fb", number+" nack")
-	}
-	if n.mic != nil { // the formats that package ingest reads
+	m.WithValueAttribute("rtcp-fb", number+" nack") // browsers do not offer it for audio, but Chromium uses it
+	if n.mic != nil {                               // the formats that package ingest reads
 		m.WithValueAttribute("ptime", "20").WithValueAttribute("maxptime", "60")
 	}
-	if t.payload.red != 0 && n.mic == nil {
+	if t.payload.red != 0 {
 		red := strconv.Itoa(int(t.payload.red))
 		m.MediaName.Formats = append(m.MediaName.Formats, red)
+		if n.mic != nil { // a browser sends the format that the answer lists first
+			slices.Reverse(m.MediaName.Formats)
+		}
 		m.WithValueAttribute("rtpmap", red+" red/48000/2").WithValueAttribute("fmtp", red+" "+number+"/"+number)
 	}
 	if t.payload.level != 0 {

@@ -104,7 +104,7 @@ func TestAnswer(t *testing.T) {
 		t.Fatal(answer)
 	}
 	want := "t=0 0\r\na=group:BUNDLE 0\r\na=ice-lite\r\n" +
-		"m=audio 9 UDP/TLS/RTP/SAVPF 111 63\r\nc=IN IP4 0.0.0.0\r\na=mid:0\r\na=sendonly\r\na=rtcp-mux\r\na=rtcp-rsize\r\n" +
+		"m=audio 9 UDP/TLS/RTP/SAVPF 111 63\r\nc=IN IP4 0.0.0.0\r\na=mid:0\r\na=sendonly\r\na=rtcp-mux\r\n" +
 		"a=ice-ufrag:" + n.fragment + "\r\na=ice-pwd:" + n.password + "\r\na=fingerprint:sha-256 " + cert.fingerprint + "\r\na=setup:passive\r\n" +
 		"a=rtpmap:111 opus/48000/2\r\na=fmtp:111 minptime=10;useinbandfec=1;usedtx=1\r\na=rtcp-fb:111 nack\r\n" +
 		"a=rtpmap:63 red/48000/2\r\na=fmtp:63 111/111\r\na=extmap:1 urn:ietf:params:rtp-hdrext:ssrc-audio-level\r\n" +

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/media/rtp"
 	"rotunda/node/media/srtp"
 )
 
@@ -196,18 +195,19 @@ func TestLocalDropsDoNotMarkListenersLossy(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newSmallRooms(t, 0)
-			lossy := func(lost uint8) bool {
+			var reports reporter
+			lossy := func(lost uint32) bool {
 				for range 20 {
-					r.listener.n.report(time.Now(), rtp.Report{Lost: lost})
+					reports.report(r.listener.n, 256, lost)
 				}
-				return r.listener.n.lossy.Load()
+				return r.listener.n.lossy.Load() || r.listener.n.congested.Load()
 			}
 			lose(r)
 			if lossy(128) {
 				t.Errorf("%s: the listener was marked lossy", name)
 			}
 			time.Sleep(ownLossFor)
-			if !lossy(128) {
+			if !lossy(51) {
 				t.Errorf("%s: later loss at the listener was ignored", name)
 			}
 			r.shards[0].lose(time.Now())

@@ -17,6 +17,7 @@ type recipients struct {
 	room      *Room // all listeners of the room that receive this rendition
 	rendition rendition
 	begins    bool // this packet starts a group, so listeners may switch renditions here
+	lowBegins bool // it also starts a group of the low-bitrate rendition
 	frames    int  // frames per packet from this packet on
 
 	session *Session // if not nil, the only recipient

@@ -6,6 +6,7 @@ import (
 
 	"rotunda"
 	"rotunda/metrics"
+	"rotunda/node/media/egress"
 	"rotunda/node/media/rtp"
 )
 
@@ -15,15 +16,9 @@ const cname = "rotunda"
 // reportMax is the room for one of our RTCP packets.
 const reportMax = 128
 
-// A session counts as losing packets when the mean of its client's reports passes the first limit, and until it falls below
-// the second.
 const (
-	lossyFrom = 0.03
-	lossyTo   = 0.01
-	// lossWeight is the share of the newest report in the mean.
-	lossWeight = 0.4
-	// ownLossFor is how long after the node has lost packets itself a report cannot raise the mean. Clients report every 7.5 s at least
-	// (RFC 3550 §6.3.1). Otherwise every listener would get redundancy after an overload, and prolong it.
+	// ownLossFor is how long after the node has lost packets itself a report cannot worsen a listener's state. Clients report every 7.5 s
+	// at least (RFC 3550 §6.3.1). Otherwise every listener would get redundancy after an overload, and prolong it.
 	ownLossFor = 8 * time.Second
 	// againMax is how many packets a session may have resent within a second.
 	againMax = 50
@@ -31,9 +26,10 @@ const (
 
 // quality is what a session's reports say about its reception. Session.mu guards it.
 type quality struct {
-	mean   float64
-	second int64 // the second that again counts
-	again  int
+	meters   []egress.LossMeter // by track; nil before the first report
+	downlink egress.Downlink
+	second   int64 // the second that again counts
+	again    int
 }
 
 // reported handles an RTP or RTCP packet from a session's client. It decrypts b in place.
@@ -64,8 +60,8 @@ func (n *Session) reported(now time.Time, b []byte) {
 			if !ok {
 				break
 			}
-			if n.trackOf(r.SSRC) >= 0 {
-				n.report(now, r)
+			if track := n.trackOf(r.SSRC); track >= 0 {
+				n.report(now, track, r)
 			}
 		}
 		n.missing(now, p)
@@ -82,23 +78,37 @@ func (n *Session) trackOf(ssrc uint32) int {
 	return -1
 }
 
-// report handles one report block (RFC 3550 §6.4.1). The caller holds n.mu.
-func (n *Session) report(now time.Time, r rtp.Report) {
-	n.loss.Store(uint32(r.Lost) + 1)
-	lost := float64(r.Lost) / 256
-	n.server.losses.report(n, lost)
-	if rtt, ok := roundTrip(now, r.LastReport, r.SinceReport); ok {
+// report handles one report block (RFC 3550 §6.4.1) about a track. The caller holds n.mu.
+func (n *Session) report(now time.Time, track int, r rtp.Report) {
+	q := &n.quality
+	if q.meters == nil {
+		q.meters = make([]egress.LossMeter, len(n.tracks))
+		n.loss.CompareAndSwap(0, 1)
+	}
+	rtt, ok := roundTrip(now, r.LastReport, r.SinceReport)
+	if ok {
 		n.rtt.Store(int64(rtt))
+		q.downlink.RoundTrip(r.LastReport, rtt)
+	}
+	t := &n.tracks[track]
+	sample, complete := q.meters[track].Report(now, egress.Totals{Highest: r.HighestIndex, Lost: r.LostInAll, Skipped: t.skipped.Load(), Resent: t.resent.Load()})
+	if !complete {
+		return
+	}
+	n.loss.Store(uint32(min(255, sample.Loss()*256)) + 1)
+	n.server.losses.report(n, sample.Loss())
+	if ok {
 		n.server.metrics.EgressRTT.Observe(rtt.Seconds())
 	}
 	n.server.metrics.EgressJitter.Observe(float64(r.Jitter) / rotunda.ClockRate)
-	if lost > n.quality.mean && now.UnixNano()-n.server.lostAt.Load() < int64(ownLossFor) {
+	if track > 0 { // only the first track carries the program
 		return
 	}
-	n.quality.mean += lossWeight * (lost - n.quality.mean)
-	lossy := n.lossy.Load()
-	if !lossy && n.quality.mean > lossyFrom || lossy && n.quality.mean < lossyTo {
-		n.lossy.Store(!lossy)
+	sample.Unreliable = n.server.backlog.behind.Load() || now.UnixNano()-n.server.lostAt.Load() < int64(ownLossFor)
+	was := q.downlink.State()
+	if state := q.downlink.Update(now, sample); state != was {
+		n.lossy.Store(state == egress.Lossy)
+		n.congested.Store(state == egress.Congested)
 		n.seats.room.changes.Add(1)
 	}
 }

@@ -18,7 +18,8 @@ const (
 	undecided    rendition = iota // new: gets single frames until a group begins
 	singleFrames                  // one frame in a packet
 	mergedFrames                  // two or three frames in a packet
-	redundant                     // one frame in a packet, with the two before it repeated
+	redundant                     // one frame in a packet, with two earlier ones repeated
+	lowBitrate                    // three re-encoded frames in a packet; see lowRendition
 	renditions   = iota
 )
 
@@ -36,16 +37,29 @@ type Room struct {
 	frames  int            // frames that share a packet from the next group on
 	merger  *egress.Merger // nil until it is needed
 	merging bool
-	timer   *time.Timer            // of the merger
-	earlier [rtp.BlocksMax]earlier // the newest last
+	timer   *time.Timer          // of the merger
+	earlier *[historyLen]earlier // indexed by sequence number; nil until it is needed
 	buf     []byte
+	low     *lowRendition // nil until it is needed
 }
 
 // earlier is a frame that redundant packets repeat.
 type earlier struct {
+	sequence  uint16
 	timestamp uint32
 	payload   []byte
 }
+
+// redundantDistances says which earlier packets a redundant packet repeats, oldest first. With these distances, two
+// blocks repair a burst of up to four lost packets; the two directly preceding packets would repair only two. The
+// distances are adjacent because a browser sizes its jitter buffer for the first copy, and would discard a much later one.
+var redundantDistances = [rtp.BlocksMax]uint16{4, 3}
+
+// historyLen is the number of frames that are kept for redundant packets. It leaves room for reordering.
+const historyLen = 8
+
+// renditionLabels are the labels of rotunda_egress_listeners.
+var renditionLabels = [renditions]string{singleFrames: "single", mergedFrames: "merged", redundant: "redundant", lowBitrate: "low"}
 
 // Room makes the fan-out of one room. It holds nothing that needs closing.
 func (s *Server) Room() *Room {
@@ -100,7 +114,7 @@ func framesFor(size, now int) int {
 	return 1
 }
 
-// Program sends a packet of the program to everybody who hears it. It copies p, never blocks and allocates nothing.
+// Program sends a packet of the program to everybody who hears it. It copies p, never blocks, and allocates only when a rendition starts.
 func (r *Room) Program(now time.Time, p *egress.Packet) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -152,8 +166,13 @@ func (r *Room) merge(now time.Time, p *egress.Packet) {
 
 // spreadSingle sends a packet to those who take single frames. begins says that it begins a group.
 func (r *Room) spreadSingle(now time.Time, p *egress.Packet, begins bool) {
-	r.spread(now, recipients{room: r, rendition: singleFrames, begins: begins, frames: r.frames}, p)
+	low := r.needsLow()
+	lowBegins := low && r.prepareLow(now, p, begins)
+	r.spread(now, recipients{room: r, rendition: singleFrames, begins: begins, lowBegins: lowBegins, frames: r.frames}, p)
 	r.again(now, p)
+	if low { // last, so that the shards can send the other renditions meanwhile
+		r.pushLow(now, p)
+	}
 }
 
 func (r *Room) spreadMerged(now time.Time, made []egress.Packet) {
@@ -179,19 +198,24 @@ func (r *Room) timeout() {
 	}
 }
 
-// again sends the packet, with the ones before it repeated, to listeners who lose packets. It keeps no frames while nobody needs them.
+// again sends the packet, with earlier ones repeated, to listeners who lose packets. It keeps no frames while nobody needs them.
 func (r *Room) again(now time.Time, p *egress.Packet) {
 	if r.taken(redundant) == 0 && !r.unsettled() {
-		for i := range r.earlier {
-			r.earlier[i].payload = r.earlier[i].payload[:0]
+		if r.earlier != nil {
+			for i := range r.earlier {
+				r.earlier[i].payload = r.earlier[i].payload[:0]
+			}
 		}
 		return
 	}
+	if r.earlier == nil {
+		r.earlier = new([historyLen]earlier)
+	}
 	var blocks [rtp.BlocksMax]rtp.Block
 	n := 0
-	for i := range r.earlier {
-		e := &r.earlier[i]
-		if age := p.Timestamp - e.timestamp; len(e.payload) > 0 && age > 0 && age <= 3*rtp.BlocksMax*rotunda.FrameTicks {
+	for _, distance := range redundantDistances {
+		e := &r.earlier[(p.Sequence-distance)%historyLen]
+		if age := p.Timestamp - e.timestamp; len(e.payload) > 0 && e.sequence == p.Sequence-distance && age > 0 && age <= historyLen*rotunda.FrameTicks {
 			blocks[n] = rtp.Block{Age: age, Payload: e.payload}
 			n++
 		}
@@ -201,9 +225,8 @@ func (r *Room) again(now time.Time, p *egress.Packet) {
 	more.Payload = r.buf
 	r.spread(now, recipients{room: r, rendition: redundant}, &more)
 
-	first := r.earlier[0].payload
-	copy(r.earlier[:], r.earlier[1:])
-	r.earlier[rtp.BlocksMax-1] = earlier{p.Timestamp, append(first[:0], p.Payload...)}
+	e := &r.earlier[p.Sequence%historyLen]
+	*e = earlier{p.Sequence, p.Timestamp, append(e.payload[:0], p.Payload...)}
 }
 
 // taken returns how many sessions take a rendition.
@@ -249,12 +272,13 @@ type seats struct {
 	room      *Room
 	budget    *redundancyBudget // the shard's
 	lists     [renditions][]*Session
-	recent    [2]recent // by series
+	recent    [3]recent // by series
 	sentAt    time.Time // when they last got something
 	keptAlive bool      // is in the shard's keepalive list
 
-	counts [renditions]atomic.Int32 // lengths of the lists
-	seen   atomic.Uint32            // changes at the last reseating
+	counts    [renditions]atomic.Int32 // lengths of the lists
+	seen      atomic.Uint32            // changes at the last reseating
+	awaitsLow atomic.Bool              // a session waits for the next group of the low-bitrate rendition, to join or leave it
 }
 
 // changes counts the changes after which a listener may take another rendition.
@@ -272,6 +296,7 @@ func (st *seats) put(n *Session, what rendition) {
 	n.takes, n.place = what, len(st.lists[what])
 	st.lists[what] = append(st.lists[what], n)
 	st.counts[what].Add(1)
+	st.room.server.listeners[what].Add(1)
 }
 
 func (st *seats) remove(n *Session) {
@@ -288,10 +313,11 @@ func (st *seats) take(n *Session) {
 	list[len(list)-1] = nil
 	st.lists[n.takes] = list[:len(list)-1]
 	st.counts[n.takes].Add(-1)
+	st.room.server.listeners[n.takes].Add(-1)
 }
 
 func (st *seats) unsettled() bool {
-	return st.counts[undecided].Load() > 0 || st.seen.Load() != st.changes() && st.any()
+	return st.counts[undecided].Load() > 0 || (st.seen.Load() != st.changes() || st.awaitsLow.Load()) && st.any()
 }
 
 func (st *seats) any() bool {
@@ -303,10 +329,12 @@ func (st *seats) any() bool {
 	return false
 }
 
-// reseat gives every session its best rendition for that number of frames in a packet.
-func (st *seats) reseat(frames int) {
-	changes := st.changes()
-	all := st.seen.Load() != changes
+// reseat gives every session its best rendition for that number of frames in a packet. Sessions join or leave
+// the low-bitrate rendition only if lowBegins is set.
+func (st *seats) reseat(frames int, lowBegins bool) {
+	changes, awaitsLow := st.changes(), st.awaitsLow.Load()
+	all := st.seen.Load() != changes || awaitsLow && lowBegins
+	awaitsLow = awaitsLow && !all
 	for what := range rendition(renditions) {
 		if what != undecided && !all {
 			break
@@ -314,6 +342,9 @@ func (st *seats) reseat(frames int) {
 		for i := 0; i < len(st.lists[what]); {
 			n := st.lists[what][i]
 			best := n.best(frames)
+			if best != what && (best == lowBitrate || what == lowBitrate) && !lowBegins {
+				best, awaitsLow = what, true
+			}
 			if best == what {
 				i++
 				continue
@@ -323,6 +354,9 @@ func (st *seats) reseat(frames int) {
 			n.changed = true
 		}
 	}
+	if awaitsLow != st.awaitsLow.Load() {
+		st.awaitsLow.Store(awaitsLow)
+	}
 	st.seen.Store(changes)
 }
 
@@ -331,6 +365,8 @@ func (n *Session) best(frames int) rendition {
 	merges := frames > 1 && n.frames >= frames
 	alone := n.takes == singleFrames || n.takes == redundant
 	switch {
+	case (n.congested.Load() || n.savesData.Load()) && n.frames >= lowFrames:
+		return lowBitrate
 	case merges && !(n.lossy.Load() && n.seats.budget.take(alone)):
 		return mergedFrames
 	case n.lossy.Load() && n.tracks[0].payload.red != 0:

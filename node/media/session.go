@@ -33,10 +33,12 @@ type Session struct {
 	mic    *microphone // nil: receives audio
 	asked  time.Time
 
-	up    atomic.Bool   // the handshake is done
-	lossy atomic.Bool   // it loses packets
-	loss  atomic.Uint32 // fraction lost of the latest report, of 256; plus one, so that 0 is "none yet"
-	rtt   atomic.Int64  // ns; 0: not known
+	up        atomic.Bool   // the handshake is done
+	lossy     atomic.Bool   // it loses packets
+	congested atomic.Bool   // its downlink is too narrow for the program
+	savesData atomic.Bool   // it asked for the low-bitrate rendition
+	loss      atomic.Uint32 // fraction lost of the latest report, of 256; plus one, so that 0 is "none yet"
+	rtt       atomic.Int64  // ns; 0: not known
 
 	connected chan struct{} // closed when the handshake is done
 	done      chan struct{} // closed when it has ended
@@ -105,12 +107,15 @@ type track struct {
 	sent    srtp.Sent
 	splice  egress.Splice
 	clock   senderClock
+
+	skipped, resent atomic.Int32 // see egress.Totals; any goroutine may read them
 }
 
 // makers of a track's packets.
 var (
 	singly     = egress.Maker{Clock: 0, Series: 0}
 	merged     = egress.Maker{Clock: 0, Series: 1}
+	transcoded = egress.Maker{Clock: 0, Series: 2}
 	separately = egress.Maker{Clock: 1}
 )
 
@@ -257,6 +262,12 @@ func (n *Session) Hear(program bool) {
 		kind = orderHear
 	}
 	n.shard.order(order{kind: kind, session: n})
+}
+
+// SaveData makes the session receive the program's low-bitrate rendition, whatever its network.
+func (n *Session) SaveData() {
+	n.savesData.Store(true)
+	n.seats.room.changes.Add(1)
 }
 
 // Send sends a copy of p on a track, 0 ≤ track < Tracks, and never blocks or allocates. Before the client is connected it does

@@ -51,7 +51,8 @@ type order struct {
 	session *Session
 	sender  *srtp.Sender // orderUp
 	track   int          // orderAgain
-	missing rtp.Missing  // orderAgain
+	ssrc    uint32       // orderNACK
+	missing rtp.Missing  // orderAgain, orderNACK
 }
 
 type orderKind uint8
@@ -61,6 +62,7 @@ const (
 	orderHear                   // it hears the program
 	orderLeave                  // it does not
 	orderAgain                  // it misses packets
+	orderNACK                   // request a retransmission from a speaker
 	orderEnd                    // say goodbye
 )
 
@@ -79,7 +81,7 @@ func (sh *shard) signal() {
 
 func (sh *shard) order(o order) {
 	sh.mu.Lock()
-	if o.kind == orderAgain && len(sh.orders) >= ordersMax {
+	if (o.kind == orderAgain || o.kind == orderNACK) && len(sh.orders) >= ordersMax {
 		sh.mu.Unlock()
 		return
 	}
@@ -257,6 +259,8 @@ func (sh *shard) obey() {
 			sh.keepalives.addSession(n)
 		case orderAgain:
 			sh.again(n, o.track, o.missing)
+		case orderNACK:
+			sh.sendNACK(n, o.ssrc, o.missing)
 		case orderEnd:
 			sh.leave(n)
 		}
@@ -351,11 +355,14 @@ func (sh *shard) do(now time.Time, j *job) {
 	st := j.room.seats[sh.index]
 	st.sentAt = now
 	if j.begins {
-		st.reseat(j.frames)
+		st.reseat(j.frames, j.lowBegins)
 	}
 	maker := singly
-	if j.rendition == mergedFrames {
+	switch j.rendition {
+	case mergedFrames:
 		maker = merged
+	case lowBitrate:
+		maker = transcoded
 	}
 	st.recent[maker.Series].fetch(j)
 	sh.each(now, st.lists[j.rendition], maker, j)
@@ -400,6 +407,9 @@ func (sh *shard) send(now time.Time, n *Session, index int, maker egress.Maker, 
 	t := &n.tracks[index]
 	was, _, _ := t.splice.Back(0)
 	sequence, timestamp, begun := t.splice.Number(now, maker, j.sequence, j.timestamp)
+	if step := int16(sequence - t.sent.Next(sequence)); step != 0 {
+		t.skipped.Add(max(int32(step), -1)) // a late packet fills one gap
+	}
 	if was != maker || n.changed && index == 0 {
 		n.changed = n.changed && index != 0
 		t.series = t.sent.Next(sequence)
@@ -444,7 +454,7 @@ func (t *track) header(j *job, sequence uint16, timestamp uint32) rtp.Header {
 // again sends packets of the program once more, as they were.
 func (sh *shard) again(n *Session, index int, m rtp.Missing) {
 	to := n.to.Load()
-	if to == nil || n.sender == nil || n.ended.Load() || n.takes == redundant {
+	if to == nil || n.sender == nil || n.ended.Load() || n.takes == redundant || n.congested.Load() {
 		return
 	}
 	t := &n.tracks[index]
@@ -466,6 +476,7 @@ func (sh *shard) again(n *Session, index int, m rtp.Missing) {
 		if b := n.sender.AgainRTP(sh.batch.slots[sh.batch.n][:], head, j.payload, &t.sent); b != nil {
 			sh.media++
 			sh.commit(to, len(b))
+			t.resent.Add(1)
 			sh.server.metrics.EgressResent.Inc()
 		}
 	}

@@ -87,6 +87,9 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 	if err != nil {
 		return nil, "", err
 	}
+	if q.SaveData {
+		s.SaveData()
+	}
 	p := newPlayer(q.Claims.User, q.Claims.Name, s).admittedBy(ctx)
 	if err := r.join(p); err != nil {
 		s.Close()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pion/interceptor"
 	"github.com/pion/interceptor/pkg/report"
+	"github.com/pion/rtcp"
 	"github.com/pion/rtp"
 	"github.com/pion/webrtc/v4"
 
@@ -25,6 +26,7 @@ type Publisher struct {
 	mu     sync.Mutex // guards the rest
 	next   rtp.Header
 	silent bool
+	sent   [resendWindow]rtp.Packet // recent packets, indexed by sequence number; they own their payloads
 }
 
 // ErrDone says that the connection has ended.
@@ -56,7 +58,31 @@ func DialPublisher(ctx context.Context, cfg ClientConfig) (*Publisher, error) {
 			p.level = uint8(x.ID)
 		}
 	}
+	p.readers.start(func() {
+		untilClosed(func() error {
+			packets, _, err := sender.ReadRTCP()
+			for _, packet := range packets {
+				if nack, ok := packet.(*rtcp.TransportLayerNack); ok {
+					p.resend(nack)
+				}
+			}
+			return err
+		})
+	})
 	return p, nil
+}
+
+// resend retransmits the packets that a NACK requests (RFC 4585 §6.2.1), if they are still stored.
+func (p *Publisher) resend(nack *rtcp.TransportLayerNack) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, pair := range nack.Nacks[:min(len(nack.Nacks), resendWindow)] {
+		for _, sequence := range pair.PacketList() {
+			if packet := &p.sent[sequence%resendWindow]; packet.Payload != nil && packet.SequenceNumber == sequence {
+				_ = p.track.WriteRTP(packet) // the next Write reports a broken connection
+			}
+		}
+	}
 }
 
 // Write sends one Opus packet that lasts duration. level is its audio level in -dBov, from 0 (loudest) to 127 (silence). voice
@@ -81,6 +107,8 @@ func (p *Publisher) Write(opus []byte, duration time.Duration, level uint8, voic
 			return err
 		}
 	}
+	stored := &p.sent[packet.SequenceNumber%resendWindow]
+	*stored = rtp.Packet{Header: packet.Header, Payload: append(stored.Payload[:0], opus...)}
 	p.silent = false
 	p.next.SequenceNumber++
 	p.next.Timestamp += ticks(duration)

@@ -23,12 +23,14 @@ const (
 	datagramMax = 1500
 	// readErrorsMax is how many packets in a row may be unreadable before the stream ends.
 	readErrorsMax = 1000
+	// resendWindow is the number of packets that a publisher keeps for retransmission.
+	resendWindow = 32
 	// audioLevelURI is the header extension with the level of a packet (RFC 6464 §4).
 	audioLevelURI = "urn:ietf:params:rtp-hdrext:ssrc-audio-level"
 )
 
 var (
-	opus         = webrtc.RTPCodecCapability{MimeType: webrtc.MimeTypeOpus, ClockRate: 48000, Channels: 2, SDPFmtpLine: "minptime=10;useinbandfec=1;usedtx=1"}
+	opus         = webrtc.RTPCodecCapability{MimeType: webrtc.MimeTypeOpus, ClockRate: 48000, Channels: 2, SDPFmtpLine: "minptime=10;useinbandfec=1;usedtx=1", RTCPFeedback: []webrtc.RTCPFeedback{{Type: webrtc.TypeRTCPFBNACK}}}
 	srtpProfiles = []dtls.SRTPProtectionProfile{dtls.SRTP_AEAD_AES_128_GCM, dtls.SRTP_AES128_CM_HMAC_SHA1_80}
 )
 

@@ -131,6 +131,14 @@ func (m *Merger) Timeout(now time.Time, out *Merged) {
 	}
 }
 
+// Flush ends the open group, if there is one, and sets out to its packets.
+func (m *Merger) Flush(out *Merged) {
+	out.n, out.used = 0, 0
+	if m.open {
+		m.finish(out)
+	}
+}
+
 // finish ends the group. It emits one packet for each run of consecutive frames that can be merged.
 func (m *Merger) finish(out *Merged) {
 	for i := 0; i < m.frames; {

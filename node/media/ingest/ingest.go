@@ -3,6 +3,8 @@
 // Its invariant: nothing passes a gate that the room's log has not opened, and whatever passes is bounded in size and
 // rate and is a well-formed Opus packet, so that no node behind it has to ask again.
 //
+// A Repairer recovers lost packets before they reach the Gate, and Quality rates the speaker's connection.
+//
 // The package is pure: the arrival time comes with the packet. A Gate is not safe for concurrent use; whoever owns the
 // media session serialises its calls (SetOpen comes from the room's log, Packet from the network).
 package ingest
@@ -25,6 +27,8 @@ type Packet struct {
 	HasLevel  bool   // the packet carried the extension
 	Payload   []byte // one Opus packet; aliases the reader's buffer
 	Arrival   time.Time
+	Repaired  Repair // how the packet was recovered; "" if it was not lost
+	Delayed   bool   // the packet was recovered, reordered or held, so its audio is older than Arrival implies
 }
 
 // Drop says why a packet went no further. The values are labels of rotunda_ingest_dropped_total; None is no drop.
@@ -128,6 +132,9 @@ func (g *Gate) Open() bool { return g.shut == None }
 func (g *Gate) Packet(p Packet) (rotunda.Frame, Drop) {
 	if g.shut != None {
 		return rotunda.Frame{}, g.shut
+	}
+	if p.Delayed && !g.running { // its audio may have been captured before the gate opened
+		return rotunda.Frame{}, Late
 	}
 	if !g.admit(p.Arrival) {
 		return rotunda.Frame{}, Rate

@@ -139,6 +139,16 @@ type Missing struct {
 	Also     uint16 // bit i: Sequence+i+1
 }
 
+// AppendNACK appends a compound packet from ssrc: an empty receiver report, and a request to retransmit packets of the
+// stream media (RFC 4585 §6.2.1).
+func AppendNACK(dst []byte, ssrc, media uint32, m Missing) []byte {
+	dst = append(AppendKeepalive(dst, ssrc), 2<<6|FormatNACK, TypeFeedback, 0, 3)
+	for _, word := range [...]uint32{ssrc, media, uint32(m.Sequence)<<16 | uint32(m.Also)} {
+		dst = binary.BigEndian.AppendUint32(dst, word)
+	}
+	return dst
+}
+
 // Missing returns whose packets a NACK asks for, and its i-th entry; ok is false past the last one and for other packets.
 func (p Packet) Missing(i int) (ssrc uint32, m Missing, ok bool) {
 	if p.Type != TypeFeedback || p.Format != FormatNACK || len(p.Body) < 8+4*(i+1) {

@@ -99,6 +99,32 @@ func AppendRedundant(dst []byte, payloadType uint8, earlier []Block, own []byte)
 	return append(dst, own...)
 }
 
+// ParseRedundant splits a redundant payload into its earlier frames, oldest first, and its own frame. It stores the
+// newest len(buf) earlier frames in buf. The results alias payload. ok is false if the payload is malformed or a block
+// has another payload type.
+func ParseRedundant(buf []Block, payloadType uint8, payload []byte) (earlier []Block, own []byte, ok bool) {
+	at := 0
+	for at < len(payload) && payload[at] == 0x80|payloadType {
+		at += blockHead
+	}
+	if at >= len(payload) || payload[at] != payloadType {
+		return nil, nil, false
+	}
+	earlier, own = buf[:0], payload[at+primaryHead:]
+	for heads := payload[:at]; len(heads) > 0; heads = heads[blockHead:] {
+		word := binary.BigEndian.Uint32(heads)
+		size := int(word & blockLenMax)
+		if size > len(own) {
+			return nil, nil, false
+		}
+		if len(heads) <= len(buf)*blockHead {
+			earlier = append(earlier, Block{Age: word >> 10 & blockAgeMax, Payload: own[:size]})
+		}
+		own = own[size:]
+	}
+	return earlier, own, true
+}
+
 // Retype gives all blocks of a redundant payload another payload type, in place.
 func Retype(payload []byte, payloadType uint8) {
 	for at := 0; at < len(payload); at += blockHead {

@@ -41,12 +41,13 @@ const (
 
 // Request is what is asked for when a session is to be opened.
 type Request struct {
-	Kind   Kind
-	Room   rotunda.RoomID
-	Claims token.Claims // checked: the token is valid, and for this room
-	Offer  string       // SDP, at most OfferMax bytes, otherwise unchecked
-	Pass   string       // the parameter "pass", unchecked: proves to a locked room that somebody was in it
-	Muted  bool         // who publishes has a button of their own, and wants to begin muted
+	Kind     Kind
+	Room     rotunda.RoomID
+	Claims   token.Claims // checked: the token is valid, and for this room
+	Offer    string       // SDP, at most OfferMax bytes, otherwise unchecked
+	Pass     string       // the parameter "pass", unchecked: proves to a locked room that somebody was in it
+	Muted    bool         // who publishes has a button of their own, and wants to begin muted
+	SaveData bool         // the listener asks for the low-bitrate rendition
 	// Silent tells who publishes, in the answer, why nobody hears them yet. Open may call it before it returns; nil: nobody wants to know.
 	Silent func(why Silence)
 }
@@ -115,7 +116,15 @@ const Moved = "moved"
 // MustStay reports whether a request must be served or refused here: the client is pinned, or another node has already redirected it.
 func MustStay(r *http.Request) bool {
 	query := r.URL.Query()
-	return query.Has(sentOn) || query.Has("pin") && query.Get("pin") != "false" && query.Get("pin") != "0"
+	return query.Has(sentOn) || isSet(query, "pin")
+}
+
+// saveData is the parameter for Request.SaveData.
+const saveData = "save-data"
+
+// isSet reports whether a Boolean parameter is present with any value other than "false" and "0".
+func isSet(query url.Values, name string) bool {
+	return query.Has(name) && query.Get(name) != "false" && query.Get(name) != "0"
 }
 
 // CountMove counts a new session in rotunda_moves_total if it comes from another node.
@@ -129,13 +138,16 @@ func CountMove(m *metrics.Set, r *http.Request) {
 	}
 }
 
-// onwards returns the query of a request that is redirected to another node. It keeps what admits the client.
+// onwards returns the query of a request that is redirected to another node. It keeps what admits the client, and save-data.
 func onwards(r *http.Request) string {
 	query := sentOn
 	for _, name := range []string{passed, "key", "token"} {
 		if value := r.URL.Query().Get(name); value != "" {
 			query += "&" + name + "=" + url.QueryEscape(value)
 		}
+	}
+	if isSet(r.URL.Query(), saveData) {
+		query += "&" + saveData
 	}
 	return query
 }
@@ -323,7 +335,7 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 		return
 	}
 	session, answer, err := h.Open(r.Context(), Request{
-		Kind: kind, Room: room, Claims: claims, Offer: offer, Pass: r.URL.Query().Get(passed), Muted: h.beginsMuted(r),
+		Kind: kind, Room: room, Claims: claims, Offer: offer, Pass: r.URL.Query().Get(passed), Muted: h.beginsMuted(r), SaveData: isSet(r.URL.Query(), saveData),
 		Silent: func(why Silence) { w.Header().Set(mutedHeader, string(why)) },
 	})
 	if err != nil {
@@ -347,7 +359,7 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 // other people's pages have no button that would open the microphone in the room.
 func (h *handler) beginsMuted(r *http.Request) bool {
 	if q := r.URL.Query(); q.Has("muted") {
-		return q.Get("muted") != "false" && q.Get("muted") != "0"
+		return isSet(q, "muted")
 	}
 	origin := r.Header.Get("Origin")
 	return origin != "" && h.Page != nil && h.Page(origin)
