@@ -222,7 +222,7 @@ func (r *server) report(now time.Time) {
 		r.present.dirty.Store(true) // recompute at the next report, to count players that connect meanwhile
 	}
 	listeners := slices.DeleteFunc(connected, onStage)
-	if part, changed := r.present.update(now, listeners, onStage, r.inside(players), r.state.Refreshed.At); changed && r.present.sub != nil {
+	if part, changed := r.present.update(now, listeners, onStage, r.inside(players), r.state.Refreshed.At, r.poorKinds()); changed && r.present.sub != nil {
 		r.present.sub.Report(part)
 	}
 	r.present.setNames(r.renamed())

@@ -259,8 +259,9 @@ func (c *roomPresence) presentUsers(sessions []rotunda.UserID) map[rotunda.UserI
 }
 
 // update records the users on this node and whether each counts as in the room. It returns this node's part of the
-// aggregate, and whether that part changed. The roster omits speakers, because they are shown on stage.
-func (c *roomPresence) update(now time.Time, listeners []rotunda.UserID, onStage func(rotunda.UserID) bool, here map[rotunda.UserID]bool, refreshed time.Time) (part []byte, changed bool) {
+// aggregate, and whether that part changed. The roster omits speakers, because they are shown on stage. poor is the
+// result of server.poorKinds.
+func (c *roomPresence) update(now time.Time, listeners []rotunda.UserID, onStage func(rotunda.UserID) bool, here map[rotunda.UserID]bool, refreshed time.Time, poor []string) (part []byte, changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !refreshed.Equal(c.refreshed) {
@@ -293,6 +294,12 @@ func (c *roomPresence) update(now time.Time, listeners []rotunda.UserID, onStage
 		}
 	}
 	s := presence.Summary{Listeners: distinct(listeners), Joined: c.joined, Reactions: c.recent(now), Roster: c.roster(onStage)}
+	for _, kind := range poor {
+		if s.Reactions == nil {
+			s.Reactions = map[string]int{}
+		}
+		s.Reactions[kind] = 1
+	}
 	part = s.Encode()
 	if len(c.reactions) > 0 { // report again until the reactions expire
 		c.dirty.Store(true)

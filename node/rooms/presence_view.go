@@ -14,7 +14,7 @@ const countsEvery = 2 * time.Second
 
 // viewFields lists the JSON fields that followers receive, in order. The first countFields of them are counts.
 var (
-	viewFields  = [...]string{"listeners", "joined", "reactions", "roster", "names", "profiles", "reactedBy"}
+	viewFields  = [...]string{"listeners", "joined", "reactions", "roster", "names", "profiles", "reactedBy", "poorUplinks"}
 	countFields = 2
 )
 
@@ -29,7 +29,7 @@ func newPresenceView(sum presence.Summary, names map[rotunda.UserID]string, prof
 		names = map[rotunda.UserID]string{}
 	}
 	reactions, by := reactors(sum.Reactions)
-	for i, field := range []any{sum.Listeners, sum.Joined, reactions, sum.Roster, names, profiles, by} {
+	for i, field := range []any{sum.Listeners, sum.Joined, reactions, sum.Roster, names, profiles, by, poorUplinks(sum.Reactions)} {
 		b, err := json.Marshal(field)
 		if err != nil {
 			panic(err) // strings and numbers always encode
@@ -55,10 +55,10 @@ func (s presenceView) diff(before presenceView) (change json.RawMessage, counts 
 	return append(change, '}'), counts
 }
 
-// full returns a JSON object of all fields. It omits names, profiles and reactedBy if they are empty.
+// full returns a JSON object of all fields. It omits names, profiles, reactedBy and poorUplinks if they are empty.
 func (s presenceView) full() json.RawMessage {
 	var without presenceView
-	for i, none := range map[int]string{4: "{}", 5: "0", 6: "{}"} {
+	for i, none := range map[int]string{4: "{}", 5: "0", 6: "{}", 7: "[]"} {
 		if s[i] == none {
 			without[i] = none
 		}

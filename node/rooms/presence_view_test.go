@@ -25,6 +25,8 @@ func TestPresenceView(t *testing.T) {
 		{before: presence.Summary{Roster: ada}, after: presence.Summary{Roster: ada}, names: map[rotunda.UserID]string{"ada": "</Ada>"}, want: `{"names":{"ada":"\u003c/Ada\u003e"}}`},
 		{after: presence.Summary{Reactions: map[string]int{"👏": 2, reactorKind("eve", "👏"): 1, reactorKind("bob", "👏"): 1}}, want: `{"reactions":{"👏":2},"reactedBy":{"👏":["bob","eve"]}}`},
 		{after: presence.Summary{Reactions: map[string]int{"👏": 4, reactorKind("a", "👏"): 1, reactorKind("b", "👏"): 1, reactorKind("c", "👏"): 1, reactorKind("d", "👏"): 1}}, want: `{"reactions":{"👏":4}}`},
+		{after: presence.Summary{Reactions: map[string]int{"👏": 1, poorKind(4000000000): 1, poorKind(7): 2, poorPrefix + "x": 1}}, want: `{"reactions":{"👏":1},"poorUplinks":[7,4000000000]}`},
+		{before: presence.Summary{Reactions: map[string]int{poorKind(7): 1}}, want: `{"poorUplinks":[]}`},
 		{},
 	} {
 		got, counts := newPresenceView(c.after, c.names, 0).diff(newPresenceView(c.before, nil, 0))

@@ -35,6 +35,9 @@ func reactors(sum map[string]int) (counts map[string]int, by map[string][]rotund
 	counts, by = map[string]int{}, map[string][]rotunda.UserID{}
 	people := map[rotunda.UserID]struct{}{}
 	for kind, n := range sum {
+		if strings.HasPrefix(kind, poorPrefix) {
+			continue
+		}
 		r, size := utf8.DecodeRuneInString(kind)
 		i := int(r) - reactorRune
 		if i < 0 || i >= len(api.Reactions) {

@@ -26,7 +26,7 @@ func TestAUserWhoNeverConnectsIsNotListed(t *testing.T) {
 	want := func(when string, counted, listed int) {
 		t.Helper()
 		users, _ := r.present.unconnected.update(now, players)
-		r.present.update(now, users, func(rotunda.UserID) bool { return false }, map[rotunda.UserID]bool{"bob": true}, time.Time{})
+		r.present.update(now, users, func(rotunda.UserID) bool { return false }, map[rotunda.UserID]bool{"bob": true}, time.Time{}, nil)
 		sample := r.present.roster(func(rotunda.UserID) bool { return false })
 		list := slices.Collect(r.candidates(nil, r.listening()))
 		if len(users) != counted || len(sample) != listed || len(list) != listed {
