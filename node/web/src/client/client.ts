@@ -31,6 +31,8 @@ export interface Options {
    * over. It is meant for tests and probes.
    */
   pin?: boolean;
+  /** saveData receives the room at about a third of the usual bitrate, in lower quality. See also Room.setSaveData. */
+  saveData?: boolean;
 }
 
 /** Person is a participant on stage. */
@@ -41,6 +43,8 @@ export interface Person {
   muted: boolean;
   /** Whether the person is audible now, synchronized with playback. */
   speaking: boolean;
+  /** Whether the connection that carries the person's microphone is poor. */
+  poorConnection: boolean;
 }
 
 /** RoomState holds what a page needs to show a room. Every change creates a new object. */
@@ -111,6 +115,8 @@ export interface Room {
   react(emoji: Emoji): Promise<void>;
   /** setVolume sets the playback volume, from 0 to 1. Phones may ignore it in favour of their volume buttons. */
   setVolume(volume: number): void;
+  /** setSaveData changes the saveData option, also during playback. */
+  setSaveData(saveData: boolean): void;
   /** close closes all connections. */
   close(): void;
 }
@@ -123,7 +129,7 @@ export function connect(link: string | URL, options: Options = {}): Room {
   const route = new Route(origin, options.pin ?? pin);
   const api: Api = new Api({ base: () => route.base, own: origin, key: () => invitation || key, token: () => visitor.identity()?.token });
   const visitor = new Visitor(api, { ...(token === null ? {} : { token }), ...options });
-  const opened = new OpenRoom({ room, api, route, settings: usual, auth: visitor });
+  const opened = new OpenRoom({ room, api, route, settings: { ...usual, saveData: options.saveData === true }, auth: visitor });
   opened.open();
   return opened;
 }

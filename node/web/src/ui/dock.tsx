@@ -2,10 +2,10 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { grantOf } from "../client/core/api.ts";
 import type { View } from "../client/core/view.ts";
-import { mayAsk, mayReact, moderates, onStage, place } from "../client/core/view.ts";
+import { asking, mayAsk, mayReact, moderates, onStage, place } from "../client/core/view.ts";
 import { hasWebRTC } from "../client/media/peer.ts";
 import type { Session } from "../client/room/session.ts";
-import { text } from "../text/text.ts";
+import { count, text } from "../text/text.ts";
 import { ActionButton } from "./action-button.tsx";
 import { CalendarLink } from "./calendar.tsx";
 import { Dialog } from "./dialog.tsx";
@@ -14,7 +14,6 @@ import { Check, Cross, Door, Hand, HandDown, Pencil, Play, Share, Smile } from "
 import type { Sheet } from "./menu.tsx";
 import { MicrophoneButton } from "./microphone.tsx";
 import { NameField, useName } from "./name.tsx";
-import { ToQueue } from "./queue.tsx";
 import { Reactions } from "./react.tsx";
 import { Wait } from "./wait.tsx";
 
@@ -224,5 +223,18 @@ function Ask({ session, view, write }: { session: Session; view: View; write: ()
         <Pencil />
       </button>
     </>
+  );
+}
+
+/** ToQueue is a link in the dock that scrolls to the queue, which the stage can push out of view. */
+function ToQueue({ view }: { view: View }): JSX.Element | null {
+  const n = asking(view);
+  if (n === 0) return null;
+  return (
+    <button type="button" class="link to-queue" onClick={() => document.getElementById("asking")?.scrollIntoView({ block: "center" })}>
+      <Hand />
+      {text.queue.title}
+      <span class="count">{count(n)}</span>
+    </button>
   );
 }

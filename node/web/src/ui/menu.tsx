@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import type { View } from "../client/core/view.ts";
 import { bans, moderates, onStage } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
+import { keepSettings, loadSettings } from "../client/room/settings.ts";
 import { text } from "../text/text.ts";
 import { AskSheet } from "./ask.tsx";
 import { BansSheet } from "./bans.tsx";
@@ -23,6 +24,9 @@ import { RecordSheet, TalkSheet } from "./record.tsx";
 import { ReportSheet } from "./report.tsx";
 import { ShareSheet } from "./share.tsx";
 import { TurnsSheet } from "./turns-sheet.tsx";
+
+// Only hosts need the queue. It loads with the sheets, because a chunk of its own would split the first load further.
+export { Queue } from "./queue.tsx";
 
 /** Which sheet lies over the room; one at a time. */
 export type Sheet =
@@ -105,9 +109,29 @@ function Menu({ session, view, open }: { session: Session; view: View; open: (sh
           {session.role === "host" && <Cancel session={session} close={() => open(null)} />}
         </section>
       )}
+      <SaveData session={session} />
       <Exits session={session} close={() => open(null)} />
       <LanguageChoice />
     </Dialog>
+  );
+}
+
+/** SaveData is the switch for the low-bitrate rendition. Speakers receive each other's original streams, so they have none. */
+function SaveData({ session }: { session: Session }): JSX.Element | null {
+  const { settings } = useStore(session.shown);
+  if (onStage(session.role)) return null;
+  const change = (saveData: boolean) => {
+    keepSettings({ ...loadSettings(false), saveData });
+    session.setSaveData(saveData);
+  };
+  return (
+    <label class="check">
+      <input type="checkbox" role="switch" checked={settings.saveData} onChange={(event) => change(event.currentTarget.checked)} />
+      <span>
+        {text.connection.saveData}
+        <small class="soft">{text.connection.saveDataLead}</small>
+      </span>
+    </label>
   );
 }
 

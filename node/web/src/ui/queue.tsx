@@ -5,7 +5,7 @@ import type { Session } from "../client/room/session.ts";
 import { ago, count, text } from "../text/text.ts";
 import { Avatar } from "./avatar.tsx";
 import { useApp, useBusy, useNow, useStore } from "./hooks.ts";
-import { Check, Cross, Hand, Share } from "./icons.tsx";
+import { Check, Cross, Share } from "./icons.tsx";
 import { Waiting } from "./wait.tsx";
 
 /** Queue is what hosts and co-hosts see of those who ask to speak, in the order in which they asked. */
@@ -59,19 +59,6 @@ function Crowd({ session, view, next }: { session: Session; view: View; next: st
       {who === "closed" && act(text.queue.open, () => session.api.edit({ policy: { requests: "everyone" } }))}
       {next !== undefined && act(text.queue.clear, () => session.api.denyAll())}
     </p>
-  );
-}
-
-/** ToQueue leads from the thumb to those who ask, where the stage stands before them. */
-export function ToQueue({ view }: { view: View }): JSX.Element | null {
-  const n = asking(view);
-  if (n === 0) return null;
-  return (
-    <button type="button" class="link to-queue" onClick={() => document.getElementById("asking")?.scrollIntoView({ block: "center" })}>
-      <Hand />
-      {text.queue.title}
-      <span class="count">{count(n)}</span>
-    </button>
   );
 }
 

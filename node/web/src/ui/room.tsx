@@ -19,7 +19,6 @@ import { Back, Lock, More, Share } from "./icons.tsx";
 import type { Sheet, Sheets } from "./menu.tsx";
 import type { Chosen } from "./person.tsx";
 import { Pins } from "./pins.tsx";
-import { Queue } from "./queue.tsx";
 import { Stage } from "./stage.tsx";
 import { Turn } from "./turns.tsx";
 import { Waiting } from "./wait.tsx";
@@ -115,6 +114,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
   };
   const runs = joined && moderates(session.role);
   const recorded = useLater(view.recording?.on === true, () => import("./recorded.tsx"));
+  const queue = useLater(runs, () => import("./menu.tsx"));
   return (
     <>
       <main class={runs ? "inside with-queue" : "inside"}>
@@ -124,18 +124,30 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
           {crowded(sound) && <p class="held">{text.refused.wait}</p>}
           {restarts && <p class="held">{text.room.restarts}</p>}
           {delayed && <p class="held">{text.room.delayed}</p>}
+          <PoorUplink session={session} view={view} />
           {view.description && <About words={view.description} />}
           {recorded && <recorded.Recorded session={session} view={view} />}
           <Turn session={session} view={view} />
           <Pins session={session} view={view} />
         </header>
         <Stage session={session} view={view} choose={choose} />
-        {runs && <Queue session={session} view={view} share={() => open({ is: "share" })} />}
+        {runs && queue && <queue.Queue session={session} view={view} share={() => open({ is: "share" })} />}
         <Crowd session={session} view={view} choose={choose} everybody={() => open({ is: "people" })} />
       </main>
       <Dock session={session} view={view} open={open} />
     </>
   );
+}
+
+/** PoorUplink warns a speaker while their own connection is poor. */
+function PoorUplink({ session, view }: { session: Session; view: View }): JSX.Element | null {
+  const app = useApp();
+  const { poorUplinks } = useStore(session.presence);
+  const poor = poorUplinks.includes(view.participants[session.me ?? ""]?.ssrc ?? -1);
+  useEffect(() => {
+    if (poor) app.say(text.connection.yoursPoor);
+  }, [poor]);
+  return poor ? <p class="held">{text.connection.yoursPoor}</p> : null;
 }
 
 /** About is what the host says of the room: two lines of it, so that the stage stays in sight, and the rest for whoever asks. */

@@ -2,13 +2,13 @@ import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useReducer, useRef } from "preact/hooks";
 import { arrange, empty, frontMax } from "../client/core/stage-order.ts";
 import type { Participant, View } from "../client/core/view.ts";
-import { stage } from "../client/core/view.ts";
+import { moderates, stage } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
 import { Avatar } from "./avatar.tsx";
 import { Dome } from "./dome.tsx";
 import { useStore } from "./hooks.ts";
-import { Away, MicOff } from "./icons.tsx";
+import { Away, MicOff, WeakSignal } from "./icons.tsx";
 import type { Chosen } from "./person.tsx";
 import { Floats } from "./react.tsx";
 
@@ -17,6 +17,8 @@ type OnStage = Participant & { user: string };
 /** Stage shows who may be heard and, by a ring in step with the sound, who is. */
 export function Stage({ session, view, choose }: { session: Session; view: View; choose: (person: Chosen) => void }): JSX.Element {
   const { speaking } = useStore(session.shown);
+  const { poorUplinks } = useStore(session.presence);
+  const poor = ({ user, ssrc }: OnStage) => poorUplinks.includes(ssrc) && (user === session.me || moderates(session.role));
   const list = useRef<HTMLUListElement>(null);
   const people = useArranged(stage(view), speaking, list);
   return (
@@ -28,7 +30,7 @@ export function Stage({ session, view, choose }: { session: Session; view: View;
       <ul class="people" ref={list}>
         {people.map((each) => (
           <li key={each.user}>
-            <Tile person={each} self={each.user === session.me} speaking={speaking.includes(each.ssrc)} choose={() => choose(each)} />
+            <Tile person={each} self={each.user === session.me} speaking={speaking.includes(each.ssrc)} poor={poor(each)} choose={() => choose(each)} />
           </li>
         ))}
       </ul>
@@ -85,7 +87,7 @@ function spots(list: HTMLElement | null): Map<HTMLElement, { x: number; y: numbe
 }
 
 /** Tile is one person. Who is away, whose microphone is off and who is muted look different from each other. */
-function Tile({ person, self, speaking, choose }: { person: OnStage; self: boolean; speaking: boolean; choose: () => void }): JSX.Element {
+function Tile({ person, self, speaking, poor, choose }: { person: OnStage; self: boolean; speaking: boolean; poor: boolean; choose: () => void }): JSX.Element {
   const role = self ? text.room.self({ role: text.roles[person.role] }) : text.roles[person.role];
   const state = person.away ? "away" : !person.live ? "off" : person.muted ? "muted" : null;
   return (
@@ -103,12 +105,19 @@ function Tile({ person, self, speaking, choose }: { person: OnStage; self: boole
       <span class="ring">
         <Avatar user={person.user} name={person.name} size="large" />
         {state && <span class={`badge ${state}`}>{state === "away" ? <Away /> : <MicOff />}</span>}
+        {poor && (
+          <span class="badge poor" title={text.connection.poor}>
+            <WeakSignal />
+          </span>
+        )}
       </span>
       <span class="person-name">
         <bdi>{person.name}</bdi>
       </span>
       <span class="hidden">, </span>
-      <span class={state === "away" ? "hidden" : "person-role"}>{role}</span>
+      <span class={state === "away" || poor ? "hidden" : "person-role"}>{role}</span>
+      {poor && <span class="hidden">, </span>}
+      {poor && <span class="person-role">{text.connection.poor}</span>}
       {state && <span class="hidden">, </span>}
       {state && <span class={state === "away" ? "person-role" : "hidden"}>{text.person[state]}</span>}
     </button>

@@ -282,8 +282,8 @@ export class Api {
    * pass lets one into a locked room again; "" for everybody else. A microphone begins muted: here is a button that opens it.
    * moved says why a listener comes from another node.
    */
-  async offer(base: string, room: string, kind: "whip" | "whep", sdp: string, signal: AbortSignal, pass = "", moved = ""): Promise<Offered> {
-    const query = kind === "whip" ? "muted" : [pass && `pass=${pass}`, moved && `moved=${moved}`].filter(Boolean).join("&");
+  async offer(base: string, room: string, kind: "whip" | "whep", sdp: string, signal: AbortSignal, pass = "", moved = "", saveData = false): Promise<Offered> {
+    const query = kind === "whip" ? "muted" : [pass && `pass=${pass}`, moved && `moved=${moved}`, saveData && "save-data"].filter(Boolean).join("&");
     const path = `${roomPath(room)}/${kind}${query && `?${query}`}`;
     const init = { method: "POST", headers: { "Content-Type": "application/sdp" }, body: sdp, signal };
     const response = await this.#ask(path, init, base);

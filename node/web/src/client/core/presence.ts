@@ -19,9 +19,10 @@ export interface Presence {
   roster: readonly Listener[]; // a sample
   names: Readonly<Record<string, string>>; // of those who call themselves otherwise than when they came on stage, by user
   profiles: number; // another one when somebody on stage or in the queue shows another picture or says something else of themselves
+  poorUplinks: readonly number[]; // SSRCs of the speakers whose connection is poor
 }
 
-export const nobody: Presence = { listeners: 0, joined: 0, reactions: {}, reactedBy: {}, roster: [], names: {}, profiles: 0 };
+export const nobody: Presence = { listeners: 0, joined: 0, reactions: {}, reactedBy: {}, roster: [], names: {}, profiles: 0, poorUplinks: [] };
 
 /** presenceOf reads what a node sends. Whatever it is, it comes out well-formed. */
 export function presenceOf(raw: unknown): Presence {
@@ -39,7 +40,8 @@ export function presenceOf(raw: unknown): Presence {
   }
   const roster = Array.isArray(value.roster) ? (value.roster as Listener[]).filter((one) => typeof one?.user === "string" && typeof one.name === "string") : [];
   const names = Object.fromEntries(Object.entries(value.names ?? {}).filter((each): each is [string, string] => typeof each[1] === "string" && each[1] !== ""));
-  return { listeners: count(value.listeners), joined: count(value.joined), reactions, reactedBy, roster, names, profiles: count(value.profiles) };
+  const poorUplinks = Array.isArray(value.poorUplinks) ? value.poorUplinks.map(count) : [];
+  return { listeners: count(value.listeners), joined: count(value.joined), reactions, reactedBy, roster, names, profiles: count(value.profiles), poorUplinks };
 }
 
 /** Most signs that float at once for one change: what a crowd does is seen, and does not cover the room. */

@@ -29,6 +29,8 @@ export interface PlayerOptions {
   route: Route;
   /** Returns the pass that readmits the listener to a locked room, or "" if there is none. */
   pass: () => string;
+  /** Returns whether new connections ask for the low-bitrate rendition. */
+  saveData?: () => boolean;
   changed: (line: Line, error: unknown) => void;
   /** Called when playback starts or stops waiting for a tap. */
   blocked: (blocked: boolean) => void;
@@ -186,14 +188,14 @@ export class Player {
   }
 
   async #connect(opened: () => void, signal: AbortSignal, base: string, reason: MoveReason): Promise<void> {
-    const { api, room, route, pass } = this.#options;
+    const { api, room, route, pass, saveData } = this.#options;
     const began = performance.now();
     const peer = openPeer();
     let session: string | null = null;
     try {
       const receivers = Array.from({ length: this.#tracks }, () => peer.addTransceiver("audio", { direction: "recvonly" }).receiver);
       const moved = base === (this.base || route.own) ? "" : reason;
-      await negotiate({ peer, api, base, room, kind: "whep", signal, pass: pass(), moved, accepted: (url) => (session = url) }).catch((error: unknown) => {
+      await negotiate({ peer, api, base, room, kind: "whep", signal, pass: pass(), moved, saveData: saveData?.() ?? false, accepted: (url) => (session = url) }).catch((error: unknown) => {
         if (session !== null && !signal.aborted && !this.#current) this.#failed(began);
         throw error;
       });

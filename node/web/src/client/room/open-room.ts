@@ -35,8 +35,8 @@ export class OpenRoom extends Session implements Room {
 
   get state(): RoomState {
     const { view, gone, speaking, blocked, delayed, node, region } = this.shown.value;
-    const { listeners, reactions } = this.presence.value;
-    const people = Object.entries(view?.participants ?? {}).map(([user, { name, role, muted, ssrc }]) => ({ user, name, role, muted, speaking: speaking.includes(ssrc) }));
+    const { listeners, reactions, poorUplinks } = this.presence.value;
+    const people = Object.entries(view?.participants ?? {}).map(([user, { name, role, muted, ssrc }]) => ({ user, name, role, muted, speaking: speaking.includes(ssrc), poorConnection: poorUplinks.includes(ssrc) }));
     const me = people.find(({ user }) => user === this.me);
     return {
       phase: this.phase,

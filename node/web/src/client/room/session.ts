@@ -78,6 +78,7 @@ export class Session implements SessionContext {
       room,
       route,
       pass: () => this.#pass,
+      saveData: () => this.shown.value.settings.saveData,
       changed: (line, error) => void this.#playerChanged(line, error),
       blocked: (blocked) => this.shown.set({ blocked }),
       delayed: (delayed) => this.shown.set({ delayed }),
@@ -164,6 +165,14 @@ export class Session implements SessionContext {
   /** setVolume sets the local volume of the whole room, from 0 to 1. */
   setVolume(volume: number): void {
     this.#player.setVolume(volume);
+  }
+
+  /** setSaveData switches to or from the low-bitrate rendition. A playing connection is replaced without a gap. */
+  setSaveData(saveData: boolean): void {
+    const { settings, joined } = this.shown.value;
+    if (saveData === settings.saveData) return;
+    this.shown.set({ settings: { ...settings, saveData } });
+    if (joined) this.#player.move();
   }
 
   /** setUserVolume sets the local volume of one user, from 0 to 1. */

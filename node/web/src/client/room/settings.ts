@@ -9,10 +9,11 @@ export interface Settings {
   speaker: string; // deviceId of the loudspeaker; "" likewise
   push: boolean; // open only while a key or the button is held
   music: boolean; // as it sounds: no filters, in stereo
+  saveData: boolean; // receive the room at a low bitrate
 }
 
 /** usual is how people speak and hear who have chosen nothing. */
-export const usual: Settings = { filters: { echo: true, noise: true, gain: true }, device: "", speaker: "", push: false, music: false };
+export const usual: Settings = { filters: { echo: true, noise: true, gain: true }, device: "", speaker: "", push: false, music: false, saveData: false };
 const none: Filters = { echo: false, noise: false, gain: false };
 
 /** loadSettings answers what was kept; `raw` is a link's wish to have no filter at all, for this visit. */
@@ -40,6 +41,7 @@ function read(): Settings {
       speaker: typeof value?.speaker === "string" ? value.speaker : "",
       push: value?.push === true,
       music: value?.music === true,
+      saveData: value?.saveData === true,
     };
   } catch {
     return usual;

@@ -40,7 +40,18 @@ export default {
     you: "You are {name}. Change your profile",
   },
 
-  connection: { title: "Connection details", region: "Region", node: "Server", roundTrip: "Round trip", milliseconds: "{ms} ms", transport: "Transport" },
+  connection: {
+    title: "Connection details",
+    region: "Region",
+    node: "Server",
+    roundTrip: "Round trip",
+    milliseconds: "{ms} ms",
+    transport: "Transport",
+    saveData: "Save data",
+    saveDataLead: "Uses about a third of the data, with lower audio quality.",
+    poor: "Poor connection",
+    yoursPoor: "Your connection is poor, so others may hear gaps. Try moving closer to your router or using another network.",
+  },
 
   player: { paused: "Paused", label: "What you hear", back: "Back to {title}", pause: "Pause", play: "Go on listening" },
 

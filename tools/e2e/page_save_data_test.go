@@ -1,0 +1,28 @@
+package e2e
+
+import "testing"
+
+// TestSaveData checks that the Save data switch moves a listener to the low-bitrate rendition, that the browser plays
+// that rendition, and that the page remembers the switch.
+func TestSaveData(t *testing.T) {
+	mesh := startNode(t)
+	ada := newCaller(t, mesh.urls[0], "Ada")
+	link := mesh.urls[0] + "/r/" + ada.room("Save data")
+	terminal(t, "speak", link, "--token", ada.Token, "--tone", "440", "--duration", "10m")
+	bob := openBrowser(t, "Bob", bobsVoice.record(t))
+	bob.open(link)
+	bob.fill("Your name", "Bob")
+	bob.press("Start listening")
+	bob.until("listens", phase("live"), patience)
+
+	const toggle = `document.querySelector("dialog [role=switch]")`
+	bob.press("More")
+	bob.until("sees the switch turned off", toggle+`?.checked === false`, patience)
+	bob.run(`(` + toggle + `.click(), true)`)
+	until(t, "the node re-encodes the room", func() bool { return mesh.series(t, 0, "rotunda_egress_transcoders") == 1 })
+	bob.hears(voice{440, 440}, false)
+
+	bob.open(link)
+	bob.press("More")
+	bob.until("sees the switch turned on after a reload", toggle+`?.checked === true`, patience)
+}
