@@ -48,7 +48,7 @@ type microphone struct {
 	reportReceived time.Time
 }
 
-// Publish answers the offer of somebody who sends exactly one track of audio. sink receives each packet once, including
+// Publish answers the offer of a client that sends exactly one track of audio. sink receives each packet once, including
 // recovered ones (see ingest.Repairer), one at a time. It must not block, and its payload is valid until it returns.
 // sink may be called before Publish returns and is not called after Done.
 //

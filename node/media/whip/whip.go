@@ -45,8 +45,8 @@ type Request struct {
 	Room     rotunda.RoomID
 	Claims   token.Claims // checked: the token is valid, and for this room
 	Offer    string       // SDP, at most OfferMax bytes, otherwise unchecked
-	Pass     string       // the parameter "pass", unchecked: proves to a locked room that somebody was in it
-	Muted    bool         // who publishes has a button of their own, and wants to begin muted
+	Pass     string       // the parameter "pass", unchecked: proves to a locked room that the user was in it
+	Muted    bool         // the publisher has its own mute button and starts muted
 	SaveData bool         // the listener asks for the low-bitrate rendition
 	// Silent tells who publishes, in the answer, why nobody hears them yet. Open may call it before it returns; nil: nobody wants to know.
 	Silent func(why Silence)
