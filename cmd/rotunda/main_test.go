@@ -61,6 +61,7 @@ func TestExitStatus(t *testing.T) {
 		{"listen http://127.0.0.1:1/r/k3v9 --out " + dir + "/old.opus", exitUsage, "old.opus already exists: choose another file, or overwrite it with --force"},
 		{"listen http://127.0.0.1:1/r/k3v9", exitFailed, "connection refused"},
 		{"speak http://127.0.0.1:1/r/k3v9", exitUsage, "at least one of the flags in the group [file tone]"},
+		{"speak http://127.0.0.1:1/r/k3v9 --tone 440 --level", exitUsage, "none of the others can be"},
 		{"speak http://127.0.0.1:1/r/k3v9 --tone 440 --file x", exitUsage, "none of the others can be"},
 		{"speak http://127.0.0.1:1/r/k3v9 --tone 440 --regions eu-west", exitUsage, "is for a new room"},
 		{"speak http://127.0.0.1:1/r/k3v9 --tone 4", exitUsage, "want 20 to 20000 Hz"},

@@ -22,7 +22,7 @@ type speakOptions struct {
 	hitless                  string   // of a new room; empty: as each node is configured
 	visibility               string   // of a new room; empty: the mesh's default
 	duration                 time.Duration
-	keep, pin, agree         bool
+	keep, pin, agree, level  bool
 }
 
 func newSpeak(t *terminal) *cobra.Command {
@@ -32,7 +32,7 @@ func newSpeak(t *terminal) *cobra.Command {
 		Short: "Speak in a room from the terminal",
 		Long: `Send audio to a room from a WAV or Ogg Opus file, a pipe, or a test tone.
 
-  rotunda speak http://127.0.0.1:8080/r/k3v9 --file talk.wav --name Ada
+  rotunda speak http://127.0.0.1:8080/r/k3v9 --file talk.wav --level --name Ada
   ffmpeg -i talk.mp3 -f wav - | rotunda speak http://127.0.0.1:8080/r/k3v9 --file -
   rotunda speak http://127.0.0.1:8080 --tone 440 --duration 30s
   rotunda speak http://127.0.0.1:8080 --tone 440 --regions eu-west,eu-central
@@ -44,6 +44,9 @@ as a guest if the node allows guests.
 Given a node's URL instead of a room's, the command creates a room with you as its host and prints its link.
 The room ends when the command exits, unless you pass --keep. With --regions, the room's audio and data
 never leave those regions.
+
+With --level, speech is made as loud as that of the speakers who use the web page (-23 LUFS) and is sent in
+mono. Do not use it for music. Without it, the file keeps its loudness.
 
 In a recorded room your audio is left out of the recording unless you give --agree.
 
@@ -57,6 +60,7 @@ Speaking starts at the link's node and moves to the nearest one without a gap, u
 		},
 	}
 	c.Flags().StringVar(&o.file, "file", "", "WAV or Ogg Opus file or pipe to stream, or - for stdin")
+	c.Flags().BoolVar(&o.level, "level", false, "level the loudness of the speech in --file; not for music")
 	c.Flags().Float64Var(&o.tone, "tone", 0, "frequency of a test tone, in Hz")
 	c.Flags().DurationVar(&o.duration, "duration", 0, "maximum time to speak (default: until the file ends, or until Ctrl-C for a tone)")
 	c.Flags().StringVar(&o.token, "token", "", "access token (default: join as a guest)")
@@ -69,6 +73,7 @@ Speaking starts at the link's node and moves to the nearest one without a gap, u
 	c.Flags().BoolVar(&o.agree, "agree", false, "consent to be recorded; the recording's owner may publish the recording")
 	c.Flags().BoolVar(&o.pin, "pin", false, pinUsage)
 	c.MarkFlagsMutuallyExclusive("file", "tone")
+	c.MarkFlagsMutuallyExclusive("level", "tone")
 	c.MarkFlagsOneRequired("file", "tone")
 	return c
 }
@@ -89,7 +94,7 @@ func speak(ctx context.Context, t *terminal, link string, o speakOptions) error 
 	at.Token = cmp.Or(o.token, at.Token)
 	err = participant.Speak(ctx, participant.SpeakOptions{
 		At: at, Name: o.name, Log: t.logger(), Placement: placement(o.pin || at.Pin),
-		Source: source.Options{File: o.file, Stdin: t.in, Tone: o.tone, Duration: o.duration},
+		Source: source.Options{File: o.file, Stdin: t.in, Level: o.level, Tone: o.tone, Duration: o.duration},
 		Title:  o.title, Regions: o.regions, Hitless: o.hitless, Visibility: strings.ToLower(o.visibility), Keep: o.keep, Consent: o.agree,
 		Opened: func(link string) { fmt.Fprintln(t.out, link) },
 	})

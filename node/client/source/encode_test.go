@@ -58,7 +58,7 @@ func lengthOf(us []chunk) (d time.Duration) {
 func TestWAVIsEncoded(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "talk.wav")
 	writeWAV(t, path, 44100, pcm.Resample(pcm.Speech(1, pcm.Rate), pcm.Rate, 44100))
-	s, err := openFile(t.Context(), nil, path)
+	s, err := openFile(t.Context(), Options{File: path})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +114,7 @@ func speechPacket(t *testing.T) []byte {
 // The packets of an Opus file are sent unchanged if the mesh carries them, and encoded again if not.
 func TestOpusFiles(t *testing.T) {
 	packet := speechPacket(t)
-	s, err := openFile(t.Context(), nil, oggOf(t, packet, rotunda.FrameTicks, 10))
+	s, err := openFile(t.Context(), Options{File: oggOf(t, packet, rotunda.FrameTicks, 10)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +122,7 @@ func TestOpusFiles(t *testing.T) {
 	if len(us) != 10 || !bytes.Equal(us[3].payload, packet) || us[3].duration != rotunda.FrameDuration {
 		t.Errorf("20 ms packets: %d utterances, the fourth %+v", len(us), us[3])
 	}
-	s, err = openFile(t.Context(), nil, oggOf(t, packet[:1], rotunda.FrameTicks, 3))
+	s, err = openFile(t.Context(), Options{File: oggOf(t, packet[:1], rotunda.FrameTicks, 3)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +131,7 @@ func TestOpusFiles(t *testing.T) {
 	}
 	// RFC 6716 §3.2.5: configuration 15, code 3, six frames of the same size: 120 ms in one packet.
 	long := append([]byte{packet[0] | 3, 6}, bytes.Repeat(packet[1:], 6)...)
-	s, err = openFile(t.Context(), nil, oggOf(t, long, 6*rotunda.FrameTicks, 5))
+	s, err = openFile(t.Context(), Options{File: oggOf(t, long, 6*rotunda.FrameTicks, 5)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func TestNotSound(t *testing.T) {
 		if err := os.WriteFile(path, []byte(data), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := openFile(t.Context(), nil, path); err == nil {
+		if _, err := openFile(t.Context(), Options{File: path}); err == nil {
 			t.Errorf("%s is taken for sound", name)
 		}
 	}

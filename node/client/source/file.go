@@ -22,14 +22,14 @@ import (
 var fileEncoding = opus.EncoderConfig{Application: opus.Music, Bitrate: 40000, LossPercent: -1}
 
 // openFile opens a file, a named pipe, or stdin ("-"). The input is streamed, so it need not be complete yet.
-func openFile(ctx context.Context, stdin io.Reader, path string) (Source, error) {
+func openFile(ctx context.Context, o Options) (Source, error) {
 	type opened struct {
 		s   Source
 		err error
 	}
 	done := make(chan opened, 1)
 	go func() { // a read that waits for a pipe's first bytes cannot be interrupted
-		s, err := readHeader(stdin, path)
+		s, err := readHeader(o.Stdin, o.File, o.Level)
 		done <- opened{s, err}
 	}()
 	select {
@@ -40,7 +40,7 @@ func openFile(ctx context.Context, stdin io.Reader, path string) (Source, error)
 	}
 }
 
-func readHeader(stdin io.Reader, path string) (Source, error) {
+func readHeader(stdin io.Reader, path string, level bool) (Source, error) {
 	in, name := stdin, "stdin"
 	if path != "-" {
 		f, err := os.Open(path)
@@ -57,9 +57,9 @@ func readHeader(stdin io.Reader, path string) (Source, error) {
 	var s Source
 	switch string(start) {
 	case "OggS":
-		s, err = newOggOpus(buffered)
+		s, err = newOggOpus(buffered, level)
 	case "RIFF", "RF64", "BW64":
-		s, err = newWAV(buffered)
+		s, err = newWAV(buffered, level)
 	case "":
 		return nil, fmt.Errorf("%s is empty", name)
 	default:
@@ -108,22 +108,27 @@ func (c autoClosingFile) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// monoWAV reads a mono WAV file.
+// monoWAV reads a WAV file as mono.
 type monoWAV struct {
 	in    *pcm.WAV
 	to48k *pcm.Resampler
+	mix   pcm.Mixdown
 	piece []float32
+	mono  []float32 // piece, mixed down
 	ready []float32
 	ended bool
 }
 
 // newWAV reads the header of a WAV file.
-func newWAV(r io.Reader) (Source, error) {
+func newWAV(r io.Reader, level bool) (Source, error) {
 	in, err := pcm.NewWAV(r)
 	if err != nil {
 		return nil, err
 	}
 	s := monoWAV{in: in, to48k: pcm.NewResampler(in.Rate(), pcm.Rate)}
+	if level {
+		return newLevelled(s.fill)
+	}
 	if in.Stereo() {
 		return newStereoWAV(s)
 	}
@@ -137,7 +142,12 @@ func (s *monoWAV) fill(out []float32) (int, error) {
 	for len(s.ready) < len(out) && !s.ended {
 		var err error
 		s.piece, err = s.in.Read(s.piece[:0], s.in.Rate()/readsPerSecond)
-		s.ready = s.to48k.Add(s.ready, s.piece)
+		mono := s.piece
+		if s.in.Stereo() {
+			s.mono = s.mix.Mix(s.mono[:0], s.piece, 2)
+			mono = s.mono
+		}
+		s.ready = s.to48k.Add(s.ready, mono)
 		switch {
 		case errors.Is(err, io.EOF):
 			s.ended, s.ready = true, s.to48k.End(s.ready)
@@ -160,10 +170,8 @@ func (s *monoWAV) take(out []float32) int {
 type stereoWAV struct {
 	monoWAV
 	right   *pcm.Resampler
-	mix     pcm.Mixdown
 	encoder *opus.Encoder
 	stereo  bool // two channels are sent
-	mono    []float32
 	sides   [2][]float32
 }
 
@@ -225,10 +233,13 @@ type oggOpus struct {
 }
 
 // newOggOpus reads the header of an Ogg Opus file.
-func newOggOpus(r io.Reader) (Source, error) {
+func newOggOpus(r io.Reader, level bool) (Source, error) {
 	in, err := opus.NewReader(r)
 	if err != nil {
 		return nil, err
+	}
+	if level {
+		return newLevelled((&decodedOgg{in: in}).fill)
 	}
 	p := &oggOpus{in: in}
 	p.reencoder, err = newEncoded(fileEncoding, func(out []float32) (int, error) {

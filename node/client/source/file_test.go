@@ -43,7 +43,7 @@ func (e *endless) Read(b []byte) (int, error) {
 // A long file starts playing at once, and only a little of it is read ahead.
 func TestFileIsStreamed(t *testing.T) {
 	var rest endless
-	s, err := openFile(t.Context(), io.MultiReader(bytes.NewReader(pipedWAV(44100)), &rest), "-")
+	s, err := openFile(t.Context(), Options{File: "-", Stdin: io.MultiReader(bytes.NewReader(pipedWAV(44100)), &rest)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +61,7 @@ func TestFileIsStreamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	left := bytes.NewReader(minute)
-	if s, err = openFile(t.Context(), left, "-"); err != nil {
+	if s, err = openFile(t.Context(), Options{File: "-", Stdin: left}); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 100 {
@@ -93,7 +93,7 @@ func TestFIFOIsStreamed(t *testing.T) {
 		_, second := f.Write(half)
 		written <- errors.Join(first, second, f.Close())
 	}()
-	s, err := openFile(t.Context(), nil, name)
+	s, err := openFile(t.Context(), Options{File: name})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +132,7 @@ func TestPipeIsStreamed(t *testing.T) {
 			}
 			_ = out.Close()
 		}()
-		s, err := openFile(t.Context(), in, "-")
+		s, err := openFile(t.Context(), Options{File: "-", Stdin: in})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -164,7 +164,7 @@ func TestConcatenatedFiles(t *testing.T) {
 		}
 		joined = append(joined, b...)
 	}
-	s, err := openFile(t.Context(), bytes.NewReader(joined), "-")
+	s, err := openFile(t.Context(), Options{File: "-", Stdin: bytes.NewReader(joined)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -186,7 +186,7 @@ func TestFadingNoteHasNoGaps(t *testing.T) {
 	}
 	path := filepath.Join(t.TempDir(), "string.wav")
 	writeWAV(t, path, pcm.Rate, note)
-	s, err := openFile(t.Context(), nil, path)
+	s, err := openFile(t.Context(), Options{File: path})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -225,15 +225,15 @@ func TestConversionHint(t *testing.T) {
 		if err := os.WriteFile(path, []byte("ID3 and so on"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := openFile(t.Context(), nil, path); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := openFile(t.Context(), Options{File: path}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q in it", name, err, want)
 		}
 	}
-	if _, err := openFile(t.Context(), strings.NewReader("ID3 and so on"), "-"); err == nil || !strings.Contains(err.Error(), "| ffmpeg -i - -f wav - |") {
+	if _, err := openFile(t.Context(), Options{File: "-", Stdin: strings.NewReader("ID3 and so on")}); err == nil || !strings.Contains(err.Error(), "| ffmpeg -i - -f wav - |") {
 		t.Errorf("pipe: %v", err)
 	}
 	broken := errors.New("the disk is gone")
-	if _, err := openFile(t.Context(), failing{broken}, "-"); !errors.Is(err, broken) {
+	if _, err := openFile(t.Context(), Options{File: "-", Stdin: failing{broken}}); !errors.Is(err, broken) {
 		t.Errorf("unreadable pipe: %v", err)
 	}
 }
@@ -262,7 +262,7 @@ func TestStereoFiles(t *testing.T) {
 			file = binary.LittleEndian.AppendUint16(file, uint16(int16(v*32000)))
 			file = binary.LittleEndian.AppendUint16(file, uint16(int16(c.right(i)*32000)))
 		}
-		s, err := openFile(t.Context(), bytes.NewReader(file), "-")
+		s, err := openFile(t.Context(), Options{File: "-", Stdin: bytes.NewReader(file)})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -20,6 +20,7 @@ const (
 type Options struct {
 	File     string        // WAV or Ogg Opus; "-": Stdin; empty: a tone
 	Stdin    io.Reader     // needed for "-"
+	Level    bool          // the file is speech, whose loudness is to be levelled
 	Tone     float64       // Hz, 20 to 20000
 	Duration time.Duration // maximum length; 0: until the input ends
 }
@@ -30,7 +31,7 @@ func Open(ctx context.Context, o Options) (Source, error) {
 	var s Source
 	var err error
 	if o.File != "" {
-		s, err = openFile(ctx, o.Stdin, o.File)
+		s, err = openFile(ctx, o)
 	} else {
 		s, err = newTone(o.Tone)
 	}
