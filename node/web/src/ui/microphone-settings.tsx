@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Filters } from "../client/media/capture.ts";
-import { MicrophoneTest } from "../client/media/capture.ts";
+import { MicrophoneTest } from "../client/media/microphone-test.ts";
 import type { Session } from "../client/room/session.ts";
 import type { Settings } from "../client/room/settings.ts";
 import { keepSettings } from "../client/room/settings.ts";

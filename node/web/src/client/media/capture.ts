@@ -24,9 +24,9 @@ export async function capture(filters: Filters, device: string, music = false): 
 
 /** Ear meters a copy of a track, which stays open while the track itself is muted. */
 export class Ear {
+  readonly context = new AudioContext();
   readonly #track: MediaStreamTrack;
-  readonly #context = new AudioContext();
-  readonly #analyser = this.#context.createAnalyser();
+  readonly #analyser = this.context.createAnalyser();
   readonly #samples: Float32Array<ArrayBuffer>;
 
   constructor(original: MediaStreamTrack) {
@@ -34,8 +34,8 @@ export class Ear {
     this.#track.enabled = true;
     this.#analyser.fftSize = 1024;
     this.#samples = new Float32Array(this.#analyser.fftSize);
-    this.#context.createMediaStreamSource(new MediaStream([this.#track])).connect(this.#analyser);
-    void this.#context.resume();
+    this.context.createMediaStreamSource(new MediaStream([this.#track])).connect(this.#analyser);
+    void this.context.resume();
   }
 
   /** level is how loud it is now, 0…1. */
@@ -46,34 +46,6 @@ export class Ear {
 
   close(): void {
     this.#track.stop();
-    void this.#context.close();
-  }
-}
-
-/** MicrophoneTest is a microphone that nobody hears. */
-export class MicrophoneTest {
-  readonly #stream: MediaStream;
-  readonly #ear: Ear;
-
-  private constructor(stream: MediaStream, track: MediaStreamTrack) {
-    this.#stream = stream;
-    this.#ear = new Ear(track);
-  }
-
-  /** open rejects as capture does. */
-  static async open({ filters, device, music }: { filters: Filters; device: string; music: boolean }): Promise<MicrophoneTest> {
-    const stream = await capture(filters, device, music);
-    const track = stream.getAudioTracks()[0];
-    if (!track) throw new DOMException("no track", "NotFoundError");
-    return new MicrophoneTest(stream, track);
-  }
-
-  level(): number {
-    return this.#ear.level();
-  }
-
-  close(): void {
-    this.#ear.close();
-    for (const track of this.#stream.getTracks()) track.stop();
+    void this.context.close();
   }
 }

@@ -5,6 +5,7 @@ import type { Route } from "../core/route.ts";
 import { Reconnector } from "../room/reconnector.ts";
 import type { Filters } from "./capture.ts";
 import { capture, Ear } from "./capture.ts";
+import type { Leveller } from "./leveller.ts";
 import { ended, negotiate, openPeer } from "./peer.ts";
 
 /**
@@ -46,6 +47,7 @@ export class Microphone {
   #muted = true;
   #closed = false;
   #ear: Ear | undefined;
+  #leveller: Leveller | undefined;
   #music: boolean;
 
   constructor(options: MicrophoneOptions) {
@@ -72,7 +74,7 @@ export class Microphone {
   /** change takes another device or other filters without hanging up. */
   async change(sound: Sound): Promise<void> {
     await this.#capture(sound);
-    await Promise.all([...this.#senders].map((sender) => sender.replaceTrack(this.#track ?? null)));
+    await this.#replaceTracks();
     if (sound.music === this.#music) return;
     this.#music = sound.music;
     this.move(); // how it is encoded is agreed on once a connection
@@ -82,6 +84,7 @@ export class Microphone {
   setMuted(muted: boolean): void {
     this.#muted = muted;
     if (this.#track) this.#track.enabled = !muted;
+    if (this.#leveller) this.#leveller.output.enabled = !muted;
   }
 
   /** level is how loud the microphone is now, 0…1, muted or not. */
@@ -120,9 +123,24 @@ export class Microphone {
     this.#stream = stream;
     this.#track = track;
     this.#ear = new Ear(track); // which hears also what is muted: "you are muted" needs to know
+    if (filters.gain && !music) this.#startLeveller(track, this.#ear).catch(() => undefined); // on failure, the track is sent as it is
+  }
+
+  async #startLeveller(track: MediaStreamTrack, { context }: Ear): Promise<void> {
+    const loaded = await import("./leveller.ts");
+    // replaceTrack fails only on a connection that has closed.
+    if (track === this.#track) this.#leveller = new loaded.Leveller(context, track, () => void this.#replaceTracks().catch(() => undefined));
+  }
+
+  /** replaceTracks makes every connection send the levelled track if the leveller is active, or else the captured one. */
+  async #replaceTracks(): Promise<void> {
+    const track = this.#leveller?.active ? this.#leveller.output : this.#track;
+    await Promise.all([...this.#senders].map((sender) => sender.replaceTrack(track ?? null)));
   }
 
   #release(): void {
+    this.#leveller?.close();
+    this.#leveller = undefined;
     for (const track of this.#stream?.getTracks() ?? []) track.stop();
     this.#stream = undefined;
     this.#track = undefined;
@@ -138,8 +156,8 @@ export class Microphone {
     const { sender } = peer.addTransceiver(this.#track ?? "audio", { direction: "sendonly", streams: this.#stream ? [this.#stream] : [] });
     try {
       await negotiate({ peer, api, base, room, kind: "whip", signal, music: this.#music, accepted: (url) => (session = url) });
-      if (this.#track && sender.track !== this.#track) await sender.replaceTrack(this.#track);
       this.#senders.add(sender);
+      if (this.#leveller?.active || sender.track !== this.#track) await this.#replaceTracks();
       opened();
       await ended(peer, signal);
       lost = !signal.aborted;
