@@ -1,9 +1,13 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { describe, test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import vectors from "../../audio/loudness/testdata/vectors.json";
 import { Tracker } from "../src/client/core/loudness.ts";
 import { Leveller } from "../src/client/media/leveller.ts";
+import type { MicrophoneOptions, Sound } from "../src/client/media/microphone.ts";
+import { Microphone } from "../src/client/media/microphone.ts";
+import { usual } from "../src/client/room/settings.ts";
 
 /** Signal is a step of a test vector. */
 interface Signal {
@@ -40,15 +44,17 @@ describe("the loudness tracker agrees with Go's:", () => {
   }
 });
 
-/** FakeContext implements the part of Web Audio that a Leveller uses. */
+/** FakeContext implements the part of Web Audio that a Leveller and a Microphone use. */
 class FakeContext extends EventTarget {
   readonly sampleRate = 48000;
   readonly recent = new Float32Array(32768);
-  readonly output = { stopped: false, stop: () => (this.output.stopped = true) };
+  readonly output = { enabled: true, stopped: false, stop: () => (this.output.stopped = true) };
   state = "running";
   currentTime = 0;
   decibels = 0;
 
+  resume = () => undefined;
+  close = () => undefined;
   createAnalyser = () => ({ getFloatTimeDomainData: (to: Float32Array) => to.set(this.recent) });
   createGain = () => ({ connect: () => undefined, gain: { setTargetAtTime: (factor: number) => (this.decibels = 20 * Math.log10(factor)) } });
   createMediaStreamDestination = () => ({ stream: { getAudioTracks: () => [this.output] } });
@@ -141,5 +147,44 @@ describe("the leveller", () => {
     context.become("running");
     assert.deepEqual(changes, []);
     assert.ok(context.output.stopped);
+  });
+});
+
+describe("a microphone", () => {
+  /** take opens a microphone in a fake browser. It returns the number of levellers that the microphone tried to start. */
+  async function take(t: TestContext, sound: Sound, context = new FakeContext()) {
+    const track = () => Object.assign(new EventTarget(), { clone: track, stop: () => undefined });
+    const stream = { getAudioTracks: () => [track()], getTracks: () => [] };
+    Object.defineProperty(globalThis, "navigator", { configurable: true, value: { mediaDevices: { getUserMedia: () => stream } } });
+    Object.assign(globalThis, { MediaStream: Array, AudioContext: new Proxy(Object, { construct: () => context }) });
+    const createGain = t.mock.method(context, "createGain");
+    const microphone = new Microphone({ sound, changed: () => undefined } as unknown as MicrophoneOptions);
+    t.after(() => microphone.close());
+    await microphone.take();
+    await setImmediate(); // the tests are one bundle, so the leveller's import resolves before this
+    return { microphone, output: context.output, levellers: createGain.mock.callCount() };
+  }
+
+  test("mutes, unmutes and stops the levelled track", async (t) => {
+    const { microphone, output, levellers } = await take(t, usual);
+    assert.equal(levellers, 1);
+    assert.equal(output.enabled, false);
+    for (const muted of [false, true]) {
+      microphone.setMuted(muted);
+      assert.equal(output.enabled, !muted);
+    }
+    await microphone.change({ ...usual, music: true });
+    assert.ok(output.stopped);
+  });
+
+  test("is not levelled for music or without gain control", async (t) => {
+    assert.equal((await take(t, { ...usual, music: true })).levellers, 0);
+    assert.equal((await take(t, { ...usual, filters: { ...usual.filters, gain: false } })).levellers, 0);
+  });
+
+  test("opens even if the leveller cannot start", async (t) => {
+    const context = new FakeContext();
+    context.createGain = () => assert.fail("not supported");
+    assert.equal((await take(t, usual, context)).levellers, 1);
   });
 });
