@@ -152,7 +152,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 // ten minutes.
 func (m *Mesh) Members() []rotunda.Member { return m.gossip.Members() }
 
-// SetLoad tells the mesh how busy this node is; the others know within seconds.
+// SetLoad sets this node's load. A large change reaches the other nodes within seconds, and a small one within a minute.
 func (m *Mesh) SetLoad(l rotunda.Load) { m.gossip.SetLoad(l) }
 
 // SetDraining tells the mesh whether this node takes new work: a draining node is chosen as a relay only where there is

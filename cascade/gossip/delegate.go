@@ -235,6 +235,7 @@ func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payl
 	at, c, err := parsePing(payload, id, e.key)
 	if err == nil && at >= e.pinged {
 		e.pinged, e.member.Coordinate, e.suspect = at, c, false
+		token(g.changed)
 	}
 	if err == nil { // even if it is older than the last one: the peer's clock may have been stepped back
 		e.clock = clock.Measure(time.UnixMilli(at), elapsed, rtt)

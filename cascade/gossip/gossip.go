@@ -101,6 +101,7 @@ type Gossip struct {
 	sealed  []byte    // the own record
 	sealAt  time.Time // when it was made
 	told    rotunda.Member
+	stateAt time.Time // when the announced state or the certificate last changed
 	entries map[rotunda.NodeID]*entry
 	gauges  map[[2]string]int // last published rotunda_members, by region and state
 }
@@ -205,7 +206,7 @@ func (g *Gossip) Address() string { return g.address.String() }
 // Changed has a token after Members has changed, one for one change or several.
 func (g *Gossip) Changed() <-chan struct{} { return g.changed }
 
-// SetLoad says how busy this node is. It is told to the others within seconds.
+// SetLoad sets this node's load. A large change reaches the other nodes within seconds, and a small one within a minute.
 func (g *Gossip) SetLoad(l rotunda.Load) {
 	g.mu.Lock()
 	g.self.Load = l

@@ -14,11 +14,6 @@ const (
 	couriers = 4
 	// askEvery is the pause before a certificate is asked for again.
 	askEvery = 5 * time.Second
-	// The record is told again when the load has changed, at most every loadEvery; when the coordinate has, at most every
-	// placeEvery; and every sealEvery anyway.
-	loadEvery  = 2 * time.Second
-	placeEvery = 15 * time.Second
-	sealEvery  = time.Minute
 )
 
 // loop owns everything that is not an answer to memberlist.
@@ -167,13 +162,10 @@ func (g *Gossip) ask(ml *memberlist.Memberlist, now time.Time) {
 	}
 }
 
-// refresh signs and spreads this node's record when there is something new in it.
+// refresh signs and announces this node's record if that is due.
 func (g *Gossip) refresh(ml *memberlist.Memberlist, now time.Time) {
-	place := ours(g.vivaldi.GetCoordinate())
 	g.mu.Lock()
-	age := now.Sub(g.sealAt)
-	due := g.self.State != g.told.State || age >= sealEvery ||
-		g.self.Load != g.told.Load && age >= loadEvery || place != g.told.Coordinate && age >= placeEvery
+	due := now.Sub(g.sealAt) >= announceInterval(g.told, g.self, now.Sub(g.stateAt))
 	g.mu.Unlock()
 	if !due {
 		return
@@ -213,6 +205,9 @@ func (g *Gossip) reseal(now time.Time) error {
 	sealed, err := record{member: g.self, signed: g.signed}.seal(g.key)
 	if err != nil {
 		return err
+	}
+	if g.self.State != g.told.State {
+		g.stateAt = now
 	}
 	g.sealed, g.sealAt, g.told = sealed, now, g.self
 	return nil

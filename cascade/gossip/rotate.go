@@ -101,7 +101,7 @@ func (g *Gossip) introduce(ml *memberlist.Memberlist) {
 		for id := range g.entries {
 			to = append(to, id)
 		}
-		g.sealAt = g.sealAt.Add(-sealEvery)
+		g.sealAt, g.stateAt = time.Time{}, time.Now() // repeat the record soon: a node rejects it until it has the certificate
 	}
 	g.renewed = false
 	g.mu.Unlock()

@@ -1,0 +1,52 @@
+package gossip
+
+import (
+	"time"
+
+	"rotunda"
+)
+
+// Every announcement reaches each member several times, so announcements make up most of the gossip traffic. A node
+// therefore announces its record promptly only if the change can affect a decision of another node.
+const (
+	// announceMin and announceMax bound the interval between announcements. A change of state is announced at once.
+	announceMin = 2 * time.Second
+	announceMax = time.Minute
+	// settleFor is how long a node announces itself every announceMin after it starts, because the first announcements
+	// can be missed and its coordinate is still converging. Later, the replies to pings keep the coordinate up to date.
+	settleFor = 15 * time.Second
+	// countsEvery is the interval while the numbers of listeners and speakers change by less than a tenth.
+	countsEvery = 15 * time.Second
+
+	// Clients avoid nodes whose CPU load is above highCPU. Below it, the load only breaks ties, so the smallest change
+	// that is announced promptly is larger there.
+	highCPU                 = 0.5
+	lowCPUStep, highCPUStep = 0.1, 0.02
+)
+
+// announceInterval returns the time between a node's last announcement and its next. announced and current are its
+// record then and now. stable is the time since the node started, or changed its state or certificate.
+func announceInterval(announced, current rotunda.Member, stable time.Duration) time.Duration {
+	was, is := announced.Load, current.Load
+	interval := min(stable/2, announceMax) // doubles with each announcement
+	switch {
+	case current.State != announced.State:
+		return 0
+	case stable < settleFor, cpuDiffers(was.CPU, is.CPU), countDiffers(was.Listeners, is.Listeners), countDiffers(was.Speakers, is.Speakers):
+		return announceMin
+	case was.Listeners != is.Listeners, was.Speakers != is.Speakers:
+		return min(interval, countsEvery)
+	}
+	return interval
+}
+
+func cpuDiffers(a, b float32) bool {
+	low, high := min(a, b), max(a, b)
+	return high-low >= lowCPUStep || high > highCPU && high-low >= highCPUStep
+}
+
+// countDiffers reports whether two counts differ by at least a tenth of the larger one.
+func countDiffers(a, b uint32) bool {
+	low, high := uint64(min(a, b)), uint64(max(a, b))
+	return low != high && 10*(high-low) >= high
+}
