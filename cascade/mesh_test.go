@@ -18,7 +18,7 @@ const framesOut = `rotunda_cascade_frames_total{direction="out"}`
 // Three regions, six nodes, 80 ms and 5 % loss between regions. Bounds: every subscriber takes each frame at most once;
 // at least 99 % of them, all within 250 ms and the middle one within 60; and of each frame exactly one copy crosses to each region.
 //
-// A link that does not know yet that it loses packets takes three in a row for its peer's death (link.suspectTicks), once, and one in
+// A link that does not know yet that it loses packets takes three in a row for its peer's death (link.suspectAfter), once, and one in
 // twenty does; then its streams go round by the third region for 10 to 15 s. That is meant, but it is not what is measured
 // here: 5 s are, in which each stream came by the way that is planned. Links learn, once in 8 s on average, so calm ones follow soon.
 func TestFramesArriveOnceAndCrossOnce(t *testing.T) {

@@ -106,6 +106,7 @@ func (o *Monitor) probeAll(ctx context.Context, began time.Time, members []rotun
 func (m *Mesh) probe(ctx context.Context, n rotunda.Member) plan.Probe {
 	ctx, cancel := context.WithTimeout(ctx, probeMax)
 	defer cancel()
+	m.probeLink(n.ID)
 	tcp := make(chan plan.Probe, 1)
 	go func() { tcp <- m.probeTCP(ctx, n, cancel) }()
 	_, err := m.Fetch(ctx, n.ID, []byte{0})
@@ -139,6 +140,15 @@ func (m *Mesh) probeTCP(ctx context.Context, n rotunda.Member, down func()) plan
 		return plan.Down
 	}
 	return plan.Silent
+}
+
+// probeLink probes the link to a member, if there is one, so that a dead link has ended by the time that linked is called.
+func (m *Mesh) probeLink(id rotunda.NodeID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p := m.peers[id]; p != nil && p.link != nil {
+		p.link.Probe()
+	}
 }
 
 // linked reports whether a working link to a member exists.

@@ -4,6 +4,7 @@ package cascade
 // broken since nor been silent for 0.1 s, heartbeats and all. It is called soon with what is so now, and then at each change, never twice at a time, as long as the subscription
 // lives. False means that nothing can come at present, not that nobody speaks: a pause keeps its way. It does not say
 // whose fault that is; the origin may be gone, or this node may be cut off. A stream of which this node is the origin works.
+// After 15 s without frames, a failure takes up to 3 s to detect.
 //
 // f must not block, nor close the subscription.
 func (s *Subscription) OnPath(f func(working bool)) {

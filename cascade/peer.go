@@ -154,6 +154,7 @@ func (m *Mesh) adopt(l *link.Link, now time.Time) portHandler {
 	if p.link != nil {
 		if p.link.Dialled != l.Dialled && l.Dialled != mine && now.Sub(p.upAt) < crossingMax && m.endpoint.Believes(p.link) {
 			l.Close(link.ErrDuplicate)
+			p.link.Probe() // the peer may have restarted
 			return portHandler{m, 0}
 		}
 		m.retire(p.link, l)
@@ -299,6 +300,11 @@ func (h portHandler) Suspect(is bool) {
 		return
 	}
 	m.peer(l.Peer.ID).suspect = is
+	if is { // other peers may have failed too, and streams are about to need the idle links
+		for _, other := range m.ports {
+			other.Probe()
+		}
+	}
 	m.do(m.core.Suspect(h.port, is))
 	for _, w := range m.wants {
 		m.judge(w)

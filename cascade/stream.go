@@ -272,6 +272,7 @@ func (m *Mesh) send(l *link.Link, msg wire.Message) {
 	switch msg.(type) {
 	case wire.Subscribe:
 		l.SetBusy(true)
+		l.Probe() // if the link is idle, its peer may have died unnoticed
 	case wire.Resume:
 		if !l.Resumes() {
 			return // too old; or it has not said hello yet, and is asked then

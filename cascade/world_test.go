@@ -36,6 +36,9 @@ type world struct {
 	nodes map[rotunda.NodeID]*worldNode
 	order []rotunda.NodeID
 
+	meter   meter
+	payload int // size of the frames that speak publishes
+
 	simnet.PerfectRouter // the network: who has which address
 	mu                   sync.Mutex
 	rng                  *rand.Rand
@@ -64,7 +67,7 @@ const (
 
 func newWorld(t *testing.T, seed uint64) *world {
 	return &world{
-		t: t, ca: certtest.NewCA(), nodes: map[rotunda.NodeID]*worldNode{}, rng: rand.New(rand.NewPCG(seed, 0)),
+		t: t, ca: certtest.NewCA(), nodes: map[rotunda.NodeID]*worldNode{}, rng: rand.New(rand.NewPCG(seed, 0)), payload: 100,
 		dead: map[string]bool{}, cut: map[[2]string]bool{}, far: far, listeners: map[string]*pipeListener{}, regions: map[string]rotunda.Region{},
 	}
 }
@@ -78,8 +81,16 @@ func (w *world) SendPacket(p simnet.Packet) error {
 	if lost {
 		return nil
 	}
+	w.meter.packet(p, w.crosses(from, to))
 	w.PerfectRouter.SendPacket(p) // an unknown address is a lost packet
 	return nil
+}
+
+// crosses reports whether two IP addresses are in different regions.
+func (w *world) crosses(from, to string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.regions[from] != w.regions[to]
 }
 
 func ip(a net.Addr) string { return a.(*net.UDPAddr).IP.String() }
@@ -156,6 +167,7 @@ func (n worldNet) Dial(ctx context.Context, address string) (net.Conn, error) {
 		return nil, ctx.Err()
 	}
 	a, b := net.Pipe()
+	a, b = w.meter.stream(a, host, w.crosses(n.ip, host)), w.meter.stream(b, n.ip, w.crosses(n.ip, host))
 	select {
 	case l.conns <- b:
 		return a, nil
@@ -311,7 +323,7 @@ func (w *world) speak(id rotunda.NodeID, s rotunda.StreamID) *speech {
 		defer close(sp.done)
 		tick := time.NewTicker(rotunda.FrameDuration)
 		defer tick.Stop()
-		payload := make([]byte, 100)
+		payload := make([]byte, w.payload)
 		for {
 			select {
 			case <-sp.stop:

@@ -5,7 +5,7 @@
 // asked of one node and may be long to answer has a connection for itself: see ALPNFetch. Nothing here stands against two links to one peer: package cascade decides.
 //
 // The invariant: whatever the peer or the network does, a Send returns at once, memory for a link is bounded, and a peer
-// that has gone silent is noticed within SilenceMax. All exported methods may be called concurrently.
+// that has gone silent is noticed: within SilenceMax while it sends audio, and within three seconds on an idle link. All exported methods may be called concurrently.
 package link
 
 import (

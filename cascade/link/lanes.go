@@ -52,10 +52,11 @@ func laneName(conn *quic.Conn) (string, error) {
 
 // lane is a connection as its sender sees it, owned by the writer.
 type lane struct {
-	conn   *quic.Conn
-	budget budget
-	lost   uint64
-	last   time.Time // when a datagram left
+	conn     *quic.Conn
+	budget   budget
+	lost     uint64
+	received uint64    // packets
+	last     time.Time // when a datagram left
 }
 
 // links finds the running link that a lane belongs to.
@@ -251,16 +252,18 @@ func (s *lanes) strained() bool {
 	return known && flying > strainedAbove*window
 }
 
-// look takes what the connections say and returns the packets that all have lost.
-func (s *lanes) look(now time.Time) (lost uint64) {
+// look reads the connections' statistics and returns the packets that all have lost. acked is whether a connection other
+// than the link's own has received a packet since the last call.
+func (s *lanes) look(now time.Time) (lost uint64, acked bool) {
 	lost = s.gone
-	for _, l := range s.all {
+	for i, l := range s.all {
 		c := l.conn.ConnectionStats()
 		l.budget.update(now, flow{window: c.CongestionWindow, rtt: c.SmoothedRTT, bytes: c.BytesSent, pkts: c.PacketsSent})
-		l.lost = c.PacketsLost
+		acked = acked || i > 0 && c.PacketsReceived != l.received
+		l.lost, l.received = c.PacketsLost, c.PacketsReceived
 		lost += l.lost
 	}
-	return lost
+	return lost, acked
 }
 
 // close says that the link has ended, with which its connections do.

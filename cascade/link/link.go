@@ -19,36 +19,6 @@ import (
 )
 
 const (
-	// heartbeatEvery is how often each side makes sure that it has sent something lately.
-	heartbeatEvery = 50 * time.Millisecond
-	// fresh is how long ago a datagram may have left for no heartbeat to be needed. With heartbeatEvery it bounds the
-	// pause between two datagrams to 70 ms: six would have to be lost in a row to look like silence, one time in sixty
-	// million at 5 % loss.
-	fresh = 20 * time.Millisecond
-	// quickFresh is the same with quickEvery: a tick that comes a little early is no reason to leave one out.
-	quickFresh = quickEvery - time.Millisecond
-	// silentTicks of heartbeatEvery without a datagram or message from the peer mean that it is dead. Ticks are counted
-	// and not time, because a process that did not get to run misses ticks too and must not blame its peers.
-	silentTicks = 9
-	// SilenceMax is when a silent peer is given up at the latest.
-	SilenceMax = (silentTicks + 1) * heartbeatEvery
-	// quickEvery, suspectTicks and quickTicks take the places of these on a link that carries streams, to a peer of
-	// revision 3 or later: after suspectTicks of quickEvery, 60 to 80 ms, other ways are looked for, and that is what keeps
-	// the sound. The link itself ends after quickTicks, half a second: to bring up another one costs a busy machine more than it
-	// gains, and two nodes that are short of processor time would do nothing else. A peer that says that it has heard nothing is suspect for as long as the next such word may take.
-	quickEvery   = 20 * time.Millisecond
-	suspectTicks = 4
-	quickTicks   = 25
-	deafMin      = suspectTicks * quickEvery
-	deafTicks    = 5
-	// A link that was silent for strainTicks and came back loses packets, or its peer is short of processor time: for strainMax
-	// ticks, five minutes, it has strainedTicks, 120 to 140 ms, and at 5 % is suspect for nothing once in a week. Of the silences
-	// that strain it, one in about twenty goes on until it is suspect at once.
-	strainTicks   = 3
-	strainedTicks = 7
-	strainMax     = 15000
-	// helloTicks is how long the peer may take for its first sign of life.
-	helloTicks = int64(handshakeMax / heartbeatEvery)
 	// controlMax bounds the control messages that wait for a peer, in octets: some thousands. Floods, questions and
 	// answers get no more than floodMax of it, so that they end no link.
 	controlMax = 1 << 20
@@ -103,11 +73,8 @@ type Link struct {
 	e        *Endpoint
 	conn     *quic.Conn
 	ring     *ring
-	silent   atomic.Int64  // ticks since the peer was heard
-	deaf     atomic.Int64  // ticks for which the peer's word still holds that it hears nothing; at most 0: it does not
-	busy     atomic.Bool   // carries streams
-	peerBusy atomic.Bool   // as the peer knows
-	unheard  atomic.Int64  // ticks since the peer was heard, if so many that the peer should know; else 0
+	signals  signals
+	beats    chan beat     // capacity 1; from watch to the writer. Never closed
 	revision atomic.Uint32 // of the peer; 0 before its hello
 	closing  chan error    // capacity 1; why this node wants the end. Never closed
 	control  outbox
@@ -142,7 +109,7 @@ func (e *Endpoint) newLink(conn *quic.Conn, dialled bool) (*Link, error) {
 		Peer: id, Dialled: dialled, e: e, conn: conn, ring: newRing(e.cfg.Metrics.CascadeDropped), closing: make(chan error, 1),
 		name: name, joined: make(chan *quic.Conn, lanesMax), wanted: make(chan struct{}, dialsMax), grown: make(chan *quic.Conn),
 	}
-	l.silent.Store(-helloTicks)
+	l.signals.wake, l.beats = make(chan struct{}, 1), make(chan beat, 1)
 	l.questions.wake = make(chan struct{}, 1)
 	l.control.wake, l.control.notes = make(chan struct{}, 1), map[noteKey]wire.Message{}
 	l.control.put(wire.Hello{Revision: wire.Revision}, controlMax) // before anybody else's first message
@@ -284,24 +251,17 @@ func (l *Link) readFrames(ctx context.Context, conn *quic.Conn, h Handler) error
 		if err != nil {
 			return err
 		}
-		l.silent.Store(0)
 		datagrams.Inc()
 		typ, rest, err := wire.ParseDatagram(b)
-		if err == nil && typ == wire.Heartbeat {
-			if heard, ok := wire.HeartbeatHeard(rest); ok {
-				l.peerBusy.Store(true)
-				if heard >= deafMin {
-					l.deaf.Store(deafTicks)
-				}
-			}
+		if err != nil {
+			l.e.dropped(dropMalformed)
 			continue
 		}
-		l.peerBusy.Store(true)
-		switch {
-		case err != nil:
-		case typ == wire.Missing:
+		l.received(typ, rest)
+		switch typ {
+		case wire.Missing:
 			err = l.hearMissing(rest)
-		default:
+		case wire.Frames:
 			var n int
 			n, err = l.hearFrames(rest, &f, h)
 			frames.Add(float64(n))
@@ -322,7 +282,7 @@ func (l *Link) readControl(s *quic.Stream, h Handler) error {
 		if _, err := io.ReadFull(s, buf[:n]); err != nil {
 			return err
 		}
-		l.silent.Store(0)
+		l.signals.datagram.Store(true)
 		m, err := wire.ParseMessage(buf[:n])
 		if err != nil {
 			return l.violation(err)
@@ -339,6 +299,9 @@ func (l *Link) readControl(s *quic.Stream, h Handler) error {
 		}
 		if err := h.Control(m); err != nil {
 			return l.violation(err)
+		}
+		if _, is := m.(wire.Unsubscribe); is {
+			l.signals.unsubscribed.Store(true)
 		}
 	}
 }

@@ -2,84 +2,115 @@ package link
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"rotunda/cascade/wire"
 )
 
-// SetBusy says whether the link carries streams: then its peer's silence is noticed sooner, which costs heartbeats.
+// signals carries events from the link's other goroutines to watch. See observation for their meaning.
+type signals struct {
+	busy, peerFast atomic.Bool
+	// watch clears these flags when it reads them.
+	datagram, laneAck, deaf, frames, unsubscribed, probe atomic.Bool
+
+	fast atomic.Bool   // set by watch while it sends fast heartbeats
+	wake chan struct{} // capacity 1; makes watch read the signals before its next tick. Never closed
+}
+
+func (s *signals) notify() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// sentFrames records that the writer has sent frames.
+func (s *signals) sentFrames() {
+	if !s.frames.Swap(true) && !s.fast.Load() {
+		s.notify()
+	}
+}
+
+// SetBusy sets whether the link has subscriptions. Only such a link reports a suspect peer.
 func (l *Link) SetBusy(busy bool) {
-	if l.busy.Swap(busy) != busy {
-		l.peerBusy.Store(false)
+	// An older peer changes its pace when it sees the subscription, which may be a round trip later.
+	if l.signals.busy.Swap(busy) != busy && l.revision.Load() < wire.SinceIdle {
+		l.signals.peerFast.Store(false)
 	}
 }
 
-// quick reports whether this end sends often, and says what it hears.
-func (l *Link) quick() bool {
-	return l.busy.Load() && l.revision.Load() >= wire.SinceHeard
-}
-
-// expects reports whether the peer is known to send as often. It finds out by itself that the link carries streams, a way
-// later or more, and until then may be silent for longer without being suspected.
-func (l *Link) expects() bool { return l.quick() && l.peerBusy.Load() }
-
-func every(quick bool) time.Duration {
-	if quick {
-		return quickEvery
+// Probe checks now that the peer of an idle link is alive. If the peer does not respond within SilenceMax plus a round
+// trip, the link ends. Probe does not block.
+func (l *Link) Probe() {
+	if !l.signals.probe.Swap(true) {
+		l.signals.notify()
 	}
-	return heartbeatEvery
 }
 
-// heartbeat writes the next heartbeat into buf: for a peer that takes it, one that says when it was heard.
-func (l *Link) heartbeat(buf []byte) []byte {
-	if l.quick() {
-		return wire.AppendHeartbeatHeard(buf, time.Duration(l.unheard.Load())*quickEvery)
+// received records the arrival of a datagram, as returned by wire.ParseDatagram.
+func (l *Link) received(typ wire.DatagramType, rest []byte) {
+	s := &l.signals
+	s.datagram.Store(true)
+	fast := typ == wire.Frames
+	if typ == wire.Heartbeat {
+		var silence time.Duration
+		if silence, fast = wire.HeartbeatHeard(rest); silence >= suspectAfter {
+			s.deaf.Store(true)
+		}
+		if !fast && l.revision.Load() >= wire.SinceIdle {
+			s.peerFast.Store(false)
+		}
 	}
-	return wire.AppendHeartbeat(buf)
+	if fast && !s.peerFast.Swap(true) {
+		s.notify()
+	}
 }
 
-// watch gives the peer up when nothing comes from it, or when Close says so, and tells the handler what it fears before.
-// Who may send no word in one direction would never learn of it by listening: so each end says what it hears.
+// watch drives the link's liveness: it schedules heartbeats and reports a suspect peer to h. It returns when the peer
+// is dead or Close is called.
 func (l *Link) watch(ctx context.Context, h Handler) error {
-	quick, suspect, strained, last := false, false, 0, int64(0)
-	tick := time.NewTicker(every(quick))
+	v, s := newLiveness(), &l.signals
+	suspect, packets := false, uint64(0)
+	tick := time.NewTicker(v.every)
 	defer tick.Stop()
 	for {
+		ticked := false
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case why := <-l.closing:
 			return why
+		case <-s.wake:
 		case <-tick.C:
+			ticked = true
 		}
-		if q := l.expects(); q != quick {
-			quick = q
-			tick.Reset(every(quick))
-			l.silent.Store(min(l.silent.Load(), 0)) // counted in ticks of the other length
-			last = 0
-		}
-		before, silent, deaf := last, l.silent.Add(1), l.deaf.Add(-1) >= 0
-		last = silent
-		if strained--; quick && silent <= before && before >= strainTicks {
-			strained = strainMax
-		}
-		limit, dead := int64(suspectTicks), int64(silentTicks)
-		if strained > 0 {
-			limit = strainedTicks
-		}
-		if quick {
-			dead = quickTicks
-		}
-		if silent >= dead {
+		stats := l.conn.ConnectionStats()
+		out := v.update(observation{
+			revision: uint8(l.revision.Load()), busy: s.busy.Load(), peerFast: s.peerFast.Load(), rtt: stats.SmoothedRTT,
+			datagram: s.datagram.Swap(false), packet: s.laneAck.Swap(false) || stats.PacketsReceived != packets,
+			deaf: s.deaf.Swap(false), frames: s.frames.Swap(false), unsubscribed: s.unsubscribed.Swap(false), probe: s.probe.Swap(false),
+		}, ticked)
+		if out.dead {
 			return ErrSilent
 		}
-		unheard := quick && silent >= limit
-		if l.unheard.Store(0); unheard {
-			l.unheard.Store(silent)
+		packets = stats.PacketsReceived
+		s.fast.Store(v.sending == fastEvery)
+		if v.sending != fastEvery && s.frames.Load() { // sentFrames may have read the previous value of fast
+			s.notify()
 		}
-		if is := unheard || quick && deaf; is != suspect {
-			suspect = is
-			h.Suspect(is)
+		if out.restart {
+			tick.Reset(v.every)
+		}
+		if ticked || out.beat.send {
+			select {
+			case l.beats <- out.beat:
+			default: // the writer is blocked, and has a beat waiting
+			}
+		}
+		if out.suspect != suspect {
+			suspect = out.suspect
+			h.Suspect(suspect)
 		}
 	}
 }

@@ -35,7 +35,7 @@ func dialRaw(t *testing.T, ca *certtest.CA, b *node, revision uint8) *quic.Conn 
 func TestSilenceOfABusyLink(t *testing.T) {
 	ca := certtest.NewCA()
 	b := newNode(t, ca, "b")
-	for _, revision := range []uint8{2, 3} {
+	for _, revision := range []uint8{2, 3, 4} {
 		conn := dialRaw(t, ca, b, revision)
 		l, e := <-b.links, newGreeted()
 		l.SetBusy(true)

@@ -21,6 +21,9 @@ const (
 	bundleFor = 5 * time.Millisecond
 	// blockedMin is from when SendDatagram counts as having waited.
 	blockedMin = time.Millisecond
+	// frameGrace is the least time between a frame and a heartbeat. It is longer than the interval between frames, so
+	// that a frame that is slightly late does not cause a heartbeat.
+	frameGrace = 30 * time.Millisecond
 )
 
 // writer is the one sender of a link's datagrams, owned by its goroutine.
@@ -31,10 +34,13 @@ type writer struct {
 	asked, answered            *metrics.Counter // frames that were missing here, and at the peer
 
 	buf      []byte
-	last     time.Time // when a datagram left
-	sent     uint64    // datagrams
-	fresh    int       // frames since measured, copies apart
-	many     bool      // there were at least two in bundleFor then
+	last     time.Time   // when a datagram left
+	framesAt time.Time   // when a datagram with frames left
+	deferred beat        // the heartbeat that waits for frameGrace
+	grace    *time.Timer // fires when deferred is due
+	sent     uint64      // datagrams
+	fresh    int         // frames since measured, copies apart
+	many     bool        // there were at least two in bundleFor then
 	looked   time.Time
 	measured time.Time
 	loss     loss
@@ -53,31 +59,19 @@ func (l *Link) writeFrames(ctx context.Context) error {
 	w.lanes.open = m.CascadeLanes.With("out")
 	w.lanes.add(time.Now(), l.conn)
 	defer w.lanes.close()
-	quick := false
-	tick := time.NewTicker(every(quick))
-	defer tick.Stop()
 	due := time.NewTimer(time.Hour)
 	defer due.Stop()
+	w.grace = time.NewTimer(time.Hour)
+	defer w.grace.Stop()
 	for {
 		var err error
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-tick.C:
-			if q := l.quick(); q != quick {
-				quick = q
-				tick.Reset(every(quick))
-			}
-			now := time.Now()
-			w.look(now)
-			w.lanes.shrink(now)
-			pause := fresh
-			if quick {
-				pause = quickFresh
-			}
-			if now.Sub(w.last) >= pause || l.unheard.Load() > 0 {
-				err = w.send(now, l.heartbeat(w.buf))
-			}
+		case b := <-l.beats:
+			err = w.beat(time.Now(), b)
+		case <-w.grace.C:
+			err = w.beat(time.Now(), w.deferred)
 		case conn := <-l.grown:
 			w.lanes.dialled(time.Now(), conn)
 			err = w.flush(true)
@@ -97,6 +91,23 @@ func (l *Link) writeFrames(ctx context.Context) error {
 			due.Reset(time.Until(next))
 		}
 	}
+}
+
+// beat does the writer's periodic work, and sends a heartbeat if b asks for one.
+func (w *writer) beat(now time.Time, b beat) error {
+	w.look(now)
+	w.lanes.shrink(now)
+	switch {
+	case !b.send || now.Sub(w.last) < b.gap:
+		return nil
+	case b.gap > 0 && now.Sub(w.framesAt) < frameGrace:
+		w.deferred = b
+		w.grace.Reset(frameGrace - now.Sub(w.framesAt))
+		return nil
+	case b.promise:
+		return w.send(now, wire.AppendHeartbeatHeard(w.buf, b.silence))
+	}
+	return w.send(now, wire.AppendHeartbeat(w.buf))
 }
 
 // flush sends the frames that wait, with copies of others where there is room; with alone, copies by themselves too.
@@ -129,6 +140,10 @@ func (w *writer) flush(alone bool) error {
 		}
 		if err := w.send(now, b); err != nil {
 			return err // DatagramMax fits any path, so it is never the size
+		}
+		w.framesAt = w.last
+		if n > 0 {
+			w.l.signals.sentFrames()
 		}
 		w.fresh += n
 		w.frames.Add(float64(n))
@@ -176,7 +191,10 @@ func (w *writer) look(now time.Time) {
 		return
 	}
 	w.looked = now
-	lost := w.lanes.look(now)
+	lost, acked := w.lanes.look(now)
+	if acked {
+		w.l.signals.laneAck.Store(true)
+	}
 	if passed := now.Sub(w.measured); passed >= measureEvery {
 		w.many = time.Duration(w.fresh)*bundleFor >= 2*passed
 		w.measured, w.fresh = now, 0

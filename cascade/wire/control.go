@@ -30,7 +30,7 @@ const MessageMax = 3 + FloodMax
 const LengthSize = 2
 
 // Revision is what this package speaks; hello carries it. ALPN changes when an older node could not follow.
-const Revision uint8 = 4
+const Revision uint8 = 5
 
 // RevisionMin is the oldest revision that a peer may speak. Messages with a higher Since are not for it.
 const RevisionMin uint8 = 1

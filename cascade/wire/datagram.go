@@ -40,6 +40,9 @@ const SinceLanes = 3
 // SinceMissing is the first revision of a peer that may be asked for frames that are missing.
 const SinceMissing = 4
 
+// SinceIdle is the first revision of a peer that expects heartbeats only from an end that sends audio.
+const SinceIdle = 5
+
 // MissingMax is how many frames one datagram asks for at most.
 const MissingMax = 32
 

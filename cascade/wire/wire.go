@@ -25,6 +25,13 @@
 //	varint  payload length, 1 to rotunda.PayloadMax
 //	        payload: one Opus packet (RFC 6716 §3)
 //
+// # Heartbeats
+//
+// If both ends have revision 5 or later, a datagram with frames or a heartbeat of two octets promises another datagram
+// within 20 ms, and a heartbeat of one octet withdraws that promise. An end that has made no promise may stay silent,
+// because its QUIC acknowledgements show that it is alive. A peer of an earlier revision must be sent a datagram every
+// 50 ms, or from revision 3 every 20 ms while the link has subscriptions.
+//
 // # Control stream
 //
 // The node that dialled opens the stream; each side's first message is hello.

@@ -1,0 +1,196 @@
+package link
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"rotunda/cascade/wire"
+)
+
+// modelEnd is one end of a modelLink.
+type modelEnd struct {
+	v             liveness
+	o             observation
+	tick, sentAt  time.Duration
+	heartbeats    int
+	longest       time.Duration // between two datagrams
+	suspect, dead time.Duration // when the peer was first found to be so; 0: never
+	talks, cut    bool          // sends a frame every 20 ms; its packets are lost
+}
+
+// modelLink runs two ends in steps of a millisecond. Like QUIC, it acknowledges every datagram.
+type modelLink struct {
+	now    time.Duration
+	ends   [2]modelEnd
+	events map[time.Duration][]func()
+}
+
+const modelDelay = 40 * time.Millisecond
+
+// newModelLink returns a busy link whose ends both report the given revision.
+func newModelLink(revision uint8) *modelLink {
+	l := &modelLink{events: map[time.Duration][]func(){}}
+	for i := range l.ends {
+		l.ends[i] = modelEnd{v: newLiveness(), o: observation{revision: revision, busy: true, rtt: 2 * modelDelay}, tick: slowEvery + time.Duration(i)*7*time.Millisecond}
+	}
+	return l
+}
+
+func (l *modelLink) deliver(from int, delay time.Duration, f func(to *modelEnd)) {
+	if e := &l.ends[from]; !e.cut && e.dead == 0 {
+		l.events[l.now+delay] = append(l.events[l.now+delay], func() { f(&l.ends[1-from]) })
+	}
+}
+
+func (l *modelLink) send(from int, fast, deaf bool) {
+	e := &l.ends[from]
+	e.longest, e.sentAt = max(e.longest, l.now-e.sentAt), l.now
+	l.deliver(from, modelDelay, func(to *modelEnd) {
+		wake := fast && !to.o.peerFast
+		to.o.datagram, to.o.packet, to.o.deaf = true, true, to.o.deaf || deaf
+		to.o.peerFast = fast || to.o.peerFast && to.o.revision < wire.SinceIdle
+		if wake {
+			l.update(1-from, false)
+		}
+		l.deliver(1-from, modelDelay+ackDelayMax, func(to *modelEnd) { to.o.packet = true })
+	})
+}
+
+func (l *modelLink) update(i int, ticked bool) {
+	e := &l.ends[i]
+	out := e.v.update(e.o, ticked)
+	e.o = observation{revision: e.o.revision, busy: e.o.busy, peerFast: e.o.peerFast, rtt: e.o.rtt}
+	if ticked || out.restart {
+		e.tick = l.now + e.v.every
+	}
+	if out.suspect && e.suspect == 0 {
+		e.suspect = l.now
+	}
+	if out.dead && e.dead == 0 {
+		e.dead = l.now
+	}
+	if b := out.beat; b.send && l.now-e.sentAt >= b.gap {
+		e.heartbeats++
+		l.send(i, b.promise, b.silence >= suspectAfter)
+	}
+}
+
+func (l *modelLink) run(d time.Duration) {
+	for end := l.now + d; l.now < end; {
+		l.now += time.Millisecond
+		for _, f := range l.events[l.now] {
+			f()
+		}
+		delete(l.events, l.now)
+		for i := range l.ends {
+			e := &l.ends[i]
+			if e.talks && l.now%fastEvery == 0 {
+				l.send(i, true, false)
+				if e.o.frames = true; e.v.sending != fastEvery {
+					l.update(i, false)
+				}
+			}
+			if l.now == e.tick {
+				l.update(i, true)
+			}
+		}
+	}
+}
+
+// Whenever the ends start and stop sending audio, subscribe or probe, neither suspects a peer that is alive.
+func TestLivenessHasNoFalseAlarms(t *testing.T) {
+	for seed := range uint64(20) {
+		rng, l := rand.New(rand.NewPCG(seed, 0)), newModelLink(wire.Revision)
+		for range 40 {
+			i := rng.IntN(2)
+			switch e := &l.ends[i]; rng.IntN(5) {
+			case 0:
+				e.o.busy = !e.o.busy
+			case 1:
+				e.o.probe = true
+				l.update(i, false)
+			case 2:
+				e.o.unsubscribed = true
+			default:
+				e.talks = rng.IntN(3) == 0
+			}
+			l.run([]time.Duration{0, time.Second, pauseMax}[rng.IntN(3)] + time.Duration(rng.IntN(600))*time.Millisecond)
+		}
+		for i, e := range l.ends {
+			if e.suspect != 0 || e.dead != 0 {
+				t.Errorf("seed %d: end %d found its peer suspect at %v and dead at %v, want never", seed, i, e.suspect, e.dead)
+			}
+		}
+	}
+}
+
+// The times are from the moment that the peer's packets stop arriving.
+func TestLivenessDetectsFailure(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		name          string
+		revision      uint8
+		talker        int           // the end that sends audio; -1: neither
+		pause         time.Duration // since its last frame
+		probe         bool
+		suspect, dead time.Duration // upper bounds at end 0; suspect 0: never
+	}{
+		{"receiving", wire.Revision, 1, 0, false, 80 * ms, 500 * ms},
+		{"receiving, in a pause", wire.Revision, 1, 10 * time.Second, false, 80 * ms, 500 * ms},
+		{"sending", wire.Revision, 0, 0, false, 325 * ms, 525 * ms},
+		{"idle", wire.Revision, -1, 0, false, 0, 2700 * ms},
+		{"idle after audio", wire.Revision, 1, 20 * time.Second, false, 0, 2700 * ms},
+		{"idle and probed", wire.Revision, -1, 0, true, 0, 580 * ms},
+		{"old peer", wire.SinceIdle - 1, -1, 0, false, 80 * ms, 500 * ms},
+	} {
+		for phase := time.Duration(0); phase < 2*time.Second; phase += 53 * ms {
+			l := newModelLink(c.revision)
+			if c.talker >= 0 {
+				l.ends[c.talker].talks = true
+			}
+			l.run(5*time.Second + phase)
+			if c.pause > 0 {
+				l.ends[c.talker].talks = false
+				l.run(c.pause)
+			}
+			l.ends[1].cut = true
+			l.run(modelDelay)
+			start, e := l.now, &l.ends[0]
+			if c.probe {
+				l.run(ackDelayMax) // until the last acknowledgement has arrived
+				start, e.o.probe = l.now, true
+				l.update(0, false)
+			}
+			l.run(3 * time.Second)
+			if (e.suspect == 0) != (c.suspect == 0) || e.suspect-start > c.suspect || e.dead < start || e.dead-start > c.dead {
+				t.Errorf("%s: failure at %v, suspect at %v, dead at %v; want within %v and %v", c.name, start, e.suspect, e.dead, c.suspect, c.dead)
+			}
+		}
+	}
+}
+
+// Released nodes have revision 4. They end a link after 450 ms without a datagram, and suspect a busy one after 60 ms.
+func TestHeartbeatsToOldPeers(t *testing.T) {
+	for busy, want := range map[bool]time.Duration{false: slowEvery, true: fastEvery} {
+		l := newModelLink(4)
+		l.ends[0].o.busy, l.ends[1].o.busy = busy, busy
+		l.run(time.Second)
+		l.ends[0].longest = 0
+		l.run(time.Minute)
+		if got := l.ends[0].longest; got != want {
+			t.Errorf("busy %t: up to %v between heartbeats, want %v", busy, got, want)
+		}
+	}
+}
+
+func TestReceiverSendsNoHeartbeats(t *testing.T) {
+	l := newModelLink(wire.Revision)
+	l.ends[1].talks = true
+	l.run(3 * time.Second)
+	before := l.ends[0].heartbeats + l.ends[1].heartbeats
+	l.run(time.Minute)
+	if n := l.ends[0].heartbeats + l.ends[1].heartbeats - before; n != 0 {
+		t.Errorf("%d heartbeats while audio flows in one direction, want none", n)
+	}
+}
