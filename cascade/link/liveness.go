@@ -9,6 +9,9 @@ import (
 const (
 	// fastEvery is the heartbeat interval of an end that sends audio. Heartbeats only fill the gaps between frames.
 	fastEvery = 20 * time.Millisecond
+	// firstTick is the time from the peer's first frame to the next tick. Later ticks then follow the frames closely,
+	// instead of coinciding with them, which would make every detection take the longest possible time.
+	firstTick = 7 * time.Millisecond
 	// slowEvery is the heartbeat interval on a new link, during a probe, and toward peers older than wire.SinceIdle.
 	slowEvery = 50 * time.Millisecond
 	// idleEvery is how often an idle link checks that it has received a packet. It must be below half of idleMax.
@@ -126,13 +129,17 @@ func (v *liveness) update(o observation, ticked bool) (out verdict) {
 
 	promise := v.pace(o, elapsed)
 	mode, probe := v.nextMode(o, heard, ticked)
-	if mode != v.mode || probe {
+	changed := mode != v.mode
+	if changed || probe {
 		v.mode, v.silent = mode, min(v.silent, 0)
 		if mode == modeSending || mode == modeProbing {
 			v.silent = min(v.silent, -o.rtt)
 		}
 	}
 	every := v.interval()
+	if changed && mode == modeReceiving {
+		every = firstTick
+	}
 	out.restart, v.every = every != v.every || probe, every
 
 	overdue := o.busy && v.overdue()
