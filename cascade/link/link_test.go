@@ -275,10 +275,9 @@ func TestLaneOfNoLink(t *testing.T) {
 	ca := certtest.NewCA()
 	b := newNode(t, ca, "b")
 	conn, err := quic.DialAddr(t.Context(), b.address, &tls.Config{Certificates: []tls.Certificate{ca.Node("eu", "x")}, NextProtos: []string{link.ALPNLane}, ServerName: "00.lane", InsecureSkipVerify: true}, &quic.Config{EnableDatagrams: true})
-	if err != nil {
-		t.Fatal(err)
+	if err == nil { // on a busy machine, the peer can close the connection before DialAddr returns
+		_, err = conn.ReceiveDatagram(t.Context())
 	}
-	_, err = conn.ReceiveDatagram(t.Context())
 	var app *quic.ApplicationError
 	if !errors.As(err, &app) || !app.Remote {
 		t.Errorf("a lane of no link ended with %v, want the peer to close it", err)
