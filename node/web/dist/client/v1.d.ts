@@ -12,6 +12,8 @@ export interface Options {
      * over. It is meant for tests and probes.
      */
     pin?: boolean;
+    /** saveData receives the room at about a third of the usual bitrate, in lower quality. See also Room.setSaveData. */
+    saveData?: boolean;
 }
 /** Person is a participant on stage. */
 export interface Person {
@@ -21,6 +23,8 @@ export interface Person {
     muted: boolean;
     /** Whether the person is audible now, synchronized with playback. */
     speaking: boolean;
+    /** Whether the connection that carries the person's microphone is poor. */
+    poorConnection: boolean;
 }
 /** RoomState holds what a page needs to show a room. Every change creates a new object. */
 export interface RoomState {
@@ -92,6 +96,8 @@ export interface Room {
     react(emoji: Emoji): Promise<void>;
     /** setVolume sets the playback volume, from 0 to 1. Phones may ignore it in favour of their volume buttons. */
     setVolume(volume: number): void;
+    /** setSaveData changes the saveData option, also during playback. */
+    setSaveData(saveData: boolean): void;
     /** close closes all connections. */
     close(): void;
 }

@@ -1,1 +1,0 @@
-import{a}from"./chunk-567XA6Q5.js";import"./chunk-UYBUNV3A.js";import"./chunk-2GA5MT2X.js";import"./chunk-PI4SUZ7I.js";import"./chunk-YLA2UYEE.js";import"./chunk-DNWRPZYD.js";import"./chunk-YZWYZCHG.js";export{a as ProfileSheet};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-TAAAV5NK.js";import"./chunk-S3KL6HLD.js";import"./chunk-2NPZUR25.js";import"./chunk-ME4VXXST.js";import"./chunk-PXTIDVWH.js";import"./chunk-PI4SUZ7I.js";import"./chunk-YLA2UYEE.js";import"./chunk-DNWRPZYD.js";import"./chunk-YZWYZCHG.js";export{a as Withdraw,b as WithdrawAfter,c as WithdrawalPage};
