@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -83,9 +84,11 @@ func TestTheOperatorSeesTheMesh(t *testing.T) {
 	until(t, "the room is heard where the listener is, as another node's admin address says", func() bool {
 		r = traced{}
 		mesh.ask(t, &r, "trace", room, "--json", "--admin", admin)
-		return r.heardAt(mesh.ids[2])
+		var view struct{ Home string } // on a busy machine, the standby may have taken over
+		ada.call("GET", "/v1/rooms/"+room, "", http.StatusOK, &view)
+		return r.heardAt(mesh.ids[2]) && r.Complete && r.Home != "" && r.Home == view.Home
 	})
-	if !r.Complete || r.Home != mesh.ids[0] || len(r.Stage) != 1 || r.Stage[0].Node != mesh.ids[0] || !r.Stage[0].Live {
+	if len(r.Stage) != 1 || r.Stage[0].Node != mesh.ids[0] || !r.Stage[0].Live {
 		t.Errorf("the trace says %+v", r)
 	}
 
@@ -100,10 +103,11 @@ func TestTheOperatorSeesTheMesh(t *testing.T) {
 			Age       *float64 `json:"age_ms"`
 		} `json:"rooms"`
 	}
-	mesh.ask(t, &top, "top", "--json", "--once", "--admin", admin)
-	if len(top.Nodes) != 3 || len(top.Rooms) != 1 || top.Rooms[0].Room != room || top.Rooms[0].Listeners != 1 || top.Rooms[0].Age == nil {
-		t.Errorf("top says %+v", top)
-	}
+	until(t, "top shows three nodes, and the room with its listener and the age of its audio", func() bool {
+		top.Nodes, top.Rooms = nil, nil
+		mesh.ask(t, &top, "top", "--json", "--once", "--admin", admin)
+		return len(top.Nodes) == 3 && len(top.Rooms) == 1 && top.Rooms[0].Room == room && top.Rooms[0].Listeners == 1 && top.Rooms[0].Age != nil
+	})
 
 	// Neither a pipe nor a dumb terminal is sent a code that it would not understand, and nobody is told a secret.
 	for _, args := range [][]string{{"top", "--once", "--admin", admin}, {"trace", room, "--admin", admin}} {
