@@ -119,7 +119,9 @@ func (v *liveness) update(o observation, ticked bool) (out verdict) {
 		if v.mode == modeReceiving && v.silent >= strainAfter {
 			v.strained = strainMax
 		}
-		v.silent = 0
+		if v.silent > 0 || v.mode != modeSending { // a packet that was in flight does not bring the first acknowledgement sooner
+			v.silent = 0
+		}
 	}
 	if o.deaf {
 		v.deaf = deafFor

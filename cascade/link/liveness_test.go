@@ -22,6 +22,7 @@ type modelEnd struct {
 // modelLink runs two ends in steps of a millisecond. Like QUIC, it acknowledges every datagram.
 type modelLink struct {
 	now    time.Duration
+	delay  time.Duration // one way
 	ends   [2]modelEnd
 	events map[time.Duration][]func()
 }
@@ -30,7 +31,7 @@ const modelDelay = 40 * time.Millisecond
 
 // newModelLink returns a busy link whose ends both report the given revision.
 func newModelLink(revision uint8) *modelLink {
-	l := &modelLink{events: map[time.Duration][]func(){}}
+	l := &modelLink{delay: modelDelay, events: map[time.Duration][]func(){}}
 	for i := range l.ends {
 		l.ends[i] = modelEnd{v: newLiveness(), o: observation{revision: revision, busy: true, rtt: 2 * modelDelay}, tick: slowEvery + time.Duration(i)*7*time.Millisecond}
 	}
@@ -46,14 +47,14 @@ func (l *modelLink) deliver(from int, delay time.Duration, f func(to *modelEnd))
 func (l *modelLink) send(from int, fast, deaf bool) {
 	e := &l.ends[from]
 	e.longest, e.sentAt = max(e.longest, l.now-e.sentAt), l.now
-	l.deliver(from, modelDelay, func(to *modelEnd) {
+	l.deliver(from, l.delay, func(to *modelEnd) {
 		wake := fast && !to.o.peerFast
 		to.o.datagram, to.o.packet, to.o.deaf = true, true, to.o.deaf || deaf
 		to.o.peerFast = fast || to.o.peerFast && to.o.revision < wire.SinceIdle
 		if wake {
 			l.update(1-from, false)
 		}
-		l.deliver(1-from, modelDelay+ackDelayMax, func(to *modelEnd) { to.o.packet = true })
+		l.deliver(1-from, l.delay+ackDelayMax, func(to *modelEnd) { to.o.packet = true })
 	})
 }
 
@@ -192,5 +193,22 @@ func TestReceiverSendsNoHeartbeats(t *testing.T) {
 	l.run(time.Minute)
 	if n := l.ends[0].heartbeats + l.ends[1].heartbeats - before; n != 0 {
 		t.Errorf("%d heartbeats while audio flows in one direction, want none", n)
+	}
+}
+
+// When audio starts on a long link, a packet that was already in flight does not shorten the wait for acknowledgements.
+func TestLivenessOnALongLink(t *testing.T) {
+	l := newModelLink(wire.Revision)
+	l.delay = 175 * time.Millisecond
+	for i := range l.ends {
+		l.ends[i].o.rtt = 2 * l.delay
+	}
+	l.run(time.Minute)
+	l.ends[0].talks = true
+	l.run(30 * time.Millisecond)
+	l.ends[0].o.packet = true
+	l.run(2 * time.Second)
+	if e := l.ends[0]; e.suspect != 0 || e.dead != 0 {
+		t.Errorf("the sender found its peer suspect at %v and dead at %v, want never", e.suspect, e.dead)
 	}
 }
