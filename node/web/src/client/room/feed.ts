@@ -111,6 +111,7 @@ export function feed(options: {
       const decoder = new TextDecoder();
       const parser = new EventParser();
       parser.lastId = lastId;
+      people = {}; // the first presence event is complete, and an older node would not clear the newer fields
       opened();
       for (;;) {
         const { done, value } = await bytes.read();
