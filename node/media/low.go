@@ -24,6 +24,8 @@ const (
 	transcodersMax = 16
 	// lowIdle is how long a room keeps its transcoder after the last frame that needed it.
 	lowIdle = 2 * time.Second
+	// silenceLevel is the level, in -dBov, from which a frame does not need a transcoder.
+	silenceLevel = 70
 )
 
 // lowRendition makes a room's low-bitrate rendition, once for all listeners on this node who are congested or save data.
@@ -38,6 +40,7 @@ type lowRendition struct {
 	sequence  uint16    // of the newest frame
 	timestamp uint32    // of the newest frame
 	pushedAt  time.Time // when it arrived
+	soundAt   time.Time // when the last frame that was not silent arrived
 }
 
 // needsLow reports whether any listener receives the low-bitrate rendition or is waiting for it.
@@ -92,8 +95,11 @@ func (r *Room) pushLow(now time.Time, p *egress.Packet) {
 		return
 	}
 	l.sequence, l.timestamp, l.pushedAt = p.Sequence, p.Timestamp, now
+	if p.Level < silenceLevel {
+		l.soundAt = now
+	}
 	frame := *p
-	if r.server.frames.Load() > 1 { // the node is overloaded
+	if r.server.frames.Load() > 1 || now.Sub(l.soundAt) >= lowIdle { // the node is overloaded, or the room is silent
 		r.releaseTranscoder()
 	} else if len(p.Payload) > 1 && r.acquireTranscoder() { // an empty frame signals a pause and stays as it is
 		if payload, err := l.transcoder.Transcode(p.Payload); err == nil {

@@ -210,3 +210,26 @@ func TestRedundancyRepairsBursts(t *testing.T) {
 		}
 	})
 }
+
+// A silent room gives its transcoder back, so that silent rooms cannot use up the node's limit.
+func TestSilentRoomReleasesItsTranscoder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newLowRoom(t)
+		r.join(t).n.SaveData()
+		r.play(11)
+		for range 8 {
+			p := speech(r.next)
+			p.Level = 127
+			r.room.Program(time.Now(), p)
+			r.next++
+			r.work()
+			time.Sleep(400 * time.Millisecond)
+		}
+		if n := r.transcoders.Load(); n != 0 {
+			t.Errorf("%d transcoders after three seconds of silence, want 0", n)
+		}
+		if r.play(1); r.transcoders.Load() != 1 {
+			t.Error("no transcoder after the room has become active again")
+		}
+	})
+}

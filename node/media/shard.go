@@ -454,7 +454,7 @@ func (t *track) header(j *job, sequence uint16, timestamp uint32) rtp.Header {
 // again sends packets of the program once more, as they were.
 func (sh *shard) again(n *Session, index int, m rtp.Missing) {
 	to := n.to.Load()
-	if to == nil || n.sender == nil || n.ended.Load() || n.takes == redundant || n.congested.Load() {
+	if to == nil || n.sender == nil || n.ended.Load() || n.takes == redundant || n.takes == lowBitrate && n.congested.Load() {
 		return
 	}
 	t := &n.tracks[index]

@@ -55,6 +55,11 @@ func (t *Transcoder) encode(n int, err error) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, v := range t.samples[:n] {
+		if !(v > -100 && v < 100) { // also true for NaN, which would stay in the encoder's state
+			return nil, ErrCorrupt
+		}
+	}
 	size, err := t.enc.Encode(t.samples[:n], t.out[:])
 	return t.out[:size], err
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/thesyncim/gopus"
 
+	"rotunda/node/audio/opus/packet"
 	"rotunda/node/audio/pcm"
 )
 
@@ -74,4 +75,24 @@ func BenchmarkTranscode(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+}
+
+// FuzzTranscode checks that no packet from a speaker makes the transcoder panic or produce an invalid packet.
+func FuzzTranscode(f *testing.F) {
+	f.Add([]byte{0x78, 0x80, 1, 2, 3, 4, 5, 6}, []byte{0xf8, 0xff, 0xfe})
+	f.Add([]byte{0xfc, 0x7f, 0xff, 0xff, 0xff, 0xff, 0xff}, []byte{0x48, 0xff, 0xff, 0xff, 0xff})
+	f.Fuzz(func(t *testing.T, first, second []byte) {
+		tr, err := NewTranscoder()
+		if err != nil {
+			t.Fatal(err)
+		}
+		check := func(b []byte, err error) {
+			if _, bad := packet.Parse(b); err == nil && bad != nil {
+				t.Fatalf("got the invalid packet %x", b)
+			}
+		}
+		check(tr.Transcode(first))
+		check(tr.Recover(second))
+		check(tr.Transcode(second))
+	})
 }

@@ -9,7 +9,7 @@ import (
 
 const (
 	// HoldMax is the longest time that packets wait for the retransmission of an earlier one. It is shorter than the
-	// 160 ms after which the mixer assumes that a speaker has paused.
+	// 160 ms after which the mixer assumes that a speaker has paused, but a long gap and its hold together can exceed that.
 	HoldMax = 120 * time.Millisecond
 	// holdRTTMax is the longest round-trip time at which a retransmission is worth waiting for.
 	holdRTTMax = 100 * time.Millisecond
@@ -95,6 +95,9 @@ func (r *Repairer) Push(p Packet, earlier []rtp.Block) {
 		r.markGap(p, ahead)
 		r.advance(p, ahead)
 		r.store(p)
+	case ahead <= -misorderMax: // the gate decides whether the sender has restarted its numbering
+		p.Delayed = true
+		r.Deliver(p)
 	default:
 		r.acceptLate(p, -ahead)
 	}

@@ -235,3 +235,14 @@ func TestQuality(t *testing.T) {
 		}
 	}
 }
+
+// A packet that is exactly half of the sequence space away is neither ahead nor behind.
+func TestRepairerPassesOnDistantPackets(t *testing.T) {
+	delivered := 0
+	r := Repairer{Deliver: func(Packet) { delivered++ }}
+	r.Push(numbered(0, 0), nil)
+	r.Push(numbered(1<<15, 20*ms), nil)
+	if delivered != 2 {
+		t.Errorf("delivered %d packets, want 2", delivered)
+	}
+}
