@@ -168,14 +168,14 @@ test-deploy: $(WEB_CHECKED) packages
 # its own in the variables `measuring` and `timed`.
 TIMING_IN = $(shell git grep -l '"rotunda/internal/timing"' -- '*_test.go' ':!tools' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
 TIMING_E2E = $(shell sed -nE '/^var (measuring|timed) = /,/}$$/p' tools/e2e/*_test.go | grep -oE 'Test[A-Za-z0-9_]+' | paste -sd '|' -)
-test-timing: export ROTUNDA_TIMING = 1
+test-timing: export ENFORCE_TIMING = 1
 test-timing: $(E2E_NEEDS) compiled-plain ## Check the promises in milliseconds; use an idle machine
 	tools/apart $(TIMED) -count=1 -p 1 $(TIMING_IN)
 	cd tools && $(E2E) -run '^($(or $(TIMING_E2E),$(error tools/e2e has no list named measuring)))$$' ./e2e
 
 thorough: ## Run all Go tests with the race detector, more random cases and more fault timings (hours)
 	CGO_ENABLED=1 ROTUNDA_THOROUGH=1 $(GO) test -race -vet=off -count=1 -shuffle=on -p 1 -timeout 3h ./...
-	ROTUNDA_THOROUGH=1 ROTUNDA_TIMING=1 $(MAKE) test-e2e
+	ROTUNDA_THOROUGH=1 ENFORCE_TIMING=1 $(MAKE) test-e2e
 
 screens: $(E2E_NEEDS) ## Save screenshots of every screen in artefacts/e2e
 	cd tools && ROTUNDA_PICTURES=1 $(E2E) ./e2e
@@ -192,7 +192,7 @@ KILLTIME ?= 15m
 kills: build packages ## Kill nodes repeatedly and check that no decision, webhook or recording is lost
 	$(GO) test ./control -count=1 -timeout 2h -v -run '^TestKilled$$' -kill.decisions 1000000 -kill.time $(KILLTIME)
 	$(GO) test ./control/webhook -count=1 -timeout 2h -v -run '^TestNothingIsLostUnderKills$$' -kill.events 1000000
-	cd tools && ROTUNDA_TIMING=1 $(GO) test ./e2e -count=1 -timeout 2h -v -run '^TestRecordedRoomsLoseTheirHome$$' -kill.recorded 1000
+	cd tools && ENFORCE_TIMING=1 $(GO) test ./e2e -count=1 -timeout 2h -v -run '^TestRecordedRoomsLoseTheirHome$$' -kill.recorded 1000
 
 # SEAWEEDFS is a directory that contains bin/weed. If it does not, micromamba installs conda-forge's build there.
 SEAWEEDFS ?= $(CURDIR)/bin/seaweedfs

@@ -9,8 +9,9 @@ import (
 	"testing"
 )
 
-// Enforced reports whether a missed wall-clock bound fails the test. `make test-timing` sets ROTUNDA_TIMING=1.
-func Enforced() bool { return os.Getenv("ROTUNDA_TIMING") == "1" }
+// Enforced reports whether a missed wall-clock bound fails the test. `make test-timing` sets ENFORCE_TIMING=1.
+// The name has no ROTUNDA_ prefix, because a node rejects such variables if it does not know them.
+func Enforced() bool { return os.Getenv("ENFORCE_TIMING") == "1" }
 
 // Errorf reports a missed wall-clock bound: a latency, a rate, or frames that were lost or late in real time.
 // It fails the test if bounds are enforced, and logs the message otherwise.
@@ -20,5 +21,5 @@ func Errorf(t testing.TB, format string, args ...any) {
 		t.Errorf(format, args...)
 		return
 	}
-	t.Logf("not enforced without ROTUNDA_TIMING=1: "+format, args...)
+	t.Logf("not enforced without ENFORCE_TIMING=1: "+format, args...)
 }

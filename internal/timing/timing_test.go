@@ -16,11 +16,11 @@ func TestErrorfFailsOnlyWhenEnforced(t *testing.T) {
 		env          string
 		errors, logs int
 	}{{"1", 1, 0}, {"", 0, 1}, {"0", 0, 1}} {
-		t.Setenv("ROTUNDA_TIMING", c.env)
+		t.Setenv("ENFORCE_TIMING", c.env)
 		r := &recorder{TB: t}
 		Errorf(r, "took %d ms", 7)
 		if r.errors != c.errors || r.logs != c.logs {
-			t.Errorf("ROTUNDA_TIMING=%q: %d errors and %d logs, want %d and %d", c.env, r.errors, r.logs, c.errors, c.logs)
+			t.Errorf("ENFORCE_TIMING=%q: %d errors and %d logs, want %d and %d", c.env, r.errors, r.logs, c.errors, c.logs)
 		}
 	}
 }
