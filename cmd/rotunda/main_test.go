@@ -24,6 +24,8 @@ func TestMain(m *testing.M) {
 		return
 	}
 	os.Setenv(beRotunda, "1") // for the processes that tests start
+	// make thorough sets this variable, and a node rejects it as an unknown setting.
+	os.Unsetenv("ROTUNDA_THOROUGH")
 	os.Exit(m.Run())
 }
 
