@@ -5,7 +5,8 @@
 // with the wall clock, silence included; nothing that is mixed clips. Silence costs next to nothing: who is silent is not decoded, and
 // while all are, one small frame every 400 ms is all that is made. A crowd that talks at once costs no more than a few of them do: the
 // loudest are mixed (places.go). While one person alone is heard, the program is that person's own
-// packets, each the moment it comes (solo.go): nothing is buffered, decoded or encoded, and nothing is lost by it.
+// packets, each the moment it comes (solo.go): nothing is buffered, decoded or encoded. After an overlap, gaps between
+// words may be shortened to keep the program on time (overlap.go).
 //
 // The package is pure: the clock is an argument, the codec an interface. A Mixer is not safe for concurrent use. Push and
 // Tick allocate nothing of their own; a codec's state is made when somebody speaks for the first time in a long while.
