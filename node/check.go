@@ -1,12 +1,12 @@
 package node
 
 import (
-	"crypto/tls"
 	"fmt"
 	"net/url"
 	"strings"
 	"time"
 
+	"rotunda/internal/textfile"
 	"rotunda/node/config"
 	"rotunda/node/identity"
 	"rotunda/node/identity/acme"
@@ -21,7 +21,7 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 		}
 	}
 	if cfg.HTTP.Cert != "" && cfg.HTTP.Key != "" {
-		_, err := tls.LoadX509KeyPair(cfg.HTTP.Cert, cfg.HTTP.Key)
+		_, err := textfile.KeyPair(cfg.HTTP.Cert, cfg.HTTP.Key)
 		fail("http.cert", err)
 	}
 	_, err := openGeoIP(config.GeoIP{File: cfg.GeoIP.File})
@@ -53,7 +53,7 @@ func CheckPage(cfg config.Config) error {
 	if cfg.HTTP.Cert == "" {
 		return nil
 	}
-	pair, err := tls.LoadX509KeyPair(cfg.HTTP.Cert, cfg.HTTP.Key)
+	pair, err := textfile.KeyPair(cfg.HTTP.Cert, cfg.HTTP.Key)
 	if err != nil {
 		return fmt.Errorf("http.cert: %w", err)
 	}

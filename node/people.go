@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"rotunda/control/auth/oidc"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
+	"rotunda/internal/textfile"
 	"rotunda/node/config"
 )
 
@@ -50,10 +50,10 @@ func openSignIn(cfg config.OIDC, logger *slog.Logger) (*oidc.Provider, error) {
 	if cfg.Issuer == "" {
 		return nil, nil
 	}
-	secret := []byte(nil)
+	var secret []byte
 	if cfg.ClientSecretFile != "" {
 		var err error
-		if secret, err = os.ReadFile(cfg.ClientSecretFile); err != nil {
+		if secret, err = textfile.Read(cfg.ClientSecretFile); err != nil {
 			return nil, fmt.Errorf("oidc.client_secret_file: %w", err)
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/people"
 	"rotunda/control/room"
+	"rotunda/internal/textfile"
 	"rotunda/node/audio/opus"
 	"rotunda/node/config"
 	"rotunda/node/recording"
@@ -41,13 +42,9 @@ func openBucket(cfg config.Recording) (*bucket.Bucket, error) {
 	if cfg.Store == "" {
 		return nil, nil
 	}
-	b, err := os.ReadFile(cfg.StoreSecretFile)
+	secret, err := textfile.Line(cfg.StoreSecretFile)
 	if err != nil {
 		return nil, fmt.Errorf("recording.store_secret_file: %w", err)
-	}
-	secret := strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff"))
-	if secret == "" || strings.ContainsAny(secret, "\r\n") {
-		return nil, fmt.Errorf("recording.store_secret_file: %s must contain only the secret access key, on one line", cfg.StoreSecretFile)
 	}
 	return bucket.New(bucket.Config{URL: cfg.Store, Region: cfg.StoreRegion, AccessKey: strings.TrimSpace(cfg.StoreKeyID), SecretKey: secret})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rotunda/control/api"
+	"rotunda/internal/textfile"
 	"rotunda/node/config"
 	"rotunda/node/identity"
 	"rotunda/node/identity/acme"
@@ -117,7 +118,7 @@ func (n *Node) take(id *identity.Node, gossipKeys [][]byte, k keys) error {
 }
 
 func (n *Node) loadWebCertificate(cfg config.HTTP) error {
-	pair, err := tls.LoadX509KeyPair(cfg.Cert, cfg.Key)
+	pair, err := textfile.KeyPair(cfg.Cert, cfg.Key)
 	if err != nil {
 		return fmt.Errorf("http.cert: %w", err)
 	}

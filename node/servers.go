@@ -11,7 +11,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +20,7 @@ import (
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/control/room"
+	"rotunda/internal/textfile"
 	"rotunda/node/config"
 	"rotunda/node/media/whip"
 	"rotunda/node/web"
@@ -98,14 +98,11 @@ func openRelays(cfg config.TURN) (whip.Relays, error) {
 		if f.name == "" {
 			continue
 		}
-		b, err := os.ReadFile(f.name)
+		line, err := textfile.Line(f.name)
 		if err != nil {
 			return r, fmt.Errorf("%s: %w", f.key, err)
 		}
-		if b = bytes.TrimSpace(b); len(b) == 0 || bytes.ContainsAny(b, "\r\n") {
-			return r, fmt.Errorf("%s: %s must contain exactly one line", f.key, f.name)
-		}
-		f.to(b)
+		f.to([]byte(line))
 	}
 	return r, nil
 }

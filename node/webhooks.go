@@ -7,18 +7,15 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/api"
 	"rotunda/control/eventlog"
 	"rotunda/control/webhook"
+	"rotunda/internal/textfile"
 	"rotunda/node/config"
 )
-
-// secretFileMax is the maximum size of a webhook secret file, in bytes.
-const secretFileMax = 1024
 
 // openTargets reads the configured webhook endpoints and their secrets, and returns the problems of each.
 func openTargets(hooks []config.Webhook) (targets []webhook.Target, problems config.Problems) {
@@ -42,12 +39,7 @@ func openTargets(hooks []config.Webhook) (targets []webhook.Target, problems con
 }
 
 func readSecret(name string) (webhook.Secret, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return webhook.Secret{}, err
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, secretFileMax))
+	b, err := textfile.Read(name)
 	if err != nil {
 		return webhook.Secret{}, err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
+	"rotunda/internal/textfile"
 	"rotunda/node/config"
 	"rotunda/node/identity"
 	"rotunda/node/identity/enroll"
@@ -94,7 +95,7 @@ func joinToken(ctx context.Context, t *terminal, o joinOptions) error {
 	if err != nil {
 		return err
 	}
-	trusted, err := os.ReadFile(like.TLS.CA)
+	trusted, err := textfile.Read(like.TLS.CA)
 	if err != nil {
 		return err
 	}

@@ -2,21 +2,16 @@ package config
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"rotunda/internal/textfile"
 )
 
 // envPrefix starts the name of every environment variable of the configuration.
 const envPrefix = "ROTUNDA_"
-
-// fileSizeMax bounds a configuration file.
-const fileSizeMax = 1 << 20
 
 // Key is one setting, for help texts and flags.
 type Key struct {
@@ -123,20 +118,9 @@ func Load(path string, environ []string, flags map[string]string, checks ...func
 }
 
 func (l *loader) readFile() {
-	info, err := os.Stat(l.path)
-	if err == nil && info.Size() > fileSizeMax {
-		err = fmt.Errorf("%s: %d bytes, more than %d", l.path, info.Size(), fileSizeMax)
-	}
-	var data []byte
-	if err == nil {
-		data, err = os.ReadFile(l.path)
-	}
+	data, err := textfile.Read(l.path)
 	if err != nil {
 		l.problems = append(l.problems, Problem{Text: err.Error()})
-		return
-	}
-	if data, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), data); err != nil {
-		l.problems = append(l.problems, Problem{Text: fmt.Sprintf("%s: %v", l.path, err)})
 		return
 	}
 	l.decode(data)

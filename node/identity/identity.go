@@ -19,6 +19,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+
+	"rotunda/internal/textfile"
 )
 
 // Modes of the files that this package writes.
@@ -27,9 +29,6 @@ const (
 	groupMode   fs.FileMode = 0o640
 	publicMode  fs.FileMode = 0o644
 )
-
-// fileSizeMax bounds what is read from a certificate or key file: a generous chain of certificates.
-const fileSizeMax = 1 << 20
 
 // Fingerprint names a certificate, by the first 16 bytes of the SHA-256 of its DER form.
 func Fingerprint(cert *x509.Certificate) string {
@@ -116,17 +115,8 @@ func syncFolders(files []file) error {
 	return nil
 }
 
-// read returns a file's bytes, refusing one that is implausibly long.
-func read(path string) ([]byte, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, err
-	}
-	if info.Size() > fileSizeMax {
-		return nil, fmt.Errorf("%s: too large for a key or certificate file (%d bytes)", path, info.Size())
-	}
-	return os.ReadFile(path)
-}
+// read returns the text of a key or certificate file.
+func read(path string) ([]byte, error) { return textfile.Read(path) }
 
 // readPEM returns the bytes of the one block of that type in the file.
 func readPEM(path, blockType string) ([]byte, error) {

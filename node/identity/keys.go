@@ -1,7 +1,6 @@
 package identity
 
 import (
-	"bytes"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/sha256"
@@ -91,7 +90,7 @@ func LoadGossipKeys(path string) ([][]byte, error) {
 	}
 	var keys [][]byte
 	n := 0
-	for line := range strings.Lines(string(bytes.TrimPrefix(data, []byte("\ufeff")))) {
+	for line := range strings.Lines(string(data)) {
 		n++
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {

@@ -16,7 +16,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -24,6 +23,8 @@ import (
 
 	"golang.org/x/crypto/acme"
 	"golang.org/x/crypto/acme/autocert"
+
+	"rotunda/internal/textfile"
 )
 
 const (
@@ -101,15 +102,7 @@ func New(cfg Config) (*Manager, error) {
 
 // Roots reads a PEM file of CA certificates.
 func Roots(file string) (*x509.CertPool, error) {
-	b, err := os.ReadFile(file)
-	if err != nil {
-		return nil, err
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(b) {
-		return nil, fmt.Errorf("%s contains no certificate", file)
-	}
-	return pool, nil
+	return textfile.CertPool(file)
 }
 
 // TLS returns the TLS configuration for the web server.
