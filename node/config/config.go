@@ -10,10 +10,7 @@
 package config
 
 import (
-	"errors"
 	"fmt"
-	"net/netip"
-	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -69,90 +66,6 @@ type Config struct {
 	// LogFormat (log_format) is the format of log messages: text, json or auto. The value auto selects text on a
 	// terminal and JSON elsewhere. Default: "auto".
 	LogFormat string `yaml:"log_format" help:"log format: text, json or auto" example:"json"`
-}
-
-// HTTP configures the web page, the API, WHIP and WHEP.
-type HTTP struct {
-	// Listen (http.listen) is the TCP address of the web page and the API. If the node terminates TLS (http.cert or
-	// acme), this port also carries media over ICE-TCP and TURN over TLS. Default: ":8080".
-	Listen string `yaml:"listen" help:"TCP address of the web page and the API" example:"127.0.0.1:8080"`
-	// URL (http.url) is the public base URL of the node, without a path. Room links append /r/{room} to it. Default:
-	// derived from host and http.listen.
-	URL string `yaml:"url" help:"public base URL of this node" example:"https://fra-1.example.org"`
-	// Cert (http.cert) is the PEM certificate chain for HTTPS. It requires http.key. Browsers allow microphone access
-	// only over HTTPS and on localhost. Default: the certificate from acme if that is configured, otherwise plain HTTP
-	// for use behind a proxy.
-	Cert string `yaml:"cert" help:"PEM certificate chain for HTTPS" example:"/etc/rotunda/web.crt" reload:"true" file:"public" own:"true"`
-	// Key (http.key) is the PEM private key for http.cert. Default: none.
-	Key string `yaml:"key" help:"PEM private key file for HTTPS" example:"/etc/rotunda/web.key" reload:"true" file:"secret" own:"true"`
-	// TrustedProxies (http.trusted_proxies) are the addresses and CIDR networks of your reverse proxies. For a request
-	// from one of them, the client address is the rightmost untrusted address in X-Forwarded-For or Forwarded. Without
-	// this setting, all clients behind a proxy share the limits of one address. Default: none; the headers are ignored.
-	TrustedProxies []string `yaml:"trusted_proxies" help:"addresses or networks of trusted reverse proxies" example:"[10.0.0.0/8, 192.0.2.9]"`
-	// Embed (http.embed) are the origins that may embed rooms in an iframe, such as `https://blog.example.org` or
-	// `https://*.example.org`, or `*` for any origin. This enables the player at /embed/{room} and oEmbed for room
-	// links. Default: none.
-	Embed []string `yaml:"embed" help:"origins that may embed rooms, or *" example:"[\"https://blog.example.org\"]"`
-	// IdleTimeout (http.idle_timeout) is how long an idle HTTP connection stays open, from 10s to 1h. Set it higher than
-	// your load balancer's idle timeout, or the balancer will occasionally return errors. Default: 5m.
-	IdleTimeout time.Duration `yaml:"idle_timeout" help:"how long idle HTTP connections stay open" example:"10m"`
-}
-
-// checkEmbedOrigin validates one entry of http.embed.
-func checkEmbedOrigin(s string) error {
-	if s == "*" {
-		return nil
-	}
-	u, err := url.Parse(strings.Replace(s, "://*.", "://", 1))
-	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" || strings.ContainsAny(u.Host, "*;, '") || u.Path != "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return fmt.Errorf("%.80q is not an origin like https://blog.example.org, https://*.example.org or *", s)
-	}
-	return nil
-}
-
-// Proxies returns http.trusted_proxies as prefixes. The configuration must be valid.
-func (h HTTP) Proxies() []netip.Prefix {
-	var out []netip.Prefix
-	for _, s := range h.TrustedProxies {
-		if p, err := proxy(s); err == nil {
-			out = append(out, p)
-		}
-	}
-	return out
-}
-
-// proxy parses an IP address or a CIDR network.
-func proxy(s string) (netip.Prefix, error) {
-	p, err := netip.ParsePrefix(s)
-	if a, aerr := netip.ParseAddr(s); aerr == nil && a.Zone() == "" {
-		p, err = netip.PrefixFrom(a.Unmap(), a.Unmap().BitLen()), nil
-	}
-	switch {
-	case err != nil:
-		return p, fmt.Errorf("%.80q is neither an address nor a network like 10.0.0.0/8", s)
-	case p.Bits() == 0:
-		return p, errors.New("cannot trust every address: any client could then forge its own")
-	}
-	return p.Masked(), nil
-}
-
-// ACME obtains the HTTPS certificate automatically from a CA such as Let's Encrypt, as an alternative to http.cert.
-// The CA validates each name on port 443 (TLS-ALPN-01), so set http.listen to ":443" or forward that port without
-// terminating TLS.
-type ACME struct {
-	// Hosts (acme.hosts) are the domain names to certify, including the one in http.url. Setting them enables ACME and
-	// accepts the CA's terms of service. A name that does not point to this node yet gets its certificate once it does,
-	// and does not delay the others. Default: none; ACME is off.
-	Hosts []string `yaml:"hosts" help:"domain names to certify; enables ACME and accepts the CA's terms" example:"[fra-1.example.org]"`
-	// Email (acme.email) is the contact address for the ACME account. Default: none.
-	Email string `yaml:"email" help:"contact address for the ACME account" example:"ops@example.org"`
-	// Directory (acme.directory) is the directory URL of the CA. If you change it, certificates from the previous CA are
-	// no longer served, but are kept in case you change it back. Default:
-	// "https://acme-v02.api.letsencrypt.org/directory".
-	Directory string `yaml:"directory" help:"directory URL of the ACME CA" example:"https://acme-staging-v02.api.letsencrypt.org/directory"`
-	// Roots (acme.roots) are the PEM root certificates that verify the ACME server's own TLS certificate. Default: the
-	// system's roots.
-	Roots string `yaml:"roots" help:"PEM root certificates for a private ACME CA" example:"/etc/rotunda/ca.crt" file:"public"`
 }
 
 // Media configures WebRTC, which uses a single port.
@@ -267,27 +180,6 @@ type Tokens struct {
 	// With `accounts`, users who signed in through OIDC may create rooms too. Use the same value on all nodes. Default:
 	// "everyone".
 	CreateRooms string `yaml:"create_rooms" help:"who may create rooms: everyone, accounts or scope (room:create)" example:"scope"`
-}
-
-// OIDC configures sign-in through your identity provider (OpenID Connect, authorization code flow with PKCE).
-// Signed-in users get a token signed with tokens.signing_key. Sign-in and guest access can both be enabled.
-type OIDC struct {
-	// Issuer (oidc.issuer) is the provider's issuer URL, with or without a trailing slash. Setting it enables sign-in
-	// and requires tokens.signing_key. At startup the node fetches ISSUER/.well-known/openid-configuration and logs any
-	// problems. Default: none; sign-in is off.
-	Issuer string `yaml:"issuer" help:"issuer URL of the OpenID provider; enables sign-in" example:"https://accounts.example.org"`
-	// ClientID (oidc.client_id) is the client ID registered with the provider. Required if oidc.issuer is set.
-	ClientID string `yaml:"client_id" help:"client ID registered with the provider" example:"rotunda"`
-	// ClientSecretFile (oidc.client_secret_file) is the file with the client secret. Default: none; the node is a public
-	// client.
-	ClientSecretFile string `yaml:"client_secret_file" help:"file with the client secret" example:"/etc/rotunda/oidc.secret" file:"secret"`
-	// RedirectURL (oidc.redirect_url) is the callback URL to which the provider returns users. Register one for each
-	// node, because a sign-in must finish on the node where it started. Users who opened the page under another host
-	// name continue under this one. Default: http.url followed by /v1/sign-in/callback.
-	RedirectURL string `yaml:"redirect_url" help:"callback URL registered with the provider" example:"https://fra-1.example.org/v1/sign-in/callback"`
-	// Scopes (oidc.scopes) are the scopes to request in addition to openid. The user's name is read from the ID token or
-	// the userinfo endpoint. Default: profile.
-	Scopes []string `yaml:"scopes" help:"scopes to request in addition to openid" example:"[profile, email]"`
 }
 
 // TURN configures external TURN servers, such as coturn with use-auth-secret. The node sends them in Link headers

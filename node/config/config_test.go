@@ -319,16 +319,13 @@ log_format: json
 
 // The struct is the manual: every setting has a help text, its own names, and its key in its field's comment's section.
 func TestKeys(t *testing.T) {
-	source, err := os.ReadFile("config.go")
-	if err != nil {
-		t.Fatal(err)
-	}
+	source := source(t)
 	var flags []string
 	for _, k := range Keys() {
 		if k.Help == "" {
 			t.Errorf("%s has no help text", k.Name)
 		}
-		if !strings.Contains(string(source), k.Name+")") && !strings.Contains(string(source), "// "+k.Name) && !strings.Contains(string(source), k.Name+",") {
+		if !strings.Contains(source, k.Name+")") && !strings.Contains(source, "// "+k.Name) && !strings.Contains(source, k.Name+",") {
 			t.Errorf("no comment says %s", k.Name)
 		}
 		if slices.Contains(flags, k.Flag) {
@@ -391,11 +388,11 @@ func TestLimits(t *testing.T) {
 // Names that no authority certifies, and names that are not the page's, are found before one is asked.
 func TestACME(t *testing.T) {
 	for text, want := range map[string]string{
-		"acme: {email: a@example.org}":                                                                      "acme.hosts: required",
-		"acme: {hosts: [192.0.2.7]}":                                                                        "acme.hosts[0]: 192.0.2.7 is an address",
-		"http: {url: 'https://a.example.org'}\nacme: {hosts: [b.example.org]}":                              "acme.hosts: must include a.example.org",
-		"http: {url: 'https://a.example.org'}\nacme: {hosts: [a.example.org, '*.c.org']}":                   "acme.hosts[1]: \"*.c.org\" is not a name",
-		"http: {url: 'https://a.example.org', cert: ca.crt, key: node.key}\nacme: {hosts: [a.example.org]}": "not both",
+		"acme: {email: a@example.org}":                                                    "acme.hosts: required",
+		"acme: {hosts: [192.0.2.7]}":                                                      "acme.hosts[0]: 192.0.2.7 is an address",
+		"http: {url: 'https://a.example.org'}\nacme: {hosts: [b.example.org]}":            "acme.hosts: must include a.example.org",
+		"http: {url: 'https://a.example.org'}\nacme: {hosts: [a.example.org, '*.c.org']}": "acme.hosts[1]: \"*.c.org\" is not a name",
+		"http: {url: 'https://a.example.org', public_url: 'rooms.example.org'}":           "http.public_url: \"rooms.example.org\" is not a URL like",
 	} {
 		if _, err := Load(folder(t, good+text+"\n"), nil, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", text, err, want)

@@ -16,6 +16,7 @@ func (c Config) WithDefaults() Config {
 	}
 	set(&c.Data, "/var/lib/rotunda")
 	set(&c.HTTP.Listen, ":8080")
+	c.HTTP.PublicURL = canonicalOrigin(c.HTTP.PublicURL)
 	set(&c.ACME.Directory, "https://acme-v02.api.letsencrypt.org/directory")
 	c.HTTP.IdleTimeout = cmp.Or(c.HTTP.IdleTimeout, 5*time.Minute)
 	set(&c.Media.Listen, ":8081")
@@ -44,9 +45,10 @@ func (c Config) WithDefaults() Config {
 		set(&c.HTTP.URL, scheme+address)
 	}
 	if c.OIDC.Issuer != "" {
-		if c.HTTP.URL != "" {
-			set(&c.OIDC.RedirectURL, strings.TrimSuffix(c.HTTP.URL, "/")+"/v1/sign-in/callback")
+		if base := c.HTTP.Public(); base != "" {
+			set(&c.OIDC.RedirectURL, base+"/v1/sign-in/callback")
 		}
+		set(&c.OIDC.GroupsClaim, "groups")
 		if len(c.OIDC.Scopes) == 0 {
 			c.OIDC.Scopes = []string{"profile"}
 		}

@@ -23,10 +23,34 @@ const referenceFile = "../../docs/reference/config.md"
 
 var update = flag.Bool("update", false, "write "+referenceFile)
 
-// comments reads what config.go says about each setting and each section, by key; a section's key ends with a dot.
+// source returns the declarations of all the package's files as one file.
+func source(t *testing.T) string {
+	t.Helper()
+	names, err := filepath.Glob("*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := "package config\n"
+	for _, name := range names {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.ImportsOnly)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.HasSuffix(name, "_test.go") {
+			all += string(text[file.End()-1:])
+		}
+	}
+	return all
+}
+
+// comments returns the comment of each setting and each section, by key. A section's key ends with a dot.
 func comments(t *testing.T) map[string]string {
 	t.Helper()
-	file, err := parser.ParseFile(token.NewFileSet(), "config.go", nil, parser.ParseComments)
+	file, err := parser.ParseFile(token.NewFileSet(), "", source(t), parser.ParseComments)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +141,7 @@ func reference(t *testing.T) string {
 	var b strings.Builder
 	b.WriteString(`# Configuration
 
-<!-- Generated from node/config/config.go by "make reference". Do not edit. -->
+<!-- Generated from node/config by "make reference". Do not edit. -->
 
 A node reads one YAML file, given with ` + "`rotunda node --config FILE`" + `. Every key also has an environment variable and a
 flag. Flags override variables, and variables override the file. An empty variable counts as unset.

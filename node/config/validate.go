@@ -23,12 +23,6 @@ import (
 // wanDelayMax bounds a configured one-way delay: four times what a geostationary satellite adds.
 const wanDelayMax = 2 * time.Second
 
-// Bounds of http.idle_timeout: proxies keep a connection for a minute by default, and an hour of silence is nobody.
-const (
-	idleMin = 10 * time.Second
-	idleMax = time.Hour
-)
-
 // labelLenMax is memberlist's bound of half a label, and plenty.
 const labelLenMax = 64
 
@@ -76,63 +70,6 @@ func (c Config) check() Problems {
 	k.oneOf("log_level", c.LogLevel, "debug", "info", "warn", "error")
 	k.oneOf("log_format", c.LogFormat, "auto", "text", "json")
 	return k.problems
-}
-
-func (c *Config) checkHTTP(k *checker) {
-	k.listen("http.listen", c.HTTP.Listen)
-	for i, s := range c.HTTP.TrustedProxies {
-		if _, err := proxy(s); err != nil {
-			k.fail(fmt.Sprintf("http.trusted_proxies[%d]", i), "%v", err)
-		}
-	}
-	for i, s := range c.HTTP.Embed {
-		if err := checkEmbedOrigin(s); err != nil {
-			k.fail(fmt.Sprintf("http.embed[%d]", i), "%v", err)
-		}
-	}
-	if (c.HTTP.Cert == "") != (c.HTTP.Key == "") {
-		k.fail("http.cert", "http.cert and http.key must be set together")
-	}
-	if c.HTTP.IdleTimeout < idleMin || c.HTTP.IdleTimeout > idleMax {
-		k.fail("http.idle_timeout", "%v is not between %v and %v", c.HTTP.IdleTimeout, idleMin, idleMax)
-	}
-	if c.HTTP.URL == "" {
-		k.fail("http.url", "required unless host is set: the public URL of this node")
-		return
-	}
-	if k.madeOfHost(c.HTTP.URL) {
-		return
-	}
-	u, err := url.Parse(c.HTTP.URL)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" ||
-		u.Hostname() == "" {
-		k.fail("http.url", "%.80q is not a URL like https://node.example.org", c.HTTP.URL)
-	} else if strings.Trim(u.Path, "/") != "" {
-		k.fail("http.url", "%.80q has a path: Rotunda must be served at the root of its host name, even behind a proxy", c.HTTP.URL)
-	}
-}
-
-func (c *Config) checkACME(k *checker) {
-	k.url("acme.directory", c.ACME.Directory)
-	if len(c.ACME.Hosts) == 0 {
-		if c.ACME.Email != "" || c.ACME.Roots != "" {
-			k.fail("acme.hosts", "required when acme.email or acme.roots is set")
-		}
-		return
-	}
-	if c.HTTP.Cert != "" {
-		k.fail("acme.hosts", "set either http.cert or acme.hosts, not both")
-	}
-	for i, host := range c.ACME.Hosts {
-		if !strings.Contains(host, ".") || strings.ContainsAny(host, "/:* \t") || strings.ToLower(host) != host || strings.Trim(host, ".") != host {
-			k.fail(fmt.Sprintf("acme.hosts[%d]", i), "%.80q is not a name like fra-1.example.org", host)
-		} else if _, err := netip.ParseAddr(host); err == nil {
-			k.fail(fmt.Sprintf("acme.hosts[%d]", i), "%s is an address, but ACME requires a domain name", host)
-		}
-	}
-	if u, err := url.Parse(c.HTTP.URL); err == nil && u.Host != "" && !slices.Contains(c.ACME.Hosts, u.Hostname()) {
-		k.fail("acme.hosts", "must include %.80s, the host of http.url", u.Hostname())
-	}
 }
 
 func (c *Config) checkPorts(k *checker) {
@@ -226,29 +163,6 @@ func (c *Config) checkTURN(k *checker) {
 		k.fail("turn.username", "turn.username and turn.password_file must be set together")
 	case strings.ContainsAny(t.Username, "\"\\"):
 		k.fail("turn.username", "must not contain quotes or backslashes")
-	}
-}
-
-func (c *Config) checkOIDC(k *checker) {
-	o := c.OIDC
-	if o.Issuer == "" {
-		for key, set := range map[string]bool{
-			"oidc.client_id": o.ClientID != "", "oidc.client_secret_file": o.ClientSecretFile != "", "oidc.redirect_url": o.RedirectURL != "",
-			"oidc.scopes": len(o.Scopes) > 0,
-		} {
-			if set {
-				k.fail(key, "has no effect without oidc.issuer")
-			}
-		}
-		return
-	}
-	k.url("oidc.issuer", o.Issuer)
-	k.url("oidc.redirect_url", o.RedirectURL)
-	if o.ClientID == "" {
-		k.fail("oidc.client_id", "required when oidc.issuer is set")
-	}
-	if c.Tokens.SigningKey == "" {
-		k.fail("tokens.signing_key", "required when oidc.issuer is set, to sign the tokens of signed-in users (create one with: rotunda keygen token)")
 	}
 }
 
