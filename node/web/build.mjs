@@ -6,6 +6,7 @@ import { build, transform } from "esbuild";
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { gzipSync } from "node:zlib";
 import path from "node:path";
+import { references, splitLanguages, staticImports } from "./messages.mjs";
 import { typesOf } from "./types.mjs";
 
 const here = import.meta.dirname;
@@ -19,14 +20,7 @@ const clientMax = 25_000;
 // Only the default directory is emptied, so a mistyped argument cannot delete anything.
 if (process.argv[2] === undefined) await rm(dist, { recursive: true, force: true });
 
-/** Makes a language one default export. esbuild would export each of its sections by name too. */
-const wholeLanguages = {
-  name: "whole-languages",
-  setup: ({ onLoad }) => onLoad({ filter: /messages.[a-z]+\.json$/ }, async (file) => ({ contents: `export default ${await readFile(file.path, "utf8")}` })),
-};
-
-const { metafile } = await build({
-  plugins: [wholeLanguages],
+const options = {
   entryPoints: [path.join(here, "src/main.tsx"), path.join(here, "src/style/main.css")],
   absWorkingDir: here,
   outdir: path.join(dist, "assets"),
@@ -43,7 +37,11 @@ const { metafile } = await build({
   legalComments: "none",
   metafile: true,
   logLevel: "warning",
-});
+};
+// The first pass finds the sources of the first screens, and the second builds only their messages into the first load.
+const { inputs } = (await build({ ...options, write: false })).metafile;
+const firstSources = await Promise.all([...staticImports(inputs, "src/main.tsx")].filter((file) => file.startsWith("src/")).map((file) => readFile(path.join(here, file), "utf8")));
+const { metafile } = await build({ ...options, plugins: [splitLanguages(references(firstSources))] });
 
 const relative = (file) => path.relative(dist, path.join(here, file)).replaceAll("\\", "/");
 const outputs = Object.entries(metafile.outputs);

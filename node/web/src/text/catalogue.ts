@@ -30,9 +30,9 @@ const isolate = (value: string) => `\u2068${value}\u2069`;
 /**
  * inUse compiles a catalogue. What is filled in is set apart from the sentence around it (UAX #9, isolates) wherever their
  * directions may differ, so that a name can neither turn the sentence round nor be turned by it. Numbers are written as the
- * reader's locale has them.
+ * reader's locale has them. The product's name is replaced in messages that have no placeholders.
  */
-export function inUse(catalogue: Catalogue, language: string, locale = language): Text {
+export function inUse(catalogue: Catalogue, language: string, locale = language, product = "Rotunda"): Text {
   const plurals = new Intl.PluralRules(language);
   const numbers = new Intl.NumberFormat(locale);
   const mirrored = directionOf(language) === "rtl";
@@ -44,7 +44,7 @@ export function inUse(catalogue: Catalogue, language: string, locale = language)
       return mirrored !== rightToLeft.test(value) || (mirrored && /[A-Za-z]/.test(value)) ? isolate(value) : value;
     });
   const walk = (part: unknown): unknown => {
-    if (typeof part === "string") return part.includes("{") ? (args: Record<string, string | number>) => fill(part, args) : part;
+    if (typeof part === "string") return part.includes("{") ? (args: Record<string, string | number>) => fill(part, args) : part.replaceAll("Rotunda", () => product);
     const entries = part as Record<string, unknown>;
     if (typeof entries["other"] === "string") {
       const forms = entries as unknown as Plural;

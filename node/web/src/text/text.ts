@@ -8,8 +8,18 @@ export let language: Language = "en";
 /** locale is how its reader writes dates, times and numbers. */
 let locale = "en";
 
+/** A language file. The build moves the messages that the first screens do not use behind `rest` (see messages.mjs). */
+interface LanguageFile {
+  default: Catalogue;
+  rest?: () => Promise<{ default: Record<string, object> }>;
+}
+
+/** The file of the current language, and whether any on-demand part of the page has asked for all messages. */
+let current: LanguageFile | undefined;
+let allWanted = false;
+
 /** A language comes when it is wanted. */
-const catalogues: Record<Language, () => Promise<{ default: Catalogue }>> = {
+const catalogues: Record<Language, () => Promise<LanguageFile>> = {
   en: () => import("./messages/en.ts"),
   es: () => import("./messages/es.json"),
   pt: () => import("./messages/pt.json"),
@@ -28,12 +38,34 @@ export function wanted(): Language {
 
 /** speak goes over to a language. It rejects where its messages cannot be loaded; everything then stays as it was. `tags` are the browser's. */
 export async function speak(next: Language, tags: readonly string[] = navigator.languages): Promise<void> {
-  const { default: catalogue } = await catalogues[next]();
+  const file = await catalogues[next]();
+  const catalogue = allWanted ? await complete(file) : file.default;
+  current = file;
   locale = localeOf(next, tags);
-  text = inUse(catalogue, next, locale);
+  text = inUse(catalogue, next, locale, productName());
   language = next;
   document.documentElement.lang = next;
   document.documentElement.dir = directionOf(next);
+}
+
+/** loadAllText loads the messages that only on-demand parts of the page use. Such a part must wait for it before it renders. */
+export async function loadAllText(): Promise<void> {
+  allWanted = true;
+  const file = current;
+  if (!file) return;
+  const catalogue = await complete(file);
+  if (file === current) text = inUse(catalogue, language, locale, productName()); // otherwise speak has loaded another language in full
+}
+
+async function complete({ default: first, rest }: LanguageFile): Promise<Catalogue> {
+  const all: Record<string, unknown> = { ...first };
+  for (const [name, section] of Object.entries((await rest?.())?.default ?? {})) all[name] = { ...(all[name] as object | undefined), ...section };
+  return all as Catalogue;
+}
+
+/** productName returns the name that the operator has configured, if any. */
+function productName(): string | undefined {
+  return document.querySelector<HTMLMetaElement>('meta[name="application-name"]')?.content;
 }
 
 /** remember keeps a choice on this device. */

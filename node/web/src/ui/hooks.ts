@@ -2,7 +2,7 @@ import { createContext } from "preact";
 import { useContext, useEffect, useLayoutEffect, useReducer, useRef, useState } from "preact/hooks";
 import type { App } from "../app.ts";
 import type { Store } from "../client/core/store.ts";
-import { text } from "../text/text.ts";
+import { loadAllText, text } from "../text/text.ts";
 
 /** AppContext carries the page's services to every component. */
 export const AppContext = createContext<App | null>(null);
@@ -69,8 +69,8 @@ export function useLater<T>(wanted: boolean, load: () => Promise<T>): T | null {
   const [part, setPart] = useState<T | null>(null);
   useEffect(() => {
     if (part) return;
-    load().then(
-      (came) => setPart(() => came),
+    Promise.all([load(), loadAllText()]).then(
+      ([came]) => setPart(() => came),
       (error: unknown) => wanted && app.trouble(error),
     );
   }, [wanted]);
