@@ -14,7 +14,7 @@ function Page(): JSX.Element {
   return (
     <>
       {place.room === null ? <Lobby /> : place.withdrawal ? <Withdrawal room={place.room} token={place.withdrawal} /> : <Room key={place.room} room={place.room} />}
-      <Notes />
+      <Notes answers />
       <p class="hidden" role="status" aria-live="polite">
         {announcement}
       </p>

@@ -69,7 +69,7 @@ describe("catalogues", () => {
 });
 
 test("a refusal is told in the person's language, not in the node's words", async () => {
-  Object.assign(globalThis, { document: { documentElement: {} } }); // which says the language of the page
+  Object.assign(globalThis, { document: { documentElement: {}, querySelector: () => null } }); // which says the language of the page
   await speak("en", []);
   const told = async (status: number, type: string, code?: string) =>
     explain(await readProblem(Response.json({ type: `urn:rotunda:problem:${type}`, title: "API words", detail: "name: invalid: API words", errors: code && [{ message: "API words", code }] }, { status })));
@@ -77,6 +77,7 @@ test("a refusal is told in the person's language, not in the node's words", asyn
   assert.equal(await told(422, "invalid", "blank"), en.refused.blank);
   assert.equal(await told(422, "invalid"), en.trouble.unknown);
   assert.equal(await told(403, "forbidden"), en.refused.forbidden);
+  assert.equal(await told(503, "log-unavailable"), en.refused.unavailable);
   assert.equal(await told(418, "teapot"), en.trouble.unknown);
 });
 
@@ -99,6 +100,15 @@ describe("text", () => {
 
   test("what is filled in is not looked into again", () => {
     assert.equal(inUse(en, "en").queue.deny({ name: "{name} {n}" }), "Decline {name} {n}");
+  });
+
+  test("the operator's name replaces the product's, as plain text", () => {
+    for (const [language, catalogue] of Object.entries(catalogues)) {
+      const branded = inUse(catalogue, language, language, "$& {n} FM");
+      assert.equal(branded.product, "$& {n} FM");
+      assert.ok(branded.lobby.title.startsWith("$& {n} FM"));
+      for (const [path, message] of messages(catalogue)) assert.ok(!(message.includes("Rotunda") && message.includes("{")), `${path} would keep the product's name`);
+    }
   });
 
   test("the first language that there is, is picked", () => {

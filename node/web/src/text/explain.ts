@@ -46,6 +46,8 @@ function refusal({ slug, code }: Problem): string {
       return text.gone.unknown;
     case "full":
       return say.full;
+    case "log-unavailable":
+      return say.unavailable;
     case "ended":
       return text.news.ended;
   }

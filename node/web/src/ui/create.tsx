@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { Problem } from "../client/core/problem.ts";
 import type { Visibility } from "../client/core/view.ts";
 import { keepInvitation } from "../client/room/invitations.ts";
 import { nodeFor } from "../client/room/kept.ts";
@@ -26,6 +27,7 @@ export function Create({ close }: { close: () => void }): JSX.Element {
   const [chosen, setChosen] = useState<Visibility>();
   const visibility = chosen ?? usual;
   const [busy, run] = useBusy();
+  const [unavailable, setUnavailable] = useState(false);
 
   const submit = (event: Event) => {
     event.preventDefault();
@@ -35,7 +37,11 @@ export function Create({ close }: { close: () => void }): JSX.Element {
       if (regions && within) app.route.move([nodeFor(regions, within)]);
       const key = visibility === "private" ? freshKey() : "";
       const admission = { ...(visibility !== usual && visibility && { visibility }), ...(key !== "" && { admission: { key } }) };
-      const room = await app.api.createRoom({ ...detailsOf(draft), ...startsAt, ...admission, ...(within ? { regions: within } : {}) });
+      const room = await app.api.createRoom({ ...detailsOf(draft), ...startsAt, ...admission, ...(within ? { regions: within } : {}) }).catch((error: unknown) => {
+        if (!(error instanceof Problem) || error.slug !== "log-unavailable") throw error;
+      });
+      setUnavailable(!room); // this stays in the form, because the outage outlasts a note
+      if (!room) return;
       if (key !== "") keepInvitation(room.id, key);
       app.go(`/r/${room.id}`, later ? null : room.id);
     });
@@ -62,6 +68,7 @@ export function Create({ close }: { close: () => void }): JSX.Element {
         </fieldset>
         {later && <StartField value={at} change={setAt} />}
         <NameField value={name} change={setName} />
+        {unavailable && <p role="alert">{text.create.unavailable}</p>}
         <div class="actions">
           <button type="button" class="plain" onClick={close}>
             {text.create.cancel}

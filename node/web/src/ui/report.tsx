@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { updateSentReports } from "../client/room/reports.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
 import { Dialog } from "./dialog.tsx";
@@ -19,7 +20,11 @@ export function ReportSheet({ session, person, close }: { session: Session; pers
   const submit = (event: Event) => {
     event.preventDefault();
     if (!reason) return;
-    void run(() => session.api.report(person?.user ?? null, reasons[reason], note.trim())).then((done) => {
+    const send = async (): Promise<void> => {
+      const { id, room } = await session.api.report(person?.user ?? null, reasons[reason], note.trim());
+      updateSentReports((all) => [...all, { id, room, at: Date.now() }]);
+    };
+    void run(send).then((done) => {
       if (!done) return;
       close();
       app.note(text.report.sent);

@@ -71,6 +71,13 @@ export interface Profile {
   avatar?: string; // path on any node
 }
 
+/** A report as its sender sees it. */
+export interface OwnReport {
+  id: string;
+  open: boolean;
+  answer?: string;
+}
+
 /** What somebody may change of their own profile; "hidden" leaves them off the list of listeners. */
 export interface OwnProfile extends Profile {
   hidden: boolean;
@@ -184,6 +191,11 @@ export class Api {
   async people(users: readonly string[]): Promise<Profile[]> {
     const query = new URLSearchParams(users.map((user) => ["user", user]));
     return (await this.#json<{ people?: Profile[] | null }>("GET", `/v1/people?${query}`)).people ?? [];
+  }
+
+  /** reports returns the user's reports and their answers. */
+  async reports(): Promise<OwnReport[]> {
+    return (await this.#json<{ reports: OwnReport[] }>("GET", "/v1/reports")).reports;
   }
 
   profile(): Promise<OwnProfile> {

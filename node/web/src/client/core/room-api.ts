@@ -130,8 +130,8 @@ export class RoomApi {
   react = (emoji: string): Promise<void> => this.#do("POST", "/reactions", { emoji });
 
   /** report tells the operator about a person, or about the room where user is null. */
-  report = (user: string | null, reason: string, note: string): Promise<void> =>
-    this.#do("POST", "/reports", { reason, ...(user === null ? {} : { user }), ...(note === "" ? {} : { note }) });
+  report = (user: string | null, reason: string, note: string): Promise<{ id: string; room: string }> =>
+    this.#json("/reports", "POST", { reason, ...(user === null ? {} : { user }), ...(note === "" ? {} : { note }) });
 
   /** participants answers one page of who is in the room and whose name or bio holds the search. */
   async participants(search: string, cursor: string): Promise<{ people: Present[]; next: string; complete: boolean }> {
@@ -166,8 +166,8 @@ export class RoomApi {
     }
   }
 
-  async #json<T>(path: string, method = "GET"): Promise<T> {
-    return (await (await this.#call(method, this.#path + path)).json()) as T;
+  async #json<T>(path: string, method = "GET", body?: unknown): Promise<T> {
+    return (await (await this.#call(method, this.#path + path, body)).json()) as T;
   }
 
   async #do(method: string, path: string, body?: unknown): Promise<void> {

@@ -81,6 +81,7 @@ export default {
     schedule: "Schedule the room",
     save: "Save",
     cancel: "Not now",
+    unavailable: "New rooms cannot be opened right now. Live rooms continue. Try again in a few minutes.",
   },
 
   modes: { discussion: "Conversation", qa: "Questions and answers", lecture: "Talk, without questions", rotation: "Everybody gets a turn" },
@@ -277,6 +278,7 @@ export default {
     note: "What happened? (optional)",
     send: "Send the report",
     sent: "Thank you. Your report was sent.",
+    answered: "Your report has been reviewed.",
   },
 
   host: {
@@ -528,6 +530,7 @@ export default {
     full: "There is no place left.",
     wait: "Many people are coming at once. You get in by yourself in a moment.",
     link: "The link asks for the room “{room}”.",
+    unavailable: "Changes cannot be saved right now. Live rooms continue. Try again in a few minutes.",
   },
 
   trouble: {
@@ -535,5 +538,11 @@ export default {
     slow: "The answer takes too long. Try again.",
     unknown: "That did not work. Try again.",
     name: "Your visit has expired. Say your name again.",
+  },
+
+  legal: {
+    terms: "Terms",
+    privacy: "Privacy",
+    contact: "Contact",
   },
 } as const;
