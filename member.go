@@ -14,6 +14,27 @@ type Member struct {
 	Load       Load        `json:"load"`
 	Coordinate Coordinate  `json:"coordinate"`
 	Version    string      `json:"version"`
+	Health     Health      `json:"health,omitzero"`
+	// Ephemeral is set for an autoscaled node. If it fails, it expires instead of staying missing.
+	Ephemeral bool `json:"ephemeral,omitempty"`
+	// Control is set for a node that is listed in log.control, and so stores the control log.
+	Control bool `json:"control,omitempty"`
+
+	// The remaining fields are the observing node's own findings. Gossip does not carry them.
+
+	// Unreachable is set if the member is running, but the observer cannot exchange audio with it.
+	Unreachable bool `json:"unreachable,omitempty"`
+	// MissingSince is when the observer found the member Dead. It is zero in all other states.
+	MissingSince time.Time `json:"missing_since,omitzero"`
+}
+
+// Health holds the problems that a node reports about itself. The zero value is healthy. It is also the value for nodes
+// of versions that report no health.
+type Health struct {
+	NotReady bool   `json:"not_ready,omitempty"` // it accepts no new clients, for a reason other than draining
+	Isolated bool   `json:"isolated,omitempty"`  // it cannot reach most of the mesh
+	NoLog    bool   `json:"no_log,omitempty"`    // it cannot write to the control log
+	Silent   uint32 `json:"silent,omitempty"`    // listeners who have received nothing for several seconds in a live room
 }
 
 // Addresses are where a node is reached.

@@ -1,8 +1,9 @@
 // Package metrics holds every series that a node exports: its name, its help text, its unit and the closed set of values
 // that each label may take. It is the only importer of the Prometheus client.
 //
-// The invariant: no label value ever comes from outside the source code of Rotunda (regions excepted, of which the first
-// regionsMax are told apart), so the number of series of a node has a bound that rooms, users and attackers cannot raise.
+// The invariant: no label value ever comes from outside the source code of Rotunda (except for up to regionsMax
+// regions and peersMax failed nodes), so the number of series of a node has a bound that rooms, users and attackers
+// cannot raise.
 // A value outside the declared set counts as "other".
 //
 // All methods may be called concurrently. A nil series counts nothing, and Discard makes a set that nobody scrapes, so

@@ -24,7 +24,7 @@ const referenceIntro = `# Metrics
 Each node serves Prometheus metrics at /metrics on its admin address, together with the standard Go and process metrics.
 Released metrics keep their names and labels. Values use base units, such as seconds and bytes.
 
-No label identifies a room, a user or an address, so the number of series is bounded. A value outside a label's fixed set
+No label identifies a room, a user or an address, and other nodes are named only while they have failed, so the number of series is bounded. A value outside a label's fixed set
 is counted as "other".
 
 | Metric | Type | Description | Label values |
@@ -32,7 +32,7 @@ is counted as "other".
 `
 
 // openLabels are the labels whose values depend on the deployment.
-var openLabels = []string{"region", "peer_region", "version", "revision"}
+var openLabels = []string{"region", "peer", "peer_region", "version", "revision"}
 
 // reference returns the reference page and the signature of each metric on it, such as rotunda_members{region,state}.
 func reference(t *testing.T) (page string, signatures []string) {
@@ -41,6 +41,7 @@ func reference(t *testing.T) (page string, signatures []string) {
 	s.Members("eu-west", "alive").Set(1) // metrics with a region label appear on first use
 	s.LinkRTT("eu-west").Set(.08)
 	s.SetRegion("eu-west")
+	s.SetView(sampleView)
 	families, err := s.registry.Gather()
 	if err != nil {
 		t.Fatal(err)

@@ -19,6 +19,7 @@ func TestRulesNameWhatIsThere(t *testing.T) {
 	set.Members("eu", "alive").Set(1) // there once there are others
 	set.LinkRTT("eu").Set(1)
 	set.SetRegion("eu")
+	set.SetView(sampleView)
 	families, err := set.registry.Gather()
 	if err != nil {
 		t.Fatal(err)

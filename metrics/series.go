@@ -53,6 +53,8 @@ type Set struct {
 	linkRTT *byRegion[*Gauge]
 	region  *prometheus.GaugeVec
 
+	Health
+
 	// control
 	Rooms        *GaugeVec // state
 	LogAvailable *Gauge
@@ -173,6 +175,7 @@ func New(version, revision string) *Set {
 		CascadeDatagrams:      f.counters("rotunda_cascade_datagrams_total", "Datagrams on the links to other nodes, by direction. Frames per datagram shows how well frames are batched.", "direction", directions),
 		GossipDropped:         f.counters("rotunda_gossip_dropped_total", "Gossip messages that were rejected, by reason.", "reason", gossipDrops),
 	}
+	s.Health = newHealth(f)
 	s.ofUplinks(f)
 	s.ofEgress(f)
 	s.ofPlacement(f)

@@ -25,19 +25,28 @@ const (
 )
 
 // announceInterval returns the time between a node's last announcement and its next. announced and current are its
-// record then and now. stable is the time since the node started, or changed its state or certificate.
+// record then and now. stable is the time since the node started, or changed its state, readiness, isolation or certificate.
 func announceInterval(announced, current rotunda.Member, stable time.Duration) time.Duration {
 	was, is := announced.Load, current.Load
 	interval := min(stable/2, announceMax) // doubles with each announcement
 	switch {
 	case current.State != announced.State:
 		return 0
+	case healthDiffers(announced.Health, current.Health):
+		return announceMin
 	case stable < settleFor, cpuDiffers(was.CPU, is.CPU), countDiffers(was.Listeners, is.Listeners), countDiffers(was.Speakers, is.Speakers):
 		return announceMin
-	case was.Listeners != is.Listeners, was.Speakers != is.Speakers:
+	case was.Listeners != is.Listeners, was.Speakers != is.Speakers, announced.Health != current.Health:
 		return min(interval, countsEvery)
 	}
 	return interval
+}
+
+// healthDiffers reports whether a flag differs, or the number of silent listeners differs by at least a tenth.
+func healthDiffers(a, b rotunda.Health) bool {
+	silent := countDiffers(a.Silent, b.Silent)
+	a.Silent, b.Silent = 0, 0
+	return silent || a != b
 }
 
 func cpuDiffers(a, b float32) bool {

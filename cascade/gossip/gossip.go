@@ -101,7 +101,7 @@ type Gossip struct {
 	sealed  []byte    // the own record
 	sealAt  time.Time // when it was made
 	told    rotunda.Member
-	stateAt time.Time // when the announced state or the certificate last changed
+	stateAt time.Time // when the announced state, readiness, isolation or the certificate last changed
 	entries map[rotunda.NodeID]*entry
 	gauges  map[[2]string]int // last published rotunda_members, by region and state
 }
@@ -210,6 +210,13 @@ func (g *Gossip) Changed() <-chan struct{} { return g.changed }
 func (g *Gossip) SetLoad(l rotunda.Load) {
 	g.mu.Lock()
 	g.self.Load = l
+	g.mu.Unlock()
+}
+
+// SetHealth sets this node's health. A change reaches the other nodes within seconds.
+func (g *Gossip) SetHealth(h rotunda.Health) {
+	g.mu.Lock()
+	g.self.Health = h
 	g.mu.Unlock()
 }
 

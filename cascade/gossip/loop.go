@@ -2,6 +2,8 @@ package gossip
 
 import (
 	"context"
+	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -166,6 +168,7 @@ func (g *Gossip) ask(ml *memberlist.Memberlist, now time.Time) {
 func (g *Gossip) refresh(ml *memberlist.Memberlist, now time.Time) {
 	g.mu.Lock()
 	due := now.Sub(g.sealAt) >= announceInterval(g.told, g.self, now.Sub(g.stateAt))
+	isolated := g.self.Health.Isolated
 	g.mu.Unlock()
 	if !due {
 		return
@@ -178,7 +181,23 @@ func (g *Gossip) refresh(ml *memberlist.Memberlist, now time.Time) {
 		if err := ml.UpdateNode(streamTimeout); err != nil {
 			g.log.Debug("this node's gossip record has not propagated yet", "err", err)
 		}
+		if isolated {
+			g.pushState(ml)
+		}
 	})
+}
+
+// pushState exchanges state with a random live member of another region, over TCP. Announcements travel over UDP, so
+// a node whose UDP traffic is blocked could otherwise report its health only in the periodic exchange.
+func (g *Gossip) pushState(ml *memberlist.Memberlist) {
+	others := slices.DeleteFunc(g.Members(), func(m rotunda.Member) bool { return m.Region == g.self.Region || !m.State.Up() })
+	if len(others) == 0 {
+		return
+	}
+	to := others[rand.N(len(others))]
+	if _, err := ml.Join([]string{to.Addresses.Gossip}); err != nil {
+		g.log.Debug("cannot send this node's gossip record over TCP", "to", to.ID, "err", err)
+	}
 }
 
 // goodbye has the others know that this node leaves and did not die.
@@ -206,7 +225,7 @@ func (g *Gossip) reseal(now time.Time) error {
 	if err != nil {
 		return err
 	}
-	if g.self.State != g.told.State {
+	if g.self.State != g.told.State || g.self.Health.NotReady != g.told.Health.NotReady || g.self.Health.Isolated != g.told.Health.Isolated {
 		g.stateAt = now
 	}
 	g.sealed, g.sealAt, g.told = sealed, now, g.self

@@ -36,6 +36,8 @@ import (
 //	11 · 4   coordinate: 8 dimensions, error, adjustment, height, as float32
 //	64       signature over "rotunda gossip record 1", node id (text) and all of the above
 //
+// The record's status (status.go) is embedded in the coordinate.
+//
 // The answer to a ping carries a coordinate of its own, since the one in the record is seconds old: 8 octets of time, 44 of
 // coordinate, 64 of signature over "rotunda gossip ping 1", node id (text) and these.
 const (
@@ -105,6 +107,7 @@ func (r record) seal(key crypto.Signer) ([]byte, error) {
 	b = binary.BigEndian.AppendUint32(b, m.Load.Speakers)
 	b = binary.BigEndian.AppendUint16(b, uint16(math.Round(65535*float64(min(max(m.Load.CPU, 0), 1)))))
 	b = appendCoordinate(b, m.Coordinate)
+	embedStatus(b[len(b)-coordinateLen:], m)
 	return sign(b, recordContext, m.ID, key)
 }
 
@@ -157,7 +160,9 @@ func parseRecord(b []byte, id rotunda.NodeID) (record, error) {
 	r.member.Load.Speakers = binary.BigEndian.Uint32(b[4:])
 	r.member.Load.CPU = float32(binary.BigEndian.Uint16(b[8:])) / 65535
 	var ok bool
-	r.member.Coordinate, ok = parseCoordinate(b[10:])
+	coordinate := [coordinateLen]byte(b[10:])
+	extractStatus(coordinate[:], &r.member)
+	r.member.Coordinate, ok = parseCoordinate(coordinate[:])
 	if !ok || errors.Join(id.Valid(), r.member.Region.Valid()) != nil {
 		return record{}, errMalformed
 	}

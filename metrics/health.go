@@ -1,0 +1,100 @@
+package metrics
+
+import (
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// Health holds the metrics that reveal outages: silence, readiness, and this node's view of the other nodes.
+type Health struct {
+	Ready           *Gauge
+	Isolated        *Gauge
+	SilentListeners *Gauge
+	Silence         *Counter
+	SilentJoins     *Counter
+
+	view *viewCollector
+}
+
+func newHealth(f factory) Health {
+	h := Health{
+		Ready:           f.gauge("rotunda_ready", "1 if this node accepts new clients, 0 if it is starting, draining or cut off.", nil),
+		Isolated:        f.gauge("rotunda_isolated", "1 if this node cannot reach most of the mesh, otherwise 0.", nil),
+		SilentListeners: f.gauge("rotunda_listeners_silent", "Listeners on this node whose live room has not reached it for 5 s. A room in which nobody speaks does not count.", nil),
+		Silence:         f.counter("rotunda_listener_silence_seconds_total", "Time that listeners have spent in rotunda_listeners_silent, summed over listeners. It grows while the silence lasts."),
+		SilentJoins:     f.counter("rotunda_joins_silent_total", "Listeners who joined successfully but did not receive the room within 5 s. They also count as ok in rotunda_joins_total."),
+		view:            &viewCollector{},
+	}
+	f.r.MustRegister(h.view)
+	return h
+}
+
+// View is a node's view of the mesh.
+type View struct {
+	Regions []RegionView
+	Failed  []FailedPeer
+}
+
+// RegionView summarizes the nodes of one region.
+type RegionView struct {
+	Region    string
+	Reachable int // nodes that the observer can exchange audio with, including itself
+	Silent    int // silent listeners that the region's nodes report
+}
+
+// FailedPeer is a node that is missing or unreachable.
+type FailedPeer struct {
+	ID, Region string
+	Control    bool // it stores the control log
+	Missing    bool // it stopped responding without leaving the mesh; otherwise it runs but is unreachable
+}
+
+// peersMax limits the failed nodes that are exported.
+const peersMax = 256
+
+// SetView replaces the exported view of the mesh. Regions and node IDs must be unique, and v must not change afterwards.
+func (h *Health) SetView(v View) {
+	v.Regions, v.Failed = v.Regions[:min(len(v.Regions), regionsMax)], v.Failed[:min(len(v.Failed), peersMax)]
+	h.view.current.Store(&v)
+}
+
+// viewCollector exports the latest View. Its labels are peer and peer_region, because service discovery sets the target
+// labels node and region, and Prometheus renames a metric's labels if they collide with those.
+type viewCollector struct{ current atomic.Pointer[View] }
+
+var (
+	peerLabels = []string{"peer", "peer_region", "role"}
+
+	reachableDesc   = prometheus.NewDesc("rotunda_region_reachable_nodes", "Nodes in each region that this node can reach, including itself.", []string{"peer_region"}, nil)
+	silentDesc      = prometheus.NewDesc("rotunda_region_silent_listeners", "Sum of rotunda_listeners_silent in each region, as received by gossip.", []string{"peer_region"}, nil)
+	missingDesc     = prometheus.NewDesc("rotunda_peer_missing", "1 for each node that stopped responding without leaving the mesh, until it returns or is forgotten. An isolated node lists only nodes that it knows to be down.", peerLabels, nil)
+	unreachableDesc = prometheus.NewDesc("rotunda_peer_unreachable", "1 for each node that is running but cannot exchange audio with this node. An isolated node lists none.", peerLabels, nil)
+)
+
+func (c *viewCollector) Describe(out chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{reachableDesc, silentDesc, missingDesc, unreachableDesc} {
+		out <- d
+	}
+}
+
+func (c *viewCollector) Collect(out chan<- prometheus.Metric) {
+	v := c.current.Load()
+	if v == nil {
+		return
+	}
+	for _, r := range v.Regions {
+		out <- prometheus.MustNewConstMetric(reachableDesc, prometheus.GaugeValue, float64(r.Reachable), r.Region)
+		out <- prometheus.MustNewConstMetric(silentDesc, prometheus.GaugeValue, float64(r.Silent), r.Region)
+	}
+	for _, p := range v.Failed {
+		desc, role := unreachableDesc, "edge"
+		if p.Missing {
+			desc = missingDesc
+		}
+		if p.Control {
+			role = "control"
+		}
+		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, 1, p.ID, p.Region, role)
+	}
+}
