@@ -155,6 +155,9 @@ func (m *Mesh) Members() []rotunda.Member { return m.gossip.Members() }
 // SetLoad sets this node's load. A large change reaches the other nodes within seconds, and a small one within a minute.
 func (m *Mesh) SetLoad(l rotunda.Load) { m.gossip.SetLoad(l) }
 
+// SetHealth sets this node's health. A change reaches the other nodes within seconds.
+func (m *Mesh) SetHealth(h rotunda.Health) { m.gossip.SetHealth(h) }
+
 // SetDraining tells the mesh whether this node takes new work: a draining node is chosen as a relay only where there is
 // no other, and streams move away from it.
 func (m *Mesh) SetDraining(draining bool) { m.gossip.SetDraining(draining) }

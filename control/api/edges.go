@@ -25,7 +25,7 @@ const distanceStep = 5 * time.Millisecond
 const busyCPU = 0.85
 
 // rankEdges lists the members that can take a new session, best guess first: those of self's own region, then by distance
-// from self, then by load. Draining members are left out; busy ones come after all others, and suspects last, because they may
+// from self, then by load. Members that are draining or not ready are left out; busy ones come after all others, and suspects last, because they may
 // only be slow.
 func rankEdges(self rotunda.Member, members []rotunda.Member) []rotunda.Member {
 	var edges []rotunda.Member
@@ -43,9 +43,9 @@ func rankEdges(self rotunda.Member, members []rotunda.Member) []rotunda.Member {
 	return withElsewhere(self, edges)
 }
 
-// takes reports whether a member may be named to who looks for a node.
+// takes reports whether a member may be offered to clients.
 func takes(m rotunda.Member) bool {
-	return m.Addresses.HTTP != "" && (m.State == rotunda.Alive || m.State == rotunda.Suspect)
+	return m.Addresses.HTTP != "" && !m.Health.NotReady && (m.State == rotunda.Alive || m.State == rotunda.Suspect)
 }
 
 // withElsewhere cuts ranked members to edgesMax, the last of them from other regions where the first would all be from self's. Each
