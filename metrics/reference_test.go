@@ -40,6 +40,7 @@ func reference(t *testing.T) (page string, signatures []string) {
 	s := New("test", "none")
 	s.Members("eu-west", "alive").Set(1) // metrics with a region label appear on first use
 	s.LinkRTT("eu-west").Set(.08)
+	s.PeerBytes("eu-west").Inc()
 	s.SetRegion("eu-west")
 	s.SetView(sampleView)
 	families, err := s.registry.Gather()

@@ -18,12 +18,20 @@ func TestRulesNameWhatIsThere(t *testing.T) {
 	set := New("test", "none")
 	set.Members("eu", "alive").Set(1) // there once there are others
 	set.LinkRTT("eu").Set(1)
+	set.PeerBytes("eu").Inc()
 	set.SetRegion("eu")
 	set.SetView(sampleView)
 	families, err := set.registry.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
+	probe := NewProbe()
+	probe.Record(true, map[string]ProbeRegion{"eu": {Success: true}})
+	probed, err := probe.registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	families = append(families, probed...)
 	exported := map[string]bool{}
 	for _, f := range families {
 		exported[f.GetName()] = true

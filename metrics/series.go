@@ -48,6 +48,7 @@ var (
 // Set is every series of one node. The fields are grouped by the package that feeds them.
 type Set struct {
 	registry *prometheus.Registry
+	Usage
 
 	members *byRegion[*GaugeVec]
 	linkRTT *byRegion[*Gauge]
@@ -176,6 +177,7 @@ func New(version, revision string) *Set {
 		GossipDropped:         f.counters("rotunda_gossip_dropped_total", "Gossip messages that were rejected, by reason.", "reason", gossipDrops),
 	}
 	s.Health = newHealth(f)
+	s.Usage = newUsage(f)
 	s.ofUplinks(f)
 	s.ofEgress(f)
 	s.ofPlacement(f)

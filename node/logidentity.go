@@ -50,10 +50,14 @@ type logAnnouncement struct {
 	Started   int64  `json:"began"` // when the node's process started announcing, in Unix milliseconds
 
 	Private bool `json:"private,omitempty"` // the node supports private rooms
+
+	Metrics string `json:"metrics,omitempty"` // IP address and port of the node's metrics listener (targets.go)
 }
 
 // logAnnouncements holds the newest announcement of each node, including this one.
 type logAnnouncements struct {
+	scrape scrapeAddresses
+
 	mu        sync.Mutex // guards the fields below
 	latest    map[rotunda.NodeID]logAnnouncement
 	firstSeen map[rotunda.NodeID]time.Time // when each live member was first seen
@@ -62,6 +66,7 @@ type logAnnouncements struct {
 
 // record stores a node's announcement. A node that announces for the first time since it started counts as a newcomer.
 func (l *logAnnouncements) record(node rotunda.NodeID, w logAnnouncement) {
+	l.scrape.record(node, w, time.Now())
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.latest == nil {
@@ -112,6 +117,7 @@ func (l *logAnnouncements) split(self rotunda.NodeID, members []rotunda.Member) 
 
 // updateMembers records the live members, and forgets the announcements of those that are gone.
 func (l *logAnnouncements) updateMembers(members []rotunda.Member, now time.Time) {
+	l.scrape.prune(members, now)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	seen := map[rotunda.NodeID]time.Time{}
@@ -283,6 +289,7 @@ func (n *Node) watchLogIdentity(ctx context.Context) error {
 func (n *Node) ownLog(previous logAnnouncement, due bool, now time.Time) logAnnouncement {
 	log, control, begins := n.log.Load(), n.control.Load(), n.begins.Load()
 	w := logAnnouncement{Private: true, IsControl: begins != nil, At: now.UnixMilli(), Started: previous.Started}
+	w.Metrics = n.metricsAddress().String()
 	if log != nil && control != nil && log.ID() != "" {
 		w.Log, w.Section = log.ID(), n.cfg.LogSection()
 	} else if w.IsControl {

@@ -378,10 +378,14 @@ func (n *Node) reportLoad(ctx context.Context, store *people.Store) error {
 	t := time.NewTicker(loadEvery)
 	defer t.Stop()
 	var cpu cpuMeter
+	sampled := time.Now()
 	for {
 		open := n.rooms.Load().Sessions()
 		listeners := open.Listeners + open.Players
 		n.metrics.Listeners.Set(float64(listeners))
+		elapsed := time.Since(sampled)
+		sampled = sampled.Add(elapsed)
+		n.metrics.ListenerSeconds.Add(float64(listeners) * elapsed.Seconds())
 		n.metrics.Transports.With("http").Set(float64(open.Players))
 		n.metrics.Speakers.Set(float64(open.Speakers))
 		waiting, since := store.Waiting()

@@ -201,6 +201,7 @@ func runServer(ctx context.Context, s *http.Server, serve func() error) error {
 func (n *Node) watched() *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", n.metrics.Handler())
+	mux.HandleFunc("GET /v1/targets", n.listTargets)
 	mux.HandleFunc("GET /healthz", n.healthz)
 	mux.HandleFunc("GET /readyz", n.readyz)
 	return mux

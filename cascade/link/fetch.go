@@ -45,6 +45,7 @@ func (e *Endpoint) Fetch(ctx context.Context, address string, want nodecert.Iden
 	if err != nil {
 		return nil, fmt.Errorf("dial %s at %s: %w", want, address, err)
 	}
+	defer e.countSent(conn)
 	defer conn.CloseWithError(0, "")
 	stop := context.AfterFunc(ctx, func() { conn.CloseWithError(0, "") })
 	defer stop()
@@ -75,6 +76,7 @@ func ask(conn *quic.Conn, question []byte) ([]byte, error) {
 
 // answer carries a fetch that a peer has begun, until it or ctx ends.
 func (e *Endpoint) answer(ctx context.Context, conn *quic.Conn) {
+	defer e.countSent(conn)
 	ctx, cancel := context.WithTimeout(ctx, fetchFor)
 	defer cancel()
 	defer context.AfterFunc(conn.Context(), cancel)() // nobody waits for it any more

@@ -52,6 +52,7 @@ func laneName(conn *quic.Conn) (string, error) {
 
 // lane is a connection as its sender sees it, owned by the writer.
 type lane struct {
+	sent     sentMeter
 	conn     *quic.Conn
 	budget   budget
 	lost     uint64
@@ -195,6 +196,7 @@ func (l *Link) hearLane(ctx context.Context, conn *quic.Conn, h Handler) {
 // lanes is what a writer sends on; the first is the link's own connection. It belongs to the writer's goroutine.
 type lanes struct {
 	open    *metrics.Gauge // those but the first, of all links
+	sent    sentMeter      // copied to each new lane
 	all     []*lane
 	gone    uint64    // packets that lanes which have ended had lost
 	pending int       // are being dialled
@@ -215,7 +217,7 @@ func (s *lanes) dialled(now time.Time, conn *quic.Conn) {
 }
 
 func (s *lanes) add(now time.Time, conn *quic.Conn) {
-	s.all = append(s.all, &lane{conn: conn, last: now})
+	s.all = append(s.all, &lane{conn: conn, last: now, sent: s.sent})
 }
 
 // best is the lane of whose window most is left: so all are used alike, and none grows old unused.
@@ -259,6 +261,9 @@ func (s *lanes) look(now time.Time) (lost uint64, acked bool) {
 	for i, l := range s.all {
 		c := l.conn.ConnectionStats()
 		l.budget.update(now, flow{window: c.CongestionWindow, rtt: c.SmoothedRTT, bytes: c.BytesSent, pkts: c.PacketsSent})
+		if i > 0 { // watch samples the link's own connection
+			l.sent.sample(c.BytesSent)
+		}
 		acked = acked || i > 0 && c.PacketsReceived != l.received
 		l.lost, l.received = c.PacketsLost, c.PacketsReceived
 		lost += l.lost

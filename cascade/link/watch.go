@@ -72,6 +72,8 @@ func (l *Link) received(typ wire.DatagramType, rest []byte) {
 func (l *Link) watch(ctx context.Context, h Handler) error {
 	v, s := newLiveness(), &l.signals
 	suspect, packets := false, uint64(0)
+	sent := l.e.meter(l.Peer)
+	defer func() { sent.sample(l.conn.ConnectionStats().BytesSent) }()
 	tick := time.NewTicker(v.every)
 	defer tick.Stop()
 	for {
@@ -86,6 +88,7 @@ func (l *Link) watch(ctx context.Context, h Handler) error {
 			ticked = true
 		}
 		stats := l.conn.ConnectionStats()
+		sent.sample(stats.BytesSent)
 		out := v.update(observation{
 			revision: uint8(l.revision.Load()), busy: s.busy.Load(), peerFast: s.peerFast.Load(), rtt: stats.SmoothedRTT,
 			datagram: s.datagram.Swap(false), packet: s.laneAck.Swap(false) || stats.PacketsReceived != packets,

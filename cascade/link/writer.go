@@ -57,6 +57,7 @@ func (l *Link) writeFrames(ctx context.Context) error {
 		repeats: m.CascadeRepeatedFrames, repeated: m.CascadeRepeatedBytes, buf: make([]byte, 0, wire.DatagramMax),
 	}
 	w.lanes.open = m.CascadeLanes.With("out")
+	w.lanes.sent = l.e.meter(l.Peer)
 	w.lanes.add(time.Now(), l.conn)
 	defer w.lanes.close()
 	due := time.NewTimer(time.Hour)

@@ -35,6 +35,7 @@ type shard struct {
 	sender     batchSender
 	batch      batch
 	media      int // packets in the batch that are media
+	bytes      int // bytes committed since the last flush
 	head       [rtp.HeaderMax]byte
 	plain      [reportMax]byte
 	report     [reportMax]byte
@@ -316,6 +317,7 @@ func (sh *shard) put(to *peer, b []byte) {
 
 // commit adds what has been written to the batch's next slot.
 func (sh *shard) commit(to *peer, length int) {
+	sh.bytes += length
 	if to.stream != nil {
 		if to.stream.put(sh.batch.slots[sh.batch.n][:length]) {
 			sh.server.metrics.EgressDropped.With("queue_full").Inc()
@@ -339,10 +341,11 @@ func (sh *shard) flush() {
 	}
 	m := sh.server.metrics
 	m.EgressPackets.Add(float64(max(0, sh.media-failed)))
+	m.WebRTCBytes.Add(float64(sh.bytes))
 	if failed > 0 {
 		m.EgressDropped.With("unreachable").Add(float64(failed))
 	}
-	sh.batch.n, sh.media = 0, 0
+	sh.batch.n, sh.media, sh.bytes = 0, 0, 0
 }
 
 // do sends a job's packet to everybody it is for.

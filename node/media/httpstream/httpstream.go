@@ -270,7 +270,7 @@ func (s *Stream) Serve(ctx context.Context, w http.ResponseWriter, kind Kind) {
 	SetHeaders(w.Header())
 	g, recent := s.broadcast.join()
 	defer s.broadcast.leave(g)
-	out := &writer{to: w, control: http.NewResponseController(w)}
+	out := &writer{to: w, control: http.NewResponseController(w), sent: s.broadcast.metrics.HTTPStreamBytes}
 	now := g.turn.Load()
 	at := now.newest
 	if out.write(s.broadcast.initialData(kind, recent, at)) != nil {
@@ -306,6 +306,7 @@ func (s *Stream) Serve(ctx context.Context, w http.ResponseWriter, kind Kind) {
 type writer struct {
 	to      http.ResponseWriter
 	control *http.ResponseController
+	sent    *metrics.Counter
 	renewed time.Time // when the write deadline was last extended
 }
 
@@ -319,7 +320,9 @@ func (w *writer) write(b []byte) error {
 			return err
 		}
 	}
-	if _, err := w.to.Write(b); err != nil {
+	n, err := w.to.Write(b)
+	w.sent.Add(float64(n))
+	if err != nil {
 		return err
 	}
 	if err := w.control.Flush(); err != nil && !errors.Is(err, http.ErrNotSupported) {
