@@ -59,6 +59,7 @@ func openSignIn(cfg config.OIDC, logger *slog.Logger) (*oidc.Provider, error) {
 	}
 	return oidc.New(oidc.Config{
 		Issuer: cfg.Issuer, ClientID: cfg.ClientID, ClientSecret: strings.TrimSpace(string(secret)), RedirectURL: cfg.RedirectURL, Scopes: cfg.Scopes, Logger: logger,
+		OperatorGroup: cfg.OperatorGroup, GroupsClaim: cfg.GroupsClaim,
 	})
 }
 

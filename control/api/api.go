@@ -60,6 +60,8 @@ type Config struct {
 	// Stopping is closed when the node is about to stop: whoever reads events is told. nil: never.
 	Stopping <-chan struct{}
 	Self     rotunda.Member // this node; its newest coordinate is taken from Mesh
+	// PublicURL is the base URL of the whole mesh, which may lead to any node. Empty: there is none.
+	PublicURL string
 
 	// Lost returns the members on the other side of a partition while this node is isolated. nil: it never is.
 	Lost func() []rotunda.Member
@@ -119,7 +121,6 @@ type API struct {
 	answers      *answers
 	feeds        *feeds
 	groups       *groups
-	signedIn     *signedIn
 	seats        *seats
 	countHistory countHistory
 	untold       atomic.Uint64 // refusals since the last one that the log was told of
@@ -171,12 +172,11 @@ func New(cfg Config) (*API, error) {
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	a := &API{
-		cfg:      cfg,
-		limits:   newLimiters(cfg.Limits),
-		answers:  newAnswers(),
-		signedIn: &signedIn{bySecret: map[string]waiting{}},
-		feeds:    &feeds{byRoom: map[rotunda.RoomID]*feed{}},
-		groups:   &groups{byRoom: map[rotunda.RoomID]*group{}},
+		cfg:     cfg,
+		limits:  newLimiters(cfg.Limits),
+		answers: newAnswers(),
+		feeds:   &feeds{byRoom: map[rotunda.RoomID]*feed{}},
+		groups:  &groups{byRoom: map[rotunda.RoomID]*group{}},
 		seats: &seats{
 			perAddress: cfg.Limits.Streams, perUser: cfg.Limits.UserStreams, total: cfg.Limits.StreamsTotal, byName: map[string]int{}, byUser: map[rotunda.UserID]int{}, open: map[*seat]struct{}{},
 		},

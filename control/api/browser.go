@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/base32"
 	"encoding/hex"
@@ -26,10 +27,18 @@ const (
 // letters are those of ids: lower-case, and none that is easily taken for another.
 var letters = base32.NewEncoding("0123456789abcdefghjkmnpqrstvwxyz").WithPadding(base32.NoPadding)
 
-// browserName is the cookie's name. Browsers keep cookies by host and not by port (RFC 6265 §8.5), and two nodes on one
-// host are two places.
-func (a *API) browserName() string {
-	u, err := url.Parse(a.cfg.Self.Addresses.HTTP)
+// requestBase returns the base URL that a request was sent to: the mesh's public URL or this node's own.
+func (a *API) requestBase(ctx context.Context) string {
+	if _, host, ok := strings.Cut(a.cfg.PublicURL, "://"); ok && strings.EqualFold(host, hostOf(ctx)) {
+		return a.cfg.PublicURL
+	}
+	return a.cfg.Self.Addresses.HTTP
+}
+
+// browserName returns the cookie's name. It includes the port, because browsers store cookies by host only (RFC 6265 §8.5)
+// and two nodes may share a host. Under the public URL, all nodes use the same name.
+func (a *API) browserName(ctx context.Context) string {
+	u, err := url.Parse(a.requestBase(ctx))
 	if err != nil || u.Port() == "" {
 		return browserCookie
 	}
@@ -37,11 +46,11 @@ func (a *API) browserName() string {
 }
 
 // browser finds the secret of the browser that sent these cookies, or makes one.
-func (a *API) browser(cookies string) (secret string, err error) {
+func (a *API) browser(ctx context.Context, cookies string) (secret string, err error) {
 	sent, err := http.ParseCookie(cookies)
 	if err == nil {
 		for _, c := range sent {
-			if b, err := hex.DecodeString(c.Value); c.Name == a.browserName() && err == nil && len(b) == browserSize {
+			if b, err := hex.DecodeString(c.Value); c.Name == a.browserName(ctx) && err == nil && len(b) == browserSize {
 				return c.Value, nil
 			}
 		}
@@ -60,10 +69,10 @@ func guestOf(secret string) rotunda.UserID {
 }
 
 // rememberBrowser is the Set-Cookie header that keeps a browser's secret in it.
-func (a *API) rememberBrowser(secret string) string {
+func (a *API) rememberBrowser(ctx context.Context, secret string) string {
 	c := &http.Cookie{
-		Name: a.browserName(), Value: secret, Path: "/v1/guests", MaxAge: int(browserLife.Seconds()), HttpOnly: true,
-		SameSite: http.SameSiteStrictMode, Secure: strings.HasPrefix(a.cfg.Self.Addresses.HTTP, "https://"),
+		Name: a.browserName(ctx), Value: secret, Path: "/v1/guests", MaxAge: int(browserLife.Seconds()), HttpOnly: true,
+		SameSite: http.SameSiteStrictMode, Secure: strings.HasPrefix(a.requestBase(ctx), "https://"),
 	}
 	return c.String()
 }

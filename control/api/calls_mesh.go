@@ -45,6 +45,8 @@ type (
 		Record     bool            `json:"record" doc:"Whether hosts may record their rooms."`
 
 		RecordingKeep int64 `json:"recordingKeepSeconds,omitempty" doc:"How long a recording is kept after its room has ended, in seconds." example:"2592000"`
+
+		PublicURL string `json:"publicUrl,omitempty" format:"uri" example:"https://rooms.example.org" doc:"The base URL for links that are shared. Omitted if the mesh has no public name."`
 	}
 	edgesCall struct {
 		Room string `query:"room" example:"k3v9q7m2x4ab" doc:"The room that the client wants to join."`
@@ -84,7 +86,7 @@ func (a *API) registerMesh() {
 		about: "Returns whether clients should offer guest access, sign-in, or both.",
 	}, func(context.Context, *struct{}) (*bodyOf[doorBody], error) {
 		door := doorBody{Guests: a.cfg.Signer != nil && a.cfg.Guests, SignIn: a.cfg.SignIn != nil, Create: a.cfg.Creator, Record: a.recordable() == nil,
-			Visibility: cmp.Or(a.cfg.Visibility, room.Public)}
+			Visibility: cmp.Or(a.cfg.Visibility, room.Public), PublicURL: a.cfg.PublicURL}
 		if a.cfg.Recordings != nil {
 			door.RecordingKeep = int64(a.cfg.Recordings.Kept() / time.Second)
 		}
@@ -124,7 +126,7 @@ func (a *API) createGuest(ctx context.Context, in *guestCall) (*guestAnswer, err
 	if keys.signer == nil || !a.cfg.Guests {
 		return nil, errGuests
 	}
-	secret, err := a.browser(in.Cookies)
+	secret, err := a.browser(ctx, in.Cookies)
 	if err != nil {
 		return nil, err
 	}
@@ -151,7 +153,7 @@ func (a *API) createGuest(ctx context.Context, in *guestCall) (*guestAnswer, err
 			return nil, err
 		}
 	}
-	return &guestAnswer{SetCookie: a.rememberBrowser(secret), Body: guestAnswerBody{User: c.User, Name: c.Name, Token: raw, Expires: c.Expires}}, nil
+	return &guestAnswer{SetCookie: a.rememberBrowser(ctx, secret), Body: guestAnswerBody{User: c.User, Name: c.Name, Token: raw, Expires: c.Expires}}, nil
 }
 
 func (a *API) listEdges(ctx context.Context, in *edgesCall) (*bodyOf[edgesBody], error) {

@@ -24,6 +24,7 @@ type (
 		URL      string         `json:"url" example:"https://eu-west-1.example.org" doc:"The node's base URL."`
 		Load     int            `json:"load" example:"35" doc:"The node's CPU use, in percent."`
 		Position []int          `json:"position" nullable:"false" example:"[12,-40,3,0,7,-1,22,5]" doc:"Network coordinates in milliseconds. The distance between two positions estimates the round trip between the nodes."`
+		Shared   bool           `json:"shared,omitempty" doc:"Only in self: the mesh has a public name that leads to any node. A client that is not using this node's url should move to it, or to a nearer node."`
 	}
 	regionEdgesBody struct {
 		Self  regionEdge   `json:"self" doc:"The responding node."`
@@ -54,6 +55,7 @@ func (a *API) listRegionEdges(ctx context.Context, in *edgesCall) (*bodyOf[regio
 	}
 	self, members := a.view()
 	body := regionEdgesBody{Self: regionEdgeOf(self), Edges: []regionEdge{}}
+	body.Self.Shared = a.cfg.PublicURL != ""
 	for _, m := range onePerRegion(self, residency.Within(members), rand.IntN) {
 		body.Edges = append(body.Edges, regionEdgeOf(m))
 	}

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"sync"
 	"time"
 
 	"rotunda"
@@ -17,20 +16,22 @@ import (
 )
 
 const (
-	// signInCookie keeps the secret of a sign-in in the browser that began it. It is the one cookie here, is sent below
-	// signInPath only and never with a request from another site, and is good for nothing else.
+	// signInCookie holds all the state of a sign-in, so that each step can reach another node: first the flow's secret, and
+	// after the callback the user's token. Browsers send it only below signInPath, and never with a POST from another site.
 	signInCookie = "rotunda_sign_in"
 	signInPath   = "/v1/sign-in"
-	// signedInLife is how long the token of somebody who has come back waits for the page to fetch it.
+	// signedInLife is how long the page has to fetch the token after the callback.
 	signedInLife = time.Minute
-	signedInMax  = 4096
+	// operatorLife is the lifetime of a token that grants the operator scope at sign-in. It bounds how long a user remains an
+	// operator after leaving the group.
+	operatorLife = time.Hour
 	backMax      = 256
 )
 
 type (
 	signInCall struct {
 		Return string `query:"return" maxLength:"256" example:"/r/k3v9q7m2x4ab" doc:"The client path to return to after sign-in."`
-		Own    bool   `query:"own" doc:"Set when the browser was redirected from another host name of this node. Prevents a second redirect."`
+		Own    bool   `query:"own" doc:"Set when the browser was redirected from another host name of this mesh. Prevents a second redirect."`
 	}
 	signInAnswer struct {
 		Status    int
@@ -54,49 +55,13 @@ type (
 	}
 )
 
-// signedIn are the tokens of people who have come back from the provider, until their page fetches them.
-type signedIn struct {
-	mu       sync.Mutex // guards bySecret
-	bySecret map[string]waiting
-}
-
-type waiting struct {
-	answer guestAnswerBody
-	since  time.Time
-}
-
-func (s *signedIn) put(now time.Time, secret string, a guestAnswerBody) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.bySecret) >= signedInMax {
-		for k, w := range s.bySecret {
-			if now.Sub(w.since) > signedInLife {
-				delete(s.bySecret, k)
-			}
-		}
-	}
-	if len(s.bySecret) >= signedInMax {
-		return ErrOverloaded
-	}
-	s.bySecret[secret] = waiting{a, now}
-	return nil
-}
-
-// take hands a token over, once.
-func (s *signedIn) take(now time.Time, secret string) (guestAnswerBody, bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	w, ok := s.bySecret[secret]
-	delete(s.bySecret, secret)
-	return w.answer, ok && now.Sub(w.since) <= signedInLife
-}
-
 func (a *API) registerSignIn() {
 	const tag = "Sign-in"
 	register(a, operation{
 		id: "signIn", method: http.MethodGet, path: signInPath, tag: tag, summary: "Start signing in",
 		about: "Redirects the browser to the configured identity provider (OpenID Connect with PKCE). The browser comes back to the " +
-			"path in return with the fragment #signed-in or #sign-in-cancelled, or to the front page with #sign-in-refused.",
+			"path in return with the fragment #signed-in, #sign-in-cancelled or #sign-in-refused. Members of the operators' group get a " +
+			"token with the operator scope.",
 		status: http.StatusSeeOther, rate: a.limits.signIns, addressed: true, errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 	}, a.signIn)
 	register(a, operation{
@@ -107,21 +72,26 @@ func (a *API) registerSignIn() {
 	}, a.signInCallback)
 	register(a, operation{
 		id: "signInToken", method: http.MethodPost, path: signInPath + "/token", tag: tag, summary: "Get the token after signing in",
-		about: "A page served by this node can call this once, within a minute of the callback.", addressed: true, errors: []int{http.StatusForbidden},
-	}, func(_ context.Context, in *signedInCall) (*signedInAnswer, error) {
-		who, ok := a.signedIn.take(a.cfg.Now(), in.Secret)
-		if !ok {
-			return nil, errNotSignedIn
-		}
-		return &signedInAnswer{SetCookie: a.cookie("", -1), Body: who}, nil
-	})
+		about:     "The page calls this within a minute of the callback, on any node under the same host name. The response deletes the cookie.",
+		addressed: true, errors: []int{http.StatusForbidden},
+	}, a.signInToken)
 }
 
-// cookie is the Set-Cookie header of a sign-in's secret.
+// signInToken moves the token from the sign-in cookie to the response body.
+func (a *API) signInToken(_ context.Context, in *signedInCall) (*signedInAnswer, error) {
+	now := a.cfg.Now()
+	c, err := a.keys.Load().keyring.Check(now, in.Secret)
+	if err != nil || !oidc.IsAccount(c.User) || now.Sub(c.Issued) > signedInLife+token.Leeway {
+		return nil, errNotSignedIn
+	}
+	return &signedInAnswer{SetCookie: a.cookie("", -1), Body: guestAnswerBody{User: c.User, Name: c.Name, Token: in.Secret, Expires: c.Expires}}, nil
+}
+
+// cookie returns the Set-Cookie header for the sign-in cookie.
 func (a *API) cookie(value string, age int) string {
 	c := &http.Cookie{
 		Name: signInCookie, Value: value, Path: signInPath, MaxAge: age, HttpOnly: true, SameSite: http.SameSiteLaxMode,
-		Secure: strings.HasPrefix(a.cfg.Self.Addresses.HTTP, "https://"),
+		Secure: a.cfg.SignIn != nil && strings.HasPrefix(a.cfg.SignIn.Origin(), "https://"),
 	}
 	return c.String()
 }
@@ -143,8 +113,7 @@ func (a *API) signIn(ctx context.Context, in *signInCall) (*signInAnswer, error)
 		return nil, errSignIn
 	}
 	if origin := a.cfg.SignIn.Origin(); !in.Own && hostOf(ctx) != strings.TrimPrefix(strings.TrimPrefix(origin, "https://"), "http://") {
-		// The page was opened by a name that leads to several nodes. The provider sends the browser back to this node's own, where no cookie
-		// of another name is seen.
+		// The provider returns the browser to the host of the redirect URL, so the cookie must be set under that name.
 		return &signInAnswer{Status: http.StatusSeeOther, Location: origin + signInPath + "?own=true&return=" + url.QueryEscape(wayBack(in.Return))}, nil
 	}
 	location, secret, err := a.cfg.SignIn.Begin(ctx, wayBack(in.Return))
@@ -154,45 +123,48 @@ func (a *API) signIn(ctx context.Context, in *signInCall) (*signInAnswer, error)
 	return &signInAnswer{Status: http.StatusSeeOther, Location: location, SetCookie: a.cookie(secret, int(oidc.FlowLife.Seconds()))}, nil
 }
 
-// signInCallback is comeBack, and for a person's browser a page in place of a problem's JSON.
+// signInCallback finishes a sign-in. If that fails, a browser is redirected to the page and other clients get a problem.
 func (a *API) signInCallback(ctx context.Context, in *callbackCall) (*signInAnswer, error) {
-	answer, err := a.comeBack(ctx, in)
-	if err != nil && in.Mode == "navigate" {
-		return &signInAnswer{Status: http.StatusSeeOther, Location: "/#sign-in-refused", SetCookie: a.cookie("", -1)}, nil
+	raw, back, err := a.finishSignIn(ctx, in)
+	redirect := func(fragment, cookie string) (*signInAnswer, error) {
+		return &signInAnswer{Status: http.StatusSeeOther, Location: wayBack(back) + fragment, SetCookie: cookie}, nil
 	}
-	return answer, err
+	switch {
+	case err == nil:
+		return redirect("#signed-in", a.cookie(raw, int(signedInLife.Seconds())))
+	case errors.Is(err, oidc.ErrCancelled):
+		return redirect("#sign-in-cancelled", a.cookie("", -1))
+	case in.Mode == "navigate":
+		return redirect("#sign-in-refused", a.cookie("", -1))
+	}
+	return nil, err
 }
 
-func (a *API) comeBack(ctx context.Context, in *callbackCall) (*signInAnswer, error) {
+// finishSignIn returns the user's token. It returns the path to go back to even with an error, if that path is known.
+func (a *API) finishSignIn(ctx context.Context, in *callbackCall) (raw, back string, err error) {
 	if a.cfg.SignIn == nil {
-		return nil, errSignIn
+		return "", "", errSignIn
 	}
 	who, back, err := a.cfg.SignIn.Finish(ctx, oidc.Return{State: in.State, Code: in.Code, Error: in.Error, Detail: in.Detail, Secret: in.Secret})
-	if errors.Is(err, oidc.ErrCancelled) {
-		a.cfg.Logger.Info("sign-in failed", "error", err)
-		return &signInAnswer{Status: http.StatusSeeOther, Location: back + "#sign-in-cancelled", SetCookie: a.cookie("", -1)}, nil
-	}
 	if err != nil {
 		a.cfg.Logger.Info("sign-in failed", "error", err)
-		return nil, err
+		return "", back, err
 	}
 	c, err := a.newClaims(who.User, who.Name)
 	if err != nil {
-		return nil, err
+		return "", back, err
 	}
 	c.Create = a.cfg.Creator == CreatorAccounts
 	if err := a.cfg.People.Refused(c); err != nil {
-		return nil, err
+		return "", back, err
+	}
+	if who.Operator {
+		c.Operator, c.Expires = true, c.Issued.Add(min(operatorLife, a.cfg.GuestLife))
+		a.cfg.Logger.Info("an operator signed in", "user", c.User, "name", c.Name, "token", c.ID)
 	}
 	keys := a.keys.Load()
-	raw, err := keys.keyring.Mint(a.cfg.Now(), keys.signer, c)
-	if err != nil {
-		return nil, err
-	}
-	if err := a.signedIn.put(a.cfg.Now(), in.Secret, guestAnswerBody{User: c.User, Name: c.Name, Token: raw, Expires: c.Expires}); err != nil {
-		return nil, err
-	}
-	return &signInAnswer{Status: http.StatusSeeOther, Location: back + "#signed-in", SetCookie: a.cookie(in.Secret, int(signedInLife.Seconds()))}, nil
+	raw, err = keys.keyring.Mint(a.cfg.Now(), keys.signer, c)
+	return raw, back, err
 }
 
 // newClaims are those of a token that this node gives to a person.

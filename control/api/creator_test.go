@@ -20,7 +20,7 @@ func TestWhoMayOpenRooms(t *testing.T) {
 	account := func(n *node) string {
 		cookie, location := n.begin("/")
 		state, code := issuer.Authorize(t, location, nil)
-		n.want(303, "GET", "/v1/sign-in/callback?state="+state+"&code="+code, "", "", "Cookie", cookie)
+		cookie = cookieOf(n.want(303, "GET", "/v1/sign-in/callback?state="+state+"&code="+code, "", "", "Cookie", cookie))
 		return n.want(200, "POST", "/v1/sign-in/token", "", "", "Cookie", cookie).body["token"].(string)
 	}
 	minted := func(edit func(*token.Claims)) func(*node) string {

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
 )
 
@@ -18,7 +19,8 @@ const (
 
 // renewal renews the token of a client that is streaming a room's events. Shortly before each expiry, it sends a new
 // token in a "token" event. The new token has the same ID and issue time, so revoking the original also revokes every
-// renewal.
+// renewal. The operator scope is never renewed: an operator who signed in continues as an ordinary user, and other
+// operator tokens expire.
 type renewal struct {
 	api *API
 	to  writer
@@ -41,7 +43,7 @@ func (a *API) renew(to writer, who token.Claims) *renewal {
 // schedule schedules the next renewal, if the token is renewable. The caller holds r.mu.
 func (r *renewal) schedule() {
 	c, now := r.claims, r.api.cfg.Now()
-	if r.stopped || c.User == "" || c.Operator || c.Issued.IsZero() || r.api.keys.Load().signer == nil || !r.expiry(now).After(c.Expires) {
+	if r.stopped || c.User == "" || c.Operator && !oidc.IsAccount(c.User) || c.Issued.IsZero() || r.api.keys.Load().signer == nil || !r.expiry(now).After(c.Expires) {
 		return
 	}
 	early := min(renewBefore, c.Expires.Sub(c.Issued)/4)
@@ -64,6 +66,7 @@ func (r *renewal) send() {
 		return
 	}
 	fresh := r.claims
+	fresh.Operator = false
 	fresh.Expires = r.expiry(r.api.cfg.Now()).Truncate(time.Second)
 	raw, err := r.api.keys.Load().signer.Mint(fresh)
 	if err != nil {

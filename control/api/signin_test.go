@@ -17,6 +17,7 @@ func withSignIn(t testing.TB, issuer *oidctest.Issuer) func(*Config) {
 	return func(c *Config) {
 		p, err := oidc.New(oidc.Config{
 			Issuer: issuer.URL, ClientID: oidctest.ClientID, ClientSecret: oidctest.ClientSecret, RedirectURL: "https://node.example/v1/sign-in/callback",
+			OperatorGroup: "ops", GroupsClaim: "groups",
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -38,6 +39,12 @@ func (n *node) begin(back string) (cookie, location string) {
 	return c.Name + "=" + c.Value, a.header.Get("Location")
 }
 
+// cookieOf returns the Cookie header that a browser sends after a response.
+func cookieOf(a answered) string {
+	cookie, _, _ := strings.Cut(a.header.Get("Set-Cookie"), ";")
+	return cookie
+}
+
 func TestSignInCalls(t *testing.T) {
 	issuer := oidctest.New(t, "ES256")
 	n := newNode(t, "us-east-1", new(eventlog.Memory), withSignIn(t, issuer))
@@ -51,7 +58,7 @@ func TestSignInCalls(t *testing.T) {
 	if a := n.ask("POST", "/v1/sign-in/token", "", ""); a.status != 403 || a.slug() != "not-signed-in" {
 		t.Errorf("another browser: %d %s", a.status, a.raw)
 	}
-	got := n.want(200, "POST", "/v1/sign-in/token", "", "", "Cookie", cookie)
+	got := n.want(200, "POST", "/v1/sign-in/token", "", "", "Cookie", cookieOf(back))
 	if got.header.Get("Cache-Control") != "no-store" || !strings.Contains(got.header.Get("Set-Cookie"), "Max-Age=0") {
 		t.Errorf("handed over with %v", got.header)
 	}
@@ -61,7 +68,7 @@ func TestSignInCalls(t *testing.T) {
 		t.Errorf("the token says %+v, %v", c, err)
 	}
 	n.want(201, "POST", "/v1/rooms", raw, `{"title":"Tides"}`)
-	if a := n.ask("POST", "/v1/sign-in/token", "", "", "Cookie", cookie); a.status != 403 {
+	if a := n.ask("POST", "/v1/sign-in/token", "", "", "Cookie", cookieOf(got)); a.status != 403 {
 		t.Errorf("handed over twice: %d", a.status)
 	}
 	if a := n.ask("GET", "/v1/sign-in/callback?state="+state+"&code="+code, "", "", "Cookie", cookie); a.status != 403 || a.slug() != "sign-in-refused" {
@@ -84,10 +91,10 @@ func TestSignInCalls(t *testing.T) {
 func TestSignInRefused(t *testing.T) {
 	issuer := oidctest.New(t, "RS256")
 	n := newNode(t, "us-east-1", new(eventlog.Memory), withSignIn(t, issuer))
-	try := func(edit func(*oidctest.Token), cookieOf func(string) string) answered {
+	try := func(edit func(*oidctest.Token), sent func(string) string) answered {
 		cookie, location := n.begin("/")
 		state, code := issuer.Authorize(t, location, edit)
-		a := n.ask("GET", "/v1/sign-in/callback?state="+state+"&code="+code, "", "", "Cookie", cookieOf(cookie))
+		a := n.ask("GET", "/v1/sign-in/callback?state="+state+"&code="+code, "", "", "Cookie", sent(cookie))
 		if after := n.ask("POST", "/v1/sign-in/token", "", "", "Cookie", cookie); after.status != 403 {
 			t.Errorf("after %d %s a token is handed over", a.status, a.slug())
 		}
@@ -121,7 +128,7 @@ func TestSignInRefused(t *testing.T) {
 	// Whom the operator has banned signs in in vain.
 	cookie, location = n.begin("/")
 	state, code := issuer.Authorize(t, location, nil)
-	n.want(303, "GET", "/v1/sign-in/callback?state="+state+"&code="+code, "", "", "Cookie", cookie)
+	cookie = cookieOf(n.want(303, "GET", "/v1/sign-in/callback?state="+state+"&code="+code, "", "", "Cookie", cookie))
 	who := n.want(200, "POST", "/v1/sign-in/token", "", "", "Cookie", cookie).body["user"].(string)
 	n.want(204, "PUT", "/v1/operator/bans/"+who, bearer(t, "olga", func(c *token.Claims) { c.Operator = true }), "")
 	if a := try(nil, same); a.status != 403 || a.slug() != "banned-everywhere" {

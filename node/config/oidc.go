@@ -20,7 +20,7 @@ type OIDC struct {
 	// the userinfo endpoint. Default: profile.
 	Scopes []string `yaml:"scopes" help:"scopes to request in addition to openid" example:"[profile, email]"`
 	// OperatorGroup (oidc.operator_group) is the group whose members get the operator scope when they sign in. It is
-	// compared exactly with the values of oidc.groups_claim. Such a token is valid for one hour and is not renewed.
+	// compared exactly with the values of oidc.groups_claim. Such a token is valid for one hour, and renewal drops the scope.
 	// Default: none; signing in never grants the operator scope.
 	OperatorGroup string `yaml:"operator_group" help:"group whose members become operators when they sign in" example:"rotunda-operators"`
 	// GroupsClaim (oidc.groups_claim) is the claim that lists a user's groups, in the ID token or the userinfo response.

@@ -1,9 +1,9 @@
 // Package oidc signs users in through the operator's identity provider. It uses the OpenID Connect authorization code flow with PKCE (OpenID
 // Connect Core 1.0 §3.1, RFC 7636), and is the only package that imports the OIDC and OAuth 2.0 libraries.
 //
-// Invariant: an Identity is returned at most once per flow, within FlowLife, and only to the browser that started the flow in this process. It
-// requires an ID token that the provider signed for this client and this flow (state, nonce, audience, expiry). Flow state is bounded and held
-// in memory, so a sign-in must finish on the node where it started.
+// Invariant: an Identity is returned only within FlowLife, and only to the browser that started the flow. It requires an ID token that the
+// provider signed for this client and this flow (state, nonce, audience, expiry). Nodes keep no flow state, so a sign-in can finish on any node.
+// A flow finishes at most once because the provider accepts each code once (RFC 6749 §4.1.2).
 //
 // The provider is not contacted until it is needed, so it may be unavailable when a node starts. A Provider is safe for concurrent use.
 package oidc
@@ -45,8 +45,8 @@ var (
 const (
 	// FlowLife is how long a user may take to sign in at the provider.
 	FlowLife = 10 * time.Minute
-	// flowsMax limits the number of pending sign-ins. The oldest are evicted first.
-	flowsMax = 4096
+	// userPrefix starts the ID of every user who signs in.
+	userPrefix = "o_"
 	// answerMax limits the size of a provider response in bytes, and answerTime limits its duration.
 	answerMax  = 1 << 20
 	answerTime = 5 * time.Second
@@ -65,6 +65,9 @@ type Config struct {
 	RedirectURL  string   // the callback URL, as registered with the provider
 	Scopes       []string // requested in addition to openid; nil: profile
 
+	OperatorGroup string // the group whose members are operators; empty: none
+	GroupsClaim   string // the claim that lists a user's groups; required with OperatorGroup
+
 	Logger *slog.Logger     // logs provider failures; nil: no logging
 	Now    func() time.Time // nil: time.Now
 	Rand   io.Reader        // nil: crypto/rand; must be safe for concurrent use
@@ -74,7 +77,12 @@ type Config struct {
 type Identity struct {
 	User rotunda.UserID // derived from the issuer and subject, so it never changes for an account
 	Name string         // sanitized display name from the provider; may be empty
+
+	Operator bool // the user is a member of Config.OperatorGroup
 }
+
+// IsAccount reports whether user is the ID of a user who signs in through a provider.
+func IsAccount(user rotunda.UserID) bool { return strings.HasPrefix(string(user), userPrefix) }
 
 // Provider is the operator's identity provider.
 type Provider struct {
@@ -84,8 +92,6 @@ type Provider struct {
 	mu         sync.Mutex // guards the fields below
 	discovered *discovered
 	failed     time.Time // when discovery last failed
-	flows      map[string]flow
-	order      []string // state values, oldest first; may include finished flows
 }
 
 // discovered holds the result of provider discovery.
@@ -93,15 +99,6 @@ type discovered struct {
 	provider *oidc.Provider
 	oauth    oauth2.Config
 	verifier *oidc.IDTokenVerifier
-}
-
-// flow is a pending sign-in.
-type flow struct {
-	browser  [sha256.Size]byte // hash of the browser's secret
-	nonce    string
-	verifier string // PKCE
-	back     string
-	began    time.Time
 }
 
 // New validates cfg and returns a Provider. It does not contact the identity provider.
@@ -131,7 +128,7 @@ func New(cfg Config) (*Provider, error) {
 	}
 	transport := &http.Transport{MaxResponseHeaderBytes: 64 << 10, IdleConnTimeout: 30 * time.Second, Proxy: http.ProxyFromEnvironment}
 	return &Provider{
-		cfg: cfg, flows: map[string]flow{},
+		cfg: cfg,
 		client: &http.Client{
 			Timeout: answerTime, Transport: bounded{transport},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -183,51 +180,11 @@ func (p *Provider) Begin(ctx context.Context, back string) (location, secret str
 	if err != nil {
 		return "", "", err
 	}
-	var words [4]string
-	for i := range words {
-		if words[i], err = p.word(); err != nil {
-			return "", "", err
-		}
+	f, err := newFlow(p.cfg.Rand, p.cfg.Now(), back)
+	if err != nil {
+		return "", "", err
 	}
-	state, secret, nonce, verifier := words[0], words[1], words[2], words[3]
-	p.keep(state, flow{sha256.Sum256([]byte(secret)), nonce, verifier, back, p.cfg.Now()})
-	return d.oauth.AuthCodeURL(state, oidc.Nonce(nonce), oauth2.S256ChallengeOption(verifier)), secret, nil
-}
-
-// word returns 256 random bits as text, which is long enough for a PKCE verifier (RFC 7636 §4.1: at least 43 characters).
-func (p *Provider) word() (string, error) {
-	var b [32]byte
-	if _, err := io.ReadFull(p.cfg.Rand, b[:]); err != nil {
-		return "", fmt.Errorf("generate random bytes: %w", err)
-	}
-	return base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(b[:]), nil
-}
-
-// keep stores a flow, and evicts the oldest flows if they are over or exceed flowsMax.
-func (p *Provider) keep(state string, f flow) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.flows[state] = f
-	p.order = append(p.order, state)
-	for len(p.order) > flowsMax || len(p.order) > 0 && p.over(p.order[0]) {
-		delete(p.flows, p.order[0])
-		p.order = p.order[1:]
-	}
-}
-
-// over reports whether the flow has finished or expired. The caller holds p.mu.
-func (p *Provider) over(state string) bool {
-	f, ok := p.flows[state]
-	return !ok || p.cfg.Now().Sub(f.began) > FlowLife
-}
-
-// take removes and returns the flow for state, so that each state can be used only once.
-func (p *Provider) take(state string) (flow, bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	f, late := p.flows[state], p.over(state)
-	delete(p.flows, state)
-	return f, !late
+	return d.oauth.AuthCodeURL(f.state(), oidc.Nonce(f.nonce()), oauth2.S256ChallengeOption(f.verifier())), f.secret, nil
 }
 
 // Return holds the parameters of the provider's redirect to the callback URL.
@@ -239,48 +196,101 @@ type Return struct {
 }
 
 // Finish completes a sign-in and returns the user's identity and the back value given to Begin. Errors wrap ErrRefused, ErrCancelled or
-// ErrUnavailable. With ErrCancelled, back is still returned. The flow ends regardless of the outcome.
+// ErrUnavailable. back is also returned with an error if the flow is this browser's. It comes from the browser, so the caller must validate it.
 func (p *Provider) Finish(ctx context.Context, r Return) (who Identity, back string, err error) {
-	f, ok := p.take(r.State)
-	if !ok {
-		return Identity{}, "", fmt.Errorf("%w: the sign-in is unknown or has expired", ErrRefused)
+	f, ok := parseFlow(r.Secret)
+	if !ok || subtle.ConstantTimeCompare([]byte(r.State), []byte(f.state())) != 1 {
+		return Identity{}, "", fmt.Errorf("%w: the sign-in is unknown or was started in another browser", ErrRefused)
 	}
-	secret := sha256.Sum256([]byte(r.Secret))
-	if subtle.ConstantTimeCompare(secret[:], f.browser[:]) != 1 {
-		return Identity{}, "", fmt.Errorf("%w: the sign-in was started in another browser", ErrRefused)
+	if p.cfg.Now().Sub(f.began).Abs() > FlowLife {
+		return Identity{}, f.back, fmt.Errorf("%w: the sign-in has expired", ErrRefused)
 	}
 	if r.Error != "" || r.Code == "" {
 		return Identity{}, f.back, fmt.Errorf("%w: the provider returned the error %.40q %.200q", ErrCancelled, r.Error, r.Detail)
 	}
+	who, err = p.redeem(ctx, f, r.Code)
+	return who, f.back, err
+}
+
+// redeem exchanges an authorization code for the user's identity.
+func (p *Provider) redeem(ctx context.Context, f flow, code string) (Identity, error) {
 	d, err := p.discover(ctx)
 	if err != nil {
-		return Identity{}, "", err
+		return Identity{}, err
 	}
 	ctx = oidc.ClientContext(ctx, p.client)
-	answer, err := d.oauth.Exchange(ctx, r.Code, oauth2.VerifierOption(f.verifier))
+	answer, err := d.oauth.Exchange(ctx, code, oauth2.VerifierOption(f.verifier()))
 	var refused *oauth2.RetrieveError
 	switch {
 	case errors.As(err, &refused) && refused.Response != nil && refused.Response.StatusCode < http.StatusInternalServerError:
-		return Identity{}, "", fmt.Errorf("%w: the provider rejected the authorization code: %.80q", ErrRefused, refused.ErrorCode)
+		return Identity{}, fmt.Errorf("%w: the provider rejected the authorization code: %.80q", ErrRefused, refused.ErrorCode)
 	case err != nil:
-		return Identity{}, "", fmt.Errorf("%w: %v", ErrUnavailable, err)
+		return Identity{}, fmt.Errorf("%w: %v", ErrUnavailable, err)
 	}
 	raw, ok := answer.Extra("id_token").(string)
 	if !ok {
-		return Identity{}, "", fmt.Errorf("%w: no ID token", ErrRefused)
+		return Identity{}, fmt.Errorf("%w: no ID token", ErrRefused)
 	}
 	id, err := d.verifier.Verify(ctx, raw)
 	if err != nil {
-		return Identity{}, "", fmt.Errorf("%w: %v", ErrRefused, err)
+		return Identity{}, fmt.Errorf("%w: %v", ErrRefused, err)
 	}
-	if subtle.ConstantTimeCompare([]byte(id.Nonce), []byte(f.nonce)) != 1 {
-		return Identity{}, "", fmt.Errorf("%w: the nonce does not match this sign-in", ErrRefused)
+	if subtle.ConstantTimeCompare([]byte(id.Nonce), []byte(f.nonce())) != 1 {
+		return Identity{}, fmt.Errorf("%w: the nonce does not match this sign-in", ErrRefused)
 	}
-	who, err = p.identity(id)
-	if err == nil && who.Name == "" {
-		who.Name = p.named(ctx, d, id, answer)
+	who, err := p.identity(id)
+	if err != nil {
+		return Identity{}, err
 	}
-	return who, f.back, err
+	info := sync.OnceValue(func() claimSet { return p.userInfo(ctx, d, id, answer) })
+	if who.Name == "" {
+		who.Name = p.named(id, info())
+	}
+	who.Operator = p.isOperator(id, info)
+	return who, nil
+}
+
+// claimSet is an ID token or a UserInfo response.
+type claimSet interface{ Claims(v any) error }
+
+// claimsOf decodes a claim set. It returns the zero value if set is nil or does not match T.
+func claimsOf[T any](set claimSet) T {
+	var claims, zero T
+	if set == nil || set.Claims(&claims) != nil {
+		return zero
+	}
+	return claims
+}
+
+// userInfo fetches the user's claims from the UserInfo endpoint (OpenID Connect Core §5.3). It returns nil if that fails.
+func (p *Provider) userInfo(ctx context.Context, d *discovered, id *oidc.IDToken, access *oauth2.Token) claimSet {
+	if d.provider.UserInfoEndpoint() == "" {
+		return nil
+	}
+	info, err := d.provider.UserInfo(ctx, oauth2.StaticTokenSource(access))
+	if err == nil && info.Subject != id.Subject { // §5.3.2
+		err = errors.New("the user info is for another subject")
+	}
+	if err != nil {
+		p.cfg.Logger.Warn("failed to get the user's claims from the identity provider", "endpoint", d.provider.UserInfoEndpoint(), "error", fmt.Sprintf("%.300v", err))
+		return nil
+	}
+	return info
+}
+
+// isOperator reports whether the user is a member of the operators' group. It uses the UserInfo response only if the ID token lacks the claim.
+func (p *Provider) isOperator(id *oidc.IDToken, info func() claimSet) bool {
+	if p.cfg.OperatorGroup == "" {
+		return false
+	}
+	member, present := membership(claimsOf[map[string]any](id), p.cfg.GroupsClaim, p.cfg.OperatorGroup)
+	if !present {
+		member, present = membership(claimsOf[map[string]any](info()), p.cfg.GroupsClaim, p.cfg.OperatorGroup)
+	}
+	if !present {
+		p.cfg.Logger.Info("a user signed in without groups; if they are an operator, check oidc.groups_claim and oidc.scopes", "claim", p.cfg.GroupsClaim, "scopes", p.cfg.Scopes)
+	}
+	return member
 }
 
 // names holds the standard name claims (OpenID Connect Core §5.1).
@@ -309,25 +319,9 @@ func (n names) short() string {
 }
 
 // named finds a name for a user whose ID token has no full name. Many providers return it only from the UserInfo endpoint (OpenID Connect Core
-// §5.3 and §5.4). If that request fails, named falls back to the token's short name.
-func (p *Provider) named(ctx context.Context, d *discovered, id *oidc.IDToken, access *oauth2.Token) string {
-	var token, more names
-	if err := id.Claims(&token); err != nil {
-		return ""
-	}
-	if d.provider.UserInfoEndpoint() != "" {
-		info, err := d.provider.UserInfo(ctx, oauth2.StaticTokenSource(access))
-		if err == nil && info.Subject != id.Subject { // §5.3.2
-			err = errors.New("the user info is for another subject")
-		}
-		if err == nil {
-			err = info.Claims(&more)
-		}
-		if err != nil {
-			more = names{}
-			p.cfg.Logger.Warn("failed to get the user's name from the identity provider", "endpoint", d.provider.UserInfoEndpoint(), "error", fmt.Sprintf("%.300v", err))
-		}
-	}
+// §5.4). Without that, named falls back to the token's short name.
+func (p *Provider) named(id *oidc.IDToken, info claimSet) string {
+	token, more := claimsOf[names](id), claimsOf[names](info)
 	name := cmp.Or(more.full(), token.short(), more.short())
 	if name == "" {
 		p.cfg.Logger.Warn("a user signed in without a name; check that oidc.scopes includes profile", "scopes", p.cfg.Scopes)
@@ -353,7 +347,7 @@ func (p *Provider) identity(id *oidc.IDToken) (Identity, error) {
 	}
 	sum := sha256.Sum256([]byte(id.Issuer + "\x00" + id.Subject))
 	letters := base32.NewEncoding("0123456789abcdefghjkmnpqrstvwxyz").WithPadding(base32.NoPadding)
-	return Identity{User: rotunda.UserID("o_" + letters.EncodeToString(sum[:20])), Name: said.full()}, nil
+	return Identity{User: rotunda.UserID(userPrefix + letters.EncodeToString(sum[:20])), Name: said.full()}, nil
 }
 
 // discover runs provider discovery and caches the first success. For againAfter after a failure, it returns ErrUnavailable without contacting

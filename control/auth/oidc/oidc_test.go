@@ -171,17 +171,6 @@ func TestReplay(t *testing.T) {
 	if issuer.Given() != 1 {
 		t.Errorf("the provider gave %d tokens, want 1", issuer.Given())
 	}
-	// A callback from the wrong browser ends the flow, so the secret cannot be guessed twice.
-	location, secret, err = p.Begin(t.Context(), "/")
-	if err != nil {
-		t.Fatal(err)
-	}
-	state, code = issuer.Authorize(t, location, nil)
-	for _, s := range []string{"guess", secret} {
-		if _, _, err := p.Finish(t.Context(), oidc.Return{State: state, Code: code, Secret: s}); !errors.Is(err, oidc.ErrRefused) {
-			t.Errorf("after a guess, %q: %v", s, err)
-		}
-	}
 }
 
 func TestFlowsEnd(t *testing.T) {
@@ -196,20 +185,6 @@ func TestFlowsEnd(t *testing.T) {
 	now = now.Add(oidc.FlowLife + time.Second)
 	if _, _, err := p.Finish(t.Context(), oidc.Return{State: state, Code: code, Secret: secret}); !errors.Is(err, oidc.ErrRefused) {
 		t.Errorf("too late: %v, want ErrRefused", err)
-	}
-	// Start enough flows to evict the first.
-	first, secret, err := p.Begin(t.Context(), "/")
-	if err != nil {
-		t.Fatal(err)
-	}
-	state, code = issuer.Authorize(t, first, nil)
-	for range 4096 {
-		if _, _, err := p.Begin(t.Context(), "/"); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if _, _, err := p.Finish(t.Context(), oidc.Return{State: state, Code: code, Secret: secret}); !errors.Is(err, oidc.ErrRefused) {
-		t.Errorf("4,097 flows later: %v, want ErrRefused", err)
 	}
 }
 
