@@ -43,7 +43,7 @@ var homes = map[string][]string{
 	"go.etcd.io/":                             {"control/eventlog/etcd"},
 	"go.uber.org/zap":                         {"control/eventlog/etcd"},
 	"golang.org/x/crypto/acme":                {"node/identity/acme"},
-	"golang.org/x/image":                      {"control/people", "node/web/preview"},
+	"golang.org/x/image":                      {"control/people", "node/web/brand", "node/web/preview"},
 	"golang.org/x/oauth2":                     {"control/auth/oidc"},
 	"golang.org/x/sync/errgroup":              {"*"},
 	"golang.org/x/sync/singleflight":          {"node/recording"},

@@ -50,6 +50,7 @@ type Config struct {
 	Rooms     Rooms     `yaml:"rooms"`
 	Recording Recording `yaml:"recording"`
 	GeoIP     GeoIP     `yaml:"geoip"`
+	Branding  Branding  `yaml:"branding"`
 
 	// Webhooks (webhooks) are the endpoints that receive room events in the Standard Webhooks format. Each has a url and
 	// secret_files, with one secret per file. Messages carry one signature per secret, so that you can rotate secrets.
@@ -122,8 +123,8 @@ type Log struct {
 	// the others indefinitely and never creates a new log. Default: false.
 	Join bool `yaml:"join" help:"never create a new log; wait for the other control nodes" example:"true"`
 	// Endpoints (log.endpoints) are the addresses of an external etcd cluster, version 3.4 or later: host:port,
-	// `https://host:port`, or `http://host:port` for plaintext. Without a scheme, the node uses TLS if log.ca is set or
-	// the server supports it. This cannot be combined with log.control. Default: none.
+	// `https://host:port`, or `http://host:port` for plaintext. Without a scheme, the node uses TLS if log.ca or log.user
+	// is set or the server supports it. This cannot be combined with log.control. Default: none.
 	Endpoints []string `yaml:"endpoints" help:"addresses of an external etcd cluster" example:"['etcd-1.example.org:2379']"`
 	// CA (log.ca) are the PEM CA certificates that verify the external etcd. Default: tls.ca.
 	CA string `yaml:"ca" help:"PEM CA certificates of the external etcd" example:"/etc/rotunda/etcd-ca.crt" file:"public"`
@@ -131,6 +132,12 @@ type Log struct {
 	Cert string `yaml:"cert" help:"PEM client certificate for the external etcd" example:"/etc/rotunda/etcd-client.crt" file:"public"`
 	// Key (log.key) is the PEM private key for log.cert. Default: tls.key.
 	Key string `yaml:"key" help:"PEM private key file for the external etcd" example:"/etc/rotunda/etcd-client.key" file:"secret"`
+	// User (log.user) is the user name for an external etcd that has authentication enabled. The user needs read and
+	// write permission on the prefix /rotunda/. Default: none.
+	User string `yaml:"user" help:"user name for the external etcd" example:"rotunda"`
+	// PasswordFile (log.password_file) is the file with the password of log.user. It is read again for each login.
+	// Required if log.user is set.
+	PasswordFile string `yaml:"password_file" help:"file with the password for the external etcd" example:"/etc/rotunda/etcd.password" file:"secret"`
 	// ListenPeer (log.listen_peer) is the TCP address on which a control node accepts the other control nodes. A sole
 	// control node opens this port only if the key is set. Default: ":2380".
 	ListenPeer string `yaml:"listen_peer" help:"TCP address for replication between control nodes" example:"192.0.2.7:2380"`
@@ -295,7 +302,7 @@ const rateMax = 1_000_000
 
 // Values parses r.
 func (r Rate) Values() (perSecond float64, burst int, err error) {
-	each, many, ok := strings.Cut(string(r), "/s burst ")
+	each, many, ok := strings.Cut(strings.Join(strings.Fields(strings.ToLower(string(r))), " "), "/s burst ")
 	if ok {
 		if perSecond, err = strconv.ParseFloat(each, 64); err == nil {
 			burst, err = strconv.Atoi(many)

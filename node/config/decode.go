@@ -79,6 +79,8 @@ func (l *loader) section(prefix string, node ast.Node) {
 		case known:
 			if l.value(key, value, entry.Value) {
 				l.mark(key, entry.Value.GetToken())
+			} else {
+				l.checkComment(key, entry.Key.GetToken())
 			}
 		case prefix == "" && l.sections[name]:
 			l.mark(key, entry.Key.GetToken())
@@ -87,6 +89,16 @@ func (l *loader) section(prefix string, node ast.Node) {
 			l.add(key, entry.Key.GetToken(), "unknown key%s", meant(nearest(name, l.known(prefix))))
 		}
 		seen[key] = true
+	}
+}
+
+// checkComment reports a colour that was written without quotes, and would otherwise be ignored.
+func (l *loader) checkComment(key string, at *token.Token) {
+	if at.Position == nil || at.Position.Line < 1 || at.Position.Line > len(l.lines) {
+		return
+	}
+	if m := unquotedAccent.FindStringSubmatch(l.lines[at.Position.Line-1]); m != nil {
+		l.add(key, at, "# starts a comment in YAML: write %q with the quotes", m[1])
 	}
 }
 
@@ -150,7 +162,7 @@ func (l *loader) value(key string, into reflect.Value, node ast.Node) bool {
 			at := key + "." + region
 			l.mark(at, entry.Value.GetToken())
 			text, _ := scalar(entry.Value)
-			d, err := time.ParseDuration(text)
+			d, err := time.ParseDuration(strings.ToLower(text))
 			if err != nil {
 				l.add(at, entry.Value.GetToken(), "%s", notDuration(text))
 			}
@@ -270,7 +282,7 @@ func (l *loader) setText(key, text string, at place) {
 func setScalar(into reflect.Value, text string) error {
 	if d, ok := into.Addr().Interface().(*time.Duration); ok {
 		var err error
-		if *d, err = time.ParseDuration(text); err != nil {
+		if *d, err = time.ParseDuration(strings.ToLower(text)); err != nil {
 			return errors.New(notDuration(text))
 		}
 		return nil
@@ -279,10 +291,11 @@ func setScalar(into reflect.Value, text string) error {
 	case reflect.String:
 		into.SetString(text)
 	case reflect.Bool:
-		if text != "true" && text != "false" {
+		isTrue := strings.EqualFold(text, "true")
+		if !isTrue && !strings.EqualFold(text, "false") {
 			return fmt.Errorf("%.40q, want true or false", text)
 		}
-		into.SetBool(text == "true")
+		into.SetBool(isTrue)
 	case reflect.Int:
 		n, err := strconv.ParseInt(text, 10, 32)
 		if err != nil {

@@ -96,6 +96,7 @@ func Load(path string, environ []string, flags map[string]string, checks ...func
 	}
 	l.readEnvironment(environ)
 	l.readFlags(flags)
+	l.cfg.normalize()
 	l.cfg.resolve(filepath.Dir(path))
 	l.cfg = l.cfg.WithDefaults()
 	spoken := map[string]bool{} // of these keys a problem is known already; one that follows from it would only confuse
@@ -130,6 +131,7 @@ func (l *loader) readEnvironment(environ []string) {
 	keys := Keys()
 	for _, variable := range slices.Sorted(slices.Values(environ)) {
 		name, value, _ := strings.Cut(variable, "=")
+		value = strings.TrimSpace(value) // an environment file with CRLF line endings leaves a CR
 		// Compose and systemd pass variables that are not set as empty ones.
 		if value == "" || !strings.HasPrefix(name, envPrefix) || fromKubernetes(name) {
 			continue
@@ -184,7 +186,8 @@ func (l *loader) placed(p Problem) Problem {
 
 // namesSecret reports whether people may paste a secret itself where the key wants the name of its file.
 func namesSecret(key string) bool {
-	return mayHoldWebhookSecret(key) || slices.ContainsFunc(new(Config).files(), func(f file) bool { return f.key == key && f.secret })
+	return mayHoldWebhookSecret(key) || strings.HasSuffix(key, "password") || strings.HasSuffix(key, "secret") ||
+		slices.ContainsFunc(new(Config).files(), func(f file) bool { return f.key == key && f.secret })
 }
 
 func meant(word string) string {

@@ -45,7 +45,10 @@ func (c *Config) checkLog(k *checker) {
 	}
 	for i, e := range c.Log.Endpoints {
 		scheme, address, found := strings.Cut(strings.TrimSuffix(e, "/"), "://")
-		if !found {
+		if strings.Contains(e, "@") { // do not print the password
+			k.fail(fmt.Sprintf("log.endpoints[%d]", i), "must not contain credentials: use log.user and log.password_file")
+			continue
+		} else if !found {
 			address = scheme
 		} else if scheme != "https" && scheme != "http" {
 			k.fail(fmt.Sprintf("log.endpoints[%d]", i), "%.80q is not an address like etcd-1.example.org:2379, https://… or http://…", e)
@@ -58,6 +61,11 @@ func (c *Config) checkLog(k *checker) {
 	}
 	if len(c.Log.Endpoints) == 0 && (c.Log.CA != "" || c.Log.Cert != "") {
 		k.fail("log.endpoints", "required when log.ca, log.cert or log.key is set")
+	}
+	if (c.Log.User == "") != (c.Log.PasswordFile == "") {
+		k.fail("log.user", "log.user and log.password_file must be set together")
+	} else if len(c.Log.Endpoints) == 0 && c.Log.User != "" {
+		k.fail("log.user", "has no effect without log.endpoints")
 	}
 	if c.Log.ListenPeer != "" {
 		k.listen("log.listen_peer", c.Log.ListenPeer)
@@ -77,7 +85,7 @@ func (c *Config) Warnings() (all []string) {
 	if n := len(c.Log.Control); n > 0 && n%2 == 0 {
 		all = append(all, fmt.Sprintf("log.control has %d nodes, which tolerate no more failures than %d: use an even number only while adding or removing a node", n, n-1))
 	}
-	return all
+	return append(all, c.secretWarnings()...)
 }
 
 // LogSection returns, as one line of YAML, the log section that other nodes need to use this node's control log.

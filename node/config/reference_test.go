@@ -144,7 +144,8 @@ func reference(t *testing.T) string {
 <!-- Generated from node/config by "make reference". Do not edit. -->
 
 A node reads one YAML file, given with ` + "`rotunda node --config FILE`" + `. Every key also has an environment variable and a
-flag. Flags override variables, and variables override the file. An empty variable counts as unset.
+flag. Flags override variables, and variables override the file. An empty variable counts as unset. Booleans, keywords
+such as log levels, and origins may be written in any letter case.
 
 Keys and secrets are always given as file paths. Relative paths are resolved against the directory of the configuration
 file. To list all errors with their line numbers without starting the node, add ` + "`--check`" + `.
@@ -229,7 +230,7 @@ func TestReferenceDefaults(t *testing.T) {
 
 // Every example can be given as it stands: in a file, and one by one beside a good configuration.
 func TestReferenceExamples(t *testing.T) {
-	excludes := map[string]bool{"log.endpoints": true, "log.ca": true, "log.cert": true, "log.key": true, "log.join": true, "acme.hosts": true, "acme.email": true, "acme.roots": true,
+	excludes := map[string]bool{"log.endpoints": true, "log.ca": true, "log.cert": true, "log.key": true, "log.user": true, "log.password_file": true, "log.join": true, "acme.hosts": true, "acme.email": true, "acme.roots": true,
 		"turn.username": true, "turn.password_file": true} // of log.control, of a node that keeps a log for itself, of http.cert, and of turn.secret_file
 	var all strings.Builder
 	section := ""
@@ -237,7 +238,7 @@ func TestReferenceExamples(t *testing.T) {
 	here := strings.NewReplacer("/etc/rotunda/backend.pub", "token.pub", "/etc/rotunda/fra-1.crt", "node.crt", "/etc/rotunda/fra-1.key", "node.key",
 		"/etc/rotunda/fra-1.region", "node.key", "/etc/rotunda/web.crt", "node.crt", "/etc/rotunda/web.key", "node.key", "/etc/rotunda/oidc.secret", "node.key",
 		"/etc/rotunda/turn.secret", "node.key", "/etc/rotunda/store.secret", "node.key", "/etc/rotunda/webhook.secret", "node.key", "/etc/rotunda/city.mmdb", "ca.crt",
-		"/etc/rotunda/", "") // the files that folder has made
+		"/etc/rotunda/logo.svg", "ca.crt", "/etc/rotunda/logo-dark.svg", "ca.crt", "/etc/rotunda/logo.png", "ca.crt", "/etc/rotunda/", "") // the files that folder has made
 	var c Config
 	for _, f := range leaves(reflect.ValueOf(&c).Elem(), "") {
 		if excludes[f.key] {
@@ -266,7 +267,7 @@ func TestReferenceExamples(t *testing.T) {
 	if _, err := Load(path, nil, nil); err != nil {
 		t.Errorf("the examples together:\n%v\nin\n%s", err, all.String())
 	}
-	for _, alone := range []string{"log:\n  endpoints: ['etcd-1.example.org:2379']\n  ca: ca.crt\n  cert: node.crt\n  key: node.key\n", "log:\n  join: true\n", "http: {url: 'https://fra-1.example.org'}\nacme: {hosts: [fra-1.example.org], email: ops@example.org, roots: ca.crt}\n",
+	for _, alone := range []string{"log:\n  endpoints: ['etcd-1.example.org:2379']\n  ca: ca.crt\n  cert: node.crt\n  key: node.key\n  user: rotunda\n  password_file: node.key\n", "log:\n  join: true\n", "http: {url: 'https://fra-1.example.org'}\nacme: {hosts: [fra-1.example.org], email: ops@example.org, roots: ca.crt}\n",
 		"turn: {urls: ['turns:turn.example.org:443?transport=tcp'], username: rotunda, password_file: node.key}\n"} {
 		if _, err := Load(folder(t, good+alone), nil, nil); err != nil {
 			t.Errorf("%s: %v", alone, err)

@@ -10,9 +10,7 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
-	"path/filepath"
 	"reflect"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,6 +55,7 @@ func (c Config) check() Problems {
 	c.checkRecording(k)
 	c.checkGeoIP(k)
 	c.checkWebhooks(k)
+	c.Branding.parse(k)
 	for _, region := range slices.Sorted(maps.Keys(c.WAN)) {
 		key := "wan." + string(region)
 		if err := region.Valid(); err != nil {
@@ -296,11 +295,7 @@ func (k *checker) look(at file) {
 		k.fail(at.key, "%v", err)
 	case info.IsDir():
 		k.fail(at.key, "%s is a directory", name)
-	case at.secret && !secretEnough(info.Mode()):
-		k.fail(at.key, "%s is accessible to other users (mode %04o): run chmod 600 %s", name, info.Mode().Perm(), filepath.Base(name))
+	case at.secret && !secretEnough(info.Mode()) && !onReadOnlyMount(name):
+		k.fail(at.key, "%s is accessible to other users (mode %04o): run chmod 600 %[1]s, or in a container mount it read-only", name, info.Mode().Perm())
 	}
 }
-
-// secretEnough reports whether a secret file's mode keeps others out. A group may read it (mode 0640): that is how
-// Kubernetes and configuration management hand secrets to a process that does not own them. Windows keeps that elsewhere.
-func secretEnough(mode fs.FileMode) bool { return mode.Perm()&0o037 == 0 || runtime.GOOS == "windows" }
