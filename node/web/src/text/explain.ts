@@ -46,6 +46,8 @@ function refusal({ slug, code }: Problem): string {
       return text.gone.unknown;
     case "full":
       return say.full;
+    case "outcome-unknown":
+      return text.trouble.slow;
     case "log-unavailable":
       return say.unavailable;
     case "ended":

@@ -38,7 +38,7 @@ export function Create({ close }: { close: () => void }): JSX.Element {
       const key = visibility === "private" ? freshKey() : "";
       const admission = { ...(visibility !== usual && visibility && { visibility }), ...(key !== "" && { admission: { key } }) };
       const room = await app.api.createRoom({ ...detailsOf(draft), ...startsAt, ...admission, ...(within ? { regions: within } : {}) }).catch((error: unknown) => {
-        if (!(error instanceof Problem) || error.slug !== "log-unavailable") throw error;
+        if (!(error instanceof Problem) || !["log-unavailable", "outcome-unknown"].includes(error.slug)) throw error;
       });
       setUnavailable(!room); // this stays in the form, because the outage outlasts a note
       if (!room) return;

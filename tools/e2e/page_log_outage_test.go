@@ -1,0 +1,20 @@
+package e2e
+
+import "testing"
+
+// TestPageExplainsALostMajority checks that the form for a new room says why it fails while the control log has no
+// majority, and keeps what the user typed.
+func TestPageExplainsALostMajority(t *testing.T) {
+	mesh := startMesh(t)
+	ada := openBrowser(t, "Ada", adasVoice.record(t))
+	ada.open(mesh.urls[0])
+	ada.press("Start a room")
+	ada.fill("What is it about?", "Tides")
+	ada.fill("Your name", "Ada")
+	mesh.kill(t, 1)
+	mesh.kill(t, 2)
+	ada.press("Open the room")
+	ada.until("is told why", `document.querySelector("dialog [role=alert]")?.textContent.startsWith("New rooms cannot be opened right now") === true`, patience)
+	ada.until("still has her title", `[...document.querySelectorAll("dialog input")].some((input) => input.value === "Tides")`, patience)
+	ada.doesNotSee("That did not work")
+}
