@@ -68,6 +68,7 @@ type Node struct {
 	begins         atomic.Pointer[bool]            // the log that this node keeps has nothing in it yet; nil: that is not known yet
 	mesh           *cascade.Mesh
 	monitor        *cascade.Monitor
+	known          knownNodes
 	audible        atomic.Bool                     // while isolated: an unmuted speaker is connected here
 	media          *media.Server                   // whoever listens or speaks
 	addresses      mediaAddresses                  // where that is reached; owned by refreshCandidates once Run has begun
@@ -146,6 +147,7 @@ func New(cfg config.Config, build Build, logger *slog.Logger) (*Node, error) {
 		return nil, errors.Join(err, n.closeSockets())
 	}
 	n.monitor = cascade.NewMonitor(n.mesh, n.logAvailable)
+	n.loadMembers()
 	return n, nil
 }
 
@@ -222,7 +224,7 @@ func (n *Node) ways(h room.Hitless) []cascade.Option {
 // self is this node as the others see it.
 func (n *Node) self() rotunda.Member {
 	return rotunda.Member{
-		ID: n.cfg.ID, Region: n.cfg.Region, Version: n.build.Version,
+		ID: n.cfg.ID, Region: n.cfg.Region, Version: n.build.Version, Control: n.cfg.IsControl(),
 		Addresses: rotunda.Addresses{HTTP: n.cfg.HTTP.URL, Cascade: n.cfg.Cascade.Advertise},
 	}
 }
@@ -241,6 +243,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.serveAdmin(gctx) })
 	g.Go(func() error { return n.mesh.Run(gctx) })
 	g.Go(func() error { return n.monitor.Run(gctx) })
+	g.Go(func() error { return n.watchHealth(gctx) })
 	g.Go(func() error { return n.bg.Run(gctx) })
 	g.Go(func() error { return n.refreshCandidates(gctx) })
 	g.Go(func() error { return n.watchLogIdentity(gctx) })
@@ -289,7 +292,7 @@ func (n *Node) serve(ctx context.Context) error {
 	}
 	n.answerNeighbours(decisions, kept.Store)
 	here := rooms.New(rooms.Config{
-		Node: n.cfg.ID, Region: n.cfg.Region, Control: decisions, Recordings: kept.Store, Mesh: n.mesh, Monitor: n.monitor, Media: n.media, SubscribeOptions: n.ways, Tasks: n.bg, Profile: store.Profile, Forgotten: store.Forgotten, Refused: store.Refused,
+		Node: n.cfg.ID, Region: n.cfg.Region, Control: decisions, Recordings: kept.Store, Mesh: n.mesh, Members: n.Members, Monitor: n.monitor, Media: n.media, SubscribeOptions: n.ways, Tasks: n.bg, Profile: store.Profile, Forgotten: store.Forgotten, Refused: store.Refused,
 		Players: func() int { return n.limits.Load().Players }, ListenerCountsKind: floodListenerCounts, HandsEvery: n.hands, IgnoreOverload: n.patient, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.rooms.Store(here)

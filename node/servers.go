@@ -79,7 +79,7 @@ func (n *Node) serveWeb(ctx context.Context, door *api.API, feeds http.Handler) 
 		mux.Handle("/v1/rooms/{room}/"+string(kind)+"/{session}", media)
 	}
 	mux.Handle("GET /v1/rooms/{room}/listen.opus", door.Within(n.redirectToNearer(door, http.HandlerFunc(n.listenHTTP))))
-	s := n.server(api.Identified(mux))
+	s := n.server(api.Identified(n.withReadiness(mux)))
 	s.ConnContext = withConnection
 	s.RegisterOnShutdown(door.CloseStreams)
 	return runServer(ctx, s, func() error { return port.serve(s) })
@@ -210,7 +210,7 @@ func (n *Node) watched() *http.ServeMux {
 // serveAdmin serves metrics, health and the operator's verbs, from the very start; and metrics and health alone where that is asked for.
 func (n *Node) serveAdmin(ctx context.Context) error {
 	mux := n.watched()
-	mux.HandleFunc("GET /v1/members", func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, n.mesh.Members()) })
+	n.adminMembers(mux)
 	mux.HandleFunc("GET /v1/rooms", n.listRooms)
 	mux.HandleFunc("GET /v1/rooms/{room}/trace", n.traceRoom)
 	mux.HandleFunc("GET /v1/recordings", n.listRecordings)

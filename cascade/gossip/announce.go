@@ -9,7 +9,7 @@ import (
 // Every announcement reaches each member several times, so announcements make up most of the gossip traffic. A node
 // therefore announces its record promptly only if the change can affect a decision of another node.
 const (
-	// announceMin and announceMax bound the interval between announcements. A change of state is announced at once.
+	// announceMin and announceMax bound the interval between announcements. A change of state or readiness is announced at once.
 	announceMin = 2 * time.Second
 	announceMax = time.Minute
 	// settleFor is how long a node announces itself every announceMin after it starts, because the first announcements
@@ -30,7 +30,7 @@ func announceInterval(announced, current rotunda.Member, stable time.Duration) t
 	was, is := announced.Load, current.Load
 	interval := min(stable/2, announceMax) // doubles with each announcement
 	switch {
-	case current.State != announced.State:
+	case current.State != announced.State, current.Health.NotReady != announced.Health.NotReady:
 		return 0
 	case healthDiffers(announced.Health, current.Health):
 		return announceMin

@@ -216,8 +216,12 @@ func (g *Gossip) SetLoad(l rotunda.Load) {
 // SetHealth sets this node's health. A change reaches the other nodes within seconds.
 func (g *Gossip) SetHealth(h rotunda.Health) {
 	g.mu.Lock()
+	urgent := h.NotReady != g.self.Health.NotReady
 	g.self.Health = h
 	g.mu.Unlock()
+	if urgent {
+		token(g.wake)
+	}
 }
 
 // SetDraining says whether this node takes new work. It is told to the others at once.

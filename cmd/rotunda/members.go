@@ -27,16 +27,18 @@ func newMembers(t *terminal) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "members",
 		Short: "List the nodes of a mesh",
-		Long: `List the nodes of a mesh, as seen by the node at --admin.
+		Long: `List the nodes of a mesh, as seen by the node at --admin. The column PROBLEM shows which nodes are missing,
+unreachable, isolated or not ready, or have listeners who receive no audio.
 
   rotunda members
   rotunda members --admin 127.0.0.1:9091 --json`,
 	}
-	header := []string{"NODE", "REGION", "STATE", "URL", "LISTENERS", "SPEAKERS", "CPU", "VERSION"}
+	c.AddCommand(newMembersForget(t))
+	header := []string{"NODE", "REGION", "STATE", "URL", "LISTENERS", "SPEAKERS", "CPU", "VERSION", "PROBLEM"}
 	return listing(t, c, "/v1/members", header, func(m rotunda.Member) []string {
 		return []string{
 			string(m.ID), string(m.Region), string(m.State), m.Addresses.HTTP, fmt.Sprint(m.Load.Listeners),
-			fmt.Sprint(m.Load.Speakers), fmt.Sprintf("%.0f %%", m.Load.CPU*100), m.Version,
+			fmt.Sprint(m.Load.Speakers), fmt.Sprintf("%.0f %%", m.Load.CPU*100), m.Version, console.Problem(m),
 		}
 	})
 }

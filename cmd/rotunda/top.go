@@ -54,6 +54,8 @@ func newTop(t *terminal) *cobra.Command {
   rotunda top --once               # print one snapshot
   rotunda top --json --every 10s   # print one JSON object per line
 
+Lines that begin with "!" name the regions with missing, isolated or unready nodes, or with listeners who receive no audio.
+
 Columns:
   AGE      age of the program's frames when they reach a node, by the clocks of both nodes
   LOST     share of the last minute's frames that did not reach the node on any path
@@ -263,6 +265,7 @@ func newTrace(t *terminal) *cobra.Command {
 		Short: "Show a room's audio paths, latency and loss",
 		Long: `Show how a room's audio travels through the mesh: where each speaker is connected, which paths the program
 and each speaker's stream take to each node, and the latency and loss there.
+Lines that begin with "!" name the regions whose listeners receive no audio, or whose nodes cannot answer.
 
   rotunda trace k3v9m2
   rotunda trace http://127.0.0.1:8080/r/k3v9m2 --admin 127.0.0.1:9091 --json

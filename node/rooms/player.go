@@ -35,6 +35,9 @@ type player struct {
 	fanned  programReceiver // nil: receives no program
 	removed time.Time       // when the user was last removed before this session began; zero: never. Set by join
 
+	joined     time.Time // guarded by server.mu
+	silentJoin bool      // counted in rotunda_joins_silent_total; guarded by server.mu
+
 	mu      sync.Mutex // guards what follows; no other lock of this package is taken while it is held
 	hearing desired.Hearing
 	until   time.Time     // deadline for switching from the stage to the program; zero: none
@@ -142,6 +145,7 @@ type audience struct {
 	origin  rotunda.NodeID      // the node that sent it
 	newer   chan struct{}       // closed and replaced when a higher epoch arrives
 	since   time.Time           // when the program started to arrive; zero while it does not
+	arrived time.Time           // when the last frame arrived
 	onNewer func(rotunda.Epoch) // called with each new epoch; must not block. Set before the first packet
 }
 
@@ -225,7 +229,7 @@ func (a *audience) frame(epoch rotunda.Epoch, origin rotunda.NodeID, f *rotunda.
 	if drop != egress.None {
 		return
 	}
-	if a.since.IsZero() {
+	if a.arrived = now; a.since.IsZero() {
 		a.since = now
 	}
 	if epoch != a.epoch {

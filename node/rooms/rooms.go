@@ -73,7 +73,8 @@ type Config struct {
 	Refused   func(token.Claims) error // returns why a token is no longer valid, or nil
 	Players   func() int               // returns the limit on open HTTP streams
 
-	Recordings *recording.Store // nil: no room is recorded here
+	Recordings *recording.Store        // nil: no room is recorded here
+	Members    func() []rotunda.Member // returns the nodes, including missing ones; nil: traces name no failed nodes
 
 	ListenerCountsKind uint8         // the message kind used to flood listener counts
 	IgnoreOverload     bool          // keep mixing all speakers, and hand over no room, even when overloaded

@@ -53,6 +53,7 @@ type server struct {
 	awaitingProgram bool                        // a task is waiting for the program to become ready
 	hadMic          map[rotunda.UserID]struct{} // users who have had a microphone session since this server started
 	silenced        []rotunda.UserID            // the users in hadMic whose frames this node drops
+	wait            silence                     // how long the listeners have waited for the program
 
 	retain func() (release func()) // increments this server's reference count
 

@@ -265,7 +265,7 @@ func (r *server) join(p *player) error {
 		return err
 	}
 	removal, _ := r.state.Removed(p.user)
-	p.removed = removal.At
+	p.removed, p.joined = removal.At, time.Now()
 	p.setHearing(r.view().Hears(p.user))
 	if r.audience.add(p) {
 		r.reconcile()

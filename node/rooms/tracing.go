@@ -9,6 +9,7 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/control/room"
+	"rotunda/node/internal/health"
 	"rotunda/node/media"
 	"rotunda/node/rooms/presence"
 	"rotunda/node/rooms/trace"
@@ -60,6 +61,8 @@ func (r *server) localTrace() trace.Part {
 	reports := 0
 	players := *r.audience.players.Load()
 	p.Listeners = len(players)
+	silent, waited := r.silentListeners()
+	p.Silent, p.SilentFor = silent, waited.Round(time.Second).Seconds()
 	for _, one := range players {
 		s, ok := one.session.(*media.Session)
 		if !ok {
@@ -146,8 +149,21 @@ func (rs *Rooms) Trace(ctx context.Context, id rotunda.RoomID) (trace.Room, erro
 		out.Nodes = append(out.Nodes, p)
 	}
 	slices.SortFunc(out.Nodes, func(a, b trace.Part) int { return cmp.Compare(a.Node, b.Node) })
+	if rs.cfg.Members != nil {
+		out.Failed = failedNodes(state.Fence.Within(rs.cfg.Members()), all)
+	}
 	out.At = time.Now().UTC()
 	return out, nil
+}
+
+// failedNodes returns the members that may have listeners in a room but cannot answer its trace.
+func failedNodes(members []rotunda.Member, answered map[rotunda.NodeID]trace.Part) (failed []trace.Failed) {
+	for _, m := range members {
+		if _, ok := answered[m.ID]; !ok && (m.State == rotunda.Dead || m.Unreachable || m.Health.Isolated || m.Health.Silent > 0) {
+			failed = append(failed, trace.Failed{Node: m.ID, Region: m.Region, Problem: health.Problem(m)})
+		}
+	}
+	return failed
 }
 
 // awaitTree waits until this node has joined the room's distribution tree, at most for joinTreeTimeout.

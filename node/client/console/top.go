@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/node/internal/health"
 	"rotunda/node/rooms/trace"
 )
 
@@ -27,11 +28,12 @@ type Top struct {
 type RegionRow struct {
 	Region    rotunda.Region `json:"region"`
 	Nodes     int            `json:"nodes"`
-	Up        int            `json:"up"`
+	Up        int            `json:"up"` // nodes that are running, ready and connected to the mesh
 	Listeners int            `json:"listeners"`
 	Speakers  int            `json:"speakers"`
 	CPU       float64        `json:"cpu"` // of the busiest node, 0 to 1
 	Homes     int            `json:"homes"`
+	Silent    int            `json:"silent"` // listeners without audio
 }
 
 // NodeRow is one node. Age and loss are those of the traced programs there.
@@ -48,6 +50,8 @@ type NodeRow struct {
 	Age       *float64            `json:"age_ms"` // of the oldest program
 	Lost      *float64            `json:"lost"`   // the largest share of a program's frames that is missing
 	Version   string              `json:"version"`
+	Silent    int                 `json:"silent"` // listeners without audio
+	Problem   string              `json:"problem,omitempty"`
 }
 
 // RoomRow is one live room. Listeners, age and loss are known for traced rooms.
@@ -76,7 +80,7 @@ func Sum(at time.Time, node rotunda.NodeID, members []rotunda.Member, rooms []Ro
 	for _, m := range members {
 		n := &NodeRow{
 			Node: m.ID, Region: m.Region, State: m.State, Version: m.Version, Listeners: int(m.Load.Listeners), Speakers: int(m.Load.Speakers),
-			CPU: float64(m.Load.CPU), RTT: rtt(self, m),
+			CPU: float64(m.Load.CPU), RTT: rtt(self, m), Silent: int(m.Health.Silent), Problem: Problem(m),
 		}
 		nodes[m.ID] = n
 		r := regions[m.Region]
@@ -86,7 +90,10 @@ func Sum(at time.Time, node rotunda.NodeID, members []rotunda.Member, rooms []Ro
 		}
 		r.Nodes++
 		if m.State.Up() {
-			r.Up, r.Listeners, r.Speakers, r.CPU = r.Up+1, r.Listeners+n.Listeners, r.Speakers+n.Speakers, max(r.CPU, n.CPU)
+			r.Silent, r.Listeners, r.Speakers, r.CPU = r.Silent+n.Silent, r.Listeners+n.Listeners, r.Speakers+n.Speakers, max(r.CPU, n.CPU)
+		}
+		if health.Reachable(m) && !m.Health.NotReady && (m.ID == node || !m.Health.Isolated) {
+			r.Up++
 		}
 	}
 	for _, room := range rooms {
@@ -129,6 +136,13 @@ func (t *Top) addTraces(nodes map[rotunda.NodeID]*NodeRow, traces []trace.Room) 
 		r, listeners := &t.Rooms[i], 0
 		for _, p := range room.Nodes {
 			listeners += p.Listeners
+			if p.Silent > 0 {
+				raise(&r.Lost, 1)
+				if n := nodes[p.Node]; n != nil {
+					raise(&n.Lost, 1)
+				}
+				continue
+			}
 			s, ok := room.Program(p)
 			if !ok || len(s.Ways) == 0 {
 				continue
@@ -163,7 +177,7 @@ func (t Top) Render(width, height int) []string {
 		seen += ", status: " + Printable(t.Ready)
 	}
 	blocks := [][]string{t.regionTable(width), t.nodeTable(width), t.roomTable(width)}
-	lines := []string{head, seen}
+	lines := append([]string{head, seen}, t.problems()...)
 	for i, shown := range share(height-len(lines), blocks) {
 		lines = append(lines, "")
 		lines = append(lines, clip(blocks[i], shown)...)

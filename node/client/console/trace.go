@@ -23,6 +23,7 @@ func Trace(r trace.Room, width int) []string {
 	if !r.Complete {
 		lines = append(lines, "warning: some nodes did not respond, so the trace may be incomplete")
 	}
+	lines = append(lines, traceProblems(r)...)
 	lines = append(append(lines, ""), stage(r, width)...)
 	if len(r.Nodes) > 0 {
 		lines = append(append(lines, ""), places(r, width)...)
@@ -84,6 +85,9 @@ func places(r trace.Room, width int) []string {
 				row[2], row[3], row[4], row[8] = millis(s.Age), millis(s.Oldest), percent(s.Lost()), ways(p.Node, s)
 			}
 			row[7] = millis(voice + s.Age + p.RTT/2)
+		}
+		if p.Silent > 0 { // the figures above date from before the silence
+			row[2], row[3], row[4], row[7] = none, none, percent(1), none
 		}
 		if p.RTT > 0 {
 			row[5] = millis(p.RTT / 2)

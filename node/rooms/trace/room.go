@@ -18,6 +18,15 @@ type Room struct {
 	Stage    []Voice        `json:"stage"`
 	Nodes    []Part         `json:"nodes"`
 	Complete bool           `json:"complete"` // every node that has a part has answered in time
+	// Failed lists the nodes that have a problem and did not answer. Whether they have listeners in this room is unknown.
+	Failed []Failed `json:"failed,omitempty"`
+}
+
+// Failed is a node that is missing from a trace because of a problem.
+type Failed struct {
+	Node    rotunda.NodeID `json:"node"`
+	Region  rotunda.Region `json:"region"`
+	Problem string         `json:"problem"`
 }
 
 // Voice is somebody on stage.

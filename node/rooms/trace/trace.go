@@ -39,6 +39,8 @@ type Part struct {
 	Listeners int            `json:"listeners"`                 // sessions that take the room's audio here
 	RTT       float64        `json:"listener_rtt_ms,omitempty"` // between this node and its listeners, the middle one; 0: not known
 	Lost      float64        `json:"listener_lost"`             // share of packets that the listeners miss, their latest reports' mean
+	Silent    int            `json:"silent,omitempty"`          // listeners who are waiting for a program that does not arrive
+	SilentFor float64        `json:"silent_seconds,omitempty"`  // how long they have waited
 	Streams   []Stream       `json:"streams"`
 }
 
@@ -138,7 +140,7 @@ func Decode(b []byte) (Page, error) {
 
 // good reports whether a part is one that a node may say.
 func (p Part) good() bool {
-	if p.Node.Valid() != nil || p.Region.Valid() != nil || p.Listeners < 0 || len(p.Streams) > streamsMax || !measures(p.RTT, p.Lost) {
+	if p.Node.Valid() != nil || p.Region.Valid() != nil || p.Listeners < 0 || p.Silent < 0 || len(p.Streams) > streamsMax || !measures(p.RTT, p.Lost, p.SilentFor) {
 		return false
 	}
 	for _, s := range p.Streams {

@@ -1,0 +1,42 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"github.com/spf13/cobra"
+)
+
+func newMembersForget(t *terminal) *cobra.Command {
+	var admin string
+	c := &cobra.Command{
+		Use:   "forget NODE...",
+		Short: "Remove missing nodes that will not return",
+		Long: `Remove missing nodes from the member list of every node, which resolves their alerts.
+
+  rotunda members forget sin-1 sin-2
+
+A node that stops without leaving the mesh stays missing until it returns or is forgotten. A forgotten
+node can rejoin at any time. To retire a control node, also run "rotunda log remove NODE".`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return usagef("specify a missing node; `rotunda members` lists them")
+			}
+			return nil
+		},
+		RunE: func(c *cobra.Command, args []string) error {
+			for _, id := range args {
+				body, err := askAdmin(c.Context(), admin, http.MethodDelete, "/v1/members/"+url.PathEscape(id), nil)
+				if err != nil {
+					return err
+				}
+				body.Close()
+				fmt.Fprintf(t.out, "forgot %s\n", id)
+			}
+			return nil
+		},
+	}
+	c.Flags().StringVar(&admin, "admin", adminDefault, "admin address of any node")
+	return c
+}

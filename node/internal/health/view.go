@@ -1,0 +1,54 @@
+package health
+
+import (
+	"fmt"
+	"strings"
+
+	"rotunda"
+)
+
+// View is one node's view of the mesh.
+type View struct {
+	// Members are the members that gossip lists and the missing nodes, sorted by ID.
+	Members []rotunda.Member
+	// Isolated is set if the observer reaches less than half of the nodes that may be running.
+	Isolated bool
+	// Failed are the other members that are missing, unreachable or isolated. An isolated observer cannot tell who is at
+	// fault, so it lists only the members whose failure it has confirmed.
+	Failed []rotunda.Member
+}
+
+// Reachable reports whether the observer can exchange audio with m.
+func Reachable(m rotunda.Member) bool { return m.State.Up() && !m.Unreachable }
+
+// Problem describes what is wrong with a member. It returns "" if nothing is.
+func Problem(m rotunda.Member) string {
+	switch {
+	case m.State == rotunda.Dead && m.MissingSince.IsZero():
+		return "missing"
+	case m.State == rotunda.Dead:
+		return "missing since " + m.MissingSince.UTC().Format("Jan 2 15:04 UTC")
+	case m.State == rotunda.Left:
+		return ""
+	}
+	var all []string
+	switch {
+	case m.Health.Isolated:
+		all = append(all, "isolated")
+	case m.Unreachable:
+		all = append(all, "unreachable")
+	}
+	if m.Health.NotReady {
+		all = append(all, "not ready")
+	}
+	if m.Health.NoLog {
+		all = append(all, "no control log")
+	}
+	switch n := m.Health.Silent; {
+	case n == 1:
+		all = append(all, "1 listener without audio")
+	case n > 1:
+		all = append(all, fmt.Sprintf("%d listeners without audio", n))
+	}
+	return strings.Join(all, ", ")
+}

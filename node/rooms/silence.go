@@ -1,0 +1,95 @@
+package rooms
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"rotunda/control/room"
+	"rotunda/node/rooms/desired"
+)
+
+// silentAfter is how long listeners must wait for the program before they count as silent. A home sends a frame every
+// 400 ms even if nobody speaks, so a quiet room does not count. A failover takes less than this.
+const silentAfter = 5 * time.Second
+
+// silence measures how long a room's listeners on this node have waited for the program. The wait belongs to the room
+// rather than to a session, because clients reconnect when they receive nothing. Time without listeners does not count.
+type silence struct {
+	measured  time.Time     // time of the previous measurement
+	waited    time.Duration // since the last frame
+	listeners int           // how many are silent; 0 while waited is less than silentAfter
+}
+
+// measure updates the wait, given the arrival time of the last frame and the current number of listeners. It returns
+// the silence per listener that no earlier call has returned.
+func (s *silence) measure(now, lastFrame time.Time, listeners int) (added time.Duration) {
+	previous, before := s.measured, s.waited
+	s.measured, s.listeners = now, 0
+	switch {
+	case previous.IsZero(), lastFrame.After(previous):
+		s.waited = 0
+		return 0
+	case listeners == 0:
+		return 0
+	}
+	if s.waited += now.Sub(previous); s.waited < silentAfter {
+		return 0
+	}
+	if s.listeners = listeners; before < silentAfter {
+		return s.waited
+	}
+	return s.waited - before
+}
+
+// MeasureSilence updates the metrics of silence, and returns the number of listeners whose live room does not reach this
+// node. Call it about once a second.
+func (rs *Rooms) MeasureSilence(now time.Time) (silent int) {
+	rs.mu.Lock()
+	servers := slices.Collect(maps.Values(rs.served))
+	rs.mu.Unlock()
+	for _, r := range servers {
+		silent += r.measureSilence(now)
+	}
+	rs.cfg.Metrics.SilentListeners.Set(float64(silent))
+	return silent
+}
+
+func (r *server) measureSilence(now time.Time) (silent int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	players, lastFrame := *r.audience.players.Load(), r.audience.lastFrame()
+	listeners := len(players) - len(*r.audience.stage.Load())
+	if r.state == nil || r.state.Phase != room.Live {
+		listeners = 0
+	}
+	added := r.wait.measure(now, lastFrame, listeners)
+	if r.wait.listeners == 0 {
+		return 0
+	}
+	r.cfg.Metrics.Silence.Add(added.Seconds() * float64(listeners))
+	for _, p := range players {
+		if !p.silentJoin && p.joined.After(lastFrame) && p.hears() == desired.Mixed {
+			p.silentJoin = true
+			r.cfg.Metrics.SilentJoins.Inc()
+		}
+	}
+	return listeners
+}
+
+// silentListeners returns the result of the last measurement.
+func (r *server) silentListeners() (listeners int, waited time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.wait.listeners == 0 {
+		return 0, 0
+	}
+	return r.wait.listeners, r.wait.waited
+}
+
+// lastFrame returns when the last frame of the program arrived, or the zero time if none has.
+func (a *audience) lastFrame() time.Time {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.arrived
+}
