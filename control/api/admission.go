@@ -104,9 +104,10 @@ func (a *API) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
 		r.Header.Set("Authorization", "Bearer "+raw)
 	}
 	_, pattern := a.mux.Handler(r)
+	var c token.Claims
 	if r.Header.Get("Authorization") != "" {
-		c, err := a.authenticateFor(a.purposes[pattern], r)
-		if err != nil {
+		var err error
+		if c, err = a.authenticateFor(a.purposes[pattern], r); err != nil {
 			return v, err
 		}
 		v = visitorWith(c, id, v.Key) // download and withdrawal tokens name the room, so they are admitted on their own routes
@@ -128,6 +129,7 @@ func (a *API) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
 		removal, _ := s.Removed(v.User)
 		return v, &room.BanError{Reason: removal.Reason}
 	}
+	a.auditAccess(r, c, s, v)
 	return v, nil
 }
 

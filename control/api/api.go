@@ -30,6 +30,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/audit"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
 	"rotunda/control/people"
@@ -73,6 +74,9 @@ type Config struct {
 	// Recordings; nil: no room is recorded.
 	Recordings Recordings
 	Webhooks   *webhook.Hooks // nil: no endpoints are told what happens
+
+	Operations Operations // nil: the operator routes for the mesh and its rooms are unavailable
+	Audit      *audit.Log // nil: operators' actions go only to Logger
 
 	GuestLife time.Duration // how long the tokens given out here are good; 0: 12 h
 	Limits    Limits
@@ -123,6 +127,7 @@ type API struct {
 	groups       *groups
 	seats        *seats
 	countHistory countHistory
+	recentAccess recentAccess
 	untold       atomic.Uint64 // refusals since the last one that the log was told of
 	huma         huma.API
 	mux          *http.ServeMux

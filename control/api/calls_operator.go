@@ -1,19 +1,23 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/audit"
 	"rotunda/control/people"
 	"rotunda/control/room"
 )
 
 type (
 	queueCall struct {
+		Order  string `query:"order" enum:"oldest,newest" default:"oldest" example:"oldest" doc:"Which reports come first."`
 		State  string `query:"state" enum:"open,answered" default:"open" example:"open" doc:"Whether to list open or answered reports."`
 		Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
 		Cursor string `query:"cursor" maxLength:"128" doc:"The nextCursor value from the previous page."`
@@ -25,10 +29,20 @@ type (
 		Title      string         `json:"title" example:"What the tide leaves behind" doc:"The room's title at the time of the report."`
 		Host       rotunda.UserID `json:"host" example:"g_9k2m4p7h" doc:"The room's host at the time of the report."`
 		Seq        uint64         `json:"seq" example:"17" doc:"The room's sequence number at the time of the report."`
-		AnsweredBy rotunda.UserID `json:"answeredBy,omitempty" example:"olga" doc:"The operator who answered the report."`
+		AnsweredBy rotunda.UserID `json:"answeredBy,omitempty" example:"olga" doc:"The operator who answered the report, or admin-port."`
+
+		ByName         string           `json:"byName,omitempty" example:"Bob" doc:"The reporting user's name, if known."`
+		HostName       string           `json:"hostName,omitempty" example:"Ada" doc:"The host's name, if known."`
+		AnsweredByName string           `json:"answeredByName,omitempty" example:"Olga" doc:"The answering operator's name, if known."`
+		RoomState      room.Phase       `json:"roomState,omitempty" enum:"scheduled,live,ended" example:"live" doc:"The room's current state. Omitted if the room ended over a week ago or is restricted to other regions."`
+		Visibility     room.Visibility  `json:"visibility,omitempty" enum:"unlisted,private" example:"unlisted" doc:"The room's visibility. Omitted if it is public or unknown."`
+		Regions        []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"The regions that the room is restricted to. Only nodes there can show its title and names."`
+		Banned         bool             `json:"banned,omitempty" doc:"Whether the reported user, or the host of a reported room, is banned from the mesh."`
+		Related        int              `json:"related" example:"2" doc:"The number of other reports, open or answered, about the same user or, for a reported room, about the same room."`
 	}
 	queueBody struct {
-		Reports    []queuedReport `json:"reports" nullable:"false" doc:"The reports, oldest first."`
+		Reports    []queuedReport `json:"reports" nullable:"false" doc:"The reports, oldest first unless order is newest."`
+		Total      int            `json:"total" example:"3" doc:"The number of reports on all pages."`
 		Oldest     float64        `json:"oldestSeconds" example:"93.5" doc:"The age of the oldest open report, or 0 if none is open."`
 		NextCursor string         `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
 	}
@@ -42,10 +56,12 @@ type (
 	ban struct {
 		User   rotunda.UserID `json:"user" example:"g_7h2k9m4p" doc:"The banned user."`
 		At     time.Time      `json:"at" example:"2026-11-23T12:09:00Z" doc:"When the ban started."`
-		By     rotunda.UserID `json:"by" example:"olga" doc:"The operator who banned the user."`
+		By     rotunda.UserID `json:"by" example:"olga" doc:"The operator who banned the user, or admin-port."`
 		Reason string         `json:"reason,omitempty" example:"Spam." doc:"The reason."`
+		Name   string         `json:"name,omitempty" example:"Eve" doc:"The banned user's name, if known."`
+		ByName string         `json:"byName,omitempty" example:"Olga" doc:"The operator's name, if known."`
 	}
-	bansCall struct {
+	pageCall struct {
 		Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
 		Cursor string `query:"cursor" maxLength:"128" doc:"The nextCursor value from the previous page."`
 	}
@@ -67,7 +83,7 @@ type (
 	}
 )
 
-// registerOperator adds the calls for whoever runs the mesh. Their tokens carry the scope "operator" (docs/adr/0006).
+// registerOperator adds the routes that require a token with the scope "operator" (docs/adr/0006).
 func (a *API) registerOperator() {
 	const tag, root = "Operator", "/v1/operator"
 	register(a, operation{
@@ -85,13 +101,14 @@ func (a *API) registerOperator() {
 		id: "banEverywhere", method: http.MethodPut, path: root + "/bans/{user}", tag: tag, summary: "Ban a user from the mesh",
 		about: "Every node rejects all of the user's tokens. The user's sessions end, and rooms that they host pass to a successor.",
 		user:  true, only: true, status: http.StatusNoContent, errors: peopleErrors,
-	}, a.banEverywhere)
+	}, func(ctx context.Context, in *banCall) (*emptyAnswer, error) {
+		return &emptyAnswer{}, a.ban(ctx, in.User, in.Body.text())
+	})
 	register(a, operation{
 		id: "unbanEverywhere", method: http.MethodDelete, path: root + "/bans/{user}", tag: tag, summary: "Lift a mesh-wide ban",
 		user: true, only: true, status: http.StatusNoContent, errors: append([]int{http.StatusNotFound}, peopleErrors...),
 	}, func(ctx context.Context, in *userCall) (*emptyAnswer, error) {
-		a.audit(ctx, "unban", "user", in.User)
-		return &emptyAnswer{}, a.cfg.People.Unban(ctx, claimsOf(ctx).User, in.User)
+		return &emptyAnswer{}, a.unban(ctx, in.User)
 	})
 	register(a, operation{
 		id: "revoke", method: http.MethodPost, path: root + "/revocations", tag: tag, summary: "Revoke tokens",
@@ -102,105 +119,151 @@ func (a *API) registerOperator() {
 		id: "removeProfile", method: http.MethodDelete, path: root + "/profiles/{user}", tag: tag, summary: "Delete a user's profile",
 		about: "Deletes the name, avatar and bio.", user: true, only: true, status: http.StatusNoContent, errors: peopleErrors,
 	}, func(ctx context.Context, in *userCall) (*emptyAnswer, error) {
-		a.audit(ctx, "remove profile", "user", in.User)
-		return &emptyAnswer{}, a.cfg.People.Forget(ctx, claimsOf(ctx).User, in.User)
+		return &emptyAnswer{}, a.audited(ctx, audit.Entry{Action: "removeProfile", User: in.User}, a.cfg.People.Forget(ctx, claimsOf(ctx).User, in.User))
 	})
+	a.registerOperatorMesh()
+	a.registerOperatorRooms()
+	a.registerAudit()
 }
 
-// audit logs what an operator does, with the token that it was done with.
-func (a *API) audit(ctx context.Context, what string, details ...any) {
-	c := claimsOf(ctx)
-	capacity := "operator: "
-	if !c.Operator {
-		capacity = "for the room: "
+// reports returns the open or the answered reports, oldest first.
+func (a *API) reports(open bool) []people.Report {
+	return a.cfg.People.Reports(func(r people.Report) bool { return r.Open() == open })
+}
+
+// queued adds names and context to reports.
+func (a *API) queued(reports []people.Report) []queuedReport {
+	type subject struct {
+		user rotunda.UserID
+		room rotunda.RoomID
 	}
-	a.cfg.Logger.Info(capacity+what, append([]any{"by", c.User, "token", c.ID, "request", RequestID(ctx)}, details...)...)
+	subjectOf := func(r people.Report) subject {
+		if r.User != "" {
+			return subject{user: r.User}
+		}
+		return subject{room: r.Room}
+	}
+	counts, banned := map[subject]int{}, map[rotunda.UserID]bool{}
+	for _, r := range a.cfg.People.Reports(func(people.Report) bool { return true }) {
+		counts[subjectOf(r)]++
+	}
+	for _, b := range a.cfg.People.Bans() {
+		banned[b.User] = true
+	}
+	names, out := a.names(), []queuedReport{}
+	for _, r := range reports {
+		s, _ := a.cfg.Control.Room(r.Room)
+		if s.State != "" && a.cfg.Control.EndPending(r.Room) {
+			s.State = room.Ended
+		}
+		nameOf := func(u rotunda.UserID, stored string) string { return cmp.Or(stored, nameInSummary(s, u), names.of(u)) }
+		fence, _ := a.cfg.Control.Fence(r.Room)
+		out = append(out, queuedReport{
+			Report: reportOf(r), By: r.By, ByName: nameOf(r.By, r.ByName), Name: nameOf(r.User, r.Name), Title: cmp.Or(r.Title, s.Title),
+			Host: r.Host, HostName: nameOf(r.Host, r.HostName), Seq: r.Seq, AnsweredBy: r.AnsweredBy, AnsweredByName: names.of(r.AnsweredBy),
+			RoomState: s.State, Visibility: s.Visibility, Regions: fence, Banned: banned[cmp.Or(r.User, r.Host)], Related: max(0, counts[subjectOf(r)]-1),
+		})
+	}
+	return out
 }
 
-func queuedOf(r people.Report) queuedReport {
-	return queuedReport{Report: reportOf(r), By: r.By, Name: r.Name, Title: r.Title, Host: r.Host, Seq: r.Seq, AnsweredBy: r.AnsweredBy}
+// nameInSummary returns a user's name if the room's summary has it.
+func nameInSummary(s control.Summary, u rotunda.UserID) string {
+	if i := slices.IndexFunc(s.Faces, func(f room.Face) bool { return f.User == u }); i >= 0 {
+		return s.Faces[i].Name
+	}
+	if u == s.Host {
+		return s.HostName
+	}
+	return ""
 }
 
 func (a *API) listReports(_ context.Context, in *queueCall) (*pageOf[queueBody], error) {
-	list := a.cfg.People.Reports(func(r people.Report) bool { return r.Open() == (in.State == "open") })
-	some, next, err := page(list, func(r people.Report) place { return place{int64(r.Order), r.ID} }, in.Cursor, in.Limit)
+	list, sign := a.reports(in.State == "open"), int64(1)
+	query := map[string]string{"state": in.State}
+	if in.Order == "newest" {
+		slices.Reverse(list)
+		sign, query["order"] = -1, in.Order
+	}
+	some, next, err := page(list, func(r people.Report) place { return place{sign * int64(r.Order), r.ID} }, in.Cursor, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	out := &pageOf[queueBody]{Body: queueBody{Reports: []queuedReport{}, NextCursor: next}}
-	for _, r := range some {
-		out.Body.Reports = append(out.Body.Reports, queuedOf(r))
+	out := &pageOf[queueBody]{Body: queueBody{Reports: a.queued(some), Total: len(list), NextCursor: next}}
+	if open, since := a.cfg.People.Waiting(); open > 0 {
+		out.Body.Oldest = max(0, a.cfg.Now().Sub(since).Seconds())
 	}
-	if open := a.cfg.People.Reports(people.Report.Open); len(open) > 0 {
-		out.Body.Oldest = max(0, a.cfg.Now().Sub(open[0].At).Seconds())
-	}
-	out.Link = nextLink("/v1/operator/reports", map[string]string{"state": in.State}, in.Limit, next)
+	out.Link = nextLink("/v1/operator/reports", query, in.Limit, next)
 	return out, nil
 }
 
 func (a *API) answerReport(ctx context.Context, in *ackCall) (*bodyOf[queuedReport], error) {
-	answer := ""
-	if in.Body != nil {
-		answer = in.Body.Answer
-	}
-	a.audit(ctx, "answer report", "report", in.Report)
-	r, err := a.cfg.People.Answer(ctx, claimsOf(ctx).User, in.Report, answer)
-	if err != nil {
-		return nil, err
-	}
-	return &bodyOf[queuedReport]{Body: queuedOf(r)}, nil
+	r, err := a.answer(ctx, in.Report, cmp.Or(in.Body, &ackBody{}).Answer)
+	return &bodyOf[queuedReport]{Body: r}, err
 }
 
-func (a *API) listBans(_ context.Context, in *bansCall) (*pageOf[bansBody], error) {
+func (a *API) answer(ctx context.Context, id, answer string) (queuedReport, error) {
+	r, err := a.cfg.People.Answer(ctx, claimsOf(ctx).User, id, answer)
+	if err := a.audited(ctx, audit.Entry{Action: "answerReport", Target: id, Room: r.Room, User: r.User, UserName: r.Name, Detail: answer}, err); err != nil {
+		return queuedReport{}, err
+	}
+	return a.queued([]people.Report{r})[0], nil
+}
+
+func (a *API) listBans(_ context.Context, in *pageCall) (*pageOf[bansBody], error) {
 	some, next, err := page(a.cfg.People.Bans(), func(b people.BannedUser) place { return place{0, string(b.User)} }, in.Cursor, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	out := &pageOf[bansBody]{Body: bansBody{Bans: []ban{}, NextCursor: next}}
-	for _, b := range some {
-		out.Body.Bans = append(out.Body.Bans, ban{User: b.User, At: b.At, By: b.By, Reason: b.Reason})
-	}
-	out.Link = nextLink("/v1/operator/bans", nil, in.Limit, next)
-	return out, nil
+	return &pageOf[bansBody]{Link: nextLink("/v1/operator/bans", nil, in.Limit, next), Body: bansBody{Bans: a.bansOf(some), NextCursor: next}}, nil
 }
 
-// banEverywhere bans a person from the mesh, and takes the rooms that they host out of their hands at once; everything else
-// of theirs ends because every node refuses them (Store.Changed).
-func (a *API) banEverywhere(ctx context.Context, in *banCall) (*emptyAnswer, error) {
-	by := claimsOf(ctx).User
-	if in.User == by {
-		return nil, fmt.Errorf("you cannot ban yourself: %w", room.ErrInvalid)
+// bansOf adds names to bans.
+func (a *API) bansOf(bans []people.BannedUser) []ban {
+	names, out := a.names(), []ban{}
+	for _, b := range bans {
+		out = append(out, ban{User: b.User, Name: names.of(b.User), At: b.At, By: b.By, ByName: names.of(b.By), Reason: b.Reason})
 	}
-	a.audit(ctx, "ban", "user", in.User)
-	if err := a.cfg.People.Ban(ctx, by, in.User, in.Body.text()); err != nil {
-		return nil, err
+	return out
+}
+
+// ban bans a user from the mesh and transfers the rooms that they host. Their sessions end because every node rejects
+// their tokens (people.Store.Changed).
+func (a *API) ban(ctx context.Context, user rotunda.UserID, reason string) error {
+	by := claimsOf(ctx).User
+	if user == by {
+		return fmt.Errorf("you cannot ban yourself: %w", room.ErrInvalid)
+	}
+	e := audit.Entry{Action: "banEverywhere", User: user, UserName: a.names().of(user), Detail: reason}
+	if err := a.audited(ctx, e, a.cfg.People.Ban(ctx, by, user, reason)); err != nil {
+		return err
 	}
 	for _, s := range a.cfg.Control.Rooms() {
-		if s.Host != in.User || s.State != room.Live {
+		if s.Host != user || s.State != room.Live {
 			continue
 		}
-		if err := a.banHost(ctx, s, in.Body.text()); err != nil {
+		if _, err := a.cfg.Control.Do(ctx, s.ID, operatorActor(), room.Remove{User: user, Ban: true, Reason: reason}); err != nil {
 			a.cfg.Logger.Warn("failed to transfer a banned host's room; it continues until the host times out", "room", s.ID, "error", err)
 		}
 	}
-	return &emptyAnswer{}, nil
+	return nil
 }
 
-func (a *API) banHost(ctx context.Context, s control.Summary, reason string) error {
-	_, err := a.cfg.Control.Do(ctx, s.ID, operatorActor(), room.Remove{User: s.Host, Ban: true, Reason: reason})
-	return err
+func (a *API) unban(ctx context.Context, user rotunda.UserID) error {
+	e := audit.Entry{Action: "unbanEverywhere", User: user, UserName: a.names().of(user)}
+	return a.audited(ctx, e, a.cfg.People.Unban(ctx, claimsOf(ctx).User, user))
 }
 
 func (a *API) revoke(ctx context.Context, in *bodyOf[revokeBody]) (*emptyAnswer, error) {
 	by, b := claimsOf(ctx).User, in.Body
-	a.audit(ctx, "revoke", "revoked", b.Token, "user", b.User)
+	var err error
 	switch {
 	case (b.Token == "") == (b.User == "") || b.User != "" && b.Expires != nil:
 		return nil, fmt.Errorf("set either token (with optional expires) or user: %w", room.ErrInvalid)
 	case b.User != "":
-		return &emptyAnswer{}, a.cfg.People.SignOut(ctx, by, b.User)
-	case b.Expires != nil:
-		return &emptyAnswer{}, a.cfg.People.Revoke(ctx, by, b.Token, *b.Expires)
+		err = a.cfg.People.SignOut(ctx, by, b.User)
+	default:
+		err = a.cfg.People.Revoke(ctx, by, b.Token, *cmp.Or(b.Expires, &time.Time{}))
 	}
-	return &emptyAnswer{}, a.cfg.People.Revoke(ctx, by, b.Token, time.Time{})
+	return &emptyAnswer{}, a.audited(ctx, audit.Entry{Action: "revoke", User: b.User, Target: b.Token}, err)
 }

@@ -75,17 +75,9 @@ func (a *API) report(ctx context.Context, in *roomAnd[reportBody]) (*bodyOf[Repo
 	if err != nil {
 		return nil, err
 	}
-	r := people.Report{By: c.User, Room: id, Title: s.Details.Title, Host: s.Host, Seq: s.Seq, User: in.Body.User, Reason: in.Body.Reason, Note: in.Body.Note}
-	for _, p := range s.Stage() {
-		if p.User == r.User {
-			r.Name = p.Name
-		}
-	}
-	if p, ok := a.cfg.People.Profile(r.User); ok && p.Name != "" {
-		r.Name = p.Name
-	}
-	if id.Fenced() { // reports lie on all nodes: nothing of the room but what the reporter says goes there
-		r.Title, r.Name = "", ""
+	r := people.Report{By: c.User, Room: id, Host: s.Host, Seq: s.Seq, User: in.Body.User, Reason: in.Body.Reason, Note: in.Body.Note}
+	if !id.Fenced() { // reports are stored in every region, so they must not copy a restricted room's content
+		r.Title, r.HostName, r.ByName, r.Name = s.Details.Title, s.NameOf(s.Host), c.Name, a.nameInRoom(ctx, s, r.User)
 	}
 	if r, err = a.cfg.People.Report(ctx, r); err != nil {
 		return nil, err

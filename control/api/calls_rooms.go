@@ -11,6 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"rotunda"
+	"rotunda/control/audit"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
 )
@@ -252,8 +253,7 @@ func (a *API) eraseRoom(ctx context.Context, in *roomCall) (*struct{}, error) {
 		return nil, err
 	}
 	if c.Administers(id) {
-		a.audit(ctx, "eraseRoom", "room", id)
-		actor = operatorActor()
+		return nil, a.audited(ctx, audit.Entry{Action: "eraseRoom", Room: id}, a.cfg.Control.Erase(ctx, id, operatorActor()))
 	}
 	return nil, a.cfg.Control.Erase(ctx, id, actor)
 }

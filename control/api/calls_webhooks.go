@@ -3,8 +3,10 @@ package api
 import (
 	"context"
 	"net/http"
+	"strings"
 
 	"rotunda"
+	"rotunda/control/audit"
 	"rotunda/control/webhook"
 )
 
@@ -56,9 +58,8 @@ func (a *API) registerWebhooks() {
 		if a.cfg.Webhooks == nil {
 			return nil, errWebhooks
 		}
-		a.audit(ctx, "add webhook", "url", in.Body.URL)
 		id, secret, err := a.cfg.Webhooks.Create(ctx, claimsOf(ctx).User, in.Body.URL, in.Body.Events)
-		if err != nil {
+		if a.audited(ctx, audit.Entry{Action: "addWebhook", Target: id, Detail: withoutQuery(in.Body.URL)}, err) != nil {
 			return nil, err
 		}
 		return &bodyOf[endpointMade]{Body: endpointMade{ID: id, Secret: secret}}, nil
@@ -70,8 +71,7 @@ func (a *API) registerWebhooks() {
 		if a.cfg.Webhooks == nil {
 			return nil, errWebhooks
 		}
-		a.audit(ctx, "remove webhook", "webhook", in.ID)
-		return &emptyAnswer{}, a.cfg.Webhooks.Remove(ctx, in.ID)
+		return &emptyAnswer{}, a.audited(ctx, audit.Entry{Action: "removeWebhook", Target: in.ID}, a.cfg.Webhooks.Remove(ctx, in.ID))
 	})
 	register(a, operation{
 		id: "renewWebhookSecret", method: http.MethodPost, path: root + "/{id}/secret", tag: tag, summary: "Rotate an endpoint's secret", user: true, only: true,
@@ -81,9 +81,8 @@ func (a *API) registerWebhooks() {
 		if a.cfg.Webhooks == nil {
 			return nil, errWebhooks
 		}
-		a.audit(ctx, "renew webhook secret", "webhook", in.ID)
 		secret, err := a.cfg.Webhooks.RotateSecret(ctx, in.ID)
-		if err != nil {
+		if a.audited(ctx, audit.Entry{Action: "renewWebhookSecret", Target: in.ID}, err) != nil {
 			return nil, err
 		}
 		return &bodyOf[endpointMade]{Body: endpointMade{ID: in.ID, Secret: secret}}, nil
@@ -100,9 +99,8 @@ func (a *API) registerWebhookDelivery(root string, missing []int) {
 		if a.cfg.Webhooks == nil {
 			return nil, errWebhooks
 		}
-		a.audit(ctx, "test webhook", "webhook", in.ID)
 		tried, err := a.cfg.Webhooks.Test(ctx, in.ID)
-		if err != nil {
+		if a.audited(ctx, audit.Entry{Action: "testWebhook", Target: in.ID}, err) != nil {
 			return nil, err
 		}
 		return &bodyOf[webhook.Tried]{Body: tried}, nil
@@ -118,7 +116,12 @@ func (a *API) registerWebhookDelivery(root string, missing []int) {
 		if in.Body != nil {
 			b = *in.Body
 		}
-		a.audit(ctx, "replay webhook", "webhook", in.ID, "room", b.Room)
-		return &emptyAnswer{}, a.cfg.Webhooks.Replay(ctx, in.ID, b.Room, b.After)
+		return &emptyAnswer{}, a.audited(ctx, audit.Entry{Action: "replayWebhook", Target: in.ID, Room: b.Room}, a.cfg.Webhooks.Replay(ctx, in.ID, b.Room, b.After))
 	})
+}
+
+// withoutQuery returns a URL without its query, which may contain a secret.
+func withoutQuery(url string) string {
+	base, _, _ := strings.Cut(url, "?")
+	return base
 }

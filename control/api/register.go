@@ -178,10 +178,12 @@ func command[I any](a *API, op operation, decode func(*I) (id string, cmd room.C
 			return nil, err
 		}
 		if op.operator && claimsOf(ctx).Administers(id) {
-			a.audit(ctx, op.id, "room", id)
 			actor = operatorActor()
 		}
 		s, err := a.cfg.Control.Do(ctx, id, actor, cmd)
+		if actor.System {
+			err = a.audited(ctx, commandEntry(op.id, id, cmd), err)
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -68,10 +68,11 @@ type BannedUser struct {
 	Ban
 }
 
-// Bans lists who is banned from the mesh, by user id.
+// Bans lists the mesh-wide bans by user ID, including those that are not in the log yet.
 func (s *Store) Bans() []BannedUser {
 	s.mu.RLock()
 	bans := maps.Clone(s.state.Banned)
+	maps.Copy(bans, s.over.Banned)
 	s.mu.RUnlock()
 	list := make([]BannedUser, 0, len(bans))
 	for u, b := range bans {

@@ -49,6 +49,8 @@ type Visitor struct {
 	SignedIn bool           // the user is not a guest
 	Ticket   bool           // the token names this room or is an operator token
 	Key      string         // from an invitation link or the link for speakers
+	// Inspecting is set for an operator who listens in through the operator API. The room's lock does not apply to them.
+	Inspecting bool
 }
 
 // Visibility returns the room's visibility.

@@ -1,0 +1,181 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"rotunda"
+	"rotunda/control"
+	"rotunda/control/audit"
+	"rotunda/control/auth/token"
+	"rotunda/control/people"
+	"rotunda/control/room"
+	"rotunda/control/webhook"
+)
+
+type (
+	auditCall struct {
+		By     string `query:"by" maxLength:"64" example:"olga" doc:"Only actions of this operator."`
+		Room   string `query:"room" maxLength:"64" example:"k3v9q7m2x4ab" doc:"Only actions that affect this room."`
+		User   string `query:"user" maxLength:"64" example:"g_7h2k9m4p" doc:"Only actions that affect this user."`
+		Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
+		Cursor string `query:"cursor" maxLength:"128" doc:"The nextCursor value from the previous page."`
+	}
+	auditEntry audit.Entry
+	auditBody  struct {
+		Entries    []auditEntry `json:"entries" nullable:"false" doc:"The entries, newest first."`
+		NextCursor string       `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
+	}
+)
+
+func (a *API) registerAudit() {
+	register(a, operation{
+		id: "listAudit", method: http.MethodGet, path: "/v1/operator/audit", tag: "Operator", summary: "Read the audit log", user: true, only: true,
+		about: "Lists the most recent actions of operators on any node, including those that came through an admin port.",
+	}, func(_ context.Context, in *auditCall) (*pageOf[auditBody], error) {
+		some, next, err := page(a.auditEntries(*in), func(e auditEntry) place { return place{-e.At.UnixMicro(), e.ID} }, in.Cursor, in.Limit)
+		link := nextLink("/v1/operator/audit", map[string]string{"by": in.By, "room": in.Room, "user": in.User}, in.Limit, next)
+		return &pageOf[auditBody]{Link: link, Body: auditBody{Entries: some, NextCursor: next}}, err
+	})
+}
+
+// auditEntries returns the entries that match a query's filters, newest first.
+func (a *API) auditEntries(q auditCall) []auditEntry {
+	all := []auditEntry{}
+	if a.cfg.Audit == nil {
+		return all
+	}
+	matches := func(want, value string) bool { return want == "" || want == value }
+	for _, e := range a.cfg.Audit.Entries() {
+		if matches(q.By, string(e.By)) && matches(q.Room, string(e.Room)) && matches(q.User, string(e.User)) {
+			all = append(all, auditEntry(e))
+		}
+	}
+	slices.SortStableFunc(all, func(x, y auditEntry) int { return cmp.Or(y.At.Compare(x.At), cmp.Compare(x.ID, y.ID)) }) // the order of cursors
+	return all
+}
+
+// audited records an action that ended with err, unless it certainly had no effect. It returns err.
+func (a *API) audited(ctx context.Context, e audit.Entry, err error) error {
+	e.Unconfirmed = errors.Is(err, control.ErrUnknownOutcome) || errors.Is(err, people.ErrUnknownOutcome) || errors.Is(err, webhook.ErrUnknownOutcome)
+	if err == nil || e.Unconfirmed {
+		a.audit(ctx, e)
+	}
+	return err
+}
+
+// audit records an action of the caller in ctx. The actions of a room's own back end go only to the node's log.
+func (a *API) audit(ctx context.Context, e audit.Entry) {
+	c := claimsOf(ctx)
+	e.Request = RequestID(ctx)
+	if address, admin := ctx.Value(adminKey{}).(string); admin {
+		e.Via, e.Address = audit.ViaAdmin, address
+	} else {
+		e.Via, e.By, e.ByName, e.Token = audit.ViaAPI, c.User, c.Name, c.ID
+	}
+	if !c.Operator {
+		a.cfg.Logger.Info("for the room: "+e.Action, auditAttrs(e)...)
+		return
+	}
+	Record(ctx, a.cfg.Audit, a.cfg.Logger, e)
+}
+
+// Record writes an operator's action to the node's log and, unless log is nil, to the audit log.
+func Record(ctx context.Context, log *audit.Log, logger *slog.Logger, e audit.Entry) {
+	if e.Room.Fenced() { // the audit log is stored in every region
+		e.Detail, e.UserName = "", ""
+	}
+	logger.Info("operator: "+e.Action, auditAttrs(e)...)
+	if log == nil {
+		return
+	}
+	if err := log.Record(ctx, e); err != nil {
+		logger.Error("failed to save an operator's action in the audit log", append(auditAttrs(e), "action", e.Action, "error", err)...)
+	}
+}
+
+func auditAttrs(e audit.Entry) (attrs []any) {
+	for _, attr := range [][2]string{
+		{"by", string(e.By)}, {"token", e.Token}, {"via", e.Via}, {"address", e.Address}, {"request", e.Request},
+		{"room", string(e.Room)}, {"user", string(e.User)}, {"target", e.Target},
+	} {
+		if attr[1] != "" {
+			attrs = append(attrs, attr[0], attr[1])
+		}
+	}
+	return attrs
+}
+
+// commandEntry returns the audit entry for a room command.
+func commandEntry(action string, id rotunda.RoomID, cmd room.Command) audit.Entry {
+	e := audit.Entry{Action: action, Room: id}
+	switch c := cmd.(type) {
+	case room.End:
+		e.Detail = c.Reason
+	case room.Mute:
+		e.User = c.User
+	case room.Unban:
+		e.User = c.User
+	case room.Warn:
+		e.User, e.Detail = c.User, c.Reason
+	case room.Remove:
+		if e.User, e.Detail = c.User, c.Reason; c.Ban {
+			e.Detail = strings.TrimSpace("Banned from the room. " + c.Reason)
+		}
+	}
+	return e
+}
+
+// auditAccess records that an operator opens the audio of a private room on one of the room's own routes, if only the
+// operator scope admits them.
+func (a *API) auditAccess(r *http.Request, c token.Claims, s *room.State, v room.Visitor) {
+	if v.Ticket = false; !c.Operator || s.Admits(v) || r.Method == http.MethodHead {
+		return
+	}
+	action := ""
+	switch route := strings.TrimPrefix(r.URL.Path, "/v1/rooms/"+string(s.ID)); {
+	case route == "/whep", route == "/listen.opus", route == "/rewind.opus":
+		action = "listenIn"
+	case route == "/recording/download-token":
+		action = "downloadRecording"
+	case r.Method == http.MethodGet && (route == "/recording.opus" || route == "/recording.m4a" || strings.HasPrefix(route, "/recording/files/")):
+		action = "downloadRecording"
+	default:
+		return
+	}
+	if a.recentAccess.first(a.cfg.Now(), c.ID+" "+action+" "+string(s.ID)) {
+		a.audit(context.WithValue(r.Context(), claimsKey{}, c), audit.Entry{Action: action, Room: s.ID})
+	}
+}
+
+// accessWindow is how long repeated requests, such as a player's range requests, count as one access.
+const accessWindow = time.Minute
+
+// recentAccess remembers the accesses that were recorded within the last accessWindow.
+type recentAccess struct {
+	mu sync.Mutex // guards at
+	at map[string]time.Time
+}
+
+// first reports whether key was not recorded recently, and remembers it if so.
+func (r *recentAccess) first(now time.Time, key string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.at, func(_ string, at time.Time) bool { return now.Sub(at) >= accessWindow })
+	if _, recent := r.at[key]; recent {
+		return false
+	}
+	if r.at == nil {
+		r.at = map[string]time.Time{}
+	}
+	r.at[key] = now
+	return true
+}

@@ -1,0 +1,39 @@
+package control
+
+import (
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/control/room"
+)
+
+// EndPending reports whether an offline decision has ended the room and is not in the log yet.
+func (c *Control) EndPending(id rotunda.RoomID) bool {
+	_, pending := c.offline.endedAt(id)
+	return pending
+}
+
+// RoomsWithOverlay is like Rooms, but lists a room as ended if an offline decision has ended it.
+func (c *Control) RoomsWithOverlay() []Summary {
+	all := c.Rooms()
+	for i, s := range all {
+		if s.State == room.Ended {
+			continue
+		}
+		if at, pending := c.offline.endedAt(s.ID); pending {
+			all[i].State, all[i].EndedAt = room.Ended, &at
+		}
+	}
+	return all
+}
+
+// endedAt returns the time of a pending offline decision that ends the room.
+func (o *overlays) endedAt(id rotunda.RoomID) (at time.Time, pending bool) {
+	events := eventsOf(o.of(id))
+	i := slices.IndexFunc(events, func(e room.Event) bool { return e.Type == room.EventEnded })
+	if i < 0 {
+		return time.Time{}, false
+	}
+	return events[i].At, true
+}
