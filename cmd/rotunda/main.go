@@ -115,7 +115,7 @@ The exit status is 0 on success, 1 on a runtime error, and 2 on invalid usage or
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
-			if err := errors.Join(c.ValidateRequiredFlags(), c.ValidateFlagGroups()); err != nil { // cobra itself would look later
+			if err := errors.Join(normalizeFlags(c.Flags()), c.ValidateRequiredFlags(), c.ValidateFlagGroups()); err != nil { // cobra itself would look later
 				return usageError{err}
 			}
 			t.began = true

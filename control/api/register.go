@@ -66,6 +66,7 @@ func register[I, O any](a *API, op operation, handle func(context.Context, *I) (
 	if op.user || op.once || op.known || op.addressed {
 		h.Middlewares = huma.Middlewares{a.gate(op)}
 	}
+	h.Middlewares = append(h.Middlewares, a.lenient)
 	huma.Register(a.huma, h, func(ctx context.Context, in *I) (*O, error) {
 		out, err := handle(ctx, in)
 		if err == nil {
@@ -257,7 +258,7 @@ func asProblem(ctx huma.Context, _ string, v any) (any, error) {
 	}
 	for _, d := range e.Errors {
 		if d != nil {
-			p.Errors = append(p.Errors, fieldProblem{Location: d.Location, Message: d.Message})
+			p.Errors = append(p.Errors, fieldProblem{Location: d.Location, Message: withExample(d.Message)})
 		}
 	}
 	if len(p.Errors) > 0 {

@@ -124,7 +124,7 @@ const saveData = "save-data"
 
 // isSet reports whether a Boolean parameter is present with any value other than "false" and "0".
 func isSet(query url.Values, name string) bool {
-	return query.Has(name) && query.Get(name) != "false" && query.Get(name) != "0"
+	return query.Has(name) && !strings.EqualFold(query.Get(name), "false") && query.Get(name) != "0"
 }
 
 // CountMove counts a new session in rotunda_moves_total if it comes from another node.
