@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
@@ -38,6 +39,7 @@ func (n *Node) logConfig() etcd.Config {
 	}
 	if len(c.Endpoints) > 0 {
 		c.Endpoints, c.TLS = externalEtcd(n.cfg)
+		c.User, c.PasswordFile = n.cfg.Log.User, n.cfg.Log.PasswordFile
 		return c
 	}
 	if len(n.cfg.Log.Control) > 0 {
@@ -62,22 +64,23 @@ func externalEtcd(cfg config.Config) ([]string, etcd.TLS) {
 	for i, e := range endpoints {
 		e = strings.TrimSuffix(e, "/") // as etcd prints its addresses
 		endpoints[i] = e
-		if !strings.Contains(e, "://") && (cfg.Log.CA != "" || cfg.Log.Cert != "") {
+		if !strings.Contains(e, "://") && (cfg.Log.CA != "" || cfg.Log.Cert != "" || cfg.Log.User != "") {
 			endpoints[i] = "https://" + e
 		}
 	}
 	return endpoints, files
 }
 
-// checkLogTimeout is the timeout of CheckLog's test read.
-const checkLogTimeout = 3 * time.Second
+// checkLogTimeout is the timeout of CheckLog's requests.
+const checkLogTimeout = 5 * time.Second
 
-// CheckLog returns an error if log.endpoints names an etcd cluster that this machine cannot use.
+// CheckLog returns an error if log.endpoints names an etcd cluster that this machine cannot use. If etcd denies access,
+// the error is of type config.Problems, because waiting does not help.
 func CheckLog(ctx context.Context, cfg config.Config, logger *slog.Logger) error {
 	if len(cfg.Log.Endpoints) == 0 {
 		return nil
 	}
-	c := etcd.Config{Logger: logger}
+	c := etcd.Config{User: cfg.Log.User, PasswordFile: cfg.Log.PasswordFile, Logger: logger}
 	c.Endpoints, c.TLS = externalEtcd(cfg)
 	log, err := etcd.Open(ctx, c)
 	if err != nil {
@@ -86,7 +89,9 @@ func CheckLog(ctx context.Context, cfg config.Config, logger *slog.Logger) error
 	defer log.Close()
 	ctx, cancel := context.WithTimeout(ctx, checkLogTimeout)
 	defer cancel()
-	if _, err := log.Head(ctx, residency.Chain); err != nil {
+	if err := log.CheckAccess(ctx); errors.Is(err, etcd.ErrDenied) {
+		return config.Problems{{Key: "log.user", Text: err.Error()}}
+	} else if err != nil {
 		return fmt.Errorf("log.endpoints: %s", logErrorDetail(err))
 	}
 	return nil

@@ -55,7 +55,7 @@ func (l *Log) Append(ctx context.Context, room rotunda.RoomID, b eventlog.Batch)
 func appendError(err error) error {
 	for _, refused := range []error{
 		rpctypes.ErrNoLeader, rpctypes.ErrNoSpace, rpctypes.ErrTooManyRequests, rpctypes.ErrPermissionDenied,
-		rpctypes.ErrUserEmpty, rpctypes.ErrAuthFailed, rpctypes.ErrInvalidAuthToken,
+		rpctypes.ErrUserEmpty, rpctypes.ErrAuthFailed, rpctypes.ErrInvalidAuthToken, rpctypes.ErrAuthOldRevision,
 	} {
 		if errors.Is(err, refused) || rpctypes.Error(err) == refused {
 			return fmt.Errorf("%w: %v", eventlog.ErrUnavailable, err)

@@ -80,8 +80,10 @@ type Config struct {
 	// Endpoints are the client URLs of the control nodes or of an external etcd: https://host:port, or http://host:port for plaintext. Without a
 	// scheme, TLS is used if the server supports it.
 	Endpoints []string
-	TLS       TLS          // needed for a cluster and for https endpoints
-	Logger    *slog.Logger // receives etcd's warnings and errors; nil disables logging
+	// User and PasswordFile are the credentials for an external etcd, if it requires them.
+	User, PasswordFile string
+	TLS                TLS          // needed for a cluster and for https endpoints
+	Logger             *slog.Logger // receives etcd's warnings and errors; nil disables logging
 	// MayCreate is called when DataDir is empty and no other node serves a log. It returns a reason to wait, or "" to let this node create the log.
 	// If MayCreate is nil, the node does not wait.
 	MayCreate func() (wait string) `json:"-"`

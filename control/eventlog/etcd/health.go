@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"rotunda/control/eventlog"
@@ -106,6 +107,9 @@ func (l *Log) alarms(ctx context.Context) (raised []string, err error) {
 	}
 	// Reuse the existing connection. The client's Status method would open a new one for each call.
 	status, err := etcdserverpb.NewMaintenanceClient(l.client().ActiveConnection()).Status(ctx, &etcdserverpb.StatusRequest{})
+	if isOneOf(err, rpctypes.ErrPermissionDenied) {
+		return nil, nil // some versions show alarms only to the root role; an alarm then shows when an append fails
+	}
 	if err != nil {
 		return nil, err
 	}

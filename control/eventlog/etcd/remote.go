@@ -63,16 +63,24 @@ func (c Config) connect(endpoints []string) (*clientv3.Client, *dialer, error) {
 	}
 	if c.TLS.CA != "" {
 		var err error
-		if d.tls, err = c.TLS.info().ClientConfig(); err != nil {
+		if d.tls, err = c.TLS.clientConfig(); err != nil {
 			return nil, nil, err
 		}
 		d.tls.NextProtos = []string{"h2"}
 	}
+	options := []grpc.DialOption{grpc.WithContextDialer(d.dial), grpc.WithConnectParams(redial)}
+	user := &login{user: c.User, passwordFile: c.PasswordFile}
+	if c.User != "" {
+		options = append(options, grpc.WithChainUnaryInterceptor(user.unary), grpc.WithChainStreamInterceptor(user.stream))
+	}
 	client, err := clientv3.New(clientv3.Config{
 		Endpoints: plain, DialTimeout: dialTimeout, DialKeepAliveTime: keepaliveInterval, DialKeepAliveTimeout: keepaliveTimeout,
-		DialOptions: []grpc.DialOption{grpc.WithContextDialer(d.dial), grpc.WithConnectParams(redial)},
+		DialOptions: options,
 		Logger:      zapTo(c.Logger).WithOptions(zap.IncreaseLevel(zap.ErrorLevel)), // the client logs a warning for every retry
 	})
+	if err == nil && c.User != "" {
+		client.Watcher = loginWatcher{client.Watcher, user}
+	}
 	return client, d, err
 }
 
