@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,7 +30,24 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 	_, err = openBucket(cfg.Recording)
 	fail("recording.store_secret_file", err)
 	_, targetProblems := openTargets(cfg.Webhooks)
-	problems = append(problems, targetProblems...)
+	_, brandingProblems := cfg.Branding.Open()
+	problems = slices.Concat(problems, targetProblems, brandingProblems)
+	if cfg.Log.PasswordFile != "" {
+		_, err := textfile.Line(cfg.Log.PasswordFile)
+		fail("log.password_file", err)
+	}
+	if cfg.Log.CA != "" {
+		_, err := textfile.CertPool(cfg.Log.CA)
+		fail("log.ca", err)
+	}
+	if cfg.Log.Cert != "" && cfg.Log.Key != "" {
+		_, err := textfile.KeyPair(cfg.Log.Cert, cfg.Log.Key)
+		fail("log.cert", err)
+	}
+	if cfg.OIDC.ClientSecretFile != "" {
+		_, err := textfile.Read(cfg.OIDC.ClientSecretFile)
+		fail("oidc.client_secret_file", err)
+	}
 	if cfg.ACME.Roots != "" {
 		_, err := acme.Roots(cfg.ACME.Roots)
 		fail("acme.roots", err)

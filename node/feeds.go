@@ -122,7 +122,7 @@ func (f *feeds) published(user rotunda.UserID) (rooms []*lobby.Entry) {
 func (f *feeds) buildShow(ctx context.Context, user rotunda.UserID, rooms []*lobby.Entry) (show podcast.Show, complete bool) {
 	ctx, cancel := context.WithTimeout(ctx, feedTimeout)
 	defer cancel()
-	show.Host, complete = user, true
+	show.Host, show.Service, complete = user, f.node.cfg.Branding.Name, true
 	for _, e := range rooms {
 		if len(show.Episodes) == episodesMax {
 			break

@@ -51,6 +51,10 @@ func (n *Node) serveWeb(ctx context.Context, door *api.API, feeds http.Handler) 
 	if err != nil {
 		return err
 	}
+	branding, problems := n.cfg.Branding.Open()
+	if len(problems) > 0 {
+		return problems
+	}
 	port := n.newWebPort()
 	defer port.close()
 	media := whip.New(whip.Config{
@@ -59,9 +63,9 @@ func (n *Node) serveWeb(ctx context.Context, door *api.API, feeds http.Handler) 
 		Refused: func(r *http.Request, q whip.Refusal) { n.refused(door, r, q) }, Page: n.serves,
 	})
 	mux := http.NewServeMux()
-	cards := preview.New(preview.Config{URL: strings.TrimSuffix(n.cfg.HTTP.URL, "/"), Look: n.cardOf, Logger: n.logger})
-	frames := embedding.Server{Config: embedding.Config{URL: strings.TrimSuffix(n.cfg.HTTP.URL, "/"), Pages: n.cfg.HTTP.Embed, Look: n.cardOf, Admitted: n.admittedCardOf, Replay: n.replayCard(door)}}
-	mux.Handle("/", web.Handler(func(id rotunda.RoomID) string { return cards.Tags(id) + frames.Discovery(id) }))
+	cards := preview.New(preview.Config{Brand: branding, URL: strings.TrimSuffix(n.cfg.HTTP.URL, "/"), Look: n.cardOf, Logger: n.logger})
+	frames := embedding.Server{Config: embedding.Config{Brand: branding, URL: strings.TrimSuffix(n.cfg.HTTP.URL, "/"), Pages: n.cfg.HTTP.Embed, Look: n.cardOf, Admitted: n.admittedCardOf, Replay: n.replayCard(door)}}
+	mux.Handle("/", web.Handler(branding, func(id rotunda.RoomID) string { return cards.Tags(id) + frames.Discovery(id) }))
 	mux.Handle("GET /embed/{room}", door.Admit(http.HandlerFunc(frames.Player)))
 	mux.HandleFunc("GET /oembed", frames.Describe)
 	mux.Handle("GET /card.png", cards)

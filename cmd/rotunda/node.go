@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -66,8 +67,7 @@ func newNode(t *terminal) *cobra.Command {
 				return err
 			}
 			if check {
-				t.good(c.Context(), cfg)
-				return nil
+				return t.good(c.Context(), cfg)
 			}
 			version, revision := build()
 			var level slog.LevelVar
@@ -94,17 +94,23 @@ func newNode(t *terminal) *cobra.Command {
 	return c
 }
 
-// good says that a configuration has no mistakes, and what there is to say of it all the same.
-func (t *terminal) good(ctx context.Context, cfg config.Config) {
+// good reports that a valid configuration is good, and prints any warnings. It returns an error instead if an external
+// etcd denies access.
+func (t *terminal) good(ctx context.Context, cfg config.Config) error {
+	logErr := node.CheckLog(ctx, cfg, slog.New(slog.DiscardHandler))
+	if _, denied := errors.AsType[config.Problems](logErr); denied {
+		return logErr
+	}
 	fmt.Fprintf(t.out, "good: node %s in %s, page at %s\n", cfg.ID, cfg.Region, cfg.HTTP.URL)
 	for _, warning := range cfg.Warnings() {
 		fmt.Fprintf(t.err, "warning: %s\n", warning)
 	}
-	for _, err := range []error{node.CheckMedia(ctx, cfg), node.CheckSignIn(ctx, cfg), node.CheckPage(cfg), node.CheckDescriptors(cfg), node.CheckLog(ctx, cfg, slog.New(slog.DiscardHandler))} {
+	for _, err := range []error{node.CheckMedia(ctx, cfg), node.CheckSignIn(ctx, cfg), node.CheckPage(cfg), node.CheckDescriptors(cfg), node.CheckBranding(cfg), logErr} {
 		if err != nil {
 			fmt.Fprintf(t.err, "warning: %v\n", err)
 		}
 	}
+	return nil
 }
 
 // gcPercent is how much garbage may lie beside what is in use, in percent of that: less than Go's 100, because packets leave no

@@ -5,11 +5,13 @@ import (
 	"net/http/httptest"
 	"testing"
 	"testing/fstest"
+
+	"rotunda/node/web/brand"
 )
 
 func TestDevHandlerServesEachNewBuild(t *testing.T) {
 	files := fstest.MapFS{}
-	h := devHandler(files, nil)
+	h := devHandler(files, brand.Brand{}, nil)
 	for _, want := range []string{"first build", "second build"} {
 		files["index.html"] = &fstest.MapFile{Data: []byte(want)}
 		w := httptest.NewRecorder()

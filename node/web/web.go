@@ -26,6 +26,7 @@ import (
 	"sync"
 
 	"rotunda"
+	"rotunda/node/web/brand"
 )
 
 //go:embed all:dist
@@ -41,10 +42,10 @@ Run "make web" and then "make build".
 The API under /v1 and the terminal client (rotunda speak, rotunda listen) work without it.
 `
 
-// policy is the Content-Security-Policy of a page. Scripts, styles and pictures come from this node alone and nothing is evaluated; the one
-// script inside the page is named by its hash. The client may call other nodes, whose names nobody can know here: a listener moves to another
+// policy is the Content-Security-Policy of a page. Scripts, styles and pictures come from this node alone and nothing is evaluated; the inline
+// script and the branding's inline style are named by their hashes. The client may call other nodes, whose names nobody can know here: a listener moves to another
 // one when this one fails.
-const policy = "default-src 'none'; script-src 'self'%s; style-src 'self'; img-src 'self' data:; media-src 'self' blob: https: http:; " +
+const policy = "default-src 'none'; script-src 'self'%s; style-src 'self'%s; img-src 'self' data:; media-src 'self' blob: https: http:; " +
 	"manifest-src 'self'; connect-src 'self' https: http:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " +
 	"require-trusted-types-for 'script'; trusted-types 'none'"
 
@@ -58,7 +59,7 @@ type asset struct {
 	mediaType string
 	etag      string
 	cache     string // Cache-Control
-	policy    string // Content-Security-Policy; "" where it is no page
+	policy    string // Content-Security-Policy; "" selects the default of guard
 	shared    bool   // pages of other origins load it
 }
 
@@ -68,15 +69,15 @@ type asset struct {
 //
 // Tags answers the lines that the head of the page of a room has for those who show a preview of its link, HTML and already
 // escaped; "" is the lobby's. Nil: there are none.
-func Handler(tags func(room rotunda.RoomID) string) http.Handler {
+func Handler(b brand.Brand, tags func(room rotunda.RoomID) string) http.Handler {
 	if devDir != "" {
-		return devHandler(os.DirFS(devDir), tags)
+		return devHandler(os.DirFS(devDir), b, tags)
 	}
 	files, err := fs.Sub(dist, "dist")
 	if err != nil {
 		panic(err) // the directive above and this name disagree: our bug
 	}
-	h, err := newHandler(files, tags)
+	h, err := newHandler(files, b, tags)
 	if err != nil {
 		panic(err) // an embedded file cannot fail to be read
 	}
@@ -84,9 +85,9 @@ func Handler(tags func(room rotunda.RoomID) string) http.Handler {
 }
 
 // devHandler reads the bundle again for every request, so a running node serves each new build.
-func devHandler(files fs.FS, tags func(rotunda.RoomID) string) http.Handler {
+func devHandler(files fs.FS, b brand.Brand, tags func(rotunda.RoomID) string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		h, err := newHandler(files, tags)
+		h, err := newHandler(files, b, tags)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
@@ -95,20 +96,28 @@ func devHandler(files fs.FS, tags func(rotunda.RoomID) string) http.Handler {
 	})
 }
 
-// newHandler reads the whole bundle once; it is a few hundred kilobytes.
-func newHandler(files fs.FS, tags func(rotunda.RoomID) string) (http.Handler, error) {
-	assets := map[string]*asset{}
+// loadAssets reads the whole bundle, which is a few hundred kilobytes, and applies the branding.
+func loadAssets(files fs.FS, b brand.Brand) (map[string]*asset, error) {
+	bodies := map[string][]byte{}
 	err := fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || strings.HasPrefix(path.Base(name), ".") {
 			return err
 		}
-		body, err := fs.ReadFile(files, name)
-		if err != nil {
-			return err
-		}
-		assets["/"+name] = newAsset(name, body)
-		return nil
+		bodies[name], err = fs.ReadFile(files, name)
+		return err
 	})
+	if err == nil {
+		err = applyBrand(bodies, b)
+	}
+	assets := map[string]*asset{}
+	for name, body := range bodies {
+		assets["/"+name] = newAsset(name, body)
+	}
+	return assets, err
+}
+
+func newHandler(files fs.FS, b brand.Brand, tags func(rotunda.RoomID) string) (http.Handler, error) {
+	assets, err := loadAssets(files, b)
 	if err != nil {
 		return nil, fmt.Errorf("read the bundle: %w", err)
 	}
@@ -163,6 +172,10 @@ func newAsset(name string, body []byte) *asset {
 	case ".html":
 		a.mediaType = "text/html; charset=utf-8"
 		a.policy = policyOf(body)
+	case ".svg":
+		a.mediaType, a.policy = "image/svg+xml", brand.SVGPolicy
+	case ".png":
+		a.mediaType = "image/png"
 	case ".ts":
 		a.mediaType = "application/typescript; charset=utf-8"
 	case ".webmanifest":
@@ -211,17 +224,20 @@ func tagOf(body []byte) string {
 	return `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`
 }
 
-// inline finds the scripts that stand in a page.
-var inline = regexp.MustCompile(`(?s)<script>(.*?)</script>`)
+// inlineScript and inlineStyle match the scripts and styles within a page.
+var inlineScript, inlineStyle = regexp.MustCompile(`(?s)<script>(.*?)</script>`), regexp.MustCompile(`(?s)<style>(.*?)</style>`)
 
-// policyOf is the policy for a page with the scripts that stand in it.
+// policyOf returns the policy for a page, which allows its inline scripts and styles.
 func policyOf(page []byte) string {
-	var hashes strings.Builder
-	for _, m := range inline.FindAllSubmatch(page, -1) {
-		sum := sha256.Sum256(m[1])
-		fmt.Fprintf(&hashes, " 'sha256-%s'", base64.StdEncoding.EncodeToString(sum[:]))
+	hashes := func(inline *regexp.Regexp) string {
+		var b strings.Builder
+		for _, m := range inline.FindAllSubmatch(page, -1) {
+			sum := sha256.Sum256(m[1])
+			fmt.Fprintf(&b, " 'sha256-%s'", base64.StdEncoding.EncodeToString(sum[:]))
+		}
+		return b.String()
 	}
-	return fmt.Sprintf(policy, hashes.String())
+	return fmt.Sprintf(policy, hashes(inlineScript), hashes(inlineStyle))
 }
 
 func servePage(w http.ResponseWriter, r *http.Request, page *asset) {
@@ -233,7 +249,6 @@ func servePage(w http.ResponseWriter, r *http.Request, page *asset) {
 		_, _ = w.Write([]byte(unbuilt))
 		return
 	}
-	w.Header().Set("Content-Security-Policy", page.policy)
 	w.Header().Set("Permissions-Policy", "microphone=(self), camera=(), geolocation=()")
 	w.Header().Set("Cross-Origin-Opener-Policy", "same-origin")
 	page.serve(w, r)
@@ -250,8 +265,9 @@ func guard(w http.ResponseWriter) {
 }
 
 func (a *asset) serve(w http.ResponseWriter, r *http.Request) {
-	guard(w)
 	h := w.Header()
+	h.Set("Content-Security-Policy", a.policy)
+	guard(w)
 	if a.shared {
 		h.Set("Access-Control-Allow-Origin", "*") // modules are loaded with CORS
 		h.Set("Cross-Origin-Resource-Policy", "cross-origin")

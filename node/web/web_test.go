@@ -10,6 +10,7 @@ import (
 	"testing/fstest"
 
 	"rotunda"
+	"rotunda/node/web/brand"
 )
 
 var script = strings.Repeat("console.log('hear, hear');\n", 100)
@@ -22,7 +23,7 @@ func bundle(t *testing.T) http.Handler {
 		"favicon.svg":           {Data: []byte("<svg/>")},
 		"assets/app-ABC123.js":  {Data: []byte(script)},
 		"assets/app-DEF456.css": {Data: []byte("body{}")},
-	}, nil)
+	}, brand.Brand{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +84,7 @@ func TestPolicyForbidsWhatIsInlineOrForeign(t *testing.T) {
 // The script that stands in the page is named by its hash, and no other one may.
 func TestPolicyNamesTheScriptInThePage(t *testing.T) {
 	h, err := newHandler(fstest.MapFS{"index.html": {Data: []byte("<html><head><script>alert(1)</script></head></html>")}},
-		func(rotunda.RoomID) string { return "<script>alert(2)</script>" })
+		brand.Brand{}, func(rotunda.RoomID) string { return "<script>alert(2)</script>" })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +130,7 @@ func TestEncodingsAndTags(t *testing.T) {
 
 // Pages of other origins load the client as a module, and a compiler takes its types.
 func TestClientForOtherPages(t *testing.T) {
-	h, err := newHandler(fstest.MapFS{"client/v1.js": {Data: []byte("export {}")}, "client/v1.d.ts": {Data: []byte("export {}")}, "embed.js": {Data: []byte("1")}}, nil)
+	h, err := newHandler(fstest.MapFS{"client/v1.js": {Data: []byte("export {}")}, "client/v1.d.ts": {Data: []byte("export {}")}, "embed.js": {Data: []byte("1")}}, brand.Brand{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,7 +146,7 @@ func TestClientForOtherPages(t *testing.T) {
 }
 
 func TestWithoutABundle(t *testing.T) {
-	h, err := newHandler(fstest.MapFS{".gitkeep": {}}, nil)
+	h, err := newHandler(fstest.MapFS{".gitkeep": {}}, brand.Brand{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,7 +161,7 @@ func TestWithoutABundle(t *testing.T) {
 
 // The embedded bundle is whatever this checkout has built; the handler must stand either way.
 func TestHandlerServesTheEmbeddedBundleOrSaysThatThereIsNone(t *testing.T) {
-	if r := get(Handler(nil), "/", nil); r.StatusCode != 200 && r.StatusCode != 503 {
+	if r := get(Handler(brand.Brand{}, nil), "/", nil); r.StatusCode != 200 && r.StatusCode != 503 {
 		t.Errorf("GET / = %d", r.StatusCode)
 	}
 }
@@ -169,7 +170,7 @@ func TestHandlerServesTheEmbeddedBundleOrSaysThatThereIsNone(t *testing.T) {
 func TestTagsOfAPage(t *testing.T) {
 	said := map[rotunda.RoomID]string{"k3v9": `<meta property="og:title" content="Tides" />`, "": `<meta property="og:title" content="Rotunda" />`}
 	h, err := newHandler(fstest.MapFS{"index.html": {Data: []byte("<!doctype html><html><head><title>Rotunda</title></head><body></body></html>")}},
-		func(room rotunda.RoomID) string { return said[room] })
+		brand.Brand{}, func(room rotunda.RoomID) string { return said[room] })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,7 @@ import (
 type Show struct {
 	Host     rotunda.UserID
 	Name     string // the host's name; empty if unknown
+	Service  string // the name of the operator's service, which replaces an unknown Name; empty: Rotunda
 	Language string // language of the newest episode; empty if unspecified
 	Episodes []Episode
 }
@@ -43,10 +44,7 @@ const description = "Recordings of live audio rooms"
 
 // Write writes the feed. base is the node's public URL, without a trailing slash.
 func Write(w io.Writer, base string, s Show) error {
-	name := s.Name
-	if name == "" {
-		name = "Rotunda"
-	}
+	name := cmp.Or(s.Name, s.Service, "Rotunda")
 	self := base + "/feeds/" + url.PathEscape(string(s.Host)) + ".xml"
 	cover := itunesImage{Href: base + "/cover.png"}
 	out := rss{

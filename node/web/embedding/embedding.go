@@ -20,6 +20,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/node/web/brand"
 	"rotunda/node/web/preview"
 )
 
@@ -28,6 +29,7 @@ const width, height = 480, 190
 
 // Config configures a Server.
 type Config struct {
+	Brand brand.Brand
 	URL   string                                          // public URL of this node, without a trailing slash
 	Pages []string                                        // origins that may embed a room, or "*"; empty: embedding is disabled
 	Look  func(id rotunda.RoomID) (preview.Preview, bool) // returns false if the room does not exist or must not be disclosed
@@ -67,15 +69,17 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 	if len(access) > 0 {
 		link, query = link+"#"+access.Encode(), "?"+access.Encode()
 	}
+	css := style + s.Brand.CSS()
 	var b bytes.Buffer
 	if err := page.Execute(&b, struct {
 		preview.Preview
 		Link, Status, Open, WordsJSON string
 		Live, Over                    bool
 		Words                         words
+		Brand                         brand.Brand
 		Style                         template.CSS
 		Access                        template.URL // query string that grants access to a private room, including the '?'
-	}{c, link, c.Describe(), c.Invite(), string(textJSON), c.State == room.Live, c.State == room.Ended, text, style, template.URL(query)}); err != nil {
+	}{c, link, c.Describe(), c.Invite(), string(textJSON), c.State == room.Live, c.State == room.Ended, text, s.Brand, template.CSS(css), template.URL(query)}); err != nil {
 		http.Error(w, "", http.StatusInternalServerError)
 		return
 	}
@@ -85,7 +89,8 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	// A sandboxed page has an opaque origin that 'self' may not match, so the policy also lists the node's URL.
-	h.Set("Content-Security-Policy", "default-src 'none'; script-src 'self' "+s.URL+"; style-src 'sha256-"+styleHash+"'; media-src 'self' https: http:; connect-src 'self' https: http:; "+
+	h.Set("Content-Security-Policy", "default-src 'none'; script-src 'self' "+s.URL+"; style-src 'sha256-"+hashOf(css)+"'; img-src 'self' "+s.URL+"; "+
+		"media-src 'self' https: http:; connect-src 'self' https: http:; "+
 		"base-uri 'none'; form-action 'none'; frame-ancestors "+strings.Join(s.Pages, " "))
 	http.ServeContent(w, r, "", noTime, bytes.NewReader(b.Bytes()))
 }
@@ -142,7 +147,7 @@ func (s Server) Describe(w http.ResponseWriter, r *http.Request) {
 	}
 	at := s.URL + "/r/" + string(c.Room)
 	out := oEmbedResponse{
-		Version: "1.0", Type: "rich", Title: c.Title, Author: c.Host, Provider: "Rotunda", URL: s.URL + "/", Width: limitSize(width, query.Get("maxwidth")), Height: limitSize(height, query.Get("maxheight")),
+		Version: "1.0", Type: "rich", Title: c.Title, Author: c.Host, Provider: s.Brand.Title(), URL: s.URL + "/", Width: limitSize(width, query.Get("maxwidth")), Height: limitSize(height, query.Get("maxheight")),
 		Thumbnail: at + "/card.png", ThumbnailWidth: preview.Width, ThumbnailHeight: preview.Height,
 	}
 	out.HTML = `<iframe src="` + s.URL + `/embed/` + string(c.Room) + `" width="` + strconv.Itoa(out.Width) + `" height="` + strconv.Itoa(out.Height) +
@@ -172,7 +177,8 @@ func (s Server) Discovery(id rotunda.RoomID) string {
 	return `    <link rel="alternate" type="application/json+oembed" href="` + template.HTMLEscapeString(to) + "\" />\n"
 }
 
-var styleHash = func() string {
-	sum := sha256.Sum256([]byte(style))
+// hashOf returns the hash by which a Content-Security-Policy allows an inline style.
+func hashOf(css string) string {
+	sum := sha256.Sum256([]byte(css))
 	return base64.StdEncoding.EncodeToString(sum[:])
-}()
+}

@@ -9,17 +9,22 @@ import (
 var noTime time.Time
 
 // style is the subset of the web client's styles that the player needs (node/web/src/style/tokens.css).
-const style = `:root { color-scheme: light dark; font: 16px/1.4 system-ui, sans-serif }
+const style = `:root { color-scheme: light dark; font: 16px/1.4 system-ui, sans-serif; --accent: light-dark(#a43f24, #ee8a5f); --on-accent: light-dark(#fff8ee, #2a0f05); --mark: 20px }
 body { box-sizing: border-box; min-block-size: 100vh; margin: 0; padding: 14px 18px; display: grid; gap: 8px; align-content: center; border: 1px solid light-dark(#e4d8c6, #40322a); border-radius: 18px; background: light-dark(#fffaf2, #171210); color: light-dark(#2a1f18, #f6ebdd) }
 h1 { margin: 0; font: 600 1.15rem/1.25 Georgia, serif; overflow-wrap: anywhere; display: -webkit-box; -webkit-box-orient: vertical; -webkit-line-clamp: 2; overflow: hidden }
 p { margin: 0; font-size: .875rem; color: light-dark(#6b5a4c, #bca997) }
-a { color: light-dark(#a33b1f, #ee8a5f) }
+a { color: var(--accent) }
 audio { inline-size: 100%; block-size: 40px }
 div { display: flex; gap: 16px; align-items: center }
-button { min-inline-size: 8rem; min-block-size: 44px; padding: 0 20px; border: 0; border-radius: 22px; font: inherit; font-weight: 600; cursor: pointer; background: light-dark(#a43f24, #ee8a5f); color: light-dark(#fff8ee, #2a0f05) }
-input { inline-size: 100%; max-inline-size: 160px; accent-color: light-dark(#a43f24, #ee8a5f) }
+button { min-inline-size: 8rem; min-block-size: 44px; padding: 0 20px; border: 0; border-radius: 22px; font: inherit; font-weight: 600; cursor: pointer; background: var(--accent); color: var(--on-accent) }
+input { inline-size: 100%; max-inline-size: 160px; accent-color: var(--accent) }
 strong { color: light-dark(#2a1f18, #f6ebdd) }
-:focus-visible { outline: 3px solid light-dark(#a43f24, #ee8a5f); outline-offset: 2px }`
+footer { display: flex; flex-wrap: wrap; align-items: center; gap: 2px 12px; font-size: .75rem; color: light-dark(#6b5a4c, #bca997) }
+footer p { margin-inline-end: auto }
+footer > a { color: inherit; line-height: 24px }
+.brand { display: flex; align-items: center; gap: 6px; font-weight: 600; overflow-wrap: anywhere }
+.mark { block-size: var(--mark) }
+:focus-visible { outline: 3px solid var(--accent); outline-offset: 2px }`
 
 // page is the player's HTML. Its script (node/web/src/embed.ts) connects to the room. Without JavaScript, the browser's
 // audio element plays the room instead.
@@ -41,7 +46,13 @@ var page = template.Must(template.New("player").Parse(`<!doctype html>
       <source src="/v1/rooms/{{.Room}}/recording.opus{{.Access}}" type="audio/ogg; codecs=opus" />
       <source src="/v1/rooms/{{.Room}}/recording.m4a{{.Access}}" type="audio/mp4" />
     </audio>
-    {{end}}<p><a href="{{.Link}}" target="_blank" rel="noopener">{{.Open}}</a></p>
+    {{end}}<footer>
+      <p><a href="{{.Link}}" target="_blank" rel="noopener">{{.Open}}</a></p>
+      {{with .Brand.Terms}}<a href="{{.}}" target="_blank" rel="noopener">{{$.Words.Terms}}</a>{{end}}
+      {{with .Brand.Privacy}}<a href="{{.}}" target="_blank" rel="noopener">{{$.Words.Privacy}}</a>{{end}}
+      {{with .Brand.Contact}}<a href="{{.}}" target="_blank" rel="noopener">{{$.Words.Contact}}</a>{{end}}
+      {{if or .Brand.Name .Brand.Logo}}<span class="brand">{{if .Brand.Logo}}<span class="mark"></span>{{end}}<bdi>{{.Brand.Name}}</bdi></span>{{end}}
+    </footer>
   </body>
 </html>
 `))

@@ -10,19 +10,22 @@ type words struct {
 	Reconnecting string `json:"reconnecting"`
 	Delayed      string `json:"delayed"`
 	Volume       string `json:"-"`
+	Terms        string `json:"-"`
+	Privacy      string `json:"-"`
+	Contact      string `json:"-"`
 }
 
 // english is the fallback for languages without a translation.
-var english = words{"Listen", "Pause", "Connecting…", "Reconnecting…", "A few seconds behind", "Volume"}
+var english = words{"Listen", "Pause", "Connecting…", "Reconnecting…", "A few seconds behind", "Volume", "Terms", "Privacy", "Contact"}
 
 // translations holds the labels in the web client's other languages, by primary language subtag.
 var translations = map[string]words{
-	"es": {"Escuchar", "Pausar", "Conectando…", "Reconectando…", "Con unos segundos de retraso", "Volumen"},
-	"pt": {"Ouvir", "Pausar", "Conectando…", "Reconectando…", "Com alguns segundos de atraso", "Volume"},
-	"fr": {"Écouter", "Mettre en pause", "Connexion…", "Reconnexion…", "Avec quelques secondes de retard", "Volume"},
-	"id": {"Dengarkan", "Jeda", "Menghubungkan…", "Menghubungkan ulang…", "Tertinggal beberapa detik", "Volume"},
-	"ar": {"استمع", "إيقاف مؤقت", "جارٍ الاتصال…", "إعادة الاتصال…", "متأخر بضع ثوانٍ", "مستوى الصوت"},
-	"hi": {"सुनें", "रोकें", "जुड़ रहा है…", "फिर जुड़ रहा है…", "कुछ सेकंड पीछे", "आवाज़ का स्तर"},
+	"es": {"Escuchar", "Pausar", "Conectando…", "Reconectando…", "Con unos segundos de retraso", "Volumen", "Condiciones", "Privacidad", "Contacto"},
+	"pt": {"Ouvir", "Pausar", "Conectando…", "Reconectando…", "Com alguns segundos de atraso", "Volume", "Termos", "Privacidade", "Contato"},
+	"fr": {"Écouter", "Mettre en pause", "Connexion…", "Reconnexion…", "Avec quelques secondes de retard", "Volume", "Conditions", "Confidentialité", "Contact"},
+	"id": {"Dengarkan", "Jeda", "Menghubungkan…", "Menghubungkan ulang…", "Tertinggal beberapa detik", "Volume", "Ketentuan", "Privasi", "Kontak"},
+	"ar": {"استمع", "إيقاف مؤقت", "جارٍ الاتصال…", "إعادة الاتصال…", "متأخر بضع ثوانٍ", "مستوى الصوت", "الشروط", "الخصوصية", "اتصل بنا"},
+	"hi": {"सुनें", "रोकें", "जुड़ रहा है…", "फिर जुड़ रहा है…", "कुछ सेकंड पीछे", "आवाज़ का स्तर", "शर्तें", "निजता", "संपर्क"},
 }
 
 // wordsOf returns the labels for a room's language.

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/image/vector"
 
 	"rotunda/control/room"
+	"rotunda/node/web/brand"
 )
 
 // The picture's size in pixels, as messengers show it, and the most bytes that it may have.
@@ -57,12 +58,13 @@ var rings = [...]struct{ inner, outer, lit, seen float64 }{
 
 // painter draws cards. It is for one goroutine at a time.
 type painter struct {
+	brand         brand.Brand
 	bold, regular *letters
 	dome          *image.RGBA // what is behind every card; never drawn on
 	raster        vector.Rasterizer
 }
 
-func newPainter() (*painter, error) {
+func newPainter(b brand.Brand) (*painter, error) {
 	bold, err := loadBold()
 	if err != nil {
 		return nil, fmt.Errorf("fonts: %w", err)
@@ -71,7 +73,7 @@ func newPainter() (*painter, error) {
 	if err != nil {
 		return nil, fmt.Errorf("fonts: %w", err)
 	}
-	p := &painter{bold: bold, regular: regular, dome: image.NewRGBA(image.Rect(0, 0, width, height))}
+	p := &painter{brand: b, bold: bold, regular: regular, dome: image.NewRGBA(image.Rect(0, 0, width, height))}
 	p.drawDome(p.dome, domeX, domeY, domeScale)
 	return p, nil
 }
@@ -79,10 +81,14 @@ func newPainter() (*painter, error) {
 // blank is the picture of no room.
 func (p *painter) blank() ([]byte, error) {
 	to := p.ground()
-	if err := p.column(to, product, "Live audio rooms", "Heard on the node nearest to you"); err != nil {
+	first := tagline
+	if p.name() == tagline {
+		first = ""
+	}
+	if err := p.column(to, p.name(), first, "Heard on the node nearest to you"); err != nil {
 		return nil, err
 	}
-	return encode(to)
+	return p.encode(to)
 }
 
 // paint is the picture of a room. What no font here has is left out: the tags say it.
@@ -97,7 +103,7 @@ func (p *painter) paint(c Preview) ([]byte, error) {
 		host = with(w.hosted, name)
 	}
 	title, _ := p.bold.drawable(c.Title)
-	title = cmp.Or(title, product)
+	title = cmp.Or(title, p.name())
 	people := c.people(w)
 	if c.Locked {
 		people = joined(people, w.locked)
@@ -108,20 +114,7 @@ func (p *painter) paint(c Preview) ([]byte, error) {
 	if err := p.column(to, title, host, people); err != nil {
 		return nil, err
 	}
-	return encode(to)
-}
-
-// coverSize is the least that podcast directories take, in pixels.
-const coverSize = 1400
-
-// cover is the square picture of feeds: the ceiling, and the product's name below it.
-func (p *painter) cover() ([]byte, error) {
-	to := image.NewRGBA(image.Rect(0, 0, coverSize, coverSize))
-	p.drawDome(to, coverSize/2, 590, 1.75)
-	if err := p.say(to, p.bold.fonts[0], 130, product, 435, 1290, ink); err != nil {
-		return nil, err
-	}
-	return encode(to)
+	return p.encode(to)
 }
 
 func joined(a, b string) string {
@@ -171,11 +164,7 @@ func (p *painter) column(to *image.RGBA, title, first, second string) error {
 		}
 		y += belowLeading
 	}
-	if title == product {
-		return nil
-	}
-	p.mark(to, margin+22, height-62)
-	return p.say(to, p.bold.fonts[0], 34, product, margin+60, height-50, soft)
+	return p.footer(to, title)
 }
 
 // largest breaks a title into lines of the largest size in which all of it fits, or of the smallest.
@@ -204,8 +193,8 @@ func (p *painter) pill(to *image.RGBA, state string, live bool) error {
 	if err != nil {
 		return err
 	}
-	colour, dot, from := onAccent, 0, margin+pad
-	fill := accent
+	fill, colour := p.accent()
+	dot, from := 0, margin+pad
 	if live {
 		dot = 34
 	} else {
@@ -213,7 +202,7 @@ func (p *painter) pill(to *image.RGBA, state string, live bool) error {
 	}
 	p.lozenge(to, margin, 64, wide(in, said)+2*pad+dot, high, fill)
 	if live {
-		p.disc(to, float64(from+9), 64+high/2, 9, onAccent)
+		p.disc(to, float64(from+9), 64+high/2, 9, colour)
 	}
 	return p.say(to, f, size, said, from+dot, 64+high/2+11, colour)
 }
@@ -291,8 +280,9 @@ func (p *painter) lozenge(to *image.RGBA, x, y, wide, high int, colour color.RGB
 
 // mark is the product's sign, a small dome.
 func (p *painter) mark(to *image.RGBA, x, y float64) {
-	p.disc(to, x, y, 22, accent)
-	p.disc(to, x, y, 15, mix(accent, onAccent, 0.35))
+	base, text := p.accent()
+	p.disc(to, x, y, 22, base)
+	p.disc(to, x, y, 15, mix(base, text, 0.35))
 	p.disc(to, x, y, 7, oculus)
 }
 
@@ -303,9 +293,9 @@ func mix(a, b color.RGBA, t float64) color.RGBA {
 }
 
 // encode is the picture as a PNG of at most sizeMax bytes.
-func encode(m *image.RGBA) ([]byte, error) {
+func (p *painter) encode(m *image.RGBA) ([]byte, error) {
 	var b bytes.Buffer
-	if err := (&png.Encoder{CompressionLevel: png.DefaultCompression}).Encode(&b, fewer(m)); err != nil {
+	if err := (&png.Encoder{CompressionLevel: png.DefaultCompression}).Encode(&b, p.fewer(m)); err != nil {
 		return nil, err
 	}
 	if b.Len() > sizeMax {
@@ -316,14 +306,15 @@ func encode(m *image.RGBA) ([]byte, error) {
 
 // fewer is the picture in at most 256 colours, which makes it three times as small: those of its design as they are, and of the
 // shades at edges the most frequent.
-func fewer(m *image.RGBA) *image.Paletted {
+func (p *painter) fewer(m *image.RGBA) *image.Paletted {
 	coarse := func(r, g, b uint8) int { return int(r>>3)<<10 | int(g>>3)<<5 | int(b>>3) }
 	var counts [1 << 15]int
 	for i := 0; i < len(m.Pix); i += 4 {
 		counts[coarse(m.Pix[i], m.Pix[i+1], m.Pix[i+2])]++
 	}
 	exact := map[int]color.RGBA{}
-	design := []color.RGBA{mix(paper, oculus, 0.9), line, soft, onAccent, oculus, accent, ink, paper}
+	base, text := p.accent()
+	design := []color.RGBA{mix(paper, oculus, 0.9), line, soft, text, oculus, base, ink, paper}
 	for _, r := range rings {
 		design = append(design, shade(r.lit, r.seen))
 	}

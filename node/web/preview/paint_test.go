@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rotunda/control/room"
+	"rotunda/node/web/brand"
 )
 
 // drawn is a picture of it, kept where `go test -artifacts` says.
@@ -64,7 +65,7 @@ func alike(a, b *image.Paletted) bool { return slices.Equal(a.Pix, b.Pix) }
 
 func newTestPainter(t *testing.T) *painter {
 	t.Helper()
-	p, err := newPainter()
+	p, err := newPainter(brand.Brand{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -162,7 +163,7 @@ func TestWrap(t *testing.T) {
 }
 
 func BenchmarkPaint(b *testing.B) {
-	p, err := newPainter()
+	p, err := newPainter(brand.Brand{})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"rotunda"
+	"rotunda/node/web/brand"
 )
 
 // Bounds of the work that strangers can cause. A picture costs some 60 ms of a core.
@@ -31,6 +32,7 @@ const (
 type Config struct {
 	URL    string                                  // of this node, as browsers have it, without a slash at the end
 	Look   func(id rotunda.RoomID) (Preview, bool) // false: there is no such room, or it is not to be spoken of
+	Brand  brand.Brand
 	Logger *slog.Logger
 }
 
@@ -93,10 +95,21 @@ func (c Preview) version() string {
 
 // Tags are the lines of HTML that the page of a room, or with "" the page of none, has in its head. All of it is escaped.
 func (s *Server) Tags(id rotunda.RoomID) string {
+	b := s.cfg.Brand
+	p, separator := pageOfNone(s.cfg.URL, id), "?"
+	p.title = b.Title()
 	if c, ok := s.cfg.Look(id); ok {
-		return pageOf(s.cfg.URL, c).tags()
+		p, separator = pageOf(s.cfg.URL, c), "&"
 	}
-	return pageOfNone(s.cfg.URL, id).tags()
+	p.site = b.Title()
+	if b != (brand.Brand{}) { // messengers cache images by URL, so new branding needs a new one
+		looks := b.Title() + b.CSS()
+		if logo := b.Raster(); logo != nil {
+			looks += logo.Path
+		}
+		p.picture += separator + "b=" + digest([]byte(looks))[:versionLength]
+	}
+	return p.tags()
 }
 
 // ServeHTTP answers the picture of the room that the path's {room} names, and without one the picture of none.
@@ -175,7 +188,7 @@ func (s *Server) draw(what func(*painter) ([]byte, error)) ([]byte, error) {
 	p := s.painter.Value()
 	if p == nil {
 		var err error
-		if p, err = newPainter(); err != nil {
+		if p, err = newPainter(s.cfg.Brand); err != nil {
 			return nil, err
 		}
 		s.painter = weak.Make(p)

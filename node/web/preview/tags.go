@@ -7,16 +7,18 @@ import (
 	"unicode"
 
 	"rotunda"
+	"rotunda/node/web/brand"
 )
 
 // What the product says of itself where there is no room to speak of.
 const (
-	product = "Rotunda"
+	product = brand.DefaultName
 	lead    = "Live audio rooms, heard on the node nearest to you."
 )
 
 // page is what the tags of one page say.
 type page struct {
+	site                             string // the service's name
 	url, title, description, picture string // addresses are absolute: whoever reads them has no page that they belong to
 }
 
@@ -24,7 +26,7 @@ type page struct {
 func (p page) tags() string {
 	var b strings.Builder
 	for _, t := range [][3]string{
-		{"property", "og:site_name", product},
+		{"property", "og:site_name", p.site},
 		{"property", "og:type", "website"},
 		{"property", "og:url", p.url},
 		{"property", "og:title", p.title},
@@ -47,12 +49,12 @@ func (p page) tags() string {
 // pageOf is the page of a room that is shown. The picture's address has what it shows in it, so that a changed one is fetched anew.
 func pageOf(base string, c Preview) page {
 	link := base + "/r/" + string(c.Room)
-	return page{url: link, title: plain(c.Title), description: c.Describe(), picture: link + "/card.png?v=" + c.version()}
+	return page{site: product, url: link, title: plain(c.Title), description: c.Describe(), picture: link + "/card.png?v=" + c.version()}
 }
 
 // pageOfNone is a page that says nothing of a room, because there is none or it is not to be spoken of.
 func pageOfNone(base string, id rotunda.RoomID) page {
-	p := page{url: base + "/", title: product, description: lead, picture: base + "/card.png"}
+	p := page{site: product, url: base + "/", title: product, description: lead, picture: base + "/card.png"}
 	if id.Valid() == nil {
 		p.url = base + "/r/" + string(id)
 	}

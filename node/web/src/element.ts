@@ -15,7 +15,7 @@ class RotundaRoom extends HTMLElement {
     const frame = document.createElement("iframe");
     const access = new URLSearchParams(isPrivate(room) ? { ...(invitation && { key: invitation }), ...(token && { token }) } : {}).toString();
     frame.src = `${link.origin}/embed/${room}${access && `?${access}`}`;
-    frame.title = this.title || "Rotunda";
+    frame.title = this.title || "Live audio room";
     frame.allow = "autoplay";
     frame.style.cssText = "border: 0; inline-size: 100%; max-inline-size: 480px; block-size: 190px";
     this.replaceChildren(frame);

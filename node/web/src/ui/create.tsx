@@ -10,6 +10,7 @@ import type { Draft } from "./details.tsx";
 import { blank, DetailsFields, detailsOf } from "./details.tsx";
 import { Dialog } from "./dialog.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
+import { Legal } from "./legal.tsx";
 import { NameField, useName } from "./name.tsx";
 import { StartField } from "./planned.tsx";
 import { RegionsField, useRegions } from "./regions.tsx";
@@ -77,6 +78,7 @@ export function Create({ close }: { close: () => void }): JSX.Element {
             {later ? text.create.schedule : text.create.submit}
           </button>
         </div>
+        <Legal />
       </form>
     </Dialog>
   );

@@ -13,6 +13,7 @@ import { useApp, useBusy, useLater, useStore } from "./hooks.ts";
 import { Check, Cross, Door, Hand, HandDown, Pencil, Play, Share, Smile } from "./icons.tsx";
 import type { Sheet } from "./menu.tsx";
 import { MicrophoneButton } from "./microphone.tsx";
+import { Legal } from "./legal.tsx";
 import { NameField, useName } from "./name.tsx";
 import { Reactions } from "./react.tsx";
 import { Wait } from "./wait.tsx";
@@ -154,6 +155,7 @@ function Join({ session, view }: { session: Session; view: View }): JSX.Element 
         </button>
       </form>
       {!stage && <p class="soft fine">{hasWebRTC() ? text.room.noMicrophoneYet : text.mic.listensOnly}</p>}
+      <Legal />
       {reading && (
         <Rules
           rules={rules}

@@ -3,6 +3,7 @@ import { useEffect } from "preact/hooks";
 import { text } from "../text/text.ts";
 import { Dome } from "./dome.tsx";
 import { useApp } from "./hooks.ts";
+import { Legal } from "./legal.tsx";
 
 /** Farewell is the screen where there is no room to be in: ended, unknown, removed. */
 export function Farewell({ title, lead, reason = "", below, children }: { title: string; lead: string; reason?: string; below?: ComponentChildren; children?: ComponentChildren }): JSX.Element {
@@ -22,6 +23,7 @@ export function Farewell({ title, lead, reason = "", below, children }: { title:
           </button>
         </div>
         {below}
+        <Legal />
       </div>
     </main>
   );

@@ -9,6 +9,7 @@ import { Dome, Mark } from "./dome.tsx";
 import { useApp, useLater, useStore, useTitle } from "./hooks.ts";
 import { Again, Plus } from "./icons.tsx";
 import { LanguageChoice } from "./language.tsx";
+import { Legal } from "./legal.tsx";
 import { Player } from "./player.tsx";
 
 /** The lobby looks again this often while somebody looks at it. */
@@ -36,7 +37,7 @@ export function Lobby(): JSX.Element {
       <header class="bar">
         <span class="brand">
           <Mark />
-          {text.product}
+          <bdi>{text.product}</bdi>
         </span>
         {!identity && door?.signIn && (
           <a class="plain sign-in" href={app.signIn}>
@@ -82,6 +83,7 @@ function Foot(): JSX.Element {
   return (
     <footer class="foot">
       <LanguageChoice />
+      <Legal />
     </footer>
   );
 }

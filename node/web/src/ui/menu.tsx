@@ -13,6 +13,7 @@ import { Dialog } from "./dialog.tsx";
 import { Exits } from "./exits.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
 import { LanguageChoice } from "./language.tsx";
+import { Legal } from "./legal.tsx";
 import { MicrophoneSettings } from "./microphone-settings.tsx";
 import type { Chosen } from "./person.tsx";
 import { PersonSheet } from "./person.tsx";
@@ -112,6 +113,7 @@ function Menu({ session, view, open }: { session: Session; view: View; open: (sh
       <SaveData session={session} />
       <Exits session={session} close={() => open(null)} />
       <LanguageChoice />
+      <Legal />
     </Dialog>
   );
 }
