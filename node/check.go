@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -65,25 +64,28 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 	return problems
 }
 
-// CheckPage returns an error if browsers would reject http.cert because it has expired or names another host. The node
-// starts regardless.
+// CheckPage returns an error if browsers would reject http.cert because it has expired, or if a name of the node has no
+// certificate. The node starts regardless.
 func CheckPage(cfg config.Config) error {
 	if cfg.HTTP.Cert == "" {
+		if host := hostnameOf(cfg.HTTP.PublicURL); host != "" && len(cfg.ACME.Hosts) > 0 && !slices.Contains(cfg.ACME.Hosts, host) {
+			return fmt.Errorf("acme.hosts: add %s, the host of http.public_url, unless a proxy terminates TLS for it", host)
+		}
 		return nil
 	}
 	pair, err := textfile.KeyPair(cfg.HTTP.Cert, cfg.HTTP.Key)
 	if err != nil {
 		return fmt.Errorf("http.cert: %w", err)
 	}
-	page, err := url.Parse(cfg.HTTP.URL)
-	if err != nil {
-		return fmt.Errorf("http.url: %w", err)
-	}
 	if end := pair.Leaf.NotAfter; time.Now().After(end) {
 		return fmt.Errorf("http.cert: the certificate expired on %s, so browsers refuse it", end.Format(time.DateOnly))
 	}
-	if err := pair.Leaf.VerifyHostname(page.Hostname()); err != nil {
-		return fmt.Errorf("http.cert: the certificate does not match http.url, so browsers refuse it: %w", err)
+	for _, page := range [][2]string{{"http.url", cfg.HTTP.URL}, {"http.public_url", cfg.HTTP.PublicURL}} {
+		if host := hostnameOf(page[1]); host != "" && !slices.Contains(cfg.ACME.Hosts, host) {
+			if err := pair.Leaf.VerifyHostname(host); err != nil {
+				return fmt.Errorf("http.cert: the certificate does not match %s, so browsers refuse it: %w", page[0], err)
+			}
+		}
 	}
 	return nil
 }

@@ -92,7 +92,7 @@ func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 		return nil, errFeedPending
 	}
 	var b bytes.Buffer
-	if err := podcast.Write(&b, strings.TrimSuffix(f.node.cfg.HTTP.URL, "/"), show); err != nil {
+	if err := podcast.Write(&b, f.node.cfg.HTTP.Public(), show); err != nil {
 		return nil, err
 	}
 	if complete {

@@ -59,6 +59,7 @@ type Node struct {
 	door     atomic.Pointer[api.API] // nil until the control log is there
 
 	sockets
+	certificates   certificateState
 	webCertificate atomic.Pointer[tls.Certificate] // of http.cert
 	acme           *acme.Manager                   // nil: the page's certificate comes from no authority by itself
 	log            atomic.Pointer[etcd.Log]        // nil while there is none
@@ -246,6 +247,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.watchHealth(gctx) })
 	g.Go(func() error { return n.bg.Run(gctx) })
 	g.Go(func() error { return n.refreshCandidates(gctx) })
+	g.Go(func() error { return n.watchCertificates(gctx) })
 	g.Go(func() error { return n.watchLogIdentity(gctx) })
 	g.Go(func() error { return n.serve(gctx) })
 	mctx, stopMedia := context.WithCancel(context.WithoutCancel(ctx)) // to the end: who leaves is to be told

@@ -29,9 +29,10 @@ func (n *Node) neighbours() *control.Neighbours {
 // answerNeighbours serves the calls of other nodes, and accepts the decisions that they made without the log.
 func (n *Node) answerNeighbours(c *control.Control, recordings *recording.Store) {
 	calls := peercall.Table{
-		peercall.RoomState:  c.ServeState,
-		peercall.Forward:    c.ServeForward,
-		peercall.Recordings: recordings.Serve,
+		peercall.RoomState:      c.ServeState,
+		peercall.Forward:        c.ServeForward,
+		peercall.Recordings:     recordings.Serve,
+		peercall.WebCertificate: n.acme.Serve,
 	}
 	n.mesh.OnFetch(func(ctx context.Context, _ rotunda.NodeID, request []byte) []byte { return calls.Serve(ctx, request) })
 	n.onFlood(floodOfflineDecision, c.ReceiveDecision)

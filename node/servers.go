@@ -60,11 +60,11 @@ func (n *Node) serveWeb(ctx context.Context, door *api.API, feeds http.Handler) 
 	media := whip.New(whip.Config{
 		Relays: relays, EmbeddedRelay: port.relays,
 		Admit: door.AdmitSession, Authenticate: door.Authenticate, Problem: api.WriteProblem, Open: n.open, Metrics: n.metrics,
-		Refused: func(r *http.Request, q whip.Refusal) { n.refused(door, r, q) }, Page: n.serves,
+		Refused: func(r *http.Request, q whip.Refusal) { n.refused(door, r, q) }, Page: n.serves, SessionBase: n.sessionBase,
 	})
 	mux := http.NewServeMux()
-	cards := preview.New(preview.Config{Brand: branding, URL: strings.TrimSuffix(n.cfg.HTTP.URL, "/"), Look: n.cardOf, Logger: n.logger})
-	frames := embedding.Server{Config: embedding.Config{Brand: branding, URL: strings.TrimSuffix(n.cfg.HTTP.URL, "/"), Pages: n.cfg.HTTP.Embed, Look: n.cardOf, Admitted: n.admittedCardOf, Replay: n.replayCard(door)}}
+	cards := preview.New(preview.Config{Brand: branding, URL: n.cfg.HTTP.Public(), Look: n.cardOf, Logger: n.logger})
+	frames := embedding.Server{Config: embedding.Config{Brand: branding, URL: n.cfg.HTTP.Public(), Pages: n.cfg.HTTP.Embed, Look: n.cardOf, Admitted: n.admittedCardOf, Replay: n.replayCard(door)}}
 	mux.Handle("/", web.Handler(branding, func(id rotunda.RoomID) string { return cards.Tags(id) + frames.Discovery(id) }))
 	mux.Handle("GET /embed/{room}", door.Admit(http.HandlerFunc(frames.Player)))
 	mux.HandleFunc("GET /oembed", frames.Describe)
@@ -83,7 +83,7 @@ func (n *Node) serveWeb(ctx context.Context, door *api.API, feeds http.Handler) 
 		mux.Handle("/v1/rooms/{room}/"+string(kind)+"/{session}", media)
 	}
 	mux.Handle("GET /v1/rooms/{room}/listen.opus", door.Within(n.redirectToNearer(door, http.HandlerFunc(n.listenHTTP))))
-	s := n.server(api.Identified(n.withReadiness(mux)))
+	s := n.server(n.rejectMisdirected(api.Identified(n.withReadiness(mux))))
 	s.ConnContext = withConnection
 	s.RegisterOnShutdown(door.CloseStreams)
 	return runServer(ctx, s, func() error { return port.serve(s) })
@@ -257,5 +257,5 @@ func answer(w http.ResponseWriter, status int, body any) {
 // serves reports whether an origin is that of a page of this mesh.
 func (n *Node) serves(origin string) bool {
 	own := func(base string) bool { return strings.TrimSuffix(base, "/") == origin }
-	return own(n.cfg.HTTP.URL) || slices.ContainsFunc(n.mesh.Members(), func(m rotunda.Member) bool { return own(m.Addresses.HTTP) })
+	return own(n.cfg.HTTP.URL) || own(n.cfg.HTTP.Public()) || slices.ContainsFunc(n.mesh.Members(), func(m rotunda.Member) bool { return own(m.Addresses.HTTP) })
 }

@@ -23,6 +23,8 @@ var (
 	Forward = Protocol{Version: 2}
 	// Recordings lists, reads and replicates recorded segments.
 	Recordings = Protocol{Recording: 1}
+	// WebCertificate shares the ACME certificate and challenges of a public name.
+	WebCertificate = Protocol{Version: 3}
 )
 
 // Handler returns the response to a request, or nil if it has none. The request is untrusted input.

@@ -89,6 +89,7 @@ type Edge struct {
 	Node, Region, URL string
 	Load              int   // CPU utilization in percent; only from RegionEdges
 	Position          []int // network coordinates in milliseconds; only from RegionEdges
+	Shared            bool  // the mesh has a name that leads to any node; only for the responding node of RegionEdges
 }
 
 // Error is an error response from a node (RFC 9457).
@@ -266,8 +267,14 @@ func (c *Client) URL(path string) string {
 // RoomPath returns the path of a room's resource; rest is empty for the room itself.
 func RoomPath(id rotunda.RoomID, rest string) string { return "/v1/rooms/" + string(id) + rest }
 
-// Link returns the URL of the room's web page.
-func (c *Client) Link(id rotunda.RoomID) string { return c.Base + "/r/" + string(id) }
+// Link returns the URL of the room's web page, under the mesh's public name if the node reports one.
+func (c *Client) Link(ctx context.Context, id rotunda.RoomID) string {
+	var options struct{ PublicURL string }
+	if err := c.Call(ctx, http.MethodGet, "/v1/door", nil, &options); err != nil || options.PublicURL == "" {
+		return c.Base + "/r/" + string(id)
+	}
+	return options.PublicURL + "/r/" + string(id)
+}
 
 // ErrPrivate means that a private room does not admit the caller, or does not exist. Nodes answer both cases in the
 // same way.

@@ -102,20 +102,30 @@ func (f *finder) search(ctx context.Context, current string, hint nearest.Hint) 
 	}
 	var nodes []nearest.Node
 	var margin time.Duration
+	own := current // the responding node's own name, if the client uses the mesh's public name
 	f.locked(func(p *nearest.Policy, now time.Time) {
 		margin = p.Margin(now)
+		usable := func(base string) bool { // never send the token to an http node if the current node uses https
+			return base != "" && p.Allows(now, base) && (strings.HasPrefix(base, "https:") || !strings.HasPrefix(current, "https:"))
+		}
+		if self.Shared && usable(originOf(self.URL)) {
+			own = originOf(self.URL)
+		}
 		for _, e := range edges {
-			// Never send the token to an http node if the current node uses https.
-			if base := originOf(e.URL); base != "" && p.Allows(now, base) && (strings.HasPrefix(base, "https:") || !strings.HasPrefix(current, "https:")) {
+			if base := originOf(e.URL); usable(base) {
 				nodes = append(nodes, nodeOf(base, e))
 			}
 		}
 	})
-	r := f.measure(ctx, nearest.NewSearch(nodeOf(current, self), nodes, hint)).Result(margin)
+	r := f.measure(ctx, nearest.NewSearch(nodeOf(own, self), nodes, hint)).Result(margin)
 	if ctx.Err() != nil || f.locked(nil) != current {
 		return // the client changed nodes during the search, so a new search is due
 	}
-	if r.Move && !f.moveNearer(ctx, edges[slices.IndexFunc(edges, func(e api.Edge) bool { return originOf(e.URL) == r.Node.Base })]) {
+	to := self
+	if r.Move {
+		to = edges[slices.IndexFunc(edges, func(e api.Edge) bool { return originOf(e.URL) == r.Node.Base })]
+	}
+	if r.Node.Base != current && !f.moveNearer(ctx, to) {
 		f.locked(func(p *nearest.Policy, now time.Time) {
 			p.Searched(now, nearest.Result{})
 			p.Avoid(now, r.Node.Base)

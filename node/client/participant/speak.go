@@ -171,13 +171,13 @@ func (p *speaker) open(ctx context.Context, o SpeakOptions) (link string, err er
 	}
 	p.room = v.ID
 	if !p.room.Private() {
-		return p.Link(p.room), nil
+		return p.Link(ctx, p.room), nil
 	}
 	key := rand.Text()
 	if err := p.Call(ctx, http.MethodPatch, api.RoomPath(p.room, "/admission"), map[string]string{"key": key}, nil); err != nil {
 		return "", fmt.Errorf("create an invitation link: %w", err)
 	}
-	return p.Link(p.room) + "#key=" + key, nil
+	return p.Link(ctx, p.room) + "#key=" + key, nil
 }
 
 // end ends the room after listeners have had time to hear the last audio.
@@ -250,7 +250,7 @@ func (p *speaker) requestToSpeak(ctx context.Context) error {
 	if err := p.Call(ctx, http.MethodPost, api.RoomPath(p.room, "/requests"), struct{}{}, &asked); err != nil {
 		return fmt.Errorf("ask to speak: %w", err)
 	}
-	p.log.Info("asked to speak: waiting for a host's approval", "room", p.Link(p.room))
+	p.log.Info("asked to speak: waiting for a host's approval", "room", p.Link(ctx, p.room))
 	err := p.Watch(ctx, p.room, api.Events{Changed: func(v room.View) (more bool, err error) {
 		_, waiting := v.Requests[p.User]
 		switch {

@@ -3,8 +3,12 @@
 //
 // Each host name gets its own certificate. Only Run places orders, with exponential backoff after failures; a client's
 // request never causes one. Certificates and the account key are cached in one directory per CA, so a restart needs no
-// new order and a certificate from a previously configured CA is never served. A Manager is safe for concurrent use.
-// Call Run once.
+// new order and a certificate from a previously configured CA is never served.
+//
+// A shared name leads to several nodes. One of them orders its certificate and sends the challenge to the others, which
+// then copy the certificate (see peers.go).
+//
+// A Manager is safe for concurrent use. Call Run once.
 package acme
 
 import (
@@ -14,32 +18,42 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
+	"math/rand/v2"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/crypto/acme"
-	"golang.org/x/crypto/acme/autocert"
 
 	"rotunda/internal/textfile"
 )
 
 const (
-	// checkEvery is how often to check for a renewed certificate. autocert renews it 30 days before it expires.
-	checkEvery = time.Hour
+	// checkEvery is how often to check whether a certificate is due for renewal.
+	checkEvery = time.Minute
+	// renewBefore is how long before its expiry a certificate is renewed. One that is valid for less than 90 days is
+	// renewed when a third of its lifetime is left.
+	renewBefore = 30 * 24 * time.Hour
 	// retryMin and retryMax bound the backoff after a failed order. CAs allow five failures per name and hour.
 	retryMin = time.Minute
 	retryMax = time.Hour
-	// requestTimeout is the timeout of one request to the CA.
-	requestTimeout = 30 * time.Second
+	// pollMin and pollMax bound the interval at which a node that needs a certificate checks again.
+	pollMin = time.Second
+	pollMax = 20 * time.Second
 )
 
 // Config configures a Manager. Hosts and Folder are required.
 type Config struct {
 	Hosts     []string // host names to obtain certificates for
+	Shared    []string // those of Hosts that also lead to other nodes
+	Mesh      Mesh     // required if there are shared names
 	Email     string   // contact address of the ACME account; optional
 	Directory string   // the CA's ACME directory URL
 	Roots     string   // PEM file of the root CAs that verify the ACME server; "": the system roots
@@ -52,23 +66,33 @@ type Config struct {
 
 // Manager obtains, renews and serves the certificates.
 type Manager struct {
-	cfg     Config
-	manager *autocert.Manager
-	client  *http.Client
-	hosts   []*hostState
+	cfg   Config
+	order orderFunc
+	hosts []*hostState
 
 	statusMu sync.Mutex // serializes calls of Config.OnStatus
 }
 
 // hostState is the certificate status of one host name.
 type hostState struct {
-	host        string
+	host   string
+	file   string
+	shared bool
+
 	certificate atomic.Pointer[tls.Certificate] // has Leaf set; nil until the first certificate is obtained
-	lastError   atomic.Pointer[string]          // why the last order failed; nil if none has failed
-	caError     atomic.Pointer[string]          // the CA's explanation of the last failed challenge
+	challenge   atomic.Pointer[tls.Certificate] // the response to the latest challenge, of this node or a peer
+	reason      atomic.Pointer[string]          // why there is no new certificate; nil if nothing has failed
+	ordering    atomic.Bool                     // this node is placing an order or is about to
+	unable      atomic.Bool                     // the last order failed for a reason that may not affect other nodes
+
+	// The remaining fields are owned by maintain.
+	cached       bool          // certificate was read from or written to file
+	backoff      time.Duration // the wait after the last failed order
+	retryAt      time.Time     // no order is placed before this time
+	partialSince time.Time     // since when some peers have not answered; zero if all did
 }
 
-// New returns a Manager. It reads cfg.Roots and prepares the cache directory, but does not contact the CA.
+// New returns a Manager. It reads cfg.Roots and the cached certificates, but does not contact the CA.
 func New(cfg Config) (*Manager, error) {
 	if len(cfg.Hosts) == 0 || cfg.Folder == "" {
 		return nil, errors.New("acme: Hosts and Folder are required")
@@ -89,13 +113,14 @@ func New(cfg Config) (*Manager, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &Manager{cfg: cfg, client: &http.Client{Timeout: requestTimeout, Transport: transport}}
+	a := &account{directory: cfg.Directory, email: cfg.Email, folder: folder, http: &http.Client{Timeout: requestTimeout, Transport: transport}}
+	m := &Manager{cfg: cfg, order: a.order}
 	for _, host := range slices.Compact(slices.Sorted(slices.Values(cfg.Hosts))) {
-		m.hosts = append(m.hosts, &hostState{host: host})
-	}
-	m.manager = &autocert.Manager{
-		Prompt: autocert.AcceptTOS, Cache: autocert.DirCache(folder), HostPolicy: autocert.HostWhitelist(cfg.Hosts...), Email: cfg.Email,
-		Client: &acme.Client{DirectoryURL: cfg.Directory, HTTPClient: m.client, UserAgent: "rotunda"},
+		h := &hostState{host: host, file: filepath.Join(folder, host), shared: slices.Contains(cfg.Shared, host)}
+		if err := h.load(); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			cfg.Logger.Warn("ignoring a cached web certificate", "file", h.file, "error", err)
+		}
+		m.hosts = append(m.hosts, h)
 	}
 	return m, nil
 }
@@ -105,83 +130,100 @@ func Roots(file string) (*x509.CertPool, error) {
 	return textfile.CertPool(file)
 }
 
+// load reads the cached certificate.
+func (h *hostState) load() error {
+	bundle, err := os.ReadFile(h.file)
+	if err != nil {
+		return err
+	}
+	c, err := parseBundle(bundle, h.host, time.Now())
+	h.certificate.Store(c)
+	h.cached = err == nil
+	return err
+}
+
+// valid returns the certificate, or nil if there is none or it has expired.
+func (h *hostState) valid(now time.Time) *tls.Certificate {
+	if c := h.certificate.Load(); c != nil && !now.After(c.Leaf.NotAfter) {
+		return c
+	}
+	return nil
+}
+
+// due reports whether the host needs a new certificate. An operator can request one by deleting the cached file.
+func (h *hostState) due(now time.Time) bool {
+	c := h.certificate.Load()
+	if c == nil || c.Leaf.NotAfter.Sub(now) < min(renewBefore, c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)/3) {
+		return true
+	}
+	_, err := os.Stat(h.file)
+	return h.cached && errors.Is(err, fs.ErrNotExist)
+}
+
+// find returns the state of a host name, or nil if it is not configured.
+func (m *Manager) find(host string) *hostState {
+	for _, h := range m.hosts {
+		if strings.EqualFold(h.host, strings.TrimSuffix(host, ".")) {
+			return h
+		}
+	}
+	return nil
+}
+
 // TLS returns the TLS configuration for the web server.
 func (m *Manager) TLS() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1", acme.ALPNProto}, GetCertificate: m.certificate}
 }
 
-// certificate implements tls.Config.GetCertificate. It passes the CA's challenge handshakes to autocert. Other clients
-// get only the certificates that Run has obtained, because autocert would place an order for a missing one.
+// certificate implements tls.Config.GetCertificate. It uses only what is in memory, so a client cannot cause requests to
+// the CA or to other nodes.
 func (m *Manager) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	if slices.Equal(hello.SupportedProtos, []string{acme.ALPNProto}) {
-		return m.manager.GetCertificate(hello)
-	}
-	for _, n := range m.hosts {
-		if c := n.certificate.Load(); c != nil && c.Leaf.VerifyHostname(hello.ServerName) == nil {
+	if h := m.find(hello.ServerName); h != nil {
+		c := h.valid(time.Now())
+		if slices.Equal(hello.SupportedProtos, []string{acme.ALPNProto}) {
+			c = h.challenge.Load()
+		}
+		if c != nil {
 			return c, nil
 		}
 	}
 	return nil, fmt.Errorf("acme: no certificate for %.80q", hello.ServerName)
 }
 
-// Missing lists the names that have no certificate, each with the reason.
+// Missing lists the names that have no valid certificate, each with the reason.
 func (m *Manager) Missing() []string {
 	var missing []string
-	for _, n := range m.hosts {
-		if n.certificate.Load() != nil {
-			continue
+	for _, h := range m.hosts {
+		if h.valid(time.Now()) == nil {
+			missing = append(missing, h.host+" ("+*cmp.Or(h.reason.Load(), new("the request is in progress"))+")")
 		}
-		reason := "the request is in progress"
-		if w := n.lastError.Load(); w != nil {
-			reason = *w
-		}
-		missing = append(missing, n.host+" ("+reason+")")
 	}
 	return missing
 }
 
 // Run obtains and renews the certificates until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
-	base := m.client.Transport
-	m.client.Transport = roundTripFunc(func(q *http.Request) (*http.Response, error) {
-		resp, err := base.RoundTrip(q.WithContext(ctx))
-		if err == nil {
-			err = m.captureFailure(resp)
-		}
-		return resp, err
-	})
+	m.reportStatus()
 	var all sync.WaitGroup
-	for _, n := range m.hosts {
-		all.Go(func() { m.maintain(ctx, n) })
+	for _, h := range m.hosts {
+		all.Go(func() { m.maintain(ctx, h) })
 	}
 	all.Wait()
 	return nil
 }
 
 // maintain obtains and renews the certificate of one host until ctx ends.
-func (m *Manager) maintain(ctx context.Context, n *hostState) {
-	for backoff := retryMin; ; {
-		n.caError.Store(nil)
-		c, err := m.manager.GetCertificate(&tls.ClientHelloInfo{
-			ServerName: n.host, CipherSuites: []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256}, // requests a P-256 key, which all browsers support
-		})
+func (m *Manager) maintain(ctx context.Context, h *hostState) {
+	for poll := pollMin; ; {
 		wait := checkEvery
-		switch {
-		case ctx.Err() != nil:
-			return
-		case err != nil:
-			reason := err.Error()
-			if caError := n.caError.Load(); caError != nil {
-				reason = *caError
+		if h.due(time.Now()) {
+			if !h.shared || m.elect(ctx, h) {
+				m.renew(ctx, h)
 			}
-			n.lastError.Store(&reason)
-			m.cfg.Logger.Warn("no certificate for the page", "host", n.host, "error", reason, "again_in", backoff)
-			wait, backoff = backoff, min(2*backoff, retryMax)
-		default:
-			if n.certificate.Swap(c) == nil {
-				m.cfg.Logger.Info("obtained a web certificate", "host", n.host, "good_until", c.Leaf.NotAfter.UTC())
-			}
-			backoff = retryMin
+			h.ordering.Store(false)
+			wait, poll = poll+rand.N(poll/2), min(poll+poll/2, pollMax) // the jitter separates nodes that both yielded
+		} else {
+			poll = pollMin
 		}
 		m.reportStatus()
 		select {
@@ -192,24 +234,58 @@ func (m *Manager) maintain(ctx context.Context, n *hostState) {
 	}
 }
 
+// renew orders a certificate, unless the backoff after the previous order is still running.
+func (m *Manager) renew(ctx context.Context, h *hostState) {
+	if time.Now().Before(h.retryAt) {
+		return
+	}
+	bundle, err := m.order(ctx, h.host, func(c *tls.Certificate) {
+		h.challenge.Store(c)
+		if h.shared {
+			m.sendChallenge(ctx, h.host, c)
+		}
+	})
+	var c *tls.Certificate
+	if err == nil {
+		c, err = parseBundle(bundle, h.host, time.Now())
+	}
+	switch {
+	case err == nil:
+		m.install(h, c, bundle, "ca")
+		if h.due(time.Now()) { // the clock is wrong, or the CA backdated the certificate
+			h.retryAt = time.Now().Add(retryMax)
+		}
+	case ctx.Err() == nil:
+		h.backoff = min(max(2*h.backoff, retryMin), retryMax)
+		h.retryAt = time.Now().Add(h.backoff)
+		h.reason.Store(new(err.Error()))
+		h.unable.Store(!errors.Is(err, errRejected))
+		m.cfg.Logger.Warn("no certificate for the page", "host", h.host, "error", err, "again_in", h.backoff)
+	}
+}
+
+// install serves and caches a new certificate. from is "ca" or the ID of the node that sent it.
+func (m *Manager) install(h *hostState, c *tls.Certificate, bundle []byte, from string) {
+	err := writeSecret(h.file, bundle)
+	if err != nil {
+		m.cfg.Logger.Warn("cannot cache the web certificate", "host", h.host, "error", err)
+	}
+	h.cached, h.backoff, h.retryAt, h.partialSince = err == nil, 0, time.Time{}, time.Time{}
+	h.certificate.Store(c)
+	h.reason.Store(nil)
+	h.unable.Store(false)
+	m.cfg.Logger.Info("obtained a web certificate", "host", h.host, "from", from, "good_until", c.Leaf.NotAfter.UTC())
+}
+
 // reportStatus calls Config.OnStatus with the current status.
 func (m *Manager) reportStatus() {
 	m.statusMu.Lock()
 	defer m.statusMu.Unlock()
 	var until time.Time
-	missing := 0
-	for _, n := range m.hosts {
-		c := n.certificate.Load()
-		switch {
-		case c == nil:
-			missing++
-		case until.IsZero() || c.Leaf.NotAfter.Before(until):
+	for _, h := range m.hosts {
+		if c := h.certificate.Load(); c != nil && (until.IsZero() || c.Leaf.NotAfter.Before(until)) {
 			until = c.Leaf.NotAfter
 		}
 	}
-	m.cfg.OnStatus(until, missing)
+	m.cfg.OnStatus(until, len(m.Missing()))
 }
-
-type roundTripFunc func(*http.Request) (*http.Response, error)
-
-func (t roundTripFunc) RoundTrip(q *http.Request) (*http.Response, error) { return t(q) }

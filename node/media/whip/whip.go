@@ -167,6 +167,8 @@ type Config struct {
 	Open func(ctx context.Context, r Request) (s Session, answer string, err error)
 	// Page reports whether an origin is that of a page of this mesh. Those of before the parameter muted expect to begin muted; nil: none is.
 	Page func(origin string) bool
+	// SessionBase returns the scheme and host of a new session's URL. If it is nil or returns "", the URL is relative.
+	SessionBase func(*http.Request) string
 	// Relays are external TURN servers, sent to clients that open a session with a token. The zero value lists none.
 	Relays Relays
 	// EmbeddedRelay is the node's own TURN server. It reaches only this node, so clients without a token get it too.
@@ -345,7 +347,11 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 	e := &entry{session: session, user: claims.User, room: room, kind: kind, tag: newTag(), ufrag: iceUfrag(offer)}
 	h.sessions.add(e)
 	CountMove(h.Metrics, r)
-	w.Header().Set("Location", fmt.Sprintf("/v1/rooms/%s/%s/%s", room, kind, session.ID()))
+	location := fmt.Sprintf("/v1/rooms/%s/%s/%s", room, kind, session.ID())
+	if h.SessionBase != nil {
+		location = h.SessionBase(r) + location
+	}
+	w.Header().Set("Location", location)
 	w.Header().Set("ETag", e.tag)
 	for _, link := range h.relayLinks(claims.User, time.Now()) {
 		w.Header().Add("Link", link)

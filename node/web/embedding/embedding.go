@@ -30,9 +30,11 @@ const width, height = 480, 190
 // Config configures a Server.
 type Config struct {
 	Brand brand.Brand
-	URL   string                                          // public URL of this node, without a trailing slash
-	Pages []string                                        // origins that may embed a room, or "*"; empty: embedding is disabled
-	Look  func(id rotunda.RoomID) (preview.Preview, bool) // returns false if the room does not exist or must not be disclosed
+	URL   string // public URL of this node, without a trailing slash
+	// NodeURL is the base URL of this node, if URL is a name that several nodes share.
+	NodeURL string
+	Pages   []string                                        // origins that may embed a room, or "*"; empty: embedding is disabled
+	Look    func(id rotunda.RoomID) (preview.Preview, bool) // returns false if the room does not exist or must not be disclosed
 	// Admitted replaces Look for the player of a private room. The caller of Player must have checked that the request
 	// has access to the room.
 	Admitted func(id rotunda.RoomID) (preview.Preview, bool)
@@ -88,11 +90,19 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 	h.Set("Cache-Control", "no-cache")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
-	// A sandboxed page has an opaque origin that 'self' may not match, so the policy also lists the node's URL.
-	h.Set("Content-Security-Policy", "default-src 'none'; script-src 'self' "+s.URL+"; style-src 'sha256-"+hashOf(css)+"'; img-src 'self' "+s.URL+"; "+
+	// A sandboxed page has an opaque origin that 'self' may not match, so the policy also lists our URLs.
+	h.Set("Content-Security-Policy", "default-src 'none'; script-src 'self' "+s.scriptSources()+"; style-src 'sha256-"+hashOf(css)+"'; img-src 'self' "+s.URL+"; "+
 		"media-src 'self' https: http:; connect-src 'self' https: http:; "+
 		"base-uri 'none'; form-action 'none'; frame-ancestors "+strings.Join(s.Pages, " "))
 	http.ServeContent(w, r, "", noTime, bytes.NewReader(b.Bytes()))
+}
+
+// scriptSources returns the origins under which the embed may have been loaded.
+func (s Server) scriptSources() string {
+	if node := strings.TrimSuffix(s.NodeURL, "/"); node != "" && node != s.URL {
+		return s.URL + " " + node
+	}
+	return s.URL
 }
 
 func (s Server) look(id rotunda.RoomID) (preview.Preview, bool) {

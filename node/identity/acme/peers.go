@@ -1,0 +1,218 @@
+package acme
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"rotunda"
+	"rotunda/internal/peercall"
+)
+
+// The nodes that share a name coordinate through direct calls, which use mutual TLS. They do not use the control log, so
+// the private key never reaches the log or its backups, and renewal works while the log is unavailable.
+//
+// Nodes are ranked by a hash of the name and their ID. A node that needs a certificate asks its peers in that order, and
+// copies a newer one if it finds one. Otherwise it orders only if no higher-ranked peer is able to and no peer is
+// ordering. It sets its own ordering flag before it asks all peers, so of two nodes that can reach each other, at most
+// one proceeds. The two sides of a partition may each order a certificate; both are valid, and the next renewal leaves one.
+
+const (
+	// callTimeout is the timeout of a call to a peer, and callsMax is the maximum number of concurrent calls.
+	callTimeout = 5 * time.Second
+	callsMax    = 32
+	// partialWait is how long an order is postponed while some peers do not answer, because one may have the certificate.
+	partialWait = 30 * time.Second
+)
+
+// Mesh gives a Manager access to the other nodes.
+type Mesh struct {
+	Self rotunda.NodeID
+	// Peers returns the other nodes that are up. joined is false if this node has not found its mesh yet.
+	Peers func() (peers []rotunda.NodeID, joined bool)
+	// Call passes a request to a peer's Serve over an authenticated and encrypted connection.
+	Call func(ctx context.Context, peer rotunda.NodeID, request []byte) ([]byte, error)
+}
+
+// request asks for a peer's status, or sends it the response to a challenge.
+type request struct {
+	peercall.Protocol
+	Host      string `json:"host"`
+	Directory string `json:"directory,omitempty"`
+	Challenge []byte `json:"challenge,omitempty"` // a bundle
+}
+
+// status is a node's state for one name. It is zero if the node does not share that name or uses another CA.
+type status struct {
+	Able     bool   `json:"able,omitempty"`     // the node orders a certificate when one is needed
+	Ordering bool   `json:"ordering,omitempty"` // it is placing an order or is about to
+	Reason   string `json:"reason,omitempty"`   // why its last order failed
+	Bundle   []byte `json:"bundle,omitempty"`   // its certificate and private key
+}
+
+// Serve answers a peer's request. m may be nil on a node that does not use ACME.
+func (m *Manager) Serve(_ context.Context, data []byte) []byte {
+	var r request
+	if json.Unmarshal(data, &r) != nil {
+		return nil
+	}
+	var s status
+	if m != nil {
+		s = m.answer(r)
+	}
+	response, err := json.Marshal(s)
+	if err != nil {
+		panic(err) // a status always marshals
+	}
+	return response
+}
+
+func (m *Manager) answer(r request) status {
+	h := m.find(r.Host)
+	if h == nil || !h.shared {
+		return status{}
+	}
+	if r.Challenge != nil {
+		if c, err := parseBundle(r.Challenge, h.host, time.Now()); err == nil {
+			h.challenge.Store(c)
+		}
+		return status{}
+	}
+	if r.Directory != m.cfg.Directory {
+		return status{}
+	}
+	// The flag is read before the certificate, so an order that ends in between is not missed.
+	s := status{Able: !h.unable.Load(), Ordering: h.ordering.Load()}
+	if reason := h.reason.Load(); reason != nil {
+		s.Reason = *reason
+	}
+	if c := h.valid(time.Now()); c != nil {
+		if bundle, err := encodeBundle(c); err == nil {
+			s.Bundle = bundle
+		}
+	}
+	return s
+}
+
+// call sends a request to a peer. It returns nil if the peer does not answer, is still starting or is an older version.
+func (m *Manager) call(ctx context.Context, peer rotunda.NodeID, r request) *status {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	r.Protocol = peercall.WebCertificate
+	data, err := json.Marshal(r)
+	if err != nil {
+		panic(err) // a request always marshals
+	}
+	var s status
+	if data, err = m.cfg.Mesh.Call(ctx, peer, data); err != nil || json.Unmarshal(data, &s) != nil {
+		return nil
+	}
+	return &s
+}
+
+// sendChallenge sends the response to a challenge to all peers, because the CA may connect to any of them.
+func (m *Manager) sendChallenge(ctx context.Context, host string, c *tls.Certificate) {
+	bundle, err := encodeBundle(c)
+	if err != nil {
+		panic(err) // challenge certificates have ECDSA keys
+	}
+	var calls errgroup.Group
+	calls.SetLimit(callsMax)
+	peers, _ := m.cfg.Mesh.Peers()
+	for _, peer := range peers {
+		calls.Go(func() error {
+			if m.call(ctx, peer, request{Host: host, Challenge: bundle}) == nil {
+				return fmt.Errorf("%s did not answer", peer)
+			}
+			return nil
+		})
+	}
+	if err := calls.Wait(); err != nil && ctx.Err() == nil {
+		m.cfg.Logger.Warn("not every node received the ACME challenge, so the validation may fail", "host", host, "error", err)
+	}
+}
+
+// rank sorts nodes by their priority to order the certificate of host.
+func rank(host string, nodes []rotunda.NodeID) []rotunda.NodeID {
+	return slices.SortedFunc(slices.Values(nodes), func(a, b rotunda.NodeID) int {
+		x, y := sha256.Sum256([]byte(host+" "+string(a))), sha256.Sum256([]byte(host+" "+string(b)))
+		return bytes.Compare(x[:], y[:])
+	})
+}
+
+// elect reports whether this node should order the certificate of a shared name. It copies a peer's newer certificate
+// instead if there is one. The caller must clear h.ordering afterwards.
+func (m *Manager) elect(ctx context.Context, h *hostState) bool {
+	peers, joined := m.cfg.Mesh.Peers()
+	ranked := rank(h.host, append(slices.Clone(peers), m.cfg.Mesh.Self))
+	ahead := slices.Index(ranked, m.cfg.Mesh.Self)
+	ranked = slices.Delete(ranked, ahead, ahead+1)
+	if yield, _ := m.survey(ctx, h, ranked[:ahead], ahead); yield {
+		return false
+	}
+	mayOrder := !time.Now().Before(h.retryAt)
+	h.ordering.Store(mayOrder)
+	yield, complete := m.survey(ctx, h, ranked, ahead)
+	if yield || !mayOrder {
+		return false
+	}
+	if complete && joined {
+		h.partialSince = time.Time{}
+		return true
+	}
+	if h.partialSince.IsZero() {
+		h.partialSince = time.Now()
+	}
+	return time.Since(h.partialSince) >= partialWait
+}
+
+// survey asks peers for their status, in batches of growing size. The first ahead of them rank above this node. yield is
+// true if this node has copied a fresh certificate or must wait for a peer. complete is true if all peers answered.
+func (m *Manager) survey(ctx context.Context, h *hostState, peers []rotunda.NodeID, ahead int) (yield, complete bool) {
+	complete = true
+	for start, size := 0, 1; start < len(peers); start, size = start+size, min(2*size, callsMax) {
+		batch := peers[start:min(start+size, len(peers))]
+		answers := make([]*status, len(batch))
+		var calls sync.WaitGroup
+		for i, peer := range batch {
+			calls.Go(func() { answers[i] = m.call(ctx, peer, request{Host: h.host, Directory: m.cfg.Directory}) })
+		}
+		calls.Wait()
+		for i, s := range answers {
+			switch {
+			case s == nil:
+				complete = false
+			case m.adopt(h, s.Bundle, batch[i]) && !h.due(time.Now()):
+				return true, complete
+			case s.Ordering || s.Able && start+i < ahead:
+				if start+i < ahead && s.Reason != "" {
+					h.reason.Store(new(fmt.Sprintf("on node %s, %.400s", batch[i], s.Reason)))
+				}
+				h.partialSince = time.Time{}
+				return true, complete
+			}
+		}
+	}
+	return false, complete
+}
+
+// adopt installs a peer's certificate if it is valid and is not older than this node's.
+func (m *Manager) adopt(h *hostState, bundle []byte, from rotunda.NodeID) bool {
+	c, err := parseBundle(bundle, h.host, time.Now())
+	if err != nil {
+		return false
+	}
+	if own := h.certificate.Load(); own != nil && (own.Leaf.Equal(c.Leaf) || c.Leaf.NotBefore.Before(own.Leaf.NotBefore)) {
+		return false
+	}
+	m.install(h, c, bundle, string(from))
+	return true
+}
