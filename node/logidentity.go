@@ -117,7 +117,6 @@ func (l *logAnnouncements) split(self rotunda.NodeID, members []rotunda.Member) 
 
 // updateMembers records the live members, and forgets the announcements of those that are gone.
 func (l *logAnnouncements) updateMembers(members []rotunda.Member, now time.Time) {
-	l.scrape.prune(members, now)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	seen := map[rotunda.NodeID]time.Time{}
@@ -236,6 +235,7 @@ func (n *Node) watchLogIdentity(ctx context.Context) error {
 	for {
 		members, now, interval := n.mesh.Members(), time.Now(), logCheckEvery
 		n.logs.updateMembers(members, now)
+		n.logs.scrape.prune(n.Members(), now)
 		log := n.log.Load()
 		if log == nil || log.ID() == "" {
 			interval = logCheckStarting

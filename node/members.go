@@ -62,6 +62,7 @@ func (n *Node) loadMembers() {
 		saved = health.State{}
 	}
 	n.known.tracker = health.New(time.Now(), n.cfg.ID, saved)
+	n.publishHealth(time.Now()) // so that the first scrape has all metrics
 }
 
 func (n *Node) saveMembers(s health.State) error {

@@ -125,7 +125,7 @@ func (n *Node) metricsAddress() netip.AddrPort {
 
 // listTargets serves GET /v1/targets.
 func (n *Node) listTargets(w http.ResponseWriter, r *http.Request) {
-	members, bound := n.mesh.Members(), n.logs.scrape.snapshot()
+	members, bound := n.Members(), n.logs.scrape.snapshot()
 	bound[n.cfg.ID] = n.metricsAddress()
 	// Prometheus keeps its previous list after an error, which is better than the partial list of a node that is joining.
 	joining := len(members) == 1 && len(n.cfg.Gossip.Seeds) > 0 || slices.ContainsFunc(members, func(m rotunda.Member) bool {
