@@ -61,7 +61,7 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 		_, err := id.LoadRegionKeys(cfg.TLS.Region, time.Now())
 		fail("tls.region", err)
 	}
-	return problems
+	return append(problems, checkIssuers(cfg)...)
 }
 
 // CheckPage returns an error if browsers would reject http.cert because it has expired, or if a name of the node has no

@@ -25,6 +25,11 @@ func (n *Node) openLog(ctx context.Context) (*etcd.Log, error) {
 		empty, err := c.Empty()
 		empty = empty && err == nil // etcd.Open reports any problem with the directory
 		n.begins.Store(&empty)
+		if empty && len(c.Peers) > 1 {
+			if err := n.awaitUnique(ctx); err != nil {
+				return nil, err
+			}
+		}
 	}
 	return etcd.Open(ctx, c)
 }
@@ -35,7 +40,7 @@ func (n *Node) logConfig() etcd.Config {
 		Name: string(n.cfg.ID), DataDir: filepath.Join(n.cfg.Data, "log"), AutoStreams: []rotunda.RoomID{residency.Chain},
 		Join: n.cfg.Log.Join, ListenPeer: n.cfg.Log.ListenPeer, ListenClient: n.cfg.Log.ListenClient,
 		Endpoints: n.cfg.Log.Endpoints, TLS: etcd.TLS{CA: n.cfg.TLS.CA, Cert: n.cfg.TLS.Cert, Key: n.cfg.TLS.Key}, Logger: n.logger,
-		OnWait: func(why string) { n.waits.Store(&why) }, MayCreate: n.bootstrapBlocker,
+		OnWait: func(why string) { n.waits.Store(&why) }, MayCreate: n.bootstrapBlocker, Restricted: n.logAccess(),
 	}
 	if len(c.Endpoints) > 0 {
 		c.Endpoints, c.TLS = externalEtcd(n.cfg)

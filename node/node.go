@@ -89,6 +89,9 @@ type Node struct {
 	hands   time.Duration                    // how often rooms look whether those who wait are there; 0: as usual
 	patient bool                             // it saves nothing where it is short of time: for tests on busy machines
 	ready   chan struct{}                    // closed when the node serves
+	unique  chan struct{}                    // closed when no other node has been found with this node's ID
+
+	autoscaling autoscaling
 }
 
 // keys is what tokens are signed and checked with.
@@ -103,7 +106,7 @@ type keys struct {
 func New(cfg config.Config, build Build, logger *slog.Logger) (*Node, error) {
 	n := &Node{
 		cfg: cfg, build: build, logger: logger.With("node", cfg.ID), metrics: metrics.New(build.Version, build.Revision),
-		bg: tasks.New(), began: time.Now(), ready: make(chan struct{}), drain: drain{orders: make(chan order, 1)},
+		bg: tasks.New(), began: time.Now(), ready: make(chan struct{}), unique: make(chan struct{}), drain: drain{orders: make(chan order, 1)},
 	}
 	id, err := identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now())
 	if err != nil {
@@ -113,7 +116,7 @@ func New(cfg config.Config, build Build, logger *slog.Logger) (*Node, error) {
 		return nil, fmt.Errorf("%s is the certificate of node %s in %s, not of %s in %s", cfg.TLS.Cert, id.ID, id.Region, cfg.ID, cfg.Region)
 	}
 	n.identity.Store(id)
-	n.metrics.CertExpiry.With(certNode).Set(unix(id.NotAfter()))
+	n.metrics.CertExpiry.With(certNode).Set(unix(id.RenewBy()))
 	if cfg.HTTP.Cert != "" {
 		if err := n.loadWebCertificate(cfg.HTTP); err != nil {
 			return nil, err
@@ -225,7 +228,7 @@ func (n *Node) ways(h room.Hitless) []cascade.Option {
 // self is this node as the others see it.
 func (n *Node) self() rotunda.Member {
 	return rotunda.Member{
-		ID: n.cfg.ID, Region: n.cfg.Region, Version: n.build.Version, Control: n.cfg.IsControl(),
+		ID: n.cfg.ID, Region: n.cfg.Region, Version: n.build.Version, Control: n.cfg.IsControl(), Ephemeral: n.identity.Load().Autoscaled(),
 		Addresses: rotunda.Addresses{HTTP: n.cfg.HTTP.URL, Cascade: n.cfg.Cascade.Advertise},
 	}
 }
@@ -242,7 +245,9 @@ func (n *Node) Addresses() (web, admin net.Addr) { return n.web.Addr(), n.admin.
 func (n *Node) Run(ctx context.Context) error {
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return n.serveAdmin(gctx) })
-	g.Go(func() error { return n.mesh.Run(gctx) })
+	g.Go(func() error { return n.runMesh(gctx) })
+	g.Go(func() error { return n.dropExpired(gctx) })
+	g.Go(func() error { return n.serveJoins(gctx) })
 	g.Go(func() error { return n.monitor.Run(gctx) })
 	g.Go(func() error { return n.watchHealth(gctx) })
 	g.Go(func() error { return n.bg.Run(gctx) })

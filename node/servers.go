@@ -220,6 +220,7 @@ func (n *Node) serveAdmin(ctx context.Context) error {
 	mux.HandleFunc("GET /v1/recordings", n.listRecordings)
 	n.adminLog(mux)
 	n.adminDrain(mux)
+	n.adminJoinTokens(mux)
 	n.adminWebhooks(mux)
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)

@@ -31,6 +31,9 @@ func (n *Node) openSockets(id *identity.Node) (err error) {
 			return fmt.Errorf("admin.metrics_listen: %w", err)
 		}
 	}
+	if err := n.listenForJoins(); err != nil {
+		return err
+	}
 	if n.web, err = net.Listen("tcp", n.cfg.HTTP.Listen); err != nil {
 		return fmt.Errorf("http.listen: %w", err)
 	}
@@ -69,7 +72,7 @@ func (n *Node) openSockets(id *identity.Node) (err error) {
 // closeSockets closes the sockets opened by openSockets. It is used if the node fails to start.
 func (n *Node) closeSockets() error {
 	var errs []error
-	for _, l := range []net.Listener{n.admin, n.metricsListener, n.web} {
+	for _, l := range []net.Listener{n.admin, n.metricsListener, n.web, n.autoscaling.listener} {
 		if l != nil {
 			errs = append(errs, l.Close())
 		}

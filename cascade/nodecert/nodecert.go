@@ -1,6 +1,7 @@
 // Package nodecert says which node a certificate belongs to. A node certificate has exactly one URI SAN,
 // spiffe://rotunda/node/<region>/<id>, and chains to the mesh's roots; nothing else in it (common name, DNS names,
-// addresses) names a node. All functions may be called concurrently.
+// addresses) names a node. An autoscaled node's certificate comes from the issuer of its region; see CheckIssued. All
+// functions may be called concurrently.
 package nodecert
 
 import (
@@ -38,15 +39,21 @@ func Verify(chain []*x509.Certificate, roots *x509.CertPool, now time.Time, usag
 	if len(chain) == 0 {
 		return Identity{}, fmt.Errorf("%w: none shown", ErrNotMember)
 	}
+	if Issued(chain) {
+		return verifyIssued(chain, roots, now, usage)
+	}
 	intermediates := x509.NewCertPool()
 	for _, c := range chain[1:] {
 		intermediates.AddCert(c)
 	}
-	_, err := chain[0].Verify(x509.VerifyOptions{
+	paths, err := chain[0].Verify(x509.VerifyOptions{
 		Roots: roots, Intermediates: intermediates, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage},
 	})
 	if err != nil {
 		return Identity{}, fmt.Errorf("%w: %v", ErrNotMember, err)
+	}
+	if slices.ContainsFunc(slices.Concat(paths...), isIssuer) {
+		return Identity{}, fmt.Errorf("%w: an issuer's certificate must follow the node's", ErrNotMember)
 	}
 	return Named(chain[0])
 }

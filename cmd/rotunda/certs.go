@@ -73,7 +73,7 @@ follow docs/operate/key-rotation.md:
 	for _, c := range []*cobra.Command{initialise, node, key} {
 		c.Flags().StringVar(&dir, "dir", "certs", "directory of the certificates and keys")
 	}
-	certs.AddCommand(initialise, node, key, newJoinToken(t), newJoin(t))
+	certs.AddCommand(initialise, node, key, newCertsIssuer(t), newJoinToken(t), newJoin(t))
 	return certs
 }
 

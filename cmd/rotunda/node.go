@@ -42,11 +42,17 @@ A minimal configuration ("rotunda certs" and "rotunda keygen" create the files):
   tls: {ca: certs/ca.crt, cert: certs/fra-1.crt, key: certs/fra-1.key, region: certs/fra-1.region}
   tokens: {signing_key: token.key, guests: true}
 
-Each node has its own id, region, host and certificate files. log.control is the same on all nodes.`
+Each node has its own id, region, host and certificate files. log.control is the same on all nodes.
+
+An autoscaled node needs no configuration file. It fetches its certificate, keys and configuration from a
+running node, renews them automatically, and drains on SIGTERM. See docs/operate/autoscaling.md.
+
+  rotunda node --join fra-1.example.org --join-token-file /etc/rotunda/join.token`
 
 func newNode(t *terminal) *cobra.Command {
 	var file string
 	var check bool
+	var autoscaled autoscaledOptions
 	c := &cobra.Command{
 		Use:   nodeVerb + " --config FILE",
 		Short: "Run one node",
@@ -59,8 +65,18 @@ func newNode(t *terminal) *cobra.Command {
 					flags[k.Name] = f.Value.String()
 				}
 			}
+			joiner, err := autoscaled.client(file, flags, t.logger())
+			if err != nil {
+				return err
+			}
+			if joiner != nil {
+				if err := joiner.Join(c.Context()); err != nil {
+					return joinError(c.Context(), err)
+				}
+				file = joiner.ConfigFile()
+			}
 			load := func(checks ...func(config.Config) config.Problems) (config.Config, error) {
-				return config.Load(file, os.Environ(), flags, append(checks, checkIdentity)...)
+				return config.Load(file, configEnviron(), flags, append(checks, checkIdentity)...)
 			}
 			cfg, err := load(node.CheckFiles)
 			if err != nil {
@@ -83,11 +99,16 @@ func newNode(t *terminal) *cobra.Command {
 			defer stop()
 			go thrift(n.Ready(), ctx.Done())
 			go reportState(n.Ready(), ctx.Done())
+			if joiner != nil {
+				joiner.Logger = r.log
+				return autoscaled.run(ctx, n, cfg, joiner, r.reload)
+			}
 			return n.Run(ctx)
 		},
 	}
 	c.Flags().StringVar(&file, "config", "", "configuration file (YAML)")
 	c.Flags().BoolVar(&check, "check", false, "validate the configuration and the files it refers to, then exit")
+	autoscaled.addFlags(c)
 	for _, k := range config.Keys() {
 		c.Flags().String(k.Flag, "", k.Help+" ("+k.Env+")")
 	}

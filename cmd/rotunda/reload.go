@@ -20,6 +20,8 @@ type reloader struct {
 	began config.Config                 // what the node was started with
 	level *slog.LevelVar
 	log   *slog.Logger
+
+	mu sync.Mutex // serializes reloads
 }
 
 // start begins to listen for SIGHUP and returns what ends that, which waits for a reload under way.
@@ -43,6 +45,8 @@ func (r *reloader) start(ctx context.Context) (stop func()) {
 
 // reload takes over a good configuration and leaves everything as it is where there is a mistake.
 func (r *reloader) reload() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	cfg, err := r.load()
 	if err == nil {
 		err = r.node.Reload(cfg)

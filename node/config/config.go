@@ -51,6 +51,7 @@ type Config struct {
 	Recording Recording `yaml:"recording"`
 	GeoIP     GeoIP     `yaml:"geoip"`
 	Branding  Branding  `yaml:"branding"`
+	Autoscale Autoscale `yaml:"autoscale"`
 
 	// Webhooks (webhooks) are the endpoints that receive room events in the Standard Webhooks format. Each has a url and
 	// secret_files, with one secret per file. Messages carry one signature per secret, so that you can rotate secrets.

@@ -28,6 +28,18 @@ func (c Config) ForNewNode(a NewNode) (text []byte, shared map[string][]byte, er
 		return nil, nil, fmt.Errorf("log.control: %s has a private control log, which the new node could not use. Add this to its configuration and restart it: log: {control: [{id: %s, client: %q}]}",
 			c.ID, c.ID, advertised(c.Host, ":2379"))
 	}
+	c.relocate(a)
+	if shared, err = c.sharedFiles(); err != nil {
+		return nil, nil, err
+	}
+	id := string(a.ID)
+	c.TLS = TLS{CA: "ca.crt", Cert: id + ".crt", Key: id + ".key", Region: id + ".region"}
+	text, err = c.sparse().YAML()
+	return text, shared, err
+}
+
+// relocate replaces the settings that belong to the existing node's machine.
+func (c *Config) relocate(a NewNode) {
 	seed, tls := c.Gossip.Advertise, c.HTTP.Cert != "" || len(c.ACME.Hosts) > 0
 	c.ID, c.Region, c.Host = a.ID, a.Region, a.Host
 	c.HTTP.URL, c.HTTP.Cert, c.HTTP.Key, c.OIDC.RedirectURL = "", "", "", ""
@@ -51,7 +63,12 @@ func (c Config) ForNewNode(a NewNode) (text []byte, shared map[string][]byte, er
 	if !slices.Contains(c.Gossip.Seeds, seed) {
 		c.Gossip.Seeds = append(slices.Clone(c.Gossip.Seeds), seed)
 	}
-	shared = map[string][]byte{}
+	c.Autoscale = Autoscale{}
+}
+
+// sharedFiles reads the files that all nodes share, and replaces their paths in c with their base names.
+func (c *Config) sharedFiles() (map[string][]byte, error) {
+	shared := map[string][]byte{}
 	c.Tokens.Verify, c.Webhooks = slices.Clone(c.Tokens.Verify), slices.Clone(c.Webhooks)
 	for i, w := range c.Webhooks {
 		c.Webhooks[i].SecretFiles = slices.Clone(w.SecretFiles)
@@ -63,18 +80,15 @@ func (c Config) ForNewNode(a NewNode) (text []byte, shared map[string][]byte, er
 		}
 		data, err := os.ReadFile(*name)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		*name = filepath.Base(*name)
 		if was, taken := shared[*name]; taken && string(was) != string(data) {
-			return nil, nil, fmt.Errorf("the configuration refers to two different files named %s: rename one", *name)
+			return nil, fmt.Errorf("the configuration refers to two different files named %s: rename one", *name)
 		}
 		shared[*name] = data
 	}
-	id := string(a.ID)
-	c.TLS = TLS{CA: "ca.crt", Cert: id + ".crt", Key: id + ".key", Region: id + ".region"}
-	text, err = c.sparse().YAML()
-	return text, shared, err
+	return shared, nil
 }
 
 // sparse returns c with every setting that has its default value cleared.

@@ -54,6 +54,7 @@ func (c Config) check() Problems {
 	c.checkRooms(k)
 	c.checkRecording(k)
 	c.checkGeoIP(k)
+	c.checkAutoscale(k)
 	c.checkWebhooks(k)
 	c.Branding.parse(k)
 	for _, region := range slices.Sorted(maps.Keys(c.WAN)) {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/cascade/nodecert"
 )
 
 // Names of the files in a certificate folder.
@@ -199,6 +200,8 @@ type Node struct {
 	Region      rotunda.Region
 	Certificate tls.Certificate // with Leaf
 	Roots       *x509.CertPool
+
+	issuer *x509.Certificate // nil unless the node is autoscaled
 }
 
 // Fingerprint names the node's certificate.
@@ -230,21 +233,21 @@ func LoadNode(caFile, certFile, keyFile string, now time.Time) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s with %s: %v", certFile, keyFile, err)
 	}
-	options := x509.VerifyOptions{
-		Roots: roots, Intermediates: x509.NewCertPool(), CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
-	}
-	for _, der := range pair.Certificate[1:] {
-		if c, err := x509.ParseCertificate(der); err == nil {
-			options.Intermediates.AddCert(c)
-		}
-	}
-	if _, err := pair.Leaf.Verify(options); err != nil {
-		return nil, fmt.Errorf("%s: %v", certFile, err)
-	}
-	n := &Node{Certificate: pair, Roots: roots}
-	if n.Region, n.ID, err = nodeName(pair.Leaf); err != nil {
+	certs, err := nodecert.Parse(pair.Certificate)
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", certFile, err)
 	}
+	n := &Node{Certificate: pair, Roots: roots}
+	if nodecert.Issued(certs) {
+		n.issuer = certs[1]
+	} else if _, _, err := nodeName(pair.Leaf); err != nil { // for its more specific message
+		return nil, fmt.Errorf("%s: %w", certFile, err)
+	}
+	id, err := nodecert.Verify(certs, roots, now, x509.ExtKeyUsageAny)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %s", certFile, strings.TrimPrefix(err.Error(), nodecert.ErrNotMember.Error()+": "))
+	}
+	n.Region, n.ID = id.Region, id.ID
 	return n, nil
 }
 

@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 	"time"
 )
 
@@ -36,6 +35,23 @@ func (a *Authority) Sign(request []byte, r NodeRequest, trusted []byte, now time
 	if !a.listedIn(trusted) {
 		return nil, errors.New("the nodes do not trust this CA: its certificate is not in their tls.ca")
 	}
+	csr, err := ParseRequest(request)
+	if err != nil {
+		return nil, err
+	}
+	cert, err := a.issue(r, csr.PublicKey, now)
+	if err != nil {
+		return nil, err
+	}
+	region, err := a.regionFile("", r.ID, r.Region, now)
+	if err != nil {
+		return nil, err
+	}
+	return map[string][]byte{AuthorityCert: trusted, string(r.ID) + ".crt": certPEM(cert.Raw), region.path: region.data}, nil
+}
+
+// ParseRequest parses a PEM certificate request and checks that its sender has the private key.
+func ParseRequest(request []byte) (*x509.CertificateRequest, error) {
 	block, _ := pem.Decode(request)
 	if block == nil || block.Type != "CERTIFICATE REQUEST" {
 		return nil, errors.New("not a PEM certificate request")
@@ -50,15 +66,7 @@ func (a *Authority) Sign(request []byte, r NodeRequest, trusted []byte, now time
 	if key, ok := csr.PublicKey.(*ecdsa.PublicKey); !ok || key.Curve != elliptic.P256() {
 		return nil, errors.New("the certificate request must have a P-256 key")
 	}
-	cert, err := a.issue(r, csr.PublicKey, now)
-	if err != nil {
-		return nil, err
-	}
-	region, err := a.regionFile("", r.ID, r.Region, now)
-	if err != nil {
-		return nil, err
-	}
-	return map[string][]byte{AuthorityCert: trusted, string(r.ID) + ".crt": certPEM(cert.Raw), region.path: region.data}, nil
+	return csr, nil
 }
 
 // listedIn reports whether a PEM file contains the authority's certificate.
@@ -79,7 +87,7 @@ func (a *Authority) listedIn(file []byte) bool {
 func Install(folder string, files map[string][]byte) error {
 	var all []file
 	for name, data := range files {
-		if name == "" || name != filepath.Base(name) || !filepath.IsLocal(name) || strings.ContainsAny(name, `/\`) {
+		if !plainName(name) {
 			return fmt.Errorf("invalid file name %.80q", name)
 		}
 		mode := privateMode

@@ -94,6 +94,9 @@ func (c Config) start(ctx context.Context) (*session, error) {
 	remember := endGoroutine{&s.fatal, len(c.Peers) <= 1}
 	ec.ZapLoggerBuilder = embed.NewZapLoggerBuilder(zapTo(c.Logger).WithOptions(zap.WithFatalHook(remember), zap.WithPanicHook(remember)))
 	ec.GRPCAdditionalServerOptions = []grpc.ServerOption{grpc.ChainUnaryInterceptor(s.calls.take)}
+	if err := c.admitRestricted(ec); err != nil {
+		return nil, err
+	}
 	err = checkStore(filepath.Join(ec.Dir, "member", "snap", "db"))
 	if err == nil && len(c.Peers) > 1 {
 		err = c.bootstrap(ctx, ec)

@@ -84,6 +84,8 @@ type Config struct {
 	User, PasswordFile string
 	TLS                TLS          // needed for a cluster and for https endpoints
 	Logger             *slog.Logger // receives etcd's warnings and errors; nil disables logging
+	// Restricted admits clients with limited rights to the embedded etcd.
+	Restricted Restricted
 	// MayCreate is called when DataDir is empty and no other node serves a log. It returns a reason to wait, or "" to let this node create the log.
 	// If MayCreate is nil, the node does not wait.
 	MayCreate func() (wait string) `json:"-"`

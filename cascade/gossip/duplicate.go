@@ -1,0 +1,172 @@
+package gossip
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"rotunda"
+)
+
+// DuplicateError reports that another running node has this node's ID.
+type DuplicateError struct {
+	ID      rotunda.NodeID
+	Address string // the other node's gossip address
+}
+
+func (e *DuplicateError) Error() string {
+	return fmt.Sprintf("node ID %s is already in use by the running node at %s", e.ID, e.Address)
+}
+
+// FindDuplicate returns a *DuplicateError if another process answers under this node's ID, either at the address that
+// the seeds list for the ID or at this node's own advertised address. An address that does not answer is no duplicate,
+// so a node can restart anywhere. FindDuplicate does not announce this node, and may be called before Run.
+func (g *Gossip) FindDuplicate(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, cancel := context.WithTimeout(ctx, streamTimeout)
+	defer cancel()
+	addresses := g.others()
+	ownAddress := !g.listensAt(g.address.Addr())
+	if ownAddress { // the address is translated, or the configuration was copied from another machine
+		addresses = append(addresses, g.address.String())
+	}
+	views := make(chan remoteView, len(addresses)+1)
+	fetch := func(address string) { running.Go(func() { views <- g.fetchView(ctx, address) }) }
+	for _, a := range addresses {
+		fetch(a)
+	}
+	awaited := map[string]bool{g.address.String(): ownAddress}
+	for pending, listed := len(addresses), false; pending > 0; pending-- {
+		v := <-views
+		if g.isDuplicate(v) {
+			return &DuplicateError{ID: g.self.ID, Address: v.record.member.Addresses.Gossip}
+		}
+		awaited[v.address] = false
+		if v.from != "" && v.from != g.self.ID && !listed { // the first seed that answers decides
+			listed = true
+			if other := v.record.member.Addresses.Gossip; other != "" && other != g.address.String() {
+				awaited[other] = true
+				pending++
+				fetch(other)
+			}
+		}
+		if listed && !anyTrue(awaited) {
+			break
+		}
+	}
+	return nil
+}
+
+func anyTrue(m map[string]bool) bool {
+	for _, v := range m {
+		if v {
+			return true
+		}
+	}
+	return false
+}
+
+// isDuplicate reports whether v comes from another running process with this node's ID.
+func (g *Gossip) isDuplicate(v remoteView) bool {
+	if v.from != g.self.ID || v.record.member.ID != g.self.ID || v.record.member.State == rotunda.Left {
+		return false
+	}
+	// This process has only one address, and has signed no record before it started.
+	return v.record.member.Addresses.Gossip != g.address.String() || v.record.signed < g.started.UnixMilli()
+}
+
+// listensAt reports whether ip is an address of this machine on which gossip listens.
+func (g *Gossip) listensAt(ip netip.Addr) bool {
+	if bound, err := netip.ParseAddrPort(g.packets.LocalAddr().String()); ip.IsLoopback() || err == nil && bound.Addr().Unmap() == ip {
+		return true
+	}
+	own, _ := net.InterfaceAddrs() // without them, the address is probed
+	return slices.ContainsFunc(own, func(a net.Addr) bool {
+		p, err := netip.ParsePrefix(a.String())
+		return err == nil && p.Addr().Unmap() == ip
+	})
+}
+
+// remoteView is what the node at an address reports about this node's ID.
+type remoteView struct {
+	address string
+	from    rotunda.NodeID // the node that answered; empty if none did
+	record  record         // its record for this node's ID; zero if it has none
+}
+
+// fetchView runs memberlist's state exchange with an empty member list, which leaves the other node unchanged.
+func (g *Gossip) fetchView(ctx context.Context, address string) remoteView {
+	o := &observer{ctx: ctx, g: g, view: remoteView{address: address}}
+	c := memberlist.DefaultLANConfig()
+	c.Name, c.Label, c.Keyring, c.TCPTimeout, c.EnableCompression = "observer", g.cfg.Label, g.ring, streamTimeout, false
+	c.ProbeInterval, c.PushPullInterval, c.GossipInterval = 0, 0, 0
+	c.Transport, c.Delegate, c.Alive, c.Logger = o, o, o, log.New(io.Discard, "", 0)
+	c.DelegateProtocolMin, c.DelegateProtocolMax, c.DelegateProtocolVersion = 1, 1, 1
+	ml, err := memberlist.Create(c)
+	if err != nil {
+		return o.view
+	}
+	_, _ = ml.Join([]string{observerPlaceholder}) // after an error, the view is empty
+	_ = ml.Shutdown()
+	return o.view
+}
+
+// observerPlaceholder is the address that memberlist passes to the observer, which ignores it and dials its own. With a
+// host name, memberlist would run a DNS lookup that cannot be canceled.
+const observerPlaceholder = "127.0.0.1:1"
+
+// observer is the transport and the delegate of a memberlist that makes one state exchange and never has a member.
+// memberlist calls its delegate methods from the goroutine that calls Create and Join.
+type observer struct {
+	ctx  context.Context
+	g    *Gossip
+	view remoteView
+}
+
+var errObserver = errors.New("observing only")
+
+func (o *observer) NotifyAlive(n *memberlist.Node) error {
+	if n.Name == string(o.g.self.ID) {
+		if r, err := parseRecord(n.Meta, o.g.self.ID); err == nil {
+			o.view.record = r
+		}
+	}
+	return errObserver
+}
+
+func (o *observer) MergeRemoteState(b []byte, _ bool) {
+	if h, err := parseHello(b); err == nil {
+		o.view.from = h.from
+	}
+}
+
+func (o *observer) DialTimeout(string, time.Duration) (net.Conn, error) {
+	c, err := o.g.cfg.Network.Dial(o.ctx, o.view.address)
+	if err == nil {
+		context.AfterFunc(o.ctx, func() { c.Close() })
+	}
+	return c, err
+}
+
+func (*observer) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
+	return net.IPv4(127, 0, 0, 1), 1, nil
+}
+
+func (*observer) NodeMeta(int) []byte                       { return nil }
+func (*observer) NotifyMsg([]byte)                          {}
+func (*observer) GetBroadcasts(int, int) [][]byte           { return nil }
+func (*observer) LocalState(bool) []byte                    { return nil }
+func (*observer) WriteTo([]byte, string) (time.Time, error) { return time.Time{}, errObserver }
+func (*observer) PacketCh() <-chan *memberlist.Packet       { return nil }
+func (*observer) StreamCh() <-chan net.Conn                 { return nil }
+func (*observer) Shutdown() error                           { return nil }

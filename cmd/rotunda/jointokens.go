@@ -1,0 +1,148 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"rotunda"
+	"rotunda/node"
+	"rotunda/node/config"
+	"rotunda/node/identity"
+	"rotunda/node/identity/autoscale"
+)
+
+func newJoinTokens(t *terminal) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "join-tokens",
+		Short: "Create, list and revoke reusable tokens for autoscaled nodes",
+		Long: `Manage the reusable tokens with which autoscaled nodes join one region. A permanent node with the region's
+issuer (see "rotunda certs issuer") must be running to admit them.
+
+  rotunda join-tokens create --region eu-central --life 90d > join.token
+  rotunda join-tokens list
+  rotunda join-tokens revoke ID
+
+Start each new machine with the same command:
+
+  rotunda node --join fra-1.example.org --join-token-file join.token
+
+A token gives access to the mesh's shared keys, so treat it like a private key. See docs/operate/autoscaling.md.`,
+	}
+	list := &cobra.Command{Use: "list", Short: "List the tokens, without their secrets"}
+	listing(t, list, "/v1/join-tokens", []string{"ID", "REGION", "STATE", "EXPIRES", "NOTE"}, func(i autoscale.Info) []string {
+		return []string{i.ID, string(i.Region), i.State(time.Now()), i.Expires.UTC().Format(time.RFC3339), cmp.Or(i.Note, "-")}
+	})
+	c.AddCommand(newJoinTokensCreate(t), list, newJoinTokensRevoke(t))
+	return c
+}
+
+func newJoinTokensCreate(t *terminal) *cobra.Command {
+	var admin, region, life, note string
+	var asJSON bool
+	c := &cobra.Command{
+		Use:   "create --region REGION",
+		Short: "Create a token and print it",
+		Args:  cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			d, err := parseLife(life)
+			if err = errors.Join(err, rotunda.Region(region).Valid()); err != nil {
+				return usageError{err}
+			}
+			var created node.CreatedJoinToken
+			at, request := adminOf(admin), map[string]string{"region": region, "life": d.String(), "note": note}
+			if err := explain(at, at.Call(c.Context(), http.MethodPost, "/v1/join-tokens", request, &created)); err != nil {
+				return err
+			}
+			if asJSON {
+				return t.printJSON(created)
+			}
+			fmt.Fprintln(t.out, created.Token)
+			fmt.Fprintf(t.err, "Token %s admits nodes to %s until %s. It cannot be shown again.\n", created.ID, region, created.Expires.UTC().Format(time.RFC3339))
+			return nil
+		},
+	}
+	c.Flags().StringVar(&region, "region", "", "region of the nodes (required)")
+	c.Flags().StringVar(&life, "life", "30d", "how long the token admits new nodes, such as 12h, 90d or 1y")
+	c.Flags().StringVar(&note, "note", "", "description to show in the list")
+	_ = c.MarkFlagRequired("region") // fails only if the flag does not exist
+	adminFlags(c, &admin, &asJSON)
+	return c
+}
+
+// parseLife parses a positive duration, which may be in days, weeks or years.
+func parseLife(text string) (time.Duration, error) {
+	d, err := time.ParseDuration(text)
+	if err != nil {
+		d, err = config.Span(text).Duration()
+	}
+	if err != nil || d <= 0 {
+		return 0, fmt.Errorf("--life %q is not a duration such as 12h, 90d or 1y", text)
+	}
+	return d, nil
+}
+
+func newJoinTokensRevoke(t *terminal) *cobra.Command {
+	var admin string
+	c := &cobra.Command{
+		Use:   "revoke ID",
+		Short: "Revoke a token and remove the nodes that use it",
+		Long: `Revoke a token. It admits no more nodes and renews no more certificates. The nodes that use it start to drain
+within a minute and then exit. A node that ignores the revocation is removed when its certificate expires
+(autoscale.cert_life).`,
+		Args: oneArgument,
+		RunE: func(c *cobra.Command, args []string) error {
+			if strings.HasPrefix(args[0], "rotunda-") {
+				return usagef("specify the token's ID, not the token; `rotunda join-tokens list` shows the IDs")
+			}
+			at := adminOf(admin)
+			if err := explain(at, at.Call(c.Context(), http.MethodDelete, "/v1/join-tokens/"+url.PathEscape(args[0]), nil, &struct{}{})); err != nil {
+				return err
+			}
+			fmt.Fprintf(t.out, "revoked %s\n", args[0])
+			return nil
+		},
+	}
+	c.Flags().StringVar(&admin, "admin", adminDefault, "admin address of a permanent node")
+	return c
+}
+
+func newCertsIssuer(t *terminal) *cobra.Command {
+	var dir, authority, region, life string
+	c := &cobra.Command{
+		Use:   "issuer --region REGION",
+		Short: "Create the issuer for a region's autoscaled nodes: REGION.issuer",
+		Long: `Create REGION.issuer, an intermediate CA that can certify only autoscaled nodes of that region. Copy it to
+the region's permanent nodes and list it in autoscale.issuers. The CA key can then stay offline.`,
+		Args: cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			d, err := parseLife(life)
+			if err = errors.Join(err, rotunda.Region(region).Valid()); err != nil {
+				return usageError{err}
+			}
+			a, err := identity.LoadAuthority(cmp.Or(authority, dir))
+			if err != nil {
+				return fmt.Errorf("cannot load the CA (create one with `rotunda certs init`): %w", err)
+			}
+			fingerprint, err := a.CreateIssuer(dir, rotunda.Region(region), d, time.Now())
+			if err != nil {
+				return err
+			}
+			fmt.Fprintf(t.out, "%s  %s\n", filepath.Join(dir, region+identity.IssuerSuffix), fingerprint)
+			return nil
+		},
+	}
+	c.Flags().StringVar(&dir, "dir", "certs", "directory of the certificates and keys")
+	c.Flags().StringVar(&authority, "authority", "", "directory of the CA (default: --dir)")
+	c.Flags().StringVar(&region, "region", "", "region of the autoscaled nodes (required)")
+	c.Flags().StringVar(&life, "life", "1y", "validity period of the issuer")
+	_ = c.MarkFlagRequired("region") // fails only if the flag does not exist
+	return c
+}

@@ -1,0 +1,159 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"net"
+	"net/netip"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"rotunda"
+)
+
+// Autoscale lets this node admit autoscaled nodes, which join with a token from `rotunda join-tokens create`.
+type Autoscale struct {
+	// Issuers (autoscale.issuers) are files from `rotunda certs issuer`, one for each region whose autoscaled nodes this
+	// node admits. Default: none; the node admits no autoscaled nodes.
+	Issuers []string `yaml:"issuers" help:"issuer files of the regions whose autoscaled nodes this node admits" example:"[/etc/rotunda/eu-central.issuer]" file:"secret" own:"true"`
+	// Listen (autoscale.listen) is the TCP address at which autoscaled nodes join and renew their certificates. The port
+	// is open only if autoscale.issuers is set. Default: port 7444.
+	Listen string `yaml:"listen" help:"TCP address at which autoscaled nodes join" example:"192.0.2.7:7444"`
+	// URL (autoscale.url) is the template for http.url of autoscaled nodes. `{ip}` stands for the node's IP address with
+	// dashes, `{id}` for its ID and `{region}` for its region. With an https URL, the nodes listen on the URL's port and
+	// use autoscale.cert or, without it, ACME. Default: none; plain HTTP at the node's address.
+	URL string `yaml:"url" help:"URL template of autoscaled nodes, with {ip} or {id}" example:"'https://{ip}.edge.example.org'" reload:"true"`
+	// Cert (autoscale.cert) is a PEM wildcard certificate for autoscale.url. Autoscaled nodes receive it and its key, and
+	// pick up a renewed one within a minute. Default: none.
+	Cert string `yaml:"cert" help:"PEM wildcard certificate for the pages of autoscaled nodes" example:"/etc/rotunda/edge.crt" reload:"true" file:"public" own:"true"`
+	// Key (autoscale.key) is the PEM private key for autoscale.cert. Default: none.
+	Key string `yaml:"key" help:"PEM private key file for autoscale.cert" example:"/etc/rotunda/edge.key" reload:"true" file:"secret" own:"true"`
+	// CertLife (autoscale.cert_life) is the validity period of an autoscaled node's certificate, from 10s to 168h. A node
+	// whose token is revoked keeps its access for at most this long. Default: six hours.
+	CertLife time.Duration `yaml:"cert_life" help:"validity period of autoscaled nodes' certificates" example:"1h" reload:"true"`
+}
+
+// Bounds of autoscale.cert_life.
+const certLifeMin, certLifeMax = 10 * time.Second, 7 * 24 * time.Hour
+
+// Address returns autoscale.listen or its default.
+func (a Autoscale) Address() string { return cmp.Or(a.Listen, ":"+JoinPort) }
+
+// Life returns autoscale.cert_life or its default.
+func (a Autoscale) Life() time.Duration { return cmp.Or(a.CertLife, 6*time.Hour) }
+
+// JoinPort is the default TCP port at which autoscaled nodes join.
+const JoinPort = "7444"
+
+func (c *Config) checkAutoscale(k *checker) {
+	a := c.Autoscale
+	if a.Listen != "" {
+		k.listen("autoscale.listen", a.Listen)
+	}
+	if a.Life() < certLifeMin || a.Life() > certLifeMax {
+		k.fail("autoscale.cert_life", "%v is not between %v and %v", a.CertLife, certLifeMin, certLifeMax)
+	}
+	if (a.Cert == "") != (a.Key == "") {
+		k.fail("autoscale.cert", "autoscale.cert and autoscale.key must be set together")
+	}
+	if len(a.Issuers) > 0 && len(c.Log.Control)+len(c.Log.Endpoints) == 0 {
+		k.fail("autoscale.issuers", "requires log.control, because autoscaled nodes cannot use a private control log: set log: %s", c.LogSection())
+	}
+	u, err := a.page(AutoscaledNode{ID: "edge", Region: "region", IP: netip.IPv4Unspecified()})
+	switch {
+	case a.URL != "" && err != nil:
+		k.fail("autoscale.url", "%.80q %v", a.URL, err)
+	case a.Cert != "" && (a.URL == "" || u.Scheme != "https"):
+		k.fail("autoscale.url", "must be an https URL when autoscale.cert is set")
+	}
+}
+
+// AutoscaledNode describes a node that joins with a reusable token.
+type AutoscaledNode struct {
+	ID     rotunda.NodeID
+	Region rotunda.Region
+	Host   string     // advertised host name or IP address
+	IP     netip.Addr // replaces {ip} in autoscale.url
+}
+
+// page expands autoscale.url for a node.
+func (a Autoscale) page(n AutoscaledNode) (*url.URL, error) {
+	if !strings.Contains(a.URL, "{ip}") && !strings.Contains(a.URL, "{id}") {
+		return nil, errors.New("must contain {ip} or {id}, because every node needs its own URL")
+	}
+	ip := strings.NewReplacer(".", "-", ":", "-").Replace(n.IP.StringExpanded())
+	text := strings.NewReplacer("{ip}", ip, "{id}", string(n.ID), "{region}", string(n.Region)).Replace(a.URL)
+	u, err := url.Parse(strings.ToLower(strings.TrimSuffix(text, "/")))
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.String() != u.Scheme+"://"+u.Host {
+		return nil, errors.New("is not a URL like https://{ip}.edge.example.org")
+	}
+	return u, nil
+}
+
+// Names of an autoscaled node's own files.
+const (
+	AutoscaledCA     = "ca.crt"
+	AutoscaledCert   = "node.crt"
+	AutoscaledKey    = "node.key"
+	AutoscaledConfig = "node.yaml"
+)
+
+// ForAutoscaled derives an autoscaled node's configuration from c, which must come from Load. It returns all of the
+// node's files by name, except for its certificate and private key. They include the region key only if the node is in
+// c's region, and never the issuers or the credentials for an external etcd.
+func (c Config) ForAutoscaled(n AutoscaledNode) (map[string][]byte, error) {
+	from := c
+	c.relocate(NewNode{ID: n.ID, Region: n.Region, Host: n.Host})
+	c.Data, c.GeoIP.File = "", "" // the database is too large to send
+	c.Log = Log{Control: c.Log.Control, Endpoints: c.Log.Endpoints, CA: c.Log.CA}
+	c.Admin = Admin{Listen: withHost("127.0.0.1", c.Admin.Listen), MetricsListen: withHost("", c.Admin.MetricsListen)}
+	files, err := c.sharedFiles()
+	if err != nil {
+		return nil, err
+	}
+	c.TLS = TLS{CA: AutoscaledCA, Cert: AutoscaledCert, Key: AutoscaledKey}
+	own := map[string]string{AutoscaledCA: from.TLS.CA}
+	if n.Region == from.Region && from.TLS.Region != "" {
+		c.TLS.Region = "node.region"
+		own[c.TLS.Region] = from.TLS.Region
+	}
+	if a := from.Autoscale; a.URL != "" {
+		u, err := a.page(n)
+		if err != nil {
+			return nil, err
+		}
+		c.HTTP.URL = u.String()
+		if u.Scheme == "https" {
+			c.HTTP.Listen = ":" + cmp.Or(u.Port(), "443")
+		}
+		if a.Cert != "" {
+			c.HTTP.Cert, c.HTTP.Key = "node-web.crt", "node-web.key"
+			own[c.HTTP.Cert], own[c.HTTP.Key] = a.Cert, a.Key
+		} else if u.Scheme == "https" {
+			c.ACME = from.ACME
+			c.ACME.Hosts = []string{u.Hostname()}
+			if c.ACME.Roots != "" {
+				c.ACME.Roots = "node-acme.crt"
+				own[c.ACME.Roots] = from.ACME.Roots
+			}
+		}
+	}
+	for name, path := range own {
+		if files[name], err = os.ReadFile(path); err != nil {
+			return nil, err
+		}
+	}
+	files[AutoscaledConfig], err = c.sparse().YAML()
+	return files, err
+}
+
+// withHost replaces the host of a listen address. It returns "" for an empty address.
+func withHost(host, address string) string {
+	_, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return ""
+	}
+	return net.JoinHostPort(host, port)
+}

@@ -1,0 +1,246 @@
+package autoscale
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"rotunda/cascade/nodecert"
+	"rotunda/node/config"
+	"rotunda/node/identity"
+)
+
+const (
+	// refreshMax is the longest interval between two requests of a running node. It bounds how long new keys and a
+	// revocation take to reach the node.
+	refreshMax = time.Minute
+	// retryFirst and retryMax bound the delay between attempts to join.
+	retryFirst, retryMax = 250 * time.Millisecond, 15 * time.Second
+)
+
+// RefusedError is a server's definite refusal. Repeating the request does not help.
+type RefusedError struct {
+	Revoked bool // the token has been revoked
+	reason  string
+}
+
+func (e *RefusedError) Error() string { return e.reason }
+
+// Client obtains and renews an autoscaled node's files.
+type Client struct {
+	Addresses []string               // host:port of the servers, tried in order
+	Token     func() (string, error) // called for each request, so that the token can be replaced
+	Host      string                 // the address to advertise; if empty, the server uses the source address
+	Dir       string                 // directory for the node's key, certificate and configuration
+	Logger    *slog.Logger
+}
+
+// ConfigFile returns the path of the node's configuration.
+func (c *Client) ConfigFile() string { return c.path(config.AutoscaledConfig) }
+
+func (c *Client) path(name string) string { return filepath.Join(c.Dir, name) }
+
+// stored returns the identity in c.Dir, or nil if there is none that is valid.
+func (c *Client) stored() *identity.Node {
+	n, err := identity.LoadNode(c.path(config.AutoscaledCA), c.path(config.AutoscaledCert), c.path(config.AutoscaledKey), time.Now())
+	if err != nil {
+		return nil
+	}
+	return n
+}
+
+// Join returns when c.Dir holds a valid identity and configuration. It retries until a server admits or refuses the
+// node. A node that still has a valid certificate starts with its stored files, unless its token has been revoked.
+func (c *Client) Join(ctx context.Context) error {
+	for delay := retryFirst; ; delay = min(2*delay, retryMax) {
+		_, err := c.refresh(ctx)
+		refused, definite := errors.AsType[*RefusedError](err)
+		switch {
+		case err == nil || ctx.Err() != nil || definite && refused.Revoked:
+			return err
+		case c.stored() != nil:
+			c.Logger.Warn("starting with the stored certificate and configuration", "error", err)
+			return nil
+		case definite:
+			return err
+		}
+		c.Logger.Warn("cannot join the mesh yet", "error", err, "retry_in", delay)
+		if !pause(ctx, delay) {
+			return ctx.Err()
+		}
+	}
+}
+
+// Renew keeps the files current and calls changed after it has replaced any. It returns nil when ctx ends. It returns an
+// error when the node must leave, because its token was revoked or its certificate is about to expire.
+func (c *Client) Renew(ctx context.Context, changed func()) error {
+	var interval time.Duration
+	var end time.Time
+	for {
+		if n := c.stored(); n != nil && !n.NotAfter().Equal(end) {
+			end = n.NotAfter()
+			interval = max(min(time.Until(end)/10, refreshMax), retryFirst)
+		}
+		if !pause(ctx, interval) {
+			return nil
+		}
+		updated, err := c.refresh(ctx)
+		if updated {
+			changed()
+		}
+		refused, definite := errors.AsType[*RefusedError](err)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case err == nil:
+		case definite && refused.Revoked:
+			return err
+		case time.Until(end) < 2*interval:
+			return fmt.Errorf("cannot renew the certificate, which expires at %s: %w", end.UTC().Format(time.RFC3339), err)
+		default:
+			c.Logger.Warn("cannot renew the certificate yet", "expires", end.UTC(), "error", err)
+		}
+	}
+}
+
+// pause waits for between three quarters of d and d, so that nodes that start together spread their requests.
+func pause(ctx context.Context, d time.Duration) (ok bool) {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d - rand.N(d/4+1)):
+		return true
+	}
+}
+
+// refresh fetches the node's files from the first server that answers, and reports whether any of them changed.
+func (c *Client) refresh(ctx context.Context) (changed bool, err error) {
+	text, err := c.Token()
+	if err != nil {
+		return false, &RefusedError{reason: err.Error()}
+	}
+	t, err := parseToken(text)
+	if err != nil {
+		return false, &RefusedError{reason: err.Error()}
+	}
+	request, err := identity.RequestFor(c.path(config.AutoscaledKey))
+	if err != nil {
+		return false, &RefusedError{reason: err.Error()}
+	}
+	body, err := json.Marshal(joinRequest{Token: t.text(), Request: request, Host: c.Host})
+	if err != nil {
+		return false, err
+	}
+	old := c.stored()
+	var errs []error
+	for _, address := range c.Addresses {
+		files, err := c.post(ctx, address, c.tlsConfig(t, old), body)
+		if err == nil {
+			return c.install(files, old)
+		}
+		errs = append(errs, fmt.Errorf("%s: %w", address, err))
+	}
+	return false, errors.Join(errs...)
+}
+
+// tlsConfig accepts only a permanent node of the mesh: one signed by the token's CA, or by a CA that the node trusts.
+func (c *Client) tlsConfig(t token, old *identity.Node) *tls.Config {
+	cfg := &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true} // VerifyConnection verifies the chain
+	if old != nil {
+		cfg.Certificates = []tls.Certificate{old.Certificate}
+	}
+	cfg.VerifyConnection = func(s tls.ConnectionState) error {
+		chain, roots := s.PeerCertificates, x509.NewCertPool()
+		if old != nil {
+			roots = old.Roots.Clone()
+		}
+		if i := slices.IndexFunc(chain, func(ca *x509.Certificate) bool { return pinOf(ca) == t.pin }); i >= 0 {
+			roots.AddCert(chain[i])
+		} else if old == nil {
+			return errors.New("the server's CA does not match the token: check the address, and create a new token if the CA was replaced")
+		}
+		if nodecert.Issued(chain) {
+			return errors.New("the server is an autoscaled node")
+		}
+		_, err := nodecert.Verify(chain, roots, time.Now(), x509.ExtKeyUsageServerAuth)
+		return err
+	}
+	return cfg
+}
+
+func (c *Client) post(ctx context.Context, address string, secure *tls.Config, body []byte) (map[string][]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, ExchangeTimeout)
+	defer cancel()
+	q, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+address+joinPath, bytes.NewReader(body))
+	if err != nil {
+		return nil, &RefusedError{reason: "not an address like 192.0.2.7:" + config.JoinPort}
+	}
+	resp, err := (&http.Transport{TLSClientConfig: secure, DisableKeepAlives: true}).RoundTrip(q)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	var out joinResponse
+	if err := json.NewDecoder(io.LimitReader(resp.Body, responseMax)).Decode(&out); err != nil {
+		return nil, fmt.Errorf("invalid response with status %d (is this the port of autoscale.listen?): %w", resp.StatusCode, err)
+	}
+	switch resp.StatusCode {
+	case http.StatusOK:
+		return out.Files, nil
+	case http.StatusBadRequest, http.StatusForbidden, http.StatusGone:
+		return nil, &RefusedError{Revoked: resp.StatusCode == http.StatusGone, reason: out.Error}
+	}
+	return nil, errors.New(out.Error)
+}
+
+// install writes the files that differ from those in c.Dir and removes the obsolete ones. The certificate is written
+// last, so a valid certificate implies that the other files exist.
+func (c *Client) install(files map[string][]byte, old *identity.Node) (changed bool, err error) {
+	key, err := os.ReadFile(c.path(config.AutoscaledKey))
+	if err != nil {
+		return false, err
+	}
+	chain := files[config.AutoscaledCert]
+	fresh, err := tls.X509KeyPair(chain, key)
+	if err != nil {
+		return false, fmt.Errorf("the server sent an invalid certificate: %w", err)
+	}
+	delete(files, config.AutoscaledCert)
+	delete(files, config.AutoscaledKey)
+	if changed, err = identity.Replace(c.Dir, files); err != nil {
+		return changed, err
+	}
+	if old == nil || due(old.Certificate, fresh, time.Now()) {
+		if _, err := identity.Replace(c.Dir, map[string][]byte{config.AutoscaledCert: chain}); err != nil {
+			return changed, err
+		}
+		changed = true
+	}
+	entries, err := os.ReadDir(c.Dir)
+	for _, e := range entries {
+		if _, current := files[e.Name()]; !current && e.Name() != config.AutoscaledCert && e.Name() != config.AutoscaledKey {
+			err = errors.Join(err, os.Remove(c.path(e.Name())))
+		}
+	}
+	return changed, err
+}
+
+// due reports whether fresh should replace old: if a third of old's lifetime has passed, if fresh expires sooner, or if
+// the token or the issuer has changed.
+func due(old, fresh tls.Certificate, now time.Time) bool {
+	was, is := old.Leaf, fresh.Leaf
+	return was.NotAfter.Sub(now) < is.NotAfter.Sub(now)*2/3 || was.NotAfter.Sub(is.NotAfter) > refreshMax ||
+		was.Subject.SerialNumber != is.Subject.SerialNumber || !slices.EqualFunc(old.Certificate[1:], fresh.Certificate[1:], bytes.Equal)
+}
