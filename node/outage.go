@@ -33,6 +33,7 @@ func (n *Node) answerNeighbours(c *control.Control, recordings *recording.Store)
 		peercall.Forward:        c.ServeForward,
 		peercall.Recordings:     recordings.Serve,
 		peercall.WebCertificate: n.acme.Serve,
+		peercall.WebAsset:       serveAsset,
 	}
 	n.mesh.OnFetch(func(ctx context.Context, _ rotunda.NodeID, request []byte) []byte { return calls.Serve(ctx, request) })
 	n.onFlood(floodOfflineDecision, c.ReceiveDecision)

@@ -1,10 +1,71 @@
 package node
 
 import (
+	"context"
+	"encoding/json"
+	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"rotunda/internal/peercall"
+	"rotunda/node/web"
 )
+
+const (
+	// assetTimeout is the timeout for fetching an asset from peers. assetRate and assetBurst limit such calls per second.
+	assetTimeout = 5 * time.Second
+	assetRate    = 10
+	assetBurst   = 100
+)
+
+// assetRequest asks a peer for a file of its web bundle. The response is the file, or empty.
+type assetRequest struct {
+	peercall.Protocol
+	Name string `json:"name"`
+}
+
+// serveAsset answers an assetRequest.
+func serveAsset(_ context.Context, request []byte) []byte {
+	var r assetRequest
+	if json.Unmarshal(request, &r) != nil {
+		return nil
+	}
+	return web.Asset(r.Name)
+}
+
+// fetchAsset asks one peer of each other version for a file of its web bundle.
+func (n *Node) fetchAsset(ctx context.Context, limit *rate.Limiter, name string) []byte {
+	ctx, cancel := context.WithTimeout(ctx, assetTimeout)
+	defer cancel()
+	request, err := json.Marshal(assetRequest{peercall.WebAsset, name})
+	if err != nil {
+		panic(err) // strings and numbers always marshal
+	}
+	members, asked := n.mesh.Members(), map[string]bool{n.build.Version: true}
+	for _, i := range rand.Perm(len(members)) {
+		if m := members[i]; m.State.Up() && !asked[m.Version] && limit.Allow() {
+			body, err := n.mesh.Fetch(ctx, m.ID, request)
+			if len(body) > 0 {
+				return body
+			}
+			asked[m.Version] = err == nil
+		}
+	}
+	return nil
+}
+
+// withPublicName adds to the web port's handler what it needs under a name that leads to several nodes.
+func (n *Node) withPublicName(next http.Handler) http.Handler {
+	if n.cfg.HTTP.PublicURL == "" {
+		return next
+	}
+	limit := rate.NewLimiter(assetRate, assetBurst)
+	return n.rejectMisdirected(web.WithPeerAssets(next, func(ctx context.Context, name string) []byte { return n.fetchAsset(ctx, limit, name) }))
+}
 
 // sessionBase returns the prefix of the URL of a media session that r opens. A session exists on one node only, so its URL
 // names that node if the request came through the mesh's public name. Otherwise the URL is relative.
@@ -22,9 +83,6 @@ func (n *Node) sessionBase(r *http.Request) string {
 // connection after this status (RFC 9113 §9.1.1).
 func (n *Node) rejectMisdirected(next http.Handler) http.Handler {
 	public, own := hostnameOf(n.cfg.HTTP.PublicURL), hostnameOf(n.cfg.HTTP.URL)
-	if public == "" {
-		return next
-	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ProtoMajor == 2 && r.TLS != nil && strings.EqualFold(r.TLS.ServerName, public) {
 			if host := hostnameOf("//" + r.Host); host != public && host != own && n.serves("https://"+r.Host) {

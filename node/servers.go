@@ -83,7 +83,7 @@ func (n *Node) serveWeb(ctx context.Context, door *api.API, feeds http.Handler) 
 		mux.Handle("/v1/rooms/{room}/"+string(kind)+"/{session}", media)
 	}
 	mux.Handle("GET /v1/rooms/{room}/listen.opus", door.Within(n.redirectToNearer(door, http.HandlerFunc(n.listenHTTP))))
-	s := n.server(n.rejectMisdirected(api.Identified(n.withReadiness(mux))))
+	s := n.server(n.withPublicName(api.Identified(n.withReadiness(mux))))
 	s.ConnContext = withConnection
 	s.RegisterOnShutdown(door.CloseStreams)
 	return runServer(ctx, s, func() error { return port.serve(s) })

@@ -25,6 +25,8 @@ var (
 	Recordings = Protocol{Recording: 1}
 	// WebCertificate shares the ACME certificate and challenges of a public name.
 	WebCertificate = Protocol{Version: 3}
+	// WebAsset fetches a file of the web bundle from a node of another version.
+	WebAsset = Protocol{Version: 4}
 )
 
 // Handler returns the response to a request, or nil if it has none. The request is untrusted input.

@@ -6,6 +6,7 @@ import { keepInvitation, loadInvitation } from "../client/room/invitations.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
 import { useApp, useBusy, useStore } from "./hooks.ts";
+import { useShareOrigin } from "./share-origin.ts";
 
 /** freshKey returns a new key for an invitation link. */
 export function freshKey(): string {
@@ -32,6 +33,7 @@ export function VisibilityField({ value, change }: { value: Visibility; change: 
 
 /** useInvitation returns a private room's invitation link, or "" if this browser does not have its current key. Only hosts can tell. */
 export function useInvitation(view: View): string {
+  const origin = useShareOrigin();
   const hash = view.admission?.link ?? "";
   const key = loadInvitation(view.id);
   const [known, setKnown] = useState({ key: "", hash: "" });
@@ -39,7 +41,7 @@ export function useInvitation(view: View): string {
     if (hash !== "" && crypto.subtle) void crypto.subtle.digest("SHA-256", new TextEncoder().encode(key)).then((sum) => setKnown({ key, hash: newKey(new Uint8Array(sum)) }));
   }, [key, hash]);
   const current = hash !== "" && key !== "" && (!crypto.subtle || (known.key === key && known.hash === hash)); // plain HTTP pages cannot hash
-  return current ? `${linkOf(location.origin, view.id)}#key=${key}` : "";
+  return current ? `${linkOf(origin, view.id)}#key=${key}` : "";
 }
 
 /** Admission holds the host's controls over who can find and enter the room. */

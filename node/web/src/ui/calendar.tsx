@@ -3,6 +3,7 @@ import { linkOf } from "../client/core/place.ts";
 import { useApp } from "./hooks.ts";
 import { text } from "../text/text.ts";
 import { Calendar } from "./icons.tsx";
+import { useShareOrigin } from "./share-origin.ts";
 
 /** A room that is to come, as far as a calendar has to know it. */
 interface Coming {
@@ -15,12 +16,13 @@ interface Coming {
 
 /** CalendarLink puts a room into the person's own calendar, which then reminds them. */
 export function CalendarLink({ room }: { room: Coming }): JSX.Element | null {
+  const origin = useShareOrigin();
   const app = useApp();
   const { startsAt } = room;
   if (startsAt === null || Number.isNaN(Date.parse(startsAt))) return null;
   const save = async () => {
     const { calendarOf } = await import("../client/core/calendar.ts");
-    const file = calendarOf({ ...room, startsAt, url: linkOf(location.origin, room.id) }, app.clock.now);
+    const file = calendarOf({ ...room, startsAt, url: linkOf(origin, room.id) }, app.clock.now);
     const url = URL.createObjectURL(new Blob([file], { type: "text/calendar;charset=utf-8" }));
     const link = document.createElement("a");
     link.href = url;

@@ -5,6 +5,7 @@ import { timeOf } from "../client/core/recorded.ts";
 import type { Session } from "../client/room/session.ts";
 import { span, text } from "../text/text.ts";
 import { useBusy } from "./hooks.ts";
+import { useShareOrigin } from "./share-origin.ts";
 
 interface Props {
   session: Session;
@@ -15,6 +16,7 @@ interface Props {
 
 /** RecordingEditor lets the owner trim a recording, name its chapters and set who may play it. */
 export function RecordingEditor({ session, recorded, player, edited }: Props): JSX.Element {
+  const origin = useShareOrigin();
   const [busy, run] = useBusy();
   const [chapters, setChapters] = useState<{ at: string; from: number; title: string }[] | null>(null); // null until the chapters are edited
   const says = text.recording;
@@ -54,7 +56,7 @@ export function RecordingEditor({ session, recorded, player, edited }: Props): J
             <option value="private">{says.private}</option>
           </select>
         </label>
-        {recorded.access === "public" && <a href={`/feeds/${encodeURIComponent(session.me ?? "")}.xml`}>{says.feed}</a>}
+        {recorded.access === "public" && <a href={`${origin}/feeds/${encodeURIComponent(session.me ?? "")}.xml`}>{says.feed}</a>}
         <fieldset class="stack">
           <legend>{says.chapters}</legend>
           {listed.map((chapter, i) => (

@@ -9,6 +9,7 @@ import { span, text } from "../text/text.ts";
 import { useDownloadToken } from "./download-token.ts";
 import { useApp, useBusy, useCopy, useStore } from "./hooks.ts";
 import { RecordingEditor } from "./recording-editor.tsx";
+import { useShareOrigin } from "./share-origin.ts";
 
 /** Replay plays the recording of a room that has ended. Its owner can edit and delete it. revision changes when the user has removed their voice. */
 export function Replay({ session, view, owns, revision, deleted }: { session: Session; view: View; owns: boolean; revision: number; deleted: () => void }): JSX.Element {
@@ -97,6 +98,7 @@ interface PlayerProps {
  * link.
  */
 function Player({ sources, player, view, recorded, loaded, broken }: PlayerProps): JSX.Element {
+  const origin = useShareOrigin();
   const copy = useCopy();
   const [speed, setSpeed] = useState(1);
   const [skips, setSkips] = useState(false);
@@ -149,7 +151,7 @@ function Player({ sources, player, view, recorded, loaded, broken }: PlayerProps
             <input type="checkbox" role="switch" checked={skips} onChange={(e) => setSkips(e.currentTarget.checked)} />
             {says.skip}
           </label>
-          <button type="button" class="plain" onClick={() => void copy(linkOf(location.origin, view.id) + momentOf(recorded, player.current?.currentTime ?? 0))}>
+          <button type="button" class="plain" onClick={() => void copy(linkOf(origin, view.id) + momentOf(recorded, player.current?.currentTime ?? 0))}>
             {says.moment}
           </button>
         </div>

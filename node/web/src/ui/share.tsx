@@ -11,11 +11,13 @@ import { Admission, freshKey, useInvitation } from "./admission.tsx";
 import { Dialog } from "./dialog.tsx";
 import { useBusy, useCopy } from "./hooks.ts";
 import { Copy, Share } from "./icons.tsx";
+import { useShareOrigin } from "./share-origin.ts";
 
 /** ShareSheet hands the room's link on: by the system's own sheet, as a copy, as a picture for another phone's camera. */
 export function ShareSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
+  const origin = useShareOrigin();
   const invitation = useInvitation(view);
-  const listeners = invitation || linkOf(location.origin, view.id);
+  const listeners = invitation || linkOf(origin, view.id);
   return (
     <Dialog title={text.share.title} close={close}>
       <Link label={invitation ? text.admission.invitation : text.share.listeners} url={listeners} title={view.title} />
@@ -29,6 +31,7 @@ export function ShareSheet({ session, view, close }: { session: Session; view: V
 
 /** Speakers makes the link by which people are invited to the stage, shows it where it was made, and takes it back. */
 function Speakers({ session, view }: { session: Session; view: View }): JSX.Element {
+  const origin = useShareOrigin();
   const [made, setMade] = useState<MadeLink | null>(null);
   const [busy, run] = useBusy();
   const at = view.speakerLink?.at ?? "";
@@ -42,7 +45,7 @@ function Speakers({ session, view }: { session: Session; view: View }): JSX.Elem
     });
   return (
     <div class="share-link">
-      {at !== "" && key !== "" ? <Link label={text.share.speakers} url={speakersLinkOf(location.origin, view.id, key)} title={view.title} /> : <h3>{text.share.speakers}</h3>}
+      {at !== "" && key !== "" ? <Link label={text.share.speakers} url={speakersLinkOf(origin, view.id, key)} title={view.title} /> : <h3>{text.share.speakers}</h3>}
       <p class="soft fine">{at !== "" && key === "" ? text.share.elsewhere : text.share.speakersLead}</p>
       <div class="actions start">
         {(at === "" || key === "") && (

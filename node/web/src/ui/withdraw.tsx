@@ -8,12 +8,14 @@ import { text } from "../text/text.ts";
 import { Dialog } from "./dialog.tsx";
 import { Farewell } from "./gone.tsx";
 import { useApp, useBusy, useCopy, useTitle } from "./hooks.ts";
+import { useShareOrigin } from "./share-origin.ts";
 
 /** Withdrawal tokens by user and room. A room keeps only a few for each user, so copying the link again reuses the token. */
 const tokens = new Map<string, string>();
 
 /** Withdraw has the buttons that remove the user's voice from a recording: now, after one confirmation, or later through a link. */
 export function Withdraw({ session, room, removed }: { session: Session; room: string; removed: () => void }): JSX.Element {
+  const origin = useShareOrigin();
   const [busy, run] = useBusy();
   const [asking, setAsking] = useState(false);
   const copy = useCopy();
@@ -22,7 +24,7 @@ export function Withdraw({ session, room, removed }: { session: Session; room: s
     const key = `${session.me} ${room}`;
     const token = tokens.get(key) ?? (await session.api.keyToAgreement());
     tokens.set(key, token);
-    await copy(`${linkOf(location.origin, room)}#token=${token}`);
+    await copy(`${linkOf(origin, room)}#token=${token}`);
   };
   const remove = async () => {
     if (!(await run(() => session.api.agree(false)))) return;

@@ -60,6 +60,7 @@ export interface Door {
   create: "everyone" | "accounts" | "scope";
   visibility?: Visibility; // of new rooms that ask for none; older nodes have only public rooms
   recordingKeepSeconds?: number;
+  publicUrl?: string; // the origin of shared links, if the mesh has a public name
   record?: boolean; // hosts may record; a node of before does not say
 }
 
@@ -117,6 +118,7 @@ export interface Edge {
 export interface RegionEdge extends Edge {
   load?: number; // percent of its CPU
   position?: number[]; // network coordinates in ms
+  shared?: boolean; // only for the responding node: the mesh has a name that leads to any node
 }
 
 /** A region that a room may be kept in. */

@@ -96,7 +96,9 @@ export class Finder {
     const base = route.base;
     const { self, edges } = await this.#list();
     const nodes = edges.map(nodeOf).filter((node) => policy.allows(performance.now(), node.base));
-    const search = new Search({ region: "", ...(self && nodeOf(self)), base }, nodes, first ? loadHint(route.own) : undefined);
+    // Under the mesh's public name, each request may reach another node, so the client moves to a node's own name even if none is nearer.
+    const own = self?.shared && policy.allows(performance.now(), nodeOf(self).base) ? nodeOf(self).base : base;
+    const search = new Search({ region: "", ...(self && nodeOf(self)), base: own }, nodes, first ? loadHint(route.own) : undefined);
     const running = new Set<Promise<unknown>>();
     for (;;) {
       await this.#idle(signal);
@@ -109,7 +111,7 @@ export class Finder {
     }
     if (route.base !== base) return; // the client changed nodes during the search, so a new search is due
     const result = search.result(policy.margin(performance.now()));
-    if (result.move && !(await go(result.node.base))) {
+    if (result.node.base !== base && !(await go(result.node.base))) {
       policy.searched(performance.now(), { rtt: 0, move: false, unsure: false });
       this.avoid(result.node.base);
       return;
