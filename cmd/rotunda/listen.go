@@ -40,10 +40,14 @@ Summary fields:
   expected        packets that should have arrived
   missing         packets that never arrived
   late            packets too late for a player that buffers 60 ms and pauses when its buffer is empty
-  longest_gap_ms  longest run of missing, late or cut-off audio
+  longest_gap_ms  longest run of missing, late or cut-off audio, including an outage at the end
   age_ms          age of the audio on arrival, by the sender's clock and this machine's
   join_ms         time from the session request to the first packet
   sessions        1, plus one for each move to another node
+  seconds         how long the command listened
+  audio_seconds   length of the audio that arrived; a silent room sends little
+
+The exit status is 1 if no audio arrived at all.
 
 Listening starts at the link's node and moves to the nearest one without a gap, unless --pin is given.
 If the node fails or is drained, the command switches to another one and counts any gap as missing.

@@ -125,11 +125,13 @@ func TestSpeakOpensARoom(t *testing.T) {
 	ear.stderr.waitFor(t, `"title":"From here"`)
 	time.Sleep(time.Second) // of sound: what is tested is that there is some
 	ear.cancel()
-	if status := ear.ended(t); status != exitDone || !strings.HasPrefix(ear.stdout.String(), "from us-east-1: ") {
-		t.Errorf("listen: status %d, %s", status, ear.stdout)
-	}
+	status, want := ear.ended(t), exitDone
 	if strings.Contains(ear.stdout.String(), " 0 packets expected") {
+		want = exitFailed
 		timing.Errorf(t, "listen received no packet within a second: %s", ear.stdout)
+	}
+	if status != want || !strings.HasPrefix(ear.stdout.String(), "from us-east-1: ") {
+		t.Errorf("listen: status %d, %s", status, ear.stdout)
 	}
 	speaker.cancel()
 	if status := speaker.ended(t); status != exitDone {
@@ -165,6 +167,10 @@ func TestHostSaysNo(t *testing.T) {
 	}
 	if status := ear.ended(t); status != exitFailed || !strings.Contains(ear.stderr.String(), "a host removed you from the room") {
 		t.Errorf("a listener who was removed: status %d, %s", status, ear.stderr)
+	}
+	status, stdout, stderr := call(t, "listen", rows[0].url+"/r/"+string(id), "--duration", "300ms", "--json")
+	if status != exitFailed || !strings.Contains(stdout, `"audio_seconds":0}`) || !strings.Contains(stderr, "no audio arrived") {
+		t.Errorf("a room in which no one has spoken: status %d, %s%s", status, stdout, stderr)
 	}
 	if status, _, stderr := call(t, "listen", rows[0].url+"/r/nosuchroom"); status != exitFailed || !strings.Contains(stderr, "there is no room nosuchroom") {
 		t.Errorf("a room that is not there: status %d, %s", status, stderr)

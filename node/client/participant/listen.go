@@ -33,9 +33,12 @@ type ListenOptions struct {
 	Placement
 }
 
+// ErrNoAudio means that the listener joined the room but did not receive a single packet.
+var ErrNoAudio = errors.New("no audio arrived: either no one has spoken in the room yet, or its audio does not reach this node")
+
 // Listen receives a room's audio and returns a summary. The summary is nil if the listener failed before receiving any
-// audio. Listen returns [sink.ErrExists] if the file must not be overwritten, and an [api.TokenError] for a malformed
-// token.
+// audio. Listen returns [sink.ErrExists] if the file must not be overwritten, an [api.TokenError] for a malformed
+// token, and a summary with [ErrNoAudio] if nothing arrived.
 func Listen(ctx context.Context, o ListenOptions) (summary *sink.Summary, err error) {
 	e, err := sink.New(o.Sink)
 	if err != nil {
@@ -49,9 +52,12 @@ func Listen(ctx context.Context, o ListenOptions) (summary *sink.Summary, err er
 	l := &listener{Client: c, room: o.At.Room, rewind: o.Rewind, log: o.Log, sink: e}
 	requested := time.Now()
 	node, err := l.listen(ctx, o.Duration, o.Placement)
-	s := e.Finish(requested)
+	s := e.Finish(requested, l.stopped)
 	if err != nil && s.Join == nil {
 		return nil, unlessCanceled(ctx, err)
+	}
+	if e.Empty() {
+		err = ErrNoAudio
 	}
 	s.Node, s.Sessions = node, l.sessions
 	return &s, err
@@ -72,6 +78,7 @@ type listener struct {
 	removal  atomic.Pointer[time.Time] // time of the user's last removal before this join, or zero; set when the first session opens
 	pass     string                    // token that readmits the user to a locked room; owned by open, which never runs concurrently
 	sessions int
+	stopped  time.Time // when listening ended
 }
 
 // errLost means that the media connection ended unexpectedly.
@@ -103,6 +110,7 @@ func (l *listener) listen(ctx context.Context, duration time.Duration, p Placeme
 	}
 	c := newReconnector(l, first)
 	err = l.receive(ctx, c, duration)
+	l.stopped = time.Now()
 	node = l.nodeName(c.cur)
 	c.end()
 	return node, err

@@ -153,11 +153,21 @@ func (e *Sink) Show(v room.View) { e.meter.show(e, v) }
 // Clear removes the meter from the terminal.
 func (e *Sink) Clear() { e.meter.clear() }
 
-// Finish flushes the buffered packets and returns the summary. requested is when the first session was requested.
-func (e *Sink) Finish(requested time.Time) Summary {
+// Finish flushes the buffered packets and returns the summary. requested is when the first session was requested,
+// and stopped is when listening ended. An outage that lasts until then counts as a gap.
+func (e *Sink) Finish(requested, stopped time.Time) Summary {
 	e.order.flush(e.play)
-	return e.tally.summary(e.first.Sub(requested))
+	if e.first.IsZero() {
+		e.tally.gapMax = stopped.Sub(requested)
+	}
+	e.tally.idleUntil(stopped)
+	s := e.tally.summary(e.first.Sub(requested))
+	s.Seconds = stopped.Sub(requested).Round(time.Millisecond).Seconds()
+	return s
 }
+
+// Empty reports whether the sink has received no audio at all, neither live nor through Rewind.
+func (e *Sink) Empty() bool { return e.first.IsZero() && e.rewound == 0 }
 
 // Close closes the file. Its error includes the first write error.
 func (e *Sink) Close() error {

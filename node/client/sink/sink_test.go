@@ -32,12 +32,39 @@ func TestAge(t *testing.T) {
 		sender.known = i >= 50
 		e.Receive(session, rtc.Received{Sequence: uint16(i), Timestamp: ts, Payload: []byte{15 << 3}, Arrival: start.Add(time.Duration(i)*rotunda.FrameDuration + 80*time.Millisecond)})
 	}
-	s := e.Finish(start)
+	s := e.Finish(start, start.Add(2*time.Second))
 	if s.Age.P50 == nil || *s.Age.P50 != 80 || *s.Age.P99 != 80 || e.tally.ages.count != 50 {
 		t.Errorf("ages %v, %v of %d, want 80 ms of the 50 packets after the first report", deref(s.Age.P50), deref(s.Age.P99), e.tally.ages.count)
 	}
 	if s.Join == nil || *s.Join != 80 || s.Expected != 100 {
 		t.Errorf("summary %v, want 100 packets, the first after 80 ms", s)
+	}
+}
+
+func TestOutagesAreGaps(t *testing.T) {
+	start := time.Unix(1000, 0)
+	for name, c := range map[string]struct {
+		arrivals       []int // of silent 20 ms packets, in ms
+		stopped, gapMs int
+	}{
+		"silent room":    {[]int{100, 500, 900}, 1200, 0},
+		"nothing":        {nil, 57_000, 57_000},
+		"until the end":  {[]int{100, 120}, 57_120, 57_000},
+		"in the middle":  {[]int{100, 9100, 9120}, 9200, 9000},
+		"a late speaker": {[]int{9000, 9020}, 9100, 0},
+	} {
+		e, err := New(Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		session := e.AddSession(&reports{})
+		for i, ms := range c.arrivals {
+			e.Receive(session, rtc.Received{Sequence: uint16(i), Timestamp: uint32(ms * 48), Payload: []byte{15 << 3}, Arrival: start.Add(time.Duration(ms) * time.Millisecond)})
+		}
+		s := e.Finish(start, start.Add(time.Duration(c.stopped)*time.Millisecond))
+		if int(s.LongestGap) != c.gapMs || int(s.AudioSeconds*1000+.5) != 20*len(c.arrivals) || int(s.Seconds*1000+.5) != c.stopped || e.Empty() != (c.arrivals == nil) {
+			t.Errorf("%s: summary %q, empty %v; want a gap of %d ms", name, s, e.Empty(), c.gapMs)
+		}
 	}
 }
 

@@ -18,6 +18,9 @@ const (
 	quietLevel = 60
 	// ageMax is the longest age that is measured; longer ones count as this.
 	ageMax = 10 * time.Second
+	// outageMin is the shortest time without packets that counts as a gap even in a silent room, which sends a packet
+	// every 400 ms.
+	outageMin = 2 * time.Second
 )
 
 // Summary says what a listener heard, in the contract's words. A pointer is nil if nothing was measured.
@@ -25,11 +28,14 @@ type Summary struct {
 	Expected   uint64   `json:"expected"`       // packets from the first to the last that came
 	Missing    uint64   `json:"missing"`        // of these, packets that never came
 	Late       uint64   `json:"late"`           // packets too late for a player that buffers playoutDelay and waits if it has nothing
-	LongestGap float64  `json:"longest_gap_ms"` // most audio in a row that was missing, too late, or skipped
+	LongestGap float64  `json:"longest_gap_ms"` // most audio in a row that was missing, too late, or skipped; or the longest outage
 	Age        Ages     `json:"age_ms"`
 	Join       *float64 `json:"join_ms"`  // from asking for the session to the first packet
 	Node       string   `json:"node"`     // the last node that served
 	Sessions   int      `json:"sessions"` // 1, and one more for each node that was left or died
+
+	Seconds      float64 `json:"seconds"`       // from asking for the session to the end of listening
+	AudioSeconds float64 `json:"audio_seconds"` // length of the audio that arrived
 }
 
 // Ages are percentiles, in milliseconds, of how old the audio was when it came. An age runs from the instant of the sound by the
@@ -85,11 +91,15 @@ type tally struct {
 	begun                   bool
 	gap, gapMax             time.Duration
 	ages                    histogram
+
+	audio       time.Duration // total length of the packets played
+	lastArrival time.Time
 }
 
 // arrived judges whether a packet that plays for d came in time, and returns how long the player is silent because of it. A player that
 // has nothing else to play waits for the packet and goes on from there. A player that has newer packets leaves it out.
 func (t *tally) arrived(now time.Time, at int64, d time.Duration) (silent time.Duration) {
+	t.idleUntil(now)
 	if t.started.IsZero() {
 		t.started, t.first, t.newest = now, at, at
 	}
@@ -108,6 +118,16 @@ func (t *tally) arrived(now time.Time, at int64, d time.Duration) (silent time.D
 	return late
 }
 
+// idleUntil records that no packet arrived between the previous one and now.
+func (t *tally) idleUntil(now time.Time) {
+	if idle := now.Sub(t.lastArrival); !t.lastArrival.IsZero() && idle >= outageMin {
+		t.gapMax = max(t.gapMax, idle)
+	}
+	if now.After(t.lastArrival) {
+		t.lastArrival = now
+	}
+}
+
 // turn starts judging times afresh, because the next packet comes from another node with another delay.
 func (t *tally) turn() { t.started, t.earliest = time.Time{}, 0 }
 
@@ -117,6 +137,7 @@ func (t *tally) aged(d time.Duration) { t.ages.add(d) }
 // played takes the next packet in order.
 func (t *tally) played(p packet) {
 	t.received++
+	t.audio += p.duration
 	if t.begun {
 		hole := p.seq - t.last.seq - 1
 		t.missing += hole
@@ -148,6 +169,7 @@ func (t *tally) expected() uint64 { return t.received + t.missing }
 // summary returns the counts in the contract's words. The caller fills in the node and the sessions.
 func (t *tally) summary(join time.Duration) Summary {
 	s := Summary{Expected: t.expected(), Missing: t.missing, Late: t.late, LongestGap: milliseconds(t.gapMax)}
+	s.AudioSeconds = t.audio.Round(time.Millisecond).Seconds()
 	if t.received > 0 {
 		j := milliseconds(join)
 		s.Join = &j
