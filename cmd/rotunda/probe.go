@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -168,7 +169,7 @@ func probeOnce(ctx context.Context, p *probe.Probe, out io.Writer) error {
 		if r.Err != nil {
 			failed, result = append(failed, region), "-\t-\tfailed: "+console.Printable(r.Err.Error())
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\n", region, console.Printable(r.Node), result)
+		fmt.Fprintf(table, "%s\t%s\t%s\n", region, console.Printable(cmp.Or(r.Node, "-")), result)
 	}
 	if err := table.Flush(); err != nil || len(failed) == 0 {
 		return err
@@ -197,12 +198,14 @@ func probeForever(ctx context.Context, p *probe.Probe, o probeOptions, log *slog
 			return nil
 		}
 		regions := map[string]metrics.ProbeRegion{}
-		changes.note("speaker", "the speaker is connected", "the probe cannot speak", report.Err, "node", report.Speaker.Node)
 		for _, r := range report.Regions {
 			regions[r.Region] = metrics.ProbeRegion{Success: r.Err == nil, Join: r.Join, Delay: r.Delay}
-			changes.note("region "+r.Region, "the region hears the tone", "the region does not hear the tone", r.Err, "region", r.Region, "node", r.Node)
 		}
 		exported.Record(report.Err == nil, regions)
+		changes.note("speaker", "the speaker is connected", "the probe cannot speak", report.Err, "node", report.Speaker.Node)
+		for _, r := range report.Regions {
+			changes.note("region "+r.Region, "the region hears the tone", "the region does not hear the tone", r.Err, "region", r.Region, "node", r.Node)
+		}
 		select {
 		case <-ctx.Done():
 			return nil

@@ -38,6 +38,7 @@ type Probe struct {
 	scale     [][]byte
 	directory *directory
 	rounds    int
+	last      Report // of the previous round
 
 	host, listener *api.Client // nil before the first sign-in
 	room           hostedRoom
@@ -70,16 +71,19 @@ func (p *Probe) Round(ctx context.Context) Report {
 			break
 		}
 		a := p.attempt(ctx, at)
+		if a.convincing() && a.newlyDoubtful(p.last) { // the speaker may have been cut off after the nearer regions heard it
+			a = p.attempt(ctx, at)
+		}
 		if attempts = append(attempts, a); a.convincing() || ctx.Err() != nil {
 			break
 		}
 		heard, _ := a.count()
 		p.cfg.Log.Debug("too few regions heard the speaker", "node", at.Node, "regions", heard, "error", a.Err)
 	}
-	report := verdict(attempts)
-	p.room.suspect = report.Err != nil
-	p.directory.record(p.rounds, report.Regions)
-	return report
+	p.last = verdict(attempts)
+	p.room.suspect = p.last.Err != nil
+	p.directory.record(p.rounds, p.last.Regions)
+	return p.last
 }
 
 // attempt speaks at one node and listens in all regions.

@@ -58,6 +58,14 @@ func (r Report) convincing() bool {
 	return r.Err == nil && heard > doubtful
 }
 
+// newlyDoubtful reports whether a region that did not fail in the previous report now has an inconclusive failure.
+func (r Report) newlyDoubtful(previous Report) bool {
+	return slices.ContainsFunc(r.Regions, func(now Result) bool {
+		failedBefore := func(before Result) bool { return before.Region == now.Region && before.Err != nil }
+		return now.Err != nil && now.fault == inconclusive && !slices.ContainsFunc(previous.Regions, failedBefore)
+	})
+}
+
 // verdict returns the report of a round with the given attempts, of which there is at least one. It uses the attempt
 // that most regions heard. If the tone never left the speaker's region, the probe cannot tell which side is broken,
 // and reports a failure of the speaker.
