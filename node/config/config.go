@@ -153,8 +153,8 @@ type Admin struct {
 	// Listen (admin.listen) is the TCP address for metrics, health checks and operator commands. Default:
 	// "127.0.0.1:9090".
 	Listen string `yaml:"listen" help:"TCP address for metrics, health checks and operator commands" example:"127.0.0.1:9090"`
-	// MetricsListen (admin.metrics_listen) is an additional TCP address that serves only /metrics, /healthz and /readyz.
-	// Expose it to your monitoring system and keep admin.listen on localhost. Default: none.
+	// MetricsListen (admin.metrics_listen) is an additional TCP address that serves only /metrics, /v1/targets, /healthz
+	// and /readyz. Expose it to your monitoring system and keep admin.listen on localhost. Default: none.
 	MetricsListen string `yaml:"metrics_listen" help:"additional TCP address for metrics and health checks only" example:":9091"`
 }
 

@@ -138,8 +138,8 @@ func TestComposeMonitoring(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, region := range regions {
-		if !strings.Contains(string(b), `"`+region+`:9091"`) {
-			t.Errorf("nobody scrapes %s", region)
+		if !strings.Contains(string(b), `"http://`+region+`:9091/v1/targets"`) {
+			t.Errorf("Prometheus does not ask %s for targets", region)
 		}
 	}
 	mounts := mounted(t, p.Services["grafana"], nil)
