@@ -46,8 +46,8 @@ const { metafile } = await build({ ...options, plugins: [splitLanguages(referenc
 const relative = (file) => path.relative(dist, path.join(here, file)).replaceAll("\\", "/");
 const outputs = Object.entries(metafile.outputs);
 /** The one entry that was made of such a source. */
-const entryOf = (source) => {
-  const found = outputs.filter(([, { entryPoint }]) => entryPoint === source);
+const entryOf = (source, among = outputs) => {
+  const found = among.filter(([, { entryPoint }]) => entryPoint === source);
   if (found.length !== 1) throw new Error(`built ${found.length} files of ${source}, want 1`);
   return found[0][0];
 };
@@ -99,6 +99,28 @@ await writeFile(path.join(dist, "client/v1.d.ts"), await typesOf("client/client.
 const page = await readFile(path.join(here, "src/index.html"), "utf8");
 const filled = { "%START%": start.code.trim(), "%PARTS%": parts.join("\n    "), "%SCRIPT%": `/${relative(script)}`, "%STYLE%": `/${relative(style)}` };
 await writeFile(path.join(dist, "index.html"), page.replaceAll(/%[A-Z]+%/g, (name) => filled[name]));
+// The operator console is a separate build. Sharing chunks with it would split the listener's first load into more files.
+const operator = await build({
+  entryPoints: [path.join(here, "src/console/main.tsx"), path.join(here, "src/console/style/main.css")],
+  absWorkingDir: here,
+  outdir: path.join(dist, "assets/console"),
+  entryNames: "console-[hash]",
+  chunkNames: "[name]-[hash]",
+  bundle: true,
+  splitting: true, // the audio client is loaded when an operator listens in
+  minify: true,
+  charset: "utf8",
+  format: "esm",
+  target: ["es2022", "chrome105", "firefox110", "safari16"],
+  jsx: "automatic",
+  jsxImportSource: "preact",
+  legalComments: "none",
+  metafile: true,
+  logLevel: "warning",
+});
+const consoleFile = (source) => `/${relative(entryOf(`src/console/${source}`, Object.entries(operator.metafile.outputs)))}`;
+const consolePage = await readFile(path.join(here, "src/console/index.html"), "utf8");
+await writeFile(path.join(dist, "console.html"), consolePage.replace("%SCRIPT%", consoleFile("main.tsx")).replace("%STYLE%", consoleFile("style/main.css")));
 await cp(path.join(here, "public"), dist, { recursive: true });
 for (const library of ["preact", "uqr"]) {
   await cp(path.join(here, `node_modules/${library}/LICENSE`), path.join(dist, `licence-${library}.txt`)); // MIT asks for it where copies go

@@ -63,7 +63,7 @@ type asset struct {
 	shared    bool   // pages of other origins load it
 }
 
-// Handler serves the embedded client: the page at / and /r/{room}, and the files it asks for. A room's link that a chat has changed
+// Handler serves the embedded client: the page at / and /r/{room}, the operator console at /console, and the files it asks for. A room's link that a chat has changed
 // leads there too. Everything else is 404, so
 // it can be the last resort of the node's mux. Only GET and HEAD are answered.
 //
@@ -148,11 +148,13 @@ func newHandler(files fs.FS, b brand.Brand, tags func(rotunda.RoomID) string) (h
 		}
 	}
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { page(w, r, "") })
+	mux.HandleFunc("GET /console", func(w http.ResponseWriter, r *http.Request) { servePage(w, r, assets["/console.html"]) })
+	mux.Handle("GET /console/{$}", http.RedirectHandler("/console", http.StatusFound))
 	mux.HandleFunc("GET /r/", link)
 	mux.HandleFunc("GET /R/", link)
 	mux.HandleFunc("GET /", func(w http.ResponseWriter, r *http.Request) {
 		a := assets[r.URL.Path]
-		if a == nil || r.URL.Path == "/index.html" {
+		if a == nil || r.URL.Path == "/index.html" || r.URL.Path == "/console.html" {
 			guard(w)
 			http.NotFound(w, r)
 			return

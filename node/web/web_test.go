@@ -20,6 +20,7 @@ func bundle(t *testing.T) http.Handler {
 	h, err := newHandler(fstest.MapFS{
 		".gitkeep":              {},
 		"index.html":            {Data: []byte("<!doctype html><title>Rotunda</title>")},
+		"console.html":          {Data: []byte("<!doctype html><title>Console</title>")},
 		"favicon.svg":           {Data: []byte("<svg/>")},
 		"assets/app-ABC123.js":  {Data: []byte(script)},
 		"assets/app-DEF456.css": {Data: []byte("body{}")},
@@ -52,6 +53,8 @@ func TestRoutes(t *testing.T) {
 		{"/favicon.svg", "image/svg+xml", "no-cache", 200},
 		{"/assets/app-ABC123.js", "text/javascript; charset=utf-8", "public, max-age=31536000, immutable", 200},
 		{"/assets/app-DEF456.css", "text/css; charset=utf-8", "public, max-age=31536000, immutable", 200},
+		{"/console", "text/html; charset=utf-8", "no-cache", 200},
+		{"/console.html", "text/plain; charset=utf-8", "", 404},
 		{"/index.html", "text/plain; charset=utf-8", "", 404},
 		{"/.gitkeep", "text/plain; charset=utf-8", "", 404},
 		{"/assets/", "text/plain; charset=utf-8", "", 404},

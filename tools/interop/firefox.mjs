@@ -69,6 +69,7 @@ const steps = {
   look: async () => undefined,
   listen: async () => undefined,
   press,
+  tick: async (label) => (await shown().waitForSelector(`::-p-xpath(//label[contains(normalize-space(.), "${label}")]//input)`, { visible: true })).click(),
 };
 for await (const line of createInterface({ input: process.stdin })) {
   const [step, ...words] = line.split(" ");

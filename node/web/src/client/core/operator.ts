@@ -1,0 +1,272 @@
+// The operator API under /v1/operator. Only the console uses it. docs/reference/openapi.json describes every field.
+import type { Clock } from "./clock.ts";
+import { Problem, readProblem } from "./problem.ts";
+
+export interface Mesh {
+  /** The node that responded. */
+  node: string;
+  nodes: MeshNode[];
+  log: ControlLog;
+  problems: MeshProblem[];
+  openReports: number;
+}
+
+export interface MeshNode {
+  id: string;
+  region: string;
+  state: "alive" | "draining" | "suspect" | "left" | "dead";
+  health: "ok" | "warning" | "critical";
+  answer: "ok" | "unreachable" | "unsupported" | "not-asked";
+  url: string;
+  version: string;
+  listeners: number;
+  speakers: number;
+  cpu: number;
+  rooms: number;
+  notReady?: boolean;
+  silent?: number;
+  isolated?: boolean;
+  control?: boolean;
+  ephemeral?: boolean;
+  missingSince?: string;
+  startedAt?: string;
+  drainUntil?: string;
+  links: MeshLink[];
+  certificates: Array<{ kind: "node" | "web"; issued?: string; expires: string }>;
+}
+
+export interface MeshLink {
+  peer: string;
+  state: "up" | "suspect" | "down";
+  rttMs: number;
+  loss: number;
+}
+
+export interface MeshProblem {
+  severity: "warning" | "critical";
+  kind: string;
+  text: string;
+  region?: string;
+  nodes?: string[];
+}
+
+export interface ControlLog {
+  available: boolean;
+  external?: boolean;
+  leader?: string;
+  members: Array<{ name: string; peer: string; learner: boolean; answers: boolean; leader: boolean; bytes?: number }>;
+}
+
+export interface LiveRoom {
+  id: string;
+  title: string;
+  visibility?: "public" | "unlisted" | "private";
+  hostName?: string;
+  startedAt?: string;
+  home: string;
+  speakers: number;
+  listeners: number;
+  locked?: boolean;
+  openReports: number;
+  regions?: string[];
+  /** Set if the room is restricted to other regions. Its details are then unknown. */
+  elsewhere?: string;
+}
+
+/** Trace describes how a room's audio reaches each node. */
+export interface Trace {
+  room: string;
+  title: string;
+  state: string;
+  home: string;
+  standby?: string;
+  stage: Array<{ user: string; name: string; role: string; muted: boolean; live: boolean; node?: string }> | null;
+  nodes: TraceNode[] | null;
+  /** The nodes that have a problem and did not respond. */
+  failed?: Array<{ node: string; region: string; problem: string }>;
+  complete: boolean;
+}
+
+export interface TraceNode {
+  node: string;
+  region: string;
+  listeners: number;
+  listener_rtt_ms?: number;
+  listener_lost: number;
+  silent?: number;
+  streams: TraceStream[] | null;
+}
+
+export interface TraceStream {
+  track: string;
+  epoch: number;
+  age_ms: number;
+  /** The paths on which the stream arrives, each from the previous hop to the origin. Absent at the origin. */
+  ways?: Array<{ path: string[]; rtt_ms: number; heard: boolean; lost: number; frames: number; first: number }>;
+}
+
+export interface Report {
+  id: string;
+  at: string;
+  room: string;
+  title: string;
+  host: string;
+  hostName?: string;
+  user?: string;
+  name?: string;
+  banned?: boolean;
+  by: string;
+  byName?: string;
+  reason: string;
+  note?: string;
+  open: boolean;
+  answer?: string;
+  answeredBy?: string;
+  answeredByName?: string;
+  roomState?: "scheduled" | "live" | "ended";
+  /** The number of other reports about the same user or room. */
+  related: number;
+  closedAt?: string;
+}
+
+export interface Ban {
+  user: string;
+  name?: string;
+  at: string;
+  by: string;
+  byName?: string;
+  reason?: string;
+}
+
+export interface Webhook {
+  id: string;
+  url: string;
+  events?: string[];
+  state: "new" | "ok" | "failing" | "ended";
+  sender?: string;
+  waiting: number;
+  since?: string;
+  reason?: string;
+}
+
+export interface Recording {
+  room: string;
+  title?: string;
+  endedAt?: string;
+  state: string;
+  nodes: string[];
+  unreachable?: string[];
+  bucket: boolean;
+  bytes: number;
+}
+
+export interface AuditEntry {
+  id: string;
+  at: string;
+  action: string;
+  by?: string;
+  byName?: string;
+  address?: string;
+  room?: string;
+  user?: string;
+  userName?: string;
+  target?: string;
+  detail?: string;
+  unconfirmed?: boolean;
+}
+
+/** Page is one page of a list. next is the cursor of the following page, or "". */
+export interface Page<T> {
+  items: T[];
+  next: string;
+}
+
+/** A node that has not responded within this time counts as unreachable. Requests that query storage get longer. */
+const timeoutMs = 10_000;
+const slowTimeoutMs = 40_000;
+
+interface Options {
+  base: string;
+  token: () => string;
+  clock: Clock;
+}
+
+const segment = encodeURIComponent;
+
+/** OperatorApi calls one node. A refusal rejects with a Problem. Any other error means that the node is unreachable. */
+export class OperatorApi {
+  readonly #options: Options;
+  /** The nodes to use for rooms that are restricted to other regions. */
+  readonly #roomBases = new Map<string, string>();
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  /** check resolves if the token is an operator's. */
+  check = (): Promise<void> => this.#call("GET", "/bans?limit=1");
+
+  mesh = (): Promise<Mesh> => this.#call("GET", "/mesh");
+  drain = (node: string, force: boolean): Promise<void> => this.#call("POST", `/nodes/${segment(node)}/drain`, { force }, slowTimeoutMs);
+  cancelDrain = (node: string): Promise<void> => this.#call("DELETE", `/nodes/${segment(node)}/drain`);
+  forget = (node: string): Promise<void> => this.#call("DELETE", `/nodes/${segment(node)}`);
+
+  rooms = (q: string, cursor: string): Promise<Page<LiveRoom>> => this.#page("/rooms", "rooms", { q, cursor });
+  trace = (room: string): Promise<Trace> => this.#callRoom(room, "GET", "/trace");
+  endRoom = (room: string, reason: string): Promise<void> => this.#callRoom(room, "POST", "/end", { reason });
+
+  /** listen returns the URL of a room's audio. The node records the request in the audit log. */
+  async listen(room: string): Promise<string> {
+    const { url } = await this.#callRoom<{ url: string }>(room, "POST", "/listen");
+    return new URL(url, this.#roomBases.get(room) ?? this.#options.base).href;
+  }
+
+  reports = (state: "open" | "answered", cursor: string): Promise<Page<Report>> => this.#page("/reports", "reports", { state, order: state === "open" ? "oldest" : "newest", cursor });
+  answer = (report: string, answer: string): Promise<void> => this.#call("POST", `/reports/${segment(report)}/ack`, { answer });
+  bans = (cursor: string): Promise<Page<Ban>> => this.#page("/bans", "bans", { cursor });
+  ban = (user: string, reason: string): Promise<void> => this.#call("PUT", `/bans/${segment(user)}`, { reason });
+  unban = (user: string): Promise<void> => this.#call("DELETE", `/bans/${segment(user)}`);
+
+  webhooks = async (): Promise<Webhook[]> => (await this.#call<{ webhooks: Webhook[] }>("GET", "/webhooks")).webhooks;
+  testWebhook = (id: string): Promise<{ accepted: boolean; seconds: number; reason?: string }> => this.#call("POST", `/webhooks/${segment(id)}/test`, undefined, slowTimeoutMs);
+  retryWebhook = (id: string): Promise<void> => this.#call("POST", `/webhooks/${segment(id)}/replay`, {});
+  recordings = (cursor: string): Promise<Page<Recording>> => this.#page("/recordings", "recordings", { cursor }, slowTimeoutMs);
+  audit = (cursor: string): Promise<Page<AuditEntry>> => this.#page("/audit", "entries", { cursor });
+
+  async #page<T>(path: string, field: string, query: Record<string, string>, timeout = timeoutMs): Promise<Page<T>> {
+    const search = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== ""));
+    const body = await this.#call<Record<string, unknown>>("GET", `${path}?${search}`, undefined, timeout);
+    return { items: body[field] as T[], next: (body["nextCursor"] as string | undefined) ?? "" };
+  }
+
+  /** callRoom makes a request about a room. If the room is restricted to other regions, it repeats the request at a node there. */
+  async #callRoom<T>(room: string, method: string, path: string, body?: unknown): Promise<T> {
+    const call = () => this.#call<T>(method, `/rooms/${segment(room)}${path}`, body, timeoutMs, this.#roomBases.get(room));
+    try {
+      return await call();
+    } catch (error) {
+      this.#roomBases.delete(room);
+      const base = error instanceof Problem && error.regions.length > 0 ? error.bases[0] : undefined;
+      if (base === undefined) throw error;
+      this.#roomBases.set(room, base);
+      return call();
+    }
+  }
+
+  async #call<T>(method: string, path: string, body?: unknown, timeout = timeoutMs, base = this.#options.base): Promise<T> {
+    const response = await fetch(`${base}/v1/operator${path}`, {
+      method,
+      headers: { Authorization: `Bearer ${this.#options.token()}`, ...(body === undefined ? {} : { "Content-Type": "application/json" }) },
+      body: body === undefined ? null : JSON.stringify(body),
+      cache: "no-store",
+      signal: AbortSignal.timeout(timeout),
+    });
+    if (response.ok) {
+      this.#options.clock.observe(response.headers.get("Date"));
+      return (response.status === 204 ? undefined : await response.json()) as T;
+    }
+    const problem = await readProblem(response);
+    if (problem.slug === "" && response.status >= 502) throw new Error(problem.message); // a proxy responded in place of the node
+    throw problem;
+  }
+}

@@ -1,0 +1,52 @@
+import type { JSX } from "preact";
+import type { AuditEntry } from "../client/core/operator.ts";
+import { absolute, none } from "./format.ts";
+import { useSession } from "./hooks.ts";
+import { usePages } from "./pages.tsx";
+import type { Column } from "./parts.tsx";
+import { Badge, Empty, Loaded, Screen, Table } from "./parts.tsx";
+
+const actions: Record<string, string> = {
+  answerReport: "Answered a report",
+  banEverywhere: "Banned a user",
+  unbanEverywhere: "Lifted a ban",
+  endRoom: "Ended a room",
+  listenIn: "Listened to a room",
+  drainNode: "Drained a node",
+  cancelDrain: "Cancelled a drain",
+  forgetNode: "Forgot a node",
+};
+
+/** describe names an action. One that is not listed above is spelled out: "testWebhook" becomes "Test webhook". */
+function describe(action: string): string {
+  return actions[action] ?? action.charAt(0).toUpperCase() + action.slice(1).replaceAll(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
+}
+
+function Subject({ entry: { user, userName, room, target } }: { entry: AuditEntry }): JSX.Element {
+  const link = room && <a href={`#/rooms/${room}`}>{room}</a>;
+  if (user) return <><bdi>{userName || user}</bdi>{userName && <span class="sub">{user}</span>}</>;
+  return <>{link || target || none}</>;
+}
+
+const columns: Array<Column<AuditEntry>> = [
+  { name: "Action", cell: ({ action, unconfirmed, detail }) => <>{describe(action)} {unconfirmed && <Badge tone="warn">Outcome unknown</Badge>}{detail && <span class="sub"><bdi>{detail}</bdi></span>}</> },
+  { name: "Subject", cell: (entry) => <Subject entry={entry} /> },
+  { name: "Operator", cell: ({ by, byName, address }) => <><bdi>{byName || by || "Admin port"}</bdi><span class="sub">{byName ? by : address}</span></> },
+  { name: "When", kind: "text", cell: ({ at }) => <time dateTime={at}>{absolute(at)}</time> },
+];
+
+/** Audit lists the actions of operators. */
+export function Audit(): JSX.Element {
+  const { api } = useSession();
+  const [polled, more] = usePages("audit", (cursor) => api.audit(cursor));
+  return (
+    <Screen title="Audit log" lead="What operators have done in the console, through the API and with commands, newest first.">
+      <div class="panel">
+        <Loaded polled={polled} what="the audit log">
+          {(entries) => (entries.length === 0 ? <Empty title="No actions yet">Every action of an operator is recorded here.</Empty> : <Table label="Audit log" columns={columns} rows={entries} id={(entry) => entry.id} />)}
+        </Loaded>
+        {more}
+      </div>
+    </Screen>
+  );
+}

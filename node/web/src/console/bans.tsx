@@ -1,0 +1,68 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { Ban } from "../client/core/operator.ts";
+import { none } from "./format.ts";
+import { useSession } from "./hooks.ts";
+import { usePages } from "./pages.tsx";
+import type { Column } from "./parts.tsx";
+import { ActionDialog, Empty, Field, Loaded, Screen, Table, Time, User } from "./parts.tsx";
+import { banEffect } from "./reports.tsx";
+
+/** Bans lists the users who are banned from the whole mesh. */
+export function Bans(): JSX.Element {
+  const { api } = useSession();
+  const [polled, more] = usePages("bans", (cursor) => api.bans(cursor));
+  const [lifting, setLifting] = useState<Ban | null>(null);
+  const [adding, setAdding] = useState(false);
+  const columns: Array<Column<Ban>> = [
+    { name: "User", cell: (ban) => <User id={ban.user} name={ban.name} /> },
+    { name: "Reason", kind: "text", cell: (ban) => <bdi>{ban.reason || none}</bdi> },
+    { name: "Banned by", cell: (ban) => <bdi>{ban.byName || ban.by}</bdi> },
+    { name: "When", cell: (ban) => <Time at={ban.at} /> },
+    { name: "Actions", kind: "actions", cell: (ban) => <button type="button" class="plain slim" onClick={() => setLifting(ban)}>Lift ban<span class="hidden"> on {ban.name || ban.user}</span>…</button> },
+  ];
+  return (
+    <Screen title="Bans" lead="Users who cannot join any room of this mesh." tools={<button type="button" class="plain" onClick={() => setAdding(true)}>Ban a user…</button>}>
+      <div class="panel">
+        <Loaded polled={polled} what="the bans">
+          {(bans) => (bans.length === 0 ? <Empty title="No one is banned">Bans that hosts set for their own rooms are not listed here.</Empty> : <Table label="Bans" columns={columns} rows={bans} id={(ban) => ban.user} />)}
+        </Loaded>
+        {more}
+      </div>
+      {lifting && <LiftDialog ban={lifting} close={() => setLifting(null)} />}
+      {adding && <BanUserDialog close={() => setAdding(false)} />}
+    </Screen>
+  );
+}
+
+function LiftDialog({ ban, close }: { ban: Ban; close: () => void }): JSX.Element {
+  const { api } = useSession();
+  const name = ban.name || ban.user;
+  const run = async () => {
+    await api.unban(ban.user);
+    return `The ban on ${name} was lifted.`;
+  };
+  return (
+    <ActionDialog title={<>Lift the ban on <bdi>{name}</bdi>?</>} confirm="Lift the ban" run={run} close={close}>
+      <p class="soft">The user can join rooms again. Bans from individual rooms remain.</p>
+    </ActionDialog>
+  );
+}
+
+/** BanUserDialog bans the given user, or asks for a user ID. */
+export function BanUserDialog({ user: known, close }: { user?: { user: string; name: string }; close: () => void }): JSX.Element {
+  const { api } = useSession();
+  const [user, setUser] = useState(known?.user ?? "");
+  const [reason, setReason] = useState("");
+  const run = async () => {
+    await api.ban(user.trim(), reason.trim());
+    return `${known?.name || user.trim()} is banned.`;
+  };
+  return (
+    <ActionDialog title={known ? <>Ban <bdi>{known.name || known.user}</bdi>?</> : "Ban a user"} confirm="Ban the user" danger run={run} close={close}>
+      <p class="soft">{banEffect}</p>
+      {!known && <Field label="User ID" required value={user} change={setUser} />}
+      <Field label="Reason for the ban" value={reason} change={setReason} />
+    </ActionDialog>
+  );
+}

@@ -1,0 +1,129 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { Mesh, MeshProblem } from "../client/core/operator.ts";
+import { Check } from "../ui/icons.tsx";
+import { Diagram } from "./diagram.tsx";
+import { count, plural } from "./format.ts";
+import type { NodeView } from "./health.ts";
+import { cpuTone, regionLinks, viewOf } from "./health.ts";
+import type { Polled } from "./hooks.ts";
+import { byName } from "./layout.ts";
+import { NodeDialog } from "./node.tsx";
+import { Badge, Empty, Loaded, matches, Meter, Panel, Screen, Search, Stats } from "./parts.tsx";
+
+/** The list of problems is collapsed to this length, and each problem links to at most this many nodes. */
+const problemsShown = 6;
+const nodesLinked = 4;
+
+/** MeshScreen shows the regions, nodes and links of the mesh, and its problems. */
+export function MeshScreen({ polled }: { polled: Polled<Mesh> }): JSX.Element {
+  return (
+    <Screen title="Mesh">
+      <Loaded polled={polled} what="the mesh">{(mesh) => <Overview mesh={mesh} />}</Loaded>
+    </Screen>
+  );
+}
+
+const sum = (nodes: readonly NodeView[], field: "listeners" | "speakers" | "rooms") => nodes.reduce((total, node) => total + node[field], 0);
+
+function Overview({ mesh }: { mesh: Mesh }): JSX.Element {
+  const [chosen, setRegion] = useState("");
+  const [query, setQuery] = useState("");
+  const [opened, open] = useState("");
+  const nodes = mesh.nodes.map(viewOf).sort((a, b) => byName(a.id, b.id));
+  const regions = [...new Set(nodes.map((node) => node.region))].sort(byName);
+  const region = regions.includes(chosen) ? chosen : "";
+  const expected = nodes.filter((node) => node.state !== "left");
+  const up = expected.filter((node) => node.running).length;
+  const silent = nodes.reduce((total, node) => total + (node.running ? (node.silent ?? 0) : 0), 0);
+  const listed = nodes.filter((node) => (region === "" || node.region === region) && matches(query, node.id, node.region, node.status));
+  const node = nodes.find(({ id }) => id === opened);
+  const regionPicker = (
+    <select class="search" aria-label="Region" value={region} onChange={(event) => setRegion(event.currentTarget.value)}>
+      <option value="">All regions</option>
+      {regions.map((name) => <option key={name} value={name}>{name}</option>)}
+    </select>
+  );
+  return (
+    <>
+      <Stats
+        items={[
+          { label: "Nodes up", value: `${up} of ${expected.length}`, note: `in ${plural(regions.length, "region")}`, tone: up < expected.length ? "bad" : undefined },
+          { label: "Listeners", value: count(sum(nodes, "listeners")), ...(silent > 0 && { note: `${count(silent)} without audio`, tone: "bad" }) },
+          { label: "Live rooms", value: count(sum(nodes, "rooms")), note: plural(sum(nodes, "speakers"), "speaker") },
+          { label: "Control log", value: mesh.log.available ? "Available" : "Unavailable", tone: mesh.log.available ? undefined : "bad" },
+        ]}
+      />
+      <div class="overview">
+        <Problems problems={mesh.problems} open={open} />
+        <Panel title="Regions and links" tools={regionPicker}>
+          <Diagram nodes={nodes} links={regionLinks(nodes)} selected={region} select={setRegion} openNode={open} />
+        </Panel>
+      </div>
+      <Panel title={region ? `Nodes in ${region}` : "Nodes"} tools={<Search label="Filter nodes" value={query} change={setQuery} />}>
+        {listed.length === 0 && <Empty title="No nodes match the filter" />}
+        <div class="regions">
+          {regions.map((name) => <Region key={name} name={name} nodes={listed.filter((each) => each.region === name)} open={open} />)}
+        </div>
+      </Panel>
+      {node && <NodeDialog key={node.id} node={node} mesh={mesh} close={() => open("")} />}
+    </>
+  );
+}
+
+function Problems({ problems, open }: { problems: MeshProblem[]; open: (node: string) => void }): JSX.Element {
+  const [all, setAll] = useState(false);
+  const critical = problems.filter((problem) => problem.severity === "critical").length;
+  const warnings = problems.length - critical;
+  const summary = (
+    <div class="tools" role="status">
+      {critical > 0 && <Badge tone="bad">{critical} critical</Badge>} {warnings > 0 && <Badge tone="warn">{plural(warnings, "warning")}</Badge>}
+    </div>
+  );
+  return (
+    <Panel title="Problems" tools={summary}>
+      {problems.length === 0 ? (
+        <div class="all-clear">
+          <Check />
+          <p><strong>No problems</strong><span class="sub">The nodes, their links and the control log are healthy.</span></p>
+        </div>
+      ) : (
+        <ul class="problems">
+          {problems.slice(0, all ? undefined : problemsShown).map(({ severity, kind, text, region, nodes = [] }) => (
+            <li key={`${kind} ${region} ${nodes.join()}`} class={severity === "critical" ? "bad" : "warn"}>
+              <div>
+                <p><span class="hidden">{severity}: </span>{text}</p>
+                {nodes.slice(0, nodesLinked).map((id) => <button key={id} type="button" onClick={() => open(id)}>{id}</button>)}
+                {nodes.length > nodesLinked && <span class="soft fine">and {nodes.length - nodesLinked} more</span>}
+              </div>
+            </li>
+          ))}
+        </ul>
+      )}
+      {problems.length > problemsShown && <button type="button" class="plain slim more" onClick={() => setAll(!all)}>{all ? "Show fewer" : `Show all ${problems.length}`}</button>}
+    </Panel>
+  );
+}
+
+function Region({ name, nodes, open }: { name: string; nodes: NodeView[]; open: (node: string) => void }): JSX.Element | null {
+  if (nodes.length === 0) return null;
+  return (
+    <div>
+      <div class="region-head">
+        <h3>{name}</h3>
+        <span>{plural(sum(nodes, "listeners"), "listener")}</span>
+      </div>
+      <ul>
+        {nodes.map((node) => (
+          <li key={node.id}>
+            <button type="button" class={`node-row ${node.tone}`} onClick={() => open(node.id)}>
+              <span class="node-name">{node.id}</span>{" "}
+              {node.tone === "good" ? <span class="node-listeners">{plural(node.listeners, "listener")}</span> : <Badge tone={node.tone}>{node.status}</Badge>}{" "}
+              {node.running && <><span class="hidden">CPU </span><Meter share={node.cpu} tone={cpuTone(node.cpu)} /></>}
+            </button>
+          </li>
+        ))}
+      </ul>
+    </div>
+  );
+}

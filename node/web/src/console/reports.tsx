@@ -1,0 +1,133 @@
+import type { JSX } from "preact";
+import { useId, useState } from "preact/hooks";
+import type { Report } from "../client/core/operator.ts";
+import { Problem } from "../client/core/problem.ts";
+import { plural } from "./format.ts";
+import { useSession } from "./hooks.ts";
+import { usePages } from "./pages.tsx";
+import { ActionDialog, Badge, Empty, Facts, Field, Loaded, Screen, Time, User } from "./parts.tsx";
+import { explain } from "./session.ts";
+
+/** A report that has been open for this long is highlighted. */
+const overdueMs = 3_600_000;
+
+/** Reports is the moderation queue. */
+export function Reports({ state }: { state: "open" | "answered" }): JSX.Element {
+  const { api } = useSession();
+  const [polled, more] = usePages(`reports ${state}`, (cursor) => api.reports(state, cursor));
+  const [action, setAction] = useState<{ kind: "answer" | "ban"; report: Report } | null>(null);
+  const close = () => setAction(null);
+  const tabs = (
+    <nav class="segments" aria-label="Report state">
+      <a href="#/reports" aria-current={state === "open" ? "page" : undefined}>Open</a>
+      <a href="#/reports/answered" aria-current={state === "answered" ? "page" : undefined}>Answered</a>
+    </nav>
+  );
+  return (
+    <Screen title="Reports" lead={state === "open" ? "What users have reported, oldest first. The reporter sees your answer." : "Reports that an operator has answered, newest first."} tools={tabs}>
+      <Loaded polled={polled} what="the reports">
+        {(reports) =>
+          reports.length === 0 ? (
+            <div class="panel">
+              {state === "open" ? <Empty title="No open reports">New reports appear here as soon as users send them.</Empty> : <Empty title="No answered reports">Reports are kept for 90 days.</Empty>}
+            </div>
+          ) : (
+            reports.map((report) => <ReportCard key={report.id} report={report} act={(kind) => setAction({ kind, report })} />)
+          )
+        }
+      </Loaded>
+      {more}
+      {action?.kind === "answer" && <AnswerDialog report={action.report} close={close} />}
+      {action?.kind === "ban" && <BanDialog report={action.report} close={close} />}
+    </Screen>
+  );
+}
+
+function ReportCard({ report, act }: { report: Report; act: (kind: "answer" | "ban") => void }): JSX.Element {
+  const { clock } = useSession();
+  const id = useId();
+  const overdue = report.open && clock.now - Date.parse(report.at) > overdueMs;
+  const room = (
+    <>
+      <a class="report-room" href={`#/rooms/${report.room}`}><bdi>{report.title || report.room}</bdi></a>
+      <span class="sub">Hosted by <bdi>{report.hostName || report.host}</bdi>{report.roomState && ` · ${report.roomState}`}</span>
+    </>
+  );
+  return (
+    <article class="panel report" aria-labelledby={id}>
+      <div class="panel-head">
+        <h2 id={id}><bdi>{report.reason}</bdi></h2>
+        <div class="tools">
+          {report.related > 0 && <Badge tone="warn">{plural(report.related, "related report")}</Badge>}
+          {report.banned && <Badge tone="bad">{report.user ? "User" : "Host"} is banned</Badge>}
+          <Badge tone={overdue ? "warn" : "idle"}>Sent <Time at={report.at} /></Badge>
+        </div>
+      </div>
+      <Facts
+        items={{
+          [report.user ? "Reported user" : "Reported room"]: report.user ? <User id={report.user} name={report.name} /> : room,
+          "In the room": report.user && room,
+          "Reported by": <User id={report.by} name={report.byName} />,
+        }}
+      />
+      {report.note && <blockquote dir="auto">{report.note}</blockquote>}
+      {report.closedAt && (
+        <p>
+          <span class="sub">Answered by <bdi>{report.answeredByName || report.answeredBy}</bdi> <Time at={report.closedAt} /></span>
+          <bdi>{report.answer || "Closed without a message."}</bdi>
+        </p>
+      )}
+      <div class="actions">
+        <button type="button" class={report.open ? "primary" : "plain"} onClick={() => act("answer")}>{report.open ? "Answer…" : "Change the answer…"}</button>
+        {!report.user && report.roomState === "live" && <a class="plain" href={`#/rooms/${report.room}`}>Inspect the room</a>}
+        {report.user && !report.banned && (
+          <button type="button" class="plain danger-words" onClick={() => act("ban")}>
+            <span>Ban <bdi>{report.name || report.user}</bdi>…</span>
+          </button>
+        )}
+      </div>
+    </article>
+  );
+}
+
+function AnswerDialog({ report, close }: { report: Report; close: () => void }): JSX.Element {
+  const { api } = useSession();
+  const [answer, setAnswer] = useState(report.answer ?? "");
+  const run = async () => {
+    await api.answer(report.id, answer.trim());
+    return "The report was answered.";
+  };
+  return (
+    <ActionDialog title="Answer the report" confirm="Send the answer" run={run} close={close}>
+      <p class="soft">This closes the report. <bdi>{report.byName || "The reporter"}</bdi> sees your answer, but not your name.</p>
+      <Field label="Answer (optional)" value={answer} change={setAnswer} />
+    </ActionDialog>
+  );
+}
+
+/** BanDialog bans the reported user. It also answers the report if that is still open. */
+function BanDialog({ report, close }: { report: Report; close: () => void }): JSX.Element {
+  const { api } = useSession();
+  const [reason, setReason] = useState(report.reason);
+  const [answer, setAnswer] = useState("Thank you. We have banned this user.");
+  const name = report.name || report.user;
+  const run = async () => {
+    await api.ban(report.user ?? "", reason.trim());
+    if (!report.open) return `${name} is banned.`;
+    try {
+      await api.answer(report.id, answer.trim());
+    } catch (error) {
+      throw new Problem(0, `The user is banned, but the report is still open. ${explain(error)}`);
+    }
+    return `${name} is banned, and the report was answered.`;
+  };
+  return (
+    <ActionDialog title={<>Ban <bdi>{name}</bdi>?</>} confirm={report.open ? "Ban and answer" : "Ban the user"} danger run={run} close={close}>
+      <p class="soft">{banEffect}</p>
+      <Field label="Reason for the ban" value={reason} change={setReason} />
+      {report.open && <Field label="Answer to the reporter" value={answer} change={setAnswer} />}
+    </ActionDialog>
+  );
+}
+
+export const banEffect = "The user is disconnected from every room and cannot join again until you lift the ban. Rooms that they host pass to a successor.";

@@ -1,0 +1,128 @@
+import { Api, claimsOf } from "../client/core/api.ts";
+import { Clock } from "../client/core/clock.ts";
+import { OperatorApi } from "../client/core/operator.ts";
+import { Problem } from "../client/core/problem.ts";
+import { Store } from "../client/core/store.ts";
+import { sentence } from "./format.ts";
+
+/** The token is kept in session storage, so it survives a reload and is gone when the tab closes. */
+const storageKey = "rotunda.console.token";
+const toastMs = 6_000;
+
+export interface SessionState {
+  /** The operator's token, or "" if no one is signed in. */
+  token: string;
+  /** Whether a sign-in is in progress. */
+  pending: boolean;
+  /** Why the last sign-in failed or the last session ended, or "". */
+  refusal: string;
+  /** The result of the last action, or "". */
+  toast: string;
+  /** Counts completed actions. Screens reload their data when it changes. */
+  revision: number;
+}
+
+const refusals: Record<string, string> = {
+  "expired-token": "The token has expired. Sign in again.",
+  "revoked-token": "The token has been revoked. Sign in with a new one.",
+  "invalid-token": "The token is not valid for this mesh. Check that you copied all of it.",
+  "operator-only": "The token is valid, but it is not an operator's token. Create one with the --operator flag.",
+  "banned-everywhere": "The token's user is banned from this mesh.",
+};
+
+/** explain describes a failed request. */
+export function explain(error: unknown): string {
+  return error instanceof Problem ? sentence(error.message) : "The node does not respond.";
+}
+
+/** tokenIn extracts a token from pasted text: a token, an Authorization header or a console link, possibly quoted or wrapped. */
+export function tokenIn(text: string): string {
+  return text.replace(/^.*(token=|bearer\s)/is, "").replace(/&.*/s, "").replaceAll(/[^\w.-]/g, "");
+}
+
+/** ConsoleSession holds the operator's token and the API clients that use it. */
+export class ConsoleSession {
+  readonly state = new Store<SessionState>({ token: "", pending: false, refusal: "", toast: "", revision: 0 });
+  readonly clock = new Clock();
+  readonly api = this.#apiFor(() => this.state.value.token);
+  readonly publicApi = new Api({ base: () => location.origin, own: location.origin, token: () => undefined });
+  #toastTimer: ReturnType<typeof setTimeout> | undefined;
+
+  /** start resumes the tab's session, and signs in whenever the URL fragment carries credentials. */
+  start(): void {
+    try {
+      this.state.set({ token: sessionStorage.getItem(storageKey) ?? "" });
+    } catch {
+      // Storage is disabled, so there is no session to resume.
+    }
+    addEventListener("hashchange", () => this.#readFragment());
+    this.#readFragment();
+  }
+
+  get user(): { user: string; name: string } {
+    const { user, name } = claimsOf(this.state.value.token);
+    return { user, name: name || user };
+  }
+
+  /** signIn starts a session if the node accepts the token as an operator's. */
+  async signIn(token: string, messages: Record<string, string> = {}): Promise<void> {
+    this.state.set({ pending: true, refusal: "" });
+    try {
+      await this.#apiFor(() => token).check();
+      this.#setToken(token, "");
+    } catch (error) {
+      const slug = error instanceof Problem ? error.slug : "";
+      this.#setToken("", messages[slug] ?? refusals[slug] ?? (slug === "missing-token" ? "Enter an operator token." : explain(error)));
+    }
+  }
+
+  signOut(): void {
+    this.#setToken("", "");
+  }
+
+  /** failed ends the session if the error means that the token is no longer accepted. */
+  failed(error: unknown): void {
+    const refusal = error instanceof Problem ? refusals[error.slug] : undefined;
+    if (refusal !== undefined) this.#setToken("", refusal);
+  }
+
+  /** done announces a completed action and makes the screens reload. */
+  done(toast: string): void {
+    this.state.set({ toast, revision: this.state.value.revision + 1 });
+    clearTimeout(this.#toastTimer);
+    this.#toastTimer = setTimeout(() => this.state.set({ toast: "" }), toastMs);
+  }
+
+  #apiFor(token: () => string): OperatorApi {
+    return new OperatorApi({ base: location.origin, token, clock: this.clock });
+  }
+
+  #readFragment(): void {
+    const fragment = location.hash.slice(1);
+    if (!/^(token=|signed-in$|sign-in-)/.test(fragment)) return;
+    history.replaceState(null, "", location.pathname);
+    if (fragment.startsWith("token=")) void this.signIn(tokenIn(fragment));
+    else if (fragment === "signed-in") void this.#finishSingleSignOn();
+    else this.state.set({ refusal: "Sign-in was not completed. Try again." });
+  }
+
+  async #finishSingleSignOn(): Promise<void> {
+    this.state.set({ pending: true });
+    try {
+      const { name, token } = await this.publicApi.signedIn();
+      await this.signIn(token, { "operator-only": `You signed in as ${name}, but that account is not in the operator group.` });
+    } catch (error) {
+      this.#setToken("", explain(error));
+    }
+  }
+
+  #setToken(token: string, refusal: string): void {
+    try {
+      if (token === "") sessionStorage.removeItem(storageKey);
+      else sessionStorage.setItem(storageKey, token);
+    } catch {
+      // Storage is disabled, so the session lasts until the page is reloaded.
+    }
+    this.state.set({ token, refusal, pending: false, toast: "" });
+  }
+}
