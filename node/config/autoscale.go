@@ -128,12 +128,16 @@ func (c Config) ForAutoscaled(n AutoscaledNode) (map[string][]byte, error) {
 		if u.Scheme == "https" {
 			c.HTTP.Listen = ":" + cmp.Or(u.Port(), "443")
 		}
+		hosts := from.SharedHosts()
 		if a.Cert != "" {
 			c.HTTP.Cert, c.HTTP.Key = "node-web.crt", "node-web.key"
 			own[c.HTTP.Cert], own[c.HTTP.Key] = a.Cert, a.Key
-		} else if u.Scheme == "https" {
+		} else {
+			hosts = append(hosts, u.Hostname())
+		}
+		if u.Scheme == "https" && len(hosts) > 0 {
 			c.ACME = from.ACME
-			c.ACME.Hosts = []string{u.Hostname()}
+			c.ACME.Hosts = hosts
 			if c.ACME.Roots != "" {
 				c.ACME.Roots = "node-acme.crt"
 				own[c.ACME.Roots] = from.ACME.Roots

@@ -31,3 +31,14 @@ func TestCertificateFileBesideACME(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestNewNodeKeepsSharedHosts(t *testing.T) {
+	c := Config{
+		HTTP: HTTP{URL: "https://a.example.org", PublicURL: "https://rooms.example.org"},
+		ACME: ACME{Hosts: []string{"a.example.org", "rooms.example.org"}},
+	}
+	c.relocate(NewNode{ID: "b", Region: "eu", Host: "192.0.2.8", Domain: "b.example.org"})
+	if want := []string{"b.example.org", "rooms.example.org"}; !slices.Equal(c.ACME.Hosts, want) || c.HTTP.PublicURL == "" {
+		t.Errorf("acme.hosts = %q, public URL %q; want %q and the same public URL", c.ACME.Hosts, c.HTTP.PublicURL, want)
+	}
+}

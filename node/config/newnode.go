@@ -41,12 +41,13 @@ func (c Config) ForNewNode(a NewNode) (text []byte, shared map[string][]byte, er
 // relocate replaces the settings that belong to the existing node's machine.
 func (c *Config) relocate(a NewNode) {
 	seed, tls := c.Gossip.Advertise, c.HTTP.Cert != "" || len(c.ACME.Hosts) > 0
+	shared := c.SharedHosts()
 	c.ID, c.Region, c.Host = a.ID, a.Region, a.Host
 	c.HTTP.URL, c.HTTP.Cert, c.HTTP.Key, c.OIDC.RedirectURL = "", "", "", ""
 	c.ACME.Hosts = nil
 	switch {
 	case a.Domain != "":
-		c.HTTP.URL, c.ACME.Hosts = "https://"+a.Domain, []string{a.Domain}
+		c.HTTP.URL, c.ACME.Hosts = "https://"+a.Domain, append([]string{a.Domain}, shared...)
 	case tls:
 		c.HTTP.Listen, c.ACME = "", ACME{}
 	}
