@@ -17,6 +17,9 @@ const (
 	// restrictTimeout is how long a command that restricts a user, such as a mute or a ban, waits for the log. After
 	// that, this node decides the command offline.
 	restrictTimeout = 150 * time.Millisecond
+	// endTimeout is the same for ending a room. It allows for a commit across continents, because nodes of older versions
+	// apply the end only when it is in the log.
+	endTimeout = 1500 * time.Millisecond
 	// outageAssumedFor is how long this node decides commands offline without trying the log, after one command has
 	// timed out. By the end of that time, the periodic probe of the log has detected any real outage.
 	outageAssumedFor = probeEvery + commandMax
@@ -29,16 +32,19 @@ const (
 
 var errTooManyPending = fmt.Errorf("%d offline decisions are already pending: %w", ownDecisionsMax, ErrUnavailable)
 
-// allows reports whether cmd may be decided offline. That is the case if cmd restricts a user, or opens or closes a
-// microphone session.
-func (o *overlays) allows(cmd room.Command) bool {
-	return o.cfg != nil && (room.Reconnects(cmd) || room.Restricts(cmd))
+// allows reports whether cmd may be decided offline. That is the case if cmd restricts a user, opens or closes a
+// microphone session, or ends the room for an operator.
+func (o *overlays) allows(a room.Actor, cmd room.Command) bool {
+	return o.cfg != nil && (room.Reconnects(cmd) || room.Restricts(cmd) || room.Terminates(a, cmd))
 }
 
 // logTimeout returns how long cmd waits for the log before it is decided offline, and whether to try the log at all.
 func (o *overlays) logTimeout(cmd room.Command) (timeout time.Duration, try bool) {
 	if room.Reconnects(cmd) {
 		return reconnectTimeout, o.c.Available()
+	}
+	if _, ends := cmd.(room.End); ends {
+		return endTimeout, !o.logUnavailable()
 	}
 	return restrictTimeout, !o.logUnavailable()
 }
@@ -272,6 +278,9 @@ func settlementEvents(s *room.State, decisions []OfflineDecision) []room.Event {
 	}
 	all := eventsOf(decisions)
 	events := s.Adopt(all)
+	if n := len(events); n > 0 && events[n-1].Type == room.EventEnded {
+		return events // the end makes all other decisions obsolete
+	}
 	for _, e := range all {
 		if !s.Adopted(e.ID) && !slices.ContainsFunc(events, func(x room.Event) bool { return x.ID == e.ID }) {
 			events = append(events, room.Event{ID: e.ID, Seq: s.Seq + uint64(len(events)) + 1, At: e.At, Type: room.EventSettled, Fact: true})

@@ -12,7 +12,7 @@ import (
 )
 
 // OfflineDecision is a decision that a node made while the log was unavailable. It is appended once the log is
-// available again. Its events revoke a right or move a speaker's microphone to another session.
+// available again. Its events revoke a right, end the room, or move a speaker's microphone to another session.
 type OfflineDecision struct {
 	sealed []byte            // the message as received; nil if decided on this node
 	ID     string            // unique; the prefix of its event IDs
@@ -130,7 +130,7 @@ func (f OfflineDecision) adopted(s *room.State) bool {
 		return s.Seq >= f.Logged
 	}
 	for _, e := range f.Events {
-		if !s.Adopted(e.ID) {
+		if !s.Adopted(e.ID) || e.Type == room.EventEnded && s.Phase != room.Ended { // an older node settles an end without applying it
 			return false
 		}
 	}

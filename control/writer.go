@@ -40,7 +40,7 @@ func (wr *writer) Run(ctx context.Context) error {
 // offline decision.
 func (wr *writer) do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
 	offline := wr.c.offline
-	if !offline.allows(cmd) {
+	if !offline.allows(a, cmd) {
 		return wr.submit(ctx, id, a, cmd)
 	}
 	if timeout, try := offline.logTimeout(cmd); try {

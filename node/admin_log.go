@@ -8,9 +8,11 @@ import (
 	"net/http"
 	"os"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
+	"rotunda/control/audit"
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
 	"rotunda/control/residency"
@@ -25,12 +27,12 @@ const restoreMax = 8 << 30
 // adminLog adds the verbs to mux.
 func (n *Node) adminLog(mux *http.ServeMux) {
 	for pattern, do := range map[string]func(http.ResponseWriter, *http.Request, *etcd.Log) error{
-		"GET /v1/log/members":           listMembers,
-		"POST /v1/log/members":          n.keptHere(addMember),
-		"DELETE /v1/log/members/{name}": n.keptHere(removeMember),
+		"GET /v1/log/members":           n.listMembers,
+		"POST /v1/log/members":          n.keptHere(n.addMember),
+		"DELETE /v1/log/members/{name}": n.keptHere(n.removeMember),
 		"GET /v1/log/verify":            verifyLog,
 		"POST /v1/log/verify":           n.mendLog,
-		"POST /v1/log/compact":          compactLog,
+		"POST /v1/log/compact":          n.compactLog,
 		"GET /v1/log/backup":            n.backUp,
 		"POST /v1/log/restore":          n.restore,
 	} {
@@ -80,35 +82,23 @@ type Compacted struct {
 	Most   int64 `json:"most"`
 }
 
-func compactLog(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
+func (n *Node) compactLog(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
 	before, after, err := log.Compact(q.Context())
 	if err != nil {
 		return err
 	}
+	n.auditAdmin(q, audit.Entry{Action: "compactLog", Target: string(n.cfg.ID)})
 	_, most, _ := log.Space()
 	answer(w, http.StatusOK, Compacted{before, after, most})
 	return nil
 }
 
-func listMembers(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
-	members, err := log.Members(q.Context())
-	if err != nil {
-		return err
-	}
-	type row struct {
-		Name    string `json:"name"`
-		Peer    string `json:"peer"`
-		Learner bool   `json:"learner"`
-	}
-	rows := []row{}
-	for _, m := range members {
-		rows = append(rows, row(m))
-	}
-	answer(w, http.StatusOK, rows)
+func (n *Node) listMembers(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
+	answer(w, http.StatusOK, n.logMembers(q.Context(), log))
 	return nil
 }
 
-func addMember(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
+func (n *Node) addMember(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
 	var member struct {
 		Peer string `json:"peer"`
 	}
@@ -119,14 +109,16 @@ func addMember(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
 	if err := log.AddMember(q.Context(), member.Peer); err != nil {
 		return err
 	}
+	n.auditAdmin(q, audit.Entry{Action: "addLogMember", Target: member.Peer})
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-func removeMember(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
+func (n *Node) removeMember(w http.ResponseWriter, q *http.Request, log *etcd.Log) error {
 	if err := log.RemoveMember(q.Context(), q.PathValue("name")); err != nil {
 		return err
 	}
+	n.auditAdmin(q, audit.Entry{Action: "removeLogMember", Target: q.PathValue("name")})
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
@@ -176,7 +168,9 @@ func (n *Node) mendLog(w http.ResponseWriter, q *http.Request, log *etcd.Log) er
 			again = r
 		}
 		v := VerdictOf(again)
-		v.Mended = names
+		if v.Mended = names; len(names) > 0 {
+			n.auditAdmin(q, audit.Entry{Action: "repairLog", Target: string(r.Room), Detail: strings.Join(names, ", ")})
+		}
 		if err != nil && v.Error != "" {
 			v.Error += "; repair failed: " + err.Error()
 		}
@@ -276,13 +270,14 @@ func (n *Node) restore(w http.ResponseWriter, q *http.Request, log *etcd.Log) er
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	switch err := log.Restore(q.Context(), file, residency.Chain); {
+	switch err := log.Restore(q.Context(), file, residency.Chain, audit.Stream); {
 	case errors.Is(err, etcd.ErrNothingMissing): // nodes were faster, which know the rooms
 		_, err = io.WriteString(w, err.Error())
 		return err
 	case err != nil:
 		return err
 	}
+	n.auditAdmin(q, audit.Entry{Action: "restoreLog"})
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }

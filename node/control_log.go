@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/audit"
 	"rotunda/control/eventlog/etcd"
 	"rotunda/control/residency"
 	"rotunda/node/config"
@@ -37,7 +38,7 @@ func (n *Node) openLog(ctx context.Context) (*etcd.Log, error) {
 // logConfig builds the etcd configuration from the node's configuration.
 func (n *Node) logConfig() etcd.Config {
 	c := etcd.Config{
-		Name: string(n.cfg.ID), DataDir: filepath.Join(n.cfg.Data, "log"), AutoStreams: []rotunda.RoomID{residency.Chain},
+		Name: string(n.cfg.ID), DataDir: filepath.Join(n.cfg.Data, "log"), AutoStreams: []rotunda.RoomID{audit.Stream, residency.Chain},
 		Join: n.cfg.Log.Join, ListenPeer: n.cfg.Log.ListenPeer, ListenClient: n.cfg.Log.ListenClient,
 		Endpoints: n.cfg.Log.Endpoints, TLS: etcd.TLS{CA: n.cfg.TLS.CA, Cert: n.cfg.TLS.Cert, Key: n.cfg.TLS.Key}, Logger: n.logger,
 		OnWait: func(why string) { n.waits.Store(&why) }, MayCreate: n.bootstrapBlocker, Restricted: n.logAccess(),

@@ -286,39 +286,48 @@ func (n *Node) giveOrder(w http.ResponseWriter, q *http.Request, leave bool) {
 		fail(w, http.StatusBadRequest, err)
 		return
 	}
-	o := order{Node: in.Node, Given: time.Now(), Force: in.Force}
-	if leave {
-		wait := drainDefault
-		if in.Deadline != "" {
-			var err error
-			if wait, err = time.ParseDuration(in.Deadline); err != nil || wait < 0 || wait > drainMax {
-				fail(w, http.StatusBadRequest, fmt.Errorf("deadline %q: must be a duration from 0s to %v", in.Deadline, drainMax))
-				return
-			}
-		}
-		o.Until = o.Given.Add(wait)
-	}
-	members := n.mesh.Members()
-	i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == in.Node })
-	var unsafe error
-	if leave && !in.Force && i >= 0 {
-		unsafe = n.checkRecordings(q.Context(), in.Node, members)
-	}
-	switch {
-	case unsafe != nil:
-		fail(w, http.StatusConflict, unsafe)
-	case i < 0:
-		fail(w, http.StatusNotFound, fmt.Errorf("no node %q in the mesh", in.Node))
-	case in.Node == n.cfg.ID:
-		n.drain.take(o)
-		answer(w, http.StatusAccepted, o)
-	case !members[i].State.Up():
-		fail(w, http.StatusConflict, fmt.Errorf("node %s is %s", in.Node, members[i].State))
-	default:
-		if err := n.flood(floodDrain, o); err != nil {
-			fail(w, http.StatusInternalServerError, err)
+	d := api.Drain{Node: in.Node, Cancel: !leave, Deadline: drainDefault, Force: in.Force}
+	if leave && in.Deadline != "" {
+		var err error
+		if d.Deadline, err = time.ParseDuration(in.Deadline); err != nil || d.Deadline < 0 || d.Deadline > drainMax {
+			fail(w, http.StatusBadRequest, fmt.Errorf("deadline %q: must be a duration from 0s to %v", in.Deadline, drainMax))
 			return
 		}
+	}
+	switch o, err := n.orderDrain(q.Context(), d, func() { n.auditAdmin(q, d.Entry()) }); {
+	case errors.Is(err, api.ErrUnknownNode):
+		fail(w, http.StatusNotFound, err)
+	case errors.Is(err, api.ErrNodeState):
+		fail(w, http.StatusConflict, err)
+	case err != nil:
+		fail(w, http.StatusInternalServerError, err)
+	default:
 		answer(w, http.StatusAccepted, o)
 	}
+}
+
+// orderDrain checks an order, calls accepted, and sends the order to its node, which may be this one.
+func (n *Node) orderDrain(ctx context.Context, d api.Drain, accepted func()) (order, error) {
+	members := n.Members()
+	i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == d.Node })
+	switch {
+	case i < 0:
+		return order{}, nodeError{fmt.Errorf("no node %q in the mesh", d.Node), api.ErrUnknownNode}
+	case d.Node != n.cfg.ID && !members[i].State.Up():
+		return order{}, nodeError{fmt.Errorf("node %s is %s", d.Node, members[i].State), api.ErrNodeState}
+	case !d.Cancel && !d.Force:
+		if err := n.checkRecordings(ctx, d.Node, members); err != nil {
+			return order{}, nodeError{err, api.ErrNodeState}
+		}
+	}
+	accepted()
+	o := order{Node: d.Node, Given: time.Now(), Force: d.Force}
+	if !d.Cancel {
+		o.Until = o.Given.Add(d.Deadline)
+	}
+	if d.Node == n.cfg.ID {
+		n.drain.take(o)
+		return o, nil
+	}
+	return o, n.flood(floodDrain, o)
 }

@@ -16,16 +16,17 @@ const (
 	floodListenerCounts  uint8 = 4 // listener counts (package rooms)
 	floodLog             uint8 = 5 // which control log a node uses (logidentity.go)
 	floodMissing         uint8 = 6 // missing and departed nodes (members.go)
+	floodAudit           uint8 = 7 // an audit entry that is not in the control log yet (operations.go)
 )
 
 // This fails to compile if two kinds have the same number.
-var _ = map[uint8]struct{}{floodOfflineDecision: {}, floodDrain: {}, floodRefusal: {}, floodListenerCounts: {}, floodLog: {}, floodMissing: {}}
+var _ = map[uint8]struct{}{floodOfflineDecision: {}, floodDrain: {}, floodRefusal: {}, floodListenerCounts: {}, floodLog: {}, floodMissing: {}, floodAudit: {}}
 
 // signingContexts holds the signature domain of each kind, so that a signed message cannot be replayed as another kind.
 // Listener counts are not signed.
 var signingContexts = [...]string{
 	floodOfflineDecision: "rotunda fact 1", floodDrain: "rotunda drain 1", floodRefusal: "rotunda refusal 1", floodLog: "rotunda log 1",
-	floodMissing: "rotunda missing 1",
+	floodMissing: "rotunda missing 1", floodAudit: "rotunda audit 1",
 }
 
 // seal signs a message with the node's key. unseal verifies that a node of the mesh signed it, and returns that node.

@@ -17,6 +17,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/atomicfile"
+	"rotunda/control/audit"
 	"rotunda/metrics"
 	"rotunda/node/internal/health"
 )
@@ -109,6 +110,7 @@ func (n *Node) adminMembers(mux *http.ServeMux) {
 		case err != nil:
 			fail(w, http.StatusConflict, err)
 		default:
+			n.auditAdmin(q, audit.Entry{Action: "forgetNode", Target: q.PathValue("node")})
 			w.WriteHeader(http.StatusNoContent)
 		}
 	})

@@ -26,6 +26,7 @@ import (
 	"rotunda/cascade/gossip"
 	"rotunda/control"
 	"rotunda/control/api"
+	"rotunda/control/audit"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
@@ -69,6 +70,8 @@ type Node struct {
 	begins         atomic.Pointer[bool]            // the log that this node keeps has nothing in it yet; nil: that is not known yet
 	mesh           *cascade.Mesh
 	monitor        *cascade.Monitor
+	collector      collector                 // for the operator console
+	audit          atomic.Pointer[audit.Log] // nil until there is a log
 	known          knownNodes
 	audible        atomic.Bool                     // while isolated: an unmuted speaker is connected here
 	media          *media.Server                   // whoever listens or speaks
@@ -292,7 +295,7 @@ func (n *Node) serve(ctx context.Context) error {
 	}
 	decisions := control.New(n.controlConfig(log, store, ring))
 	n.control.Store(decisions)
-	hooks := n.openWebhooks(log, decisions)
+	hooks, actions := n.openWebhooks(log, decisions), n.openAudit(log)
 	kept, err := n.openRecordings(decisions, store)
 	if err != nil {
 		return err
@@ -314,7 +317,7 @@ func (n *Node) serve(ctx context.Context) error {
 		Control: decisions, People: store, Pictures: pictures, Presence: here, Replay: here, Recordings: kept, Webhooks: hooks, Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(),
 		Keyring: n.keys.Load().keyring, Signer: n.keys.Load().signer, Guests: n.cfg.Tokens.Guests, Creator: api.Creator(n.cfg.Tokens.CreateRooms),
 		Visibility: room.Visibility(n.cfg.Rooms.Visibility), PrivateRooms: func() bool { return n.logs.allSupportPrivate(n.cfg.ID, n.mesh.Members()) },
-		SignIn: accounts, PublicURL: n.cfg.HTTP.PublicURL, Stopping: stopping.Done(), Metrics: n.metrics, Logger: n.logger, Address: api.Behind(n.cfg.HTTP.Proxies()),
+		SignIn: accounts, PublicURL: n.cfg.HTTP.PublicURL, Stopping: stopping.Done(), Operations: operations{n, store}, Audit: actions, Metrics: n.metrics, Logger: n.logger, Address: api.Behind(n.cfg.HTTP.Proxies()),
 	})
 	if err != nil {
 		return err
@@ -324,6 +327,7 @@ func (n *Node) serve(ctx context.Context) error {
 	g.Go(func() error { return kept.Run(gctx) })
 	g.Go(func() error { return store.Run(gctx) })
 	g.Go(func() error { return hooks.Run(gctx) })
+	g.Go(func() error { return actions.Run(gctx) })
 	g.Go(func() error { return n.publishRegion(gctx, ring) })
 	g.Go(func() error { return n.endRefused(gctx, store, door) })
 	if err := n.opened(door); err != nil {
@@ -358,7 +362,7 @@ func (n *Node) controlConfig(log eventlog.Log, store *people.Store, ring *reside
 	return control.Config{
 		Retention: control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Retention()}, PeersCompatible: func() bool { return n.logs.allAnnounced(n.mesh.Members()) },
 		Now: n.mesh.Now, Log: people.Rooms(log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: ring, CheckpointFile: filepath.Join(n.cfg.Data, "witness"), Outage: n.outage("outbox", floodOfflineDecision),
-		Neighbours: n.neighbours(), Streams: map[rotunda.RoomID]control.RepairFunc{people.Chain: store.Repair, residency.Chain: ring.Repair, webhook.Stream: n.repairWebhooks},
+		Neighbours: n.neighbours(), Streams: map[rotunda.RoomID]control.RepairFunc{people.Chain: store.Repair, residency.Chain: ring.Repair, webhook.Stream: n.repairWebhooks, audit.Stream: n.repairAudit},
 		DeliveryPending: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
 			return n.hooks.Load().DeliveryPending(ctx, id, upTo)
 		}, Metrics: n.metrics, Logger: n.logger,

@@ -30,6 +30,7 @@ func (n *Node) neighbours() *control.Neighbours {
 func (n *Node) answerNeighbours(c *control.Control, recordings *recording.Store) {
 	calls := peercall.Table{
 		peercall.RoomState:      c.ServeState,
+		peercall.Report:         n.serveReport,
 		peercall.Forward:        c.ServeForward,
 		peercall.Recordings:     recordings.Serve,
 		peercall.WebCertificate: n.acme.Serve,

@@ -130,6 +130,11 @@ func (n *Node) listRecordings(w http.ResponseWriter, q *http.Request) {
 		fail(w, http.StatusServiceUnavailable, errors.New("the node is starting"))
 		return
 	}
+	answer(w, http.StatusOK, n.locateRecordings(q.Context()))
+}
+
+// locateRecordings asks all reachable nodes and the bucket which recordings they hold.
+func (n *Node) locateRecordings(ctx context.Context) []recording.Location {
 	var nodes []rotunda.NodeID
 	for _, m := range n.mesh.Members() {
 		if m.State.Up() {
@@ -142,7 +147,7 @@ func (n *Node) listRecordings(w http.ResponseWriter, q *http.Request) {
 			ended = append(ended, s.ID)
 		}
 	}
-	answer(w, http.StatusOK, n.recordings.Load().Locate(q.Context(), nodes, ended))
+	return n.recordings.Load().Locate(ctx, nodes, ended)
 }
 
 // replicaCandidates returns the live members that are not draining and not excluded, in an order that all nodes agree

@@ -220,6 +220,7 @@ func (n *Node) serveAdmin(ctx context.Context) error {
 	mux.HandleFunc("GET /v1/recordings", n.listRecordings)
 	n.adminLog(mux)
 	n.adminDrain(mux)
+	n.adminModeration(mux)
 	n.adminJoinTokens(mux)
 	n.adminWebhooks(mux)
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
@@ -242,7 +243,7 @@ func (n *Node) serveAdmin(ctx context.Context) error {
 func (n *Node) listRooms(w http.ResponseWriter, _ *http.Request) {
 	select {
 	case <-n.ready:
-		answer(w, http.StatusOK, n.control.Load().Rooms())
+		answer(w, http.StatusOK, n.control.Load().RoomsWithOverlay())
 	default:
 		answer(w, http.StatusServiceUnavailable, map[string]any{"ready": false})
 	}

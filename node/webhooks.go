@@ -11,6 +11,7 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/api"
+	"rotunda/control/audit"
 	"rotunda/control/eventlog"
 	"rotunda/control/webhook"
 	"rotunda/internal/textfile"
@@ -90,6 +91,7 @@ func (n *Node) adminWebhooks(mux *http.ServeMux) {
 		"POST /v1/webhooks/{id}/test": func(w http.ResponseWriter, q *http.Request, h *webhook.Hooks) error {
 			result, err := h.Test(q.Context(), q.PathValue("id"))
 			if err == nil {
+				n.auditAdmin(q, audit.Entry{Action: "testWebhook", Target: q.PathValue("id")})
 				answer(w, http.StatusOK, result)
 			}
 			return err
@@ -106,6 +108,7 @@ func (n *Node) adminWebhooks(mux *http.ServeMux) {
 			if err := h.Replay(q.Context(), q.PathValue("id"), replay.Room, replay.After); err != nil {
 				return err
 			}
+			n.auditAdmin(q, audit.Entry{Action: "replayWebhook", Target: q.PathValue("id"), Room: replay.Room})
 			answer(w, http.StatusOK, map[string]bool{"ok": true})
 			return nil
 		},

@@ -270,19 +270,68 @@ back any newer events that it still has.
 	return c
 }
 
+// logMember is a row of "log members". Older nodes do not report the optional fields.
+type logMember struct {
+	Name    string `json:"name"`
+	Peer    string `json:"peer"`
+	Learner bool   `json:"learner"`
+	Answers *bool  `json:"answers,omitempty"`
+	Leader  *bool  `json:"leader,omitempty"`
+	Bytes   int64  `json:"bytes,omitempty"`
+}
+
 func newLogMembers(t *terminal) *cobra.Command {
-	type member struct {
-		Name    string `json:"name"`
-		Peer    string `json:"peer"`
-		Learner bool   `json:"learner"`
+	var admin string
+	var asJSON bool
+	c := &cobra.Command{
+		Use:   "members",
+		Short: "List the control nodes, which of them respond, and which one leads",
+		Long: `List the control nodes. ANSWERS shows whether a member responds to the node at --admin. The log accepts writes
+while a majority of the voting members is running and has elected a leader. The command also works without one.`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			var members []logMember
+			if err := fromAdmin(c.Context(), admin, "/v1/log/members", &members); err != nil {
+				return err
+			}
+			if asJSON {
+				return t.printJSON(members)
+			}
+			return t.printLogMembers(members)
+		},
 	}
-	c := &cobra.Command{Use: "members", Short: "List the control nodes"}
-	return listing(t, c, "/v1/log/members", []string{"NODE", "PEER", "STATE"}, func(m member) []string {
-		if m.Learner {
-			return []string{m.Name, m.Peer, "catching up"}
+	adminFlags(c, &admin, &asJSON)
+	return c
+}
+
+func (t *terminal) printLogMembers(members []logMember) error {
+	yesNo := func(b *bool) string {
+		switch {
+		case b == nil:
+			return "-"
+		case *b:
+			return "yes"
 		}
-		return []string{m.Name, m.Peer, "voting"}
-	})
+		return "no"
+	}
+	rows := [][]string{{"NODE", "PEER", "STATE", "ANSWERS", "LEADER"}}
+	voters, answering, leaderless := 0, 0, true
+	for _, m := range members {
+		state := "catching up"
+		if !m.Learner {
+			state, voters = "voting", voters+1
+			if yesNo(m.Answers) == "yes" {
+				answering++
+			}
+		}
+		leaderless = leaderless && yesNo(m.Leader) == "no"
+		rows = append(rows, []string{cmp.Or(m.Name, "-"), cmp.Or(m.Peer, "-"), state, yesNo(m.Answers), yesNo(m.Leader)})
+	}
+	err := t.printTable(rows)
+	if leaderless && answering <= voters/2 {
+		fmt.Fprintf(t.err, "The control log is unavailable: it needs %d of its %d members, and the number that respond is %d.\n", voters/2+1, voters, answering)
+	}
+	return err
 }
 
 func newLogAdd(t *terminal) *cobra.Command {

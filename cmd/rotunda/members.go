@@ -50,8 +50,10 @@ func newRooms(t *terminal) *cobra.Command {
 		Long: `List the rooms of a mesh, as seen by the node at --admin.
 
   rotunda rooms
-  rotunda rooms --admin 127.0.0.1:9091 --json`,
+  rotunda rooms --admin 127.0.0.1:9091 --json
+  rotunda rooms end ROOM`,
 	}
+	c.AddCommand(newRoomsEnd(t))
 	return listing(t, c, "/v1/rooms", []string{"ROOM", "STATE", "HOME", "HOST", "ON STAGE", "TITLE"}, func(r room.Summary) []string {
 		return []string{string(r.ID), string(r.State), string(r.Home), cmp.Or(r.HostName, string(r.Host)), fmt.Sprint(r.Speakers), r.Title}
 	})

@@ -23,8 +23,8 @@ func newToken(t *terminal) *cobra.Command {
 		Use:   "token --sub USER [--room ROOM] [--role ROLE]",
 		Short: "Sign an access token",
 		Long: `Sign an access token and print it. --role is the highest role that the holder may have. Together with --room,
-it grants that role in the room. An operator token has neither, and authorizes the operator API: ending
-rooms, mesh-wide bans and the report queue. See docs/reference/tokens.md for the claims.
+it grants that role in the room. An operator token has neither, and authorizes the operator console
+(/console) and the operator API. See docs/reference/tokens.md for the claims.
 
   rotunda token --sub ada --name Ada --ttl 12h                    # an ordinary user
   rotunda token --sub ada --name Ada --ttl 12h --create-rooms     # may create rooms (scope room:create)
@@ -52,19 +52,9 @@ rooms, mesh-wide bans and the report queue. See docs/reference/tokens.md for the
 			if ttl <= 0 || ttl > ttlMax {
 				return usagef("--ttl %v: must be positive and at most %v", ttl, ttlMax)
 			}
-			kid, private, err := identity.LoadSigningKey(key)
-			if err != nil {
-				return fmt.Errorf("cannot load the signing key (create one with `rotunda keygen`): %w", err)
-			}
-			signer, err := token.NewSigner(kid, private)
+			signed, err := signToken(key, claims, ttl)
 			if err != nil {
 				return err
-			}
-			claims.Issued = time.Now()
-			claims.Expires = claims.Issued.Add(ttl)
-			signed, err := signer.Mint(claims)
-			if err != nil {
-				return usageError{err}
 			}
 			fmt.Fprintln(t.out, signed)
 			return nil
@@ -82,4 +72,23 @@ rooms, mesh-wide bans and the report queue. See docs/reference/tokens.md for the
 	_ = c.MarkFlagRequired("sub") // fails for a flag that does not exist
 	_ = c.RegisterFlagCompletionFunc("role", cobra.FixedCompletions([]cobra.Completion{"listener", "speaker", "cohost", "host"}, cobra.ShellCompDirectiveNoFileComp))
 	return c
+}
+
+// signToken signs claims with the key in a file. The token is valid from now for ttl.
+func signToken(keyFile string, claims token.Claims, ttl time.Duration) (string, error) {
+	kid, private, err := identity.LoadSigningKey(keyFile)
+	if err != nil {
+		return "", fmt.Errorf("cannot load the signing key (create one with `rotunda keygen`): %w", err)
+	}
+	signer, err := token.NewSigner(kid, private)
+	if err != nil {
+		return "", err
+	}
+	claims.Issued = time.Now()
+	claims.Expires = claims.Issued.Add(ttl)
+	signed, err := signer.Mint(claims)
+	if err != nil {
+		return "", usageError{err}
+	}
+	return signed, nil
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -20,6 +21,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 )
 
 type upOptions struct {
@@ -36,6 +38,7 @@ func newUp(t *terminal) *cobra.Command {
 		Short: "Run a mesh on this machine: one node per region",
 		Long: `Run a mesh on this machine, with one node process per region. Keys and certificates are generated
 automatically. If a node crashes or is killed, the others keep running. Ctrl-C stops all nodes.
+The output includes a link to the operator console, with a token that is valid for 30 days.
 
   rotunda up
   rotunda up --wan   # add realistic latency between regions
@@ -92,6 +95,10 @@ func up(ctx context.Context, t *terminal, o upOptions) error {
 		return err
 	}
 	r := &runner{mesh: m, log: t.logger()}
+	operator := token.Claims{User: "operator", Name: "Operator", ID: rand.Text(), Operator: true}
+	if r.operatorToken, err = signToken(m.in("token.key"), operator, ttlMax); err != nil {
+		return err
+	}
 	delays, err := r.delays()
 	if err != nil {
 		return err
@@ -122,6 +129,8 @@ type runner struct {
 	mesh     *localMesh
 	log      *slog.Logger
 	children []*child // one for each node, in order; written before the goroutines that read it start
+
+	operatorToken string // for the link to the console
 
 	quiet atomic.Bool // the nodes have been asked to stop: what they say of each other's going is news to nobody
 
@@ -267,8 +276,12 @@ Or use the terminal. The first command creates a room and prints its link:
   rotunda speak %s --tone 440
   rotunda listen LINK --out heard.opus
 
+Watch and moderate the mesh in the operator console:
+
+  %s/console#token=%s
+
 Ctrl-C stops all nodes.
-`, m.url(0), listen, m.url(0))
+`, m.url(0), listen, m.url(0), m.url(0), r.operatorToken)
 	if m.wan {
 		fmt.Fprintf(t.out, "%s\n", farthest(m.regions))
 	}

@@ -172,13 +172,6 @@ func (l *Log) Entries() []Entry {
 	return all
 }
 
-// Pending returns the number of entries that are waiting for the control log.
-func (l *Log) Pending() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.pending)
-}
-
 // Repair repairs the stream in the control log from this node's copy. See [eventlog.Tail.Repair].
 func (l *Log) Repair(ctx context.Context) ([]string, error) { return l.replica.Repair(ctx) }
 

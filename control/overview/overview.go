@@ -12,7 +12,7 @@ import (
 
 // MeshOverview is the state of the whole mesh as one node sees it.
 type MeshOverview struct {
-	At       time.Time      `json:"at" example:"2026-11-23T12:00:00Z" doc:"When the data was collected. It is cached for a few seconds."`
+	At       time.Time      `json:"at" example:"2026-11-23T12:00:00Z" doc:"When the response was made. Links, certificates and log members can be a few seconds older."`
 	Node     rotunda.NodeID `json:"node" example:"fra-1" doc:"The node that collected the data."`
 	Nodes    []NodeOverview `json:"nodes" nullable:"false" doc:"Every known node, sorted by region and ID."`
 	Log      LogOverview    `json:"log" doc:"The state of the control log."`
@@ -28,7 +28,7 @@ const (
 	Answered    Answer = "ok"
 	Unreachable Answer = "unreachable" // gossip lists the node as up, but it did not respond in time
 	Unsupported Answer = "unsupported" // the node runs an older version or is still starting
-	NotAsked    Answer = "not-asked"   // the node is dead or has left
+	NotAsked    Answer = "not-asked"   // the node is dead, has left or has just joined
 )
 
 // Severity ranks problems.

@@ -15,11 +15,11 @@ var ErrGrants = errors.New("this action requires the control log")
 // adoptedMax is how many facts a state remembers to have in its log.
 const adoptedMax = 512
 
-// Restrict is Decide while the log is unavailable. It accepts commands that remove rights or lock the room, and those of
-// speakers who reconnect. It refuses all others with ErrGrants. Consequences that would grant a right, such as the next turn,
+// Restrict is Decide while the log is unavailable. It accepts commands that remove rights or lock the room, an
+// operator's End, and the commands of speakers who reconnect. It refuses all others with ErrGrants. Consequences that would grant a right, such as the next turn,
 // do not happen. The events are offline decisions: the caller gives them ids and signs them.
 func (s *State) Restrict(now time.Time, a Actor, cmd Command) ([]Event, error) {
-	if !Restricts(cmd) && !Reconnects(cmd) {
+	if !Restricts(cmd) && !Reconnects(cmd) && !Terminates(a, cmd) {
 		return nil, fmt.Errorf("%s: %w", cmd.Name(), ErrGrants)
 	}
 	if c, ok := cmd.(Remove); ok && a.System && c.User == s.Host {
@@ -39,6 +39,7 @@ func (s *State) Restrict(now time.Time, a Actor, cmd Command) ([]Event, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", cmd.Name(), err)
 	}
+	d.events = slices.DeleteFunc(d.events, func(e Event) bool { return e.Type == EventRecordEdited }) // Adopt derives it from the end
 	for i := range d.events {
 		e := &d.events[i]
 		e.Fact = true
@@ -58,6 +59,9 @@ func (s *State) Adopt(facts []Event) []Event {
 	sorted := slices.Clone(facts)
 	slices.SortStableFunc(sorted, func(a, b Event) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) })
 	for _, e := range sorted {
+		if e.Type == EventEnded && e.ID != "" && d.Phase != Ended && d.Seq > 0 {
+			d.adoptEnd(e)
+		}
 		if e.ID == "" || slices.Contains(d.adopted, e.ID) || d.Phase == Ended || d.Seq == 0 {
 			continue
 		}
@@ -73,6 +77,21 @@ func (s *State) Adopt(facts []Event) []Event {
 		d.events = append(d.events, fact)
 	}
 	return d.events
+}
+
+// adoptEnd applies an offline end. As with any end, the recording of a locked room becomes private first.
+func (d *draft) adoptEnd(e Event) {
+	first := len(d.events)
+	id := e.ID
+	if d.Adopted(id) { // a node of an older version has settled the decision without applying it
+		id += "e"
+	}
+	d.now, d.actor = e.At, Actor{System: true}
+	d.emit(Event{ID: id, Type: EventEnded, Reason: e.Reason, Count: e.Count})
+	for i := first; i < len(d.events); i++ {
+		d.events[i].ID, d.events[i].Fact = cmp.Or(d.events[i].ID, e.ID+"r"), true
+		d.adopt(d.events[i].ID)
+	}
 }
 
 // restricts reports whether e takes anything away in this state, and makes fact say what.
@@ -141,4 +160,10 @@ func Restricts(cmd Command) bool {
 		return true
 	}
 	return false
+}
+
+// Terminates reports whether cmd ends the room for an operator or the room's back end. Restrict accepts such a command.
+func Terminates(a Actor, cmd Command) bool {
+	_, ends := cmd.(End)
+	return ends && a.System
 }

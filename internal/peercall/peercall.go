@@ -27,6 +27,8 @@ var (
 	WebCertificate = Protocol{Version: 3}
 	// WebAsset fetches a file of the web bundle from a node of another version.
 	WebAsset = Protocol{Version: 4}
+	// Report returns a node's links, certificates and warnings for the operator console.
+	Report = Protocol{Version: 5}
 )
 
 // Handler returns the response to a request, or nil if it has none. The request is untrusted input.

@@ -261,7 +261,8 @@ func (r *server) join(p *player) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	// Check admission again, because the room's state may have changed since openIn checked it.
-	if err := r.state.Admitted(p.user, r.present.presentSince(p.user)); err != nil {
+	inspecting := p.visitor != nil && p.visitor.Inspecting
+	if err := r.state.Admitted(p.user, r.present.presentSince(p.user)); err != nil && !(inspecting && errors.Is(err, room.ErrLocked)) {
 		return err
 	}
 	removal, _ := r.state.Removed(p.user)
