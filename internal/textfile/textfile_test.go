@@ -1,0 +1,74 @@
+package textfile
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+)
+
+func write(t *testing.T, text string) string {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return name
+}
+
+func TestRead(t *testing.T) {
+	const want = "first\npässword\n"
+	crlf := strings.ReplaceAll(want, "\n", "\r\n")
+	utf16 := func(order unicode.Endianness, bom unicode.BOMPolicy) string {
+		s, err := unicode.UTF16(order, bom).NewEncoder().String(crlf)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+	for name, text := range map[string]string{
+		"plain": want, "CRLF": crlf, "CR": strings.ReplaceAll(want, "\n", "\r"), "BOM": "\ufeff" + crlf, "concatenated": "\ufefffirst\n\ufeffpässword\n",
+		"UTF-16LE": utf16(unicode.LittleEndian, unicode.UseBOM), "UTF-16LE without BOM": utf16(unicode.LittleEndian, unicode.IgnoreBOM),
+		"UTF-16BE": utf16(unicode.BigEndian, unicode.UseBOM), "UTF-16BE without BOM": utf16(unicode.BigEndian, unicode.IgnoreBOM),
+	} {
+		if got, err := Read(write(t, text)); err != nil || string(got) != want {
+			t.Errorf("%s: Read = %q, %v, want %q", name, got, err, want)
+		}
+	}
+}
+
+func TestLine(t *testing.T) {
+	for text, want := range map[string]string{"\ufeff secret \r\n\r\n": "secret", "\xff\xfes\x00\r\x00\n\x00": "s", "p\xe4ss": "p\xe4ss"} {
+		if got, err := Line(write(t, text)); err != nil || got != want {
+			t.Errorf("Line(%q) = %q, %v, want %q", text, got, err, want)
+		}
+	}
+	for text, want := range map[string]string{
+		"\ufeff\r\n": "exactly one line", "hunter2\nmore": "exactly one line", "\xff\xfeh\x00\n": "UTF-16", "\xff\xfe\x00\x00h\x00\x00\x00": "UTF-32",
+		strings.Repeat("x", SizeMax+1): "too large",
+	} {
+		name := write(t, text)
+		if _, err := Line(name); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), name) || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("Line(%.20q): %v, want an error with the file's name and %q", text, err, want)
+		}
+	}
+}
+
+func FuzzDecode(f *testing.F) {
+	for _, s := range []string{"a\r\n", "\xff\xfea\x00", "\x00a\x00b", "\ufeff\ufeffa", "\xfe\xff\xd8\x00"} {
+		f.Add([]byte(s))
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		text, err := Decode(data)
+		if err != nil {
+			return
+		}
+		if bytes.Contains(text, []byte("\r")) || bytes.HasPrefix(text, []byte("\ufeff")) || utf8.Valid(data) && !utf8.Valid(text) {
+			t.Errorf("Decode(%q) = %q", data, text)
+		}
+	})
+}
