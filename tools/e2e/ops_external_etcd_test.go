@@ -11,6 +11,13 @@ import (
 // startEtcd starts an external etcd, as packaged by Debian, and returns its address.
 func (s site) startEtcd(address string, args ...string) string {
 	s.t.Helper()
+	address, _ = s.startEtcdProcess(address, args...)
+	return address
+}
+
+// startEtcdProcess is like startEtcd, but also returns the process.
+func (s site) startEtcdProcess(address string, args ...string) (string, *command) {
+	s.t.Helper()
 	scheme := "http"
 	if len(args) > 0 {
 		scheme = "https"
@@ -28,7 +35,7 @@ func (s site) startEtcd(address string, args ...string) string {
 	}
 	go func() { c.ended <- c.cmd.Wait() }()
 	s.t.Cleanup(func() { _ = c.cmd.Process.Kill() })
-	return address + ":2379"
+	return address + ":2379", c
 }
 
 // The control log is in the operator's existing etcd, first in plaintext and then over TLS with a private CA and client

@@ -358,7 +358,11 @@ func TestOthersServe(t *testing.T) {
 	if c.othersServe(peerProbeTimeout) {
 		t.Error("who does not answer is taken to serve")
 	}
-	config, err := a.node(t, "b").info().ServerConfig()
+	info, err := Config{TLS: a.node(t, "b")}.serverInfo()
+	if err != nil {
+		t.Fatal(err)
+	}
+	config, err := info.ServerConfig()
 	if err != nil {
 		t.Fatal(err)
 	}

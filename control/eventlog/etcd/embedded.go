@@ -18,7 +18,6 @@ import (
 	"sync"
 	"time"
 
-	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.etcd.io/etcd/pkg/v3/featuregate"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/etcdserver"
@@ -242,8 +241,9 @@ func (c Config) alone(ec *embed.Config) error {
 		return err
 	}
 	ec.ListenClientUrls, ec.AdvertiseClientUrls = []url.URL{client}, []url.URL{client}
-	ec.ClientTLSInfo, ec.TlsMinVersion = c.TLS.info(), "TLS1.3"
-	return nil
+	ec.TlsMinVersion = "TLS1.3"
+	ec.ClientTLSInfo, err = c.serverInfo()
+	return err
 }
 
 // member configures a member of the cluster in c.Peers.
@@ -276,14 +276,15 @@ func (c Config) member(ec *embed.Config) error {
 	ec.ListenPeerUrls, ec.AdvertisePeerUrls = []url.URL{peer}, []url.URL{*advertised}
 	ec.ListenClientUrls = []url.URL{client}
 	ec.AdvertiseClientUrls = []url.URL{{Scheme: "https", Host: net.JoinHostPort(advertised.Hostname(), client.Port())}}
-	ec.PeerTLSInfo, ec.ClientTLSInfo = c.TLS.info(), c.TLS.info()
 	ec.TlsMinVersion = "TLS1.3"
-	return nil
+	ec.PeerTLSInfo, err = c.serverInfo()
+	ec.ClientTLSInfo = ec.PeerTLSInfo
+	return err
 }
 
 // othersServe reports whether another member is serving, so that this one can compare its data with it.
 func (c Config) othersServe(within time.Duration) bool {
-	config, err := c.TLS.info().ClientConfig()
+	config, err := c.TLS.clientConfig()
 	if err != nil {
 		return false // the same error prevents this member from starting
 	}
@@ -324,12 +325,6 @@ func listenURL(what, address string) (url.URL, error) {
 		return url.URL{}, fmt.Errorf("listen address for %ss %q: want an IP address", what, address)
 	}
 	return url.URL{Scheme: "https", Host: net.JoinHostPort(host, port)}, nil
-}
-
-// info returns the mutual TLS settings. Any certificate from the CA identifies a node, regardless of its source
-// address, because addresses may be translated in transit.
-func (t TLS) info() transport.TLSInfo {
-	return transport.TLSInfo{CertFile: t.Cert, KeyFile: t.Key, TrustedCAFile: t.CA, ClientCertAuth: true, SkipClientSANVerify: true}
 }
 
 // zapTo returns a zap logger that forwards warnings and errors. etcd normally exits through its logger when the disk

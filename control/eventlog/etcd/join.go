@@ -324,7 +324,7 @@ func walkFile(file, bucket string, fn func(key, value []byte) error) error {
 
 // otherMembers fetches the member list from the other control nodes.
 func (c Config) otherMembers(within time.Duration) ([]*membership.Member, error) {
-	config, err := c.TLS.info().ClientConfig()
+	config, err := c.TLS.clientConfig()
 	if err != nil {
 		return nil, err
 	}

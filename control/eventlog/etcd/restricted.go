@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"rotunda"
+	"rotunda/internal/textfile"
 )
 
 // Restricted configures access for clients whose certificate comes from an intermediate CA that the CA's path length
@@ -79,7 +80,7 @@ func sameAnchors(old, fresh []byte) bool {
 // zero. That anchor has the same name and key, and a limit of one. The signature of a trust anchor is never verified
 // (RFC 5280 §6.1.1), so a temporary key signs it.
 func withRestrictedAnchors(caFile string) ([]byte, error) {
-	rest, err := os.ReadFile(caFile)
+	rest, err := textfile.Read(caFile)
 	if err != nil {
 		return nil, err
 	}
