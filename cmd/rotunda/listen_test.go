@@ -168,10 +168,6 @@ func TestHostSaysNo(t *testing.T) {
 	if status := ear.ended(t); status != exitFailed || !strings.Contains(ear.stderr.String(), "a host removed you from the room") {
 		t.Errorf("a listener who was removed: status %d, %s", status, ear.stderr)
 	}
-	status, stdout, stderr := call(t, "listen", rows[0].url+"/r/"+string(id), "--duration", "300ms", "--json")
-	if status != exitFailed || !strings.Contains(stdout, `"audio_seconds":0}`) || !strings.Contains(stderr, "no audio arrived") {
-		t.Errorf("a room in which no one has spoken: status %d, %s%s", status, stdout, stderr)
-	}
 	if status, _, stderr := call(t, "listen", rows[0].url+"/r/nosuchroom"); status != exitFailed || !strings.Contains(stderr, "there is no room nosuchroom") {
 		t.Errorf("a room that is not there: status %d, %s", status, stderr)
 	}

@@ -33,7 +33,8 @@ func TestDashboards(t *testing.T) {
 				t.Errorf("%s, %q: a title, a description, a unit and an expression are needed", d.file, p.title)
 			}
 			for _, s := range p.series {
-				ours := strings.Contains(s.expr, "rotunda:") // of all jobs: rules have summed it up
+				ours := strings.Contains(s.expr, "rotunda:")              // of all jobs: rules have summed it up
+				ours = ours || strings.Contains(s.expr, "rotunda_probe_") // the probe is a job of its own
 				if !ours && !strings.Contains(s.expr, `job=~"$job"`) || s.name == "" {
 					t.Errorf("%s, %q: %s is not of the job chosen, or its lines have no name", d.file, p.title, s.expr)
 				}

@@ -17,6 +17,7 @@ type panel struct {
 	title, about, unit string
 	wide               bool // across the whole page
 	series             []series
+	row                string // if set, the panel begins a new row with this title
 }
 
 // series is one expression and what its lines are called.
@@ -70,6 +71,14 @@ func (d dashboard) json() ([]byte, error) {
 	var panels []object
 	x, y := 0, 0
 	for i, p := range d.panels {
+		if p.row != "" {
+			if x > 0 {
+				x, y = 0, y+height
+			}
+			panels = append(panels, object{"id": len(d.panels) + i + 1, "type": "row", "title": p.row, "collapsed": false, "panels": []any{},
+				"gridPos": object{"x": 0, "y": y, "w": 2 * width, "h": 1}})
+			y++
+		}
 		w := width
 		if p.wide {
 			w = 2 * width

@@ -20,6 +20,14 @@ func rttByRegion(q string) string {
 	return fmt.Sprintf(`histogram_quantile(%s, sum by (le, region) (rate(rotunda_egress_rtt_seconds_bucket{job=~"$job"%s}%s) * on (job, instance) group_left (region) rotunda_node_info{job=~"$job"}))`, q, node, rate)
 }
 
+// byNodeRegion sums an expression by the region of the node that exports it, and by any further labels.
+func byNodeRegion(expr, labels string) string {
+	return fmt.Sprintf(`sum by (region%s) (%s * on (job, instance) group_left (region) rotunda_node_info{job=~"$job"})`, labels, expr)
+}
+
+// perSecond is the rate of a counter on each node.
+func perSecond(name string) string { return fmt.Sprintf(`rate(%s{job=~"$job"}%s)`, name, rate) }
+
 const (
 	node = `, instance=~"$instance"`
 	// region is of the nodes that a node sees, not its own: members and links say it.
@@ -38,6 +46,20 @@ var dashboards = []dashboard{
 			{title: "Late enforcement", about: "Share of mutes, removals and bans that took more than 250 ms to take effect. The monthly error budget is 1 %.", unit: "percentunit", series: []series{{"rotunda:enforcement:late_ratio_5m", "5 minutes"}, {"rotunda:enforcement:late_ratio_1h", "1 hour"}}},
 			{title: "Control log unavailability", about: "Share of time that the control log was unavailable, averaged over all nodes. The monthly error budget is 0.1 %.", unit: "percentunit", series: []series{{"rotunda:log:away_ratio_5m", "5 minutes"}, {"rotunda:log:away_ratio_1h", "1 hour"}}},
 			{title: "Versions", about: "Number of nodes that run each version.", unit: "short", series: []series{{`count by (version) (rotunda_build_info{job=~"$job"})`, "{{version}}"}}},
+
+			{row: "Probe", title: "Tone heard", about: "1 if the listener of rotunda probe heard the tone in the region, otherwise 0. Empty unless the probe runs.", unit: "short", series: []series{{`min by (region) (rotunda_probe_success)`, "{{region}}"}}},
+			{title: "Probe health", about: "Whether the probe can speak (1), and its rounds per minute. No region is checked while it cannot speak.", unit: "short", series: []series{{`rotunda_probe_speaker_success`, "{{instance}} speaks"}, {`60 * rate(rotunda_probe_rounds_total[5m])`, "{{instance}} rounds/min"}}},
+			{title: "Probe join time", about: "Time from the probe's session request to its first audio packet.", unit: "s", series: []series{{`max by (region) (rotunda_probe_join_seconds)`, "{{region}}"}}},
+			{title: "Probe delay", about: "Time from sending the tone to receiving it through each region, including the probe's own network.", unit: "s", series: []series{{`max by (region) (rotunda_probe_delay_seconds)`, "{{region}}"}}},
+
+			{row: "Outages", title: "Listeners without audio", about: "Listeners whose live room does not reach their node, by region.", unit: "short", series: []series{{byNodeRegion(`rotunda_listeners_silent{job=~"$job"}`, ""), "{{region}}"}}},
+			{title: "Nodes that refuse clients", about: "Nodes that are not ready because they are starting, draining or cut off, and those that are cut off.", unit: "short", series: []series{{byNodeRegion(`(1 - rotunda_ready{job=~"$job"})`, ""), "{{region}} not ready"}, {byNodeRegion(`rotunda_isolated{job=~"$job"}`, ""), "{{region}} cut off"}}},
+			{title: "Missing and unreachable nodes", about: "Number of nodes that report a peer as missing, or as running but unable to exchange audio. Empty in a healthy mesh.", unit: "short", series: []series{{`sum by (peer) (rotunda_peer_missing{job=~"$job"})`, "{{peer}} missing"}, {`sum by (peer) (rotunda_peer_unreachable{job=~"$job"})`, "{{peer}} unreachable"}}},
+			{title: "Reachable nodes", about: "Nodes in each region that the other nodes can reach, as the median of their reports.", unit: "short", series: []series{{`quantile by (peer_region) (0.5, rotunda_region_reachable_nodes{job=~"$job"})`, "{{peer_region}}"}}},
+
+			{row: "Usage", title: "Listener-minutes per hour", about: "Listening time served by each region, as an hourly rate.", unit: "short", series: []series{{"60 * " + byNodeRegion(perSecond("rotunda_listener_seconds_total"), ""), "{{region}}"}}},
+			{title: "Traffic to clients", about: "Audio traffic from each region to clients, without IP and transport headers.", unit: "bps", series: []series{{"8 * " + byNodeRegion(perSecond("rotunda_egress_bytes_total"), ", protocol") + " > 0", "{{region}} {{protocol}}"}}},
+			{title: "Traffic between regions", about: "QUIC traffic from each region to each region, without IP and UDP headers.", unit: "bps", wide: true, series: []series{{"8 * " + byNodeRegion(perSecond("rotunda_cascade_sent_bytes_total"), ", peer_region"), "{{region}} to {{peer_region}}"}}},
 		},
 	},
 	{
@@ -85,6 +107,7 @@ var dashboards = []dashboard{
 			{title: "Joins", about: "Join attempts by result.", unit: "reqps", series: []series{{sum("result", "rotunda_joins_total", node), "{{result}}"}}},
 			{title: "Program latency", about: "Age of program frames when they reach a node, p99.", unit: "s", series: []series{{quantile("0.99", "instance", "rotunda_frame_age_seconds", node), "{{instance}}"}}},
 			{title: "Audio gaps", about: "Length of gaps in programs (p99), and the number of gaps per second.", unit: "s", series: []series{{quantile("0.99", "instance", "rotunda_program_gap_seconds", node), "{{instance}} p99"}, {sum("instance", "rotunda_program_gap_seconds_count", node), "{{instance}} gaps/s"}}},
+			{title: "Silence", about: "Average number of listeners whose live room does not reach their node, and joins per second that received no audio.", unit: "short", series: []series{{sum("instance", "rotunda_listener_silence_seconds_total", node), "{{instance}} listeners"}, {sum("instance", "rotunda_joins_silent_total", node), "{{instance}} joins/s"}}},
 			{title: "Last-mile packet loss", about: "Share of packets that listeners report as lost.", unit: "percentunit", series: []series{{`rotunda_egress_lost_ratio{job=~"$job"` + node + `}`, "{{instance}}"}}},
 			{title: "Retransmissions to listeners", about: "Packets that were retransmitted at a listener's request.", unit: "pps", series: []series{{sum("instance", "rotunda_egress_resent_total", node), "{{instance}}"}}},
 			{title: "Renditions", about: "Listeners by rendition. Those with random loss receive redundant; those who are congested or save data receive low.", unit: "short", series: []series{{`sum by (rendition) (rotunda_egress_listeners{job=~"$job"` + node + `})`, "{{rendition}}"}}},

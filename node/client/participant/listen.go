@@ -33,8 +33,9 @@ type ListenOptions struct {
 	Placement
 }
 
-// ErrNoAudio means that the listener joined the room but did not receive a single packet.
-var ErrNoAudio = errors.New("no audio arrived: either no one has spoken in the room yet, or its audio does not reach this node")
+// ErrNoAudio means that the listener joined the room but did not receive a single packet. Even a room in which
+// no one speaks sends a few packets per second.
+var ErrNoAudio = errors.New("no audio arrived: the room may not have started, or its audio does not reach this node")
 
 // Listen receives a room's audio and returns a summary. The summary is nil if the listener failed before receiving any
 // audio. Listen returns [sink.ErrExists] if the file must not be overwritten, an [api.TokenError] for a malformed

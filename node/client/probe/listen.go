@@ -24,7 +24,7 @@ func (p *Probe) listenIn(ctx context.Context, region string) Result {
 	r := Result{Region: region, Err: errors.New("the mesh lists no node in this region"), fault: unreachable}
 	for _, n := range p.directory.next(region) {
 		r.Node = n.Node
-		if r.Err = checkRegion(ctx, n.Edge); r.Err == nil {
+		if r.Err = p.checkRegion(ctx, n.Edge); r.Err == nil {
 			return p.listenAt(ctx, n.Edge)
 		}
 	}
@@ -32,8 +32,8 @@ func (p *Probe) listenIn(ctx context.Context, region string) Result {
 }
 
 // checkRegion fails if a node does not answer, or if a proxy or DNS sends its URL to another region.
-func checkRegion(ctx context.Context, at api.Edge) error {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+func (p *Probe) checkRegion(ctx context.Context, at api.Edge) error {
+	ctx, cancel := context.WithTimeout(ctx, p.cfg.requestTimeout())
 	defer cancel()
 	self, _, err := anonymous(at.URL).RegionEdges(ctx, "")
 	if err == nil && self.Region != "" && self.Region != at.Region { // older nodes do not report their region

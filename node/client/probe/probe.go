@@ -29,8 +29,8 @@ type Config struct {
 // Tokens are the access tokens of the probe's users. They must differ, because speakers do not hear themselves.
 type Tokens struct{ Speaker, Listener string }
 
-// requestTimeout is how long a node may take to answer a request that needs no consensus.
-const requestTimeout = 3 * time.Second
+// requestTimeout returns how long a node may take to answer a single request.
+func (c Config) requestTimeout() time.Duration { return max(3*time.Second, c.Timeout/3) }
 
 // Probe is a black-box check of one mesh. Create it with New, and close it after use.
 type Probe struct {
@@ -98,7 +98,7 @@ func (p *Probe) attempt(ctx context.Context, at api.Edge) Report {
 		listeners.Go(func() { report.Regions[i] = p.listenIn(ctx, region) })
 	}
 	listeners.Wait()
-	if heard, _ := report.count(); heard < len(regions) && !p.speaker.connected(ctx) {
+	if heard, _ := report.count(); heard < len(regions) && !p.speaker.connected(ctx, p.cfg.requestTimeout()) {
 		p.disconnect(ctx)
 		return Report{Speaker: at, Err: errors.New("the speaker lost its connection to " + at.Node)}
 	}
@@ -122,7 +122,7 @@ func (p *Probe) discover(ctx context.Context) (candidates []api.Edge, err error)
 	selves, lists, errs := make([]api.Edge, len(bases)), make([][]api.Edge, len(bases)), make([]error, len(bases))
 	var requests sync.WaitGroup
 	for i, base := range bases {
-		requests.Go(func() { selves[i], lists[i], errs[i] = listNodes(ctx, base) })
+		requests.Go(func() { selves[i], lists[i], errs[i] = p.listNodes(ctx, base) })
 	}
 	requests.Wait()
 	if !slices.Contains(errs, nil) {
@@ -143,8 +143,8 @@ func (p *Probe) discover(ctx context.Context) (candidates []api.Edge, err error)
 }
 
 // listNodes returns the node at base, and the nodes that it offers to clients: its neighbours and one in each region.
-func listNodes(ctx context.Context, base string) (self api.Edge, edges []api.Edge, err error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+func (p *Probe) listNodes(ctx context.Context, base string) (self api.Edge, edges []api.Edge, err error) {
+	ctx, cancel := context.WithTimeout(ctx, p.cfg.requestTimeout())
 	defer cancel()
 	c := anonymous(base)
 	if self, edges, err = c.RegionEdges(ctx, ""); err != nil {

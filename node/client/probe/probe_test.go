@@ -160,7 +160,7 @@ func TestAnotherRegionDoesNotCount(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(map[string]api.Edge{"self": edge("b1")})
 	}))
 	defer proxy.Close()
-	if err := checkRegion(t.Context(), api.Edge{Node: "a1", Region: "a", URL: proxy.URL}); err == nil || !strings.Contains(err.Error(), "answered by b1") {
+	if err := (&Probe{cfg: Config{Timeout: time.Minute}}).checkRegion(t.Context(), api.Edge{Node: "a1", Region: "a", URL: proxy.URL}); err == nil || !strings.Contains(err.Error(), "answered by b1") {
 		t.Errorf("checkRegion = %v, want an error that names b1", err)
 	}
 	if checkPin(edge("a1"), "http://a1/v1/rooms/r/whep?pin") != nil || checkPin(edge("a1"), "http://a10/v1/rooms/r/whep") == nil {

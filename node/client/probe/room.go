@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"rotunda"
@@ -87,6 +88,9 @@ func (p *Probe) replaceRoom(ctx context.Context, base string) (err error) {
 	var v room.View
 	details := map[string]string{"title": "Rotunda probe", "visibility": "unlisted"}
 	if err := host.At(base).Call(ctx, http.MethodPost, "/v1/rooms", details, &v); err != nil {
+		if strings.Contains(err.Error(), "visibility: unexpected property") {
+			return fmt.Errorf("%s runs a release without unlisted rooms: upgrade at least one node", base)
+		}
 		return fmt.Errorf("open a room: %w", err)
 	}
 	previous := p.room
@@ -128,7 +132,7 @@ func (p *Probe) erase(ctx context.Context, r hostedRoom) (err error) {
 		}
 	}
 	for _, base := range bases[:min(len(bases), attemptsMax)] {
-		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		ctx, cancel := context.WithTimeout(ctx, p.cfg.requestTimeout())
 		err = r.host.At(base).Call(ctx, http.MethodDelete, api.RoomPath(r.id, ""), nil, nil)
 		cancel()
 		if err == nil || api.HasStatus(err, http.StatusNotFound) {

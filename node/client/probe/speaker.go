@@ -24,7 +24,7 @@ func (p *Probe) speakAt(ctx context.Context, at api.Edge) error {
 	if err := p.prepareRoom(ctx, at.URL); err != nil {
 		return err
 	}
-	if s := p.speaker; s != nil && s.at.URL == at.URL && s.room == p.room.id && s.connected(ctx) {
+	if s := p.speaker; s != nil && s.at.URL == at.URL && s.room == p.room.id && s.connected(ctx, p.cfg.requestTimeout()) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.cfg.Timeout)
@@ -87,8 +87,8 @@ func (s *speaker) play(scale [][]byte) {
 }
 
 // connected reports whether the speaker's node is still sending. Nodes send a speaker at least one report per second.
-func (s *speaker) connected(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+func (s *speaker) connected(ctx context.Context, timeout time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	tick := time.NewTicker(rotunda.FrameDuration)
 	defer tick.Stop()
