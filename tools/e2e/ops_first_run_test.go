@@ -30,7 +30,11 @@ func (m *mesh) seriesOf(t *testing.T, node int) map[string]bool {
 	return names
 }
 
-// asked is every series that a rule or a dashboard of deploy/ names.
+// notOnHealthyNodes matches the metrics of the probe, and those that exist only during an outage. Package metrics checks
+// their names.
+var notOnHealthyNodes = regexp.MustCompile(`^rotunda_(probe_|peer_missing$|peer_unreachable$)`)
+
+// asked is every series that a rule or a dashboard of deploy/ names, and that a healthy mesh should have.
 func asked(t *testing.T) map[string]bool {
 	t.Helper()
 	names := map[string]bool{}
@@ -45,7 +49,9 @@ func asked(t *testing.T) map[string]bool {
 				t.Fatal(err)
 			}
 			for _, name := range regexp.MustCompile(`\b(rotunda|process|go)_[a-z_]+`).FindAllString(string(b), -1) {
-				names[name] = true
+				if !notOnHealthyNodes.MatchString(name) {
+					names[name] = true
+				}
 			}
 		}
 	}
