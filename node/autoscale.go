@@ -35,7 +35,6 @@ const (
 // autoscaling is a node's state for admitting autoscaled nodes.
 type autoscaling struct {
 	listener net.Listener                                 // nil unless autoscale.issuers is set
-	config   atomic.Pointer[config.Config]                // the last one that was reloaded; nil if there was no reload
 	tokens   atomic.Pointer[autoscale.Tokens]             // nil until the node is ready
 	expiries atomic.Pointer[map[rotunda.NodeID]time.Time] // of the autoscaled members' current certificates
 }
@@ -90,7 +89,9 @@ func (n *Node) serveJoins(ctx context.Context) error {
 		return nil
 	}
 	joins := autoscale.NewServer(tokens, func() (config.Config, *identity.Node) {
-		if reloaded := n.autoscaling.config.Load(); reloaded != nil {
+		n.certificates.mu.Lock()
+		defer n.certificates.mu.Unlock()
+		if reloaded := n.certificates.reloaded; reloaded != nil {
 			return *reloaded, n.identity.Load()
 		}
 		return n.cfg, n.identity.Load()

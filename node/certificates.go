@@ -53,7 +53,7 @@ func (n *Node) applyIdentity(id *identity.Node) error {
 		return fmt.Errorf("tls: %w", err)
 	}
 	n.identity.Store(id)
-	n.metrics.CertExpiry.With(certNode).Set(unix(id.NotAfter()))
+	n.metrics.CertExpiry.With(certNode).Set(unix(id.RenewBy()))
 	return nil
 }
 

@@ -48,7 +48,6 @@ func (n *Node) Reload(cfg config.Config) error {
 	}
 	n.certificates.reloaded = &cfg
 	n.applyGeoIP(locator)
-	n.autoscaling.config.Store(&cfg)
 	if was := n.cfg.TLS; (cfg.TLS.Cert != was.Cert || cfg.TLS.Key != was.Key || cfg.TLS.CA != was.CA) && len(n.cfg.Log.Control)+len(n.cfg.Log.Endpoints) > 0 {
 		n.logger.Warn("the control log keeps using the TLS files that were configured at startup", "cert", was.Cert, "ca", was.CA)
 	}

@@ -22,7 +22,7 @@ type Autoscale struct {
 	// is open only if autoscale.issuers is set. Default: port 7444.
 	Listen string `yaml:"listen" help:"TCP address at which autoscaled nodes join" example:"192.0.2.7:7444"`
 	// URL (autoscale.url) is the template for http.url of autoscaled nodes. `{ip}` stands for the node's IP address with
-	// dashes, `{id}` for its ID and `{region}` for its region. With an https URL, the nodes listen on the URL's port and
+	// dashes, `{id}` for its ID and `{region}` for its region. The nodes listen on the URL's port. For https, they
 	// use autoscale.cert or, without it, ACME. Default: none; plain HTTP at the node's address.
 	URL string `yaml:"url" help:"URL template of autoscaled nodes, with {ip} or {id}" example:"'https://{ip}.edge.example.org'" reload:"true"`
 	// Cert (autoscale.cert) is a PEM wildcard certificate for autoscale.url. Autoscaled nodes receive it and its key, and
@@ -119,30 +119,8 @@ func (c Config) ForAutoscaled(n AutoscaledNode) (map[string][]byte, error) {
 		c.TLS.Region = "node.region"
 		own[c.TLS.Region] = from.TLS.Region
 	}
-	if a := from.Autoscale; a.URL != "" {
-		u, err := a.page(n)
-		if err != nil {
-			return nil, err
-		}
-		c.HTTP.URL = u.String()
-		if u.Scheme == "https" {
-			c.HTTP.Listen = ":" + cmp.Or(u.Port(), "443")
-		}
-		hosts := from.SharedHosts()
-		if a.Cert != "" {
-			c.HTTP.Cert, c.HTTP.Key = "node-web.crt", "node-web.key"
-			own[c.HTTP.Cert], own[c.HTTP.Key] = a.Cert, a.Key
-		} else {
-			hosts = append(hosts, u.Hostname())
-		}
-		if u.Scheme == "https" && len(hosts) > 0 {
-			c.ACME = from.ACME
-			c.ACME.Hosts = hosts
-			if c.ACME.Roots != "" {
-				c.ACME.Roots = "node-acme.crt"
-				own[c.ACME.Roots] = from.ACME.Roots
-			}
-		}
+	if err := c.setPage(from, n, own); err != nil {
+		return nil, err
 	}
 	for name, path := range own {
 		if files[name], err = os.ReadFile(path); err != nil {
@@ -151,6 +129,40 @@ func (c Config) ForAutoscaled(n AutoscaledNode) (map[string][]byte, error) {
 	}
 	files[AutoscaledConfig], err = c.sparse().YAML()
 	return files, err
+}
+
+// setPage applies autoscale.url of from to an autoscaled node's configuration. It adds the files that the node needs for
+// HTTPS to own, which maps their names to their paths on this machine.
+func (c *Config) setPage(from Config, n AutoscaledNode, own map[string]string) error {
+	a := from.Autoscale
+	if a.URL == "" {
+		return nil
+	}
+	u, err := a.page(n)
+	if err != nil {
+		return err
+	}
+	if c.HTTP.URL = u.String(); u.Scheme != "https" {
+		c.HTTP.Listen = ":" + cmp.Or(u.Port(), "80")
+		return nil
+	}
+	c.HTTP.Listen = ":" + cmp.Or(u.Port(), "443")
+	hosts := from.SharedHosts()
+	if a.Cert == "" {
+		hosts = append([]string{u.Hostname()}, hosts...)
+	} else {
+		c.HTTP.Cert, c.HTTP.Key = "node-web.crt", "node-web.key"
+		own[c.HTTP.Cert], own[c.HTTP.Key] = a.Cert, a.Key
+	}
+	if len(hosts) == 0 {
+		return nil
+	}
+	c.ACME = from.ACME
+	if c.ACME.Hosts = hosts; c.ACME.Roots != "" {
+		c.ACME.Roots = "node-acme.crt"
+		own[c.ACME.Roots] = from.ACME.Roots
+	}
+	return nil
 }
 
 // withHost replaces the host of a listen address. It returns "" for an empty address.

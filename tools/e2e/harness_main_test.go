@@ -31,7 +31,7 @@ var measuring = []string{
 	"TestASpeakersPageFallsSilent", "TestKeysAreReplacedUnheard", "TestANodeIsDrained", "TestASpeakersPageIsDrained",
 	"TestTheOnlyNodeRestarts", "TestJoinsWhileTheLogsLeaderHangs", "TestBadInput", "TestNewcomer",
 	"TestAListenerMovesWithoutAGap", "TestTheTerminalMovesToTheNearestNode", "TestCascadeTrafficIsConstant",
-	"TestEmbeddedPlayerFailover", "TestListenersLeaveIsolatedNode", "TestAnIsolatedHostMoves",
+	"TestEmbeddedPlayerFailover", "TestListenersLeaveIsolatedNode", "TestAnIsolatedHostMoves", "TestAutoscaledNodesJoinAndLeave",
 }
 
 // timed lists the other tests that report wall-clock bounds through package timing. `make test-timing` runs both lists.

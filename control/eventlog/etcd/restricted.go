@@ -148,20 +148,27 @@ func (r Restricted) stream(server any, s grpc.ServerStream, info *grpc.StreamSer
 		return err
 	}
 	if restricted {
-		s = restrictedStream{s, r, info.FullMethod}
+		ctx, cancel := context.WithCancel(s.Context())
+		defer cancel()
+		s = restrictedStream{s, ctx, cancel, r, info.FullMethod}
 	}
 	return handle(server, s)
 }
 
-// restrictedStream is a stream that stops sending when its client is no longer admitted.
+// restrictedStream is a stream that ends when its client is no longer admitted.
 type restrictedStream struct {
 	grpc.ServerStream
+	ctx    context.Context
+	cancel context.CancelFunc
 	rules  Restricted
 	method string
 }
 
+func (s restrictedStream) Context() context.Context { return s.ctx }
+
 func (s restrictedStream) SendMsg(m any) error {
 	if _, err := s.rules.authorize(s.Context(), s.method); err != nil {
+		s.cancel() // after a failed send, etcd would keep the stream open and silent
 		return err
 	}
 	return s.ServerStream.SendMsg(m)
