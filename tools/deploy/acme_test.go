@@ -38,6 +38,7 @@ type authority struct {
 	server *httptest.Server
 	roots  *x509.CertPool
 	ready  atomic.Bool // second leads here too
+	orders atomic.Int32
 }
 
 func startAuthority(t *testing.T, tlsPort int) *authority {
@@ -63,7 +64,16 @@ func startAuthority(t *testing.T, tlsPort int) *authority {
 	store := db.NewMemoryStore()
 	signer := ca.New(quiet, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {Description: "default", ValidityPeriod: 90 * 24 * 3600}})
 	front := wfe.New(quiet, store, va.New(quiet, 0, tlsPort, true, listener.Addr().String(), store), signer, []string{"example.org"}, true, false, 1, 1)
-	a.server = httptest.NewTLSServer(front.Handler())
+	handler := front.Handler()
+	a.server = httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		if q.URL.Path == "/order-plz" {
+			a.orders.Add(1)
+		}
+		if id, ok := strings.CutPrefix(q.URL.Path, "/my-order/"); ok {
+			awaitOrder(q.Context(), store, id)
+		}
+		handler.ServeHTTP(w, q)
+	}))
 	t.Cleanup(a.server.Close)
 	a.roots.AppendCertsFromPEM(signer.GetRootCert(0).PEM())
 	return a
