@@ -28,7 +28,10 @@ import (
 )
 
 // guideHosts maps the host names in docs/operate/cluster.md to their IP addresses.
-var guideHosts = map[string]string{"fra-1.example.org": "203.0.113.10", "iad-1.example.org": "198.51.100.20", "sin-1.example.org": "192.0.2.30"}
+var guideHosts = map[string]string{
+	"fra-1.example.org": "203.0.113.10", "iad-1.example.org": "198.51.100.20", "sin-1.example.org": "192.0.2.30",
+	"live.example.org": "198.51.100.20",
+}
 
 // letsEncrypt is the host name of the default ACME CA.
 const letsEncrypt = "acme-v02.api.letsencrypt.org"
