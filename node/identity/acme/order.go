@@ -90,7 +90,7 @@ func (a *account) order(ctx context.Context, host string, present func(*tls.Cert
 			return nil, explain(err)
 		}
 	}
-	if order, err = client.WaitOrder(ctx, order.URI); err != nil {
+	if _, err := client.WaitOrder(ctx, order.URI); err != nil {
 		return nil, explain(err)
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // all browsers support P-256
@@ -101,11 +101,26 @@ func (a *account) order(ctx context.Context, host string, present func(*tls.Cert
 	if err != nil {
 		return nil, err
 	}
-	chain, _, err := client.CreateOrderCert(ctx, order.FinalizeURL, request, true)
+	chain, err := finalize(ctx, client, order, request)
 	if err != nil {
 		return nil, explain(err)
 	}
 	return encodeBundle(&tls.Certificate{Certificate: chain, PrivateKey: key})
+}
+
+// finalize submits the certificate request and returns the chain.
+func finalize(ctx context.Context, client *acme.Client, order *acme.Order, request []byte) ([][]byte, error) {
+	chain, _, err := client.CreateOrderCert(ctx, order.FinalizeURL, request, true)
+	if _, refused := errors.AsType[*acme.Error](err); err == nil || refused {
+		return chain, err
+	}
+	// The CA may have issued the certificate anyway. In particular, CreateOrderCert cannot poll an order that is still being
+	// processed if the response has no Location header, which RFC 8555 does not require there.
+	issued, waitErr := client.WaitOrder(ctx, order.URI)
+	if waitErr != nil || issued.CertURL == "" {
+		return nil, err
+	}
+	return client.FetchCert(ctx, issued.CertURL, true)
 }
 
 // authorize completes one authorization with the TLS-ALPN-01 challenge, unless it is still valid from an earlier order.
