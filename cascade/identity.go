@@ -12,8 +12,9 @@ import (
 
 // FindDuplicate returns a *gossip.DuplicateError if another running node has this node's ID. It may be called before
 // Run. After an error this node sends no more gossip, because its goodbye would mark the other node as gone.
-func (m *Mesh) FindDuplicate(ctx context.Context) error {
-	err := m.gossip.FindDuplicate(ctx)
+// See gossip.FindDuplicate for likelyUnique.
+func (m *Mesh) FindDuplicate(ctx context.Context, likelyUnique func()) error {
+	err := m.gossip.FindDuplicate(ctx, likelyUnique)
 	if err != nil {
 		_ = m.gossip.Close() // the caller stops the node in any case
 	}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"rotunda"
 	"rotunda/cascade/nodecert"
 	"rotunda/control/eventlog/etcd"
+	"rotunda/internal/textfile"
 	"rotunda/node/config"
 	"rotunda/node/identity"
 	"rotunda/node/identity/autoscale"
@@ -42,7 +44,7 @@ type autoscaling struct {
 // checkIssuers returns the problems with the files in autoscale.issuers and autoscale.cert.
 func checkIssuers(cfg config.Config) (problems config.Problems) {
 	if a := cfg.Autoscale; a.Cert != "" && a.Key != "" {
-		if _, err := tls.LoadX509KeyPair(a.Cert, a.Key); err != nil {
+		if _, err := textfile.KeyPair(a.Cert, a.Key); err != nil {
 			problems = append(problems, config.Problem{Key: "autoscale.cert", Text: err.Error()})
 		}
 	}
@@ -51,7 +53,11 @@ func checkIssuers(cfg config.Config) (problems config.Problems) {
 		if err != nil {
 			break // reported for tls.cert
 		}
-		if _, err := identity.LoadIssuer(file, id.Roots, time.Now()); err != nil {
+		_, err = identity.LoadIssuer(file, id.Roots, time.Now())
+		if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
+			continue // an expired issuer must not keep a permanent node from starting
+		}
+		if err != nil {
 			problems = append(problems, config.Problem{Key: fmt.Sprintf("autoscale.issuers[%d]", i), Text: err.Error()})
 		}
 	}
@@ -100,6 +106,28 @@ func (n *Node) serveJoins(ctx context.Context) error {
 	s.ReadTimeout, s.WriteTimeout, s.IdleTimeout = autoscale.ExchangeTimeout, autoscale.ExchangeTimeout, autoscale.ExchangeTimeout
 	l := n.reserveDescriptors(n.autoscaling.listener, false, nil)
 	return runServer(ctx, s, func() error { return s.Serve(tls.NewListener(l, joins.TLS())) })
+}
+
+// reportIssuerExpiry exports the earliest expiry of the node's issuers until ctx ends. It rereads the files, because they
+// can be replaced without a reload.
+func (n *Node) reportIssuerExpiry(ctx context.Context) error {
+	for len(n.cfg.Autoscale.Issuers) > 0 {
+		var ends []time.Time
+		for _, file := range n.cfg.Autoscale.Issuers {
+			if end, err := identity.IssuerExpiry(file); err == nil { // a join request reports an unreadable file
+				ends = append(ends, end)
+			}
+		}
+		if len(ends) > 0 {
+			n.metrics.CertExpiry.With("issuer").Set(unix(slices.MinFunc(ends, time.Time.Compare)))
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(time.Minute):
+		}
+	}
+	return nil
 }
 
 // dropExpired removes autoscaled nodes from the mesh when their certificates expire, until ctx ends.

@@ -20,8 +20,9 @@ const (
 // opens, so it does not delay readiness. It closes n.unique when the first search has found nothing.
 func (n *Node) runMesh(ctx context.Context) error {
 	g, gctx := errgroup.WithContext(ctx)
+	likely := make(chan struct{})
 	g.Go(func() error {
-		if err := n.findDuplicate(gctx); err != nil {
+		if err := n.findDuplicate(gctx, func() { close(likely) }); err != nil {
 			return err
 		}
 		close(n.unique)
@@ -29,11 +30,12 @@ func (n *Node) runMesh(ctx context.Context) error {
 		case <-gctx.Done():
 			return nil
 		case <-time.After(duplicateRecheck):
-			return n.findDuplicate(gctx)
+			return n.findDuplicate(gctx, func() {})
 		}
 	})
 	select {
 	case <-n.unique:
+	case <-likely:
 	case <-n.ready:
 	case <-time.After(duplicateHoldMax):
 	case <-gctx.Done():
@@ -45,8 +47,8 @@ func (n *Node) runMesh(ctx context.Context) error {
 	return g.Wait()
 }
 
-func (n *Node) findDuplicate(ctx context.Context) error {
-	err := n.mesh.FindDuplicate(ctx)
+func (n *Node) findDuplicate(ctx context.Context, likelyUnique func()) error {
+	err := n.mesh.FindDuplicate(ctx, likelyUnique)
 	switch {
 	case err == nil:
 		return nil

@@ -30,50 +30,56 @@ func (e *DuplicateError) Error() string {
 // FindDuplicate returns a *DuplicateError if another process answers under this node's ID, either at the address that
 // the seeds list for the ID or at this node's own advertised address. An address that does not answer is no duplicate,
 // so a node can restart anywhere. FindDuplicate does not announce this node, and may be called before Run.
-func (g *Gossip) FindDuplicate(ctx context.Context) error {
+//
+// Behind NAT, the node's own address may never answer. FindDuplicate therefore calls likelyUnique, from another
+// goroutine, if only that answer is outstanding and has taken twice as long as the others.
+func (g *Gossip) FindDuplicate(ctx context.Context, likelyUnique func()) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithTimeout(ctx, streamTimeout)
 	defer cancel()
-	addresses := g.others()
-	ownAddress := !g.listensAt(g.address.Addr())
-	if ownAddress { // the address is translated, or the configuration was copied from another machine
-		addresses = append(addresses, g.address.String())
+	began, seeds := time.Now(), g.others()
+	fetch := func(address string, to chan<- remoteView) { running.Go(func() { to <- g.fetchView(ctx, address) }) }
+	own, fromSeeds, other := make(chan remoteView, 1), make(chan remoteView, len(seeds)), make(chan remoteView, 1)
+	if g.listensAt(g.address.Addr()) {
+		own <- remoteView{}
+	} else { // the address is translated, or the configuration was copied from another machine
+		fetch(g.address.String(), own)
 	}
-	views := make(chan remoteView, len(addresses)+1)
-	fetch := func(address string) { running.Go(func() { views <- g.fetchView(ctx, address) }) }
-	for _, a := range addresses {
-		fetch(a)
+	for _, a := range seeds {
+		fetch(a, fromSeeds)
 	}
-	awaited := map[string]bool{g.address.String(): ownAddress}
-	for pending, listed := len(addresses), false; pending > 0; pending-- {
-		v := <-views
-		if g.isDuplicate(v) {
-			return &DuplicateError{ID: g.self.ID, Address: v.record.member.Addresses.Gossip}
-		}
-		awaited[v.address] = false
-		if v.from != "" && v.from != g.self.ID && !listed { // the first seed that answers decides
-			listed = true
-			if other := v.record.member.Addresses.Gossip; other != "" && other != g.address.String() {
-				awaited[other] = true
-				pending++
-				fetch(other)
+	var v remoteView
+	for i := 0; i < len(seeds) && v.from == ""; i++ { // the first seed that answers decides
+		select {
+		case v = <-fromSeeds:
+		case mine := <-own:
+			if err := g.duplicateIn(mine); err != nil {
+				return err
 			}
-		}
-		if listed && !anyTrue(awaited) {
-			break
+			own, i = nil, i-1
 		}
 	}
-	return nil
+	if listed := v.record.member.Addresses.Gossip; v.from != g.self.ID && listed != "" && listed != g.address.String() {
+		fetch(listed, other)
+		v = <-other
+	}
+	if err := g.duplicateIn(v); err != nil || own == nil {
+		return err
+	}
+	defer time.AfterFunc(time.Since(began)+ownAddressMin, likelyUnique).Stop()
+	return g.duplicateIn(<-own)
 }
 
-func anyTrue(m map[string]bool) bool {
-	for _, v := range m {
-		if v {
-			return true
-		}
+// ownAddressMin is the least time that the node's own address gets to answer before likelyUnique is called.
+const ownAddressMin = 20 * time.Millisecond
+
+// duplicateIn returns an error if v comes from a duplicate of this node.
+func (g *Gossip) duplicateIn(v remoteView) error {
+	if !g.isDuplicate(v) {
+		return nil
 	}
-	return false
+	return &DuplicateError{ID: g.self.ID, Address: v.record.member.Addresses.Gossip}
 }
 
 // isDuplicate reports whether v comes from another running process with this node's ID.

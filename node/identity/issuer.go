@@ -81,9 +81,22 @@ func LoadIssuer(path string, roots *x509.CertPool, now time.Time) (*Issuer, erro
 		return nil, fmt.Errorf("%s is not an issuer from `rotunda certs issuer`", path)
 	}
 	if _, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}); err != nil {
-		return nil, fmt.Errorf("%s: %v", path, err)
+		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return &Issuer{Region: region, cert: pair.Leaf, key: key}, nil
+}
+
+// IssuerExpiry returns when the issuer in a file expires, without verifying it.
+func IssuerExpiry(path string) (time.Time, error) {
+	data, err := read(path)
+	if err != nil {
+		return time.Time{}, err
+	}
+	pair, err := tls.X509KeyPair(data, data)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return pair.Leaf.NotAfter, nil
 }
 
 // Issue certifies the key of a certificate request. It returns the node's ID and its certificate chain in PEM. The

@@ -274,6 +274,10 @@ func TestAutoscaledNodesRenewAndAreRevoked(t *testing.T) {
 		t.Errorf("the node reports an expiry in %v, want its issuer's, so that no alert fires", left)
 	}
 
+	if scraped(t, "127.0.0.1:9090", `rotunda_cert_expiry_timestamp_seconds{cert="issuer"}`) == 0 {
+		t.Error("the permanent node does not report its issuer's expiry")
+	}
+
 	terminal(t, "join-tokens", "revoke", id).wait(patience)
 	if wantFailure(node, "was revoked"); !node.said(`"msg":"empty"`) {
 		t.Error("the node did not drain")

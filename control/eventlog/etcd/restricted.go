@@ -49,7 +49,7 @@ func (c Config) admitRestricted(ec *embed.Config) error {
 	if c.Restricted.Admit == nil || len(ec.ListenClientUrls) == 0 {
 		return nil
 	}
-	anchors, err := withRestrictedAnchors(c.TLS.CA)
+	anchors, err := withRestrictedAnchors(ec.ClientTLSInfo.TrustedCAFile)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,45 @@
+package gossip_test
+
+import (
+	"errors"
+	"log/slog"
+	"testing"
+
+	"rotunda"
+	"rotunda/cascade/gossip"
+	"rotunda/cascade/nodecert/certtest"
+)
+
+func TestFindDuplicate(t *testing.T) {
+	t.Parallel()
+	ca := certtest.NewCA()
+	seed := start(t, member(ca, "eu", "seed"))
+	original := start(t, member(ca, "eu", "a"), seed.Address())
+	until(t, "a is alive", seed.sees("a", rotunda.Alive))
+	find := func(id rotunda.NodeID, seeds ...string) error {
+		n := member(ca, "eu", id)
+		n.Logger = slog.New(slog.DiscardHandler)
+		g, err := gossip.New(gossip.Config{Listen: "127.0.0.1:0", Keys: [][]byte{key}, Label: "mesh", Seeds: seeds}, n)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer g.Close()
+		return g.FindDuplicate(t.Context(), func() {})
+	}
+	for _, via := range []*node{seed, original} {
+		until(t, "the original is found through "+via.Address(), func() bool {
+			found, ok := errors.AsType[*gossip.DuplicateError](find("a", via.Address()))
+			return ok && found.Address == original.Address()
+		})
+	}
+	if err := errors.Join(find("b", seed.Address(), original.Address()), find("a")); err != nil {
+		t.Errorf("with an unused ID, or without seeds: %v", err)
+	}
+	if members := seed.Members(); len(members) != 2 || members[0].Addresses.Gossip != original.Address() || seed.count(t, "malformed")+seed.count(t, "forged") > 0 {
+		t.Errorf("the search changed the seed's view: %v", members)
+	}
+	original.stop()
+	if err := find("a", seed.Address()); err != nil {
+		t.Errorf("after the original has stopped: %v", err)
+	}
+}
