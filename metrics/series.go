@@ -7,7 +7,7 @@ import (
 // Values of closed labels that more than one package needs. A package's own drop reasons are declared beside the code
 // that drops and repeated here; a test in node compares the two.
 var (
-	certs         = []string{"node", "web"}
+	certs         = []string{"node", "web", "issuer"}
 	turnEnds      = []string{"time", "skipped", "left"}
 	memberStates  = []string{"alive", "draining", "suspect", "left", "dead"}
 	roomStates    = []string{"scheduled", "live", "ended"}
@@ -146,7 +146,7 @@ func New(version, revision string) *Set {
 		Reports:      f.gauge("rotunda_reports", "Open reports about users and rooms in the whole mesh.", nil),
 		ReportAge:    f.gauge("rotunda_report_age_seconds", "Age of the oldest open report; 0 if there is none.", nil),
 
-		CertExpiry:     f.gauges("rotunda_cert_expiry_timestamp_seconds", "Expiry of the certificate for other nodes (node) or for browsers (web), as Unix time; 0 if there is no such certificate.", "cert", certs),
+		CertExpiry:     f.gauges("rotunda_cert_expiry_timestamp_seconds", "Expiry of the certificate for other nodes (node), for browsers (web) or for issuing those of autoscaled nodes (issuer), as Unix time; 0 if there is no such certificate. An autoscaled node reports its issuer's expiry as node.", "cert", certs),
 		CertMissing:    f.gauge("rotunda_cert_missing", "Names in acme.hosts that have no certificate. Browsers cannot connect to these names.", nil),
 		ConfigGood:     f.gauge("rotunda_config_reload_successful", "1 if the last configuration load succeeded, 0 if it failed and changed nothing.", nil),
 		ConfigLoaded:   f.gauge("rotunda_config_reload_success_timestamp_seconds", "Time of the last successful configuration load, as Unix time.", nil),

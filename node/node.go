@@ -251,6 +251,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.runMesh(gctx) })
 	g.Go(func() error { return n.dropExpired(gctx) })
 	g.Go(func() error { return n.serveJoins(gctx) })
+	g.Go(func() error { return n.reportIssuerExpiry(gctx) })
 	g.Go(func() error { return n.monitor.Run(gctx) })
 	g.Go(func() error { return n.watchHealth(gctx) })
 	g.Go(func() error { return n.bg.Run(gctx) })
