@@ -19,8 +19,8 @@ const (
 	lossWarning = 0.05
 	// cpuWarning is the share of a node's cores from which its load is reported.
 	cpuWarning = 0.85
-	// reportWarning is how long a report may wait for an answer before that is a problem.
-	reportWarning = 24 * time.Hour
+	// reportWarning is how long a report may wait for an answer before that is a problem, as in the alert RotundaReportsWaiting.
+	reportWarning = time.Hour
 	// namesMax is how many nodes a sentence names.
 	namesMax = 5
 )

@@ -1,0 +1,79 @@
+package main
+
+import (
+	"net/http"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// awaitOutput repeats a command until it succeeds with output that matches pattern, and returns the submatches. It
+// repeats because other nodes lag behind, and because the control log times out on a busy machine.
+func awaitOutput(t *testing.T, node row, pattern string, args ...string) []string {
+	t.Helper()
+	for end := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+		status, stdout, stderr := call(t, append(args, "--admin", node.admin)...)
+		if match := regexp.MustCompile(pattern).FindStringSubmatch(stdout + stderr); status == exitDone && match != nil {
+			return match
+		}
+		if time.Now().After(end) {
+			t.Fatalf("%v: status %d, want output that matches %s:\n%s%s", args, status, pattern, stdout, stderr)
+		}
+	}
+}
+
+func TestModerationFromATerminal(t *testing.T) {
+	up, nodes := startUp(t)
+	here, there := nodes[0], nodes[2]
+	link := up.stdout.waitFor(t, `(?m)^  (\S+)/console#token=(\S+)$`)
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, link[1]+"/v1/operator/mesh", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.Header.Set("Authorization", "Bearer "+link[2])
+	response, err := http.DefaultClient.Do(request)
+	if err != nil || response.Body.Close() != nil || response.StatusCode != http.StatusOK {
+		t.Fatalf("the token in the console's link is not accepted: %v, %v", response, err)
+	}
+
+	awaitOutput(t, here, "There are no open reports", "reports")
+	ada, id := openRoom(t, here.url)
+	if err := ada.Call(t.Context(), http.MethodPost, "/v1/rooms/"+string(id)+"/reports", map[string]string{"reason": "Spam", "note": "Line one\nline two"}, new(any)); err != nil {
+		t.Fatal(err)
+	}
+	report := awaitOutput(t, there, `(?m)^(\w+) .* room of Ada \(g_\w+\) +Test \(`+string(id)+`\) +Spam: Line one line two$`, "reports", "list")[1]
+	awaitOutput(t, there, "^answered the report from Ada", "reports", "answer", strings.ToLower(report), "Thank", "you.")
+	awaitOutput(t, here, `"answer":"Thank you\.".*"answeredBy":"admin-port"`, "reports", "list", "--answered", "--json")
+	awaitOutput(t, here, "^banned mallory", "bans", "add", "mallory", "--reason", "Spam")
+	awaitOutput(t, there, `(?m)^mallory .* admin-port +Spam$`, "bans")
+	call(t, "bans", "lift", "mallory", "--admin", there.admin)
+	awaitOutput(t, here, `(?s)admin port \(127\.0\.0\.1\) +ap-south-1 +unbanEverywhere +mallory.*us-east-1 +banEverywhere.*answerReport`, "audit")
+	for want, args := range map[string][]string{
+		"There is no such room": {"rooms", "end", "nosuchroom00"}, "not a name": {"bans", "add", "Eve Smith"},
+		"ban: unknown": {"bans", "lift", "nobody"}, "report: unknown": {"reports", "answer", "none"},
+	} {
+		if status, stdout, stderr := call(t, append(args, "--admin", here.admin)...); status == exitDone || stdout != "" || !strings.Contains(stderr, want) {
+			t.Errorf("%v: status %d, %q, %q; want an error with %q", args, status, stdout, stderr, want)
+		}
+	}
+
+	awaitOutput(t, here, `(?m)voting +yes +yes$`, "log", "members")
+	if _, err := ada.Room(t.Context(), id); err != nil { // keeps the room loaded
+		t.Fatal(err)
+	}
+	for _, node := range nodes[1:] {
+		if err := syscall.Kill(node.pid, syscall.SIGKILL); err != nil {
+			t.Fatal(err)
+		}
+		gone(t, node.pid)
+	}
+	awaitOutput(t, here, `^ended `+string(id)+`\nThe control log is unavailable`, "rooms", "end", here.url+"/r/"+string(id))
+	awaitOutput(t, here, string(id)+` +ended`, "rooms")
+	awaitOutput(t, here, `endRoom +room `+string(id)+` +\[pending\]`, "audit", "--room", string(id))
+	members := awaitOutput(t, here, `(?s)^.*needs 2 of its 3 members`, "log", "members")[0]
+	if !regexp.MustCompile(`us-east-1 .* voting +yes +no`).MatchString(members) || len(regexp.MustCompile(`voting +no +no`).FindAllString(members, -1)) != 2 {
+		t.Errorf("log members without a majority:\n%s", members)
+	}
+}
