@@ -112,7 +112,7 @@ func (r *accessRoom) request(route, caller string) (*http.Request, error) {
 	}
 	address := strings.NewReplacer(
 		"~", "/v1/rooms/"+r.id, "{room}", r.id, "{title}", r.title, "{user}", r.users["target"].User, "{file}", r.users["owner"].User+".xml", "{pin}", "p1",
-		"{name}", "episode.opus", "{session}", strings.Repeat("0", 32), "{hash}", strings.Repeat("0", 32), "{id}", "none", "{report}", "1",
+		"{name}", "episode.opus", "{session}", strings.Repeat("0", 32), "{hash}", strings.Repeat("0", 32), "{id}", "none", "{report}", "1", "{node}", "none",
 	).Replace(strings.TrimSuffix(path+"?"+strings.TrimPrefix(query, "&"), "?"))
 	body, contentType := accessBodies[route], "application/json"
 	switch {
