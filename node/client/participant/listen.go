@@ -33,8 +33,8 @@ type ListenOptions struct {
 	Placement
 }
 
-// ErrNoAudio means that the listener joined the room but did not receive a single packet. Even a room in which
-// no one speaks sends a few packets per second.
+// ErrNoAudio means that the listener joined the room but received no audio. Even a room in which no one speaks
+// sends a few packets per second.
 var ErrNoAudio = errors.New("no audio arrived: the room may not have started, or its audio does not reach this node")
 
 // Listen receives a room's audio and returns a summary. The summary is nil if the listener failed before receiving any

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// roomLife is how long the probe uses a room. It then opens another and erases the old one, which bounds the size
-	// of the room's log. Guest tokens last 12 hours, so the old host can still erase it.
+	// roomLife is the maximum age of the probe's room. Replacing and erasing the room bounds the size of its log.
+	// Guest tokens last 12 hours, so the previous host can still erase it.
 	roomLife = 6 * time.Hour
 	// suspectRoomLife replaces roomLife after a round in which the probe could not speak, in case the room is at fault.
 	suspectRoomLife = 10 * time.Minute

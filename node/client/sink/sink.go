@@ -166,8 +166,11 @@ func (e *Sink) Finish(requested, stopped time.Time) Summary {
 	return s
 }
 
-// Empty reports whether the sink has received no audio at all, neither live nor through Rewind.
-func (e *Sink) Empty() bool { return e.first.IsZero() && e.rewound == 0 }
+// Empty reports whether the sink has received no audio, neither live nor through Rewind. Call it after Finish. A single
+// packet that is followed by an outage does not count, because a node sends its last packet to every new session.
+func (e *Sink) Empty() bool {
+	return e.rewound == 0 && (e.tally.received == 0 || e.tally.received == 1 && e.tally.gapMax >= outageMin)
+}
 
 // Close closes the file. Its error includes the first write error.
 func (e *Sink) Close() error {

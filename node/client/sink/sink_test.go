@@ -49,6 +49,7 @@ func TestOutagesAreGaps(t *testing.T) {
 	}{
 		"silent room":    {[]int{100, 500, 900}, 1200, 0},
 		"nothing":        {nil, 57_000, 57_000},
+		"a stale packet": {[]int{100}, 3100, 3000},
 		"until the end":  {[]int{100, 120}, 57_120, 57_000},
 		"in the middle":  {[]int{100, 9100, 9120}, 9200, 9000},
 		"a late speaker": {[]int{9000, 9020}, 9100, 0},
@@ -62,7 +63,7 @@ func TestOutagesAreGaps(t *testing.T) {
 			e.Receive(session, rtc.Received{Sequence: uint16(i), Timestamp: uint32(ms * 48), Payload: []byte{15 << 3}, Arrival: start.Add(time.Duration(ms) * time.Millisecond)})
 		}
 		s := e.Finish(start, start.Add(time.Duration(c.stopped)*time.Millisecond))
-		if int(s.LongestGap) != c.gapMs || int(s.AudioSeconds*1000+.5) != 20*len(c.arrivals) || int(s.Seconds*1000+.5) != c.stopped || e.Empty() != (c.arrivals == nil) {
+		if int(s.LongestGap) != c.gapMs || int(s.AudioSeconds*1000+.5) != 20*len(c.arrivals) || int(s.Seconds*1000+.5) != c.stopped || e.Empty() != (len(c.arrivals) < 2) {
 			t.Errorf("%s: summary %q, empty %v; want a gap of %d ms", name, s, e.Empty(), c.gapMs)
 		}
 	}
