@@ -33,6 +33,7 @@ func ringPNG(t *testing.T) string {
 // unreadable in the light theme, and the name contains markup.
 func TestBranding(t *testing.T) {
 	const name = "Harbour <b>Radio"
+	t.Setenv("ROTUNDA_PICTURES", "") // a node would read it as configuration
 	s := newSite(t)
 	m := s.machine(1)
 	s.writeFile("logo.png", ringPNG(t))
@@ -40,7 +41,15 @@ func TestBranding(t *testing.T) {
 	m.process = terminal(t, "node", "--config", m.configure(""), "--http-embed", "*", "--branding-name", name, "--branding-accent", "#FFD400",
 		"--branding-logo", "logo.svg", "--branding-preview-logo", "logo.png", "--branding-terms", "https://example.org/terms",
 		"--branding-privacy", "https://example.org/privacy", "--branding-contact", "help@example.org")
-	until(t, "the node is ready", func() bool { _, ready := m.health(); return ready })
+	until(t, "the node is ready", func() bool {
+		select {
+		case err := <-m.process.ended:
+			t.Fatalf("the node ended with %v:\n%s", err, m.process.stderr.tail(3000))
+		default:
+		}
+		_, ready := m.health()
+		return ready
+	})
 
 	p := openBrowser(t, "Bob", bobsVoice.record(t))
 	hasLinks := func(within string) {
