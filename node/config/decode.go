@@ -30,13 +30,26 @@ func (l *loader) decode(data []byte) {
 	l.lines = strings.Split(strings.ReplaceAll(string(data), "\r\n", "\n"), "\n")
 	root, problem := parse(data)
 	if problem != nil {
-		l.add("", problem.token, "%s", problem.text)
+		l.add("", problem.token, "%s%s", problem.text, whiteSpaceHint(string(data)))
 		return
 	}
 	if root == nil {
 		return
 	}
 	l.section("", root)
+}
+
+// whiteSpaceHint names white space that YAML does not accept and that editors do not show, if the text has any.
+func whiteSpaceHint(text string) string {
+	for i, line := range strings.Split(text, "\n") {
+		if strings.Contains(line, "\u00a0") {
+			return fmt.Sprintf(" (line %d has a no-break space: replace it with an ordinary space)", i+1)
+		}
+		if strings.HasPrefix(strings.TrimLeft(line, " "), "\t") {
+			return fmt.Sprintf(" (line %d is indented with a tab: use spaces)", i+1)
+		}
+	}
+	return ""
 }
 
 // syntaxProblem is what keeps a text from being YAML.

@@ -46,9 +46,11 @@ func TestSpellings(t *testing.T) {
 	}
 }
 
-func TestBrandingAndCredentialProblems(t *testing.T) {
+func TestProblemsNameTheCause(t *testing.T) {
 	for more, want := range map[string]string{
 		"branding:\n  accent: #0b57d0\n":                     `branding.accent: # starts a comment in YAML: write "#0b57d0"`,
+		"branding:\n\tname: a\n":                             "indented with a tab",
+		"branding:\u00a0\n  name: a\n":                       "no-break space",
 		"branding: {accent: blue}":                           `branding.accent: "blue" is not a colour`,
 		"branding: {name: " + strings.Repeat("n", 41) + "}":  "branding.name: too long",
 		"branding: {name: ' '}":                              "branding.name: no visible characters",

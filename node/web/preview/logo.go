@@ -30,7 +30,7 @@ func (p *painter) accent() (base, text color.RGBA) {
 
 // footer draws the logo and the name at the bottom. It omits a name that is already the image's title.
 func (p *painter) footer(to *image.RGBA, title string) error {
-	const size, logoHeight, gap = 34, 64, 16
+	const size, logoHeight, gap = 34, 56, 16
 	x := margin
 	if logo := p.brand.Raster(); logo != nil {
 		m := legible(brand.Fit(logo.Image, 3*logoHeight, logoHeight))

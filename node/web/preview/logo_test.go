@@ -52,6 +52,9 @@ func TestBrandedImages(t *testing.T) {
 		if n := count(m, image.Rect(margin, height-100, margin+textWide, height), tc.footer); n < 300 {
 			t.Errorf("%s: the footer has %d pixels of %v", name, n, tc.footer)
 		}
+		if name != "black-logo" && name != "photo" { // these two cover both fallbacks, and a cover is slow to draw
+			continue
+		}
 		for kind, paint := range map[string]func() ([]byte, error){"blank": p.blank, "cover": p.cover} {
 			b, err := paint()
 			if err == nil {

@@ -42,13 +42,14 @@ var (
 
 // Where things are, in pixels.
 const (
-	margin     = 72
-	textWide   = 760 // of the title and what stands below it
-	domeX      = 985
-	domeY      = height / 2
-	domeScale  = 1.42
-	titleLines = 3
-	belowSize  = 34
+	margin      = 72
+	textWide    = 760 // of the title and what stands below it
+	domeX       = 985
+	domeY       = height / 2
+	domeScale   = 1.42
+	titleLines  = 3
+	titleHeight = 210 // a taller title would push the lines below it into the footer
+	belowSize   = 34
 )
 
 // rings are those of coffers around the oculus, from the inside; the light falls on the inner ones (node/web/src/ui/dome.tsx).
@@ -175,7 +176,7 @@ func largest(f *sfnt.Font, title string) (lines []string, size float64, err erro
 			return nil, 0, err
 		}
 		var whole bool
-		if lines, whole = wrap(in, title, textWide, titleLines); whole {
+		if lines, whole = wrap(in, title, textWide, titleLines); whole && len(lines)*int(size) <= titleHeight {
 			break
 		}
 	}
