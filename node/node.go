@@ -324,11 +324,9 @@ func (n *Node) serve(ctx context.Context) error {
 		return err
 	}
 	g, gctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return decisions.Run(gctx) })
-	g.Go(func() error { return kept.Run(gctx) })
-	g.Go(func() error { return store.Run(gctx) })
-	g.Go(func() error { return hooks.Run(gctx) })
-	g.Go(func() error { return actions.Run(gctx) })
+	for _, run := range []func(context.Context) error{decisions.Run, kept.Run, store.Run, hooks.Run, actions.Run} {
+		g.Go(func() error { return run(gctx) })
+	}
 	g.Go(func() error { return n.publishRegion(gctx, ring) })
 	g.Go(func() error { return n.endRefused(gctx, store, door) })
 	if err := n.opened(door); err != nil {
