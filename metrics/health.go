@@ -40,7 +40,7 @@ type View struct {
 type RegionView struct {
 	Region    string
 	Reachable int // nodes that the observer can exchange audio with, including itself
-	Silent    int // silent listeners that the region's nodes report
+	Silent    int // silent listeners that the observer attributes to this region
 }
 
 // FailedPeer is a node that is missing or unreachable.
@@ -67,7 +67,7 @@ var (
 	peerLabels = []string{"peer", "peer_region", "role"}
 
 	reachableDesc   = prometheus.NewDesc("rotunda_region_reachable_nodes", "Nodes in each region that this node can reach, including itself.", []string{"peer_region"}, nil)
-	silentDesc      = prometheus.NewDesc("rotunda_region_silent_listeners", "Sum of rotunda_listeners_silent in each region, as received by gossip.", []string{"peer_region"}, nil)
+	silentDesc      = prometheus.NewDesc("rotunda_region_silent_listeners", "Silent listeners of this node and of the nodes that it cannot reach, by the region at fault: that of the room's home if the home has failed, otherwise that of the listeners' node.", []string{"peer_region"}, nil)
 	missingDesc     = prometheus.NewDesc("rotunda_peer_missing", "1 for each node that stopped responding without leaving the mesh, until it returns or is forgotten. An isolated node lists only nodes that it knows to be down.", peerLabels, nil)
 	unreachableDesc = prometheus.NewDesc("rotunda_peer_unreachable", "1 for each node that is running but cannot exchange audio with this node. An isolated node lists none.", peerLabels, nil)
 )

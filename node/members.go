@@ -160,14 +160,16 @@ func (n *Node) publishHealth(now time.Time) {
 	v := n.view()
 	h := rotunda.Health{Isolated: v.Isolated, NotReady: n.refusesClients(now)}
 	h.NoLog = !n.logAvailable() && (h.NotReady || n.started())
+	var silence map[rotunda.Region]int
 	if rooms := n.rooms.Load(); rooms != nil {
-		h.Silent = uint32(rooms.MeasureSilence(now))
+		silent, byHome := rooms.MeasureSilence(now)
+		h.Silent, silence = uint32(silent), v.Silence(n.cfg.Region, byHome)
 	}
 	n.mesh.SetHealth(h)
 	cause, _ := n.unready(now)
 	n.metrics.Ready.Set(oneIf(cause == ""))
 	n.metrics.Isolated.Set(oneIf(v.Isolated))
-	n.metrics.SetView(metricsView(v))
+	n.metrics.SetView(metricsView(v, silence))
 }
 
 func oneIf(b bool) float64 {
@@ -177,13 +179,12 @@ func oneIf(b bool) float64 {
 	return 0
 }
 
-func metricsView(v health.View) (out metrics.View) {
+func metricsView(v health.View, silence map[rotunda.Region]int) (out metrics.View) {
 	for _, m := range v.Members {
 		i, found := slices.BinarySearchFunc(out.Regions, string(m.Region), func(r metrics.RegionView, name string) int { return cmp.Compare(r.Region, name) })
 		if !found {
-			out.Regions = slices.Insert(out.Regions, i, metrics.RegionView{Region: string(m.Region)})
+			out.Regions = slices.Insert(out.Regions, i, metrics.RegionView{Region: string(m.Region), Silent: silence[m.Region]})
 		}
-		out.Regions[i].Silent += int(m.Health.Silent)
 		if health.Reachable(m) {
 			out.Regions[i].Reachable++
 		}

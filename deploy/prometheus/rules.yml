@@ -1,11 +1,11 @@
-# Alerting rules for a Rotunda mesh. Scrape every node's /metrics (admin.listen) as one job. Each alert has a runbook in docs/runbooks.
+# Alerting rules for a Rotunda mesh. Scrape every node's /metrics as one job, at least every 15 s. Each alert has a runbook in docs/runbooks.
 groups:
   # Error ratios for the service level objectives. Paging alerts use the 5-minute and 1-hour windows. Ticket alerts use the
   # 2-hour and 1-day windows.
   - name: rotunda-objectives
     rules:
       - record: rotunda:joins:failed_ratio_5m
-        expr: sum(rate(rotunda_joins_total{result=~"busy|failed"}[5m])) / sum(rate(rotunda_joins_total{result=~"ok|busy|failed"}[5m]))
+        expr: (sum(rate(rotunda_joins_total{result=~"busy|failed"}[5m])) + (sum(rate(rotunda_joins_silent_total[5m])) or vector(0))) / sum(rate(rotunda_joins_total{result=~"ok|busy|failed"}[5m]))
       # The share of program time that was lost to gaps, measured at the receiving nodes. One frame is 20 ms.
       - record: rotunda:program:gap_ratio_5m
         expr: sum(rate(rotunda_program_gap_seconds_sum[5m])) / (sum(rate(rotunda_program_gap_seconds_sum[5m])) + 0.02 * sum(rate(rotunda_frame_age_seconds_count[5m])))
@@ -14,7 +14,7 @@ groups:
       - record: rotunda:log:away_ratio_5m
         expr: 1 - avg(avg_over_time(rotunda_log_available[5m]))
       - record: rotunda:joins:failed_ratio_1h
-        expr: sum(rate(rotunda_joins_total{result=~"busy|failed"}[1h])) / sum(rate(rotunda_joins_total{result=~"ok|busy|failed"}[1h]))
+        expr: (sum(rate(rotunda_joins_total{result=~"busy|failed"}[1h])) + (sum(rate(rotunda_joins_silent_total[1h])) or vector(0))) / sum(rate(rotunda_joins_total{result=~"ok|busy|failed"}[1h]))
       # The share of program time that was lost to gaps, measured at the receiving nodes. One frame is 20 ms.
       - record: rotunda:program:gap_ratio_1h
         expr: sum(rate(rotunda_program_gap_seconds_sum[1h])) / (sum(rate(rotunda_program_gap_seconds_sum[1h])) + 0.02 * sum(rate(rotunda_frame_age_seconds_count[1h])))
@@ -23,7 +23,7 @@ groups:
       - record: rotunda:log:away_ratio_1h
         expr: 1 - avg(avg_over_time(rotunda_log_available[1h]))
       - record: rotunda:joins:failed_ratio_2h
-        expr: sum(rate(rotunda_joins_total{result=~"busy|failed"}[2h])) / sum(rate(rotunda_joins_total{result=~"ok|busy|failed"}[2h]))
+        expr: (sum(rate(rotunda_joins_total{result=~"busy|failed"}[2h])) + (sum(rate(rotunda_joins_silent_total[2h])) or vector(0))) / sum(rate(rotunda_joins_total{result=~"ok|busy|failed"}[2h]))
       # The share of program time that was lost to gaps, measured at the receiving nodes. One frame is 20 ms.
       - record: rotunda:program:gap_ratio_2h
         expr: sum(rate(rotunda_program_gap_seconds_sum[2h])) / (sum(rate(rotunda_program_gap_seconds_sum[2h])) + 0.02 * sum(rate(rotunda_frame_age_seconds_count[2h])))
@@ -32,7 +32,7 @@ groups:
       - record: rotunda:log:away_ratio_2h
         expr: 1 - avg(avg_over_time(rotunda_log_available[2h]))
       - record: rotunda:joins:failed_ratio_1d
-        expr: sum(rate(rotunda_joins_total{result=~"busy|failed"}[1d])) / sum(rate(rotunda_joins_total{result=~"ok|busy|failed"}[1d]))
+        expr: (sum(rate(rotunda_joins_total{result=~"busy|failed"}[1d])) + (sum(rate(rotunda_joins_silent_total[1d])) or vector(0))) / sum(rate(rotunda_joins_total{result=~"ok|busy|failed"}[1d]))
       # The share of program time that was lost to gaps, measured at the receiving nodes. One frame is 20 ms.
       - record: rotunda:program:gap_ratio_1d
         expr: sum(rate(rotunda_program_gap_seconds_sum[1d])) / (sum(rate(rotunda_program_gap_seconds_sum[1d])) + 0.02 * sum(rate(rotunda_frame_age_seconds_count[1d])))
@@ -40,6 +40,99 @@ groups:
         expr: 1 - sum(rate(rotunda_enforcement_seconds_bucket{le="0.25"}[1d])) / sum(rate(rotunda_enforcement_seconds_count[1d]))
       - record: rotunda:log:away_ratio_1d
         expr: 1 - avg(avg_over_time(rotunda_log_available[1d]))
+  # Outages, by place. The two sides of a partition each report the other as failed, so these rules decide whom to believe.
+  # The group has its own interval, so that its alerts fire within two minutes whatever the global setting is.
+  - name: rotunda-outages
+    interval: 15s
+    rules:
+      # The nodes whose view counts: those that are not isolated. If only isolated nodes can be scraped, they count, but they
+      # report only the failures that they have confirmed.
+      - record: rotunda:observer
+        expr: max by (instance) (rotunda_isolated == 0 or (rotunda_isolated unless on () rotunda_isolated == 0))
+      # The nodes that most observers report as missing or unreachable. One broken link does not blame either of its ends.
+      - record: rotunda:node:missing
+        expr: |
+          count by (region, node, role) (label_replace(label_replace(
+            rotunda_peer_missing and on (instance) rotunda:observer,
+          "region", "$1", "peer_region", "(.*)"), "node", "$1", "peer", "(.*)")) > scalar(count(rotunda:observer)) / 2
+      - record: rotunda:node:unreachable
+        expr: |
+          count by (region, node, role) (label_replace(label_replace(
+            rotunda_peer_unreachable and on (instance) rotunda:observer,
+          "region", "$1", "peer_region", "(.*)"), "node", "$1", "peer", "(.*)")) > scalar(count(rotunda:observer)) / 2
+      # Present while no node that is connected to the mesh can write to the control log.
+      - record: rotunda:log:down
+        expr: max(rotunda_log_available unless on (instance) rotunda_isolated == 1) == 0
+      # Clients reconnect while they receive nothing, so the count is smoothed over 30 s.
+      - alert: RotundaListenersSilent
+        expr: max by (region) (label_replace(max_over_time(rotunda_region_silent_listeners[30s]), "region", "$1", "peer_region", "(.*)")) > 0
+        for: 45s
+        labels: {severity: page}
+        annotations:
+          summary: "At least {{ $value }} listener(s) receive no audio because of a fault in {{ $labels.region }}"
+          runbook: docs/runbooks/RotundaListenersSilent.md
+      - alert: RotundaIsolated
+        expr: count by (region) (rotunda_node_info and on (instance) rotunda_isolated == 1) or count by (region) (rotunda:node:unreachable)
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} node(s) in {{ $labels.region }} are running but cut off from most of the mesh"
+          runbook: docs/runbooks/RotundaIsolated.md
+      - alert: RotundaRegionDown
+        expr: |
+          count by (region) (rotunda:node:missing) unless on (region)
+            label_replace(rotunda_region_reachable_nodes > 0 and on (instance) rotunda:observer, "region", "$1", "peer_region", "(.*)")
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: "The mesh cannot reach any node in {{ $labels.region }}"
+          runbook: docs/runbooks/RotundaRegionDown.md
+      - alert: RotundaMemberDead
+        expr: max by (region, node) (rotunda:node:missing)
+        for: 30s
+        labels: {severity: ticket}
+        annotations:
+          summary: "Node {{ $labels.node }} in {{ $labels.region }} is missing"
+          runbook: docs/runbooks/RotundaMemberDead.md
+      - alert: RotundaLogDown
+        expr: rotunda:log:down
+        for: 45s
+        labels: {severity: page}
+        annotations:
+          summary: >-
+            No node can write to the control log
+            {{- range $i, $n := query "rotunda:node:missing{role='control'}" | sortByLabel "node" }}
+            {{- if $i }},{{ else }}; missing control nodes:{{ end }} {{ $n.Labels.node }} in {{ $n.Labels.region }}{{ end }}
+          runbook: docs/runbooks/RotundaLogDown.md
+      - alert: RotundaLogUnavailable
+        expr: min by (instance) (rotunda_log_available) == 0 unless on () rotunda:log:down
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach the control log, so it cannot commit decisions"
+          runbook: docs/runbooks/RotundaLogUnavailable.md
+      - alert: RotundaNoMetrics
+        expr: absent(rotunda_build_info)
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Prometheus cannot scrape any node"
+          runbook: docs/runbooks/RotundaNoMetrics.md
+      # With several probes, a region fails only if none of the probes that can speak hears it.
+      - alert: RotundaProbeFails
+        expr: max by (region) (rotunda_probe_success and on (instance) rotunda_probe_speaker_success == 1) == 0
+        for: 45s
+        labels: {severity: page}
+        annotations:
+          summary: "The probe's listener in {{ $labels.region }} does not hear the test tone"
+          runbook: docs/runbooks/RotundaProbeFails.md
+      - alert: RotundaProbeCannotSpeak
+        expr: max by (instance) (rotunda_probe_speaker_success) == 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "The probe at {{ $labels.instance }} cannot speak, so it checks no region"
+          runbook: docs/runbooks/RotundaProbeCannotSpeak.md
   - name: rotunda
     rules:
       # The objective is 99.9 %. A burn rate of 14.4 uses 2 % of the monthly error budget in an hour.
@@ -49,13 +142,12 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of attempts to listen or speak are failing"
           runbook: docs/runbooks/RotundaJoinsFail.md
-      - alert: RotundaLogUnavailable
-        expr: min by (instance) (rotunda_log_available) == 0
-        for: 1m
-        labels: {severity: page}
+      - alert: RotundaReportsWaiting
+        expr: max(rotunda_report_age_seconds) > 3600
+        labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} cannot reach the control log, so it cannot commit decisions"
-          runbook: docs/runbooks/RotundaLogUnavailable.md
+          summary: "The oldest abuse report has waited {{ $value | humanizeDuration }} for an answer"
+          runbook: docs/runbooks/RotundaReportsWaiting.md
       - alert: RotundaLogDamaged
         expr: increase(rotunda_log_damaged_total[10m]) > 0
         labels: {severity: page}
@@ -125,13 +217,6 @@ groups:
         annotations:
           summary: "The control log was unavailable for {{ $value | humanizePercentage }} of the last two hours"
           runbook: docs/runbooks/RotundaLogBudget.md
-      - alert: RotundaMemberDead
-        expr: max by (region) (rotunda_members{state="dead"}) > 0
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: "{{ $value }} node(s) in {{ $labels.region }} are considered dead by the other nodes"
-          runbook: docs/runbooks/RotundaMemberDead.md
       - alert: RotundaLogSplit
         expr: max by (instance) (rotunda_log_others) > 0
         for: 2m

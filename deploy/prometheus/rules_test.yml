@@ -203,15 +203,209 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page}
             exp_annotations: {summary: "5% of program audio is lost to gaps", runbook: docs/runbooks/RotundaProgramGaps.md}
-  - name: members
+  # The targets have the labels region and node, as with service discovery. Alerts must name the peer instead.
+  - name: dead node
     interval: 1m
     input_series:
-      - {series: 'rotunda_members{instance="a",region="eu",state="dead"}', values: '0x5 1x20'}
-      - {series: 'rotunda_members{instance="b",region="eu",state="dead"}', values: '0x5 1x20'}
+      - {series: 'rotunda_isolated{instance="us-1"}', values: '0x20'}
+      - {series: 'rotunda_isolated{instance="ap-1"}', values: '0x20'}
+      - {series: 'rotunda_peer_missing{instance="us-1",region="us",node="us-1",peer="ap-2",peer_region="ap",role="edge"}', values: '_x5 1x9 stale'}
+      - {series: 'rotunda_peer_missing{instance="ap-1",region="ap",node="ap-1",peer="ap-2",peer_region="ap",role="edge"}', values: '_x5 1x9 stale'}
+      - {series: 'rotunda_region_reachable_nodes{instance="us-1",peer_region="ap"}', values: '2x4 1x15'}
     alert_rule_test:
-      - {eval_time: 9m, alertname: RotundaMemberDead}
-      - eval_time: 12m
+      - {eval_time: 4m, alertname: RotundaMemberDead}
+      - eval_time: 6m
         alertname: RotundaMemberDead
         exp_alerts:
-          - exp_labels: {severity: ticket, region: eu}
-            exp_annotations: {summary: "1 node(s) in eu are considered dead by the other nodes", runbook: docs/runbooks/RotundaMemberDead.md}
+          - exp_labels: {severity: ticket, region: ap, node: ap-2}
+            exp_annotations: {summary: "Node ap-2 in ap is missing", runbook: docs/runbooks/RotundaMemberDead.md}
+      - {eval_time: 6m, alertname: RotundaRegionDown}
+      - {eval_time: 6m, alertname: RotundaIsolated}
+      - {eval_time: 16m, alertname: RotundaMemberDead}
+  - name: region cut off, both sides scraped
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_isolated{instance="us-1"}', values: '0x20'}
+      - {series: 'rotunda_isolated{instance="eu-1"}', values: '0x20'}
+      - {series: 'rotunda_isolated{instance="ap-1"}', values: '0x4 1x15'}
+      - {series: 'rotunda_node_info{instance="us-1",region="us"}', values: '1x20'}
+      - {series: 'rotunda_node_info{instance="eu-1",region="eu"}', values: '1x20'}
+      - {series: 'rotunda_node_info{instance="ap-1",region="ap"}', values: '1x20'}
+      - {series: 'rotunda_peer_missing{instance="us-1",region="us",node="us-1",peer="ap-1",peer_region="ap",role="edge"}', values: '_x5 1x15'}
+      - {series: 'rotunda_peer_missing{instance="eu-1",region="eu",node="eu-1",peer="ap-1",peer_region="ap",role="edge"}', values: '_x5 1x15'}
+      - {series: 'rotunda_peer_missing{instance="ap-1",region="ap",node="ap-1",peer="us-1",peer_region="us",role="edge"}', values: '_x5 1x15'}
+      - {series: 'rotunda_region_reachable_nodes{instance="us-1",peer_region="ap"}', values: '1x4 0x15'}
+      - {series: 'rotunda_region_reachable_nodes{instance="ap-1",peer_region="ap"}', values: '1x20'}
+      - {series: 'rotunda_log_available{instance="us-1"}', values: '1x20'}
+      - {series: 'rotunda_log_available{instance="ap-1"}', values: '1x4 0x15'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RotundaIsolated}
+      - {eval_time: 4m, alertname: RotundaRegionDown}
+      - eval_time: 6m
+        alertname: RotundaIsolated
+        exp_alerts:
+          - exp_labels: {severity: page, region: ap}
+            exp_annotations: {summary: "1 node(s) in ap are running but cut off from most of the mesh", runbook: docs/runbooks/RotundaIsolated.md}
+      - eval_time: 6m
+        alertname: RotundaRegionDown
+        exp_alerts:
+          - exp_labels: {severity: page, region: ap}
+            exp_annotations: {summary: "The mesh cannot reach any node in ap", runbook: docs/runbooks/RotundaRegionDown.md}
+      - eval_time: 19m
+        alertname: RotundaMemberDead
+        exp_alerts:
+          - exp_labels: {severity: ticket, region: ap, node: ap-1}
+            exp_annotations: {summary: "Node ap-1 in ap is missing", runbook: docs/runbooks/RotundaMemberDead.md}
+      - {eval_time: 19m, alertname: RotundaLogDown}
+  - name: region cut off, only that region scraped
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_isolated{instance="ap-1"}', values: '0x4 1x15'}
+      - {series: 'rotunda_node_info{instance="ap-1",region="ap"}', values: '1x20'}
+      - {series: 'rotunda_region_reachable_nodes{instance="ap-1",peer_region="us"}', values: '1x4 0x15'}
+      - {series: 'rotunda_log_available{instance="ap-1"}', values: '1x4 0x15'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: RotundaIsolated
+        exp_alerts:
+          - exp_labels: {severity: page, region: ap}
+            exp_annotations: {summary: "1 node(s) in ap are running but cut off from most of the mesh", runbook: docs/runbooks/RotundaIsolated.md}
+      - {eval_time: 19m, alertname: RotundaRegionDown}
+      - {eval_time: 19m, alertname: RotundaMemberDead}
+      - {eval_time: 19m, alertname: RotundaLogDown}
+  # Refused connections look like dead processes, so ap-1 does not know that it is isolated. It is outvoted.
+  - name: region cut off by a firewall that rejects
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_isolated{instance="us-1"}', values: '0x20'}
+      - {series: 'rotunda_isolated{instance="eu-1"}', values: '0x20'}
+      - {series: 'rotunda_isolated{instance="ap-1"}', values: '0x20'}
+      - {series: 'rotunda_peer_missing{instance="us-1",region="us",node="us-1",peer="ap-1",peer_region="ap",role="edge"}', values: '_x5 1x15'}
+      - {series: 'rotunda_peer_missing{instance="eu-1",region="eu",node="eu-1",peer="ap-1",peer_region="ap",role="edge"}', values: '_x5 1x15'}
+      - {series: 'rotunda_peer_missing{instance="ap-1",region="ap",node="ap-1",peer="us-1",peer_region="us",role="edge"}', values: '_x5 1x15'}
+      - {series: 'rotunda_peer_missing{instance="ap-1",region="ap",node="ap-1",peer="eu-1",peer_region="eu",role="edge"}', values: '_x5 1x15'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: RotundaMemberDead
+        exp_alerts:
+          - exp_labels: {severity: ticket, region: ap, node: ap-1}
+            exp_annotations: {summary: "Node ap-1 in ap is missing", runbook: docs/runbooks/RotundaMemberDead.md}
+  - name: region without UDP, only the majority scraped
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_isolated{instance="us-1"}', values: '0x20'}
+      - {series: 'rotunda_isolated{instance="eu-1"}', values: '0x20'}
+      - {series: 'rotunda_peer_unreachable{instance="us-1",region="us",node="us-1",peer="ap-1",peer_region="ap",role="edge"}', values: '_x5 1x15'}
+      - {series: 'rotunda_peer_unreachable{instance="eu-1",region="eu",node="eu-1",peer="ap-1",peer_region="ap",role="edge"}', values: '_x5 1x15'}
+      - {series: 'rotunda_region_silent_listeners{instance="us-1",region="us",peer_region="ap"}', values: '0x4 40x5 0x10'}
+      - {series: 'rotunda_region_silent_listeners{instance="us-1",region="us",peer_region="us"}', values: '0x4 3 0x15'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RotundaListenersSilent}
+      - eval_time: 6m
+        alertname: RotundaIsolated
+        exp_alerts:
+          - exp_labels: {severity: page, region: ap}
+            exp_annotations: {summary: "1 node(s) in ap are running but cut off from most of the mesh", runbook: docs/runbooks/RotundaIsolated.md}
+      - eval_time: 6m
+        alertname: RotundaListenersSilent
+        exp_alerts:
+          - exp_labels: {severity: page, region: ap}
+            exp_annotations: {summary: "At least 40 listener(s) receive no audio because of a fault in ap", runbook: docs/runbooks/RotundaListenersSilent.md}
+      - {eval_time: 6m, alertname: RotundaRegionDown}
+      - {eval_time: 12m, alertname: RotundaListenersSilent}
+  - name: one broken link
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_isolated{instance="us-1"}', values: '0x20'}
+      - {series: 'rotunda_isolated{instance="eu-1"}', values: '0x20'}
+      - {series: 'rotunda_isolated{instance="ap-1"}', values: '0x20'}
+      - {series: 'rotunda_peer_unreachable{instance="us-1",region="us",node="us-1",peer="ap-1",peer_region="ap",role="edge"}', values: '_x5 1x15'}
+      - {series: 'rotunda_peer_unreachable{instance="ap-1",region="ap",node="ap-1",peer="us-1",peer_region="us",role="edge"}', values: '_x5 1x15'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: RotundaIsolated}
+  - name: lost majority
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_isolated{instance="us-1"}', values: '0x20'}
+      - {series: 'rotunda_isolated{instance="us-2"}', values: '0x20'}
+      - {series: 'rotunda_log_available{instance="us-1"}', values: '1x4 0x15'}
+      - {series: 'rotunda_log_available{instance="us-2"}', values: '1x4 0x15'}
+      - {series: 'rotunda_peer_missing{instance="us-1",region="us",node="us-1",peer="eu-1",peer_region="eu",role="control"}', values: '_x5 1x15'}
+      - {series: 'rotunda_peer_missing{instance="us-1",region="us",node="us-1",peer="ap-1",peer_region="ap",role="control"}', values: '_x5 1x15'}
+      - {series: 'rotunda_peer_missing{instance="us-2",region="us",node="us-2",peer="eu-1",peer_region="eu",role="control"}', values: '_x5 1x15'}
+      - {series: 'rotunda_peer_missing{instance="us-2",region="us",node="us-2",peer="ap-1",peer_region="ap",role="control"}', values: '_x5 1x15'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RotundaLogDown}
+      - eval_time: 6m
+        alertname: RotundaLogDown
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations: {summary: "No node can write to the control log; missing control nodes: ap-1 in ap, eu-1 in eu", runbook: docs/runbooks/RotundaLogDown.md}
+      - {eval_time: 10m, alertname: RotundaLogUnavailable}
+  - name: external log down
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_isolated{instance="us-1"}', values: '0x20'}
+      - {series: 'rotunda_log_available{instance="us-1"}', values: '1x4 0x15'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: RotundaLogDown
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations: {summary: "No node can write to the control log", runbook: docs/runbooks/RotundaLogDown.md}
+  - name: no metrics
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_build_info{instance="a"}', values: '1x4 stale'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RotundaNoMetrics}
+      - eval_time: 7m
+        alertname: RotundaNoMetrics
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations: {summary: "Prometheus cannot scrape any node", runbook: docs/runbooks/RotundaNoMetrics.md}
+  - name: probe
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_probe_speaker_success{instance="p"}', values: '1x9 0x10'}
+      - {series: 'rotunda_probe_success{instance="p",region="ap"}', values: '1x4 0x15'}
+      - {series: 'rotunda_probe_success{instance="p",region="us"}', values: '1x9 0x10'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RotundaProbeFails}
+      - eval_time: 6m
+        alertname: RotundaProbeFails
+        exp_alerts:
+          - exp_labels: {severity: page, region: ap}
+            exp_annotations: {summary: "The probe's listener in ap does not hear the test tone", runbook: docs/runbooks/RotundaProbeFails.md}
+      - {eval_time: 9m, alertname: RotundaProbeCannotSpeak}
+      - {eval_time: 12m, alertname: RotundaProbeFails}
+      - eval_time: 12m
+        alertname: RotundaProbeCannotSpeak
+        exp_alerts:
+          - exp_labels: {severity: page, instance: p}
+            exp_annotations: {summary: "The probe at p cannot speak, so it checks no region", runbook: docs/runbooks/RotundaProbeCannotSpeak.md}
+  - name: reports
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_report_age_seconds{instance="a"}', values: '0+60x70 0x10'}
+      - {series: 'rotunda_report_age_seconds{instance="b"}', values: '0+60x70 0x10'}
+    alert_rule_test:
+      - {eval_time: 60m, alertname: RotundaReportsWaiting}
+      - eval_time: 65m
+        alertname: RotundaReportsWaiting
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations: {summary: "The oldest abuse report has waited 1h 5m 0s for an answer", runbook: docs/runbooks/RotundaReportsWaiting.md}
+      - {eval_time: 72m, alertname: RotundaReportsWaiting}
+  - name: silent joins
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_joins_total{instance="a",result="ok"}', values: '0+100x70'}
+      - {series: 'rotunda_joins_total{instance="a",result="failed"}', values: '0x70'}
+      - {series: 'rotunda_joins_silent_total{instance="a"}', values: '0+10x70'}
+    alert_rule_test:
+      - eval_time: 65m
+        alertname: RotundaJoinsFail
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations: {summary: "10% of attempts to listen or speak are failing", runbook: docs/runbooks/RotundaJoinsFail.md}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"rotunda"
 	"rotunda/control/room"
 	"rotunda/node/rooms/desired"
 )
@@ -43,19 +44,23 @@ func (s *silence) measure(now, lastFrame time.Time, listeners int) (added time.D
 }
 
 // MeasureSilence updates the metrics of silence, and returns the number of listeners whose live room does not reach this
-// node. Call it about once a second.
-func (rs *Rooms) MeasureSilence(now time.Time) (silent int) {
+// node, in total and by the room's home. Call it about once a second.
+func (rs *Rooms) MeasureSilence(now time.Time) (silent int, byHome map[rotunda.NodeID]int) {
 	rs.mu.Lock()
 	servers := slices.Collect(maps.Values(rs.served))
 	rs.mu.Unlock()
+	byHome = map[rotunda.NodeID]int{}
 	for _, r := range servers {
-		silent += r.measureSilence(now)
+		if listeners, home := r.measureSilence(now); listeners > 0 {
+			silent += listeners
+			byHome[home] += listeners
+		}
 	}
 	rs.cfg.Metrics.SilentListeners.Set(float64(silent))
-	return silent
+	return silent, byHome
 }
 
-func (r *server) measureSilence(now time.Time) (silent int) {
+func (r *server) measureSilence(now time.Time) (silent int, home rotunda.NodeID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	players, lastFrame := *r.audience.players.Load(), r.audience.lastFrame()
@@ -65,7 +70,7 @@ func (r *server) measureSilence(now time.Time) (silent int) {
 	}
 	added := r.wait.measure(now, lastFrame, listeners)
 	if r.wait.listeners == 0 {
-		return 0
+		return 0, ""
 	}
 	r.cfg.Metrics.Silence.Add(added.Seconds() * float64(listeners))
 	for _, p := range players {
@@ -74,7 +79,7 @@ func (r *server) measureSilence(now time.Time) (silent int) {
 			r.cfg.Metrics.SilentJoins.Inc()
 		}
 	}
-	return listeners
+	return listeners, r.state.Home
 }
 
 // silentListeners returns the result of the last measurement.

@@ -46,6 +46,10 @@ func readRules(t *testing.T, name string) (f ruleFile) {
 
 var selector = regexp.MustCompile(`\brotunda_\w+(\{[^}]*\})?`)
 
+// conditional matches the series that a healthy node does not export. Package metrics checks their names, and
+// `make drill` their use.
+var conditional = regexp.MustCompile(`^rotunda_(peer_(missing|unreachable)$|probe_)`)
+
 // A real Prometheus with native histograms enabled scrapes a node and finds every series that a rule uses, in the
 // form that the rule expects. An alert on a missing series would never fire. promtool tests the conditions with
 // synthetic series.
@@ -99,6 +103,9 @@ func TestEveryAlertHasItsSeries(t *testing.T) {
 	for _, g := range readRules(t, "rules.yml").Groups {
 		for _, r := range g.Rules {
 			for _, series := range selector.FindAllString(r.Expr, -1) {
+				if conditional.MatchString(series) {
+					continue
+				}
 				looked++
 				if ask(series) == 0 {
 					t.Errorf("%s%s uses %s, which the node does not export", r.Alert, r.Record, series)

@@ -135,7 +135,20 @@ func TestManyRowsAreSummedUp(t *testing.T) {
 		top.Rooms = append(top.Rooms, RoomRow{Room: "more"})
 	}
 	screen := strings.Join(top.Render(80, 24), "\n")
-	if !strings.Contains(screen, "… and 44 more") || strings.Count(screen, "\n") != 23 {
+	if !strings.Contains(screen, "… and 45 more") || strings.Count(screen, "\n") != 23 {
 		t.Errorf("52 rooms on 24 lines:\n%s", screen)
 	}
+}
+
+// An outage is named above the tables, where no screen size hides it.
+func TestOutageIsNamed(t *testing.T) {
+	members := mesh().Members
+	members[0].Health = rotunda.Health{Isolated: true, Silent: 1200}
+	members[2].MissingSince = at.Add(-time.Hour)
+	golden(t, "top-outage.txt", Sum(at, "us-east-1", members, nil, nil).Render(80, 24))
+
+	r := tides()
+	r.Nodes[0].Silent, r.Nodes[0].SilentFor = 1200, 74
+	r.Failed = []trace.Failed{{Node: "sa-east-1", Region: "sa-east", Problem: "isolated"}, {Node: "sa-east-2", Region: "sa-east", Problem: "isolated"}}
+	golden(t, "trace-outage.txt", Trace(r, 80))
 }

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -16,6 +17,21 @@ type View struct {
 	// Failed are the other members that are missing, unreachable or isolated. An isolated observer cannot tell who is at
 	// fault, so it lists only the members whose failure it has confirmed.
 	Failed []rotunda.Member
+}
+
+// Silence returns the number of silent listeners by the region that is at fault. silent holds the observer's own silent
+// listeners by their room's home. They count for the home's region if the home has failed, and otherwise for the
+// observer's. The silent listeners of failed nodes are included, because Prometheus may be unable to scrape those nodes.
+func (v View) Silence(self rotunda.Region, silent map[rotunda.NodeID]int) map[rotunda.Region]int {
+	regions, failed := map[rotunda.Region]int{}, map[rotunda.NodeID]rotunda.Region{}
+	for _, m := range v.Failed {
+		failed[m.ID] = m.Region
+		regions[m.Region] += int(m.Health.Silent)
+	}
+	for home, listeners := range silent {
+		regions[cmp.Or(failed[home], self)] += listeners
+	}
+	return regions
 }
 
 // Reachable reports whether the observer can exchange audio with m.

@@ -1,0 +1,85 @@
+package rooms
+
+import (
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"rotunda/control/room"
+)
+
+func TestSilenceIsCountedWhileItLasts(t *testing.T) {
+	// Each character is one second: a frame arrives (f), nothing arrives (.), or nobody listens (-). want marks the
+	// seconds in which listeners count as silent.
+	for _, c := range []struct {
+		name, seconds, want string
+		total               time.Duration
+	}{
+		{"the program flows", "ffffffffff", "          ", 0},
+		{"a failover", "ff....ff..", "          ", 0},
+		{"an outage", "ff.......f", "      sss ", 7 * time.Second},
+		{"no frame ever", "........", "     sss", 7 * time.Second},
+		{"reconnecting clients", "f..-..-..-.", "       ss s", 7 * time.Second},
+		{"the first listener for a while", "f--------.f", "           ", 0},
+	} {
+		var s silence
+		var lastFrame time.Time
+		var total time.Duration
+		got := ""
+		for i, event := range c.seconds {
+			now, listeners := time.Unix(int64(1000+i), 0), 3
+			switch event {
+			case 'f':
+				lastFrame = now.Add(-400 * time.Millisecond)
+			case '-':
+				listeners = 0
+			}
+			total += s.measure(now, lastFrame, listeners)
+			got += map[int]string{0: " ", 3: "s"}[s.listeners]
+		}
+		if got != c.want || total != c.total {
+			t.Errorf("%s: %q and %v, want %q and %v", c.name, got, total, c.want, c.total)
+		}
+	}
+}
+
+// A room without a speaker still sends frames, so its listeners are not silent.
+func TestQuietRoomIsNoOutage(t *testing.T) {
+	a := startNode(t)
+	r := a.open("Quiet")
+	a.listen(r, "bob")
+	for range 3 {
+		measured := time.Now()
+		if silent, _ := a.MeasureSilence(measured); silent != 0 {
+			t.Fatalf("%d silent listeners", silent)
+		}
+		a.eventually("another frame arrives", func() bool { return r.audience.lastFrame().After(measured) })
+	}
+}
+
+// The room's home does not exist, so a listener joins successfully and never receives a frame.
+func TestJoinWithoutAudioIsCounted(t *testing.T) {
+	a := startNode(t)
+	id, _, err := a.cfg.Control.Create(t.Context(), room.Actor{User: "ada", Name: "Ada"}, room.Create{Title: "Unreachable", Node: "gone-1"})
+	must(t, err)
+	r := a.hold(id)
+	defer a.release(r)
+	_, err = r.current(t.Context())
+	must(t, err)
+	a.listen(r, "bob")
+	began := time.Now()
+	for i := range 11 {
+		a.MeasureSilence(began.Add(time.Duration(i) * time.Second))
+	}
+	w := httptest.NewRecorder()
+	a.cfg.Metrics.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
+	for _, want := range []string{"rotunda_listeners_silent 1", "rotunda_listener_silence_seconds_total 10", "rotunda_joins_silent_total 1"} {
+		if !strings.Contains(w.Body.String(), "\n"+want+"\n") {
+			t.Errorf("the metrics lack %q", want)
+		}
+	}
+	if p := r.localTrace(); p.Silent != 1 || p.SilentFor != 10 {
+		t.Errorf("trace %+v", p)
+	}
+}
