@@ -1,6 +1,6 @@
 # Test and lint targets. The Makefile includes this file, so paths are relative to the repository root.
 
-.PHONY: check lint test test-system test-timing test-all thorough screens fuzz kills test-seaweedfs packages interop \
+.PHONY: check lint test test-system test-timing test-all thorough screens fuzz kills drill test-seaweedfs packages interop \
   compiled compiled-plain compiled-system test-timed test-computing test-go test-virtual test-raced test-counting \
   test-nodes test-parts test-sim test-web test-deploy test-e2e test-main-path test-other-e2e \
   plain-timed plain-computing system-timed system-computing
@@ -24,7 +24,7 @@ together = MAKEFLAGS= $(MAKE) $(DRY_RUN) --no-print-directory --output-sync=line
 
 # These packages only compute. The race detector would find nothing in them and makes them ten times slower.
 COMPUTING := . ./cascade/ask ./cascade/flood ./cascade/plan ./cascade/relay ./cascade/wire ./control/webhook/queue ./control/lobby ./control/room ./control/sanitize \
-  ./node/web/preview ./node/client/console ./node/client/liveness ./node/rooms/desired ./node/media/egress ./node/media/ingest ./node/audio/jitter ./node/media/rtp ./node/media/srtp ./node/media/stun \
+  ./node/internal/health ./node/web/preview ./node/client/console ./node/client/liveness ./node/rooms/desired ./node/media/egress ./node/media/ingest ./node/audio/jitter ./node/media/rtp ./node/media/srtp ./node/media/stun \
   ./node/audio/conversation ./node/audio/mix ./node/audio/opus/... ./node/audio/pcm ./node/recording/podcast ./node/rooms/presence ./node/recording/segment ./node/rooms/failover ./node/rooms/trace ./sim/...
 # These run whole nodes or play long audio, and the race detector makes them four times slower. They use it in
 # `make thorough` and, except for ./node and ./node/recording, in `make check`.
@@ -59,7 +59,7 @@ lint: bin/staticcheck ## Run gofmt, go vet and staticcheck
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted"; exit 1; }
 	$(GO) vet ./...
 	bin/staticcheck ./...
-	cd tools && $(GO) vet ./... && ../bin/staticcheck ./...
+	cd tools && $(GO) vet -tags drill ./... && ../bin/staticcheck ./...
 
 bin/staticcheck: tools/go.mod
 	cd tools && $(GO) build -o ../bin/staticcheck honnef.co/go/tools/cmd/staticcheck
@@ -187,6 +187,12 @@ fuzz: ## Run every fuzz target for FUZZTIME, starting from the corpus in testdat
 	  for target in $$($(GO) test -list '^Fuzz' $$pkg | grep '^Fuzz' || true); do \
 	    echo "$$pkg $$target"; $(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1x $$pkg; \
 	  done; done
+
+# The drill has real-time audio, so it runs at a higher priority if it may, like the measuring tests in tools/e2e.
+drill: build packages ## Play four outages against Prometheus and the alert rules (15 minutes)
+	@cd tools && $(GO) test -tags drill -c -o ../bin/drill.test ./e2e
+	cd tools/e2e && E2E_INSIDE=1 GOMAXPROCS=1 $(if $(shell id -u | grep '^0$$'),nice -n -10) ../apart ../../bin/drill.test \
+	  -test.v -test.run '^TestOutageDrill$$' -test.parallel 4 -test.timeout 25m
 
 KILLTIME ?= 15m
 kills: build packages ## Kill nodes repeatedly and check that no decision, webhook or recording is lost
