@@ -34,13 +34,15 @@ var chartFolder = filepath.Join(repository, "deploy/helm/rotunda")
 type settings struct{ name, values string }
 
 var installs = []settings{
-	{"least", `{region: eu-central, keysSecret: keys}`},
+	{"least", `{region: eu-central, keysSecret: keys, useMachineAddress: true, url: "http://fra.example.org:8080", hostPorts: {http: 8080}}`},
 	{"control", `
 region: eu-central
 keysSecret: keys
 regionKeys: true
 control: true
 replicas: 3
+host: $(POD_NAME).example.org
+behindProxy: true
 url: https://$(POD_NAME).example.org
 drainSeconds: 600
 config:
@@ -63,12 +65,20 @@ priorityClassName: high`},
 	{"watched", `
 region: eu-central
 keysSecret: keys
+useMachineAddress: true
+url: https://fra.example.org
+behindProxy: true
 monitoring: {serviceMonitor: true, rules: true, dashboards: true, labels: {release: prometheus}}
 networkPolicy: {scrapers: [{podSelector: {matchLabels: {app: prometheus}}}]}
 podAnnotations: {a: b}
 persistence: {size: 1Gi, storageClass: fast}`},
-	{"one port", `{region: eu-central, keysSecret: keys, webSecret: web, url: "https://fra.example.org:8443", config: {http: {listen: ":8443"}, media: {listen: ":8443"}}}`},
+	{"one port", `{region: eu-central, keysSecret: keys, webSecret: web, host: 203.0.113.10, url: "https://fra.example.org:8443", config: {http: {listen: ":8443"}, media: {listen: ":8443"}}}`},
+	{"pool", "{" + reachableNode + `, control: true, config: {log: {control: [{id: fra-0, client: "203.0.113.10:2379"}]}},
+  edgePool: {enabled: true, tokenSecret: join, url: "https://{ip}.edge.example.org", webSecret: edge-web, maxReplicas: 7}}`},
 }
+
+// reachableNode holds the values of a node that clients can reach, without braces.
+const reachableNode = `region: eu-central, keysSecret: keys, webSecret: web, host: 203.0.113.10, url: "https://fra.example.org", hostPorts: {http: 443}`
 
 // strict decodes what Kubernetes and prometheus-operator would take, and refuses what they do not know.
 func strict(t *testing.T) runtime.Decoder {
@@ -92,11 +102,17 @@ func valuesOf(t *testing.T, text string) map[string]any {
 // render is what `helm template fra .` makes of the chart.
 func render(t *testing.T, values string) (map[string]string, error) {
 	t.Helper()
+	return renderRelease(t, values, true)
+}
+
+// renderRelease renders the chart for an installation or an upgrade.
+func renderRelease(t *testing.T, values string, install bool) (map[string]string, error) {
+	t.Helper()
 	chart, err := loader.LoadDir(chartFolder)
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := chartutil.ToRenderValues(chart, valuesOf(t, values), chartutil.ReleaseOptions{Name: "fra", Namespace: "rooms", IsInstall: true}, chartutil.DefaultCapabilities)
+	all, err := chartutil.ToRenderValues(chart, valuesOf(t, values), chartutil.ReleaseOptions{Name: "fra", Namespace: "rooms", IsInstall: install, IsUpgrade: !install}, chartutil.DefaultCapabilities)
 	if err != nil {
 		return nil, err
 	}
@@ -156,6 +172,9 @@ func TestChartLints(t *testing.T) {
 		if s.name == "watched" {
 			want = append(want, "ConfigMap/fra-dashboards", "PrometheusRule/fra", "ServiceMonitor/fra")
 		}
+		if s.name == "pool" {
+			want = append(want, "Deployment/fra-edge", "HorizontalPodAutoscaler/fra-edge", "NetworkPolicy/fra-edge", "PodDisruptionBudget/fra-edge", "Service/fra-edge")
+		}
 		slices.Sort(want)
 		if got := slices.Sorted(maps.Keys(objects(t, s.values))); !slices.Equal(got, want) {
 			t.Errorf("%s renders %v, want %v", s.name, got, want)
@@ -171,10 +190,21 @@ func TestChartRefuses(t *testing.T) {
 		{"replcas", `{region: eu-central, keysSecret: keys, replcas: 3}`},
 		{"host is the address of one machine", `{region: eu-central, keysSecret: keys, replicas: 2, host: 203.0.113.10}`},
 		{"drainSeconds", `{region: eu-central, keysSecret: keys, drainSeconds: 0}`},
+		{"status.hostIP, which is a private address", `{region: eu-central, keysSecret: keys}`},
+		{"set url", `{region: eu-central, keysSecret: keys, host: 203.0.113.10}`},
+		{"set hostPorts.http to 443", `{region: eu-central, keysSecret: keys, host: 203.0.113.10, webSecret: web, url: "https://fra.example.org"}`},
+		{"the nodes have no certificate", `{region: eu-central, keysSecret: keys, host: 203.0.113.10, url: "https://fra.example.org", hostPorts: {http: 443}}`},
+		{"url must contain $(POD_NAME)", `{region: eu-central, keysSecret: keys, useMachineAddress: true, replicas: 2, url: "https://fra.example.org"}`},
+		{"edgePool.tokenSecret", "{" + reachableNode + `, edgePool: {enabled: true}}`},
+		{"edgePool.url", "{" + reachableNode + `, edgePool: {enabled: true, tokenSecret: join, url: "https://edge.example.org"}}`},
+		{"config.log.control", "{" + reachableNode + `, edgePool: {enabled: true, tokenSecret: join, url: "https://{ip}.example.org"}}`},
 	} {
 		if _, err := render(t, tc.values); err == nil || !strings.Contains(err.Error(), tc.name) {
 			t.Errorf("%s: %v", tc.values, err)
 		}
+	}
+	if _, err := renderRelease(t, `{region: eu-central, keysSecret: keys}`, false); err != nil {
+		t.Errorf("an existing release cannot be upgraded: %v", err)
 	}
 	// The decoder is as strict as is said above.
 	files, err := render(t, installs[0].values)
@@ -221,6 +251,7 @@ func secrets(t *testing.T) (keys, web string) {
 	keys, web = t.TempDir(), t.TempDir()
 	for _, args := range [][]string{
 		{"certs", "init"}, {"certs", "node", "fra-0", "--region", "eu-central", "--host", "203.0.113.10"}, {"keygen", "gossip"}, {"keygen", "token"},
+		{"certs", "issuer", "--region", "eu-central"},
 	} {
 		runBinary(t, root, append(args, "--dir", keys)...)
 	}
@@ -247,7 +278,7 @@ func TestChartNodesStart(t *testing.T) {
 		if err := os.WriteFile(config, []byte(all["ConfigMap/fra"].(*core.ConfigMap).Data["node.yaml"]), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		from := map[string]string{"config": filepath.Dir(config), "keys": keys, "web": web}
+		from := map[string]string{"config": filepath.Dir(config), "keys": keys, "web": web, "edge-web": web}
 		mounts := map[string]string{}
 		for _, m := range c.VolumeMounts {
 			if from[m.Name] != "" {

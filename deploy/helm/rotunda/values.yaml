@@ -6,12 +6,18 @@ region: ""
 # replicas is the number of nodes. Each runs on its own machine. Pods and their nodes are named RELEASE-0, RELEASE-1
 # and so on. Node IDs must be unique in the mesh, so use a different release name in each region.
 replicas: 1
-# host is the address at which browsers and other nodes reach the machine. It defaults to the machine's address in
-# Kubernetes. Behind cloud NAT, create one release per machine, with a nodeSelector and the public address here.
+# host is the public IP address or DNS name at which browsers and other nodes reach the pod's machine. $(POD_NAME) is
+# replaced by the pod's name. Keep each pod on its machine with nodeSelector. Required unless useMachineAddress is set.
 host: ""
-# url is the public base URL of the web page. $(POD_NAME) is replaced by the pod's name. It defaults to
-# http://HOST:8080, where browsers do not allow microphone access.
+# useMachineAddress advertises the address that Kubernetes reports for the machine (status.hostIP). Set it only if
+# browsers and all other nodes can reach that address. On most managed clusters they cannot.
+useMachineAddress: false
+# url is the public base URL of a node's page. $(POD_NAME) is replaced by the pod's name. Browsers allow microphone
+# access only over HTTPS. Required.
 url: ""
+# behindProxy declares that your proxy or load balancer forwards each node's url to its pod. Otherwise, hostPorts.http
+# must be the port of url.
+behindProxy: false
 
 image:
   repository: rotunda
@@ -45,7 +51,7 @@ config:
 # hostPorts sets ports on the machine. The media, cascade, gossip and log ports are the same on the machine and in the pod,
 # because nodes advertise them.
 hostPorts:
-  http: 0 # 0 opens no host port; clients reach the web page through the Service
+  http: 0 # the port of url; 0 opens no host port, which requires behindProxy
 
 # drainSeconds is how long a terminating pod may take to move its clients to other nodes.
 drainSeconds: 120
@@ -57,6 +63,26 @@ persistence:
 resources:
   requests: {cpu: "1", memory: 512Mi}
   limits: {memory: 2Gi}
+
+# edgePool adds autoscaled nodes, which this release's permanent nodes admit. keysSecret must then contain
+# REGION.issuer, and config.log.control must be set. Each pod needs its own machine with a public address.
+edgePool:
+  enabled: false
+  # tokenSecret names a Secret with a token from rotunda join-tokens create, under the key "token".
+  tokenSecret: ""
+  # url is the template for the nodes' URLs. {ip} is replaced by the machine's IP address with dashes.
+  url: ""
+  # webSecret names a Secret of type kubernetes.io/tls with a wildcard certificate for url. If it is empty, each node
+  # obtains a certificate through ACME.
+  webSecret: ""
+  minReplicas: 1
+  maxReplicas: 10
+  targetCPU: 60 # percent of resources.requests.cpu
+  resources:
+    requests: {cpu: "1", memory: 512Mi}
+    limits: {memory: 2Gi}
+  nodeSelector: {}
+  tolerations: []
 
 service:
   type: ClusterIP

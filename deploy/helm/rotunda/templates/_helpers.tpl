@@ -3,6 +3,12 @@ app.kubernetes.io/name: {{ .Chart.Name }}
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
+{{/* The edge pool's pods have their own instance label, so that the selectors of the permanent nodes do not match them. */}}
+{{- define "rotunda.edgeSelector" -}}
+app.kubernetes.io/name: {{ .Chart.Name }}
+app.kubernetes.io/instance: {{ .Release.Name }}-edge
+{{- end }}
+
 {{- define "rotunda.labels" -}}
 {{ include "rotunda.selector" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
@@ -19,10 +25,72 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- if .Values.webSecret }}
 {{- $_ := set $config "http" (dict "cert" "/etc/rotunda/web/tls.crt" "key" "/etc/rotunda/web/tls.key") }}
 {{- end }}
+{{- if (.Values.edgePool).enabled }}
+{{- $autoscale := dict "issuers" (list (printf "/etc/rotunda/keys/%s.issuer" .Values.region)) "url" .Values.edgePool.url }}
+{{- if .Values.edgePool.webSecret }}
+{{- $autoscale = merge $autoscale (dict "cert" "/etc/rotunda/edge-web/tls.crt" "key" "/etc/rotunda/edge-web/tls.key") }}
+{{- end }}
+{{- $_ := set $config "autoscale" $autoscale }}
+{{- end }}
 {{- toYaml (mergeOverwrite $config (deepCopy .Values.config)) }}
 {{- end }}
 
 {{/* Returns the port of a listen address such as ":8081", or the second argument if the address is not set. */}}
 {{- define "rotunda.port" -}}
 {{- $address := index . 0 | default "" }}{{ ternary (index . 1) (regexFind "[0-9]+$" (toString $address)) (empty $address) }}
+{{- end }}
+
+{{/* Returns the port of a URL without a path. */}}
+{{- define "rotunda.urlPort" -}}
+{{- regexFind ":[0-9]+$" . | trimPrefix ":" | default (ternary "443" "80" (hasPrefix "https://" .)) }}
+{{- end }}
+
+{{- define "rotunda.joinPort" -}}
+{{- include "rotunda.port" (list (dig "autoscale" "listen" "" .Values.config) 7444) }}
+{{- end }}
+
+{{/* The pod settings that permanent and autoscaled nodes share. */}}
+{{- define "rotunda.pod" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+# Allow time to drain the node, plus 30 seconds for it to shut down.
+terminationGracePeriodSeconds: {{ add .Values.drainSeconds 30 }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ . }}
+{{- end }}
+{{- with .Values.imagePullSecrets }}
+imagePullSecrets: {{- toYaml . | nindent 8 }}
+{{- end }}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+affinity:
+  podAntiAffinity:
+    requiredDuringSchedulingIgnoredDuringExecution:
+      - topologyKey: kubernetes.io/hostname
+        labelSelector:
+          matchLabels: {app.kubernetes.io/name: {{ .Chart.Name }}}
+{{- end }}
+
+{{/* The container settings that permanent and autoscaled nodes share. */}}
+{{- define "rotunda.container" -}}
+# A node can be live for minutes before it is ready, while it waits for the control log.
+livenessProbe:
+  httpGet: {path: /healthz, port: metrics}
+  periodSeconds: 10
+  timeoutSeconds: 5
+  failureThreshold: 6
+readinessProbe:
+  httpGet: {path: /readyz, port: metrics}
+  periodSeconds: 5
+  timeoutSeconds: 3
+  failureThreshold: 2
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
 {{- end }}

@@ -25,6 +25,9 @@ spec:
         - {port: log-client, protocol: TCP}
         - {port: log-peer, protocol: TCP}
         {{- end }}
+        {{- if (.Values.edgePool).enabled }}
+        - {port: join, protocol: TCP}
+        {{- end }}
     {{- with .Values.networkPolicy.scrapers }}
     - from: {{- toYaml . | nindent 8 }}
       ports:

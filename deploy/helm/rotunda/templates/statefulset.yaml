@@ -1,6 +1,3 @@
-{{- if and .Values.host (gt (int .Values.replicas) 1) }}
-{{- fail "host is the address of one machine, so replicas must be 1 when host is set" }}
-{{- end }}
 {{- $config := include "rotunda.config" . | fromYaml }}
 {{- $media := include "rotunda.port" (list (dig "media" "listen" "" $config) 8081) | int }}
 {{- $cascade := include "rotunda.port" (list (dig "cascade" "listen" "" $config) 7443) | int }}
@@ -26,29 +23,7 @@ spec:
         checksum/config: {{ include "rotunda.config" . | sha256sum }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      # Allow time to drain the node, plus 30 seconds for it to shut down.
-      terminationGracePeriodSeconds: {{ add .Values.drainSeconds 30 }}
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . }}
-      {{- end }}
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {app.kubernetes.io/name: {{ .Chart.Name }}}
+      {{- include "rotunda.pod" . | nindent 6 }}
       {{- with .Values.nodeSelector }}
       nodeSelector: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -96,33 +71,25 @@ spec:
             - {name: log-client, containerPort: 2379, hostPort: 2379, protocol: TCP}
             - {name: log-peer, containerPort: 2380, hostPort: 2380, protocol: TCP}
             {{- end }}
+            {{- if (.Values.edgePool).enabled }}
+            - {name: join, containerPort: {{ include "rotunda.joinPort" . }}, hostPort: {{ include "rotunda.joinPort" . }}, protocol: TCP}
+            {{- end }}
             - {name: metrics, containerPort: 9091, protocol: TCP}
-          # A node can be live for minutes before it is ready, while it waits for the control log.
-          livenessProbe:
-            httpGet: {path: /healthz, port: metrics}
-            periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
-          readinessProbe:
-            httpGet: {path: /readyz, port: metrics}
-            periodSeconds: 5
-            timeoutSeconds: 3
-            failureThreshold: 2
+          {{- include "rotunda.container" . | nindent 10 }}
           lifecycle:
             preStop:
               exec:
                 command: [/usr/bin/rotunda, drain, --self, --force, --deadline, {{ .Values.drainSeconds }}s]
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/rotunda}
             - {name: config, mountPath: /etc/rotunda/config, readOnly: true}
             - {name: keys, mountPath: /etc/rotunda/keys, readOnly: true}
             {{- if .Values.webSecret }}
             - {name: web, mountPath: /etc/rotunda/web, readOnly: true}
+            {{- end }}
+            {{- if and (.Values.edgePool).enabled .Values.edgePool.webSecret }}
+            - {name: edge-web, mountPath: /etc/rotunda/edge-web, readOnly: true}
             {{- end }}
             - {name: tmp, mountPath: /tmp}
       volumes:
@@ -133,6 +100,10 @@ spec:
         {{- if .Values.webSecret }}
         - name: web
           secret: {secretName: {{ .Values.webSecret }}, defaultMode: 0440}
+        {{- end }}
+        {{- if and (.Values.edgePool).enabled .Values.edgePool.webSecret }}
+        - name: edge-web
+          secret: {secretName: {{ .Values.edgePool.webSecret }}, defaultMode: 0440}
         {{- end }}
         - name: tmp
           emptyDir: {sizeLimit: 64Mi}
