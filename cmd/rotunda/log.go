@@ -329,7 +329,7 @@ func (t *terminal) printLogMembers(members []logMember) error {
 	}
 	err := t.printTable(rows)
 	if leaderless && answering <= voters/2 {
-		fmt.Fprintf(t.err, "The control log is unavailable: it needs %d of its %d members, and the number that respond is %d.\n", voters/2+1, voters, answering)
+		fmt.Fprintf(t.err, "The control log is unavailable: it needs %d of its %d members, but %d responded.\n", voters/2+1, voters, answering)
 	}
 	return err
 }
