@@ -17,6 +17,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/nodecert"
+	"rotunda/control/audit"
 	"rotunda/control/eventlog/etcd"
 	"rotunda/internal/textfile"
 	"rotunda/node/config"
@@ -210,7 +211,11 @@ func (n *Node) adminJoinTokens(mux *http.ServeMux) {
 	handle("GET /v1/join-tokens", func(q *http.Request, t *autoscale.Tokens) (any, error) { return t.List(q.Context()) })
 	handle("POST /v1/join-tokens", n.createJoinToken)
 	handle("DELETE /v1/join-tokens/{id}", func(q *http.Request, t *autoscale.Tokens) (any, error) {
-		return struct{}{}, t.Revoke(q.Context(), q.PathValue("id"), time.Now())
+		err := t.Revoke(q.Context(), q.PathValue("id"), time.Now())
+		if err == nil {
+			n.auditAdmin(q, audit.Entry{Action: "revokeJoinToken", Target: q.PathValue("id")})
+		}
+		return struct{}{}, err
 	})
 }
 
@@ -241,5 +246,8 @@ func (n *Node) createJoinToken(q *http.Request, tokens *autoscale.Tokens) (any, 
 	}
 	now := time.Now()
 	text, info, err := tokens.Create(q.Context(), autoscale.Info{Region: in.Region, Note: in.Note, Created: now, Expires: now.Add(life)}, ca)
+	if err == nil {
+		n.auditAdmin(q, audit.Entry{Action: "createJoinToken", Target: info.ID, Detail: fmt.Sprintf("region %s, valid for %v", in.Region, life)})
+	}
 	return CreatedJoinToken{info, text}, err
 }
