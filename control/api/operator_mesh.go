@@ -12,7 +12,7 @@ import (
 	"rotunda/control/overview"
 )
 
-// Operations is what the operator API needs from the node.
+// Operations gives the operator API access to the node and the mesh.
 type Operations interface {
 	// Overview returns the state of the mesh. The caller must not modify it.
 	Overview(ctx context.Context) (overview.MeshOverview, error)

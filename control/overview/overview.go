@@ -65,7 +65,7 @@ type NodeOverview struct {
 	NodeReport
 }
 
-// NodeReport is what a node reports about itself on request.
+// NodeReport holds the details that a node sends on request.
 type NodeReport struct {
 	Started      time.Time         `json:"startedAt,omitzero" doc:"When the node's process started."`
 	DrainUntil   time.Time         `json:"drainUntil,omitzero" doc:"The deadline of the current drain."`
@@ -126,7 +126,7 @@ type MeshProblem struct {
 	Nodes    []rotunda.NodeID `json:"nodes,omitempty" nullable:"false" doc:"The affected nodes."`
 }
 
-// RestrictedRoom is what a node discloses outside a room's regions about a live room that is restricted to them.
+// RestrictedRoom describes a live room that is restricted to regions. It has only the fields that may leave those regions.
 type RestrictedRoom struct {
 	ID      rotunda.RoomID   `json:"id"`
 	Home    rotunda.NodeID   `json:"home"`

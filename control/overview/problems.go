@@ -19,7 +19,7 @@ const (
 	lossWarning = 0.05
 	// cpuWarning is the share of a node's cores from which its load is reported.
 	cpuWarning = 0.85
-	// reportWarning is how long a report may wait for an answer before that is a problem, as in the alert RotundaReportsWaiting.
+	// reportWarning is the age from which an open report is a problem. It matches the alert RotundaReportsWaiting.
 	reportWarning = time.Hour
 	// namesMax is how many nodes a sentence names.
 	namesMax = 5

@@ -85,7 +85,7 @@ func TestFactsAgainstTheLog(t *testing.T) {
 	// What gives is no fact, whoever has sealed it.
 	for _, kind := range everyEvent {
 		over := s.Overlay([]Event{{ID: "x", At: at, Type: kind, User: "lou", Role: rotunda.Host, Name: "Lou", SSRC: 7}})
-		if over.Role("lou").OnStage() || over.Host != "ada" || over.Phase != Live {
+		if over.Role("lou").OnStage() || over.Host != "ada" || (over.Phase == Live) == (kind == EventEnded) {
 			t.Errorf("the fact %s did something for lou", kind)
 		}
 	}
