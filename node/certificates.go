@@ -27,7 +27,7 @@ const (
 // watchEvery is how often the certificate files are checked for changes.
 const watchEvery = time.Second
 
-// certificateState is what a node needs to replace its certificates while it runs.
+// certificateState holds the state for replacing certificates while the node runs.
 type certificateState struct {
 	mu       sync.Mutex     // serializes reloads, and guards reloaded
 	reloaded *config.Config // the configuration of the last reload; nil before the first

@@ -61,6 +61,8 @@ func TestPublicName(t *testing.T) {
 	ada.fill("What is it about?", "Engines")
 	ada.press("Open the room")
 	ada.until("is in her room", phase("live"), patience)
+	ada.press("Turn on microphone")
+	ada.press("Unmute")
 	link, err := url.Parse(ada.location())
 	if err != nil {
 		t.Fatal(err)
@@ -78,6 +80,7 @@ func TestPublicName(t *testing.T) {
 
 	// A page under a node's own name shares the public name.
 	bob.open(mesh.urls[2] + link.Path)
+	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.press("Share")
 	bob.until("sees the public link", fmt.Sprintf(`document.querySelector(".share-link .link-text")?.textContent === %q`, public+link.Path), patience)

@@ -38,7 +38,7 @@ import (
 const (
 	// checkEvery is how often to check whether a certificate is due for renewal.
 	checkEvery = time.Minute
-	// renewBefore is how long before its expiry a certificate is renewed. One that is valid for less than 90 days is
+	// renewBefore is the remaining validity at which renewal starts. A certificate with a lifetime below 90 days is
 	// renewed when a third of its lifetime is left.
 	renewBefore = 30 * 24 * time.Hour
 	// retryMin and retryMax bound the backoff after a failed order. CAs allow five failures per name and hour.
