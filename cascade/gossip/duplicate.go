@@ -103,7 +103,7 @@ func (g *Gossip) listensAt(ip netip.Addr) bool {
 	})
 }
 
-// remoteView is what the node at an address reports about this node's ID.
+// remoteView holds another node's answer about this node's ID.
 type remoteView struct {
 	address string
 	from    rotunda.NodeID // the node that answered; empty if none did

@@ -34,7 +34,7 @@ func (a *Authority) CreateIssuer(folder string, region rotunda.Region, life time
 	if err := region.Valid(); err != nil {
 		return "", err
 	}
-	if !a.cert.MaxPathLenZero { // the limit is what keeps autoscaled nodes off etcd's peer port
+	if !a.cert.MaxPathLenZero { // the limit keeps autoscaled nodes off etcd's peer port
 		return "", errors.New("the CA certificate must have a path length limit of 0, as those from `rotunda certs init` do")
 	}
 	end := earliest(now.Add(life), a.cert.NotAfter)

@@ -29,7 +29,7 @@ const (
 	requestMax, responseMax = 16 << 10, 8 << 20
 	// ExchangeTimeout bounds one request and its response.
 	ExchangeTimeout = 10 * time.Second
-	// unknownRate is how many reads of the log per second may be caused by tokens that the server has not seen yet.
+	// unknownRate limits the log reads per second for tokens that the server has not seen yet.
 	unknownRate = 20
 )
 
