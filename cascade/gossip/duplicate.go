@@ -67,7 +67,8 @@ func (g *Gossip) FindDuplicate(ctx context.Context, likelyUnique func()) error {
 	if err := g.duplicateIn(v); err != nil || own == nil {
 		return err
 	}
-	defer time.AfterFunc(time.Since(began)+ownAddressMin, likelyUnique).Stop()
+	timer := time.AfterFunc(time.Since(began)+ownAddressMin, likelyUnique)
+	defer timer.Stop()
 	return g.duplicateIn(<-own)
 }
 
