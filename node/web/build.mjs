@@ -103,11 +103,9 @@ await writeFile(path.join(dist, "index.html"), page.replaceAll(/%[A-Z]+%/g, (nam
 const operator = await build({
   entryPoints: [path.join(here, "src/console/main.tsx"), path.join(here, "src/console/style/main.css")],
   absWorkingDir: here,
-  outdir: path.join(dist, "assets/console"),
+  outdir: path.join(dist, "assets"),
   entryNames: "console-[hash]",
-  chunkNames: "[name]-[hash]",
   bundle: true,
-  splitting: true, // the audio client is loaded when an operator listens in
   minify: true,
   charset: "utf8",
   format: "esm",

@@ -30,7 +30,7 @@ function Subject({ entry: { user, userName, room, target } }: { entry: AuditEntr
 
 const columns: Array<Column<AuditEntry>> = [
   { name: "Action", cell: ({ action, unconfirmed, detail }) => <>{describe(action)} {unconfirmed && <Badge tone="warn">Outcome unknown</Badge>}{detail && <span class="sub"><bdi>{detail}</bdi></span>}</> },
-  { name: "Subject", cell: (entry) => <Subject entry={entry} /> },
+  { name: "Subject", kind: "text", cell: (entry) => <Subject entry={entry} /> },
   { name: "Operator", cell: ({ by, byName, address }) => <><bdi>{byName || by || "Admin port"}</bdi><span class="sub">{byName ? by : address}</span></> },
   { name: "When", kind: "text", cell: ({ at }) => <time dateTime={at}>{absolute(at)}</time> },
 ];

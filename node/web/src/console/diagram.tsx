@@ -104,7 +104,7 @@ function NodeGlyph({ node, at, open }: { node: Pick<NodeView, "tone" | "cpu" | "
 }
 
 function Legend(): JSX.Element {
-  const glyphs = [["good", "Ring shows CPU"], ["warn", "Warning"], ["bad", "Failing"], ["idle", "Draining"]] as const;
+  const glyphs = [["good", "Node and CPU use"], ["warn", "Warning"], ["bad", "Failing"], ["idle", "Draining"]] as const;
   const lines = [["good", "Link"], ["warn", "Degraded link"], ["bad", "Link down"]] as const;
   return (
     <ul class="legend" aria-hidden="true">

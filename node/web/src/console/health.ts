@@ -82,3 +82,10 @@ export function regionLinks(nodes: readonly NodeView[]): RegionLink[] {
     })
     .sort((x, y) => order.indexOf(x.tone) - order.indexOf(y.tone));
 }
+
+/** alternatives lists the nodes that could serve the console in place of the given one: healthy ones first, and from different regions. */
+export function alternatives(nodes: readonly MeshNode[], except: string): MeshNode[] {
+  const others = nodes.filter(({ id, state, url }) => id !== except && (state === "alive" || state === "suspect") && /^https?:\/\//.test(url));
+  const rank = (node: MeshNode) => 2 * Number(node.health !== "ok") + Number(others.find((other) => other.region === node.region) !== node);
+  return [...others].sort((a, b) => rank(a) - rank(b));
+}

@@ -52,7 +52,7 @@ export function layOut(nodes: ReadonlyArray<{ id: string; region: string }>, wid
   const labelWidth = Math.min(characters, Math.max(0, ...names.map((name) => name.length))) * fontSize * characterWidth;
 
   // outer is the distance from the centre to the far side of a region. Neighbours are 2 · ring · sine apart.
-  const outer = radial ? width / 2 - labelWidth - labelGap - 2 : Math.min(width / 2 - 12, 230);
+  const outer = radial ? width / 2 - labelWidth - labelGap - 2 : Math.min(width / 2 - 12, 150 + 15 * count);
   const sine = Math.sin(Math.PI / Math.max(count, 2)) * (radial ? 0.92 : 0.56);
   const r = count === 1 ? Math.min(outer, 90) : Math.min((outer * sine) / (1 + sine), 62);
   const ring = count === 1 ? 0 : outer - r;

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import type { Mesh, MeshProblem } from "../client/core/operator.ts";
 import { Check } from "../ui/icons.tsx";
 import { Diagram } from "./diagram.tsx";
-import { count, plural } from "./format.ts";
+import { count, percent, plural } from "./format.ts";
 import type { NodeView } from "./health.ts";
 import { cpuTone, regionLinks, viewOf } from "./health.ts";
 import type { Polled } from "./hooks.ts";
@@ -14,6 +14,7 @@ import { Badge, Empty, Loaded, matches, Meter, Panel, Screen, Search, Stats } fr
 /** The list of problems is collapsed to this length, and each problem links to at most this many nodes. */
 const problemsShown = 6;
 const nodesLinked = 4;
+const regionsRanked = 6;
 
 /** MeshScreen shows the regions, nodes and links of the mesh, and its problems. */
 export function MeshScreen({ polled }: { polled: Polled<Mesh> }): JSX.Element {
@@ -59,9 +60,10 @@ function Overview({ mesh }: { mesh: Mesh }): JSX.Element {
         <Panel title="Regions and links" tools={regionPicker}>
           <Diagram nodes={nodes} links={regionLinks(nodes)} selected={region} select={setRegion} openNode={open} />
         </Panel>
+        <Ranking totals={regions.map((name) => ({ name, listeners: sum(nodes.filter((each) => each.region === name), "listeners") }))} />
       </div>
       <Panel title={region ? `Nodes in ${region}` : "Nodes"} tools={<Search label="Filter nodes" value={query} change={setQuery} />}>
-        {listed.length === 0 && <Empty title="No nodes match the filter" />}
+        {listed.length === 0 ? <Empty title="No nodes match the filter" /> : <p class="soft fine">Bars show CPU use. Select a node to see its links, or to drain it.</p>}
         <div class="regions">
           {regions.map((name) => <Region key={name} name={name} nodes={listed.filter((each) => each.region === name)} open={open} />)}
         </div>
@@ -101,6 +103,25 @@ function Problems({ problems, open }: { problems: MeshProblem[]; open: (node: st
         </ul>
       )}
       {problems.length > problemsShown && <button type="button" class="plain slim more" onClick={() => setAll(!all)}>{all ? "Show fewer" : `Show all ${problems.length}`}</button>}
+    </Panel>
+  );
+}
+
+/** Ranking shows the regions with the most listeners. */
+function Ranking({ totals }: { totals: Array<{ name: string; listeners: number }> }): JSX.Element {
+  const largest = [...totals].sort((a, b) => b.listeners - a.listeners).slice(0, regionsRanked);
+  const most = Math.max(1, largest[0]?.listeners ?? 0);
+  return (
+    <Panel title={totals.length > regionsRanked ? "Regions with the most listeners" : "Listeners by region"}>
+      <ol class="ranking">
+        {largest.map(({ name, listeners }) => (
+          <li key={name}>
+            <span>{name}</span>
+            <span class="meter-track"><span style={{ inlineSize: percent(listeners / most) }} /></span>
+            <strong>{count(listeners)}</strong>
+          </li>
+        ))}
+      </ol>
     </Panel>
   );
 }

@@ -75,16 +75,22 @@ function DrainDialog({ node, mesh, close }: Props): JSX.Element {
   const { api } = useSession();
   const [force, setForce] = useState(false);
   const last = !mesh.nodes.some((other) => other.id !== node.id && other.state === "alive");
+  const voters = mesh.log.members.filter((member) => !member.learner);
+  const majorityLost = 2 * voters.filter((member) => member.answers && member.name !== node.id).length <= voters.length;
   const run = async () => {
     await api.drain(node.id, force);
     return `${node.id} is draining.`;
   };
   return (
     <ActionDialog title={`Drain ${node.id}?`} confirm="Drain the node" danger run={run} close={close}>
-      <p class="soft">The node moves its {plural(node.listeners, "listener")} and {plural(node.rooms, "room")} to other nodes, and then stops. The console cannot start it again.</p>
+      <p class="soft">The node moves its listeners and rooms to other nodes, and then stops. The console cannot start it again.</p>
       {last && <p class="notice bad">No other node is available, so every room will be interrupted.</p>}
       {!last && node.id === mesh.node && <p class="notice warn">This node serves the console. You will have to continue on another node.</p>}
-      {mesh.log.members.some((member) => member.name === node.id) && <p class="notice warn">This node stores the control log, which needs a majority of its {plural(mesh.log.members.length, "member")}.</p>}
+      {voters.some((member) => member.name === node.id) && (
+        <p class={majorityLost ? "notice bad" : "notice warn"}>
+          This node stores the control log. {majorityLost ? "Without it, the log has no majority, and no new rooms can be opened." : "The other members keep a majority without it."}
+        </p>
+      )}
       <label class="check">
         <input type="checkbox" checked={force} onChange={(event) => setForce(event.currentTarget.checked)} />
         <span>Stop even if it has the only copy of a recording</span>

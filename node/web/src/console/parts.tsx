@@ -53,7 +53,7 @@ export function Panel({ title, tools, children }: { title: string; tools?: Compo
   );
 }
 
-/** Loaded renders polled data, or its loading or error state. It marks data as stale when the node refuses to refresh it. */
+/** Loaded renders polled data, or its loading or error state. It marks data as stale if the last refresh failed. */
 export function Loaded<T>({ polled, what, children }: { polled: Polled<T>; what: string; children: (data: T) => ComponentChildren }): JSX.Element {
   const { clock } = useSession();
   const { data, at = 0, error } = polled;
@@ -75,8 +75,8 @@ export function Loaded<T>({ polled, what, children }: { polled: Polled<T>; what:
   }
   return (
     <>
-      {error instanceof Problem && (
-        <p class="notice warn">
+      {error !== undefined && (
+        <p class="notice warn refresh-failed">
           <span role="alert">Could not refresh {what}. {explain(error)}</span> This data is {duration((clock.now - at) / 1000)} old.
         </p>
       )}
@@ -95,7 +95,7 @@ export function Empty({ title, children }: { title: string; children?: Component
 }
 
 export function Badge({ tone, children }: { tone: Tone; children: ComponentChildren }): JSX.Element {
-  return <span class={`badge ${tone}`}>{children}</span>;
+  return <span class={`pill ${tone}`}>{children}</span>;
 }
 
 /** Stats is a row of headline figures. */
@@ -223,8 +223,12 @@ export function Dialog({ title, close, children }: { title: ComponentChildren; c
       if (document.activeElement === document.body) document.querySelector("h1")?.focus({ preventScroll: true });
     };
   }, []);
+  const cancel = (event: Event) => {
+    event.preventDefault();
+    close();
+  };
   return (
-    <dialog ref={element} class="sheet" aria-labelledby={id} onClose={() => mounted.current && close()}>
+    <dialog ref={element} class="sheet" aria-labelledby={id} onCancel={cancel} onClose={() => mounted.current && close()}>
       <div class="sheet-body">
         <div class="sheet-head">
           <h2 id={id}>{title}</h2>

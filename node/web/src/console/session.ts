@@ -26,6 +26,7 @@ const refusals: Record<string, string> = {
   "expired-token": "The token has expired. Sign in again.",
   "revoked-token": "The token has been revoked. Sign in with a new one.",
   "invalid-token": "The token is not valid for this mesh. Check that you copied all of it.",
+  "missing-token": "Enter an operator token.",
   "operator-only": "The token is valid, but it is not an operator's token. Create one with the --operator flag.",
   "banned-everywhere": "The token's user is banned from this mesh.",
 };
@@ -64,15 +65,16 @@ export class ConsoleSession {
     return { user, name: name || user };
   }
 
-  /** signIn starts a session if the node accepts the token as an operator's. */
+  /** signIn starts a session unless the node refuses the token. */
   async signIn(token: string, messages: Record<string, string> = {}): Promise<void> {
-    this.state.set({ pending: true, refusal: "" });
+    this.state.set({ token: "", pending: true, refusal: "" });
     try {
       await this.#apiFor(() => token).check();
       this.#setToken(token, "");
     } catch (error) {
-      const slug = error instanceof Problem ? error.slug : "";
-      this.#setToken("", messages[slug] ?? refusals[slug] ?? (slug === "missing-token" ? "Enter an operator token." : explain(error)));
+      // A temporary failure must not lose the token from a link. The console retries, and ends the session if the token is refused then.
+      if (!(error instanceof Problem && error.final)) return this.#setToken(token, "");
+      this.#setToken("", messages[error.slug] ?? refusals[error.slug] ?? explain(error));
     }
   }
 

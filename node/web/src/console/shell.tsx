@@ -6,6 +6,7 @@ import { Audit } from "./audit.tsx";
 import { Bans } from "./bans.tsx";
 import { Brand } from "./brand.tsx";
 import { duration } from "./format.ts";
+import { alternatives } from "./health.ts";
 import type { Polled } from "./hooks.ts";
 import { useHash, usePoll, useSession, useSessionState } from "./hooks.ts";
 import { MeshScreen } from "./mesh.tsx";
@@ -89,15 +90,14 @@ function screenOf(section: Section, detail: string, mesh: Polled<Mesh>): JSX.Ele
 /** Unreachable says how old the data is, and offers to continue on another node with the same token. */
 function Unreachable({ mesh: { data, at } }: { mesh: Polled<Mesh> }): JSX.Element {
   const session = useSession();
-  const others = (data?.nodes ?? []).filter(({ id, state, health, url }) => id !== data?.node && state === "alive" && health !== "critical" && /^https?:\/\//.test(url));
-  const onePerRegion = [...new Map(others.map((node) => [node.region, node])).values()];
+  const others = alternatives(data?.nodes ?? [], data?.node ?? "").slice(0, alternativesMax);
   return (
     <div class="notice bad">
       <strong role="alert">{data?.node ?? "The node"} does not respond.</strong>{" "}
       {at !== undefined && `The data on this page is ${duration((session.clock.now - at) / 1000)} old. `}The console keeps trying.
       {others.length > 0 && (
         <div class="tools">
-          {(onePerRegion.length > 1 ? onePerRegion : others).slice(0, alternativesMax).map(({ id, url }) => (
+          {others.map(({ id, url }) => (
             <button key={id} type="button" class="plain slim" onClick={() => location.assign(new URL(`/console#token=${session.state.value.token}`, url))}>Continue on {id}</button>
           ))}
         </div>

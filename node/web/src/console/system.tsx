@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { ControlLog, Mesh, MeshNode, Recording, Webhook } from "../client/core/operator.ts";
 import { Problem } from "../client/core/problem.ts";
-import { bytes, count, millis, none, plural, sentence } from "./format.ts";
+import { bytes, count, duration, millis, none, plural, sentence } from "./format.ts";
 import type { Tone } from "./health.ts";
 import type { Polled } from "./hooks.ts";
 import { usePoll, useSession } from "./hooks.ts";
@@ -49,7 +49,7 @@ function Log({ log }: { log: ControlLog }): JSX.Element {
       {!log.available && <p class="notice bad">This node cannot write to the control log. Live rooms continue, but new rooms cannot be opened.</p>}
       <p class="soft">
         {log.external && "The log is stored in your own etcd cluster. "}
-        {voters.length > 0 && `Voting members that respond: ${responding} of ${voters.length}. Writes need ${Math.floor(voters.length / 2) + 1}.`}
+        {voters.length > 0 && `Voting members that respond: ${responding} of ${voters.length}. The log needs ${Math.floor(voters.length / 2) + 1}.`}
       </p>
       {log.members.length > 0 && <Table label="Members of the control log" columns={memberColumns} rows={log.members} id={(member) => member.peer + member.name} />}
     </Panel>
@@ -77,7 +77,7 @@ function Certificates({ mesh }: { mesh: Mesh }): JSX.Element {
   ];
   return (
     <Panel title="Certificates">
-      {unknown > 0 && <p class="soft">The certificates of {plural(unknown, "node")} are not known, because no report was received.</p>}
+      {unknown > 0 && <p class="soft">{plural(unknown, "node")} did not report certificates.</p>}
       {rows.length === 0 ? <Empty title="No certificates were reported" /> : <Table label="Certificates, by expiry" columns={columns} rows={rows.slice(0, all ? undefined : certificatesShown)} id={(each, i) => `${each.node} ${i}`} />}
       {rows.length > certificatesShown && <button type="button" class="plain slim more" onClick={() => setAll(!all)}>{all ? "Show fewer" : `Show all ${rows.length}`}</button>}
     </Panel>
@@ -87,7 +87,7 @@ function Certificates({ mesh }: { mesh: Mesh }): JSX.Element {
 const webhookStates: Record<Webhook["state"], [Tone, string]> = { new: ["idle", "Nothing sent yet"], ok: ["good", "Delivering"], failing: ["bad", "Failing"], ended: ["warn", "Disabled by the receiver"] };
 
 function Webhooks(): JSX.Element {
-  const { api } = useSession();
+  const { api, clock } = useSession();
   const polled = usePoll("webhooks", webhooksIntervalMs, () => api.webhooks());
   const [action, setAction] = useState<{ kind: "test" | "retry"; hook: Webhook } | null>(null);
   const close = () => setAction(null);
@@ -102,7 +102,7 @@ function Webhooks(): JSX.Element {
   };
   const columns: Array<Column<Webhook>> = [
     { name: "Endpoint", cell: ({ url, events, reason }) => <>{url}<span class="sub">{reason ? sentence(reason) : (events?.join(", ") ?? "All events")}</span></> },
-    { name: "Status", cell: ({ state, since }) => <><Badge tone={webhookStates[state][0]}>{webhookStates[state][1]}</Badge>{since && <span class="sub">began <Time at={since} /></span>}</> },
+    { name: "Status", cell: ({ state, since }) => <><Badge tone={webhookStates[state][0]}>{webhookStates[state][1]}</Badge>{since && <span class="sub">for {duration((clock.now - Date.parse(since)) / 1000)}</span>}</> },
     { name: "Rooms waiting", kind: "number", cell: (hook) => count(hook.waiting) },
     {
       name: "Actions",
@@ -153,7 +153,7 @@ const recordingColumns: Array<Column<Recording>> = [
     },
   },
   { name: "Ended", cell: ({ endedAt }) => (endedAt ? <Time at={endedAt} /> : none) },
-  { name: "Size", kind: "number", cell: (recording) => bytes(recording.bytes) },
+  { name: "Size", cell: (recording) => bytes(recording.bytes) },
   { name: "Copies", kind: "text", cell: ({ nodes, bucket, unreachable }) => <>{[...nodes, ...(bucket ? ["the bucket"] : [])].join(", ") || none}{unreachable && <span class="sub">No response from {unreachable.join(", ")}</span>}</> },
 ];
 

@@ -1,0 +1,174 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+)
+
+// consoleOperator signs an operator token for Olga and returns an API client that uses it.
+func consoleOperator(t *testing.T, m *mesh) *caller {
+	t.Helper()
+	sign := exec.Command(builtBinary(t), "token", "--sub", "olga", "--name", "Olga", "--operator", "--key", m.keyFile(t))
+	token, err := sign.Output()
+	if err != nil {
+		t.Fatalf("rotunda token: %v", err)
+	}
+	return &caller{t: t, url: m.urls[0], User: "olga", Token: strings.TrimSpace(string(token))}
+}
+
+// openConsole opens the console of a node in a new browser, with the operator's token in the link.
+func openConsole(t *testing.T, node string, operator *caller) *page {
+	t.Helper()
+	p := openBrowser(t, "Olga", adasVoice.record(t))
+	p.open(node + "/console#token=" + operator.Token)
+	p.sees("Audit log")
+	return p
+}
+
+// confirm submits the open dialog of the console. It retries while the dialog shows an error, because a request can time out on
+// a busy machine.
+func (p *page) confirm(button string) {
+	p.t.Helper()
+	until(p.t, button+" succeeds", func() bool {
+		p.press(button)
+		p.painted()
+		p.until("has a response", `document.querySelector("dialog [aria-disabled=true]") === null`, patience)
+		failed, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](`document.querySelector("dialog [role=alert]") !== null`))
+		return err == nil && !failed
+	})
+}
+
+// checkConsole runs axe and the layout check on the current screen of the console.
+func (p *page) checkConsole(name string) {
+	p.t.Helper()
+	p.until("has loaded "+name, `document.querySelector(".loading") === null`, patience)
+	p.look("console-" + name)
+	if there, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](`"findProblems" in window`)); err != nil || !there {
+		p.run(layoutScript)
+	}
+	// The console has one language, so a few combinations cover its three layouts and both font sizes.
+	for i, s := range []size{{"", 320, 568}, {"", 768, 1024}, {"", 1024, 768}} {
+		font := layoutFonts[i]
+		p.run(fmt.Sprintf("setFont({font: %q, size: %d})", font.font, font.percent))
+		p.resize(s, small)
+		problems, err := chromedp.Run(p.ctx, chromedp.Evaluate[[]string](fmt.Sprintf(
+			`findProblems(%d, %d).concat(document.documentElement.scrollWidth > innerWidth ? ["the page scrolls sideways"] : [])`, s.width, s.height)))
+		if err != nil || len(problems) > 0 {
+			p.t.Errorf("%s at %d × %d: %q (%v)", name, s.width, s.height, problems, err)
+		}
+	}
+	p.run("resetFont()")
+	if pictures {
+		p.show(size{"", 1440, 900}, "light")
+		p.shootWholePage("console-"+name+"-desktop-light", 1440, 900)
+		p.shootWholePage("console-"+name+"-phone-whole", phone.width, phone.height)
+	}
+	p.show(phone, "light")
+}
+
+// shootWholePage saves a screenshot that is as tall as the page, unless a dialog covers the page.
+func (p *page) shootWholePage(name string, width, height int) {
+	p.t.Helper()
+	p.resize(size{"", width, height}, 1)
+	p.painted()
+	whole, err := chromedp.Run(p.ctx, chromedp.Evaluate[int](`scrollTo(0, 0), document.querySelector("dialog") ? innerHeight : document.documentElement.scrollHeight`))
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.resize(size{"", width, min(whole, 2400)}, 1)
+	p.shoot(name)
+}
+
+// TestConsoleModeration follows a report from a listener's page to the console on another node. The operator bans the reported
+// user, who is removed from the room, and the reporter sees the answer. The operator then lifts the ban.
+func TestConsoleModeration(t *testing.T) {
+	const note = `<b>Buy now</b><img src=x onerror="document.title='broken'">`
+	mesh := startMesh(t)
+	host := newCaller(t, mesh.urls[0], "Ada")
+	link := "/r/" + host.room("Night owls")
+	terminal(t, "speak", mesh.urls[0]+link, "--token", host.Token, "--tone", "440", "--duration", "10m") // a room without its host would end
+	bob, cyd := openBrowser(t, "Bob", bobsVoice.record(t)), openBrowser(t, "Cyd", bobsVoice.record(t))
+	for i, p := range []*page{bob, cyd} {
+		p.open(mesh.urls[i] + link + "?raw")
+		p.fill("Your name", p.who)
+		p.press("Start listening")
+		p.sees("Ask to speak")
+	}
+	bob.press("Ask to speak") // his name is then in the control log, so the report does not depend on a lookup with a timeout
+	bob.sees("Take hand down")
+	olga := openConsole(t, mesh.urls[2], consoleOperator(t, mesh))
+	olga.press("Reports")
+	olga.sees("No open reports")
+
+	cyd.clickOn(`//section[contains(@class, "crowd")]//button[contains(., "Bob")]`)
+	cyd.clickOn(`//dialog//button[contains(., "Report")]`)
+	cyd.tick("Spam or fraud")
+	cyd.fill("What happened?", note)
+	cyd.press("Send the report")
+
+	for _, text := range []string{"Spam or fraud", "Bob", "Cyd", "Night owls", note} {
+		olga.sees(text)
+	}
+	olga.unbroken()
+	olga.tabTo("Ban Bob")
+	olga.key(kb.Enter)
+	olga.fill("Answer to the reporter", "Bob is banned. Thank you.")
+	olga.confirm("Ban and answer")
+	olga.sees("No open reports")
+	bob.sees("You cannot come back to this room")
+	cyd.sees("Bob is banned. Thank you.")
+
+	olga.press("Bans")
+	olga.press("Lift ban on Bob")
+	olga.confirm("Lift the ban")
+	olga.sees("No one is banned")
+	banned := (&layoutChecker{page: bob}).identity()
+	banned.t, banned.url = t, mesh.urls[2]
+	banned.call("GET", "/v1/reports", "", http.StatusOK, nil)
+}
+
+// TestConsoleInFirefox reports a speaker in Firefox, and bans him in the console in the same browser.
+func TestConsoleInFirefox(t *testing.T) {
+	mesh := startNode(t)
+	node := mesh.urls[0]
+	ada, bob := newCaller(t, node, "Ada"), newCaller(t, node, "Bob")
+	room := ada.room("For foxes")
+	bob.call("POST", "/v1/rooms/"+room+"/requests", "{}", http.StatusOK, nil)
+	ada.call("POST", "/v1/rooms/"+room+"/requests/"+bob.User+"/approve", "{}", http.StatusOK, nil)
+	speak := terminal(t, "speak", node+"/r/"+room, "--token", bob.Token, "--tone", "440", "--duration", "10m")
+	fox := openFirefox(t, node+"/r/"+room)
+	sees := func(text string) {
+		t.Helper()
+		fox.until("shows "+text, func(s firefoxState) bool { return strings.Contains(s.Text, text) })
+	}
+	fox.until("hears Bob", func(s firefoxState) bool { return s.Level > loud })
+	fox.do("press Bob, Speaker")
+	fox.do("press Report")
+	fox.do("tick Harassment")
+	fox.do("press Send the report")
+	sees("Your report was sent.")
+
+	fox.do("visit " + node + "/console#token=" + consoleOperator(t, mesh).Token)
+	sees("1 of 1")
+	for _, button := range []string{"Rooms", "For foxes", "Listen in", "Start listening"} {
+		fox.do("press " + button)
+	}
+	sees("You are listening")
+	fox.do("press Reports")
+	sees("Harassment")
+	sees("Fay")
+	fox.do("press Ban Bob")
+	fox.do("press Ban and answer")
+	sees("No open reports")
+	bob.call("POST", "/v1/rooms/"+room+"/requests", "{}", http.StatusForbidden, nil)
+	until(t, "Bob's client is disconnected", func() bool { return len(speak.ended) > 0 })
+
+	fox.do("visit")
+	sees("Thank you. We have banned this user.")
+}
