@@ -39,7 +39,7 @@ func largeMesh(now time.Time) overview.MeshOverview {
 	for r, region := range worldRegions {
 		for i := 1; i <= 3; i++ {
 			n := overview.NodeOverview{
-				ID: worldNode(r, i), Region: region, State: rotunda.Alive, Health: overview.Healthy, Answer: overview.Answered, Version: "1.4.0",
+				ID: worldNode(r, i), Region: region, State: rotunda.Alive, Answer: overview.Answered, Version: "1.4.0",
 				URL: fmt.Sprintf("https://%s.example.org", worldNode(r, i)), Listeners: 200 + random.IntN(4000), Speakers: random.IntN(9), Rooms: random.IntN(4),
 			}
 			n.CPU, n.Started = float64(n.Listeners)/6000, now.Add(-50*time.Hour)
@@ -57,13 +57,13 @@ func largeMesh(now time.Time) overview.MeshOverview {
 			}
 			switch {
 			case r == cutOff:
-				n.Health, n.Silent = overview.Critical, n.Listeners
+				n.Silent = n.Listeners
 			case n.ID == "jp-east-2":
-				n.State, n.Health, n.Answer, n.Links, n.MissingSince = rotunda.Dead, overview.Critical, overview.NotAsked, []overview.MeshLink{}, now.Add(-12*time.Minute)
+				n.State, n.Answer, n.Links, n.MissingSince = rotunda.Dead, overview.NotAsked, []overview.MeshLink{}, now.Add(-12*time.Minute)
 			case n.ID == "us-west-3":
 				n.State, n.DrainUntil = rotunda.Draining, now.Add(time.Minute)
 			case n.ID == "in-west-1":
-				n.Health, n.CPU = overview.Warning, 0.93
+				n.CPU = 0.93
 			}
 			m.Nodes = append(m.Nodes, n)
 		}
@@ -71,12 +71,7 @@ func largeMesh(now time.Time) overview.MeshOverview {
 	for _, name := range []string{"ap-south-1", "eu-west-1", "us-east-1"} {
 		m.Log.Members = append(m.Log.Members, overview.LogMember{Name: name, Peer: "https://" + name + ".example.org:2380", Answers: true, Leader: name == m.Log.Leader, Bytes: 48 << 20})
 	}
-	m.Problems = []overview.MeshProblem{
-		{Severity: overview.Critical, Kind: "silent", Text: "Listeners in af-south receive no audio.", Nodes: []rotunda.NodeID{"af-south-1", "af-south-2", "af-south-3"}},
-		{Severity: overview.Critical, Kind: "node-missing", Text: "Node jp-east-2 is missing. Restart it, or forget it if it is gone permanently.", Nodes: []rotunda.NodeID{"jp-east-2"}},
-		{Severity: overview.Warning, Kind: "cpu", Text: "Node in-west-1 uses 93% of its CPU.", Nodes: []rotunda.NodeID{"in-west-1"}},
-		{Severity: overview.Warning, Kind: "loss", Text: "The link from sa-east to us-east loses 6% of its packets.", Nodes: []rotunda.NodeID{"sa-east-1"}},
-	}
+	m.Diagnose(overview.Backlog{})
 	return m
 }
 
@@ -90,7 +85,7 @@ func largeTrace() trace.Room {
 	}
 	for region, name := range worldRegions {
 		for i := 1; i <= 3; i++ {
-			program := trace.Stream{Track: rotunda.Program, Age: worldRTT(home, region) / 2, Ways: from(r.Home, float64(region%7)*0.004)}
+			program := trace.Stream{Track: rotunda.Program, Age: worldRTT(home, region) / 2, Ways: from(r.Home, float64(region%7)*0.009)}
 			if i > 1 {
 				program.Age, program.Ways = program.Age+1.5, from(worldNode(region, 1), 0)
 			}
@@ -120,12 +115,13 @@ func withGeneratedData(t *testing.T, node string) string {
 			{ID: "a", URL: "https://hooks.example.org/rotunda", State: "ok"},
 			{ID: "b", URL: "https://crm.example.org/events", State: "failing", Waiting: 14, Since: new(now.Add(-time.Hour)), Reason: "HTTP status 401: check that both sides have the same secret"},
 		}},
+		"/webhooks/a/test": webhook.Tried{Status: 500, Reason: "HTTP status 500"},
 		"/recordings": map[string][]api.StoredRecording{"recordings": {
 			{Room: "k3v9q7m2x4ab", Title: "What the tide leaves behind", EndedAt: new(now.Add(-3 * time.Hour)), State: "ok", Nodes: []rotunda.NodeID{"eu-west-1", "us-east-2"}, Bytes: 21e6},
 			{Room: "m2x4abk3v9q7", State: "single", Nodes: []rotunda.NodeID{"ap-east-1"}, Unreachable: []rotunda.NodeID{"jp-east-2"}, Bytes: 4e6},
 		}},
 	} {
-		mux.HandleFunc("GET /v1/operator"+path, func(w http.ResponseWriter, _ *http.Request) {
+		mux.HandleFunc("/v1/operator"+path, func(w http.ResponseWriter, _ *http.Request) {
 			_ = json.NewEncoder(w).Encode(body) // fails only if the browser has disconnected
 		})
 	}
@@ -139,7 +135,8 @@ func TestConsoleWithSixtyNodes(t *testing.T) {
 	mesh := startNode(t)
 	olga := openConsole(t, withGeneratedData(t, mesh.urls[0]), consoleOperator(t, mesh))
 	olga.sees("59 of 60")
-	olga.run(`document.querySelectorAll(".diagram .diagram-node").length === 60 && document.querySelectorAll(".diagram .diagram-node.bad").length === 4`)
+	olga.run(`document.querySelectorAll(".diagram .diagram-node").length === 60 && document.querySelector(".diagram .diagram-link.bad") !== null`)
+	olga.run(`[...document.querySelectorAll(".diagram-region.bad > title")].map((title) => title.textContent).join() === "af-south,jp-east"`)
 	olga.checkConsole("mesh-60")
 	olga.clickOn(`//*[contains(@class, "diagram-region")][contains(., "af-south")]/*[local-name() = "text"]`)
 	olga.sees("Nodes in af-south")
@@ -154,6 +151,10 @@ func TestConsoleWithSixtyNodes(t *testing.T) {
 	olga.sees("Only one copy")
 	olga.sees("Expires soon")
 	olga.checkConsole("system-60")
+	olga.press("Test…")
+	olga.press("Send a test message")
+	olga.sees("The endpoint did not accept the message. HTTP status 500.")
+	olga.closes()
 	olga.run(`(location.hash = "#/rooms/keynote", true)`)
 	olga.sees("Opening keynote")
 	olga.run(`document.querySelectorAll("[aria-label=Hops] tbody tr").length === 60`)

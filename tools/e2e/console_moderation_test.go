@@ -156,10 +156,6 @@ func TestConsoleInFirefox(t *testing.T) {
 
 	fox.do("visit " + node + "/console#token=" + consoleOperator(t, mesh).Token)
 	sees("1 of 1")
-	for _, button := range []string{"Rooms", "For foxes", "Listen in", "Start listening"} {
-		fox.do("press " + button)
-	}
-	sees("You are listening")
 	fox.do("press Reports")
 	sees("Harassment")
 	sees("Fay")

@@ -33,8 +33,8 @@ export function Diagram({ nodes, links, selected, select, openNode }: Props): JS
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const focus = hovered || selected;
   const inFocus = (link: RegionLink) => focus === "" || link.a === focus || link.b === focus;
-  const labelled = links.filter(inFocus).length <= labelledLinksMax;
   const crowded = links.length > 3 * labelledLinksMax;
+  const labelled = links.filter(inFocus).length <= labelledLinksMax && !(crowded && width < 480);
   const chords = links.flatMap((link) => {
     const [a, b] = [regions.get(link.a), regions.get(link.b)];
     return a && b ? [{ link, key: `${link.a} ${link.b}`, ...chord(layout, a, b) }] : [];

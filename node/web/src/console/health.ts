@@ -4,10 +4,9 @@ import type { MeshLink, MeshNode } from "../client/core/operator.ts";
 /** Tone is the colour of a status. */
 export type Tone = "good" | "warn" | "bad" | "idle";
 
-/** Packet loss is highlighted from this share. Redundancy conceals less. */
-const lossWarning = 0.02;
-/** CPU use is highlighted from this share. */
-const cpuWarning = 0.8;
+/** The shares from which packet loss and CPU use are highlighted. They match the problems that control/overview reports. */
+const lossWarning = 0.05;
+const cpuWarning = 0.85;
 
 export const lossTone = (share: number): Tone => (share >= lossWarning ? "warn" : "good");
 export const cpuTone = (share: number): Tone => (share >= cpuWarning ? "warn" : "good");

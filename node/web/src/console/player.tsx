@@ -1,6 +1,12 @@
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
+function explainMediaError(error: MediaError | null): string {
+  if (error?.code === MediaError.MEDIA_ERR_DECODE) return "The browser could not play the audio. Check your audio output.";
+  if (error?.code === MediaError.MEDIA_ERR_SRC_NOT_SUPPORTED) return "The stream could not be opened, or this browser does not support Ogg Opus.";
+  return "The stream was interrupted. Stop listening and start again.";
+}
+
 /** Player plays a room's audio stream until it is removed. Its controls let the operator start it if the browser blocks autoplay. */
 export function Player({ url }: { url: string }): JSX.Element {
   const element = useRef<HTMLAudioElement>(null);
@@ -24,7 +30,7 @@ export function Player({ url }: { url: string }): JSX.Element {
         onPlaying={() => setStatus("You are listening, a few seconds behind the room.")}
         onPause={() => setStatus("Paused.")}
         onEnded={() => setStatus("The stream has ended.")}
-        onError={() => setStatus("The stream was interrupted, or this browser cannot play Ogg Opus. Stop listening and try again.")}
+        onError={({ currentTarget }) => setStatus(explainMediaError(currentTarget.error))}
       />
     </div>
   );

@@ -65,8 +65,8 @@ function Certificates({ mesh }: { mesh: Mesh }): JSX.Element {
   const unknown = mesh.nodes.filter((node) => node.answer !== "ok" && node.state !== "left").length;
   const status = ({ issued, expires }: Certificate) => {
     const left = Date.parse(expires) - clock.now;
-    // Short-lived certificates are renewed automatically, so they are late only near the end of their lifetime.
-    const margin = Math.min(14 * dayMs, issued ? (Date.parse(expires) - Date.parse(issued)) / 4 : Infinity);
+    // This is the rule of control/overview: a short-lived certificate is late only when its automatic renewal is overdue.
+    const margin = Math.min(14 * dayMs, issued ? (Date.parse(expires) - Date.parse(issued)) / 6 : Infinity);
     return left <= 0 ? <Badge tone="bad">Expired</Badge> : left < margin ? <Badge tone="warn">Expires soon</Badge> : <Badge tone="good">Valid</Badge>;
   };
   const columns: Array<Column<Certificate>> = [
