@@ -57,7 +57,7 @@ func largeMesh(now time.Time) overview.MeshOverview {
 			}
 			switch {
 			case r == cutOff:
-				n.Silent = n.Listeners
+				n.Isolated, n.Silent = true, n.Listeners
 			case n.ID == "jp-east-2":
 				n.State, n.Answer, n.Links, n.MissingSince = rotunda.Dead, overview.NotAsked, []overview.MeshLink{}, now.Add(-12*time.Minute)
 			case n.ID == "us-west-3":
