@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"os/exec"
@@ -66,7 +67,7 @@ func TestOutageDrill(t *testing.T) {
 	for i, o := range outages {
 		t.Run(o.name, func(t *testing.T) {
 			t.Parallel()
-			d := &drill{drillMesh: startDrillMesh(t, 100+i), outage: o, fired: map[string]time.Duration{}}
+			d := &drill{drillMesh: startDrillMesh(t, 100+i), outage: o, began: time.Now(), fired: map[string]time.Duration{}}
 			d.play()
 		})
 	}
@@ -150,12 +151,34 @@ func (d *drill) startClients() (room string) {
 	}
 	run("speak", home.url()+"/r/"+room, "--token", host.Token, "--tone", "440", "--duration", "30m", "--pin")
 	for _, id := range []string{"us-2", "eu-1", "ap-2"} {
-		run("listen", d.node(id).url()+"/r/"+room, "--pin")
+		d.stubbornListener(d.node(id), room)
 		d.await("the listener at "+id+" receives audio", func() bool { return scraped(d.t, d.node(id).admin(), "rotunda_egress_packets_total") > 50 })
 	}
 	d.probe = fmt.Sprintf("10.%d.1.1:9190", d.subnet)
 	run("probe", home.url(), d.node("eu-1").url(), "--listen", d.probe)
 	return room
+}
+
+// stubbornListener joins a room like a third-party app that follows the events but ignores move events and never
+// reconnects. Rotunda's own clients would leave a failed region within seconds, and then nobody there would be silent.
+func (d *drill) stubbornListener(at *drillNode, room string) {
+	c := newCaller(d.t, at.url(), "Listener")
+	q, err := http.NewRequestWithContext(d.t.Context(), "GET", at.url()+"/v1/rooms/"+room+"/events", nil)
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	q.Header.Set("Authorization", "Bearer "+c.Token)
+	feed, err := http.DefaultClient.Do(q)
+	if err != nil || feed.StatusCode != http.StatusOK {
+		d.t.Fatalf("the event feed at %s: %v, %v", at.id, feed, err)
+	}
+	go func() {
+		defer feed.Body.Close()
+		_, _ = io.Copy(io.Discard, feed.Body) // it ends with the test or the node
+	}()
+	if _, err := c.listen(room); err != nil {
+		d.t.Fatal(err)
+	}
 }
 
 // samples returns the number of samples that a query returns.
