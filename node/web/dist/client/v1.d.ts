@@ -340,7 +340,10 @@ export declare class RoomApi {
     stopRotation: () => Promise<void>;
     react: (emoji: string) => Promise<void>;
     /** report tells the operator about a person, or about the room where user is null. */
-    report: (user: string | null, reason: string, note: string) => Promise<void>;
+    report: (user: string | null, reason: string, note: string) => Promise<{
+        id: string;
+        room: string;
+    }>;
     /** participants answers one page of who is in the room and whose name or bio holds the search. */
     participants(search: string, cursor: string): Promise<{
         people: Present[];

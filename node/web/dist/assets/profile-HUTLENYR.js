@@ -1,1 +1,0 @@
-import{a}from"./chunk-I3SFQ7TZ.js";import"./chunk-7VRXX6LH.js";import"./chunk-3X733WRT.js";import"./chunk-NMQYYFHI.js";import"./chunk-THRYQK2R.js";import"./chunk-EQIVKX5D.js";import"./chunk-YZWYZCHG.js";export{a as ProfileSheet};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-HW3EB3DN.js";import"./chunk-V6MYP34B.js";import"./chunk-TWVIDMCU.js";import"./chunk-ME4VXXST.js";import"./chunk-PXTIDVWH.js";import"./chunk-NMQYYFHI.js";import"./chunk-THRYQK2R.js";import"./chunk-EQIVKX5D.js";import"./chunk-YZWYZCHG.js";export{a as Withdraw,b as WithdrawAfter,c as WithdrawalPage};
