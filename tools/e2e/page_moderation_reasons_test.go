@@ -91,7 +91,7 @@ func TestModerationReasons(t *testing.T) {
 	ada.choosesBob()
 	remove(`Third time. "><script>document.title='broken'</script>`, false)
 	bob.sees("You were removed from this room")
-	told("The host's reason: ", `Third time. "><script>document.title='broken'</script>`)
+	told("Reason: ", `Third time. "><script>document.title='broken'</script>`)
 	bob.look("removed-with-a-reason")
 	ada.until("sees that he is not there", `![...document.querySelectorAll("section.crowd button")].some((person) => person.textContent.includes("Bob"))`, patience)
 
@@ -100,7 +100,7 @@ func TestModerationReasons(t *testing.T) {
 	ada.clickOn(inCrowd)
 	remove("مرحبا <b>نور</b>", true)
 	bob.sees("You cannot come back to this room")
-	bob.sees("The host's reason: ")
+	bob.sees("Reason: ")
 	bob.sees("مرحبا <b>نور</b>")
 	bob.unbroken()
 	cyd.doesNotSee("<b>نور</b>")

@@ -1,1 +1,0 @@
-import{a}from"./chunk-HHB6FR5R.js";import"./chunk-C2K42NAJ.js";import"./chunk-V3E765A6.js";import"./chunk-QMZPW4MW.js";import"./chunk-XLAPX7UB.js";import"./chunk-GYMXDKE4.js";import"./chunk-JZCY6QFU.js";import"./chunk-YZWYZCHG.js";export{a as ProfileSheet};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-JUYBQ3CE.js";import"./chunk-IZ6X2Q5Q.js";import"./chunk-RTMAXBVM.js";import"./chunk-IALBYIHI.js";import"./chunk-MDGDRVC7.js";import"./chunk-PXTIDVWH.js";import"./chunk-QMZPW4MW.js";import"./chunk-XLAPX7UB.js";import"./chunk-GYMXDKE4.js";import"./chunk-JZCY6QFU.js";import"./chunk-YZWYZCHG.js";export{a as Withdraw,b as WithdrawAfter,c as WithdrawalPage};
