@@ -68,6 +68,7 @@ type Config struct {
 type Manager struct {
 	cfg   Config
 	order orderFunc
+	roots *x509.CertPool // read from Config.Roots; nil if that is not set
 	hosts []*hostState
 
 	statusMu sync.Mutex // serializes calls of Config.OnStatus
@@ -84,9 +85,9 @@ type hostState struct {
 	reason      atomic.Pointer[string]          // why there is no new certificate; nil if nothing has failed
 	ordering    atomic.Bool                     // this node is placing an order or is about to
 	unable      atomic.Bool                     // the last order failed for a reason that may not affect other nodes
+	cached      atomic.Bool                     // certificate was read from or written to file
 
 	// The remaining fields are owned by maintain.
-	cached       bool          // certificate was read from or written to file
 	backoff      time.Duration // the wait after the last failed order
 	retryAt      time.Time     // no order is placed before this time
 	partialSince time.Time     // since when some peers have not answered; zero if all did
@@ -102,9 +103,10 @@ func New(cfg Config) (*Manager, error) {
 		cfg.OnStatus = func(time.Time, int) {}
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
+	var roots *x509.CertPool
 	if cfg.Roots != "" {
-		roots, err := Roots(cfg.Roots)
-		if err != nil {
+		var err error
+		if roots, err = Roots(cfg.Roots); err != nil {
 			return nil, err
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: roots}
@@ -114,7 +116,7 @@ func New(cfg Config) (*Manager, error) {
 		return nil, err
 	}
 	a := &account{directory: cfg.Directory, email: cfg.Email, folder: folder, http: &http.Client{Timeout: requestTimeout, Transport: transport}}
-	m := &Manager{cfg: cfg, order: a.order}
+	m := &Manager{cfg: cfg, order: a.order, roots: roots}
 	for _, host := range slices.Compact(slices.Sorted(slices.Values(cfg.Hosts))) {
 		h := &hostState{host: host, file: filepath.Join(folder, host), shared: slices.Contains(cfg.Shared, host)}
 		if err := h.load(); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -138,7 +140,7 @@ func (h *hostState) load() error {
 	}
 	c, err := parseBundle(bundle, h.host, time.Now())
 	h.certificate.Store(c)
-	h.cached = err == nil
+	h.cached.Store(err == nil)
 	return err
 }
 
@@ -157,7 +159,7 @@ func (h *hostState) due(now time.Time) bool {
 		return true
 	}
 	_, err := os.Stat(h.file)
-	return h.cached && errors.Is(err, fs.ErrNotExist)
+	return h.cached.Load() && errors.Is(err, fs.ErrNotExist)
 }
 
 // find returns the state of a host name, or nil if it is not configured.
@@ -270,7 +272,8 @@ func (m *Manager) install(h *hostState, c *tls.Certificate, bundle []byte, from 
 	if err != nil {
 		m.cfg.Logger.Warn("cannot cache the web certificate", "host", h.host, "error", err)
 	}
-	h.cached, h.backoff, h.retryAt, h.partialSince = err == nil, 0, time.Time{}, time.Time{}
+	h.cached.Store(err == nil)
+	h.backoff, h.retryAt, h.partialSince = 0, time.Time{}, time.Time{}
 	h.certificate.Store(c)
 	h.reason.Store(nil)
 	h.unable.Store(false)

@@ -21,9 +21,10 @@ import (
 // the private key never reaches the log or its backups, and renewal works while the log is unavailable.
 //
 // Nodes are ranked by a hash of the name and their ID. A node that needs a certificate asks its peers in that order, and
-// copies a newer one if it finds one. Otherwise it orders only if no higher-ranked peer is able to and no peer is
-// ordering. It sets its own ordering flag before it asks all peers, so of two nodes that can reach each other, at most
-// one proceeds. The two sides of a partition may each order a certificate; both are valid, and the next renewal leaves one.
+// copies a newer one if it finds one. Otherwise it orders only if no peer is ordering and no higher-ranked peer is both
+// due and able to order. It sets its own ordering flag before it asks all peers, so of two nodes that can reach each
+// other, at most one proceeds. The two sides of a partition may each order a certificate; both are valid, and the next
+// renewal leaves one.
 
 const (
 	// callTimeout is the timeout of a call to a peer, and callsMax is the maximum number of concurrent calls.
@@ -53,6 +54,7 @@ type request struct {
 // status is a node's state for one name. It is zero if the node does not share that name or uses another CA.
 type status struct {
 	Able     bool   `json:"able,omitempty"`     // the node orders a certificate when one is needed
+	Due      bool   `json:"due,omitempty"`      // it needs a new certificate
 	Ordering bool   `json:"ordering,omitempty"` // it is placing an order or is about to
 	Reason   string `json:"reason,omitempty"`   // why its last order failed
 	Bundle   []byte `json:"bundle,omitempty"`   // its certificate and private key
@@ -89,8 +91,8 @@ func (m *Manager) answer(r request) status {
 	if r.Directory != m.cfg.Directory {
 		return status{}
 	}
-	// The flag is read before the certificate, so an order that ends in between is not missed.
-	s := status{Able: !h.unable.Load(), Ordering: h.ordering.Load()}
+	// The flags are read before the certificate, so an order that ends in between is not missed.
+	s := status{Able: !h.unable.Load(), Ordering: h.ordering.Load(), Due: h.due(time.Now())}
 	if reason := h.reason.Load(); reason != nil {
 		s.Reason = *reason
 	}
@@ -192,7 +194,7 @@ func (m *Manager) survey(ctx context.Context, h *hostState, peers []rotunda.Node
 				complete = false
 			case m.adopt(h, s.Bundle, batch[i]) && !h.due(time.Now()):
 				return true, complete
-			case s.Ordering || s.Able && start+i < ahead:
+			case s.Ordering || s.Able && s.Due && start+i < ahead:
 				if start+i < ahead && s.Reason != "" {
 					h.reason.Store(new(fmt.Sprintf("on node %s, %.400s", batch[i], s.Reason)))
 				}
@@ -204,13 +206,17 @@ func (m *Manager) survey(ctx context.Context, h *hostState, peers []rotunda.Node
 	return false, complete
 }
 
-// adopt installs a peer's certificate if it is valid and is not older than this node's.
+// adopt installs a peer's certificate if it is valid and trusted, and is not older than this node's.
 func (m *Manager) adopt(h *hostState, bundle []byte, from rotunda.NodeID) bool {
 	c, err := parseBundle(bundle, h.host, time.Now())
 	if err != nil {
 		return false
 	}
 	if own := h.certificate.Load(); own != nil && (own.Leaf.Equal(c.Leaf) || c.Leaf.NotBefore.Before(own.Leaf.NotBefore)) {
+		return false
+	}
+	if err := m.checkPeerCertificate(h, c, from, time.Now()); err != nil {
+		m.cfg.Logger.Warn("ignoring a peer's web certificate", "host", h.host, "peer", from, "error", err)
 		return false
 	}
 	m.install(h, c, bundle, string(from))

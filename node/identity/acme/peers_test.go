@@ -201,6 +201,23 @@ func TestSharedCertificateLifeCycle(t *testing.T) {
 	})
 }
 
+// A node whose cached file was deleted does not wait for higher-ranked nodes that are not due.
+func TestEarlyReplacement(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.start(c.ids...)
+		issued := c.after(time.Minute, c.ids[0])
+		for _, id := range slices.Backward(c.ids) {
+			if err := os.Remove(c.node(id).hosts[0].file); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(3 * time.Minute)
+		}
+		if c.after(0, c.ids[0], c.ids[len(c.ids)-1]) == issued {
+			t.Error("the certificate was not replaced")
+		}
+	})
+}
+
 func TestOrderingNodeDies(t *testing.T) {
 	inCluster(t, func(_ *testing.T, c *cluster) {
 		c.start(c.ids...)
