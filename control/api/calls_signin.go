@@ -17,9 +17,11 @@ import (
 
 const (
 	// signInCookie holds all the state of a sign-in, so that each step can reach another node: first the flow's secret, and
-	// after the callback the user's token. Browsers send it only below signInPath, and never with a POST from another site.
+	// after the callback the user's token. Browsers never send it with a POST from another site.
 	signInCookie = "rotunda_sign_in"
-	signInPath   = "/v1/sign-in"
+	// secureSignInCookie replaces signInCookie over HTTPS. Its prefix prevents other subdomains from setting it.
+	secureSignInCookie = "__Host-" + signInCookie
+	signInPath         = "/v1/sign-in"
 	// signedInLife is how long the page has to fetch the token after the callback.
 	signedInLife = time.Minute
 	// operatorLife is the lifetime of a token that grants the operator scope at sign-in. It bounds how long a user remains an
@@ -39,15 +41,17 @@ type (
 		SetCookie string `header:"Set-Cookie" doc:"The cookie that binds the sign-in to this browser."`
 	}
 	callbackCall struct {
-		State  string `query:"state" maxLength:"128" doc:"The value that identifies this sign-in attempt."`
-		Code   string `query:"code" maxLength:"8192" doc:"The authorization code."`
-		Error  string `query:"error" maxLength:"256" doc:"The provider's error code, if authorization failed."`
-		Detail string `query:"error_description" maxLength:"2048" doc:"A human-readable description of the error."`
-		Secret string `cookie:"rotunda_sign_in" doc:"The cookie that binds the sign-in to this browser."`
-		Mode   string `header:"Sec-Fetch-Mode" hidden:"true"` // "navigate" where a person looks at the answer
+		State        string `query:"state" maxLength:"128" doc:"The value that identifies this sign-in attempt."`
+		Code         string `query:"code" maxLength:"8192" doc:"The authorization code."`
+		Error        string `query:"error" maxLength:"256" doc:"The provider's error code, if authorization failed."`
+		Detail       string `query:"error_description" maxLength:"2048" doc:"A human-readable description of the error."`
+		Secret       string `cookie:"rotunda_sign_in" doc:"The cookie that binds the sign-in to this browser, over HTTP."`
+		SecureSecret string `cookie:"__Host-rotunda_sign_in" doc:"The cookie that binds the sign-in to this browser, over HTTPS."`
+		Mode         string `header:"Sec-Fetch-Mode" hidden:"true"` // "navigate" where a person looks at the answer
 	}
 	signedInCall struct {
-		Secret string `cookie:"rotunda_sign_in" doc:"The cookie that binds the sign-in to this browser."`
+		Secret       string `cookie:"rotunda_sign_in" doc:"The cookie that binds the sign-in to this browser, over HTTP."`
+		SecureSecret string `cookie:"__Host-rotunda_sign_in" doc:"The cookie that binds the sign-in to this browser, over HTTPS."`
 	}
 	signedInAnswer struct {
 		SetCookie string `header:"Set-Cookie" doc:"Deletes the sign-in cookie."`
@@ -79,21 +83,34 @@ func (a *API) registerSignIn() {
 
 // signInToken moves the token from the sign-in cookie to the response body.
 func (a *API) signInToken(_ context.Context, in *signedInCall) (*signedInAnswer, error) {
-	now := a.cfg.Now()
-	c, err := a.keys.Load().keyring.Check(now, in.Secret)
+	now, raw := a.cfg.Now(), a.cookieValue(in.Secret, in.SecureSecret)
+	c, err := a.keys.Load().keyring.Check(now, raw)
 	if err != nil || !oidc.IsAccount(c.User) || now.Sub(c.Issued) > signedInLife+token.Leeway {
 		return nil, errNotSignedIn
 	}
-	return &signedInAnswer{SetCookie: a.cookie("", -1), Body: guestAnswerBody{User: c.User, Name: c.Name, Token: in.Secret, Expires: c.Expires}}, nil
+	return &signedInAnswer{SetCookie: a.cookie("", -1), Body: guestAnswerBody{User: c.User, Name: c.Name, Token: raw, Expires: c.Expires}}, nil
+}
+
+// secureSignIn reports whether users sign in over HTTPS.
+func (a *API) secureSignIn() bool {
+	return a.cfg.SignIn != nil && strings.HasPrefix(a.cfg.SignIn.Origin(), "https://")
 }
 
 // cookie returns the Set-Cookie header for the sign-in cookie.
 func (a *API) cookie(value string, age int) string {
-	c := &http.Cookie{
-		Name: signInCookie, Value: value, Path: signInPath, MaxAge: age, HttpOnly: true, SameSite: http.SameSiteLaxMode,
-		Secure: a.cfg.SignIn != nil && strings.HasPrefix(a.cfg.SignIn.Origin(), "https://"),
+	c := &http.Cookie{Name: signInCookie, Value: value, Path: signInPath, MaxAge: age, HttpOnly: true, SameSite: http.SameSiteLaxMode}
+	if a.secureSignIn() {
+		c.Name, c.Path, c.Secure = secureSignInCookie, "/", true // the prefix requires these attributes
 	}
 	return c.String()
+}
+
+// cookieValue selects the value of signInCookie or secureSignInCookie. Over HTTPS, the former is never accepted.
+func (a *API) cookieValue(plain, secure string) string {
+	if a.secureSignIn() {
+		return secure
+	}
+	return plain
 }
 
 // wayBack is the path in the client, or its front page where that is no path: nobody is sent to another site.
@@ -134,6 +151,8 @@ func (a *API) signInCallback(ctx context.Context, in *callbackCall) (*signInAnsw
 		return redirect("#signed-in", a.cookie(raw, int(signedInLife.Seconds())))
 	case errors.Is(err, oidc.ErrCancelled):
 		return redirect("#sign-in-cancelled", a.cookie("", -1))
+	case in.Mode == "navigate" && errors.Is(err, oidc.ErrUnknownFlow):
+		return redirect("#sign-in-refused", "") // the cookie may belong to another sign-in that is in progress
 	case in.Mode == "navigate":
 		return redirect("#sign-in-refused", a.cookie("", -1))
 	}
@@ -145,7 +164,7 @@ func (a *API) finishSignIn(ctx context.Context, in *callbackCall) (raw, back str
 	if a.cfg.SignIn == nil {
 		return "", "", errSignIn
 	}
-	who, back, err := a.cfg.SignIn.Finish(ctx, oidc.Return{State: in.State, Code: in.Code, Error: in.Error, Detail: in.Detail, Secret: in.Secret})
+	who, back, err := a.cfg.SignIn.Finish(ctx, oidc.Return{State: in.State, Code: in.Code, Error: in.Error, Detail: in.Detail, Secret: a.cookieValue(in.Secret, in.SecureSecret)})
 	if err != nil {
 		a.cfg.Logger.Info("sign-in failed", "error", err)
 		return "", back, err

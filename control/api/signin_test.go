@@ -33,7 +33,7 @@ func (n *node) begin(back string) (cookie, location string) {
 	n.t.Helper()
 	a := n.want(303, "GET", "https://node.example/v1/sign-in?return="+back, "", "")
 	c, err := http.ParseSetCookie(a.header.Get("Set-Cookie"))
-	if err != nil || !c.HttpOnly || !c.Secure || c.SameSite != http.SameSiteLaxMode || c.Path != "/v1/sign-in" || len(c.Value) < 43 {
+	if err != nil || !c.HttpOnly || !c.Secure || c.SameSite != http.SameSiteLaxMode || c.Name != "__Host-rotunda_sign_in" || c.Path != "/" || len(c.Value) < 43 {
 		n.t.Fatalf("cookie %q, %v", a.header.Get("Set-Cookie"), err)
 	}
 	return c.Name + "=" + c.Value, a.header.Get("Location")
@@ -88,6 +88,23 @@ func TestSignInCalls(t *testing.T) {
 	}
 }
 
+// Over HTTPS, a cookie that another subdomain could have set is ignored, and a stray callback leaves the cookie alone.
+func TestSignInCookie(t *testing.T) {
+	issuer := oidctest.New(t, "ES256")
+	n := newNode(t, "n1", new(eventlog.Memory), withSignIn(t, issuer))
+	cookie, location := n.begin("/")
+	stray := n.want(303, "GET", "/v1/sign-in/callback?state=x&code=y", "", "", "Cookie", cookie, "Sec-Fetch-Mode", "navigate")
+	if set := stray.header.Values("Set-Cookie"); len(set) > 0 {
+		t.Errorf("a callback with the wrong state sets %q", set)
+	}
+	state, code := issuer.Authorize(t, location, nil)
+	callback := "/v1/sign-in/callback?state=" + state + "&code=" + code
+	n.want(403, "GET", callback, "", "", "Cookie", strings.TrimPrefix(cookie, "__Host-"))
+	cookie = cookieOf(n.want(303, "GET", callback, "", "", "Cookie", cookie))
+	n.want(403, "POST", "/v1/sign-in/token", "", "", "Cookie", strings.TrimPrefix(cookie, "__Host-"))
+	n.want(200, "POST", "/v1/sign-in/token", "", "", "Cookie", cookie)
+}
+
 func TestSignInRefused(t *testing.T) {
 	issuer := oidctest.New(t, "RS256")
 	n := newNode(t, "us-east-1", new(eventlog.Memory), withSignIn(t, issuer))
@@ -103,7 +120,7 @@ func TestSignInRefused(t *testing.T) {
 	same := func(c string) string { return c }
 	for what, a := range map[string]answered{
 		"no cookie":      try(nil, func(string) string { return "" }),
-		"another cookie": try(nil, func(string) string { return signInCookie + "=x" }),
+		"another cookie": try(nil, func(string) string { return secureSignInCookie + "=x" }),
 		"wrong nonce":    try(func(k *oidctest.Token) { k.Claims["nonce"] = "x" }, same),
 		"wrong audience": try(func(k *oidctest.Token) { k.Claims["aud"] = "x" }, same),
 		"expired":        try(func(k *oidctest.Token) { k.Claims["exp"] = time.Now().Add(-time.Hour).Unix() }, same),

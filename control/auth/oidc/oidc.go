@@ -38,6 +38,8 @@ var (
 	ErrUnavailable = errors.New("the identity provider is not available")
 	// ErrRefused means that the sign-in was rejected. The error text gives the reason and is meant for logs.
 	ErrRefused = errors.New("sign-in refused")
+	// ErrUnknownFlow means that the callback does not belong to the sign-in that the browser started. It wraps ErrRefused.
+	ErrUnknownFlow = fmt.Errorf("%w: the sign-in is unknown or was started in another browser", ErrRefused)
 	// ErrCancelled means that the provider reported that the user did not sign in. The flow has ended.
 	ErrCancelled = errors.New("sign-in cancelled")
 )
@@ -200,7 +202,7 @@ type Return struct {
 func (p *Provider) Finish(ctx context.Context, r Return) (who Identity, back string, err error) {
 	f, ok := parseFlow(r.Secret)
 	if !ok || subtle.ConstantTimeCompare([]byte(r.State), []byte(f.state())) != 1 {
-		return Identity{}, "", fmt.Errorf("%w: the sign-in is unknown or was started in another browser", ErrRefused)
+		return Identity{}, "", ErrUnknownFlow
 	}
 	if p.cfg.Now().Sub(f.began).Abs() > FlowLife {
 		return Identity{}, f.back, fmt.Errorf("%w: the sign-in has expired", ErrRefused)
