@@ -73,7 +73,7 @@ func (a *API) registerDownloads() {
 	register(a, operation{
 		id: "createDownloadToken", method: http.MethodPost, path: root + "/download-token", tag: "Recording", summary: "Get a download token",
 		about: "For links and players, which cannot send headers. As `?token=` it grants access to the audio files of this recording for an hour, and to nothing else. " +
-			"If the node has no signing key, only that node accepts it.",
+			"An operator's download token expires no later than the operator's own token. If the node has no signing key, only that node accepts it.",
 		user: true, status: http.StatusCreated, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 	}, a.createDownloadToken)
 }
@@ -130,18 +130,28 @@ func (a *API) createDownloadToken(ctx context.Context, in *downloadCall) (*bodyO
 	if err != nil {
 		return nil, err
 	}
-	who, now := claimsOf(ctx), a.cfg.Now().UTC().Truncate(time.Second)
+	who := claimsOf(ctx)
 	signer := a.keys.Load().signer
 	if signer == nil {
 		signer = a.localKeys.signer
 	}
 	// The download token reuses the caller's jti, so revoking the caller's token also revokes the download token.
-	c := token.Claims{User: who.User, Room: s.ID, Role: who.Role, Manage: who.Administers(s.ID), ID: who.ID, Issued: who.Issued, Expires: now.Add(downloadTokenLifetime)}
+	c := token.Claims{User: who.User, Room: s.ID, Role: who.Role, Manage: who.Administers(s.ID), ID: who.ID, Issued: who.Issued, Expires: a.derivedExpiry(who, downloadTokenLifetime)}
 	raw, err := signer.MintDownload(c)
 	if err != nil {
 		return nil, err
 	}
 	return &bodyOf[downloadToken]{downloadToken{raw, c.Expires}}, nil
+}
+
+// derivedExpiry returns the expiry of a token with the given lifetime that is issued to the caller. It is capped for an
+// operator, whose access must end with their own token.
+func (a *API) derivedExpiry(caller token.Claims, lifetime time.Duration) time.Time {
+	expires := a.cfg.Now().UTC().Truncate(time.Second).Add(lifetime)
+	if caller.Operator && caller.Expires.Before(expires) {
+		return caller.Expires
+	}
+	return expires
 }
 
 // checkDownload returns the claims of a download token. The error wraps token.ErrInvalid for any other token.

@@ -90,15 +90,16 @@ func (a *API) audit(ctx context.Context, e audit.Entry) {
 
 // Record writes an operator's action to the node's log and, unless log is nil, to the audit log.
 func Record(ctx context.Context, log *audit.Log, logger *slog.Logger, e audit.Entry) {
+	attrs := auditAttrs(e)
+	logger.Info("operator: "+e.Action, attrs...)
 	if e.Room.Fenced() { // the audit log is stored in every region
-		e.Detail, e.UserName = "", ""
+		e.Detail, e.User, e.UserName = "", "", ""
 	}
-	logger.Info("operator: "+e.Action, auditAttrs(e)...)
 	if log == nil {
 		return
 	}
 	if err := log.Record(ctx, e); err != nil {
-		logger.Error("failed to save an operator's action in the audit log", append(auditAttrs(e), "action", e.Action, "error", err)...)
+		logger.Error("failed to save an operator's action in the audit log", append(attrs, "action", e.Action, "error", err)...)
 	}
 }
 

@@ -22,7 +22,8 @@ import (
 )
 
 const (
-	// ticketLifetime is how long a listening ticket can open a stream. An open stream outlives its ticket.
+	// ticketLifetime is how long a listening ticket can open a stream. An open stream outlives its ticket, but
+	// neither outlives the operator's token.
 	ticketLifetime = 10 * time.Minute
 	// revocationCheckEvery is how often an operator's open stream checks that the operator's token is not revoked.
 	revocationCheckEvery = time.Second
@@ -58,7 +59,7 @@ type (
 	}
 	listenTicket struct {
 		URL     string    `json:"url" format:"uri-reference" example:"/v1/operator/rooms/k3v9q7m2x4ab/listen.opus?ticket=eyJhbGciOiJFZERTQSIs" doc:"The room's audio as an Ogg Opus stream, relative to the responding node. It needs no headers, so an audio element can play it."`
-		Expires time.Time `json:"expires" example:"2026-11-23T12:10:00Z" doc:"Until when the URL can be opened. An open stream continues."`
+		Expires time.Time `json:"expires" example:"2026-11-23T12:10:00Z" doc:"Until when the URL can be opened. An open stream continues until the operator's token expires."`
 	}
 	listenInCall struct {
 		Room   string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's ID."`
@@ -178,8 +179,8 @@ func (a *API) listenIn(ctx context.Context, in *roomCall) (*bodyOf[listenTicket]
 	}
 	// The ticket reuses the operator's jti, so revoking the operator's token also revokes the ticket.
 	who := claimsOf(ctx)
-	c := token.Claims{User: who.User, Room: s.ID, ID: who.ID, Issued: who.Issued, Expires: a.cfg.Now().UTC().Truncate(time.Second).Add(ticketLifetime)}
-	raw, err := cmp.Or(a.keys.Load().signer, a.localKeys.signer).MintListen(c)
+	c := token.Claims{User: who.User, Room: s.ID, ID: who.ID, Issued: who.Issued, Expires: a.derivedExpiry(who, ticketLifetime)}
+	raw, err := cmp.Or(a.keys.Load().signer, a.localKeys.signer).MintListen(c, who.Expires)
 	if err != nil {
 		return nil, err
 	}
@@ -189,11 +190,11 @@ func (a *API) listenIn(ctx context.Context, in *roomCall) (*bodyOf[listenTicket]
 
 func (a *API) streamListenIn(ctx context.Context, in *listenInCall) (*huma.StreamResponse, error) {
 	id := rotunda.RoomID(in.Room)
-	c, err := a.keys.Load().keyring.CheckListen(a.cfg.Now(), in.Ticket)
+	c, until, err := a.keys.Load().keyring.CheckListen(a.cfg.Now(), in.Ticket)
 	if errors.Is(err, token.ErrInvalid) {
-		c, err = a.localKeys.keyring.CheckListen(a.cfg.Now(), in.Ticket)
+		c, until, err = a.localKeys.keyring.CheckListen(a.cfg.Now(), in.Ticket)
 	}
-	if err != nil || c.Room != id || a.cfg.People.Refused(c) != nil {
+	if err != nil || c.Room != id || !a.cfg.Now().Before(until) || a.cfg.People.Refused(c) != nil {
 		return nil, fmt.Errorf("the ticket is missing, expired or not valid for this room: %w", room.ErrForbidden)
 	}
 	if a.cfg.Operations == nil {
@@ -213,13 +214,13 @@ func (a *API) streamListenIn(ctx context.Context, in *listenInCall) (*huma.Strea
 		if r.Method == http.MethodHead {
 			cancel()
 		}
-		go a.cancelIfRefused(ctx, cancel, c)
+		go a.cancelIfRefused(ctx, cancel, c, until)
 		serve(w, r.WithContext(ctx))
 	}}, nil
 }
 
-// cancelIfRefused calls cancel when the token is revoked or its user is banned. It returns when ctx ends.
-func (a *API) cancelIfRefused(ctx context.Context, cancel func(), c token.Claims) {
+// cancelIfRefused calls cancel at until, or when the token is revoked or its user is banned. It returns when ctx ends.
+func (a *API) cancelIfRefused(ctx context.Context, cancel func(), c token.Claims, until time.Time) {
 	tick := time.NewTicker(revocationCheckEvery)
 	defer tick.Stop()
 	for {
@@ -227,7 +228,7 @@ func (a *API) cancelIfRefused(ctx context.Context, cancel func(), c token.Claims
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			if a.cfg.People.Refused(c) != nil {
+			if !a.cfg.Now().Before(until) || a.cfg.People.Refused(c) != nil {
 				cancel()
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/golang-jwt/jwt/v5"
 
@@ -41,6 +42,11 @@ func (s *Signer) GoString() string { return s.String() }
 func (s *Signer) Mint(c Claims) (string, error) { return s.mint(c, Audience) }
 
 func (s *Signer) mint(c Claims, audience string) (string, error) {
+	return s.mintWith(c, audience, nil)
+}
+
+// mintWith is like mint, but adds the claims in extra.
+func (s *Signer) mintWith(c Claims, audience string, extra jwt.MapClaims) (string, error) {
 	if err := c.valid(); err != nil {
 		return "", fmt.Errorf("mint: %w", err)
 	}
@@ -52,6 +58,7 @@ func (s *Signer) mint(c Claims, audience string) (string, error) {
 		return "", errors.New("mint: the expiry time is missing")
 	}
 	m := jwt.MapClaims{"iss": Issuer, "aud": audience, "sub": string(c.User), "exp": c.Expires.Unix(), "jti": c.ID}
+	maps.Copy(m, extra)
 	if name != "" {
 		m["name"] = name
 	}
