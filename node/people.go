@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"rotunda/control/api"
@@ -15,6 +16,9 @@ import (
 	"rotunda/internal/textfile"
 	"rotunda/node/config"
 )
+
+// banSweepEvery is how often a node removes banned users from the rooms that it is the home of.
+const banSweepEvery = 2 * time.Second
 
 // openPeople opens this node's view of the people: who is refused, and what they say and show of themselves.
 func (n *Node) openPeople(log eventlog.Log) (*people.Store, *people.Gallery, error) {
@@ -65,6 +69,9 @@ func openSignIn(cfg config.OIDC, logger *slog.Logger) (*oidc.Provider, error) {
 
 // endRefused ends what those have open whose token is believed no more, as soon as the log says so.
 func (n *Node) endRefused(ctx context.Context, store *people.Store, door *api.API) error {
+	var removing sync.WaitGroup
+	defer removing.Wait()
+	removing.Go(func() { removeBanned(ctx, door) }) // it may wait for the log, which must not delay ending sessions
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
@@ -76,6 +83,20 @@ func (n *Node) endRefused(ctx context.Context, store *people.Store, door *api.AP
 		case <-store.Changed():
 			door.EndRefused()
 			n.rooms.Load().EndRefused()
+		}
+	}
+}
+
+// removeBanned periodically removes banned users from stages and queues until ctx ends.
+func removeBanned(ctx context.Context, door *api.API) {
+	tick := time.NewTicker(banSweepEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			door.RemoveBanned(ctx)
 		}
 	}
 }

@@ -99,7 +99,7 @@ func (a *API) registerOperator() {
 	}, a.listBans)
 	register(a, operation{
 		id: "banEverywhere", method: http.MethodPut, path: root + "/bans/{user}", tag: tag, summary: "Ban a user from the mesh",
-		about: "Every node rejects all of the user's tokens. The user's sessions end, and rooms that they host pass to a successor.",
+		about: "Every node rejects all of the user's tokens. The user's sessions end, they leave every stage and queue, and rooms that they host pass to a successor.",
 		user:  true, only: true, status: http.StatusNoContent, errors: peopleErrors,
 	}, func(ctx context.Context, in *banCall) (*emptyAnswer, error) {
 		return &emptyAnswer{}, a.ban(ctx, in.User, in.Body.text())
@@ -228,7 +228,7 @@ func (a *API) bansOf(bans []people.BannedUser) []ban {
 }
 
 // ban bans a user from the mesh and transfers the rooms that they host. Their sessions end because every node rejects
-// their tokens (people.Store.Changed).
+// their tokens (people.Store.Changed), and each room's home removes them from its stage and queue (RemoveBanned).
 func (a *API) ban(ctx context.Context, user rotunda.UserID, reason string) error {
 	by := claimsOf(ctx).User
 	if user == by {
