@@ -64,7 +64,7 @@ func (n *Node) serveWeb(ctx context.Context, door *api.API, feeds http.Handler) 
 	})
 	mux := http.NewServeMux()
 	cards := preview.New(preview.Config{Brand: branding, URL: n.cfg.HTTP.Public(), Look: n.cardOf, Logger: n.logger})
-	frames := embedding.Server{Config: embedding.Config{Brand: branding, URL: n.cfg.HTTP.Public(), Pages: n.cfg.HTTP.Embed, Look: n.cardOf, Admitted: n.admittedCardOf, Replay: n.replayCard(door)}}
+	frames := embedding.Server{Config: embedding.Config{Brand: branding, URL: n.cfg.HTTP.Public(), NodeURL: n.cfg.HTTP.URL, Pages: n.cfg.HTTP.Embed, Look: n.cardOf, Admitted: n.admittedCardOf, Replay: n.replayCard(door)}}
 	mux.Handle("/", web.Handler(branding, func(id rotunda.RoomID) string { return cards.Tags(id) + frames.Discovery(id) }))
 	mux.Handle("GET /embed/{room}", door.Admit(http.HandlerFunc(frames.Player)))
 	mux.HandleFunc("GET /oembed", frames.Describe)
