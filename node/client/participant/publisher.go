@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"rotunda/control/room"
 	"rotunda/node/client/api"
 	"rotunda/node/client/liveness"
 	"rotunda/node/client/rtc"
@@ -30,6 +31,9 @@ var errNotAccepted = errors.New("the room did not accept the new connection")
 
 // errElsewhere means that the same user now speaks from another device.
 var errElsewhere = errors.New("you speak from another device now; run the command again to speak from here")
+
+// roomOver means that the session ended with its room, so the speaker must not reconnect.
+const roomOver reason = "room over"
 
 // publisher is a [source.Publisher] that keeps a speaker connected to a live node. During a switchover it sends each
 // packet to both sessions, so that none is lost. It does not buffer: audio written while there is no session is
@@ -142,8 +146,8 @@ func (v *publisher) play(ctx context.Context, s source.Source) (sent time.Durati
 	return sent, err
 }
 
-// maintain replaces the session whenever necessary, until ctx ends. It fails if no node admits the speaker or another
-// device takes over.
+// maintain replaces the session whenever necessary, until ctx ends. It fails if the room ends, no node admits the
+// speaker or another device takes over.
 func (v *publisher) maintain(ctx context.Context) error {
 	var mon *monitor
 	for ctx.Err() == nil {
@@ -163,6 +167,9 @@ func (v *publisher) maintain(ctx context.Context) error {
 		}
 		if why == elsewhere {
 			return errElsewhere
+		}
+		if why == roomOver {
+			return errEnded
 		}
 		if why == nearer {
 			v.moveNearer(ctx)
@@ -197,7 +204,10 @@ func (v *publisher) awaitChange(ctx context.Context, at *api.Client, mon *monito
 		case v.target = <-v.finder.nearer:
 			return nearer, ""
 		case <-session.Done():
-			if session.Why(ctx) != whip.Replaced {
+			switch cause := session.Why(ctx); {
+			case cause == whip.RoomOver:
+				return roomOver, ""
+			case cause != whip.Replaced:
 				return lost, "the media connection was lost"
 			}
 			if time.Since(v.abandoned) > abandonedMax {
@@ -275,6 +285,8 @@ func (v *publisher) replace(ctx context.Context, why reason, mon *monitor) error
 			return nil
 		case err == nil:
 			err = errNotAccepted
+		case v.roomEnded(ctx, base, err):
+			return errEnded
 		case permanent(err):
 			return fmt.Errorf("cannot continue speaking: %w", err)
 		case v.route.pinned, (why != silent || mon.ended()) && time.Since(began) > lostMax:
@@ -296,6 +308,17 @@ func (v *publisher) replace(ctx context.Context, why reason, mon *monitor) error
 		case <-time.After(wait):
 		}
 	}
+}
+
+// roomEnded reports whether the node at base refused a session with err because the room has ended.
+func (v *publisher) roomEnded(ctx context.Context, base string, err error) bool {
+	if refusal, ok := errors.AsType[*rtc.HTTPError](err); !ok || refusal.Status != http.StatusConflict {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
+	defer cancel()
+	view, err := v.p.At(base).Room(ctx, v.p.room)
+	return err == nil && view.State == room.Ended
 }
 
 // publishElsewhere opens a session to replace the one at the node whose URL is given in the argument here. It prefers

@@ -152,3 +152,26 @@ func TestReplacedByItsOwnAttempt(t *testing.T) {
 		t.Errorf("after another device took over: got %v, want errElsewhere", err)
 	}
 }
+
+func TestSpeakerStopsWhenTheRoomEnds(t *testing.T) {
+	t.Parallel()
+	s := newStage(t)
+	v := speakAt(t, s)
+	session := <-s.sessions
+	session.Because(whip.RoomOver)
+	session.Close()
+	if err := v.maintain(t.Context()); !errors.Is(err, errEnded) || len(s.sessions) > 0 {
+		t.Errorf("got %v and %d new sessions, want errEnded and none", err, len(s.sessions))
+	}
+}
+
+func TestBannedSpeakerReportsOneError(t *testing.T) {
+	t.Parallel()
+	p := &speaker{Client: api.New(answering(t, http.StatusForbidden), &http.Client{}), room: "k3v9q7m2x4ab"}
+	if err := p.finish(t.Context(), errLost); err.Error() != errLost.Error() {
+		t.Errorf("got %q, want only %q", err, errLost)
+	}
+	if err := p.finish(t.Context(), nil); !api.HasStatus(err, http.StatusForbidden) {
+		t.Errorf("without an earlier error: got %v, want status 403", err)
+	}
+}

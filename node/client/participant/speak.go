@@ -62,7 +62,7 @@ func Speak(ctx context.Context, o SpeakOptions) (err error) {
 		}
 		o.Opened(link)
 		if !o.Keep {
-			defer func() { err = errors.Join(err, p.end(ctx)) }()
+			defer func() { err = p.finish(ctx, err) }()
 		}
 	}
 	if o.Consent {
@@ -180,6 +180,18 @@ func (p *speaker) open(ctx context.Context, o SpeakOptions) (link string, err er
 	return p.Link(ctx, p.room) + "#key=" + key, nil
 }
 
+// finish ends the room that the speaker opened, and returns the result of Speak. err is the result of speaking.
+func (p *speaker) finish(ctx context.Context, err error) error {
+	if errors.Is(err, errEnded) {
+		return err
+	}
+	endErr := p.end(ctx)
+	if err != nil && api.HasStatus(endErr, http.StatusForbidden) { // the speaker was banned or removed, which err reports
+		return err
+	}
+	return errors.Join(err, endErr)
+}
+
 // end ends the room after listeners have had time to hear the last audio.
 func (p *speaker) end(ctx context.Context) error {
 	select {
@@ -199,6 +211,9 @@ func (p *speaker) connect(ctx context.Context) (*rtc.Publisher, error) {
 	v, err := p.Room(ctx, p.room)
 	if err != nil {
 		return nil, err
+	}
+	if v.State == room.Ended {
+		return nil, errEnded
 	}
 	if claims := p.Claims(); !v.Participants[p.User].Role.OnStage() && !(claims.Room == p.room && claims.Role.OnStage()) {
 		if err := p.joinStage(ctx); err != nil {
