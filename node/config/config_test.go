@@ -250,6 +250,7 @@ func TestRefused(t *testing.T) {
 		"a page with a path":       {good + "http: {embed: ['https://*.example.org', \"https://example.org/'none'\"]}\n", "http.embed[1]: "},
 		"idle for no time":         {good + "http: {idle_timeout: 1s}\n", "http.idle_timeout: 1s is not between 10s and 1h0m0s"},
 		"idle for a number":        {good + "http: {idle_timeout: 120}\n", `http.idle_timeout: "120" is not a duration`},
+		"a listen port of 0":       {good + "cascade: {listen: \"127.0.0.1:0\"}\n", "cascade.listen: port 0 cannot be advertised"},
 		"no way to be reached":     {strings.Replace(good, "host: 192.0.2.7\n", "", 1), "cascade.advertise: required: the host:port"},
 		"sign-in, no client":       {good + "oidc: {issuer: 'https://accounts.example'}\n", "oidc.client_id: required"},
 		"sign-in, no key":          {strings.Replace(good, "signing_key: token.key", "verify: [token.pub]", 1) + "oidc: {issuer: 'https://a.example', client_id: x}\n", "tokens.signing_key: required when oidc.issuer is set"},

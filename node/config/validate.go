@@ -88,8 +88,8 @@ func (c *Config) checkPorts(k *checker) {
 			k.fail(fmt.Sprintf("media.advertise[%d]", i), "%.80q is not an IP address with an optional port", a)
 		}
 	}
-	k.reach("cascade.advertise", c.Cascade.Advertise)
-	k.reach("gossip.advertise", c.Gossip.Advertise)
+	k.advertise("cascade", c.Host, c.Cascade.Listen, c.Cascade.Advertise)
+	k.advertise("gossip", c.Host, c.Gossip.Listen, c.Gossip.Advertise)
 	for i, seed := range c.Gossip.Seeds {
 		k.reach(fmt.Sprintf("gossip.seeds[%d]", i), seed)
 	}
@@ -227,6 +227,16 @@ func (k *checker) listen(key, address string) {
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
 		k.fail(key, "port %.20q is not between 0 and 65535", port)
 	}
+}
+
+// advertise checks a section's advertised address. If that inherits port 0 from the listen address, it reports the
+// listen address, because that is the setting that the user wrote.
+func (k *checker) advertise(section, host, listen, address string) {
+	if strings.HasSuffix(address, ":0") && address == advertised(host, listen) {
+		k.fail(section+".listen", "port 0 cannot be advertised to other nodes: choose a fixed port")
+		return
+	}
+	k.reach(section+".advertise", address)
 }
 
 // reach checks an address that others connect to.
