@@ -1,9 +1,12 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 )
@@ -34,9 +37,29 @@ node can rejoin at any time. To retire a control node, also run "rotunda log rem
 				body.Close()
 				fmt.Fprintf(t.out, "forgot %s\n", id)
 			}
+			warnOfControlNodes(c.Context(), t, admin, args)
 			return nil
 		},
 	}
 	c.Flags().StringVar(&admin, "admin", adminDefault, "admin address of any node")
 	return c
+}
+
+// logMembersTimeout limits the wait for the control log's member list.
+const logMembersTimeout = 10 * time.Second
+
+// warnOfControlNodes prints a warning for each forgotten node that is still a member of the control log.
+func warnOfControlNodes(ctx context.Context, t *terminal, admin string, forgotten []string) {
+	ctx, cancel := context.WithTimeout(ctx, logMembersTimeout)
+	defer cancel()
+	var members []logMember
+	if fromAdmin(ctx, admin, "/v1/log/members", &members) != nil {
+		return // forgetting a node does not require the control log
+	}
+	for _, m := range members {
+		if slices.Contains(forgotten, m.Name) {
+			fmt.Fprintf(t.err, "warning: %[1]s is still a member of the control log, which tolerates fewer failures without it. "+
+				"Replace the node or run `rotunda log remove %[1]s`; see docs/operate/resize.md.\n", m.Name)
+		}
+	}
 }

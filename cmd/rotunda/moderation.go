@@ -208,6 +208,9 @@ func newBanChange(t *terminal, c *cobra.Command, method, done string) *cobra.Com
 		reason, _ := c.Flags().GetString("reason") // lift has no such flag
 		return moderate(c.Context(), m, method, "bans/"+url.PathEscape(args[0]), map[string]string{"reason": reason}, func(b ban) error {
 			_, err := fmt.Fprintf(t.out, done, named(b.Name, b.User))
+			if method == http.MethodPut && b.Name == "" {
+				fmt.Fprintf(t.err, "warning: no name is known for %[1]s. If the ID is mistyped, run `rotunda bans lift %[1]s`.\n", b.User)
+			}
 			return err
 		})
 	}
@@ -232,9 +235,13 @@ The command also works while the control log is unavailable.
 		if err != nil {
 			return err
 		}
-		return moderate(c.Context(), m, http.MethodPost, "rooms/"+string(id)+"/end", map[string]string{"reason": *reason}, func(r struct{ Pending bool }) error {
+		return moderate(c.Context(), m, http.MethodPost, "rooms/"+string(id)+"/end", map[string]string{"reason": *reason}, func(r struct{ Pending, AlreadyEnded bool }) error {
 			if r.Pending {
 				fmt.Fprintln(t.err, "The control log is unavailable. The end is in effect, and is written to the log when it returns.")
+			}
+			if r.AlreadyEnded {
+				_, err := fmt.Fprintf(t.out, "%s has already ended\n", id)
+				return err
 			}
 			_, err := fmt.Fprintf(t.out, "ended %s\n", id)
 			return err
@@ -268,7 +275,7 @@ the caller's address, because that port does not authenticate its callers.
 		Args: cobra.NoArgs,
 	}
 	m := newModerator(t, c)
-	by := c.Flags().String("by", "", "list only the actions of this operator")
+	by := c.Flags().String("by", "", "list only the actions of this operator, or admin-port for those of commands")
 	room := c.Flags().String("room", "", "list only the actions that affect this room")
 	user := c.Flags().String("user", "", "list only the actions that affect this user")
 	limit := c.Flags().Uint("limit", 50, "maximum number of entries, or 0 for all")

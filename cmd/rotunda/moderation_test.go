@@ -46,13 +46,13 @@ func TestModerationFromATerminal(t *testing.T) {
 	report := awaitOutput(t, there, `(?m)^(\w+) .* room of Ada \(g_\w+\) +Test \(`+string(id)+`\) +Spam: Line one line two$`, "reports", "list")[1]
 	awaitOutput(t, there, "^answered the report from Ada", "reports", "answer", strings.ToLower(report), "Thank", "you.")
 	awaitOutput(t, here, `"answer":"Thank you\.".*"answeredBy":"admin-port"`, "reports", "list", "--answered", "--json")
-	awaitOutput(t, here, "^banned mallory", "bans", "add", "mallory", "--reason", "Spam")
+	awaitOutput(t, here, "^banned mallory\nwarning: no name is known for mallory", "bans", "add", "mallory", "--reason", "Spam")
 	awaitOutput(t, there, `(?m)^mallory .* admin-port +Spam$`, "bans")
 	call(t, "bans", "lift", "mallory", "--admin", there.admin)
 	awaitOutput(t, here, `(?s)admin port \(127\.0\.0\.1\) +ap-south-1 +unbanEverywhere +mallory.*us-east-1 +banEverywhere.*answerReport`, "audit")
 	for want, args := range map[string][]string{
 		"There is no such room": {"rooms", "end", "nosuchroom00"}, "not a name": {"bans", "add", "Eve Smith"},
-		"ban: unknown": {"bans", "lift", "nobody"}, "report: unknown": {"reports", "answer", "none"},
+		"nobody is not banned": {"bans", "lift", "nobody"}, "report none does not exist": {"reports", "answer", "none"},
 	} {
 		if status, stdout, stderr := call(t, append(args, "--admin", here.admin)...); status == exitDone || stdout != "" || !strings.Contains(stderr, want) {
 			t.Errorf("%v: status %d, %q, %q; want an error with %q", args, status, stdout, stderr, want)
@@ -76,4 +76,6 @@ func TestModerationFromATerminal(t *testing.T) {
 	if !regexp.MustCompile(`us-east-1 .* voting +yes +no`).MatchString(members) || len(regexp.MustCompile(`voting +no +no`).FindAllString(members, -1)) != 2 {
 		t.Errorf("log members without a majority:\n%s", members)
 	}
+	awaitOutput(t, here, `^`+string(id)+` has already ended`, "rooms", "end", string(id))
+	awaitOutput(t, here, `^forgot ap-south-1\nwarning: ap-south-1 is still a member of the control log`, "members", "forget", "ap-south-1")
 }

@@ -12,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/auth/token"
+	"rotunda/control/people"
 	"rotunda/control/room"
 )
 
@@ -27,6 +28,20 @@ type adminBody struct {
 	Reason string `json:"reason"`
 }
 
+// missingError is [people.ErrUnknown] with a message for a terminal.
+type missingError string
+
+func (e missingError) Error() string { return string(e) }
+func (missingError) Unwrap() error   { return people.ErrUnknown }
+
+// describeMissing replaces the message of [people.ErrUnknown] with text. It returns other errors unchanged.
+func describeMissing(err error, text string) error {
+	if errors.Is(err, people.ErrUnknown) {
+		return missingError(text)
+	}
+	return err
+}
+
 // AdminHandler serves the moderation commands under /v1/moderation. It does not authenticate its callers, so it is only
 // for the admin port. Lists are plain JSON arrays and errors are {"error": "…"}, like everything else on that port.
 func (a *API) AdminHandler() http.Handler {
@@ -38,7 +53,9 @@ func (a *API) AdminHandler() http.Handler {
 		return a.queued(a.reports(r.URL.Query().Get("state") != "answered")), nil
 	})
 	handle("POST /v1/moderation/reports/{report}/answer", func(ctx context.Context, r *http.Request, b adminBody) (any, error) {
-		return a.answer(ctx, strings.ToUpper(r.PathValue("report")), b.Answer)
+		id := r.PathValue("report")
+		report, err := a.answer(ctx, strings.ToUpper(id), b.Answer)
+		return report, describeMissing(err, "report "+id+" does not exist")
 	})
 	handle("GET /v1/moderation/bans", func(context.Context, *http.Request, adminBody) (any, error) {
 		return a.bansOf(a.cfg.People.Bans()), nil
@@ -53,13 +70,15 @@ func (a *API) AdminHandler() http.Handler {
 	})
 	handle("DELETE /v1/moderation/bans/{user}", func(ctx context.Context, r *http.Request, _ adminBody) (any, error) {
 		user := rotunda.UserID(r.PathValue("user"))
-		err := a.unban(ctx, user)
+		err := describeMissing(a.unban(ctx, user), string(user)+" is not banned")
 		return map[string]any{"user": user, "name": a.names().of(user), "banned": false}, err
 	})
 	handle("POST /v1/moderation/rooms/{room}/end", func(ctx context.Context, r *http.Request, b adminBody) (any, error) {
 		id := rotunda.RoomID(r.PathValue("room"))
+		before, _ := a.cfg.Control.Room(id)
+		already := before.State == room.Ended || a.cfg.Control.EndPending(id)
 		err := a.endRoom(ctx, id, b.Reason)
-		return map[string]any{"room": id, "state": room.Ended, "pending": a.cfg.Control.EndPending(id)}, err
+		return map[string]any{"room": id, "state": room.Ended, "pending": a.cfg.Control.EndPending(id), "alreadyEnded": already}, err
 	})
 	handle("GET /v1/moderation/audit", func(_ context.Context, r *http.Request, _ adminBody) (any, error) {
 		q := r.URL.Query()
@@ -88,7 +107,7 @@ func serveAdmin(w http.ResponseWriter, r *http.Request, do func(context.Context,
 		p, known := problemOf(err)
 		text := p.Error()
 		switch {
-		case !known:
+		case !known, errors.As(err, new(missingError)):
 			text = err.Error()
 		case len(p.Edges) > 0:
 			text = fmt.Sprintf("the room is restricted to the regions %v: use the admin address of a node there, such as %s", p.Regions, p.Edges[0].Node)

@@ -215,7 +215,7 @@ func (c *Client) Call(ctx context.Context, method, path string, body, into any) 
 		return nil
 	}
 	if err := json.Unmarshal(answer, into); err != nil {
-		return fmt.Errorf("%s%s did not return JSON; is it a Rotunda node?", c.Base, path)
+		return fmt.Errorf("%s%s did not return JSON, so it may not be a Rotunda node", c.Base, path)
 	}
 	return nil
 }
