@@ -32,7 +32,7 @@ const (
 	restrictedMax  = 2000
 	// lossWindow is the minimum period over which a link's loss is measured, once the link is old enough.
 	lossWindow = 15 * time.Second
-	// lossPacketsMin is how many packets a link must have sent in that period for its loss to be meaningful.
+	// lossPacketsMin is the minimum number of packets that a link must send in that period for its loss to be reported.
 	lossPacketsMin = 50
 )
 

@@ -29,7 +29,7 @@ type scrapeAddress struct {
 	received time.Time
 }
 
-// strangerTimeout is how long the address of a node is kept if gossip does not list that node. An announcement may
+// strangerTimeout limits the time to keep the address of a node that gossip does not list. An announcement may
 // arrive before gossip reports its sender.
 const strangerTimeout = time.Minute
 

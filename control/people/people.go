@@ -87,7 +87,7 @@ type Report struct {
 	Title      string         `json:"title"`              // of the room at the time
 	Host       rotunda.UserID `json:"host"`               // of the room at the time
 	Seq        uint64         `json:"seq"`                // of the room at the time: what had happened by then
-	User       rotunda.UserID `json:"user,omitempty"`     // who is reported; empty: the room
+	User       rotunda.UserID `json:"user,omitempty"`     // the reported user; empty if the room is reported
 	Name       string         `json:"name,omitempty"`     // of User at the time, where known
 	ByName     string         `json:"byName,omitempty"`   // of By at the time; absent in reports of older versions
 	HostName   string         `json:"hostName,omitempty"` // of Host at the time; likewise

@@ -14,7 +14,7 @@ func TestPageExplainsALostMajority(t *testing.T) {
 	mesh.kill(t, 1)
 	mesh.kill(t, 2)
 	ada.press("Open the room")
-	ada.until("is told why", `document.querySelector("dialog [role=alert]")?.textContent.startsWith("New rooms cannot be opened right now") === true`, patience)
+	ada.until("sees the reason", `document.querySelector("dialog [role=alert]")?.textContent.startsWith("New rooms cannot be opened right now") === true`, patience)
 	ada.until("still has her title", `[...document.querySelectorAll("dialog input")].some((input) => input.value === "Tides")`, patience)
 	ada.doesNotSee("That did not work")
 }

@@ -41,7 +41,7 @@ var (
 	ErrNotMissing  = errors.New("only a missing node can be forgotten")
 )
 
-// Node is what a Tracker remembers about a member.
+// Node holds a Tracker's state for one member.
 type Node struct {
 	ID           rotunda.NodeID    `json:"id"`
 	Region       rotunda.Region    `json:"region"`
@@ -136,7 +136,7 @@ func (t *Tracker) Forget(now time.Time, id rotunda.NodeID) error {
 	return nil
 }
 
-// Observation is what a node currently knows from gossip and from its own probes.
+// Observation holds a node's current view of the mesh, from gossip and from its own probes.
 type Observation struct {
 	Members   []rotunda.Member // including the observer
 	Partition plan.Partition
@@ -212,7 +212,7 @@ func (t *Tracker) absent(now time.Time, n Node) rotunda.Member {
 	return m
 }
 
-// judge decides whether the observer is isolated, and which failures it can vouch for. It extends the partition
+// judge decides whether the observer is isolated, and which failures it can confirm. It extends the partition
 // monitor's verdict, which lapses when gossip drops the dead members.
 func (t *Tracker) judge(now time.Time, v *View, o Observation) {
 	reached, lost := 0, 0

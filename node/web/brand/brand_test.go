@@ -47,7 +47,7 @@ func TestEveryAccentIsReadable(t *testing.T) {
 		for i, s := range []Shades{a.Light, a.Dark} {
 			c := both[i]
 			for what, pair := range map[string][2]color.RGBA{
-				"link on paper": {s.Base, c["paper"]}, "link on surface": {s.Base, c["surface"]}, "link on raised": {s.Base, c["raised"]},
+				"link on background": {s.Base, c["paper"]}, "link on surface": {s.Base, c["surface"]}, "link on raised": {s.Base, c["raised"]},
 				"link on wash": {s.Base, s.Wash}, "pressed on wash": {s.Pressed, s.Wash}, "button": {s.Text, s.Base}, "pressed button": {s.Text, s.Pressed},
 				"ink on wash": {c["ink"], s.Wash}, "soft on wash": {c["soft"], s.Wash},
 			} {
