@@ -50,6 +50,8 @@ func TestModerationFromATerminal(t *testing.T) {
 	awaitOutput(t, there, `(?m)^mallory .* admin-port +Spam$`, "bans")
 	call(t, "bans", "lift", "mallory", "--admin", there.admin)
 	awaitOutput(t, here, `(?s)admin port \(127\.0\.0\.1\) +ap-south-1 +unbanEverywhere +mallory.*us-east-1 +banEverywhere.*answerReport`, "audit")
+	awaitOutput(t, here, `(?s)unbanEverywhere.*answerReport`, "audit", "--by", "admin-port")
+	awaitOutput(t, here, "There are no such entries", "audit", "--by", "olga")
 	for want, args := range map[string][]string{
 		"There is no such room": {"rooms", "end", "nosuchroom00"}, "not a name": {"bans", "add", "Eve Smith"},
 		"nobody is not banned": {"bans", "lift", "nobody"}, "report none does not exist": {"reports", "answer", "none"},

@@ -23,7 +23,7 @@ import (
 
 type (
 	auditCall struct {
-		By     string `query:"by" maxLength:"64" example:"olga" doc:"Only actions of this operator."`
+		By     string `query:"by" maxLength:"64" example:"olga" doc:"Only actions of this operator, or admin-port for those through an admin port."`
 		Room   string `query:"room" maxLength:"64" example:"k3v9q7m2x4ab" doc:"Only actions that affect this room."`
 		User   string `query:"user" maxLength:"64" example:"g_7h2k9m4p" doc:"Only actions that affect this user."`
 		Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
@@ -55,7 +55,11 @@ func (a *API) auditEntries(q auditCall) []auditEntry {
 	}
 	matches := func(want, value string) bool { return want == "" || want == value }
 	for _, e := range a.cfg.Audit.Entries() {
-		if matches(q.By, string(e.By)) && matches(q.Room, string(e.Room)) && matches(q.User, string(e.User)) {
+		by := e.By
+		if e.Via == audit.ViaAdmin {
+			by = AdminUser
+		}
+		if matches(q.By, string(by)) && matches(q.Room, string(e.Room)) && matches(q.User, string(e.User)) {
 			all = append(all, auditEntry(e))
 		}
 	}
