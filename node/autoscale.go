@@ -109,6 +109,15 @@ func (n *Node) serveJoins(ctx context.Context) error {
 	return runServer(ctx, s, func() error { return s.Serve(tls.NewListener(l, joins.TLS())) })
 }
 
+// repairJoinTokens repairs the stream of join tokens. Only permanent nodes may write to it.
+func (n *Node) repairJoinTokens(ctx context.Context) ([]string, error) {
+	tokens := n.autoscaling.tokens.Load()
+	if tokens == nil || n.identity.Load().Autoscaled() {
+		return nil, nil
+	}
+	return tokens.Repair(ctx)
+}
+
 // reportIssuerExpiry exports the earliest expiry of the node's issuers until ctx ends. It rereads the files, because they
 // can be replaced without a reload.
 func (n *Node) reportIssuerExpiry(ctx context.Context) error {

@@ -26,8 +26,8 @@ func (n *Node) openLog(ctx context.Context) (*etcd.Log, error) {
 		empty, err := c.Empty()
 		empty = empty && err == nil // etcd.Open reports any problem with the directory
 		n.begins.Store(&empty)
-		if empty && len(c.Peers) > 1 {
-			if err := n.awaitUnique(ctx); err != nil {
+		if len(c.Peers) > 1 {
+			if err := n.awaitUnique(ctx, empty); err != nil {
 				return nil, err
 			}
 		}

@@ -2,30 +2,50 @@ package node
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 )
 
 const (
-	// duplicateHoldMax is how long a node that is not ready yet withholds its announcement while it looks for another
-	// node with its ID. The search continues in the background after that.
-	duplicateHoldMax = 250 * time.Millisecond
 	// duplicateRecheck is the delay before the second search, which finds a node that started at the same time.
 	duplicateRecheck = 3 * time.Second
+	// machineFile, in the data directory, holds the fingerprint of the machine on which a search last found no duplicate.
+	machineFile = "machine"
 )
 
-// runMesh runs the mesh, and fails if another running node has this node's ID. The search runs while the control log
-// opens, so it does not delay readiness. It closes n.unique when the first search has found nothing.
+// runMesh runs the mesh, and fails if another running node has this node's ID. It closes n.unique when the first search
+// has found nothing. It closes n.cleared as soon as a duplicate is unlikely, which is immediately for a restart on the
+// same machine. Until then gossip only answers, so nodes that start together do not wait for each other.
 func (n *Node) runMesh(ctx context.Context) error {
+	release := sync.OnceFunc(func() { close(n.cleared) })
+	file, machine := filepath.Join(n.cfg.Data, machineFile), machineFingerprint(n.cfg.Gossip.Advertise)
+	last, _ := os.ReadFile(file) // without the file, the machine counts as new
+	restarted := string(last) == machine
+	if restarted {
+		release()
+	}
 	g, gctx := errgroup.WithContext(ctx)
-	likely := make(chan struct{})
+	g.Go(func() error { return n.mesh.Run(gctx) })
 	g.Go(func() error {
-		if err := n.findDuplicate(gctx, func() { close(likely) }); err != nil {
+		if err := n.findDuplicate(gctx, release); err != nil || gctx.Err() != nil {
 			return err
 		}
+		release()
 		close(n.unique)
+		if !restarted {
+			_ = os.MkdirAll(n.cfg.Data, 0o700) // WriteFile reports a failure
+			if err := os.WriteFile(file, []byte(machine), 0o600); err != nil {
+				n.logger.Debug("cannot store the machine's fingerprint", "error", err)
+			}
+		}
 		select {
 		case <-gctx.Done():
 			return nil
@@ -33,18 +53,19 @@ func (n *Node) runMesh(ctx context.Context) error {
 			return n.findDuplicate(gctx, func() {})
 		}
 	})
-	select {
-	case <-n.unique:
-	case <-likely:
-	case <-n.ready:
-	case <-time.After(duplicateHoldMax):
-	case <-gctx.Done():
-		err := g.Wait()
-		_ = n.mesh.Close() // the search may have closed some sockets already
-		return err
-	}
-	g.Go(func() error { return n.mesh.Run(gctx) })
 	return g.Wait()
+}
+
+// machineFingerprint returns a line with a hash of the advertised address and the machine's IP addresses. Unlike a host
+// name or a machine ID, those differ between two machines that run the same image.
+func machineFingerprint(advertised string) string {
+	own, _ := net.InterfaceAddrs() // without them, only the advertised address counts
+	addresses := []string{advertised}
+	for _, a := range own {
+		addresses = append(addresses, a.String())
+	}
+	slices.Sort(addresses[1:])
+	return fmt.Sprintf("%x\n", sha256.Sum256(fmt.Append(nil, addresses)))
 }
 
 func (n *Node) findDuplicate(ctx context.Context, likelyUnique func()) error {
@@ -58,11 +79,16 @@ func (n *Node) findDuplicate(ctx context.Context, likelyUnique func()) error {
 	return fmt.Errorf("%w; stop that node first, or give this machine its own id and certificate (see `rotunda certs join-token`)", err)
 }
 
-// awaitUnique waits until no other node has been found with this node's ID. A control node without data must wait,
-// because it replaces the log's member of the same name.
-func (n *Node) awaitUnique(ctx context.Context) error {
+// awaitUnique waits until a control node may join the log's other members. A node without data waits for the whole
+// search, because it replaces the member of the same name. A node with data may be a copy of a running member, so it
+// waits until a duplicate is unlikely.
+func (n *Node) awaitUnique(ctx context.Context, empty bool) error {
+	done := n.cleared
+	if empty {
+		done = n.unique
+	}
 	select {
-	case <-n.unique:
+	case <-done:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

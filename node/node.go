@@ -38,6 +38,7 @@ import (
 	"rotunda/node/config"
 	"rotunda/node/identity"
 	"rotunda/node/identity/acme"
+	"rotunda/node/identity/autoscale"
 	"rotunda/node/internal/geo"
 	"rotunda/node/internal/tasks"
 	"rotunda/node/media"
@@ -93,6 +94,7 @@ type Node struct {
 	patient bool                             // it saves nothing where it is short of time: for tests on busy machines
 	ready   chan struct{}                    // closed when the node serves
 	unique  chan struct{}                    // closed when no other node has been found with this node's ID
+	cleared chan struct{}                    // closed when such a node is unlikely; never after unique
 
 	autoscaling autoscaling
 }
@@ -109,7 +111,7 @@ type keys struct {
 func New(cfg config.Config, build Build, logger *slog.Logger) (*Node, error) {
 	n := &Node{
 		cfg: cfg, build: build, logger: logger.With("node", cfg.ID), metrics: metrics.New(build.Version, build.Revision),
-		bg: tasks.New(), began: time.Now(), ready: make(chan struct{}), unique: make(chan struct{}), drain: drain{orders: make(chan order, 1)},
+		bg: tasks.New(), began: time.Now(), ready: make(chan struct{}), unique: make(chan struct{}), cleared: make(chan struct{}), drain: drain{orders: make(chan order, 1)},
 	}
 	id, err := identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now())
 	if err != nil {
@@ -201,7 +203,7 @@ func (n *Node) openMesh(id *identity.Node) (*cascade.Mesh, error) {
 		Self: n.self(), Certificate: id.Certificate, Roots: id.Roots, Conn: links,
 		Gossip: gossip.Config{
 			Listen: n.cfg.Gossip.Listen, Advertise: n.cfg.Gossip.Advertise, Keys: gossipKeys, Label: n.cfg.Gossip.Label,
-			Seeds: n.cfg.Gossip.Seeds,
+			Seeds: n.cfg.Gossip.Seeds, Hold: n.cleared,
 		},
 		Delay: delay, Sum: rooms.MergeAggregates, Join: rooms.JoinAnswers, Answer: n.passing, Fence: n.fence, Metrics: n.metrics, Logger: n.logger,
 	})
@@ -361,7 +363,7 @@ func (n *Node) controlConfig(log eventlog.Log, store *people.Store, ring *reside
 	return control.Config{
 		Retention: control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Retention()}, PeersCompatible: func() bool { return n.logs.allAnnounced(n.mesh.Members()) },
 		Now: n.mesh.Now, Log: people.Rooms(log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: ring, CheckpointFile: filepath.Join(n.cfg.Data, "witness"), Outage: n.outage("outbox", floodOfflineDecision),
-		Neighbours: n.neighbours(), Streams: map[rotunda.RoomID]control.RepairFunc{people.Chain: store.Repair, residency.Chain: ring.Repair, webhook.Stream: n.repairWebhooks, audit.Stream: n.repairAudit},
+		Neighbours: n.neighbours(), Streams: map[rotunda.RoomID]control.RepairFunc{people.Chain: store.Repair, residency.Chain: ring.Repair, webhook.Stream: n.repairWebhooks, audit.Stream: n.repairAudit, autoscale.Stream: n.repairJoinTokens},
 		DeliveryPending: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
 			return n.hooks.Load().DeliveryPending(ctx, id, upTo)
 		}, Metrics: n.metrics, Logger: n.logger,

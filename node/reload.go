@@ -29,7 +29,10 @@ func (n *Node) Reload(cfg config.Config) error {
 		return fmt.Errorf("tokens: %w", err)
 	}
 	if k.signer == nil && (n.cfg.Tokens.Guests || n.cfg.OIDC.Issuer != "") {
-		return errors.New("tokens.signing_key: cannot be removed while the node runs, because guests and sign-in need it")
+		if !id.Autoscaled() {
+			return errors.New("tokens.signing_key: cannot be removed while the node runs, because guests and sign-in need it")
+		}
+		k.signer = n.keys.Load().signer // the key is no longer sent, but the renewed certificate must take effect
 	}
 	if _, err := apiLimits(cfg.Limits); err != nil {
 		return err

@@ -13,6 +13,9 @@ type Config struct {
 	Label     string   // name of the mesh: packets with another label are dropped. At most 255 bytes
 	Seeds     []string // host:port of nodes to find the mesh by; this node's own address may be among them
 	Network   Network  // nil: real sockets
+	// Hold, if not nil, keeps the node from contacting other nodes until it is closed. The node still answers them, and
+	// FindDuplicate is not affected.
+	Hold <-chan struct{}
 }
 
 // Network is how gossip reaches other nodes: real sockets where it is nil, or a simulated network in tests.

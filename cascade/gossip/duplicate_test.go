@@ -1,6 +1,7 @@
 package gossip_test
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"testing"
@@ -42,4 +43,35 @@ func TestFindDuplicate(t *testing.T) {
 	if err := find("a", seed.Address()); err != nil {
 		t.Errorf("after the original has stopped: %v", err)
 	}
+}
+
+// Nodes that are held answer each other's searches, and join only after they are released.
+func TestHoldDelaysOnlyTheAnnouncement(t *testing.T) {
+	t.Parallel()
+	ca := certtest.NewCA()
+	seed := start(t, member(ca, "eu", "seed"))
+	create := func(hold chan struct{}, seed string) *gossip.Gossip {
+		n := member(ca, "eu", "a")
+		n.Logger = slog.New(slog.DiscardHandler)
+		g, err := gossip.New(gossip.Config{Listen: "127.0.0.1:0", Keys: [][]byte{key}, Label: "mesh", Seeds: []string{seed}, Hold: hold}, n)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return g
+	}
+	hold, done := make(chan struct{}), make(chan error, 1)
+	held := create(hold, seed.Address())
+	ctx, cancel := context.WithCancel(t.Context())
+	go func() { done <- held.Run(ctx) }()
+	defer func() { cancel(); <-done }()
+	searcher := create(nil, held.Address())
+	defer searcher.Close()
+	until(t, "the held node answers", func() bool { return searcher.FindDuplicate(ctx, func() {}) != nil })
+	start(t, member(ca, "eu", "later"), seed.Address())
+	until(t, "a later node has joined", seed.sees("later", rotunda.Alive))
+	if members := seed.Members(); len(members) != 2 {
+		t.Errorf("the held node has announced itself: %v", members)
+	}
+	close(hold)
+	until(t, "the released node has joined", seed.sees("a", rotunda.Alive))
 }

@@ -266,6 +266,13 @@ func (g *Gossip) Run(ctx context.Context) error {
 		packets: g.packets, listener: g.streams, advertise: g.address, done: make(chan struct{}),
 		packetCh: make(chan *memberlist.Packet), streamCh: make(chan net.Conn),
 		dial: func(address string, timeout time.Duration) (net.Conn, error) {
+			if g.cfg.Hold != nil {
+				select {
+				case <-g.cfg.Hold:
+				case <-ctx.Done():
+					return nil, ctx.Err()
+				}
+			}
 			dctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()
 			return g.cfg.Network.Dial(dctx, address)

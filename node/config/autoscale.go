@@ -76,6 +76,9 @@ type AutoscaledNode struct {
 	Region rotunda.Region
 	Host   string     // advertised host name or IP address
 	IP     netip.Addr // replaces {ip} in autoscale.url
+
+	HasRegionKey bool   // the node already has its region's key in AutoscaledRegion
+	VerifyKey    []byte // a public key in PEM to add to tokens.verify, or nil
 }
 
 // page expands autoscale.url for a node.
@@ -98,6 +101,7 @@ const (
 	AutoscaledCert   = "node.crt"
 	AutoscaledKey    = "node.key"
 	AutoscaledConfig = "node.yaml"
+	AutoscaledRegion = "node.region"
 )
 
 // ForAutoscaled derives an autoscaled node's configuration from c, which must come from Load. It returns all of the
@@ -116,8 +120,14 @@ func (c Config) ForAutoscaled(n AutoscaledNode) (map[string][]byte, error) {
 	c.TLS = TLS{CA: AutoscaledCA, Cert: AutoscaledCert, Key: AutoscaledKey}
 	own := map[string]string{AutoscaledCA: from.TLS.CA}
 	if n.Region == from.Region && from.TLS.Region != "" {
-		c.TLS.Region = "node.region"
-		own[c.TLS.Region] = from.TLS.Region
+		own[AutoscaledRegion] = from.TLS.Region
+	}
+	if own[AutoscaledRegion] != "" || n.HasRegionKey {
+		c.TLS.Region = AutoscaledRegion
+	}
+	if n.VerifyKey != nil {
+		const name = "node-token.pub"
+		c.Tokens.Verify, files[name] = append(c.Tokens.Verify, name), n.VerifyKey
 	}
 	if err := c.setPage(from, n, own); err != nil {
 		return nil, err

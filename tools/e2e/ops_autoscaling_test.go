@@ -23,9 +23,10 @@ const poolGateway = "10.81.0.1"
 
 // pool is one permanent node with an issuer, and virtual machines that can join it.
 type pool struct {
-	t        *testing.T
-	dir      string // keys and configuration
-	machines int
+	t         *testing.T
+	dir       string // keys and configuration
+	permanent *command
+	machines  int
 }
 
 // newPool starts the permanent node. autoscale is appended to its autoscale section.
@@ -53,8 +54,8 @@ tls: {ca: ca.crt, cert: fra-1.crt, key: fra-1.key, region: fra-1.region}
 tokens: {signing_key: token.key, guests: true}
 autoscale: {issuers: [eu.issuer], %[2]s}
 `, poolGateway, autoscale))
-	permanent := terminal(t, "node", "--config", filepath.Join(p.dir, "node.yaml"))
-	p.logOnFailure(permanent)
+	p.permanent = terminal(t, "node", "--config", filepath.Join(p.dir, "node.yaml"))
+	p.logOnFailure(p.permanent)
 	until(t, "the permanent node is ready", func() bool { return answers(t.Context(), "http://127.0.0.1:9090/readyz") })
 	return p
 }
@@ -157,6 +158,15 @@ func (m *poolMachine) awaitReady() rotunda.Member {
 	return m.member(m)
 }
 
+// awaitCertificate waits until the machine's node has been admitted.
+func (m *poolMachine) awaitCertificate() {
+	m.t.Helper()
+	until(m.t, m.address+" has a certificate", func() bool {
+		_, err := os.Stat(filepath.Join(m.home, "data", "autoscaled", "node.crt"))
+		return err == nil
+	})
+}
+
 // createRoom creates a room at the machine's node, which requires write access to the control log.
 func (m *poolMachine) createRoom() {
 	m.t.Helper()
@@ -248,19 +258,25 @@ func (p *pool) reportsLeft(n int) bool {
 	return strings.Contains(string(text), fmt.Sprintf("rotunda_members{region=\"eu\",state=\"left\"} %d\n", n))
 }
 
-// A node outlives its first certificate and its token's expiry, and leaves when the token is revoked. A node that does
-// not renew is removed when its certificate expires.
+// A node outlives its first certificate, and leaves when the token is revoked. A node that does
+// not renew is removed when its certificate expires. Only the first certificates are short-lived, so that a
+// stalled machine does not make the renewing node miss a renewal.
 func TestAutoscaledNodesRenewAndAreRevoked(t *testing.T) {
-	p := newPool(t, "cert_life: 20s")
+	p := newPool(t, "cert_life: 40s")
 	id, commandLine := p.token("1h")
 	renewing, stale, late := p.newMachine(), p.newMachine(), p.newMachine()
 	node := renewing.start(commandLine...)
-	renewing.awaitReady()
+	renewing.awaitCertificate()
 	first := stale.start(commandLine...)
-	staleID := stale.awaitReady().ID
+	stale.awaitCertificate()
 	_ = first.cmd.Process.Kill()
 	<-first.ended
+	p.shell("sed -i 's/cert_life: 40s/cert_life: 2m/' " + filepath.Join(p.dir, "node.yaml"))
+	_ = p.permanent.cmd.Process.Signal(syscall.SIGHUP)
 	stale.start("node", "--config", "data/autoscaled/node.yaml", "--data", filepath.Join(stale.home, "data")) // never renews
+	var staleID rotunda.NodeID
+	until(t, "the node that does not renew is listed", func() bool { staleID = p.member(stale).ID; return staleID != "" })
+	renewing.awaitReady()
 
 	_, expired := p.token("1ms")
 	wantFailure(late.start(expired...), "expired at")

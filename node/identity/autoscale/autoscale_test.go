@@ -27,6 +27,7 @@ type fixture struct {
 	dir     string
 	self    *identity.Node
 	log     *eventlog.Memory
+	cfg     atomic.Pointer[config.Config]
 	address string
 	ahead   atomic.Int64 // offset of the server's clock
 }
@@ -52,7 +53,8 @@ gossip: {key_file: gossip.key, label: test}, log: {control: [{id: fra-1, client:
 tls: {ca: ca.crt, cert: fra-1.crt, key: fra-1.key, region: fra-1.region}, autoscale: {issuers: [eu.issuer, us.issuer], `+autoscale+`}}`), 0o600))
 	cfg := must(config.Load(in("node.yaml"), nil, nil))
 	f.self = must(identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now()))
-	s := NewServer(NewTokens(f.log), func() (config.Config, *identity.Node) { return cfg, f.self }, slog.New(slog.DiscardHandler))
+	f.cfg.Store(&cfg)
+	s := NewServer(NewTokens(f.log), func() (config.Config, *identity.Node) { return *f.cfg.Load(), f.self }, slog.New(slog.DiscardHandler))
 	s.now = func() time.Time { return time.Now().Add(time.Duration(f.ahead.Load())) }
 	web := httptest.NewUnstartedServer(s)
 	web.Listener, web.Config.ErrorLog = tls.NewListener(web.Listener, s.TLS()), log.New(io.Discard, "", 0)
@@ -62,9 +64,9 @@ tls: {ca: ca.crt, cert: fra-1.crt, key: fra-1.key, region: fra-1.region}, autosc
 	return f
 }
 
-// token creates a token that is valid for a minute, as another node of the mesh would.
+// token creates a token that is valid for three minutes, as another node of the mesh would.
 func (f *fixture) token(region rotunda.Region) (text, id string) {
-	text, info, err := NewTokens(f.log).Create(f.t.Context(), Info{Region: region, Expires: time.Now().Add(time.Minute)}, must(RootOf(f.self)))
+	text, info, err := NewTokens(f.log).Create(f.t.Context(), Info{Region: region, Expires: time.Now().Add(3 * time.Minute)}, must(RootOf(f.self)))
 	must(0, err)
 	return text, info.ID
 }
@@ -184,10 +186,69 @@ func TestTokensFollowAReplacedLog(t *testing.T) {
 	f.token("eu")
 	tokens := NewTokens(f.log)
 	must(tokens.List(t.Context()))
-	f.log = &eventlog.Memory{}
+	f.log = &eventlog.Memory{ID: "restored"}
 	tokens.log = f.log
 	if all := must(tokens.List(t.Context())); len(all) != 0 {
 		t.Errorf("List = %v, want none", all)
+	}
+}
+
+func TestRenewalRepairsDamagedTokens(t *testing.T) {
+	for name, damage := range map[string]func(*eventlog.Stored){
+		"changed entry": func(s *eventlog.Stored) { s.Entries[0].Entry.Data = []byte("damaged") },
+		"lost end":      func(s *eventlog.Stored) { *s = eventlog.Stored{} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, "")
+			text, id := f.token("eu")
+			c := f.client(text)
+			wantRefresh(t, c, "")
+			f.log.Damage(Stream, damage)
+			wantRefresh(t, c, "")
+			if all, err := NewTokens(f.log).List(t.Context()); err != nil || len(all) != 1 || all[0].ID != id {
+				t.Errorf("List on another node = %v, %v, want token %s", all, err, id)
+			}
+		})
+	}
+}
+
+func TestRenewalInAnotherRegionKeepsTheRegionKey(t *testing.T) {
+	f := newFixture(t, "")
+	text, _ := f.token("eu")
+	c := f.client(text)
+	wantRefresh(t, c, "")
+	elsewhere := *f.cfg.Load()
+	elsewhere.Region = "ap"
+	f.cfg.Store(&elsewhere)
+	wantRefresh(t, c, "")
+	if cfg := must(config.Load(c.ConfigFile(), nil, nil)); cfg.TLS.Region == "" || c.keyRegion(c.stored()) != "eu" {
+		t.Errorf("the region key is gone: tls = %+v", cfg.TLS)
+	}
+	text, _ = f.token("us")
+	c.Token = f.client(text).Token
+	wantRefresh(t, c, "")
+	_, err := os.Stat(c.path(config.AutoscaledRegion))
+	if cfg := must(config.Load(c.ConfigFile(), nil, nil)); cfg.TLS.Region != "" || err == nil {
+		t.Errorf("the node kept the key of its former region: tls = %+v", cfg.TLS)
+	}
+}
+
+func TestSigningKeyIsSentOnlyIfNeeded(t *testing.T) {
+	f := newFixture(t, "")
+	text, _ := f.token("eu")
+	c := f.client(text)
+	for _, guests := range []bool{true, false} {
+		server := *f.cfg.Load()
+		server.Tokens.Guests = guests
+		f.cfg.Store(&server)
+		wantRefresh(t, c, "")
+		got := must(config.Load(c.ConfigFile(), nil, nil)).Tokens
+		if _, err := os.Stat(c.path("token.key")); (err == nil) != guests || (got.SigningKey != "") != guests {
+			t.Errorf("guests = %v: tokens = %+v, key file: %v", guests, got, err)
+		}
+		if !guests && !bytes.Equal(must(os.ReadFile(got.Verify[0])), must(os.ReadFile(filepath.Join(f.dir, "token.pub")))) {
+			t.Error("the node did not get the public key")
+		}
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"slices"
 	"time"
 
+	"rotunda"
 	"rotunda/cascade/nodecert"
 	"rotunda/node/config"
 	"rotunda/node/identity"
@@ -139,11 +140,11 @@ func (c *Client) refresh(ctx context.Context) (changed bool, err error) {
 	if err != nil {
 		return false, &RefusedError{reason: err.Error()}
 	}
-	body, err := json.Marshal(joinRequest{Token: t.text(), Request: request, Host: c.Host})
+	old := c.stored()
+	body, err := json.Marshal(joinRequest{Token: t.text(), Request: request, Host: c.Host, KeyRegion: c.keyRegion(old)})
 	if err != nil {
 		return false, err
 	}
-	old := c.stored()
 	var errs []error
 	for _, address := range c.Addresses {
 		files, err := c.post(ctx, address, c.tlsConfig(t, old), body)
@@ -153,6 +154,17 @@ func (c *Client) refresh(ctx context.Context) (changed bool, err error) {
 		errs = append(errs, fmt.Errorf("%s: %w", address, err))
 	}
 	return false, errors.Join(errs...)
+}
+
+// keyRegion returns the region of n if c.Dir has a valid residency key for it, and "" otherwise.
+func (c *Client) keyRegion(n *identity.Node) rotunda.Region {
+	if n == nil {
+		return ""
+	}
+	if _, err := n.LoadRegionKeys(c.path(config.AutoscaledRegion), time.Now()); err != nil {
+		return ""
+	}
+	return n.Region
 }
 
 // tlsConfig accepts only a permanent node of the mesh: one signed by the token's CA, or by a CA that the node trusts.
@@ -206,7 +218,8 @@ func (c *Client) post(ctx context.Context, address string, secure *tls.Config, b
 }
 
 // install writes the files that differ from those in c.Dir and removes the obsolete ones. The certificate is written
-// last, so a valid certificate implies that the other files exist.
+// last, so a valid certificate implies that the other files exist. The residency key stays unless the node has changed
+// its region, because a server in another region cannot send it.
 func (c *Client) install(files map[string][]byte, old *identity.Node) (changed bool, err error) {
 	key, err := os.ReadFile(c.path(config.AutoscaledKey))
 	if err != nil {
@@ -228,9 +241,13 @@ func (c *Client) install(files map[string][]byte, old *identity.Node) (changed b
 		}
 		changed = true
 	}
+	keep := []string{config.AutoscaledCert, config.AutoscaledKey}
+	if now := c.stored(); old != nil && now != nil && now.Region == old.Region {
+		keep = append(keep, config.AutoscaledRegion)
+	}
 	entries, err := os.ReadDir(c.Dir)
 	for _, e := range entries {
-		if _, current := files[e.Name()]; !current && e.Name() != config.AutoscaledCert && e.Name() != config.AutoscaledKey {
+		if _, current := files[e.Name()]; !current && !slices.Contains(keep, e.Name()) {
 			err = errors.Join(err, os.Remove(c.path(e.Name())))
 		}
 	}

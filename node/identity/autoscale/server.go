@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -19,6 +20,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/nodecert"
+	"rotunda/control/eventlog"
 	"rotunda/node/config"
 	"rotunda/node/identity"
 )
@@ -37,6 +39,8 @@ type joinRequest struct {
 	Token   string `json:"token"`
 	Request []byte `json:"request"`        // PKCS #10 in PEM
 	Host    string `json:"host,omitempty"` // the address to advertise; by default, the source address of the request
+	// KeyRegion is the region whose residency key the node already has, if any.
+	KeyRegion rotunda.Region `json:"key_region,omitempty"`
 }
 
 type joinResponse struct {
@@ -135,6 +139,7 @@ func (s *Server) join(w http.ResponseWriter, r *http.Request) (map[string][]byte
 	if err != nil {
 		return nil, http.StatusBadRequest, err
 	}
+	node.HasRegionKey = in.KeyRegion == info.Region
 	var chain []byte
 	var files map[string][]byte
 	issuer, err := findIssuer(cfg, self, info.Region, now)
@@ -142,7 +147,7 @@ func (s *Server) join(w http.ResponseWriter, r *http.Request) (map[string][]byte
 		node.ID, chain, err = issuer.Issue(csr, info.ID, cfg.Autoscale.Life(), now)
 	}
 	if err == nil {
-		files, err = cfg.ForAutoscaled(node)
+		files, err = filesFor(cfg, node)
 	}
 	if err != nil {
 		s.logger.Warn("cannot admit an autoscaled node", "token", info.ID, "error", err)
@@ -153,6 +158,23 @@ func (s *Server) join(w http.ResponseWriter, r *http.Request) (map[string][]byte
 	}
 	files[config.AutoscaledCert] = chain
 	return files, http.StatusOK, nil
+}
+
+// filesFor returns a node's files. A node that serves neither guests nor sign-in gets only the public half of the token
+// signing key.
+func filesFor(cfg config.Config, node config.AutoscaledNode) (map[string][]byte, error) {
+	if cfg.Tokens.SigningKey != "" && !cfg.Tokens.Guests && cfg.OIDC.Issuer == "" {
+		_, key, err := identity.LoadSigningKey(cfg.Tokens.SigningKey)
+		if err != nil {
+			return nil, err
+		}
+		der, err := x509.MarshalPKIXPublicKey(key.Public())
+		if err != nil {
+			return nil, err
+		}
+		cfg.Tokens.SigningKey, node.VerifyKey = "", pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der})
+	}
+	return cfg.ForAutoscaled(node)
 }
 
 // authenticate returns the current state of a token that is known and not revoked. It fails if the log is unavailable,
@@ -167,7 +189,12 @@ func (s *Server) authenticate(ctx context.Context, text string) (Info, int, erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, ExchangeTimeout/2)
 	defer cancel()
-	if err := s.tokens.refresh(ctx); err != nil {
+	if err = s.tokens.refresh(ctx); errors.Is(err, eventlog.ErrBroken) { // certificates may expire before the periodic repair
+		names, failure := s.tokens.Repair(ctx)
+		s.logger.Warn("the stream of join tokens is damaged", "repaired", names, "error", failure)
+		err = s.tokens.refresh(ctx)
+	}
+	if err != nil {
 		return Info{}, http.StatusServiceUnavailable, errors.New("cannot check the token, because the control log is unavailable")
 	}
 	info, known := s.tokens.cached(presented)

@@ -28,6 +28,8 @@ const (
 	tokensMax = 1 << 16
 	// appendTries bounds the attempts to append while other nodes do so too.
 	appendTries = 16
+	// noSummary is the summary of every batch.
+	noSummary = "{}"
 )
 
 // ErrUnknownToken means that the control log has no such token.
@@ -65,12 +67,15 @@ type Tokens struct {
 	log eventlog.Log
 
 	mu      sync.Mutex // guards the fields below
-	at      eventlog.Position
+	logID   string     // of the log that tail was read from
+	tail    eventlog.Tail
 	records map[string]record
 }
 
 // NewTokens returns the tokens in log.
-func NewTokens(log eventlog.Log) *Tokens { return &Tokens{log: log, records: map[string]record{}} }
+func NewTokens(log eventlog.Log) *Tokens {
+	return &Tokens{log: log, tail: eventlog.Tail{Stream: Stream}, records: map[string]record{}}
+}
 
 // Create stores a token with the Region, Note, Created and Expires of info, for the mesh of the given CA. It returns the
 // token's text, which cannot be retrieved later.
@@ -138,13 +143,13 @@ func (t *Tokens) append(ctx context.Context, r record, allowed func() error) err
 	if err != nil {
 		return err
 	}
-	batch := eventlog.Batch{Records: []eventlog.Record{{ID: rand.Text(), Data: data}}, Summary: []byte("{}")}
+	batch := eventlog.Batch{Records: []eventlog.Record{{ID: rand.Text(), Data: data}}, Summary: []byte(noSummary)}
 	for range appendTries {
 		if err := t.refresh(ctx); err != nil {
 			return err
 		}
 		t.mu.Lock()
-		batch.After, err = t.at, allowed()
+		batch.After, err = t.tail.At, allowed()
 		t.mu.Unlock()
 		if err != nil {
 			return err
@@ -156,37 +161,70 @@ func (t *Tokens) append(ctx context.Context, r record, allowed func() error) err
 	return err
 }
 
-// refresh reads the entries that were appended before the call. If the log has been replaced, it starts over once.
+// Repair compares the stream in the log with this node's copy and repairs what it can. See eventlog.Tail.Repair.
+func (t *Tokens) Repair(ctx context.Context) ([]string, error) {
+	if err := t.refresh(ctx); err != nil && !errors.Is(err, eventlog.ErrBroken) {
+		return nil, err
+	}
+	t.mu.Lock()
+	tail := t.tail
+	t.mu.Unlock()
+	return tail.Repair(ctx, t.log, eventlog.Upkeep{Keep: func(eventlog.Entry) bool { return true }, Summary: []byte(noSummary)})
+}
+
+// refresh reads the entries that were appended before the call. If the log has been replaced, it starts over. If the
+// same log is damaged, it keeps its copy for Repair and returns an error that wraps eventlog.ErrBroken.
 func (t *Tokens) refresh(ctx context.Context) error {
-	for restarted := false; ; {
+	t.mu.Lock()
+	known := t.logID != "" && t.tail.At.Seq > 0
+	t.mu.Unlock()
+	if known {
+		if err := t.read(ctx); !errors.Is(err, eventlog.ErrBroken) {
+			return err
+		}
+	}
+	id, err := t.log.Ping(ctx)
+	if err != nil {
+		return err
+	}
+	t.mu.Lock()
+	if id != t.logID {
+		t.logID, t.tail, t.records = id, eventlog.Tail{Stream: Stream}, map[string]record{}
+	}
+	t.mu.Unlock()
+	return t.read(ctx)
+}
+
+// read applies the entries up to the current end of the stream.
+func (t *Tokens) read(ctx context.Context) error {
+	for {
 		t.mu.Lock()
-		from := t.at
+		from := t.tail.At
 		t.mu.Unlock()
 		entries, end, err := t.log.Read(ctx, Stream, from, eventlog.ReadMax)
-		if replaced := errors.Is(err, eventlog.ErrBroken) || err == nil && end.Seq < from.Seq; replaced && !restarted {
-			t.mu.Lock()
-			t.at, t.records, restarted = eventlog.Position{}, map[string]record{}, true
-			t.mu.Unlock()
-			continue
-		}
 		if err != nil {
 			return err
 		}
-		if t.apply(from, entries) >= end.Seq {
-			return nil
+		if end.Seq < from.Seq {
+			return fmt.Errorf("stream %s ends at %v, before %v: %w", Stream, end, from, eventlog.ErrBroken)
+		}
+		if at, err := t.apply(from, entries); err != nil || at >= end.Seq {
+			return err
 		}
 	}
 }
 
 // apply applies the entries after from, unless a concurrent call has done so. It returns the last applied sequence number.
-func (t *Tokens) apply(from eventlog.Position, entries []eventlog.Entry) uint64 {
+func (t *Tokens) apply(from eventlog.Position, entries []eventlog.Entry) (uint64, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.at != from {
-		return t.at.Seq
+	if t.tail.At != from {
+		return t.tail.At.Seq, nil
 	}
 	for _, e := range entries {
-		t.at = eventlog.Position{Seq: e.Seq, Hash: e.Hash(Stream)}
+		if err := t.tail.Take(e); err != nil {
+			return 0, err
+		}
 		var r record
 		if json.Unmarshal(e.Data, &r) != nil {
 			continue // a later version's format
@@ -198,5 +236,5 @@ func (t *Tokens) apply(from eventlog.Position, entries []eventlog.Entry) uint64 
 			t.records[r.ID] = r
 		}
 	}
-	return t.at.Seq
+	return t.tail.At.Seq, nil
 }
