@@ -188,6 +188,8 @@ func (n *Node) Leave(timeout time.Duration) bool {
 type CreatedJoinToken struct {
 	autoscale.Info
 	Token string `json:"token"`
+	// Warning is set if the node that created the token cannot admit nodes with it.
+	Warning string `json:"warning,omitempty"`
 }
 
 // adminJoinTokens adds the routes for join tokens to mux. POST takes {"region": "…", "life": "720h", "note": "…"}.
@@ -256,7 +258,32 @@ func (n *Node) createJoinToken(q *http.Request, tokens *autoscale.Tokens) (any, 
 	now := time.Now()
 	text, info, err := tokens.Create(q.Context(), autoscale.Info{Region: in.Region, Note: in.Note, Created: now, Expires: now.Add(life)}, ca)
 	if err == nil {
-		n.auditAdmin(q, audit.Entry{Action: "createJoinToken", Target: info.ID, Detail: fmt.Sprintf("region %s, valid for %v", in.Region, life)})
+		n.auditAdmin(q, audit.Entry{Action: "createJoinToken", Target: info.ID, Detail: fmt.Sprintf("region %s, valid for %s", in.Region, formatLife(life))})
 	}
-	return CreatedJoinToken{info, text}, err
+	return CreatedJoinToken{Info: info, Token: text, Warning: n.issuerWarning(in.Region, now)}, err
+}
+
+// issuerWarning returns a warning if this node has no valid issuer for a region, and "" otherwise.
+func (n *Node) issuerWarning(region rotunda.Region, now time.Time) string {
+	for _, file := range n.cfg.Autoscale.Issuers {
+		if issuer, err := identity.LoadIssuer(file, n.identity.Load().Roots, now); err == nil && issuer.Region == region {
+			return ""
+		}
+	}
+	return fmt.Sprintf("node %s has no valid issuer for region %s. The token works only at a node that lists one in autoscale.issuers; "+
+		"`rotunda certs issuer --region %[2]s` creates it.", n.cfg.ID, region)
+}
+
+// formatLife formats a token's lifetime as --life accepts it, such as 90d, 12h or 1h30m.
+func formatLife(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d%day == 0:
+		return fmt.Sprintf("%dd", d/day)
+	case d%time.Hour == 0:
+		return fmt.Sprintf("%dh", d/time.Hour)
+	case d%time.Minute == 0:
+		return strings.TrimSuffix(d.String(), "0s")
+	}
+	return d.String()
 }

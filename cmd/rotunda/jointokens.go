@@ -61,6 +61,9 @@ func newJoinTokensCreate(t *terminal) *cobra.Command {
 			if err := explain(at, at.Call(c.Context(), http.MethodPost, "/v1/join-tokens", request, &created)); err != nil {
 				return err
 			}
+			if created.Warning != "" {
+				fmt.Fprintf(t.err, "warning: %s\n", created.Warning)
+			}
 			if asJSON {
 				return t.printJSON(created)
 			}

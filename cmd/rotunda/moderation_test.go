@@ -61,6 +61,8 @@ func TestModerationFromATerminal(t *testing.T) {
 		}
 	}
 
+	awaitOutput(t, here, "warning: node us-east-1 has no valid issuer for region mars", "join-tokens", "create", "--region", "mars", "--life", "90d")
+	awaitOutput(t, here, `createJoinToken .* region mars, valid for 90d`, "audit")
 	awaitOutput(t, here, `(?m)voting +yes +yes$`, "log", "members")
 	if _, err := ada.Room(t.Context(), id); err != nil { // keeps the room loaded
 		t.Fatal(err)
