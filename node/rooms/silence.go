@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/cascade/plan"
 	"rotunda/control/room"
+	"rotunda/node/internal/health"
 	"rotunda/node/rooms/desired"
 )
 
@@ -50,8 +52,9 @@ func (rs *Rooms) MeasureSilence(now time.Time) (silent int, byHome map[rotunda.N
 	servers := slices.Collect(maps.Values(rs.served))
 	rs.mu.Unlock()
 	byHome = map[rotunda.NodeID]int{}
+	partition := rs.lastingPartition()
 	for _, r := range servers {
-		if listeners, home := r.measureSilence(now); listeners > 0 {
+		if listeners, home := r.measureSilence(now, partition); listeners > 0 {
 			silent += listeners
 			byHome[home] += listeners
 		}
@@ -60,15 +63,40 @@ func (rs *Rooms) MeasureSilence(now time.Time) (silent int, byHome map[rotunda.N
 	return silent, byHome
 }
 
-func (r *server) measureSilence(now time.Time) (silent int, home rotunda.NodeID) {
+// lastingPartition describes the current partition. Unlike the monitor's view, it does not lapse when gossip drops the
+// dead members.
+func (rs *Rooms) lastingPartition() plan.Partition {
+	if rs.cfg.Members == nil {
+		return rs.cfg.partition()
+	}
+	p := plan.Partition{Unreachable: map[rotunda.NodeID]plan.Probe{}}
+	for _, m := range rs.cfg.Members() {
+		if m.ID == rs.cfg.Node {
+			p.Isolated = m.Health.Isolated
+		} else if !health.Reachable(m) {
+			p.Unreachable[m.ID] = plan.Silent
+		}
+	}
+	return p
+}
+
+func (r *server) measureSilence(now time.Time, partition plan.Partition) (silent int, home rotunda.NodeID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	players, lastFrame := *r.audience.players.Load(), r.audience.lastFrame()
 	listeners := len(players) - len(*r.audience.stage.Load())
-	if r.state == nil || r.state.Phase != room.Live {
+	lastAudio := lastFrame
+	switch {
+	case r.state == nil || r.state.Phase != room.Live:
 		listeners = 0
+	case r.unmixed, partition.Isolated:
+		if stranded := strandedListeners(desiredRoom(r.state), partition, r.audience.users()); stranded > 0 {
+			listeners, lastAudio = stranded, time.Time{}
+		} else if r.unmixed {
+			lastAudio = now
+		}
 	}
-	added := r.wait.measure(now, lastFrame, listeners)
+	added := r.wait.measure(now, lastAudio, listeners)
 	if r.wait.listeners == 0 {
 		return 0, ""
 	}
@@ -80,6 +108,21 @@ func (r *server) measureSilence(now time.Time) (silent int, home rotunda.NodeID)
 		}
 	}
 	return listeners, r.state.Home
+}
+
+// strandedListeners returns the number of listeners if there are unmuted speakers and none is reachable, and otherwise 0.
+// Such listeners hear nothing, even if a standby on their side of the partition sends them an empty program.
+func strandedListeners(v desired.Room, p plan.Partition, players []rotunda.UserID) (listeners int) {
+	unmuted := slices.DeleteFunc(slices.Clone(v.Speakers), func(s desired.Speaker) bool { return s.Muted })
+	if len(unmuted) == 0 || slices.ContainsFunc(unmuted, func(s desired.Speaker) bool { return p.Reaches(s.Node) }) {
+		return 0
+	}
+	for _, u := range players {
+		if v.Hears(u) == desired.Mixed {
+			listeners++
+		}
+	}
+	return listeners
 }
 
 // silentListeners returns the result of the last measurement.

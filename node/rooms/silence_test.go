@@ -6,7 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"rotunda"
+	"rotunda/cascade/plan"
 	"rotunda/control/room"
+	"rotunda/node/rooms/desired"
 )
 
 func TestSilenceIsCountedWhileItLasts(t *testing.T) {
@@ -40,6 +43,25 @@ func TestSilenceIsCountedWhileItLasts(t *testing.T) {
 		}
 		if got != c.want || total != c.total {
 			t.Errorf("%s: %q and %v, want %q and %v", c.name, got, total, c.want, c.total)
+		}
+	}
+}
+
+func TestSilenceWithoutAHome(t *testing.T) {
+	p := plan.Partition{Unreachable: map[rotunda.NodeID]plan.Probe{"far": plan.Silent}}
+	far, near := desired.Speaker{User: "ada", Node: "far"}, desired.Speaker{User: "cyd", Node: "near"}
+	muted := func(s desired.Speaker) desired.Speaker { s.Muted = true; return s }
+	for _, c := range []struct {
+		speakers []desired.Speaker
+		want     int
+	}{
+		{[]desired.Speaker{far}, 3},
+		{[]desired.Speaker{far, muted(near)}, 2},
+		{[]desired.Speaker{far, near}, 0},
+		{[]desired.Speaker{muted(far)}, 0},
+	} {
+		if got := strandedListeners(desired.Room{Speakers: c.speakers}, p, []rotunda.UserID{"bob", "cyd", ""}); got != c.want {
+			t.Errorf("speakers %+v: %d silent listeners, want %d", c.speakers, got, c.want)
 		}
 	}
 }
