@@ -9,6 +9,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
+	"rotunda/control/room"
 	"rotunda/metrics"
 	"rotunda/node/audio/opus"
 	"rotunda/node/media"
@@ -141,6 +142,9 @@ func (r *server) replace(d desired.Duties) {
 		if slices.Contains(d.Over, m.desired()) {
 			if r.state.MicEpoch(m.user) > m.epoch {
 				m.session.Because(whip.Replaced)
+			}
+			if r.state.Phase == room.Ended {
+				m.session.Because(whip.RoomOver)
 			}
 			r.forget(m)
 		}
