@@ -7,6 +7,7 @@ import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { gzipSync } from "node:zlib";
 import path from "node:path";
 import { references, splitLanguages, staticImports } from "./messages.mjs";
+import { onDemandStyles } from "./styles.mjs";
 import { typesOf } from "./types.mjs";
 
 const here = import.meta.dirname;
@@ -38,10 +39,11 @@ const options = {
   metafile: true,
   logLevel: "warning",
 };
+const styles = onDemandStyles(options.target);
 // The first pass finds the sources of the first screens, and the second builds only their messages into the first load.
-const { inputs } = (await build({ ...options, write: false })).metafile;
+const { inputs } = (await build({ ...options, plugins: [styles], write: false })).metafile;
 const firstSources = await Promise.all([...staticImports(inputs, "src/main.tsx")].filter((file) => file.startsWith("src/")).map((file) => readFile(path.join(here, file), "utf8")));
-const { metafile } = await build({ ...options, plugins: [splitLanguages(references(firstSources))] });
+const { metafile } = await build({ ...options, plugins: [styles, splitLanguages(references(firstSources))] });
 
 const relative = (file) => path.relative(dist, path.join(here, file)).replaceAll("\\", "/");
 const outputs = Object.entries(metafile.outputs);
@@ -65,13 +67,18 @@ const withImports = (file, seen = new Set()) => {
 // What the script imports is named beside it, so that it is not fetched after it.
 const parts = [...withImports(script)].filter((file) => file !== script).map((file) => `<link rel="modulepreload" href="/${relative(file)}" />`);
 const languages = outputs.filter(([, { entryPoint }]) => entryPoint?.startsWith("src/text/messages/")).map(([file]) => file);
+// The lobby is an on-demand part. A visit that starts there preloads it, and the messages that it waits for.
+const lobby = [...withImports(entryOf("src/ui/lobby.tsx"))].filter((file) => !withImports(script).has(file));
+const rests = outputs.filter(([, { entryPoint }]) => entryPoint?.startsWith("rest:")).map(([file]) => file);
+const url = (file) => `/${relative(file)}`;
+const byLanguage = (files) => JSON.stringify(Object.fromEntries(files.map((file) => [path.basename(file).slice(0, 2), url(file)])));
 const start = await transform(await readFile(path.join(here, "src/start.ts"), "utf8"), {
   loader: "ts",
   minify: true,
   format: "iife",
   charset: "utf8",
   target: "es2022",
-  define: { LANGUAGES: JSON.stringify(Object.fromEntries(languages.map((file) => [path.basename(file).slice(0, 2), `/${relative(file)}`]))) },
+  define: { LANGUAGES: byLanguage(languages), RESTS: byLanguage(rests), LOBBY: JSON.stringify(lobby.map(url)) },
 });
 // What other pages load has names that stay.
 await build({

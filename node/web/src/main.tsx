@@ -1,19 +1,21 @@
 import type { JSX } from "preact";
 import { render } from "preact";
 import { App } from "./app.ts";
-import { speak, wanted } from "./text/text.ts";
+import { loadAllText, speak, wanted } from "./text/text.ts";
 import { AppContext, useApp, useLater, useStore } from "./ui/hooks.ts";
-import { Lobby } from "./ui/lobby.tsx";
 import { Notes } from "./ui/notes.tsx";
 import { Room } from "./ui/room.tsx";
+
+const loadLobby = () => import("./ui/lobby.tsx");
 
 /** Page chooses the screen, and owns the one live region that every screen shares. */
 function Page(): JSX.Element {
   const app = useApp();
   const { place, announcement } = useStore(app.state);
+  const lobby = useLater(place.room === null, loadLobby);
   return (
     <>
-      {place.room === null ? <Lobby /> : place.withdrawal ? <Withdrawal room={place.room} token={place.withdrawal} /> : <Room key={place.room} room={place.room} />}
+      {place.room === null ? lobby && <lobby.Lobby /> : place.withdrawal ? <Withdrawal room={place.room} token={place.withdrawal} /> : <Room key={place.room} room={place.room} />}
       <Notes answers />
       <p class="hidden" role="status" aria-live="polite">
         {announcement}
@@ -31,6 +33,7 @@ function Withdrawal(props: { room: string; token: string }): JSX.Element | null 
 /** Begins in the person's language, or in English where its messages do not come: a page with the wrong words is better than none. */
 async function begin(root: HTMLElement): Promise<void> {
   await speak(wanted()).catch(() => speak("en"));
+  if (location.pathname === "/") await Promise.all([loadLobby(), loadAllText()]); // a failure reloads the page, as for the main script
   render(
     <AppContext.Provider value={new App()}>
       <Page />

@@ -1,9 +1,13 @@
-// This script is inlined in the page and runs first. It preloads the user's language in parallel with the main script.
+// This script is inlined in the page and runs first. It preloads the user's language in parallel with the main script,
+// and the lobby if the visit starts there.
 // If the script, the style sheet or every language fails to load, for example after a network change, it waits until a
 // node responds and then reloads the page.
 
 /** The URL of each language file. The build defines it. */
 declare const LANGUAGES: Record<string, string>;
+/** The URL of the rest of each language, and the URLs of the lobby's scripts. */
+declare const RESTS: Record<string, string>;
+declare const LOBBY: string[];
 
 /** The first and the maximum retry delay, in ms. */
 const firstMs = 500;
@@ -51,5 +55,7 @@ try {
 } catch {
   // storage is unavailable
 }
-const spoken = [chosen, ...navigator.languages].map((each) => LANGUAGES[each?.slice(0, 2) ?? ""]).find((file) => file !== undefined);
-document.head.append(Object.assign(document.createElement("link"), { rel: "modulepreload", href: spoken ?? LANGUAGES["en"] }));
+const spoken = [chosen, ...navigator.languages].map((each) => each?.slice(0, 2) ?? "").find((each) => each in LANGUAGES) ?? "en";
+for (const href of [LANGUAGES[spoken], ...(location.pathname === "/" ? [RESTS[spoken], ...LOBBY] : [])]) {
+  document.head.append(Object.assign(document.createElement("link"), { rel: "modulepreload", href }));
+}

@@ -11,7 +11,7 @@ describe("the size of the first load", () => {
   const here = process.cwd(); // node/web: this runs from a bundle elsewhere
   const copy = mkdtempSync(path.join(tmpdir(), "rotunda-web-"));
   after(() => rmSync(copy, { recursive: true }));
-  for (const part of ["src", "public", "build.mjs", "messages.mjs", "types.mjs", "tsconfig.json"]) cpSync(path.join(here, part), path.join(copy, part), { recursive: true });
+  for (const part of ["src", "public", "build.mjs", "messages.mjs", "styles.mjs", "types.mjs", "tsconfig.json"]) cpSync(path.join(here, part), path.join(copy, part), { recursive: true });
   symlinkSync(path.join(here, "node_modules"), path.join(copy, "node_modules"));
   mkdirSync(path.join(copy, "dist"));
   const build = () => spawnSync(process.execPath, ["build.mjs"], { cwd: copy, encoding: "utf8" });
