@@ -53,7 +53,10 @@ func applyBrand(files map[string][]byte, b brand.Brand) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", manifestFile, err)
 	}
-	manifest["name"], manifest["short_name"], manifest["icons"] = b.Title(), b.Title(), []icon{appIcon}
+	manifest["name"], manifest["short_name"] = b.Title(), b.Title()
+	if b.Logo != nil && b.Raster() == nil { // the PNG icons cannot show an SVG logo
+		manifest["icons"] = []icon{appIcon}
+	}
 	files[manifestFile], err = json.Marshal(manifest)
 	return err
 }
@@ -91,9 +94,6 @@ func brandPage(page []byte, b brand.Brand, appIcon icon) []byte {
 	})
 	page = iconLink.ReplaceAllLiteral(page, fmt.Appendf(nil, `<link rel="icon" href="%s" type="%s" />`, appIcon.Src, appIcon.Type))
 	head := fmt.Appendf(nil, "  <meta name=\"application-name\" content=\"%s\" />\n", name)
-	if appIcon.Type == "image/png" {
-		head = fmt.Appendf(head, "    <link rel=\"apple-touch-icon\" href=\"%s\" />\n", appIcon.Src)
-	}
 	for _, link := range []struct{ rel, key, href string }{{"terms-of-service", "terms", b.Terms}, {"privacy-policy", "privacy", b.Privacy}, {"help", "contact", b.Contact}} {
 		if link.href != "" {
 			head = fmt.Appendf(head, "    <link rel=\"%s\" data-legal=\"%s\" href=\"%s\" />\n", link.rel, link.key, html.EscapeString(link.href))

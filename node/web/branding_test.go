@@ -75,10 +75,10 @@ func TestBrandedManifestAndIcon(t *testing.T) {
 		Icons []icon
 	}
 	body, _ := fetch(t, h, "/"+manifestFile)
-	if err := json.Unmarshal([]byte(body), &manifest); err != nil || manifest.Name != `"Harbour"` || len(manifest.Icons) != 1 || strings.Contains(body, brand.DefaultName) {
+	if err := json.Unmarshal([]byte(body), &manifest); err != nil || manifest.Name != `"Harbour"` || len(manifest.Icons) != 3 || strings.Contains(body, brand.DefaultName) {
 		t.Fatalf("manifest: %s, %v", body, err)
 	}
-	body, _ = fetch(t, h, manifest.Icons[0].Src)
+	body, _ = fetch(t, h, manifest.Icons[1].Src)
 	if c, err := png.DecodeConfig(strings.NewReader(body)); err != nil || c.Width != brand.IconSize || c.Height != brand.IconSize {
 		t.Errorf("icon: %d × %d, %v", c.Width, c.Height, err)
 	}

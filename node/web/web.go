@@ -44,10 +44,10 @@ The API under /v1 and the terminal client (rotunda speak, rotunda listen) work w
 
 // policy is the Content-Security-Policy of a page. Scripts, styles and pictures come from this node alone and nothing is evaluated; the inline
 // script and the branding's inline style are named by their hashes. The client may call other nodes, whose names nobody can know here: a listener moves to another
-// one when this one fails.
+// one when this one fails. The only Trusted Types policy creates the URL of the service worker.
 const policy = "default-src 'none'; script-src 'self'%s; style-src 'self'%s; img-src 'self' data:; media-src 'self' blob: https: http:; " +
 	"manifest-src 'self'; connect-src 'self' https: http:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " +
-	"require-trusted-types-for 'script'; trusted-types 'none'"
+	"require-trusted-types-for 'script'; trusted-types service-worker"
 
 // gzipMin is the size in bytes from which compressing pays: less fits into one packet anyway.
 const gzipMin = 1400
@@ -122,6 +122,7 @@ func newHandler(files fs.FS, b brand.Brand, tags func(rotunda.RoomID) string) (h
 		return nil, fmt.Errorf("read the bundle: %w", err)
 	}
 	mux := http.NewServeMux()
+	handleIcons(mux, b)
 	page := func(w http.ResponseWriter, r *http.Request, room rotunda.RoomID) {
 		a := assets["/index.html"]
 		if a != nil && tags != nil {
@@ -185,6 +186,9 @@ func newAsset(name string, body []byte) *asset {
 	}
 	if strings.HasPrefix(name, "assets/") { // named by a hash of their content
 		a.cache = "public, max-age=31536000, immutable"
+	}
+	if name == workerFile {
+		a.policy = workerPolicy
 	}
 	a.shared = strings.HasPrefix(name, "client/") || name == "rotunda-room.js"
 	a.etag = tagOf(body)
