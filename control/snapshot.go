@@ -13,6 +13,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/residency"
+	"rotunda/control/lobby"
 	"rotunda/control/room"
 )
 
@@ -25,8 +26,8 @@ const (
 	snapshotQueueMax = 64
 	// compactTimeout limits one snapshot and the compaction that follows it.
 	compactTimeout = 30 * time.Second
-	// retiredAfter is how long a failed to remove ended room from the directory. Its record stays in the log.
-	retiredAfter = 7 * 24 * time.Hour
+	// retiredAfter is how long an ended room stays in the directory. Its record stays in the log.
+	retiredAfter = lobby.EndedFor
 	// retireSpread staggers the nodes, so that usually only one retires a room.
 	retireSpread = time.Hour
 	// tidyEvery is how often a node looks for rooms to take out of the directory, tidyMax how many it takes at a time.
@@ -171,7 +172,7 @@ func (m *maintenance) retireEnded(ctx context.Context) {
 		if len(s.Barred) > 0 { // bans that hold in the host's other rooms too are read from here
 			continue
 		}
-		if s.Replay && now.Before(s.EndedAt.Add(m.cfg.Retention.Replays)) {
+		if (s.Replay || s.Recorded) && now.Before(s.EndedAt.Add(m.cfg.Retention.Replays)) {
 			continue
 		}
 		if n++; n > tidyMax || !m.c.Available() {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"hash/fnv"
 	"net/http"
+	"net/url"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -22,7 +24,10 @@ type (
 		Tag           string     `query:"tag" maxLength:"128" example:"sea" doc:"Only rooms with this tag."`
 		Search        string     `query:"q" maxLength:"200" example:"tide" doc:"Only rooms whose title, tags or host name contain all of these words."`
 		External      string     `query:"externalId" maxLength:"512" example:"lesson-42" doc:"Only rooms with this external ID."`
-		Order         listOrder  `query:"order" enum:"suggested" example:"suggested" doc:"Sort order. suggested requires state=live and ranks rooms by the caller's languages, then by listener count, with some new rooms mixed in. By default, scheduled rooms are sorted soonest first and all others newest first."`
+		Replay        string     `query:"replay" enum:"true,false" example:"true" doc:"Only rooms that have a public replay (true), or only rooms that have none (false)."`
+		Hosts         []string   `query:"host,explode" maxItems:"100" example:"[\"g_7h2k9m4p\"]" doc:"Only rooms of these hosts. Repeat the parameter for each host. A public replay belongs to the user who published it."`
+		Mine          bool       `query:"mine" example:"true" doc:"Only the caller's own rooms and recordings, including unlisted and private ones. Requires a token."`
+		Order         listOrder  `query:"order" enum:"suggested,agenda" example:"suggested" doc:"Sort order. suggested requires state=live and ranks rooms by the caller's languages, then by listener count, with some new rooms mixed in. agenda requires host or mine, and lists live, scheduled and ended rooms in that order; without mine, it omits ended rooms that have no public replay. By default, scheduled rooms are sorted soonest first and all others newest first."`
 		Languages     []string   `query:"languages" maxItems:"16" example:"[\"pt-BR\",\"en\"]" doc:"The caller's languages (RFC 5646), for order=suggested."`
 		Limit         int        `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
 		Cursor        string     `query:"cursor" maxLength:"512" doc:"The nextCursor value from the previous page."`
@@ -47,24 +52,31 @@ type (
 	}
 )
 
-const suggested listOrder = "suggested"
+const (
+	suggested listOrder = "suggested"
+	agenda    listOrder = "agenda"
+)
 
 func (a *API) registerLobby() {
 	register(a, operation{
 		id: "listRooms", method: http.MethodGet, path: "/v1/rooms", tag: "Rooms", summary: "List rooms",
 		about: "Lists the rooms in the lobby. Paging with cursors returns each room that exists throughout exactly once, even while " +
 			"other rooms are added or removed. Unlisted and private rooms, and rooms that ended locked, appear only with the " +
-			"token of their host or creator, a token for that room, or an operator token.",
-		errors: []int{http.StatusNotModified},
+			"token of their host or creator, a token for that room, or an operator token. An ended room is listed for a week, and a public " +
+			"replay for as long as its recording is kept.",
+		errors: []int{http.StatusNotModified, http.StatusUnauthorized},
 	}, a.listRooms)
 }
 
 func (a *API) listRooms(_ context.Context, in *listCall) (*listResponse, error) {
-	tag, err := room.Tag(in.Tag)
+	q, err := a.lobbyQuery(in)
 	if err != nil {
 		return nil, err
 	}
-	q, index := lobby.NewQuery(tag, in.Search, in.External).For(a.lobbyCaller(in.Authorization)), a.cfg.Control.List(in.State)
+	index := a.cfg.Control.List(in.State)
+	if in.Order == agenda {
+		index = *index.Agenda(q)
+	}
 	counts := a.countHistory.at(time.Time{}, a.cfg.Now(), a.listenerCounts)
 	var rooms []*lobby.Entry
 	out := &listResponse{Status: http.StatusOK}
@@ -96,29 +108,74 @@ func (a *API) listRooms(_ context.Context, in *listCall) (*listResponse, error) 
 			out.Body.NextCursor = place{next.Rank, string(next.ID)}.cursor()
 		}
 	}
-	out.Body.Rooms = listed(rooms, counts.listeners)
-	out.Link = nextLink("/v1/rooms", map[string]string{
-		"state": string(in.State), "tag": in.Tag, "q": in.Search, "externalId": in.External, "order": string(in.Order), "languages": strings.Join(in.Languages, ","),
-	}, in.Limit, out.Body.NextCursor)
+	out.Body.Rooms = listed(q, rooms, counts.listeners)
+	out.Link = in.nextLink(out.Body.NextCursor)
 	if out.ETag = out.Body.etag(); out.ETag == in.IfNoneMatch {
 		return &listResponse{Status: http.StatusNotModified, ETag: out.ETag}, nil
 	}
 	return out, nil
 }
 
-// lobbyCaller identifies the caller of a list request. The lobby needs no token, so an invalid token is treated as absent.
-func (a *API) lobbyCaller(authorization string) lobby.Caller {
-	c, err := a.Authenticate(&http.Request{Header: http.Header{"Authorization": {authorization}}})
+// lobbyQuery returns the query of a list request. Only mine needs a token; otherwise an invalid token is treated as absent.
+func (a *API) lobbyQuery(in *listCall) (lobby.Query, error) {
+	tag, err := room.Tag(in.Tag)
 	if err != nil {
-		return lobby.Caller{}
+		return lobby.Query{}, err
 	}
-	return lobby.Caller{User: c.User, Room: c.Room, Operator: c.Operator}
+	if in.Order == agenda && !in.Mine && len(in.Hosts) == 0 {
+		return lobby.Query{}, fmt.Errorf("order: %w: agenda requires host or mine", room.ErrInvalid)
+	}
+	f := lobby.Filter{Mine: in.Mine}
+	if in.Replay != "" {
+		f.Replay = new(in.Replay == "true")
+	}
+	for _, host := range in.Hosts {
+		f.Hosts = append(f.Hosts, rotunda.UserID(host))
+	}
+	q := a.asOfNow(lobby.NewQuery(tag, in.Search, in.External).Where(f))
+	c, err := a.Authenticate(&http.Request{Header: http.Header{"Authorization": {in.Authorization}}})
+	switch {
+	case err == nil:
+		q = q.For(lobby.Caller{User: c.User, Room: c.Room, Operator: c.Operator})
+	case in.Mine:
+		return lobby.Query{}, err
+	}
+	return q, nil
 }
 
-func listed(rooms []*lobby.Entry, listeners map[rotunda.RoomID]int) []listedRoom {
+// asOfNow returns q for the current time, so that it omits expired replays.
+func (a *API) asOfNow(q lobby.Query) lobby.Query {
+	var kept time.Duration
+	if a.cfg.Recordings != nil {
+		kept = a.cfg.Recordings.Kept()
+	}
+	return q.At(a.cfg.Now(), kept)
+}
+
+// nextLink returns the Link header that leads to the page at cursor, or "" if cursor is empty.
+func (in *listCall) nextLink(cursor string) string {
+	if cursor == "" {
+		return ""
+	}
+	q := url.Values{"host": in.Hosts}
+	for name, v := range map[string]string{
+		"state": string(in.State), "tag": in.Tag, "q": in.Search, "externalId": in.External, "order": string(in.Order),
+		"languages": strings.Join(in.Languages, ","), "replay": in.Replay, "cursor": cursor, "limit": strconv.Itoa(in.Limit),
+	} {
+		if v != "" {
+			q.Set(name, v)
+		}
+	}
+	if in.Mine {
+		q.Set("mine", "true")
+	}
+	return "</v1/rooms?" + q.Encode() + `>; rel="next"`
+}
+
+func listed(q lobby.Query, rooms []*lobby.Entry, listeners map[rotunda.RoomID]int) []listedRoom {
 	out := make([]listedRoom, len(rooms))
 	for i, e := range rooms {
-		out[i].Summary = e.Summary
+		out[i].Summary = q.Summary(e)
 		out[i].Tags = append([]string{}, e.Tags...) // encode an empty list as [], not null
 		if n, known := listeners[e.ID]; known && e.State == room.Live {
 			out[i].Listeners = &n

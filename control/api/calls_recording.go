@@ -135,6 +135,8 @@ type (
 		Complete bool               `json:"complete" doc:"False if parts may be missing because a node that stores them is unreachable. The file is rebuilt when the node returns." example:"true"`
 		Chapters []recordingChapter `json:"chapters" nullable:"false" doc:"The chapters that the owner has set. By default, they are derived from the room's titles and pinned links."`
 
+		AllChapters []chapterName `json:"allChapters,omitempty" nullable:"false" doc:"All chapters, including those that trimming has removed. Only the recording's owner receives them."`
+
 		Pauses []recordingPause `json:"pauses" nullable:"false" doc:"Silences of two seconds or more."`
 		Skips  []recordingSkip  `json:"skips" nullable:"false" doc:"The places where long silences were shortened. The wall-clock time of a position is began, plus the position, plus the lengths of all skips up to it."`
 		Turns  []recordingTurn  `json:"turns" nullable:"false" doc:"Speaker turns, sorted by start time. Pauses shorter than three seconds do not end a turn, and speech shorter than a second is omitted."`
@@ -273,9 +275,23 @@ func (a *API) indexOf(ctx context.Context, in *recordingCall) (*recordingBody, e
 		pauses = append(pauses, recordingPause{p.From.Seconds(), p.Until.Seconds()})
 	}
 	return &recordingBody{
-		Began: index.Began, Duration: index.Length.Seconds(), Size: size, Expires: s.EndedAt.Add(a.cfg.Recordings.Kept()), Access: accesses[edition.Access],
+		AllChapters: ownChapters(ctx, s),
+		Began:       index.Began, Duration: index.Length.Seconds(), Size: size, Expires: s.EndedAt.Add(a.cfg.Recordings.Kept()), Access: accesses[edition.Access],
 		Cut: !edition.Begins.IsZero() || !edition.Ends.IsZero(), Complete: index.Complete, Chapters: chapters, Pauses: pauses, Skips: skips, Turns: turnsOf(s, index.Turns),
 	}, nil
+}
+
+// ownChapters returns all chapters of a recording if the caller owns it, so that an edit can keep those outside the trim.
+func ownChapters(ctx context.Context, s *room.State) (all []chapterName) {
+	who, known := ctx.Value(claimsKey{}).(token.Claims)
+	if !known || !s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}) {
+		return nil
+	}
+	for _, c := range s.Chapters() {
+		title := []rune(c.Title) // a default chapter is named after a pin, which can be longer than a title
+		all = append(all, chapterName{c.At, string(title[:min(len(title), room.ChapterTitleMax)])})
+	}
+	return all
 }
 
 // RecordedChapter is a chapter and its position in the file.

@@ -10,7 +10,7 @@ import (
 type Index struct {
 	phase    room.Phase // empty for all rooms
 	entries  []*Entry
-	unlisted int  // number of entries hidden from the public
+	unlisted int  // number of entries that may be hidden from the public
 	shared   bool // entries is shared with a reader; copy it before the next change
 }
 
@@ -68,7 +68,7 @@ func (s *Index) Replace(before, after *Entry) {
 }
 
 func unlisted(e *Entry) int {
-	if e == nil || e.Listed() {
+	if e == nil || e.Listed() && !e.Recorded {
 		return 0
 	}
 	return 1

@@ -64,6 +64,9 @@ func (p SortKey) compare(o SortKey) int {
 // sortKey returns the room's sort key in the list of the given phase. An empty phase means the list of all rooms. The
 // list of scheduled rooms is sorted soonest first, and the other lists newest first.
 func (e *Entry) sortKey(list room.Phase) SortKey {
+	if list == agenda {
+		return e.agendaKey()
+	}
 	if list == room.Scheduled && e.StartsAt != nil {
 		return SortKey{e.StartsAt.UnixMilli(), e.ID}
 	}
@@ -76,6 +79,10 @@ type Query struct {
 	words    []string
 	external string
 	caller   Caller
+	filter   Filter
+
+	listedSince time.Time // rooms that ended earlier are no longer listed
+	keptSince   time.Time // the recordings of rooms that ended earlier have expired
 }
 
 // Caller identifies the user who requests a list. Unlisted rooms appear only for their host and creator, for tokens
@@ -84,10 +91,6 @@ type Caller struct {
 	User     rotunda.UserID // empty if anonymous
 	Room     rotunda.RoomID // the room that the token is limited to, if any
 	Operator bool
-}
-
-func (c Caller) sees(e *Entry) bool {
-	return e.Listed() || c.Operator || c.Room == e.ID || c.Room == "" && c.User != "" && (c.User == e.Host || c.User == e.Creator)
 }
 
 // For returns the query with c as its caller.
@@ -99,13 +102,16 @@ func (q Query) For(c Caller) Query {
 // NewQuery returns a query for rooms that have the tag (normalized as by room.Tag) and the external ID, and whose
 // title, tags or host name contain every word of search. Each argument may be empty.
 func NewQuery(tag, search, external string) Query {
-	return Query{tag, strings.Fields(sanitize.Fold(search)), strings.TrimSpace(external), Caller{}}
+	return Query{tag: tag, words: strings.Fields(sanitize.Fold(search)), external: strings.TrimSpace(external)}
 }
 
-func (q Query) all() bool { return q.tag == "" && len(q.words) == 0 && q.external == "" }
+func (q Query) all() bool {
+	f := q.filter
+	return q.tag == "" && len(q.words) == 0 && q.external == "" && f.Replay == nil && len(f.Hosts) == 0 && !f.Mine
+}
 
 func (q Query) matches(e *Entry) bool {
-	if !q.caller.sees(e) || q.tag != "" && !slices.Contains(e.Tags, q.tag) || q.external != "" && q.external != e.External {
+	if !q.visible(e) || !q.passesFilter(e) || q.tag != "" && !slices.Contains(e.Tags, q.tag) || q.external != "" && q.external != e.External {
 		return false
 	}
 	return !slices.ContainsFunc(q.words, func(word string) bool { return !strings.Contains(e.words, word) })

@@ -220,3 +220,17 @@ func (r *Recording) addNode(id rotunda.NodeID) {
 	nodes := append(slices.DeleteFunc(slices.Clone(r.Nodes), func(n rotunda.NodeID) bool { return n == id }), id)
 	r.Nodes = nodes[max(0, len(nodes)-recordersMax):]
 }
+
+// summarizeRecording adds what lists show of an ended room's recording. If every speaker has withdrawn, there is no audio.
+func (s *State) summarizeRecording(v *Summary) {
+	if s.Phase != Ended || s.Recording.Since.IsZero() || len(s.agreed) == 0 {
+		return
+	}
+	v.Recorded, v.Replay = true, s.Recording.Edit.Access == AccessPublic && !s.ID.Private()
+	if owner, _ := s.RecordingOwner(); owner != s.Host {
+		v.RecordingOwner = owner
+	}
+	if v.Replay && s.Publisher() != s.Host {
+		v.Publisher = s.Publisher()
+	}
+}

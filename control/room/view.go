@@ -280,6 +280,9 @@ type Summary struct {
 	Visibility Visibility     `json:"visibility,omitempty" enum:"unlisted,private" doc:"Omitted for a public room." example:"unlisted"`
 	Creator    rotunda.UserID `json:"creator,omitempty" doc:"The creator of an unlisted or private room, who can see it in lists." example:"ada"`
 	Publisher  rotunda.UserID `json:"publisher,omitempty" doc:"The user whose podcast feed lists the recording, if that is not the host." example:"g_7h2k9m4p"`
+	// Recorded and RecordingOwner keep a recording in its owner's list. Logs of older versions have neither.
+	Recorded       bool           `json:"recorded,omitempty" doc:"Whether the room has ended and has a recording, whoever may play it." example:"true"`
+	RecordingOwner rotunda.UserID `json:"recordingOwner,omitempty" doc:"The user who owns the recording, if that is not the host." example:"g_7h2k9m4p"`
 	// Regions are those that the room's audio and content stay in. Nodes elsewhere do not list it.
 	Regions []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"The regions that the room's audio and content are restricted to. Omitted if the room is unrestricted." example:"[\"eu-west\"]"`
 	// Faces and Queue are what a list shows of a live room besides. Logs of older versions have neither.
@@ -333,14 +336,11 @@ func (s *State) Summary() Summary {
 		Tags: append([]string{}, s.Details.Tags...), Language: s.Details.Language, StartsAt: unlessZero(s.Details.StartsAt),
 		CreatedAt: s.CreatedAt, StartedAt: unlessZero(s.StartedAt), EndedAt: unlessZero(s.EndedAt), Host: s.Host,
 		HostName: s.stage[s.Host].Name, Home: s.Home, Standby: s.Standby.Node, Speakers: len(s.stage), Locked: s.Locked(), Regions: slices.Clone(s.Fence), Barred: s.bars(),
-		Replay: s.Phase == Ended && s.Recording.Edit.Access == AccessPublic && !s.ID.Private(),
 	}
 	if s.Visibility() != Public {
 		v.Visibility, v.Creator = s.Visibility(), s.Admission.Creator
 	}
-	if v.Replay && s.Publisher() != s.Host {
-		v.Publisher = s.Publisher()
-	}
+	s.summarizeRecording(&v)
 	if s.Phase == Live {
 		s.summarizeStage(&v)
 	}

@@ -105,7 +105,7 @@ interface Rooms extends ListState {
 }
 
 /** useRooms is a list of what is wanted, which is looked at again and again: where somebody reads it, and nowhere else. */
-function useRooms(state: Listing["state"], slower: number): Rooms {
+function useRooms(state: NonNullable<Listing["state"]>, slower: number): Rooms {
   const app = useApp();
   useStore(app.lobby.wanted);
   const list = app.lobby.list(state, [language, ...navigator.languages].slice(0, 8));

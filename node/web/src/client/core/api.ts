@@ -26,11 +26,14 @@ export interface Summary {
   seq?: number;
   faces?: Array<{ user: string; name: string }>; // others on stage than the host
   queue?: View["queue"];
+  replay?: boolean; // it has a public replay
+  recorded?: boolean; // it has a recording, whoever may play it
 }
 
 /** What a list of rooms is to have. Languages put live rooms into the order that suits somebody who speaks these. */
 export interface Listing {
-  state: "live" | "scheduled" | "ended";
+  state?: "live" | "scheduled" | "ended";
+  filter?: Array<[name: string, value: string]>; // further query parameters, such as host, mine and replay
   tag?: string;
   search?: string;
   languages?: readonly string[];
@@ -175,10 +178,10 @@ export class Api {
   }
 
   /** rooms answers one page of rooms; null where it shows the same as the known one. */
-  async rooms({ state, tag = "", search = "", languages, limit = 50, cursor = "", known = "" }: Listing): Promise<Page | null> {
+  async rooms({ state, filter = [], tag = "", search = "", languages, limit = 50, cursor = "", known = "" }: Listing): Promise<Page | null> {
     const headers: Record<string, string> = known === "" ? {} : { "If-None-Match": known };
     const response = await withAdded((added) => {
-      const query = new URLSearchParams({ state, limit: String(limit) });
+      const query = new URLSearchParams([...(state ? [["state", state]] : []), ["limit", String(limit)], ...filter]);
       const more = added ? { q: search, ...(languages ? { order: "suggested", languages: languages.join(",") } : {}) } : {};
       for (const [name, value] of Object.entries({ tag, cursor, ...more })) if (value !== "") query.set(name, value);
       return this.#ask(`/v1/rooms?${query}`, { headers, signal: AbortSignal.timeout(timeoutMs), cache: "no-store" });

@@ -78,7 +78,7 @@ export class Lobby {
    * list returns the list of rooms in a state that match the current search. languages are the user's preferred
    * languages.
    */
-  list(state: Listing["state"], languages: readonly string[]): RoomList {
+  list(state: NonNullable<Listing["state"]>, languages: readonly string[]): RoomList {
     const { tag, search } = this.wanted.value;
     const listing: Listing = { state, tag, search, limit: state === "ended" ? endedMax : pageSize, ...(state === "live" ? { languages } : {}) };
     const key = JSON.stringify(listing);
