@@ -180,7 +180,7 @@ func TestASpeakersPageFallsSilent(t *testing.T) {
 			until(t, "Bob's microphone is taken", func() bool { p, _ := ada.member(room, user); return p.Live })
 			if !muted {
 				bob.press("Unmute")
-				bob.sees("You are heard")
+				bob.sees("You are live")
 			}
 			faults[i].do(t, mesh, 2)
 			free()
@@ -189,7 +189,7 @@ func TestASpeakersPageFallsSilent(t *testing.T) {
 			if muted { // and the page knows it
 				bob.press("Unmute")
 			}
-			bob.sees("You are heard")
+			bob.sees("You are live")
 			until(t, "Bob is open", func() bool { p, _ := ada.member(room, user); return p.Live && !p.Muted })
 		})
 	}

@@ -101,7 +101,7 @@ func TestConsoleModeration(t *testing.T) {
 		p.sees("Ask to speak")
 	}
 	bob.press("Ask to speak") // his name is then in the control log, so the report does not depend on a lookup with a timeout
-	bob.sees("Take hand down")
+	bob.sees("Lower hand")
 	olga := openConsole(t, mesh.urls[2], consoleOperator(t, mesh))
 	olga.press("Reports")
 	olga.sees("No open reports")
@@ -110,7 +110,7 @@ func TestConsoleModeration(t *testing.T) {
 	cyd.clickOn(`//dialog//button[contains(., "Report")]`)
 	cyd.tick("Spam or fraud")
 	cyd.fill("What happened?", note)
-	cyd.press("Send the report")
+	cyd.press("Send report")
 
 	for _, text := range []string{"Spam or fraud", "Bob", "Cyd", "Night owls", note} {
 		olga.sees(text)
@@ -121,7 +121,7 @@ func TestConsoleModeration(t *testing.T) {
 	olga.fill("Answer to the reporter", "Bob is banned. Thank you.")
 	olga.confirm("Ban and answer")
 	olga.sees("No open reports")
-	bob.sees("You cannot come back to this room")
+	bob.sees("You cannot rejoin this room")
 	cyd.sees("Bob is banned. Thank you.")
 
 	olga.press("Bans")
@@ -151,7 +151,7 @@ func TestConsoleInFirefox(t *testing.T) {
 	fox.do("press Bob, Speaker")
 	fox.do("press Report")
 	fox.do("tick Harassment")
-	fox.do("press Send the report")
+	fox.do("press Send report")
 	sees("Your report was sent.")
 
 	fox.do("visit " + node + "/console#token=" + consoleOperator(t, mesh).Token)

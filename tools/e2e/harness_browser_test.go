@@ -237,9 +237,9 @@ func (p *page) opensRoom(node, title string) (link string) {
 	p.t.Helper()
 	p.open(node + "/?raw")
 	p.press("Start a room")
-	p.fill("What is it about?", title)
+	p.fill("Room title", title)
 	p.fill("Your name", p.who)
-	p.press("Open the room")
+	p.press("Go live")
 	p.until("is in their room", phase("live"), patience)
 	return strings.TrimPrefix(p.location(), node)
 }

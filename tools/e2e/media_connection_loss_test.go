@@ -48,7 +48,7 @@ func TestCatchUpAfterOutage(t *testing.T) {
 	bob.hears(bobsVoice, false)
 	bob.hearsTone(again)
 	bob.look("catching-up")
-	bob.press("Back to live")
+	bob.press("Jump to live")
 	bob.hearsTone(live)
 	bob.run(offered + ` === null`)
 
@@ -63,7 +63,7 @@ func TestCatchUpAfterOutage(t *testing.T) {
 	bob.hearsNothing() // the node is asked for whole seconds
 	bob.awayFor(tunnel)
 	bob.press("seconds you missed")
-	bob.sees("There is nothing to hear again.")
+	bob.sees("There is nothing to replay.")
 }
 
 // offered is the expression for what the page says of what was missed.

@@ -117,7 +117,7 @@ func TestFirefox(t *testing.T) {
 	ada.call("POST", "/v1/rooms/"+room+"/requests/"+user+"/approve", "{}", http.StatusOK, nil)
 	fay.do("press Turn on microphone")
 	fay.do("press Unmute")
-	fay.until("shows that Fay is heard", func(s firefoxState) bool { return strings.Contains(s.Text, "You are heard") })
+	fay.until("shows that Fay is heard", func(s firefoxState) bool { return strings.Contains(s.Text, "You are live") })
 	_ = speak.cmd.Process.Kill() // any audio forwarded from now on is Fay's, at whichever node her page chose as the nearest
 	speak.ended <- <-speak.ended
 	passed := func() (n float64) {

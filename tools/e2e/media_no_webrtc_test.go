@@ -9,7 +9,7 @@ func TestBrowserWithoutWebRTC(t *testing.T) {
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
 	bob.first(`delete window.RTCPeerConnection; delete window.webkitRTCPeerConnection`)
 	bob.openAndStay(mesh.urls[1]+"/r/"+room, mesh) // a script cannot read the audio of another node's stream
-	bob.sees("This browser can only listen.")
+	bob.sees("This browser supports listening only.")
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.hearsTone(again) // over HTTP, not WebRTC

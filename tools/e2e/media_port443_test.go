@@ -128,7 +128,7 @@ func converse(t *testing.T, host *caller, room, link string, bob *page, stopHost
 	fay.until("hears Bob", func(s firefoxState) bool { return s.Level > loud && slices.Contains(s.Speaking, "Bob") })
 	fay.do("press Turn on microphone")
 	fay.do("press Unmute")
-	fay.until("is heard", func(s firefoxState) bool { return strings.Contains(s.Text, "You are heard") })
+	fay.until("is heard", func(s firefoxState) bool { return strings.Contains(s.Text, "You are live") })
 	bob.hearsLive("Fay")
 }
 

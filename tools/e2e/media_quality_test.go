@@ -217,7 +217,7 @@ func (m *mesh) compareWithDirect(t *testing.T, r *trial, name string, voices [][
 		cyd.fill("Your name", "Cyd")
 		cyd.press("Start listening")
 		cyd.press("Ask to speak")
-		ada.press("Let Cyd speak")
+		ada.press("Approve Cyd")
 		cyd.speaksUp()
 	}
 	bob.open(m.urls[1] + link)

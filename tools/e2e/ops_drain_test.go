@@ -67,7 +67,7 @@ func speakersPageIsDrained(t *testing.T, r *trial) {
 	ada.until("speaks at another node", `performance.getEntriesByType("resource").some(e => new URL(e.name).pathname.endsWith("/whip") && !e.name.startsWith(location.origin))`, patience)
 	bob.heardOn(r, seconds)
 	ada.until("is calm", phase("live"), patience)
-	ada.sees("You are heard")
+	ada.sees("You are live")
 	bob.until("was not disturbed", phase("live"), patience)
 }
 

@@ -31,9 +31,9 @@ func theOnlyNodeRestarts(t *testing.T, r *trial) {
 	ended := time.Now()
 	mesh.terminate(t, 0)
 	for _, p := range []*page{ada, bob} {
-		p.sees("The server is starting again.")
+		p.sees("The server is restarting.")
 		p.until("shows that it is reconnecting", phase("reconnecting"), patience)
-		p.doesNotSee("You are heard")
+		p.doesNotSee("You are live")
 	}
 	away := restartAndResume(t, r, "restart", mesh, ada, bob, ended)
 	bob.doesNotSee("you missed") // the missed audio does not exist anywhere
@@ -48,7 +48,7 @@ func theOnlyNodeRestarts(t *testing.T, r *trial) {
 
 	// The accessibility check comes last, because it can take longer than a terminal client waits for its node.
 	mesh.terminate(t, 0)
-	bob.sees("The server is starting again.")
+	bob.sees("The server is restarting.")
 	bob.look("restart-waits")
 }
 
@@ -66,9 +66,9 @@ func restartAndResume(t *testing.T, r *trial, name string, mesh *mesh, ada, bob 
 	bob.hears(adasVoice, true)
 	for _, p := range []*page{ada, bob} {
 		p.until("is live again", phase("live"), patience)
-		p.doesNotSee("The server is starting again.")
+		p.doesNotSee("The server is restarting.")
 	}
-	ada.sees("You are heard")
+	ada.sees("You are live")
 	bob.watchNextTrack()
 	return began.Sub(ended)
 }

@@ -34,37 +34,37 @@ func TestAudioInterruptions(t *testing.T) {
 		})
 	}
 	ada.press("Turn on microphone")
-	ada.sees("Your microphone is not there. The browser's choice is used.")
+	ada.sees("Your microphone was not found. The default device is used instead.")
 	ada.press("Unmute")
 	othersSee(false)
 
 	ada.run(`window.testTrack.dispatchEvent(new Event("mute"))`)
-	ada.sees("Your microphone is in use, by a call perhaps.")
+	ada.sees("Your microphone is in use, possibly by a call.")
 	othersSee(true)
 	ada.run(`window.testTrack.dispatchEvent(new Event("unmute"))`)
-	ada.sees("You are heard")
+	ada.sees("You are live")
 	othersSee(false)
 
 	ada.run(`window.testTrack.dispatchEvent(new Event("ended"))`)
-	ada.sees("Your microphone is not there any more. You are muted.")
+	ada.sees("Your microphone was disconnected. You are muted.")
 	othersSee(true)
 	ada.press("Unmute")
-	ada.sees("You are heard") // through the browser's default microphone
+	ada.sees("You are live") // through the browser's default microphone
 	othersSee(false)
 
 	cyd := openBrowser(t, "Cyd", bobsVoice.record(t))
 	cyd.first(`localStorage.getItem("rotunda.identity") ?? localStorage.setItem("rotunda.identity", JSON.stringify({user: "g_cyd", name: "Cyd", token: "of.yesterdays.mesh"}))`)
 	cyd.open(mesh.urls[0] + "/r/" + room)
-	cyd.sees("Say your name again") // the saved token is not valid in this mesh
+	cyd.sees("Enter your name again") // the saved token is not valid in this mesh
 	cyd.fill("Your name", "Cyd")    // the name field appears without another tap
 	cyd.press("Start listening")
 	cyd.hears(adasVoice, true)
 	cyd.run(`(HTMLMediaElement.prototype.testPlay = HTMLMediaElement.prototype.play,
 		HTMLMediaElement.prototype.play = () => Promise.reject(new DOMException("a tap is needed", "NotAllowedError")),
 		document.querySelectorAll("audio").forEach((a) => a.pause()), true)`)
-	cyd.sees("Tap to hear the room")
+	cyd.sees("Tap to play audio")
 	cyd.run(`(HTMLMediaElement.prototype.play = HTMLMediaElement.prototype.testPlay, true)`)
-	cyd.press("Tap to hear the room")
+	cyd.press("Tap to play audio")
 	cyd.hears(adasVoice, true)
-	cyd.until("is asked for no more taps", `!document.body.innerText.includes("Tap to hear the room")`, patience)
+	cyd.until("is asked for no more taps", `!document.body.innerText.includes("Tap to play audio")`, patience)
 }

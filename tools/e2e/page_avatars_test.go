@@ -37,10 +37,10 @@ func TestAvatars(t *testing.T) {
 	ada.uploads(broad(t))
 	ada.until("sees her picture", `document.querySelector("dialog .avatar img")?.naturalWidth === 256`, patience)
 	ada.fill("Your name", "Ada L.")
-	ada.fill("A line about you", "Engines, and what they may weave")
+	ada.fill("Bio", "Engines, and what they may weave")
 	ada.look("profile-with-picture")
 	ada.press("Save")
-	ada.sees("Your profile is saved.")
+	ada.sees("Profile saved.")
 	for _, p := range []*page{ada, bob} {
 		p.until("sees her new name on stage", tile("Ada L.", "live", "false"), patience)
 	}
@@ -58,7 +58,7 @@ func TestAvatars(t *testing.T) {
 		t.Fatal(err)
 	}
 	ada.uploads(text)
-	ada.sees("This file is not a picture")
+	ada.sees("This file is not a supported image")
 	heic := filepath.Join(t.TempDir(), "IMG_0042.HEIC")
 	if err := os.WriteFile(heic, []byte("\x00\x00\x00\x24ftypheic\x00\x00\x00\x00mif1heic"), 0o644); err != nil {
 		t.Fatal(err)

@@ -62,7 +62,7 @@ func TestEveryControlCanBePressed(t *testing.T) {
 	l.fill("Your name", "Ada")
 	l.press("Start listening")
 	l.checkDialog("rules")
-	l.press("I will keep to the house rules")
+	l.press("I agree to the room rules")
 	l.until("listens", phase("live"), patience)
 	ada := l.identity()
 	l.run(`(window.testAway = new RTCPeerConnection().getStats(), window.testSince = performance.now(), window.testFetch = window.fetch,
@@ -78,12 +78,12 @@ func TestEveryControlCanBePressed(t *testing.T) {
 	l.run(`(window.testAway = null, true)`)
 	l.sees("seconds you missed")
 	l.check("hand up, and something missed")
-	l.press("Take hand down")
+	l.press("Lower hand")
 	l.sees("Ask to speak")
 	zoe.call("POST", path+"/invitations", `{"user":"`+ada.User+`"}`, http.StatusOK, nil)
-	l.sees("invites you to speak")
+	l.sees("invited you to speak")
 	l.check("invited")
-	l.press("Come on stage")
+	l.press("Join as speaker")
 	l.sees("Turn on microphone")
 	l.check("on stage")
 
@@ -95,7 +95,7 @@ func TestEveryControlCanBePressed(t *testing.T) {
 	bo.call("POST", path+"/requests", `{"note":"About crystal sets"}`, http.StatusOK, nil)
 	l.press("Turn on microphone")
 	l.sees("You are talking, but you are muted.")
-	l.run(`(() => { const note = document.createElement("div"); note.className = "note"; note.textContent = "A host warns you: let others finish. ".repeat(6); document.querySelector(".notes").append(note); return true })()`)
+	l.run(`(() => { const note = document.createElement("div"); note.className = "note"; note.textContent = "Warning from a host: let others finish. ".repeat(6); document.querySelector(".notes").append(note); return true })()`)
 	l.checkCombinations("host, talking while muted, and a long note", 1, len(layoutFonts))
 	l.run(`window.testTrack.dispatchEvent(new Event("mute"))`)
 	l.sees("Your microphone is in use")
@@ -105,7 +105,7 @@ func TestEveryControlCanBePressed(t *testing.T) {
 		l.checkDialog(sheet)
 		l.closes()
 	}
-	for _, item := range []string{"", "People in the room", "Show a link", "Talk time", "Your profile", "Report this room", "Change title and settings", "Turns", "Record of decisions", "End room"} {
+	for _, item := range []string{"", "Participants", "Pin a link", "Talk time", "Your profile", "Report this room", "Edit room", "Turns", "Moderation log", "End room"} {
 		l.press("More")
 		if item != "" {
 			l.press(item)
@@ -117,7 +117,7 @@ func TestEveryControlCanBePressed(t *testing.T) {
 	l.sees("You are speaking on another device.")
 	l.check("elsewhere")
 	l.open(mesh.urls[0] + "/r/nosuchroom")
-	l.sees("There is no such room")
+	l.sees("Room not found")
 	l.check("unknown")
 }
 

@@ -20,14 +20,14 @@ func TestAHostSpeaksOnOneNodeAndIsHeardOnAnother(t *testing.T) {
 	// Ada opens a room on the first node. Her microphone is off, then on and muted, then open.
 	ada.open(mesh.urls[0] + "/?raw")
 	ada.press("Start a room")
-	ada.fill("What is it about?", title)
+	ada.fill("Room title", title)
 	ada.fill("Your name", "Ada")
-	ada.press("Open the room")
+	ada.press("Go live")
 	ada.until("is in her room", phase("live"), patience)
 	ada.press("Turn on microphone")
 	ada.sees("ou are muted") // or, as the fake microphone is never silent: "You are talking, but you are muted."
 	ada.press("Unmute")
-	ada.sees("You are heard")
+	ada.sees("You are live")
 
 	// Bob finds it in another node's lobby, looks in without a microphone, and taps once.
 	bob.open(mesh.urls[1] + "/?raw")
@@ -51,13 +51,13 @@ func TestAHostSpeaksOnOneNodeAndIsHeardOnAnother(t *testing.T) {
 
 	// Bob asks, Ada lets him in, and he is heard.
 	bob.press("Ask to speak")
-	bob.sees("Your hand is up. You are next.")
-	ada.press("Let Bob speak")
+	bob.sees("Your hand is raised. You are next.")
+	ada.press("Approve Bob")
 	bob.press("Turn on microphone")
 	bob.sees("ou are muted")
 	ada.until("sees Bob on stage, muted", tile("Bob", "muted", "true"), patience)
 	bob.press("Unmute")
-	bob.sees("You are heard")
+	bob.sees("You are live")
 	took = ada.hears(bobsVoice, true)
 	t.Logf("Ada hears Bob %v after he is told so", took.Round(time.Millisecond))
 	ada.until("sees Bob's ring", tile("Bob", "speaking", "true"), patience)
@@ -74,16 +74,16 @@ func TestAHostSpeaksOnOneNodeAndIsHeardOnAnother(t *testing.T) {
 
 	// Stepping down, Bob goes on listening; when the room ends, everybody is told.
 	bob.press("More")
-	bob.press("Step down")
+	bob.press("Stop speaking")
 	bob.sees("Ask to speak")
 	bob.hears(adasVoice, true)
 	ada.press("More")
 	ada.press("End room")
-	ada.press("End it")
+	ada.press("End for everyone")
 	ada.sees("This room has ended")
 	bob.sees("This room has ended")
 	bob.hearsNothing()
-	bob.press("See what is live")
+	bob.press("Browse live rooms")
 	bob.until("finds it among those that have ended", `document.querySelector("[data-room]") === null && document.querySelector(".past")?.innerText.includes("`+title+`")`, patience)
 }
 
@@ -100,26 +100,26 @@ func TestHostModeration(t *testing.T) {
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.press("Ask to speak")
-	bob.press("Take hand down")
-	ada.sees("Nobody is asking to speak.")
+	bob.press("Lower hand")
+	ada.sees("No requests to speak.")
 	bob.press("Ask to speak")
 	ada.sees("1 waiting to speak.") // nobody has had an answer yet: how long it takes is not known
 	ada.press("Decline Bob")
 	bob.sees("Your request to speak was declined.")
 	bob.press("Ask to speak")
-	ada.sees("1 waiting to speak. About 1 minute to wait.") // by how long the last answer took
-	bob.sees("You are next. About 1 minute to wait.")
+	ada.sees("1 waiting to speak. Estimated wait: 1 minute.") // by how long the last answer took
+	bob.sees("You are next. Estimated wait: 1 minute.")
 	cyd := openBrowser(t, "Cyd", bobsVoice.record(t)) // looks into a third node's lobby
 	cyd.open(mesh.urls[1])
-	cyd.sees("1 waiting to speak. About 1 minute to wait.")
-	ada.press("Take no more requests")
+	cyd.sees("1 waiting to speak. Estimated wait: 1 minute.")
+	ada.press("Turn off requests")
 	cyd.open(bob.location())
 	cyd.fill("Your name", "Cyd")
 	cyd.press("Start listening")
-	cyd.sees("The host takes no requests now.")
-	ada.press("Take requests again")
+	cyd.sees("Requests to speak are turned off.")
+	ada.press("Turn on requests")
 	cyd.press("Ask to speak")
-	ada.press("Let in the next") // Bob, who came first
+	ada.press("Next speaker") // Bob, who came first
 	bob.press("Turn on microphone")
 	bob.press("Unmute")
 	ada.hears(bobsVoice, true)
@@ -137,20 +137,20 @@ func TestHostModeration(t *testing.T) {
 
 	// Removed for good, he sees so, and his link no longer lets him in.
 	ada.press("Bob, Speaker")
-	ada.press("Remove from the room")
-	ada.tick("and keep out for good")
-	ada.sees("Guests can come back under another name.")
+	ada.press("Remove from room")
+	ada.tick("Ban from this room")
+	ada.sees("Guests can rejoin under another name.")
 	ada.press("Yes, remove Bob")
-	bob.sees("You cannot come back to this room")
+	bob.sees("You cannot rejoin this room")
 	ada.hearsNothing()
 	bob.hearsNothing()
 	bob.open(bob.location())
-	bob.sees("You cannot come back to this room")
+	bob.sees("You cannot rejoin this room")
 
 	// Ada lets him in again.
 	ada.press("More")
-	ada.press("Kept out for good")
-	ada.press("Let Bob in again")
+	ada.press("Banned users")
+	ada.press("Unban Bob")
 	bob.open(bob.location())
 	bob.press("Start listening")
 	bob.sees("Ask to speak")
@@ -191,6 +191,6 @@ func TestTalkTimeOfAShortRoom(t *testing.T) {
 	until(t, "Ada is heard for three seconds", func() bool { return mesh.series(t, 0, "rotunda_mixed_frames_total") > 150 })
 	ada.press("More")
 	ada.press("End room")
-	ada.press("End it")
+	ada.press("End for everyone")
 	ada.until("sees that she talked", `document.querySelector("[aria-labelledby=was] .talk")?.textContent.includes("Ada") === true`, patience)
 }

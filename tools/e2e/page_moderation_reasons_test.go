@@ -63,28 +63,28 @@ func TestModerationReasons(t *testing.T) {
 	bob.press("Ask to speak")
 	ada.sees("1 waiting to speak.")
 	ada.clickOn(inCrowd)
-	ada.because("Decline and say why", `<img src=x onerror="document.title='broken'">`)
+	ada.because("Decline with reason", `<img src=x onerror="document.title='broken'">`)
 	told("Your request to speak was declined: ", `<img src=x onerror="document.title='broken'">`)
 	bob.look("declined-with-a-reason")
 
 	bob.press("Ask to speak")
-	ada.press("Let Bob speak")
+	ada.press("Approve Bob")
 	bob.speaksUp()
 	ada.until("sees Bob's open microphone", tile("Bob", "muted", "false"), patience)
 	ada.choosesBob()
-	ada.because("Mute and say why", `<b>Your radio</b> is on.`)
+	ada.because("Mute with reason", `<b>Your radio</b> is on.`)
 	told("You were muted by a host: ", `<b>Your radio</b> is on.`)
 	ada.until("sees that he is muted", tile("Bob", "muted", "true"), patience)
 
 	ada.choosesBob()
 	ada.because("Warn", `Let others finish & {reason}`)
-	told("A host warns you: ", `Let others finish & {reason}`)
+	told("Warning from a host: ", `Let others finish & {reason}`)
 
 	remove := func(why string, ban bool) {
-		ada.press("Remove from the room")
-		ada.fill("Why (optional)", why)
+		ada.press("Remove from room")
+		ada.fill("Reason (optional)", why)
 		if ban {
-			ada.tick("and keep out for good")
+			ada.tick("Ban from this room")
 		}
 		ada.press("Yes, remove Bob")
 	}
@@ -95,11 +95,11 @@ func TestModerationReasons(t *testing.T) {
 	bob.look("removed-with-a-reason")
 	ada.until("sees that he is not there", `![...document.querySelectorAll("section.crowd button")].some((person) => person.textContent.includes("Bob"))`, patience)
 
-	bob.press("Come back to listen")
+	bob.press("Rejoin")
 	bob.sees("Ask to speak")
 	ada.clickOn(inCrowd)
 	remove("مرحبا <b>نور</b>", true)
-	bob.sees("You cannot come back to this room")
+	bob.sees("You cannot rejoin this room")
 	bob.sees("Reason: ")
 	bob.sees("مرحبا <b>نور</b>")
 	bob.unbroken()

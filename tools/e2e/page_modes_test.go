@@ -18,12 +18,12 @@ func TestModes(t *testing.T) {
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	ada.open(mesh.urls[0] + "/?raw")
 	ada.press("Start a room")
-	ada.fill("What is it about?", "All kinds")
+	ada.fill("Room title", "All kinds")
 	ada.fill("Your name", "Ada")
 	ada.clickOn(`//summary[contains(., "More options")]`)
-	ada.choose("Kind of room", "lecture")
-	ada.chosen("Who may ask to speak", "closed")
-	ada.press("Open the room")
+	ada.choose("Room type", "lecture")
+	ada.chosen("Who can ask to speak", "closed")
+	ada.press("Go live")
 	ada.until("is in her room", phase("live"), patience)
 	link := strings.TrimPrefix(ada.location(), mesh.urls[0])
 	room := strings.TrimPrefix(link, "/r/")
@@ -33,19 +33,19 @@ func TestModes(t *testing.T) {
 	bob.open(mesh.urls[1] + link + "?raw")
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
-	bob.sees("The host takes no requests now.")
+	bob.sees("Requests to speak are turned off.")
 	bob.until("may not ask", mayAsk(false), patience)
 	bob.look("mode-lecture")
 
 	// Questions: Bob may ask, and how long that takes is not known before one was answered. A microphone that comes anew is muted.
 	ada.becomes("qa", "everyone")
 	bob.until("may ask", mayAsk(true), patience)
-	bob.doesNotSee("The host takes no requests now.")
+	bob.doesNotSee("Requests to speak are turned off.")
 	bob.press("Ask to speak")
-	bob.sees("Your hand is up. You are next.")
-	bob.doesNotSee("to wait.")
+	bob.sees("Your hand is raised. You are next.")
+	bob.doesNotSee("Estimated wait")
 	ada.sees("1 waiting to speak.")
-	ada.press("Let Bob speak")
+	ada.press("Approve Bob")
 	bob.speaksUp()
 	bob.open(bob.location())
 	bob.press("Go on stage")
@@ -56,13 +56,13 @@ func TestModes(t *testing.T) {
 	// takes.
 	ada.becomes("discussion", "everyone")
 	bob.press("Unmute")
-	bob.sees("You are heard")
+	bob.sees("You are live")
 	bob.open(bob.location())
 	bob.press("Go on stage")
 	bob.press("Turn on microphone")
 	bob.sees("ou are muted")
 	bob.press("Unmute")
-	bob.sees("You are heard")
+	bob.sees("You are live")
 	ada.hears(bobsVoice, true)
 	cyd, dee := newCaller(t, mesh.urls[2], "Cyd"), newCaller(t, mesh.urls[2], "Dee")
 	terminal(t, "listen", mesh.urls[2]+"/r/"+room, "--token", cyd.Token, "--duration", "10m") // who is not there keeps no place in the queue
@@ -79,28 +79,28 @@ func TestModes(t *testing.T) {
 		p.sees("Cyd has")
 		p.until("sees nobody else's microphone open", `[...document.querySelectorAll("[data-muted=false]")].length <= 1`, patience)
 	}
-	ada.press("Next") // nobody else waits, and what that turn took says nothing of those of another length
+	ada.press("Next turn") // nobody else waits, and what that turn took says nothing of those of another length
 	ada.press("More")
 	ada.press("Turns")
-	ada.choose("Length of a turn", "600")
-	ada.press("Take turns")
+	ada.choose("Turn length", "600")
+	ada.press("Start turns")
 	for _, p := range []*page{ada, bob} {
-		p.sees("The next one who asks gets a turn.")
+		p.sees("The next person to ask gets a turn.")
 	}
 	dee.call("POST", "/v1/rooms/"+room+"/requests", "{}", http.StatusOK, nil)
 	ada.sees("Dee has")
 	asks := func() {
 		t.Helper()
 		bob.press("More")
-		bob.press("Step down")
+		bob.press("Stop speaking")
 		bob.press("Ask to speak")
-		bob.sees("Your hand is up. You are next.")
+		bob.sees("Your hand is raised. You are next.")
 	}
 	asks()
-	ada.press("Let Bob speak") // before his turn: his microphone is on, and muted
+	ada.press("Approve Bob") // before his turn: his microphone is on, and muted
 	bob.sees("ou are muted")
 	asks()
-	next := bob.waits("Your hand is up. You are next.")
+	next := bob.waits("Your hand is raised. You are next.")
 	cyd.call("POST", "/v1/rooms/"+room+"/requests", "{}", http.StatusOK, nil)
 	for _, p := range []*page{ada, bob} {
 		if last := p.waits("2 waiting to speak."); next < 1 || next > 10 || last <= next || last > 20 {
@@ -110,15 +110,15 @@ func TestModes(t *testing.T) {
 	bob.look("mode-rotation")
 	ada.screen("mode-rotation-host")
 	bob.sees("Your microphone turns on when your turn begins.")
-	ada.press("Next")
+	ada.press("Next turn")
 	bob.sees("Your turn:")
 	ada.sees("Bob has")
 	ada.hears(bobsVoice, true) // without a tap of Bob's
-	bob.sees("You are heard")
+	bob.sees("You are live")
 
 	looks := openBrowser(t, "Eve", bobsVoice.record(t))
 	looks.open(mesh.urls[2] + "/")
-	looks.until("is told in the lobby how long that may take", `/1 waiting to speak\.\s+About \d+ minutes? to wait\./.test(document.querySelector(".rooms .card")?.innerText)`, patience)
+	looks.until("is told in the lobby how long that may take", `/1 waiting to speak\.\s+Estimated wait: \d+ minutes?\./.test(document.querySelector(".rooms .card")?.innerText)`, patience)
 	looks.look("lobby-busy")
 }
 
@@ -131,9 +131,9 @@ func mayAsk(may bool) string {
 func (p *page) becomes(mode, asking string) {
 	p.t.Helper()
 	p.press("More")
-	p.press("Change title and settings")
-	p.choose("Kind of room", mode)
-	p.chosen("Who may ask to speak", asking)
+	p.press("Edit room")
+	p.choose("Room type", mode)
+	p.chosen("Who can ask to speak", asking)
 	p.press("Save")
 	p.until("has no dialog before them", `document.querySelector("dialog[open]") === null`, patience)
 }
@@ -149,14 +149,14 @@ func (p *page) speaksUp() {
 	p.t.Helper()
 	p.press("Turn on microphone")
 	p.press("Unmute")
-	p.sees("You are heard")
-	p.until("no longer says that the microphone is muted", `!document.querySelector("#app > [role=status]").textContent.includes("is on and muted")`, patience)
+	p.sees("You are live")
+	p.until("no longer says that the microphone is muted", `!document.querySelector("#app > [role=status]").textContent.includes("is connected and muted")`, patience)
 }
 
 // waits is how many minutes the page says that one may have to wait, behind the words.
 func (p *page) waits(words string) int {
 	p.t.Helper()
-	about := regexp.MustCompile(regexp.QuoteMeta(words) + `\s+About (\d+) minutes? to wait\.`)
+	about := regexp.MustCompile(regexp.QuoteMeta(words) + `\s+Estimated wait: (\d+) minutes?\.`)
 	p.until("says how long, behind "+words, fmt.Sprintf(`/%s/.test(document.body.innerText)`, about), patience)
 	text, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](`document.body.innerText`))
 	found := about.FindStringSubmatch(text)

@@ -58,8 +58,8 @@ func TestPublicName(t *testing.T) {
 		t.Errorf("after signing in, Ada is at %s", at)
 	}
 	ada.press("Start a room")
-	ada.fill("What is it about?", "Engines")
-	ada.press("Open the room")
+	ada.fill("Room title", "Engines")
+	ada.press("Go live")
 	ada.until("is in her room", phase("live"), patience)
 	ada.press("Turn on microphone")
 	ada.press("Unmute")

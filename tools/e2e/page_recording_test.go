@@ -36,28 +36,28 @@ func TestRecordAndReplay(t *testing.T) {
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.press("Ask to speak")
-	ada.press("Let Bob speak")
+	ada.press("Approve Bob")
 	bob.speaksUp()
 
 	ada.press("More")
-	ada.press("Record the room")
-	ada.sees("Your voice is recorded.")
+	ada.press("Start recording")
+	ada.sees("Your voice is being recorded.")
 	bob.sees("Include your voice in the recording?")
 	bob.sees("Anyone with the link can play it, and Ada may publish it. It is kept for 30 days after the room ends.")
 	ada.sees("Not recorded: Bob")
 	ada.screen("recorded-host")
 	bob.screen("recorded-ask")
 	bob.press("Yes, record me")
-	bob.sees("Your voice is recorded.")
+	bob.sees("Your voice is being recorded.")
 	until(t, "two nodes have a few seconds of both speakers", func() bool { return len(mesh.recordedSpeakers(t, 24_000, 2)) == 2 })
 	until(t, "enough audio is recorded for a replay", func() bool { return len(mesh.recordedSpeakers(t, 48_000, 1)) > 0 })
 	cyd.open(mesh.urls[2] + link + "?raw")
 	cyd.fill("Your name", "Cyd")
 	cyd.press("Start listening")
-	cyd.press("Hear it from the beginning")
+	cyd.press("Listen from the start")
 	for _, live := range []bool{false, true} {
 		if live { // catching up takes four times as long as the part that she missed
-			cyd.press("Back to live")
+			cyd.press("Jump to live")
 		}
 		cyd.waitFor(fmt.Sprintf("hears Ada (live: %v)", live), adasVoice[:], func(all []heard) bool {
 			return len(all) == 1 && all[0].Live == live && all[0].Level > loud && all[0].Above[0] > clear
@@ -68,7 +68,7 @@ func TestRecordAndReplay(t *testing.T) {
 	}
 	ada.press("More")
 	ada.press("End room")
-	ada.press("End it")
+	ada.press("End for everyone")
 
 	cyd.replay(mesh.urls[2] + link)
 	cyd.until("sees who talks when", `/\d:\d\d Ada/.test(document.querySelector(".turns")?.textContent)`, patience)
@@ -94,7 +94,7 @@ func TestRecordAndReplay(t *testing.T) {
 	elsewhere.sees("Everything you said in this recording will be permanently deleted.")
 	elsewhere.screen("withdrawal-link")
 	elsewhere.press("Remove my voice")
-	elsewhere.sees("Your voice is not in the recording any more.")
+	elsewhere.sees("Your voice was removed from the recording.")
 	until(t, "no node has Bob's audio", func() bool { return len(mesh.recordedSpeakers(t, 1, 1)) == 1 })
 	cyd.replay(mesh.urls[2] + link)
 	cyd.hears(adasVoice, true)
@@ -107,11 +107,11 @@ func TestRecordAndReplay(t *testing.T) {
 		return evalNumber(cyd, `document.querySelector(".replay audio").currentTime`) > 4
 	})
 
-	ada.until("sees how long the room was, how many listened, and who talked", `/Length: \d+:\d\d.*Most listeners at once: \d.*Ada/s.test(document.querySelector("[aria-labelledby=was]")?.textContent)`, patience)
+	ada.until("sees how long the room was, how many listened, and who talked", `/Duration: \d+:\d\d.*Peak listeners: \d.*Ada/s.test(document.querySelector("[aria-labelledby=was]")?.textContent)`, patience)
 	ada.screen("how-it-was")
-	ada.press("Delete the recording")
-	ada.press("Delete it")
-	ada.sees("The recording is deleted.")
+	ada.press("Delete recording")
+	ada.press("Delete permanently")
+	ada.sees("Recording deleted.")
 	until(t, "all recorded audio is deleted", func() bool { return len(mesh.recordedSpeakers(t, 0, 1)) == 0 })
 	for _, p := range []*page{ada, bob, cyd, elsewhere} {
 		p.noErrors()
@@ -124,14 +124,14 @@ func (p *page) editRecording(other, speaker *page, url string) {
 	p.t.Helper()
 	recordingDuration(p) // waits for the player
 	from := recordingStart(p)
-	p.clickOn(`//summary[.="Edit the recording"]`)
+	p.clickOn(`//summary[.="Edit recording"]`)
 	p.run(`(document.querySelector(".replay audio").currentTime = 2, true)`)
-	p.press("New chapter here")
+	p.press("Add chapter")
 	p.fill("0:02", "The moon <b>")
 	p.press("Save")
 	p.until("has a chapter of their own", `/0:02 The moon <b>/.test(document.querySelector(".turns")?.textContent)`, patience)
 	p.run(`(document.querySelector(".replay audio").currentTime = 2, true)`)
-	p.press("Begin here")
+	p.press("Start here")
 	p.waitForRecordingStart(from + 2000)
 	p.screen("edition")
 	moment := fmt.Sprintf("?raw&t=%d", int(recordingStart(p)/1000)+2)
@@ -158,9 +158,9 @@ func (p *page) editRecording(other, speaker *page, url string) {
 	speaker.press("Remove my voice")
 	speaker.sees("Remove your voice from the recording?")
 	speaker.screen("withdrawal-confirm")
-	speaker.press("Keep it")
+	speaker.press("Cancel")
 	access("link")
-	p.press("Undo trimming")
+	p.press("Undo trim")
 	p.waitForRecordingStart(from)
 }
 

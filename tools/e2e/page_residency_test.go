@@ -22,19 +22,19 @@ func TestResidencyInThePage(t *testing.T) {
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	ada.open(outside + "/?raw")
 	ada.press("Start a room")
-	ada.fill("What is it about?", fencedTitle)
+	ada.fill("Room title", fencedTitle)
 	ada.fill("Your name", "Ada")
 	ada.clickOn(`//summary[contains(., "More options")]`)
-	ada.tick("only in some regions")
+	ada.tick("Selected regions only")
 	ada.until("has the own region ticked", `document.querySelectorAll(".regions input:checked").length === 1`, patience)
 	for _, region := range regions {
 		ada.tick(region) // which unticks us-east
 	}
 	ada.screen("create-regions")
 	ada.look("create-regions")
-	ada.press("Open the room")
+	ada.press("Go live")
 	ada.until("is in her room", phase("live"), patience)
-	ada.sees("Kept in ap-south and eu-west")
+	ada.sees("Restricted to ap-south and eu-west")
 	path := strings.TrimPrefix(ada.location(), outside)
 	if !strings.HasPrefix(path, "/r/in-") {
 		t.Fatalf("the room is at %s", ada.location())
@@ -61,7 +61,7 @@ func TestResidencyInThePage(t *testing.T) {
 	mesh.kill(t, 2)
 	cyd := openBrowser(t, "Cyd", bobsVoice.record(t))
 	cyd.open(outside + path)
-	cyd.sees("This room is heard in ap-south and eu-west only")
+	cyd.sees("This room is available only in ap-south and eu-west")
 	cyd.doesNotSee(fencedTitle)
 	cyd.screen("fenced-away")
 	cyd.look("fenced-away")

@@ -33,11 +33,11 @@ func TestScheduledRoom(t *testing.T) {
 	const title = `Tides; "salt", <b>sand</b>`
 	ada.callsOff(mesh)
 	link, at := ada.plans(mesh, title)
-	mesh.previews(t, link, title, "Begins 20")
+	mesh.previews(t, link, title, "Starts 20")
 	bob.notesTheDate(mesh, link, title, at)
 
 	// She goes live, and Bob's page, which has been open all the time, may listen.
-	ada.press("Start the room")
+	ada.press("Start room")
 	ada.until("is in her room", phase("live"), patience)
 	if now := strings.TrimPrefix(ada.location(), mesh.urls[0]); now != link {
 		t.Errorf("live, the room is at %s; planned, it was at %s", now, link)
@@ -65,10 +65,10 @@ func TestScheduledRoom(t *testing.T) {
 
 	ada.press("More")
 	ada.press("End room")
-	ada.press("End it")
+	ada.press("End for everyone")
 	bob.sees("This room has ended")
 	bob.until("lets the screen go dark again", `window.testSystem.awake === 0`, patience)
-	bob.press("See what is live")
+	bob.press("Browse live rooms")
 	bob.until("finds it among those that have ended", fmt.Sprintf(`[...document.querySelectorAll(".past .card-title")].some(e => e.textContent === %q)`, title), patience)
 	bob.screen("lobby-ended")
 	mesh.previews(t, link, title, "This room has ended")
@@ -95,21 +95,21 @@ func (p *page) plans(m *mesh, title string) (link string, at time.Time) {
 	p.t.Helper()
 	p.open(m.urls[0] + "/?raw")
 	p.press("Start a room")
-	p.fill("What is it about?", title)
-	p.click(`//label[normalize-space(.)="later"]//input`, "later")
+	p.fill("Room title", title)
+	p.click(`//label[normalize-space(.)="Later"]//input`, "Later")
 	p.fill("Your name", "Ada")
 	at = time.Now().Add(24 * time.Hour)
 	p.beginsAt(at)
 	p.look("schedule")
-	p.press("Schedule the room")
+	p.press("Schedule room")
 	p.until("sees that it is not live yet", phase("scheduled"), patience)
-	p.sees("Begins")
+	p.sees("Starts ")
 	p.screen("scheduled-host")
 
 	at = at.Add(time.Hour)
 	before := p.textNow()
 	p.press("More")
-	p.press("Change title and settings")
+	p.press("Edit room")
 	p.beginsAt(at)
 	p.press("Save")
 	p.until("sees another time", fmt.Sprintf(`!document.querySelector("dialog") && document.body.innerText !== %q`, before), patience)
@@ -128,8 +128,8 @@ func (p *page) callsOff(m *mesh) {
 	p.t.Helper()
 	p.plans(m, "Never mind")
 	p.press("More")
-	p.press("Cancel the room")
-	p.press("Yes, it will not take place")
+	p.press("Cancel room")
+	p.press("Yes, cancel this room")
 	p.sees("This room has ended")
 	p.run(`(localStorage.clear(), true)`) // the next form asks for a name, as the first one does
 }
@@ -146,12 +146,12 @@ func (p *page) notesTheDate(m *mesh, link, title string, at time.Time) {
 		p.t.Fatalf("%s: downloads: %v", p.who, err)
 	}
 	p.open(m.urls[1] + "/?raw")
-	p.sees("Coming up")
+	p.sees("Upcoming")
 	p.sees(title)
 	p.screen("lobby-upcoming")
 	p.clickOn(`//a[contains(., "Tides;")]`)
 	p.until("sees that it is not live yet", phase("scheduled"), patience)
-	p.sees("Begins")
+	p.sees("Starts ")
 	p.press("Add to calendar")
 	id := strings.TrimPrefix(link, "/r/")
 	file := filepath.Join(dir, "rotunda-"+id+".ics")
@@ -263,16 +263,16 @@ func (p *page) isAskedWhy(asks *page) {
 	asks.look("ask-why")
 	asks.clickOn(`//dialog//button[contains(., "Ask to speak")]`)
 	p.until("reads why", `document.querySelector(".request")?.textContent.includes("About neap tides")`, patience)
-	p.press("Let Bob speak")
+	p.press("Approve Bob")
 	asks.press("Turn on microphone")
 	asks.until("keeps the screen on", `window.testSystem.asked > 0 && window.testSystem.awake === 1`, patience)
 	asks.press("Unmute")
 	asks.until("tells the system that the microphone is open", `window.testSystem.microphone === true`, patience)
 	p.hears(bobsVoice, true)
 	asks.press("Microphone settings")
-	asks.until("is offered loudspeakers", `[...document.querySelectorAll("label")].find(l => l.textContent.includes("Loudspeaker"))?.querySelectorAll("option").length > 1`, patience)
+	asks.until("is offered loudspeakers", `[...document.querySelectorAll("label")].find(l => l.textContent.includes("Output device"))?.querySelectorAll("option").length > 1`, patience)
 	asks.run(`(s => { s.selectedIndex = s.options.length - 1; s.dispatchEvent(new Event("change", {bubbles: true})); window.testSpeaker = s.value; return s.value !== "" })(
-		[...document.querySelectorAll("label")].find(l => l.textContent.includes("Loudspeaker")).querySelector("select"))`)
+		[...document.querySelectorAll("label")].find(l => l.textContent.includes("Output device")).querySelector("select"))`)
 	asks.until("plays through that one", `(e => e.length > 0 && e.every(a => a.sinkId === window.testSpeaker))([...document.querySelectorAll("audio")])`, patience)
 	asks.press("Done")
 	asks.hears(adasVoice, true)
@@ -299,8 +299,8 @@ func (p *page) showsFloats(reacts, moving *page) {
 func (p *page) mutesAll(other *page) {
 	p.t.Helper()
 	p.press("More")
-	p.press("Mute everybody")
-	p.sees("Everybody of a lower role is muted.")
+	p.press("Mute everyone")
+	p.sees("Everyone with a lower role was muted.")
 	other.sees("You were muted by a host.")
 	p.hearsNothing()
 	other.press("Unmute")
@@ -322,14 +322,14 @@ func (p *page) seesWhoTalked() {
 func (p *page) greetsNewcomers(others ...*page) {
 	p.t.Helper()
 	p.press("More")
-	p.sees("have joined since the last time.")
+	p.sees("people joined since the last introduction.")
 	p.look("newcomers")
-	p.press("Say again what this room is about")
+	p.press("Reintroduce the room")
 	for _, o := range others {
 		o.sees("This room is about:")
 	}
 	p.press("More")
-	p.until("has nobody new", `!document.body.innerText.includes("joined since the last time")`, patience)
+	p.until("has nobody new", `!document.body.innerText.includes("joined since the last introduction")`, patience)
 	p.closes()
 }
 
@@ -338,7 +338,7 @@ func (p *page) linkForSpeakers() string {
 	p.t.Helper()
 	const shown = `[...document.querySelectorAll(".share-link .link-text")].map(e => e.textContent).find(t => t.includes("#speak=")) ?? ""`
 	p.press("Share")
-	p.press("Make a link for speakers")
+	p.press("Create speaker link")
 	p.until("sees the link", `(`+shown+`) !== ""`, patience)
 	p.look("share-speakers")
 	link, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](shown))
@@ -362,23 +362,23 @@ func (p *page) handsOutALink(m *mesh, comes *page) {
 		comes.open(link)
 		comes.press("Start listening")
 		if good {
-			comes.sees("Ada invites you to speak.")
+			comes.sees("Ada invited you to speak.")
 			comes.run(`!location.href.includes("speak=")`)
 			comes.press("Decline")
 			comes.sees("Ask to speak")
 			p.press("Share")
-			p.press("Take the link back")
-			p.sees("Make a link for speakers")
+			p.press("Revoke speaker link")
+			p.sees("Create speaker link")
 			p.closes()
 			continue
 		}
-		comes.sees("This link for speakers works no more.")
-		comes.doesNotSee("invites you")
+		comes.sees("This speaker link is no longer valid.")
+		comes.doesNotSee("invited you")
 	}
 	comes.hears(adasVoice, false)
 	p.press("More")
-	p.press("Record of decisions")
-	for _, words := range []string{"made a link for speakers", "Cyd came by the link for speakers", "took the link for speakers back"} {
+	p.press("Moderation log")
+	for _, words := range []string{"created a speaker link", "Cyd joined with the speaker link", "revoked the speaker link"} {
 		p.sees(words)
 	}
 	p.look("record-of-links")

@@ -39,11 +39,11 @@ func TestOnePersonTwoDevices(t *testing.T) {
 		}
 		before := passed()
 		until(t, "three seconds more of Bo", func() bool { return passed() > before+150 }) // neither device displaces the other meanwhile
-		speaks.sees("You are heard")
+		speaks.sees("You are live")
 		quiet.sees("You are speaking on another device.")
 	}
 	elsewhere(phone, laptop)
-	phone.press("Speak here")
+	phone.press("Use this device")
 	phone.press("Unmute")
 	elsewhere(laptop, phone)
 
@@ -58,16 +58,16 @@ func TestOnePersonTwoDevices(t *testing.T) {
 	const pause = `(document.querySelectorAll("audio").forEach((a) => a.pause()), true)`
 	cyd.run(`(navigator.audioSession.report("interrupted"), true)`) // a phone call
 	cyd.run(pause)
-	cyd.sees("Tap to hear the room")
+	cyd.sees("Tap to play audio")
 	cyd.run(`(navigator.audioSession.report("active"), true)`)
 	cyd.hears(voice{440, 440}, false)
 
 	cyd.run(pause) // headphones are unplugged
-	cyd.sees("Tap to hear the room")
+	cyd.sees("Tap to play audio")
 	cyd.run(`(document.dispatchEvent(new Event("visibilitychange")), window.testPausedAt = performance.now(), true)`)
 	mesh.drain(t, 2) // a new connection must not resume playback either
 	cyd.until("is at another node, a second later", `performance.now() - testPausedAt > 1000 && ![undefined, "`+mesh.ids[2]+`"].includes(`+heardAt+`)`, patience)
 	cyd.until("is still paused", `[...document.querySelectorAll("audio")].every((a) => a.paused)`, 0)
-	cyd.press("Tap to hear the room")
+	cyd.press("Tap to play audio")
 	cyd.hears(voice{440, 440}, false)
 }

@@ -44,8 +44,8 @@ func TestPlayer(t *testing.T) {
 	h := newHandler("https://blog.example.org", "https://*.example.net")
 	for path, wants := range map[string][]string{
 		"/embed/tides":    {`src="/v1/rooms/tides/listen.opus"`, "Tides &amp; &#34;&lt;b&gt;salt&#34;", "En directo", "Ir a la sala", `<html lang="es">`, node + "/r/tides"},
-		"/embed/over":     {`src="/v1/rooms/over/recording.opus"`, `src="/v1/rooms/over/recording.m4a"`, "Go to the room"},
-		"/embed/later":    {"Begins"},
+		"/embed/over":     {`src="/v1/rooms/over/recording.opus"`, `src="/v1/rooms/over/recording.m4a"`, "Open room"},
+		"/embed/later":    {"Starts"},
 		"/embed/unlisted": {`src="/v1/rooms/unlisted/recording.opus"`},
 	} {
 		a := get(h, path)

@@ -86,7 +86,7 @@ func (p *painter) blank() ([]byte, error) {
 	if p.name() == tagline {
 		first = ""
 	}
-	if err := p.column(to, p.name(), first, "Heard on the node nearest to you"); err != nil {
+	if err := p.column(to, p.name(), first, "Listen live from anywhere"); err != nil {
 		return nil, err
 	}
 	return p.encode(to)

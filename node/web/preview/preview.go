@@ -33,7 +33,7 @@ type words struct {
 }
 
 // english is said where the room's language has no words here.
-var english = words{"Live now", "Begins {}", "This room has ended", "Hosted by {}", "Listening: {}", "On stage: {}", "Locked", "Go to the room"}
+var english = words{"Live now", "Starts {}", "This room has ended", "Hosted by {}", "Listening: {}", "On stage: {}", "Locked", "Open room"}
 
 // wordsOf are the words in the languages of the web client, by primary subtag.
 func wordsOf(language string) words {
@@ -44,13 +44,13 @@ func wordsOf(language string) words {
 	case "pt":
 		return words{"Ao vivo", "Começa {}", "Esta sala terminou", "Anfitrião: {}", "Ouvindo: {}", "No palco: {}", "Trancada", "Ir para a sala"}
 	case "fr":
-		return words{"En direct", "Commence {}", "Ce salon est terminé", "Hôte : {}", "À l’écoute : {}", "Sur scène : {}", "Fermé", "Aller au salon"}
+		return words{"En direct", "Commence {}", "Ce salon est terminé", "Hôte : {}", "À l’écoute : {}", "Sur scène : {}", "Verrouillé", "Aller au salon"}
 	case "id":
-		return words{"Sedang langsung", "Mulai {}", "Ruang ini telah berakhir", "Tuan rumah: {}", "Mendengarkan: {}", "Di panggung: {}", "Terkunci", "Buka ruang"}
+		return words{"Sedang langsung", "Mulai {}", "Ruang ini telah berakhir", "Host: {}", "Mendengarkan: {}", "Di panggung: {}", "Terkunci", "Buka ruang"}
 	case "ar":
-		return words{"مباشر الآن", "تبدأ {}", "انتهت هذه الغرفة", "المضيف: {}", "المستمعون: {}", "على المنصة: {}", "مغلقة", "انتقل إلى الغرفة"}
+		return words{"مباشر الآن", "تبدأ {}", "انتهت هذه الغرفة", "المضيف: {}", "المستمعون: {}", "على المنصة: {}", "مقفلة", "انتقل إلى الغرفة"}
 	case "hi":
-		return words{"अभी लाइव", "शुरुआत: {}", "यह कमरा समाप्त हुआ", "मेज़बान: {}", "सुन रहे हैं: {}", "मंच पर: {}", "बंद", "कमरे में जाएँ"}
+		return words{"अभी लाइव", "शुरुआत: {}", "यह रूम समाप्त हुआ", "होस्ट: {}", "सुन रहे हैं: {}", "मंच पर: {}", "लॉक है", "रूम में जाएँ"}
 	}
 	return english
 }

@@ -13,7 +13,7 @@ import (
 // What the product says of itself where there is no room to speak of.
 const (
 	product = brand.DefaultName
-	lead    = "Live audio rooms, heard on the node nearest to you."
+	lead    = "Live audio rooms that you can join from anywhere."
 )
 
 // page is what the tags of one page say.

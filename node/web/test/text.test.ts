@@ -93,8 +93,8 @@ describe("text", () => {
 
   test("a name of the other direction is set apart", () => {
     const english = inUse(en, "en");
-    assert.equal(english.news.raised({ name: "Bob" }), "Bob asks to speak.");
-    assert.equal(english.news.raised({ name: "نور" }), "\u2068نور\u2069 asks to speak.");
+    assert.equal(english.news.raised({ name: "Bob" }), "Bob asked to speak.");
+    assert.equal(english.news.raised({ name: "نور" }), "\u2068نور\u2069 asked to speak.");
     assert.ok(inUse(ar, "ar").news.raised({ name: "Bob" }).includes("\u2068Bob\u2069"));
   });
 

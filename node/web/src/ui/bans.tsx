@@ -28,7 +28,7 @@ export function BansSheet({ session, view, close }: { session: Session; view: Vi
               <bdi class="soft">{reason || ago(at, now)}</bdi>
             </span>
             <button type="button" class="plain" disabled={busy} aria-label={text.host.lift({ name })} onClick={() => void run(() => session.api.unban(user))}>
-              {text.queue.approveShort}
+              {text.host.unban}
             </button>
           </li>
         ))}
