@@ -13,15 +13,21 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 )
 
-// A guest is a browser. What says so is a cookie that only POST /v1/guests gets and sets: the guest's user id is made of it,
-// so that whoever was banned and asks for another identity gets the one that is banned. It opens nothing: an answer cannot
-// be read by a page of another site, and what acts are tokens.
+// Two cookies identify a guest. Browsers send them only to the routes under /v1/guests, whose responses other sites
+// cannot read. See docs/adr/0008-a-guest-is-a-browser.md.
 const (
+	// browserCookie holds a secret whose hash is the user ID of the browser's own guest. A banned guest who asks for a
+	// new identity therefore gets the banned one.
 	browserCookie = "rotunda_browser"
-	browserLife   = 180 * 24 * time.Hour
-	browserSize   = 16 // bytes of a browser's secret
+	// refreshCookie holds a refresh token for the guest who is signed in. After a transfer, this is not the browser's
+	// own guest.
+	refreshCookie = "rotunda_refresh"
+	// browserLife is how long the cookies and a guest's profile last after the guest's last visit.
+	browserLife = 180 * 24 * time.Hour
+	browserSize = 16 // bytes of a browser's secret
 )
 
 // letters are those of ids: lower-case, and none that is easily taken for another.
@@ -35,31 +41,48 @@ func (a *API) requestBase(ctx context.Context) string {
 	return a.cfg.Self.Addresses.HTTP
 }
 
-// browserName returns the cookie's name. It includes the port, because browsers store cookies by host only (RFC 6265 §8.5)
+// cookieName returns a cookie's full name. It includes the port, because browsers store cookies by host only (RFC 6265 §8.5)
 // and two nodes may share a host. Under the public URL, all nodes use the same name.
-func (a *API) browserName(ctx context.Context) string {
+func (a *API) cookieName(ctx context.Context, name string) string {
 	u, err := url.Parse(a.requestBase(ctx))
 	if err != nil || u.Port() == "" {
-		return browserCookie
+		return name
 	}
-	return browserCookie + "_" + u.Port()
+	return name + "_" + u.Port()
 }
 
-// browser finds the secret of the browser that sent these cookies, or makes one.
-func (a *API) browser(ctx context.Context, cookies string) (secret string, err error) {
-	sent, err := http.ParseCookie(cookies)
-	if err == nil {
-		for _, c := range sent {
-			if b, err := hex.DecodeString(c.Value); c.Name == a.browserName(ctx) && err == nil && len(b) == browserSize {
-				return c.Value, nil
-			}
+// cookiesNamed returns the cookies of that name in a Cookie header. It skips malformed cookies, which other
+// applications on the same domain may have set.
+func (a *API) cookiesNamed(ctx context.Context, header, name string) []*http.Cookie {
+	return (&http.Request{Header: http.Header{"Cookie": {header}}}).CookiesNamed(a.cookieName(ctx, name))
+}
+
+// browserSecret returns the browser's secret, or "" if it has none.
+func (a *API) browserSecret(ctx context.Context, header string) string {
+	for _, c := range a.cookiesNamed(ctx, header, browserCookie) {
+		if b, err := hex.DecodeString(c.Value); err == nil && len(b) == browserSize {
+			return c.Value
 		}
 	}
+	return ""
+}
+
+func (a *API) newSecret() (string, error) {
 	var b [browserSize]byte
 	if _, err := io.ReadFull(a.cfg.Rand, b[:]); err != nil {
 		return "", fmt.Errorf("generate random bytes: %w", err)
 	}
 	return hex.EncodeToString(b[:]), nil
+}
+
+// refreshClaims returns the claims of the browser's refresh token. The caller must check for revocation.
+func (a *API) refreshClaims(ctx context.Context, header string) (c token.Claims, ok bool) {
+	cookies := a.cookiesNamed(ctx, header, refreshCookie)
+	if len(cookies) == 0 {
+		return c, false
+	}
+	c, err := a.keys.Load().keyring.CheckGuest(token.Refresh, a.cfg.Now(), cookies[0].Value)
+	return c, err == nil
 }
 
 // guestOf is the user id of a browser.
@@ -68,11 +91,14 @@ func guestOf(secret string) rotunda.UserID {
 	return rotunda.UserID(guestPrefix + letters.EncodeToString(sum[:16]))
 }
 
-// rememberBrowser is the Set-Cookie header that keeps a browser's secret in it.
-func (a *API) rememberBrowser(ctx context.Context, secret string) string {
+// setCookie returns the Set-Cookie header that stores a guest cookie, or deletes it if value is empty.
+func (a *API) setCookie(ctx context.Context, name, value string) string {
 	c := &http.Cookie{
-		Name: a.browserName(ctx), Value: secret, Path: "/v1/guests", MaxAge: int(browserLife.Seconds()), HttpOnly: true,
+		Name: a.cookieName(ctx, name), Value: value, Path: "/v1/guests", MaxAge: int(browserLife.Seconds()), HttpOnly: true,
 		SameSite: http.SameSiteStrictMode, Secure: strings.HasPrefix(a.requestBase(ctx), "https://"),
+	}
+	if value == "" {
+		c.MaxAge = -1
 	}
 	return c.String()
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -14,29 +13,9 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/room"
-	"rotunda/control/sanitize"
 )
 
 type (
-	guestBody struct {
-		Name string `json:"name" minLength:"1" maxLength:"256" example:"Ada" doc:"The display name, 1 to 64 characters. Invisible characters are removed."`
-		// A picture of a phone's camera does not fit; pages make it smaller first, or upload it with the token.
-		Avatar []byte `json:"avatar,omitempty" maxLength:"60000" doc:"A base64-encoded avatar of at most 44 KiB, in a format that PUT /v1/profile/avatar accepts."`
-	}
-	guestCall struct {
-		Cookies string `header:"Cookie" hidden:"true"`
-		Body    guestBody
-	}
-	guestAnswerBody struct {
-		User    rotunda.UserID `json:"user" example:"g_7h2k9m4p" doc:"The new user id."`
-		Name    string         `json:"name" example:"Ada" doc:"The display name."`
-		Token   string         `json:"token" example:"eyJhbGciOiJFZERTQSIs…" doc:"The bearer token. Anyone who holds it can act as this user."`
-		Expires time.Time      `json:"expires" example:"2026-11-24T00:00:00Z" doc:"When the token expires."`
-	}
-	guestAnswer struct {
-		SetCookie string `header:"Set-Cookie" doc:"Stores the guest's identity in the browser, so that later requests return the same user."`
-		Body      guestAnswerBody
-	}
 	doorBody struct {
 		Guests     bool            `json:"guests" doc:"Whether users can join as guests by giving a name."`
 		SignIn     bool            `json:"signIn" doc:"Whether users can sign in at /v1/sign-in."`
@@ -75,12 +54,7 @@ type (
 )
 
 func (a *API) registerMesh() {
-	register(a, operation{
-		id: "createGuest", method: http.MethodPost, path: "/v1/guests", tag: "People", summary: "Create a guest",
-		about: "Creates a guest identity and returns its token, if the operator allows guests. Repeated requests from one browser " +
-			"return the same guest.", status: http.StatusCreated, once: true,
-		rate: a.limits.guests, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
-	}, a.createGuest)
+	a.registerGuests()
 	register(a, operation{
 		id: "getDoor", method: http.MethodGet, path: "/v1/door", tag: "People", summary: "Get the sign-in options",
 		about: "Returns whether clients should offer guest access, sign-in, or both.",
@@ -116,44 +90,6 @@ func (a *API) registerMesh() {
 		about: "OpenAPI 3.1.",
 		more:  map[string]*huma.Response{"200": {Description: "The document.", Content: map[string]*huma.MediaType{documentType: {}}}},
 	}, a.getOpenAPI)
-}
-
-// guestPrefix starts the user id of every guest, and of nobody else whom this mesh signs in.
-const guestPrefix = "g_"
-
-func (a *API) createGuest(ctx context.Context, in *guestCall) (*guestAnswer, error) {
-	keys := a.keys.Load()
-	if keys.signer == nil || !a.cfg.Guests {
-		return nil, errGuests
-	}
-	secret, err := a.browser(ctx, in.Cookies)
-	if err != nil {
-		return nil, err
-	}
-	name, err := sanitize.Line(in.Body.Name, sanitize.NameMax)
-	if err == nil && name == "" {
-		err = sanitize.ErrBlank
-	}
-	if err != nil {
-		return nil, fmt.Errorf("name: %w: %w: 1 to %d characters", room.ErrInvalid, err, sanitize.NameMax)
-	}
-	c, err := a.newClaims(guestOf(secret), name)
-	if err != nil {
-		return nil, err
-	}
-	raw, err := keys.keyring.Mint(a.cfg.Now(), keys.signer, c)
-	if err != nil {
-		return nil, err
-	}
-	if len(in.Body.Avatar) > 0 {
-		if err := allow(a.limits.pictures, a.cfg.Now(), "guest "+addressOf(ctx)); err != nil {
-			return nil, err
-		}
-		if err := a.showPicture(ctx, c, in.Body.Avatar); err != nil {
-			return nil, err
-		}
-	}
-	return &guestAnswer{SetCookie: a.rememberBrowser(ctx, secret), Body: guestAnswerBody{User: c.User, Name: c.Name, Token: raw, Expires: c.Expires}}, nil
 }
 
 func (a *API) listEdges(ctx context.Context, in *edgesCall) (*bodyOf[edgesBody], error) {

@@ -65,7 +65,7 @@ func (a *API) registerProfiles() {
 	}, func(ctx context.Context, _ *struct{}) (*bodyOf[meBody], error) { return a.me(claimsOf(ctx)), nil })
 	register(a, operation{
 		id: "editProfile", method: http.MethodPatch, path: me, tag: tag, summary: "Update your profile",
-		about: "Omitted fields are unchanged. A guest's profile is deleted when the token expires.", user: true, errors: peopleErrors,
+		about: "Omitted fields are unchanged. A guest's profile is deleted 180 days after their last visit.", user: true, errors: peopleErrors,
 	}, func(ctx context.Context, in *bodyOf[profileBody]) (*bodyOf[meBody], error) {
 		return a.editProfile(ctx, func(p *people.Profile) {
 			assign(&p.Name, in.Body.Name)
@@ -94,7 +94,7 @@ func (a *API) registerProfiles() {
 	})
 	register(a, operation{
 		id: "signOut", method: http.MethodPost, path: me + "/sign-out", tag: tag, summary: "Sign out everywhere",
-		about: "Revokes every token issued to the caller so far, on all nodes.",
+		about: "Revokes every token issued to the caller so far, on all nodes. This includes a guest's refresh and transfer tokens.",
 		user:  true, status: http.StatusNoContent, errors: peopleErrors,
 	}, func(ctx context.Context, _ *struct{}) (*emptyAnswer, error) {
 		who := claimsOf(ctx).User
@@ -151,16 +151,16 @@ func (a *API) me(c token.Claims) *bodyOf[meBody] {
 
 func (a *API) editProfile(ctx context.Context, edit func(*people.Profile)) (*bodyOf[meBody], error) {
 	c := claimsOf(ctx)
-	if _, err := a.cfg.People.EditProfile(ctx, c.User, a.profileEnd(c), edit); err != nil {
+	if _, err := a.cfg.People.EditProfile(ctx, c.User, a.profileEnd(c.User), edit); err != nil {
 		return nil, err
 	}
 	return a.me(c), nil
 }
 
-// profileEnd is when a person's profile is forgotten: with a guest's token, or never.
-func (a *API) profileEnd(c token.Claims) time.Time {
-	if strings.HasPrefix(string(c.User), guestPrefix) {
-		return c.Expires
+// profileEnd returns when a profile that is used now expires. Only guests' profiles expire.
+func (a *API) profileEnd(user rotunda.UserID) time.Time {
+	if strings.HasPrefix(string(user), guestPrefix) {
+		return a.cfg.Now().Add(browserLife)
 	}
 	return time.Time{}
 }
@@ -182,7 +182,7 @@ func (a *API) showPicture(ctx context.Context, c token.Claims, upload []byte) er
 	if err != nil {
 		return err
 	}
-	_, err = a.cfg.People.EditProfile(ctx, c.User, a.profileEnd(c), func(p *people.Profile) { p.Avatar, p.Origin = h, a.cfg.Self.ID })
+	_, err = a.cfg.People.EditProfile(ctx, c.User, a.profileEnd(c.User), func(p *people.Profile) { p.Avatar, p.Origin = h, a.cfg.Self.ID })
 	return err
 }
 

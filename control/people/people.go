@@ -50,6 +50,9 @@ const (
 	openMax     = 20 // open reports of one reporter
 	revokedMax  = 100_000
 	bannedMax   = 100_000
+
+	// idleMin is how long a guest must have been away before their profile can be evicted.
+	idleMin = 14 * 24 * time.Hour
 )
 
 // Profile is what a person says of themselves. All of it is public.

@@ -28,10 +28,18 @@ func (s *Store) Hidden(u rotunda.UserID) bool {
 // EditProfile changes what u says of themselves. until is when it is forgotten, zero for never. Errors: ErrInvalid,
 // ErrFull, ErrUnavailable, ErrUnknownOutcome.
 func (s *Store) EditProfile(ctx context.Context, u rotunda.UserID, until time.Time, edit func(*Profile)) (Profile, error) {
+	if idle, ok := s.evictionFor(u); ok {
+		if err := s.Forget(ctx, "", idle); err != nil {
+			return Profile{}, err
+		}
+	}
 	f, err := s.write(ctx, FactProfile, func(st *State, now time.Time) (Fact, error) {
 		p, known := st.Profiles[u]
 		if !known && len(st.Profiles) >= profilesMax {
 			return Fact{}, fmt.Errorf("profiles: %w", ErrFull)
+		}
+		if !p.Until.IsZero() && p.Until.Before(now) {
+			p = Profile{} // expired, but not swept yet
 		}
 		edit(&p)
 		p.Until = until.UTC()
@@ -49,6 +57,29 @@ func (s *Store) EditProfile(ctx context.Context, u rotunda.UserID, until time.Ti
 		return p, nil
 	}
 	return *f.Profile, nil
+}
+
+// evictionFor returns the guest whose profile must be deleted to make room for u's. That is the profile that expires
+// first, provided that its owner has been away for idleMin longer than the most recent visitor.
+func (s *Store) evictionFor(u rotunda.UserID) (idle rotunda.UserID, ok bool) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if _, known := s.state.Profiles[u]; known || len(s.state.Profiles) < profilesMax {
+		return "", false
+	}
+	var first, last time.Time
+	for user, p := range s.state.Profiles {
+		if p.Until.IsZero() {
+			continue
+		}
+		if idle == "" || p.Until.Before(first) {
+			idle, first = user, p.Until
+		}
+		if p.Until.After(last) {
+			last = p.Until
+		}
+	}
+	return idle, last.Sub(first) >= idleMin
 }
 
 // Forget takes u's profile away. Where u does so by themselves their voice goes from recordings too. Errors: ErrUnavailable, ErrUnknownOutcome.

@@ -1,4 +1,4 @@
-import type { Door, Identity, OwnProfile } from "./client/core/api.ts";
+import type { Door, Identity } from "./client/core/api.ts";
 import { Api, claimsOf, isGuest } from "./client/core/api.ts";
 import { Clock } from "./client/core/clock.ts";
 import type { Place } from "./client/core/place.ts";
@@ -7,12 +7,13 @@ import { inTurn, Problem } from "./client/core/problem.ts";
 import { Route } from "./client/core/route.ts";
 import { Store } from "./client/core/store.ts";
 import { BackgroundRoom } from "./client/room/background.ts";
-import { Identities } from "./client/room/identity.ts";
+import { expired, Identities } from "./client/room/identity.ts";
 import { keepInvitation, loadInvitation } from "./client/room/invitations.ts";
 import { keepKey, loadKey } from "./client/room/links.ts";
 import { Lobby } from "./client/room/lobby.ts";
 import { OpenRoom } from "./client/room/open-room.ts";
 import { Profiles } from "./client/room/profiles.ts";
+import { renewGuest, renewing } from "./client/room/renewal.ts";
 import { loadSettings } from "./client/room/settings.ts";
 import type { Language } from "./text/catalogue.ts";
 import { explain } from "./text/explain.ts";
@@ -44,6 +45,7 @@ export interface AppState {
   notes: readonly Note[];
   announcement: string;
   language: Language; // of all that is said; whoever shows words draws again when it changes
+  visit: number; // changes when the user becomes known after a screen has loaded, which then loads again
   created: string | null; // a room this person opened just now, to be entered without another tap
 }
 
@@ -63,12 +65,13 @@ export class App {
   readonly #identities = new Identities();
   #notes = 0;
   #renewing = false;
+  #resuming: Promise<void> | undefined;
   #unsaid: string[] = [];
   #saying: ReturnType<typeof setTimeout> | undefined;
 
   constructor() {
     const place = placeOf(location.href);
-    this.state = new Store<AppState>({ place, identity: undefined, door: undefined, notes: [], announcement: "", language, created: null });
+    this.state = new Store<AppState>({ place, identity: undefined, door: undefined, notes: [], announcement: "", language, visit: 0, created: null });
     this.api = this.#apiFor(() => this.state.value.identity);
     this.profiles = new Profiles(this.api);
     this.lobby = new Lobby(this.api);
@@ -113,7 +116,30 @@ export class App {
   }
 
   #apiFor(who: () => Identity | undefined): Api {
-    return new Api({ base: () => this.route.base, own: this.route.own, key: (room) => this.#keyTo(room), token: () => who()?.token, clock: this.clock });
+    const token = () => who()?.token;
+    return new Api({ base: () => this.route.base, own: this.route.own, key: (room) => this.#keyTo(room), token, clock: this.clock, fetch: renewing(token, this.clock, () => this.#resume()) });
+  }
+
+  /** resume gets a new token for the guest that the browser's cookies identify. Concurrent calls share one request. */
+  #resume(): Promise<void> {
+    const before = this.#identities.load(null, null);
+    return (this.#resuming ??= renewGuest(before?.name)
+      .then((guest) => {
+        if (this.#identities.load(null, null)?.user !== before?.user || (before && !isGuest(before.user))) return; // another user has signed in
+        if (guest) this.#identities.keep(guest);
+        else if (before && expired(before.token, this.clock.now)) this.#identities.drop(null);
+        const { place, identity: shown, visit } = this.state.value;
+        const identity = this.#identities.load(place.room, this.clock.now);
+        this.state.set({ identity, visit: identity && !shown ? visit + 1 : visit });
+      })
+      .catch(() => undefined) // the next request tries again
+      .finally(() => (this.#resuming = undefined)));
+  }
+
+  /** become signs the page in as another user. */
+  become(identity: Identity): void {
+    this.#identities.keep(identity);
+    this.state.set({ identity });
   }
 
   /** keyTo returns what admits this browser to a private room: the link for speakers while it is in use, or the invitation. */
@@ -136,8 +162,7 @@ export class App {
       return new Promise(() => undefined); // the page is about to go
     }
     const guest = await inTurn(() => this.api.guest(name.trim()), () => this.note(text.refused.wait));
-    this.#identities.keep(guest);
-    this.state.set({ identity: guest });
+    this.become(guest);
     return guest;
   }
 
@@ -156,15 +181,12 @@ export class App {
     this.state.set({ language: next });
   }
 
-  /** rename keeps what the person wants others to see of them, and calls them so from now on. */
-  async rename(profile: OwnProfile): Promise<void> {
-    const name = (profile.name ?? "").trim();
-    const next = await this.api.editProfile({ name, bio: (profile.bio ?? "").trim(), hidden: profile.hidden });
-    this.profiles.renew([next.user]);
-    const { identity } = this.state.value;
-    if (!identity || name === "") return;
-    const renamed = { ...identity, name: next.name ?? name }; // as the node has cleaned it
-    this.#identities.rename(this.state.value.place.room, renamed);
+  /** renamed stores the user's new name. */
+  renamed(name: string): void {
+    const { identity, place } = this.state.value;
+    if (!identity) return;
+    const renamed = { ...identity, name };
+    this.#identities.rename(place.room, renamed);
     this.state.set({ identity: renamed });
   }
 
@@ -298,8 +320,7 @@ export class App {
   async #signedIn(): Promise<void> {
     try {
       const identity = await this.api.signedIn();
-      this.#identities.keep(identity);
-      this.state.set({ identity });
+      this.become(identity);
       this.note(text.name.signedIn({ name: identity.name }));
     } catch {
       this.note(text.name.refused, true);
@@ -314,6 +335,7 @@ export class App {
       const now = this.#identities.load(place.room, this.clock.now); // the node has told the time
       if (identity && identity.token !== now?.token && place.token === identity.token) this.note(text.trouble.name, true);
       this.state.set({ door, identity: now });
+      if (!now && door.guests) await this.#resume(); // the storage may have been cleared
     } catch {
       // the name's own refusal says what is wrong
     }

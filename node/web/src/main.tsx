@@ -11,11 +11,11 @@ const loadLobby = () => import("./ui/lobby.tsx");
 /** Page chooses the screen, and owns the one live region that every screen shares. */
 function Page(): JSX.Element {
   const app = useApp();
-  const { place, announcement } = useStore(app.state);
+  const { place, announcement, visit } = useStore(app.state);
   const lobby = useLater(place.room === null, loadLobby);
   return (
     <>
-      {place.room === null ? lobby && <lobby.Lobby /> : place.withdrawal ? <Withdrawal room={place.room} token={place.withdrawal} /> : <Room key={place.room} room={place.room} />}
+      {place.room === null ? lobby && <lobby.Lobby /> : place.withdrawal ? <Withdrawal room={place.room} token={place.withdrawal} /> : <Room key={`${place.room} ${visit}`} room={place.room} />}
       <Notes answers />
       <p class="hidden" role="status" aria-live="polite">
         {announcement}

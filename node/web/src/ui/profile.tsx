@@ -30,10 +30,15 @@ export function ProfileSheet({ close }: { close: () => void }): JSX.Element {
       await app.api.setAvatar(file ? await squareOf(file) : null);
       await again();
     });
+  const save = async ({ name = "", bio = "", hidden }: OwnProfile) => {
+    const next = await app.api.editProfile({ name: name.trim(), bio: bio.trim(), hidden });
+    app.profiles.renew([next.user]);
+    if (next.name) app.renamed(next.name); // as the node has sanitized it
+  };
   const submit = (event: Event) => {
     event.preventDefault();
     if (!profile) return;
-    void run(() => app.rename(profile)).then((done) => {
+    void run(() => save(profile)).then((done) => {
       if (!done) return;
       close();
       app.note(text.profile.kept);

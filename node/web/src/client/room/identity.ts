@@ -1,11 +1,17 @@
 import type { Identity } from "../core/api.ts";
-import { claimsOf } from "../core/api.ts";
+import { claimsOf, isGuest } from "../core/api.ts";
 
 const key = "rotunda.identity";
 const nameKey = "rotunda.name";
 
 /** Seconds before its end from which a token is no longer used: nobody should fall out of a room they just joined. */
 const marginSeconds = 60;
+
+/** expired reports whether a token has expired, or is about to. */
+export function expired(token: string, now: number): boolean {
+  const { expires } = claimsOf(token);
+  return expires !== 0 && expires - marginSeconds < now / 1000;
+}
 
 /**
  * Identities keeps who this person is, across visits. A token that came in a room's link belongs to that room alone and goes
@@ -16,7 +22,8 @@ export class Identities {
 
   /**
    * load answers who the person is in a room, or in the lobby where room is null. Tokens that have expired by now are not answered;
-   * where a node has not told the time yet, now is null, and all are: it is for the node to say.
+   * where a node has not told the time yet, now is null, and all are: it is for the node to say. A guest's general token is returned even if it has
+   * expired, because it is renewed before its next use.
    */
   load(room: string | null, now: number | null): Identity | undefined {
     return (room !== null && this.#read(`${key}.${room}`, now)) || this.#read(key, now) || undefined;
@@ -59,8 +66,7 @@ export class Identities {
     try {
       const value = JSON.parse(this.#get(at) ?? "null") as Partial<Identity> | null;
       if (typeof value?.user !== "string" || typeof value.name !== "string" || typeof value.token !== "string") return undefined;
-      const { expires } = claimsOf(value.token);
-      if (now !== null && expires !== 0 && expires - marginSeconds < now / 1000) return undefined;
+      if (now !== null && expired(value.token, now) && !(at === key && isGuest(value.user))) return undefined;
       return { user: value.user, name: value.name, token: value.token };
     } catch {
       return undefined;

@@ -1,0 +1,280 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"rotunda"
+	"rotunda/control/auth/token"
+	"rotunda/control/people"
+	"rotunda/control/room"
+	"rotunda/control/sanitize"
+)
+
+const (
+	// guestPrefix starts the user ID of every guest, and of no other user whom this mesh signs in.
+	guestPrefix = "g_"
+	// transferLife is how long a transfer token is valid.
+	transferLife = 10 * time.Minute
+	// profileRefresh is the minimum interval between two extensions of a guest's profile. Each one writes to the log.
+	profileRefresh = 7 * 24 * time.Hour
+)
+
+type (
+	guestBody struct {
+		Name string `json:"name" minLength:"1" maxLength:"256" example:"Ada" doc:"The display name, 1 to 64 characters. Invisible characters are removed."`
+		// A phone's photo does not fit. Pages scale it down first, or upload it with the token.
+		Avatar []byte `json:"avatar,omitempty" maxLength:"60000" doc:"A base64-encoded avatar of at most 44 KiB, in a format that PUT /v1/profile/avatar accepts."`
+	}
+	cookieCall struct {
+		Cookies string `header:"Cookie" hidden:"true"`
+	}
+	guestCall struct {
+		Cookies string `header:"Cookie" hidden:"true"`
+		Body    guestBody
+	}
+	guestAnswerBody struct {
+		User    rotunda.UserID `json:"user" example:"g_7h2k9m4p" doc:"The guest's user id."`
+		Name    string         `json:"name" example:"Ada" doc:"The display name."`
+		Token   string         `json:"token" example:"eyJhbGciOiJFZERTQSIs…" doc:"The bearer token. Anyone who holds it can act as this user."`
+		Expires time.Time      `json:"expires" example:"2026-11-24T00:00:00Z" doc:"When the token expires."`
+	}
+	guestAnswer struct {
+		SetCookie []string `header:"Set-Cookie" doc:"Stores the guest's identity in the browser, so that later requests return the same user."`
+		Body      guestAnswerBody
+	}
+	renewGuestBody struct {
+		Name string `json:"name,omitempty" maxLength:"256" example:"Ada" doc:"The guest's last known name. It is needed only if the browser has no valid refresh token."`
+	}
+	renewGuestCall struct {
+		Cookies string `header:"Cookie" hidden:"true"`
+		Body    renewGuestBody
+	}
+	renewedGuestBody struct {
+		Guest *guestAnswerBody `json:"guest,omitempty" doc:"The guest and a new token. Omitted if the browser is not signed in as a guest."`
+	}
+	renewGuestResponse struct {
+		SetCookie []string `header:"Set-Cookie" doc:"Extends the cookies' lifetime."`
+		Body      renewedGuestBody
+	}
+	signOutGuestResponse struct {
+		SetCookie []string `header:"Set-Cookie" doc:"Deletes the refresh token."`
+	}
+	transferBody struct {
+		Transfer string    `json:"transfer" example:"eyJhbGciOiJFZERTQSIs…" doc:"The transfer token. Anyone who redeems it becomes this guest."`
+		Expires  time.Time `json:"expires" example:"2026-11-24T00:00:00Z" doc:"When the transfer token expires."`
+	}
+	redeemBody struct {
+		Transfer string `json:"transfer" minLength:"1" maxLength:"4096" example:"eyJhbGciOiJFZERTQSIs…" doc:"The transfer token."`
+	}
+)
+
+func (a *API) registerGuests() {
+	const tag = "People"
+	register(a, operation{
+		id: "createGuest", method: http.MethodPost, path: "/v1/guests", tag: tag, summary: "Create a guest",
+		about: "Creates a guest identity and returns its token, if the operator allows guests. Repeated requests from one browser " +
+			"return the same guest.", status: http.StatusCreated, once: true, rate: a.limits.guests, errors: peopleErrors,
+	}, a.createGuest)
+	register(a, operation{
+		id: "renewGuest", method: http.MethodPost, path: "/v1/guests/token", tag: tag, summary: "Renew a guest's token",
+		about:     "Returns a new token for the guest that the browser's cookies identify. It never creates a guest.",
+		addressed: true, rate: a.limits.guests, errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+	}, a.renewGuest)
+	register(a, operation{
+		id: "signOutGuest", method: http.MethodDelete, path: "/v1/guests/token", tag: tag, summary: "Sign a guest out of this browser",
+		about: "Deletes the browser's refresh token. Bearer tokens remain valid until they expire.", addressed: true, status: http.StatusNoContent,
+	}, func(ctx context.Context, _ *struct{}) (*signOutGuestResponse, error) {
+		return &signOutGuestResponse{SetCookie: []string{a.setCookie(ctx, refreshCookie, "")}}, nil
+	})
+	register(a, operation{
+		id: "createGuestTransfer", method: http.MethodPost, path: "/v1/guests/transfers", tag: tag, summary: "Start signing in on another device",
+		about: "Returns a transfer token that can be redeemed once within ten minutes. The request needs both the guest's bearer " +
+			"token and the browser's cookies.", status: http.StatusCreated, user: true, errors: peopleErrors,
+	}, a.createTransfer)
+	register(a, operation{
+		id: "redeemGuestTransfer", method: http.MethodPost, path: "/v1/guests/transfers/redeem", tag: tag, summary: "Sign in with a transfer token",
+		about:     "Signs this browser in as the guest who created the transfer token. Ask the user for confirmation first.",
+		addressed: true, rate: a.limits.signIns, errors: peopleErrors,
+	}, a.redeemTransfer)
+}
+
+// guestKeys returns the current keys, or errGuests if guest access is disabled.
+func (a *API) guestKeys() (*keys, error) {
+	k := a.keys.Load()
+	if k.signer == nil || !a.cfg.Guests {
+		return nil, errGuests
+	}
+	return k, nil
+}
+
+// guestName returns a guest's sanitized name.
+func guestName(name string) (string, error) {
+	name, err := sanitize.Line(name, sanitize.NameMax)
+	if err == nil && name == "" {
+		err = sanitize.ErrBlank
+	}
+	if err != nil {
+		return "", fmt.Errorf("name: %w: %w: 1 to %d characters", room.ErrInvalid, err, sanitize.NameMax)
+	}
+	return name, nil
+}
+
+// issueGuest returns a bearer token for a guest, and the cookies that keep the browser signed in. secret may be empty.
+func (a *API) issueGuest(ctx context.Context, k *keys, user rotunda.UserID, name, secret string) (*guestAnswer, error) {
+	c, err := a.newClaims(user, name)
+	if err != nil {
+		return nil, err
+	}
+	out := &guestAnswer{Body: guestAnswerBody{User: user, Name: name, Expires: c.Expires}}
+	if out.Body.Token, err = k.keyring.Mint(a.cfg.Now(), k.signer, c); err != nil {
+		return nil, err
+	}
+	c.Expires = c.Issued.Add(browserLife)
+	refresh, err := k.signer.MintGuest(token.Refresh, c)
+	if err != nil {
+		return nil, err
+	}
+	if secret != "" {
+		out.SetCookie = append(out.SetCookie, a.setCookie(ctx, browserCookie, secret))
+	}
+	out.SetCookie = append(out.SetCookie, a.setCookie(ctx, refreshCookie, refresh))
+	return out, nil
+}
+
+func (a *API) createGuest(ctx context.Context, in *guestCall) (*guestAnswer, error) {
+	k, err := a.guestKeys()
+	if err != nil {
+		return nil, err
+	}
+	name, err := guestName(in.Body.Name)
+	if err != nil {
+		return nil, err
+	}
+	secret := a.browserSecret(ctx, in.Cookies)
+	if secret == "" {
+		if secret, err = a.newSecret(); err != nil {
+			return nil, err
+		}
+	}
+	user := guestOf(secret)
+	if c, ok := a.refreshClaims(ctx, in.Cookies); ok && c.User != user { // the browser has redeemed a transfer token
+		switch err := a.cfg.People.Refused(c); {
+		case err == nil:
+			user = c.User
+		case !errors.Is(err, people.ErrRevoked):
+			return nil, err
+		}
+	}
+	out, err := a.issueGuest(ctx, k, user, name, secret)
+	if err != nil {
+		return nil, err
+	}
+	if len(in.Body.Avatar) > 0 {
+		if err := allow(a.limits.pictures, a.cfg.Now(), "guest "+addressOf(ctx)); err != nil {
+			return nil, err
+		}
+		if err := a.showPicture(ctx, token.Claims{User: user}, in.Body.Avatar); err != nil {
+			return nil, err
+		}
+	}
+	a.touchProfile(ctx, user, name)
+	return out, nil
+}
+
+// touchProfile extends a returning guest's profile, and updates its name, which overrides the name in tokens. It does
+// not create a profile. A failure is only logged, because guests must be able to join while the log is unavailable.
+func (a *API) touchProfile(ctx context.Context, user rotunda.UserID, name string) {
+	p, ok := a.cfg.People.Profile(user)
+	until, renamed := a.profileEnd(user), p.Name != "" && p.Name != name
+	if !ok || !renamed && until.Sub(p.Until) < profileRefresh || a.cfg.People.Banned(user) {
+		return
+	}
+	if _, err := a.cfg.People.EditProfile(ctx, user, until, func(p *people.Profile) {
+		if renamed && p.Name != "" {
+			p.Name = name
+		}
+	}); err != nil {
+		a.cfg.Logger.Warn("cannot extend a guest's profile", "user", user, "error", err)
+	}
+}
+
+// resumeGuest is issueGuest for a guest who has not entered a name. The name in the profile takes precedence.
+func (a *API) resumeGuest(ctx context.Context, k *keys, c token.Claims, secret string) (*guestAnswer, error) {
+	p, _ := a.cfg.People.Profile(c.User)
+	name := cmp.Or(p.Name, c.Name)
+	a.touchProfile(ctx, c.User, name)
+	return a.issueGuest(ctx, k, c.User, name, secret)
+}
+
+func (a *API) renewGuest(ctx context.Context, in *renewGuestCall) (*renewGuestResponse, error) {
+	k, err := a.guestKeys()
+	if err != nil {
+		return nil, err
+	}
+	secret := a.browserSecret(ctx, in.Cookies)
+	c, ok := a.refreshClaims(ctx, in.Cookies)
+	if !ok { // an older version created the guest, or the signing key has been removed
+		name, err := guestName(in.Body.Name)
+		if secret == "" || err != nil {
+			return &renewGuestResponse{}, nil
+		}
+		c = token.Claims{User: guestOf(secret), Name: name, Issued: a.cfg.Now()}
+	}
+	switch err := a.cfg.People.Refused(c); {
+	case errors.Is(err, people.ErrRevoked):
+		return &renewGuestResponse{SetCookie: []string{a.setCookie(ctx, refreshCookie, "")}}, nil
+	case err != nil:
+		return nil, err
+	}
+	out, err := a.resumeGuest(ctx, k, c, secret)
+	if err != nil {
+		return nil, err
+	}
+	return &renewGuestResponse{SetCookie: out.SetCookie, Body: renewedGuestBody{&out.Body}}, nil
+}
+
+// createTransfer requires the cookies as well as the bearer token. Otherwise a leaked bearer token, which expires within
+// hours, could be turned into months of access.
+func (a *API) createTransfer(ctx context.Context, in *cookieCall) (*bodyOf[transferBody], error) {
+	k, err := a.guestKeys()
+	if err != nil {
+		return nil, err
+	}
+	who, secret := claimsOf(ctx), a.browserSecret(ctx, in.Cookies)
+	refresh, ok := a.refreshClaims(ctx, in.Cookies)
+	signedIn := ok && refresh.User == who.User && a.cfg.People.Refused(refresh) == nil
+	if !signedIn && (secret == "" || guestOf(secret) != who.User) {
+		return nil, fmt.Errorf("%w: this browser is not signed in as that guest", room.ErrForbidden)
+	}
+	c, err := a.newClaims(who.User, who.Name)
+	if err != nil {
+		return nil, err
+	}
+	c.Expires = c.Issued.Add(transferLife).UTC().Truncate(time.Second)
+	raw, err := k.signer.MintGuest(token.Transfer, c)
+	return &bodyOf[transferBody]{transferBody{raw, c.Expires}}, err
+}
+
+func (a *API) redeemTransfer(ctx context.Context, in *bodyOf[redeemBody]) (*guestAnswer, error) {
+	k, err := a.guestKeys()
+	if err != nil {
+		return nil, err
+	}
+	invalid := fmt.Errorf("%w: the transfer token is invalid, has expired or has already been used", room.ErrForbidden)
+	c, err := k.keyring.CheckGuest(token.Transfer, a.cfg.Now(), in.Body.Transfer)
+	if err != nil {
+		return nil, invalid
+	}
+	switch err := a.cfg.People.Redeem(ctx, c); {
+	case errors.Is(err, people.ErrRevoked):
+		return nil, invalid
+	case err != nil:
+		return nil, err
+	}
+	return a.resumeGuest(ctx, k, c, "")
+}

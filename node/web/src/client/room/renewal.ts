@@ -1,0 +1,32 @@
+import type { Fetch, Identity } from "../core/api.ts";
+import { claimsOf, isGuest } from "../core/api.ts";
+import { expired } from "./identity.ts";
+
+/**
+ * renewGuest returns a new token for the guest that the browser's cookies identify, or undefined if there is none. It asks
+ * the node that served the page, because no other node receives the cookies. It rejects if that node cannot tell.
+ */
+export async function renewGuest(name: string | undefined): Promise<Identity | undefined> {
+  const response = await fetch("/v1/guests/token", { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({ name }), signal: AbortSignal.timeout(5_000) });
+  if (!response.ok && response.status !== 403) throw new Error();
+  return ((await response.json()) as { guest?: Identity }).guest;
+}
+
+/**
+ * renewing returns a fetch function that keeps a guest's token valid. It calls renew before it would send an expired token,
+ * and after a node has rejected the token, in which case it retries once. token returns the current token.
+ */
+export function renewing(token: () => string | undefined, clock: { now: number }, renew: () => Promise<void>): Fetch {
+  return async (url, init) => {
+    const headers = new Headers(init?.headers);
+    const sent = headers.get("Authorization")?.slice("Bearer ".length) ?? "";
+    const guest = isGuest(claimsOf(sent).user);
+    const response = guest && expired(sent, clock.now) ? undefined : await fetch(url, init);
+    if (response && !(guest && response.status === 401)) return response;
+    if (token() === sent) await renew();
+    const next = token();
+    if (next) headers.set("Authorization", `Bearer ${next}`);
+    else headers.delete("Authorization");
+    return response && next === sent ? response : fetch(url, { ...init, headers });
+  };
+}
