@@ -83,7 +83,10 @@ type Config struct {
 	// DeliveryPending reports whether any event of a room up to upTo still awaits delivery. That delays compaction, within
 	// limits. nil never delays it.
 	DeliveryPending func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool
-	Disk            *atomicfile.Disk // holds Config.CheckpointFile and Outage.Dir; nil: the real file system
+	// UserGone reports whether a user is banned from the mesh, or has deleted their profile after the given time. Their
+	// recurring rooms then stop. nil means that no user is.
+	UserGone func(u rotunda.UserID, since time.Time) bool
+	Disk     *atomicfile.Disk // holds Config.CheckpointFile and Outage.Dir; nil: the real file system
 }
 
 // Summary is a room in the directory.

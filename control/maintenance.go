@@ -5,16 +5,19 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"rotunda"
 )
 
 // maintenance runs the background work on rooms: deadlines (tick.go), compaction (snapshot.go), retention
-// (retention.go) and audits of the streams that are not rooms (repair.go).
+// (retention.go), recurring rooms (series.go) and audits of the streams that are not rooms (repair.go).
 type maintenance struct {
 	c         *Control
 	cfg       *Config
 	followers *followers
 
-	snapshotQueue chan *follower // rooms that are due for a snapshot; never closed
+	snapshotQueue chan *follower      // rooms that are due for a snapshot; never closed
+	seriesQueue   chan rotunda.RoomID // ended rooms that await their next occurrence; never closed
 
 	// The following fields default to the constants of the same names. Tests change them before Run.
 	snapshotEvery         uint64
@@ -25,6 +28,7 @@ type maintenance struct {
 func newMaintenance(c *Control) *maintenance {
 	return &maintenance{
 		c: c, cfg: &c.cfg, followers: c.followers, snapshotQueue: make(chan *follower, snapshotQueueMax),
+		seriesQueue:   make(chan rotunda.RoomID, seriesQueueMax),
 		snapshotEvery: snapshotEvery, compactionDelayEvents: compactionDelayEvents, compactionDelayMax: compactionDelayMax,
 	}
 }
@@ -38,5 +42,6 @@ func (m *maintenance) Run(ctx context.Context) error {
 	g.Go(func() error { return m.auditStreams(ctx) })
 	g.Go(func() error { return m.runDeadlines(ctx, g) })
 	g.Go(func() error { return m.visit(ctx) })
+	g.Go(func() error { return m.runSeries(ctx) })
 	return g.Wait()
 }

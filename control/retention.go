@@ -120,6 +120,9 @@ func (m *maintenance) finalize(ctx context.Context, id rotunda.RoomID) error {
 	if o.state.Phase != room.Ended || o.odd || o.peer != "" { // odd means that the room has events that only a newer version can compact
 		return nil
 	}
+	if o.state.AwaitsNext() { // the scan misses a room whose summary lacks its schedule, for example because an older node ended it
+		return m.advanceSeries(ctx, id)
+	}
 	if m.delayEndedCompaction(ctx, o.state) {
 		return errCompactionDelayed
 	}

@@ -249,6 +249,7 @@ func (c *Control) readSummary(id rotunda.RoomID, b []byte) (s Summary, err error
 	if b, err = c.unseal(id, residency.Summary, 0, b); err == nil {
 		err = json.Unmarshal(b, &s)
 	}
+	s.Cancelled = s.State == room.Ended && s.StartedAt == nil // older versions do not write this field
 	return s, err
 }
 

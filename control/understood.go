@@ -11,7 +11,7 @@ import (
 
 // knownTypes are the events that this version's Apply knows what to do with. A test compares them with package room.
 var knownTypes = []room.EventType{
-	room.EventCreated, room.EventStarted, room.EventEnded, room.EventErased, room.EventEdited, room.EventRefreshed, room.EventLocked,
+	room.EventCreated, room.EventStarted, room.EventEnded, room.EventErased, room.EventEdited, room.EventSeries, room.EventRefreshed, room.EventLocked,
 	room.EventUnlocked, room.EventAdmission, room.EventRequested, room.EventWithdrawn, room.EventApproved, room.EventDenied, room.EventDeniedAll,
 	room.EventLinkOpened, room.EventLinkClosed, room.EventInvited, room.EventAccepted, room.EventDeclined, room.EventRole, room.EventClaimed, room.EventSucceeded,
 	room.EventMuted, room.EventUnmuted, room.EventMutedAll, room.EventWarned, room.EventRemoved, room.EventSettled, room.EventUnbanned,

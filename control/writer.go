@@ -196,6 +196,7 @@ func (wr *writer) append(ctx context.Context, f *follower, next *room.State, at 
 	wr.logLifecycle(next, events)
 	wr.c.directory.note(wr.c, next.Summary())
 	wr.c.maintenance.wantSnapshot(f)
+	wr.c.maintenance.wantNext(next)
 	return nil
 }
 

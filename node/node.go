@@ -366,7 +366,7 @@ func (n *Node) controlConfig(log eventlog.Log, store *people.Store, ring *reside
 		Neighbours: n.neighbours(), Streams: map[rotunda.RoomID]control.RepairFunc{people.Chain: store.Repair, residency.Chain: ring.Repair, webhook.Stream: n.repairWebhooks, audit.Stream: n.repairAudit, autoscale.Stream: n.repairJoinTokens},
 		DeliveryPending: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
 			return n.hooks.Load().DeliveryPending(ctx, id, upTo)
-		}, Metrics: n.metrics, Logger: n.logger,
+		}, UserGone: userGone(store), Metrics: n.metrics, Logger: n.logger,
 	}
 }
 

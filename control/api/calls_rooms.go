@@ -50,6 +50,7 @@ type (
 		Tags        []string         `json:"tags,omitempty" nullable:"false" maxItems:"8" example:"[\"sea\"]" doc:"Up to 8, of 1 to 32 characters each."`
 		Language    string           `json:"language,omitempty" maxLength:"35" example:"en" doc:"A language tag (RFC 5646)."`
 		StartsAt    *time.Time       `json:"startsAt,omitempty" example:"2099-12-24T18:00:00Z" doc:"The scheduled start time. If omitted, the room goes live immediately."`
+		Repeat      *repeatBody      `json:"repeat,omitempty" doc:"Makes the room recurring. Requires startsAt."`
 		Askers      []rotunda.UserID `json:"askers,omitempty" nullable:"false" maxItems:"200" example:"[\"g_7h2k9m4p\"]" doc:"The users who may ask to speak when policy.requests is list."`
 		Policy      *policyBody      `json:"policy,omitempty" doc:"Overrides for the mode's default policy."`
 		Regions     []rotunda.Region `json:"regions,omitempty" nullable:"false" maxItems:"16" doc:"Restricts the room's audio and content to these regions. The list must include this node's region and cannot be changed later. If omitted, the room is unrestricted."`
@@ -127,7 +128,9 @@ func (a *API) registerLife() {
 		id: "startRoom", method: http.MethodPost, path: one + "/start", tag: tag, summary: "Start a scheduled room", about: "Requires the host role.", operator: true,
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.Start{} })
 	command(a, operation{
-		id: "endRoom", method: http.MethodPost, path: one + "/end", tag: tag, summary: "End a room", about: "An ended room cannot be restarted. Requires the host role or an operator token.", operator: true,
+		id: "endRoom", method: http.MethodPost, path: one + "/end", tag: tag, summary: "End a room",
+		about: "An ended room cannot be restarted. Ending a scheduled room cancels it. If the room is recurring, its next occurrence " +
+			"is created. Requires the host role or an operator token.", operator: true,
 	}, func(in *roomAnd[*reasonBody]) (string, room.Command) {
 		c := room.End{Reason: in.Body.text()}
 		if a.cfg.Presence != nil {
@@ -142,6 +145,7 @@ func (a *API) registerRooms() {
 	a.registerLobby()
 	a.registerLife()
 	a.registerAdmission()
+	a.registerSeries()
 	register(a, operation{
 		id: "createRoom", method: http.MethodPost, path: "/v1/rooms", tag: tag, summary: "Create a room",
 		about: "The room goes live immediately unless startsAt is set. The caller becomes its host, on stage and muted. If the " +
@@ -222,7 +226,7 @@ func (a *API) createRoom(ctx context.Context, in *bodyOf[createBody]) (*createAn
 	id, s, err := a.cfg.Control.Create(ctx, actor, room.Create{
 		Title: b.Title, Description: b.Description, Rules: b.Rules, Mode: b.Mode, Tags: b.Tags, Language: b.Language,
 		StartsAt: b.StartsAt, Askers: b.Askers, Policy: b.Policy.edit(), Node: a.cfg.Self.ID, Fence: slices.Sorted(slices.Values(b.Regions)), Hitless: b.Hitless, External: b.External,
-		Admission: b.Admission.command(&visibility),
+		Admission: b.Admission.command(&visibility), Repeat: b.Repeat.command(),
 	})
 	if err != nil {
 		return nil, err

@@ -26,6 +26,8 @@ func (s *State) Apply(e Event) {
 		s.applyErased(e)
 	case EventEdited:
 		s.applyEdited(e)
+	case EventSeries:
+		replace(&s.Series, e.Series)
 	case EventRefreshed:
 		s.Refreshed = Refreshed{At: e.At, By: e.By, Joined: e.Joined}
 	case EventLocked:

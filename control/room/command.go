@@ -46,6 +46,9 @@ type Create struct {
 	Hitless     Hitless        // for ever, too
 	External    string         // what a back end calls the room; for ever, too
 	Admission   SetAdmission   // the zero value makes a public room
+	Repeat      SetRepeat      // the zero value makes a room that does not repeat
+
+	inherited *inheritance // set by State.NextOccurrence
 }
 
 // Start takes a scheduled room live.

@@ -87,7 +87,7 @@ func (d *draft) admit(cmd Command) error {
 // settled commands make sense in a room that is over: most of them are carried out by its end already.
 func settled(cmd Command) bool {
 	switch cmd.(type) {
-	case End, Erase, SetAdmission, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecording, DeleteRecording, EditRecording, AddRecordingCopy, WithdrawConsent, AddWithdrawalKey, Speaking:
+	case End, Erase, CompleteOccurrence, SetAdmission, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecording, DeleteRecording, EditRecording, AddRecordingCopy, WithdrawConsent, AddWithdrawalKey, Speaking:
 		return true
 	}
 	return false
@@ -178,6 +178,9 @@ func (c Create) decide(d *draft) error {
 	if err != nil {
 		return err
 	}
+	if c.inherited != nil {
+		details.Policy, admission = c.inherited.policy, c.inherited.admission
+	}
 	created := Event{
 		Type: EventCreated, User: d.actor.User, Name: sanitize.Name(d.actor.Name), SSRC: d.ssrc(d.actor.User), Role: rotunda.Host,
 		Node: c.Node, Epoch: 1, Details: &details, Fence: c.Fence, Hitless: c.Hitless, External: external,
@@ -187,7 +190,7 @@ func (c Create) decide(d *draft) error {
 	}
 	d.emit(created)
 	d.rotate("")
-	return nil
+	return c.joinSeries(d)
 }
 
 // at is a time as the log keeps it: UTC, whole seconds; zero for nil.

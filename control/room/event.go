@@ -11,14 +11,15 @@ type EventType string
 
 // The event types. A node may meet others, written by a newer version: Apply counts them and changes nothing else.
 const (
-	EventCreated   EventType = "created"   // Details, User = host, Name, SSRC, Node = home, Fence, Hitless, External, Admission
-	EventStarted   EventType = "started"   //
-	EventEnded     EventType = "ended"     // Reason, Count as of EventSpoke
-	EventErased    EventType = "erased"    // Note ("record": the moderation record stays)
-	EventEdited    EventType = "edited"    // Details, whole
-	EventRefreshed EventType = "refreshed" // Joined
-	EventLocked    EventType = "locked"    // Note (Lock.Key)
-	EventUnlocked  EventType = "unlocked"  //
+	EventCreated   EventType = "created"        // Details, User = host, Name, SSRC, Node = home, Fence, Hitless, External, Admission
+	EventStarted   EventType = "started"        //
+	EventEnded     EventType = "ended"          // Reason, Count as of EventSpoke
+	EventErased    EventType = "erased"         // Note ("record": the moderation record stays)
+	EventEdited    EventType = "edited"         // Details, whole
+	EventSeries    EventType = "series_changed" // Series, whole
+	EventRefreshed EventType = "refreshed"      // Joined
+	EventLocked    EventType = "locked"         // Note (Lock.Key)
+	EventUnlocked  EventType = "unlocked"       //
 
 	EventRequested  EventType = "requested"         // User, Name, Note
 	EventWithdrawn  EventType = "withdrawn"         // User
@@ -80,7 +81,7 @@ const (
 // EventTypes are all that this version writes, in the order above.
 func EventTypes() []EventType {
 	return []EventType{
-		EventCreated, EventStarted, EventEnded, EventErased, EventEdited, EventRefreshed, EventLocked, EventUnlocked, EventRequested, EventWithdrawn,
+		EventCreated, EventStarted, EventEnded, EventErased, EventEdited, EventSeries, EventRefreshed, EventLocked, EventUnlocked, EventRequested, EventWithdrawn,
 		EventApproved, EventDenied, EventDeniedAll, EventInvited, EventAccepted, EventDeclined, EventAdmission, EventLinkOpened, EventLinkClosed, EventRole, EventClaimed,
 		EventSucceeded, EventMuted, EventUnmuted, EventMutedAll, EventWarned, EventRemoved, EventSettled, EventUnbanned, EventReported,
 		EventPublished, EventUnpublished, EventHomed, EventStandby, EventPresent, EventAbsent, EventGone, EventHeld, EventSpoke,
@@ -130,6 +131,7 @@ type Event struct {
 	Edit     *RecordingEdit `json:"edition,omitempty"`
 
 	Admission *Admission `json:"admission,omitempty"`
+	Series    *Series    `json:"series,omitempty"`
 	// Owner is the recording's owner. Older nodes do not know the field, so they make no snapshot that would lose it.
 	Owner rotunda.UserID `json:"owner,omitempty"`
 }
@@ -161,6 +163,7 @@ const EventWithheld EventType = "withheld"
 // For returns e as u may see it in the state after it: whole, without the reason that was given to somebody else, or only
 // that something happened (EventWithheld, with Seq and At). An empty u is somebody of whom nothing is known.
 func (e Event) For(s *State, u rotunda.UserID) Event {
+	e.Series = nil // its seed is secret
 	to := e.Audience()
 	if u != "" && to != ForOperator && (u == e.User || u == e.By || s.Role(u).Rank() >= rotunda.Cohost.Rank()) {
 		return e

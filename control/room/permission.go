@@ -38,6 +38,8 @@ var permissions = []Permission{
 	{"end", Never, Never, Never, Any, Any, "for good"},
 	{"erase", Never, Never, Never, Any, Any, "permanently deletes names and text; ends the room"},
 	{"edit", Never, Never, Any, Any, Never, "title, description, rules, mode, tags, language, who may ask, policy"},
+	{"repeat", Never, Never, Never, Any, Any, "sets or stops the schedule of a recurring room; only the owner changes a series, and a node can only stop it"},
+	{"repeat_next", Never, Never, Never, Never, Any, "links an ended room to its next occurrence"},
 	{"admission", Never, Never, Any, Any, Any, "visibility, and who may enter a private room; also after the end"},
 	{"refresh", Never, Never, Any, Any, Never, "announces the topic again; only while live"},
 	{"lock", Never, Never, Any, Any, Any, "blocks new listeners; current listeners stay"},

@@ -40,6 +40,7 @@ var eventDocs = []struct {
 		{EventRefreshed, "The room's topic was announced again for listeners who joined recently."},
 		{EventLocked, "The room was locked. New users cannot join, but those already in it can reconnect."},
 		{EventUnlocked, "The room was unlocked."},
+		{EventSeries, "The schedule of a recurring room was set or stopped, or its next occurrence was created."},
 		{EventAdmission, "The rules for who may enter the room changed."},
 	}},
 	{"Stage", []eventDoc{

@@ -98,6 +98,7 @@ type State struct {
 	Link         SpeakerLink
 	Erased       Erased // zero: nothing was
 	Recording    Recording
+	Series       Series
 
 	stage     map[rotunda.UserID]Participant
 	queue     speakerQueue

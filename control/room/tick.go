@@ -18,6 +18,15 @@ const (
 // UnstartedMax is how long after its time a scheduled room waits to be started.
 const UnstartedMax = 24 * time.Hour
 
+// missedAt returns when a scheduled room that has not started is cancelled. A daily room waits only half as long, so
+// that the next day's occurrence is created in time.
+func (s *State) missedAt() time.Time {
+	if s.Series.Repeat.Rule == Daily {
+		return s.Details.StartsAt.Add(UnstartedMax / 2)
+	}
+	return s.Details.StartsAt.Add(UnstartedMax)
+}
+
 // planned refuses a time to start at which the room would have been ended for not being started.
 func (d *draft) planned(start time.Time) error {
 	if !start.IsZero() && !start.Add(UnstartedMax).After(d.now) {
@@ -40,7 +49,7 @@ func (Tick) subject(*State, Actor) rotunda.UserID { return "" }
 func (s *State) Deadline() time.Time {
 	switch s.Phase {
 	case Scheduled:
-		return s.Details.StartsAt.Add(UnstartedMax)
+		return s.missedAt()
 	case Live:
 		return earlier(s.hostDue(), s.turnDue())
 	}

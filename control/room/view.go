@@ -57,6 +57,10 @@ type View struct {
 	ErasedAt     *time.Time                        `json:"erasedAt,omitempty" doc:"When the room's names and text were erased."`
 	Audience     []Heads                           `json:"audience,omitempty" doc:"Up to 120 samples of the listener count. Visible to the host after the room has ended."`
 	SpokeSeconds Seconds                           `json:"spokeSeconds" doc:"The total talk time of all speakers, in seconds. Counted only while the room has a listener or several users on stage." example:"1520"`
+
+	Cancelled bool   `json:"cancelled,omitempty" doc:"Whether the room ended without having started. Its state is ended." example:"true"`
+	Repeat    Repeat `json:"repeat,omitzero" required:"false" doc:"The schedule of a recurring room. Omitted after the series has stopped or the next occurrence has been created."`
+	Series    string `json:"series,omitempty" doc:"An identifier that all occurrences of a recurring room share." example:"q1Zk3v9q7m2x4abC"`
 }
 
 // ViewParticipant is a person with a role on stage.
@@ -200,6 +204,7 @@ func (s *State) ViewAs(r Reader) View {
 // viewMore adds what only some rooms have, and what u may know.
 func (s *State) viewMore(v *View, u rotunda.UserID) {
 	v.ErasedAt = unlessZero(s.Erased.At)
+	v.Cancelled, v.Repeat, v.Series = s.Cancelled(), s.Series.Repeat, s.Series.ID()
 	if s.Phase == Ended && u == s.Host {
 		v.Audience = slices.Clone(s.audience)
 	}
@@ -291,6 +296,10 @@ type Summary struct {
 	// Barred are the people whom this room's host has banned from all of their rooms. A node refuses them in every room of
 	// that host (Actor.Barred).
 	Barred []Bar `json:"barred,omitempty" nullable:"false" doc:"The users who are banned from all rooms of a host."`
+
+	Cancelled bool   `json:"cancelled,omitempty" doc:"Whether the room ended without having started. Its state is ended." example:"true"`
+	Repeat    Repeat `json:"repeat,omitzero" required:"false" doc:"The schedule of a recurring room. Omitted after the series has stopped or the next occurrence has been created."`
+	Series    string `json:"series,omitempty" doc:"An identifier that all occurrences of a recurring room share." example:"q1Zk3v9q7m2x4abC"`
 }
 
 // Face is somebody on stage, as lists show them.
@@ -344,6 +353,8 @@ func (s *State) Summary() Summary {
 	if s.Phase == Live {
 		s.summarizeStage(&v)
 	}
+	v.Cancelled = s.Cancelled()
+	s.summarizeSeries(&v)
 	return v
 }
 

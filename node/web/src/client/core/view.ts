@@ -73,6 +73,18 @@ export interface Warning {
 /** Who may ask to speak. */
 export type Asking = "everyone" | "list" | "invited" | "closed";
 
+/** The interval between the occurrences of a recurring room. */
+export type RepeatRule = "daily" | "weekly" | "biweekly" | "monthly";
+
+/** The schedule of a recurring room. */
+export interface Repeat {
+  rule: RepeatRule;
+  timeZone: string; // an IANA name
+  localTime: string; // the regular date and time of this occurrence in timeZone, such as 2026-12-24T19:00:00
+  day?: number; // the day of the month of a monthly series
+  host: string; // the owner of the series
+}
+
 /** View is what everybody sees of a room: GET /v1/rooms/{room}, and the feed's snapshot. */
 export interface View {
   id: string;
@@ -96,6 +108,9 @@ export interface View {
   policy?: { speakersMax?: number; requests?: Asking; reactions?: "everyone" | "stage" | "nobody"; turnSeconds?: number };
   askers?: string[];
   startsAt?: string | null;
+  cancelled?: boolean; // the room ended without having started
+  repeat?: Repeat;
+  series?: string; // shared by all occurrences of a recurring room
   queue?: Waiting;
   place?: number; // the reader's own place in the queue; a node of before says nothing of it, and lists all requests
   rulesVersion?: number;

@@ -1,0 +1,91 @@
+package api
+
+import (
+	"context"
+	"crypto/rand"
+	"net/http"
+	"time"
+
+	"rotunda"
+	"rotunda/control/auth/token"
+	"rotunda/control/room"
+)
+
+type (
+	repeatBody struct {
+		Rule     room.RepeatRule `json:"rule" enum:"daily,weekly,biweekly,monthly" example:"weekly" doc:"The interval between occurrences. biweekly means every two weeks."`
+		TimeZone string          `json:"timeZone" minLength:"1" maxLength:"64" example:"Europe/Berlin" doc:"An IANA time zone. Every occurrence starts at the same local time there."`
+	}
+	occurrence struct {
+		ID       rotunda.RoomID `json:"id" example:"k3v9q7m2x4ab" doc:"The room's id."`
+		State    room.Phase     `json:"state" enum:"scheduled,live" example:"scheduled" doc:"The room's state."`
+		Title    string         `json:"title" example:"What the tide leaves behind" doc:"The room's title."`
+		StartsAt time.Time      `json:"startsAt" example:"2099-12-31T18:00:00Z" doc:"The scheduled start time."`
+	}
+	nextBody struct {
+		Next    *occurrence `json:"next,omitempty" doc:"The scheduled or live occurrence. Omitted if there is none that the caller may see."`
+		Pending bool        `json:"pending" example:"false" doc:"Whether the room has ended and its next occurrence is still being created."`
+	}
+)
+
+func (b *repeatBody) command() room.SetRepeat {
+	if b == nil {
+		return room.SetRepeat{}
+	}
+	return room.SetRepeat{Rule: b.Rule, TimeZone: b.TimeZone, Seed: rand.Text()}
+}
+
+// registerSeries adds the routes of recurring rooms.
+func (a *API) registerSeries() {
+	const tag, one = "Rooms", "/v1/rooms/{room}"
+	command(a, operation{
+		id: "setRepeat", method: http.MethodPut, path: one + "/repeat", tag: tag, summary: "Make a room recurring, or change its schedule",
+		about: "The schedule begins at the room's startsAt. When the room ends or is cancelled, the next occurrence is created as a " +
+			"new room with the same settings. Requires the host role. Only the owner of an existing series can change it.",
+	}, func(in *roomAnd[repeatBody]) (string, room.Command) { return in.Room, in.Body.command() })
+	command(a, operation{
+		id: "stopRepeat", method: http.MethodDelete, path: one + "/repeat", tag: tag, summary: "Stop a series",
+		about: "This room becomes the last occurrence. Requires the owner of the series as host, or an operator token.", operator: true,
+	}, func(in *roomCall) (string, room.Command) { return in.Room, room.SetRepeat{} })
+	register(a, operation{
+		id: "getNextOccurrence", method: http.MethodGet, path: one + "/next", tag: tag, summary: "Find the current occurrence of a series",
+		about: "For an ended occurrence of a recurring room, returns the occurrence that is now scheduled or live. A public room " +
+			"does not reveal an unlisted occurrence, and a private occurrence is returned only to callers that it admits.",
+		known: true, errors: []int{http.StatusServiceUnavailable},
+	}, a.getNextOccurrence)
+}
+
+func (a *API) getNextOccurrence(ctx context.Context, in *roomCall) (*bodyOf[nextBody], error) {
+	s, err := a.cfg.Control.Get(ctx, rotunda.RoomID(in.Room))
+	if err == nil && !s.Erased.At.IsZero() {
+		err = errErased
+	}
+	if err != nil {
+		return nil, err
+	}
+	next, err := a.cfg.Control.CurrentOccurrence(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	out := &bodyOf[nextBody]{Body: nextBody{Pending: s.AwaitsNext()}}
+	if next != nil && a.revealsOccurrence(ctx, s, next) {
+		out.Body.Next = &occurrence{ID: next.ID, State: next.Phase, Title: next.Details.Title, StartsAt: next.Details.StartsAt}
+	}
+	return out, nil
+}
+
+// revealsOccurrence reports whether a caller with access to the room from may learn of the later occurrence next.
+func (a *API) revealsOccurrence(ctx context.Context, from, next *room.State) bool {
+	c, _ := ctx.Value(claimsKey{}).(token.Claims)
+	switch {
+	case c.Operator, c.User == next.Host && c.For(next.ID) == nil:
+		return true
+	case next.ID.Private():
+		v := room.Visitor{Key: VisitorOf(ctx).Key}
+		if c.User != "" {
+			v = visitorWith(c, next.ID, v.Key)
+		}
+		return next.Admits(v) && !a.banned(next, c.User)
+	}
+	return next.Visibility() == room.Public || from.Visibility() == room.Unlisted
+}

@@ -1,0 +1,182 @@
+package room
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"rotunda"
+)
+
+const (
+	// MissedMax is the number of consecutive missed occurrences after which a series stops.
+	MissedMax = 3
+	// InheritedBansMax is how many bans an occurrence inherits, the most recent first. They must fit into one append.
+	InheritedBansMax = 90
+)
+
+// Series links a room to the other occurrences of a recurring room. Each occurrence is a room of its own, and only one
+// of them is scheduled or live at a time. Series is zero for a room that has never been part of a series.
+//
+// It is separate from Details because older nodes rewrite Details as a whole, which would drop the schedule.
+type Series struct {
+	// Seed is a secret that all occurrences share. The next occurrence's ID is derived from it, so every node
+	// computes the same ID and no user can.
+	Seed   string         `json:"seed,omitempty"`
+	Repeat Repeat         `json:"repeat,omitzero"`  // zero after the series has stopped or moved on to Next
+	Missed int            `json:"missed,omitempty"` // consecutive missed occurrences before this one
+	Next   rotunda.RoomID `json:"next,omitempty"`
+}
+
+// Active reports whether another occurrence is still to be created from this room.
+func (s Series) Active() bool { return s.Repeat.Rule != "" }
+
+// ID returns the public identifier of the series, or "" if there is no series. It does not reveal any room's ID.
+func (s Series) ID() string {
+	if s.Seed == "" {
+		return ""
+	}
+	return proof(s.Seed)[:16]
+}
+
+// SetRepeat makes a room recurring or changes its schedule. The schedule begins at the room's start time. An empty
+// Rule stops the series and leaves this occurrence unchanged.
+type SetRepeat struct {
+	Rule     RepeatRule
+	TimeZone string
+	Seed     string // random; used only if the room is not yet part of a series
+}
+
+// CompleteOccurrence records that the series has moved on from an ended room to Next. An empty Next means that the
+// series has stopped.
+type CompleteOccurrence struct{ Next rotunda.RoomID }
+
+// Name implements Command.
+func (SetRepeat) Name() string { return "repeat" }
+
+// Name implements Command.
+func (CompleteOccurrence) Name() string { return "repeat_next" }
+
+func (SetRepeat) subject(*State, Actor) rotunda.UserID          { return "" }
+func (CompleteOccurrence) subject(*State, Actor) rotunda.UserID { return "" }
+
+func (c SetRepeat) decide(d *draft) error {
+	was := d.Series
+	switch {
+	case was.Active() && !d.actor.System && d.actor.User != was.Repeat.Host:
+		return fmt.Errorf("only the owner of the series can change it: %w", ErrForbidden)
+	case c.Rule == "":
+		if was.Active() {
+			d.emit(Event{Type: EventSeries, Series: &Series{Seed: was.Seed}})
+		}
+		return nil
+	case d.actor.System:
+		return fmt.Errorf("a node can only stop a series: %w", ErrForbidden)
+	case d.Details.StartsAt.IsZero():
+		return fmt.Errorf("startsAt: %w: required for a recurring room", ErrInvalid)
+	case was.Seed == "" && c.Seed == "":
+		return fmt.Errorf("seed: %w: required for a new series", ErrInvalid)
+	}
+	r, err := newRepeat(c.Rule, c.TimeZone, d.Details.StartsAt)
+	if err != nil {
+		return err
+	}
+	if old := was.Repeat; r.Rule == old.Rule && r.TimeZone == old.TimeZone && r.LocalTime == old.LocalTime {
+		return nil
+	}
+	r.Host, r.Since = d.actor.User, d.now
+	d.emit(Event{Type: EventSeries, Series: &Series{Seed: cmp.Or(was.Seed, c.Seed), Repeat: r}})
+	return nil
+}
+
+func (c CompleteOccurrence) decide(d *draft) error {
+	if d.Phase != Ended {
+		return fmt.Errorf("the room has not ended: %w", ErrConflict)
+	}
+	// One node may stop the series while another, which has not seen the host's ban yet, creates the next occurrence.
+	// The link to that occurrence is then still recorded.
+	if was := d.Series; was.Active() || was.Seed != "" && was.Next == "" && c.Next != "" {
+		d.emit(Event{Type: EventSeries, Series: &Series{Seed: was.Seed, Next: c.Next}})
+	}
+	return nil
+}
+
+// Cancelled reports whether the room ended without having started.
+func (s *State) Cancelled() bool { return s.Phase == Ended && s.StartedAt.IsZero() }
+
+// AwaitsNext reports whether the room has ended and its series has neither moved on nor stopped.
+func (s *State) AwaitsNext() bool { return s.Phase == Ended && s.Series.Active() }
+
+// NextOccurrence returns the command that creates the room after s, and the user who hosts it. The result ok is false
+// if the series is abandoned, which means that MissedMax occurrences in a row were neither started nor cancelled.
+func (s *State) NextOccurrence(now time.Time) (host Actor, cmd Create, ok bool, err error) {
+	series := Series{Seed: s.Series.Seed}
+	if s.Cancelled() && !s.EndedAt.Before(s.missedAt()) {
+		series.Missed = s.Series.Missed + 1
+	}
+	if series.Missed >= MissedMax {
+		return Actor{}, Create{}, false, nil
+	}
+	d := s.Details
+	var start time.Time
+	if series.Repeat, start, err = s.Series.Repeat.next(slices.MaxFunc([]time.Time{now, d.StartsAt}, time.Time.Compare)); err != nil {
+		return Actor{}, Create{}, false, err
+	}
+	host = Actor{User: series.Repeat.Host, Name: s.called(series.Repeat.Host, "")}
+	return host, Create{
+		Title: d.Title, Description: d.Description, Rules: d.Rules, Mode: d.Mode, Tags: d.Tags, Language: d.Language, StartsAt: &start,
+		Askers: d.Askers, Fence: s.Fence, Hitless: s.Hitless, External: s.External, Admission: SetAdmission{Visibility: new(s.Visibility())},
+		inherited: &inheritance{series: series, policy: d.Policy, admission: s.Admission, bans: s.inheritedBans()},
+	}, true, nil
+}
+
+// inheritance is the state that an occurrence takes from the previous one and that users cannot pass to Create.
+type inheritance struct {
+	series    Series
+	policy    Policy
+	admission Admission
+	bans      []Event
+}
+
+// inheritedBans returns the events that ban users from the next occurrence. Bans from all rooms of the series' host
+// apply there anyway.
+func (s *State) inheritedBans() []Event {
+	host := s.Series.Repeat.Host
+	users := slices.SortedFunc(maps.Keys(s.removed), func(a, b rotunda.UserID) int {
+		return cmp.Or(s.removed[b].At.Compare(s.removed[a].At), cmp.Compare(a, b))
+	})
+	var bans []Event
+	for _, u := range users {
+		if r := s.removed[u]; r.Ban && r.Bar != host && u != host && len(bans) < InheritedBansMax {
+			bans = append(bans, Event{Type: EventRemoved, User: u, Name: r.Name, Ban: true, Reason: r.Reason})
+		}
+	}
+	return bans
+}
+
+// joinSeries adds the events that make a newly created room an occurrence of a series, if it is one.
+func (c Create) joinSeries(d *draft) error {
+	if c.inherited != nil {
+		d.emitAsNode(Event{Type: EventSeries, Series: &c.inherited.series})
+		for _, ban := range c.inherited.bans {
+			d.emitAsNode(ban)
+		}
+		return nil
+	}
+	return c.Repeat.decide(d)
+}
+
+// summarizeSeries adds the series to a summary, unless the host's bans leave no space for it. The series then still
+// continues, but later: when the ended room is compacted.
+func (s *State) summarizeSeries(v *Summary) {
+	if s.Series.Seed == "" {
+		return
+	}
+	b, err := json.Marshal([]any{v.Faces, v.Queue, s.Series.Repeat, `"faces":,"queue":,"repeat":,"series":`, s.Series.ID()})
+	if err == nil && s.barred("", "")+len(b) <= barsMax {
+		v.Series, v.Repeat = s.Series.ID(), s.Series.Repeat
+	}
+}
