@@ -19,6 +19,8 @@ export function tell(news: News): string {
       return news.reason === "" ? say.youDenied : say.youDeniedFor({ reason: news.reason });
     case "you-muted":
       return news.reason === "" ? say.youMuted : say.youMutedFor({ reason: news.reason });
+    case "you-auto-muted":
+      return text.room.muted;
     case "you-invited":
       return say.youInvited;
     case "you-role":

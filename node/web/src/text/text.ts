@@ -6,7 +6,7 @@ export let text: Text;
 /** language is the one that text is in. */
 export let language: Language = "en";
 /** locale is how its reader writes dates, times and numbers. */
-let locale = "en";
+export let locale = "en";
 
 /** A language file. The build moves the messages that the first screens do not use behind `rest` (see messages.mjs). */
 interface LanguageFile {

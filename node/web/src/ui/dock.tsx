@@ -77,7 +77,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
         <button type="button" class="round quiet" aria-label={text.room.share} title={text.room.share} onClick={() => open({ is: "share" })}>
           <Share />
         </button>
-        <button type="button" class="round quiet danger-words" aria-label={text.room.leave} title={text.room.leave} onClick={leave}>
+        <button type="button" class="round quiet danger-words" aria-label={text.room.leave} title={text.room.leave} onClick={session.role === "host" ? () => open({ is: "leave" }) : leave}>
           <Door />
         </button>
       </div>
@@ -85,11 +85,12 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
   );
 }
 
-/** Missed offers what was said while the connection was away, for a while. */
+/** Missed offers the audio that was missed during an outage, and shows the controls while earlier audio plays. */
 function Missed({ session }: { session: Session }): JSX.Element | null {
-  const { seconds } = useStore(session.catchUp.state);
-  const earlier = useLater(seconds > 0, () => import("./earlier.tsx"));
-  return seconds > 0 && earlier ? <earlier.Missed session={session} seconds={seconds} /> : null;
+  const { seconds, playing } = useStore(session.catchUp.state);
+  const earlier = useLater(seconds > 0 || playing, () => import("./earlier.tsx"));
+  if (!earlier) return null;
+  return playing ? <earlier.CatchUpControls session={session} /> : seconds > 0 ? <earlier.Missed session={session} seconds={seconds} /> : null;
 }
 
 /** Scheduled is what can be done before a room is live: its host starts it, everybody else notes when it begins. */
@@ -230,13 +231,14 @@ function Ask({ session, view, write }: { session: Session; view: View; write: ()
 
 /** ToQueue is a link in the dock that scrolls to the queue, which the stage can push out of view. */
 function ToQueue({ view }: { view: View }): JSX.Element | null {
-  const n = asking(view);
+  const hands = asking(view);
+  const n = hands + Object.values(view.pins).filter((pin) => !pin.approved).length;
   if (n === 0) return null;
   return (
-    <button type="button" class="link to-queue" onClick={() => document.getElementById("asking")?.scrollIntoView({ block: "center" })}>
+    <button type="button" class="link to-queue" onClick={() => document.querySelector(".queue h2")?.scrollIntoView({ block: "center" })}>
       <Hand />
-      {text.queue.title}
-      <span class="count">{count(n)}</span>
+      {hands > 0 ? text.queue.title : text.pins.proposed}
+      <span class="count">{count(hands || n)}</span>
     </button>
   );
 }

@@ -1,10 +1,10 @@
 import type { JSX } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useRef } from "preact/hooks";
 import type { Session } from "../client/room/session.ts";
-import { text } from "../text/text.ts";
-import { useApp, useStore } from "./hooks.ts";
-import { Again } from "./icons.tsx";
-
+import "../style/earlier.css";
+import { span, text } from "../text/text.ts";
+import { useApp, useNow } from "./hooks.ts";
+import { Again, Pause, Play } from "./icons.tsx";
 
 /** Missed offers to play the audio that was missed during an outage. */
 export function Missed({ session, seconds }: { session: Session; seconds: number }): JSX.Element {
@@ -14,26 +14,45 @@ export function Missed({ session, seconds }: { session: Session; seconds: number
   return <Earlier session={session} label={label} />;
 }
 
-/**
- * Earlier plays the missed audio, or the recording from its start if whole is set. During playback it offers to return
- * to live.
- */
+/** Earlier plays the missed audio, or the recording from its start if whole is set. */
 export function Earlier({ session, label, whole }: { session: Session; label: string; whole?: boolean }): JSX.Element {
   const app = useApp();
-  const { catchUp } = session;
-  const { playing } = useStore(catchUp.state);
   const play = async () => {
-    const end = await catchUp.play(whole);
+    const end = await session.catchUp.play(whole);
     if (end === "nothing there") app.note(text.room.nothingMissed);
     else if (end === "caught up") app.say(text.announce.live);
   };
   return (
     <p class="missed soft">
-      {playing && text.room.catchingUp}
-      <button type="button" class="link" onClick={() => (playing ? catchUp.stop() : void app.attempt(play))}>
-        {!playing && <Again />}
-        {playing ? text.room.backToLive : label}
+      <button type="button" class="link" onClick={() => void app.attempt(play)}>
+        <Again />
+        {label}
       </button>
     </p>
+  );
+}
+
+/** CatchUpControls shows how far playback is behind the live room, and lets the listener pause or jump to live. */
+export function CatchUpControls({ session }: { session: Session }): JSX.Element {
+  const { catchUp } = session;
+  useNow(250);
+  const toggle = useRef<HTMLButtonElement>(null);
+  useEffect(() => toggle.current?.focus(), []); // the button that started playback is gone
+  const { paused, position } = catchUp;
+  const label = paused ? text.catchUp.resume : text.player.pause;
+  const status = position ? text.catchUp.behind({ time: span(position.behind / 1000) }) : text.room.catchingUp;
+  return (
+    <div class="missed catch-up">
+      <button ref={toggle} type="button" class="round quiet" aria-label={label} title={label} onClick={() => catchUp.setPaused(!paused)}>
+        {paused ? <Play /> : <Pause />}
+      </button>
+      <div class="catch-up-position">
+        <span role="timer">{status}</span>
+        <progress aria-label={text.room.catchingUp} max={1} value={position ? position.played / (position.played + position.behind || 1) : 0} />
+      </div>
+      <button type="button" class="plain" onClick={() => catchUp.stop()}>
+        {text.room.backToLive}
+      </button>
+    </div>
   );
 }

@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 
 /** Icons are drawn on a 24-unit grid with round ends; they are decoration beside a label, never the label itself. */
-function icon(...paths: string[]): () => JSX.Element {
+export function icon(...paths: string[]): () => JSX.Element {
   return drawn("icon", paths);
 }
 

@@ -5,6 +5,7 @@ import { bans, moderates, onStage } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { keepSettings, loadSettings } from "../client/room/settings.ts";
 import { text } from "../text/text.ts";
+import "../style/menu.css";
 import { AskSheet } from "./ask.tsx";
 import { BansSheet } from "./bans.tsx";
 import { ConnectionSheet } from "./connection.tsx";
@@ -12,8 +13,11 @@ import { changesOf, DetailsFields, draftOf } from "./details.tsx";
 import { Dialog } from "./dialog.tsx";
 import { Exits } from "./exits.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
+import { Flag, Lock, MicOff, Pencil, Stop } from "./icons.tsx";
 import { LanguageChoice } from "./language.tsx";
+import { LeaveSheet } from "./leave.tsx";
 import { Legal } from "./legal.tsx";
+import { Ban, Bars, Book, History, Link, Megaphone, People, Person, Record, Signal, Timer } from "./menu-icons.tsx";
 import { MicrophoneSettings } from "./microphone-settings.tsx";
 import type { Chosen } from "./person.tsx";
 import { PersonSheet } from "./person.tsx";
@@ -31,7 +35,7 @@ export { Queue } from "./queue.tsx";
 
 /** Which sheet lies over the room; one at a time. */
 export type Sheet =
-  | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "connection" }
+  | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "connection" | "leave" }
   | { is: "person"; person: Chosen }
   | { is: "report"; person: Chosen | null };
 
@@ -72,6 +76,8 @@ export function Sheets({ session, view, sheet, open }: { session: Session; view:
       return <BansSheet session={session} view={view} close={close} />;
     case "connection":
       return <ConnectionSheet session={session} close={close} />;
+    case "leave":
+      return <LeaveSheet session={session} view={view} close={close} />;
     case "host":
       return <NewHost close={close} />;
     case "microphone":
@@ -83,35 +89,41 @@ export function Sheets({ session, view, sheet, open }: { session: Session; view:
   }
 }
 
-/** Menu holds what is not needed every minute: for everybody, and below it what only hosts and co-hosts can do. */
+/** Item returns a menu button that opens a sheet. */
+type Item = (icon: JSX.Element, label: string, sheet: Sheet) => JSX.Element;
+
+/** Menu holds the less frequent actions. Those of hosts and co-hosts come first. */
 function Menu({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet | null) => void }): JSX.Element {
   const { joined } = useStore(session.shown);
-  const item = (label: string, sheet: Sheet) => (
+  const close = () => open(null);
+  const hosting = joined && moderates(session.role);
+  const item: Item = (icon, label, sheet) => (
     <button type="button" class="plain" onClick={() => open(sheet)}>
+      {icon}
       {label}
     </button>
   );
   return (
-    <Dialog title={view.title} close={() => open(null)}>
-      <div class="stack">
-        {session.me !== undefined && item(text.people.title, { is: "people" })}
-        {view.rules && item(text.room.rules, { is: "rules" })}
-        {joined && onStage(session.role) && item(moderates(session.role) ? text.pins.add : text.pins.propose, { is: "pin" })}
-        {onStage(session.role) && item(text.host.talk, { is: "talk" })}
-        {session.me !== undefined && item(text.profile.title, { is: "profile" })}
-        {joined && item(text.connection.title, { is: "connection" })}
-        {session.me !== undefined && item(text.report.room, { is: "report", person: null })}
-      </div>
-      {joined && moderates(session.role) && <Hosting session={session} view={view} open={open} item={item} />}
+    <Dialog title={view.title} close={close}>
+      {hosting && <Hosting session={session} view={view} open={open} item={item} />}
       {view.state === "scheduled" && moderates(session.role) && (
         <section class="stack" aria-labelledby="planned">
           <h3 id="planned">{text.host.title}</h3>
-          {item(text.host.edit, { is: "edit" })}
-          {session.role === "host" && <Cancel session={session} close={() => open(null)} />}
+          {!hosting && item(<Pencil />, text.host.edit, { is: "edit" })}
+          {session.role === "host" && <Cancel session={session} close={close} />}
         </section>
       )}
+      <Exits session={session} close={close} />
+      <div class="stack">
+        {session.me !== undefined && item(<People />, text.people.title, { is: "people" })}
+        {view.rules && item(<Book />, text.room.rules, { is: "rules" })}
+        {joined && session.role === "speaker" && item(<Link />, text.pins.propose, { is: "pin" })}
+        {onStage(session.role) && item(<Bars />, text.host.talk, { is: "talk" })}
+        {session.me !== undefined && item(<Person />, text.profile.title, { is: "profile" })}
+        {joined && item(<Signal />, text.connection.title, { is: "connection" })}
+        {session.me !== undefined && session.role !== "host" && item(<Flag />, text.report.room, { is: "report", person: null })}
+      </div>
       <SaveData session={session} />
-      <Exits session={session} close={() => open(null)} />
       <LanguageChoice />
       <Legal />
     </Dialog>
@@ -137,13 +149,14 @@ function SaveData({ session }: { session: Session }): JSX.Element | null {
   );
 }
 
-function Hosting(props: { session: Session; view: View; open: (sheet: Sheet | null) => void; item: (label: string, sheet: Sheet) => JSX.Element }): JSX.Element {
+/** Hosting has the actions of hosts and co-hosts, in two columns so that "End room" stays in view on a phone. */
+function Hosting(props: { session: Session; view: View; open: (sheet: Sheet | null) => void; item: Item }): JSX.Element {
   const { session, view, open, item } = props;
   const app = useApp();
   const { joined } = useStore(session.presence);
   const { door } = useStore(app.state);
   const [busy, run] = useBusy();
-  const act = (label: string, work: () => Promise<void>, said = "") => (
+  const act = (icon: JSX.Element, label: string, work: () => Promise<void>, said = "") => (
     <button
       type="button"
       class="plain"
@@ -156,23 +169,25 @@ function Hosting(props: { session: Session; view: View; open: (sheet: Sheet | nu
         })
       }
     >
+      {icon}
       {label}
     </button>
   );
   return (
-    <section class="stack" aria-labelledby="hosting">
+    <section class="host-actions" aria-labelledby="hosting">
       <h3 id="hosting">{text.host.title}</h3>
-      {item(text.host.edit, { is: "edit" })}
-      {act(text.host.muteAll, () => session.api.muteAll(), text.host.mutedAll)}
-      {act(view.locked ? text.host.unlock : text.host.lock, () => session.api.lock(!view.locked))}
+      {act(<MicOff />, text.host.muteAll, () => session.api.muteAll(), text.host.mutedAll)}
       {view.recording?.on
-        ? act(text.recording.stop, () => session.api.setRecorded(false))
-        : session.role === "host" && door?.record && act(text.recording.start, () => session.api.setRecorded(true))}
-      {act(text.host.refresh, () => session.api.refresh())}
+        ? act(<Stop />, text.recording.stop, () => session.api.setRecorded(false))
+        : session.role === "host" && door?.record && act(<Record />, text.recording.start, () => session.api.setRecorded(true))}
+      {item(<Link />, text.pins.add, { is: "pin" })}
+      {item(<Timer />, text.turns.title, { is: "turns" })}
+      {act(<Lock />, view.locked ? text.host.unlock : text.host.lock, () => session.api.lock(!view.locked))}
+      {item(<Pencil />, text.host.edit, { is: "edit" })}
+      {item(<History />, text.host.record, { is: "record" })}
+      {bans(view).length > 0 && item(<Ban />, text.host.bans, { is: "bans" })}
+      {act(<Megaphone />, text.host.refresh, () => session.api.refresh())}
       {joined > 0 && <p class="soft fine">{text.host.joined({ n: joined })}</p>}
-      {item(text.turns.title, { is: "turns" })}
-      {item(text.host.record, { is: "record" })}
-      {bans(view).length > 0 && item(text.host.bans, { is: "bans" })}
     </section>
   );
 }

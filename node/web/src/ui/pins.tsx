@@ -4,11 +4,11 @@ import { moderates, pins } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
 import { useBusy } from "./hooks.ts";
-import { Check, Cross } from "./icons.tsx";
+import { Cross } from "./icons.tsx";
 
-/** Pins are the links that the room shows, in one line that moves sideways; those who may know see also the ones that wait for a host. */
-export function Pins({ session, view }: { session: Session; view: View }): JSX.Element | null {
-  const list = pins(view);
+/** Pins shows the room's links in one line that scrolls sideways. If queued is set, proposed links are left to the queue. */
+export function Pins({ session, view, queued }: { session: Session; view: View; queued: boolean }): JSX.Element | null {
+  const list = pins(view).filter((pin) => pin.approved || !queued);
   if (list.length === 0) return null;
   return (
     <ul class="pins" aria-label={text.pins.title}>
@@ -27,11 +27,10 @@ function PinChip({ session, pin }: { session: Session; pin: ReturnType<typeof pi
     <>
       <bdi class="pin-note">{pin.note || address?.host || pin.url}</bdi>
       {/* The host is always shown: a note may say anything. */}
-      {pin.note && address && (
-        <span class="pin-host" dir="ltr">
-          {address.host}
-        </span>
-      )}
+      <span class="pin-host">
+        {!pin.approved && `${text.pins.waiting} `}
+        {pin.note && <bdi dir="ltr">{address?.host}</bdi>}
+      </span>
     </>
   );
   return (
@@ -41,13 +40,7 @@ function PinChip({ session, pin }: { session: Session; pin: ReturnType<typeof pi
           {words}
         </a>
       ) : (
-        words
-      )}
-      {!pin.approved && <span class="soft fine">{text.pins.waiting}</span>}
-      {runs && !pin.approved && (
-        <button type="button" class="round quiet" disabled={busy} aria-label={text.pins.show} title={text.pins.show} onClick={() => void run(() => session.api.approvePin(pin.id))}>
-          <Check />
-        </button>
+        <span>{words}</span>
       )}
       {(runs || pin.user === session.me) && (
         <button type="button" class="round quiet" disabled={busy} aria-label={text.pins.take} title={text.pins.take} onClick={() => void run(() => session.api.unpin(pin.id))}>
@@ -59,7 +52,7 @@ function PinChip({ session, pin }: { session: Session; pin: ReturnType<typeof pi
 }
 
 /** addressOf is a link that may be followed: to the web, and to nothing that a page can be made to run. */
-function addressOf(url: string): { href: string; host: string } | null {
+export function addressOf(url: string): { href: string; host: string } | null {
   try {
     const { protocol, href, host } = new URL(url);
     return protocol === "https:" || protocol === "http:" ? { href, host } : null;

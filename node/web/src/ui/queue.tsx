@@ -1,11 +1,12 @@
 import type { JSX } from "preact";
 import type { View } from "../client/core/view.ts";
-import { asking, queue } from "../client/core/view.ts";
+import { asking, pins, queue } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { ago, count, text } from "../text/text.ts";
 import { Avatar } from "./avatar.tsx";
 import { useApp, useBusy, useNow, useStore } from "./hooks.ts";
 import { Check, Cross, Share } from "./icons.tsx";
+import { addressOf } from "./pins.tsx";
 import { Waiting } from "./wait.tsx";
 
 /** Queue is what hosts and co-hosts see of those who ask to speak, in the order in which they asked. */
@@ -16,6 +17,7 @@ export function Queue({ session, view, share }: { session: Session; view: View; 
   const hidden = asking(view) - requests.length;
   return (
     <section class="queue" aria-labelledby="asking">
+      <Proposals session={session} view={view} />
       <h2 id="asking">
         {text.queue.title}
         {requests.length > 0 && <span class="count">{count(asking(view))}</span>}
@@ -39,6 +41,44 @@ export function Queue({ session, view, share }: { session: Session; view: View; 
       <Waiting view={view} />
       <Invited session={session} view={view} />
     </section>
+  );
+}
+
+/** Proposals lists the links that speakers have proposed, for approval. */
+function Proposals({ session, view }: { session: Session; view: View }): JSX.Element | null {
+  const [busy, run] = useBusy();
+  const proposed = pins(view).filter((pin) => !pin.approved);
+  if (proposed.length === 0) return null;
+  return (
+    <>
+      <h2>
+        {text.pins.proposed}
+        <span class="count">{count(proposed.length)}</span>
+      </h2>
+      <ul>
+        {proposed.map(({ id, url, note, name }) => {
+          const address = addressOf(url);
+          return (
+            <li key={id} class="request proposal">
+              <span class="request-words">
+                <a href={address?.href ?? "about:blank"} target="_blank" rel="noopener noreferrer nofollow ugc">
+                  <bdi>{note || url}</bdi>
+                </a>
+                <span class="soft">
+                  <bdi dir="ltr">{address?.host}</bdi> · {text.pins.by({ name })}
+                </span>
+              </span>
+              <button type="button" class="round quiet" disabled={busy} aria-label={text.queue.denyShort} title={text.queue.denyShort} onClick={() => void run(() => session.api.unpin(id))}>
+                <Cross />
+              </button>
+              <button type="button" class="round primary" disabled={busy} aria-label={text.pins.show} title={text.pins.show} onClick={() => void run(() => session.api.approvePin(id))}>
+                <Check />
+              </button>
+            </li>
+          );
+        })}
+      </ul>
+    </>
   );
 }
 

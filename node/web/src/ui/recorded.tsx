@@ -1,60 +1,109 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { Store } from "../client/core/store.ts";
 import type { View } from "../client/core/view.ts";
 import { moderates, onStage } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
+import "../style/recorded.css";
 import { language, list, text } from "../text/text.ts";
+import { Dialog } from "./dialog.tsx";
 import { Earlier } from "./earlier.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
 import { Withdraw } from "./withdraw.tsx";
 
-/** Rooms in which the user has declined, so that they are not asked twice. */
-const refused = new Set<string>();
+interface Props {
+  session: Session;
+  view: View;
+}
 
-/** Recorded shows that a room is being recorded, asks speakers for their consent, and lets them withdraw it, also after recording has stopped. */
-export function Recorded({ session, view }: { session: Session; view: View }): JSX.Element | null {
-  const [busy, run] = useBusy();
-  const [, draw] = useState(0);
-  const { recording } = view;
-  const { joined } = useStore(session.shown);
-  const { seconds } = useStore(session.catchUp.state); // missed audio is offered elsewhere
-  const { door } = useStore(useApp().state);
-  const agreed = session.me !== undefined && recording?.agreed.includes(session.me);
-  if (!recording || !(recording.on || agreed)) return null;
-  const refuse = () => {
-    refused.add(view.id);
-    draw((n) => n + 1);
-  };
-  const says = text.recording;
-  const speaks = onStage(session.role);
-  const title = recording.on ? says.on : says.stopped;
-  const missing = Object.entries(view.participants).flatMap(([user, { name }]) => (recording.agreed.includes(user) ? [] : [name || user]));
+/** Rooms in which the user has declined, so that they are not asked twice. */
+const refusals = new Store<Record<string, boolean>>({});
+
+function hasAgreed({ session, view }: Props): boolean {
+  return session.me !== undefined && view.recording?.agreed.includes(session.me) === true;
+}
+
+/**
+ * RecordingChip shows beside the title that a room is being recorded, and opens the details. It remains after recording has
+ * stopped for users who may want to remove their voice.
+ */
+export function RecordingChip(props: Props): JSX.Element | null {
+  const [open, setOpen] = useState(false);
+  const on = props.view.recording?.on === true;
+  if (!on && !hasAgreed(props)) return null;
+  const title = on ? text.recording.on : text.recording.stopped;
   return (
-    <section class="turn recorded" aria-label={title}>
+    <>
+      <button type="button" class={on ? "rec on" : "rec"} aria-haspopup="dialog" title={title} onClick={() => setOpen(true)}>
+        <span class="rec-chip">
+          <span class="dot" aria-hidden="true" />
+          {text.recording.chip}
+        </span>
+        <span class="hidden">: {title}</span>
+      </button>
+      {open && (
+        <Dialog title={title} close={() => setOpen(false)}>
+          <Details {...props} />
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+/** Details says whose voice is recorded, and lets a speaker give or withdraw consent. */
+function Details({ session, view }: Props): JSX.Element {
+  const { door } = useStore(useApp().state);
+  const says = text.recording;
+  const agreed = hasAgreed({ session, view });
+  const speaks = onStage(session.role);
+  const missing = Object.entries(view.participants).flatMap(([user, { name }]) => (view.recording?.agreed.includes(user) ? [] : [name || user]));
+  return (
+    <>
+      {view.recording?.on && <p>{agreed ? says.agreed : speaks ? says.refused : says.lead}</p>}
+      <p class="soft">{terms(view, door?.recordingKeepSeconds)}</p>
+      {view.recording?.on && moderates(session.role) && missing.length > 0 && <p>{says.missing({ names: list(missing) })}</p>}
+      {(agreed || speaks) && (
+        <div class="actions start">
+          {agreed ? <Withdraw session={session} room={view.id} removed={() => refusals.set({ [view.id]: true })} /> : <Agree session={session} />}
+        </div>
+      )}
+    </>
+  );
+}
+
+function Agree({ session }: { session: Session }): JSX.Element {
+  const [busy, run] = useBusy();
+  return (
+    <button type="button" class="plain" disabled={busy} onClick={() => void run(() => session.api.agree(true))}>
+      {text.recording.agree}
+    </button>
+  );
+}
+
+/** Recorded asks a speaker for consent until they answer, and offers a listener the recording from its start. */
+export function Recorded({ session, view }: Props): JSX.Element | null {
+  const { joined } = useStore(session.shown);
+  const { seconds, playing } = useStore(session.catchUp.state); // the dock offers missed audio and controls playback
+  const { door } = useStore(useApp().state);
+  const refused = useStore(refusals)[view.id];
+  const says = text.recording;
+  if (!view.recording?.on) return null;
+  if (!onStage(session.role)) {
+    return joined && seconds === 0 && !playing && view.recording.access !== "private" && session.playsFiles ? <Earlier session={session} label={says.fromStart} whole /> : null;
+  }
+  if (refused || hasAgreed({ session, view })) return null;
+  return (
+    <section class="turn consent" aria-label={says.on}>
       <p>
-        {recording.on && <span class="dot" aria-hidden="true" />}
-        <strong>{title}</strong> {recording.on && (!speaks ? says.lead : agreed ? says.agreed : refused.has(view.id) ? says.refused : says.ask)}
-        {speaks && !agreed && <small class="soft">{terms(view, door?.recordingKeepSeconds)}</small>}
-        {recording.on && moderates(session.role) && missing.length > 0 && <small class="soft">{says.missing({ names: list(missing) })}</small>}
+        <strong>{says.ask}</strong>
+        <small class="soft">{terms(view, door?.recordingKeepSeconds)}</small>
       </p>
-      {recording.on && joined && !speaks && seconds === 0 && recording.access !== "private" && session.playsFiles && <Earlier session={session} label={says.fromStart} whole />}
-      {agreed && (
-        <div class="actions start">
-          <Withdraw session={session} room={view.id} removed={refuse} />
-        </div>
-      )}
-      {speaks && !agreed && (
-        <div class="actions start">
-          <button type="button" class="plain" disabled={busy} onClick={() => void run(() => session.api.agree(true))}>
-            {says.agree}
-          </button>
-          {!refused.has(view.id) && (
-            <button type="button" class="plain" disabled={busy} onClick={refuse}>
-              {says.refuse}
-            </button>
-          )}
-        </div>
-      )}
+      <div class="actions start">
+        <Agree session={session} />
+        <button type="button" class="plain" onClick={() => refusals.set({ [view.id]: true })}>
+          {says.refuse}
+        </button>
+      </div>
     </section>
   );
 }

@@ -117,18 +117,25 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
   const queue = useLater(runs, () => import("./menu.tsx"));
   return (
     <>
-      <main class={runs ? "inside with-queue" : "inside"}>
+      <main class={`inside${joined ? " joined" : ""}${runs ? " with-queue" : ""}`}>
         <header class="room-head">
-          <h1 dir="auto">{view.title}</h1>
-          <Facts view={view} runs={runs} />
+          <div class="room-title">
+            <h1 dir="auto">{view.title}</h1>
+            <Mode mode={view.mode} />
+            {recorded && <recorded.RecordingChip session={session} view={view} />}
+          </div>
+          <div class="room-details">
+            <Facts view={view} runs={runs} />
+            {view.description && <About words={view.description} />}
+          </div>
+          <Held view={view} />
           {crowded(sound) && <p class="held">{text.refused.wait}</p>}
           {restarts && <p class="held">{text.room.restarts}</p>}
           {delayed && <p class="held">{text.room.delayed}</p>}
           <PoorUplink session={session} view={view} />
-          {view.description && <About words={view.description} />}
           {recorded && <recorded.Recorded session={session} view={view} />}
           <Turn session={session} view={view} />
-          <Pins session={session} view={view} />
+          <Pins session={session} view={view} queued={runs} />
         </header>
         <Stage session={session} view={view} choose={choose} />
         {runs && queue && <queue.Queue session={session} view={view} share={() => open({ is: "share" })} />}
@@ -137,6 +144,17 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
       <Dock session={session} view={view} open={open} />
     </>
   );
+}
+
+/** Mode names the room's mode, unless it is the default. */
+function Mode({ mode }: { mode: string | undefined }): JSX.Element | null {
+  return mode === "qa" || mode === "lecture" || mode === "rotation" ? <span class="mode">{text.modeChips[mode]}</span> : null;
+}
+
+/** Held warns that the room will end unless a host returns. */
+function Held({ view }: { view: View }): JSX.Element | null {
+  const now = useNow(20_000);
+  return view.heldUntil ? <p class="held">{text.room.held({ when: when(view.heldUntil, now) })}</p> : null;
 }
 
 /** PoorUplink warns a speaker while their own connection is poor. */
@@ -197,7 +215,6 @@ function Facts({ view, runs }: { view: View; runs: boolean }): JSX.Element {
           </span>
         )}
       </p>
-      {view.heldUntil && <p class="held">{text.room.held({ when: when(view.heldUntil, now) })}</p>}
       {view.tags && view.tags.length > 0 && (
         <p class="tags">
           {view.tags.map((tag) => (

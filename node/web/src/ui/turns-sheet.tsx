@@ -2,6 +2,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { View } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
+import { duration } from "../text/duration.ts";
 import { text } from "../text/text.ts";
 import { Dialog } from "./dialog.tsx";
 import { useBusy } from "./hooks.ts";
@@ -24,7 +25,7 @@ export function TurnsSheet({ session, view, close }: { session: Session; view: V
           <select value={seconds} onChange={(event) => setSeconds(Number(event.currentTarget.value))}>
             {offered.map((each) => (
               <option key={each} value={each}>
-                {text.turns.length({ n: each })}
+                {duration(each)}
               </option>
             ))}
           </select>

@@ -5,7 +5,7 @@ import type { Session } from "../client/room/session.ts";
 import { span, text } from "../text/text.ts";
 import { useBusy, useNow } from "./hooks.ts";
 
-/** By how much a turn is made longer. */
+/** How much time the button labelled text.turns.addMinute adds to a turn. */
 const extendSeconds = 60;
 
 /** Turn says whose turn it is and how much of it is left, to everybody; hosts can go on to the next, or give more. */
@@ -18,7 +18,7 @@ export function Turn({ session, view }: { session: Session; view: View }): JSX.E
   const name = view.participants[rotation.user]?.name ?? rotation.user;
   const words = rotation.user === "" ? text.turns.free : rotation.user === session.me ? text.turns.yours({ time }) : text.turns.left({ name, time });
   return (
-    <section class={rotation.warned ? "turn ending" : "turn"} aria-label={text.turns.title}>
+    <section class={rotation.warned ? "turn timed ending" : "turn timed"} aria-label={text.turns.title}>
       <p role="timer">{words}</p>
       {moderates(session.role) && rotation.user !== "" && (
         <div class="actions start">
@@ -26,7 +26,7 @@ export function Turn({ session, view }: { session: Session; view: View }): JSX.E
             {text.turns.next}
           </button>
           <button type="button" class="plain" disabled={busy} onClick={() => void run(() => session.api.extendTurn(extendSeconds))}>
-            {text.turns.extend({ n: extendSeconds })}
+            {text.turns.addMinute}
           </button>
         </div>
       )}

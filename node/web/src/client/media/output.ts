@@ -121,10 +121,11 @@ export class Output {
   /**
    * aside mutes the room until signal aborts, so that files can play in its place. It returns a function that plays one
    * file at the speed `pace`. That function calls the callback `soon`, possibly more than once, when the file is nearly
-   * over. Like unlock, aside must be called during a user gesture.
+   * over. `created` receives the element that plays the files. Like unlock, aside must be called during a user gesture.
    */
-  aside(signal: AbortSignal): (sound: Blob, pace: number, soon?: () => void) => Promise<void> {
+  aside(signal: AbortSignal, created?: (element: HTMLAudioElement) => void): (sound: Blob, pace: number, soon?: () => void) => Promise<void> {
     const element = this.#element();
+    created?.(element);
     void element.play().catch(() => undefined); // the element is empty; this only obtains autoplay permission
     const muteRoom = (roomMuted: boolean) => {
       this.#roomMuted = roomMuted;

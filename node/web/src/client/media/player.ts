@@ -79,8 +79,8 @@ export class Player {
   }
 
   /** aside plays files in place of the room; see Output. */
-  aside(signal: AbortSignal): (sound: Blob, pace: number, soon?: () => void) => Promise<void> {
-    return this.#output.aside(signal);
+  aside(signal: AbortSignal, created?: (element: HTMLAudioElement) => void): (sound: Blob, pace: number, soon?: () => void) => Promise<void> {
+    return this.#output.aside(signal, created);
   }
 
   /**

@@ -29,10 +29,38 @@ export class CatchUp {
   #base = ""; // the node that was heard until then, and kept what followed
   #offer: ReturnType<typeof setTimeout> | undefined;
   #playing: AbortController | undefined;
+  #element: HTMLAudioElement | undefined; // plays the current part
+  #part: Kept | undefined;
+  #start: number | undefined; // when the first audio that was played had been spoken
+  #at: number | undefined; // when the audio that is playing had been spoken
+  #wasPaused = false; // during the current part
 
   constructor(room: Pick<RoomApi, "rewind">, player: Pick<Player, "aside" | "base">) {
     this.#room = room;
     this.#player = player;
+  }
+
+  /** paused reports whether playback is paused, by the listener or by the system. */
+  get paused(): boolean {
+    return this.#element?.paused === true && !this.#element.ended;
+  }
+
+  /** position says how much of the room has been played and how far playback is behind live, in ms. It is null until the first part has loaded. */
+  get position(): { played: number; behind: number } | null {
+    if (!this.#part || !this.#element) return null;
+    const left = (this.#element.duration - this.#element.currentTime) * 1000;
+    if (Number.isFinite(left)) this.#at = this.#part.said - left; // otherwise the part is still loading
+    if (this.#at === undefined) return null;
+    this.#start ??= this.#at;
+    return { played: Math.max(0, this.#at - this.#start), behind: Math.max(0, performance.now() - this.#at) };
+  }
+
+  /** setPaused pauses or resumes playback. It does nothing while a part is loading. */
+  setPaused(paused: boolean): void {
+    const element = this.#element;
+    if (!element || element.ended || (paused && element.currentTime === 0)) return;
+    if (paused) element.pause();
+    else element.play().catch(() => undefined); // playback was stopped meanwhile
   }
 
   /** missed offers what was said in the last so many ms, in which nothing came from the node at base. */
@@ -54,7 +82,11 @@ export class CatchUp {
     const playing = new AbortController();
     const { signal } = playing;
     this.#playing = playing;
-    const hear = this.#player.aside(signal);
+    this.#part = this.#start = this.#at = undefined;
+    const hear = this.#player.aside(signal, (element) => {
+      this.#element = element;
+      element.onpause = () => (this.#wasPaused ||= this.paused);
+    });
     this.state.set({ playing: true });
     const recorded = (since?: string) => this.#room.rewind(this.#player.base, { recorded: "true", ...(since && { since }) });
     try {
@@ -71,11 +103,14 @@ export class CatchUp {
           next.catch(() => undefined); // whoever has gone back to live does not wait for it
         };
         const began = performance.now();
+        this.#part = part;
+        this.#wasPaused = false;
         await hear(sound, whole ? wholePace : pace, fetch); // the next part is there when this one ends
         const took = performance.now() - began;
         fetch();
         part = (await next) ?? null;
         if (part) continue;
+        if (this.#wasPaused) before = Infinity; // a pause does not show that catching up is impossible
         part = took > behindMs && took < shrinks * before ? await this.#room.rewind(this.#player.base, { since: until }) : null;
         before = took;
       }

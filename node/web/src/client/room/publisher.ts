@@ -26,6 +26,7 @@ export class Publisher {
   #requesting = false; // a request for a turn is in flight, so the microphone must stay acquired
   #prepared = false; // the client has already tried to acquire the microphone for the next turn
   #unmuteAfterInterruption = false;
+  #unmuteWhenConnected = false;
 
   constructor(session: SessionContext, options: SessionOptions, player: Player) {
     this.#session = session;
@@ -77,18 +78,21 @@ export class Publisher {
     this.#microphone = undefined;
     this.level.set({ level: 0 });
     this.#session.shown.set({ microphone: "off", voice: off, held: false, mutedHint: false, interrupted: false });
-    this.#unmuteAfterInterruption = false;
+    this.#unmuteAfterInterruption = this.#unmuteWhenConnected = false;
   }
 
   /**
    * setMuted updates the user's mute state in the room. Muting applies locally at once; unmuting waits for the room to
-   * confirm.
+   * confirm. While the microphone is connecting, unmuting is deferred, because a room may mute each new connection.
    */
   async setMuted(muted: boolean): Promise<void> {
     const me = this.#session.me;
     if (me === undefined) return;
     if (muted) this.#microphone?.setMuted(true);
     else this.#unmuteAfterInterruption = false;
+    const { microphone, voice } = this.#session.shown.value;
+    this.#unmuteWhenConnected = !muted && microphone === "on" && voice.at !== "up";
+    if (this.#unmuteWhenConnected) return;
     this.#session.shown.set({ muting: true });
     try {
       await (muted ? this.#session.api.mute(me) : this.#session.api.unmute(me));
@@ -226,6 +230,7 @@ export class Publisher {
 
   #connectionChanged(line: Line, error: unknown): void {
     this.#session.shown.set({ voice: line });
+    if (line.at === "up" && this.#unmuteWhenConnected) this.setMuted(false).catch((failure: unknown) => this.#options.failed(failure));
     if (line.at !== "refused") return;
     this.close();
     if (error instanceof Problem && error.slug === "replaced") this.#session.shown.set({ elsewhere: true });

@@ -308,15 +308,14 @@ export default {
     title: "Turns",
     lead: "People who ask to speak go on stage one at a time, with the same time limit.",
     seconds: "Turn length",
-    length: { one: "{n} second", other: "{n} seconds" },
     start: "Start turns",
     stop: "Stop turns",
     next: "Next turn",
-    extend: { one: "Add {n} second", other: "Add {n} seconds" },
     left: "{name} has {time} left",
     yours: "Your turn: {time} left",
     free: "The next person to ask gets a turn.",
     opens: "Your microphone turns on when your turn begins.",
+    addMinute: "+1 min",
   },
 
   recording: {
@@ -363,6 +362,7 @@ export default {
     private: "Only me",
     chapter: "Add chapter",
     feed: "Podcast feed (RSS)",
+    chip: "REC",
   },
 
   was: {
@@ -371,6 +371,10 @@ export default {
     most: "Peak listeners: {n}",
     uncounted: "No listener data is available for this room.",
     over: "Listeners over time",
+    came: "Attended",
+    spoke: "Spoke",
+    reacted: "Reacted",
+    about: "about {count}",
   },
 
   pins: {
@@ -383,6 +387,7 @@ export default {
     take: "Remove",
     waiting: "awaiting approval",
     by: "by {name}",
+    proposed: "Proposed links",
   },
 
   reactions: {
@@ -579,5 +584,24 @@ export default {
     offline: "No connection",
     offlineHint: "This page will load as soon as the connection is back.",
     retry: "Try again",
+  },
+
+  modeChips: {
+    qa: "Q&A",
+    lecture: "Talk",
+    rotation: "Turns",
+  },
+
+  catchUp: {
+    behind: "{time} behind live",
+    resume: "Resume",
+  },
+
+  leave: {
+    title: "Leave the room?",
+    others: "The room stays open. If you do not return soon, a co-host or a speaker becomes the host.",
+    alone: "No one else is on stage. If you do not return soon, the room ends.",
+    confirm: "Leave room",
+    stay: "Stay",
   },
 } as const;

@@ -1,0 +1,36 @@
+import type { JSX } from "preact";
+import type { View } from "../client/core/view.ts";
+import type { Session } from "../client/room/session.ts";
+import { text } from "../text/text.ts";
+import { Dialog } from "./dialog.tsx";
+import { Exits } from "./exits.tsx";
+import { useApp } from "./hooks.ts";
+import { Door } from "./icons.tsx";
+
+/** LeaveSheet asks the host whether to leave the room running or to end it. */
+export function LeaveSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
+  const app = useApp();
+  const alone = Object.keys(view.participants).length === 1;
+  const leave = () => {
+    close();
+    session.leave();
+    app.say(text.announce.left);
+  };
+  return (
+    <Dialog title={text.leave.title} close={close}>
+      <p>{alone ? text.leave.alone : text.leave.others}</p>
+      <div class="stack">
+        <button type="button" class="plain" onClick={leave}>
+          <Door />
+          {text.leave.confirm}
+        </button>
+      </div>
+      <Exits session={session} close={close} />
+      <div class="actions">
+        <button type="button" class="primary" onClick={close}>
+          {text.leave.stay}
+        </button>
+      </div>
+    </Dialog>
+  );
+}
