@@ -117,6 +117,12 @@ export function when(time: string | null | undefined, now: number): string {
   return seconds > 60 ? `${date.format(then)} (${relative(seconds)})` : date.format(then);
 }
 
+/** day formats the date of a time, such as "Nov 26, 2026". It returns "" for an invalid time. */
+export function day(time: string | null | undefined): string {
+  const then = Date.parse(time ?? "");
+  return Number.isNaN(then) ? "" : new Intl.DateTimeFormat(locale, { dateStyle: "medium" }).format(then);
+}
+
 /** clock is a time of day. */
 export function clock(time: string): string {
   const then = Date.parse(time);
