@@ -107,6 +107,8 @@ func (a *API) registerStage() {
 		id: "takeSpeakerLink", method: http.MethodPost, path: link, tag: tag, summary: "Redeem the speaker link",
 		about: "Gives you an invitation from the link's creator. Accept it to join the stage. This also works in a locked room.",
 	}, func(in *roomAnd[linkBody]) (string, room.Command) { return in.Room, room.TakeLink{Key: in.Body.Key} })
+	a.registerBackstage()
+	a.registerHandoff()
 	a.registerPins()
 	a.registerRotation()
 	register(a, operation{

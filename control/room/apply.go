@@ -40,6 +40,10 @@ func (s *State) Apply(e Event) {
 		s.Link = SpeakerLink{By: e.By, At: e.At, Proof: e.Note}
 	case EventLinkClosed:
 		s.Link = SpeakerLink{}
+	case EventBackstageOpened, EventBackstageClosed:
+		s.backstageUntil = e.Until
+	case EventHandoffRequested, EventHandoffAccepted, EventHandoffDeclined, EventHandoffsBlocked, EventHandedOff:
+		s.applyHandoff(e)
 	case EventReported:
 		s.applyReported(e)
 	case EventPinProposed, EventPinned:

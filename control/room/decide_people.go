@@ -282,12 +282,12 @@ func (c Publish) open(d *draft) error {
 	if err := c.Node.Valid(); err != nil {
 		return fmt.Errorf("node: %w: %v", ErrInvalid, err)
 	}
-	if d.Phase != Live {
+	if d.Phase != Live && !d.Backstage() {
 		return ErrNotLive
 	}
 	u := d.actor.User
 	moves := d.stage[u].Live // to another node, say: that is no entry
-	d.emit(Event{Type: EventPublished, User: u, Node: c.Node, Epoch: d.MicEpoch(u) + 1})
+	d.emit(Event{Type: EventPublished, User: u, Node: c.Node, Epoch: d.nextMicEpoch(u)})
 	if d.Details.Policy.MuteOnEntry && !moves && !d.Muted(u) {
 		d.emitAsNode(Event{Type: EventMuted, User: u})
 	}

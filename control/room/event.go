@@ -21,6 +21,15 @@ const (
 	EventLocked    EventType = "locked"         // Note (Lock.Key)
 	EventUnlocked  EventType = "unlocked"       //
 
+	EventBackstageOpened EventType = "backstage_opened" // Until
+	EventBackstageClosed EventType = "backstage_closed" //
+
+	EventHandoffRequested EventType = "handoff_requested" // User, Name, Note = the source's title, Count = its listeners, Source, Until
+	EventHandoffAccepted  EventType = "handoff_accepted"  // User, Until
+	EventHandoffDeclined  EventType = "handoff_declined"  // User
+	EventHandoffsBlocked  EventType = "handoffs_blocked"  //
+	EventHandedOff        EventType = "handed_off"        // Room
+
 	EventRequested  EventType = "requested"         // User, Name, Note
 	EventWithdrawn  EventType = "withdrawn"         // User
 	EventApproved   EventType = "approved"          // User, Name, SSRC, Note (ByLink or nothing)
@@ -81,7 +90,9 @@ const (
 // EventTypes are all that this version writes, in the order above.
 func EventTypes() []EventType {
 	return []EventType{
-		EventCreated, EventStarted, EventEnded, EventErased, EventEdited, EventSeries, EventRefreshed, EventLocked, EventUnlocked, EventRequested, EventWithdrawn,
+		EventCreated, EventStarted, EventEnded, EventErased, EventEdited, EventSeries, EventRefreshed, EventLocked, EventUnlocked,
+		EventBackstageOpened, EventBackstageClosed, EventHandoffRequested, EventHandoffAccepted, EventHandoffDeclined, EventHandoffsBlocked, EventHandedOff,
+		EventRequested, EventWithdrawn,
 		EventApproved, EventDenied, EventDeniedAll, EventInvited, EventAccepted, EventDeclined, EventAdmission, EventLinkOpened, EventLinkClosed, EventRole, EventClaimed,
 		EventSucceeded, EventMuted, EventUnmuted, EventMutedAll, EventWarned, EventRemoved, EventSettled, EventUnbanned, EventReported,
 		EventPublished, EventUnpublished, EventHomed, EventStandby, EventPresent, EventAbsent, EventGone, EventHeld, EventSpoke,
@@ -130,6 +141,9 @@ type Event struct {
 	External string         `json:"externalId,omitempty"`
 	Edit     *RecordingEdit `json:"edition,omitempty"`
 
+	Room   rotunda.RoomID `json:"room,omitempty"`   // the target of a handoff
+	Source string         `json:"source,omitempty"` // the hash of the ID of a handoff's source
+
 	Admission *Admission `json:"admission,omitempty"`
 	Series    *Series    `json:"series,omitempty"`
 	// Owner is the recording's owner. Older nodes do not know the field, so they make no snapshot that would lose it.
@@ -152,6 +166,8 @@ func (e Event) Audience() Audience {
 	case e.Type == EventReported:
 		return ForOperator
 	case e.Type == EventWarned && !e.Public, e.Type == EventPinProposed, e.Type == EventRecordKey:
+		return ForConcerned
+	case e.Type == EventHandoffRequested, e.Type == EventHandoffAccepted, e.Type == EventHandoffDeclined, e.Type == EventHandoffsBlocked:
 		return ForConcerned
 	}
 	return ForAll

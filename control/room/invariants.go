@@ -67,7 +67,7 @@ func (s *State) checkStage() error {
 			return fmt.Errorf("%s has SSRC %d and %d", u, p.SSRC, v.ssrc)
 		case p.Epoch != v.epoch:
 			return fmt.Errorf("%s has mic epoch %d and %d", u, p.Epoch, v.epoch)
-		case p.Live && (p.Node == "" || p.Epoch == 0 || s.Phase != Live):
+		case p.Live && (p.Node == "" || p.Epoch == 0 || s.Phase == Ended):
 			return fmt.Errorf("%s is live at %q, epoch %d, in a room that is %s", u, p.Node, p.Epoch, s.Phase)
 		}
 	}

@@ -104,6 +104,7 @@ func commandOn(t *testing.T, name string, u rotunda.UserID) Command {
 	title := "Other"
 	for _, cmd := range []Command{
 		Start{}, SetRepeat{}, CompleteOccurrence{}, End{}, Erase{}, Edit{Title: &title}, Refresh{}, Lock{}, Unlock{}, Request{}, Withdraw{User: u}, Approve{u}, Deny{User: u}, DenyAll{}, Invite{u},
+		OpenBackstage{}, CloseBackstage{}, RequestHandoff{Source: "other"}, AcceptHandoff{u}, DeclineHandoff{User: u}, HandOff{To: "other"},
 		SetAdmission{Visibility: new(Unlisted)}, OpenLink{linkKey}, CloseLink{}, TakeLink{linkKey},
 		Accept{u}, Decline{u}, SetRole{u, rotunda.Listener}, Mute{User: u}, Unmute{u}, MuteAll{}, Warn{User: u, Reason: "Hush"}, Remove{User: u},
 		Unban{u}, Report{User: u, Reason: "Spam"}, ProposePin{URL: "https://example.org"}, ApprovePin{"p1"}, MovePin{"p1", 1},

@@ -307,6 +307,12 @@ func (d dice) command(s *State) (Actor, Command) {
 		}
 		return a, c
 	}
+	if s.Phase == Scheduled && d(6) == 0 {
+		return a, oneOf[Command](d, OpenBackstage{}, OpenBackstage{}, CloseBackstage{})
+	}
+	if d(40) == 0 {
+		return a, oneOf[Command](d, RequestHandoff{Source: "other"}, AcceptHandoff{u}, DeclineHandoff{User: u, Block: d(10) == 0})
+	}
 	switch d(20) {
 	case 0, 1, 2:
 		return a, d.roomCommand(s)
@@ -342,7 +348,7 @@ func (d dice) roomCommand(s *State) Command {
 	requests, sanction := oneOf(d, Everyone, Everyone, Listed, Invited, Closed), oneOf(d, SanctionMute, SanctionRemove, SanctionBan)
 	askers := []rotunda.UserID{d.user(), d.user()}
 	if d(200) == 0 {
-		return oneOf[Command](d, End{}, End{}, Erase{}, Erase{Record: true})
+		return oneOf[Command](d, End{}, End{}, HandOff{To: "other"}, Erase{}, Erase{Record: true})
 	}
 	return oneOf[Command](d,
 		Create{Title: title, Node: d.node()}, Start{}, Edit{Title: &title}, Edit{Mode: &mode}, Edit{Rules: &title}, Edit{Askers: &askers},

@@ -16,6 +16,9 @@ func Reconnects(cmd Command) bool {
 // because a new home needs a new program epoch, which only the log can assign. The Note field of the emitted event
 // holds the node of the speaker's previous session.
 func (d *draft) publishOffline(c Publish) error {
+	if d.Backstage() { // the room may have started without this node's knowledge, so the session's epoch is unknown
+		return ErrGrants
+	}
 	before := d.stage[d.actor.User].Node
 	if err := c.open(d); err != nil {
 		return err
@@ -36,7 +39,7 @@ func (s *State) reconnectApplies(e Event, out *Event) bool {
 	case !s.CanSpeak(e.User) || e.Node.Valid() != nil:
 		return false
 	case e.Type == EventPublished:
-		return e.Epoch == p.Epoch+1 && p.Node == rotunda.NodeID(e.Note)
+		return s.Phase == Live && e.Epoch == p.Epoch+1 && p.Node == rotunda.NodeID(e.Note)
 	}
 	return p.Live && p.Epoch == e.Epoch && p.Node == e.Node
 }

@@ -43,6 +43,17 @@ var eventDocs = []struct {
 		{EventSeries, "The schedule of a recurring room was set or stopped, or its next occurrence was created."},
 		{EventAdmission, "The rules for who may enter the room changed."},
 	}},
+	{"Backstage", []eventDoc{
+		{EventBackstageOpened, "The users on the stage of a scheduled room can hear each other until `until`. The room is not live."},
+		{EventBackstageClosed, "The backstage was closed or timed out. The room is still scheduled."},
+	}},
+	{"Handoff", []eventDoc{
+		{EventHandoffRequested, "`user` asked to send `count` listeners to this room. Only they and the hosts see the event."},
+		{EventHandoffAccepted, "The host accepted the request of `user`. Only they and the hosts see the event."},
+		{EventHandoffDeclined, "The request of `user` was declined or cancelled. Only they and the hosts see the event."},
+		{EventHandoffsBlocked, "The room accepts no more requests. Only the hosts see the event."},
+		{EventHandedOff, "The host sent the listeners to `room`; the patch sets `handoff`. The event `ended` follows."},
+	}},
 	{"Stage", []eventDoc{
 		{EventRequested, "`user` asked to speak and joined the queue."},
 		{EventWithdrawn, "`user` withdrew their request to speak."},

@@ -126,6 +126,9 @@ type State struct {
 	pace       pace          // of the queue
 	given      rotunda.Epoch // the highest epoch of the program that anybody was given
 	lockKey    string        // Lock.Key while the room is locked
+
+	backstageUntil time.Time // when the backstage closes; zero: it is closed. Use Backstage, which also checks the phase
+	handoffs       handoffs
 }
 
 // voice is what stays with a person once they have been on stage: for the room's life, unless voicesMax others came after.
@@ -214,10 +217,10 @@ func (s *State) Stage() []Participant {
 // Queue lists the requests to speak, the oldest first.
 func (s *State) Queue() []Ask { return s.queue.sorted() }
 
-// CanSpeak reports whether u may have a mic session now: on stage of a live room, and not banned.
+// CanSpeak reports whether u may have a mic session now: on the stage of a live room or an open backstage, and not banned.
 func (s *State) CanSpeak(u rotunda.UserID) bool {
 	_, on := s.stage[u]
-	return on && s.Phase == Live && !s.Banned(u)
+	return on && (s.Phase == Live || s.Backstage()) && !s.Banned(u)
 }
 
 // Audible reports whether what u says may be forwarded now: CanSpeak and not muted.

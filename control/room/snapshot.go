@@ -65,6 +65,9 @@ type snapshot struct {
 	Erased     Erased        `json:"erased,omitzero"`
 	Series     Series        `json:"series,omitzero"`
 
+	BackstageUntil time.Time `json:"backstageUntil,omitzero"`
+	Handoffs       handoffs  `json:"handoffs,omitzero"`
+
 	Admission Admission                  `json:"admission,omitzero"`
 	Recording Recording                  `json:"recording,omitzero"`
 	Agreed    map[rotunda.UserID]Consent `json:"agreed,omitempty"`
@@ -95,7 +98,7 @@ func (s *State) Encode() ([]byte, error) {
 		Voices: make(map[rotunda.UserID]snapshotVoice, len(s.voices)), Warnings: s.warnings, Pins: s.pins, Reporters: s.reporters,
 		History: s.history, Adopted: s.adopted, Audience: s.audience, Asked: s.asked, Pinned: s.pinned, Reports: s.reports, EpochFloor: s.epochFloor,
 		SpokeAt: s.spokeAt, Standby: s.Standby, Given: s.given, Fence: s.Fence, Hitless: s.Hitless, External: s.External, Pace: s.pace, Erased: s.Erased,
-		Series: s.Series, Admission: s.Admission, Recording: s.Recording, Agreed: s.agreed,
+		Series: s.Series, Admission: s.Admission, Recording: s.Recording, Agreed: s.agreed, BackstageUntil: s.backstageUntil, Handoffs: s.handoffs,
 	}
 	for u, v := range s.voices {
 		out.Voices[u] = snapshotVoice{v.ssrc, v.epoch, v.left, v.talk.Spoke, v.talk.Turns, v.talk.Held, v.name}
@@ -127,7 +130,7 @@ func Decode(b []byte) (*State, error) {
 		queue: newSpeakerQueue(in.Queue), invited: in.Invited, removed: in.Removed, spent: in.Spent, spentAll: in.SpentAll, warnings: in.Warnings, pins: in.Pins,
 		reporters: in.Reporters, history: in.History, adopted: in.Adopted, audience: in.Audience, asked: in.Asked, pinned: in.Pinned, reports: in.Reports,
 		epochFloor: in.EpochFloor, spokeAt: in.SpokeAt, Standby: in.Standby, given: max(in.Given, in.Epoch, in.Standby.Epoch), Fence: in.Fence, Hitless: in.Hitless, External: in.External, pace: in.Pace, Erased: in.Erased,
-		Series: in.Series, Admission: in.Admission, Recording: in.Recording, agreed: in.Agreed,
+		Series: in.Series, Admission: in.Admission, Recording: in.Recording, agreed: in.Agreed, backstageUntil: in.BackstageUntil, handoffs: in.Handoffs,
 	}
 	for u, v := range in.Voices {
 		put(&s.voices, u, voice{ssrc: v.SSRC, epoch: v.Epoch, left: v.Left, name: v.Name, talk: Talk{Spoke: v.Spoke, Turns: v.Turns, Held: v.Held}})

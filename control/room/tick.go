@@ -49,7 +49,7 @@ func (Tick) subject(*State, Actor) rotunda.UserID { return "" }
 func (s *State) Deadline() time.Time {
 	switch s.Phase {
 	case Scheduled:
-		return s.missedAt()
+		return earlier(s.missedAt(), s.backstageDue())
 	case Live:
 		return earlier(s.hostDue(), s.turnDue())
 	}
@@ -71,6 +71,8 @@ func (Tick) decide(d *draft) error {
 			return nil
 		}
 		switch {
+		case due.Equal(d.backstageDue()):
+			d.closeBackstage(d.emitAsNode)
 		case d.Phase == Scheduled:
 			d.emitAsNode(Event{Type: EventEnded, Reason: EndedUnstarted})
 		case due.Equal(d.hostDue()):

@@ -58,6 +58,10 @@ type View struct {
 	Audience     []Heads                           `json:"audience,omitempty" doc:"Up to 120 samples of the listener count. Visible to the host after the room has ended."`
 	SpokeSeconds Seconds                           `json:"spokeSeconds" doc:"The total talk time of all speakers, in seconds. Counted only while the room has a listener or several users on stage." example:"1520"`
 
+	Backstage       *ViewBackstage                    `json:"backstage,omitempty" doc:"Set while the users on the stage of a scheduled room can hear each other."`
+	Handoff         *ViewHandoff                      `json:"handoff,omitempty" doc:"Set if the host ended the room and sent its listeners to another room."`
+	HandoffRequests map[rotunda.UserID]HandoffRequest `json:"handoffRequests,omitempty" doc:"Recent requests to send listeners to this room, by user ID. Only the host and co-hosts see this."`
+
 	Cancelled bool   `json:"cancelled,omitempty" doc:"Whether the room ended without having started. Its state is ended." example:"true"`
 	Repeat    Repeat `json:"repeat,omitzero" required:"false" doc:"The schedule of a recurring room. Omitted after the series has stopped or the next occurrence has been created."`
 	Series    string `json:"series,omitempty" doc:"An identifier that all occurrences of a recurring room share." example:"q1Zk3v9q7m2x4abC"`
@@ -198,6 +202,10 @@ func (s *State) ViewAs(r Reader) View {
 	}
 	s.viewMore(&v, u)
 	s.viewAdmission(&v, u)
+	s.viewHandoffs(&v, u)
+	if s.Backstage() {
+		v.Backstage = &ViewBackstage{Until: s.backstageUntil}
+	}
 	return v
 }
 
@@ -288,6 +296,7 @@ type Summary struct {
 	// Recorded and RecordingOwner keep a recording in its owner's list. Logs of older versions have neither.
 	Recorded       bool           `json:"recorded,omitempty" doc:"Whether the room has ended and has a recording, whoever may play it." example:"true"`
 	RecordingOwner rotunda.UserID `json:"recordingOwner,omitempty" doc:"The user who owns the recording, if that is not the host." example:"g_7h2k9m4p"`
+	Backstage      bool           `json:"backstage,omitempty" doc:"Whether the room is scheduled and its backstage is open." example:"true"`
 	// Regions are those that the room's audio and content stay in. Nodes elsewhere do not list it.
 	Regions []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"The regions that the room's audio and content are restricted to. Omitted if the room is unrestricted." example:"[\"eu-west\"]"`
 	// Faces and Queue are what a list shows of a live room besides. Logs of older versions have neither.
@@ -346,6 +355,7 @@ func (s *State) Summary() Summary {
 		CreatedAt: s.CreatedAt, StartedAt: unlessZero(s.StartedAt), EndedAt: unlessZero(s.EndedAt), Host: s.Host,
 		HostName: s.stage[s.Host].Name, Home: s.Home, Standby: s.Standby.Node, Speakers: len(s.stage), Locked: s.Locked(), Regions: slices.Clone(s.Fence), Barred: s.bars(),
 	}
+	v.Backstage = s.Backstage()
 	if s.Visibility() != Public {
 		v.Visibility, v.Creator = s.Visibility(), s.Admission.Creator
 	}

@@ -199,8 +199,8 @@ func restricted(before *room.State, c control.Change) map[decision]time.Time {
 }
 
 // expel ends the sessions of users who are banned or were removed since they joined, and all sessions when the room has
-// ended. It also checks the state, because a node that was far behind receives a snapshot instead of the removal event.
-// The caller holds r.mu.
+// ended. Before the room is live, it ends the sessions of users who are no longer backstage. It also checks the state,
+// because a node that was far behind receives a snapshot instead of the removal event. The caller holds r.mu.
 func (r *server) expel(c control.Change) {
 	gone := map[rotunda.UserID]bool{}
 	now := time.Now()
@@ -216,7 +216,7 @@ func (r *server) expel(c control.Change) {
 	for _, p := range *r.audience.players.Load() {
 		removal, _ := r.state.Removed(p.user)
 		unadmitted := p.visitor != nil && !r.state.Admits(*p.visitor)
-		if unadmitted || r.state.Phase == room.Ended || gone[p.user] || removal.At.After(p.removed) || p.user != "" && r.state.Banned(p.user) {
+		if unadmitted || !r.state.CanHear(p.user) || gone[p.user] || removal.At.After(p.removed) || p.user != "" && r.state.Banned(p.user) {
 			closeWithReason(p.session, closeReason(r.state))
 		}
 	}

@@ -33,6 +33,12 @@ type mic struct {
 	pub     *cascade.Publication // nil until the log knows the session
 	last    time.Time            // when a packet was last forwarded
 	frame   rotunda.Frame        // the current frame, kept here to avoid an allocation
+
+	stream    rotunda.StreamID     // the stream of pub
+	arrival   time.Time            // when the most recent packet arrived, even if it was dropped
+	timestamp uint32               // that packet's RTP timestamp
+	backstage *cascade.Publication // the previous stream, for a few seconds after the room has gone live
+	goLive    goLive               // valid while backstage is set
 }
 
 func newMic(user rotunda.UserID, m *metrics.Set) *mic {
@@ -46,6 +52,9 @@ func (m *mic) packet(p ingest.Packet) {
 	m.metrics.IngestPackets.Inc()
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if !p.Delayed {
+		m.arrival, m.timestamp = p.Arrival, p.Timestamp
+	}
 	var drop ingest.Drop
 	m.frame, drop = m.gate.Packet(p)
 	if drop != ingest.None || m.pub == nil {
@@ -55,7 +64,15 @@ func (m *mic) packet(p ingest.Packet) {
 	if m.roomTime != nil {
 		m.frame.Origin = rotunda.Micros(m.roomTime(p.Arrival))
 	}
-	m.pub.Write(&m.frame)
+	if m.backstage != nil && m.goLive.over(p.Arrival) {
+		m.backstage.Close()
+		m.backstage = nil
+	}
+	if m.backstage != nil && m.goLive.backstage(p) {
+		m.backstage.Write(&m.frame)
+	} else {
+		m.pub.Write(&m.frame)
+	}
 	m.last = p.Arrival
 }
 
@@ -66,7 +83,8 @@ func (m *mic) lastForwarded() time.Time {
 	return m.last
 }
 
-// apply opens or closes the gate as g specifies. The first call also publishes the session's stream.
+// apply opens or closes the gate as g specifies. The first call also publishes the session's stream. The stream
+// changes once if the session was backstage when the room went live.
 func (m *mic) apply(g desired.Gate, publish func(rotunda.StreamID) (*cascade.Publication, error)) (err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -74,10 +92,19 @@ func (m *mic) apply(g desired.Gate, publish func(rotunda.StreamID) (*cascade.Pub
 		if m.pub, err = publish(g.Stream); err != nil {
 			return err
 		}
+		m.stream = g.Stream
 		m.gate.SetOpen(g.Open)
 	}
 	if g.Open != m.gate.Open() {
 		m.gate.SetOpen(g.Open)
+	}
+	if g.Stream != m.stream {
+		live, err := publish(g.Stream)
+		if err != nil {
+			return err
+		}
+		m.backstage, m.pub, m.stream = m.pub, live, g.Stream
+		m.goLive = newGoLive(time.Now(), m.arrival, m.timestamp)
 	}
 	return nil
 }
@@ -113,12 +140,15 @@ func (m *mic) awaitUnsubscribed(ctx context.Context, atMost time.Duration) {
 // end closes the gate permanently, and closes the publication and the session. It may be called twice.
 func (m *mic) end() {
 	m.mu.Lock()
-	pub, session := m.pub, m.session
-	m.pub = nil
+	pub, backstage, session := m.pub, m.backstage, m.session
+	m.pub, m.backstage = nil, nil
 	m.gate.Shut(ingest.NotGranted)
 	m.mu.Unlock()
 	if pub != nil {
 		pub.Close()
+	}
+	if backstage != nil {
+		backstage.Close()
 	}
 	if session != nil {
 		session.Close()

@@ -298,12 +298,15 @@ func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n.listed = false
-	if r.state == nil || r.state.Phase != room.Live {
+	if r.state == nil || r.state.Phase != room.Live && !r.state.Backstage() {
 		return nil
 	}
 	var cmds []room.Command
 	here, away, dead := r.presentUsers(r.audience.users()), map[rotunda.UserID]time.Time{}, map[rotunda.NodeID]time.Time{}
-	nodes := map[rotunda.NodeID]bool{r.state.Home: true}
+	nodes, live := map[rotunda.NodeID]bool{}, r.state.Phase == room.Live
+	if live {
+		nodes[r.state.Home] = true
+	}
 	for _, p := range r.state.Stage() {
 		if p.Live {
 			nodes[p.Node] = true
@@ -348,7 +351,7 @@ func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 		}
 	}
 	n.absent, n.dead = away, dead
-	if cmd, needed := r.standbyCommand(members); needed {
+	if cmd, needed := r.standbyCommand(members); needed && live {
 		cmds = append(cmds, cmd)
 	}
 	return cmds

@@ -205,7 +205,7 @@ func (rs *Rooms) releaseWhenIdle(r *server, wait time.Duration) {
 // recoverTimeout is how long a starting node may spend in Recover before it serves anyway.
 const recoverTimeout = 10 * time.Second
 
-// Recover records this node's restart in the log of each live room in which it was the home, the standby or a speaker's
+// Recover records this node's restart in the log of each live room or open backstage in which it was the home, the standby or a speaker's
 // node. The other nodes learn from this that its microphone sessions are gone and that its programs start again. Call
 // Recover before the first session opens.
 func (rs *Rooms) Recover(ctx context.Context) {
@@ -219,7 +219,7 @@ func (rs *Rooms) Recover(ctx context.Context) {
 	var g errgroup.Group
 	g.SetLimit(8)
 	for _, s := range rs.cfg.Control.Rooms() {
-		if s.State == room.Live {
+		if s.State == room.Live || s.Backstage {
 			g.Go(func() error { return rs.recoverRoom(ctx, s) })
 		}
 	}

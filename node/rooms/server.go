@@ -53,6 +53,7 @@ type server struct {
 	awaitingProgram bool                        // a task is waiting for the program to become ready
 	hadMic          map[rotunda.UserID]struct{} // users who have had a microphone session since this server started
 	silenced        []rotunda.UserID            // the users in hadMic whose frames this node drops
+	hadBackstage    bool                        // stage may hold subscriptions to backstage streams
 	wait            silence                     // how long the listeners have waited for the program
 
 	retain func() (release func()) // increments this server's reference count
@@ -166,6 +167,7 @@ func (r *server) advance(s *room.State) {
 func (r *server) reconcile() {
 	r.unmixed = r.side().Unmixed(desiredRoom(r.state))
 	view := r.view()
+	r.dropBackstageStreams(view)
 	r.silence(view)
 	local := desired.Local{Node: r.cfg.Node, Players: r.audience.users(), Taken: r.takeoverEpoch}
 	for _, m := range r.mics {
@@ -231,6 +233,9 @@ func (r *server) lingering(view desired.Room) (players []*player) {
 func desiredRoom(s *room.State) desired.Room {
 	v := desired.Room{ID: s.ID, Live: s.Phase == room.Live, Home: s.Home, Epoch: s.Epoch, Standby: s.Standby.Node, Next: s.Standby.Epoch}
 	for _, p := range s.Stage() {
+		if s.Backstage() {
+			v.Backstage = append(v.Backstage, p.User)
+		}
 		if p.Live && s.CanSpeak(p.User) {
 			v.Speakers = append(v.Speakers, desired.Speaker{User: p.User, SSRC: p.SSRC, Node: p.Node, Epoch: p.Epoch, Muted: p.Muted})
 		}

@@ -40,11 +40,11 @@ func (rs *Rooms) Sessions() Sessions {
 
 // openIn opens a session in r. The session releases r when it ends.
 func (rs *Rooms) openIn(ctx context.Context, r *server, q whip.Request) (whip.Session, string, error) {
-	state, err := r.current(ctx)
+	state, err := r.currentFor(ctx, q.Claims.User)
 	switch {
 	case err != nil:
 		return nil, "", err
-	case state.Phase != room.Live:
+	case !state.CanHear(q.Claims.User):
 		return nil, "", room.ErrNotLive
 	case rs.cfg.Control.Barred(state.Host, q.Claims.User):
 		return nil, "", room.ErrBanned

@@ -24,6 +24,11 @@ type Room struct {
 	Next     rotunda.Epoch  // that the program gets then
 	Speakers []Speaker      // everybody with a microphone session, in any order
 	Unmixed  bool           // no program can reach this node, so listeners receive the speakers' own streams (Side.Unmixed)
+
+	// Backstage lists the users who hear each other before the room is live; it is empty if the backstage is closed.
+	// There is no program then. A microphone sends on the epoch before its session's, which the log has skipped, so
+	// that no stream carries both backstage and live audio.
+	Backstage []rotunda.UserID
 }
 
 // Speaker is one person with a microphone session somewhere in the mesh.
@@ -128,10 +133,40 @@ func (r Room) Unknown(heard rotunda.Epoch) bool {
 // Of says what the node that holds l must do for r.
 func Of(r Room, l Local) Duties {
 	d := Duties{Mics: map[rotunda.UserID]Gate{}}
-	if !r.Live {
+	if !r.Live && len(r.Backstage) == 0 {
 		d.Over = slices.Clone(l.Mics)
 		return d
 	}
+	speakers := slices.SortedFunc(slices.Values(r.Speakers), func(a, b Speaker) int { return cmp.Compare(a.User, b.User) })
+	for _, m := range l.Mics {
+		switch s, ok := find(speakers, m.User); {
+		case ok && s.Node == l.Node && s.Epoch == m.Epoch:
+			d.Mics[m.User] = Gate{Stream: r.stream(s), SSRC: s.SSRC, Open: !s.Muted}
+		case ok && s.Epoch > m.Epoch && !s.Muted:
+			d.Replaced = append(d.Replaced, m)
+		default:
+			d.Over = append(d.Over, m)
+		}
+	}
+	listeners, onStage := false, l.Lingers
+	for _, u := range l.Players {
+		if r.Hears(u) == Stage {
+			onStage = true
+		} else {
+			listeners = true
+		}
+	}
+	var pulls []Pull
+	for _, s := range speakers {
+		pulls = append(pulls, Pull{Stream: r.stream(s), Origin: s.Node, SSRC: s.SSRC, Muted: s.Muted})
+	}
+	if onStage {
+		d.Stage = slices.Clone(pulls)
+	}
+	if !r.Live {
+		return d
+	}
+
 	d.Program = rotunda.StreamID{Room: r.ID, Track: rotunda.Program, Epoch: r.Epoch}
 	d.Home = r.Home == l.Node
 	if l.Taken > r.Epoch {
@@ -149,47 +184,25 @@ func Of(r Room, l Local) Duties {
 	case d.Home && r.Standby != "":
 		d.Watch = &next
 	}
-
-	speakers := slices.SortedFunc(slices.Values(r.Speakers), func(a, b Speaker) int { return cmp.Compare(a.User, b.User) })
-	for _, m := range l.Mics {
-		switch s, ok := find(speakers, m.User); {
-		case ok && s.Node == l.Node && s.Epoch == m.Epoch:
-			d.Mics[m.User] = Gate{Stream: stream(r.ID, s), SSRC: s.SSRC, Open: !s.Muted}
-		case ok && s.Epoch > m.Epoch && !s.Muted:
-			d.Replaced = append(d.Replaced, m)
-		default:
-			d.Over = append(d.Over, m)
-		}
-	}
-
-	listeners, onStage := false, l.Lingers
-	for _, u := range l.Players {
-		if r.Hears(u) == Stage {
-			onStage = true
-		} else {
-			listeners = true
-		}
-	}
 	if listeners {
 		d.Listen = append(d.Listen, program)
 		if r.Standby != "" {
 			d.Listen = append(d.Listen, next)
 		}
 	}
-	for _, s := range speakers {
-		p := Pull{Stream: stream(r.ID, s), Origin: s.Node, SSRC: s.SSRC, Muted: s.Muted}
-		if onStage {
-			d.Stage = append(d.Stage, p)
-		}
-		if d.Home || d.Standby {
-			d.Mix = append(d.Mix, p)
-		}
+	if d.Home || d.Standby {
+		d.Mix = pulls
 	}
 	return d
 }
 
-func stream(room rotunda.RoomID, s Speaker) rotunda.StreamID {
-	return rotunda.StreamID{Room: room, Track: rotunda.Mic(s.User), Epoch: s.Epoch}
+// stream returns the stream on which a speaker sends.
+func (r Room) stream(s Speaker) rotunda.StreamID {
+	id := rotunda.StreamID{Room: r.ID, Track: rotunda.Mic(s.User), Epoch: s.Epoch}
+	if !r.Live {
+		id.Epoch--
+	}
+	return id
 }
 
 func find(sorted []Speaker, u rotunda.UserID) (Speaker, bool) {
@@ -212,6 +225,12 @@ const (
 // Hears says what a session of u takes: who has a microphone in the room would hear themselves in the program, late, so
 // they get the others' streams.
 func (r Room) Hears(u rotunda.UserID) Hearing {
+	if !r.Live {
+		if slices.Contains(r.Backstage, u) {
+			return Stage
+		}
+		return Mixed
+	}
 	if r.Unmixed || slices.ContainsFunc(r.Speakers, func(s Speaker) bool { return s.User == u }) {
 		return Stage
 	}

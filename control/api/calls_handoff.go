@@ -1,0 +1,150 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"rotunda"
+	"rotunda/control"
+	"rotunda/control/room"
+)
+
+// Inputs of the handoff calls.
+type (
+	handoffRequestBody struct {
+		From rotunda.RoomID `json:"from" minLength:"1" maxLength:"64" example:"m8c2t5w9h3de" doc:"The live room whose listeners you want to send. You must be its host."`
+	}
+	handoffDeclineBody struct {
+		Block bool `json:"block,omitempty" example:"false" doc:"Also decline all other requests to this room, now and later. Requires the host role."`
+	}
+	handoffBody struct {
+		To rotunda.RoomID `json:"to" minLength:"1" maxLength:"64" example:"m8c2t5w9h3de" doc:"The room whose host has accepted your request."`
+	}
+)
+
+func (a *API) registerHandoff() {
+	const tag, all, one = "Rooms", "/v1/rooms/{room}/handoff-requests", "/v1/rooms/{room}/handoff-requests/{user}"
+	refusals := []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
+	register(a, operation{
+		id: "requestHandoff", method: http.MethodPost, path: all, tag: tag, summary: "Ask to send your listeners to a room",
+		about: "The room must be live, public and unlocked. Its host has one minute to answer. A room accepts three requests in " +
+			"ten minutes, and one from each user. Poll getHandoffRequest for the answer, and then call handOff.",
+		user: true, rate: a.limits.reports, errors: refusals,
+	}, a.requestHandoff)
+	register(a, operation{
+		id: "getHandoffRequest", method: http.MethodGet, path: one, tag: tag, summary: "Get your handoff request",
+		about: "Returns your most recent request to this room. The room's host and co-hosts find all requests in its handoffRequests field.",
+		user:  true, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+	}, a.getHandoffRequest)
+	command(a, operation{
+		id: "acceptHandoff", method: http.MethodPost, path: one + "/accept", tag: tag, summary: "Accept a handoff request",
+		about: "The other host then has two minutes to send their listeners. Requires the host role.",
+	}, func(in *personCall) (string, room.Command) { return in.Room, room.AcceptHandoff{User: in.User} })
+	command(a, operation{
+		id: "declineHandoff", method: http.MethodPost, path: one + "/decline", tag: tag, summary: "Decline a handoff request",
+		about: "The host can decline any request. Other users can cancel their own.",
+	}, func(in *personAnd[*handoffDeclineBody]) (string, room.Command) {
+		return in.Room, room.DeclineHandoff{User: in.User, Block: in.Body != nil && in.Body.Block}
+	})
+	register(a, operation{
+		id: "handOff", method: http.MethodPost, path: "/v1/rooms/{room}/handoff", tag: tag, summary: "End a room and send its listeners to another",
+		about: "Writes the events handed_off and ended, and sets the room's handoff field. Clients should give their user ten " +
+			"seconds to decline, and then join the other room as a listener. If the call fails, the room stays live. Requires the " +
+			"host role and an accepted request.",
+		user: true, errors: refusals,
+	}, a.handOff)
+}
+
+func (a *API) requestHandoff(ctx context.Context, in *roomAnd[handoffRequestBody]) (*bodyOf[room.HandoffRequest], error) {
+	c, target, from := claimsOf(ctx), rotunda.RoomID(in.Room), in.Body.From
+	host, source, err := a.actor(ctx, c, from)
+	// Admit has checked only the room in the path, so the response must not show whether the source exists.
+	if errors.Is(err, control.ErrUnknownRoom) || err == nil && source.Host != c.User {
+		return nil, fmt.Errorf("from: you are not the host of that room: %w", room.ErrForbidden)
+	}
+	if err != nil {
+		return nil, otherRoomError(err)
+	}
+	listeners := 0
+	if a.cfg.Presence != nil {
+		listeners, _ = a.cfg.Presence.Listeners(from)
+	}
+	cmd, err := source.HandoffFrom(a.cfg.Now(), host, target, listeners)
+	if err != nil {
+		return nil, err
+	}
+	actor, s, err := a.actor(ctx, c, target)
+	if err != nil {
+		return nil, err
+	}
+	if s, err = a.cfg.Control.Do(ctx, s.ID, actor, cmd); err != nil {
+		return nil, err
+	}
+	return a.handoffRequest(s, c.User)
+}
+
+func (a *API) getHandoffRequest(ctx context.Context, in *personCall) (*bodyOf[room.HandoffRequest], error) {
+	actor, s, err := a.actor(ctx, claimsOf(ctx), rotunda.RoomID(in.Room))
+	switch {
+	case err != nil:
+		return nil, err
+	case actor.User != in.User:
+		return nil, fmt.Errorf("read another user's request: %w", room.ErrForbidden)
+	case s.Phase == room.Ended:
+		return nil, room.ErrEnded
+	}
+	return a.handoffRequest(s, in.User)
+}
+
+// handoffRequest returns the response that describes u's request.
+func (a *API) handoffRequest(s *room.State, u rotunda.UserID) (*bodyOf[room.HandoffRequest], error) {
+	r, ok := s.HandoffRequest(u)
+	if !ok {
+		return nil, fmt.Errorf("you have made no request to this room: %w", room.ErrConflict)
+	}
+	r.Status = r.StatusAt(a.cfg.Now())
+	return &bodyOf[room.HandoffRequest]{Body: r}, nil
+}
+
+func (a *API) handOff(ctx context.Context, in *roomAnd[handoffBody]) (*roomAnswer, error) {
+	c, id, to := claimsOf(ctx), rotunda.RoomID(in.Room), in.Body.To
+	actor, s, err := a.actor(ctx, c, id)
+	if err != nil {
+		return nil, err
+	}
+	cmd := room.HandOff{To: to}
+	if a.cfg.Presence != nil {
+		cmd.End.Listeners, cmd.End.Heard = a.cfg.Presence.Listeners(id)
+	}
+	// This refuses a private target before it is looked up. For an ended room, Do decides whether this is a retry.
+	if _, err := s.Decide(a.cfg.Now(), actor, cmd); err != nil && !errors.Is(err, room.ErrEnded) {
+		return nil, err
+	}
+	if s.Phase != room.Ended {
+		target, err := a.cfg.Control.Newest(ctx, to)
+		if err != nil {
+			return nil, otherRoomError(err)
+		}
+		if err := target.CheckHandoff(a.cfg.Now(), c.User, id); err != nil {
+			return nil, err
+		}
+	}
+	if s, err = a.cfg.Control.Do(ctx, id, actor, cmd); err != nil {
+		return nil, err
+	}
+	return &roomAnswer{ETag: etag(s.Seq), Body: a.roomBody(s, room.Reader{User: readerOf(c, s)})}, nil
+}
+
+// otherRoomError converts an error about the room in a request's body, which clients would otherwise attribute to the
+// room in the path.
+func otherRoomError(err error) error {
+	if _, outside := errors.AsType[*control.Outside](err); outside {
+		return fmt.Errorf("use a node in a region that both rooms allow: %w", room.ErrConflict)
+	}
+	if errors.Is(err, control.ErrUnknownRoom) {
+		return fmt.Errorf("the other room does not exist: %w", room.ErrConflict)
+	}
+	return err
+}
