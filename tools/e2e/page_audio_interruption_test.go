@@ -56,7 +56,7 @@ func TestAudioInterruptions(t *testing.T) {
 	cyd.first(`localStorage.getItem("rotunda.identity") ?? localStorage.setItem("rotunda.identity", JSON.stringify({user: "g_cyd", name: "Cyd", token: "of.yesterdays.mesh"}))`)
 	cyd.open(mesh.urls[0] + "/r/" + room)
 	cyd.sees("Enter your name again") // the saved token is not valid in this mesh
-	cyd.fill("Your name", "Cyd")    // the name field appears without another tap
+	cyd.fill("Your name", "Cyd")      // the name field appears without another tap
 	cyd.press("Start listening")
 	cyd.hears(adasVoice, true)
 	cyd.run(`(HTMLMediaElement.prototype.testPlay = HTMLMediaElement.prototype.play,

@@ -18,7 +18,7 @@ func TestDescribe(t *testing.T) {
 	}{
 		{tides, "Live now · Hosted by \u2068Ada\u2069 · On stage: 3 · Listening: 412"},
 		{Preview{State: room.Live, OnStage: 1}, "Live now · On stage: 1"},
-		{Preview{State: room.Live, OnStage: 1, Host: "Ada", Locked: true, Language: "fr-CA"}, "En direct · Hôte : \u2068Ada\u2069 · Sur scène : 1 · Fermé"},
+		{Preview{State: room.Live, OnStage: 1, Host: "Ada", Locked: true, Language: "fr-CA"}, "En direct · Hôte : \u2068Ada\u2069 · Sur scène : 1 · Verrouillé"},
 		{Preview{State: room.Scheduled, StartsAt: soon, Host: "Ada", OnStage: 1, Listeners: 4, Language: "es"}, "Empieza 2026-12-24 17:00 UTC · Anfitrión: \u2068Ada\u2069"},
 		{Preview{State: room.Scheduled}, "Starts …"},
 		{Preview{State: room.Ended, Host: "Ada", OnStage: 9, Listeners: 9, Language: "ar"}, "انتهت هذه الغرفة · المضيف: \u2068Ada\u2069"},
