@@ -135,6 +135,7 @@ func (a *API) registerLife() {
 		c := room.End{Reason: in.Body.text()}
 		if a.cfg.Presence != nil {
 			c.Listeners, c.Heard = a.cfg.Presence.Listeners(rotunda.RoomID(in.Room)) // a short room is counted at no other time
+			c.Totals = a.cfg.Presence.Totals(rotunda.RoomID(in.Room))
 		}
 		return in.Room, c
 	})

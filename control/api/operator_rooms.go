@@ -162,6 +162,7 @@ func (a *API) endRoom(ctx context.Context, id rotunda.RoomID, reason string) err
 	cmd := room.End{Reason: reason}
 	if a.cfg.Presence != nil {
 		cmd.Listeners, cmd.Heard = a.cfg.Presence.Listeners(id)
+		cmd.Totals = a.cfg.Presence.Totals(id)
 	}
 	_, err := a.cfg.Control.Do(ctx, id, operatorActor(), cmd)
 	return a.audited(ctx, commandEntry("endRoom", id, cmd), err)

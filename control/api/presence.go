@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/room"
 )
 
 // Presence is the ephemeral side of the rooms: who is there and what they show, summed up over the mesh. None of it is in
@@ -15,7 +16,10 @@ type Presence interface {
 	Listeners(id rotunda.RoomID) (n int, ok bool)
 	// Turnout is about how many listen to each live room of the mesh, some seconds ago, as far as this node has been told. Nobody changes it after.
 	Turnout() map[rotunda.RoomID]int
-	// Joined is how many have come to the room since it was refreshed last, as far as this node knows.
+	// Totals returns how many distinct users have attended the room and reacted in it, or zero if this node does not
+	// know. It may wait briefly for other nodes.
+	Totals(id rotunda.RoomID) room.Totals
+	// Joined returns how many of the current listeners and speakers arrived after the room was last refreshed.
 	Joined(id rotunda.RoomID) int
 	// Follow calls fn with the room's newest summary, one JSON object, at once where there is one and then whenever it has
 	// changed, a few times a second at most, until ctx ends or fn fails; it returns that error. What fn has not taken yet

@@ -13,6 +13,7 @@ import (
 	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
+	"rotunda/control/room"
 )
 
 // crowd is a Presence of one node.
@@ -39,6 +40,8 @@ func (c *crowd) Turnout() map[rotunda.RoomID]int {
 	defer c.mu.Unlock()
 	return c.turnout
 }
+
+func (c *crowd) Totals(rotunda.RoomID) room.Totals { return room.Totals{} }
 
 func (c *crowd) Joined(rotunda.RoomID) int { return 3 }
 

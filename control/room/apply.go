@@ -143,6 +143,7 @@ func (s *State) applyCreated(e Event) {
 }
 
 func (s *State) applyEnded(e Event) {
+	s.totals = s.totals.merge(e.Totals)
 	if e.Count > 0 {
 		s.addAudienceSample(Heads{e.At, e.Count - 1})
 	}

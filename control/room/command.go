@@ -59,6 +59,7 @@ type End struct {
 	Reason    string
 	Heard     bool // Listeners is known
 	Listeners int
+	Totals    Totals // zero if unknown
 }
 
 // Edit changes what the room says of itself and its policy; nil fields stay as they are. A Mode brings its usual policy

@@ -216,7 +216,7 @@ func (c End) decide(d *draft) error {
 		return err
 	}
 	if d.Phase != Ended {
-		e := Event{Type: EventEnded, Reason: reason}
+		e := Event{Type: EventEnded, Reason: reason, Totals: c.Totals}
 		if c.Heard {
 			e.Count = 1 + max(0, c.Listeners)
 		}

@@ -13,7 +13,7 @@ type EventType string
 const (
 	EventCreated   EventType = "created"        // Details, User = host, Name, SSRC, Node = home, Fence, Hitless, External, Admission
 	EventStarted   EventType = "started"        //
-	EventEnded     EventType = "ended"          // Reason, Count as of EventSpoke
+	EventEnded     EventType = "ended"          // Reason, Totals, Count as of EventSpoke
 	EventErased    EventType = "erased"         // Note ("record": the moderation record stays)
 	EventEdited    EventType = "edited"         // Details, whole
 	EventSeries    EventType = "series_changed" // Series, whole
@@ -63,7 +63,7 @@ const (
 	EventAbsent      EventType = "absent"      // User, Node; no Node: never came
 	EventGone        EventType = "gone"        // Node: all that it held
 	EventHeld        EventType = "held"        //
-	EventSpoke       EventType = "spoke"       // Talk, Count = listeners and one more; 0: not known
+	EventSpoke       EventType = "spoke"       // Talk, Totals, Count = listeners and one more; 0: not known
 
 	EventPinProposed EventType = "pin_proposed" // Pin, User, Name, URL, Note
 	EventPinned      EventType = "pinned"       // Pin; of somebody who needs nobody's approval: User, Name, URL, Note too
@@ -130,6 +130,7 @@ type Event struct {
 	Warn   Seconds                    `json:"warn,omitempty"`
 	Until  time.Time                  `json:"until,omitzero"`
 	Talk   map[rotunda.UserID]Seconds `json:"talk,omitempty"`
+	Totals Totals                     `json:"totals,omitzero"`
 	Note   string                     `json:"note,omitempty"`
 	Reason string                     `json:"reason,omitempty"`
 
@@ -187,7 +188,7 @@ func (e Event) For(s *State, u rotunda.UserID) Event {
 	if to != ForAll {
 		return Event{Seq: e.Seq, At: e.At, Type: EventWithheld}
 	}
-	e.Admission = nil
+	e.Admission, e.Totals = nil, Totals{}
 	e.Request = "" // who sends it may choose its words
 	switch e.Type {
 	case EventDenied, EventMuted:

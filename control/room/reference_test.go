@@ -88,7 +88,7 @@ var eventDocs = []struct {
 		{EventPresent, "`user` is connected to `node`."},
 		{EventAbsent, "`user` disconnected from `node`. Without `node`, they never connected."},
 		{EventGone, "`node` is gone, along with all of its connections to the room."},
-		{EventSpoke, "Periodic statistics. `talk` holds speaking times, and `count` the number of listeners plus one (0 if unknown)."},
+		{EventSpoke, "Periodic statistics. `talk` holds speaking times, `totals` the numbers of users who have attended and reacted so far, and `count` the number of listeners plus one (0 if unknown)."},
 	}},
 	{"Pins", []eventDoc{
 		{EventPinProposed, "`user` proposed a pin. Only they and the hosts see the event."},

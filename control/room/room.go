@@ -115,8 +115,9 @@ type State struct {
 	// Slices are never changed in place: clones share them.
 	formers  []former   // hosts who lost the room by being away, the first one first
 	history  []Revision // the latest changes of Details, the oldest first
-	audience []Heads    // changed by copying
-	adopted  []string   // ids of the facts that came into the log last, the oldest first
+	totals   Totals
+	audience []Heads  // changed by copying
+	adopted  []string // ids of the facts that came into the log last, the oldest first
 
 	asked      uint64        // requests so far
 	pinned     uint64        // pins so far

@@ -50,6 +50,7 @@ type snapshot struct {
 	Adopted []string         `json:"adopted,omitempty"`
 
 	Audience []Heads `json:"audience,omitempty"`
+	Totals   Totals  `json:"totals,omitzero"`
 
 	Asked      uint64        `json:"asked,omitempty"`
 	Pinned     uint64        `json:"pinned,omitempty"`
@@ -96,7 +97,7 @@ func (s *State) Encode() ([]byte, error) {
 		LockedAt: s.LockedAt, LockKey: s.lockKey, HostSince: s.HostSince, HeldSince: s.HeldSince, Rotation: s.Rotation, Refreshed: s.Refreshed, Link: s.Link,
 		Stage: s.stage, Queue: s.queue.byUser(), Invited: s.invited, Removed: s.removed, Spent: s.spent, SpentAll: s.spentAll,
 		Voices: make(map[rotunda.UserID]snapshotVoice, len(s.voices)), Warnings: s.warnings, Pins: s.pins, Reporters: s.reporters,
-		History: s.history, Adopted: s.adopted, Audience: s.audience, Asked: s.asked, Pinned: s.pinned, Reports: s.reports, EpochFloor: s.epochFloor,
+		History: s.history, Adopted: s.adopted, Audience: s.audience, Totals: s.totals, Asked: s.asked, Pinned: s.pinned, Reports: s.reports, EpochFloor: s.epochFloor,
 		SpokeAt: s.spokeAt, Standby: s.Standby, Given: s.given, Fence: s.Fence, Hitless: s.Hitless, External: s.External, Pace: s.pace, Erased: s.Erased,
 		Series: s.Series, Admission: s.Admission, Recording: s.Recording, Agreed: s.agreed, BackstageUntil: s.backstageUntil, Handoffs: s.handoffs,
 	}
@@ -128,7 +129,7 @@ func Decode(b []byte) (*State, error) {
 		EndedAt: in.EndedAt, Host: in.Host, Home: in.Home, Epoch: in.Epoch, RulesVersion: in.RulesVersion, LockedAt: in.LockedAt, lockKey: in.LockKey,
 		HostSince: in.HostSince, HeldSince: in.HeldSince, Rotation: in.Rotation, Refreshed: in.Refreshed, Link: in.Link, stage: in.Stage,
 		queue: newSpeakerQueue(in.Queue), invited: in.Invited, removed: in.Removed, spent: in.Spent, spentAll: in.SpentAll, warnings: in.Warnings, pins: in.Pins,
-		reporters: in.Reporters, history: in.History, adopted: in.Adopted, audience: in.Audience, asked: in.Asked, pinned: in.Pinned, reports: in.Reports,
+		reporters: in.Reporters, history: in.History, adopted: in.Adopted, audience: in.Audience, totals: in.Totals, asked: in.Asked, pinned: in.Pinned, reports: in.Reports,
 		epochFloor: in.EpochFloor, spokeAt: in.SpokeAt, Standby: in.Standby, given: max(in.Given, in.Epoch, in.Standby.Epoch), Fence: in.Fence, Hitless: in.Hitless, External: in.External, pace: in.Pace, Erased: in.Erased,
 		Series: in.Series, Admission: in.Admission, Recording: in.Recording, agreed: in.Agreed, backstageUntil: in.BackstageUntil, handoffs: in.Handoffs,
 	}

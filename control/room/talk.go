@@ -33,6 +33,8 @@ type Speaking struct {
 
 	Heard     bool // Listeners is known
 	Listeners int  // how many there are now
+
+	Totals Totals // so far; zero if unknown
 }
 
 func (Speaking) Name() string                         { return "speaking" }
@@ -65,7 +67,7 @@ func (c Speaking) decide(d *draft) error {
 	case d.Phase == Live && d.now.Before(d.spokeAt.Add(SpeakingEvery)):
 		return fmt.Errorf("less than %v after the last report: %w", SpeakingEvery, ErrConflict)
 	}
-	e := Event{Type: EventSpoke, Talk: talk}
+	e := Event{Type: EventSpoke, Talk: talk, Totals: c.Totals}
 	if c.Heard && d.Phase == Live {
 		e.Count = 1 + max(0, c.Listeners)
 	}
@@ -74,7 +76,7 @@ func (c Speaking) decide(d *draft) error {
 }
 
 func (s *State) applySpoke(e Event) {
-	s.spokeAt = e.At
+	s.spokeAt, s.totals = e.At, s.totals.merge(e.Totals)
 	if e.Count > 0 { // older homes do not say it
 		s.addAudienceSample(Heads{e.At, e.Count - 1})
 	}

@@ -56,6 +56,7 @@ type View struct {
 	Recording    *ViewRecording                    `json:"recording,omitempty" doc:"The state of the recording. Omitted if the room was never recorded."`
 	ErasedAt     *time.Time                        `json:"erasedAt,omitempty" doc:"When the room's names and text were erased."`
 	Audience     []Heads                           `json:"audience,omitempty" doc:"Up to 120 samples of the listener count. Visible to the host after the room has ended."`
+	Totals       *ViewTotals                       `json:"totals,omitempty" doc:"How many users attended, spoke and reacted. Visible to the host after the room has ended. Omitted if they were not counted."`
 	SpokeSeconds Seconds                           `json:"spokeSeconds" doc:"The total talk time of all speakers, in seconds. Counted only while the room has a listener or several users on stage." example:"1520"`
 
 	Backstage       *ViewBackstage                    `json:"backstage,omitempty" doc:"Set while the users on the stage of a scheduled room can hear each other."`
@@ -214,7 +215,7 @@ func (s *State) viewMore(v *View, u rotunda.UserID) {
 	v.ErasedAt = unlessZero(s.Erased.At)
 	v.Cancelled, v.Repeat, v.Series = s.Cancelled(), s.Series.Repeat, s.Series.ID()
 	if s.Phase == Ended && u == s.Host {
-		v.Audience = slices.Clone(s.audience)
+		v.Audience, v.Totals = slices.Clone(s.audience), s.viewTotals()
 	}
 	if r := s.Recording; !r.Since.IsZero() {
 		v.Recording = &ViewRecording{On: r.On, Since: r.Since, Access: r.Edit.Access, Agreed: append([]rotunda.UserID{}, slices.Sorted(maps.Keys(s.agreed))...)}

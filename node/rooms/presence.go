@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"hash/fnv"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
@@ -45,7 +46,7 @@ func (rs *Rooms) Listeners(id rotunda.RoomID) (n int, ok bool) {
 	return sum.Listeners, b != nil
 }
 
-// Joined returns how many users have joined since the room's topic was last announced with room.Refresh.
+// Joined returns how many of the current listeners and speakers arrived after the room's topic was last announced with room.Refresh.
 func (rs *Rooms) Joined(id rotunda.RoomID) int {
 	r := rs.peek(id)
 	if r == nil {
@@ -108,6 +109,7 @@ func (rs *Rooms) Changes(ctx context.Context, id rotunda.RoomID, fn func(change 
 func (rs *Rooms) React(id rotunda.RoomID, u rotunda.UserID, emoji string) {
 	if r := rs.peek(id); r != nil {
 		r.present.react(time.Now(), u, emoji)
+		r.tally.react(u)
 	}
 }
 
@@ -162,6 +164,7 @@ func (r *server) housekeep(now time.Time) time.Time {
 	}
 	a := &r.housekeeping
 	r.report(now)
+	r.exchangeTally(now)
 	r.enforced.settle(now)
 	r.audience.rewind.expire(now, false)
 	if !now.Before(a.nextCompare) && r.cfg.Control.Available() && !a.submitting.Load() {
@@ -221,8 +224,12 @@ func (r *server) report(now time.Time) {
 	if waiting {
 		r.present.dirty.Store(true) // recompute at the next report, to count players that connect meanwhile
 	}
-	listeners := slices.DeleteFunc(connected, onStage)
-	if part, changed := r.present.update(now, listeners, onStage, r.inside(players), r.state.Refreshed.At, r.poorKinds()); changed && r.present.sub != nil {
+	if r.state.Phase == room.Live {
+		r.tally.attend(connected)
+		r.tally.attend(slices.Collect(maps.Keys(r.mics)))
+	}
+	guests := slices.DeleteFunc(connected, func(u rotunda.UserID) bool { return u == r.state.Host })
+	if part, changed := r.present.update(now, guests, onStage, r.inside(players), r.state.Refreshed.At, r.poorKinds()); changed && r.present.sub != nil {
 		r.present.sub.Report(part)
 	}
 	r.present.setNames(r.renamed())

@@ -30,6 +30,8 @@ const (
 type stay struct {
 	since  time.Time
 	inside bool // whether the user counts as in the room; false outside a locked room or before the start
+	// greeted is set if the user was in the room when it was last refreshed.
+	greeted bool
 }
 
 // roomPresence tracks a room's users on this node, and the aggregate of all nodes' users. Nodes exchange the aggregate
@@ -46,7 +48,6 @@ type roomPresence struct {
 	followers  map[*api.Attendee]struct{}
 	stays      map[rotunda.UserID]stay
 	left       map[rotunda.UserID]time.Time // when absent users left
-	joined     int                          // number of users who have joined since the room was refreshed
 	refreshed  time.Time
 	reactions  map[int64]map[string]int // counts by time bucket and emoji
 	lastReport []byte                   // the last summary sent to the mesh
@@ -239,7 +240,8 @@ func (c *roomPresence) backdateStay(u rotunda.UserID, since time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s, known := c.stays[u]; !known || s.since.After(since) {
-		c.stays[u] = stay{since: since, inside: s.inside}
+		s.since = since
+		c.stays[u] = s
 	}
 }
 
@@ -259,13 +261,17 @@ func (c *roomPresence) presentUsers(sessions []rotunda.UserID) map[rotunda.UserI
 }
 
 // update records the users on this node and whether each counts as in the room. It returns this node's part of the
-// aggregate, and whether that part changed. The roster omits speakers, because they are shown on stage. poor is the
-// result of server.poorKinds.
-func (c *roomPresence) update(now time.Time, listeners []rotunda.UserID, onStage func(rotunda.UserID) bool, here map[rotunda.UserID]bool, refreshed time.Time, poor []string) (part []byte, changed bool) {
+// aggregate, and whether that part changed. The roster omits speakers, because they are shown on stage. connected lists the
+// users who receive audio, except the host. poor is the result of server.poorKinds.
+func (c *roomPresence) update(now time.Time, connected []rotunda.UserID, onStage func(rotunda.UserID) bool, here map[rotunda.UserID]bool, refreshed time.Time, poor []string) (part []byte, changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !refreshed.Equal(c.refreshed) {
-		c.refreshed, c.joined = refreshed, 0
+		c.refreshed = refreshed
+		for u, s := range c.stays {
+			s.greeted = s.inside
+			c.stays[u] = s
+		}
 	}
 	for u, inside := range here {
 		delete(c.left, u)
@@ -275,9 +281,6 @@ func (c *roomPresence) update(now time.Time, listeners []rotunda.UserID, onStage
 		}
 		if !known {
 			s.since = now
-		}
-		if inside {
-			c.joined++
 		}
 		s.inside = inside
 		c.stays[u] = s
@@ -293,7 +296,8 @@ func (c *roomPresence) update(now time.Time, listeners []rotunda.UserID, onStage
 			delete(c.left, u)
 		}
 	}
-	s := presence.Summary{Listeners: distinct(listeners), Joined: c.joined, Reactions: c.recent(now), Roster: c.roster(onStage)}
+	listeners := slices.DeleteFunc(slices.Clone(connected), onStage)
+	s := presence.Summary{Listeners: distinct(listeners), Joined: c.newcomers(connected), Reactions: c.recent(now), Roster: c.roster(onStage)}
 	for _, kind := range poor {
 		if s.Reactions == nil {
 			s.Reactions = map[string]int{}
@@ -307,6 +311,15 @@ func (c *roomPresence) update(now time.Time, listeners []rotunda.UserID, onStage
 	changed = !bytes.Equal(part, c.lastReport)
 	c.lastReport = part
 	return part, changed
+}
+
+// newcomers counts the connected users who arrived after the room was last refreshed. Users who have left, or who only
+// follow the room's events, do not count. The caller holds c.mu.
+func (c *roomPresence) newcomers(connected []rotunda.UserID) int {
+	return distinct(slices.DeleteFunc(slices.Clone(connected), func(u rotunda.UserID) bool {
+		s := c.stays[u]
+		return !s.inside || s.greeted
+	}))
 }
 
 // distinct counts each user once, and each anonymous listener separately.

@@ -14,11 +14,14 @@ import (
 	"rotunda/node/rooms/trace"
 )
 
-// answer handles another node's query about the room: a page of local listeners, a search for given users, or this
-// node's part of a trace.
+// answer handles another node's query about the room: a page of local listeners, a search for given users, the
+// tally of users, or this node's part of a trace.
 func (r *server) answer(question []byte) []byte {
 	if _, err := trace.Asked(question); err == nil {
 		return trace.Own(r.localTrace()).Encode()
+	}
+	if r.tally.merge(question) {
+		return r.tally.current().Encode()
 	}
 	q, err := presence.DecodeQuestion(question)
 	if err != nil {

@@ -35,6 +35,7 @@ type server struct {
 	enforced *enforcement
 	loaded   chan struct{} // closed when state or loadErr is set
 	timeline timeline
+	tally    tally
 
 	mu              sync.Mutex // guards what follows
 	state           *room.State

@@ -13,7 +13,7 @@ import (
 // talkEvery is how often a home reports talk times to the log. A room accepts at most one report every 20 s.
 const talkEvery = 30 * time.Second
 
-// reportTalk writes the talk times since the last report, and the listener count, to the log.
+// reportTalk writes the talk times since the last report, the listener count and the totals to the log.
 func (r *server) reportTalk(h *home) {
 	r.cfg.Tasks.Start(func(ctx context.Context) {
 		_ = r.submitTalk(ctx, h) // on failure, the next report includes these times
@@ -54,7 +54,7 @@ func (r *server) submitTalk(ctx context.Context, h *home) error {
 		return nil
 	}
 	r.mu.Lock()
-	report := room.Speaking{Node: r.state.Home, Talk: talk}
+	report := room.Speaking{Node: r.state.Home, Talk: talk, Totals: r.tally.totals()}
 	r.mu.Unlock()
 	if sum, known, _ := r.present.newest(); known != nil && report.Node == r.cfg.Node {
 		report.Heard, report.Listeners = true, sum.Listeners

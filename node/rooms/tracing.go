@@ -41,6 +41,9 @@ func JoinAnswers(question []byte, parts [][]byte) (answer []byte, ok bool) {
 	if len(question) > 0 && question[0] == trace.Kind {
 		return trace.Join(question, parts)
 	}
+	if len(question) > 0 && question[0] == presence.TallyKind {
+		return presence.JoinTallies(parts)
+	}
 	return presence.Join(question, parts)
 }
 

@@ -46,7 +46,7 @@ const (
 // Summary is a room, or a part of it, at one moment.
 type Summary struct {
 	Listeners int            `json:"listeners"` // people who listen
-	Joined    int            `json:"joined"`    // how many have come since the room was refreshed
+	Joined    int            `json:"joined"`    // current listeners and speakers who arrived after the last refresh
 	Reactions map[string]int `json:"reactions"` // of the last seconds, by emoji; nil: none
 	Roster    []Person       `json:"roster"`    // a sample of those who are there, in no order that means anything
 }

@@ -1,0 +1,118 @@
+package rooms
+
+import (
+	"bytes"
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rotunda"
+	"rotunda/control/room"
+	"rotunda/node/rooms/presence"
+)
+
+// Each node tallies the users who attend a room and react in it. The home periodically sends its tally to all nodes of
+// the room, which merge it into theirs and reply with the result. Every node therefore has a recent copy of the whole
+// tally, and the count survives the loss of any node, including the home. Only the counts are written to the log, as part
+// of the talk reports and of the room's end.
+const (
+	// tallyEvery is the time between exchanges while the room's presence or tally is changing.
+	tallyEvery = 5 * time.Second
+	// tallyIdleEvery is the time between exchanges otherwise, if the room has listeners.
+	tallyIdleEvery = 30 * time.Second
+	// finalTallyTimeout is how long ending a room waits for the other nodes' tallies.
+	finalTallyTimeout = 300 * time.Millisecond
+)
+
+// tally is this node's copy of a room's presence.Tally. The zero value is empty.
+type tally struct {
+	mu  sync.Mutex // guards all; no other lock is taken while it is held
+	all presence.Tally
+
+	exchanging atomic.Bool
+
+	// The fields below are owned by the room's timer.
+	checked, sentAt time.Time
+	sent            []byte          // the last tally that was sent
+	presence        <-chan struct{} // identifies the presence view at that time
+}
+
+func (t *tally) attend(users []rotunda.UserID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, u := range users {
+		t.all.Attended = t.all.Attended.With(u)
+	}
+}
+
+func (t *tally) react(u rotunda.UserID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.all.Attended, t.all.Reacted = t.all.Attended.With(u), t.all.Reacted.With(u)
+}
+
+func (t *tally) current() presence.Tally {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.all
+}
+
+// merge adds an encoded tally from another node. It reports whether b was one.
+func (t *tally) merge(b []byte) bool {
+	other, err := presence.DecodeTally(b)
+	if err != nil {
+		return false
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.all = t.all.Merge(other)
+	return true
+}
+
+func (t *tally) totals() room.Totals {
+	all := t.current()
+	return room.Totals{Attended: all.Attended.Count(), Reacted: all.Reacted.Count()}
+}
+
+// Totals returns how many distinct users have attended a room and reacted in it. It waits up to finalTallyTimeout for the
+// other nodes' latest tallies. The result is zero if this node does not serve the room.
+func (rs *Rooms) Totals(id rotunda.RoomID) room.Totals {
+	r := rs.peek(id)
+	if r == nil {
+		return room.Totals{}
+	}
+	ctx, cancel := context.WithTimeout(r.life, finalTallyTimeout)
+	defer cancel()
+	answer, _ := r.query(ctx, r.tally.current().Encode())
+	r.tally.merge(answer)
+	return r.tally.totals()
+}
+
+// exchangeTally starts an exchange of tallies if this node is the room's home and one is due.
+func (r *server) exchangeTally(now time.Time) {
+	t := &r.tally
+	if now.Sub(t.checked) < tallyEvery || t.exchanging.Load() {
+		return
+	}
+	first := t.checked.IsZero()
+	t.checked = now
+	r.mu.Lock()
+	home := r.present.origin == r.cfg.Node
+	r.mu.Unlock()
+	if first || !home {
+		return
+	}
+	sum, _, view := r.present.newest()
+	question := t.current().Encode()
+	if view == t.presence && bytes.Equal(question, t.sent) && (sum.Listeners == 0 || now.Sub(t.sentAt) < tallyIdleEvery) {
+		return
+	}
+	t.sent, t.sentAt, t.presence = question, now, view
+	t.exchanging.Store(true)
+	r.cfg.Tasks.Start(func(ctx context.Context) {
+		defer t.exchanging.Store(false)
+		answer, _ := r.query(ctx, question) // a later exchange reaches the nodes that did not reply
+		t.merge(answer)
+	})
+}
