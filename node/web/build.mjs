@@ -6,7 +6,7 @@ import { build, transform } from "esbuild";
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { gzipSync } from "node:zlib";
 import path from "node:path";
-import { references, splitLanguages, staticImports } from "./messages.mjs";
+import { readCatalogue, references, splitLanguages, staticImports } from "./messages.mjs";
 import { onDemandStyles } from "./styles.mjs";
 import { typesOf } from "./types.mjs";
 
@@ -89,6 +89,21 @@ await build({
   charset: "utf8",
   format: "iife",
   target: ["es2022", "chrome105", "firefox110", "safari16"],
+  logLevel: "warning",
+});
+// The service worker contains its own messages in every language, because it must work without a network.
+const workerMessages = await Promise.all(
+  languages.toSorted().map(async (file) => [path.basename(file).slice(0, 2), (await readCatalogue(path.join(here, metafile.outputs[file].entryPoint))).worker]),
+);
+await build({
+  entryPoints: { sw: path.join(here, "src/worker/sw.ts") },
+  outdir: dist,
+  bundle: true,
+  minify: true,
+  charset: "utf8",
+  format: "iife",
+  target: options.target,
+  define: { MESSAGES: JSON.stringify(Object.fromEntries(workerMessages)) },
   logLevel: "warning",
 });
 // The public client and its types. Its URL is a stable API.

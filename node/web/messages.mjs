@@ -33,7 +33,8 @@ export function split(catalogue, referenced) {
   return { first, rest };
 }
 
-async function readCatalogue(file) {
+/** Returns the messages in a language's source file. */
+export async function readCatalogue(file) {
   const source = await readFile(file, "utf8");
   if (file.endsWith(".json")) return JSON.parse(source);
   const { code } = await transform(source, { loader: "ts" });

@@ -12,7 +12,7 @@ test("only src/client makes network requests", () => {
   const which = sources(src).filter((file) => speaks.test(readFileSync(path.join(src, file), "utf8")));
   assert.ok(which.some((file) => file.startsWith("client/")));
   const others = which.filter((file) => !file.startsWith("client/"));
-  assert.deepEqual(others, ["start.ts"]); // it polls for the page itself after a failed load
+  assert.deepEqual(others.sort(), ["start.ts", "worker/offline.ts", "worker/sw.ts"]); // they request only the page itself
 });
 
 test("our page uses the same room class as connect()", () => {

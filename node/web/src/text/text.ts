@@ -64,7 +64,7 @@ async function complete({ default: first, rest }: LanguageFile): Promise<Catalog
 }
 
 /** productName returns the name that the operator has configured, if any. */
-function productName(): string | undefined {
+export function productName(): string | undefined {
   return document.querySelector<HTMLMetaElement>('meta[name="application-name"]')?.content;
 }
 

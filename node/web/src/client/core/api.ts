@@ -329,6 +329,11 @@ export class Api {
     }
   }
 
+  /** request calls a JSON route that has no method here. On-demand parts of the page use it. */
+  request<T>(method: string, path: string, body?: unknown): Promise<T> {
+    return this.#json(method, path, body);
+  }
+
   async #json<T>(method: string, path: string, body?: unknown): Promise<T> {
     return (await (await this.#call(method, path, body)).json()) as T;
   }

@@ -1,21 +1,17 @@
 // The page and the service worker share one record of what the user follows. It is in IndexedDB, because a service
 // worker cannot use localStorage.
 
-/** The hosts that the user follows and the rooms for which the user wants a reminder, oldest first. */
+/** The hosts that a user follows, and the rooms for which the user wants a reminder. */
 export interface Interests {
   hosts: readonly string[];
   rooms: readonly string[];
 }
 
-/** What the mesh has accepted for one push subscription. */
-export interface Registration extends Interests {
-  endpoint: string;
-  checkedAt: number; // when all interests were last sent, in ms since the epoch
-}
-
-/** The stored record. */
+/** The stored record. Its interests are a cache of those that the mesh stores for the user. */
 export interface Saved extends Interests {
-  registration?: Registration;
+  user?: string;
+  token?: string; // the user's last token, for the service worker
+  endpoint?: string | undefined; // of the push subscription that the mesh has accepted for the user
   language?: string; // of notifications and the offline page
   product?: string; // the service's name
 }
@@ -72,9 +68,3 @@ export const storage: Storage = {
     return saved;
   },
 };
-
-/** toggled returns the list with or without an item. */
-export function toggled(list: readonly string[], item: string, included: boolean): readonly string[] {
-  if (list.includes(item) === included) return list;
-  return included ? [...list, item] : list.filter((each) => each !== item);
-}

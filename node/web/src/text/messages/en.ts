@@ -573,6 +573,9 @@ export default {
     disabled: "This service does not send notifications.",
     elsewhere: "Notifications work only at this service’s main address.",
     failed: "Notifications could not be turned on.",
+    guest: "Guest",
+    enabling: "Turning on notifications…",
+    limit: "The limit for follows and reminders has been reached. Remove one and try again.",
   },
 
   worker: {
