@@ -1,28 +1,23 @@
 import type { JSX } from "preact";
 import { linkOf } from "../client/core/place.ts";
+import type { View } from "../client/core/view.ts";
 import { useApp } from "./hooks.ts";
 import { text } from "../text/text.ts";
 import { Calendar } from "./icons.tsx";
 import { useShareOrigin } from "./share-origin.ts";
 
-/** A room that is to come, as far as a calendar has to know it. */
-interface Coming {
-  id: string;
-  title: string;
-  startsAt: string | null;
-  seq: number;
-  description: string;
-}
+/** The fields of a scheduled room that a calendar needs. A room's view and its summary both have them. */
+type Coming = Pick<View, "id" | "title" | "description" | "startsAt" | "repeat" | "series"> & { seq?: number };
 
-/** CalendarLink puts a room into the person's own calendar, which then reminds them. */
+/** CalendarLink downloads a calendar file for a room, or for its whole series. */
 export function CalendarLink({ room }: { room: Coming }): JSX.Element | null {
   const origin = useShareOrigin();
   const app = useApp();
   const { startsAt } = room;
-  if (startsAt === null || Number.isNaN(Date.parse(startsAt))) return null;
+  if (!startsAt || Number.isNaN(Date.parse(startsAt))) return null;
   const save = async () => {
     const { calendarOf } = await import("../client/core/calendar.ts");
-    const file = calendarOf({ ...room, startsAt, url: linkOf(origin, room.id) }, app.clock.now);
+    const file = calendarOf({ description: "", seq: 0, ...room, startsAt, url: linkOf(origin, room.id) }, app.clock.now);
     const url = URL.createObjectURL(new Blob([file], { type: "text/calendar;charset=utf-8" }));
     const link = document.createElement("a");
     link.href = url;

@@ -1,31 +1,40 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import type { RoomDetails } from "../client/core/api.ts";
 import { Problem } from "../client/core/problem.ts";
-import type { Visibility } from "../client/core/view.ts";
+import { suggestedStart } from "../client/core/repeat.ts";
+import type { RepeatRule, View } from "../client/core/view.ts";
 import { keepInvitation } from "../client/room/invitations.ts";
 import { nodeFor } from "../client/room/kept.ts";
 import { language, text } from "../text/text.ts";
 import { freshKey, VisibilityField } from "./admission.tsx";
 import type { Draft } from "./details.tsx";
-import { blank, DetailsFields, detailsOf } from "./details.tsx";
+import { blank, DetailsFields, detailsOf, draftOf } from "./details.tsx";
 import { Dialog } from "./dialog.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
 import { Legal } from "./legal.tsx";
 import { NameField, useName } from "./name.tsx";
-import { StartField } from "./planned.tsx";
+import { localTime, ownTimeZone, RepeatField, StartField } from "./planned.tsx";
 import { RegionsField, useRegions } from "./regions.tsx";
 
-/** Create asks what a new room is about, opens it or schedules it, and goes there. */
-export function Create({ close }: { close: () => void }): JSX.Element {
+/** copied returns the settings of an earlier room that the form does not show, combined with those that it does. */
+function copied(previous: View, details: RoomDetails): RoomDetails {
+  return details.mode === previous.mode ? { ...details, askers: previous.askers ?? [], policy: { ...previous.policy, ...details.policy } } : details;
+}
+
+/** Create is the form that starts or schedules a room and then opens it. If previous is set, the form is prefilled from that room. */
+export function Create({ close, previous }: { close: () => void; previous?: View }): JSX.Element {
   const app = useApp();
   const [name, setName] = useName();
-  const [draft, setDraft] = useState<Draft>({ ...blank, language });
-  const [later, setLater] = useState(false);
-  const [at, setAt] = useState("");
+  const [draft, setDraft] = useState<Draft>(previous ? draftOf(previous) : { ...blank, language });
+  const [later, setLater] = useState(previous !== undefined);
+  const [at, setAt] = useState(() => (previous ? localTime(suggestedStart(Date.parse(previous.startsAt ?? previous.startedAt ?? ""), app.clock.now)) : ""));
+  const [rule, setRule] = useState<RepeatRule | "">("");
+  const timeZone = ownTimeZone();
   const regions = useRegions();
-  const [within, setWithin] = useState<string[] | null>(null);
+  const [within, setWithin] = useState<string[] | null>(previous?.regions ?? null);
   const usual = useStore(app.state).door?.visibility;
-  const [chosen, setChosen] = useState<Visibility>();
+  const [chosen, setChosen] = useState(previous?.visibility);
   const visibility = chosen ?? usual;
   const [busy, run] = useBusy();
   const [unavailable, setUnavailable] = useState(false);
@@ -34,11 +43,13 @@ export function Create({ close }: { close: () => void }): JSX.Element {
     event.preventDefault();
     void run(async () => {
       await app.identify(name);
-      const startsAt = later ? { startsAt: new Date(at).toISOString() } : {};
+      const schedule = later ? { startsAt: new Date(at).toISOString(), ...(rule !== "" && { repeat: { rule, timeZone } }) } : {};
+      const details = previous ? copied(previous, detailsOf(draft)) : detailsOf(draft);
       if (regions && within) app.route.move([nodeFor(regions, within)]);
       const key = visibility === "private" ? freshKey() : "";
-      const admission = { ...(visibility !== usual && visibility && { visibility }), ...(key !== "" && { admission: { key } }) };
-      const room = await app.api.createRoom({ ...detailsOf(draft), ...startsAt, ...admission, ...(within ? { regions: within } : {}) }).catch((error: unknown) => {
+      const admitted = previous?.admission && { members: previous.admission.members, signedIn: previous.admission.signedIn };
+      const admission = { ...(visibility !== usual && visibility && { visibility }), ...(key !== "" && { admission: { ...admitted, key } }) };
+      const room = await app.api.createRoom({ ...details, ...schedule, ...admission, ...(within ? { regions: within } : {}) }).catch((error: unknown) => {
         if (!(error instanceof Problem) || !["log-unavailable", "outcome-unknown"].includes(error.slug)) throw error;
       });
       setUnavailable(!room); // this stays in the form, because the outage outlasts a note
@@ -49,7 +60,7 @@ export function Create({ close }: { close: () => void }): JSX.Element {
   };
 
   return (
-    <Dialog title={text.create.title} close={close}>
+    <Dialog title={previous ? text.schedule.scheduleNext : text.create.title} close={close}>
       <form class="form" onSubmit={submit}>
         <p class="soft">{text.create.lead}</p>
         <DetailsFields draft={draft} change={setDraft} open={false}>
@@ -68,6 +79,7 @@ export function Create({ close }: { close: () => void }): JSX.Element {
           </label>
         </fieldset>
         {later && <StartField value={at} change={setAt} />}
+        {later && <RepeatField value={rule} change={setRule} start={at} timeZone={timeZone} />}
         <NameField value={name} change={setName} />
         {unavailable && <p role="alert">{text.create.unavailable}</p>}
         <div class="actions">

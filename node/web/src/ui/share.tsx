@@ -24,13 +24,14 @@ export function ShareSheet({ session, view, close }: { session: Session; view: V
       {view.visibility === "private" && invitation === "" && <p class="soft fine">{text.admission.closed}</p>}
       {moderates(session.role) && view.visibility && <Admission session={session} view={view} invitation={invitation} />}
       <QR url={listeners} />
-      {moderates(session.role) && view.state === "live" && <Speakers session={session} view={view} />}
+      {moderates(session.role) && view.state !== "ended" && <SpeakerLink session={session} view={view} inSheet />}
     </Dialog>
   );
 }
 
-/** Speakers makes the link by which people are invited to the stage, shows it where it was made, and takes it back. */
-function Speakers({ session, view }: { session: Session; view: View }): JSX.Element {
+/** SpeakerLink creates, shows and revokes the link that invites users to the stage. Only the browser that created the link can show it. */
+export function SpeakerLink({ session, view, inSheet = false }: { session: Session; view: View; inSheet?: boolean }): JSX.Element {
+  const Heading = inSheet ? "h3" : "h2";
   const origin = useShareOrigin();
   const [made, setMade] = useState<MadeLink | null>(null);
   const [busy, run] = useBusy();
@@ -45,7 +46,7 @@ function Speakers({ session, view }: { session: Session; view: View }): JSX.Elem
     });
   return (
     <div class="share-link">
-      {at !== "" && key !== "" ? <Link label={text.share.speakers} url={speakersLinkOf(origin, view.id, key)} title={view.title} /> : <h3>{text.share.speakers}</h3>}
+      {at !== "" && key !== "" ? <Link label={text.share.speakers} url={speakersLinkOf(origin, view.id, key)} title={view.title} heading={Heading} /> : <Heading>{text.share.speakers}</Heading>}
       <p class="soft fine">{at !== "" && key === "" ? text.share.elsewhere : text.share.speakersLead}</p>
       <div class="actions start">
         {(at === "" || key === "") && (
@@ -63,7 +64,7 @@ function Speakers({ session, view }: { session: Session; view: View }): JSX.Elem
   );
 }
 
-function Link({ label, url, title }: { label: string; url: string; title: string }): JSX.Element {
+function Link({ label, url, title, heading: Heading = "h3" }: { label: string; url: string; title: string; heading?: "h2" | "h3" }): JSX.Element {
   const copy = useCopy();
   const send = async () => {
     try {
@@ -74,7 +75,7 @@ function Link({ label, url, title }: { label: string; url: string; title: string
   };
   return (
     <section class="share-link" aria-label={label}>
-      <h3>{label}</h3>
+      <Heading>{label}</Heading>
       <p class="link-text" dir="ltr">
         {url}
       </p>

@@ -5,7 +5,7 @@ import { RoomApi } from "./room-api.ts";
 import { Problem, readProblem, withAdded } from "./problem.ts";
 import type { Relay } from "./relays.ts";
 import { relaysOf } from "./relays.ts";
-import type { Asking, View, Visibility } from "./view.ts";
+import type { Asking, Repeat, View, Visibility } from "./view.ts";
 import { asView } from "./view.ts";
 
 /** A room as the lobby lists it. */
@@ -21,6 +21,9 @@ export interface Summary {
   startedAt?: string | null;
   startsAt?: string | null;
   endedAt?: string | null;
+  cancelled?: boolean;
+  repeat?: Repeat;
+  series?: string;
   locked?: boolean;
   visibility?: Visibility; // missing: public
   seq?: number;
@@ -96,6 +99,8 @@ export interface RoomDetails {
   tags?: string[];
   language?: string;
   startsAt?: string;
+  repeat?: Pick<Repeat, "rule" | "timeZone">; // only for a new room
+  askers?: string[];
   policy?: { requests?: Asking; turnSeconds?: number };
   regions?: string[];
   visibility?: Visibility; // only for a new room

@@ -1,4 +1,7 @@
-/** What a calendar has to know of a room that is to come. */
+import { transitions, utcOffsets } from "./repeat.ts";
+import type { Repeat } from "./view.ts";
+
+/** The fields of a scheduled room that a calendar needs. */
 export interface Appointment {
   id: string;
   title: string;
@@ -6,28 +9,39 @@ export interface Appointment {
   url: string;
   startsAt: string;
   seq: number; // the room's, which grows with every change
+  repeat?: Repeat;
+  series?: string;
 }
 
-/** How long a room is taken to last, since nobody says: an hour. */
-const hour = 3_600_000;
+const minute = 60_000;
+/** Rooms have no planned end, so events last an hour. */
+const hour = 60 * minute;
+const day = 24 * hour;
+/** How far ahead a file lists the transitions of a series' time zone. */
+const horizon = 10 * 365 * day;
 
 /**
- * calendarOf is an iCalendar file (RFC 5545). The same room has the same UID for ever and its changes a higher SEQUENCE, so that a
- * calendar that has it moves it instead of adding another. The reminder comes ten minutes before.
+ * calendarOf returns an iCalendar file (RFC 5545) with a reminder ten minutes before the start. A room or series always has the same
+ * UID, and a later file has a higher SEQUENCE, so a calendar updates the event instead of adding another.
  */
 export function calendarOf(appointment: Appointment, now: number): string {
   const start = Date.parse(appointment.startsAt);
-  const lines = [
-    "BEGIN:VCALENDAR",
-    "VERSION:2.0",
-    "PRODID:-//Rotunda//Rooms//EN",
-    "METHOD:PUBLISH",
+  const once = [`DTSTART:${stamp(start)}`, `DTEND:${stamp(start + hour)}`];
+  const { repeat, series } = appointment;
+  const events = repeat && series ? seriesOf(appointment, repeat, once, now) : eventOf(appointment, once, now);
+  const lines = ["BEGIN:VCALENDAR", "VERSION:2.0", "PRODID:-//Rotunda//Rooms//EN", "METHOD:PUBLISH", ...events, "END:VCALENDAR"];
+  return lines.map(folded).join("\r\n") + "\r\n";
+}
+
+function eventOf(appointment: Appointment, times: string[], now: number): string[] {
+  // Each occurrence restarts its sequence numbers, so a series uses the minute of the download instead.
+  const sequence = appointment.series ? now / minute : appointment.seq;
+  return [
     "BEGIN:VEVENT",
-    `UID:${appointment.id}@rotunda`,
-    `SEQUENCE:${Math.max(0, Math.floor(appointment.seq))}`,
+    `UID:${appointment.series ?? appointment.id}@rotunda`,
+    `SEQUENCE:${Math.max(0, Math.floor(sequence))}`,
     `DTSTAMP:${stamp(now)}`,
-    `DTSTART:${stamp(start)}`,
-    `DTEND:${stamp(start + hour)}`,
+    ...times,
     `SUMMARY:${escaped(appointment.title)}`,
     `DESCRIPTION:${escaped([appointment.description, appointment.url].filter(Boolean).join("\n\n"))}`,
     `URL:${appointment.url}`,
@@ -37,9 +51,48 @@ export function calendarOf(appointment: Appointment, now: number): string {
     "TRIGGER:-PT10M",
     "END:VALARM",
     "END:VEVENT",
-    "END:VCALENDAR",
   ];
-  return lines.map(folded).join("\r\n") + "\r\n";
+}
+
+/** seriesOf returns the time zone and the recurring event. If this occurrence was moved, a second event overrides it with the times in moved. */
+function seriesOf(appointment: Appointment, repeat: Repeat, moved: string[], now: number): string[] {
+  const offsetAt = utcOffsets(repeat.timeZone);
+  const wall = Date.parse(`${repeat.localTime}Z`);
+  const regular = `TZID=${repeat.timeZone}:${localStamp(wall)}`;
+  const start = Date.parse(appointment.startsAt);
+  const onTime = [wall - day, start].some((time) => start + offsetAt(time) === wall); // the first offset applies to a nonexistent local time
+  return [
+    ...zoneOf(repeat.timeZone, offsetAt, Math.floor(wall / day - 2) * day),
+    ...eventOf(appointment, [`DTSTART;${regular}`, "DURATION:PT1H", `RRULE:${ruleOf(repeat)}`], now),
+    ...(onTime ? [] : eventOf(appointment, [`RECURRENCE-ID;${regular}`, ...moved], now)),
+  ];
+}
+
+/** ruleOf returns the RRULE value. A plain monthly rule would skip short months, so days after the 28th select the last day that exists. */
+function ruleOf({ rule, day: date = 1 }: Repeat): string {
+  if (rule !== "monthly") return { daily: "FREQ=DAILY", weekly: "FREQ=WEEKLY", biweekly: "FREQ=WEEKLY;INTERVAL=2" }[rule];
+  if (date <= 28 || date === 31) return `FREQ=MONTHLY;BYMONTHDAY=${date === 31 ? -1 : date}`;
+  return `FREQ=MONTHLY;BYMONTHDAY=${date === 29 ? "28,29" : "28,29,30"};BYSETPOS=-1`;
+}
+
+/** zoneOf returns the VTIMEZONE component that RFC 5545 §3.6.5 requires for every TZID, valid from start on. */
+function zoneOf(timeZone: string, offsetAt: (time: number) => number, start: number): string[] {
+  const changes = transitions(offsetAt, start, start + horizon);
+  const initial = { at: start, from: offsetAt(start), to: offsetAt(start) };
+  const standard = Math.min(initial.to, ...changes.map(({ to }) => to));
+  const observances = [initial, ...changes].flatMap(({ at, from, to }) => {
+    const kind = to > standard ? "DAYLIGHT" : "STANDARD";
+    return [`BEGIN:${kind}`, `DTSTART:${localStamp(at + from)}`, `TZOFFSETFROM:${offsetStamp(from)}`, `TZOFFSETTO:${offsetStamp(to)}`, `END:${kind}`];
+  });
+  return ["BEGIN:VTIMEZONE", `TZID:${timeZone}`, ...observances, "END:VTIMEZONE"];
+}
+
+function localStamp(wall: number): string {
+  return stamp(wall).slice(0, -1);
+}
+
+function offsetStamp(offset: number): string {
+  return (offset < 0 ? "-" : "+") + stamp(Math.abs(offset)).slice(9, 13);
 }
 
 function stamp(time: number): string {

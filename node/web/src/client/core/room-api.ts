@@ -43,6 +43,12 @@ export interface Kept {
   said: number;
 }
 
+/** The scheduled or live occurrence that follows an ended room. pending is true while it is being created. */
+export interface NextOccurrence {
+  next?: { id: string; state: "scheduled" | "live"; title: string; startsAt: string };
+  pending: boolean;
+}
+
 /** Call asks the node at base, or the one that is used now. */
 type Call = (method: string, path: string, body?: unknown, base?: string) => Promise<Response>;
 
@@ -64,6 +70,9 @@ export class RoomApi {
   erase = (): Promise<void> => this.#do("DELETE", "");
   start = (): Promise<void> => this.#do("POST", "/start");
   edit = (change: RoomDetails): Promise<void> => this.#do("PATCH", "", change);
+  /** repeat sets the schedule of a recurring room, or stops the series. */
+  repeat = (repeat: RoomDetails["repeat"]): Promise<void> => this.#do(repeat ? "PUT" : "DELETE", "/repeat", repeat);
+  next = (): Promise<NextOccurrence> => this.#json("/next");
   muteAll = (): Promise<void> => this.#do("POST", "/mute-all");
   lock = (locked: boolean): Promise<void> => this.#do(locked ? "PUT" : "DELETE", "/lock");
   /** setRecorded has the room recorded, or not any more. */

@@ -6,10 +6,10 @@ export interface MadeLink {
 
 const nameOf = (room: string): string => `rotunda.link.${room}`;
 
-/** keepLink remembers a link that was made in this browser; the room itself does not know its key. */
+/** keepLink stores a link that this browser created, because the room does not know its key. The host may need it days later. */
 export function keepLink(room: string, link: MadeLink): void {
   try {
-    sessionStorage.setItem(nameOf(room), JSON.stringify(link));
+    localStorage.setItem(nameOf(room), JSON.stringify(link));
   } catch {
     // a browser that keeps nothing shows it until the sheet is closed
   }
@@ -18,7 +18,7 @@ export function keepLink(room: string, link: MadeLink): void {
 /** loadLink is the key of the room's link if it was made here: at says which link the room has. */
 export function loadLink(room: string, at: string): string {
   try {
-    const link = JSON.parse(sessionStorage.getItem(nameOf(room)) ?? "null") as MadeLink | null;
+    const link = JSON.parse(localStorage.getItem(nameOf(room)) ?? "null") as MadeLink | null;
     return link?.at === at && typeof link.key === "string" ? link.key : "";
   } catch {
     return "";
