@@ -64,12 +64,14 @@ func TestANodeReturnsAtAnotherAddress(t *testing.T) {
 	address, kill := startKillable(t, b, a.Address())
 	until(t, "b's new record has arrived", func() bool { return a.Members()[1].Addresses.Gossip == address })
 	until(t, "memberlist has the new address", func() bool {
-		settled := a.Settled("b")
-		if state := a.Members()[1].State; state != rotunda.Alive {
+		state, settled := a.Members()[1].State, a.Settled("b")
+		// A probe of the old address may still fail after the change, which makes b a suspect until the next probe.
+		if state != rotunda.Alive && !(settled && state == rotunda.Suspect) {
 			t.Fatalf("b is %s after its record has arrived", state)
 		}
 		return settled
 	})
+	until(t, "b is alive at the new address", a.sees("b", rotunda.Alive))
 	began := time.Now()
 	kill()
 	until(t, "b is dead", a.sees("b", rotunda.Dead))
