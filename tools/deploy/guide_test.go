@@ -138,11 +138,15 @@ func parseGuide(t *testing.T, page string) *guide {
 	t.Helper()
 	g := &guide{t: t, blocks: map[string]string{}}
 	for _, m := range codeBlock.FindAllStringSubmatch(page, -1) {
-		begin, _, _ := strings.Cut(m[1], "\n")
+		language, block := m[1], m[2]
+		if language != "" && language != "yaml" {
+			continue
+		}
+		begin, _, _ := strings.Cut(block, "\n")
 		if g.blocks[begin] != "" {
 			t.Fatalf("two code blocks in the guide start with %q", begin)
 		}
-		g.blocks[begin] = m[1]
+		g.blocks[begin] = block
 	}
 	return g
 }
@@ -168,8 +172,8 @@ func (g *guide) take(begin string) string {
 	return ""
 }
 
-// codeBlock matches a fenced code block.
-var codeBlock = regexp.MustCompile("(?ms)^```(?:yaml)?\n(.*?)^```$")
+// codeBlock matches the language and the content of a fenced code block.
+var codeBlock = regexp.MustCompile("(?ms)^```([a-z]*)\n(.*?)^```$")
 
 var (
 	numbers = regexp.MustCompile(`\d+(\.\d+)*`)
@@ -180,7 +184,8 @@ var (
 // normalize normalizes the parts of the output that vary between runs: numbers, IDs, the version and column widths.
 func normalize(s string) string {
 	s = rooms.ReplaceAllString(strings.ReplaceAll(s, "test", "1.0.0"), "/r/ROOM")
-	return strings.TrimSpace(blanks.ReplaceAllString(numbers.ReplaceAllString(s, "0"), " "))
+	s = blanks.ReplaceAllString(numbers.ReplaceAllString(s, "0"), " ")
+	return strings.TrimSpace(strings.ReplaceAll(s, " \n", "\n")) // an empty last column leaves padding
 }
 
 // step is a command or comment in a code block, with its documented output.
