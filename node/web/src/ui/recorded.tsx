@@ -19,6 +19,11 @@ interface Props {
 /** Rooms in which the user has declined, so that they are not asked twice. */
 const refusals = new Store<Record<string, boolean>>({});
 
+/** titleOf says that recording is on. Nothing is recorded before the room is live. */
+function titleOf(view: View): string {
+  return view.state === "scheduled" ? text.schedule.willRecord : text.recording.on;
+}
+
 function hasAgreed({ session, view }: Props): boolean {
   return session.me !== undefined && view.recording?.agreed.includes(session.me) === true;
 }
@@ -30,11 +35,12 @@ function hasAgreed({ session, view }: Props): boolean {
 export function RecordingChip(props: Props): JSX.Element | null {
   const [open, setOpen] = useState(false);
   const on = props.view.recording?.on === true;
-  if (!on && !hasAgreed(props)) return null;
-  const title = on ? text.recording.on : text.recording.stopped;
+  const live = props.view.state === "live";
+  if (!on && !(live && hasAgreed(props))) return null;
+  const title = on ? titleOf(props.view) : text.recording.stopped;
   return (
     <>
-      <button type="button" class={on ? "rec on" : "rec"} aria-haspopup="dialog" title={title} onClick={() => setOpen(true)}>
+      <button type="button" class={on && live ? "rec on" : "rec"} aria-haspopup="dialog" title={title} onClick={() => setOpen(true)}>
         <span class="rec-chip">
           <span class="dot" aria-hidden="true" />
           {text.recording.chip}

@@ -128,6 +128,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
             <Facts view={view} runs={runs} />
             {view.description && <About words={view.description} />}
           </div>
+          {view.state === "scheduled" && <Upcoming session={session} view={view} />}
           <Held view={view} />
           {crowded(sound) && <p class="held">{text.refused.wait}</p>}
           {restarts && <p class="held">{text.room.restarts}</p>}
@@ -144,6 +145,12 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
       <Dock session={session} view={view} open={open} />
     </>
   );
+}
+
+/** Upcoming loads the parts that only a scheduled room shows. */
+function Upcoming(props: { session: Session; view: View }): JSX.Element | null {
+  const part = useLater(true, () => import("./prepare.tsx"));
+  return part && <part.Upcoming {...props} />;
 }
 
 /** Mode names the room's mode, unless it is the default. */
