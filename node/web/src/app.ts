@@ -46,6 +46,7 @@ export interface AppState {
   announcement: string;
   language: Language; // of all that is said; whoever shows words draws again when it changes
   visit: number; // changes when the user becomes known after a screen has loaded, which then loads again
+  handoff: { from: string; to: string } | null; // an ended room whose host sends its listeners to another
   created: string | null; // a room this person opened just now, to be entered without another tap
 }
 
@@ -71,7 +72,7 @@ export class App {
 
   constructor() {
     const place = placeOf(location.href);
-    this.state = new Store<AppState>({ place, identity: undefined, door: undefined, notes: [], announcement: "", language, visit: 0, created: null });
+    this.state = new Store<AppState>({ place, identity: undefined, door: undefined, notes: [], announcement: "", language, visit: 0, handoff: null, created: null });
     this.api = this.#apiFor(() => this.state.value.identity);
     this.profiles = new Profiles(this.api);
     this.lobby = new Lobby(this.api);
@@ -110,7 +111,10 @@ export class App {
       settings: loadSettings(this.raw),
       auth: { identity: () => this.identityIn(room), identify: async () => undefined, renew: () => this.renew(), renewed: (token) => this.#renewed(token, room) },
     });
-    entered.on("news", (news) => this.background.news(news));
+    entered.on("news", (news) => {
+      if (news.is === "ended" && news.next && entered.shown.value.joined) this.state.set({ handoff: { from: room, to: news.next } });
+      this.background.news(news);
+    });
     entered.on("error", (error) => this.trouble(error));
     return entered;
   }

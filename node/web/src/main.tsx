@@ -11,17 +11,24 @@ const loadLobby = () => import("./ui/lobby.tsx");
 /** Page chooses the screen, and owns the one live region that every screen shares. */
 function Page(): JSX.Element {
   const app = useApp();
-  const { place, announcement, visit } = useStore(app.state);
+  const { place, announcement, visit, handoff } = useStore(app.state);
   const lobby = useLater(place.room === null, loadLobby);
   return (
     <>
       {place.room === null ? lobby && <lobby.Lobby /> : place.withdrawal ? <Withdrawal room={place.room} token={place.withdrawal} /> : <Room key={`${place.room} ${visit}`} room={place.room} />}
+      {handoff && <Handoff key={handoff.from} {...handoff} />}
       <Notes answers />
       <p class="hidden" role="status" aria-live="polite">
         {announcement}
       </p>
     </>
   );
+}
+
+/** Handoff loads the offer to continue in another room. */
+function Handoff(props: { from: string; to: string }): JSX.Element | null {
+  const part = useLater(true, () => import("./ui/handoff-offer.tsx"));
+  return part && <part.HandoffOffer {...props} />;
 }
 
 /** Withdrawal loads the page of a withdrawal link. */

@@ -7,7 +7,6 @@ import { hasWebRTC } from "../client/media/peer.ts";
 import type { Session } from "../client/room/session.ts";
 import { count, text } from "../text/text.ts";
 import { ActionButton } from "./action-button.tsx";
-import { CalendarLink } from "./calendar.tsx";
 import { Dialog } from "./dialog.tsx";
 import { useApp, useBusy, useLater, useStore } from "./hooks.ts";
 import { Check, Cross, Door, Hand, HandDown, Pencil, Play, Share, Smile } from "./icons.tsx";
@@ -23,7 +22,8 @@ export function Dock({ session, view, open }: { session: Session; view: View; op
   const { joined } = useStore(session.shown);
   return (
     <section class="dock" aria-label={text.room.dock}>
-      {view.state === "scheduled" ? <Scheduled session={session} view={view} /> : joined ? <Inside session={session} view={view} open={open} /> : <Join session={session} view={view} />}
+      {view.handoffRequests && session.role === "host" && <HandoffRequests session={session} view={view} />}
+      {view.state === "scheduled" ? <Scheduled session={session} view={view} open={open} /> : joined ? <Inside session={session} view={view} open={open} /> : <Join session={session} view={view} />}
     </section>
   );
 }
@@ -93,34 +93,23 @@ function Missed({ session }: { session: Session }): JSX.Element | null {
   return playing ? <earlier.CatchUpControls session={session} /> : seconds > 0 ? <earlier.Missed session={session} seconds={seconds} /> : null;
 }
 
-/** Scheduled is what can be done before a room is live: its host starts it, everybody else notes when it begins. */
-function Scheduled({ session, view }: { session: Session; view: View }): JSX.Element {
-  const [busy, run] = useBusy();
-  const start = () => {
-    session.unlock();
-    void run(async () => {
-      await session.api.start();
-      session.join();
-    });
-  };
-  return (
-    <div class="dock-row wraps">
-      {session.role === "host" && (
-        <button type="button" class="primary grow" disabled={busy} onClick={start}>
-          <Play />
-          {text.room.start}
-        </button>
-      )}
-      <CalendarLink room={{ id: view.id, title: view.title, startsAt: view.startsAt ?? null, seq: view.seq, description: view.description ?? "" }} />
-    </div>
-  );
+/** Scheduled loads the controls of a room that has not started. */
+function Scheduled(props: Parameters<typeof Dock>[0]): JSX.Element | null {
+  const part = useLater(true, () => import("./backstage.tsx"));
+  return part && <part.ScheduledDock {...props} />;
+}
+
+/** HandoffRequests loads the prompt for another host's request to send their listeners here. */
+function HandoffRequests(props: { session: Session; view: View }): JSX.Element | null {
+  const part = useLater(true, () => import("./handoff.tsx"));
+  return part && <part.IncomingHandoff {...props} />;
 }
 
 /** Which version of a room's rules this visit has agreed to. */
-const agreedTo = new Map<string, number>();
+export const agreedTo = new Map<string, number>();
 
 /** Join is the one tap: it says who comes in, and starts the sound. Rules of the house are shown once, before that. */
-function Join({ session, view }: { session: Session; view: View }): JSX.Element {
+export function Join({ session, view, label = text.room.listen }: { session: Session; view: View; label?: string }): JSX.Element {
   const app = useApp();
   const [name, setName] = useName();
   const [reading, setReading] = useState(false);
@@ -152,7 +141,7 @@ function Join({ session, view }: { session: Session; view: View }): JSX.Element 
         <NameField value={name} change={setName} slim />
         <button type="submit" class="primary grow" disabled={busy}>
           <Play />
-          {stage ? text.room.enter : text.room.listen}
+          {stage ? text.room.enter : label}
         </button>
       </form>
       {!stage && <p class="soft fine">{hasWebRTC() ? text.room.noMicrophoneYet : text.mic.listensOnly}</p>}
@@ -189,7 +178,7 @@ function Rules({ rules, agree, close }: { rules: string; agree: () => void; clos
 }
 
 /** Invitation waits for a yes or a no; nobody comes on stage without it. */
-function Invitation({ session }: { session: Session }): JSX.Element {
+export function Invitation({ session }: { session: Session }): JSX.Element {
   const [busy, run] = useBusy();
   const me = session.me ?? "";
   return (

@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { onStage } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
+import { Handoff, isHandingOff } from "./handoff.tsx";
 import { useBusy, useStore } from "./hooks.ts";
 import { Steps, Stop } from "./icons.tsx";
 
@@ -10,8 +11,9 @@ import { Steps, Stop } from "./icons.tsx";
  * Exits holds the actions that must not be triggered by accident: leaving the stage and, for the host, ending the room.
  */
 export function Exits({ session, close }: { session: Session; close: () => void }): JSX.Element | null {
-  const { joined } = useStore(session.shown);
+  const { joined, view } = useStore(session.shown);
   const [ending, setEnding] = useState(false);
+  const [sending, setSending] = useState(isHandingOff(session));
   const [busy, run] = useBusy();
   const act = (work: () => Promise<void>) => void run(work).then((done) => done && close());
   if (!joined || !onStage(session.role)) return null;
@@ -25,6 +27,8 @@ export function Exits({ session, close }: { session: Session; close: () => void 
       </div>
     );
   }
+  if (view?.state !== "live") return null; // a scheduled room is cancelled, not ended
+  if (sending) return <Handoff session={session} room={view.id} cancel={() => setSending(false)} />;
   if (!ending) {
     return (
       <div class="stack">
@@ -39,6 +43,9 @@ export function Exits({ session, close }: { session: Session; close: () => void 
     <section class="danger-zone" aria-labelledby="ending">
       <h3 id="ending">{text.room.endTitle}</h3>
       <p class="soft">{text.room.endLead}</p>
+      <button type="button" class="plain" onClick={() => setSending(true)}>
+        {text.handoff.send}
+      </button>
       <div class="actions">
         <button type="button" class="plain" onClick={close}>
           {text.room.keep}

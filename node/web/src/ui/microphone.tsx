@@ -51,7 +51,7 @@ export function MicrophoneButton({ session, view, configure }: { session: Sessio
           </>
         }
         label={label}
-        state={!connected ? "" : muted ? text.room.muted : text.room.heard}
+        state={!connected ? "" : muted ? text.room.muted : view.backstage ? text.backstage.title : text.room.heard}
         disabled={(state.muting && !push) || (state.microphone !== "off" && !connected)}
         onClick={press}
         onPointerDown={() => hold(true)}

@@ -35,7 +35,7 @@ function Playing({ room, session }: { room: string; session: Session }): JSX.Ele
         <bdi class="player-title">{title}</bdi>
         <span class={`pill ${session.phase}`}>
           <span class="dot" aria-hidden="true" />
-          {joined ? text.phases[session.phase] : text.player.paused}
+          {joined ? text.phases[view?.state === "scheduled" ? "scheduled" : session.phase] : text.player.paused}
         </span>
       </button>
       <button type="button" class="round" aria-label={plays ? text.player.pause : text.player.play} title={plays ? text.player.pause : text.player.play} onClick={press}>

@@ -25,7 +25,7 @@ export type News =
   | { is: "unrecorded" }
   | { is: "refreshed"; title: string }
   | { is: "retitled"; title: string }
-  | { is: "ended" }
+  | { is: "ended"; next?: string } // next is the room to which the host sends the listeners
   | { is: "mic-gone" } // the device was unplugged, or its battery is empty
   | { is: "mic-usual" } // the chosen one is not there, the browser's choice is used
   | { is: "mic-taken" }; // the system has given it to something else
@@ -36,7 +36,7 @@ export type News =
  */
 export function newsOf(before: View, after: View, change: Change | null, me: string | undefined): News[] {
   if (before.id !== after.id) return [];
-  if (after.state === "ended") return before.state === "ended" ? [] : [{ is: "ended" }];
+  if (after.state === "ended") return before.state === "ended" ? [] : [{ is: "ended", ...(after.handoff && after.host !== me && { next: after.handoff.room }) }];
   const news: News[] = ofRoom(before, after);
   const was = roleOf(before, me);
   const now = roleOf(after, me);

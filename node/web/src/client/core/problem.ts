@@ -42,9 +42,9 @@ export class Problem extends Error {
     return ["rate-limited", "too-many-streams", "overloaded"].includes(this.slug);
   }
 
-  /** final reports whether asking again cannot help: the request itself was refused. */
+  /** final reports whether asking again cannot help: the request itself was refused. A room that is not live may be about to start. */
   get final(): boolean {
-    return this.status >= 400 && this.status < 500 && this.status !== 408 && this.status !== 425 && this.status !== 429;
+    return this.status >= 400 && this.status < 500 && this.status !== 408 && this.status !== 425 && this.status !== 429 && this.slug !== "not-live";
   }
 }
 

@@ -65,6 +65,8 @@ export class RoomApi {
     this.#call = call;
   }
 
+  /** send calls one of the room's routes and returns the response body. Parts that load on demand build their calls on it. */
+  send = <T>(method: string, path: string, body?: unknown): Promise<T> => this.#json(path, method, body);
   end = (): Promise<void> => this.#do("POST", "/end");
   /** erase deletes what is known of a room that is over, for good. */
   erase = (): Promise<void> => this.#do("DELETE", "");

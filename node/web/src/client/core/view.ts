@@ -70,6 +70,16 @@ export interface Warning {
   name?: string; // missing: the room does not know
 }
 
+/** Another host's request to send their listeners to this room. */
+export interface HandoffRequest {
+  user: string;
+  name: string;
+  title?: string; // of their room, if it is public
+  listeners: number;
+  status: "pending" | "accepted" | "declined" | "expired";
+  until: string;
+}
+
 /** Who may ask to speak. */
 export type Asking = "everyone" | "list" | "invited" | "closed";
 
@@ -126,6 +136,9 @@ export interface View {
   warnings: Record<string, Warning>;
   talk: Record<string, { name?: string; spokeSeconds: number }>;
   listeners?: number;
+  backstage?: { until: string }; // set while the users on the stage of a scheduled room can hear each other
+  handoff?: { room: string }; // the room to which the host sent the listeners at the end
+  handoffRequests?: Record<string, HandoffRequest>; // by user; only for the host and co-hosts
   audience?: Heads[]; // for the host, once the room is over; older nodes have none
   recording?: { on: boolean; since: string; agreed: string[]; access?: "public" | "private"; owner?: string; ownerName?: string }; // not there: it was never recorded
 }

@@ -7,6 +7,12 @@ export const speakerTracks = 4;
 /** A file counts as nearly over when this many seconds remain. */
 const soonSeconds = 5;
 
+/**
+ * The elements of closed outputs. Safari allows autoplay per element, so reusing them lets the next room play without
+ * another user gesture.
+ */
+const unused: HTMLAudioElement[] = [];
+
 /** A WebRTC track, or the URL of a stream or file. */
 type Source = MediaStreamTrack | string;
 
@@ -45,7 +51,7 @@ export class Output {
       this.#open = new AbortController();
       const session = (navigator as { audioSession?: AudioSession }).audioSession;
       session?.addEventListener("statechange", () => this.interrupted(session.state === "interrupted"), { signal: this.#open.signal });
-      for (const set of [this.#audible, this.#spare]) while (set.length < speakerTracks) set.push(this.#watched(this.#element()));
+      for (const set of [this.#audible, this.#spare]) while (set.length < speakerTracks) set.push(this.#watched(this.#element(unused.pop()), this.#open));
       this.#mute();
     }
     this.#resume();
@@ -71,6 +77,7 @@ export class Output {
       element.pause();
       load(element);
       element.remove();
+      unused.push(element);
     }
   }
 
@@ -147,13 +154,12 @@ export class Output {
     return [...this.#audible, ...this.#spare];
   }
 
-  #element(): HTMLAudioElement {
-    const element = document.createElement("audio");
+  #element(element = document.createElement("audio")): HTMLAudioElement {
     element.volume = this.#volume;
     element.setAttribute("playsinline", "");
     load(element);
     document.body.append(element);
-    if (this.#device !== "") void setSink(element, this.#device).catch(() => undefined); // if the device was unplugged, the default device plays
+    if (this.#device !== (element.sinkId ?? "")) void setSink(element, this.#device).catch(() => undefined); // if the device was unplugged, the default device plays
     return element;
   }
 
@@ -162,19 +168,19 @@ export class Output {
    * unplugged headphones, a pause key or a phone call. Output does not resume by itself then, because the room could
    * play through the loudspeaker. The listeners also detect when the browser resumes playback after a call.
    */
-  #watched(element: HTMLAudioElement): HTMLAudioElement {
+  #watched(element: HTMLAudioElement, { signal }: AbortController): HTMLAudioElement {
     element.addEventListener("pause", () => {
       if (this.#paused || !element.paused || element.ended || !hasSound(element) || !this.#audible.includes(element)) return;
       this.#paused = true;
       this.#pausedAt = performance.now();
       for (const other of this.#all) other.pause();
       this.#blocked(true);
-    });
+    }, { signal });
     element.addEventListener("playing", () => {
       if (element.paused || !hasSound(element) || !this.#audible.includes(element)) return;
       if (this.#paused) this.#resume();
       this.#blocked(false);
-    });
+    }, { signal });
     return element;
   }
 

@@ -1,6 +1,6 @@
 import type { Room, RoomEvents, RoomState } from "../client.ts";
 import type { Emoji } from "../core/presence.ts";
-import { Said } from "../core/problem.ts";
+import { Problem, Said } from "../core/problem.ts";
 import type { Role } from "../core/view.ts";
 import { onStage } from "../core/view.ts";
 import type { SessionOptions, Auth } from "./session-state.ts";
@@ -102,9 +102,12 @@ export class OpenRoom extends Session implements Room {
     return new Promise((resolve, reject) => {
       const check = () => {
         const { joined, gone } = this.shown.value;
-        if (joined && this.phase !== "live") return;
+        if (joined && this.phase !== "live" && !this.waits) return;
         off();
-        if (joined) resolve();
+        if (joined && this.waits) {
+          queueMicrotask(() => this.leave());
+          reject(new Problem(409, "The room is not live", "not-live"));
+        } else if (joined) resolve();
         else queueMicrotask(() => reject(this.#lastError ?? new Said(gone === null ? "The sound was stopped." : `The room cannot be heard: ${gone}.`))); // the error is reported just after the state change
       };
       const off = this.shown.subscribe(check);

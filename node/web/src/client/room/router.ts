@@ -66,6 +66,11 @@ export class Router {
     });
   }
 
+  /** playing is false before the user joins, and while a user who has joined waits for the room to start. */
+  get #playing(): boolean {
+    return this.#player.line.at !== "off";
+  }
+
   /** open loads the node list and starts the search for the nearest node. */
   open(): void {
     this.#base = this.#options.route.base;
@@ -107,7 +112,7 @@ export class Router {
    * this one to restart.
    */
   leaving(): void {
-    if (!this.#session.shown.value.joined) return;
+    if (!this.#playing) return;
     this.#session.shown.set({ restarts: this.#options.route.others.length === 0 });
     this.#guard.leaving();
   }
@@ -154,7 +159,7 @@ export class Router {
       api,
       room,
       route,
-      listening: () => this.#session.shown.value.joined,
+      listening: () => this.#playing,
       busy: () => this.#guard.fleeing || !["off", "up"].includes(this.#player.line.at),
       go: (base) => this.#approach(base),
       listed: (edges) => this.#nodes.note(edges),
@@ -169,8 +174,8 @@ export class Router {
     try {
       const signal = AbortSignal.timeout(servesMs);
       if (onStage(this.#session.role) && this.#session.shown.value.view?.state === "live") await api.delivers(base, room, signal);
-      else if (!this.#session.shown.value.joined) await api.serves(base, room, signal);
-      if (route.base !== from || (this.#session.shown.value.joined && !(await this.#player.approach(base)))) return false;
+      else if (!this.#playing) await api.serves(base, room, signal);
+      if (route.base !== from || (this.#playing && !(await this.#player.approach(base)))) return false;
     } catch {
       return false;
     }

@@ -108,6 +108,12 @@ export class Session implements SessionContext {
     return view ? roleOf(view, this.me) : "listener";
   }
 
+  /** waits reports whether the room has not started and the user cannot hear its backstage. */
+  get waits(): boolean {
+    const { view } = this.shown.value;
+    return view?.state === "scheduled" && !(view.backstage && onStage(this.role));
+  }
+
   /** peer is the WebRTC connection that carries the room's audio, if there is one. */
   get peer(): RTCPeerConnection | undefined {
     return this.#player.peer;
@@ -141,7 +147,7 @@ export class Session implements SessionContext {
     this.#player.unlock();
   }
 
-  /** join starts playback. The caller has already obtained the identity. */
+  /** join starts playback, or waits until a scheduled room starts. The caller has already obtained the identity. */
   join(): void {
     const { view } = this.shown.value;
     const me = this.me;
@@ -150,9 +156,7 @@ export class Session implements SessionContext {
     this.#feed.start(); // the feed is stopped after a removal
     if (this.#reader !== me) this.#feed.replace(); // it was opened anonymously or for another user
     this.#reader = me;
-    this.#player.play(this.#tracks());
-    this.#activity.start();
-    this.#router.startWatching();
+    this.#syncPlayback();
   }
 
   /** leave stops playback and the microphone but keeps following the room. A speaker stays on stage. */
@@ -275,7 +279,21 @@ export class Session implements SessionContext {
     if (onStage(this.role)) this.catchUp.stop();
     this.#publisher.syncTurn(before, view);
     this.#publisher.syncMute();
-    if (this.shown.value.joined) this.#player.play(this.#tracks());
+    if (this.shown.value.joined) this.#syncPlayback();
+  }
+
+  /** syncPlayback plays the room for a user who has joined. Until the room starts, only users who are backstage hear it. */
+  #syncPlayback(): void {
+    const idle = this.#player.line.at === "off";
+    if (!this.waits) {
+      this.#player.play(this.#tracks());
+      this.#activity.start();
+      if (idle) this.#router.startWatching();
+    } else if (!idle) {
+      this.#stopMedia();
+      this.#player.close();
+      this.#player.unlock();
+    }
   }
 
   /** identityRejected renews a listener's identity. If the user has not joined or renewal fails, it reports the error. */

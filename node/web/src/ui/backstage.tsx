@@ -1,0 +1,155 @@
+import type { JSX } from "preact";
+import { useEffect } from "preact/hooks";
+import type { View } from "../client/core/view.ts";
+import { onStage } from "../client/core/view.ts";
+import { enterBackstage } from "../client/room/backstage.ts";
+import type { Session } from "../client/room/session.ts";
+import "../style/backstage.css";
+import { text } from "../text/text.ts";
+import { ActionButton } from "./action-button.tsx";
+import { CalendarLink } from "./calendar.tsx";
+import { Invitation, Join } from "./dock.tsx";
+import { useApp, useBusy, useStore } from "./hooks.ts";
+import { Door, Mic, Play } from "./icons.tsx";
+import type { Sheet } from "./menu.tsx";
+import { MicrophoneButton } from "./microphone.tsx";
+
+interface Props {
+  session: Session;
+  view: View;
+  open: (sheet: Sheet) => void;
+}
+
+/** ScheduledDock is the control bar of a room that has not started. Users on stage can go backstage, and listeners can wait. */
+export function ScheduledDock({ session, view, open }: Props): JSX.Element {
+  const { joined } = useStore(session.shown);
+  const speaker = onStage(session.role);
+  const inviter = view.invitations[session.me ?? ""]?.by;
+  if (speaker && joined && view.backstage) return <Backstage session={session} view={view} open={open} />;
+  const calendar = <CalendarLink room={{ id: view.id, title: view.title, startsAt: view.startsAt ?? null, seq: view.seq, description: view.description ?? "" }} />;
+  if (speaker) {
+    return (
+      <div class="dock-row wraps">
+        <SoundCheck session={session} />
+        {session.role === "host" && <Start session={session} />}
+        {calendar}
+      </div>
+    );
+  }
+  if (!joined) {
+    return (
+      <>
+        <div class="dock-row wraps">{calendar}</div>
+        <Join session={session} view={view} label={text.backstage.wait} />
+      </>
+    );
+  }
+  if (inviter === undefined) {
+    return (
+      <div class="dock-row waiting-row">
+        <p class="before-start" role="status">
+          {text.backstage.waiting}
+        </p>
+        <Leave session={session} />
+      </div>
+    );
+  }
+  return (
+    <>
+      <p class="before-start">{text.room.invited({ name: view.participants[inviter]?.name ?? inviter })}</p>
+      <div class="dock-row">
+        <Invitation session={session} />
+        <Leave session={session} />
+      </div>
+    </>
+  );
+}
+
+/** Backstage holds the controls of a user who is backstage. When the backstage ends, it tells the user who can hear them. */
+function Backstage({ session, view, open }: Props): JSX.Element {
+  const app = useApp();
+  const { blocked } = useStore(session.shown);
+  useEffect(
+    () => () => {
+      const { view: next, joined, microphone } = session.shown.value;
+      const heard = microphone === "on" && next?.participants[session.me ?? ""]?.muted === false;
+      if (joined && next?.state === "live") app.note(heard ? text.backstage.live : text.backstage.liveMuted);
+      else if (joined && next?.state === "scheduled" && !next.backstage) app.note(text.backstage.closed);
+    },
+    [session],
+  );
+  return (
+    <>
+      <div class="before-start">
+        <p role="status">
+          <strong>{text.backstage.title}</strong> · {text.backstage.lead}
+        </p>
+        <Meter session={session} />
+      </div>
+      {session.role === "host" && (
+        <div class="dock-row wraps">
+          <Start session={session} />
+        </div>
+      )}
+      <div class="dock-row">
+        {blocked ? (
+          <ActionButton icon={<Play />} label={text.room.tap} onClick={() => session.unlock()} />
+        ) : (
+          <MicrophoneButton session={session} view={view} configure={() => open({ is: "microphone" })} />
+        )}
+        <Leave session={session} />
+      </div>
+    </>
+  );
+}
+
+/** Meter shows the microphone level, even while the user is muted. */
+function Meter({ session }: { session: Session }): JSX.Element {
+  const { level } = useStore(session.level);
+  return (
+    <label class="backstage-meter">
+      <span>{text.mic.level}</span>
+      <meter class="loudness" min={0} max={1} high={0.95} value={level} />
+    </label>
+  );
+}
+
+/** SoundCheck takes a user who is on the stage of a scheduled room backstage. */
+export function SoundCheck({ session }: { session: Session }): JSX.Element {
+  const [busy, run] = useBusy();
+  const enter = () => {
+    session.unlock();
+    void run(() => enterBackstage(session));
+  };
+  return (
+    <button type="button" class={session.role === "host" ? "plain grow" : "primary grow"} disabled={busy} onClick={enter}>
+      <Mic />
+      {text.backstage.enter}
+    </button>
+  );
+}
+
+function Start({ session }: { session: Session }): JSX.Element {
+  const [busy, run] = useBusy();
+  const start = () => {
+    session.unlock();
+    void run(async () => {
+      await session.api.start();
+      session.join();
+    });
+  };
+  return (
+    <button type="button" class="primary grow" disabled={busy} onClick={start}>
+      <Play />
+      {text.room.start}
+    </button>
+  );
+}
+
+function Leave({ session }: { session: Session }): JSX.Element {
+  return (
+    <button type="button" class="round quiet danger-words" aria-label={text.room.leave} title={text.room.leave} onClick={() => session.leave()}>
+      <Door />
+    </button>
+  );
+}
