@@ -57,7 +57,7 @@ func (f *feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	body, err := f.get(r.Context(), rotunda.UserID(name))
+	body, err := f.get(r.Context(), rotunda.UserID(name), r.URL.Query().Has("listed"))
 	switch {
 	case errors.Is(err, errFeedPending):
 		w.Header().Set("Retry-After", "60")
@@ -78,9 +78,12 @@ func (f *feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // get returns a user's feed. A user without episodes gets a valid empty feed, because podcast apps unsubscribe after a
-// 404.
-func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
+// 404. If listed is true, the feed omits unlisted rooms; the host's page links to that form.
+func (f *feeds) get(ctx context.Context, user rotunda.UserID, listed bool) ([]byte, error) {
 	now, rooms := time.Now(), f.published(user)
+	if listed {
+		rooms = slices.DeleteFunc(rooms, func(e *lobby.Entry) bool { return e.Visibility != "" })
+	}
 	f.mu.Lock()
 	known, ok := f.cache[user]
 	f.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"rotunda"
@@ -70,6 +71,10 @@ type (
 	}
 	redeemBody struct {
 		Transfer string `json:"transfer" minLength:"1" maxLength:"4096" example:"eyJhbGciOiJFZERTQSIs…" doc:"The transfer token."`
+	}
+	redeemCall struct {
+		ContentType string `header:"Content-Type" hidden:"true"`
+		Body        redeemBody
 	}
 )
 
@@ -260,7 +265,11 @@ func (a *API) createTransfer(ctx context.Context, in *cookieCall) (*bodyOf[trans
 	return &bodyOf[transferBody]{transferBody{raw, c.Expires}}, err
 }
 
-func (a *API) redeemTransfer(ctx context.Context, in *bodyOf[redeemBody]) (*guestAnswer, error) {
+func (a *API) redeemTransfer(ctx context.Context, in *redeemCall) (*guestAnswer, error) {
+	// Another origin cannot send this type together with credentials, so it cannot sign the browser in (login CSRF).
+	if !strings.HasPrefix(strings.ToLower(in.ContentType), "application/json") {
+		return nil, fmt.Errorf("%w: the Content-Type must be application/json", room.ErrInvalid)
+	}
 	k, err := a.guestKeys()
 	if err != nil {
 		return nil, err

@@ -55,6 +55,7 @@ type (
 
 func (a *API) registerProfiles() {
 	const tag, me = "Profiles", "/v1/profile"
+	a.registerHosts()
 	register(a, operation{
 		id: "listPeople", method: http.MethodGet, path: "/v1/people", tag: tag, summary: "Get user profiles",
 		about: "Returns the names, avatars and bios of up to 100 users.",

@@ -9,6 +9,7 @@ package web
 import (
 	"bytes"
 	"compress/gzip"
+	"context"
 	"crypto/sha256"
 	"embed"
 	"encoding/base64"
@@ -63,7 +64,7 @@ type asset struct {
 	shared    bool   // pages of other origins load it
 }
 
-// Handler serves the embedded client: the page at / and /r/{room}, the operator console at /console, and the files it asks for. A room's link that a chat has changed
+// Handler serves the embedded client: the page at /, /r/{room}, /u/{user} and /transfer, the operator console at /console, and the files it asks for. A room's link that a chat has changed
 // leads there too. Everything else is 404, so
 // it can be the last resort of the node's mux. Only GET and HEAD are answered.
 //
@@ -82,6 +83,13 @@ func Handler(b brand.Brand, tags func(room rotunda.RoomID) string) http.Handler 
 		panic(err) // an embedded file cannot fail to be read
 	}
 	return h
+}
+
+type headKey struct{}
+
+// WithHead returns a request for which a Handler adds head, which is escaped HTML, to the page instead of the tags of a room.
+func WithHead(r *http.Request, head string) *http.Request {
+	return r.WithContext(context.WithValue(r.Context(), headKey{}, head))
 }
 
 // devHandler reads the bundle again for every request, so a running node serves each new build.
@@ -125,7 +133,9 @@ func newHandler(files fs.FS, b brand.Brand, tags func(rotunda.RoomID) string) (h
 	handleIcons(mux, b)
 	page := func(w http.ResponseWriter, r *http.Request, room rotunda.RoomID) {
 		a := assets["/index.html"]
-		if a != nil && tags != nil {
+		if head, ok := r.Context().Value(headKey{}).(string); ok && a != nil {
+			a = a.withHead(head)
+		} else if a != nil && tags != nil {
 			a = a.withHead(tags(room))
 		}
 		servePage(w, r, a)
@@ -148,7 +158,9 @@ func newHandler(files fs.FS, b brand.Brand, tags func(rotunda.RoomID) string) (h
 			page(w, r, id)
 		}
 	}
-	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { page(w, r, "") })
+	for _, pattern := range []string{"GET /{$}", "GET /u/{user}", "GET /u/{user}/{$}", "GET /transfer"} {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { page(w, r, "") })
+	}
 	mux.HandleFunc("GET /console", func(w http.ResponseWriter, r *http.Request) { servePage(w, r, assets["/console.html"]) })
 	mux.Handle("GET /console/{$}", http.RedirectHandler("/console", http.StatusFound))
 	mux.HandleFunc("GET /r/", link)

@@ -25,6 +25,7 @@ type Preview struct {
 	OnStage   int
 	Listeners int // 0: nobody, or not known
 	Locked    bool
+	Profile   Profile // zero, except for a host's page
 }
 
 // words are what a card says in one language. Each is a label before a figure or a name, so that no plural is needed.

@@ -95,12 +95,17 @@ func (c Preview) version() string {
 
 // Tags are the lines of HTML that the page of a room, or with "" the page of none, has in its head. All of it is escaped.
 func (s *Server) Tags(id rotunda.RoomID) string {
-	b := s.cfg.Brand
 	p, separator := pageOfNone(s.cfg.URL, id), "?"
-	p.title = b.Title()
+	p.title = s.cfg.Brand.Title()
 	if c, ok := s.cfg.Look(id); ok {
 		p, separator = pageOf(s.cfg.URL, c), "&"
 	}
+	return s.branded(p, separator)
+}
+
+// branded returns a page's tags with the service's branding. separator begins another parameter in the image's URL.
+func (s *Server) branded(p page, separator string) string {
+	b := s.cfg.Brand
 	p.site = b.Title()
 	if b != (brand.Brand{}) { // messengers cache images by URL, so new branding needs a new one
 		looks := b.Title() + b.CSS()
@@ -114,10 +119,7 @@ func (s *Server) Tags(id rotunda.RoomID) string {
 
 // ServeHTTP answers the picture of the room that the path's {room} names, and without one the picture of none.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	h := w.Header()
-	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
-	h.Set("Cross-Origin-Resource-Policy", "cross-origin") // it is made to be shown elsewhere
+	guardImage(w.Header())
 	id := r.PathValue("room")
 	if id == "" {
 		serve(w, r, s.none(), pictureFresh)
@@ -128,11 +130,18 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	shown, fresh := s.pictureOf(c), pictureFresh
+	shown, fresh := s.pictureOf(c, func(p *painter) ([]byte, error) { return p.paint(c) }), pictureFresh
 	if shown.of != c {
 		fresh = stopgapFresh
 	}
 	serve(w, r, shown, fresh)
+}
+
+// guardImage sets the security headers of a preview image, which other sites may embed.
+func guardImage(h http.Header) {
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
+	h.Set("Cross-Origin-Resource-Policy", "cross-origin")
 }
 
 // Cover answers the square picture of feeds.
@@ -157,7 +166,7 @@ func serve(w http.ResponseWriter, r *http.Request, p picture, fresh time.Duratio
 }
 
 // pictureOf is the room's picture: the one that is kept, a new one, or, where too many are wanted, the nearest to it that there is.
-func (s *Server) pictureOf(c Preview) picture {
+func (s *Server) pictureOf(c Preview, paint func(*painter) ([]byte, error)) picture {
 	known, ok := s.lookUp(c.Room)
 	if ok && known.of == c {
 		return known
@@ -173,7 +182,7 @@ func (s *Server) pictureOf(c Preview) picture {
 	if now, ok := s.lookUp(c.Room); ok && now.of == c { // somebody else wanted it too
 		return now
 	}
-	b, err := s.draw(func(p *painter) ([]byte, error) { return p.paint(c) })
+	b, err := s.draw(paint)
 	if err != nil {
 		s.cfg.Logger.Error("cannot render the room's link preview image", "room", c.Room, "error", err)
 		return known

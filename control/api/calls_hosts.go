@@ -1,0 +1,127 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"hash/fnv"
+	"net/http"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"rotunda"
+	"rotunda/control/lobby"
+	"rotunda/control/people"
+)
+
+// hostRoomsMax is the maximum number of rooms in each list of a host's page or calendar.
+const hostRoomsMax = 100
+
+type (
+	hostCall struct {
+		User string `path:"user" maxLength:"128" example:"g_7h2k9m4p" doc:"The host's user ID."`
+	}
+	hostCalendarCall struct {
+		User        string `path:"user" maxLength:"128" example:"g_7h2k9m4p" doc:"The host's user ID."`
+		IfNoneMatch string `header:"If-None-Match" example:"\"5f0c6b1d2e3a4958\"" doc:"The ETag of a cached calendar. The response is 304 if it is unchanged."`
+	}
+	hostBody struct {
+		Person
+		Live     []listedRoom `json:"live" nullable:"false" doc:"The live rooms, newest first."`
+		Upcoming []listedRoom `json:"upcoming" nullable:"false" doc:"The scheduled rooms, soonest first."`
+		Replays  []listedRoom `json:"replays" nullable:"false" doc:"The rooms whose recordings the user has published, newest first."`
+		Calendar string       `json:"calendar" format:"uri-reference" example:"/v1/hosts/g_7h2k9m4p/calendar.ics" doc:"The path of the host's calendar."`
+		Podcast  string       `json:"podcast,omitempty" format:"uri-reference" example:"/feeds/g_7h2k9m4p.xml?listed" doc:"The path of the host's podcast feed, without unlisted rooms. Omitted if the mesh has no feeds."`
+	}
+)
+
+// Host is the public information about a user who has public rooms.
+type Host struct {
+	Person Person
+	Avatar people.Hash
+	Rooms  lobby.Host
+}
+
+func (a *API) registerHosts() {
+	const tag = "Profiles"
+	register(a, operation{
+		id: "getHost", method: http.MethodGet, path: "/v1/hosts/{user}", tag: tag, summary: "Get a host's page",
+		about: "Returns a host's profile and up to 100 each of their live rooms, scheduled rooms and replays. Unlisted and private " +
+			"rooms, and rooms that are restricted to regions, are omitted for every caller. A user without public rooms gets the " +
+			"same 404 response as an unknown user.",
+		errors: []int{http.StatusNotFound},
+	}, a.getHost)
+	register(a, operation{
+		id: "getHostCalendar", loose: true, method: http.MethodGet, path: "/v1/hosts/{user}/calendar.ics", tag: tag, summary: "Get a host's calendar",
+		about: "Returns the host's scheduled public rooms as an iCalendar feed (RFC 5545). The calendar of a user without public " +
+			"rooms is empty, so that subscriptions survive a pause.",
+		errors: []int{http.StatusNotModified},
+		more:   map[string]*huma.Response{"200": {Description: "The calendar.", Content: map[string]*huma.MediaType{"text/calendar": {}}}},
+	}, a.getHostCalendar)
+}
+
+// Host returns the host that the last segment of a link names. The result ok is false if that user has no public rooms,
+// or is banned from the mesh.
+func (a *API) Host(segment string) (h Host, ok bool) {
+	user := rotunda.UserID(segment)
+	if lower := strings.ToLower(segment); strings.HasPrefix(lower, guestPrefix) { // chat apps append punctuation to links
+		user = rotunda.UserID(strings.TrimRight(lower, `.,:;!?)]>"'`))
+	}
+	if user.Valid() != nil {
+		return Host{}, false
+	}
+	index := a.cfg.Control.List("")
+	if h.Rooms, ok = index.Host(a.asOfNow(lobby.Query{}), user); !ok || a.cfg.People.Banned(user) {
+		return Host{}, false
+	}
+	p, _ := a.cfg.People.Profile(user)
+	h.Person, h.Avatar = personOf(user, p), p.Avatar
+	h.Person.Name = cmp.Or(p.Name, h.Rooms.Name)
+	return h, true
+}
+
+// Avatar returns the image file of a host's avatar.
+func (a *API) Avatar(ctx context.Context, h people.Hash) ([]byte, error) {
+	if a.cfg.Pictures == nil {
+		return nil, errPictures
+	}
+	return a.cfg.Pictures.Get(ctx, h)
+}
+
+func firstRooms(rooms []*lobby.Entry) []*lobby.Entry { return rooms[:min(len(rooms), hostRoomsMax)] }
+
+func (a *API) getHost(_ context.Context, in *hostCall) (*bodyOf[hostBody], error) {
+	h, ok := a.Host(in.User)
+	if !ok {
+		return nil, fmt.Errorf("host: %w", people.ErrUnknown)
+	}
+	q, counts, user := a.asOfNow(lobby.Query{}), a.listenerCounts(), string(h.Person.User)
+	list := func(rooms []*lobby.Entry) []listedRoom { return listed(q, firstRooms(rooms), counts) }
+	body := hostBody{
+		Person: h.Person, Live: list(h.Rooms.Live), Upcoming: list(h.Rooms.Upcoming), Replays: list(h.Rooms.Replays),
+		Calendar: "/v1/hosts/" + user + "/calendar.ics",
+	}
+	if a.cfg.Guests && a.cfg.Recordings != nil {
+		body.Podcast = "/feeds/" + user + ".xml?listed"
+	}
+	return &bodyOf[hostBody]{body}, nil
+}
+
+func (a *API) getHostCalendar(_ context.Context, in *hostCalendarCall) (*huma.StreamResponse, error) {
+	h, _ := a.Host(in.User)
+	body := hostCalendar(cmp.Or(a.cfg.PublicURL, a.cfg.Self.Addresses.HTTP), h, a.cfg.Now())
+	sum := fnv.New64a()
+	_, _ = sum.Write(body) // writing to a hash never fails
+	tag := fmt.Sprintf(`"%016x"`, sum.Sum64())
+	return &huma.StreamResponse{Body: func(ctx huma.Context) {
+		ctx.SetHeader("Cache-Control", "public, max-age=60")
+		ctx.SetHeader("ETag", tag)
+		if strings.TrimPrefix(in.IfNoneMatch, "W/") == tag {
+			ctx.SetStatus(http.StatusNotModified)
+			return
+		}
+		ctx.SetHeader("Content-Type", "text/calendar; charset=utf-8")
+		_, _ = ctx.BodyWriter().Write(body) // an error means that the client has disconnected
+	}}, nil
+}
