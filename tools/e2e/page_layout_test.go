@@ -86,6 +86,10 @@ func TestEveryControlCanBePressed(t *testing.T) {
 	l.press("Join as speaker")
 	l.sees("Turn on microphone")
 	l.check("on stage")
+	l.press("More")
+	l.press("Report this room")
+	l.checkDialog("report")
+	l.closes()
 
 	// Make Ada the host, so that her page shows every control.
 	zoe.call("PUT", path+"/participants/"+ada.User+"/role", `{"role":"host"}`, http.StatusOK, nil)
@@ -105,7 +109,7 @@ func TestEveryControlCanBePressed(t *testing.T) {
 		l.checkDialog(sheet)
 		l.closes()
 	}
-	for _, item := range []string{"", "Participants", "Pin a link", "Talk time", "Your profile", "Report this room", "Edit room", "Turns", "Moderation log", "End room"} {
+	for _, item := range []string{"", "Participants", "Pin a link", "Talk time", "Your profile", "Edit room", "Turns", "Moderation log", "End room"} {
 		l.press("More")
 		if item != "" {
 			l.press(item)

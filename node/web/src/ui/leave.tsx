@@ -14,6 +14,7 @@ export function LeaveSheet({ session, view, close }: { session: Session; view: V
   const leave = () => {
     close();
     session.leave();
+    app.go("/"); // the room counts the host as present while its page is open
     app.say(text.announce.left);
   };
   return (

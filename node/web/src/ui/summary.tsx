@@ -1,7 +1,9 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { sampledRuns } from "../client/core/audience.ts";
 import type { Heads, View } from "../client/core/view.ts";
-import { span, text } from "../text/text.ts";
+import "../style/summary.css";
+import { count, span, text } from "../text/text.ts";
 import { useApp } from "./hooks.ts";
 import { TalkList } from "./record.tsx";
 
@@ -9,7 +11,7 @@ import { TalkList } from "./record.tsx";
 const refetchDelays = [500, 2_000, 5_000, 15_000, 65_000];
 
 /**
- * useSettled returns the view with the final talk times. They reach the log after the room ends, when the feed is
+ * useSettled returns the view with the final talk times and totals. They reach the log after the room ends, when the feed is
  * already closed.
  */
 function useSettled(view: View): View {
@@ -27,10 +29,10 @@ function useSettled(view: View): View {
       for (const timer of timers) clearTimeout(timer);
     };
   }, [app, view.id, settled]);
-  return settled ? { ...view, talk: later.talk } : view;
+  return settled ? { ...view, talk: later.talk, ...(later.totals && { totals: later.totals }) } : view;
 }
 
-/** RoomSummary shows the host an ended room's duration, audience over time and talk times. */
+/** RoomSummary shows the host an ended room's totals, duration, audience over time and talk times. */
 export function RoomSummary({ view }: { view: View }): JSX.Element {
   const { startedAt, endedAt, audience = [] } = view;
   const says = text.was;
@@ -39,6 +41,7 @@ export function RoomSummary({ view }: { view: View }): JSX.Element {
   return (
     <section class="stack" aria-labelledby="was">
       <h2 id="was">{says.title}</h2>
+      {settled.totals && <Totals totals={settled.totals} />}
       {startedAt && endedAt && (
         <p>
           {says.lasted({ time: span((Date.parse(endedAt) - Date.parse(startedAt)) / 1000) })}
@@ -55,17 +58,49 @@ export function RoomSummary({ view }: { view: View }): JSX.Element {
   );
 }
 
-/** Audience charts the number of listeners from the room's start to its end. */
+/** Nodes count distinct users exactly below this number, and estimate them from there on. */
+const exactBelow = 250;
+
+/** Totals shows how many distinct users attended, spoke and reacted. Estimates are rounded to two digits. */
+function Totals({ totals }: { totals: NonNullable<View["totals"]> }): JSX.Element {
+  const estimate = (n: number) => (n < exactBelow ? count(n) : text.was.about({ count: count(Number(n.toPrecision(2))) }));
+  const rows = [
+    [text.was.came, estimate(totals.attended)],
+    [text.was.spoke, count(totals.spoke)],
+    [text.was.reacted, estimate(totals.reacted)],
+  ];
+  return (
+    <dl class="totals">
+      {rows.map(([label, value]) => (
+        <div key={label}>
+          <dt class="soft fine">{label}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+/** Audience charts the number of listeners from the room's start to its end. It draws nothing for times without samples. */
 function Audience({ samples, most, from, until }: { samples: readonly Heads[]; most: number; from: string; until: string }): JSX.Element {
   const began = Date.parse(from);
   const long = Math.max(1, Date.parse(until) - began);
-  const points = samples.map(({ at, listeners }) => [((Date.parse(at) - began) / long) * 300, 60 - (listeners / most) * 58] as const);
-  const line = [[0, points[0]![1]], ...points, [300, points.at(-1)![1]]].map(([x, y]) => `${x!.toFixed(1)},${y!.toFixed(1)}`).join(" ");
+  const x = ({ at }: Heads) => (((Date.parse(at) - began) / long) * 300).toFixed(1);
+  const point = (sample: Heads) => `${x(sample)},${(60 - (sample.listeners / most) * 58).toFixed(1)}`;
   return (
     <figure dir="ltr" style={{ margin: 0, color: "var(--accent)" }}>
-      <svg viewBox="0 0 300 60" width="100%" height="80" preserveAspectRatio="none" role="img" aria-label={text.was.over}>
-        <polygon points={`0,60 ${line} 300,60`} fill="currentColor" opacity="0.25" />
-        <polyline points={line} fill="none" stroke="currentColor" stroke-width="2" vector-effect="non-scaling-stroke" />
+      <svg viewBox="0 0 300 60" width="100%" height="80" preserveAspectRatio="none" overflow="visible" role="img" aria-label={text.was.over}>
+        <path d="M0,60H300" stroke="var(--line)" vector-effect="non-scaling-stroke" />
+        {sampledRuns(samples).map((run) => {
+          const [first, last] = [run[0]!, run.at(-1)!];
+          const line = [first, ...run].map(point).join(" "); // the repeated point makes a single sample visible as a dot
+          return (
+            <g key={first.at}>
+              <polygon points={`${x(first)},60 ${line} ${x(last)},60`} fill="currentColor" opacity="0.25" />
+              <polyline points={line} fill="none" stroke="currentColor" stroke-width={run.length > 1 ? 2 : 6} stroke-linecap="round" vector-effect="non-scaling-stroke" />
+            </g>
+          );
+        })}
       </svg>
       <figcaption class="soft fine" style={{ display: "flex", justifyContent: "space-between" }}>
         <span>{span(0)}</span>
