@@ -10,7 +10,7 @@ export type News =
   | { is: "you-off-stage" }
   | { is: "you-denied"; reason: string } // "": none was given
   | { is: "you-muted"; reason: string } // by somebody else
-  | { is: "you-auto-muted" } // by the room's policy, when the microphone connected
+  | { is: "you-auto-muted" } // by the room's policy: the microphone connected, or another turn started
   | { is: "you-invited" }
   | { is: "you-role"; role: Role } // another one on stage
   | { is: "you-warned"; reason: string }
@@ -46,7 +46,7 @@ export function newsOf(before: View, after: View, change: Change | null, me: str
     if (before.requests[me] && !after.requests[me] && !onStage(now) && change?.by !== me) news.push({ is: "you-denied", reason: reasonOf(change, "denied", me) });
     const [mine, mineBefore] = [after.participants[me], before.participants[me]];
     if (mine?.muted && mineBefore && !mineBefore.muted && change?.by !== me) {
-      news.push(change?.type === "muted" && !change.by && !change.reason ? { is: "you-auto-muted" } : { is: "you-muted", reason: reasonOf(change, "muted", me) });
+      news.push(change && !change.by && !change.reason ? { is: "you-auto-muted" } : { is: "you-muted", reason: reasonOf(change, "muted", me) });
     }
     if (onStage(was) && onStage(now) && was !== now) news.push({ is: "you-role", role: now });
     if (!before.invitations[me] && after.invitations[me]) news.push({ is: "you-invited" });

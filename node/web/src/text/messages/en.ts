@@ -387,7 +387,7 @@ export default {
     take: "Remove",
     waiting: "awaiting approval",
     by: "by {name}",
-    proposed: "Proposed links",
+    proposed: "Suggested links",
   },
 
   reactions: {
