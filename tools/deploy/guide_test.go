@@ -340,8 +340,8 @@ func TestReadme(t *testing.T) {
 		t.Fatalf("the section has %d code blocks, want 2", len(blocks))
 	}
 	m.mustRun("/root", "mkdir mesh")
-	n.write(m, "/root/mesh/rotunda.yaml", blocks[1][1])
-	lines := strings.Split(strings.TrimSpace(blocks[0][1]), "\n")
+	n.write(m, "/root/mesh/rotunda.yaml", blocks[1][2])
+	lines := strings.Split(strings.TrimSpace(blocks[0][2]), "\n")
 	for _, line := range lines[:len(lines)-1] {
 		m.mustRun("/root/mesh", line)
 	}
