@@ -20,3 +20,19 @@ func (c *Control) Barred(host, user rotunda.UserID) bool {
 	}
 	return false
 }
+
+// BarredBy returns the users whom a host has banned from all of their rooms. Use it instead of Barred to check many users.
+func (c *Control) BarredBy(host rotunda.UserID) map[rotunda.UserID]bool {
+	d := &c.directory
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	users := map[rotunda.UserID]bool{}
+	for _, s := range d.rooms {
+		for _, b := range s.Barred {
+			if b.Host == host {
+				users[b.User] = true
+			}
+		}
+	}
+	return users
+}

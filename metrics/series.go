@@ -50,6 +50,7 @@ var (
 type Set struct {
 	registry *prometheus.Registry
 	Usage
+	Push Push
 
 	members *byRegion[*GaugeVec]
 	linkRTT *byRegion[*Gauge]
@@ -178,7 +179,7 @@ func New(version, revision string) *Set {
 		GossipDropped:         f.counters("rotunda_gossip_dropped_total", "Gossip messages that were rejected, by reason.", "reason", gossipDrops),
 	}
 	s.Health = newHealth(f)
-	s.Usage = newUsage(f)
+	s.Usage, s.Push = newUsage(f), newPush(f)
 	s.ofUplinks(f)
 	s.ofEgress(f)
 	s.ofPlacement(f)

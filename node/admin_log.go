@@ -15,6 +15,7 @@ import (
 	"rotunda/control/audit"
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
+	"rotunda/control/push"
 	"rotunda/control/residency"
 )
 
@@ -270,7 +271,7 @@ func (n *Node) restore(w http.ResponseWriter, q *http.Request, log *etcd.Log) er
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	switch err := log.Restore(q.Context(), file, residency.Chain, audit.Stream); {
+	switch err := log.Restore(q.Context(), file, residency.Chain, audit.Stream, push.KeyStream, push.JobStream); {
 	case errors.Is(err, etcd.ErrNothingMissing): // nodes were faster, which know the rooms
 		_, err = io.WriteString(w, err.Error())
 		return err

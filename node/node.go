@@ -298,7 +298,7 @@ func (n *Node) serve(ctx context.Context) error {
 	}
 	decisions := control.New(n.controlConfig(log, store, ring))
 	n.control.Store(decisions)
-	hooks, actions := n.openWebhooks(log, decisions), n.openAudit(log)
+	hooks, notifier, actions := n.openWebhooks(log, decisions), n.openPush(log, decisions, store), n.openAudit(log)
 	kept, err := n.openRecordings(decisions, store)
 	if err != nil {
 		return err
@@ -317,7 +317,7 @@ func (n *Node) serve(ctx context.Context) error {
 	stopping, stop := context.WithCancel(ctx) // before anybody's stream ends
 	defer stop()
 	door, err := api.New(api.Config{
-		Control: decisions, People: store, Pictures: pictures, Presence: here, Replay: here, Recordings: kept, Webhooks: hooks, Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(),
+		Control: decisions, People: store, Pictures: pictures, Presence: here, Replay: here, Recordings: kept, Webhooks: hooks, Push: notifier, Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(),
 		Keyring: n.keys.Load().keyring, Signer: n.keys.Load().signer, Guests: n.cfg.Tokens.Guests, Creator: api.Creator(n.cfg.Tokens.CreateRooms),
 		Visibility: room.Visibility(n.cfg.Rooms.Visibility), PrivateRooms: func() bool { return n.logs.allSupportPrivate(n.cfg.ID, n.mesh.Members()) },
 		SignIn: accounts, PublicURL: n.cfg.HTTP.PublicURL, Stopping: stopping.Done(), Operations: operations{n, store}, Audit: actions, Metrics: n.metrics, Logger: n.logger, Address: api.Behind(n.cfg.HTTP.Proxies()),
@@ -326,7 +326,7 @@ func (n *Node) serve(ctx context.Context) error {
 		return err
 	}
 	g, gctx := errgroup.WithContext(ctx)
-	for _, run := range []func(context.Context) error{decisions.Run, kept.Run, store.Run, hooks.Run, actions.Run} {
+	for _, run := range []func(context.Context) error{decisions.Run, kept.Run, store.Run, hooks.Run, notifier.Run, actions.Run} {
 		g.Go(func() error { return run(gctx) })
 	}
 	g.Go(func() error { return n.publishRegion(gctx, ring) })

@@ -12,6 +12,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/api"
 	"rotunda/control/audit"
+	"rotunda/control/delivery"
 	"rotunda/control/eventlog"
 	"rotunda/control/webhook"
 	"rotunda/internal/textfile"
@@ -123,7 +124,7 @@ func (n *Node) adminWebhooks(mux *http.ServeMux) {
 			case err == nil:
 			case errors.Is(err, webhook.ErrUnknownEndpoint):
 				fail(w, http.StatusNotFound, err)
-			case errors.Is(err, webhook.ErrUnavailable), errors.Is(err, webhook.ErrUnknownOutcome):
+			case errors.Is(err, delivery.ErrUnavailable), errors.Is(err, delivery.ErrUnknownOutcome):
 				fail(w, http.StatusServiceUnavailable, err)
 			default:
 				fail(w, http.StatusInternalServerError, err)

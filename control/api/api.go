@@ -34,6 +34,7 @@ import (
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
 	"rotunda/control/people"
+	"rotunda/control/push"
 	"rotunda/control/room"
 	"rotunda/control/webhook"
 	"rotunda/metrics"
@@ -74,6 +75,7 @@ type Config struct {
 	// Recordings; nil: no room is recorded.
 	Recordings Recordings
 	Webhooks   *webhook.Hooks // nil: no endpoints are told what happens
+	Push       *push.Notifier // nil: following and notifications are unavailable
 
 	Operations Operations // nil: the operator routes for the mesh and its rooms are unavailable
 	Audit      *audit.Log // nil: operators' actions go only to Logger

@@ -26,6 +26,7 @@ func document(registry huma.Registry) *huma.OpenAPI {
 			{Name: "Invitations", Description: "Invite users to the stage."},
 			{Name: "Pins", Description: "Links pinned in a room."},
 			{Name: "Rotation", Description: "Timed turns."},
+			{Name: pushTag, Description: "Follow hosts, set reminders and subscribe to push notifications."},
 			{Name: "Profiles", Description: "Names, avatars and bios."},
 			{Name: "Reports", Description: "Report rooms and users to the operator."},
 			{Name: "Operator", Description: "Mesh administration. Requires a token with the operator scope."},

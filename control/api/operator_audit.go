@@ -16,9 +16,9 @@ import (
 	"rotunda/control"
 	"rotunda/control/audit"
 	"rotunda/control/auth/token"
+	"rotunda/control/delivery"
 	"rotunda/control/people"
 	"rotunda/control/room"
-	"rotunda/control/webhook"
 )
 
 type (
@@ -69,7 +69,7 @@ func (a *API) auditEntries(q auditCall) []auditEntry {
 
 // audited records an action that ended with err, unless it certainly had no effect. It returns err.
 func (a *API) audited(ctx context.Context, e audit.Entry, err error) error {
-	e.Unconfirmed = errors.Is(err, control.ErrUnknownOutcome) || errors.Is(err, people.ErrUnknownOutcome) || errors.Is(err, webhook.ErrUnknownOutcome)
+	e.Unconfirmed = errors.Is(err, control.ErrUnknownOutcome) || errors.Is(err, people.ErrUnknownOutcome) || errors.Is(err, delivery.ErrUnknownOutcome)
 	if err == nil || e.Unconfirmed {
 		a.audit(ctx, e)
 	}

@@ -14,7 +14,10 @@ import (
 	"rotunda/control"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
+	"rotunda/control/delivery"
 	"rotunda/control/people"
+	"rotunda/control/push"
+	"rotunda/control/push/webpush"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
 	"rotunda/control/webhook"
@@ -150,6 +153,7 @@ var rules = []rule{
 	{err: errRecording, status: 403, slug: "recording-off", title: "Recording is disabled"},
 	{err: errUpgrading, status: 503, slug: "upgrading", title: "Private rooms are available once every node of the mesh is upgraded", retry: 5 * time.Second},
 	{err: errWebhooks, status: 403, slug: "webhooks-off", title: "Webhooks are disabled on this node"},
+	{err: push.ErrDisabled, status: 403, slug: "push-off", title: "Push notifications are disabled"},
 	{err: errPictures, status: 403, slug: "pictures-off", title: "Avatars are disabled"},
 	{err: token.ErrWrongRoom, status: 403, slug: "wrong-room", title: "The token is for another room"},
 	{err: errCreator, status: 403, slug: "may-not-create", title: "You are not allowed to create rooms"},
@@ -173,6 +177,7 @@ var rules = []rule{
 	{err: errBody, status: 408, slug: "timeout", title: "Timed out reading the request body"},
 	{err: room.ErrFull, status: 409, slug: "full", title: "The limit has been reached", tell: true},
 	{err: people.ErrFull, status: 409, slug: "full", title: "The limit has been reached", tell: true},
+	{err: push.ErrLimit, status: 409, slug: "following-limit", title: "The limit has been reached", tell: true},
 	{err: room.ErrEnded, status: 409, slug: "ended", title: "The room has ended"},
 	{err: room.ErrNotLive, status: 409, slug: "not-live", title: "The room is not live", retry: 2 * time.Second}, // WHEP asks for a time
 	{err: room.ErrConflict, status: 409, slug: "conflict", title: "The request conflicts with the room's state", tell: true},
@@ -181,6 +186,8 @@ var rules = []rule{
 	{err: room.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: people.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: webhook.ErrEndpoint, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
+	{err: webpush.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
+	{err: webpush.ErrService, status: 422, slug: "push-service", title: "This browser's push service is not supported", tell: true},
 	{err: errCursor, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errKey, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errKeyMismatch, status: 422, slug: "idempotency-mismatch", title: "This idempotency key was used for a different request"},
@@ -191,8 +198,8 @@ var rules = []rule{
 	{err: control.ErrUnavailable, status: 503, slug: "log-unavailable", title: "The control log is unavailable; nothing was changed", retry: 2 * time.Second},
 	{err: oidc.ErrUnavailable, status: 503, slug: "sign-in-unavailable", title: "The identity provider is unavailable", retry: 5 * time.Second},
 	{err: people.ErrUnavailable, status: 503, slug: "log-unavailable", title: "The control log is unavailable; nothing was changed", retry: 2 * time.Second},
-	{err: webhook.ErrUnavailable, status: 503, slug: "log-unavailable", title: "The control log is unavailable; nothing was changed", retry: 2 * time.Second},
-	{err: webhook.ErrUnknownOutcome, status: 504, slug: "outcome-unknown", title: "The change may or may not have been saved; check before you retry", retry: 2 * time.Second},
+	{err: delivery.ErrUnavailable, status: 503, slug: "log-unavailable", title: "The control log is unavailable; nothing was changed", retry: 2 * time.Second},
+	{err: delivery.ErrUnknownOutcome, status: 504, slug: "outcome-unknown", title: "The change may or may not have been saved; check before you retry", retry: 2 * time.Second},
 	{err: people.ErrUnknownOutcome, status: 504, slug: "outcome-unknown", title: "The change may or may not have been saved; check before you retry", retry: 2 * time.Second},
 	{err: control.ErrUnknownOutcome, status: 504, slug: "outcome-unknown", title: "The change may or may not have been saved; check before you retry", retry: 2 * time.Second},
 }

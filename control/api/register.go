@@ -226,6 +226,7 @@ func (a *API) routes() {
 	a.registerOperator()
 	a.registerAllRooms()
 	a.registerWebhooks()
+	a.registerPush()
 	a.registerSignIn()
 	a.registerMesh()
 	a.documentMedia()

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/delivery"
 	"rotunda/control/room"
 	"rotunda/control/webhook/queue"
 )
@@ -54,7 +55,7 @@ func (h *Hooks) List() []Status {
 		all[id] = Status{ID: id, URL: t.URL, Events: t.Events, From: "configuration"}
 	}
 	h.mu.Unlock()
-	h.store.view(func(s *queue.State) {
+	h.store.View(func(s *queue.State) {
 		for id, e := range s.Endpoints {
 			all[id] = Status{ID: id, URL: e.URL, Events: e.Events, From: "api"}
 		}
@@ -90,7 +91,7 @@ func (s *Status) add(l queue.Shard) {
 }
 
 // Create creates an endpoint and returns its ID and secret. The secret is shown only once. Errors wrap ErrEndpoint or
-// ErrUnavailable.
+// delivery.ErrUnavailable.
 func (h *Hooks) Create(ctx context.Context, by rotunda.UserID, address string, events []string) (id, secret string, err error) {
 	if err := CheckURL(address, nil); err != nil {
 		return "", "", err
@@ -99,7 +100,7 @@ func (h *Hooks) Create(ctx context.Context, by rotunda.UserID, address string, e
 		return "", "", err
 	}
 	id, secret = "a"+strings.ToLower(rand.Text()[:12]), NewSecret()
-	err = h.store.write(ctx, func(s *queue.State, now time.Time) (f queue.Entry, err error) {
+	err = h.store.Write(ctx, func(s *queue.State, now time.Time) (f queue.Entry, err error) {
 		if len(s.Endpoints) >= queue.EndpointsMax {
 			return f, fmt.Errorf("%w: the limit of %d endpoints is reached; delete one, or define this one in the configuration", ErrEndpoint, len(s.Endpoints))
 		}
@@ -119,7 +120,7 @@ func CheckURL(address string, networks []netip.Prefix) error {
 	case u.Scheme != "https" && (u.Scheme != "http" || len(networks) == 0):
 		return fmt.Errorf("%w: %.80q must start with https://", ErrEndpoint, address)
 	}
-	if a, err := netip.ParseAddr(u.Hostname()); err == nil && !allowed(a, networks) {
+	if a, err := netip.ParseAddr(u.Hostname()); err == nil && !delivery.Allowed(a, networks) {
 		return fmt.Errorf("%w: %s is a private address; define the endpoint and its networks under webhooks in the configuration", ErrEndpoint, a)
 	}
 	return nil
@@ -139,7 +140,7 @@ func CheckEvents(events []string) error {
 // previous secret until the next rotation. It returns the same errors as Remove.
 func (h *Hooks) RotateSecret(ctx context.Context, id string) (secret string, err error) {
 	secret = NewSecret()
-	err = h.store.write(ctx, func(s *queue.State, _ time.Time) (f queue.Entry, err error) {
+	err = h.store.Write(ctx, func(s *queue.State, _ time.Time) (f queue.Entry, err error) {
 		e, exists := s.Endpoints[id]
 		if !exists {
 			return f, h.notCreatedError(id)
@@ -160,9 +161,9 @@ func (h *Hooks) notCreatedError(id string) error {
 	return ErrUnknownEndpoint
 }
 
-// Remove deletes an endpoint created through the API. Errors: ErrUnknownEndpoint, ErrConfigured, ErrUnavailable.
+// Remove deletes an endpoint created through the API. Errors: ErrUnknownEndpoint, ErrConfigured, delivery.ErrUnavailable.
 func (h *Hooks) Remove(ctx context.Context, id string) error {
-	return h.store.write(ctx, func(s *queue.State, _ time.Time) (f queue.Entry, err error) {
+	return h.store.Write(ctx, func(s *queue.State, _ time.Time) (f queue.Entry, err error) {
 		if _, exists := s.Endpoints[id]; !exists {
 			return f, h.notCreatedError(id)
 		}
@@ -172,19 +173,19 @@ func (h *Hooks) Remove(ctx context.Context, id string) error {
 
 // Replay retries an endpoint's pending deliveries immediately, even if it has responded with 410. If a room is given,
 // Replay also resends that room's events that follow the sequence number after. Events that have been compacted are
-// replaced by a snapshot. Errors: ErrUnknownEndpoint, ErrUnavailable.
+// replaced by a snapshot. Errors: ErrUnknownEndpoint, delivery.ErrUnavailable.
 func (h *Hooks) Replay(ctx context.Context, id string, roomID rotunda.RoomID, after uint64) error {
 	shard := queue.ShardOf(id, nil)
 	if roomID != "" {
 		if length, err := h.cfg.Rooms.Length(ctx, roomID); err != nil {
-			return fmt.Errorf("%w: %w", ErrUnavailable, err)
+			return fmt.Errorf("%w: %w", delivery.ErrUnavailable, err)
 		} else if length == 0 {
 			return fmt.Errorf("room %.64q: %w: no such room", string(roomID), ErrUnknownEndpoint)
 		}
 		shard = queue.ShardOf(id, h.residencyOf(ctx, roomID))
 	}
 	exists := h.target(id) != nil
-	err := h.store.write(ctx, func(s *queue.State, _ time.Time) (f queue.Entry, err error) {
+	err := h.store.Write(ctx, func(s *queue.State, _ time.Time) (f queue.Entry, err error) {
 		if _, known := s.Shards[shard]; !known && roomID == "" && exists {
 			return f, errNoChange // a new endpoint has no pending deliveries
 		} else if !known {
@@ -207,7 +208,7 @@ func (h *Hooks) target(id string) *target {
 	if t != nil {
 		return t
 	}
-	h.store.view(func(s *queue.State) {
+	h.store.View(func(s *queue.State) {
 		if e, ok := s.Endpoints[id]; ok { // created too recently to be in h.created
 			t = newTarget(id, targetOf(e))
 		}
@@ -249,14 +250,14 @@ func explain(a queue.Response, err error) string {
 	var host x509.HostnameError
 	var netErr net.Error
 	switch {
-	case errors.Is(err, ErrPrivate):
+	case errors.Is(err, delivery.ErrPrivate):
 		return "the host name resolves to a private address: add its network to the endpoint's networks in the configuration, or use a public address"
 	case errors.As(err, &name):
 		return fmt.Sprintf("cannot resolve the host name %.100q: check the URL and this node's DNS server", name.Name)
 	case errors.As(err, &certificate), errors.As(err, &host):
 		return "the TLS certificate does not match the host name or is not signed by a trusted authority"
 	case errors.As(err, &netErr) && netErr.Timeout():
-		return fmt.Sprintf("no response within %v: make the endpoint respond before it processes the message", responseTimeout)
+		return fmt.Sprintf("no response within %v: make the endpoint respond before it processes the message", delivery.ResponseTimeout)
 	case err != nil:
 		return fmt.Sprintf("%.200s", fmt.Sprint("cannot connect to the endpoint: ", err))
 	}

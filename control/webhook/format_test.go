@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rotunda"
+	"rotunda/control/delivery"
 	"rotunda/control/eventlog"
 	"rotunda/control/webhook/queue"
 )
@@ -81,9 +82,9 @@ func loadState(t *testing.T, log eventlog.Log) (state *queue.State) {
 	s := newStore(log, time.Now, func() bool { return true }, func(err error) { t.Error(err) })
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { _ = s.run(ctx) })
-	<-s.ready
-	s.view(func(now *queue.State) {
+	running.Go(func() { s.Run(ctx) })
+	<-s.Ready()
+	s.View(func(now *queue.State) {
 		b, err := json.Marshal(now)
 		state = queue.NewState()
 		if err != nil || json.Unmarshal(b, state) != nil {
@@ -95,7 +96,7 @@ func loadState(t *testing.T, log eventlog.Log) (state *queue.State) {
 	return state
 }
 
-// The stream does not grow with deliveries. After compactEvery entries it is compacted to a snapshot, and its readers
+// The stream does not grow with deliveries. After delivery.CompactEvery entries it is compacted to a snapshot, and its readers
 // continue.
 func TestStreamIsCompacted(t *testing.T) {
 	log := new(eventlog.Memory)
@@ -105,13 +106,13 @@ func TestStreamIsCompacted(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
-	running.Go(func() { _ = writer.run(ctx) })
-	running.Go(func() { _ = reader.run(ctx) })
-	<-writer.ready
-	<-reader.ready
-	for i := range 2*compactEvery + 10 {
+	running.Go(func() { writer.Run(ctx) })
+	running.Go(func() { reader.Run(ctx) })
+	<-writer.Ready()
+	<-reader.Ready()
+	for i := range 2*delivery.CompactEvery + 10 {
 		by := []*store{writer, reader}[i%2]
-		if err := by.write(t.Context(), func(*queue.State, time.Time) (queue.Entry, error) {
+		if err := by.Write(t.Context(), func(*queue.State, time.Time) (queue.Entry, error) {
 			return queue.Entry{Type: queue.EntryClaimed, Shard: "e", Update: &queue.Shard{ReportedAt: time.Now(), UpTo: uint64(i + 1), Sender: rotunda.NodeID(fmt.Sprint("n", i))}}, nil
 		}); err != nil {
 			t.Fatal(err)
@@ -121,10 +122,10 @@ func TestStreamIsCompacted(t *testing.T) {
 	if err != nil || len(segments) != 1 || len(segments[0].Digests)+len(segments[0].Kept) > 0 {
 		t.Errorf("got %d segments, %v; want one without digests or kept entries", len(segments), err)
 	}
-	if names, err := writer.replica.Repair(t.Context()); err != nil || len(names) > 0 {
+	if names, err := writer.Repair(t.Context()); err != nil || len(names) > 0 {
 		t.Errorf("repaired %v, %v; want no repairs", names, err)
 	}
-	if got := loadState(t, log).Shards["e"]; got.Sender != rotunda.NodeID(fmt.Sprint("n", 2*compactEvery+9)) {
+	if got := loadState(t, log).Shards["e"]; got.Sender != rotunda.NodeID(fmt.Sprint("n", 2*delivery.CompactEvery+9)) {
 		t.Errorf("got sender %s, want the last one written", got.Sender)
 	}
 }

@@ -14,15 +14,12 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/delivery"
 	"rotunda/control/eventlog"
 	"rotunda/control/webhook/queue"
 )
 
 const (
-	// checkpointEvery is the interval between checkpoints while there is progress. heartbeat is the interval while
-	// there is none.
-	checkpointEvery = time.Second
-	heartbeat       = time.Minute
 	// deliveredMax is the size above which idle rooms are evicted from sender.delivered. Their progress is then read
 	// from the log.
 	deliveredMax = 10_000
@@ -87,12 +84,12 @@ func (h *Hooks) send(ctx context.Context, id queue.ShardID, endpoint *target) {
 
 // release saves the progress and releases the shard, so that another node can resume immediately.
 func (p *sender) release(ctx context.Context) {
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), delivery.WriteTimeout)
 	defer cancel()
 	if p.dirty && p.checkpoint(last, nil) != nil {
 		return // other nodes will detect that the sender is gone
 	}
-	_ = p.hooks.store.write(last, func(s *queue.State, _ time.Time) (f queue.Entry, err error) {
+	_ = p.hooks.store.Write(last, func(s *queue.State, _ time.Time) (f queue.Entry, err error) {
 		if s.Shards[p.id].Sender != p.hooks.cfg.Node {
 			return f, errTakenOver
 		}
@@ -103,7 +100,7 @@ func (p *sender) release(ctx context.Context) {
 // restore builds the queue from the shard's checkpoint in the webhook stream.
 func (p *sender) restore(ctx context.Context) error {
 	var shard queue.Shard
-	p.hooks.store.view(func(s *queue.State) {
+	p.hooks.store.View(func(s *queue.State) {
 		shard = s.Shards[p.id]
 		shard.Rooms = maps.Clone(shard.Rooms)
 	})
@@ -314,12 +311,12 @@ func (p *sender) sendOne(ctx context.Context, job queue.Job, c control.Change) e
 
 // runCheckpoints periodically checkpoints the delivery progress and starts the replays that operators request.
 func (p *sender) runCheckpoints(ctx context.Context) error {
-	tick := time.NewTicker(checkpointEvery)
+	tick := time.NewTicker(delivery.CheckpointEvery)
 	defer tick.Stop()
 	written := p.hooks.cfg.Now()
 	for {
 		var shard queue.Shard
-		p.hooks.store.view(func(s *queue.State) {
+		p.hooks.store.View(func(s *queue.State) {
 			shard = s.Shards[p.id]
 			shard.Replays = maps.Clone(shard.Replays)
 		})
@@ -330,7 +327,7 @@ func (p *sender) runCheckpoints(ctx context.Context) error {
 			return err
 		}
 		p.mu.Lock()
-		due := p.dirty || len(shard.Replays) > 0 || p.hooks.cfg.Now().Sub(written) >= heartbeat
+		due := p.dirty || len(shard.Replays) > 0 || p.hooks.cfg.Now().Sub(written) >= delivery.Heartbeat
 		p.mu.Unlock()
 		if due {
 			err := p.checkpoint(ctx, shard.Replays)
@@ -379,7 +376,7 @@ func (p *sender) checkpoint(ctx context.Context, done map[rotunda.RoomID]uint64)
 	update := queue.Shard{Log: p.log, UpTo: m.UpTo, Rooms: m.Rooms, Failing: p.failing, Reason: p.reason, Waiting: p.queue.Waiting(), Ended: p.queue.Ended()}
 	p.dirty = false
 	p.mu.Unlock()
-	err := p.hooks.store.write(ctx, func(s *queue.State, _ time.Time) (queue.Entry, error) {
+	err := p.hooks.store.Write(ctx, func(s *queue.State, _ time.Time) (queue.Entry, error) {
 		if s.Shards[p.id].Sender != p.hooks.cfg.Node {
 			return queue.Entry{}, errTakenOver
 		}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
+	"rotunda/control/delivery"
 )
 
 func secrets(t testing.TB, texts ...string) (out []Secret) {
@@ -79,7 +81,7 @@ func TestAllowedAddresses(t *testing.T) {
 		"169.254.169.254": false, "fe80::1": false, "fd00:ec2::254": false, "172.16.0.1": false, "192.168.1.1": false, "100.64.0.1": false, "0.0.0.0": false,
 		"::": false, "224.0.0.1": false, "255.255.255.255": false, "64:ff9b::a9fe:a9fe": false, "2002:7f00:1::": false, "198.18.0.1": false,
 	} {
-		if got := allowed(netip.MustParseAddr(address), office); got != want {
+		if got := delivery.Allowed(netip.MustParseAddr(address), office); got != want {
 			t.Errorf("%s: %v, want %v", address, got, want)
 		}
 	}

@@ -33,15 +33,13 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/delivery"
 	"rotunda/control/eventlog"
 	"rotunda/control/webhook/queue"
 	"rotunda/metrics"
 )
 
 const (
-	// settleTime is the grace period after startup during which nodes that have not been discovered yet are assumed to
-	// be alive.
-	settleTime = 10 * time.Second
 	// senderCheckEvery is how often a node checks that an endpoint's sender is still alive.
 	senderCheckEvery = time.Second
 	// BodyMax is the maximum size of a message body, in bytes.
@@ -79,9 +77,9 @@ type Config struct {
 
 // Hooks runs webhook delivery on this node.
 type Hooks struct {
-	cfg     Config
-	store   *store
-	started time.Time
+	cfg   Config
+	store *store
+	peers delivery.Peers // set by Run
 	// emptyAt records the shards that could not start because the log was empty and a backup might still be restored
 	// into it (see firstRevision). It maps each such shard to the last revision at which the log had no rooms.
 	emptyAt sync.Map
@@ -104,7 +102,7 @@ type target struct {
 }
 
 func newTarget(id string, t Target) *target {
-	return &target{Target: t, id: id, secrets: t.Secrets, client: newClient(t.Networks)}
+	return &target{Target: t, id: id, secrets: t.Secrets, client: delivery.NewClient(t.Networks, queue.ParallelMax)}
 }
 
 // New returns a Hooks with no configured endpoints. It panics if a required field of cfg is missing.
@@ -151,13 +149,13 @@ func (h *Hooks) notify() {
 }
 
 // Repair checks and repairs the webhook stream. Pass it in control.Config so that it runs with the other log repairs.
-func (h *Hooks) Repair(ctx context.Context) ([]string, error) { return h.store.replica.Repair(ctx) }
+func (h *Hooks) Repair(ctx context.Context) ([]string, error) { return h.store.Repair(ctx) }
 
 // Run delivers webhooks until ctx ends.
 func (h *Hooks) Run(ctx context.Context) error {
-	h.started = h.cfg.Now()
+	h.peers = delivery.Peers{Self: h.cfg.Node, Members: h.cfg.Members, Now: h.cfg.Now, Started: h.cfg.Now()}
 	g, gctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return h.store.run(gctx) })
+	g.Go(func() error { h.store.Run(gctx); return nil })
 	g.Go(func() error { return h.discoverResidencies(gctx) })
 	g.Go(func() error { return h.supervise(gctx, g) })
 	err := g.Wait()
@@ -177,7 +175,7 @@ type running struct {
 // supervise runs one goroutine for each shard of each endpoint that this node can send to.
 func (h *Hooks) supervise(ctx context.Context, g *errgroup.Group) error {
 	select {
-	case <-h.store.ready:
+	case <-h.store.Ready():
 	case <-ctx.Done():
 		return nil
 	}
@@ -217,7 +215,7 @@ func (h *Hooks) supervise(ctx context.Context, g *errgroup.Group) error {
 // shards returns the shards that this node can send, and two channels that are closed when that set may have changed.
 func (h *Hooks) shards() (want map[queue.ShardID]*target, reconfigured, changed <-chan struct{}) {
 	var created map[string]queue.Endpoint
-	changed = h.store.view(func(s *queue.State) { created = maps.Clone(s.Endpoints) })
+	changed = h.store.View(func(s *queue.State) { created = maps.Clone(s.Endpoints) })
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	maps.DeleteFunc(h.created, func(id string, _ *target) bool { _, still := created[id]; return !still })
@@ -300,19 +298,6 @@ func (h *Hooks) addResidency(f rotunda.Fence) {
 	}
 }
 
-// up reports whether this node considers the given node alive.
-func (h *Hooks) up(node rotunda.NodeID) bool {
-	if node == h.cfg.Node || h.cfg.Members == nil {
-		return true // a standalone node takes over only after the sender stops reporting
-	}
-	members := h.cfg.Members()
-	i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == node })
-	if i < 0 {
-		return h.cfg.Now().Sub(h.started) < settleTime
-	}
-	return members[i].State.Up() && members[i].State != rotunda.Suspect // treating a healthy node as down only causes duplicate messages
-}
-
 // runShard ensures that a shard has a sender until ctx ends. It claims the shard when possible and sends while this node
 // holds it.
 func (h *Hooks) runShard(ctx context.Context, id queue.ShardID, endpoint *target) {
@@ -320,11 +305,11 @@ func (h *Hooks) runShard(ctx context.Context, id queue.ShardID, endpoint *target
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		var shard queue.Shard
-		changed := h.store.view(func(s *queue.State) { shard = s.Shards[id] })
+		changed := h.store.View(func(s *queue.State) { shard = s.Shards[id] })
 		switch {
 		case shard.Sender == h.cfg.Node:
 			h.send(ctx, id, endpoint)
-		case shard.CanClaim(h.cfg.Now(), h.cfg.Node, h.up):
+		case shard.CanClaim(h.cfg.Now(), h.cfg.Node, h.peers.Up):
 			if err := h.claimShard(ctx, id); err == nil || errors.Is(err, errNoChange) {
 				continue
 			}
@@ -350,9 +335,9 @@ func (h *Hooks) claimShard(ctx context.Context, id queue.ShardID) error {
 	if revision, err = h.firstRevision(ctx, id, log, revision); err != nil {
 		return err
 	}
-	return h.store.write(ctx, func(s *queue.State, now time.Time) (f queue.Entry, err error) {
+	return h.store.Write(ctx, func(s *queue.State, now time.Time) (f queue.Entry, err error) {
 		shard, known := s.Shards[id]
-		if known && !shard.CanClaim(now, h.cfg.Node, h.up) {
+		if known && !shard.CanClaim(now, h.cfg.Node, h.peers.Up) {
 			return f, errNoChange
 		}
 		claim := queue.Shard{Sender: h.cfg.Node, ReportedAt: now, Log: log, UpTo: revision, Began: revision}
@@ -374,7 +359,7 @@ var errAwaitsRestore = errors.New("the log is empty and may be restored")
 // could then no longer be restored. If users create new rooms in that log instead, the shard starts from the last
 // revision at which the log was empty, so that no events are lost.
 func (h *Hooks) firstRevision(ctx context.Context, id queue.ShardID, log string, revision uint64) (uint64, error) {
-	if h.store.replica.At().Seq == 0 && h.cfg.Rooms.LogReplaced(log) {
+	if h.store.Empty() && h.cfg.Rooms.LogReplaced(log) {
 		rooms, err := h.cfg.Rooms.RoomsNow(ctx)
 		if err != nil {
 			return 0, err
@@ -395,7 +380,7 @@ var errStop = errors.New("stop")
 
 // revision returns the log's current revision.
 func (h *Hooks) revision(ctx context.Context) (revision uint64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, delivery.WriteTimeout)
 	defer cancel()
 	err = h.cfg.Rooms.Order(ctx, eventlog.Newest, func(upTo uint64, _ []eventlog.Head) error {
 		revision = upTo
@@ -415,7 +400,7 @@ const retainFor = 24 * time.Hour
 // control.Config to postpone the compaction of those events.
 func (h *Hooks) DeliveryPending(ctx context.Context, room rotunda.RoomID, upTo uint64) bool {
 	shards := map[queue.ShardID]queue.Shard{}
-	h.store.view(func(s *queue.State) {
+	h.store.View(func(s *queue.State) {
 		for id, l := range s.Shards {
 			if room.Fenced() == (len(id.Residency()) > 0) && !l.Ended && h.cfg.Now().Sub(l.ReportedAt) < retainFor {
 				shards[id] = l

@@ -56,6 +56,7 @@ func (c Config) check() Problems {
 	c.checkGeoIP(k)
 	c.checkAutoscale(k)
 	c.checkWebhooks(k)
+	c.checkPush(k)
 	c.Branding.parse(k)
 	for _, region := range slices.Sorted(maps.Keys(c.WAN)) {
 		key := "wan." + string(region)

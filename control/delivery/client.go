@@ -1,0 +1,75 @@
+package delivery
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"strconv"
+	"syscall"
+	"time"
+)
+
+// ResponseTimeout is the timeout for a request.
+const ResponseTimeout = 20 * time.Second
+
+// ErrPrivate means that the endpoint's host resolves to a private address outside its configured networks.
+var ErrPrivate = errors.New("private address outside the configured networks")
+
+// reservedNetworks lists non-public networks in addition to those that netip classifies as private, local or multicast.
+var reservedNetworks = []netip.Prefix{
+	netip.MustParsePrefix("0.0.0.0/8"), netip.MustParsePrefix("100.64.0.0/10"), netip.MustParsePrefix("192.0.0.0/24"), netip.MustParsePrefix("198.18.0.0/15"),
+	netip.MustParsePrefix("240.0.0.0/4"), netip.MustParsePrefix("64:ff9b::/96"), netip.MustParsePrefix("64:ff9b:1::/48"), netip.MustParsePrefix("2002::/16"),
+	netip.MustParsePrefix("2001::/32"), netip.MustParsePrefix("fec0::/10"),
+}
+
+// Allowed reports whether a is a public address or belongs to one of the given networks.
+func Allowed(a netip.Addr, networks []netip.Prefix) bool {
+	a = a.Unmap().WithZone("")
+	for _, n := range networks {
+		if n.Contains(a) {
+			return true
+		}
+	}
+	for _, n := range reservedNetworks {
+		if n.Contains(a) {
+			return false
+		}
+	}
+	return a.IsGlobalUnicast() && !a.IsPrivate()
+}
+
+// NewClient returns a client for up to parallel concurrent requests per host. It follows no redirects, uses no proxy
+// and dials only allowed addresses. The address is checked after name resolution, so DNS cannot bypass the check.
+func NewClient(networks []netip.Prefix, parallel int) *http.Client {
+	dialer := &net.Dialer{Timeout: ResponseTimeout, Control: func(_, address string, _ syscall.RawConn) error {
+		a, err := netip.ParseAddrPort(address)
+		if err != nil {
+			return err
+		}
+		if !Allowed(a.Addr(), networks) {
+			return fmt.Errorf("%s: %w", a.Addr(), ErrPrivate)
+		}
+		return nil
+	}}
+	return &http.Client{
+		Timeout:       ResponseTimeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{
+			DialContext: dialer.DialContext, TLSHandshakeTimeout: ResponseTimeout, MaxIdleConnsPerHost: parallel, IdleConnTimeout: 90 * time.Second,
+			ForceAttemptHTTP2: true, MaxResponseHeaderBytes: 64 << 10,
+		},
+	}
+}
+
+// RetryAfter parses a Retry-After header, which holds seconds or a date (RFC 9110 §10.2.3).
+func RetryAfter(s string, now time.Time) time.Duration {
+	if n, err := strconv.ParseUint(s, 10, 31); err == nil {
+		return time.Duration(n) * time.Second
+	}
+	if at, err := http.ParseTime(s); err == nil {
+		return max(0, at.Sub(now))
+	}
+	return 0
+}

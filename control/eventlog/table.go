@@ -1,0 +1,116 @@
+package eventlog
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// Limits of a Table, inclusive.
+const (
+	RowsMax = 100  // rows that one Get reads or one Update writes
+	ScanMax = 1000 // rows that one Scan returns
+)
+
+// Row is a key of a Table and its value.
+type Row struct {
+	Key     string
+	Value   []byte
+	Version int64 // changes with every write; 0 if the row does not exist
+}
+
+// Update is an atomic change of a Table. A key may appear only once in Put and Delete together.
+type Update struct {
+	If     []Row // the update applies only if these rows still have these versions
+	Put    []Row
+	Delete []string
+}
+
+// Check returns an error wrapping ErrTooLarge if u has too many rows.
+func (u Update) Check() error {
+	if n := max(len(u.If), len(u.Put)+len(u.Delete)); n > RowsMax {
+		return fmt.Errorf("update of %d rows, at most %d: %w", n, RowsMax, ErrTooLarge)
+	}
+	return nil
+}
+
+// Table is an ordered key-value table that is stored, replicated and backed up with a stream. It has no history, and
+// nodes read it on demand, so it suits data that is too large to keep in every node's memory. Reads see every update
+// that was acknowledged before the call. Errors wrap the same values as those of Log.
+type Table interface {
+	// Get returns one row for each of up to RowsMax keys, in the same order and from a single revision.
+	Get(ctx context.Context, keys ...string) ([]Row, error)
+	// Scan returns up to limit (1 to ScanMax) rows whose keys have the prefix and sort after the key after, in ascending
+	// order.
+	Scan(ctx context.Context, prefix, after string, limit int) ([]Row, error)
+	// Update applies u. The error wraps ErrConflict if a row in u.If has changed.
+	Update(ctx context.Context, u Update) error
+}
+
+// MemoryTable is a Table for tests. The zero value is an empty table.
+type MemoryTable struct {
+	mu      sync.Mutex // guards the rest
+	rows    map[string]Row
+	sorted  []string // the keys of rows; nil after a change
+	version int64
+}
+
+// Get implements Table.
+func (t *MemoryTable) Get(_ context.Context, keys ...string) ([]Row, error) {
+	if len(keys) > RowsMax {
+		return nil, ErrTooLarge
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	rows := make([]Row, len(keys))
+	for i, key := range keys {
+		rows[i] = t.rows[key]
+		rows[i].Key = key
+	}
+	return rows, nil
+}
+
+// Scan implements Table.
+func (t *MemoryTable) Scan(_ context.Context, prefix, after string, limit int) (rows []Row, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.sorted == nil {
+		for key := range t.rows {
+			t.sorted = append(t.sorted, key)
+		}
+		slices.Sort(t.sorted)
+	}
+	first, _ := slices.BinarySearch(t.sorted, max(prefix, after+"\x00"))
+	for _, key := range t.sorted[first:] {
+		if len(rows) == limit || !strings.HasPrefix(key, prefix) {
+			break
+		}
+		rows = append(rows, t.rows[key])
+	}
+	return rows, nil
+}
+
+// Update implements Table.
+func (t *MemoryTable) Update(_ context.Context, u Update) error {
+	if err := u.Check(); err != nil {
+		return err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if slices.ContainsFunc(u.If, func(r Row) bool { return t.rows[r.Key].Version != r.Version }) {
+		return ErrConflict
+	}
+	if t.rows == nil {
+		t.rows = map[string]Row{}
+	}
+	t.version, t.sorted = t.version+1, nil
+	for _, r := range u.Put {
+		t.rows[r.Key] = Row{Key: r.Key, Value: slices.Clone(r.Value), Version: t.version}
+	}
+	for _, key := range u.Delete {
+		delete(t.rows, key)
+	}
+	return nil
+}
