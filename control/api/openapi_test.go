@@ -61,6 +61,7 @@ func TestOpenAPIListsEveryCall(t *testing.T) {
 		"/v1/rooms/{room}/whip": "post", "/v1/rooms/{room}/whip/{session}": "delete patch", "/v1/rooms/{room}/listen.opus": "get",
 		"/v1/rooms/{room}/whep": "post", "/v1/rooms/{room}/whep/{session}": "delete patch",
 		"/v1/ping": "get", "/v1/openapi.json": "get",
+		"/v1/rooms/{room}/repeat": "delete put", "/v1/rooms/{room}/next": "get",
 		"/v1/rooms/{room}/admission": "patch", "/v1/rooms/{room}/refresh": "post", "/v1/rooms/{room}/lock": "delete put", "/v1/rooms/{room}/invitations": "post",
 		"/v1/rooms/{room}/invitations/{user}/accept": "post", "/v1/rooms/{room}/invitations/{user}/decline": "post",
 		"/v1/rooms/{room}/participants/{user}/warn": "post", "/v1/rooms/{room}/bans/{user}": "delete", "/v1/rooms/{room}/reactions": "post",

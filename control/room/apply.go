@@ -15,6 +15,9 @@ func (s *State) Apply(e Event) {
 	if e.Fact {
 		s.adopt(e.ID)
 	}
+	if s.applyPreparedRecording(e) {
+		return
+	}
 	switch e.Type {
 	case EventCreated:
 		s.applyCreated(e)
