@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { placeOf } from "../src/client/core/place.ts";
-import { afterPause, linesOf, momentOf, placeOfMoment, type Recorded, timeOf } from "../src/client/core/recorded.ts";
+import { afterPause, momentOf, placeOfMoment, type Recorded, timeOf } from "../src/client/core/recorded.ts";
 
 const recorded: Recorded = {
   began: "2026-03-04T05:06:07.500Z",
@@ -49,13 +49,4 @@ test("a withdrawal link does not sign anyone in", () => {
   const old = { sub: "g_bob", room: "tides", role: "listener", name: "Бob?>" };
   for (const token of ["withdraw.g_bob.KEY", jwt(old)]) assert.deepEqual([read(token).token, read(token).withdrawal], [null, token]);
   for (const token of [jwt({ ...old, iat: 1 }), jwt({ ...old, sub: "u17" }), "nonsense"]) assert.deepEqual([read(token).token, read(token).withdrawal], [token, undefined]);
-});
-
-test("a chapter is listed before a turn that starts at the same time", () => {
-  assert.deepEqual(linesOf(recorded), [
-    { from: 0, chapter: "Tides" },
-    { from: 0, talks: "Ada" },
-    { from: 14, talks: "bob" },
-    { from: 20, chapter: "Questions" },
-  ]);
 });

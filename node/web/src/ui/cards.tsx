@@ -1,10 +1,11 @@
 import type { ComponentChildren, JSX } from "preact";
 import type { Summary } from "../client/core/api.ts";
-import { ago, text, when } from "../text/text.ts";
+import "../style/lists.css";
+import { ago, day, text, when } from "../text/text.ts";
 import { Avatar } from "./avatar.tsx";
 import { CalendarLink } from "./calendar.tsx";
-import { useApp, useNow } from "./hooks.ts";
-import { Lock } from "./icons.tsx";
+import { useApp, useNow, useStore } from "./hooks.ts";
+import { Lock, Play } from "./icons.tsx";
 import { Waiting } from "./wait.tsx";
 
 /** RoomLink makes the whole card one real link, so that screen readers, new tabs and long-press sharing work. */
@@ -85,17 +86,55 @@ export function ComingCard({ room }: { room: Summary }): JSX.Element {
   );
 }
 
-/** PastCard shows an ended room. It is not a link. */
-export function PastCard({ room }: { room: Summary }): JSX.Element {
-  const now = useNow(30_000);
+/** ReplayCard shows an ended room whose recording the user can play. */
+export function ReplayCard({ room }: { room: Summary }): JSX.Element {
   return (
-    <>
-      <Avatar user={room.host} name={room.hostName || room.host} size="small" />
+    <EndedCard room={room} status={day(room.startedAt ?? room.endedAt)}>
+      <span class="card-replay">
+        <Play />
+        {text.recording.hear}
+        {!room.replay && <span class="soft"> · {text.lists.unpublished}</span>}
+      </span>
+      <Tags tags={room.tags} />
+    </EndedCard>
+  );
+}
+
+/** PastCard shows an ended room. It mentions a recording only if that is public or the user's own. */
+function PastCard({ room }: { room: Summary }): JSX.Element {
+  const now = useNow(30_000);
+  const { identity } = useStore(useApp().state);
+  if (room.replay || (room.recorded && identity?.user === (room.recordingOwner ?? room.host))) return <ReplayCard room={room} />;
+  return <EndedCard room={room} status={room.cancelled ? text.schedule.cancelled : text.lobby.endedAgo({ ago: ago(room.endedAt, now) })} />;
+}
+
+function EndedCard({ room, status, children }: { room: Summary; status: string; children?: ComponentChildren }): JSX.Element {
+  const host = room.hostName || room.host;
+  return (
+    <RoomLink room={room.id}>
+      <Avatar user={room.host} name={host} />
       <span class="card-words">
         <bdi class="card-title">{room.title}</bdi>
-        <span class="soft">{text.lobby.endedAgo({ ago: ago(room.endedAt, now) })}</span>
+        <span class="soft">
+          <bdi>{host}</bdi> · {status}
+          {room.visibility && ` · ${text.admission[room.visibility]}`}
+        </span>
+        {children}
       </span>
-    </>
+    </RoomLink>
+  );
+}
+
+/** Cards lists rooms in any state. */
+export function Cards({ rooms }: { rooms: readonly Summary[] }): JSX.Element {
+  return (
+    <ul class="rooms">
+      {rooms.map((room) => (
+        <li key={room.id} class={room.state === "scheduled" ? "card-with" : undefined} data-room={room.state === "live" ? room.id : undefined}>
+          {room.state === "live" ? <LiveCard room={room} /> : room.state === "scheduled" ? <ComingCard room={room} /> : <PastCard room={room} />}
+        </li>
+      ))}
+    </ul>
   );
 }
 

@@ -2,11 +2,11 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { View } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
-import { text } from "../text/text.ts";
+import { text, when } from "../text/text.ts";
 import { Farewell } from "./gone.tsx";
 import { useBusy, useLater } from "./hooks.ts";
 
-/** Ended is the screen of an ended room. It plays the recording. The host also sees a summary and can erase the room. */
+/** Ended is the screen of an ended room. If the user may play its recording, it is the replay page. The host also sees a summary and can erase the room. */
 export function Ended({ session, view }: { session: Session; view: View }): JSX.Element {
   const { recording } = view;
   const [revision, setRevision] = useState(0);
@@ -16,20 +16,24 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
   const speaks = !deleted && recording?.agreed.includes(session.me ?? "");
   const replay = useLater(playable === true, () => import("./replay.tsx"));
   const summary = useLater(view.host === session.me, () => import("./summary.tsx"));
+  const next = useLater(false, () => import("./ended-next.tsx"));
+  const actions = (
+    <>
+      {next && !playable && <next.EndedHost view={view} />}
+      {next && <next.ScheduleNext view={view} />}
+      {view.host === session.me && !view.cancelled && summary && <summary.RoomSummary view={view} />}
+      {deleted && <p class="soft">{text.recording.dropped}</p>}
+      {speaks && <Voice session={session} room={view.id} removed={() => setRevision(1)} />}
+      {view.host === session.me && <Erase session={session} />}
+    </>
+  );
+  if (view.cancelled) return <Farewell title={text.schedule.cancelled} lead={text.schedule.cancelledLead({ title: view.title, when: when(view.startsAt, Infinity) })} below={actions} />;
+  if (!playable) return <Farewell title={text.gone.ended} lead={`${view.title}. ${text.gone.endedLead}`} below={actions} />;
+  if (!replay) return <main class="room" aria-busy="true" />;
   return (
-    <Farewell
-      title={text.gone.ended}
-      lead={`${view.title}. ${text.gone.endedLead}`}
-      below={
-        <>
-          {view.host === session.me && summary && <summary.RoomSummary view={view} />}
-          {playable && replay && <replay.Replay session={session} view={view} owns={owns} revision={revision} deleted={() => setDeleted(true)} />}
-          {deleted && <p class="soft">{text.recording.dropped}</p>}
-          {speaks && <Voice session={session} room={view.id} removed={() => setRevision(1)} />}
-          {view.host === session.me && <Erase session={session} />}
-        </>
-      }
-    />
+    <replay.Replay session={session} view={view} owns={owns} revision={revision} deleted={() => setDeleted(true)}>
+      {actions}
+    </replay.Replay>
   );
 }
 

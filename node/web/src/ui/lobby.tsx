@@ -1,35 +1,38 @@
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { Listing } from "../client/core/api.ts";
-import type { ListState, RoomList } from "../client/room/lobby.ts";
+import type { Tab } from "../client/room/lobby.ts";
 import { count, language, text } from "../text/text.ts";
 import { Avatar } from "./avatar.tsx";
-import { ComingCard, LiveCard, PastCard } from "./cards.tsx";
+import { Cards } from "./cards.tsx";
 import { Dome, Mark } from "./dome.tsx";
 import { useApp, useLater, useStore, useTitle } from "./hooks.ts";
-import { Again, Plus } from "./icons.tsx";
+import { Plus } from "./icons.tsx";
 import { LanguageChoice } from "./language.tsx";
 import { Legal } from "./legal.tsx";
+import { Following, Mine, Replays } from "./lobby-tabs.tsx";
 import { Player } from "./player.tsx";
+import { ListStatus, More, type Rooms, useRooms } from "./room-list.tsx";
 
-/** The lobby looks again this often while somebody looks at it. */
-const refreshMs = 5_000;
 /** So long after the last letter a search begins. */
 const typingMs = 250;
 /** With more live rooms than this, what else there is comes before them: nobody gets to the end of a list that grows. */
 const longList = 30;
 /** Topics that are offered. */
 const tagsMax = 12;
+const tabs: readonly Tab[] = ["discover", "following", "replays", "mine"];
 
-/** Lobby lists the rooms that are live, those to come and those that have just ended. */
+/** Lobby lists live rooms, scheduled rooms and replays, and the rooms of the user and of the hosts they follow. */
 export function Lobby(): JSX.Element {
   const app = useApp();
   const { identity, door } = useStore(app.state);
   const [sheet, setSheet] = useState<"create" | "profile" | null>(null);
   const create = useLater(sheet === "create", () => import("./create.tsx"));
   const profile = useLater(sheet === "profile", () => import("./profile.tsx"));
-  const live = useRooms("live", 1);
-  const long = live.total > longList;
+  const { tab, tag, search } = useStore(app.lobby.wanted);
+  const live = useRooms((lobby) => lobby.list("live", [language, ...navigator.languages].slice(0, 8)), 1);
+  const long = tab === "discover" && live.total > longList;
+  const silent = useRef(false); // no room is live; a search does not change this, so that the search field stays in place
+  if (tag === "" && search === "" && live.rooms) silent.current = live.total === 0;
   useTitle(text.lobby.title);
   useLayoutEffect(() => window.scrollTo(0, app.lobby.scrolled), []);
   return (
@@ -55,7 +58,7 @@ export function Lobby(): JSX.Element {
         )}
       </header>
       <main>
-        <section class="hero">
+        <section class={silent.current ? "hero silent" : "hero"}>
           <Dome />
           <div class="hero-words">
             <h1>{text.lobby.headline}</h1>
@@ -66,10 +69,12 @@ export function Lobby(): JSX.Element {
             </button>
           </div>
         </section>
+        <Tabs />
         <Search live={live} />
-        {long && <Others folded />}
-        <Live {...live} />
-        {!long && <Others folded={false} />}
+        {tab === "discover" && <Discover live={live} long={long} />}
+        {tab === "following" && <Following />}
+        {tab === "replays" && <Replays />}
+        {tab === "mine" && <Mine />}
       </main>
       {!long && <Foot />}
       <Player />
@@ -88,52 +93,52 @@ function Foot(): JSX.Element {
   );
 }
 
-/** Others are the rooms that are not live, and the choice of a language: before a long list they are folded up. */
-function Others({ folded }: { folded: boolean }): JSX.Element {
+/** Tabs switches between the lobby's views. The search applies to all of them, and the topic only to the first. */
+function Tabs(): JSX.Element {
+  const { wanted } = useApp().lobby;
+  const { tab } = useStore(wanted);
   return (
-    <div class={folded ? "others folded" : "others"}>
-      <Upcoming folded={folded} />
-      <Ended folded={folded} />
-      {folded && <Foot />}
-    </div>
+    <nav class="lobby-tabs" aria-label={text.lists.label}>
+      {tabs.map((each) => (
+        <button key={each} type="button" aria-current={each === tab} onClick={() => wanted.set({ tab: each, tag: "" })}>
+          {text.lists[each]}
+        </button>
+      ))}
+    </nav>
   );
 }
 
-interface Rooms extends ListState {
-  list: RoomList;
-  look: () => void;
-}
-
-/** useRooms is a list of what is wanted, which is looked at again and again: where somebody reads it, and nowhere else. */
-function useRooms(state: NonNullable<Listing["state"]>, slower: number): Rooms {
-  const app = useApp();
-  useStore(app.lobby.wanted);
-  const list = app.lobby.list(state, [language, ...navigator.languages].slice(0, 8));
-  const shown = useStore(list.state);
-  const look = () => void list.refresh(state === "live" ? inSight() : undefined);
-  useEffect(() => {
-    look();
-    const timer = setInterval(() => {
-      if (document.visibilityState === "visible") look();
-    }, slower * refreshMs);
-    return () => clearInterval(timer);
-  }, [list]);
-  return { ...shown, list, look };
-}
-
-/** inSight are the live rooms whose cards can be seen. */
-function inSight(): ReadonlySet<string> {
-  const cards = [...document.querySelectorAll<HTMLElement>("[data-room]")].filter((card) => {
-    const { top, bottom } = card.getBoundingClientRect();
-    return bottom > 0 && top < window.innerHeight;
-  });
-  return new Set(cards.map((card) => card.dataset["room"] ?? ""));
+/** Discover lists the public rooms. If the list of live rooms is long, the others are collapsed and placed before it. */
+function Discover({ live, long }: { live: Rooms; long: boolean }): JSX.Element {
+  const { wanted } = useApp().lobby;
+  const upcoming = useRooms((lobby) => lobby.list("scheduled", []), 4);
+  const replays = useRooms((lobby) => lobby.ended(true), 8);
+  const ended = useRooms((lobby) => lobby.ended(false), 8);
+  const showReplays = () => {
+    wanted.set({ tab: "replays", tag: "" });
+    window.scrollTo(0, 0);
+  };
+  const others = (
+    <div class={long ? "others folded" : "others"}>
+      <Part id="upcoming" title={text.lobby.upcoming} rooms={upcoming} folded={long} more={[text.lobby.more, () => void upcoming.list.loadMore()]} />
+      <Part id="replays" title={text.lists.replays} rooms={replays} folded={long} more={[text.lists.allReplays, showReplays]} />
+      <Part id="ended" title={text.lobby.recent} rooms={ended} folded={long} />
+      {long && <Foot />}
+    </div>
+  );
+  return (
+    <>
+      {long && others}
+      <Live live={live} othersMatch={[upcoming, replays, ended].some(({ total }) => total > 0)} />
+      {!long && others}
+    </>
+  );
 }
 
 /** Search looks for rooms by words and topics, and says how many there are. */
 function Search({ live }: { live: Rooms }): JSX.Element | null {
   const app = useApp();
-  const { tag, search } = useStore(app.lobby.wanted);
+  const { tab, tag, search } = useStore(app.lobby.wanted);
   const [typed, type] = useState(search);
   const asked = useRef(search + tag);
   const own = useRef(search); // what was looked for from here last: the field has more by now, be it a space before the next word
@@ -151,9 +156,8 @@ function Search({ live }: { live: Rooms }): JSX.Element | null {
   useEffect(() => {
     if (!live.rooms || asked.current === search + tag) return;
     asked.current = search + tag;
-    app.say(text.lobby.found({ n: live.total }));
+    if (tab === "discover") app.say(text.lobby.found({ n: live.total }));
   }, [live.rooms, search, tag]);
-  if (live.rooms?.length === 0 && tag === "" && search === "" && typed === "") return null; // there is nothing to look for
   const tags = [...new Set([...(tag === "" ? [] : [tag]), ...(live.rooms ?? []).flatMap((room) => room.tags ?? [])])].slice(0, tagsMax);
   return (
     <search class="search">
@@ -161,7 +165,7 @@ function Search({ live }: { live: Rooms }): JSX.Element | null {
         <span class="hidden">{text.lobby.search}</span>
         <input type="search" placeholder={text.lobby.search} maxLength={100} enterkeyhint="search" value={typed} onInput={(event) => type(event.currentTarget.value)} />
       </label>
-      {tags.length > 0 && (
+      {tab === "discover" && tags.length > 0 && (
         <div class="tags" role="group" aria-label={text.lobby.topics}>
           {["", ...tags].map((each) => (
             <button key={each} type="button" class="tag" aria-pressed={each === tag} onClick={() => app.lobby.wanted.set({ tag: each })}>
@@ -174,45 +178,34 @@ function Search({ live }: { live: Rooms }): JSX.Element | null {
   );
 }
 
-function Live({ rooms, total, more, failed, list, look }: Rooms): JSX.Element {
+/** Live lists the live rooms. othersMatch reports whether another list has results for the search. */
+function Live({ live, othersMatch }: { live: Rooms; othersMatch: boolean }): JSX.Element {
+  const { rooms, total, more, failed, list } = live;
   return (
     <section class="live" aria-labelledby="live-now" aria-busy={rooms === null && !failed}>
       <h2 id="live-now">
         {text.lobby.live}
         {total > 0 && <span class="count">{count(total)}</span>}
       </h2>
-      {failed && (
-        <p class="notice" role="alert">
-          {text.lobby.unreachable}
-          <button type="button" class="link" onClick={look}>
-            <Again />
-            {text.lobby.refresh}
-          </button>
-        </p>
-      )}
-      {rooms?.length === 0 && !failed && <Nothing />}
-      {rooms === null && !failed && <Shimmer />}
-      <ul class="rooms">
-        {rooms?.map((room) => (
-          <li key={room.id} data-room={room.id}>
-            <LiveCard room={room} />
-          </li>
-        ))}
-      </ul>
+      <ListStatus {...live} />
+      {rooms?.length === 0 && !failed && <Nothing brief={othersMatch} />}
+      <Cards rooms={rooms ?? []} />
       {more && <More list={list} />}
     </section>
   );
 }
 
-/** Nothing says why there is no room, and leads on. */
-function Nothing(): JSX.Element {
+/** Nothing says why no live room is listed. If brief, it leaves the space to the search results of other lists. */
+function Nothing({ brief }: { brief: boolean }): JSX.Element {
   const app = useApp();
   const { tag, search } = useStore(app.lobby.wanted);
   const everything = tag === "" && search === "";
+  const reason = <p class="soft">{everything ? text.lobby.emptyLead : search === "" ? text.lobby.emptyTag : text.lobby.nothingLead({ search })}</p>;
+  if (brief && !everything) return reason;
   return (
-    <div class={everything ? "empty silent" : "empty"}>
+    <div class="empty">
       <p class="empty-title">{everything ? text.lobby.empty : text.lobby.nothing}</p>
-      <p class="soft">{everything ? text.lobby.emptyLead : search === "" ? text.lobby.emptyTag : text.lobby.nothingLead({ search })}</p>
+      {reason}
       {!everything && (
         <button type="button" class="plain" onClick={() => app.lobby.wanted.set({ tag: "", search: "" })}>
           {text.lobby.showAll}
@@ -222,73 +215,34 @@ function Nothing(): JSX.Element {
   );
 }
 
-/** More has a list grow before its end is reached, and by hand. Who presses it goes on with the first room that came. */
-function More({ list }: { list: RoomList }): JSX.Element {
-  const { rooms, failed } = useStore(list.state);
-  const button = useRef<HTMLButtonElement>(null);
-  useEffect(() => {
-    if (!button.current || failed) return;
-    const observer = new IntersectionObserver((seen) => seen.some(({ isIntersecting }) => isIntersecting) && void list.loadMore(), { rootMargin: "0px 0px 1200px 0px" });
-    observer.observe(button.current);
-    return () => observer.disconnect();
-  }, [list, rooms, failed]);
-  const press = async () => {
-    const last = button.current?.parentElement?.querySelector(".rooms > :last-child");
-    await list.loadMore();
-    requestAnimationFrame(() => last?.nextElementSibling?.querySelector("a")?.focus());
-  };
-  return (
-    <button ref={button} type="button" class="plain" onClick={() => void press()}>
-      {text.lobby.more}
-    </button>
-  );
+interface PartProps {
+  id: "upcoming" | "replays" | "ended";
+  title: string;
+  rooms: Rooms;
+  folded: boolean;
+  more?: [label: string, act: () => void]; // the button that is shown if there are further pages
 }
 
-function Upcoming({ folded }: { folded: boolean }): JSX.Element | null {
-  const { rooms, total, more, list } = useRooms("scheduled", 4);
-  if (!rooms || rooms.length === 0) return null;
-  return (
-    <Part id="upcoming" title={text.lobby.upcoming} total={total} folded={folded}>
-      <ul class="rooms">
-        {rooms.map((room) => (
-          <li key={room.id} class="card-with">
-            <ComingCard room={room} />
-          </li>
-        ))}
-      </ul>
-      {more && (
-        <button type="button" class="plain" onClick={() => void list.loadMore()}>
-          {text.lobby.more}
-        </button>
-      )}
-    </Part>
-  );
-}
-
-function Ended({ folded }: { folded: boolean }): JSX.Element | null {
-  const { rooms } = useRooms("ended", 8);
-  if (!rooms || rooms.length === 0) return null;
-  return (
-    <Part id="ended" title={text.lobby.recent} folded={folded} past>
-      <ul class="rooms">
-        {rooms.map((room) => (
-          <li key={room.id} class="card">
-            <PastCard room={room} />
-          </li>
-        ))}
-      </ul>
-    </Part>
-  );
-}
-
-function Part({ id, title, total = 0, folded, past = false, children }: { id: string; title: string; total?: number; folded: boolean; past?: boolean; children: JSX.Element | (JSX.Element | false)[] }): JSX.Element {
+/** Part is a list of rooms that are not live. It is omitted while it is empty. */
+function Part({ id, title, rooms, folded, more }: PartProps): JSX.Element | null {
+  if (!rooms.rooms?.length) return null;
   const name = (
     <>
       {title}
-      {folded && total > 0 && <span class="count">{count(total)}</span>}
+      {folded && more && <span class="count">{count(rooms.total)}</span>}
     </>
   );
-  const kind = past ? "live past" : "live";
+  const children = (
+    <>
+      <Cards rooms={rooms.rooms} />
+      {more && rooms.more && (
+        <button type="button" class="plain" onClick={more[1]}>
+          {more[0]}
+        </button>
+      )}
+    </>
+  );
+  const kind = id === "ended" ? "live past" : "live";
   if (folded) {
     return (
       <details class={kind}>
@@ -302,15 +256,5 @@ function Part({ id, title, total = 0, folded, past = false, children }: { id: st
       <h2 id={id}>{name}</h2>
       {children}
     </section>
-  );
-}
-
-function Shimmer(): JSX.Element {
-  return (
-    <div class="shimmer">
-      <p class="hidden">{text.lobby.loading}</p>
-      <span aria-hidden="true" />
-      <span aria-hidden="true" />
-    </div>
   );
 }

@@ -1,76 +1,139 @@
-import type { JSX, RefObject } from "preact";
-import { useState } from "preact/hooks";
-import type { Access, Recorded, RecordingEdit } from "../client/core/recorded.ts";
+import type { JSX } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { isPrivate } from "../client/core/place.ts";
+import type { Access, ChapterName, Recorded, RecordingEdit } from "../client/core/recorded.ts";
 import { timeOf } from "../client/core/recorded.ts";
+import { chaptersEdit, chaptersMax, chapterTitleMax, editable } from "../client/core/timeline.ts";
+import type { View } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
-import { span, text } from "../text/text.ts";
+import { day, span, text } from "../text/text.ts";
+import { Dialog } from "./dialog.tsx";
 import { useBusy } from "./hooks.ts";
+import { Cross, Plus } from "./icons.tsx";
 import { useShareOrigin } from "./share-origin.ts";
 
-interface Props {
-  session: Session;
-  recorded: Recorded;
-  player: RefObject<HTMLAudioElement | null>;
-  edited: (edit: RecordingEdit) => void;
+/** Editor saves the owner's edits. save resolves after the recording has been reloaded, and reports whether the edit was saved. */
+export interface Editor {
+  busy: boolean;
+  save: (edit: RecordingEdit) => Promise<boolean>;
 }
 
-/** RecordingEditor lets the owner trim a recording, name its chapters and set who may play it. */
-export function RecordingEditor({ session, recorded, player, edited }: Props): JSX.Element {
-  const origin = useShareOrigin();
-  const [busy, run] = useBusy();
-  const [chapters, setChapters] = useState<{ at: string; from: number; title: string }[] | null>(null); // null until the chapters are edited
-  const says = text.recording;
-  const now = () => player.current?.currentTime ?? 0;
-  const change = (edit: RecordingEdit) =>
-    void run(() => session.api.editRecording(edit)).then((done) => {
-      if (!done) return;
-      setChapters(null);
-      edited(edit);
-    });
-  const button = (label: string, act: () => void) => (
-    <button type="button" class="plain" disabled={busy} onClick={act}>
-      {label}
-    </button>
-  );
-  const listed = chapters ?? recorded.chapters;
-  const name = (i: number, title: string) => setChapters(listed.map((c, k) => (k === i ? { ...c, title } : c)));
-  const add = () => setChapters([...listed, { at: timeOf(recorded, now()), from: now(), title: "" }].sort((a, b) => a.from - b.from));
-  const save = () => {
-    const named = listed.filter(({ title }) => title.trim() !== "").map(({ at, title }) => ({ at, title }));
-    change({ chapters: named });
+interface ChapterEditorProps {
+  recorded: Recorded;
+  roomTitle: string;
+  position: number;
+  editor: Editor;
+  close: () => void;
+}
+
+/** ChapterEditor adds, renames and deletes chapters. It keeps the chapters that are outside the trim. */
+export function ChapterEditor({ recorded, roomTitle, position, editor, close }: ChapterEditorProps): JSX.Element {
+  const [all, setAll] = useState<readonly ChapterName[]>(recorded.allChapters ?? recorded.chapters);
+  const [focused, focus] = useState({ at: "" });
+  const form = useRef<HTMLFormElement>(null);
+  const shown = editable(recorded, all);
+  useEffect(() => form.current?.querySelector<HTMLElement>(`[data-at="${focused.at}"]`)?.focus(), [focused]);
+  const add = () => {
+    const from = Math.max(0, Math.min(position, recorded.duration - 1)); // a chapter at the very end would be empty
+    const existing = shown.find((chapter) => Math.round(chapter.from) === Math.round(from));
+    const at = existing?.at ?? timeOf(recorded, from);
+    if (!existing) setAll([...all, { at, title: "" }].sort((a, b) => Date.parse(a.at) - Date.parse(b.at)));
+    focus({ at });
+  };
+  const remove = (at: string) => {
+    setAll(all.filter((chapter) => chapter.at !== at));
+    focus({ at: "" });
+  };
+  const save = (event: Event) => {
+    event.preventDefault();
+    void editor.save(chaptersEdit(recorded, all, roomTitle)).then((saved) => saved && close());
   };
   return (
-    <details class="edition">
-      <summary>{says.edit}</summary>
-      <div class="stack">
-        <div class="actions centred">
-          {button(says.begin, () => change({ begins: timeOf(recorded, now()) }))}
-          {button(says.end, () => change({ ends: timeOf(recorded, now()) }))}
-          {recorded.cut && button(says.whole, () => change({ whole: true }))}
+    <form ref={form} class="chapter-editor" onSubmit={save}>
+      {shown.map(({ at, from, title }) => (
+        <div key={at} class="chapter-row">
+          <label class="field">
+            <span class="replay-time">{span(from)}</span>
+            <input data-at={at} dir="auto" maxLength={chapterTitleMax} value={title} onInput={({ currentTarget }) => setAll(all.map((each) => (each.at === at ? { at, title: currentTarget.value } : each)))} />
+          </label>
+          <button type="button" class="round quiet" aria-label={text.replay.deleteChapter({ position: span(from) })} onClick={() => remove(at)}>
+            <Cross />
+          </button>
         </div>
+      ))}
+      <button type="button" class="plain" data-at="" disabled={all.length >= chaptersMax} onClick={add}>
+        <Plus />
+        {text.recording.chapter}
+        <span class="soft">{span(position)}</span>
+      </button>
+      <div class="actions">
+        <button type="button" class="plain" onClick={close}>
+          {text.replay.cancel}
+        </button>
+        <button type="submit" class="primary" disabled={editor.busy}>
+          {text.create.save}
+        </button>
+      </div>
+    </form>
+  );
+}
+
+interface SettingsProps {
+  session: Session;
+  view: View;
+  recorded: Recorded | null; // null if there is no audio
+  editor: Editor;
+  deleted: () => void;
+}
+
+/** RecordingSettings lets the owner set who may play a recording, and delete it. */
+export function RecordingSettings({ session, view, recorded, editor, deleted }: SettingsProps): JSX.Element {
+  const origin = useShareOrigin();
+  const [asking, setAsking] = useState(false);
+  const [busy, run] = useBusy();
+  const says = text.recording;
+  const [saving, setSaving] = useState<Access | null>(null);
+  const setAccess = (access: Access) => {
+    setSaving(access);
+    void editor.save({ access }).then(() => setSaving(null));
+  };
+  const published = recorded?.access === "public";
+  return (
+    <section class="replay-panel edition" aria-labelledby="replay-yours">
+      <h2 id="replay-yours">{text.replay.yours}</h2>
+      {recorded && (
         <label class="field">
           {says.access}
-          <select disabled={busy} value={recorded.access} onChange={(e) => change({ access: e.currentTarget.value as Access })}>
+          <select value={saving ?? recorded.access} onChange={(event) => setAccess(event.currentTarget.value as Access)}>
             <option value="link">{says.byLink}</option>
-            <option value="public">{says.public}</option>
+            {!isPrivate(view.id) && <option value="public">{says.public}</option>}
             <option value="private">{says.private}</option>
           </select>
         </label>
-        {recorded.access === "public" && <a href={`${origin}/feeds/${encodeURIComponent(session.me ?? "")}.xml`}>{says.feed}</a>}
-        <fieldset class="stack">
-          <legend>{says.chapters}</legend>
-          {listed.map((chapter, i) => (
-            <label key={chapter.at} class="field">
-              {span(chapter.from)}
-              <input dir="auto" maxLength={120} value={chapter.title} onInput={(e) => name(i, e.currentTarget.value)} />
-            </label>
-          ))}
-          <div class="actions centred">
-            {button(says.chapter, add)}
-            {chapters && button(text.create.save, save)}
+      )}
+      {published && view.visibility !== "unlisted" && <p class="soft fine">{text.replay.listed}</p>}
+      {recorded?.expires && <p class="soft fine">{text.replay.until({ date: day(recorded.expires) })}</p>}
+      {published && (
+        <a class="link" href={`${origin}/feeds/${encodeURIComponent(session.me ?? "")}.xml`}>
+          {says.feed}
+        </a>
+      )}
+      <button type="button" class="plain danger-words" onClick={() => setAsking(true)}>
+        {says.drop}
+      </button>
+      {asking && (
+        <Dialog title={text.replay.deleteTitle} close={() => setAsking(false)}>
+          <p>{text.replay.deleteLead}</p>
+          <div class="actions">
+            <button type="button" class="plain" onClick={() => setAsking(false)}>
+              {text.replay.cancel}
+            </button>
+            <button type="button" class="danger" disabled={busy} onClick={() => void run(() => session.api.dropRecording()).then((done) => done && deleted())}>
+              {text.gone.eraseConfirm}
+            </button>
           </div>
-        </fieldset>
-      </div>
-    </details>
+        </Dialog>
+      )}
+    </section>
   );
 }

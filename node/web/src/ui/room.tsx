@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Phase } from "../client/core/line.ts";
 import { crowded } from "../client/core/line.ts";
 import type { News } from "../client/core/news.ts";
@@ -10,6 +10,7 @@ import { moderates, onStage } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { tell } from "../text/tell.ts";
 import { list, text, when } from "../text/text.ts";
+import { About } from "./about.tsx";
 import { Crowd } from "./crowd.tsx";
 import { Dock } from "./dock.tsx";
 import { Ended, Voice } from "./ended.tsx";
@@ -173,34 +174,6 @@ function PoorUplink({ session, view }: { session: Session; view: View }): JSX.El
     if (poor) app.say(text.connection.yoursPoor);
   }, [poor]);
   return poor ? <p class="held">{text.connection.yoursPoor}</p> : null;
-}
-
-/** About is what the host says of the room: two lines of it, so that the stage stays in sight, and the rest for whoever asks. */
-function About({ words }: { words: string }): JSX.Element {
-  const element = useRef<HTMLParagraphElement>(null);
-  const [more, setMore] = useState(false); // there is more than is shown
-  const [whole, setWhole] = useState(false);
-  useLayoutEffect(() => {
-    const { current } = element;
-    if (!current || whole) return;
-    const look = () => setMore(current.scrollHeight > current.clientHeight + 1);
-    const observer = new ResizeObserver(look);
-    observer.observe(current);
-    look();
-    return () => observer.disconnect();
-  }, [words, whole]);
-  return (
-    <>
-      <p ref={element} class={whole ? "about" : "about brief"} dir="auto">
-        {words}
-      </p>
-      {more && !whole && (
-        <button type="button" class="link" onClick={() => setWhole(true)}>
-          {text.lobby.more}
-        </button>
-      )}
-    </>
-  );
 }
 
 /** Facts are the small print under the title: host, who waits where the queue itself is not shown, the door, when it begins or ends, topics. */

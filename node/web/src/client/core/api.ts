@@ -31,6 +31,7 @@ export interface Summary {
   queue?: View["queue"];
   replay?: boolean; // it has a public replay
   recorded?: boolean; // it has a recording, whoever may play it
+  recordingOwner?: string; // omitted if it is the host
 }
 
 /** What a list of rooms is to have. Languages put live rooms into the order that suits somebody who speaks these. */

@@ -1,5 +1,5 @@
 /** A time range of a recording, in seconds from its start. */
-interface Span {
+export interface Span {
   from: number;
   until: number;
 }
@@ -10,10 +10,13 @@ export interface Turn extends Span {
   name?: string;
 }
 
-export interface Chapter {
-  from: number;
+export interface ChapterName {
   at: string; // wall-clock time
   title: string;
+}
+
+export interface Chapter extends ChapterName {
+  from: number;
 }
 
 /** Who may play a recording: anyone with the link, everyone, or only its owner. */
@@ -23,9 +26,13 @@ export type Access = "link" | "public" | "private";
 export interface Recorded {
   began: string; // wall-clock time of its start
   duration: number;
+  size?: number; // of the Ogg file, in bytes
+  expires?: string;
   access: Access;
   cut: boolean;
   chapters: Chapter[];
+  /** All chapters, including those outside the trim. Only the owner receives them, and older nodes do not send them. */
+  allChapters?: ChapterName[];
   pauses: Span[];
   /**
    * The silences that were removed, in file order. Each entry means that `length` seconds were removed at position
@@ -43,7 +50,7 @@ export interface RecordingEdit {
   ends?: string;
   whole?: boolean;
   access?: Access;
-  chapters?: { at: string; title: string }[];
+  chapters?: ChapterName[];
 }
 
 /** Seconds kept at each end of a skipped pause, so that speech does not start abruptly. */
@@ -65,23 +72,23 @@ export function timeOf(recorded: Recorded, place: number): string {
 }
 
 /**
+ * placeOfTime returns the position of a wall-clock time, which is in Unix milliseconds. It is 0 for a time before the
+ * start, and exceeds the duration for a time after the end.
+ */
+export function placeOfTime(recorded: Recorded, time: number): number {
+  let place = Math.max(0, time - Date.parse(recorded.began)) / 1000;
+  for (const { at, length } of recorded.skips ?? []) if (place > at) place = Math.max(at, place - length);
+  return place;
+}
+
+/**
  * placeOfMoment returns the position for a link's `?t=` parameter, which is in Unix seconds. It returns 0 if the
  * parameter is missing or outside the recording.
  */
 export function placeOfMoment(recorded: Recorded, search: string): number {
-  let place = Number(new URLSearchParams(search).get("t") ?? Number.NaN) - Date.parse(recorded.began) / 1000;
-  for (const { at, length } of recorded.skips ?? []) if (place > at) place = Math.max(at, place - length);
+  const place = placeOfTime(recorded, Number(new URLSearchParams(search).get("t") ?? Number.NaN) * 1000);
   return place > 0 && place < recorded.duration ? place : 0;
 }
 
 /** momentOf returns the query string that links to a position. */
 export const momentOf = (recorded: Recorded, place: number): string => `?t=${Math.floor(Date.parse(timeOf(recorded, place)) / 1000)}`;
-
-/** Line is one entry in a recording's index: a chapter, or the start of a speaker's turn. */
-export type Line = { from: number; chapter: string } | { from: number; talks: string };
-
-/** linesOf returns the chapters and turns in chronological order. */
-export function linesOf({ chapters, turns }: Recorded): Line[] {
-  const lines: Line[] = [...chapters.map(({ from, title }) => ({ from, chapter: title })), ...turns.map(({ from, name, user }) => ({ from, talks: name ?? user }))];
-  return lines.sort((a, b) => a.from - b.from || Number("talks" in a) - Number("talks" in b));
-}

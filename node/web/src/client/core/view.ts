@@ -58,6 +58,7 @@ export interface Pin {
   note: string;
   user: string;
   name: string;
+  at: string; // when it was proposed
   approved: boolean;
   place: number;
 }

@@ -3,11 +3,16 @@ import type { Page } from "../core/listing.ts";
 import { pagesWith, replaced, roomsOf } from "../core/listing.ts";
 import { Store } from "../core/store.ts";
 
-/** The page size of a listing, and the smaller one for ended rooms. */
+/** The page size of a listing, and the smaller one for previews such as "Just ended". */
 const pageSize = 30;
-const endedMax = 6;
+const previewSize = 6;
 /** How many lists are cached for back navigation. */
-const listsMax = 8;
+const listsMax = 12;
+/** The maximum number of hosts in one listing. */
+const hostsMax = 100;
+
+/** Tab is one of the lobby's views. */
+export type Tab = "discover" | "following" | "replays" | "mine";
 
 /** ListState is the displayed state of one list. */
 export interface ListState {
@@ -65,7 +70,7 @@ export class RoomList {
 
 /** Lobby keeps the user's search, lists and scroll position, so that they are restored on return from a room. */
 export class Lobby {
-  readonly wanted = new Store<{ tag: string; search: string }>({ tag: "", search: "" });
+  readonly wanted = new Store<{ tab: Tab; tag: string; search: string }>({ tab: "discover", tag: "", search: "" });
   scrolled = 0;
   readonly #api: Api;
   readonly #lists = new Map<string, RoomList>();
@@ -78,10 +83,34 @@ export class Lobby {
    * list returns the list of rooms in a state that match the current search. languages are the user's preferred
    * languages.
    */
-  list(state: NonNullable<Listing["state"]>, languages: readonly string[]): RoomList {
+  list(state: "live" | "scheduled", languages: readonly string[]): RoomList {
+    return this.#cached(state === "live" ? { state, languages } : { state });
+  }
+
+  /** ended returns the latest ended rooms that have a public replay, or those that have none. */
+  ended(replay: boolean, limit = previewSize): RoomList {
+    return this.#cached({ state: "ended", filter: [["replay", String(replay)]], limit });
+  }
+
+  /** replays returns all public replays. */
+  replays(): RoomList {
+    return this.ended(true, pageSize);
+  }
+
+  /** following returns the live rooms, scheduled rooms and replays of the last hostsMax of the hosts. There must be at least one. */
+  following(hosts: readonly string[]): RoomList {
+    return this.#cached({ filter: [["order", "agenda"], ...hosts.slice(-hostsMax).map((host): [string, string] => ["host", host])] });
+  }
+
+  /** mine returns the rooms of the current user. Each user has a separate cached list. */
+  mine(user: string): RoomList {
+    return this.#cached({ filter: [["order", "agenda"], ["mine", "true"]] }, user);
+  }
+
+  #cached(selection: Listing, user = ""): RoomList {
     const { tag, search } = this.wanted.value;
-    const listing: Listing = { state, tag, search, limit: state === "ended" ? endedMax : pageSize, ...(state === "live" ? { languages } : {}) };
-    const key = JSON.stringify(listing);
+    const listing: Listing = { tag, search, limit: pageSize, ...selection };
+    const key = JSON.stringify([listing, user]);
     const list = this.#lists.get(key) ?? new RoomList((cursor, known) => this.#api.rooms({ ...listing, cursor, known }));
     this.#lists.delete(key);
     this.#lists.set(key, list);
