@@ -7,6 +7,7 @@ import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
 import { Avatar } from "./avatar.tsx";
 import { Dialog } from "./dialog.tsx";
+import { FollowButton } from "./follow.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
 import { Flag, MicOff } from "./icons.tsx";
 
@@ -43,6 +44,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
           {warnings > 0 && <p class="soft">{text.person.warned({ n: warnings })}</p>}
         </div>
       </div>
+      {role === "host" && <FollowButton host={person.user} name={person.name} />}
       {joined && !self && onStage(role) && <Loudness session={session} user={person.user} />}
       {joined && !self && moderates(session.role) && outranks(session.role, role) && <Commands session={session} view={view} person={person} role={role} close={close} />}
       {!self && session.me !== undefined && (

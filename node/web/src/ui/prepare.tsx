@@ -5,6 +5,7 @@ import type { Session } from "../client/room/session.ts";
 import "../style/schedule.css";
 import { text } from "../text/text.ts";
 import { Dialog } from "./dialog.tsx";
+import { RemindButton } from "./follow.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
 import { Calendar } from "./icons.tsx";
 import { CancelChoices, ScheduleSheet } from "./planned.tsx";
@@ -36,6 +37,9 @@ function Prepare({ session, view }: { session: Session; view: View }): JSX.Eleme
       <details class="prepare fold" open={!joined}>
         <summary>{text.schedule.prepare}</summary>
         <div class="prepare-steps">
+          <div>
+            <RemindButton room={view.id} hosting />
+          </div>
           <SpeakerLink session={session} view={view} />
           {door?.record && <RecordSwitch session={session} view={view} />}
           <div class="share-link">
