@@ -84,7 +84,7 @@ export class App {
 
   /** go shows another place without loading the page again, so that the tap that led there still counts. */
   go(path: string, created: string | null = null): void {
-    if (this.state.value.place.room === null) this.lobby.scrolled = window.scrollY;
+    if (location.pathname === "/") this.lobby.scrolled = window.scrollY;
     history.pushState(null, "", path);
     this.state.set({ created });
     this.#arrive();

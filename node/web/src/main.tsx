@@ -15,7 +15,7 @@ function Page(): JSX.Element {
   const lobby = useLater(place.room === null, loadLobby);
   return (
     <>
-      {place.room === null ? lobby && <lobby.Lobby /> : place.withdrawal ? <Withdrawal room={place.room} token={place.withdrawal} /> : <Room key={`${place.room} ${visit}`} room={place.room} />}
+      {place.room === null ? (/^\/(u\/|transfer)/.test(location.pathname) ? <OtherPage /> : lobby && <lobby.Lobby />) : place.withdrawal ? <Withdrawal room={place.room} token={place.withdrawal} /> : <Room key={`${place.room} ${visit}`} room={place.room} />}
       {handoff && <Handoff key={handoff.from} {...handoff} />}
       <Notes answers />
       <p class="hidden" role="status" aria-live="polite">
@@ -29,6 +29,12 @@ function Page(): JSX.Element {
 function Handoff(props: { from: string; to: string }): JSX.Element | null {
   const part = useLater(true, () => import("./ui/handoff-offer.tsx"));
   return part && <part.HandoffOffer {...props} />;
+}
+
+/** OtherPage loads a host's page, or the page of a link that signs this device in. */
+function OtherPage(): JSX.Element | null {
+  const part = useLater(true, () => import("./ui/pages.tsx"));
+  return part && <part.OtherPage />;
 }
 
 /** Withdrawal loads the page of a withdrawal link. */

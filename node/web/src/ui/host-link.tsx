@@ -1,5 +1,15 @@
 import type { ComponentChildren, JSX } from "preact";
+import type { View } from "../client/core/view.ts";
 import { useApp } from "./hooks.ts";
+
+/**
+ * useHostPage reports whether a room should link to its host's page. Only a public room without regions appears there. Users
+ * on a live stage get no link, because leaving the screen turns their microphone off.
+ */
+export function useHostPage({ visibility = "public", regions, state, participants }: View): boolean {
+  const { identity } = useApp().state.value;
+  return visibility === "public" && !regions?.length && !(state === "live" && participants[identity?.user ?? ""]);
+}
 
 /** HostLink links to a host's page without reloading, so that a room keeps playing. */
 export function HostLink({ user, class: style, children }: { user: string; class?: string; children: ComponentChildren }): JSX.Element {

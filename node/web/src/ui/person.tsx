@@ -9,6 +9,7 @@ import { Avatar } from "./avatar.tsx";
 import { Dialog } from "./dialog.tsx";
 import { FollowButton } from "./follow.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
+import { HostLink, useHostPage } from "./host-link.tsx";
 import { Flag, MicOff } from "./icons.tsx";
 
 /** Longest reason, as the API has it. */
@@ -29,6 +30,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
   const bio = known.get(person.user)?.bio ?? "";
   const role = roleOf(view, person.user);
   const self = person.user === session.me;
+  const linked = useHostPage(view);
   const warnings = view.warnings[person.user]?.count ?? 0;
   return (
     <Dialog title={person.name} close={close}>
@@ -42,6 +44,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
             </p>
           )}
           {warnings > 0 && <p class="soft">{text.person.warned({ n: warnings })}</p>}
+          {linked && role === "host" && <HostLink user={person.user}>{text.hostPage.view}</HostLink>}
         </div>
       </div>
       {role === "host" && <FollowButton host={person.user} name={person.name} />}

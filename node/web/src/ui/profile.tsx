@@ -1,12 +1,15 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { OwnProfile } from "../client/core/api.ts";
+import { claimsOf, isGuest } from "../client/core/api.ts";
 import { isHeic } from "../client/core/picture.ts";
 import { Said } from "../client/core/problem.ts";
 import { text } from "../text/text.ts";
 import { Avatar } from "./avatar.tsx";
+import { SignOutSheet, TransferSheet } from "./devices.tsx";
 import { Dialog } from "./dialog.tsx";
-import { useApp, useBusy } from "./hooks.ts";
+import { useApp, useBusy, useStore } from "./hooks.ts";
+import { HostLink } from "./host-link.tsx";
 import { nameMax } from "./name.tsx";
 
 /** Side of the square that is uploaded, in pixels: as large as the node keeps it. */
@@ -16,6 +19,8 @@ const pictureSide = 256;
 export function ProfileSheet({ close }: { close: () => void }): JSX.Element {
   const app = useApp();
   const [profile, setProfile] = useState<OwnProfile | null>(null);
+  const { identity } = useStore(app.state);
+  const [sheet, open] = useState<"transfer" | "sign-out" | null>(null);
   const [busy, run] = useBusy();
   useEffect(() => {
     void app.attempt(async () => setProfile(await app.api.profile()));
@@ -44,6 +49,9 @@ export function ProfileSheet({ close }: { close: () => void }): JSX.Element {
       app.note(text.profile.kept);
     });
   };
+  if (sheet === "transfer") return <TransferSheet close={close} />;
+  if (sheet === "sign-out") return <SignOutSheet close={close} />;
+  const guest = identity && isGuest(identity.user) && claimsOf(identity.token).room === "";
   return (
     <Dialog title={text.profile.title} close={close}>
       {profile && (
@@ -82,6 +90,25 @@ export function ProfileSheet({ close }: { close: () => void }): JSX.Element {
             </button>
           </div>
         </form>
+      )}
+      {profile && (
+        <div class="stack">
+          {location.pathname === "/" && (
+            <HostLink user={profile.user} class="plain own-page">
+              {text.hostPage.own}
+            </HostLink>
+          )}
+          {guest && (
+            <>
+              <button type="button" class="plain" onClick={() => open("transfer")}>
+                {text.devices.add}
+              </button>
+              <button type="button" class="plain" onClick={() => open("sign-out")}>
+                {text.devices.signOut}
+              </button>
+            </>
+          )}
+        </div>
       )}
     </Dialog>
   );

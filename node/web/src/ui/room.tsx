@@ -16,6 +16,7 @@ import { Dock } from "./dock.tsx";
 import { Ended, Voice } from "./ended.tsx";
 import { Farewell } from "./gone.tsx";
 import { useApp, useLater, useNow, useStore, useTitle } from "./hooks.ts";
+import { HostLink, useHostPage } from "./host-link.tsx";
 import { Back, Lock, More, Share } from "./icons.tsx";
 import type { Sheet, Sheets } from "./menu.tsx";
 import type { Chosen } from "./person.tsx";
@@ -180,10 +181,12 @@ function PoorUplink({ session, view }: { session: Session; view: View }): JSX.El
 function Facts({ view, runs }: { view: View; runs: boolean }): JSX.Element {
   const now = useNow(20_000);
   const host = view.participants[view.host]?.name;
+  const hostedBy = host !== undefined && <bdi>{text.room.hostedBy({ host })}</bdi>;
+  const linked = useHostPage(view);
   return (
     <>
       <p class="facts soft">
-        {host !== undefined && <bdi>{text.room.hostedBy({ host })}</bdi>}
+        {hostedBy && (linked ? <HostLink user={view.host} class="soft">{hostedBy}</HostLink> : hostedBy)}
         {view.state === "scheduled" && view.startsAt && <span>{text.room.begins({ when: when(view.startsAt, now) })}</span>}
         {view.regions && view.regions.length > 0 && <span>{text.room.kept({ regions: list(view.regions) })}</span>}
         {view.visibility && view.visibility !== "public" && <span>{text.admission[view.visibility]}</span>}

@@ -64,7 +64,7 @@ export function SpeakerLink({ session, view, inSheet = false }: { session: Sessi
   );
 }
 
-function Link({ label, url, title, heading: Heading = "h3" }: { label: string; url: string; title: string; heading?: "h2" | "h3" }): JSX.Element {
+export function Link({ label, url, title, heading: Heading = "h3" }: { label: string; url: string; title: string; heading?: "h2" | "h3" }): JSX.Element {
   const copy = useCopy();
   const send = async () => {
     try {
@@ -96,7 +96,7 @@ function Link({ label, url, title, heading: Heading = "h3" }: { label: string; u
 }
 
 /** QR draws the link; what computes it comes only when somebody looks. */
-function QR({ url }: { url: string }): JSX.Element | null {
+export function QR({ url }: { url: string }): JSX.Element | null {
   const [code, setCode] = useState<{ size: number; path: string } | null>(null);
   useEffect(() => {
     let here = true;

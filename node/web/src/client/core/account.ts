@@ -1,0 +1,43 @@
+import type { Identity } from "./api.ts";
+import { readProblem } from "./problem.ts";
+
+/** A token that signs a guest in on another device. */
+export interface Transfer {
+  transfer: string;
+  expires: string;
+}
+
+/** call sends a request to the node that served the page, because no other node receives the guest's cookies. */
+async function call(method: string, path: string, token?: string, body?: unknown): Promise<Response> {
+  const headers = { ...(token ? { Authorization: `Bearer ${token}` } : {}), ...(body ? { "Content-Type": "application/json" } : {}) };
+  const response = await fetch(path, { method, headers, body: body ? JSON.stringify(body) : null, signal: AbortSignal.timeout(10_000) });
+  if (!response.ok) throw await readProblem(response);
+  return response;
+}
+
+/** createTransfer starts signing the guest in on another device. */
+export async function createTransfer(token: string): Promise<Transfer> {
+  return (await call("POST", "/v1/guests/transfers", token)).json() as Promise<Transfer>;
+}
+
+/** redeemTransfer signs this browser in as the guest who created the transfer. */
+export async function redeemTransfer(transfer: string): Promise<Identity> {
+  const { user, name, token } = (await (await call("POST", "/v1/guests/transfers/redeem", undefined, { transfer })).json()) as Identity;
+  return { user, name, token };
+}
+
+/** signOut deletes this browser's refresh token. If a bearer token is given, it first revokes the user's tokens on all devices. */
+export async function signOut(everywhere?: string): Promise<void> {
+  if (everywhere) await call("POST", "/v1/profile/sign-out", everywhere);
+  await call("DELETE", "/v1/guests/token");
+}
+
+/** transferLinkOf returns the link for another device. The token is in the fragment, which browsers do not send to servers. */
+export function transferLinkOf(origin: string, transfer: string): string {
+  return `${origin}/transfer#${transfer}`;
+}
+
+/** transferOf returns the token in a link's fragment, without any punctuation that a chat app has appended. It returns "" if there is none. */
+export function transferOf(hash: string): string {
+  return /^#([\w-]+\.[\w-]+\.[\w-]+)/.exec(hash)?.[1] ?? "";
+}

@@ -1,0 +1,19 @@
+import type { Profile, Summary } from "./api.ts";
+import { readProblem } from "./problem.ts";
+
+/** A host's profile and public rooms. */
+export interface Host extends Profile {
+  live: Summary[];
+  upcoming: Summary[];
+  replays: Summary[];
+  calendar: string; // path on any node
+  podcast?: string; // path on any node; absent if the mesh has no feeds
+}
+
+/** getHost returns the data of a host's page, or null if the user has no public rooms. segment is the user ID, encoded for a path. */
+export async function getHost(base: string, segment: string): Promise<Host | null> {
+  const response = await fetch(`${base}/v1/hosts/${segment}`, { signal: AbortSignal.timeout(10_000), cache: "no-store" });
+  if (response.status === 404 || response.status === 422) return null;
+  if (!response.ok) throw await readProblem(response);
+  return (await response.json()) as Host;
+}
