@@ -94,6 +94,7 @@ var accessBodies = map[string]string{
 	"POST ~/invitations": `{"user":"newcomer"}`, "PUT ~/participants/{user}/role": `{"role":"listener"}`, "POST ~/participants/{user}/warn": `{"reason":"Loud"}`,
 	"POST ~/pins": `{"url":"https://example.org/"}`, "PUT ~/pins/{pin}/place": `{"place":1}`, "POST ~/reactions": `{"emoji":"👏"}`,
 	"PUT ~/repeat": `{"rule":"weekly","timeZone":"UTC"}`, "POST ~/reports": `{"reason":"Spam"}`, "POST ~/rotation/extend": `{"by":10}`,
+	"POST ~/handoff": `{"to":"nosuchroom00"}`, "POST ~/handoff-requests": `{"from":"nosuchroom00"}`,
 	"PUT ~/speaker-link": `{"key":"a-key-for-the-link-for-speakers"}`, "POST ~/speaker-link": `{"key":"a-key-for-the-link-for-speakers"}`,
 }
 

@@ -60,6 +60,8 @@ func TestOpenAPIListsEveryCall(t *testing.T) {
 		"/v1/rooms/{room}/recording/download-token": "post", "/v1/rooms/{room}/recording/files/{name}": "get",
 		"/v1/rooms/{room}/whip": "post", "/v1/rooms/{room}/whip/{session}": "delete patch", "/v1/rooms/{room}/listen.opus": "get",
 		"/v1/rooms/{room}/whep": "post", "/v1/rooms/{room}/whep/{session}": "delete patch",
+		"/v1/rooms/{room}/backstage": "delete put", "/v1/rooms/{room}/handoff": "post", "/v1/rooms/{room}/handoff-requests": "post",
+		"/v1/rooms/{room}/handoff-requests/{user}": "get", "/v1/rooms/{room}/handoff-requests/{user}/accept": "post", "/v1/rooms/{room}/handoff-requests/{user}/decline": "post",
 		"/v1/ping": "get", "/v1/openapi.json": "get",
 		"/v1/rooms/{room}/repeat": "delete put", "/v1/rooms/{room}/next": "get",
 		"/v1/rooms/{room}/admission": "patch", "/v1/rooms/{room}/refresh": "post", "/v1/rooms/{room}/lock": "delete put", "/v1/rooms/{room}/invitations": "post",

@@ -14,6 +14,7 @@ import { useApp, useBusy, useStore } from "./hooks.ts";
 import { Door, Mic, Play } from "./icons.tsx";
 import type { Sheet } from "./menu.tsx";
 import { MicrophoneButton } from "./microphone.tsx";
+import { useConfirmedStart } from "./start.tsx";
 
 interface Props {
   session: Session;
@@ -24,6 +25,7 @@ interface Props {
 /** ScheduledDock is the control bar of a room that has not started. Users on stage can go backstage, and listeners can wait. */
 export function ScheduledDock({ session, view, open }: Props): JSX.Element {
   const { joined } = useStore(session.shown);
+  const { place } = useStore(useApp().state);
   const speaker = onStage(session.role);
   const inviter = view.invitations[session.me ?? ""]?.by;
   if (speaker && joined && view.backstage) return <Backstage session={session} view={view} open={open} />;
@@ -32,7 +34,7 @@ export function ScheduledDock({ session, view, open }: Props): JSX.Element {
     return (
       <div class="dock-row wraps">
         <SoundCheck session={session} />
-        {session.role === "host" && <Start session={session} />}
+        {session.role === "host" && <Start session={session} view={view} />}
         {session.role !== "host" && <RemindButton room={view.id} />}
         {calendar}
       </div>
@@ -45,7 +47,7 @@ export function ScheduledDock({ session, view, open }: Props): JSX.Element {
           <RemindButton room={view.id} />
           {calendar}
         </div>
-        <Join session={session} view={view} label={text.backstage.wait} />
+        <Join session={session} view={view} label={place.key === "" ? text.backstage.wait : text.backstage.join} />
       </>
     );
   }
@@ -93,7 +95,7 @@ function Backstage({ session, view, open }: Props): JSX.Element {
       </div>
       {session.role === "host" && (
         <div class="dock-row wraps">
-          <Start session={session} />
+          <Start session={session} view={view} />
         </div>
       )}
       <div class="dock-row">
@@ -120,7 +122,7 @@ function Meter({ session }: { session: Session }): JSX.Element {
 }
 
 /** SoundCheck takes a user who is on the stage of a scheduled room backstage. */
-export function SoundCheck({ session }: { session: Session }): JSX.Element {
+function SoundCheck({ session }: { session: Session }): JSX.Element {
   const [busy, run] = useBusy();
   const enter = () => {
     session.unlock();
@@ -134,7 +136,7 @@ export function SoundCheck({ session }: { session: Session }): JSX.Element {
   );
 }
 
-function Start({ session }: { session: Session }): JSX.Element {
+function Start({ session, view }: { session: Session; view: View }): JSX.Element {
   const [busy, run] = useBusy();
   const start = () => {
     session.unlock();
@@ -143,11 +145,15 @@ function Start({ session }: { session: Session }): JSX.Element {
       session.join();
     });
   };
+  const [press, confirmation] = useConfirmedStart(view, start);
   return (
-    <button type="button" class="primary grow" disabled={busy} onClick={start}>
-      <Play />
-      {text.room.start}
-    </button>
+    <>
+      <button type="button" class="primary grow" disabled={busy} onClick={press}>
+        <Play />
+        {text.room.start}
+      </button>
+      {confirmation}
+    </>
   );
 }
 

@@ -4,6 +4,7 @@ import type { RoomDetails } from "../client/core/api.ts";
 import { Problem } from "../client/core/problem.ts";
 import { suggestedStart } from "../client/core/repeat.ts";
 import type { RepeatRule, View } from "../client/core/view.ts";
+import { openBackstage } from "../client/room/backstage.ts";
 import { keepInvitation } from "../client/room/invitations.ts";
 import { nodeFor } from "../client/room/kept.ts";
 import { language, text } from "../text/text.ts";
@@ -28,6 +29,8 @@ export function Create({ close, previous }: { close: () => void; previous?: View
   const [name, setName] = useName();
   const [draft, setDraft] = useState<Draft>(previous ? draftOf(previous) : { ...blank, language });
   const [later, setLater] = useState(previous !== undefined);
+  const [soundCheck, setSoundCheck] = useState(false);
+  const checks = soundCheck && !later; // the room is scheduled for now, and its backstage is opened
   const [at, setAt] = useState(() => (previous ? localTime(suggestedStart(Date.parse(previous.startsAt ?? previous.startedAt ?? ""), app.clock.now)) : ""));
   const [rule, setRule] = useState<RepeatRule | "">("");
   const timeZone = ownTimeZone();
@@ -43,7 +46,7 @@ export function Create({ close, previous }: { close: () => void; previous?: View
     event.preventDefault();
     void run(async () => {
       await app.identify(name);
-      const schedule = later ? { startsAt: new Date(at).toISOString(), ...(rule !== "" && { repeat: { rule, timeZone } }) } : {};
+      const schedule = later ? { startsAt: new Date(at).toISOString(), ...(rule !== "" && { repeat: { rule, timeZone } }) } : checks ? { startsAt: new Date(app.clock.now).toISOString() } : {};
       const details = previous ? copied(previous, detailsOf(draft)) : detailsOf(draft);
       if (regions && within) app.route.move([nodeFor(regions, within)]);
       const key = visibility === "private" ? freshKey() : "";
@@ -55,6 +58,7 @@ export function Create({ close, previous }: { close: () => void; previous?: View
       setUnavailable(!room); // this stays in the form, because the outage outlasts a note
       if (!room) return;
       if (key !== "") keepInvitation(room.id, key);
+      if (checks) await app.attempt(() => openBackstage(app.api.of(room.id))); // after a failure, the room's page offers it again
       app.go(`/r/${room.id}`, later ? null : room.id);
     });
   };
@@ -78,6 +82,12 @@ export function Create({ close, previous }: { close: () => void; previous?: View
             <span>{text.create.later}</span>
           </label>
         </fieldset>
+        {!later && (
+          <label class="check">
+            <input type="checkbox" checked={soundCheck} onChange={(event) => setSoundCheck(event.currentTarget.checked)} />
+            <span>{text.backstage.first}</span>
+          </label>
+        )}
         {later && <StartField value={at} change={setAt} />}
         {later && <RepeatField value={rule} change={setRule} start={at} timeZone={timeZone} />}
         <NameField value={name} change={setName} />
@@ -87,7 +97,7 @@ export function Create({ close, previous }: { close: () => void; previous?: View
             {text.create.cancel}
           </button>
           <button type="submit" class="primary" disabled={busy}>
-            {later ? text.create.schedule : text.create.submit}
+            {later ? text.create.schedule : checks ? text.backstage.join : text.create.submit}
           </button>
         </div>
         <Legal />

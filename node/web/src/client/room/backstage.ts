@@ -1,11 +1,17 @@
+import type { RoomApi } from "../core/room-api.ts";
 import type { Session } from "./session.ts";
 
+/** openBackstage opens or extends the backstage of a scheduled room. */
+export function openBackstage(room: RoomApi): Promise<unknown> {
+  return room.send("PUT", "/backstage");
+}
+
 /**
- * enterBackstage opens or extends the backstage of a scheduled room, joins it, and connects the microphone muted. The
- * user must be on stage, and the caller has already unlocked playback.
+ * enterBackstage opens the backstage, joins it, and connects the microphone muted. The user must be on stage, and the
+ * caller has already unlocked playback.
  */
 export async function enterBackstage(session: Session): Promise<void> {
-  await session.api.send("PUT", "/backstage");
+  await openBackstage(session.api);
   if (!session.shown.value.joined) session.join();
   if (await opened(session)) await session.openMicrophone();
 }

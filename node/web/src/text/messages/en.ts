@@ -706,6 +706,7 @@ export default {
     liveMuted: "The room is live. Everyone will hear you when you unmute.",
     closed: "The sound check has ended.",
     first: "Do a sound check first",
+    join: "Go backstage",
   },
 
   handoff: {
