@@ -127,7 +127,7 @@ func (n *Node) admittedCardOf(id rotunda.RoomID) (preview.Preview, bool) {
 	if !ok || id.Fenced() || s.State != room.Scheduled && s.State != room.Live && s.State != room.Ended { // a summary that cannot be read has none
 		return preview.Preview{}, false
 	}
-	c := preview.Preview{Room: id, Title: s.Title, Host: s.HostName, State: s.State, Language: s.Language, OnStage: s.Speakers, Locked: s.Locked}
+	c := preview.Preview{Room: id, Title: s.Title, Host: s.HostName, State: s.State, Language: s.Language, OnStage: s.Speakers, Locked: s.Locked, Cancelled: s.Cancelled}
 	if s.StartsAt != nil {
 		c.StartsAt = s.StartsAt.UTC()
 	}
@@ -145,7 +145,7 @@ func (n *Node) replayCard(door *api.API) func(*http.Request, rotunda.RoomID) (pr
 			return preview.Preview{}, false
 		}
 		s, err := n.control.Load().Get(r.Context(), id)
-		if err != nil || s.Phase != room.Ended || s.Recording.Since.IsZero() || s.Recording.Edit.Access == room.AccessPrivate ||
+		if err != nil || s.Phase != room.Ended || s.Cancelled() || s.Recording.Since.IsZero() || s.Recording.Edit.Access == room.AccessPrivate ||
 			time.Since(s.EndedAt) > n.cfg.Recording.Retention() {
 			return preview.Preview{}, false
 		}

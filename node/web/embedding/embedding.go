@@ -81,7 +81,7 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 		Brand                         brand.Brand
 		Style                         template.CSS
 		Access                        template.URL // query string that grants access to a private room, including the '?'
-	}{c, link, c.Describe(), c.Invite(), string(textJSON), c.State == room.Live, c.State == room.Ended, text, s.Brand, template.CSS(css), template.URL(query)}); err != nil {
+	}{c, link, c.Describe(), c.Invite(), string(textJSON), c.State == room.Live, c.State == room.Ended && !c.Cancelled, text, s.Brand, template.CSS(css), template.URL(query)}); err != nil {
 		http.Error(w, "", http.StatusInternalServerError)
 		return
 	}

@@ -18,7 +18,7 @@ const node = "https://fra-1.example.org"
 func newHandler(pages ...string) http.Handler {
 	rooms := map[rotunda.RoomID]preview.Preview{
 		"tides": {Room: "tides", Title: `Tides & "<b>salt"`, Host: "Ada", State: room.Live, Language: "es"}, "over": {Room: "over", Title: "Over", State: room.Ended},
-		"later": {Room: "later", Title: "Later", State: room.Scheduled},
+		"later": {Room: "later", Title: "Later", State: room.Scheduled}, "off": {Room: "off", Title: "Off", State: room.Ended, Cancelled: true},
 	}
 	s := Server{Config{URL: node, Pages: pages, Look: func(id rotunda.RoomID) (preview.Preview, bool) { c, ok := rooms[id]; return c, ok }}}
 	s.Replay = func(_ *http.Request, id rotunda.RoomID) (preview.Preview, bool) {
@@ -57,6 +57,9 @@ func TestPlayer(t *testing.T) {
 		if p := a.Header().Get("Content-Security-Policy"); !strings.HasSuffix(p, "frame-ancestors https://blog.example.org https://*.example.net") || !strings.Contains(p, "script-src 'self' "+node+";") {
 			t.Errorf("Content-Security-Policy = %q, want the configured frame-ancestors and the node in script-src", p)
 		}
+	}
+	if body := get(h, "/embed/off").Body.String(); strings.Contains(body, "<audio") || !strings.Contains(body, ">Cancelled<") {
+		t.Errorf("a cancelled room must say so and have no player:\n%s", body)
 	}
 	if a := get(h, "/embed/later"); strings.Contains(a.Body.String(), "<audio") {
 		t.Error("there is a player for a room that has not begun")

@@ -25,33 +25,34 @@ type Preview struct {
 	OnStage   int
 	Listeners int // 0: nobody, or not known
 	Locked    bool
+	Cancelled bool    // the room ended without having started
 	Profile   Profile // zero, except for a host's page
 }
 
 // words are what a card says in one language. Each is a label before a figure or a name, so that no plural is needed.
 type words struct {
-	live, begins, ended, hosted, listening, onStage, locked, open string
+	live, begins, ended, hosted, listening, onStage, locked, open, cancelled string
 }
 
 // english is said where the room's language has no words here.
-var english = words{"Live now", "Starts {}", "This room has ended", "Hosted by {}", "Listening: {}", "On stage: {}", "Locked", "Open room"}
+var english = words{"Live now", "Starts {}", "This room has ended", "Hosted by {}", "Listening: {}", "On stage: {}", "Locked", "Open room", "Cancelled"}
 
 // wordsOf are the words in the languages of the web client, by primary subtag.
 func wordsOf(language string) words {
 	primary, _, _ := strings.Cut(strings.ToLower(language), "-")
 	switch primary {
 	case "es":
-		return words{"En directo", "Empieza {}", "Esta sala ha terminado", "Anfitrión: {}", "Escuchan: {}", "En el escenario: {}", "Cerrada", "Ir a la sala"}
+		return words{"En directo", "Empieza {}", "Esta sala ha terminado", "Anfitrión: {}", "Escuchan: {}", "En el escenario: {}", "Cerrada", "Ir a la sala", "Cancelada"}
 	case "pt":
-		return words{"Ao vivo", "Começa {}", "Esta sala terminou", "Anfitrião: {}", "Ouvindo: {}", "No palco: {}", "Trancada", "Ir para a sala"}
+		return words{"Ao vivo", "Começa {}", "Esta sala terminou", "Anfitrião: {}", "Ouvindo: {}", "No palco: {}", "Trancada", "Ir para a sala", "Cancelada"}
 	case "fr":
-		return words{"En direct", "Commence {}", "Ce salon est terminé", "Hôte : {}", "À l’écoute : {}", "Sur scène : {}", "Verrouillé", "Aller au salon"}
+		return words{"En direct", "Commence {}", "Ce salon est terminé", "Hôte : {}", "À l’écoute : {}", "Sur scène : {}", "Verrouillé", "Aller au salon", "Annulé"}
 	case "id":
-		return words{"Sedang langsung", "Mulai {}", "Ruang ini telah berakhir", "Host: {}", "Mendengarkan: {}", "Di panggung: {}", "Terkunci", "Buka ruang"}
+		return words{"Sedang langsung", "Mulai {}", "Ruang ini telah berakhir", "Host: {}", "Mendengarkan: {}", "Di panggung: {}", "Terkunci", "Buka ruang", "Dibatalkan"}
 	case "ar":
-		return words{"مباشر الآن", "تبدأ {}", "انتهت هذه الغرفة", "المضيف: {}", "المستمعون: {}", "على المنصة: {}", "مقفلة", "انتقل إلى الغرفة"}
+		return words{"مباشر الآن", "تبدأ {}", "انتهت هذه الغرفة", "المضيف: {}", "المستمعون: {}", "على المنصة: {}", "مقفلة", "انتقل إلى الغرفة", "أُلغيت"}
 	case "hi":
-		return words{"अभी लाइव", "शुरुआत: {}", "यह रूम समाप्त हुआ", "होस्ट: {}", "सुन रहे हैं: {}", "मंच पर: {}", "लॉक है", "रूम में जाएँ"}
+		return words{"अभी लाइव", "शुरुआत: {}", "यह रूम समाप्त हुआ", "होस्ट: {}", "सुन रहे हैं: {}", "मंच पर: {}", "लॉक है", "रूम में जाएँ", "रद्द"}
 	}
 	return english
 }
@@ -69,6 +70,9 @@ func (c Preview) state(w words) string {
 		}
 		return with(w.begins, c.StartsAt.UTC().Format("2006-01-02 15:04")+" UTC") // nobody knows where the reader is
 	case room.Ended:
+		if c.Cancelled {
+			return w.cancelled
+		}
 		return w.ended
 	}
 	panic("preview: unknown room state " + string(c.State))

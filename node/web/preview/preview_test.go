@@ -22,6 +22,7 @@ func TestDescribe(t *testing.T) {
 		{Preview{State: room.Scheduled, StartsAt: soon, Host: "Ada", OnStage: 1, Listeners: 4, Language: "es"}, "Empieza 2026-12-24 17:00 UTC · Anfitrión: \u2068Ada\u2069"},
 		{Preview{State: room.Scheduled}, "Starts …"},
 		{Preview{State: room.Ended, Host: "Ada", OnStage: 9, Listeners: 9, Language: "ar"}, "انتهت هذه الغرفة · المضيف: \u2068Ada\u2069"},
+		{Preview{State: room.Ended, Cancelled: true, Language: "fr"}, "Annulé"},
 		{Preview{State: room.Ended, Host: "Ada\u202e\u2069\n evil", Language: "xx"}, "This room has ended · Hosted by \u2068Ada evil\u2069"},
 	} {
 		if got := c.card.Describe(); got != c.want {
