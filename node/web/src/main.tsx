@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { render } from "preact";
+import { useEffect } from "preact/hooks";
 import { App } from "./app.ts";
 import { loadAllText, speak, wanted } from "./text/text.ts";
 import { AppContext, useApp, useLater, useStore } from "./ui/hooks.ts";
@@ -13,6 +14,10 @@ function Page(): JSX.Element {
   const app = useApp();
   const { place, announcement, visit, handoff } = useStore(app.state);
   const lobby = useLater(place.room === null, loadLobby);
+  // The lobby shows what the user follows, and any visit repairs a push subscription. A failure is retried on the next visit.
+  useEffect(() => {
+    if (place.room === null || globalThis.Notification?.permission === "granted") import("./notifications.ts").then((part) => part.notificationsOf(app), () => undefined);
+  }, [place.room]);
   return (
     <>
       {place.room === null ? (/^\/(u\/|transfer)/.test(location.pathname) ? <OtherPage /> : lobby && <lobby.Lobby />) : place.withdrawal ? <Withdrawal room={place.room} token={place.withdrawal} /> : <Room key={`${place.room} ${visit}`} room={place.room} />}

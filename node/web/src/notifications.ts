@@ -22,6 +22,7 @@ export function notificationsOf(app: App): Notifications {
     const { identity, language: next } = app.state.value;
     if (next !== language) void storage.update((saved) => ({ ...saved, language: next, product: productName() ?? "Rotunda" }));
     language = next;
+    if (!identity) user = "";
     if (!identity || identity.user === user || claimsOf(identity.token).room !== "") return; // a personal link is valid only in its room
     user = identity.user;
     created.refresh(identity).catch(() => (user = "")); // the cached lists stay, and the next change of state tries again

@@ -4,6 +4,7 @@ import type { App } from "../app.ts";
 import type { Transfer } from "../client/core/account.ts";
 import { createTransfer, signOut, transferLinkOf } from "../client/core/account.ts";
 import { Problem, Said } from "../client/core/problem.ts";
+import { notificationsOf } from "../notifications.ts";
 import "../style/devices.css";
 import { text } from "../text/text.ts";
 import { Dialog } from "./dialog.tsx";
@@ -67,6 +68,7 @@ export function SignOutSheet({ close }: { close: () => void }): JSX.Element {
       await signOut(everywhere ? await validToken(app) : undefined);
       app.background.stop();
       app.forget();
+      await notificationsOf(app).forget();
       close();
       app.note(text.devices.signedOut);
     });
