@@ -63,7 +63,7 @@ func (n *Node) serveWeb(ctx context.Context, door *api.API, feeds http.Handler) 
 		Refused: func(r *http.Request, q whip.Refusal) { n.refused(door, r, q) }, Page: n.serves, SessionBase: n.sessionBase,
 	})
 	mux := http.NewServeMux()
-	cards := preview.New(preview.Config{Brand: branding, URL: n.cfg.HTTP.Public(), Look: n.cardOf, Logger: n.logger})
+	cards := preview.New(preview.Config{Brand: branding, URL: n.cfg.HTTP.Public(), Look: (&replayPreviews{node: n}).lookup(ctx), Logger: n.logger})
 	frames := embedding.Server{Config: embedding.Config{Brand: branding, URL: n.cfg.HTTP.Public(), NodeURL: n.cfg.HTTP.URL, Pages: n.cfg.HTTP.Embed, Look: n.cardOf, Admitted: n.admittedCardOf, Replay: n.replayCard(door)}}
 	pages := web.Handler(branding, func(id rotunda.RoomID) string { return cards.Tags(id) + frames.Discovery(id) })
 	mux.Handle("/", pages)

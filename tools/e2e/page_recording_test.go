@@ -128,20 +128,22 @@ func (p *page) editRecording(other, speaker *page, url string) {
 	p.t.Helper()
 	recordingDuration(p) // waits for the player
 	from := recordingStart(p)
-	p.clickOn(`//summary[.="Edit recording"]`)
-	p.run(`(document.querySelector(".replay audio").currentTime = 2, true)`)
+	p.press("Edit chapters")
+	p.seekReplay(2)
 	p.press("Add chapter")
 	p.fill("0:02", "The moon <b>")
 	p.press("Save")
-	p.until("has a chapter of their own", `/0:02 The moon <b>/.test(document.querySelector(".turns")?.textContent)`, patience)
-	p.run(`(document.querySelector(".replay audio").currentTime = 2, true)`)
+	p.until("has a chapter of their own", `/0:02 The moon <b>/.test(document.querySelector(".chapters ol")?.textContent)`, patience)
+	p.replayIsAt(2)
+	p.press("Trim")
 	p.press("Start here")
+	p.press("Save")
 	p.waitForRecordingStart(from + 2000)
 	p.screen("edition")
 	moment := fmt.Sprintf("?raw&t=%d", int(recordingStart(p)/1000)+2)
 	other.open(url + moment)
 	other.until("is at the moment that the link names", `Math.abs(document.querySelector(".replay audio")?.currentTime - 2) <= 1.1 && document.querySelector(".replay audio").currentTime > 0`, patience)
-	other.until("sees the chapter", `/0:00 The moon <b>/.test(document.querySelector(".turns")?.textContent)`, patience)
+	other.until("sees the chapter", `/0:00 The moon <b>/.test(document.querySelector(".chapters ol")?.textContent)`, patience)
 	other.run(`(s => { s.value = "2"; s.dispatchEvent(new Event("change", { bubbles: true })); return true })(document.querySelector(".replay select"))`)
 	other.until("hears it twice as fast", `document.querySelector(".replay audio").playbackRate === 2`, patience)
 
@@ -219,10 +221,10 @@ func evalNumber(p *page, script string) float64 {
 func (p *page) replay(url string) {
 	p.t.Helper()
 	p.open(url + "?raw")
-	p.sees("Replay")
+	recordingDuration(p) // waits for the player
 	p.run(`(a => { a.crossOrigin = "anonymous"; a.load(); return true })(document.querySelector(".replay audio"))`) // the page may load from another node, and the test must read the audio
 	p.until("has the recording", `document.querySelector(".replay audio")?.duration > 2`, patience)
-	p.clickOn(`//h2[@id="replay"]`) // browsers block playback until a user gesture
+	p.clickOn(`//*[@id="replay"]`) // browsers block playback until a user gesture
 	p.run(`(a => { a.loop = true; a.currentTime = Math.max(0, a.duration - 8); a.play(); return true })(document.querySelector(".replay audio"))`)
 }
 

@@ -26,33 +26,48 @@ type Preview struct {
 	Listeners int // 0: nobody, or not known
 	Locked    bool
 	Cancelled bool    // the room ended without having started
+	Replay    Replay  // zero, except for an ended room with a recording
 	Profile   Profile // zero, except for a host's page
+}
+
+// Replay describes the recording of an ended room.
+type Replay struct {
+	Playable bool          // anyone with the link can play it
+	Length   time.Duration // 0 if unknown
+}
+
+// label returns a call to listen, such as "Listen · 59 min".
+func (r Replay) label(w words) string {
+	if r.Length == 0 {
+		return w.listen
+	}
+	return w.listen + " · " + with(w.minutes, strconv.Itoa(max(1, int(r.Length.Round(time.Minute)/time.Minute))))
 }
 
 // words are what a card says in one language. Each is a label before a figure or a name, so that no plural is needed.
 type words struct {
-	live, begins, ended, hosted, listening, onStage, locked, open, cancelled string
+	live, begins, ended, hosted, listening, onStage, locked, open, cancelled, listen, minutes string
 }
 
 // english is said where the room's language has no words here.
-var english = words{"Live now", "Starts {}", "This room has ended", "Hosted by {}", "Listening: {}", "On stage: {}", "Locked", "Open room", "Cancelled"}
+var english = words{"Live now", "Starts {}", "This room has ended", "Hosted by {}", "Listening: {}", "On stage: {}", "Locked", "Open room", "Cancelled", "Listen", "{} min"}
 
 // wordsOf are the words in the languages of the web client, by primary subtag.
 func wordsOf(language string) words {
 	primary, _, _ := strings.Cut(strings.ToLower(language), "-")
 	switch primary {
 	case "es":
-		return words{"En directo", "Empieza {}", "Esta sala ha terminado", "Anfitrión: {}", "Escuchan: {}", "En el escenario: {}", "Cerrada", "Ir a la sala", "Cancelada"}
+		return words{"En directo", "Empieza {}", "Esta sala ha terminado", "Anfitrión: {}", "Escuchan: {}", "En el escenario: {}", "Cerrada", "Ir a la sala", "Cancelada", "Escuchar", "{} min"}
 	case "pt":
-		return words{"Ao vivo", "Começa {}", "Esta sala terminou", "Anfitrião: {}", "Ouvindo: {}", "No palco: {}", "Trancada", "Ir para a sala", "Cancelada"}
+		return words{"Ao vivo", "Começa {}", "Esta sala terminou", "Anfitrião: {}", "Ouvindo: {}", "No palco: {}", "Trancada", "Ir para a sala", "Cancelada", "Ouvir", "{} min"}
 	case "fr":
-		return words{"En direct", "Commence {}", "Ce salon est terminé", "Hôte : {}", "À l’écoute : {}", "Sur scène : {}", "Verrouillé", "Aller au salon", "Annulé"}
+		return words{"En direct", "Commence {}", "Ce salon est terminé", "Hôte : {}", "À l’écoute : {}", "Sur scène : {}", "Verrouillé", "Aller au salon", "Annulé", "Écouter", "{} min"}
 	case "id":
-		return words{"Sedang langsung", "Mulai {}", "Ruang ini telah berakhir", "Host: {}", "Mendengarkan: {}", "Di panggung: {}", "Terkunci", "Buka ruang", "Dibatalkan"}
+		return words{"Sedang langsung", "Mulai {}", "Ruang ini telah berakhir", "Host: {}", "Mendengarkan: {}", "Di panggung: {}", "Terkunci", "Buka ruang", "Dibatalkan", "Dengarkan", "{} mnt"}
 	case "ar":
-		return words{"مباشر الآن", "تبدأ {}", "انتهت هذه الغرفة", "المضيف: {}", "المستمعون: {}", "على المنصة: {}", "مقفلة", "انتقل إلى الغرفة", "أُلغيت"}
+		return words{"مباشر الآن", "تبدأ {}", "انتهت هذه الغرفة", "المضيف: {}", "المستمعون: {}", "على المنصة: {}", "مقفلة", "انتقل إلى الغرفة", "أُلغيت", "استمع", "{} د"}
 	case "hi":
-		return words{"अभी लाइव", "शुरुआत: {}", "यह रूम समाप्त हुआ", "होस्ट: {}", "सुन रहे हैं: {}", "मंच पर: {}", "लॉक है", "रूम में जाएँ", "रद्द"}
+		return words{"अभी लाइव", "शुरुआत: {}", "यह रूम समाप्त हुआ", "होस्ट: {}", "सुन रहे हैं: {}", "मंच पर: {}", "लॉक है", "रूम में जाएँ", "रद्द", "सुनें", "{} मिनट"}
 	}
 	return english
 }
@@ -72,6 +87,9 @@ func (c Preview) state(w words) string {
 	case room.Ended:
 		if c.Cancelled {
 			return w.cancelled
+		}
+		if c.Replay.Playable {
+			return c.Replay.label(w)
 		}
 		return w.ended
 	}

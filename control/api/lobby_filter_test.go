@@ -1,0 +1,47 @@
+package api
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"rotunda/control/eventlog"
+)
+
+func TestLobbyFilters(t *testing.T) {
+	n := newNode(t, "us-east-1", new(eventlog.Memory), func(c *Config) { c.Recordings, c.Guests = &fakeRecordings{}, true })
+	ada, bob := bearer(t, "ada", nil), bearer(t, "bob", nil)
+	create := func(token, title, visibility string) string {
+		return "/v1/rooms/" + n.want(201, "POST", "/v1/rooms", token, fmt.Sprintf(`{"title":%q,"visibility":%q}`, title, visibility)).body["id"].(string)
+	}
+	publish := func(path string) string {
+		n.want(200, "POST", path+"/recording", ada, "")
+		n.want(200, "POST", path+"/end", ada, "")
+		n.want(200, "PATCH", path+"/recording", ada, `{"access":"public"}`)
+		return path
+	}
+	lists := func(query, token, want string) {
+		t.Helper()
+		waitFor(t, query+" lists "+want, func() bool { return titles(n.want(200, "GET", "/v1/rooms?"+query, token, "")) == want })
+	}
+	replay := publish(create(ada, "Replay", "public"))
+	create(ada, "Private", "private")
+	create(bob, "Live", "public")
+	lists("mine=true&order=agenda", ada, "Private Replay")
+	publish(create(ada, "Unlisted", "unlisted"))
+	lists("replay=true&q=unlisted", ada, "Unlisted")
+	lists("replay=true", "", "Replay")
+	lists("replay=false", bob, "Live")
+	lists("host=ada", bob, "Replay")
+
+	first := n.want(200, "GET", "/v1/rooms?host=ada&host=bob&order=agenda&limit=1", "", "")
+	second := n.want(200, "GET", strings.TrimSuffix(strings.TrimPrefix(first.header.Get("Link"), "<"), `>; rel="next"`), "", "")
+	if titles(first) != "Live" || titles(second) != "Replay" {
+		t.Errorf("the pages of two hosts list %q and %q, want Live and Replay", titles(first), titles(second))
+	}
+	n.want(401, "GET", "/v1/rooms?mine=true", "", "")
+	n.want(422, "GET", "/v1/rooms?order=agenda", ada, "")
+
+	n.want(200, "DELETE", replay+"/recording/agreement", ada, "") // the only speaker withdraws
+	lists("replay=true", "", "")
+}
