@@ -39,7 +39,9 @@ export function Room({ room }: { room: string }): JSX.Element {
       app.background.show(room, session, (news) => {
         if (news.is === "you-role" && news.role === "host") return open({ is: "host" });
         const words = tell(news);
-        if (quiet.has(news.is)) app.say(words);
+        // The queue and the dock show a new request. A note would cover it, unless they are out of view.
+        const queued = (news.is === "raised" || news.is === "pin-proposed") && innerHeight > 500 && session.shown.value.joined && !document.querySelector("dialog[open]");
+        if (queued || quiet.has(news.is)) app.say(words);
         else app.note(words);
       }),
     [session],

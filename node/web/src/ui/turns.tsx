@@ -7,6 +7,8 @@ import { useBusy, useNow } from "./hooks.ts";
 
 /** How much time the button labelled text.turns.addMinute adds to a turn. */
 const extendSeconds = 60;
+/** Longer names are shortened, so that the timer stays small on a phone. */
+const nameMax = 16;
 
 /** Turn says whose turn it is and how much of it is left, to everybody; hosts can go on to the next, or give more. */
 export function Turn({ session, view }: { session: Session; view: View }): JSX.Element | null {
@@ -15,7 +17,8 @@ export function Turn({ session, view }: { session: Session; view: View }): JSX.E
   const { rotation } = view;
   if (!rotation) return null;
   const time = span((Date.parse(rotation.until ?? "") - now) / 1000 || 0);
-  const name = view.participants[rotation.user]?.name ?? rotation.user;
+  const letters = [...(view.participants[rotation.user]?.name ?? rotation.user)];
+  const name = letters.length > nameMax ? `${letters.slice(0, nameMax - 1).join("")}…` : letters.join("");
   const words = rotation.user === "" ? text.turns.free : rotation.user === session.me ? text.turns.yours({ time }) : text.turns.left({ name, time });
   return (
     <section class={rotation.warned ? "turn timed ending" : "turn timed"} aria-label={text.turns.title}>
