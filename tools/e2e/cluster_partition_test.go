@@ -129,7 +129,7 @@ tokens: {signing_key: token.key, guests: true}
 	}
 	t.Cleanup(func() {
 		if t.Failed() {
-			_ = os.WriteFile(filepath.Join(artefacts(t), t.Name()+".log"), []byte(m.output.String()), 0o644)
+			keepOutput(t, m.output)
 		}
 	})
 	m.wait(t, nil) // the nodes end with the test
@@ -269,6 +269,18 @@ func cutInTwo(t *testing.T, r *trial) {
 
 	m.cut(2, false)
 	healed := time.Now()
+	until(t, "the node has rejoined the mesh", func() bool {
+		status := get(t, http.DefaultClient, "http://10.78.2.2:9090/readyz").body
+		return !strings.Contains(status, "isolated") && !strings.Contains(status, "control log")
+	})
+	// The cut lasts about as long as gossip needs to declare a node dead. If it did, the majority has ended the node's
+	// sessions, and plain WHIP and WHEP clients must reconnect.
+	if now, _ := ada.member(room, bob.User); !now.Live {
+		until(t, "Bob's node knows that his session has ended", func() bool { there, _ := bob.member(room, bob.User); return !there.Live })
+		bob.speak(room)
+		there = dan.chorus(room)
+		fmt.Println("the cut outlasted the failure detector, so Bob and Dan reconnected")
+	}
 	hear("both are heard again on this side", here, a, b)
 	hear("both are heard again on the other side", there, a, b)
 	fmt.Printf("healed_all_hear_all_ms %d\n", time.Since(healed).Milliseconds())
