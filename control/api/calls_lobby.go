@@ -24,7 +24,7 @@ type (
 		Tag           string     `query:"tag" maxLength:"128" example:"sea" doc:"Only rooms with this tag."`
 		Search        string     `query:"q" maxLength:"200" example:"tide" doc:"Only rooms whose title, tags or host name contain all of these words."`
 		External      string     `query:"externalId" maxLength:"512" example:"lesson-42" doc:"Only rooms with this external ID."`
-		Replay        string     `query:"replay" enum:"true,false" example:"true" doc:"Only rooms that have a public replay (true), or only rooms that have none (false)."`
+		Replay        string     `query:"replay" enum:"true,false" example:"true" doc:"Only rooms that have a public replay (true), or only rooms that have none (false). Both values omit cancelled rooms."`
 		Hosts         []string   `query:"host,explode" maxItems:"100" example:"[\"g_7h2k9m4p\"]" doc:"Only rooms of these hosts. Repeat the parameter for each host. A public replay belongs to the user who published it."`
 		Mine          bool       `query:"mine" example:"true" doc:"Only the caller's own rooms and recordings, including unlisted and private ones. Requires a token."`
 		Order         listOrder  `query:"order" enum:"suggested,agenda" example:"suggested" doc:"Sort order. suggested requires state=live and ranks rooms by the caller's languages, then by listener count, with some new rooms mixed in. agenda requires host or mine, and lists live, scheduled and ended rooms in that order; without mine, it omits ended rooms that have no public replay. By default, scheduled rooms are sorted soonest first and all others newest first."`

@@ -67,7 +67,7 @@ func (c Caller) owns(e *Entry) bool {
 func (q Query) passesFilter(e *Entry) bool {
 	f := q.filter
 	switch {
-	case f.Replay != nil && *f.Replay != q.hasReplay(e):
+	case f.Replay != nil && (e.Cancelled || *f.Replay != q.hasReplay(e)):
 		return false
 	case f.Mine && (!q.caller.owns(e) || e.erased()):
 		return false

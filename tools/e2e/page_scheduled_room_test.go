@@ -38,6 +38,7 @@ func TestScheduledRoom(t *testing.T) {
 
 	// She goes live, and Bob's page, which has been open all the time, may listen.
 	ada.press("Start room")
+	ada.press("Start now")
 	ada.until("is in her room", phase("live"), patience)
 	if now := strings.TrimPrefix(ada.location(), mesh.urls[0]); now != link {
 		t.Errorf("live, the room is at %s; planned, it was at %s", now, link)
@@ -130,7 +131,7 @@ func (p *page) callsOff(m *mesh) {
 	p.press("More")
 	p.press("Cancel room")
 	p.press("Yes, cancel this room")
-	p.sees("This room has ended")
+	p.sees("Cancelled")
 	p.run(`(localStorage.clear(), true)`) // the next form asks for a name, as the first one does
 }
 

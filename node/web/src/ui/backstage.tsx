@@ -29,7 +29,7 @@ export function ScheduledDock({ session, view, open }: Props): JSX.Element {
   const speaker = onStage(session.role);
   const inviter = view.invitations[session.me ?? ""]?.by;
   if (speaker && joined && view.backstage) return <Backstage session={session} view={view} open={open} />;
-  const calendar = <CalendarLink room={{ id: view.id, title: view.title, startsAt: view.startsAt ?? null, seq: view.seq, description: view.description ?? "" }} />;
+  const calendar = <CalendarLink room={view} />;
   if (speaker) {
     return (
       <div class="dock-row wraps">

@@ -81,7 +81,7 @@ export function ComingCard({ room }: { room: Summary }): JSX.Element {
           <Tags tags={room.tags} />
         </span>
       </RoomLink>
-      <CalendarLink room={{ id: room.id, title: room.title, startsAt: room.startsAt ?? null, seq: room.seq ?? 0, description: "" }} />
+      <CalendarLink room={room} />
     </>
   );
 }
