@@ -62,7 +62,7 @@ func TestRandomCommands(t *testing.T) {
 const decisionMax = 32
 
 // randomSteps is how many commands TestRandomRooms gives.
-const randomSteps, randomStepsShort = 250_000, 20_000
+const randomSteps, randomStepsShort = 250_000, 39_000
 
 // Many rooms, many commands: invariants after every event, and a clock that always gets somewhere.
 func TestRandomRooms(t *testing.T) {
@@ -347,8 +347,8 @@ func (d dice) roomCommand(s *State) Command {
 	places, cohosts, on := 2+d(6), d(4), d(2) == 0
 	requests, sanction := oneOf(d, Everyone, Everyone, Listed, Invited, Closed), oneOf(d, SanctionMute, SanctionRemove, SanctionBan)
 	askers := []rotunda.UserID{d.user(), d.user()}
-	if d(200) == 0 {
-		return oneOf[Command](d, End{}, End{}, HandOff{To: "other"}, Erase{}, Erase{Record: true})
+	if d(70) == 0 {
+		return oneOf[Command](d, End{}, HandOff{To: "other"}, Erase{}, Erase{Record: true})
 	}
 	return oneOf[Command](d,
 		Create{Title: title, Node: d.node()}, Start{}, Edit{Title: &title}, Edit{Mode: &mode}, Edit{Rules: &title}, Edit{Askers: &askers},
