@@ -1,6 +1,6 @@
 # Test and lint targets. The Makefile includes this file, so paths are relative to the repository root.
 
-.PHONY: check lint test test-system test-timing test-all thorough screens fuzz kills drill test-seaweedfs packages interop \
+.PHONY: check lint test test-system test-timing test-all thorough screens fuzz kills push-bench drill test-seaweedfs packages interop \
   compiled compiled-plain compiled-system test-timed test-computing test-go test-virtual test-raced test-counting \
   test-nodes test-parts test-sim test-web test-deploy test-e2e test-main-path test-other-e2e \
   plain-timed plain-computing system-timed system-computing
@@ -23,7 +23,7 @@ DRY_RUN := $(if $(findstring n,$(filter-out --%,$(firstword -$(MAKEFLAGS)))),-n)
 together = MAKEFLAGS= $(MAKE) $(DRY_RUN) --no-print-directory --output-sync=line $(MAKEOVERRIDES) -j$(1)
 
 # These packages only compute. The race detector would find nothing in them and makes them ten times slower.
-COMPUTING := . ./cascade/ask ./cascade/flood ./cascade/plan ./cascade/relay ./cascade/wire ./control/webhook/queue ./control/lobby ./control/room ./control/sanitize \
+COMPUTING := . ./cascade/ask ./cascade/flood ./cascade/plan ./cascade/relay ./cascade/wire ./control/webhook/queue ./control/push/jobs ./control/lobby ./control/room ./control/sanitize \
   ./node/internal/health ./node/web/preview ./node/client/console ./node/client/liveness ./node/rooms/desired ./node/media/egress ./node/media/ingest ./node/audio/jitter ./node/media/rtp ./node/media/srtp ./node/media/stun \
   ./node/audio/conversation ./node/audio/mix ./node/audio/opus/... ./node/audio/pcm ./node/recording/podcast ./node/rooms/presence ./node/recording/segment ./node/rooms/failover ./node/rooms/trace ./sim/...
 # These run whole nodes or play long audio, and the race detector makes them four times slower. They use it in
@@ -199,6 +199,12 @@ kills: build packages ## Kill nodes repeatedly and check that no decision, webho
 	$(GO) test ./control -count=1 -timeout 2h -v -run '^TestKilled$$' -kill.decisions 1000000 -kill.time $(KILLTIME)
 	$(GO) test ./control/webhook -count=1 -timeout 2h -v -run '^TestNothingIsLostUnderKills$$' -kill.events 1000000
 	cd tools && ENFORCE_TIMING=1 $(GO) test ./e2e -count=1 -timeout 2h -v -run '^TestRecordedRoomsLoseTheirHome$$' -kill.recorded 1000
+
+FOLLOWERS ?= 100000
+push-bench: build packages interop ## Notify FOLLOWERS followers through a mock push service while the sender is killed
+	@cd tools && $(GO) test -vet=off -c -o ../bin/push.test ./e2e
+	cd tools/e2e && E2E_INSIDE=1 ENFORCE_TIMING=1 ../apart ../../bin/push.test \
+	  -test.v -test.run '^TestFollowersAreNotifiedWhileTheSenderDies$$' -push.followers $(FOLLOWERS)
 
 # SEAWEEDFS is a directory that contains bin/weed. If it does not, micromamba installs conda-forge's build there.
 SEAWEEDFS ?= $(CURDIR)/bin/seaweedfs

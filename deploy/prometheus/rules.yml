@@ -271,6 +271,12 @@ groups:
         annotations:
           summary: "A webhook endpoint has accepted no messages from {{ $labels.instance }} for {{ $value | humanizeDuration }}"
           runbook: docs/runbooks/RotundaWebhookFails.md
+      - alert: RotundaPushStorageFull
+        expr: sum(increase(rotunda_push_storage_rejections_total[1h])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "Users cannot follow hosts or set reminders, because push.storage_mib has been reached"
+          runbook: docs/runbooks/RotundaPushStorageFull.md
       - alert: RotundaDiskFull
         expr: max by (instance) (rotunda_log_disk_full) > 0
         labels: {severity: page}

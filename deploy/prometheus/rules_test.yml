@@ -116,6 +116,18 @@ tests:
           - exp_labels: {severity: ticket, instance: a}
             exp_annotations: {summary: "A webhook endpoint has accepted no messages from a for 18m 0s", runbook: docs/runbooks/RotundaWebhookFails.md}
       - {eval_time: 35m, alertname: RotundaWebhookFails}
+  - name: followers
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_push_storage_rejections_total{instance="a"}', values: '0x10 1x70'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: RotundaPushStorageFull}
+      - eval_time: 15m
+        alertname: RotundaPushStorageFull
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations: {summary: "Users cannot follow hosts or set reminders, because push.storage_mib has been reached", runbook: docs/runbooks/RotundaPushStorageFull.md}
+      - {eval_time: 80m, alertname: RotundaPushStorageFull}
   - name: disk
     interval: 1m
     input_series:

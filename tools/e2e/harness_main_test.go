@@ -38,6 +38,7 @@ var measuring = []string{
 var timed = []string{
 	"TestASpeakersNodeDies", "TestInterop", "TestRecordedRoomsLoseTheirHome", "TestOnlyPort443",
 	"TestPlainHTTPSharesTheMediaPort", "TestTheOnlyDiskFillsUp", "TestRecordingSurvivesNodeLoss", "TestExampleBackends",
+	"TestFollowersAreNotifiedWhileTheSenderDies",
 }
 
 const (

@@ -31,6 +31,7 @@
 //	                                   40 bytes  its position, as head
 //	                                   32 bytes  its checksum
 //	                                     rest    data
+//	row/<stream>/<key>                    all    the value of a row in the stream's table; not covered by the hash chain
 //
 // An append is one transaction: if head matches the caller's position and the next entry does not exist, it writes the
 // entries, head and summary. A single watch on summary/ therefore provides the room directory. Compaction is also one
