@@ -9,7 +9,6 @@ import { text } from "../text/text.ts";
 import { ActionButton } from "./action-button.tsx";
 import { CalendarLink } from "./calendar.tsx";
 import { Invitation, Join } from "./dock.tsx";
-import { RemindButton } from "./follow.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
 import { Door, Mic, Play } from "./icons.tsx";
 import type { Sheet } from "./menu.tsx";
@@ -35,7 +34,6 @@ export function ScheduledDock({ session, view, open }: Props): JSX.Element {
       <div class="dock-row wraps">
         <SoundCheck session={session} />
         {session.role === "host" && <Start session={session} view={view} />}
-        {session.role !== "host" && <RemindButton room={view.id} />}
         {calendar}
       </div>
     );
@@ -43,10 +41,7 @@ export function ScheduledDock({ session, view, open }: Props): JSX.Element {
   if (!joined) {
     return (
       <>
-        <div class="dock-row wraps">
-          <RemindButton room={view.id} />
-          {calendar}
-        </div>
+        <div class="dock-row wraps">{calendar}</div>
         <Join session={session} view={view} label={place.key === "" ? text.backstage.wait : text.backstage.join} />
       </>
     );

@@ -13,7 +13,7 @@ import "../style/follow.css";
 import { text } from "../text/text.ts";
 import { Dialog } from "./dialog.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
-import { Check, Plus } from "./icons.tsx";
+import { Plus } from "./icons.tsx";
 import { useShareOrigin } from "./share-origin.ts";
 
 /** useNotifications finds out in advance whether notifications are possible, because a tap must request permission without delay. */
@@ -72,14 +72,16 @@ export function FollowButton({ host, name }: { host: string; name: string }): JS
         <p>
           {text.follow[reason]} {reason !== "install" && reason !== "elsewhere" && text.follow.lobby}
         </p>
-        <Remedy reason={reason} retry={() => void enable()} />
+        <div>
+          <Remedy reason={reason} retry={() => void enable()} />
+        </div>
       </>
     );
   };
   return (
     <div class="follow">
       <button type="button" class={followed ? "plain" : "primary"} disabled={!loaded} aria-disabled={busy} onClick={toggle}>
-        {followed ? <Check /> : <Plus />}
+        {!followed && <Plus />}
         <span>{followed ? text.follow.unfollow : text.follow.follow({ name })}</span>
       </button>
       <div class="follow-status soft fine" aria-live="polite">
@@ -123,9 +125,9 @@ export function RemindButton({ room, hosting = false }: { room: string; hosting?
     );
   }
   return (
-    <>
-      <button type="button" class="plain remind" disabled={!loaded} aria-disabled={busy} onClick={() => busy || void run(set ? remove : add)}>
-        {set ? <Check /> : <Bell />}
+    <div class="remind">
+      <button type="button" class="plain" disabled={!loaded} aria-disabled={busy} onClick={() => busy || void run(set ? remove : add)}>
+        <Bell />
         {set ? text.follow.unremind : text.follow.remind}
       </button>
       {reason && (
@@ -137,7 +139,7 @@ export function RemindButton({ room, hosting = false }: { room: string; hosting?
           </div>
         </Dialog>
       )}
-    </>
+    </div>
   );
 }
 

@@ -11,7 +11,7 @@ import { Calendar } from "./icons.tsx";
 import { CancelChoices, ScheduleSheet } from "./planned.tsx";
 import { SpeakerLink } from "./share.tsx";
 
-/** Upcoming says how often a scheduled room repeats, and shows its host the panel for preparing it. */
+/** Upcoming says how often a scheduled room repeats. It shows its host the panel for preparing it, and offers everyone else a reminder. */
 export function Upcoming({ session, view }: { session: Session; view: View }): JSX.Element {
   return (
     <>
@@ -21,7 +21,7 @@ export function Upcoming({ session, view }: { session: Session; view: View }): J
           {text.schedule[view.repeat.rule]}
         </p>
       )}
-      {session.role === "host" && <Prepare session={session} view={view} />}
+      {session.role === "host" ? <Prepare session={session} view={view} /> : <RemindButton room={view.id} />}
     </>
   );
 }
@@ -37,9 +37,7 @@ function Prepare({ session, view }: { session: Session; view: View }): JSX.Eleme
       <details class="prepare fold" open={!joined}>
         <summary>{text.schedule.prepare}</summary>
         <div class="prepare-steps">
-          <div>
-            <RemindButton room={view.id} hosting />
-          </div>
+          <RemindButton room={view.id} hosting />
           <SpeakerLink session={session} view={view} />
           {door?.record && <RecordSwitch session={session} view={view} />}
           <div class="share-link">
