@@ -89,6 +89,7 @@ func (m *testMesh) newAccessRoom(visibility, phase string, audio bool) *accessRo
 // accessBodies are valid request bodies, for the routes that need one.
 var accessBodies = map[string]string{
 	"POST /v1/guests": `{"name":"Gil"}`, "POST /v1/rooms": `{"title":"Another"}`, "PATCH /v1/profile": `{"bio":"Hello"}`,
+	"POST /v1/guests/token": `{}`, "POST /v1/guests/transfers/redeem": `{"transfer":"invalid"}`,
 	"POST /v1/operator/revocations": `{"jti":"unused"}`, "POST /v1/operator/webhooks": `{"url":"not a URL"}`,
 	"PATCH ~": `{"description":"Changed"}`, "PATCH ~/admission": `{}`, "PATCH ~/recording": `{"whole":true}`,
 	"POST ~/invitations": `{"user":"newcomer"}`, "PUT ~/participants/{user}/role": `{"role":"listener"}`, "POST ~/participants/{user}/warn": `{"reason":"Loud"}`,
@@ -110,6 +111,9 @@ func (r *accessRoom) request(route, caller string) (*http.Request, error) {
 	query := accessQueries[route]
 	if caller == "link" {
 		query += "&key=" + accessKey
+	}
+	if hostRoute(route) {
+		path = strings.Replace(path, "{user}", r.users["host"].User, 1)
 	}
 	address := strings.NewReplacer(
 		"~", "/v1/rooms/"+r.id, "{room}", r.id, "{title}", r.title, "{user}", r.users["target"].User, "{file}", r.users["owner"].User+".xml", "{pin}", "p1",

@@ -74,10 +74,17 @@ func publicRoutes(t *testing.T, base string) []string {
 	return slices.Concat(slices.DeleteFunc(slices.Clone(all), writes), slices.DeleteFunc(all, func(route string) bool { return !writes(route) }))
 }
 
+// hostRoute reports whether a route belongs to a host's page. Its {user} is then the room's host.
+func hostRoute(route string) bool {
+	return strings.HasPrefix(route, "GET /u/") || strings.HasPrefix(route, "GET /v1/hosts/")
+}
+
 // phasesOf returns the room phases in which the test calls a route.
 func phasesOf(route string) []string {
 	reads, aboutRoom := strings.HasPrefix(route, "GET "), strings.Contains(route+accessQueries[route], "{room}") || strings.Contains(route, "~")
 	switch {
+	case hostRoute(route):
+		return []string{"live", "ended"}
 	case reads && (strings.Contains(route, "~/recording") || strings.Contains(route, "/feeds/") || strings.Contains(route, "/embed/")):
 		return []string{"live", "ended", "owner-only"}
 	case strings.Contains(route, "~/recording"), strings.HasSuffix(route, " ~"), strings.Contains(accessQueries[route], "{title}"):

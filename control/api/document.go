@@ -95,6 +95,7 @@ var (
 // inputs are the schemas of what is sent to us. What we send may grow, and a client that refuses unknown members would then
 // break; so only these are closed.
 var inputs = []string{
+	"RedeemBody", "RenewGuestBody",
 	"HandoffBody", "HandoffDeclineBody", "HandoffRequestBody",
 	"AckBody", "AdmissionBody", "AdmissionFields", "ChapterName", "AgainBody", "CreateBody", "DrainBody", "EditBody", "EndpointBody", "ExtendBody", "GuestBody", "InviteBody", "PinBody", "PlaceBody", "PolicyBody", "ProfileBody",
 	"LinkBody", "ReactionBody", "ReasonBody", "RecordingEditBody", "RemoveBody", "ReportBody", "RequestBody", "RevokeBody", "RoleBody", "RotationBody", "WarnBody",
