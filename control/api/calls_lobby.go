@@ -64,7 +64,7 @@ func (a *API) registerLobby() {
 			"other rooms are added or removed. Unlisted and private rooms, and rooms that ended locked, appear only with the " +
 			"token of their host or creator, a token for that room, or an operator token. An ended room is listed for a week, and a public " +
 			"replay for as long as its recording is kept.",
-		errors: []int{http.StatusNotModified, http.StatusUnauthorized},
+		lenient: true, errors: []int{http.StatusNotModified, http.StatusUnauthorized},
 	}, a.listRooms)
 }
 

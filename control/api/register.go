@@ -27,6 +27,7 @@ type operation struct {
 	user      bool                      // needs a token; and Idempotency-Key counts
 	known     bool                      // may carry a token, and then is answered as that person
 	once      bool                      // Idempotency-Key counts without a token, per address
+	lenient   bool                      // may carry a token, which the handler checks itself
 	linked    bool                      // may carry the token in the query, for players that send no headers; and known
 	loose     bool                      // takes query parameters that it does not know
 	purpose   purpose                   // the special-purpose token that it accepts; 0: none
@@ -55,7 +56,7 @@ func register[I, O any](a *API, op operation, handle func(context.Context, *I) (
 	switch {
 	case op.user:
 		h.Security = []map[string][]string{{"bearer": {}}}
-	case op.known:
+	case op.known || op.lenient:
 		h.Security = []map[string][]string{{}, {"bearer": {}}}
 	default:
 		h.Security = []map[string][]string{} // said, not left open: nothing is needed

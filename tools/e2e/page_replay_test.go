@@ -146,6 +146,7 @@ func (l *layoutChecker) playsReplay(index replayIndex) {
 	l.seekReplay(last.Until - .5)
 	l.until("highlights Bob, and shows the pin", replaySpeaking+` === "Bob" && document.querySelector(".replay-pin a")?.href === "https://example.org/tides"`, patience)
 	l.run(`(s => { s.value = "1.5"; s.dispatchEvent(new Event("change", { bubbles: true })); return true })(document.querySelector(".replay-transport select"))`)
+	l.run(`(scrollTo(0, 0), true)`)
 	l.screen("replay-page")
 	l.checkDialog("replay")
 }

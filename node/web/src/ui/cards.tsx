@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from "preact";
 import type { Summary } from "../client/core/api.ts";
-import "../style/lists.css";
+import "../style/cards.css";
 import { ago, day, text, when } from "../text/text.ts";
 import { Avatar } from "./avatar.tsx";
 import { CalendarLink } from "./calendar.tsx";

@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Tab } from "../client/room/lobby.ts";
+import "../style/lobby.css";
 import { count, language, text } from "../text/text.ts";
 import { Avatar } from "./avatar.tsx";
 import { Cards } from "./cards.tsx";
@@ -58,7 +59,7 @@ export function Lobby(): JSX.Element {
         )}
       </header>
       <main>
-        <section class={silent.current ? "hero silent" : "hero"}>
+        <section class={silent.current && !identity ? "hero silent" : "hero"}>
           <Dome />
           <div class="hero-words">
             <h1>{text.lobby.headline}</h1>
@@ -111,9 +112,11 @@ function Tabs(): JSX.Element {
 /** Discover lists the public rooms. If the list of live rooms is long, the others are collapsed and placed before it. */
 function Discover({ live, long }: { live: Rooms; long: boolean }): JSX.Element {
   const { wanted } = useApp().lobby;
+  const { search } = useStore(wanted);
   const upcoming = useRooms((lobby) => lobby.list("scheduled", []), 4);
   const replays = useRooms((lobby) => lobby.ended(true), 8);
   const ended = useRooms((lobby) => lobby.ended(false), 8);
+  const onlyOthers = search !== "" && live.rooms?.length === 0 && [upcoming, replays, ended].some(({ total }) => total > 0);
   const showReplays = () => {
     wanted.set({ tab: "replays", tag: "" });
     window.scrollTo(0, 0);
@@ -129,7 +132,7 @@ function Discover({ live, long }: { live: Rooms; long: boolean }): JSX.Element {
   return (
     <>
       {long && others}
-      <Live live={live} othersMatch={[upcoming, replays, ended].some(({ total }) => total > 0)} />
+      {!onlyOthers && <Live live={live} />}
       {!long && others}
     </>
   );
@@ -178,8 +181,8 @@ function Search({ live }: { live: Rooms }): JSX.Element | null {
   );
 }
 
-/** Live lists the live rooms. othersMatch reports whether another list has results for the search. */
-function Live({ live, othersMatch }: { live: Rooms; othersMatch: boolean }): JSX.Element {
+/** Live lists the live rooms. */
+function Live({ live }: { live: Rooms }): JSX.Element {
   const { rooms, total, more, failed, list } = live;
   return (
     <section class="live" aria-labelledby="live-now" aria-busy={rooms === null && !failed}>
@@ -188,24 +191,22 @@ function Live({ live, othersMatch }: { live: Rooms; othersMatch: boolean }): JSX
         {total > 0 && <span class="count">{count(total)}</span>}
       </h2>
       <ListStatus {...live} />
-      {rooms?.length === 0 && !failed && <Nothing brief={othersMatch} />}
+      {rooms?.length === 0 && !failed && <Nothing />}
       <Cards rooms={rooms ?? []} />
       {more && <More list={list} />}
     </section>
   );
 }
 
-/** Nothing says why no live room is listed. If brief, it leaves the space to the search results of other lists. */
-function Nothing({ brief }: { brief: boolean }): JSX.Element {
+/** Nothing says why no live room is listed. */
+function Nothing(): JSX.Element {
   const app = useApp();
   const { tag, search } = useStore(app.lobby.wanted);
   const everything = tag === "" && search === "";
-  const reason = <p class="soft">{everything ? text.lobby.emptyLead : search === "" ? text.lobby.emptyTag : text.lobby.nothingLead({ search })}</p>;
-  if (brief && !everything) return reason;
   return (
     <div class="empty">
       <p class="empty-title">{everything ? text.lobby.empty : text.lobby.nothing}</p>
-      {reason}
+      <p class="soft">{everything ? text.lobby.emptyLead : search === "" ? text.lobby.emptyTag : text.lobby.nothingLead({ search })}</p>
       {!everything && (
         <button type="button" class="plain" onClick={() => app.lobby.wanted.set({ tag: "", search: "" })}>
           {text.lobby.showAll}
