@@ -98,7 +98,7 @@ var inputs = []string{
 	"RedeemBody", "RenewGuestBody",
 	"HandoffBody", "HandoffDeclineBody", "HandoffRequestBody",
 	"AckBody", "AdmissionBody", "AdmissionFields", "ChapterName", "AgainBody", "CreateBody", "DrainBody", "EditBody", "EndpointBody", "ExtendBody", "GuestBody", "InviteBody", "PinBody", "PlaceBody", "PolicyBody", "ProfileBody",
-	"LinkBody", "ReactionBody", "ReasonBody", "RecordingEditBody", "RemoveBody", "ReportBody", "RequestBody", "RevokeBody", "RoleBody", "RotationBody", "WarnBody",
+	"LinkBody", "ReactionBody", "ReasonBody", "RecordingEditBody", "RemoveBody", "RepeatBody", "ReportBody", "RequestBody", "RevokeBody", "RoleBody", "RotationBody", "WarnBody",
 }
 
 // describe writes the descriptions into the schemas.
