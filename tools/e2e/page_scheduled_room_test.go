@@ -132,7 +132,9 @@ func (p *page) callsOff(m *mesh) {
 	p.press("Cancel room")
 	p.press("Yes, cancel this room")
 	p.sees("Cancelled")
-	p.run(`(localStorage.clear(), true)`) // the next form asks for a name, as the first one does
+	// Sign out, so that the next form asks for a name, as the first one does.
+	p.run(`(localStorage.clear(), fetch("/v1/guests/token", {method: "DELETE"}).then((r) => { window.testSignedOut = r.ok; }), true)`)
+	p.until("is signed out", `window.testSignedOut === true`, patience)
 }
 
 // notesTheDate finds the room among those to come, on another node, and takes the file for the calendar.

@@ -14,7 +14,7 @@ import (
 	"rotunda/node/web/brand"
 )
 
-// Profile is what the preview of a host's page shows besides the host's name.
+// Profile holds the details that appear only in the preview of a host's page.
 type Profile struct {
 	User   rotunda.UserID
 	Bio    string

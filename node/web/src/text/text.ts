@@ -95,17 +95,19 @@ function kept(): string | null {
 /** ago says how long ago a time was, in words: "12 minutes ago". Empty for a time that cannot be read. */
 export function ago(time: string | null | undefined, now: number): string {
   const then = Date.parse(time ?? "");
-  return Number.isNaN(then) ? "" : relative(Math.min(0, (then - now) / 1000));
+  return Number.isNaN(then) ? "" : relative(Math.min(then, now), now);
 }
 
-/** relative says a number of seconds from now in words, those before now negative. */
-function relative(seconds: number): string {
+/** relative describes a time relative to now. It counts calendar days, so that "tomorrow" always means the next date. */
+function relative(then: number, now: number): string {
+  const seconds = (then - now) / 1000;
   const format = new Intl.RelativeTimeFormat(locale, { numeric: "auto" });
   const size = Math.abs(seconds);
   if (size < 60) return format.format(0, "second");
   if (size < 3600) return format.format(Math.trunc(seconds / 60), "minute");
   if (size < 86_400) return format.format(Math.trunc(seconds / 3600), "hour");
-  return format.format(Math.trunc(seconds / 86_400), "day");
+  const midnight = (time: number) => new Date(time).setHours(0, 0, 0, 0);
+  return format.format(Math.round((midnight(then) - midnight(now)) / 86_400_000), "day");
 }
 
 /** when is a time to come, in the zone of whoever reads it: "Thu, 26 Nov, 20:00 (in 3 hours)". */
@@ -114,7 +116,7 @@ export function when(time: string | null | undefined, now: number): string {
   if (Number.isNaN(then)) return "";
   const date = new Intl.DateTimeFormat(locale, { weekday: "short", day: "numeric", month: "short", hour: "numeric", minute: "2-digit", timeZoneName: "short" });
   const seconds = (then - now) / 1000;
-  return seconds > 60 ? `${date.format(then)} (${relative(seconds)})` : date.format(then);
+  return seconds > 60 ? `${date.format(then)} (${relative(then, now)})` : date.format(then);
 }
 
 /** day formats the date of a time, such as "Nov 26, 2026". It returns "" for an invalid time. */
