@@ -12,8 +12,8 @@ import { Steps, Stop } from "./icons.tsx";
  */
 export function Exits({ session, close }: { session: Session; close: () => void }): JSX.Element | null {
   const { joined, view } = useStore(session.shown);
-  const [ending, setEnding] = useState(false);
-  const [sending, setSending] = useState(isHandingOff(session));
+  const [ending, setEnding] = useState(isHandingOff(session));
+  const [sending, setSending] = useState(false);
   const [busy, run] = useBusy();
   const act = (work: () => Promise<void>) => void run(work).then((done) => done && close());
   if (!joined || !onStage(session.role)) return null;
@@ -28,7 +28,7 @@ export function Exits({ session, close }: { session: Session; close: () => void 
     );
   }
   if (view?.state !== "live") return null; // a scheduled room is cancelled, not ended
-  if (sending) return <Handoff session={session} room={view.id} cancel={() => setSending(false)} />;
+  if (sending) return <Handoff session={session} room={view.id} close={close} />;
   if (!ending) {
     return (
       <div class="stack">

@@ -7,6 +7,7 @@ import type { HandoffRequest, View } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import "../style/handoff.css";
 import { text } from "../text/text.ts";
+import { Dialog } from "./dialog.tsx";
 import { useApp, useBusy, useNow } from "./hooks.ts";
 
 /** How often the host's page polls for the other host's answer. */
@@ -28,12 +29,14 @@ export function isHandingOff(session: Session): boolean {
 }
 
 /** Handoff lets a host choose a live room, ask its host, and then end their own room and send its listeners there. */
-export function Handoff({ session, room, cancel }: { session: Session; room: string; cancel: () => void }): JSX.Element {
+export function Handoff({ session, room, close }: { session: Session; room: string; close: () => void }): JSX.Element {
   const app = useApp();
   const [current, setCurrent] = useState(asked.get(session));
   const [busy, run] = useBusy();
-  const heading = useRef<HTMLHeadingElement>(null);
-  useEffect(() => heading.current?.focus(), [current?.target]); // the button that had the focus is gone
+  const body = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    if (current) body.current?.focus(); // the button that had the focus is gone
+  }, [current?.target]);
   const update = (next: Asked | undefined) => {
     if (next) asked.set(session, next);
     else asked.delete(session);
@@ -41,12 +44,11 @@ export function Handoff({ session, room, cancel }: { session: Session; room: str
   };
   const ask = (target: Summary) => void run(async () => update({ target, request: await requestHandoff(app.api.of(target.id), room).catch(refused) }));
   return (
-    <section class="handoff" aria-labelledby="handoff">
-      <h3 id="handoff" ref={heading} tabIndex={-1}>
-        {text.handoff.send}
-      </h3>
-      {current ? <Answer session={session} {...current} update={update} /> : <Targets room={room} busy={busy} choose={ask} cancel={cancel} />}
-    </section>
+    <Dialog title={text.handoff.send} close={close}>
+      <div class="handoff" ref={body} tabIndex={-1}>
+        {current ? <Answer session={session} {...current} update={update} /> : <Targets room={room} busy={busy} choose={ask} />}
+      </div>
+    </Dialog>
   );
 }
 
@@ -57,7 +59,7 @@ function refused(error: unknown): never {
 }
 
 /** Targets lists the live rooms that can receive listeners. */
-function Targets({ room, busy, choose, cancel }: { room: string; busy: boolean; choose: (target: Summary) => void; cancel: () => void }): JSX.Element {
+function Targets({ room, busy, choose }: { room: string; busy: boolean; choose: (target: Summary) => void }): JSX.Element {
   const app = useApp();
   const [search, setSearch] = useState("");
   const [rooms, setRooms] = useState<Summary[] | null>(null);
@@ -93,11 +95,6 @@ function Targets({ room, busy, choose, cancel }: { room: string; busy: boolean; 
           </li>
         ))}
       </ul>
-      <div class="actions">
-        <button type="button" class="plain" onClick={cancel}>
-          {text.room.keep}
-        </button>
-      </div>
     </>
   );
 }

@@ -1,0 +1,131 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"rotunda/node/client/rtc"
+)
+
+// TestSoundCheck runs a sound check with a host and a speaker on different nodes while a listener waits, and then starts
+// the room.
+func TestSoundCheck(t *testing.T) {
+	mesh := startMesh(t)
+	ada, bob, cyd := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t)), openBrowser(t, "Cyd", bobsVoice.record(t))
+	ada.open(mesh.urls[0] + "/?raw")
+	ada.press("Start a room")
+	ada.fill("Room title", "An evening with old radios")
+	ada.fill("Your name", "Ada")
+	ada.click(`//label[normalize-space(.)="Do a sound check first"]//input`, "sound check first")
+	ada.clickOn(`//dialog//button[@type="submit"]`)
+	ada.sees("Only people on stage can hear you.")
+	ada.press("Turn on microphone")
+	ada.until("sees her level", `document.querySelector(".backstage-meter meter").value > 0.2`, patience)
+	ada.press("Unmute")
+	layout := &layoutChecker{page: ada}
+	host, room := layout.identity(), roomOf(ada)
+	host.t, host.url = t, mesh.urls[0]
+	const key = "a-key-for-the-link-for-speakers"
+	host.call("PUT", "/v1/rooms/"+room+"/speaker-link", `{"key":"`+key+`"}`, http.StatusOK, nil)
+
+	cyd.open(mesh.urls[2] + "/r/" + room + "?raw")
+	cyd.fill("Your name", "Cyd")
+	cyd.look("scheduled-listener")
+	cyd.press("Listen when it starts")
+	cyd.sees("You will hear the room when it starts.")
+
+	bob.open(mesh.urls[1] + "/r/" + room + "?raw#speak=" + key)
+	bob.fill("Your name", "Bob")
+	bob.press("Go backstage")
+	bob.press("Join as speaker")
+	bob.hears(adasVoice, true)
+	bob.press("Turn on microphone")
+	bob.press("Unmute")
+	ada.hears(bobsVoice, true)
+	ada.doesNotSee("You are live")
+	cyd.hearsNothing()
+	cyd.screen("backstage-waiting")
+	ada.screen("backstage")
+	layout.checkDialog("backstage")
+
+	// Closing the backstage releases the microphones, and a speaker can open it again.
+	host.call("DELETE", "/v1/rooms/"+room+"/backstage", "", http.StatusOK, nil)
+	for _, p := range []*page{bob, ada} {
+		p.until("is no longer backstage", `!document.querySelector(".backstage-meter")`, patience)
+	}
+	ada.look("scheduled-sound-check")
+	bob.press("Sound check")
+	bob.press("Unmute")
+	ada.hears(bobsVoice, true)
+	ada.press("Turn on microphone")
+	ada.press("Unmute")
+	bob.hears(adasVoice, true)
+
+	bob.run(`(() => { new MutationObserver(() => { window.testTold ||= document.body.innerText.includes("Everyone can hear you now.") })
+		.observe(document.body, {childList: true, subtree: true}); return true })()`)
+	ada.press("Start room")
+	bob.until("is told that he is heard", `window.testTold === true`, patience)
+	bob.picture("backstage-live")
+	cyd.hears(adasVoice, false)
+	cyd.hears(bobsVoice, false)
+	bob.sees("You are live")
+	bob.hears(adasVoice, true)
+	cyd.noErrors()
+}
+
+// roomOf returns the ID of the room that a page shows.
+func roomOf(p *page) string {
+	p.t.Helper()
+	link, _, _ := strings.Cut(p.location(), "?")
+	return link[strings.LastIndex(link, "/")+1:]
+}
+
+// TestBackstageDuringUpgrade checks that a node of the previous release refuses listeners while the speakers are backstage,
+// and that it can start, mix and play the room.
+func TestBackstageDuringUpgrade(t *testing.T) {
+	mesh := startMeshOf(t, releaseBinary(t, "c6622a6"), regions)
+	mesh.terminate(t, 1)
+	mesh.restart(t, 1)
+	ada, cyd := newCaller(t, mesh.urls[0], "Ada"), newCaller(t, mesh.urls[0], "Cyd")
+	var room struct{ ID string }
+	ada.call("POST", "/v1/rooms", fmt.Sprintf(`{"title":"Tides","startsAt":%q}`, time.Now().Add(time.Hour).Format(time.RFC3339)), http.StatusCreated, &room)
+	path, upgraded := "/v1/rooms/"+room.ID, ada.at(mesh.urls[1])
+	upgraded.call("PUT", path+"/backstage", "", http.StatusOK, nil)
+	until(t, "the upgraded node has the backstage", func() bool {
+		var v struct{ Backstage *struct{} }
+		upgraded.call("GET", path, "", http.StatusOK, &v)
+		return v.Backstage != nil
+	})
+	upgraded.speak(room.ID)
+	until(t, "the old node lists Ada as unmuted", func() bool { p, _ := ada.member(room.ID, ada.User); return p.Live && !p.Muted })
+	if _, err := cyd.dialPlayer(path + "/whep"); err == nil {
+		t.Error("the old node admits a listener")
+	}
+	for _, file := range []string{"/listen.opus", "/rewind.opus"} {
+		if status, _ := cyd.ask("GET", path+file, "", ""); status != http.StatusConflict {
+			t.Errorf("%s at the old node: status %d, want 409", file, status)
+		}
+	}
+	ada.call("POST", path+"/start", "", http.StatusOK, nil)
+	cyd.hearsSpeaker(room.ID)
+}
+
+// hearsSpeaker waits until c receives a packet of the room that names a speaker.
+func (c *caller) hearsSpeaker(room string) {
+	c.t.Helper()
+	until(c.t, "the room is live", func() bool {
+		_, err := c.dialPlayer("/v1/rooms/" + room + "/whep")
+		return err == nil
+	})
+	var heard atomic.Bool
+	c.playTo(room, func(r rtc.Received) {
+		if r.Sources.Len() > 0 {
+			heard.Store(true)
+		}
+	})
+	until(c.t, "a speaker is heard", heard.Load)
+}
