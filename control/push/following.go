@@ -152,7 +152,7 @@ func (n *Notifier) update(ctx context.Context, u rotunda.UserID, change func(*re
 func (n *Notifier) save(ctx context.Context, old, usage eventlog.Row, r record) (err error) {
 	u, update := userOf(old.Key), eventlog.Update{If: []eventlog.Row{old, usage}}
 	var value []byte
-	if r.empty() {
+	if r.count() == 0 {
 		update.Delete = []string{old.Key}
 	} else if value, err = json.Marshal(r); err != nil {
 		return err

@@ -175,11 +175,7 @@ func (b *broadcast) recipients(ctx context.Context, keys []string) (map[webpush.
 	if b.banned(b.summary.Host) {
 		return nil, errObsolete
 	}
-	records := make([]string, len(keys))
-	for i, key := range keys {
-		records[i] = recordKey(userOf(key))
-	}
-	rows, err := b.cfg.Table.Get(ctx, records...)
+	rows, err := b.records(ctx, keys)
 	if err != nil {
 		return nil, err
 	}

@@ -120,7 +120,8 @@ func decodeRecord(row eventlog.Row) (r record) {
 	return r
 }
 
-func (r record) empty() bool { return len(r.Devices)+len(r.Hosts)+len(r.Reminders) == 0 }
+// count returns the number of subscriptions, follows and reminders.
+func (r record) count() int { return len(r.Devices) + len(r.Hosts) + len(r.Reminders) }
 
 // index returns the sorted keys of the record's index rows.
 func (r record) index(u rotunda.UserID) (keys []string) {

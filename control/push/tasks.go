@@ -113,15 +113,7 @@ func (n *Notifier) cleanup(id string, until time.Time, users audience) task {
 		needed: func(ctx context.Context) (bool, error) { return n.exists(ctx, users) },
 		run: func(ctx context.Context, p *progress) error {
 			return n.walk(ctx, users, p.cursor(""), func(keys []string) error {
-				var g errgroup.Group
-				g.SetLimit(cleanParallel)
-				for _, key := range keys {
-					g.Go(func() error {
-						_, err := n.update(ctx, userOf(key), func(*record) error { return nil })
-						return err
-					})
-				}
-				if err := g.Wait(); err != nil {
+				if err := n.clean(ctx, keys); err != nil {
 					return err
 				}
 				p.advance("", keys[len(keys)-1])
@@ -129,6 +121,34 @@ func (n *Notifier) cleanup(id string, until time.Time, users audience) task {
 			})
 		},
 	}
+}
+
+// clean rewrites the records of the users with the given keys if they have invalid parts.
+func (n *Notifier) clean(ctx context.Context, keys []string) error {
+	rows, err := n.records(ctx, keys)
+	if err != nil {
+		return err
+	}
+	var g errgroup.Group
+	g.SetLimit(cleanParallel)
+	for _, row := range rows {
+		if n.current(row).count() < decodeRecord(row).count() {
+			g.Go(func() error {
+				_, err := n.update(ctx, userOf(row.Key), func(*record) error { return nil })
+				return err
+			})
+		}
+	}
+	return g.Wait()
+}
+
+// records returns the record rows of the users that the keys belong to.
+func (n *Notifier) records(ctx context.Context, keys []string) ([]eventlog.Row, error) {
+	records := make([]string, len(keys))
+	for i, key := range keys {
+		records[i] = recordKey(userOf(key))
+	}
+	return n.cfg.Table.Get(ctx, records...)
 }
 
 // audience is a set of users: those with a row under one of the prefixes, and one more unless user is empty.

@@ -147,9 +147,8 @@ func (m *mesh) backupOf(t *testing.T, i int) (rows map[string]string, size int) 
 // One guest follows through the API of a separate mesh. The other followers are copies of that guest's rows.
 func followersBackup(t *testing.T, s *countingService, host string) (backup []byte, key string) {
 	source := startNode(t)
-	guest, first, encode := newCaller(t, source.urls[0], "Bob"), s.subscription(0), base64.RawURLEncoding.EncodeToString
-	body := fmt.Sprintf(`{"subscription":{"endpoint":%q,"expirationTime":null,"keys":{"p256dh":%q,"auth":%q}}}`, first.Endpoint, encode(first.Key), encode(first.Auth))
-	guest.call("PUT", "/v1/following/hosts/"+host, body, http.StatusOK, nil)
+	guest, first := s.subscriber(source.urls[0], 0), s.subscription(0)
+	guest.call("PUT", "/v1/following/hosts/"+host, "", http.StatusOK, nil)
 	rows, _ := source.backupOf(t, 0)
 	maps.DeleteFunc(rows, func(key, _ string) bool { return !strings.Contains(key, "/_push_key") })
 	record, usageOf := rows[pushRows+"u/"+guest.User], func(user string) string { return fmt.Sprintf("%sn/%02x", pushRows, sha256.Sum256([]byte(user))[0]) }
