@@ -37,7 +37,6 @@ function Prepare({ session, view }: { session: Session; view: View }): JSX.Eleme
       <details class="prepare fold" open={!joined}>
         <summary>{text.schedule.prepare}</summary>
         <div class="prepare-steps">
-          <RemindButton room={view.id} hosting />
           <SpeakerLink session={session} view={view} />
           {door?.record && <RecordSwitch session={session} view={view} />}
           <div class="share-link">
@@ -52,13 +51,14 @@ function Prepare({ session, view }: { session: Session; view: View }): JSX.Eleme
                 </button>
               )}
             </div>
+            <RemindButton room={view.id} hosting />
           </div>
         </div>
       </details>
       {sheet === "schedule" && <ScheduleSheet session={session} view={view} close={close} />}
       {sheet === "skip" && (
         <Dialog title={text.schedule.skip} close={close}>
-          <div class="stack">
+          <div class="form">
             <CancelChoices session={session} close={close} />
           </div>
         </Dialog>

@@ -1,0 +1,117 @@
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+)
+
+// TestRecurringRoom follows a host who schedules a weekly room, prepares it, skips one occurrence, stops the series and
+// then schedules a similar room from the end screen.
+func TestRecurringRoom(t *testing.T) {
+	mesh := startNode(t)
+	node := mesh.urls[0]
+	ada := openBrowser(t, "Ada", adasVoice.record(t))
+	ada.livesIn("Europe/Berlin")
+	ada.open(node + "/?raw")
+	ada.press("Start a room")
+	ada.fill("Room title", "Tides")
+	ada.click(`//label[normalize-space(.)="Later"]//input`, "Later")
+	ada.fill("Your name", "Ada")
+	ada.beginsAt(time.Date(2037, time.March, 24, 19, 0, 0, 0, time.UTC)) // the Tuesday before summer time begins
+	ada.choose("Repeat", "weekly")
+	ada.sees("Europe/Berlin")
+	ada.screen("repeat-form")
+	ada.press("Schedule room")
+	ada.sees("Prepare your room")
+	ada.sees("Every week")
+	first := ada.location()
+
+	ada.press("Create speaker link")
+	ada.sees("#speak=")
+	ada.tick("Record this room")
+	ada.until("has turned recording on", `document.querySelector(".prepare [role=switch]").checked && document.querySelector(".rec:not(.on)") !== null`, patience)
+	ada.screen("prepare")
+	ada.press("Skip this one")
+	ada.look("skip")
+	ada.press("Yes, skip this room")
+	ada.sees("Cancelled")
+	ada.sees("Go to the next room")
+	ada.doesNotSee("Remove my voice")
+	ada.screen("cancelled")
+	if page := string(fetched(t, first)); !strings.Contains(page, `"og:description" content="Cancelled`) {
+		t.Errorf("the link preview does not say Cancelled:\n%s", page)
+	}
+	ada.press("Go to the next room")
+	ada.sees("Prepare your room")
+	ada.roomStarts(node, "2037-03-31T17:00:00Z")
+
+	ada.press("Change schedule")
+	ada.sees("Date and time")
+	ada.beginsAt(time.Date(2037, time.April, 1, 20, 0, 0, 0, time.UTC))
+	ada.tick("This and all later rooms")
+	ada.screen("change-schedule")
+	ada.press("Save")
+	ada.until("has saved", `!document.querySelector("dialog")`, patience)
+	ada.press("Start room")
+	ada.sees("Start early?")
+	ada.look("start-early")
+	ada.press("Start now")
+	ada.until("is live", phase("live"), patience)
+	ada.press("More")
+	ada.press("End room")
+	ada.press("End for everyone")
+	ada.sees("Go to the next room")
+
+	ada.open(first) // two occurrences back
+	ada.press("Go to the next room")
+	ada.sees("Prepare your room")
+	ada.roomStarts(node, "2037-04-08T18:00:00Z")
+	ada.schedulesAnother(node)
+	ada.noErrors()
+}
+
+// schedulesAnother cancels the series and schedules a similar room. The lobby then lists only the occurrence that took place.
+func (p *page) schedulesAnother(node string) {
+	p.t.Helper()
+	p.press("More")
+	p.press("Cancel room")
+	p.press("Cancel the whole series")
+	p.press("Schedule the next one")
+	p.until("sees the prefilled form", `document.querySelector("input[name=title]")?.value === "Tides"`, patience)
+	p.look("schedule-next")
+	p.press("Schedule room")
+	p.sees("Prepare your room")
+	p.roomStarts(node, "2037-04-15T18:00:00Z")
+	p.open(node + "/?raw")
+	p.until("sees one ended room", `document.querySelectorAll(".past .card-title").length === 1`, patience)
+	p.doesNotSee("Cancelled")
+}
+
+// livesIn sets the browser's time zone.
+func (p *page) livesIn(zone string) {
+	p.t.Helper()
+	err := chromedp.Do(p.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		_, err := chromedp.Call(ctx, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: zone})
+		return err
+	}))
+	if err != nil {
+		p.t.Fatalf("%s: time zone: %v", p.who, err)
+	}
+}
+
+// roomStarts checks the start time of the room that the page shows.
+func (p *page) roomStarts(node, want string) {
+	p.t.Helper()
+	_, id, _ := strings.Cut(p.location(), "/r/")
+	var room struct{ StartsAt string }
+	if err := json.Unmarshal(fetched(p.t, fmt.Sprintf("%s/v1/rooms/%s", node, id)), &room); err != nil || room.StartsAt != want {
+		p.t.Errorf("room %s starts at %s, %v; want %s", id, room.StartsAt, err, want)
+	}
+}
