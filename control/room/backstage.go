@@ -41,6 +41,19 @@ func (s *State) Backstage() bool { return s.Phase == Scheduled && !s.backstageUn
 // CanHear reports whether the room's phase allows u to receive audio. Admitted checks bans and the lock.
 func (s *State) CanHear(u rotunda.UserID) bool { return s.Phase == Live || s.CanSpeak(u) }
 
+// viewBackstage adds the backstage to v. While it is closed, nodes report no presence, so no user is shown as away.
+func (s *State) viewBackstage(v *View) {
+	switch {
+	case s.Backstage():
+		v.Backstage = &ViewBackstage{Until: s.backstageUntil}
+	case s.Phase == Scheduled:
+		for u, p := range v.Participants {
+			p.Away = nil
+			v.Participants[u] = p
+		}
+	}
+}
+
 // backstageDue returns when the backstage closes, or the zero time if it is not open.
 func (s *State) backstageDue() time.Time {
 	if !s.Backstage() {

@@ -89,7 +89,7 @@ func TestAbandonedBackstageCloses(t *testing.T) {
 		t.Fatalf("deadline %v, want %v", s.Deadline(), s.now)
 	}
 	s.do("node", Tick{}, EventBackstageClosed, EventGone, EventGone)
-	if bob, _ := s.Participant("bob"); bob.Live || bob.Here() || s.CanHear("bob") || s.Phase != Scheduled || s.Host != "ada" {
+	if bob, _ := s.Participant("bob"); bob.Live || bob.Here() || s.CanHear("bob") || s.Phase != Scheduled || s.Host != "ada" || s.View().Participants["bob"].Away != nil {
 		t.Errorf("after the timeout: %+v", s.View())
 	}
 	s.do("ada", OpenBackstage{}, EventBackstageOpened)

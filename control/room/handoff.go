@@ -38,7 +38,7 @@ type HandoffRequest struct {
 	User      rotunda.UserID `json:"user" doc:"The host who made the request." example:"g_7h2k9m4p"`
 	Name      string         `json:"name" doc:"That host's display name." example:"Ada"`
 	Title     string         `json:"title,omitempty" doc:"The title of that host's room. Omitted unless the room is public and not restricted to regions." example:"Tides"`
-	Listeners int            `json:"listeners" doc:"The number of listeners in that room at the time of the request." example:"120"`
+	Listeners int            `json:"listeners" doc:"The number of listeners and speakers in that room at the time of the request, without its host." example:"120"`
 	Status    HandoffStatus  `json:"status" enum:"pending,accepted,declined,expired" doc:"The state of the request. In a room's state, compare until with the current time to detect expiry." example:"pending"`
 	At        time.Time      `json:"at" doc:"The time of the request." example:"2026-11-23T13:00:00Z"`
 	Until     time.Time      `json:"until" doc:"When a pending or accepted request expires." example:"2026-11-23T13:01:00Z"`
@@ -110,7 +110,7 @@ func (s *State) HandoffFrom(now time.Time, a Actor, target rotunda.RoomID, liste
 	if _, err := s.Decide(now, a, HandOff{To: target}); err != nil {
 		return RequestHandoff{}, err
 	}
-	c := RequestHandoff{Source: s.ID, Listeners: listeners}
+	c := RequestHandoff{Source: s.ID, Listeners: listeners + len(s.stage) - 1} // the speakers follow too
 	if s.Visibility() == Public && len(s.Fence) == 0 {
 		c.Title = s.Details.Title
 	}

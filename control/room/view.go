@@ -204,9 +204,7 @@ func (s *State) ViewAs(r Reader) View {
 	s.viewMore(&v, u)
 	s.viewAdmission(&v, u)
 	s.viewHandoffs(&v, u)
-	if s.Backstage() {
-		v.Backstage = &ViewBackstage{Until: s.backstageUntil}
-	}
+	s.viewBackstage(&v)
 	return v
 }
 

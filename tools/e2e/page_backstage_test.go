@@ -65,16 +65,23 @@ func TestSoundCheck(t *testing.T) {
 	ada.press("Unmute")
 	bob.hears(adasVoice, true)
 
-	bob.run(`(() => { new MutationObserver(() => { window.testTold ||= document.body.innerText.includes("Everyone can hear you now.") })
-		.observe(document.body, {childList: true, subtree: true}); return true })()`)
+	notified := bob.expects("Everyone can hear you now.")
 	ada.press("Start room")
-	bob.until("is told that he is heard", `window.testTold === true`, patience)
+	notified()
 	bob.picture("backstage-live")
 	cyd.hears(adasVoice, false)
 	cyd.hears(bobsVoice, false)
 	bob.sees("You are live")
 	bob.hears(adasVoice, true)
 	cyd.noErrors()
+}
+
+// expects watches for text that appears only briefly. The returned function waits until it has appeared.
+func (p *page) expects(words string) (wait func()) {
+	p.t.Helper()
+	p.run(fmt.Sprintf(`(window.testAppeared = false, new MutationObserver(() => { window.testAppeared ||= document.body.textContent.includes(%q) })
+		.observe(document.body, {childList: true, subtree: true, characterData: true}), true)`, words))
+	return func() { p.until("has shown "+words, `window.testAppeared`, patience) }
 }
 
 // roomOf returns the ID of the room that a page shows.

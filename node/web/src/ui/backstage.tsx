@@ -75,24 +75,27 @@ function Backstage({ session, view, open }: Props): JSX.Element {
     () => () => {
       const { view: next, joined, microphone } = session.shown.value;
       const heard = microphone === "on" && next?.participants[session.me ?? ""]?.muted === false;
-      if (joined && next?.state === "live") app.note(heard ? text.backstage.live : text.backstage.liveMuted);
-      else if (joined && next?.state === "scheduled" && !next.backstage) app.note(text.backstage.closed);
+      if (joined && next?.state === "live") {
+        app.clear(); // no other note may distract from this one
+        app.note(heard ? text.backstage.live : text.backstage.liveMuted);
+      } else if (joined && next?.state === "scheduled" && !next.backstage) app.note(text.backstage.closed);
     },
     [session],
   );
   return (
     <>
+      {/* The meter separates Start from Mute, because starting cannot be undone. */}
+      {session.role === "host" && (
+        <div class="dock-row wraps">
+          <Start session={session} view={view} />
+        </div>
+      )}
       <div class="before-start">
         <p role="status">
           <strong>{text.backstage.title}</strong> · {text.backstage.lead}
         </p>
         <Meter session={session} />
       </div>
-      {session.role === "host" && (
-        <div class="dock-row wraps">
-          <Start session={session} view={view} />
-        </div>
-      )}
       <div class="dock-row">
         {blocked ? (
           <ActionButton icon={<Play />} label={text.room.tap} onClick={() => session.unlock()} />

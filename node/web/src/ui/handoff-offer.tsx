@@ -54,8 +54,8 @@ export function HandoffOffer({ from, to }: { from: string; to: string }): JSX.El
       <div class="handoff">
         <p class="soft">{text.handoff.offered}</p>
         <div>
-          <p class="handoff-title" dir="auto">
-            {target.title}
+          <p class="handoff-title">
+            <bdi>{target.title}</bdi>
           </p>
           <bdi class="soft">{text.room.hostedBy({ host: target.participants[target.host]?.name ?? "" })}</bdi>
         </div>

@@ -126,8 +126,8 @@ function Answer({ session, target, request, update }: Asked & { session: Session
   };
   return (
     <>
-      <p class="handoff-title" dir="auto">
-        {target.title}
+      <p class="handoff-title">
+        <bdi>{target.title}</bdi>
       </p>
       <p role="status">{text.handoff[status]({ name: target.hostName ?? "" })}</p>
       {open && (

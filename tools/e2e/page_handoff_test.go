@@ -1,0 +1,93 @@
+package e2e
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
+
+// TestHandoff sends a room's audience to another room. Cyd is a speaker and follows without a tap. She is then sent on
+// from the lobby's mini player, and finally declines a room with rules.
+func TestHandoff(t *testing.T) {
+	mesh := startNode(t)
+	node := mesh.urls[0]
+	ada, bob, cyd := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t)), openBrowser(t, "Cyd", adasVoice.record(t))
+	ada.opensRoom(node, "Morning tides")
+	bob.opensRoom(node, "An evening with old radios")
+	bob.speaksUp()
+	first, second := roomOf(ada), roomOf(bob)
+	callerOf := func(p *page) *caller {
+		c := (&layoutChecker{page: p}).identity()
+		c.t, c.url = t, node
+		return &c
+	}
+	cyd.open(node + "/r/" + first + "?raw")
+	cyd.fill("Your name", "Cyd")
+	cyd.press("Start listening")
+	cyd.until("listens", phase("live"), patience)
+	callerOf(ada).call("POST", "/v1/rooms/"+first+"/invitations", `{"user":"`+callerOf(cyd).User+`"}`, http.StatusOK, nil)
+	cyd.press("Join as speaker")
+	cyd.speaksUp()
+
+	ada.press("More")
+	ada.press("End room")
+	ada.press("Send listeners to another room")
+	ada.sees("Hosted by Bob")
+	ada.screen("handoff-choose")
+	ada.press("An evening with old radios")
+	ada.sees("to answer")
+	bob.sees("Ada wants to send")
+	bob.accessible("handoff request", everything) // the request expires, so there is time only for one check
+	bob.picture("handoff-request")
+	bob.press("Accept")
+	ada.sees("Your listeners will have ten seconds to decline.")
+	ada.picture("handoff-accepted")
+	countdown := cyd.expects("Joining in")
+	ada.press("End and send listeners")
+	countdown()
+	cyd.picture("handoff-countdown")
+	cyd.hears(bobsVoice, true)
+	cyd.sees("Ask to speak")
+	if got := roomOf(cyd); got != second {
+		t.Errorf("Cyd is in room %s, want %s", got, second)
+	}
+	ada.sees("This room has ended")
+	ada.doesNotSee("Up next")
+
+	handOff := func(from *caller, source string, to *caller, target string) {
+		t.Helper()
+		from.call("POST", "/v1/rooms/"+target+"/handoff-requests", `{"from":"`+source+`"}`, http.StatusOK, nil)
+		to.call("POST", "/v1/rooms/"+target+"/handoff-requests/"+from.User+"/accept", "", http.StatusOK, nil)
+		from.call("POST", "/v1/rooms/"+source+"/handoff", `{"to":"`+target+`"}`, http.StatusOK, nil)
+	}
+	ada.open(node + "/?raw")
+	ada.press("Start a room")
+	ada.fill("Room title", "Night tides")
+	ada.press("Go live")
+	ada.speaksUp()
+	third := roomOf(ada)
+	cyd.press("All rooms")
+	cyd.until("has the mini player", `document.querySelector(".player") !== null`, patience)
+	handOff(callerOf(bob), second, callerOf(ada), third)
+	cyd.until("plays the third room in the lobby", `document.querySelector(".player-title")?.textContent === "Night tides"`, patience)
+	cyd.hears(adasVoice, true)
+	if strings.Contains(cyd.location(), "/r/") {
+		t.Errorf("Cyd has left the lobby for %s", cyd.location())
+	}
+
+	// A room with rules is never joined automatically.
+	dan := newCaller(t, node, "Dan")
+	var fourth struct{ ID string }
+	dan.call("POST", "/v1/rooms", `{"title":"Late news","rules":"One at a time.\nBe kind."}`, http.StatusCreated, &fourth)
+	cyd.clickOn(`//button[@class="player-room"]`)
+	cyd.sees("Ask to speak")
+	handOff(callerOf(ada), third, dan, fourth.ID)
+	cyd.sees("Be kind.")
+	cyd.doesNotSee("Joining in")
+	cyd.screen("handoff-rules")
+	(&layoutChecker{page: cyd}).checkDialog("handoff")
+	cyd.press("No, thanks")
+	cyd.until("has declined", `!document.querySelector("dialog")`, patience)
+	cyd.sees("This room has ended")
+	cyd.hearsNothing()
+}
