@@ -26,7 +26,7 @@ const SketchMax = 250
 // A Sketch is immutable, and the zero value is empty.
 type Sketch []uint32
 
-// With returns the sketch with u added. Anonymous users cannot be told apart, so it ignores them.
+// With returns the sketch with u added. It ignores anonymous users, who have no ID.
 func (s Sketch) With(u rotunda.UserID) Sketch {
 	h := uint32(hash(u) >> 32)
 	i, found := slices.BinarySearch(s, h)
