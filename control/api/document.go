@@ -96,6 +96,7 @@ var (
 // break; so only these are closed.
 var inputs = []string{
 	"RedeemBody", "RenewGuestBody",
+	"FollowBody", "PushKeys", "PushSubscription", "SubscribeBody", "UnsubscribeBody",
 	"HandoffBody", "HandoffDeclineBody", "HandoffRequestBody",
 	"AckBody", "AdmissionBody", "AdmissionFields", "ChapterName", "AgainBody", "CreateBody", "DrainBody", "EditBody", "EndpointBody", "ExtendBody", "GuestBody", "InviteBody", "PinBody", "PlaceBody", "PolicyBody", "ProfileBody",
 	"LinkBody", "ReactionBody", "ReasonBody", "RecordingEditBody", "RemoveBody", "RepeatBody", "ReportBody", "RequestBody", "RevokeBody", "RoleBody", "RotationBody", "WarnBody",
