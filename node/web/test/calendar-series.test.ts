@@ -40,7 +40,8 @@ void test("rules cover every interval and short months", () => {
   assert.equal(rule({ rule: "daily" }), "FREQ=DAILY");
   assert.equal(rule({ rule: "biweekly" }), "FREQ=WEEKLY;INTERVAL=2");
   assert.equal(rule({ rule: "monthly", day: 23 }), "FREQ=MONTHLY;BYMONTHDAY=23");
-  assert.equal(rule({ rule: "monthly", day: 30 }), "FREQ=MONTHLY;BYMONTHDAY=28,29,30;BYSETPOS=-1");
+  const late = file("2027-03-29T17:00:00Z", { rule: "monthly", day: 29, localTime: "2027-03-29T19:00:00" });
+  includes(late, "BYMONTHDAY=29\nRDATE;TZID=Europe/Berlin:20290228T190000\n"); // 2028 is a leap year
   assert.equal(rule({ rule: "monthly", day: 31 }), "FREQ=MONTHLY;BYMONTHDAY=-1");
 });
 

@@ -17,7 +17,7 @@ const minute = 60_000;
 /** Rooms have no planned end, so events last an hour. */
 const hour = 60 * minute;
 const day = 24 * hour;
-/** How far ahead a file lists the transitions of a series' time zone. */
+/** How far ahead a file lists time zone transitions and additional dates. */
 const horizon = 10 * 365 * day;
 
 /**
@@ -63,16 +63,29 @@ function seriesOf(appointment: Appointment, repeat: Repeat, moved: string[], now
   const onTime = [wall - day, start].some((time) => start + offsetAt(time) === wall); // the first offset applies to a nonexistent local time
   return [
     ...zoneOf(repeat.timeZone, offsetAt, Math.floor(wall / day - 2) * day),
-    ...eventOf(appointment, [`DTSTART;${regular}`, "DURATION:PT1H", `RRULE:${ruleOf(repeat)}`], now),
+    ...eventOf(appointment, [`DTSTART;${regular}`, "DURATION:PT1H", `RRULE:${ruleOf(repeat)}`, ...februaries(repeat, wall)], now),
     ...(onTime ? [] : eventOf(appointment, [`RECURRENCE-ID;${regular}`, ...moved], now)),
   ];
 }
 
-/** ruleOf returns the RRULE value. A plain monthly rule would skip short months, so days after the 28th select the last day that exists. */
+/** ruleOf returns the RRULE value. */
 function ruleOf({ rule, day: date = 1 }: Repeat): string {
-  if (rule !== "monthly") return { daily: "FREQ=DAILY", weekly: "FREQ=WEEKLY", biweekly: "FREQ=WEEKLY;INTERVAL=2" }[rule];
-  if (date <= 28 || date === 31) return `FREQ=MONTHLY;BYMONTHDAY=${date === 31 ? -1 : date}`;
-  return `FREQ=MONTHLY;BYMONTHDAY=${date === 29 ? "28,29" : "28,29,30"};BYSETPOS=-1`;
+  if (rule === "monthly") return `FREQ=MONTHLY;BYMONTHDAY=${date === 31 ? -1 : date}`;
+  return { daily: "FREQ=DAILY", weekly: "FREQ=WEEKLY", biweekly: "FREQ=WEEKLY;INTERVAL=2" }[rule];
+}
+
+/**
+ * februaries lists the last day of each February that a monthly rule for the 29th or 30th skips. BYSETPOS could express this in
+ * the rule, but some calendars ignore it and show several events a month.
+ */
+function februaries({ day: date, timeZone }: Repeat, wall: number): string[] {
+  if (date !== 29 && date !== 30) return [];
+  const lines: string[] = [];
+  for (let year = new Date(wall).getUTCFullYear(); ; year++) {
+    const last = Date.UTC(year, 2, 0) + (wall % day);
+    if (last > wall + horizon) return lines;
+    if (last >= wall && new Date(last).getUTCDate() < date) lines.push(`RDATE;TZID=${timeZone}:${localStamp(last)}`);
+  }
 }
 
 /** zoneOf returns the VTIMEZONE component that RFC 5545 §3.6.5 requires for every TZID, valid from start on. */
