@@ -33,6 +33,8 @@ type firefoxState struct {
 	Text     string
 
 	Connections int // created by the page, including closed ones
+
+	Notifications []string // "title: text" of each notification on the screen
 }
 
 // openFirefox joins a room as a listener.

@@ -11,17 +11,29 @@ const timeoutMs = 120_000;
 /** FIREFOX_PROXY is the host:port of an HTTP proxy for all requests. */
 const [proxy, port] = process.env.FIREFOX_PROXY?.split(":") ?? [];
 const proxyPrefs = proxy ? { "network.proxy.type": 1, "network.proxy.http": proxy, "network.proxy.http_port": Number(port), "network.proxy.ssl": proxy, "network.proxy.ssl_port": Number(port) } : {};
+/** FIREFOX_PUSH is the WebSocket URL of a mock push service. Without it, Firefox connects to no push service. */
+const push = process.env.FIREFOX_PUSH;
+const pushPrefs = push && {
+  "dom.push.serverURL": push,
+  "dom.push.testing.allowInsecureServerURL": true,
+  "dom.push.connection.enabled": true,
+  "dom.push.retryBaseInterval": 200,
+  "network.manage-offline-status": false, // the test's network namespace has no route
+  "permissions.default.desktop-notification": 1,
+  "alerts.useSystemBackend": false,
+};
 const browser = await puppeteer.launch({
   browser: "firefox",
   executablePath: process.env.ROTUNDA_FIREFOX ?? "/usr/bin/firefox-esr",
   headless: true,
   acceptInsecureCerts: true,
   timeout: timeoutMs,
-  extraPrefsFirefox: { "media.autoplay.default": 0, "media.navigator.permission.disabled": true, "media.navigator.streams.fake": true, "intl.accept_languages": "en", ...proxyPrefs },
+  args: push ? ["--remote-allow-system-access"] : [], // notifications are windows of the browser itself
+  extraPrefsFirefox: { "media.autoplay.default": 0, "media.navigator.permission.disabled": true, "media.navigator.streams.fake": true, "intl.accept_languages": "en", ...proxyPrefs, ...pushPrefs },
 });
-const page = await browser.newPage();
+let page = await browser.newPage();
 page.setDefaultTimeout(timeoutMs);
-await page.evaluateOnNewDocument(() => {
+const trackConnections = () => {
   const Connection = RTCPeerConnection;
   window.testConnections = [];
   window.RTCPeerConnection = function (config) {
@@ -32,7 +44,23 @@ await page.evaluateOnNewDocument(() => {
     return made;
   };
   window.RTCPeerConnection.prototype = Connection.prototype;
-});
+};
+await page.evaluateOnNewDocument(trackConnections);
+
+/** withPopups calls a function in the browser's own window, with the popup windows of all notifications and an argument. */
+const withPopups = async (use, argument = null) => {
+  const { result: tree } = await browser.connection.send("browsingContext.getTree", { "moz:scope": "chrome", maxDepth: 0 });
+  const { context } = tree.contexts.find(({ url }) => url.endsWith("/browser.xhtml"));
+  const popups = `[...Services.wm.getEnumerator("alert:alert")].filter((each) => !each.closed && each.gAlertListener)`;
+  const expression = `JSON.stringify((${use})(${popups}, ${JSON.stringify(argument)}) ?? null)`;
+  const { result } = await browser.connection.send("script.evaluate", { expression, target: { context }, awaitPromise: false });
+  if (result.type !== "success") throw new Error(result.exceptionDetails.text);
+  return JSON.parse(result.result.value);
+};
+
+/** notifications returns the title and the text of each notification on the screen. */
+const notifications = () =>
+  withPopups((popups) => popups.map(({ document }) => `${document.getElementById("alertTitleLabel").value}: ${document.getElementById("alertTextLabel").textContent}`));
 
 /** shown returns the page's last frame, or the page itself if it has no iframe. */
 const shown = () => page.frames().at(-1);
@@ -69,6 +97,31 @@ const steps = {
   look: async () => undefined,
   listen: async () => undefined,
   press,
+  run: (expression) => page.evaluate(expression),
+  wait: (selector) => page.waitForSelector(selector),
+  holds: async (expression) => {
+    const deadline = Date.now() + timeoutMs;
+    while (!(await page.evaluate(expression))) {
+      if (Date.now() > deadline) throw new Error(`not true: ${expression}`);
+      await new Promise((done) => setTimeout(done, 100));
+    }
+  },
+  // Clicks the notification. If a path is given, the click must open it in a new tab, and later steps use that tab.
+  tap: async (path) => {
+    await withPopups(([popup]) => popup.document.getElementById("alertTextLabel").click());
+    if (!path) return;
+    page = await (await browser.waitForTarget((target) => target.type() === "page" && target.url().endsWith(path), { timeout: timeoutMs })).page();
+    page.setDefaultTimeout(timeoutMs);
+    await page.waitForSelector("[data-phase]");
+    await page.evaluate(trackConnections);
+    await page.evaluateOnNewDocument(trackConnections);
+  },
+  // Firefox's own popups have no action buttons, so this reports the action as a system's notification centre would.
+  action: (name) =>
+    withPopups(([popup], action) => {
+      popup.gAlertListener.observe({ action, QueryInterface: ChromeUtils.generateQI(["nsIAlertAction"]) }, "alertclickcallback", popup.gAlertCookie);
+      popup.close();
+    }, name),
   tick: async (label) => (await shown().waitForSelector(`::-p-xpath(//label[contains(normalize-space(.), "${label}")]//input)`, { visible: true })).click(),
 };
 for await (const line of createInterface({ input: process.stdin })) {
@@ -81,6 +134,6 @@ for await (const line of createInterface({ input: process.stdin })) {
     connections: window.testConnections.length,
   }));
   const heard = await levels(step === "listen" ? Number(words[0]) : 1);
-  console.log(JSON.stringify({ level: heard.at(-1), levels: heard, ...shows }));
+  console.log(JSON.stringify({ level: heard.at(-1), levels: heard, ...shows, notifications: push ? await notifications() : [] }));
 }
 await browser.close();
