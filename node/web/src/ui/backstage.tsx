@@ -28,24 +28,16 @@ export function ScheduledDock({ session, view, open }: Props): JSX.Element {
   const speaker = onStage(session.role);
   const inviter = view.invitations[session.me ?? ""]?.by;
   if (speaker && joined && view.backstage) return <Backstage session={session} view={view} open={open} />;
-  const calendar = <CalendarLink room={view} />;
   if (speaker) {
     return (
       <div class="dock-row wraps">
         <SoundCheck session={session} />
         {session.role === "host" && <Start session={session} view={view} />}
-        {calendar}
+        {session.role === "host" && <CalendarLink room={view} />}
       </div>
     );
   }
-  if (!joined) {
-    return (
-      <>
-        <div class="dock-row wraps">{calendar}</div>
-        <Join session={session} view={view} label={place.key === "" ? text.backstage.wait : text.backstage.join} />
-      </>
-    );
-  }
+  if (!joined) return <Join session={session} view={view} label={place.key === "" ? text.backstage.wait : text.backstage.join} />;
   if (inviter === undefined) {
     return (
       <div class="dock-row waiting-row">

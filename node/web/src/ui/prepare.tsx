@@ -4,6 +4,7 @@ import type { View } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import "../style/schedule.css";
 import { text } from "../text/text.ts";
+import { CalendarLink } from "./calendar.tsx";
 import { Dialog } from "./dialog.tsx";
 import { RemindButton } from "./follow.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
@@ -21,7 +22,14 @@ export function Upcoming({ session, view }: { session: Session; view: View }): J
           {text.schedule[view.repeat.rule]}
         </p>
       )}
-      {session.role === "host" ? <Prepare session={session} view={view} /> : <RemindButton room={view.id} />}
+      {session.role === "host" ? (
+        <Prepare session={session} view={view} />
+      ) : (
+        <div class="actions start">
+          <RemindButton room={view.id} />
+          <CalendarLink room={view} />
+        </div>
+      )}
     </>
   );
 }
