@@ -57,7 +57,7 @@ func (f *feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	body, err := f.get(r.Context(), rotunda.UserID(name), r.URL.Query().Has("listed"))
+	body, err := f.get(r.Context(), rotunda.UserID(name))
 	switch {
 	case errors.Is(err, errFeedPending):
 		w.Header().Set("Retry-After", "60")
@@ -78,12 +78,9 @@ func (f *feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // get returns a user's feed. A user without episodes gets a valid empty feed, because podcast apps unsubscribe after a
-// 404. If listed is true, the feed omits unlisted rooms; the host's page links to that form.
-func (f *feeds) get(ctx context.Context, user rotunda.UserID, listed bool) ([]byte, error) {
+// 404.
+func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 	now, rooms := time.Now(), f.published(user)
-	if listed {
-		rooms = slices.DeleteFunc(rooms, func(e *lobby.Entry) bool { return e.Visibility != "" })
-	}
 	f.mu.Lock()
 	known, ok := f.cache[user]
 	f.mu.Unlock()
@@ -109,11 +106,11 @@ func (f *feeds) get(ctx context.Context, user rotunda.UserID, listed bool) ([]by
 	return b.Bytes(), nil
 }
 
-// published returns the rooms whose recordings a user has published, the newest first.
+// published returns the public rooms whose recordings a user has published, the newest first.
 func (f *feeds) published(user rotunda.UserID) (rooms []*lobby.Entry) {
 	ended := f.node.control.Load().List(room.Ended)
 	for _, e := range ended.Entries() {
-		if e.Replay && cmp.Or(e.Publisher, e.Host) == user && !e.ID.Fenced() && !e.ID.Private() {
+		if e.Replay && cmp.Or(e.Publisher, e.Host) == user && e.Visibility == "" && !e.ID.Fenced() && !e.ID.Private() {
 			rooms = append(rooms, e)
 		}
 	}

@@ -32,7 +32,7 @@ type (
 		Upcoming []listedRoom `json:"upcoming" nullable:"false" doc:"The scheduled rooms, soonest first."`
 		Replays  []listedRoom `json:"replays" nullable:"false" doc:"The rooms whose recordings the user has published, newest first."`
 		Calendar string       `json:"calendar" format:"uri-reference" example:"/v1/hosts/g_7h2k9m4p/calendar.ics" doc:"The path of the host's calendar."`
-		Podcast  string       `json:"podcast,omitempty" format:"uri-reference" example:"/feeds/g_7h2k9m4p.xml?listed" doc:"The path of the host's podcast feed, without unlisted rooms. Omitted if the mesh has no feeds."`
+		Podcast  string       `json:"podcast,omitempty" format:"uri-reference" example:"/feeds/g_7h2k9m4p.xml" doc:"The path of the host's podcast feed. Omitted if the mesh has no feeds."`
 	}
 )
 
@@ -103,7 +103,7 @@ func (a *API) getHost(_ context.Context, in *hostCall) (*bodyOf[hostBody], error
 		Calendar: "/v1/hosts/" + user + "/calendar.ics",
 	}
 	if a.cfg.Guests && a.cfg.Recordings != nil {
-		body.Podcast = "/feeds/" + user + ".xml?listed"
+		body.Podcast = "/feeds/" + user + ".xml"
 	}
 	return &bodyOf[hostBody]{body}, nil
 }
