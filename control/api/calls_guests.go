@@ -56,7 +56,8 @@ type (
 		Body    renewGuestBody
 	}
 	renewedGuestBody struct {
-		Guest *guestAnswerBody `json:"guest,omitempty" doc:"The guest and a new token. Omitted if the browser is not signed in as a guest."`
+		Guest     *guestAnswerBody `json:"guest,omitempty" doc:"The guest and a new token. Omitted if the browser is not signed in as a guest."`
+		SignedOut bool             `json:"signedOut,omitempty" doc:"True if the guest was signed out of all devices. Discard the stored token, and ask for a name before creating a guest."`
 	}
 	renewGuestResponse struct {
 		SetCookie []string `header:"Set-Cookie" doc:"Extends the cookies' lifetime."`
@@ -74,6 +75,7 @@ type (
 	}
 	redeemCall struct {
 		ContentType string `header:"Content-Type" hidden:"true"`
+		Cookies     string `header:"Cookie" hidden:"true"`
 		Body        redeemBody
 	}
 )
@@ -92,10 +94,9 @@ func (a *API) registerGuests() {
 	}, a.renewGuest)
 	register(a, operation{
 		id: "signOutGuest", method: http.MethodDelete, path: "/v1/guests/token", tag: tag, summary: "Sign a guest out of this browser",
-		about: "Deletes the browser's refresh token. Bearer tokens remain valid until they expire.", addressed: true, status: http.StatusNoContent,
-	}, func(ctx context.Context, _ *struct{}) (*signOutGuestResponse, error) {
-		return &signOutGuestResponse{SetCookie: []string{a.setCookie(ctx, refreshCookie, "")}}, nil
-	})
+		about:     "Deletes the browser's refresh token, unless the guest is banned from the mesh. Bearer tokens remain valid until they expire.",
+		addressed: true, status: http.StatusNoContent, errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+	}, a.signOutGuest)
 	register(a, operation{
 		id: "createGuestTransfer", method: http.MethodPost, path: "/v1/guests/transfers", tag: tag, summary: "Start signing in on another device",
 		about: "Returns a transfer token that can be redeemed once within ten minutes. The request needs both the guest's bearer " +
@@ -224,15 +225,19 @@ func (a *API) renewGuest(ctx context.Context, in *renewGuestCall) (*renewGuestRe
 	secret := a.browserSecret(ctx, in.Cookies)
 	c, ok := a.refreshClaims(ctx, in.Cookies)
 	if !ok { // an older version created the guest, or the signing key has been removed
-		name, err := guestName(in.Body.Name)
-		if secret == "" || err != nil {
+		if secret == "" {
 			return &renewGuestResponse{}, nil
 		}
-		c = token.Claims{User: guestOf(secret), Name: name, Issued: a.cfg.Now()}
+		// The claims have no issue time, so any sign-out revokes them. An invalid name counts as no name.
+		c = token.Claims{User: guestOf(secret)}
+		c.Name, _ = guestName(in.Body.Name)
 	}
 	switch err := a.cfg.People.Refused(c); {
 	case errors.Is(err, people.ErrRevoked):
-		return &renewGuestResponse{SetCookie: []string{a.setCookie(ctx, refreshCookie, "")}}, nil
+		// The revoked cookie is kept, so that later requests and other tabs get the same result.
+		return &renewGuestResponse{Body: renewedGuestBody{SignedOut: true}}, nil
+	case !ok && c.Name == "":
+		return &renewGuestResponse{}, nil
 	case err != nil:
 		return nil, err
 	}
@@ -240,7 +245,25 @@ func (a *API) renewGuest(ctx context.Context, in *renewGuestCall) (*renewGuestRe
 	if err != nil {
 		return nil, err
 	}
-	return &renewGuestResponse{SetCookie: out.SetCookie, Body: renewedGuestBody{&out.Body}}, nil
+	return &renewGuestResponse{SetCookie: out.SetCookie, Body: renewedGuestBody{Guest: &out.Body}}, nil
+}
+
+// checkNotBanned returns an error if the browser's refresh token belongs to a banned guest. That token must not be
+// deleted or replaced, because nothing else ties a transferred device to the ban.
+func (a *API) checkNotBanned(ctx context.Context, cookies string) error {
+	if c, ok := a.refreshClaims(ctx, cookies); ok {
+		if err := a.cfg.People.Refused(c); !errors.Is(err, people.ErrRevoked) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *API) signOutGuest(ctx context.Context, in *cookieCall) (*signOutGuestResponse, error) {
+	if err := a.checkNotBanned(ctx, in.Cookies); err != nil {
+		return nil, err
+	}
+	return &signOutGuestResponse{SetCookie: []string{a.setCookie(ctx, refreshCookie, "")}}, nil
 }
 
 // createTransfer requires the cookies as well as the bearer token. Otherwise a leaked bearer token, which expires within
@@ -272,6 +295,9 @@ func (a *API) redeemTransfer(ctx context.Context, in *redeemCall) (*guestAnswer,
 	}
 	k, err := a.guestKeys()
 	if err != nil {
+		return nil, err
+	}
+	if err := a.checkNotBanned(ctx, in.Cookies); err != nil {
 		return nil, err
 	}
 	invalid := fmt.Errorf("%w: the transfer token is invalid, has expired or has already been used", room.ErrForbidden)

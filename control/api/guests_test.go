@@ -187,6 +187,8 @@ func TestGuestSignOutAndBanReachEveryDevice(t *testing.T) {
 	}
 	ada.want(403, "POST", "/v1/guests/token", "", `{"name":"Ada"}`)
 	phone.want(403, "POST", "/v1/guests/token", "", `{}`)
+	phone.want(403, "DELETE", "/v1/guests/token", "", "")
+	phone.want(403, "POST", redeemPath, "", newGuestBrowser(n).join("Eve").transfer())
 	phone.want(403, "POST", "/v1/guests", "", `{"name":"Eve"}`)
 	newGuestBrowser(n).want(403, "POST", redeemPath, "", link)
 	if err := n.people.Unban(t.Context(), "olga", rotunda.UserID(user)); err != nil {
@@ -200,10 +202,21 @@ func TestGuestSignOutAndBanReachEveryDevice(t *testing.T) {
 	if copied := *phone.cookies[refreshCookie]; (&guestBrowser{n: n, cookies: map[string]*http.Cookie{refreshCookie: &copied}}).join("Eve").user == user {
 		t.Error("a revoked refresh token and a name yield the guest")
 	}
-	phone.wantRenewal(`{"name":"Ada"}`, nil, nil)
-	ada.wantRenewal(`{"name":"Ada"}`, nil, nil)
+	wantSignedOut := func(b *guestBrowser) {
+		t.Helper()
+		for _, body := range []string{`{"name":"Ada"}`, `{"name":"Ada"}`, `{}`} {
+			if a := b.want(200, "POST", "/v1/guests/token", "", body); a.body["signedOut"] != true || a.body["guest"] != nil {
+				t.Fatalf("renewal with %s after signing out = %v, want only signedOut", body, a.body)
+			}
+		}
+	}
+	wantSignedOut(phone)
+	wantSignedOut(ada)
+	ada.want(204, "DELETE", "/v1/guests/token", "", "")
+	wantSignedOut(ada) // the browser's secret does not sign it in either
 	n.want(200, "GET", "/v1/profile", ada.join("Ada").token, "")
 	if ada.user != user {
 		t.Error("the first browser cannot return to its guest")
 	}
+	ada.wantRenewal(`{}`, user, "Ada")
 }

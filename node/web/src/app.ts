@@ -131,7 +131,7 @@ export class App {
       .then((guest) => {
         if (this.#identities.load(null, null)?.user !== before?.user || (before && !isGuest(before.user))) return; // another user has signed in
         if (guest) this.#identities.keep(guest);
-        else if (before && expired(before.token, this.clock.now)) this.#identities.drop(null);
+        else if (guest === null || (before && expired(before.token, this.clock.now))) this.#identities.drop(null);
         const { place, identity: shown, visit } = this.state.value;
         const identity = this.#identities.load(place.room, this.clock.now);
         this.state.set({ identity, visit: identity && !shown ? visit + 1 : visit });
@@ -223,6 +223,7 @@ export class App {
     this.forget();
     try {
       if (name === "" || account) return false; // nobody becomes a guest, or leaves the room to sign in, without being asked
+      if ((await renewGuest()) === null) return false; // a guest who was signed out must enter a name
       await this.identify(name);
       return true;
     } catch {

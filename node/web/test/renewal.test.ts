@@ -44,6 +44,13 @@ describe("a guest's token", () => {
     mock.method(globalThis, "fetch", async () => Response.json({}, { status: 503 }));
     await assert.rejects(renewGuest("Ada"));
   });
+
+  test("distinguishes a sign-out from an unknown browser", async () => {
+    const bodies = [{ signedOut: true }, {}];
+    mock.method(globalThis, "fetch", async () => Response.json(bodies.shift()));
+    assert.equal(await renewGuest("Ada"), null);
+    assert.equal(await renewGuest("Ada"), undefined);
+  });
 });
 
 test("a transfer link survives a chat app's punctuation", () => {

@@ -27,8 +27,9 @@ function useNotifications(): Notifications {
 async function identify(app: App): Promise<Identity> {
   const { identity, door } = app.state.value;
   if (identity) return identity;
-  const known = app.lastName === "" && door?.guests !== false ? await renewGuest(undefined) : undefined; // the default name must not replace a real one
-  return app.identify(known?.name ?? (app.lastName || text.follow.guest));
+  const known = door?.guests !== false ? await renewGuest() : undefined;
+  if (known === null) throw new Said(text.follow.signedOut);
+  return app.identify(app.lastName || known?.name || text.follow.guest); // the default name must not replace a real one
 }
 
 /** change sends a change of what the user follows, and caches the result. */

@@ -98,6 +98,7 @@ export function RecordingSettings({ session, view, recorded, editor, deleted }: 
     void editor.save({ access }).then(() => setSaving(null));
   };
   const published = recorded?.access === "public";
+  const unlisted = view.visibility === "unlisted";
   return (
     <section class="replay-panel edition" aria-labelledby="replay-yours">
       <h2 id="replay-yours">{text.replay.yours}</h2>
@@ -111,9 +112,9 @@ export function RecordingSettings({ session, view, recorded, editor, deleted }: 
           </select>
         </label>
       )}
-      {published && view.visibility !== "unlisted" && <p class="soft fine">{text.replay.listed}</p>}
+      {published && <p class="soft fine">{unlisted ? text.replay.unlisted : text.replay.listed}</p>}
       {recorded?.expires && <p class="soft fine">{text.replay.until({ date: day(recorded.expires) })}</p>}
-      {published && (
+      {published && !unlisted && (
         <a class="link" href={`${origin}/feeds/${encodeURIComponent(session.me ?? "")}.xml`}>
           {says.feed}
         </a>

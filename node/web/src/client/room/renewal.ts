@@ -3,13 +3,15 @@ import { claimsOf, isGuest } from "../core/api.ts";
 import { expired } from "./identity.ts";
 
 /**
- * renewGuest returns a new token for the guest that the browser's cookies identify, or undefined if there is none. It asks
- * the node that served the page, because no other node receives the cookies. It rejects if that node cannot tell.
+ * renewGuest returns a new token for the guest that the browser's cookies identify, undefined if there is none, or null if the
+ * guest was signed out of all devices. It asks the node that served the page, because no other node receives the cookies. It rejects
+ * if that node cannot tell.
  */
-export async function renewGuest(name: string | undefined): Promise<Identity | undefined> {
+export async function renewGuest(name?: string): Promise<Identity | null | undefined> {
   const response = await fetch("/v1/guests/token", { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({ name }), signal: AbortSignal.timeout(5_000) });
   if (!response.ok && response.status !== 403) throw new Error();
-  return ((await response.json()) as { guest?: Identity }).guest;
+  const body = (await response.json()) as { guest?: Identity; signedOut?: boolean };
+  return body.signedOut ? null : body.guest;
 }
 
 /**

@@ -576,6 +576,7 @@ export default {
     guest: "Guest",
     enabling: "Turning on notifications…",
     limit: "The limit for follows and reminders has been reached. Remove one and try again.",
+    signedOut: "You are signed out. Enter your name in any room, then try again.",
   },
 
   worker: {
@@ -639,6 +640,7 @@ export default {
     listed: "It is listed in the lobby and on your page.",
     deleteTitle: "Delete this recording?",
     deleteLead: "No one will be able to play it. This cannot be undone.",
+    unlisted: "The room is unlisted, so only people with the link can find it.",
   },
 
   lists: {
