@@ -225,7 +225,7 @@ const (
 // Hears says what a session of u takes: who has a microphone in the room would hear themselves in the program, late, so
 // they get the others' streams.
 func (r Room) Hears(u rotunda.UserID) Hearing {
-	if !r.Live {
+	if len(r.Backstage) > 0 {
 		if slices.Contains(r.Backstage, u) {
 			return Stage
 		}
