@@ -79,6 +79,7 @@ func TestReplayPage(t *testing.T) {
 	l.trimsReplay(ada, path, index)
 	l.editsChapters()
 
+	l.open(mesh.urls[0]) // the player must not load the file while its access changes
 	ada.call("DELETE", path+"/recording/agreement", "", http.StatusOK, nil)
 	ada.call("PATCH", path+"/recording", `{"whole":true,"access":"private"}`, http.StatusOK, nil)
 	l.open(mesh.urls[0] + "/r/" + room)

@@ -87,7 +87,7 @@ export function ComingCard({ room }: { room: Summary }): JSX.Element {
 }
 
 /** ReplayCard shows an ended room whose recording the user can play. */
-export function ReplayCard({ room }: { room: Summary }): JSX.Element {
+function ReplayCard({ room }: { room: Summary }): JSX.Element {
   return (
     <EndedCard room={room} status={day(room.startedAt ?? room.endedAt)}>
       <span class="card-replay">
