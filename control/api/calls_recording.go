@@ -217,7 +217,7 @@ func (a *API) recordingError(s *room.State, err error) error {
 		return fmt.Errorf("recording: %w", err)
 	case a.cfg.Now().Sub(s.EndedAt) > a.cfg.Recordings.Kept():
 		return fmt.Errorf("%w: the recording has expired", errNothingKept)
-	case !edition.Begins.IsZero() || !edition.Ends.IsZero():
+	case edition.Trimmed():
 		return fmt.Errorf("%w: the trimmed recording has no audio", errNothingKept)
 	}
 	return fmt.Errorf("%w: no speaker who agreed to be recorded has spoken, or all have withdrawn; speakers agree while the room is live with PUT /v1/rooms/%s/recording/agreement", errNothingKept, s.ID)
@@ -277,7 +277,7 @@ func (a *API) indexOf(ctx context.Context, in *recordingCall) (*recordingBody, e
 	return &recordingBody{
 		AllChapters: ownChapters(ctx, s),
 		Began:       index.Began, Duration: index.Length.Seconds(), Size: size, Expires: s.EndedAt.Add(a.cfg.Recordings.Kept()), Access: accesses[edition.Access],
-		Cut: !edition.Begins.IsZero() || !edition.Ends.IsZero(), Complete: index.Complete, Chapters: chapters, Pauses: pauses, Skips: skips, Turns: turnsOf(s, index.Turns),
+		Cut: edition.Trimmed(), Complete: index.Complete, Chapters: chapters, Pauses: pauses, Skips: skips, Turns: turnsOf(s, index.Turns),
 	}, nil
 }
 

@@ -35,6 +35,9 @@ type RecordingEdit struct {
 	Chapters []Chapter `json:"chapters,omitempty"` // nil means derived from the room's titles and pins; never modified in place
 }
 
+// Trimmed reports whether the edit removes the start or the end of the recording.
+func (e RecordingEdit) Trimmed() bool { return !e.Begins.IsZero() || !e.Ends.IsZero() }
+
 // Chapter is a titled section of a recording.
 type Chapter struct {
 	At    time.Time `json:"at"`

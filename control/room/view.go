@@ -102,6 +102,7 @@ type ViewRecording struct {
 	On     bool             `json:"on" doc:"Whether the room is being recorded." example:"true"`
 	Since  time.Time        `json:"since" doc:"When recording was last started or stopped." example:"2026-11-23T12:01:00Z"`
 	Access Access           `json:"access,omitempty" doc:"Who can play the recording: everyone (public), only its owner (private) or, if omitted, anyone with the link." example:"public"`
+	Cut    bool             `json:"cut,omitempty" doc:"Whether the recording is trimmed." example:"true"`
 	Agreed []rotunda.UserID `json:"agreed" nullable:"false" doc:"The users who consented to be recorded. No one else is recorded." example:"[\"g_7h2k9m4p\"]"`
 
 	Owner     rotunda.UserID `json:"owner" doc:"The user who started the recording. Only they can edit, publish and delete it." example:"g_7h2k9m4p"`
@@ -216,7 +217,7 @@ func (s *State) viewMore(v *View, u rotunda.UserID) {
 		v.Audience, v.Totals = slices.Clone(s.audience), s.viewTotals()
 	}
 	if r := s.Recording; !r.Since.IsZero() {
-		v.Recording = &ViewRecording{On: r.On, Since: r.Since, Access: r.Edit.Access, Agreed: append([]rotunda.UserID{}, slices.Sorted(maps.Keys(s.agreed))...)}
+		v.Recording = &ViewRecording{On: r.On, Since: r.Since, Access: r.Edit.Access, Cut: r.Edit.Trimmed(), Agreed: append([]rotunda.UserID{}, slices.Sorted(maps.Keys(s.agreed))...)}
 		v.Recording.Owner, v.Recording.OwnerName = s.RecordingOwner()
 	}
 	v.Regions, v.Hitless, v.External = append([]rotunda.Region(nil), s.Fence...), s.Hitless, s.External

@@ -1,5 +1,5 @@
 import type { ComponentChildren, JSX } from "preact";
-import { useMemo } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { isPrivate, linkOf } from "../client/core/place.ts";
 import { momentOf, type Recorded } from "../client/core/recorded.ts";
 import { hasChapters, placed } from "../client/core/timeline.ts";
@@ -37,11 +37,13 @@ export function Replay({ session, view, owns, revision, deleted, children }: Pro
   const app = useApp();
   const [{ recorded, failure, edition }, reload] = useIndex(session, revision);
   const [busy, run] = useBusy();
+  const [cut, setCut] = useState(view.recording?.cut === true); // the view of an ended room is not updated
   const editor: Editor = {
     busy,
     save: (edit) =>
       run(async () => {
         await session.api.editRecording(edit);
+        if (edit.whole || edit.begins || edit.ends) setCut(!edit.whole);
         await reload();
         app.say(text.replay.saved);
       }),
@@ -55,7 +57,7 @@ export function Replay({ session, view, owns, revision, deleted, children }: Pro
         {recorded ? (
           <Recording session={session} view={view} recorded={recorded} edition={edition} editor={owns ? editor : null} retry={retry} />
         ) : (
-          <Unavailable failure={failure} editor={owns ? editor : null} retry={retry} />
+          <Unavailable failure={failure} editor={owns && cut ? editor : null} retry={retry} />
         )}
         <div class="replay-more">
           {owns && (recorded || failure) && <RecordingSettings session={session} view={view} recorded={recorded} editor={editor} deleted={deleted} />}
@@ -103,7 +105,7 @@ function Heading({ view, recorded }: { view: View; recorded: Recorded | null }):
   );
 }
 
-/** Unavailable takes the player's place while the recording loads, or if it cannot be played. */
+/** Unavailable takes the player's place while the recording loads, or if it cannot be played. editor is null unless the user can undo a trim. */
 function Unavailable({ failure, editor, retry }: { failure: Index["failure"]; editor: Editor | null; retry: () => void }): JSX.Element {
   const app = useApp();
   const { door } = useStore(app.state);

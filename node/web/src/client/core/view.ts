@@ -142,7 +142,7 @@ export interface View {
   handoffRequests?: Record<string, HandoffRequest>; // by user; only for the host and co-hosts
   totals?: { attended: number; spoke: number; reacted: number }; // distinct users; for the host, after the end
   audience?: Heads[]; // for the host, once the room is over; older nodes have none
-  recording?: { on: boolean; since: string; agreed: string[]; access?: "public" | "private"; owner?: string; ownerName?: string }; // not there: it was never recorded
+  recording?: { on: boolean; since: string; agreed: string[]; cut?: boolean; access?: "public" | "private"; owner?: string; ownerName?: string }; // not there: it was never recorded
 }
 
 /** Heads is how many listened at a time. */
