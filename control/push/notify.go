@@ -219,7 +219,6 @@ func (b *broadcast) drain(ctx context.Context, l lane) error {
 				break
 			}
 			next.sent.Go(func() {
-				defer l.release()
 				if err := b.deliver(ctx, l.service, to); err != nil {
 					stop(err)
 				}

@@ -212,8 +212,8 @@ func TestThrottlingPausesTheServiceAndTheEndStopsTheJob(t *testing.T) {
 		n.follow(fast, users("u", 2*parallelMax)...)
 		m.setResponse(func(received, int) (int, time.Duration) { return http.StatusTooManyRequests, time.Second })
 		id := n.create(0, room.Create{})
-		if got := m.after(time.Minute); len(got) != parallelMax {
-			m.t.Errorf("%d requests in the first minute, want %d", len(got), parallelMax)
+		if got := m.after(time.Minute); len(got) < parallelMax || len(got) >= parallelMax+pauseAfter {
+			m.t.Errorf("%d requests in the first minute, want %d and at most %d before the pause begins", len(got), parallelMax, pauseAfter-1)
 		}
 		n.do(id, room.End{})
 		if got := m.after(5 * time.Minute); len(got) > 0 {

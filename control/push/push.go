@@ -99,7 +99,7 @@ func New(cfg Config) *Notifier {
 	cfg.StorageMax = cmp.Or(cfg.StorageMax, DefaultStorageMax)
 	n := &Notifier{cfg: cfg, client: delivery.NewClient(cfg.Networks, parallelMax), services: map[webpush.Service]*service{}}
 	for _, name := range cfg.Services {
-		n.services[name] = &service{name: name, slots: make(chan struct{}, parallelMax)}
+		n.services[name] = &service{name: name, slots: make(chan struct{}, parallelMax), retrying: map[string]int{}}
 	}
 	n.store = delivery.NewStore(delivery.StoreConfig[jobs.State, jobs.Entry]{
 		Log: cfg.Log, Stream: JobStream, New: jobs.NewState, Apply: (*jobs.State).Apply, Now: cfg.Now, PeersCompatible: cfg.PeersCompatible,

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,15 +17,23 @@ import (
 )
 
 const (
-	// parallelMax is the maximum number of unfinished messages per push service and node. At a round-trip time of 100 ms,
+	// parallelMax is the maximum number of concurrent requests per push service and node. At a round-trip time of 100 ms,
 	// it allows 2,500 messages a second.
 	parallelMax = 256
+	// retryingMax is the number of messages per service that can wait for a retry without a slot. Further messages keep
+	// their slots, which bounds memory.
+	retryingMax = 4096
+	// endpointRetryingMax is the number of messages to one endpoint that can be retried at a time. Further messages get
+	// only one attempt. Many users can register the same endpoint.
+	endpointRetryingMax = 16
 	// triesMax is the maximum number of attempts per message. The delay between them starts at firstBackoff and doubles.
 	triesMax     = 7
 	firstBackoff = time.Second
-	// pauseAfter is the number of different messages that a service must throttle in a row before all messages to it
+	// pauseAfter is the number of different endpoints that a service must throttle in a row before all messages to it
 	// wait. Services also throttle single subscriptions, which must not delay the others.
 	pauseAfter = 3
+	// pauseMax is the maximum length of such a pause. A throttled message still waits for its own Retry-After.
+	pauseMax = time.Minute
 	// warnEvery is the minimum interval between log messages about one service.
 	warnEvery = time.Minute
 	// responseMax is the number of bytes read from a response.
@@ -65,8 +74,10 @@ type service struct {
 	name  webpush.Service
 	slots chan struct{} // semaphore of parallelMax; never closed
 
-	mu        sync.Mutex // guards the rest
-	throttles int        // messages that were throttled since the last accepted one
+	mu        sync.Mutex     // guards the rest
+	throttled []string       // up to pauseAfter endpoints that were throttled since the last accepted message
+	retrying  map[string]int // the number of messages that are being retried, by endpoint
+	retries   int            // the sum of retrying
 	resumeAt  time.Time
 	warnedAt  time.Time
 }
@@ -82,26 +93,64 @@ func (s *service) acquire(ctx context.Context) error {
 
 func (s *service) release() { <-s.slots }
 
-// observe records the result of a message's attempt, which is retried at retryAt. It reports whether to log a failure.
-func (s *service) observe(now time.Time, r result, try int, retryAt time.Time) (warn bool) {
+// outcome is the result of one attempt to send a message.
+type outcome struct {
+	endpoint string
+	result   result
+	first    bool      // whether it was the message's first attempt
+	retryAt  time.Time // the earliest time of the next attempt
+}
+
+// verdict is the service's decision after an attempt.
+type verdict struct {
+	warn     bool // log the failure
+	retry    bool // make another attempt; the caller must call endRetries once when the message is finished
+	freeSlot bool // there is capacity to wait without a slot
+}
+
+// observe records an attempt and decides how its message continues.
+func (s *service) observe(now time.Time, o outcome) (v verdict) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch r {
+	switch o.result {
 	case accepted, gone:
-		s.throttles = 0
-		return false
+		s.throttled = nil
+		return v
 	case throttled:
-		if try == 0 {
-			s.throttles++
-		}
-		if s.throttles >= pauseAfter {
-			s.resumeAt = later(s.resumeAt, retryAt)
+		if s.retrying[o.endpoint] == 0 { // an endpoint that is already being retried says nothing new about the service
+			s.countThrottle(now, o)
 		}
 	}
-	if warn = now.Sub(s.warnedAt) >= warnEvery; warn {
+	v.retry = o.result != refused && (!o.first || s.retrying[o.endpoint] < endpointRetryingMax)
+	if v.retry && o.first {
+		s.retrying[o.endpoint]++
+		s.retries++
+	}
+	v.freeSlot = s.retries <= retryingMax
+	if v.warn = now.Sub(s.warnedAt) >= warnEvery; v.warn {
 		s.warnedAt = now
 	}
-	return warn
+	return v
+}
+
+// countThrottle pauses the service if it has throttled enough different endpoints in a row. The caller holds s.mu.
+func (s *service) countThrottle(now time.Time, o outcome) {
+	if len(s.throttled) < pauseAfter && !slices.Contains(s.throttled, o.endpoint) {
+		s.throttled = append(s.throttled, o.endpoint)
+	}
+	if len(s.throttled) == pauseAfter {
+		s.resumeAt = later(s.resumeAt, now.Add(min(o.retryAt.Sub(now), pauseMax)))
+	}
+}
+
+// endRetries records that a message that was being retried is finished.
+func (s *service) endRetries(endpoint string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.retries--
+	if s.retrying[endpoint]--; s.retrying[endpoint] == 0 {
+		delete(s.retrying, endpoint)
+	}
 }
 
 func (s *service) pausedUntil() time.Time {
@@ -118,9 +167,28 @@ func later(a, b time.Time) time.Time {
 }
 
 // deliver sends the notification to one recipient, with retries. It returns an error only if the whole job must stop.
+// The caller acquires a slot for the first attempt, and deliver releases it.
 func (b *broadcast) deliver(ctx context.Context, s *service, to recipient) error {
+	hasSlot, retrying := true, false
+	defer func() {
+		if retrying {
+			s.endRetries(to.Endpoint)
+		}
+		if hasSlot {
+			s.release()
+		}
+	}()
 	var retryAt time.Time
 	for try := range triesMax {
+		if !hasSlot {
+			if wanted, err := b.wait(ctx, s, to, retryAt); !wanted {
+				return err
+			}
+			if err := s.acquire(ctx); err != nil {
+				return err
+			}
+			hasSlot = true
+		}
 		if wanted, err := b.wait(ctx, s, to, retryAt); !wanted {
 			return err
 		}
@@ -131,7 +199,8 @@ func (b *broadcast) deliver(ctx context.Context, s *service, to recipient) error
 		r, now, backoff := classify(answer.status, err), b.cfg.Now(), firstBackoff<<try
 		retryAt = now.Add(max(min(answer.retryAfter, sendWindow), backoff/2+rand.N(backoff/2)))
 		b.cfg.Metrics.Push.Tries.With(string(r)).Inc()
-		if s.observe(now, r, try, retryAt) {
+		v := s.observe(now, outcome{endpoint: to.Endpoint, result: r, first: try == 0, retryAt: retryAt})
+		if v.warn {
 			b.cfg.Logger.Warn("push: a service did not accept a message", "service", s.name, "result", r, "status", answer.status, "response", answer.text, "error", err)
 		}
 		switch r {
@@ -143,8 +212,16 @@ func (b *broadcast) deliver(ctx context.Context, s *service, to recipient) error
 		case gone: // if the update fails, the next notification drops the subscription
 			_, _ = b.update(ctx, to.user, func(r *record) error { r.unsubscribe(to.Endpoint); return nil })
 			return nil
-		case refused:
+		}
+		if !v.retry {
 			return nil
+		}
+		retrying = true
+		// After a plain failure, the message keeps its slot for the short backoff. Otherwise, an outage of the service would
+		// use up the attempts of thousands of messages at a time.
+		if v.freeSlot && (r == throttled || answer.retryAfter > 0) {
+			s.release()
+			hasSlot = false
 		}
 	}
 	return nil

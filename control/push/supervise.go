@@ -24,6 +24,8 @@ const (
 	retryEvery = 2 * time.Second
 	// standbyRetryEvery replaces retryEvery for an unclaimed task on nodes other than the preferred one.
 	standbyRetryEvery = 2 * time.Minute
+	// fullRetryEvery replaces retryEvery after the job table had no space for a task.
+	fullRetryEvery = 30 * time.Second
 	// runningMax is the maximum number of jobs that a node runs concurrently.
 	runningMax = 128
 )
@@ -33,6 +35,7 @@ type attempt struct {
 	seen, tried time.Time   // owned by supervise
 	running     atomic.Bool // a goroutine is working on the task
 	idle        atomic.Bool // the task has no work
+	full        atomic.Bool // the job table had no space at the last claim
 }
 
 // supervise starts a goroutine for each task that this node should try, until ctx ends.
@@ -91,7 +94,7 @@ func (n *Notifier) shouldTry(now time.Time, t task, a *attempt, members func() [
 	if j, exists := n.job(t.id); exists {
 		return j.Runnable(now, n.cfg.Node, n.peers.Up)
 	}
-	if a.idle.Load() && !t.recheck {
+	if a.idle.Load() && !t.recheck || a.full.Load() && now.Sub(a.tried) < fullRetryEvery {
 		return false
 	}
 	first := preferred(t, members())
@@ -135,8 +138,8 @@ func (n *Notifier) try(ctx context.Context, t task, a *attempt) error {
 		p.job = e.Job
 		return e, err
 	})
-	if errors.Is(err, jobs.ErrFull) {
-		a.idle.Store(true)
+	if full := errors.Is(err, jobs.ErrFull); a.full.Swap(full) && full {
+		return nil // the first refusal has been logged
 	}
 	if err != nil {
 		return err

@@ -88,7 +88,9 @@ func (n *Notifier) tasks(now time.Time) (due []task) {
 		due = append(due, n.cleanup(fmt.Sprintf("purge/%s/%d", u, at.UnixMilli()), at.Add(purgeWindow), audience{user: u, prefixes: []string{followerPrefix(u)}}))
 	}
 	day := now.Truncate(24 * time.Hour)
-	return append(due, n.cleanup(fmt.Sprint("sweep/", day.Unix()), day.Add(24*time.Hour), audience{prefixes: []string{recordPrefix}}))
+	sweep := n.cleanup(fmt.Sprint("sweep/", day.Unix()), day.Add(24*time.Hour), audience{prefixes: []string{recordPrefix}})
+	sweep.job.Owner = "sweep" // the sweep must run even if purges have used up their quota
+	return append(due, sweep)
 }
 
 // notification returns the task that sends one notification about a room.

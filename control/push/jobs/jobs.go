@@ -23,6 +23,8 @@ const (
 	jobsMax      = 8000
 	ownerJobsMax = 100
 	hostsMax     = 8000
+	// unownedJobsMax limits the jobs without an owner, which are purges, so that they leave space for notifications.
+	unownedJobsMax = 1000
 )
 
 var (
@@ -34,7 +36,7 @@ var (
 
 // Job is the progress of one task, such as notifying the subscribers of a room that has started.
 type Job struct {
-	Owner      string         `json:"owner,omitempty"` // pseudonym of the room's host
+	Owner      string         `json:"owner,omitempty"` // whose quota the job uses; usually the pseudonym of the room's host
 	Expires    time.Time      `json:"expires"`         // the job is abandoned and forgotten then
 	Sender     rotunda.NodeID `json:"sender,omitempty"`
 	ReportedAt time.Time      `json:"reported,omitzero"`
@@ -85,7 +87,11 @@ func (s *State) Claim(now time.Time, id string, want Job, up func(rotunda.NodeID
 			}
 		}
 	}
-	if all >= jobsMax || want.Owner != "" && own >= ownerJobsMax {
+	quota := ownerJobsMax
+	if want.Owner == "" {
+		quota = unownedJobsMax
+	}
+	if all >= jobsMax || own >= quota {
 		return Entry{}, ErrFull
 	}
 	times := recent(s.Announced[want.Owner], now)

@@ -63,3 +63,16 @@ func TestFullStateFitsASnapshot(t *testing.T) {
 		t.Errorf("the snapshot has %d bytes (%v)", b.Len(), err)
 	}
 }
+
+func TestPurgesLeaveSpaceForNotifications(t *testing.T) {
+	s, purge := NewState(), Job{Expires: start.Add(time.Hour)}
+	for i := range unownedJobsMax {
+		s.Jobs[fmt.Sprint("purge/", i)] = purge
+	}
+	if _, err := s.Claim(start, "purge/more", purge, nil); !errors.Is(err, ErrFull) {
+		t.Errorf("one purge too many: %v, want ErrFull", err)
+	}
+	if _, err := s.Claim(start, "started/a", Job{Owner: "ada", Expires: purge.Expires}, nil); err != nil {
+		t.Errorf("notification: %v", err)
+	}
+}
