@@ -18,6 +18,7 @@ func (s *State) Apply(e Event) {
 	if s.applyPreparedRecording(e) {
 		return
 	}
+	s.trackOwnerSettings(e)
 	switch e.Type {
 	case EventCreated:
 		s.applyCreated(e)
@@ -30,7 +31,7 @@ func (s *State) Apply(e Event) {
 	case EventEdited:
 		s.applyEdited(e)
 	case EventSeries:
-		replace(&s.Series, e.Series)
+		s.applySeries(e)
 	case EventRefreshed:
 		s.Refreshed = Refreshed{At: e.At, By: e.By, Joined: e.Joined}
 	case EventLocked:

@@ -14,6 +14,10 @@ import (
 const (
 	// MissedMax is the number of consecutive missed occurrences after which a series stops.
 	MissedMax = 3
+	// BurstMax is how many occurrences a series can create in quick succession before it stops. The allowance grows back
+	// by one for every burstRefill that an occurrence lasts. Without it, skipping in a loop would create unlimited rooms.
+	BurstMax    = 60
+	burstRefill = 12 * time.Hour
 	// InheritedBansMax is how many bans an occurrence inherits, the most recent first. They must fit into one append.
 	InheritedBansMax = 90
 )
@@ -29,6 +33,10 @@ type Series struct {
 	Repeat Repeat         `json:"repeat,omitzero"`  // zero after the series has stopped or moved on to Next
 	Missed int            `json:"missed,omitempty"` // consecutive missed occurrences before this one
 	Next   rotunda.RoomID `json:"next,omitempty"`
+	Burst  int            `json:"burst,omitempty"` // the part of BurstMax that is used up
+	// Owner holds the settings that the next occurrence inherits, if another user has changed this room's settings.
+	// Apply derives it, so it appears in snapshots but not in events.
+	Owner *OwnerSettings `json:"owner,omitempty"`
 }
 
 // Active reports whether another occurrence is still to be created from this room.
@@ -70,7 +78,7 @@ func (c SetRepeat) decide(d *draft) error {
 		return fmt.Errorf("only the owner of the series can change it: %w", ErrForbidden)
 	case c.Rule == "":
 		if was.Active() {
-			d.emit(Event{Type: EventSeries, Series: &Series{Seed: was.Seed}})
+			d.emit(Event{Type: EventSeries, Series: &Series{Seed: was.Seed, Burst: was.Burst}})
 		}
 		return nil
 	case d.actor.System:
@@ -88,7 +96,7 @@ func (c SetRepeat) decide(d *draft) error {
 		return nil
 	}
 	r.Host, r.Since = d.actor.User, d.now
-	d.emit(Event{Type: EventSeries, Series: &Series{Seed: cmp.Or(was.Seed, c.Seed), Repeat: r}})
+	d.emit(Event{Type: EventSeries, Series: &Series{Seed: cmp.Or(was.Seed, c.Seed), Repeat: r, Burst: was.Burst}})
 	return nil
 }
 
@@ -111,25 +119,27 @@ func (s *State) Cancelled() bool { return s.Phase == Ended && s.StartedAt.IsZero
 func (s *State) AwaitsNext() bool { return s.Phase == Ended && s.Series.Active() }
 
 // NextOccurrence returns the command that creates the room after s, and the user who hosts it. The result ok is false
-// if the series is abandoned, which means that MissedMax occurrences in a row were neither started nor cancelled.
+// if the series is abandoned, which means that MissedMax occurrences in a row were neither started nor cancelled, or if
+// it has exceeded BurstMax.
 func (s *State) NextOccurrence(now time.Time) (host Actor, cmd Create, ok bool, err error) {
-	series := Series{Seed: s.Series.Seed}
+	series := Series{Seed: s.Series.Seed, Burst: max(0, s.Series.Burst+1-int(s.EndedAt.Sub(s.CreatedAt)/burstRefill))}
 	if s.Cancelled() && !s.EndedAt.Before(s.missedAt()) {
 		series.Missed = s.Series.Missed + 1
 	}
-	if series.Missed >= MissedMax {
+	if series.Missed >= MissedMax || series.Burst > BurstMax {
 		return Actor{}, Create{}, false, nil
 	}
-	d := s.Details
+	own := s.ownerSettings()
+	d := own.Details
 	var start time.Time
-	if series.Repeat, start, err = s.Series.Repeat.next(slices.MaxFunc([]time.Time{now, d.StartsAt}, time.Time.Compare)); err != nil {
+	if series.Repeat, start, err = s.Series.Repeat.next(slices.MaxFunc([]time.Time{now, s.Details.StartsAt}, time.Time.Compare)); err != nil {
 		return Actor{}, Create{}, false, err
 	}
 	host = Actor{User: series.Repeat.Host, Name: s.called(series.Repeat.Host, "")}
 	return host, Create{
 		Title: d.Title, Description: d.Description, Rules: d.Rules, Mode: d.Mode, Tags: d.Tags, Language: d.Language, StartsAt: &start,
 		Askers: d.Askers, Fence: s.Fence, Hitless: s.Hitless, External: s.External, Admission: SetAdmission{Visibility: new(s.Visibility())},
-		inherited: &inheritance{series: series, policy: d.Policy, admission: s.Admission, bans: s.inheritedBans()},
+		inherited: &inheritance{series: series, policy: d.Policy, admission: own.Admission, bans: s.inheritedBans()},
 	}, true, nil
 }
 
