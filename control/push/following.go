@@ -19,7 +19,7 @@ import (
 	"rotunda/control/room"
 )
 
-// Following is what a user follows.
+// Following lists a user's followed hosts and reminders.
 type Following struct {
 	Hosts         []rotunda.UserID `json:"hosts" nullable:"false" example:"[\"g_7h2k9m4p\"]" doc:"The hosts that the user follows, sorted by ID."`
 	Reminders     []rotunda.RoomID `json:"reminders" nullable:"false" example:"[\"k3v9q7m2x4ab\"]" doc:"The rooms that the user has a reminder for, sorted by ID."`

@@ -114,6 +114,9 @@ func (n *Notifier) cleanup(id string, until time.Time, users audience) task {
 		id: id, job: jobs.Job{Expires: until.Add(expiryMargin)},
 		needed: func(ctx context.Context) (bool, error) { return n.exists(ctx, users) },
 		run: func(ctx context.Context, p *progress) error {
+			if _, err := n.cfg.Rooms.RoomsNow(ctx); err != nil { // after a start, the directory may not know yet which rooms have ended
+				return err
+			}
 			return n.walk(ctx, users, p.cursor(""), func(keys []string) error {
 				if err := n.clean(ctx, keys); err != nil {
 					return err
