@@ -173,7 +173,7 @@ func (r *server) replace(d desired.Duties) {
 			if r.state.MicEpoch(m.user) > m.epoch {
 				m.session.Because(whip.Replaced)
 			}
-			if r.state.Phase == room.Ended {
+			if r.state.Phase == room.Ended && m.session != nil {
 				m.session.Because(whip.RoomOver)
 			}
 			r.forget(m)
