@@ -50,6 +50,7 @@ func TestPushInFirefox(t *testing.T) {
 	fay.sees("Remove reminder")
 
 	// The browser has a subscription for another VAPID key, as after a change of the key. The next visit replaces it.
+	fay.do("visit " + node + "/licence-preact.txt") // an open page of the app might replace it too early
 	fay.do(`run navigator.locks.request("rotunda.subscription", async () => { const { pushManager } = await navigator.serviceWorker.ready;` +
 		` const { publicKey } = await crypto.subtle.generateKey({name: "ECDSA", namedCurve: "P-256"}, true, ["sign"]); await (await pushManager.getSubscription()).unsubscribe();` +
 		` await pushManager.subscribe({userVisibleOnly: true, applicationServerKey: await crypto.subtle.exportKey("raw", publicKey)}) })`)
