@@ -12,8 +12,8 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
-	"rotunda/control/residency"
 	"rotunda/control/lobby"
+	"rotunda/control/residency"
 	"rotunda/control/room"
 )
 

@@ -74,7 +74,9 @@ func unlisted(e *Entry) int {
 	return 1
 }
 
-func (s *Index) includes(e *Entry) bool { return s.phase == "" || s.phase == agenda || e.State == s.phase }
+func (s *Index) includes(e *Entry) bool {
+	return s.phase == "" || s.phase == agenda || e.State == s.phase
+}
 
 func (s *Index) find(p SortKey) (i int, found bool) {
 	return slices.BinarySearchFunc(s.entries, p, func(e *Entry, p SortKey) int { return e.sortKey(s.phase).compare(p) })

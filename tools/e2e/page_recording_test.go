@@ -221,7 +221,7 @@ func evalNumber(p *page, script string) float64 {
 func (p *page) replay(url string) {
 	p.t.Helper()
 	p.open(url + "?raw")
-	recordingDuration(p) // waits for the player
+	recordingDuration(p)                                                                                            // waits for the player
 	p.run(`(a => { a.crossOrigin = "anonymous"; a.load(); return true })(document.querySelector(".replay audio"))`) // the page may load from another node, and the test must read the audio
 	p.until("has the recording", `document.querySelector(".replay audio")?.duration > 2`, patience)
 	p.clickOn(`//*[@id="replay"]`) // browsers block playback until a user gesture
