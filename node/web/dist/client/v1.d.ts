@@ -121,7 +121,7 @@ export declare class Problem extends Error {
     constructor(status: number, message: string, slug?: string, bases?: readonly string[], regions?: readonly string[], after?: number, reason?: string, code?: string);
     /** full reports whether the node lives and has no place now: who waits gets in. */
     get full(): boolean;
-    /** final reports whether asking again cannot help: the request itself was refused. */
+    /** final reports whether asking again cannot help: the request itself was refused. A room that is not live may be about to start. */
     get final(): boolean;
 }
 export type Role = "listener" | "speaker" | "cohost" | "host";
@@ -158,6 +158,9 @@ export interface View {
     };
     askers?: string[];
     startsAt?: string | null;
+    cancelled?: boolean;
+    repeat?: Repeat;
+    series?: string;
     queue?: Waiting;
     place?: number;
     rulesVersion?: number;
@@ -189,11 +192,24 @@ export interface View {
         spokeSeconds: number;
     }>;
     listeners?: number;
+    backstage?: {
+        until: string;
+    };
+    handoff?: {
+        room: string;
+    };
+    handoffRequests?: Record<string, HandoffRequest>;
+    totals?: {
+        attended: number;
+        spoke: number;
+        reacted: number;
+    };
     audience?: Heads[];
     recording?: {
         on: boolean;
         since: string;
         agreed: string[];
+        cut?: boolean;
         access?: "public" | "private";
         owner?: string;
         ownerName?: string;
@@ -228,6 +244,8 @@ export type News = {
 } | {
     is: "you-muted";
     reason: string;
+} | {
+    is: "you-auto-muted";
 } | {
     is: "you-invited";
 } | {
@@ -266,6 +284,7 @@ export type News = {
     title: string;
 } | {
     is: "ended";
+    next?: string;
 } | {
     is: "mic-gone";
 } | {
@@ -280,11 +299,16 @@ export type News = {
 export declare class RoomApi {
     #private;
     constructor(path: string, call: Call);
+    /** send calls one of the room's routes and returns the response body. Parts that load on demand build their calls on it. */
+    send: <T>(method: string, path: string, body?: unknown) => Promise<T>;
     end: () => Promise<void>;
     /** erase deletes what is known of a room that is over, for good. */
     erase: () => Promise<void>;
     start: () => Promise<void>;
     edit: (change: RoomDetails) => Promise<void>;
+    /** repeat sets the schedule of a recurring room, or stops the series. */
+    repeat: (repeat: RoomDetails["repeat"]) => Promise<void>;
+    next: () => Promise<NextOccurrence>;
     muteAll: () => Promise<void>;
     lock: (locked: boolean) => Promise<void>;
     /** setRecorded has the room recorded, or not any more. */
@@ -397,6 +421,14 @@ export interface Removal {
 }
 /** Who may ask to speak. */
 export type Asking = "everyone" | "list" | "invited" | "closed";
+/** The schedule of a recurring room. */
+export interface Repeat {
+    rule: RepeatRule;
+    timeZone: string;
+    localTime: string;
+    day?: number;
+    host: string;
+}
 /** How many ask to speak, and what is known of how long that takes. */
 export interface Waiting {
     waiting: number;
@@ -421,6 +453,7 @@ export interface Pin {
     note: string;
     user: string;
     name: string;
+    at: string;
     approved: boolean;
     place: number;
 }
@@ -431,6 +464,15 @@ export interface Warning {
     public: boolean;
     name?: string;
 }
+/** Another host's request to send their listeners to this room. */
+export interface HandoffRequest {
+    user: string;
+    name: string;
+    title?: string;
+    listeners: number;
+    status: "pending" | "accepted" | "declined" | "expired";
+    until: string;
+}
 /** Heads is how many listened at a time. */
 export interface Heads {
     at: string;
@@ -438,6 +480,16 @@ export interface Heads {
 }
 /** Call asks the node at base, or the one that is used now. */
 export type Call = (method: string, path: string, body?: unknown, base?: string) => Promise<Response>;
+/** The scheduled or live occurrence that follows an ended room. pending is true while it is being created. */
+export interface NextOccurrence {
+    next?: {
+        id: string;
+        state: "scheduled" | "live";
+        title: string;
+        startsAt: string;
+    };
+    pending: boolean;
+}
 /** Somebody and what they are called. */
 export interface Named {
     user: string;
@@ -474,6 +526,8 @@ export interface Kept {
     until: string;
     said: number;
 }
+/** The interval between the occurrences of a recurring room. */
+export type RepeatRule = "daily" | "weekly" | "biweekly" | "monthly";
 /** A JSON value. */
 export type Json = null | boolean | number | string | Json[] | {
     [key: string]: Json;
@@ -487,6 +541,8 @@ export interface RoomDetails {
     tags?: string[];
     language?: string;
     startsAt?: string;
+    repeat?: Pick<Repeat, "rule" | "timeZone">;
+    askers?: string[];
     policy?: {
         requests?: Asking;
         turnSeconds?: number;
@@ -499,9 +555,13 @@ export interface RoomDetails {
 export interface Recorded {
     began: string;
     duration: number;
+    size?: number;
+    expires?: string;
     access: Access;
     cut: boolean;
     chapters: Chapter[];
+    /** All chapters, including those outside the trim. Only the owner receives them, and older nodes do not send them. */
+    allChapters?: ChapterName[];
     pauses: Span[];
     /**
      * The silences that were removed, in file order. Each entry means that `length` seconds were removed at position
@@ -521,10 +581,7 @@ export interface RecordingEdit {
     ends?: string;
     whole?: boolean;
     access?: Access;
-    chapters?: {
-        at: string;
-        title: string;
-    }[];
+    chapters?: ChapterName[];
 }
 /** A change of who can find and enter a room. An empty key revokes the invitation link. */
 export interface AdmissionEdit {
@@ -535,8 +592,10 @@ export interface AdmissionEdit {
 }
 /** Who may play a recording: anyone with the link, everyone, or only its owner. */
 export type Access = "link" | "public" | "private";
-export interface Chapter {
+export interface Chapter extends ChapterName {
     from: number;
+}
+export interface ChapterName {
     at: string;
     title: string;
 }

@@ -1,1 +1,0 @@
-import{a}from"./chunk-M7F2NH35.js";import"./chunk-CCLBE4FZ.js";import"./chunk-T3O6T3SH.js";import"./chunk-XNXIMYYS.js";import"./chunk-XLAPX7UB.js";import"./chunk-T7MMZPLP.js";import"./chunk-OMUMBT4A.js";import"./chunk-YZWYZCHG.js";export{a as ProfileSheet};

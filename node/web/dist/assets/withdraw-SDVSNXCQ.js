@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-F7AKDFQZ.js";import"./chunk-HP6GNLCW.js";import"./chunk-ZGRFGLCJ.js";import"./chunk-6A576JQF.js";import"./chunk-VEALSFM6.js";import"./chunk-PXTIDVWH.js";import"./chunk-XNXIMYYS.js";import"./chunk-XLAPX7UB.js";import"./chunk-T7MMZPLP.js";import"./chunk-OMUMBT4A.js";import"./chunk-YZWYZCHG.js";export{a as Withdraw,b as WithdrawAfter,c as WithdrawalPage};
