@@ -32,7 +32,7 @@ async function identify(app: App): Promise<Identity> {
   return app.identify(app.lastName || known?.name || text.follow.guest); // the default name must not replace a real one
 }
 
-/** change sends a change of what the user follows, and caches the result. */
+/** change updates the followed hosts or reminders, and caches the result. */
 async function change(app: App, send: (api: PushApi) => Promise<Following>): Promise<void> {
   const identity = await identify(app);
   try {

@@ -43,7 +43,7 @@ function permission(): NotificationPermission | undefined {
   return "serviceWorker" in navigator && "PushManager" in window && "Notification" in window ? Notification.permission : undefined;
 }
 
-/** Notifications manages the page's notification permission and push subscription, and the cache of what the user follows. */
+/** Notifications manages the page's notification permission and push subscription, and the cached list of followed hosts and reminders. */
 export class Notifications {
   readonly state = new Store<{ reason: Reason | null; subscribing: boolean }>({ reason: null, subscribing: false });
   readonly #api: PushApi;

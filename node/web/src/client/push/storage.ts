@@ -1,4 +1,4 @@
-// The page and the service worker share one record of what the user follows. It is in IndexedDB, because a service
+// The page and the service worker share one list of followed hosts and reminders. It is in IndexedDB, because a service
 // worker cannot use localStorage.
 
 /** The hosts that a user follows, and the rooms for which the user wants a reminder. */
