@@ -94,16 +94,19 @@ export function FollowButton({ host, name }: { host: string; name: string }): JS
 
 /**
  * RemindButton sets or removes the reminder of a scheduled room. With `hosting`, it is for the room's own host, who is
- * reminded of all their rooms once this browser has a subscription.
+ * reminded of all their rooms once this browser has a subscription. It is hidden if the operator has turned notifications off.
  */
-export function RemindButton({ room, hosting = false }: { room: string; hosting?: boolean }): JSX.Element {
+export function RemindButton({ room, hosting = false }: { room: string; hosting?: boolean }): JSX.Element | null {
   const app = useApp();
   const { rooms, subscribed, loaded } = useStore(following);
   const notifications = useNotifications();
   const { reason: current } = useStore(notifications.state);
   const [reason, setReason] = useState<Reason | null>(null);
   const [busy, run] = useBusy();
+  const [off, setOff] = useState(false);
+  useEffect(() => void notifications.obstacle().then((obstacle) => setOff(obstacle === "disabled"), () => undefined), []);
   const set = rooms.includes(room);
+  if (off && !set) return null;
 
   const add = async () => {
     setReason(null);

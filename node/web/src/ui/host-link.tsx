@@ -4,11 +4,11 @@ import { useApp } from "./hooks.ts";
 
 /**
  * useHostPage reports whether a room should link to its host's page. Only a public room without regions appears there. Users
- * on a live stage get no link, because leaving the screen turns their microphone off.
+ * on stage get no link while the room is live or in a sound check, because leaving the screen turns their microphone off.
  */
-export function useHostPage({ visibility = "public", regions, state, participants }: View): boolean {
+export function useHostPage({ visibility = "public", regions, state, backstage, participants }: View): boolean {
   const { identity } = useApp().state.value;
-  return visibility === "public" && !regions?.length && !(state === "live" && participants[identity?.user ?? ""]);
+  return visibility === "public" && !regions?.length && !((state === "live" || backstage) && participants[identity?.user ?? ""]);
 }
 
 /** HostLink links to a host's page without reloading, so that a room keeps playing. */

@@ -85,6 +85,7 @@ function RecordSwitch({ session, view }: { session: Session; view: View }): JSX.
       <span>
         {text.schedule.record}
         <small class="soft">{text.schedule.recordLead}</small>
+        {view.repeat && <small>{text.schedule.recordAgain}</small>}
       </span>
     </label>
   );

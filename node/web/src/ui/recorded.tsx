@@ -95,7 +95,8 @@ export function Recorded({ session, view }: Props): JSX.Element | null {
   const says = text.recording;
   if (!view.recording?.on) return null;
   if (!onStage(session.role)) {
-    return joined && seconds === 0 && !playing && view.recording.access !== "private" && session.playsFiles ? <Earlier session={session} label={says.fromStart} whole /> : null;
+    const playable = view.state === "live" && view.recording.access !== "private" && session.playsFiles;
+    return playable && joined && seconds === 0 && !playing ? <Earlier session={session} label={says.fromStart} whole /> : null;
   }
   if (refused || hasAgreed({ session, view })) return null;
   return (

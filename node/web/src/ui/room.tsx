@@ -283,7 +283,8 @@ function useAnnouncedPhase(session: Session): void {
   const connected = useRef(false); // since the user last started listening
   useEffect(() => {
     if (phase === "reconnecting" && connected.current) app.say(text.announce.reconnecting);
-    if (phase === "live") app.say(connected.current ? text.announce.back : text.announce.live);
+    if (phase === "live" && connected.current) app.say(text.announce.back);
+    else if (phase === "live" && session.shown.value.view?.state !== "scheduled") app.say(text.announce.live); // a sound check has its own status
     if (phase !== "reconnecting") connected.current = phase === "live";
   }, [phase]);
 }

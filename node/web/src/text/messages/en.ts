@@ -696,6 +696,7 @@ export default {
     liveNow: "Live now",
     pending: "Scheduling the next room…",
     scheduleNext: "Schedule the next one",
+    recordAgain: "Turn it on again for each occurrence.",
   },
 
   backstage: {
