@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-3MA4JQIC.js";import"./chunk-KCHCPCUI.js";import"./chunk-LKAFZFXF.js";import"./chunk-3D5V3ZTC.js";import"./chunk-ELN4ADOZ.js";import"./chunk-B5SDXCHD.js";import"./chunk-TVIUYQ77.js";import"./chunk-W4RPDIE5.js";import"./chunk-23WOQC24.js";export{b as Handoff,c as IncomingHandoff,a as isHandingOff};
