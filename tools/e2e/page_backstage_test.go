@@ -47,6 +47,7 @@ func TestSoundCheck(t *testing.T) {
 	bob.press("Unmute")
 	ada.hears(bobsVoice, true)
 	ada.doesNotSee("You are live")
+	ada.until("has no link that would close her microphone", `!document.querySelector('main a[href^="/u/"]')`, patience)
 	cyd.hearsNothing()
 	cyd.screen("backstage-waiting")
 	ada.screen("backstage")
