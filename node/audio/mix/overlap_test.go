@@ -156,6 +156,9 @@ func TestSteadyNoiseIsNotAVoice(t *testing.T) {
 	}
 }
 
+// switchLeadMax is how far the program may be ahead of the clock after a switch from mixing to forwarding.
+const switchLeadMax = 200 * time.Millisecond
+
 // On a path with much jitter, each return to forwarding puts the program ahead of the clock. That lead does not add up.
 func TestOverlapsDoNotMakeTheProgramDrift(t *testing.T) {
 	t.Parallel()
@@ -167,7 +170,7 @@ func TestOverlapsDoNotMakeTheProgramDrift(t *testing.T) {
 	ada := talker{ssrc: 1, audio: withNoise(pcm.Speech(7, len(interjections))), delay: jittery(0, 80*time.Millisecond, 0)}
 	h := play(t, length, mix.Options{}, ada, talker{ssrc: 2, audio: interjections, dtx: true})
 	for i, f := range h.frames {
-		if lead := time.Duration(f.Timestamp)*time.Second/pcm.Rate - h.times[i]; lead > 200*time.Millisecond {
+		if lead := time.Duration(f.Timestamp)*time.Second/pcm.Rate - h.times[i]; lead > switchLeadMax {
 			t.Fatalf("at %v the program is %v ahead of the clock", h.times[i], lead)
 		}
 	}

@@ -287,6 +287,7 @@ func TestProgramProperty(t *testing.T) {
 		var lastSeq, missing, holes rotunda.Seq
 		var last rotunda.Frame
 		named := 0 // the tick of the last frame, if that named somebody
+		ahead := 4 * frame
 		for i := range rapid.IntRange(20, 150).Draw(t, "ticks") {
 			now := start.Add(time.Duration(i) * rotunda.FrameDuration)
 			switch id := rapid.SampledFrom([]rotunda.SSRC{1, 2, 3}).Draw(t, "who"); rapid.IntRange(0, 40).Draw(t, "does") {
@@ -312,8 +313,12 @@ func TestProgramProperty(t *testing.T) {
 				f.Seq, f.Timestamp = rotunda.Seq(seqs[id]), uint32(seqs[id])*frame
 				m.Push(now, id, &f)
 			}
+			passed := m.Stats().Passed
 			for !m.Next().After(now) {
 				m.Mixer.Tick(now)
+			}
+			if m.Stats().Passed > passed { // the switch to forwarding has emitted a whole jitter buffer
+				ahead = int(switchLeadMax/rotunda.FrameDuration) * frame
 			}
 			for _, f := range m.frames {
 				for k := range f.Sources.Len() {
@@ -330,7 +335,7 @@ func TestProgramProperty(t *testing.T) {
 				if f.Timestamp == last.Timestamp+frame {
 					late = 9 * frame
 				}
-				if off := int(f.Timestamp) - i*frame; f.Timestamp <= last.Timestamp && lastSeq > 0 || off < -late || off > 4*frame {
+				if off := int(f.Timestamp) - i*frame; f.Timestamp <= last.Timestamp && lastSeq > 0 || off < -late || off > ahead {
 					t.Fatalf("tick %d: frame %d at %d after %d", i, f.Seq, f.Timestamp, last.Timestamp)
 				}
 				if len(f.Payload) > 10 && bytes.Equal(f.Payload, last.Payload) && f.Level < 50 {
