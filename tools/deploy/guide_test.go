@@ -220,8 +220,23 @@ func (g *guide) run(m machine, folder, begin string) {
 		} else {
 			got = m.mustRun(folder, command)
 		}
+		if command == "rotunda members" && want != "" {
+			got = m.awaitOutput(folder, command, want)
+		}
 		if want != "" && normalize(got) != normalize(want) {
 			g.t.Errorf("%s: %s\ngot:\n%s\nwant, as documented:\n%s", m.name, command, got, want)
+		}
+	}
+}
+
+// awaitOutput repeats a command for up to a minute until it prints want, and returns its last output. Gossip takes a few
+// seconds to spread the health of nodes that have just started.
+func (m machine) awaitOutput(folder, command, want string) string {
+	poll := time.NewTicker(200 * time.Millisecond)
+	defer poll.Stop()
+	for deadline := time.Now().Add(time.Minute); ; <-poll.C {
+		if got := m.mustRun(folder, command); normalize(got) == normalize(want) || time.Now().After(deadline) {
+			return got
 		}
 	}
 }
