@@ -120,6 +120,13 @@ func (r *accessRoom) call(t *testing.T, route, caller string) (cell, body string
 	return cell, string(read)
 }
 
+// logPosition returns the sequence number of the room's last event. It reads the log, because the room list lags behind it.
+func (m *testMesh) logPosition(r *accessRoom) uint64 {
+	state, err := m.nodes[0].control.Load().Newest(m.t.Context(), rotunda.RoomID(r.id))
+	must(m.t, err)
+	return state.Seq
+}
+
 // accessRows calls the routes of one visibility and phase as every caller, and returns a row for each route.
 func (m *testMesh) accessRows(routes []string, visibility, phase string, r *accessRoom) map[string]string {
 	rows, requestID := map[string]string{}, regexp.MustCompile(`"request":"\w+"`)
@@ -128,7 +135,7 @@ func (m *testMesh) accessRows(routes []string, visibility, phase string, r *acce
 			continue
 		}
 		for _, caller := range accessCallers {
-			before, _ := m.nodes[0].control.Load().Room(rotunda.RoomID(r.id))
+			before := m.logPosition(r)
 			cell, body := r.call(m.t, route, caller)
 			rows[route] += fmt.Sprintf("%-9s", cell)
 			if visibility == "private" && slices.Contains([]string{"stranger", "guest", "other"}, caller) {
@@ -138,8 +145,7 @@ func (m *testMesh) accessRows(routes []string, visibility, phase string, r *acce
 					m.t.Errorf("%s reveals to caller %q that a private room exists: %s %.200s; for a missing room: %s %.200s", route, caller, cell, body, other, otherBody)
 				}
 			}
-			after, _ := m.nodes[0].control.Load().Room(rotunda.RoomID(r.id))
-			if !strings.HasPrefix(route, "GET ") && cell[0] == '2' && (after.Seq != before.Seq || phase == "-") {
+			if !strings.HasPrefix(route, "GET ") && cell[0] == '2' && (m.logPosition(r) != before || phase == "-") {
 				r = m.newAccessRoom(visibility, strings.Replace(phase, "-", "live", 1), false)
 			}
 		}
