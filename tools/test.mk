@@ -230,7 +230,7 @@ tools/interop/node_modules/.package-lock.json: tools/interop/package.json tools/
 # On other systems, install the equivalents yourself and put the programs in PATH.
 PACKAGES := fc-list:fontconfig DejaVuSans:fonts-dejavu-core NotoSans-Regular:fonts-noto-core \
   chromium-headless-shell:chromium-headless-shell firefox-esr:firefox-esr espeak-ng:espeak-ng ip:iproute2 tmux:tmux systemd-analyze:systemd promtool:prometheus etcd:etcd-server rpm:rpm \
-  /usr/sbin/nft:nftables /usr/sbin/squid:squid /usr/sbin/nginx:nginx-light caddy:caddy \
+  /usr/sbin/nft:nftables /usr/sbin/squid:squid /usr/sbin/nginx:nginx-light caddy:caddy ffmpeg:ffmpeg sox:sox /usr/lib/python3/dist-packages/websockets:python3-websockets \
   /usr/lib/python3/dist-packages/jwt:python3-jwt /usr/lib/python3/dist-packages/cryptography:python3-cryptography
 APT := $(if $(shell id -u | grep '^0$$'),,sudo )env DEBIAN_FRONTEND=noninteractive apt-get
 packages:

@@ -17,6 +17,7 @@ import (
 
 type listenOptions struct {
 	out, token, name string
+	pcm              int // sample rate in Hz; 0: no PCM
 	duration         time.Duration
 	rewind           time.Duration
 	force, json, pin bool
@@ -32,9 +33,13 @@ func newListen(t *terminal) *cobra.Command {
   rotunda listen http://127.0.0.1:8081/r/k3v9 --out heard.opus --duration 30s
   rotunda listen http://127.0.0.1:8081/r/k3v9 --duration 30s --json
   rotunda listen http://127.0.0.1:8081/r/k3v9 --out - | ffplay -
+  rotunda listen http://127.0.0.1:8081/r/k3v9 --pcm 16000 | sox -t s16 -r 16000 -c 1 - heard.flac
 
 The output file starts with the first audio. Silence and lost audio keep their original length. An existing
 file is overwritten only with --force. With --out -, audio goes to stdout and the summary to stderr.
+
+With --pcm, the command writes signed 16-bit little-endian mono PCM to stdout and the summary to stderr. The
+PCM is continuous: pauses and outages are written as silence. The command stops when the pipe is closed.
 
 Summary fields:
   expected        packets that should have arrived
@@ -54,7 +59,14 @@ If the node fails or is drained, the command switches to another one and counts 
 Without a token in --token or in the link, you join as a guest if the node allows guests.`,
 		Args: oneArgument,
 		RunE: func(c *cobra.Command, args []string) error {
+			if c.Flags().Changed("pcm") {
+				if err := checkPCMRate(o.pcm); err != nil {
+					return err
+				}
+			}
 			switch {
+			case o.pcm != 0 && o.out != "":
+				return usagef("--pcm writes to stdout and cannot be combined with --out: redirect it, as in `--pcm %d > heard.raw`", o.pcm)
 			case o.duration < 0:
 				return usagef("--duration %v is negative", o.duration)
 			case o.rewind < 0 || o.rewind > time.Minute || o.rewind%time.Second != 0:
@@ -66,6 +78,7 @@ Without a token in --token or in the link, you join as a guest if the node allow
 		},
 	}
 	c.Flags().StringVar(&o.out, "out", "", "Ogg Opus file to write, or - for stdout")
+	c.Flags().IntVar(&o.pcm, "pcm", 0, "write raw PCM (s16le, mono) to stdout at this sample `rate`, 8000 to 192000 Hz")
 	c.Flags().BoolVar(&o.force, "force", false, "overwrite the output file")
 	c.Flags().DurationVar(&o.duration, "duration", 0, "how long to listen (default: until Ctrl-C or the end of the room)")
 	c.Flags().DurationVar(&o.rewind, "rewind", 0, "start the file with up to 60s of earlier audio, if the node already has listeners; not counted in the summary")
@@ -84,28 +97,38 @@ func listen(ctx context.Context, t *terminal, link string, o listenOptions) erro
 	if err != nil {
 		return usageError{err}
 	}
-	ear, said := sink.Options{File: o.out, Stdout: t.out, Overwrite: o.force}, t.out
-	if o.out == "-" {
-		if isTerminal(t.out) {
-			return usagef("refusing to write Ogg Opus to a terminal: use a pipe, as in `rotunda listen … --out - | ffplay -`")
-		}
-		said = t.err
+	log := t.logger()
+	output, report := sink.Options{File: o.out, PCM: o.pcm, Overwrite: o.force}, t.out
+	output.Overrun = func() { log.Warn("the reader of stdout is too slow: dropping audio", "backlog", sink.BacklogMax) }
+	switch {
+	case o.out == "-" && isTerminal(t.out):
+		return usagef("refusing to write Ogg Opus to a terminal: use a pipe, as in `rotunda listen … --out - | ffplay -`")
+	case o.pcm != 0 && isTerminal(t.out):
+		return usagef("refusing to write PCM to a terminal: use a pipe, as in `rotunda listen … --pcm %[1]d | play -t s16 -r %[1]d -c 1 -`", o.pcm)
+	case o.out == "-" || o.pcm != 0:
+		var release func()
+		ctx, output.Stdout, release = newAudioPipe(ctx, t.out)
+		defer release()
+		report = t.err
 	}
 	if t.errIsTerminal {
-		ear.Meter = t.err
+		output.Meter = t.err
 	}
 	at.Token = cmp.Or(o.token, at.Token)
-	heard, err := participant.Listen(ctx, participant.ListenOptions{
-		At: at, Name: o.name, Sink: ear, Duration: o.duration, Rewind: o.rewind, Log: t.logger(), Placement: placement(o.pin || at.Pin),
+	summary, err := participant.Listen(ctx, participant.ListenOptions{
+		At: at, Name: o.name, Sink: output, Duration: o.duration, Rewind: o.rewind, Log: log, Placement: placement(o.pin || at.Pin),
 	})
+	if errors.Is(context.Cause(ctx), errPipeClosed) && errors.Is(err, participant.ErrNoAudio) {
+		err = nil // the reader may exit before the first packet
+	}
 	switch {
 	case errors.Is(err, sink.ErrExists):
 		return usagef("%s already exists: choose another file, or overwrite it with --force", o.out)
-	case heard == nil:
+	case summary == nil:
 		return err
 	case o.json:
-		return errors.Join(err, json.NewEncoder(said).Encode(heard))
+		return errors.Join(err, json.NewEncoder(report).Encode(summary))
 	}
-	fmt.Fprintln(said, heard)
+	fmt.Fprintln(report, summary)
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 type speakOptions struct {
 	file, token, name, title string
 	tone                     float64
+	pcm                      int      // sample rate in Hz; 0: detect the format
 	regions                  []string // of a new room; none: it may be anywhere
 	hitless                  string   // of a new room; empty: as each node is configured
 	visibility               string   // of a new room; empty: the mesh's default
@@ -28,14 +30,19 @@ type speakOptions struct {
 func newSpeak(t *terminal) *cobra.Command {
 	var o speakOptions
 	c := &cobra.Command{
-		Use:   "speak ROOM_URL (--file talk.wav | --tone 440)",
+		Use:   "speak ROOM_URL (--file talk.wav | --pcm 16000 | --tone 440)",
 		Short: "Speak in a room from the terminal",
-		Long: `Send audio to a room from a WAV or Ogg Opus file, a pipe, or a test tone.
+		Long: `Send audio to a room from a file, a pipe, or a test tone.
 
   rotunda speak http://127.0.0.1:8080/r/k3v9 --file talk.wav --level --name Ada
-  ffmpeg -i talk.mp3 -f wav - | rotunda speak http://127.0.0.1:8080/r/k3v9 --file -
+  espeak-ng --stdout "Good evening" | rotunda speak http://127.0.0.1:8080/r/k3v9 --file -
+  rec -q -t s16 -r 16000 -c 1 - | rotunda speak http://127.0.0.1:8080/r/k3v9 --pcm 16000
   rotunda speak http://127.0.0.1:8080 --tone 440 --duration 30s
   rotunda speak http://127.0.0.1:8080 --tone 440 --regions eu-west,eu-central
+
+WAV and Ogg Opus are read directly. Other formats, such as MP3, need ffmpeg in PATH. With --pcm, the input is
+signed 16-bit little-endian mono PCM, from stdin unless --file is given. If live audio from a pipe falls
+behind, the command catches up by shortening pauses.
 
 If you are not on stage, the command asks to speak and waits for a host's approval. A speaker link
 (ROOM_URL#speak=KEY) puts you on stage immediately. Without a token in --token or in the link, you join
@@ -56,11 +63,21 @@ Speaking starts at the link's node and moves to the nearest one without a gap, u
 			if o.duration < 0 {
 				return usagef("--duration %v is negative", o.duration)
 			}
+			if c.Flags().Changed("pcm") {
+				if err := checkPCMRate(o.pcm); err != nil {
+					return err
+				}
+				o.file = cmp.Or(o.file, "-")
+			}
+			if in, ok := t.in.(*os.File); ok && o.file == "-" && isTerminal(in) {
+				return usagef("refusing to read audio from a terminal: use a pipe, as in `espeak-ng --stdout Hello | rotunda speak … --file -`")
+			}
 			return speak(c.Context(), t, args[0], o)
 		},
 	}
-	c.Flags().StringVar(&o.file, "file", "", "WAV or Ogg Opus file or pipe to stream, or - for stdin")
-	c.Flags().BoolVar(&o.level, "level", false, "level the loudness of the speech in --file; not for music")
+	c.Flags().StringVar(&o.file, "file", "", "audio file or pipe to stream, or - for stdin; formats other than WAV and Ogg Opus need ffmpeg")
+	c.Flags().IntVar(&o.pcm, "pcm", 0, "read raw PCM (s16le, mono) at this sample `rate`, 8000 to 192000 Hz")
+	c.Flags().BoolVar(&o.level, "level", false, "level the loudness of the speech in the input; not for music")
 	c.Flags().Float64Var(&o.tone, "tone", 0, "frequency of a test tone, in Hz")
 	c.Flags().DurationVar(&o.duration, "duration", 0, "maximum time to speak (default: until the file ends, or until Ctrl-C for a tone)")
 	c.Flags().StringVar(&o.token, "token", "", "access token (default: join as a guest)")
@@ -74,7 +91,8 @@ Speaking starts at the link's node and moves to the nearest one without a gap, u
 	c.Flags().BoolVar(&o.pin, "pin", false, pinUsage)
 	c.MarkFlagsMutuallyExclusive("file", "tone")
 	c.MarkFlagsMutuallyExclusive("level", "tone")
-	c.MarkFlagsOneRequired("file", "tone")
+	c.MarkFlagsMutuallyExclusive("pcm", "tone")
+	c.MarkFlagsOneRequired("file", "pcm", "tone")
 	return c
 }
 
@@ -94,7 +112,7 @@ func speak(ctx context.Context, t *terminal, link string, o speakOptions) error 
 	at.Token = cmp.Or(o.token, at.Token)
 	err = participant.Speak(ctx, participant.SpeakOptions{
 		At: at, Name: o.name, Log: t.logger(), Placement: placement(o.pin || at.Pin),
-		Source: source.Options{File: o.file, Stdin: t.in, Level: o.level, Tone: o.tone, Duration: o.duration},
+		Source: source.Options{File: o.file, PCM: o.pcm, Stdin: t.in, Level: o.level, Tone: o.tone, Duration: o.duration},
 		Title:  o.title, Regions: o.regions, Hitless: o.hitless, Visibility: strings.ToLower(o.visibility), Keep: o.keep, Consent: o.agree,
 		Opened: func(link string) { fmt.Fprintln(t.out, link) },
 	})

@@ -45,7 +45,7 @@ func Listen(ctx context.Context, o ListenOptions) (summary *sink.Summary, err er
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, e.Close()) }()
+	defer func() { err = errors.Join(err, e.Drain(ctx), e.Close()) }()
 	c, err := api.SignIn(ctx, o.At, o.Name)
 	if err != nil {
 		return nil, err
@@ -128,6 +128,7 @@ func (l *listener) receive(ctx context.Context, c *reconnector, duration time.Du
 	look := time.NewTicker(checkEvery)
 	defer look.Stop()
 	defer l.sink.Clear()
+	l.sink.Advance(time.Now())
 	var v room.View
 	for {
 		select {
@@ -169,6 +170,9 @@ func (l *listener) receive(ctx context.Context, c *reconnector, duration time.Du
 			return nil
 		case now := <-look.C:
 			l.sink.Show(v)
+			if len(c.cur.packets) == 0 { // queued packets advance the sink themselves, at their arrival times
+				l.sink.Advance(now)
+			}
 			if err := c.step(ctx, now); err != nil {
 				return err
 			}

@@ -46,7 +46,9 @@ type SpeakOptions struct {
 // at the end of the audio, or with a nil error when ctx ends. It returns [source.ErrTone] for an invalid tone, and an
 // [api.TokenError] for a malformed token.
 func Speak(ctx context.Context, o SpeakOptions) (err error) {
-	s, err := source.Open(ctx, o.Source)
+	sctx, closeSource := context.WithCancel(ctx)
+	defer closeSource()
+	s, err := source.Open(sctx, o.Source)
 	if err != nil {
 		return unlessCanceled(ctx, err)
 	}

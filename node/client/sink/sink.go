@@ -1,11 +1,12 @@
 // Package sink processes the packets that a listener receives. It counts received, lost and late packets, writes an Ogg
-// Opus file, and draws a level meter.
+// Opus file or raw PCM, and draws a level meter.
 //
 // A listener may change nodes. The packets of all its sessions form one stream: no packet counts twice, and audio lost
 // during a switchover counts as missing. A Sink is not safe for concurrent use.
 package sink
 
 import (
+	"context"
 	"errors"
 	"io"
 	"time"
@@ -21,7 +22,9 @@ import (
 // Options configure the outputs of a Sink.
 type Options struct {
 	File      string    // Ogg Opus file to write; "-": Stdout; empty: none
-	Stdout    io.Writer // needed for "-"
+	PCM       int       // sample rate in Hz of the raw PCM to write to Stdout; 0: none
+	Overrun   func()    // called when PCM starts to be dropped because Stdout is BacklogMax behind; may be nil
+	Stdout    io.Writer // needed for "-" and PCM
 	Overwrite bool      // allow overwriting a non-empty File
 	Meter     io.Writer // terminal for the level, loss, latency and speakers; nil: none
 }
@@ -35,6 +38,8 @@ type Sink struct {
 	decoder *opus.Decoder
 	file    *recording // nil: none
 	meter   *meter     // nil: none
+	player  *player    // nil: no PCM
+	output  *output    // receives the player's frames
 	rewound uint32     // length in RTP ticks of the audio that Rewind wrote at the start of the file
 	shift   uint32     // offset from stream timestamps to file timestamps
 	begun   bool       // a live packet has been written to the file
@@ -46,7 +51,8 @@ type Sink struct {
 	sources rotunda.Sources
 }
 
-// New returns a Sink and opens its file. It returns ErrExists if the file must not be overwritten.
+// New returns a Sink and opens its file. It returns ErrExists if the file must not be overwritten. If o.PCM is set,
+// the caller must call Drain.
 func New(o Options) (*Sink, error) {
 	e := &Sink{level: pcm.Silence, splicer: newSplicer()}
 	if o.Meter != nil {
@@ -57,9 +63,35 @@ func New(o Options) (*Sink, error) {
 		return nil, err
 	}
 	if o.File != "" {
-		e.file, err = newRecording(o)
+		if e.file, err = newRecording(o); err != nil {
+			return nil, err
+		}
 	}
-	return e, err
+	if o.PCM != 0 {
+		e.output = newOutput(o.Overrun)
+		if e.player, err = newPlayer(o.PCM, e.output.add); err != nil {
+			return nil, errors.Join(err, e.Close())
+		}
+		go e.output.run(o.Stdout)
+	}
+	return e, nil
+}
+
+// Advance writes the PCM that is due before now. Call it regularly, so that the output continues without packets.
+func (e *Sink) Advance(now time.Time) {
+	if e.player != nil {
+		e.player.advance(now)
+	}
+}
+
+// Drain waits until the remaining PCM has been written, or until shortly after ctx ends. It returns the first write
+// error. The sink accepts no packets afterwards.
+func (e *Sink) Drain(ctx context.Context) error {
+	if e.player == nil {
+		return nil
+	}
+	e.player.flush()
+	return e.output.drain(ctx)
 }
 
 // SenderClock maps RTP timestamps to the sender's clock, as sender reports do (RFC 3550 §6.4.1): the audio captured at
@@ -91,6 +123,10 @@ func (e *Sink) Receive(s *Session, r rtc.Received) (joined bool) {
 	joined = e.splicer.take(s, r, e.level < quietLevel, func(p packet) {
 		p.late = e.tally.arrived(r.Arrival, p.at, p.duration)
 		taken = e.order.push(p, e.play) || taken
+		if e.player != nil { // the player has its own jitter buffer, because the sequencer waits too long for live output
+			p.level = e.level
+			e.player.push(r.Arrival, p)
+		}
 	})
 	if taken {
 		e.sources = r.Sources

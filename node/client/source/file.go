@@ -27,9 +27,15 @@ func openFile(ctx context.Context, o Options) (Source, error) {
 		s   Source
 		err error
 	}
+	if o.PCM != 0 && !isRegular(o) { // the writer may have nothing to say until the speaker is on stage
+		if _, err := os.Stat(o.File); o.File != "-" && err != nil {
+			return nil, err
+		}
+		return &deferred{open: func() (Source, error) { return readHeader(ctx, o) }}, nil
+	}
 	done := make(chan opened, 1)
 	go func() { // a read that waits for a pipe's first bytes cannot be interrupted
-		s, err := readHeader(o.Stdin, o.File, o.Level)
+		s, err := readHeader(ctx, o)
 		done <- opened{s, err}
 	}()
 	select {
@@ -40,47 +46,120 @@ func openFile(ctx context.Context, o Options) (Source, error) {
 	}
 }
 
-func readHeader(stdin io.Reader, path string, level bool) (Source, error) {
-	in, name := stdin, "stdin"
-	if path != "-" {
-		f, err := os.Open(path)
+// deferred is a source that is opened when its first packet is needed.
+type deferred struct {
+	open   func() (Source, error)
+	source Source
+}
+
+func (d *deferred) next() (chunk, error) {
+	if d.source == nil {
+		s, err := d.open()
+		if err != nil {
+			return chunk{}, err
+		}
+		d.source = s
+	}
+	return d.source.next()
+}
+
+// isRegular reports whether the input is a regular file, and not a pipe or a device.
+func isRegular(o Options) bool {
+	stat := func() (os.FileInfo, error) { return os.Stat(o.File) }
+	if o.File == "-" {
+		f, ok := o.Stdin.(*os.File)
+		if !ok {
+			return false
+		}
+		stat = f.Stat
+	}
+	info, err := stat()
+	return err == nil && info.Mode().IsRegular()
+}
+
+// readHeader opens the input and detects its format.
+func readHeader(ctx context.Context, o Options) (Source, error) {
+	in, name := o.Stdin, "stdin"
+	if o.File != "-" {
+		f, err := os.Open(o.File)
 		if err != nil {
 			return nil, err
 		}
-		in, name = autoClosingFile{f}, path
+		context.AfterFunc(ctx, func() { _ = f.Close() }) // the file is read-only
+		in, name = f, o.File
 	}
-	buffered := bufio.NewReader(in)
+	consumed := &prefix{limit: replayMax}
+	buffered := bufio.NewReader(io.TeeReader(in, consumed))
 	start, err := buffered.Peek(4)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	var s Source
-	switch string(start) {
-	case "OggS":
-		s, err = newOggOpus(buffered, level)
-	case "RIFF", "RF64", "BW64":
-		s, err = newWAV(buffered, level)
-	case "":
+	if len(start) == 0 {
 		return nil, fmt.Errorf("%s is empty", name)
+	}
+	s, unsupported := decode(string(start), buffered, o)
+	if unsupported == nil {
+		return s, nil
+	}
+	var wav io.Reader
+	switch {
+	case o.File != "-" && isRegular(o): // some formats, such as MP4, need a file that can seek
+		wav, err = convert(ctx, o.File, nil)
+	case consumed.truncated:
+		err = unsupported
 	default:
-		err = errors.New("it is neither WAV nor Ogg Opus")
+		wav, err = convert(ctx, "", consumed.replay(in))
+	}
+	if errors.Is(err, errNoFFmpeg) {
+		return nil, fmt.Errorf("%s cannot be read: %w\n%s", name, unsupported, conversionHint(o.File))
+	}
+	if err == nil {
+		s, err = newConverted(wav, o.Level)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s cannot be read: %w\n%s", name, err, conversionHint(path))
+		return nil, fmt.Errorf("%s cannot be read: %w", name, err)
 	}
 	return s, nil
 }
 
-// conversionHint suggests a command that converts a file to a supported format.
+// decode returns a source for the formats that need no ffmpeg. magic is the first four bytes of r. A header takes
+// precedence over o.PCM, because programs such as espeak-ng always write one.
+func decode(magic string, r io.Reader, o Options) (Source, error) {
+	switch {
+	case magic == "OggS":
+		return newOggOpus(r, o.Level)
+	case magic == "RIFF", magic == "RF64", magic == "BW64":
+		return newWAV(r, o.Level)
+	case o.PCM != 0:
+		var header bytes.Buffer // a WAV header without samples stands for a stream of unknown length
+		if err := pcm.WriteWAV(&header, o.PCM, nil); err != nil {
+			return nil, err
+		}
+		return newWAV(io.MultiReader(&header, r), o.Level)
+	}
+	return nil, errors.New("it is neither WAV nor Ogg Opus")
+}
+
+// newConverted reads the output of ffmpeg.
+func newConverted(wav io.Reader, level bool) (Source, error) {
+	buffered := bufio.NewReader(wav)
+	if _, err := buffered.Peek(1); err != nil { // return ffmpeg's error, which the WAV parser would hide
+		return nil, err
+	}
+	return newWAV(buffered, level)
+}
+
+// conversionHint explains how to play a format that needs ffmpeg.
 func conversionHint(path string) string {
+	const install = "other formats need ffmpeg: install it and put it in PATH"
 	if path == "-" {
-		return "convert it with ffmpeg: … | ffmpeg -i - -f wav - | rotunda speak … --file -"
+		return install + ", or use --pcm RATE if the input is raw PCM"
 	}
 	to := strings.TrimSuffix(path, filepath.Ext(path)) + ".opus"
 	if to == path {
 		to = strings.TrimSuffix(path, ".opus") + "-new.opus"
 	}
-	return fmt.Sprintf("convert it with: ffmpeg -i %s %s", quoted(path), quoted(to))
+	return fmt.Sprintf("%s, or convert the file on another machine with: ffmpeg -i %s %s", install, quoted(path), quoted(to))
 }
 
 // quoted quotes a file name for a shell.
@@ -95,17 +174,6 @@ func quoted(name string) string {
 		return name
 	}
 	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
-}
-
-// autoClosingFile is a file that closes itself at EOF or after a read error.
-type autoClosingFile struct{ *os.File }
-
-func (c autoClosingFile) Read(b []byte) (int, error) {
-	n, err := c.File.Read(b)
-	if err != nil {
-		_ = c.Close() // the file is read-only
-	}
-	return n, err
 }
 
 // monoWAV reads a WAV file as mono.
@@ -297,35 +365,4 @@ func (p *oggOpus) next() (chunk, error) {
 		p.pauses = empty
 		return u, nil
 	}
-}
-
-// readAheadMax is how many packets are read before they are due. They cover a slow disk or a short pause of a pipe's
-// writer.
-const readAheadMax = 10
-
-// readAhead reads s until it or ctx ends. It uses a separate goroutine, because a read from a pipe cannot be
-// interrupted.
-func readAhead(ctx context.Context, s Source) <-chan result {
-	out := make(chan result, readAheadMax)
-	go func() {
-		for {
-			u, err := s.next()
-			u.payload = bytes.Clone(u.payload)
-			select {
-			case out <- result{u, err}:
-			case <-ctx.Done():
-				return
-			}
-			if err != nil {
-				return
-			}
-		}
-	}()
-	return out
-}
-
-// result is the outcome of one call to next.
-type result struct {
-	chunk
-	err error
 }

@@ -214,9 +214,10 @@ func TestFadingNoteHasNoGaps(t *testing.T) {
 	}
 }
 
-// The error for an unsupported format suggests a conversion command.
+// Without ffmpeg, the error for an unsupported format explains what to do.
 func TestConversionHint(t *testing.T) {
 	dir := t.TempDir()
+	t.Setenv("PATH", dir)
 	for name, want := range map[string]string{
 		"talk.mp3": "ffmpeg -i " + dir + "/talk.mp3 " + dir + "/talk.opus", "it's mine.m4a": `'` + dir + `/it'\''s mine.m4a' '` + dir + `/it'\''s mine.opus'`,
 		"flac": "/flac " + dir + "/flac.opus", "vorbis.opus": "/vorbis.opus " + dir + "/vorbis-new.opus",
@@ -229,7 +230,7 @@ func TestConversionHint(t *testing.T) {
 			t.Errorf("%s: %v, want %q in it", name, err, want)
 		}
 	}
-	if _, err := openFile(t.Context(), Options{File: "-", Stdin: strings.NewReader("ID3 and so on")}); err == nil || !strings.Contains(err.Error(), "| ffmpeg -i - -f wav - |") {
+	if _, err := openFile(t.Context(), Options{File: "-", Stdin: strings.NewReader("ID3 and so on")}); err == nil || !strings.Contains(err.Error(), "other formats need ffmpeg: install it") {
 		t.Errorf("pipe: %v", err)
 	}
 	broken := errors.New("the disk is gone")

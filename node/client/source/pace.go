@@ -29,3 +29,11 @@ func (p *pacer) behind(now time.Time) time.Duration {
 	}
 	return 0
 }
+
+// due returns when the next packet will be sent.
+func (p *pacer) due(now time.Time) time.Time {
+	if p.next.After(now) {
+		return p.next
+	}
+	return now
+}
