@@ -3,12 +3,13 @@
 // Builds the web client into DIR, by default dist/, which the Go package embeds. The output has scripts and a style
 // sheet named by content hash, the page that loads them, and the files in public/. The build is reproducible.
 import { build, transform } from "esbuild";
+import { existsSync } from "node:fs";
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { gzipSync } from "node:zlib";
 import path from "node:path";
 import { readCatalogue, references, splitLanguages, staticImports } from "./messages.mjs";
 import { onDemandStyles } from "./styles.mjs";
-import { typesOf } from "./types.mjs";
+import { clientTypes } from "./types.mjs";
 
 const here = import.meta.dirname;
 const dist = path.resolve(process.argv[2] ?? path.join(here, "dist"));
@@ -106,18 +107,24 @@ await build({
   define: { MESSAGES: JSON.stringify(Object.fromEntries(workerMessages)) },
   logLevel: "warning",
 });
-// The public client and its types. Its URL is a stable API.
+// The public client, its React hooks and their types. The URLs are a stable API, and npmpack packs this directory.
+const hooks = existsSync(path.join(here, "src/client/react.ts"));
 await build({
-  entryPoints: { v1: path.join(here, "src/client/client.ts") },
+  entryPoints: { v1: path.join(here, "src/client/client.ts"), ...(hooks && { "v1-react": path.join(here, "src/client/react.ts") }) },
   outdir: path.join(dist, "client"),
   bundle: true,
   minify: true,
   charset: "utf8",
   format: "esm",
-  target: ["es2022", "chrome105", "firefox110", "safari16"],
+  target: options.target,
+  external: ["react"],
+  // The hooks import the client instead of containing a second copy of it.
+  plugins: [{ name: "client", setup: (bundler) => bundler.onResolve({ filter: /^\.\/client\.ts$/ }, () => ({ path: "./v1.js", external: true })) }],
   logLevel: "warning",
 });
-await writeFile(path.join(dist, "client/v1.d.ts"), await typesOf("client/client.ts"));
+const types = await clientTypes();
+await writeFile(path.join(dist, "client/v1.d.ts"), types.client);
+if (hooks) await writeFile(path.join(dist, "client/v1-react.d.ts"), types.react);
 const page = await readFile(path.join(here, "src/index.html"), "utf8");
 const filled = { "%START%": start.code.trim(), "%PARTS%": parts.join("\n    "), "%SCRIPT%": `/${relative(script)}`, "%STYLE%": `/${relative(style)}` };
 await writeFile(path.join(dist, "index.html"), page.replaceAll(/%[A-Z]+%/g, (name) => filled[name]));

@@ -1,4 +1,4 @@
-// Bundles a module's type declarations and their dependencies into one .d.ts file.
+// Generates the type declarations of the public client and its React hooks.
 import { spawnSync } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -8,13 +8,14 @@ const here = import.meta.dirname;
 /** Matches a top-level declaration in tsc's output, with its doc comment. */
 const declaration = /(?:^\/\*\*[^\n]*(?:\n [^\n]*)*\n)?^(?:export )?(?:declare )?(?:interface|type|const|function|class|abstract class) (\w+)[^\n]*(?:\n(?!\/\*\*|export|declare|import)[^\n]*)*/gm;
 
-/** typesOf returns the declarations of src/NAME and of every type that they refer to, without duplicates. */
-export async function typesOf(name) {
+/** clientTypes returns the text of two .d.ts files. The client's is self-contained, and the hooks' imports from it. */
+export async function clientTypes() {
   const out = await mkdtemp(path.join(tmpdir(), "rotunda-types-"));
   try {
     const { status, stdout } = spawnSync(path.join(here, "node_modules/.bin/tsc"), ["-p", here, "--rootDir", here, "--noCheck", "--declaration", "--emitDeclarationOnly", "--noEmit", "false", "--outDir", out], { encoding: "utf8" });
     if (status !== 0) throw new Error(`tsc: ${stdout}`);
-    return await bundle(path.join(out, "src", name.replace(/\.ts$/, ".d.ts")));
+    const react = await readFile(path.join(out, "src/client/react.d.ts"), "utf8").catch(() => "");
+    return { client: await bundle(path.join(out, "src/client/client.d.ts")), react: react.replaceAll('"./client.ts"', '"./v1.js"') };
   } finally {
     await rm(out, { recursive: true, force: true });
   }
@@ -43,7 +44,13 @@ async function bundle(entry) {
     found.set(name, { file, text });
     for (const [word] of text.replaceAll(/\/\*[\s\S]*?\*\//g, "").matchAll(/\b[A-Z]\w*|(?<=typeof )\w+/g)) if (word !== name) wanted.push({ name: word, file });
   }
-  return [...found.values()].map(({ text }) => (text.includes("export ") ? text : text.replace(/^(declare |interface |type )/m, "export $1"))).join("\n") + "\n";
+  // Every type is exported. A class, function or constant is exported only if the module exports it at run time.
+  const { own, reexports } = await read(entry);
+  const declare = ([name, { text }]) => {
+    const exported = /^(export )?(interface|type) /m.test(text) || reexports.includes(name) || /^export /m.test(own.get(name) ?? "");
+    return text.replace(/^(?:export )?(declare |interface |type )/m, exported ? "export $1" : "$1");
+  };
+  return [...[...found].map(declare), "export {};\n"].join("\n"); // without the last line, a .d.ts file exports everything
 }
 
 /** parse returns a file's declarations, imports and re-exports. */

@@ -121,6 +121,9 @@ func loadAssets(files fs.FS, b brand.Brand) (map[string]*asset, error) {
 	for name, body := range bodies {
 		assets["/"+name] = newAsset(name, body)
 	}
+	if err == nil {
+		err = addClientPackage(assets, files)
+	}
 	return assets, err
 }
 

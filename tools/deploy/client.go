@@ -1,42 +1,19 @@
 package main
 
 import (
-	"encoding/json"
-	"os"
-	"path/filepath"
-	"regexp"
-	"strings"
+	"bytes"
+	"fmt"
+	"os/exec"
 )
 
-// client returns the npm package of the browser client: the module that every node serves, with its type
-// declarations.
+// client returns the npm package of the browser client. It is the same file that the nodes serve at /client/v1.tgz.
 func (r release) client() ([]byte, error) {
-	about, err := json.MarshalIndent(map[string]any{
-		"name": "rotunda-client", "version": npmVersion(r.version), "description": "Live audio rooms in your own page", "license": "Apache-2.0", "type": "module",
-		"exports": map[string]any{".": map[string]string{"types": "./index.d.ts", "default": "./index.js"}},
-	}, "", "  ")
+	var stderr bytes.Buffer
+	c := exec.Command("go", "run", "-trimpath", "-buildvcs=false", "./node/web/npmpack/pack", "node/web/dist/client")
+	c.Dir, c.Stderr = r.root, &stderr
+	packed, err := c.Output()
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("go run: %w\n%s", err, &stderr)
 	}
-	all := []entry{{name: "package.json", data: append(about, '\n'), mode: 0o644}}
-	for _, f := range []struct{ from, to string }{
-		{"node/web/dist/client/v1.js", "index.js"}, {"node/web/dist/client/v1.d.ts", "index.d.ts"}, {"docs/develop/client.md", "README.md"}, {"LICENSE", "LICENSE"},
-	} {
-		data, err := os.ReadFile(filepath.Join(r.root, f.from))
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, entry{name: f.to, data: data, mode: 0o644})
-	}
-	return r.tarball("package", all)
-}
-
-var semantic = regexp.MustCompile(`^\d+\.\d+\.\d+([-+].*)?$`)
-
-// npmVersion converts a version to npm's format. A development version sorts before all releases.
-func npmVersion(version string) string {
-	if v := strings.TrimPrefix(version, "v"); semantic.MatchString(v) {
-		return v
-	}
-	return "0.0.0-" + regexp.MustCompile(`[^0-9A-Za-z.-]+`).ReplaceAllString(version, "-")
+	return packed, nil
 }

@@ -12,9 +12,11 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"html/template"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -178,14 +180,25 @@ func limitSize(size int, limit string) int {
 	return size
 }
 
-// Discovery returns the oEmbed discovery link for the head of a room's page, or "" if the room cannot be embedded.
+// Discovery returns the tags by which other sites find the player in the head of a room's page, or "" if the room cannot
+// be embedded. These are the oEmbed link and, if every origin may embed, the twitter:player tags. Sites such as Mastodon
+// replace the preview image with that player, so it must not be offered to a site that cannot show it.
 func (s Server) Discovery(id rotunda.RoomID) string {
-	if _, ok := s.look(id); !ok {
+	if _, ok := s.look(id); !ok || id.Private() {
 		return ""
 	}
 	to := s.URL + "/oembed?url=" + url.QueryEscape(s.URL+"/r/"+string(id))
-	return `    <link rel="alternate" type="application/json+oembed" href="` + template.HTMLEscapeString(to) + "\" />\n"
+	tags := `    <link rel="alternate" type="application/json+oembed" href="` + template.HTMLEscapeString(to) + "\" />\n"
+	if !slices.Contains(s.Pages, "*") {
+		return tags
+	}
+	return tags + fmt.Sprintf(playerTags, template.HTMLEscapeString(s.URL+"/embed/"+string(id)), width, height)
 }
+
+const playerTags = `    <meta name="twitter:player" content="%s" />
+    <meta name="twitter:player:width" content="%d" />
+    <meta name="twitter:player:height" content="%d" />
+`
 
 // hashOf returns the hash by which a Content-Security-Policy allows an inline style.
 func hashOf(css string) string {

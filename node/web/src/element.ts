@@ -3,7 +3,7 @@
 import { isPrivate, placeOf } from "./client/core/place.ts";
 
 class RotundaRoom extends HTMLElement {
-  static readonly observedAttributes = ["src"];
+  static readonly observedAttributes = ["src", "media-session"];
 
   attributeChangedCallback(): void {
     const link = new URL(this.getAttribute("src") ?? "", location.href);
@@ -13,8 +13,10 @@ class RotundaRoom extends HTMLElement {
       return;
     }
     const frame = document.createElement("iframe");
-    const access = new URLSearchParams(isPrivate(room) ? { ...(invitation && { key: invitation }), ...(token && { token }) } : {}).toString();
-    frame.src = `${link.origin}/embed/${room}${access && `?${access}`}`;
+    const parameters = new URLSearchParams(isPrivate(room) ? { ...(invitation && { key: invitation }), ...(token && { token }) } : {});
+    if (this.getAttribute("media-session") === "false") parameters.set("media-session", "false");
+    const query = parameters.toString();
+    frame.src = `${link.origin}/embed/${room}${query && `?${query}`}`;
     frame.title = this.title || "Live audio room";
     frame.allow = "autoplay";
     frame.style.cssText = "border: 0; inline-size: 100%; max-inline-size: 480px; block-size: 190px";

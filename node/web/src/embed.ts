@@ -18,6 +18,7 @@ const { room: id = "", state: shown = "", words = "{}" } = document.body.dataset
 const says = JSON.parse(words) as Record<"listen" | "pause" | "connecting" | "reconnecting" | "delayed", string>;
 const own = new URL(location.href).origin; // in a sandbox location.origin is "null"
 const place = placeOf(location.href);
+const mediaSession = new URLSearchParams(location.search).get("media-session") !== "false";
 const node = new Api({ base: () => own, key: () => place.invitation, token: () => place.token ?? undefined });
 const button = document.querySelector("button");
 const status = document.querySelector<HTMLElement>("[role=status]");
@@ -25,13 +26,21 @@ const volume = document.querySelector<HTMLInputElement>("input[type=range]");
 const described = status?.textContent ?? "";
 
 let room: Room | undefined;
+let wasLive = false; // room has played since the last call to play
 
 /** listen opens the room and starts playback. It must be called during a user gesture. */
 function listen(): void {
-  const opened = connect(`${own}/r/${id}${location.search}`);
+  // The player cannot speak, so a private room's token must not put its user on stage.
+  const opened = connect(`${own}/r/${id}${location.search}`, { applyRole: false, mediaSession });
   room = opened;
   opened.setVolume(volume?.valueAsNumber ?? 1);
   opened.on("change", show);
+  play(opened);
+}
+
+/** play starts or resumes playback, and shows the reason if that fails. */
+function play(opened: Room): void {
+  wasLive = opened.state.phase === "live";
   opened.listen().catch((error: unknown) => {
     if (room !== opened) return; // it was stopped in the meantime
     stop();
@@ -50,6 +59,8 @@ function stop(): void {
 function show({ phase, people, needsTap, delayed, room: view }: RoomState): void {
   if (!room || !button || !status) return;
   if (view && view.state !== shown) return reload();
+  if (phase === "preview" && !needsTap && wasLive) return stop(); // stopped by the system's media controls
+  wasLive ||= phase === "live";
   document.body.dataset["phase"] = phase;
   button.textContent = needsTap ? says.listen : says.pause;
   if (phase === "connecting" || phase === "reconnecting") status.textContent = says[phase];
@@ -95,7 +106,7 @@ if (secret !== undefined) {
 
 button?.addEventListener("click", () => {
   if (!room) listen();
-  else if (room.state.needsTap) room.listen().catch(stop);
+  else if (room.state.needsTap) play(room);
   else stop();
 });
 volume?.addEventListener("input", () => room?.setVolume(volume.valueAsNumber));

@@ -17,8 +17,8 @@ test("only src/client makes network requests", () => {
 
 test("our page uses the same room class as connect()", () => {
   const src = path.join(process.cwd(), "src");
-  const files = sources(src).filter((file) => /\bnew (Session|OpenRoom)\b|\bextends Session\b/.test(readFileSync(path.join(src, file), "utf8")));
-  assert.deepEqual(files.sort(), ["app.ts", "client/client.ts", "client/room/open-room.ts"]);
+  const files = sources(src).filter((file) => /\b(new|extends) (Session|OpenRoom|PublicRoom)\b/.test(readFileSync(path.join(src, file), "utf8")));
+  assert.deepEqual(files.sort(), ["app.ts", "client/client.ts", "client/room/open-room.ts", "client/room/public-room.ts"]);
 });
 
 test("src/client imports nothing from our page", () => {

@@ -1,28 +1,30 @@
-// The public client for third-party pages. Every node serves it as /client/v1.js, and releases include it as an npm
-// package. It shares its code with our own page, so it fails over in the same way. Its exports are a stable API: names
-// may be added but never removed.
+// The public client for third-party pages. Every node serves it as /client/v1.js, and as an npm package at
+// /client/v1.tgz. It shares its code with our own page, so it fails over in the same way. Its exports are a stable API:
+// names may be added but never removed. Importing it has no side effects, so servers can import it too.
 import type { Identity } from "./core/api.ts";
 import { Api, claimsOf } from "./core/api.ts";
 import type { Phase } from "./core/line.ts";
 import type { News } from "./core/news.ts";
 import { placeOf } from "./core/place.ts";
 import type { Emoji } from "./core/presence.ts";
+import { emojis } from "./core/presence.ts";
 import { Problem, Said } from "./core/problem.ts";
-import type { RoomApi } from "./core/room-api.ts";
+import { RoomApi } from "./core/room-api.ts";
 import { Route } from "./core/route.ts";
 import type { Change, Role, View } from "./core/view.ts";
-import { OpenRoom } from "./room/open-room.ts";
+import { PublicRoom } from "./room/public-room.ts";
 import type { Gone, Auth } from "./room/session-state.ts";
 import { usual } from "./room/settings.ts";
 
-export { Problem };
+export { emojis, Problem, RoomApi };
+export type { Change, Emoji, Gone, News, Phase, Role, View };
 
 /**
  * Options says how the user joins a room. Without a token or a name, the user listens anonymously if the node allows
  * it.
  */
 export interface Options {
-  /** token identifies the user. If it is a function, it is called again when the node rejects the token. */
+  /** token identifies the user. A function is called when the client connects, and again when the node rejects the token. */
   token?: string | (() => string | Promise<string>);
   /** name joins as a guest with this name, if the node accepts guests. */
   name?: string;
@@ -33,7 +35,25 @@ export interface Options {
   pin?: boolean;
   /** saveData receives the room at about a third of the usual bitrate, in lower quality. See also Room.setSaveData. */
   saveData?: boolean;
+  /** applyRole puts the user on stage if the token grants a role in this room. The default is true. */
+  applyRole?: boolean;
+  /** mediaSession shows the room and its controls on the lock screen during playback. The default is true. */
+  mediaSession?: boolean;
+  /** wakeLock keeps the screen on while the microphone is on, because a locked phone may cut it off. The default is true. */
+  wakeLock?: boolean;
 }
+
+/** Device is a microphone or an audio output. */
+export interface Device {
+  id: string;
+  label: string;
+}
+
+/** Quality rates the user's own connection. It is "unknown" until the room plays, and "lost" while it reconnects. */
+export type Quality = "unknown" | "good" | "poor" | "lost";
+
+/** MicrophoneStatus is "asking" during the permission prompt, and "interrupted" while a phone call has the microphone. */
+export type MicrophoneStatus = "off" | "asking" | "on" | "interrupted";
 
 /** Person is a participant on stage. */
 export interface Person {
@@ -47,7 +67,10 @@ export interface Person {
   poorConnection: boolean;
 }
 
-/** RoomState holds what a page needs to show a room. Every change creates a new object. */
+/**
+ * RoomState is an immutable snapshot of what a page needs to show a room. A change creates a new snapshot, in which the
+ * unchanged objects and arrays keep their identity.
+ */
 export interface RoomState {
   /** The connection phase. It is "preview" until listen() is called. */
   phase: Phase;
@@ -61,6 +84,8 @@ export interface RoomState {
   reactions: Partial<Record<Emoji, number>>;
   /** Pending requests to speak, in queue order. */
   asking: readonly { user: string; name: string; note: string }[];
+  /** The user's own ID, or null while the user is anonymous. */
+  user: string | null;
   /** The user's own role. */
   role: Role;
   /** Whether the user's microphone is muted or absent. */
@@ -72,6 +97,13 @@ export interface RoomState {
   needsTap: boolean;
   /** WebRTC is not available, so the room plays as an HTTP stream, a few seconds behind. */
   delayed: boolean;
+  quality: Quality;
+  /** The ID of the selected microphone, or "" for the default. It returns to "" if the device is unplugged. */
+  microphone: string;
+  /** Whether the client holds the microphone. A muted microphone is still "on". */
+  microphoneStatus: MicrophoneStatus;
+  /** The ID of the selected audio output, or "" for the default. It returns to "" if the device is unplugged. */
+  output: string;
   /** The node in use and its region; null until they are known. */
   node: string | null;
   region: string | null;
@@ -89,14 +121,28 @@ export interface RoomEvents {
   news: News;
   /** A background operation has failed. */
   error: Error;
+  /** The new value of Room.microphoneLevel, up to 20 times a second. */
+  level: number;
+  /** The results of microphones() and outputs() may have changed. */
+  devices: undefined;
 }
 
-/** Room is one user's session in one room. */
+/**
+ * Room is one user's session in one room. A call that stop() or close() cancels rejects with a DOMException named
+ * "AbortError", which the caller does not have to handle.
+ */
 export interface Room {
   readonly id: string;
   /** api provides the remaining room operations, such as inviting, approving, muting and ending the room. */
   readonly api: RoomApi;
+  /** state returns the same object until something changes. */
   readonly state: RoomState;
+  /** track is the user's microphone track, or null. It is silent while muted. The client owns it, so do not stop it. */
+  readonly track: MediaStreamTrack | null;
+  /** microphoneLevel is the microphone's level from 0 to 1, even while muted. It is not in state because it changes so often. */
+  readonly microphoneLevel: number;
+  /** subscribe calls listener after state or track has changed, and returns a function that unsubscribes. It is bound to the room. */
+  readonly subscribe: (listener: () => void) => () => void;
   /** on adds an event listener and returns a function that removes it. */
   on<Type extends keyof RoomEvents>(type: Type, listener: (value: RoomEvents[Type]) => void): () => void;
   /**
@@ -104,7 +150,7 @@ export interface Room {
    * room is connected and rejects if the node refuses.
    */
   listen(): Promise<void>;
-  /** stop stops playback. State updates continue. */
+  /** stop stops playback and releases the microphone. State updates continue. */
   stop(): void;
   /** speak unmutes the microphone. The user must be on stage. The first call triggers the browser's permission prompt. */
   speak(): Promise<void>;
@@ -117,32 +163,42 @@ export interface Room {
   setVolume(volume: number): void;
   /** setSaveData changes the saveData option, also during playback. */
   setSaveData(saveData: boolean): void;
-  /** close closes all connections. */
+  /** microphones lists the microphones. Browsers hide them until the user has allowed microphone access. */
+  microphones(): Promise<Device[]>;
+  /** outputs lists the audio outputs. The list is empty if the browser hides them or cannot select one. */
+  outputs(): Promise<Device[]>;
+  /** setMicrophone selects a microphone, also while speaking; "" is the default. If it rejects, the previous one stays selected. */
+  setMicrophone(id: string): Promise<void>;
+  /** setOutput selects an audio output, also during playback; "" is the default. If it rejects, the previous one stays selected. */
+  setOutput(id: string): Promise<void>;
+  /** close releases all connections and devices. A closed room cannot be used again. */
   close(): void;
 }
 
 /** connect subscribes to the room at a link. It needs no user gesture. No audio plays until listen() is called. */
 export function connect(link: string | URL, options: Options = {}): Room {
-  const { href, origin } = new URL(link, location.href);
+  const { href, origin } = new URL(link, globalThis.location?.href);
   const { room, token, pin, invitation, key } = placeOf(href);
   if (room === null) throw new Said(`${href} is not a room's link: those have /r/ and the room's name.`);
   const route = new Route(origin, options.pin ?? pin);
   const api: Api = new Api({ base: () => route.base, own: origin, key: () => invitation || key, token: () => visitor.identity()?.token });
   const visitor = new Visitor(api, { ...(token === null ? {} : { token }), ...options });
-  const opened = new OpenRoom({ room, api, route, settings: { ...usual, saveData: options.saveData === true }, auth: visitor });
-  opened.open();
-  return opened;
+  if (typeof document === "undefined") throw new Said("connect() needs a browser. With server-side rendering, call it after the page has mounted.");
+  return new PublicRoom({ room, api, route, settings: { ...usual, saveData: options.saveData === true }, auth: visitor }, options);
 }
 
 /** Visitor provides the user's identity from the options passed to connect. */
 class Visitor implements Auth {
+  readonly eager: boolean;
   readonly #api: Api;
   readonly #options: Options;
   #identity: Identity | undefined;
+  #pending: Promise<void> | undefined;
 
   constructor(api: Api, options: Options) {
     this.#api = api;
     this.#options = options;
+    this.eager = typeof options.token === "function";
     if (typeof options.token === "string") this.#identity = identityOf(options.token);
   }
 
@@ -150,7 +206,12 @@ class Visitor implements Auth {
     return this.#identity;
   }
 
-  async identify(): Promise<void> {
+  /** identify obtains the identity. Concurrent calls share one attempt, so that they do not create several guests. */
+  identify(): Promise<void> {
+    return (this.#pending ??= this.#obtain().finally(() => (this.#pending = undefined)));
+  }
+
+  async #obtain(): Promise<void> {
     const { token, name } = this.#options;
     if (this.#identity) return;
     if (token !== undefined) this.#identity = identityOf(typeof token === "function" ? await token() : token);

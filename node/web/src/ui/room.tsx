@@ -8,6 +8,7 @@ import { isPrivate } from "../client/core/place.ts";
 import type { View } from "../client/core/view.ts";
 import { moderates, onStage } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
+import { attachMediaSession, attachWakeLock } from "../client/room/system-controls.ts";
 import { tell } from "../text/tell.ts";
 import { list, text, when } from "../text/text.ts";
 import { About } from "./about.tsx";
@@ -55,8 +56,8 @@ export function Room({ room }: { room: string }): JSX.Element {
   useEnterCreated(session, view);
   useAnnouncedPhase(session);
   useProfiles(session);
-  useLockScreen(session, view);
-  useAwake(useStore(session.shown).microphone === "on");
+  useLockScreen(session);
+  useEffect(() => attachWakeLock(session), [session]);
 
   if (gone === "unknown" && isPrivate(room)) return <NoAccess />;
   if (gone === "unknown") return <Farewell title={text.gone.unknown} lead={`${text.gone.unknownLead} ${text.refused.link({ room })}`} />;
@@ -289,85 +290,8 @@ function useAnnouncedPhase(session: Session): void {
   }, [phase]);
 }
 
-/** What the lock screen's buttons do. Pausing live sound is leaving it: nothing waits to be heard later. */
-const controls: MediaSessionAction[] = ["play", "pause", "stop"];
-
-/**
- * useLockScreen names the room where the system shows what plays, lets it be paused and stopped there, and shows and turns the
- * microphone on and off where the system has a sign for it.
- */
-export function useLockScreen(session: Session, view: View | null): void {
+/** useLockScreen shows the room and its controls on the lock screen. */
+export function useLockScreen(session: Session): void {
   const app = useApp();
-  const { joined, microphone, voice } = useStore(session.shown);
-  const title = view?.title ?? "";
-  const host = view?.participants[view.host]?.name ?? "";
-  const [paused, setPaused] = useState(false);
-  useEffect(() => {
-    if (!("mediaSession" in navigator) || !(joined || paused)) return;
-    const media = navigator.mediaSession;
-    const act: Record<string, () => void> = {
-      play: () => {
-        setPaused(false);
-        session.unlock();
-        session.join();
-      },
-      pause: () => {
-        setPaused(true);
-        session.leave();
-      },
-      stop: () => {
-        setPaused(false);
-        session.leave();
-      },
-    };
-    media.metadata = new MediaMetadata({ title, artist: host, album: text.product, artwork: [{ src: "/favicon.svg", type: "image/svg+xml" }] });
-    media.playbackState = joined ? "playing" : "paused";
-    for (const action of controls) media.setActionHandler(action, act[action]!);
-    return () => {
-      media.metadata = null;
-      media.playbackState = "none";
-      for (const action of controls) media.setActionHandler(action, null);
-    };
-  }, [session, joined, paused, title, host]);
-
-  const open = microphone === "on" && voice.at === "up";
-  const muted = session.me === undefined || view?.participants[session.me]?.muted !== false;
-  useEffect(() => {
-    if (!open || !("mediaSession" in navigator) || !("setMicrophoneActive" in navigator.mediaSession)) return;
-    const media = navigator.mediaSession as MediaSession & { setMicrophoneActive(active: boolean): unknown };
-    media.setMicrophoneActive(!muted);
-    const toggle = () => void app.attempt(() => session.setMuted(!muted));
-    try {
-      media.setActionHandler("togglemicrophone" as MediaSessionAction, toggle);
-    } catch {
-      return; // this browser has the sign and no button
-    }
-    return () => media.setActionHandler("togglemicrophone" as MediaSessionAction, null);
-  }, [session, open, muted]);
-}
-
-/** useAwake keeps the screen of somebody on stage from going dark: the microphone of a locked phone is cut off. */
-function useAwake(wanted: boolean): void {
-  useEffect(() => {
-    if (!wanted || !("wakeLock" in navigator)) return;
-    let lock: WakeLockSentinel | undefined;
-    let here = true;
-    const take = () => {
-      if (document.visibilityState !== "visible") return;
-      navigator.wakeLock.request("screen").then(
-        (taken) => {
-          if (here) lock = taken;
-          else void taken.release();
-        },
-        () => undefined, // a battery that runs low says no
-      );
-    };
-    take();
-    document.addEventListener("visibilitychange", take); // it is let go with the page out of sight
-    return () => {
-      here = false;
-      document.removeEventListener("visibilitychange", take);
-      void lock?.release();
-    };
-  }, [wanted]);
+  useEffect(() => attachMediaSession(session, { album: text.product, artwork: [{ src: "/favicon.svg", type: "image/svg+xml" }] }, (error) => app.trouble(error)), [session]);
 }

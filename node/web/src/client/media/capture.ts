@@ -35,7 +35,7 @@ export class Ear {
     this.#analyser.fftSize = 1024;
     this.#samples = new Float32Array(this.#analyser.fftSize);
     this.context.createMediaStreamSource(new MediaStream([this.#track])).connect(this.#analyser);
-    void this.context.resume();
+    this.context.resume().catch(() => undefined); // it rejects if the context is closed first
   }
 
   /** level is how loud it is now, 0…1. */

@@ -21,6 +21,8 @@ export interface MicrophoneOptions {
   route: Route;
   sound: Sound;
   changed: (line: Line, error: unknown) => void;
+  /** Called with each newly captured track. */
+  captured: (track: MediaStreamTrack) => void;
   /** The device has gone, and with it the track. */
   unplugged: () => void;
   /** The system has taken the microphone for something else, a call for example, or has given it back. */
@@ -49,6 +51,7 @@ export class Microphone {
   #ear: Ear | undefined;
   #leveller: Leveller | undefined;
   #music: boolean;
+  #capturing: Promise<unknown> = Promise.resolve(); // settles when the latest capture has finished
 
   constructor(options: MicrophoneOptions) {
     this.#options = options;
@@ -107,7 +110,15 @@ export class Microphone {
     this.#release();
   }
 
-  async #capture({ filters, device, music }: Sound): Promise<void> {
+  /** capture replaces the track. Calls run in order, so the device that was selected last is the one that stays. */
+  #capture(sound: Sound): Promise<void> {
+    const done = this.#capturing.then(() => this.#captureNow(sound));
+    this.#capturing = done.catch(() => undefined);
+    return done;
+  }
+
+  async #captureNow({ filters, device, music }: Sound): Promise<void> {
+    if (this.#closed) return;
     const stream = await capture(filters, device, music);
     this.#release();
     const track = stream.getAudioTracks()[0];
@@ -124,6 +135,7 @@ export class Microphone {
     this.#track = track;
     this.#ear = new Ear(track); // which hears also what is muted: "you are muted" needs to know
     if (filters.gain && !music) this.#startLeveller(track, this.#ear).catch(() => undefined); // on failure, the track is sent as it is
+    this.#options.captured(track);
   }
 
   async #startLeveller(track: MediaStreamTrack, { context }: Ear): Promise<void> {

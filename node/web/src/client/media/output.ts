@@ -57,6 +57,11 @@ export class Output {
     this.#resume();
   }
 
+  /** pause pauses playback as the system does when headphones are unplugged. */
+  pause(): void {
+    this.#audible[0]?.pause(); // the element's listener pauses the others
+  }
+
   /** interrupted handles the start or end of a phone call. If the call paused playback, playback resumes afterwards. */
   interrupted(is: boolean): void {
     // A pause in the last second still counts as playing, because the browser may pause playback before it reports the
@@ -206,7 +211,7 @@ export class Output {
       element.play().then(
         () => hasSound(element) && this.#audible.includes(element) && !this.#paused && this.#blocked(false),
         // An AbortError means that a newer source replaced this one. Only a NotAllowedError requires a user gesture.
-        (error: unknown) => error instanceof DOMException && error.name === "NotAllowedError" && hasSound(element) && this.#blocked(true),
+        (error: unknown) => error instanceof DOMException && error.name === "NotAllowedError" && hasSound(element) && this.#open && this.#blocked(true),
       );
     }
   }

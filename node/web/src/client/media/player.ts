@@ -5,6 +5,7 @@ import type { Source } from "../core/speaking.ts";
 import { receivedOf } from "../core/liveness.ts";
 import type { Received } from "../room/guard.ts";
 import { Reconnector } from "../room/reconnector.ts";
+import { sleep } from "../room/sleep.ts";
 import { Output } from "./output.ts";
 import { hasWebRTC, ended, negotiate, openPeer } from "./peer.ts";
 
@@ -139,6 +140,11 @@ export class Player {
     this.#reconnector.kick();
   }
 
+  /** pause pauses playback until the next unlock. The connection stays open. */
+  pause(): void {
+    this.#output.pause();
+  }
+
   /** interrupted handles the start or end of a phone call. */
   interrupted(is: boolean): void {
     this.#output.interrupted(is);
@@ -226,7 +232,7 @@ export class Player {
     const began = performance.now();
     let spoken = { at: began, last: 0 };
     for (let now = began; this.#current && now - spoken.at < pauseMs && now - began < pauseWaitMs; now = performance.now()) {
-      await new Promise((resolve) => setTimeout(resolve, pollMs));
+      await sleep(pollMs, signal);
       signal.throwIfAborted();
       const last = Math.max(0, ...[...this.#receivers, ...receivers].flatMap((receiver) => receiver.getContributingSources()).map(({ timestamp }) => timestamp));
       if (last !== spoken.last) spoken = { at: performance.now(), last };
@@ -283,7 +289,7 @@ export class Player {
   async #recover(signal: AbortSignal): Promise<void> {
     const { route, recovered } = this.#options;
     for (let n = 0; ; n++) {
-      await new Promise((resolve) => setTimeout(resolve, Math.min(retryMinMs * 2 ** n, retryMaxMs)));
+      await sleep(Math.min(retryMinMs * 2 ** n, retryMaxMs), signal);
       if (signal.aborted) return;
       const bases = [route.base, ...route.others];
       const base = bases[n % bases.length]!;

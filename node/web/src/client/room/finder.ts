@@ -3,6 +3,7 @@ import type { Hint, MeshNode, Probe } from "../core/nearest.ts";
 import { hintAgeMaxMs, noise, Policy, Search, timeoutMs } from "../core/nearest.ts";
 import { Problem } from "../core/problem.ts";
 import type { Route } from "../core/route.ts";
+import { sleep } from "./sleep.ts";
 
 /** How often the finder checks whether a search is due, and whether the client is idle again. */
 const tickMs = 100;
@@ -84,7 +85,7 @@ export class Finder {
         measured = performance.now();
         if (times.length > 0) this.#policy.measured(measured, Math.min(...times));
       }
-      await sleep(10 * tickMs);
+      await sleep(10 * tickMs, signal);
     }
   }
 
@@ -131,7 +132,7 @@ export class Finder {
   }
 
   async #idle(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted && this.#options.busy() && performance.now() - (this.#busySince ??= performance.now()) < busyMaxMs) await sleep(tickMs);
+    while (!signal.aborted && this.#options.busy() && performance.now() - (this.#busySince ??= performance.now()) < busyMaxMs) await sleep(tickMs, signal);
     if (!this.#options.busy()) this.#busySince = undefined;
     signal.throwIfAborted();
   }
@@ -158,10 +159,6 @@ function nodeOf({ url, region, load = 0, position = [] }: RegionEdge): MeshNode 
 
 function connection(): (EventTarget & { type?: string }) | undefined {
   return (globalThis.navigator as { connection?: EventTarget } | undefined)?.connection;
-}
-
-function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
 /**

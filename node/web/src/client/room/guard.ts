@@ -2,6 +2,7 @@ import { restartDelay } from "../core/backoff.ts";
 import { Problem } from "../core/problem.ts";
 import type { Candidate } from "../core/liveness.ts";
 import { askMax, lookEvery, order, Watch } from "../core/liveness.ts";
+import { sleep } from "./sleep.ts";
 
 /** How long a node may take to say that it has the room. */
 const askMs = 500;
@@ -137,7 +138,7 @@ export class Guard {
         this.#tell(true);
         if (free(base()) && (await this.#tryOf([base()], flight.signal, backMs))) return;
       }
-      await pause(restartDelay(this.#options.now() - began, Math.random()), flight.signal);
+      await sleep(restartDelay(this.#options.now() - began, Math.random()), flight.signal);
     }
   }
 
@@ -179,16 +180,4 @@ async function within<T>(ms: number, outer: AbortSignal, work: (signal: AbortSig
     clearTimeout(timer);
     outer.removeEventListener("abort", abort);
   }
-}
-
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, ms);
-    const cut = () => {
-      clearTimeout(timer);
-      resolve();
-    };
-    if (signal.aborted) cut();
-    else signal.addEventListener("abort", cut, { once: true });
-  });
 }

@@ -22,7 +22,8 @@ export class Publisher {
   readonly #options: SessionOptions;
   readonly #player: Player;
   #microphone: Microphone | undefined;
-  #acquiring: Promise<void> | undefined; // set while the browser prompts for permission
+  #acquiring: Promise<void> | undefined; // the attempt that acquired the microphone or is acquiring it
+  #closes = 0; // the number of calls to close, by which a pending call detects that it was cancelled
   #requesting = false; // a request for a turn is in flight, so the microphone must stay acquired
   #prepared = false; // the client has already tried to acquire the microphone for the next turn
   #unmuteAfterInterruption = false;
@@ -47,7 +48,10 @@ export class Publisher {
     this.#requesting = true;
     try {
       await this.#acquire();
-      await this.#session.api.request(note);
+      if (this.#microphone) await this.#session.api.request(note); // otherwise the user left during the permission prompt
+    } catch (error) {
+      if (!onStage(this.#session.role)) this.close();
+      throw error;
     } finally {
       this.#requesting = false;
       const { view } = this.#session.shown.value;
@@ -64,7 +68,9 @@ export class Publisher {
     const me = this.#session.me;
     const { microphone, settings, view } = this.#session.shown.value;
     if (microphone === "on") return;
+    const closes = this.#closes;
     if (me !== undefined && !settings.push && view?.participants[me]?.muted === false) await this.#session.api.mute(me);
+    if (closes !== this.#closes) return;
     await this.#acquire();
     if (this.#session.shown.value.microphone !== "ready") return; // it was closed meanwhile, or another call connected it
     this.#microphone?.connect();
@@ -73,11 +79,12 @@ export class Publisher {
 
   /** close releases the microphone. */
   close(): void {
+    this.#closes++;
     if (!this.#microphone) return;
     this.#microphone.close();
-    this.#microphone = undefined;
+    this.#microphone = this.#acquiring = undefined;
     this.level.set({ level: 0 });
-    this.#session.shown.set({ microphone: "off", voice: off, held: false, mutedHint: false, interrupted: false });
+    this.#session.shown.set({ microphone: "off", track: null, voice: off, held: false, mutedHint: false, interrupted: false });
     this.#unmuteAfterInterruption = this.#unmuteWhenConnected = false;
   }
 
@@ -172,11 +179,10 @@ export class Publisher {
    * attempt.
    */
   #acquire(): Promise<void> {
-    return (this.#acquiring ??= this.#acquireOnce().finally(() => (this.#acquiring = undefined)));
+    return (this.#acquiring ??= this.#acquireOnce());
   }
 
   async #acquireOnce(): Promise<void> {
-    if (this.#microphone) return;
     if (!hasWebRTC()) throw new DOMException("no WebRTC", "NotSupportedError");
     const { api, room, route } = this.#options;
     const { settings } = this.#session.shown.value;
@@ -187,6 +193,7 @@ export class Publisher {
         route,
         sound,
         changed: (line, error) => this.#connectionChanged(line, error),
+        captured: (track) => this.#session.shown.set({ track }),
         unplugged: () => void this.#unplugged(),
         interrupted: (is) => void this.#interrupted(is),
       });
@@ -200,11 +207,11 @@ export class Publisher {
         microphone.close();
         microphone = this.#microphone = create({ ...settings, device: "" });
         await microphone.take();
-        this.#options.news({ is: "mic-usual" });
+        if (this.#microphone === microphone) this.#options.news({ is: "mic-usual" });
       }
       if (this.#microphone === microphone) this.#session.shown.set({ microphone: "ready" });
     } catch (error) {
-      this.close();
+      if (this.#microphone === microphone) this.close(); // a later attempt may hold another microphone
       throw error;
     }
   }
@@ -222,7 +229,7 @@ export class Publisher {
   async #startTurn(): Promise<void> {
     try {
       await this.open();
-      if (!this.#session.shown.value.settings.push) await this.setMuted(false);
+      if (this.#microphone && !this.#session.shown.value.settings.push) await this.setMuted(false);
     } catch (error) {
       this.#options.failed(error);
     }

@@ -23,11 +23,13 @@ export interface SessionState {
   voice: Line; // the microphone's connection
   joined: boolean;
   blocked: boolean; // playback waits for a tap: the browser refuses to play, or the user paused it
+  paused: boolean; // the user left by pressing pause in the system's media controls, and can resume there
   delayed: boolean; // the room plays as an HTTP stream, a few seconds behind
   silent: boolean; // no packets arrive, and no other node is available
   restarts: boolean; // the only node has announced its shutdown
   speaking: readonly number[]; // SSRCs of the active speakers, synchronized with playback
   microphone: "off" | "asking" | "ready" | "on"; // ready: acquired but not yet connected
+  track: MediaStreamTrack | null; // the captured microphone track
   muting: boolean; // a mute or unmute request is in flight
   held: boolean; // the push-to-talk button or key is down
   node: string | null; // the name of the current node, if known
@@ -40,6 +42,8 @@ export interface SessionState {
 
 /** Auth provides the user's identity. */
 export interface Auth {
+  /** Whether the identity can be obtained and renewed before the user joins. */
+  readonly eager?: boolean;
   /** Returns the identity, if it is known. */
   identity(): Identity | undefined;
   /** Obtains an identity if the page requires one. */
@@ -83,11 +87,13 @@ export function initialState(settings: Settings): SessionState {
     voice: off,
     joined: false,
     blocked: false,
+    paused: false,
     delayed: false,
     silent: false,
     restarts: false,
     speaking: [],
     microphone: "off",
+    track: null,
     muting: false,
     held: false,
     node: null,

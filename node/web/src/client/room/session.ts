@@ -50,6 +50,7 @@ export class Session implements SessionContext {
   #reader: string | undefined; // the user that the feed was opened for
   #joinedRemoval: string | undefined; // the time of a removal from before this join, which the session ignores
   #renewed = false; // the identity was renewed since the player last connected
+  #closed = false;
   #pass = ""; // readmits the user to a locked room at another node
 
   constructor(options: SessionOptions) {
@@ -121,6 +122,7 @@ export class Session implements SessionContext {
 
   /** open subscribes to the room's event feed. It requires neither a token nor a user gesture. */
   open(): void {
+    this.#closed = false;
     this.#reader = this.me;
     this.#feed.start();
     this.#router.open();
@@ -130,40 +132,59 @@ export class Session implements SessionContext {
     window.addEventListener("pageshow", this.#pageShow);
   }
 
-  /** close closes all connections. */
+  /** close closes all connections. Calls that were waiting for something cannot reopen them. */
   close(): void {
+    this.#closed = true;
     window.removeEventListener("online", this.#retry);
     document.removeEventListener("visibilitychange", this.#retry);
     window.removeEventListener("pagehide", this.#pageHide);
     window.removeEventListener("pageshow", this.#pageShow);
     this.#feed.stop();
     this.#router.stopFinder();
-    this.#stopMedia();
-    this.#player.close();
+    this.leave();
   }
 
   /** unlock enables playback. Call it in the user gesture that leads to join, before any await. */
   unlock(): void {
-    this.#player.unlock();
+    if (!this.#closed) this.#player.unlock();
   }
 
   /** join starts playback, or waits until a scheduled room starts. The caller has already obtained the identity. */
   join(): void {
+    if (this.#closed) return;
     const { view } = this.shown.value;
     const me = this.me;
     this.#joinedRemoval = me === undefined ? undefined : view?.removed[me]?.at;
-    this.shown.set({ joined: true, gone: null, goneReason: "" });
-    this.#feed.start(); // the feed is stopped after a removal
-    if (this.#reader !== me) this.#feed.replace(); // it was opened anonymously or for another user
-    this.#reader = me;
+    this.shown.set({ joined: true, paused: false });
+    this.followAsUser();
     this.#syncPlayback();
+  }
+
+  /** followAsUser makes sure that the feed is open for the current user. */
+  protected followAsUser(): void {
+    if (this.#closed) return;
+    this.shown.set({ gone: null, goneReason: "" });
+    this.#feed.start(); // the feed is stopped after a removal
+    if (this.#reader !== this.me) this.#feed.replace(); // it was opened anonymously or for another user
+    this.#reader = this.me;
   }
 
   /** leave stops playback and the microphone but keeps following the room. A speaker stays on stage. */
   leave(over = false): void {
     this.#stopMedia();
     this.#player.close(over);
-    this.shown.set({ joined: false, blocked: false, delayed: false, restarts: false });
+    this.shown.set({ joined: false, paused: false, blocked: false, delayed: false, restarts: false });
+  }
+
+  /** pause is like leave, but the system's media controls stay visible so that the user can resume. */
+  pause(): void {
+    this.leave();
+    this.shown.set({ paused: true });
+  }
+
+  /** pauseOutput pauses the audio elements until the next unlock. The connections stay open. */
+  protected pauseOutput(): void {
+    this.#player.pause();
   }
 
   /** setVolume sets the local volume of the whole room, from 0 to 1. */
@@ -255,6 +276,7 @@ export class Session implements SessionContext {
   }
 
   #viewChanged(received: View, change: Change | null): void {
+    if (this.#closed) return;
     this.#received = received;
     const view = named(received, this.presence.value.names);
     const before = this.shown.value.view;
@@ -271,7 +293,7 @@ export class Session implements SessionContext {
     }
     if (before) for (const news of newsOf(before, view, change, me)) this.#options.news(news);
     if (view.state === "ended") {
-      if (this.shown.value.joined) this.leave(true);
+      if (this.shown.value.joined || this.shown.value.paused) this.leave(true);
       this.#feed.stop(); // no more events will follow
       this.#router.stopFinder();
       return;
@@ -299,7 +321,7 @@ export class Session implements SessionContext {
   /** identityRejected renews a listener's identity. If the user has not joined or renewal fails, it reports the error. */
   async #identityRejected(error: Problem): Promise<void> {
     const { joined } = this.shown.value;
-    if (joined && (await this.#renew())) return;
+    if ((joined || this.#options.auth.eager) && (await this.#renew())) return;
     if (joined) this.leave();
     this.#options.failed(error);
   }
@@ -335,7 +357,7 @@ export class Session implements SessionContext {
     if (error instanceof Problem && error.status === 401 && !this.#renewed) {
       this.#renewed = true;
       if (await this.#renew()) {
-        this.#player.play(this.#tracks());
+        if (this.shown.value.joined) this.#player.play(this.#tracks());
         return;
       }
     }

@@ -1,0 +1,96 @@
+// Package npmpack builds the npm package of the JavaScript client. Nodes serve it at /client/v1.tgz, and releases
+// include the same file.
+//
+// Lock files record a hash of the package, so its bytes depend only on the client's files. They do not depend on the
+// node's version, its configuration, the time or the platform.
+package npmpack
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"time"
+)
+
+// license is a copy of the repository's LICENSE, which go:embed cannot reach.
+//
+//go:embed LICENSE
+var license []byte
+
+// manifest is package.json. Its argument is the hash of the other files.
+const manifest = `{
+  "name": "rotunda-client",
+  "version": "1.0.0-h%x",
+  "description": "Live audio rooms in your own page",
+  "license": "Apache-2.0",
+  "type": "module",
+  "sideEffects": false,
+  "types": "./v1.d.ts",
+  "exports": {
+    ".": { "types": "./v1.d.ts", "default": "./v1.js" },
+    "./react": { "types": "./v1-react.d.ts", "default": "./v1-react.js" },
+    "./package.json": "./package.json"
+  },
+  "peerDependencies": { "react": ">=18" },
+  "peerDependenciesMeta": { "react": { "optional": true } }
+}
+`
+
+const readme = `# rotunda-client
+
+The JavaScript client for Rotunda's live audio rooms. Import the client from "rotunda-client" and its React hooks from
+"rotunda-client/react". The guides are docs/develop/client.md and docs/develop/react.md in Rotunda's documentation.
+`
+
+// modTime is the time that npm itself gives to all files in a package.
+var modTime = time.Date(1985, time.October, 26, 8, 15, 0, 0, time.UTC)
+
+// Pack returns the package for the built client, which is the directory dist/client of the web bundle.
+func Pack(client fs.FS) ([]byte, error) {
+	names, err := fs.Glob(client, "v1*")
+	if err != nil {
+		return nil, err
+	}
+	if !slices.Contains(names, "v1.js") {
+		return nil, fmt.Errorf("the client has not been built: v1.js: %w", fs.ErrNotExist)
+	}
+	files := map[string][]byte{"LICENSE": license, "README.md": []byte(readme)}
+	for _, name := range names {
+		if files[name], err = fs.ReadFile(client, name); err != nil {
+			return nil, err
+		}
+	}
+	hash := sha256.New()
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		fmt.Fprintf(hash, "%s %d\n%s", name, len(files[name]), files[name])
+	}
+	files["package.json"] = fmt.Appendf(nil, manifest, hash.Sum(nil)[:6])
+	return archive(files)
+}
+
+// archive returns files as a .tgz file. It does not compress them, because a compressor's output changes between Go versions.
+func archive(files map[string][]byte) ([]byte, error) {
+	var out bytes.Buffer
+	z, err := gzip.NewWriterLevel(&out, gzip.NoCompression)
+	if err != nil {
+		return nil, err
+	}
+	w := tar.NewWriter(z)
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if err := w.WriteHeader(&tar.Header{Name: "package/" + name, Mode: 0o644, Size: int64(len(files[name])), ModTime: modTime, Format: tar.FormatUSTAR}); err != nil {
+			return nil, err
+		}
+		if _, err := w.Write(files[name]); err != nil {
+			return nil, err
+		}
+	}
+	err = errors.Join(w.Close(), z.Close())
+	return out.Bytes(), err
+}

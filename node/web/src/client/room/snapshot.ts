@@ -1,0 +1,41 @@
+import type { RoomState } from "../client.ts";
+import type { Role } from "../core/view.ts";
+import type { Session } from "./session.ts";
+
+const order: readonly Role[] = ["host", "cohost", "speaker", "listener"];
+
+/**
+ * snapshotOf derives the public state from a session. identifying is true while the token is being fetched, during
+ * which a private room appears not to exist.
+ */
+export function snapshotOf(session: Session, { poorDownlink, identifying }: { poorDownlink: boolean; identifying: boolean }): RoomState {
+  const { view, gone, speaking, joined, blocked, paused, delayed, node, region, settings, microphone, interrupted } = session.shown.value;
+  const { listeners, reactions, poorUplinks } = session.presence.value;
+  const { phase } = session;
+  const people = Object.entries(view?.participants ?? {}).map(([user, { name, role, muted, ssrc }]) => ({ user, name, role, muted, speaking: speaking.includes(ssrc), poorConnection: poorUplinks.includes(ssrc) }));
+  const me = people.find(({ user }) => user === session.me);
+  const poor = poorDownlink || delayed || me?.poorConnection;
+  return {
+    phase,
+    gone: identifying ? null : gone,
+    title: view?.title ?? "",
+    people: people.sort((a, b) => order.indexOf(a.role) - order.indexOf(b.role)),
+    listeners: Math.max(listeners, view?.listeners ?? 0),
+    reactions,
+    asking: Object.entries(view?.requests ?? {})
+      .sort(([, a], [, b]) => a.order - b.order)
+      .map(([user, { name, note = "" }]) => ({ user, name, note })),
+    user: session.me ?? null,
+    role: session.role,
+    muted: me?.muted !== false,
+    needsTap: blocked || paused,
+    delayed,
+    quality: phase === "live" ? (poor ? "poor" : "good") : joined && phase === "reconnecting" ? "lost" : "unknown",
+    microphone: settings.device,
+    microphoneStatus: interrupted ? "interrupted" : microphone === "ready" ? "on" : microphone,
+    output: settings.speaker,
+    node,
+    region,
+    room: view,
+  };
+}
