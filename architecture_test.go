@@ -20,6 +20,7 @@ import (
 // here and to ARCHITECTURE.md's table, with the reason. Tests may import their package's libraries and testOnly.
 var homes = map[string][]string{
 	"github.com/bluenviron/mediacommon/v2":    {"node/audio/mp4"},
+	"github.com/coder/websocket":              {"node/media/audiosocket"},
 	"github.com/coreos/go-oidc/v3":            {"control/auth/oidc"},
 	"github.com/danielgtaylor/huma/v2":        {"control/api"},
 	"github.com/go-fonts/dejavu":              {"node/web/preview"},
@@ -65,7 +66,7 @@ var testOnly = []string{
 var pure = []string{
 	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "control/webhook/queue", "control/push/jobs", "control/lobby", "control/overview", "control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/recording/podcast", "node/recording/segment", "node/rooms/failover",
 	"node/internal/health", "node/internal/prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
-	"node/media/ingest", "node/audio/conversation", "node/audio/jitter", "node/audio/loudness", "node/audio/mix", "node/audio/opus/packet", "node/audio/opus/ogg", "node/client/console", "node/audio/pcm", "node/rooms/presence", "node/rooms/trace", "node/client/liveness", "node/client/nearest", "sim", "sim/chart",
+	"node/media/audiosocket/pacer", "node/media/ingest", "node/audio/conversation", "node/audio/jitter", "node/audio/loudness", "node/audio/mix", "node/audio/opus/packet", "node/audio/opus/ogg", "node/client/console", "node/audio/pcm", "node/rooms/presence", "node/rooms/trace", "node/client/liveness", "node/client/nearest", "sim", "sim/chart",
 }
 
 // impure names what a pure package may not import or call.
