@@ -108,9 +108,15 @@ await build({
   logLevel: "warning",
 });
 // The public client, its React hooks and their types. The URLs are a stable API, and npmpack packs this directory.
+// The hooks import the client instead of containing a second copy of it, and only speakers load the leveller.
+const clientFiles = { "./client.ts": "./v1.js", "./leveller.ts": "./v1-leveller.js" };
 const hooks = existsSync(path.join(here, "src/client/react.ts"));
 await build({
-  entryPoints: { v1: path.join(here, "src/client/client.ts"), ...(hooks && { "v1-react": path.join(here, "src/client/react.ts") }) },
+  entryPoints: {
+    v1: path.join(here, "src/client/client.ts"),
+    "v1-leveller": path.join(here, "src/client/media/leveller.ts"),
+    ...(hooks && { "v1-react": path.join(here, "src/client/react.ts") }),
+  },
   outdir: path.join(dist, "client"),
   bundle: true,
   minify: true,
@@ -118,8 +124,7 @@ await build({
   format: "esm",
   target: options.target,
   external: ["react"],
-  // The hooks import the client instead of containing a second copy of it.
-  plugins: [{ name: "client", setup: (bundler) => bundler.onResolve({ filter: /^\.\/client\.ts$/ }, () => ({ path: "./v1.js", external: true })) }],
+  plugins: [{ name: "client", setup: (bundler) => bundler.onResolve({ filter: /^\.\// }, ({ path: file }) => clientFiles[file] && { path: clientFiles[file], external: true }) }],
   logLevel: "warning",
 });
 const types = await clientTypes();
