@@ -50,6 +50,8 @@ type logAnnouncement struct {
 	Started   int64  `json:"began"` // when the node's process started announcing, in Unix milliseconds
 
 	Private bool `json:"private,omitempty"` // the node supports private rooms
+	// UniqueWebhookIDs means that the node understands queue.Shard.UniqueFrom.
+	UniqueWebhookIDs bool `json:"uniqueWebhookIds,omitempty"`
 
 	Metrics string `json:"metrics,omitempty"` // IP address and port of the node's metrics listener (targets.go)
 }
@@ -288,7 +290,7 @@ func (n *Node) watchLogIdentity(ctx context.Context) error {
 // ownLog returns the announcement of this node's log. It returns previous if nothing has changed and no repeat is due.
 func (n *Node) ownLog(previous logAnnouncement, due bool, now time.Time) logAnnouncement {
 	log, control, begins := n.log.Load(), n.control.Load(), n.begins.Load()
-	w := logAnnouncement{Private: true, IsControl: begins != nil, At: now.UnixMilli(), Started: previous.Started}
+	w := logAnnouncement{Private: true, UniqueWebhookIDs: true, IsControl: begins != nil, At: now.UnixMilli(), Started: previous.Started}
 	w.Metrics = n.metricsAddress().String()
 	if log != nil && control != nil && log.ID() != "" {
 		w.Log, w.Section = log.ID(), n.cfg.LogSection()

@@ -330,6 +330,7 @@ func (n *Node) serve(ctx context.Context) error {
 		g.Go(func() error { return run(gctx) })
 	}
 	g.Go(func() error { return n.publishRegion(gctx, ring) })
+	g.Go(func() error { return n.announceRecordings(gctx, decisions, kept.Store) })
 	g.Go(func() error { return n.endRefused(gctx, store, door) })
 	if err := n.opened(door); err != nil {
 		return err

@@ -70,7 +70,7 @@ func (s *State) Apply(e Event) {
 		s.Rotation.Until, s.Rotation.Warned = e.Until, false
 	case EventTurnEnded:
 		s.leave(e)
-	case EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordAgreed, EventRecordRefused, EventRecordKey:
+	case EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordReady, EventRecordAgreed, EventRecordRefused, EventRecordKey:
 		s.applyRecording(e)
 	default:
 		s.applyPeople(e)

@@ -87,7 +87,7 @@ func (d *draft) admit(cmd Command) error {
 // settled commands make sense in a room that is over: most of them are carried out by its end already.
 func settled(cmd Command) bool {
 	switch cmd.(type) {
-	case End, Erase, CompleteOccurrence, SetAdmission, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecording, DeleteRecording, EditRecording, AddRecordingCopy, WithdrawConsent, AddWithdrawalKey, Speaking:
+	case End, Erase, CompleteOccurrence, SetAdmission, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecording, DeleteRecording, EditRecording, AddRecordingCopy, MarkRecordingReady, WithdrawConsent, AddWithdrawalKey, Speaking:
 		return true
 	}
 	return false

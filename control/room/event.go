@@ -75,6 +75,7 @@ const (
 	EventRecordDropped    EventType = "recording_deleted"   //
 	EventRecordEdited     EventType = "recording_edited"    // Edition
 	EventRecordKept       EventType = "recording_kept"      // Node
+	EventRecordReady      EventType = "recording_ready"     // Reason (ReadyIncomplete or nothing)
 	EventRecordAgreed     EventType = "recording_agreed"    // User, Name, Count = version of the words
 	EventRecordRefused    EventType = "recording_refused"   // User
 	EventRecordKey        EventType = "recording_key_added" // User, Note = hash of a withdrawal key
@@ -96,7 +97,7 @@ func EventTypes() []EventType {
 		EventApproved, EventDenied, EventDeniedAll, EventInvited, EventAccepted, EventDeclined, EventAdmission, EventLinkOpened, EventLinkClosed, EventRole, EventClaimed,
 		EventSucceeded, EventMuted, EventUnmuted, EventMutedAll, EventWarned, EventRemoved, EventSettled, EventUnbanned, EventReported,
 		EventPublished, EventUnpublished, EventHomed, EventStandby, EventPresent, EventAbsent, EventGone, EventHeld, EventSpoke,
-		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordAgreed, EventRecordRefused, EventRecordKey, EventRotationStarted, EventRotationStopped, EventTurn, EventTurnWarned,
+		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordReady, EventRecordAgreed, EventRecordRefused, EventRecordKey, EventRotationStarted, EventRotationStopped, EventTurn, EventTurnWarned,
 		EventTurnExtended, EventTurnEnded,
 	}
 }

@@ -24,7 +24,8 @@ type Recording struct {
 	Title string           `json:"title,omitempty"` // the room's title when recording first started
 	Nodes []rotunda.NodeID `json:"nodes,omitempty"` // nodes that store a part or a copy, most recent last; never changed in place
 
-	Edit RecordingEdit `json:"edition,omitzero"`
+	Edit  RecordingEdit `json:"edition,omitzero"`
+	Ready bool          `json:"ready,omitempty"` // the log has an EventRecordReady
 
 	Owner       rotunda.UserID `json:"owner,omitempty"` // use State.RecordingOwner to read this field
 	OwnerName   string         `json:"ownerName,omitempty"`
@@ -166,6 +167,8 @@ func (s *State) applyRecording(e Event) {
 		s.Recording, s.agreed = Recording{DeletedAt: e.At, Owner: s.Recording.Owner}, nil
 	case EventRecordKept:
 		s.Recording.addNode(e.Node)
+	case EventRecordReady:
+		s.Recording.Ready = true
 	case EventRecordEdited:
 		if e.Edit == nil {
 			return
@@ -227,6 +230,7 @@ func (s *State) summarizeRecording(v *Summary) {
 		return
 	}
 	v.Recorded, v.Replay = true, s.Recording.Edit.Access == AccessPublic && !s.ID.Private()
+	v.RecordingReady = s.Recording.Ready
 	if owner, _ := s.RecordingOwner(); owner != s.Host {
 		v.RecordingOwner = owner
 	}

@@ -102,6 +102,7 @@ var eventDocs = []struct {
 		{EventRecordDropped, "The recording was deleted."},
 		{EventRecordEdited, "The recording's edit changed; `edition` holds the new one."},
 		{EventRecordKept, "`node` stores a copy of the recording."},
+		{EventRecordReady, "The recording can be downloaded."},
 		{EventRecordAgreed, "`user` consented to be recorded."},
 		{EventRecordRefused, "`user` refused or withdrew consent to be recorded."},
 		{EventRecordKey, "`user` registered a key with which they can withdraw consent later. Only they and the hosts see the event."},

@@ -54,6 +54,8 @@ func TestStories(t *testing.T) {
 type story struct {
 	state *State
 	now   time.Time
+
+	observe func(before *State, e Event) // called before each event is applied; may be nil
 }
 
 // line carries out one line and says what happened.
@@ -94,6 +96,9 @@ func (s *story) decide(a Actor, cmd Command) string {
 	}
 	var out []string
 	for _, e := range events {
+		if s.observe != nil {
+			s.observe(s.state, e)
+		}
 		s.state.Apply(e)
 		out = append(out, happened(e))
 	}

@@ -231,6 +231,8 @@ func roomCommand(verb, text string, args []string) (Command, bool) {
 		return Record{}, true
 	case "record_stop":
 		return StopRecording{}, true
+	case "record_ready":
+		return MarkRecordingReady{}, true
 	case "record_keep":
 		return AddRecordingCopy{rotunda.NodeID(first)}, true
 	case "record_edit": // public, private or link

@@ -103,6 +103,7 @@ type ViewRecording struct {
 	Since  time.Time        `json:"since" doc:"When recording was last started or stopped." example:"2026-11-23T12:01:00Z"`
 	Access Access           `json:"access,omitempty" doc:"Who can play the recording: everyone (public), only its owner (private) or, if omitted, anyone with the link." example:"public"`
 	Cut    bool             `json:"cut,omitempty" doc:"Whether the recording is trimmed." example:"true"`
+	Ready  bool             `json:"ready,omitempty" doc:"Whether the event recording_ready has occurred." example:"true"`
 	Agreed []rotunda.UserID `json:"agreed" nullable:"false" doc:"The users who consented to be recorded. No one else is recorded." example:"[\"g_7h2k9m4p\"]"`
 
 	Owner     rotunda.UserID `json:"owner" doc:"The user who started the recording. Only they can edit, publish and delete it." example:"g_7h2k9m4p"`
@@ -217,7 +218,7 @@ func (s *State) viewMore(v *View, u rotunda.UserID) {
 		v.Audience, v.Totals = slices.Clone(s.audience), s.viewTotals()
 	}
 	if r := s.Recording; !r.Since.IsZero() {
-		v.Recording = &ViewRecording{On: r.On, Since: r.Since, Access: r.Edit.Access, Cut: r.Edit.Trimmed(), Agreed: append([]rotunda.UserID{}, slices.Sorted(maps.Keys(s.agreed))...)}
+		v.Recording = &ViewRecording{On: r.On, Since: r.Since, Access: r.Edit.Access, Cut: r.Edit.Trimmed(), Ready: r.Ready, Agreed: append([]rotunda.UserID{}, slices.Sorted(maps.Keys(s.agreed))...)}
 		v.Recording.Owner, v.Recording.OwnerName = s.RecordingOwner()
 	}
 	v.Regions, v.Hitless, v.External = append([]rotunda.Region(nil), s.Fence...), s.Hitless, s.External
@@ -295,6 +296,7 @@ type Summary struct {
 	Publisher  rotunda.UserID `json:"publisher,omitempty" doc:"The user whose podcast feed lists the recording, if that is not the host." example:"g_7h2k9m4p"`
 	// Recorded and RecordingOwner keep a recording in its owner's list. Logs of older versions have neither.
 	Recorded       bool           `json:"recorded,omitempty" doc:"Whether the room has ended and has a recording, whoever may play it." example:"true"`
+	RecordingReady bool           `json:"recordingReady,omitempty" doc:"Whether the event recording_ready has occurred." example:"true"`
 	RecordingOwner rotunda.UserID `json:"recordingOwner,omitempty" doc:"The user who owns the recording, if that is not the host." example:"g_7h2k9m4p"`
 	Backstage      bool           `json:"backstage,omitempty" doc:"Whether the room is scheduled and its backstage is open." example:"true"`
 	// Regions are those that the room's audio and content stay in. Nodes elsewhere do not list it.
