@@ -54,7 +54,7 @@ fmt: ## Format the Go code
 	gofmt -w $$(git ls-files '*.go')
 
 clean: ## Remove build output, npm packages and test artefacts
-	rm -rf bin dist node/web/node_modules tools/interop/node_modules artefacts
+	rm -rf bin dist node/web/node_modules tools/interop/node_modules examples/react/node_modules artefacts
 
 include tools/test.mk
 

@@ -1,6 +1,6 @@
 # Test and lint targets. The Makefile includes this file, so paths are relative to the repository root.
 
-.PHONY: check lint test test-system test-timing test-all thorough screens fuzz kills push-bench drill test-seaweedfs packages interop \
+.PHONY: check lint test test-system test-timing test-all thorough screens fuzz kills push-bench drill test-seaweedfs packages interop react-example \
   compiled compiled-plain compiled-system test-timed test-computing test-go test-virtual test-raced test-counting \
   test-nodes test-parts test-sim test-web test-deploy test-e2e test-main-path test-other-e2e \
   plain-timed plain-computing system-timed system-computing
@@ -73,11 +73,11 @@ else
 test: build packages compiled-plain ## Run the package tests, the web tests and the main path in a browser
 	+@$(call together,2) RACE_DETECTOR=0 plain-timed plain-computing
 
-test-system: build packages interop compiled-system ## Run the other system tests, the race detector, upgrades and deploy/
+test-system: build packages interop react-example compiled-system ## Run the other system tests, the race detector, upgrades and deploy/
 	+@$(call together,2) system-timed system-computing
 endif
 
-test-all: build packages interop compiled
+test-all: build packages interop react-example compiled
 	+@$(call together,2) test-timed test-computing
 
 # Each suite has two lanes. The timed lane waits for clocks and sockets: it runs the packages, each job in its own
@@ -146,7 +146,7 @@ test-sim: build
 
 # End-to-end tests with real processes. E2EFLAGS=-v shows each test's output.
 E2E = $(GO) test -vet=off -count=1 -timeout 60m $(E2EFLAGS)
-E2E_NEEDS := build $(WEB_CHECKED) $(RELEASES) packages interop
+E2E_NEEDS := build $(WEB_CHECKED) $(RELEASES) packages interop react-example
 test-e2e: $(E2E_NEEDS)
 	cd tools && $(E2E) ./e2e
 test-main-path: build $(WEB_CHECKED) packages
@@ -224,6 +224,13 @@ bin/rotunda-previous: $(lastword $(RELEASES))
 interop: tools/interop/node_modules/.package-lock.json
 tools/interop/node_modules/.package-lock.json: tools/interop/package.json tools/interop/package-lock.json
 	cd tools/interop && $(NPM) ci --no-audit --no-fund --loglevel=error
+	@touch $@
+
+# The packages of the React example, except for the client. TestReactExample installs that from a node, and then lints,
+# type-checks and runs the example.
+react-example: examples/react/node_modules/.package-lock.json
+examples/react/node_modules/.package-lock.json: examples/react/package.json examples/react/package-lock.json
+	cd examples/react && $(NPM) ci --no-audit --no-fund --loglevel=error
 	@touch $@
 
 # The Debian packages that the tests need, as PROBE:PACKAGE. PROBE is a program, a path or a PostScript font name.
