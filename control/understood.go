@@ -16,7 +16,7 @@ var knownTypes = []room.EventType{
 	room.EventLinkOpened, room.EventLinkClosed, room.EventInvited, room.EventAccepted, room.EventDeclined, room.EventRole, room.EventClaimed, room.EventSucceeded,
 	room.EventMuted, room.EventUnmuted, room.EventMutedAll, room.EventWarned, room.EventRemoved, room.EventSettled, room.EventUnbanned,
 	room.EventReported, room.EventPublished, room.EventUnpublished, room.EventHomed, room.EventStandby, room.EventPresent,
-	room.EventAbsent, room.EventGone, room.EventHeld, room.EventSpoke, room.EventPinProposed, room.EventPinned,
+	room.EventAbsent, room.EventGone, room.EventHeld, room.EventSpoke, room.EventBotConnected, room.EventBotDisconnected, room.EventPinProposed, room.EventPinned,
 	room.EventPinMoved, room.EventUnpinned, room.EventRecording, room.EventRecordingStopped, room.EventRecordDropped, room.EventRecordEdited, room.EventRecordKept, room.EventRecordReady, room.EventRecordAgreed, room.EventRecordRefused, room.EventRecordKey,
 	room.EventBackstageOpened, room.EventBackstageClosed,
 	room.EventHandoffRequested, room.EventHandoffAccepted, room.EventHandoffDeclined, room.EventHandoffsBlocked, room.EventHandedOff,

@@ -17,7 +17,7 @@ const ttlMax = 30 * 24 * time.Hour
 
 func newToken(t *terminal) *cobra.Command {
 	var room, role, sub, name, key string
-	var operator, create, manage bool
+	var operator, create, manage, bot bool
 	var ttl time.Duration
 	c := &cobra.Command{
 		Use:   "token --sub USER [--room ROOM] [--role ROLE]",
@@ -30,12 +30,13 @@ it grants that role in the room. An operator token has neither, and authorizes t
   rotunda token --sub ada --name Ada --ttl 12h --create-rooms     # may create rooms (scope room:create)
   rotunda token --sub bob --name Bob --room k3v9 --role speaker   # may speak in one room
   rotunda token --sub backend --room k3v9 --manage                # may end and moderate it (scope room:manage)
+  rotunda token --sub scribe --name Scribe --bot                  # marked as a bot in every room
   rotunda token --sub olga --operator --ttl 8h                    # an operator`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			claims := token.Claims{
 				User: rotunda.UserID(sub), Name: name, Room: rotunda.RoomID(room), Role: rotunda.Role(role), ID: rand.Text(),
-				Operator: operator, Create: create, Manage: manage,
+				Operator: operator, Create: create, Manage: manage, Bot: bot,
 			}
 			if claims.Role != rotunda.NoRole && claims.Role.Rank() == 0 {
 				return usagef("--role %q: want listener, speaker, cohost or host", role)
@@ -67,6 +68,7 @@ it grants that role in the room. An operator token has neither, and authorizes t
 	c.Flags().BoolVar(&operator, "operator", false, "sign an operator token")
 	c.Flags().BoolVar(&create, "create-rooms", false, "allow creating rooms even if tokens.create_rooms restricts it")
 	c.Flags().BoolVar(&manage, "manage", false, "allow ending and moderating the room without being its host")
+	c.Flags().BoolVar(&bot, "bot", false, "mark the holder as a bot")
 	c.Flags().DurationVar(&ttl, "ttl", time.Hour, "validity period of the token")
 	c.Flags().StringVar(&key, "key", "token.key", "path to the signing key")
 	_ = c.MarkFlagRequired("sub") // fails for a flag that does not exist

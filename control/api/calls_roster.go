@@ -26,6 +26,7 @@ type (
 		Name   string         `json:"name" example:"Ada" doc:"The display name."`
 		Role   rotunda.Role   `json:"role" enum:"host,cohost,speaker,listener" example:"speaker" doc:"The user's role in the room."`
 		Muted  bool           `json:"muted" example:"true" doc:"Whether the user has no open microphone."`
+		Bot    bool           `json:"bot,omitempty" doc:"Whether the user is a bot." example:"true"`
 		SSRC   rotunda.SSRC   `json:"ssrc,omitempty" example:"2771984017" doc:"The CSRC that identifies the user's audio (RFC 3550). Only for users on stage."`
 		Live   bool           `json:"live" example:"true" doc:"Whether a microphone is connected."`
 		Node   rotunda.NodeID `json:"node,omitempty" example:"us-east-1" doc:"The node that the microphone is or was last connected to. Only for users on stage who have connected one."`
@@ -83,7 +84,7 @@ func (a *API) listParticipants(ctx context.Context, in *rosterCall) (*rosterAnsw
 		if !s.Role(p.User).OnStage() && !said.Hidden {
 			one := personOf(p.User, said)
 			people = append(people, rosterEntry{
-				User: p.User, Name: cmp.Or(one.Name, p.Name), Role: rotunda.Listener, Muted: true, Bio: one.Bio, Avatar: one.Avatar,
+				User: p.User, Name: cmp.Or(one.Name, p.Name), Role: rotunda.Listener, Muted: true, Bio: one.Bio, Avatar: one.Avatar, Bot: s.IsBot(p.User),
 			})
 		}
 	}
@@ -115,7 +116,7 @@ func (a *API) onStage(s *room.State, in *rosterCall) []rosterEntry {
 		}
 		people = append(people, rosterEntry{
 			User: p.User, Name: p.Name, Role: p.Role, Muted: p.Muted, SSRC: p.SSRC, Live: p.Live, Node: p.Node, Since: p.Since,
-			Bio: said.Bio, Avatar: personOf(p.User, said).Avatar,
+			Bio: said.Bio, Avatar: personOf(p.User, said).Avatar, Bot: s.IsBot(p.User),
 		})
 	}
 	return people

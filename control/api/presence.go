@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/control/room"
 )
 
@@ -45,6 +46,7 @@ type Attendee struct {
 	User   rotunda.UserID
 	Name   string
 	Avatar string // path of the picture; empty: none
+	Bot    bool   // the token has the claim "bot"
 }
 
 // RosterQuery asks for those after After, at most Limit, whose name or words about themselves hold Search, in any case.
@@ -84,7 +86,7 @@ func encodeAside(event string, data json.RawMessage) []byte {
 }
 
 // attendee is a person as Presence gets to know them.
-func (a *API) attendee(user rotunda.UserID, name string) Attendee {
-	p, _ := a.cfg.People.Profile(user)
-	return Attendee{User: user, Name: name, Avatar: personOf(user, p).Avatar}
+func (a *API) attendee(c token.Claims) Attendee {
+	p, _ := a.cfg.People.Profile(c.User)
+	return Attendee{User: c.User, Name: c.Name, Avatar: personOf(c.User, p).Avatar, Bot: c.Bot}
 }

@@ -182,7 +182,7 @@ func (a *API) streamAlone(ctx context.Context, w http.ResponseWriter, place *sea
 	f := a.feeds.use(id)
 	defer a.feeds.leave(id, f)
 	if a.cfg.Presence != nil && who.User != "" { // before the reader hears anything: from then on they are there
-		defer a.cfg.Presence.Attend(id, a.attendee(who.User, who.Name))()
+		defer a.cfg.Presence.Attend(id, a.attendee(who))()
 	}
 	o := newOutlet(w, end)
 	defer o.close()

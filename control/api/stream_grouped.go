@@ -52,7 +52,7 @@ func (a *API) streamGrouped(ctx context.Context, w http.ResponseWriter, q *http.
 func (a *API) startReader(g *group, r *reader, slot *seat) (cleanup func()) {
 	gone := func() {}
 	if p := a.cfg.Presence; p != nil && r.claims.User != "" { // mark the user present before the first event is sent
-		gone = p.Attend(g.id, a.attendee(r.claims.User, r.claims.Name))
+		gone = p.Attend(g.id, a.attendee(r.claims))
 	}
 	renewal := a.renew(r, r.claims)
 	return func() {

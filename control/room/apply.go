@@ -124,6 +124,8 @@ func (s *State) applyPeople(e Event) {
 		s.applyAbsent(e.User, e)
 	case EventGone:
 		s.applyGone(e)
+	case EventBotConnected, EventBotDisconnected:
+		s.applyBot(e)
 	case EventHeld:
 		s.HeldSince = e.At
 	case EventSpoke:
@@ -154,7 +156,7 @@ func (s *State) applyEnded(e Event) {
 	s.Phase, s.EndedAt, s.Standby, s.Recording.On = Ended, e.At, Standby{}, false
 	s.queue, s.invited, s.formers, s.HeldSince = speakerQueue{}, nil, nil, time.Time{}
 	s.endTurn(s.Rotation.User, e.At)
-	s.Rotation, s.pace = Rotation{}, pace{}
+	s.Rotation, s.pace, s.bots = Rotation{}, pace{}, nil
 	for u := range s.stage {
 		s.change(u, func(p *Participant) { p.Live = false })
 	}
@@ -225,6 +227,9 @@ func (s *State) forgetRemovals() {
 func (s *State) applyPublished(e Event) {
 	v := s.voices[e.User]
 	v.epoch = e.Epoch
+	if !e.Fact { // an offline decision does not record whether the user is a bot
+		v.bot = e.Bot
+	}
 	put(&s.voices, e.User, v)
 	s.change(e.User, func(p *Participant) { p.Live, p.Node, p.Epoch = true, e.Node, e.Epoch })
 	s.applyPresent(e.User, e.Node)
@@ -232,13 +237,14 @@ func (s *State) applyPublished(e Event) {
 
 // enter puts e.User on stage, muted, or gives them another role there. A new host takes the place of the old one.
 func (s *State) enter(e Event, role rotunda.Role) {
+	request, _ := s.queue.get(e.User)
 	s.answer(e)
 	s.answered(e.User)
 	v, known := s.voices[e.User]
 	if !known {
 		v = voice{epoch: s.epochFloor}
 	}
-	v.ssrc = cmp.Or(v.ssrc, e.SSRC)
+	v.ssrc, v.bot = cmp.Or(v.ssrc, e.SSRC), v.bot || e.Bot || request.Bot
 	put(&s.voices, e.User, v)
 	p, ok := s.stage[e.User]
 	if !ok {

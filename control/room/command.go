@@ -17,6 +17,8 @@ type Actor struct {
 	Grant bool
 	// Barred says that the host of this room has banned the actor from all of their rooms (Summary.Barred).
 	Barred bool
+	// Bot is set if the actor's token has the claim "bot".
+	Bot bool `json:",omitempty"`
 	// System is the node itself, on nobody's behalf; User is empty then.
 	System bool
 }

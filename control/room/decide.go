@@ -47,6 +47,7 @@ func (d *draft) emit(e Event) {
 	if !d.actor.System {
 		e.By = d.actor.User
 	}
+	d.markBot(&e)
 	d.Apply(e)
 	d.events = append(d.events, e)
 }

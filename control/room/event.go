@@ -65,6 +65,9 @@ const (
 	EventHeld        EventType = "held"        //
 	EventSpoke       EventType = "spoke"       // Talk, Totals, Count = listeners and one more; 0: not known
 
+	EventBotConnected    EventType = "bot_connected"    // User, Name, Node, Note = BotAccess
+	EventBotDisconnected EventType = "bot_disconnected" // User, Node
+
 	EventPinProposed EventType = "pin_proposed" // Pin, User, Name, URL, Note
 	EventPinned      EventType = "pinned"       // Pin; of somebody who needs nobody's approval: User, Name, URL, Note too
 	EventPinMoved    EventType = "pin_moved"    // Pin, Place
@@ -97,6 +100,7 @@ func EventTypes() []EventType {
 		EventApproved, EventDenied, EventDeniedAll, EventInvited, EventAccepted, EventDeclined, EventAdmission, EventLinkOpened, EventLinkClosed, EventRole, EventClaimed,
 		EventSucceeded, EventMuted, EventUnmuted, EventMutedAll, EventWarned, EventRemoved, EventSettled, EventUnbanned, EventReported,
 		EventPublished, EventUnpublished, EventHomed, EventStandby, EventPresent, EventAbsent, EventGone, EventHeld, EventSpoke,
+		EventBotConnected, EventBotDisconnected,
 		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordReady, EventRecordAgreed, EventRecordRefused, EventRecordKey, EventRotationStarted, EventRotationStopped, EventTurn, EventTurnWarned,
 		EventTurnExtended, EventTurnEnded,
 	}
@@ -121,6 +125,7 @@ type Event struct {
 	Ban    bool                       `json:"ban,omitempty"`
 	Bar    rotunda.UserID             `json:"bar,omitempty"` // the ban is for all rooms of this host
 	Public bool                       `json:"public,omitempty"`
+	Bot    bool                       `json:"bot,omitempty"`  // User is a bot; see draft.markBot
 	Fact   bool                       `json:"fact,omitempty"` // decided while the log was away; At is when that was
 	Count  int                        `json:"count,omitempty"`
 	Joined int                        `json:"joined,omitempty"`

@@ -89,6 +89,7 @@ var permissions = []Permission{
 	{"claim", Own, Own, Own, Own, Never, "an operator's grant in the token; counts once"},
 	{"present", Never, Never, Never, Never, Any, "a person on stage is connected to a node"},
 	{"absent", Never, Never, Never, Never, Any, "a user on stage has disconnected from a node"},
+	{"bot", Never, Never, Never, Never, Any, "a bot has connected to a node or disconnected from it"},
 	{"restart", Never, Never, Never, Never, Any, "a node came back without its sessions"},
 	{"lost", Never, Never, Never, Never, Any, "a node is dead"},
 	{"stand_by", Never, Never, Never, Never, Any, "the home names its standby"},

@@ -122,6 +122,7 @@ func (d *draft) gone(node rotunda.NodeID) error {
 	if d.Phase == Ended {
 		return nil
 	}
+	d.disconnectBots(node)
 	for _, p := range d.stage {
 		if p.Live && p.Node == node || slices.Contains(p.Nodes, node) {
 			d.emit(Event{Type: EventGone, Node: node})

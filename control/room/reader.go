@@ -41,7 +41,9 @@ func (s *State) listed(r Reader) int {
 // queueFor returns r's view of the queue.
 func (s *State) queueFor(r Reader) ViewQueue {
 	line := ViewQueue{Seq: s.Seq, Requests: map[rotunda.UserID]ViewRequest{}, Queue: s.Wait()}
-	list := func(a Ask) { line.Requests[a.User] = ViewRequest{Name: a.Name, At: a.At, Order: a.Order, Note: a.Note} }
+	list := func(a Ask) {
+		line.Requests[a.User] = ViewRequest{Name: a.Name, At: a.At, Order: a.Order, Note: a.Note, Bot: s.IsBot(a.User)}
+	}
 	for _, a := range s.queue.first(s.listed(r)) {
 		list(a)
 	}

@@ -88,6 +88,8 @@ var eventDocs = []struct {
 		{EventPresent, "`user` is connected to `node`."},
 		{EventAbsent, "`user` disconnected from `node`. Without `node`, they never connected."},
 		{EventGone, "`node` is gone, along with all of its connections to the room."},
+		{EventBotConnected, "The bot `user` connected to `node`, or its access changed. `note` is `voices` if it receives separate voices. The patch changes `bots`."},
+		{EventBotDisconnected, "The bot `user` disconnected from `node`, or that node is gone."},
 		{EventSpoke, "Periodic statistics. `talk` holds speaking times, `totals` the numbers of users who have attended and reacted so far, and `count` the number of listeners plus one (0 if unknown)."},
 	}},
 	{"Pins", []eventDoc{

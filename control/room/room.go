@@ -111,6 +111,7 @@ type State struct {
 	pins      map[PinID]Pin
 	reporters map[rotunda.UserID]int // reports by person
 	agreed    map[rotunda.UserID]Consent
+	bots      map[rotunda.UserID]Bot // changed by copying
 
 	// Slices are never changed in place: clones share them.
 	formers  []former   // hosts who lost the room by being away, the first one first
@@ -139,6 +140,7 @@ type voice struct {
 	left  uint64        // the event with which they left the stage last; 0: never
 	name  string        // with which they left it
 	talk  Talk
+	bot   bool // came on stage as a bot, or opened their latest microphone as one
 }
 
 // Participant is a person with a role on stage.
@@ -165,6 +167,7 @@ type Ask struct {
 	At    time.Time
 	Order uint64 // grows with every request of the room: the queue's order
 	Note  string
+	Bot   bool `json:",omitempty"` // the token that made the request has the claim "bot"
 }
 
 // Removal says that a person was taken out of the room.

@@ -69,6 +69,8 @@ type snapshot struct {
 	BackstageUntil time.Time `json:"backstageUntil,omitzero"`
 	Handoffs       handoffs  `json:"handoffs,omitzero"`
 
+	Bots map[rotunda.UserID]Bot `json:"bots,omitempty"`
+
 	Admission Admission                  `json:"admission,omitzero"`
 	Recording Recording                  `json:"recording,omitzero"`
 	Agreed    map[rotunda.UserID]Consent `json:"agreed,omitempty"`
@@ -82,6 +84,7 @@ type snapshotVoice struct {
 	Turns int           `json:"turns,omitempty"`
 	Held  time.Duration `json:"held,omitempty"`
 	Name  string        `json:"name,omitempty"`
+	Bot   bool          `json:"bot,omitempty"`
 }
 
 type snapshotFormer struct {
@@ -99,10 +102,10 @@ func (s *State) Encode() ([]byte, error) {
 		Voices: make(map[rotunda.UserID]snapshotVoice, len(s.voices)), Warnings: s.warnings, Pins: s.pins, Reporters: s.reporters,
 		History: s.history, Adopted: s.adopted, Audience: s.audience, Totals: s.totals, Asked: s.asked, Pinned: s.pinned, Reports: s.reports, EpochFloor: s.epochFloor,
 		SpokeAt: s.spokeAt, Standby: s.Standby, Given: s.given, Fence: s.Fence, Hitless: s.Hitless, External: s.External, Pace: s.pace, Erased: s.Erased,
-		Series: s.Series, Admission: s.Admission, Recording: s.Recording, Agreed: s.agreed, BackstageUntil: s.backstageUntil, Handoffs: s.handoffs,
+		Series: s.Series, Admission: s.Admission, Recording: s.Recording, Agreed: s.agreed, BackstageUntil: s.backstageUntil, Handoffs: s.handoffs, Bots: s.bots,
 	}
 	for u, v := range s.voices {
-		out.Voices[u] = snapshotVoice{v.ssrc, v.epoch, v.left, v.talk.Spoke, v.talk.Turns, v.talk.Held, v.name}
+		out.Voices[u] = snapshotVoice{v.ssrc, v.epoch, v.left, v.talk.Spoke, v.talk.Turns, v.talk.Held, v.name, v.bot}
 	}
 	for _, f := range s.formers {
 		out.Formers = append(out.Formers, snapshotFormer{f.user, f.until})
@@ -131,10 +134,10 @@ func Decode(b []byte) (*State, error) {
 		queue: newSpeakerQueue(in.Queue), invited: in.Invited, removed: in.Removed, spent: in.Spent, spentAll: in.SpentAll, warnings: in.Warnings, pins: in.Pins,
 		reporters: in.Reporters, history: in.History, adopted: in.Adopted, audience: in.Audience, totals: in.Totals, asked: in.Asked, pinned: in.Pinned, reports: in.Reports,
 		epochFloor: in.EpochFloor, spokeAt: in.SpokeAt, Standby: in.Standby, given: max(in.Given, in.Epoch, in.Standby.Epoch), Fence: in.Fence, Hitless: in.Hitless, External: in.External, pace: in.Pace, Erased: in.Erased,
-		Series: in.Series, Admission: in.Admission, Recording: in.Recording, agreed: in.Agreed, backstageUntil: in.BackstageUntil, handoffs: in.Handoffs,
+		Series: in.Series, Admission: in.Admission, Recording: in.Recording, agreed: in.Agreed, backstageUntil: in.BackstageUntil, handoffs: in.Handoffs, bots: in.Bots,
 	}
 	for u, v := range in.Voices {
-		put(&s.voices, u, voice{ssrc: v.SSRC, epoch: v.Epoch, left: v.Left, name: v.Name, talk: Talk{Spoke: v.Spoke, Turns: v.Turns, Held: v.Held}})
+		put(&s.voices, u, voice{ssrc: v.SSRC, epoch: v.Epoch, left: v.Left, name: v.Name, bot: v.Bot, talk: Talk{Spoke: v.Spoke, Turns: v.Turns, Held: v.Held}})
 	}
 	for _, f := range in.Formers {
 		s.formers = append(s.formers, former{f.User, f.Until})

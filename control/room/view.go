@@ -59,6 +59,8 @@ type View struct {
 	Totals       *ViewTotals                       `json:"totals,omitempty" doc:"How many users attended, spoke and reacted. Visible to the host after the room has ended. Omitted if they were not counted."`
 	SpokeSeconds Seconds                           `json:"spokeSeconds" doc:"The total talk time of all speakers, in seconds. Counted only while the room has a listener or several users on stage." example:"1520"`
 
+	Bots map[rotunda.UserID]ViewBot `json:"bots,omitempty" doc:"The connected bots, by user ID, including those that only listen."`
+
 	Backstage       *ViewBackstage                    `json:"backstage,omitempty" doc:"Set while the users on the stage of a scheduled room can hear each other."`
 	Handoff         *ViewHandoff                      `json:"handoff,omitempty" doc:"Set if the host ended the room and sent its listeners to another room."`
 	HandoffRequests map[rotunda.UserID]HandoffRequest `json:"handoffRequests,omitempty" doc:"Recent requests to send listeners to this room, by user ID. Only the host and co-hosts see this."`
@@ -79,6 +81,7 @@ type ViewParticipant struct {
 	Since time.Time      `json:"since"`
 
 	Away *time.Time `json:"away" doc:"When the user lost their last connection."`
+	Bot  bool       `json:"bot,omitempty" doc:"Whether the user is a bot." example:"true"`
 }
 
 // ViewRequest is a request to speak; the queue's order is that of Order.
@@ -87,6 +90,7 @@ type ViewRequest struct {
 	At    time.Time `json:"at"`
 	Order uint64    `json:"order"`
 	Note  string    `json:"note"`
+	Bot   bool      `json:"bot,omitempty" doc:"Whether the user is a bot." example:"true"`
 }
 
 // ViewRemoval is a person who was taken out of the room.
@@ -159,6 +163,7 @@ type ViewTalk struct {
 	SpokeSeconds Seconds `json:"spokeSeconds" doc:"The user's talk time, in seconds. Counted only while the room has a listener or several users on stage." example:"310"`
 	Turns        int     `json:"turns" doc:"The number of turns that the user has had." example:"2"`
 	TurnSeconds  Seconds `json:"turnSeconds" doc:"The total length of the user's completed turns, in seconds." example:"240"`
+	Bot          bool    `json:"bot,omitempty" doc:"Whether the user is a bot." example:"true"`
 }
 
 // ViewWarning is what a person was warned of.
@@ -194,19 +199,20 @@ func (s *State) ViewAs(r Reader) View {
 	}
 	for u, p := range s.stage {
 		v.Participants[u] = ViewParticipant{
-			Name: p.Name, Role: p.Role, Muted: p.Muted, SSRC: p.SSRC, Live: p.Live, Node: p.Node, Since: p.Since, Away: unlessZero(p.Away),
+			Name: p.Name, Role: p.Role, Muted: p.Muted, SSRC: p.SSRC, Live: p.Live, Node: p.Node, Since: p.Since, Away: unlessZero(p.Away), Bot: s.IsBot(u),
 		}
 	}
 	for i, t := range s.Talk() {
 		v.SpokeSeconds += seconds(t.Spoke)
 		if i < viewTalkMax {
-			v.Talk[t.User] = ViewTalk{Name: t.Name, SpokeSeconds: seconds(t.Spoke), Turns: t.Turns, TurnSeconds: seconds(t.Held)}
+			v.Talk[t.User] = ViewTalk{Name: t.Name, SpokeSeconds: seconds(t.Spoke), Turns: t.Turns, TurnSeconds: seconds(t.Held), Bot: s.IsBot(t.User)}
 		}
 	}
 	s.viewMore(&v, u)
 	s.viewAdmission(&v, u)
 	s.viewHandoffs(&v, u)
 	s.viewBackstage(&v)
+	s.viewBots(&v)
 	return v
 }
 

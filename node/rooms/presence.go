@@ -117,8 +117,10 @@ func (rs *Rooms) React(id rotunda.RoomID, u rotunda.UserID, emoji string) {
 func (rs *Rooms) Attend(id rotunda.RoomID, who api.Attendee) (leave func()) {
 	r := rs.hold(id)
 	gone := r.present.attend(who)
+	removeBot := r.addIfBot(who.Bot, who.User, who.Name)
 	return func() {
 		gone()
+		removeBot()
 		rs.release(r)
 	}
 }
@@ -164,6 +166,7 @@ func (r *server) housekeep(now time.Time) time.Time {
 	}
 	a := &r.housekeeping
 	r.report(now)
+	r.syncBots(now)
 	r.exchangeTally(now)
 	r.enforced.settle(now)
 	r.audience.rewind.expire(now, false)
@@ -313,6 +316,9 @@ func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 	nodes, live := map[rotunda.NodeID]bool{}, r.state.Phase == room.Live
 	if live {
 		nodes[r.state.Home] = true
+	}
+	for _, at := range r.state.BotNodes() {
+		nodes[at] = true
 	}
 	for _, p := range r.state.Stage() {
 		if p.Live {

@@ -43,6 +43,7 @@ type roomPresence struct {
 	dirty atomic.Bool // a user has joined, left or reacted since the last report
 
 	unconnected unconnected
+	bots        localBots
 
 	mu         sync.Mutex // guards what follows; not held during calls into the mesh
 	followers  map[*api.Attendee]struct{}

@@ -205,7 +205,7 @@ func (rs *Rooms) releaseWhenIdle(r *server, wait time.Duration) {
 // recoverTimeout is how long a starting node may spend in Recover before it serves anyway.
 const recoverTimeout = 10 * time.Second
 
-// Recover records this node's restart in the log of each live room or open backstage in which it was the home, the standby or a speaker's
+// Recover records this node's restart in the log of each live room or open backstage in which it was the home, the standby, or a speaker's or bot's
 // node. The other nodes learn from this that its microphone sessions are gone and that its programs start again. Call
 // Recover before the first session opens.
 func (rs *Rooms) Recover(ctx context.Context) {
@@ -236,7 +236,7 @@ func (rs *Rooms) recoverRoom(ctx context.Context, s control.Summary) error {
 	left := slices.ContainsFunc(state.Stage(), func(p room.Participant) bool {
 		return p.Live && p.Node == rs.cfg.Node || slices.Contains(p.Nodes, rs.cfg.Node)
 	})
-	if !left && state.Home != rs.cfg.Node && state.Standby.Node != rs.cfg.Node {
+	if !left && len(state.BotsAt(rs.cfg.Node)) == 0 && state.Home != rs.cfg.Node && state.Standby.Node != rs.cfg.Node {
 		return nil
 	}
 	if _, err := rs.cfg.Control.Do(ctx, s.ID, room.Actor{System: true}, room.Restart{Node: rs.cfg.Node}); err != nil {

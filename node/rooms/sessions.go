@@ -99,10 +99,12 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 	if q.Claims.User != "" {
 		rs.tokens.add(s, q.Claims)
 	}
+	removeBot := r.addIfBot(q.Claims.Bot, p.user, p.name)
 	kind := q.Kind // capturing q in the closure would keep the SDP offer in memory
 	s.AfterDone(func() {
 		rs.sessions.listeners.Add(-1)
 		rs.tokens.remove(s)
+		removeBot()
 		r.leave(p)
 		rs.release(r)
 		rs.cfg.Logger.Info("media session ended", "kind", kind, "room", r.id, "user", p.user, "session", s.ID())

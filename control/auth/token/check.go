@@ -211,6 +211,8 @@ func claims(decoded jwt.MapClaims) (c Claims, err error) {
 		Issued: timestamp("iat"), Expires: timestamp("exp"), ID: text("jti"),
 		Operator: slices.Contains(scopes, ScopeOperator), Create: slices.Contains(scopes, ScopeCreate), Manage: slices.Contains(scopes, ScopeManage),
 	}
+	// Other values are ignored rather than rejected, because a back end may already use the name for a claim of its own.
+	c.Bot = decoded["bot"] == true || decoded["bot"] == "true" || decoded["bot"] == 1.0
 	timestamp("nbf")
 	if err != nil {
 		return Claims{}, err

@@ -68,6 +68,9 @@ func (s *Signer) mintWith(c Claims, audience string, extra jwt.MapClaims) (strin
 	if c.Role != "" {
 		m["role"] = string(c.Role)
 	}
+	if c.Bot {
+		m["bot"] = true
+	}
 	if scope := c.scope(); scope != "" {
 		m["scope"] = scope
 	}

@@ -11,6 +11,7 @@
 //	         name display name, at most 64 characters       optional; cleaned by package sanitize
 //	         room the only room that the token is valid for optional
 //	         role the highest role that the token allows    optional
+//	         bot  true if the holder is a bot               optional
 //	         iat, nbf                                       optional; never more than Leeway ahead
 //
 // An optional claim that is null or an empty string is treated as absent.
@@ -76,6 +77,8 @@ type Claims struct {
 	Create bool
 	// Manage is set if the holder may manage Room, regardless of who hosts it (scope "room:manage"). Room is then required.
 	Manage bool
+	// Bot is set if the holder is a bot and not a person. Rooms mark such users.
+	Bot bool
 }
 
 // scope returns the value of the scope claim for c.

@@ -16,6 +16,7 @@ export interface Participant {
   node?: string;
   since?: string;
   away?: string | null; // nowhere connected since
+  bot?: boolean;
 }
 
 /** Somebody who asks to speak. */
@@ -24,6 +25,7 @@ export interface SpeakRequest {
   at: string;
   order: number;
   note?: string;
+  bot?: boolean;
 }
 
 /** How many ask to speak, and what is known of how long that takes. */
@@ -135,7 +137,8 @@ export interface View {
   invitations: Record<string, { by: string; at: string }>;
   pins: Record<string, Pin>;
   warnings: Record<string, Warning>;
-  talk: Record<string, { name?: string; spokeSeconds: number }>;
+  talk: Record<string, { name?: string; spokeSeconds: number; bot?: boolean }>;
+  bots?: Record<string, { name: string; separateVoices: boolean }>; // the connected bots, by user
   listeners?: number;
   backstage?: { until: string }; // set while the users on the stage of a scheduled room can hear each other
   handoff?: { room: string }; // the room to which the host sent the listeners at the end

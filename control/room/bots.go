@@ -1,0 +1,153 @@
+package room
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"rotunda"
+	"rotunda/control/sanitize"
+)
+
+// BotsMax is the maximum number of bots that a room lists as connected.
+const BotsMax = 256
+
+// BotAccess is what a bot's connections to one node give it.
+type BotAccess string
+
+// The kinds of access. The values are stored in Event.Note.
+const (
+	BotDisconnected BotAccess = ""
+	BotConnected    BotAccess = "connected" // it receives at most the mix, as any listener does
+	BotVoices       BotAccess = "voices"    // it receives each speaker's audio separately
+)
+
+// Bot is a connected user who has an audio socket or whose token has the claim "bot".
+type Bot struct {
+	Name  string                       `json:"name,omitempty"`
+	Nodes map[rotunda.NodeID]BotAccess `json:"nodes"` // never empty; shared between clones, so never changed in place
+}
+
+// SeparateVoices reports whether the bot receives each speaker's audio separately on any node.
+func (b Bot) SeparateVoices() bool {
+	for _, access := range b.Nodes {
+		if access == BotVoices {
+			return true
+		}
+	}
+	return false
+}
+
+// SetBot records the access that the bot User has on Node. It fails with ErrFull if the room cannot list the bot.
+type SetBot struct {
+	User   rotunda.UserID
+	Called string // the bot's display name
+	Node   rotunda.NodeID
+	Access BotAccess
+}
+
+func (SetBot) Name() string                           { return "bot" }
+func (c SetBot) subject(*State, Actor) rotunda.UserID { return c.User }
+
+func (c SetBot) decide(d *draft) error {
+	if err := cmp.Or(c.User.Valid(), c.Node.Valid()); err != nil {
+		return fmt.Errorf("%w: %v", ErrInvalid, err)
+	}
+	bot, listed := d.bots[c.User]
+	switch was := bot.Nodes[c.Node]; {
+	case was == c.Access:
+	case c.Access == BotDisconnected:
+		d.emit(Event{Type: EventBotDisconnected, User: c.User, Node: c.Node})
+	case c.Access != BotConnected && c.Access != BotVoices:
+		return fmt.Errorf("access: %w: %.20q", ErrInvalid, string(c.Access))
+	case !listed && len(d.bots) >= BotsMax:
+		return fmt.Errorf("the room already has %d bots: %w", BotsMax, ErrFull)
+	case was == BotDisconnected && len(bot.Nodes) >= nodesMax:
+		return fmt.Errorf("%s is already connected to %d nodes: %w", c.User, nodesMax, ErrFull)
+	default:
+		d.emit(Event{Type: EventBotConnected, User: c.User, Name: sanitize.Name(c.Called), Node: c.Node, Note: string(c.Access)})
+	}
+	return nil
+}
+
+// disconnectBots records that node has lost all its bots. It does not rely on EventGone, because an older node would
+// understand that event without knowing the bots.
+func (d *draft) disconnectBots(node rotunda.NodeID) {
+	for _, u := range d.BotsAt(node) {
+		d.emit(Event{Type: EventBotDisconnected, User: u, Node: node})
+	}
+}
+
+func (s *State) applyBot(e Event) {
+	bot := s.bots[e.User]
+	bot.Name, bot.Nodes = cmp.Or(e.Name, bot.Name), maps.Clone(bot.Nodes)
+	if e.Type == EventBotConnected {
+		put(&bot.Nodes, e.Node, BotAccess(e.Note))
+	} else {
+		delete(bot.Nodes, e.Node)
+	}
+	s.bots = maps.Clone(s.bots)
+	if len(bot.Nodes) > 0 {
+		put(&s.bots, e.User, bot)
+	} else {
+		delete(s.bots, e.User)
+	}
+}
+
+// markBot sets e.Bot if a bot asks to speak, comes on stage or opens a microphone. The mark outlasts the bot's connection.
+func (d *draft) markBot(e *Event) {
+	switch e.Type {
+	case EventCreated, EventRequested, EventAccepted, EventClaimed:
+		e.Bot = d.actor.Bot && e.User == d.actor.User
+	case EventPublished:
+		e.Bot = d.actor.Bot || d.bots[e.User].Nodes[e.Node] != BotDisconnected
+	}
+}
+
+// Bot returns the connections of u. ok is false if u is not a connected bot.
+func (s *State) Bot(u rotunda.UserID) (b Bot, ok bool) {
+	b, ok = s.bots[u]
+	return b, ok
+}
+
+// BotsAt returns the bots that are connected to node, sorted by user ID.
+func (s *State) BotsAt(node rotunda.NodeID) []rotunda.UserID {
+	var users []rotunda.UserID
+	for u, bot := range s.bots {
+		if bot.Nodes[node] != BotDisconnected {
+			users = append(users, u)
+		}
+	}
+	slices.Sort(users)
+	return users
+}
+
+// BotNodes returns the nodes to which bots are connected, sorted.
+func (s *State) BotNodes() []rotunda.NodeID {
+	var nodes []rotunda.NodeID
+	for _, bot := range s.bots {
+		nodes = slices.AppendSeq(nodes, maps.Keys(bot.Nodes))
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
+// IsBot reports whether u is connected as a bot, is in the queue as one, or was one when last on stage.
+func (s *State) IsBot(u rotunda.UserID) bool {
+	_, connected := s.bots[u]
+	request, _ := s.queue.get(u)
+	return connected || request.Bot || s.voices[u].bot
+}
+
+// ViewBot is a connected bot.
+type ViewBot struct {
+	Name           string `json:"name" doc:"The display name. May be empty." example:"Transcriber"`
+	SeparateVoices bool   `json:"separateVoices" doc:"Whether the bot receives each speaker's audio separately, with the speaker's user ID." example:"true"`
+}
+
+func (s *State) viewBots(v *View) {
+	for u, bot := range s.bots {
+		put(&v.Bots, u, ViewBot{Name: bot.Name, SeparateVoices: bot.SeparateVoices()})
+	}
+}
