@@ -48,3 +48,11 @@ var closures = map[Reason]closure{
 	TooSlow:      {4005, true, "the program does not read its messages fast enough"},
 	Timeout:      {4006, true, "the program does not answer pings; it must keep reading from the socket"},
 }
+
+// closureOf returns the closure for a reason. It treats an unknown reason like Unavailable.
+func closureOf(reason Reason) closure {
+	if c, ok := closures[reason]; ok {
+		return c
+	}
+	return closures[Unavailable]
+}
