@@ -9,6 +9,8 @@ type words struct {
 	Connecting   string `json:"connecting"`
 	Reconnecting string `json:"reconnecting"`
 	Delayed      string `json:"delayed"`
+	Bot          string `json:"bot"`
+	Voices       string `json:"voices"`
 	Volume       string `json:"-"`
 	Terms        string `json:"-"`
 	Privacy      string `json:"-"`
@@ -16,16 +18,16 @@ type words struct {
 }
 
 // english is the fallback for languages without a translation.
-var english = words{"Listen", "Pause", "Connecting…", "Reconnecting…", "A few seconds behind", "Volume", "Terms", "Privacy", "Contact"}
+var english = words{"Listen", "Pause", "Connecting…", "Reconnecting…", "A few seconds behind", "bot", "Bots that receive each voice separately:", "Volume", "Terms", "Privacy", "Contact"}
 
 // translations holds the labels in the web client's other languages, by primary language subtag.
 var translations = map[string]words{
-	"es": {"Escuchar", "Pausar", "Conectando…", "Reconectando…", "Con unos segundos de retraso", "Volumen", "Condiciones", "Privacidad", "Contacto"},
-	"pt": {"Ouvir", "Pausar", "Conectando…", "Reconectando…", "Com alguns segundos de atraso", "Volume", "Termos", "Privacidade", "Contato"},
-	"fr": {"Écouter", "Mettre en pause", "Connexion…", "Reconnexion…", "Avec quelques secondes de retard", "Volume", "Conditions", "Confidentialité", "Contact"},
-	"id": {"Dengarkan", "Jeda", "Menghubungkan…", "Menghubungkan ulang…", "Tertinggal beberapa detik", "Volume", "Ketentuan", "Privasi", "Kontak"},
-	"ar": {"استمع", "إيقاف مؤقت", "جارٍ الاتصال…", "إعادة الاتصال…", "متأخر بضع ثوانٍ", "مستوى الصوت", "الشروط", "الخصوصية", "اتصل بنا"},
-	"hi": {"सुनें", "रोकें", "जुड़ रहा है…", "फिर जुड़ रहा है…", "कुछ सेकंड पीछे", "आवाज़ का स्तर", "शर्तें", "निजता", "संपर्क"},
+	"es": {"Escuchar", "Pausar", "Conectando…", "Reconectando…", "Con unos segundos de retraso", "bot", "Bots que reciben cada voz por separado:", "Volumen", "Condiciones", "Privacidad", "Contacto"},
+	"pt": {"Ouvir", "Pausar", "Conectando…", "Reconectando…", "Com alguns segundos de atraso", "bot", "Bots que recebem cada voz separadamente:", "Volume", "Termos", "Privacidade", "Contato"},
+	"fr": {"Écouter", "Mettre en pause", "Connexion…", "Reconnexion…", "Avec quelques secondes de retard", "robot", "Robots qui reçoivent chaque voix séparément\u00a0:", "Volume", "Conditions", "Confidentialité", "Contact"},
+	"id": {"Dengarkan", "Jeda", "Menghubungkan…", "Menghubungkan ulang…", "Tertinggal beberapa detik", "bot", "Bot yang menerima setiap suara secara terpisah:", "Volume", "Ketentuan", "Privasi", "Kontak"},
+	"ar": {"استمع", "إيقاف مؤقت", "جارٍ الاتصال…", "إعادة الاتصال…", "متأخر بضع ثوانٍ", "روبوت", "روبوتات تتلقى كل صوت على حدة:", "مستوى الصوت", "الشروط", "الخصوصية", "اتصل بنا"},
+	"hi": {"सुनें", "रोकें", "जुड़ रहा है…", "फिर जुड़ रहा है…", "कुछ सेकंड पीछे", "बॉट", "हर आवाज़ अलग-अलग पाने वाले बॉट:", "आवाज़ का स्तर", "शर्तें", "निजता", "संपर्क"},
 }
 
 // wordsOf returns the labels for a room's language.

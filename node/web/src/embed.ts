@@ -15,7 +15,7 @@ const reloadJitterMs = 10_000;
 const namesMax = 6;
 
 const { room: id = "", state: shown = "", words = "{}" } = document.body.dataset;
-const says = JSON.parse(words) as Record<"listen" | "pause" | "connecting" | "reconnecting" | "delayed", string>;
+const says = JSON.parse(words) as Record<"listen" | "pause" | "connecting" | "reconnecting" | "delayed" | "bot" | "voices", string>;
 const own = new URL(location.href).origin; // in a sandbox location.origin is "null"
 const place = placeOf(location.href);
 const mediaSession = new URLSearchParams(location.search).get("media-session") !== "false";
@@ -56,7 +56,7 @@ function stop(): void {
 }
 
 /** show lists the people on stage and highlights the active speakers. */
-function show({ phase, people, needsTap, delayed, room: view }: RoomState): void {
+function show({ phase, people, bots, needsTap, delayed, room: view }: RoomState): void {
   if (!room || !button || !status) return;
   if (view && view.state !== shown) return reload();
   if (phase === "preview" && !needsTap && wasLive) return stop(); // stopped by the system's media controls
@@ -65,7 +65,10 @@ function show({ phase, people, needsTap, delayed, room: view }: RoomState): void
   button.textContent = needsTap ? says.listen : says.pause;
   if (phase === "connecting" || phase === "reconnecting") status.textContent = says[phase];
   else if (delayed) status.textContent = says.delayed;
-  else if (people.length > 0) status.replaceChildren(...people.slice(0, namesMax).flatMap(({ name, speaking }, i) => [i === 0 ? "" : " · ", named(name, speaking)]), people.length > namesMax ? " …" : "");
+  else if (people.length > 0) status.replaceChildren(...people.slice(0, namesMax).flatMap(({ name, speaking, bot }, i) => [i === 0 ? "" : " · ", named(name, speaking), bot ? ` (${says.bot})` : ""]), people.length > namesMax ? " …" : "");
+  else status.textContent = described;
+  const receivers = bots.filter(({ separateVoices }) => separateVoices);
+  if (receivers.length > 0) status.append(document.createElement("br"), says.voices, ...receivers.slice(0, namesMax).flatMap(({ user, name }, i) => [i === 0 ? " " : ", ", named(name || user, false)]), receivers.length > namesMax ? " …" : "");
 }
 
 function named(name: string, speaking: boolean): HTMLElement {

@@ -65,6 +65,8 @@ export interface Person {
   speaking: boolean;
   /** Whether the connection that carries the person's microphone is poor. */
   poorConnection: boolean;
+  /** Whether the participant is a bot. */
+  bot: boolean;
 }
 
 /**
@@ -83,7 +85,9 @@ export interface RoomState {
   /** Reaction counts for the last two seconds. */
   reactions: Partial<Record<Emoji, number>>;
   /** Pending requests to speak, in queue order. */
-  asking: readonly { user: string; name: string; note: string }[];
+  asking: readonly { user: string; name: string; note: string; bot: boolean }[];
+  /** The connected bots, including those that only listen. Show a notice for each that receives separate voices. */
+  bots: readonly { user: string; name: string; separateVoices: boolean }[];
   /** The user's own ID, or null while the user is anonymous. */
   user: string | null;
   /** The user's own role. */

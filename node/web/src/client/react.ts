@@ -32,6 +32,7 @@ const initialState: RoomState = {
   listeners: 0,
   reactions: {},
   asking: [],
+  bots: [],
   user: null,
   role: "listener",
   muted: true,

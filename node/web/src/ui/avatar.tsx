@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { initials, tint } from "../client/core/person.ts";
+import { text } from "../text/text.ts";
 import { useApp, useStore } from "./hooks.ts";
 
 /** What a picture's path looks like. Nothing else is ever fetched for a person. */
@@ -24,4 +25,9 @@ export function Avatar({ user, name, size = "medium", picture }: { user: string;
       {shown ? <img src={path} alt="" loading="lazy" decoding="async" onError={() => setBroken(path)} /> : initials(name)}
     </span>
   );
+}
+
+/** BotTag marks a user as a bot. It renders nothing if bot is falsy. */
+export function BotTag({ bot }: { bot: unknown }): JSX.Element | null {
+  return bot ? <span class="bot"> {text.bots.tag}</span> : null;
 }

@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import type { View } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { count, text } from "../text/text.ts";
-import { Avatar } from "./avatar.tsx";
+import { Avatar, BotTag } from "./avatar.tsx";
 import { useStore } from "./hooks.ts";
 import type { Chosen } from "./person.tsx";
 
@@ -26,6 +26,7 @@ export function Crowd({ session, view, choose, everybody }: { session: Session; 
               <span class="face-name">
                 <bdi>{one.name}</bdi>
               </span>
+              <BotTag bot={view.bots?.[one.user]} />
             </button>
           </li>
         ))}

@@ -47,7 +47,7 @@ export function Sheets({ session, view, sheet, open }: { session: Session; view:
     case "menu":
       return <Menu session={session} view={view} open={open} />;
     case "people":
-      return <PeopleSheet session={session} choose={(person) => open({ is: "person", person })} close={close} />;
+      return <PeopleSheet session={session} view={view} choose={(person) => open({ is: "person", person })} close={close} />;
     case "person":
       return <PersonSheet key={sheet.person.user} session={session} view={view} person={sheet.person} report={() => open({ is: "report", person: sheet.person })} close={close} />;
     case "report":

@@ -1,9 +1,11 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Present } from "../client/core/room-api.ts";
+import type { View } from "../client/core/view.ts";
+import { roleOf } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
-import { Avatar } from "./avatar.tsx";
+import { Avatar, BotTag } from "./avatar.tsx";
 import { Dialog } from "./dialog.tsx";
 import { useApp } from "./hooks.ts";
 
@@ -11,7 +13,7 @@ import { useApp } from "./hooks.ts";
 const searchMs = 300;
 
 /** PeopleSheet is everybody who is in the room and does not hide, in pages, and a search among them. */
-export function PeopleSheet({ session, choose, close }: { session: Session; choose: (person: { user: string; name: string }) => void; close: () => void }): JSX.Element {
+export function PeopleSheet({ session, view, choose, close }: { session: Session; view: View; choose: (person: { user: string; name: string }) => void; close: () => void }): JSX.Element {
   const app = useApp();
   const [search, setSearch] = useState("");
   const [list, setList] = useState<{ people: Present[]; next: string; complete: boolean } | null>(null);
@@ -29,6 +31,7 @@ export function PeopleSheet({ session, choose, close }: { session: Session; choo
       clearTimeout(timer);
     };
   }, [search]);
+  const people = list && botsFirst(view, list.people, search);
   return (
     <Dialog title={text.people.title} close={close}>
       <label class="field">
@@ -36,19 +39,20 @@ export function PeopleSheet({ session, choose, close }: { session: Session; choo
         <input type="search" value={search} maxLength={64} onInput={(event) => setSearch(event.currentTarget.value)} />
       </label>
       <ul class="roster">
-        {list?.people.map((person) => (
+        {people?.map((person) => (
           <li key={person.user}>
             <button type="button" class="row-button" onClick={() => choose(person)}>
               <Avatar user={person.user} name={person.name} picture={person.avatar ?? ""} />
               <span class="row-words">
                 <bdi class="row-name">{person.name}</bdi>
-                <bdi class="soft fine">{person.bio || text.roles[person.role]}</bdi>
+                <bdi class="soft fine">{view.bots?.[person.user]?.separateVoices ? text.bots.voices : person.bio || text.roles[person.role]}</bdi>
               </span>
+              <BotTag bot={person.bot} />
             </button>
           </li>
         ))}
       </ul>
-      {list?.people.length === 0 && <p class="soft">{text.people.none}</p>}
+      {people?.length === 0 && <p class="soft">{text.people.none}</p>}
       {list && !list.complete && <p class="soft fine">{text.people.incomplete}</p>}
       {list && list.next !== "" && (
         <button type="button" class="plain" onClick={() => void load(list.next, list.people, () => true)}>
@@ -57,4 +61,15 @@ export function PeopleSheet({ session, choose, close }: { session: Session; choo
       )}
     </Dialog>
   );
+}
+
+/** botsFirst puts the connected bots that match the search before the other users, including bots that are hidden or on a later page. */
+function botsFirst(view: View, loaded: readonly Present[], search: string): Present[] {
+  const wanted = search.trim().toLowerCase();
+  const bots = Object.entries(view.bots ?? {}).flatMap(([user, bot]) => {
+    const found = loaded.find((person) => person.user === user);
+    const name = found?.name || bot.name || user;
+    return found || name.toLowerCase().includes(wanted) ? [{ user, role: roleOf(view, user), muted: true, ...found, name, bot: true }] : [];
+  });
+  return [...bots, ...loaded.filter(({ user }) => !bots.some((bot) => bot.user === user))];
 }

@@ -5,7 +5,7 @@ import type { Role, View } from "../client/core/view.ts";
 import { moderates, onStage, outranks, roleOf } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
-import { Avatar } from "./avatar.tsx";
+import { Avatar, BotTag } from "./avatar.tsx";
 import { Dialog } from "./dialog.tsx";
 import { FollowButton } from "./follow.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
@@ -31,13 +31,19 @@ export function PersonSheet({ session, view, person, report, close }: { session:
   const role = roleOf(view, person.user);
   const self = person.user === session.me;
   const linked = useHostPage(view);
+  const connection = view.bots?.[person.user];
+  const bot = connection ?? view.participants[person.user]?.bot ?? view.requests[person.user]?.bot;
   const warnings = view.warnings[person.user]?.count ?? 0;
   return (
     <Dialog title={person.name} close={close}>
       <div class="sheet-person">
         <Avatar user={person.user} name={person.name} size="large" />
         <div>
-          <p class="soft">{[text.roles[role], view.invitations[person.user] && text.person.invited].filter(Boolean).join(" · ")}</p>
+          <p class="soft">
+            {[text.roles[role], view.invitations[person.user] && text.person.invited].filter(Boolean).join(" · ")} <BotTag bot={bot} />
+          </p>
+          {bot && <p>{text.bots.about}</p>}
+          {connection?.separateVoices && <p>{text.bots.voices}</p>}
           {bio !== "" && (
             <p class="bio" dir="auto">
               {bio}

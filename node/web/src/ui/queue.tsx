@@ -3,7 +3,7 @@ import type { View } from "../client/core/view.ts";
 import { asking, pins, queue } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { ago, count, text } from "../text/text.ts";
-import { Avatar } from "./avatar.tsx";
+import { Avatar, BotTag } from "./avatar.tsx";
 import { useApp, useBusy, useNow, useStore } from "./hooks.ts";
 import { Check, Cross, Share } from "./icons.tsx";
 import { addressOf } from "./pins.tsx";
@@ -33,7 +33,7 @@ export function Queue({ session, view, share }: { session: Session; view: View; 
       <ol>
         {requests.map((request) => (
           <li key={request.user}>
-            <Request session={session} user={request.user} name={request.name} note={request.note ?? ""} since={ago(request.at, now)} />
+            <Request session={session} user={request.user} name={request.name} bot={request.bot === true} note={request.note ?? ""} since={ago(request.at, now)} />
           </li>
         ))}
       </ol>
@@ -119,6 +119,7 @@ function Invited({ session, view }: { session: Session; view: View }): JSX.Eleme
               <Avatar user={user} name={name} />
               <span class="request-words">
                 <bdi class="request-name">{name}</bdi>
+                <BotTag bot={view.bots?.[user]} />
               </span>
               <button type="button" class="round quiet" aria-label={text.queue.takeBack({ name })} onClick={() => void app.attempt(() => session.api.decline(user))}>
                 <Cross />
@@ -131,15 +132,17 @@ function Invited({ session, view }: { session: Session; view: View }): JSX.Eleme
   );
 }
 
-function Request(props: { session: Session; user: string; name: string; note: string; since: string }): JSX.Element {
-  const { session, user, name, note, since } = props;
+function Request(props: { session: Session; user: string; name: string; bot: boolean; note: string; since: string }): JSX.Element {
+  const { session, user, name, bot, note, since } = props;
   const [busy, run] = useBusy();
   return (
     <div class="request">
       <Avatar user={user} name={name} />
       <span class="request-words">
         <bdi class="request-name">{name}</bdi>
-        <bdi class="soft">{note || since}</bdi>
+        <span class="soft">
+          <BotTag bot={bot} /> <bdi>{note || since}</bdi>
+        </span>
       </span>
       <button type="button" class="round quiet" disabled={busy} aria-label={text.queue.deny({ name })} title={text.queue.denyShort} onClick={() => void run(() => session.api.deny(user))}>
         <Cross />

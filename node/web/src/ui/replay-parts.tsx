@@ -4,7 +4,7 @@ import type { Recorded } from "../client/core/recorded.ts";
 import { current, hasChapters, next, speakersOf, speakingAt } from "../client/core/timeline.ts";
 import type { Pin, View } from "../client/core/view.ts";
 import { span, text } from "../text/text.ts";
-import { Avatar } from "./avatar.tsx";
+import { Avatar, BotTag } from "./avatar.tsx";
 import { Dome } from "./dome.tsx";
 import { Pencil } from "./icons.tsx";
 import { addressOf } from "./pins.tsx";
@@ -52,6 +52,7 @@ export function ReplayStage({ view, recorded, playback, pins }: Props & { pins: 
                 </span>
                 <span class="hidden">, </span>
                 <span class="person-role">{user === view.host ? text.roles.host : text.roles.speaker}</span>
+                <BotTag bot={view.talk[user]?.bot ?? view.participants[user]?.bot} />
               </button>
             </li>
           );

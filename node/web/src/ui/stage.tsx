@@ -5,7 +5,7 @@ import type { Participant, View } from "../client/core/view.ts";
 import { moderates, stage } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
-import { Avatar } from "./avatar.tsx";
+import { Avatar, BotTag } from "./avatar.tsx";
 import { Dome } from "./dome.tsx";
 import { useStore } from "./hooks.ts";
 import { Away, MicOff, WeakSignal } from "./icons.tsx";
@@ -116,6 +116,7 @@ function Tile({ person, self, speaking, poor, choose }: { person: OnStage; self:
       </span>
       <span class="hidden">, </span>
       <span class={state === "away" || poor ? "hidden" : "person-role"}>{role}</span>
+      <BotTag bot={person.bot} />
       {poor && <span class="hidden">, </span>}
       {poor && <span class="person-role">{text.connection.poor}</span>}
       {state && <span class="hidden">, </span>}

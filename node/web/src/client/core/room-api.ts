@@ -9,6 +9,7 @@ export interface Present {
   name: string;
   role: Role;
   muted: boolean;
+  bot?: boolean;
   bio?: string;
   avatar?: string;
 }

@@ -12,7 +12,7 @@ export function snapshotOf(session: Session, { poorDownlink, identifying }: { po
   const { view, gone, speaking, joined, blocked, paused, delayed, node, region, settings, microphone, interrupted } = session.shown.value;
   const { listeners, reactions, poorUplinks } = session.presence.value;
   const { phase } = session;
-  const people = Object.entries(view?.participants ?? {}).map(([user, { name, role, muted, ssrc }]) => ({ user, name, role, muted, speaking: speaking.includes(ssrc), poorConnection: poorUplinks.includes(ssrc) }));
+  const people = Object.entries(view?.participants ?? {}).map(([user, { name, role, muted, ssrc, bot = false }]) => ({ user, name, role, muted, bot, speaking: speaking.includes(ssrc), poorConnection: poorUplinks.includes(ssrc) }));
   const me = people.find(({ user }) => user === session.me);
   const poor = poorDownlink || delayed || me?.poorConnection;
   return {
@@ -24,7 +24,8 @@ export function snapshotOf(session: Session, { poorDownlink, identifying }: { po
     reactions,
     asking: Object.entries(view?.requests ?? {})
       .sort(([, a], [, b]) => a.order - b.order)
-      .map(([user, { name, note = "" }]) => ({ user, name, note })),
+      .map(([user, { name, note = "", bot = false }]) => ({ user, name, note, bot })),
+    bots: Object.entries(view?.bots ?? {}).map(([user, { name, separateVoices }]) => ({ user, name, separateVoices })),
     user: session.me ?? null,
     role: session.role,
     muted: me?.muted !== false,

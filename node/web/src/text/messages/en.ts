@@ -777,4 +777,11 @@ export default {
     signOutAll: "Sign out of all devices",
     signedOut: "You are signed out.",
   },
+
+  bots: {
+    tag: "Bot",
+    notice: { one: "{n} bot receives each speaker’s voice separately:", other: "{n} bots receive each speaker’s voice separately:" },
+    about: "This is a computer program, not a person.",
+    voices: "Receives each speaker’s voice separately.",
+  },
 } as const;

@@ -1,0 +1,33 @@
+import type { JSX } from "preact";
+import { useEffect } from "preact/hooks";
+import type { View } from "../client/core/view.ts";
+import "../style/bots.css";
+import { list, text } from "../text/text.ts";
+import { useApp } from "./hooks.ts";
+import type { Chosen } from "./person.tsx";
+
+/** BotNotice names the bots that receive each speaker's voice separately. Each name opens the sheet in which a host can remove the bot. */
+export function BotNotice({ view, choose }: { view: View; choose: (person: Chosen) => void }): JSX.Element | null {
+  const app = useApp();
+  const bots = Object.entries(view.bots ?? {}).flatMap(([user, { name, separateVoices }]) => (separateVoices ? [{ user, name: name || user }] : []));
+  const title = text.bots.notice({ n: bots.length });
+  const names = list(bots.map(({ name }) => name));
+  useEffect(() => {
+    if (names !== "") app.say(`${title} ${names}`);
+  }, [names]);
+  if (bots.length === 0) return null;
+  return (
+    <section class="turn bot-notice" aria-labelledby="bot-notice">
+      <p id="bot-notice">{title}</p>
+      <ul>
+        {bots.map((bot) => (
+          <li key={bot.user}>
+            <button type="button" class="link" aria-haspopup="dialog" onClick={() => choose(bot)}>
+              <bdi>{bot.name}</bdi>
+            </button>
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}
