@@ -86,7 +86,12 @@ type Config struct {
 	// UserGone reports whether a user is banned from the mesh, or has deleted their profile after the given time. Their
 	// recurring rooms then stop. nil means that no user is.
 	UserGone func(u rotunda.UserID, since time.Time) bool
-	Disk     *atomicfile.Disk // holds Config.CheckpointFile and Outage.Dir; nil: the real file system
+	// RecordingAllowed reports whether the next occurrence of a recurring room may start with recording on.
+	RecordingAllowed bool
+	// PruneRows deletes obsolete rows from the table of an ended room. It is called when the room is erased, and in every
+	// pass that looks for expired rooms. It may be nil.
+	PruneRows func(ctx context.Context, s *room.State) error
+	Disk      *atomicfile.Disk // holds Config.CheckpointFile and Outage.Dir; nil: the real file system
 }
 
 // Summary is a room in the directory.

@@ -47,7 +47,7 @@ func (m *maintenance) runRetention(ctx context.Context) error {
 			return
 		}
 		m.finalizeEnded(ctx, &r)
-		if m.cfg.Retention != (Retention{}) {
+		if m.cfg.Retention != (Retention{}) || m.cfg.PruneRows != nil {
 			m.eraseExpired(ctx, &r)
 		}
 	})
@@ -119,6 +119,11 @@ func (m *maintenance) finalize(ctx context.Context, id rotunda.RoomID) error {
 	f.mu.Unlock()
 	if o.state.Phase != room.Ended || o.odd || o.peer != "" { // odd means that the room has events that only a newer version can compact
 		return nil
+	}
+	if !o.state.Erased.At.IsZero() {
+		if err := m.pruneRows(ctx, o.state); err != nil {
+			return err
+		}
 	}
 	if o.state.AwaitsNext() { // the scan misses a room whose summary lacks its schedule, for example because an older node ended it
 		return m.advanceSeries(ctx, id)
@@ -204,6 +209,9 @@ func (m *maintenance) eraseIfExpired(ctx context.Context, id rotunda.RoomID) err
 	}
 	s, err := m.c.unpack(id, snapshots[0])
 	if err != nil || s.Phase != room.Ended {
+		return err
+	}
+	if err := m.pruneRows(ctx, s); err != nil {
 		return err
 	}
 	over := func(keep time.Duration) bool { return keep > 0 && m.cfg.Now().Sub(s.EndedAt) > keep }

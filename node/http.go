@@ -13,7 +13,7 @@ import (
 )
 
 // listenHTTP serves a room's program as endless Ogg Opus, to anything that plays a URL. Like every reading call of the API
-// it asks for no token: who listens this way is nobody in particular.
+// it asks for no token: the listener is anonymous, and a token counts only towards attendance.
 func (n *Node) listenHTTP(w http.ResponseWriter, q *http.Request) {
 	id := rotunda.RoomID(q.PathValue("room"))
 	if q.Method == http.MethodHead { // as players and monitors ask before they listen
@@ -24,7 +24,7 @@ func (n *Node) listenHTTP(w http.ResponseWriter, q *http.Request) {
 		httpstream.SetHeaders(w.Header())
 		return
 	}
-	s, err := n.openStream(q.Context(), id)
+	s, err := n.openStream(n.withAttendee(q), id)
 	if errors.Is(err, api.ErrOverloaded) && !whip.MustStay(q) {
 		if base := n.elsewhere(err, id); base != "" {
 			http.Redirect(w, q, whip.Onwards(base, q), http.StatusTemporaryRedirect)

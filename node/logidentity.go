@@ -49,7 +49,8 @@ type logAnnouncement struct {
 	At        int64  `json:"at"`    // Unix milliseconds; an older announcement never replaces a newer one
 	Started   int64  `json:"began"` // when the node's process started announcing, in Unix milliseconds
 
-	Private bool `json:"private,omitempty"` // the node supports private rooms
+	Private    bool `json:"private,omitempty"`    // the node supports private rooms
+	Attendance bool `json:"attendance,omitempty"` // the node keeps attendance
 	// UniqueWebhookIDs means that the node understands queue.Shard.UniqueFrom.
 	UniqueWebhookIDs bool `json:"uniqueWebhookIds,omitempty"`
 
@@ -290,7 +291,7 @@ func (n *Node) watchLogIdentity(ctx context.Context) error {
 // ownLog returns the announcement of this node's log. It returns previous if nothing has changed and no repeat is due.
 func (n *Node) ownLog(previous logAnnouncement, due bool, now time.Time) logAnnouncement {
 	log, control, begins := n.log.Load(), n.control.Load(), n.begins.Load()
-	w := logAnnouncement{Private: true, UniqueWebhookIDs: true, IsControl: begins != nil, At: now.UnixMilli(), Started: previous.Started}
+	w := logAnnouncement{Private: true, Attendance: true, UniqueWebhookIDs: true, IsControl: begins != nil, At: now.UnixMilli(), Started: previous.Started}
 	w.Metrics = n.metricsAddress().String()
 	if log != nil && control != nil && log.ID() != "" {
 		w.Log, w.Section = log.ID(), n.cfg.LogSection()

@@ -26,6 +26,7 @@ import (
 	"rotunda/cascade/gossip"
 	"rotunda/control"
 	"rotunda/control/api"
+	"rotunda/control/attendance"
 	"rotunda/control/audit"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
@@ -74,12 +75,13 @@ type Node struct {
 	collector      collector                 // for the operator console
 	audit          atomic.Pointer[audit.Log] // nil until there is a log
 	known          knownNodes
-	audible        atomic.Bool                     // while isolated: an unmuted speaker is connected here
-	media          *media.Server                   // whoever listens or speaks
-	addresses      mediaAddresses                  // where that is reached; owned by refreshCandidates once Run has begun
-	control        atomic.Pointer[control.Control] // nil until there is a log
-	rooms          atomic.Pointer[rooms.Rooms]     // likewise
-	recordings     atomic.Pointer[recording.Store] // likewise
+	audible        atomic.Bool                        // while isolated: an unmuted speaker is connected here
+	media          *media.Server                      // whoever listens or speaks
+	addresses      mediaAddresses                     // where that is reached; owned by refreshCandidates once Run has begun
+	control        atomic.Pointer[control.Control]    // nil until there is a log
+	rooms          atomic.Pointer[rooms.Rooms]        // likewise
+	recordings     atomic.Pointer[recording.Store]    // likewise
+	attendance     atomic.Pointer[attendance.Service] // likewise
 	bg             *tasks.Tasks
 
 	began   time.Time
@@ -317,7 +319,7 @@ func (n *Node) serve(ctx context.Context) error {
 	stopping, stop := context.WithCancel(ctx) // before anybody's stream ends
 	defer stop()
 	door, err := api.New(api.Config{
-		Control: decisions, People: store, Pictures: pictures, Presence: here, Replay: here, Recordings: kept, Webhooks: hooks, Push: notifier, Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(),
+		Control: decisions, People: store, Pictures: pictures, Presence: here, Replay: here, Recordings: kept, Attendance: n.openAttendance(log, decisions, store, here), Webhooks: hooks, Push: notifier, Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(),
 		Keyring: n.keys.Load().keyring, Signer: n.keys.Load().signer, Guests: n.cfg.Tokens.Guests, Creator: api.Creator(n.cfg.Tokens.CreateRooms),
 		Visibility: room.Visibility(n.cfg.Rooms.Visibility), PrivateRooms: func() bool { return n.logs.allSupportPrivate(n.cfg.ID, n.mesh.Members()) },
 		SignIn: accounts, PublicURL: n.cfg.HTTP.PublicURL, Stopping: stopping.Done(), Operations: operations{n, store}, Audit: actions, Metrics: n.metrics, Logger: n.logger, Address: api.Behind(n.cfg.HTTP.Proxies()),
@@ -326,7 +328,7 @@ func (n *Node) serve(ctx context.Context) error {
 		return err
 	}
 	g, gctx := errgroup.WithContext(ctx)
-	for _, run := range []func(context.Context) error{decisions.Run, kept.Run, store.Run, hooks.Run, notifier.Run, actions.Run} {
+	for _, run := range []func(context.Context) error{decisions.Run, kept.Run, store.Run, hooks.Run, notifier.Run, actions.Run, n.attendance.Load().Run} {
 		g.Go(func() error { return run(gctx) })
 	}
 	g.Go(func() error { return n.publishRegion(gctx, ring) })
@@ -367,7 +369,7 @@ func (n *Node) controlConfig(log eventlog.Log, store *people.Store, ring *reside
 		Neighbours: n.neighbours(), Streams: map[rotunda.RoomID]control.RepairFunc{people.Chain: store.Repair, residency.Chain: ring.Repair, webhook.Stream: n.repairWebhooks, audit.Stream: n.repairAudit, autoscale.Stream: n.repairJoinTokens},
 		DeliveryPending: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
 			return n.hooks.Load().DeliveryPending(ctx, id, upTo)
-		}, UserGone: userGone(store), Metrics: n.metrics, Logger: n.logger,
+		}, UserGone: userGone(store), RecordingAllowed: n.cfg.Recording.Allowed, PruneRows: n.pruneRows, Metrics: n.metrics, Logger: n.logger,
 	}
 }
 

@@ -17,7 +17,7 @@ const ttlMax = 30 * 24 * time.Hour
 
 func newToken(t *terminal) *cobra.Command {
 	var room, role, sub, name, key string
-	var operator, create, manage, bot bool
+	var operator, create, assignHost, manage, bot bool
 	var ttl time.Duration
 	c := &cobra.Command{
 		Use:   "token --sub USER [--room ROOM] [--role ROLE]",
@@ -29,14 +29,15 @@ it grants that role in the room. An operator token has neither, and authorizes t
   rotunda token --sub ada --name Ada --ttl 12h                    # an ordinary user
   rotunda token --sub ada --name Ada --ttl 12h --create-rooms     # may create rooms (scope room:create)
   rotunda token --sub bob --name Bob --room k3v9 --role speaker   # may speak in one room
-  rotunda token --sub backend --room k3v9 --manage                # may end and moderate it (scope room:manage)
+  rotunda token --sub backend --assign-host                       # may create rooms for others (scope room:assign-host)
+  rotunda token --sub backend --room k3v9 --manage                # may do what its host can (scope room:manage)
   rotunda token --sub scribe --name Scribe --bot                  # marked as a bot in every room
   rotunda token --sub olga --operator --ttl 8h                    # an operator`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			claims := token.Claims{
 				User: rotunda.UserID(sub), Name: name, Room: rotunda.RoomID(room), Role: rotunda.Role(role), ID: rand.Text(),
-				Operator: operator, Create: create, Manage: manage, Bot: bot,
+				Operator: operator, Create: create, AssignHost: assignHost, Manage: manage, Bot: bot,
 			}
 			if claims.Role != rotunda.NoRole && claims.Role.Rank() == 0 {
 				return usagef("--role %q: want listener, speaker, cohost or host", role)
@@ -46,6 +47,9 @@ it grants that role in the room. An operator token has neither, and authorizes t
 			}
 			if create && room != "" {
 				return usagef("--create-rooms cannot be combined with --room")
+			}
+			if assignHost && room != "" {
+				return usagef("--assign-host cannot be combined with --room")
 			}
 			if manage && room == "" {
 				return usagef("--manage requires --room")
@@ -67,7 +71,8 @@ it grants that role in the room. An operator token has neither, and authorizes t
 	c.Flags().StringVar(&role, "role", "", "highest role: listener, speaker, cohost or host (default: no limit)")
 	c.Flags().BoolVar(&operator, "operator", false, "sign an operator token")
 	c.Flags().BoolVar(&create, "create-rooms", false, "allow creating rooms even if tokens.create_rooms restricts it")
-	c.Flags().BoolVar(&manage, "manage", false, "allow ending and moderating the room without being its host")
+	c.Flags().BoolVar(&assignHost, "assign-host", false, "allow creating rooms and naming any user as their host")
+	c.Flags().BoolVar(&manage, "manage", false, "allow everything that the room's host can do, without joining it")
 	c.Flags().BoolVar(&bot, "bot", false, "mark the holder as a bot")
 	c.Flags().DurationVar(&ttl, "ttl", time.Hour, "validity period of the token")
 	c.Flags().StringVar(&key, "key", "token.key", "path to the signing key")

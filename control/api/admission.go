@@ -125,7 +125,7 @@ func (a *API) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
 		return v, nil
 	case !s.Admits(v):
 		return v, control.ErrUnknownRoom
-	case v.User != "" && a.banned(s, v.User):
+	case v.User != "" && !c.Manages(id) && a.banned(s, v.User):
 		removal, _ := s.Removed(v.User)
 		return v, &room.BanError{Reason: removal.Reason}
 	}

@@ -30,6 +30,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/attendance"
 	"rotunda/control/audit"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
@@ -74,8 +75,9 @@ type Config struct {
 	Replay Replay // nil: nothing can be heard again
 	// Recordings; nil: no room is recorded.
 	Recordings Recordings
-	Webhooks   *webhook.Hooks // nil: no endpoints are told what happens
-	Push       *push.Notifier // nil: following and notifications are unavailable
+	Attendance *attendance.Service // nil: no room keeps attendance
+	Webhooks   *webhook.Hooks      // nil: no endpoints are told what happens
+	Push       *push.Notifier      // nil: following and notifications are unavailable
 
 	Operations Operations // nil: the operator routes for the mesh and its rooms are unavailable
 	Audit      *audit.Log // nil: operators' actions go only to Logger

@@ -18,7 +18,7 @@ import (
 
 const (
 	// guestPrefix starts the user ID of every guest, and of no other user whom this mesh signs in.
-	guestPrefix = "g_"
+	guestPrefix = token.GuestPrefix
 	// transferLife is how long a transfer token is valid.
 	transferLife = 10 * time.Minute
 	// profileRefresh is the minimum interval between two extensions of a guest's profile. Each one writes to the log.

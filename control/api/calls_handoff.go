@@ -59,6 +59,13 @@ func (a *API) registerHandoff() {
 
 func (a *API) requestHandoff(ctx context.Context, in *roomAnd[handoffRequestBody]) (*bodyOf[room.HandoffRequest], error) {
 	c, target, from := claimsOf(ctx), rotunda.RoomID(in.Room), in.Body.From
+	if err := c.For(from); err != nil {
+		return nil, err
+	}
+	c, err := a.handoffSender(ctx, c)
+	if err != nil {
+		return nil, err
+	}
 	host, source, err := a.actor(ctx, c, from)
 	// Admit has checked only the room in the path, so the response must not show whether the source exists.
 	if errors.Is(err, control.ErrUnknownRoom) || err == nil && source.Host != c.User {
@@ -86,7 +93,11 @@ func (a *API) requestHandoff(ctx context.Context, in *roomAnd[handoffRequestBody
 }
 
 func (a *API) getHandoffRequest(ctx context.Context, in *personCall) (*bodyOf[room.HandoffRequest], error) {
-	actor, s, err := a.actor(ctx, claimsOf(ctx), rotunda.RoomID(in.Room))
+	c, err := a.handoffSender(ctx, claimsOf(ctx))
+	if err != nil {
+		return nil, err
+	}
+	actor, s, err := a.actor(ctx, c, rotunda.RoomID(in.Room))
 	switch {
 	case err != nil:
 		return nil, err
@@ -118,6 +129,7 @@ func (a *API) handOff(ctx context.Context, in *roomAnd[handoffBody]) (*roomAnswe
 	if a.cfg.Presence != nil {
 		cmd.End.Listeners, cmd.End.Heard = a.cfg.Presence.Listeners(id)
 	}
+	actor = commandActor(c, s, actor, cmd, false)
 	// This refuses a private target before it is looked up. For an ended room, Do decides whether this is a retry.
 	if _, err := s.Decide(a.cfg.Now(), actor, cmd); err != nil && !errors.Is(err, room.ErrEnded) {
 		return nil, err
@@ -127,7 +139,7 @@ func (a *API) handOff(ctx context.Context, in *roomAnd[handoffBody]) (*roomAnswe
 		if err != nil {
 			return nil, otherRoomError(err)
 		}
-		if err := target.CheckHandoff(a.cfg.Now(), c.User, id); err != nil {
+		if err := target.CheckHandoff(a.cfg.Now(), s.Host, id); err != nil {
 			return nil, err
 		}
 	}

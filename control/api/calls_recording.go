@@ -89,7 +89,7 @@ func (a *API) registerRecording() {
 	command(a, operation{
 		id: "startRecording", method: http.MethodPost, path: root, tag: tag, summary: "Start recording",
 		about: "Notifies everyone in the room and starts recording two seconds later. Only users who consent are recorded; this " +
-			"call counts as the caller's consent. Requires the host role. Returns 403 recording-off if the operator has disabled " +
+			"call counts as the host's consent only if the host makes it. The host owns the recording. Requires the host role. Returns 403 recording-off if the operator has disabled " +
 			"recording.",
 		check: a.recordable,
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.Record{} })
@@ -99,7 +99,7 @@ func (a *API) registerRecording() {
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.StopRecording{} })
 	command(a, operation{
 		id: "deleteRecording", method: http.MethodDelete, path: "/v1/rooms/{room}/recording.opus", tag: tag, summary: "Delete a recording",
-		about: "Permanently deletes the recording on every node. The room must have ended. Only the user who started the recording " +
+		about: "Permanently deletes the recording on every node. The room must have ended. Only the recording's owner, the room's back end " +
 			"and the operator can delete it.", operator: true,
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.DeleteRecording{} })
 	a.registerConsent()
@@ -112,7 +112,7 @@ func (a *API) registerRecording() {
 	command(a, operation{
 		id: "editRecording", method: http.MethodPatch, path: root, tag: tag, summary: "Edit a recording",
 		about: "Trims the recording, sets its chapters or changes its access. Omitted fields are unchanged. Trimming deletes " +
-			"nothing; set whole to undo it. Only the user who started the recording can edit it, even after the room has ended.",
+			"nothing; set whole to undo it. Only the recording's owner and the room's back end can edit it, even after the room has ended.",
 	}, editOf)
 	register(a, operation{
 		id: "getRecordingTrack", method: http.MethodGet, path: root + ".vtt", tag: tag, summary: "Get a recording's WebVTT track",
@@ -284,7 +284,7 @@ func (a *API) indexOf(ctx context.Context, in *recordingCall) (*recordingBody, e
 // ownChapters returns all chapters of a recording if the caller owns it, so that an edit can keep those outside the trim.
 func ownChapters(ctx context.Context, s *room.State) (all []chapterName) {
 	who, known := ctx.Value(claimsKey{}).(token.Claims)
-	if !known || !s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}) {
+	if !known || !who.Manages(s.ID) && !s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}) {
 		return nil
 	}
 	for _, c := range s.Chapters() {

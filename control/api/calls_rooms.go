@@ -43,21 +43,24 @@ type (
 		ArriveMax   *room.Seconds  `json:"arriveMaxSeconds,omitempty" example:"3600" doc:"How long a room that has started waits for the first user to connect to the stage, in seconds. Defaults to one hour."`
 	}
 	createBody struct {
-		Title       string           `json:"title" minLength:"1" maxLength:"480" example:"What the tide leaves behind" doc:"1 to 120 characters."`
-		Description string           `json:"description,omitempty" maxLength:"8000" example:"A walk along the shore, and who lives there." doc:"At most 2,000 characters. Line breaks are allowed."`
-		Rules       string           `json:"rules,omitempty" maxLength:"16000" example:"One at a time." doc:"At most 4,000 characters. Line breaks are allowed."`
-		Mode        room.Mode        `json:"mode,omitempty" enum:"discussion,qa,lecture,rotation" example:"discussion" doc:"The policy preset. Defaults to discussion."`
-		Tags        []string         `json:"tags,omitempty" nullable:"false" maxItems:"8" example:"[\"sea\"]" doc:"Up to 8, of 1 to 32 characters each."`
-		Language    string           `json:"language,omitempty" maxLength:"35" example:"en" doc:"A language tag (RFC 5646)."`
-		StartsAt    *time.Time       `json:"startsAt,omitempty" example:"2099-12-24T18:00:00Z" doc:"The scheduled start time. If omitted, the room goes live immediately."`
-		Repeat      *repeatBody      `json:"repeat,omitempty" doc:"Makes the room recurring. Requires startsAt."`
-		Askers      []rotunda.UserID `json:"askers,omitempty" nullable:"false" maxItems:"200" example:"[\"g_7h2k9m4p\"]" doc:"The users who may ask to speak when policy.requests is list."`
-		Policy      *policyBody      `json:"policy,omitempty" doc:"Overrides for the mode's default policy."`
-		Regions     []rotunda.Region `json:"regions,omitempty" nullable:"false" maxItems:"16" doc:"Restricts the room's audio and content to these regions. The list must include this node's region and cannot be changed later. If omitted, the room is unrestricted."`
-		Hitless     room.Hitless     `json:"hitless,omitempty" enum:"program,off" doc:"Redundancy between nodes. program sends audio over two paths, so a node failure causes no audible gap. off uses one path and half the traffic. Cannot be changed later. If omitted, each node uses its own configuration." example:"off"`
-		Visibility  room.Visibility  `json:"visibility,omitempty" enum:"public,unlisted,private" example:"public" doc:"Public rooms are listed. Unlisted rooms are open to everyone who has the link. Private rooms are visible only to admitted users. Defaults to the rooms.visibility setting."`
-		Admission   *AdmissionFields `json:"admission,omitempty" doc:"Who may enter a private room, besides holders of a token for it."`
-		External    string           `json:"externalId,omitempty" maxLength:"512" example:"lesson-42" doc:"Your own ID for the room, at most 128 characters. It appears in the room, its events and room lists, and you can filter lists by it. Everyone who can see the room can read it."`
+		Title       string            `json:"title" minLength:"1" maxLength:"480" example:"What the tide leaves behind" doc:"1 to 120 characters."`
+		Description string            `json:"description,omitempty" maxLength:"8000" example:"A walk along the shore, and who lives there." doc:"At most 2,000 characters. Line breaks are allowed."`
+		Rules       string            `json:"rules,omitempty" maxLength:"16000" example:"One at a time." doc:"At most 4,000 characters. Line breaks are allowed."`
+		Mode        room.Mode         `json:"mode,omitempty" enum:"discussion,qa,lecture,rotation" example:"discussion" doc:"The policy preset. Defaults to discussion."`
+		Tags        []string          `json:"tags,omitempty" nullable:"false" maxItems:"8" example:"[\"sea\"]" doc:"Up to 8, of 1 to 32 characters each."`
+		Language    string            `json:"language,omitempty" maxLength:"35" example:"en" doc:"A language tag (RFC 5646)."`
+		StartsAt    *time.Time        `json:"startsAt,omitempty" example:"2099-12-24T18:00:00Z" doc:"The scheduled start time. If omitted, the room goes live immediately."`
+		Repeat      *repeatBody       `json:"repeat,omitempty" doc:"Makes the room recurring. Requires startsAt."`
+		Askers      []rotunda.UserID  `json:"askers,omitempty" nullable:"false" maxItems:"200" example:"[\"g_7h2k9m4p\"]" doc:"The users who may ask to speak when policy.requests is list."`
+		Policy      *policyBody       `json:"policy,omitempty" doc:"Overrides for the mode's default policy."`
+		Regions     []rotunda.Region  `json:"regions,omitempty" nullable:"false" maxItems:"16" doc:"Restricts the room's audio and content to these regions. The list must include this node's region and cannot be changed later. If omitted, the room is unrestricted."`
+		Hitless     room.Hitless      `json:"hitless,omitempty" enum:"program,off" doc:"Redundancy between nodes. program sends audio over two paths, so a node failure causes no audible gap. off uses one path and half the traffic. Cannot be changed later. If omitted, each node uses its own configuration." example:"off"`
+		Visibility  room.Visibility   `json:"visibility,omitempty" enum:"public,unlisted,private" example:"public" doc:"Public rooms are listed. Unlisted rooms are open to everyone who has the link. Private rooms are visible only to admitted users. Defaults to the rooms.visibility setting."`
+		Admission   *AdmissionFields  `json:"admission,omitempty" doc:"Who may enter a private room, besides holders of a token for it."`
+		External    string            `json:"externalId,omitempty" maxLength:"512" example:"lesson-42" doc:"Your own ID for the room, at most 128 characters. It appears in the room, its events and room lists, and you can filter lists by it. Everyone who can see the room can read it."`
+		Host        *assignedHostBody `json:"host,omitempty" doc:"The room's host, if that is not the caller. Requires the scope room:assign-host. The caller does not join the room."`
+		Record      bool              `json:"record,omitempty" example:"false" doc:"Switches recording on, in every occurrence of a recurring room. The host owns the recording. This counts as the host's consent only if the host is the caller, and only for the first occurrence."`
+		Attendance  bool              `json:"attendance,omitempty" example:"false" doc:"Keeps track of which signed-in users listen, and for how long. See getAttendance. Cannot be changed later."`
 	}
 	editBody struct {
 		Title       *string           `json:"title,omitempty" minLength:"1" maxLength:"480" example:"What the tide brings back" doc:"1 to 120 characters."`
@@ -149,10 +152,10 @@ func (a *API) registerRooms() {
 	a.registerSeries()
 	register(a, operation{
 		id: "createRoom", method: http.MethodPost, path: "/v1/rooms", tag: tag, summary: "Create a room",
-		about: "The room goes live immediately unless startsAt is set. The caller becomes its host, on stage and muted. If the " +
-			"operator restricts room creation, the token needs the room:create scope.",
+		about: "The room goes live immediately unless startsAt is set. The caller becomes its host, on stage and muted, unless " +
+			"host names another user. If the operator restricts room creation, the token needs the scope room:create or room:assign-host.",
 		status: http.StatusCreated, user: true, rate: a.limits.rooms,
-		errors: []int{http.StatusForbidden, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
+		errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
 	}, a.createRoom)
 	register(a, operation{
 		id: "getRoom", method: http.MethodGet, path: one, tag: tag, summary: "Get a room",
@@ -217,22 +220,36 @@ func (a *API) createRoom(ctx context.Context, in *bodyOf[createBody]) (*createAn
 	if err != nil {
 		return nil, err
 	}
-	if a.cfg.Creator != CreatorEveryone && !c.Create {
+	if a.cfg.Creator != CreatorEveryone && !c.Create && !c.AssignHost {
 		return nil, errCreator
 	}
 	visibility, err := a.visibilityFor(b.Visibility)
 	if err != nil {
 		return nil, err
 	}
+	host, err := a.assignedHost(c, b.Host)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.recordable(); err != nil && b.Record {
+		return nil, err
+	}
+	if b.Attendance && (a.cfg.Attendance == nil || !a.cfg.Attendance.Supported()) {
+		return nil, errAttendanceUpgrading
+	}
 	id, s, err := a.cfg.Control.Create(ctx, actor, room.Create{
 		Title: b.Title, Description: b.Description, Rules: b.Rules, Mode: b.Mode, Tags: b.Tags, Language: b.Language,
 		StartsAt: b.StartsAt, Askers: b.Askers, Policy: b.Policy.edit(), Node: a.cfg.Self.ID, Fence: slices.Sorted(slices.Values(b.Regions)), Hitless: b.Hitless, External: b.External,
-		Admission: b.Admission.command(&visibility), Repeat: b.Repeat.command(),
+		Admission: b.Admission.command(&visibility), Repeat: b.Repeat.command(), Host: host, Record: b.Record, Attendance: b.Attendance,
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &createAnswer{Location: "/v1/rooms/" + string(id), ETag: etag(s.Seq), Body: a.roomBody(s, room.Reader{User: readerOf(c, s)})}, nil
+	reader := room.Reader{User: readerOf(c, s)}
+	if host.User != "" {
+		reader.User = room.ManagerReader
+	}
+	return &createAnswer{Location: "/v1/rooms/" + string(id), ETag: etag(s.Seq), Body: a.roomBody(s, reader)}, nil
 }
 
 func (a *API) getRoom(ctx context.Context, in *getCall) (*getAnswer, error) {

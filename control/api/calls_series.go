@@ -78,7 +78,7 @@ func (a *API) getNextOccurrence(ctx context.Context, in *roomCall) (*bodyOf[next
 func (a *API) revealsOccurrence(ctx context.Context, from, next *room.State) bool {
 	c, _ := ctx.Value(claimsKey{}).(token.Claims)
 	switch {
-	case c.Operator, c.User == next.Host && c.For(next.ID) == nil:
+	case c.Administers(from.ID), c.User == next.Host && c.For(next.ID) == nil:
 		return true
 	case next.ID.Private():
 		v := room.Visitor{Key: VisitorOf(ctx).Key}

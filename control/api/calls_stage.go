@@ -226,7 +226,7 @@ func (a *API) getLog(ctx context.Context, in *logCall) (*pageOf[logBody], error)
 		}
 		for _, e := range events {
 			if after = e.Seq; !c.Operator {
-				e = e.For(s, c.User)
+				e = e.For(s, readerOf(c, s))
 			}
 			if e.Type == room.EventWithheld {
 				continue

@@ -65,7 +65,7 @@ func personal(s *room.State, u rotunda.UserID) bool {
 	if s == nil || u == "" {
 		return false
 	}
-	if s.Role(u).Rank() >= rotunda.Cohost.Rank() || s.Warned(u).Count > 0 {
+	if s.Moderates(u) || s.Warned(u).Count > 0 {
 		return true
 	}
 	if removal, _ := s.Removed(u); removal.Reason != "" {

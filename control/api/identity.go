@@ -107,6 +107,9 @@ func (a *API) actor(ctx context.Context, c token.Claims, id rotunda.RoomID) (roo
 // readerOf is as whom the holder of a token reads the room: themselves, or nobody in particular where the token is for
 // another room, or for less than they are in this one. A token's role is a maximum for reading too.
 func readerOf(c token.Claims, s *room.State) rotunda.UserID {
+	if c.Manages(s.ID) {
+		return room.ManagerReader
+	}
 	chair := rotunda.Cohost.Rank()
 	if c.For(s.ID) != nil || c.Role != rotunda.NoRole && c.Role.Rank() < chair && s.Role(c.User).Rank() >= chair {
 		return ""
@@ -114,6 +117,6 @@ func readerOf(c token.Claims, s *room.State) rotunda.UserID {
 	return c.User
 }
 
-// operatorActor is an operator, or who acts for the room (token.ScopeManage), as one who acts in it: the mesh itself. Only the few
+// operatorActor is the actor of an operator: the mesh itself. Only the few
 // commands that they have use it (operation.operator), and all of them restrict or end.
 func operatorActor() room.Actor { return room.Actor{System: true} }

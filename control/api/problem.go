@@ -12,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/attendance"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
 	"rotunda/control/delivery"
@@ -152,6 +153,7 @@ var rules = []rule{
 	{err: oidc.ErrRefused, status: 403, slug: "sign-in-refused", title: "Sign-in failed; start again"},
 	{err: errRecording, status: 403, slug: "recording-off", title: "Recording is disabled"},
 	{err: errUpgrading, status: 503, slug: "upgrading", title: "Private rooms are available once every node of the mesh is upgraded", retry: 5 * time.Second},
+	{err: errAttendanceUpgrading, status: 503, slug: "upgrading", title: "Attendance is available once every node of the mesh is upgraded", retry: 5 * time.Second},
 	{err: errWebhooks, status: 403, slug: "webhooks-off", title: "Webhooks are disabled on this node"},
 	{err: push.ErrDisabled, status: 403, slug: "push-off", title: "Push notifications are disabled"},
 	{err: errPictures, status: 403, slug: "pictures-off", title: "Avatars are disabled"},
@@ -170,6 +172,8 @@ var rules = []rule{
 	{err: webhook.ErrConfigured, status: 409, slug: "configured", title: "This resource is managed in the configuration file", tell: true},
 	{err: errUnfinished, status: 409, slug: "not-over", title: "The recording is available after the room ends"},
 	{err: errNothingKept, status: 404, slug: "nothing-kept", title: "No audio is available for this room", tell: true},
+	{err: attendance.ErrNotOver, status: 409, slug: "not-over", title: "The attendance report is available after the room ends"},
+	{err: attendance.ErrNotKept, status: 404, slug: "no-attendance", title: "This room has no attendance report", tell: true},
 	{err: control.ErrNoFence, status: 403, slug: "fence-off", title: "This node has no region key and cannot restrict rooms to regions"},
 	{err: errOutside, status: 503, slug: "elsewhere", title: "This room is restricted to other regions; use a node there"},
 	{err: errNoPath, status: 404, slug: "not-found", title: "Not found"},

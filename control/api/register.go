@@ -34,7 +34,7 @@ type operation struct {
 	addressed bool                      // no token; its own rate counts, per address
 	only      bool                      // needs an operator's token; and user
 	check     func() error              // of a command: why it cannot be given here, nil: it can
-	operator  bool                      // of a command: whoever runs the mesh or the room may give it too, whatever they are in the room
+	operator  bool                      // of a command: an operator may give it too, regardless of their role in the room
 	bodyMax   int                       // longest body; 0: bodyMax
 	rate      *buckets                  // besides the rates of all calls: per user, or per address where no token is needed
 	more      map[string]*huma.Response // answers besides the refusals, by status, where they are not what handle returns
@@ -175,14 +175,12 @@ func command[I any](a *API, op operation, decode func(*I) (id string, cmd room.C
 		}
 		name, cmd := decode(in)
 		id := rotunda.RoomID(name)
-		actor, _, err := a.actor(ctx, claimsOf(ctx), id)
+		actor, s, err := a.actor(ctx, claimsOf(ctx), id)
 		if err != nil {
 			return nil, err
 		}
-		if op.operator && claimsOf(ctx).Administers(id) {
-			actor = operatorActor()
-		}
-		s, err := a.cfg.Control.Do(ctx, id, actor, cmd)
+		actor = commandActor(claimsOf(ctx), s, actor, cmd, op.operator)
+		s, err = a.cfg.Control.Do(ctx, id, actor, cmd)
 		if actor.System {
 			err = a.audited(ctx, commandEntry(op.id, id, cmd), err)
 		}
@@ -222,6 +220,7 @@ func (a *API) routes() {
 	a.registerPeople()
 	a.registerStage()
 	a.registerRecording()
+	a.registerAttendance()
 	a.registerProfiles()
 	a.registerReports()
 	a.registerOperator()

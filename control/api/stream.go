@@ -47,6 +47,7 @@ type seat struct {
 	name    string
 	claims  token.Claims // zero: of a reader without a token
 	visitor room.Visitor // set before the stream begins
+	hidden  bool         // the reader is not shown in the room; set before the stream begins
 	end     func()       // guarded by seats.mu once the stream has begun; returns at once
 	ended   bool         // guarded by seats.mu
 	stream  stream       // guarded by seats.mu; zero until it has begun
@@ -150,6 +151,7 @@ func (a *API) stream(w http.ResponseWriter, r *http.Request, in *eventsCall, who
 		end()
 		return err
 	}
+	place.hidden = hidden(who, s)
 	streamHeaders(w.Header())
 	if in.Brief && r.Method != http.MethodHead {
 		defer end()
@@ -181,7 +183,7 @@ func (a *API) streamAlone(ctx context.Context, w http.ResponseWriter, place *sea
 	who, end := place.claims, place.end
 	f := a.feeds.use(id)
 	defer a.feeds.leave(id, f)
-	if a.cfg.Presence != nil && who.User != "" { // before the reader hears anything: from then on they are there
+	if a.cfg.Presence != nil && who.User != "" && !place.hidden { // before the reader hears anything: from then on they are there
 		defer a.cfg.Presence.Attend(id, a.attendee(who))()
 	}
 	o := newOutlet(w, end)
@@ -218,7 +220,7 @@ func (a *API) mayFollow(s *room.State, who token.Claims) error {
 	if !s.Erased.At.IsZero() {
 		return errErased
 	}
-	if who.User == "" {
+	if who.User == "" || who.Manages(s.ID) {
 		return nil
 	}
 	if err := who.For(s.ID); err != nil {
@@ -288,7 +290,7 @@ func (a *API) news(f *feed, c control.Change, who token.Claims, stay *string) (b
 		b = slices.Concat(b, encodeStay(pass))
 	}
 	out := c.Event.Type == room.EventRemoved && c.Event.User == who.User
-	return b, who.User != "" && (out || c.State.Banned(who.User)), nil
+	return b, who.User != "" && !who.Manages(c.State.ID) && (out || c.State.Banned(who.User)), nil
 }
 
 // stays is what lets u into a locked room again at another node; "" for who was not in when it was locked.

@@ -51,7 +51,7 @@ func (a *API) streamGrouped(ctx context.Context, w http.ResponseWriter, q *http.
 // returned function undoes both, and releases the reader, its stream slot and its group.
 func (a *API) startReader(g *group, r *reader, slot *seat) (cleanup func()) {
 	gone := func() {}
-	if p := a.cfg.Presence; p != nil && r.claims.User != "" { // mark the user present before the first event is sent
+	if p := a.cfg.Presence; p != nil && r.claims.User != "" && !slot.hidden { // mark the user present before the first event is sent
 		gone = p.Attend(g.id, a.attendee(r.claims))
 	}
 	renewal := a.renew(r, r.claims)

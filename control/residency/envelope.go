@@ -26,6 +26,7 @@ const (
 	Snapshot Kind = 's' // of a room's state; its place is the sequence number
 	Summary  Kind = 'd' // of a room in the directory; its place is 0
 	Fact     Kind = 'f' // a decision without the log; its place is 0
+	Row      Kind = 'r' // a row of the room's table; its place is 0
 )
 
 // An envelope. Integers are big-endian.

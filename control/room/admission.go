@@ -138,7 +138,7 @@ type ViewAdmission struct {
 // viewAdmission adds the visibility to v. For the host and co-hosts of a private room, it also adds who may enter.
 func (s *State) viewAdmission(v *View, u rotunda.UserID) {
 	v.Visibility = s.Visibility()
-	if a := s.Admission; s.ID.Private() && s.Role(u).Rank() >= rotunda.Cohost.Rank() {
+	if a := s.Admission; s.ID.Private() && s.Moderates(u) {
 		v.Admission = &ViewAdmission{SignedIn: a.SignedIn, Members: append([]rotunda.UserID{}, a.Members...), Link: a.Link}
 	}
 }

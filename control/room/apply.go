@@ -48,6 +48,8 @@ func (s *State) Apply(e Event) {
 		s.backstageUntil = e.Until
 	case EventHandoffRequested, EventHandoffAccepted, EventHandoffDeclined, EventHandoffsBlocked, EventHandedOff:
 		s.applyHandoff(e)
+	case EventAttendanceReady:
+		s.Attendance.Ready = true
 	case EventReported:
 		s.applyReported(e)
 	case EventPinProposed, EventPinned:
@@ -144,6 +146,9 @@ func (s *State) applyCreated(e Event) {
 	}
 	s.Fence, s.Hitless, s.External = e.Fence, e.Hitless, e.External
 	replace(&s.Admission, e.Admission)
+	if s.Setup = e.Setup; e.Setup.Attendance {
+		s.Attendance.Owner = e.User
+	}
 	s.RulesVersion = 1
 	s.enter(e, rotunda.Host)
 }

@@ -21,6 +21,8 @@ type Actor struct {
 	Bot bool `json:",omitempty"`
 	// System is the node itself, on nobody's behalf; User is empty then.
 	System bool
+	// Manager is set, together with System, for the room's back end. See [Manager].
+	Manager bool `json:",omitempty"`
 }
 
 // Command is something that a person or a node wants done. The structs of this package are the only commands.
@@ -32,7 +34,7 @@ type Command interface {
 	decide(*draft) error
 }
 
-// Create makes a room, live at once or, with StartsAt, scheduled; the actor becomes its host, on stage and muted.
+// Create makes a room, live at once or, with StartsAt, scheduled; the actor or Host becomes its host, on stage and muted.
 type Create struct {
 	Title       string
 	Description string
@@ -49,6 +51,9 @@ type Create struct {
 	External    string         // what a back end calls the room; for ever, too
 	Admission   SetAdmission   // the zero value makes a public room
 	Repeat      SetRepeat      // the zero value makes a room that does not repeat
+	Host        AssignedHost   // the zero value makes the actor the host
+	Record      bool           // switch recording on
+	Attendance  bool           // keep attendance
 
 	inherited *inheritance // set by State.NextOccurrence
 }

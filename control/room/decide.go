@@ -88,7 +88,7 @@ func (d *draft) admit(cmd Command) error {
 // settled commands make sense in a room that is over: most of them are carried out by its end already.
 func settled(cmd Command) bool {
 	switch cmd.(type) {
-	case End, Erase, CompleteOccurrence, SetAdmission, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecording, DeleteRecording, EditRecording, AddRecordingCopy, MarkRecordingReady, WithdrawConsent, AddWithdrawalKey, Speaking:
+	case End, Erase, CompleteOccurrence, SetAdmission, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecording, DeleteRecording, EditRecording, AddRecordingCopy, MarkRecordingReady, MarkAttendanceReady, WithdrawConsent, AddWithdrawalKey, Speaking:
 		return true
 	}
 	return false
@@ -182,16 +182,23 @@ func (c Create) decide(d *draft) error {
 	if c.inherited != nil {
 		details.Policy, admission = c.inherited.policy, c.inherited.admission
 	}
+	host, err := c.assignHost(d)
+	if err != nil {
+		return err
+	}
 	created := Event{
-		Type: EventCreated, User: d.actor.User, Name: sanitize.Name(d.actor.Name), SSRC: d.ssrc(d.actor.User), Role: rotunda.Host,
-		Node: c.Node, Epoch: 1, Details: &details, Fence: c.Fence, Hitless: c.Hitless, External: external,
+		Type: EventCreated, User: host.User, Name: sanitize.Name(host.Name), SSRC: d.ssrc(host.User), Role: rotunda.Host,
+		Node: c.Node, Epoch: 1, Details: &details, Fence: c.Fence, Hitless: c.Hitless, External: external, Setup: c.setup(),
 	}
 	if admission.Creator != "" { // a public room's event stays as older versions know it
 		created.Admission = &admission
 	}
 	d.emit(created)
 	d.rotate("")
-	return c.joinSeries(d)
+	if err := c.joinSeries(d); err != nil {
+		return err
+	}
+	return c.startRecording(d)
 }
 
 // at is a time as the log keeps it: UTC, whole seconds; zero for nil.

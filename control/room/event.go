@@ -11,7 +11,7 @@ type EventType string
 
 // The event types. A node may meet others, written by a newer version: Apply counts them and changes nothing else.
 const (
-	EventCreated   EventType = "created"        // Details, User = host, Name, SSRC, Node = home, Fence, Hitless, External, Admission
+	EventCreated   EventType = "created"        // Details, User = host, Name, SSRC, Node = home, Fence, Hitless, External, Admission, Setup
 	EventStarted   EventType = "started"        //
 	EventEnded     EventType = "ended"          // Reason, Totals, Count as of EventSpoke
 	EventErased    EventType = "erased"         // Note ("record": the moderation record stays)
@@ -83,6 +83,8 @@ const (
 	EventRecordRefused    EventType = "recording_refused"   // User
 	EventRecordKey        EventType = "recording_key_added" // User, Note = hash of a withdrawal key
 
+	EventAttendanceReady EventType = "attendance_ready" //
+
 	EventRotationStarted EventType = "rotation_started" // Turn, Warn
 	EventRotationStopped EventType = "rotation_stopped" //
 	EventTurn            EventType = "turn"             // User, Name, SSRC, Until
@@ -101,7 +103,7 @@ func EventTypes() []EventType {
 		EventSucceeded, EventMuted, EventUnmuted, EventMutedAll, EventWarned, EventRemoved, EventSettled, EventUnbanned, EventReported,
 		EventPublished, EventUnpublished, EventHomed, EventStandby, EventPresent, EventAbsent, EventGone, EventHeld, EventSpoke,
 		EventBotConnected, EventBotDisconnected,
-		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordReady, EventRecordAgreed, EventRecordRefused, EventRecordKey, EventRotationStarted, EventRotationStopped, EventTurn, EventTurnWarned,
+		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordReady, EventRecordAgreed, EventRecordRefused, EventRecordKey, EventAttendanceReady, EventRotationStarted, EventRotationStopped, EventTurn, EventTurnWarned,
 		EventTurnExtended, EventTurnEnded,
 	}
 }
@@ -153,6 +155,7 @@ type Event struct {
 
 	Admission *Admission `json:"admission,omitempty"`
 	Series    *Series    `json:"series,omitempty"`
+	Setup     Setup      `json:"setup,omitzero"`
 	// Owner is the recording's owner. Older nodes do not know the field, so they make no snapshot that would lose it.
 	Owner rotunda.UserID `json:"owner,omitempty"`
 }
@@ -188,7 +191,7 @@ const EventWithheld EventType = "withheld"
 func (e Event) For(s *State, u rotunda.UserID) Event {
 	e.Series = nil // its seed is secret
 	to := e.Audience()
-	if u != "" && to != ForOperator && (u == e.User || u == e.By || s.Role(u).Rank() >= rotunda.Cohost.Rank()) {
+	if u != "" && to != ForOperator && (u == e.User || u == e.By || s.Moderates(u)) {
 		return e
 	}
 	if to != ForAll {

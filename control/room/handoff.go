@@ -263,7 +263,7 @@ func (s *State) viewHandoffs(v *View, u rotunda.UserID) {
 	if s.handoffs.To != "" {
 		v.Handoff = &ViewHandoff{Room: s.handoffs.To}
 	}
-	if s.Phase != Live || s.Role(u).Rank() < rotunda.Cohost.Rank() {
+	if s.Phase != Live || !s.Moderates(u) {
 		return
 	}
 	for _, h := range s.handoffs.Requests {

@@ -21,7 +21,7 @@ const ByLink = "link"
 // SpeakerLink is the room's link for speakers: whoever has its key is invited by whoever made it. There is at most one, and
 // a new one takes the old one's place. The room remembers no key, only what proves one.
 type SpeakerLink struct {
-	By    rotunda.UserID
+	By    rotunda.UserID // empty: a manager
 	At    time.Time
 	Proof string // empty: there is none
 }
@@ -75,7 +75,7 @@ func (c TakeLink) decide(d *draft) error {
 		return fmt.Errorf("the token is limited to the role listener: %w", ErrForbidden)
 	case !matchesHash(c.Key, d.Link.Proof):
 		return fmt.Errorf("no such link: %w", ErrForbidden)
-	case d.Role(maker).Rank() < rotunda.Cohost.Rank(): // what they gave away ends with what they may give
+	case maker != "" && d.Role(maker).Rank() < rotunda.Cohost.Rank(): // what they gave away ends with what they may give
 		return fmt.Errorf("the link's creator is no longer allowed to invite speakers: %w", ErrForbidden)
 	}
 	by, before := d.actor, len(d.events)

@@ -6,8 +6,8 @@ import (
 	"rotunda"
 )
 
-// RecordingOwner returns the user who first started the recording, and their name at that time. If nothing was recorded, or the
-// room was compacted by a version that did not store the owner, it returns the host.
+// RecordingOwner returns the user who was host when the recording first started, and their name at that time. If nothing was
+// recorded, or the room was compacted by a version that did not store the owner, it returns the host.
 func (s *State) RecordingOwner() (rotunda.UserID, string) {
 	if s.Recording.Owner == "" {
 		return s.Host, s.stage[s.Host].Name

@@ -33,7 +33,7 @@ type Permission struct {
 // The one table of who may do what. Notes are conditions on the state or the argument, which Decide checks besides.
 var permissions = []Permission{
 	//  command      listener speaker cohost host  system  note
-	{"create", Any, Any, Any, Any, Never, "the creator becomes host"},
+	{"create", Any, Any, Any, Any, Never, "the creator becomes host, unless a back end names one"},
 	{"start", Never, Never, Never, Any, Any, "while scheduled"},
 	{"end", Never, Never, Never, Any, Any, "for good"},
 	{"backstage_open", Never, Any, Any, Any, Never, "while scheduled"},
@@ -80,6 +80,7 @@ var permissions = []Permission{
 	{"record_drop", Owner, Owner, Owner, Owner, Any, "after the end"},
 	{"record_agree", Own, Own, Own, Own, Never, "to be recorded; adds withdrawal keys, also after the end"},
 	{"record_refuse", Own, Own, Own, Own, Any, "also deletes audio that was already recorded; also after the end"},
+	{"attendance_ready", Never, Never, Never, Never, Any, "announces the attendance report, after the end"},
 	{"rotate", Never, Never, Any, Any, Never, "while live"},
 	{"rotation_next", Never, Never, Any, Any, Never, "ends the present turn"},
 	{"rotation_extend", Never, Never, Any, Any, Never, "the present turn"},
@@ -125,6 +126,9 @@ func right(command string, role rotunda.Role, system bool) Right {
 
 // effective is the role that counts for a: what the room gave, limited by what the token allows.
 func (s *State) effective(a Actor) rotunda.Role {
+	if a.Manager {
+		return rotunda.Host
+	}
 	r := s.Role(a.User)
 	if a.Role != rotunda.NoRole && a.Role.Rank() < r.Rank() {
 		return a.Role
@@ -134,6 +138,9 @@ func (s *State) effective(a Actor) rotunda.Role {
 
 // allowed asks the table whether a may give cmd in this state.
 func (s *State) allowed(a Actor, cmd Command) bool {
+	if a.Manager {
+		return Manageable(cmd)
+	}
 	role, target := s.effective(a), cmd.subject(s, a)
 	switch right(cmd.Name(), role, a.System) {
 	case Any:

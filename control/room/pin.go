@@ -96,10 +96,11 @@ func (c ProposePin) decide(d *draft) error {
 		return err
 	}
 	shown, waiting := d.Pins()
-	if slices.ContainsFunc(append(shown, waiting...), func(p Pin) bool { return p.URL == link && p.User == d.actor.User }) {
+	user, name := d.author()
+	if slices.ContainsFunc(append(shown, waiting...), func(p Pin) bool { return p.URL == link && p.User == user }) {
 		return nil
 	}
-	e := Event{Type: EventPinProposed, Pin: PinID(fmt.Sprintf("p%d", d.pinned+1)), User: d.actor.User, Name: sanitize.Name(d.actor.Name), URL: link, Note: note}
+	e := Event{Type: EventPinProposed, Pin: PinID(fmt.Sprintf("p%d", d.pinned+1)), User: user, Name: sanitize.Name(name), URL: link, Note: note}
 	if d.effective(d.actor).Rank() >= rotunda.Cohost.Rank() {
 		e.Type = EventPinned
 		if len(shown) >= PinsMax {

@@ -32,7 +32,7 @@ func (s *State) listed(r Reader) int {
 	switch {
 	case !r.Brief:
 		return ListedMax
-	case r.User != "" && s.Role(r.User).Rank() >= rotunda.Cohost.Rank():
+	case s.Moderates(r.User):
 		return listedForHosts
 	}
 	return listedOthers

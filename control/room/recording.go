@@ -49,7 +49,7 @@ type Consent struct {
 	Name        string    `json:"name,omitempty"` // the user's display name when they consented
 }
 
-// Record starts recording all users who consent. It also counts as the actor's consent.
+// Record starts recording all users who consent. It also counts as the actor's consent, unless the actor is a manager.
 type Record struct{}
 
 // StopRecording stops recording. Audio that was already recorded is kept.
@@ -102,6 +102,9 @@ func (Record) decide(d *draft) error {
 	if !d.Recording.On {
 		owner, _ := d.RecordingOwner()
 		d.emit(Event{Type: EventRecording, Owner: owner})
+	}
+	if d.actor.Manager {
+		return nil
 	}
 	return GiveConsent{}.decide(d)
 }

@@ -41,6 +41,7 @@ var eventDocs = []struct {
 		{EventLocked, "The room was locked. New users cannot join, but those already in it can reconnect."},
 		{EventUnlocked, "The room was unlocked."},
 		{EventSeries, "The schedule of a recurring room was set or stopped, or its next occurrence was created."},
+		{EventAttendanceReady, "The attendance report of an ended room can be read at `GET /v1/rooms/{room}/attendance`."},
 		{EventAdmission, "The rules for who may enter the room changed."},
 	}},
 	{"Backstage", []eventDoc{

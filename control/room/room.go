@@ -99,6 +99,8 @@ type State struct {
 	Erased       Erased // zero: nothing was
 	Recording    Recording
 	Series       Series
+	Setup        Setup
+	Attendance   Attendance
 
 	stage     map[rotunda.UserID]Participant
 	queue     speakerQueue

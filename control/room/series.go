@@ -81,7 +81,7 @@ func (c SetRepeat) decide(d *draft) error {
 			d.emit(Event{Type: EventSeries, Series: &Series{Seed: was.Seed, Burst: was.Burst}})
 		}
 		return nil
-	case d.actor.System:
+	case d.actor.System && !d.actor.Manager:
 		return fmt.Errorf("a node can only stop a series: %w", ErrForbidden)
 	case d.Details.StartsAt.IsZero():
 		return fmt.Errorf("startsAt: %w: required for a recurring room", ErrInvalid)
@@ -95,7 +95,7 @@ func (c SetRepeat) decide(d *draft) error {
 	if old := was.Repeat; r.Rule == old.Rule && r.TimeZone == old.TimeZone && r.LocalTime == old.LocalTime {
 		return nil
 	}
-	r.Host, r.Since = d.actor.User, d.now
+	r.Host, r.Since = cmp.Or(d.actor.User, was.Repeat.Host, d.Host), d.now // a manager does not change the owner
 	d.emit(Event{Type: EventSeries, Series: &Series{Seed: cmp.Or(was.Seed, c.Seed), Repeat: r, Burst: was.Burst}})
 	return nil
 }
@@ -139,13 +139,14 @@ func (s *State) NextOccurrence(now time.Time) (host Actor, cmd Create, ok bool, 
 	return host, Create{
 		Title: d.Title, Description: d.Description, Rules: d.Rules, Mode: d.Mode, Tags: d.Tags, Language: d.Language, StartsAt: &start,
 		Askers: d.Askers, Fence: s.Fence, Hitless: s.Hitless, External: s.External, Admission: SetAdmission{Visibility: new(s.Visibility())},
-		inherited: &inheritance{series: series, policy: d.Policy, admission: own.Admission, bans: s.inheritedBans()},
+		Record: s.Setup.Record, inherited: &inheritance{series: series, setup: s.Setup, policy: d.Policy, admission: own.Admission, bans: s.inheritedBans()},
 	}, true, nil
 }
 
 // inheritance is the state that an occurrence takes from the previous one and that users cannot pass to Create.
 type inheritance struct {
 	series    Series
+	setup     Setup
 	policy    Policy
 	admission Admission
 	bans      []Event

@@ -137,7 +137,7 @@ func (s *State) awayFrom() time.Time {
 		return later(p.Away, s.StartedAt)
 	}
 	wait := ArriveMax
-	if _, ok := s.heir(); !ok && s.HostSince.Equal(s.CreatedAt) {
+	if _, ok := s.heir(); (!ok || s.Setup.AssignedHost) && s.HostSince.Equal(s.CreatedAt) {
 		wait = max(wait, s.Details.Policy.ArriveMax.Duration())
 	}
 	return later(s.HostSince, s.StartedAt).Add(wait)

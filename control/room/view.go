@@ -61,6 +61,7 @@ type View struct {
 
 	Bots map[rotunda.UserID]ViewBot `json:"bots,omitempty" doc:"The connected bots, by user ID, including those that only listen."`
 
+	Attendance      *ViewAttendance                   `json:"attendance,omitempty" doc:"Set if the room keeps track of which signed-in users listen, and for how long. Clients must tell their users."`
 	Backstage       *ViewBackstage                    `json:"backstage,omitempty" doc:"Set while the users on the stage of a scheduled room can hear each other."`
 	Handoff         *ViewHandoff                      `json:"handoff,omitempty" doc:"Set if the host ended the room and sent its listeners to another room."`
 	HandoffRequests map[rotunda.UserID]HandoffRequest `json:"handoffRequests,omitempty" doc:"Recent requests to send listeners to this room, by user ID. Only the host and co-hosts see this."`
@@ -110,7 +111,7 @@ type ViewRecording struct {
 	Ready  bool             `json:"ready,omitempty" doc:"Whether the event recording_ready has occurred." example:"true"`
 	Agreed []rotunda.UserID `json:"agreed" nullable:"false" doc:"The users who consented to be recorded. No one else is recorded." example:"[\"g_7h2k9m4p\"]"`
 
-	Owner     rotunda.UserID `json:"owner" doc:"The user who started the recording. Only they can edit, publish and delete it." example:"g_7h2k9m4p"`
+	Owner     rotunda.UserID `json:"owner" doc:"The user who was host when recording first started. Only they and the room's back end can edit, publish and delete the recording." example:"g_7h2k9m4p"`
 	OwnerName string         `json:"ownerName,omitempty" doc:"The owner's name at that time." example:"Ada"`
 }
 
@@ -212,6 +213,7 @@ func (s *State) ViewAs(r Reader) View {
 	s.viewAdmission(&v, u)
 	s.viewHandoffs(&v, u)
 	s.viewBackstage(&v)
+	s.viewAttendance(&v)
 	s.viewBots(&v)
 	return v
 }
@@ -220,7 +222,7 @@ func (s *State) ViewAs(r Reader) View {
 func (s *State) viewMore(v *View, u rotunda.UserID) {
 	v.ErasedAt = unlessZero(s.Erased.At)
 	v.Cancelled, v.Repeat, v.Series = s.Cancelled(), s.Series.Repeat, s.Series.ID()
-	if s.Phase == Ended && u == s.Host {
+	if s.Phase == Ended && (u == s.Host || u == ManagerReader) {
 		v.Audience, v.Totals = slices.Clone(s.audience), s.viewTotals()
 	}
 	if r := s.Recording; !r.Since.IsZero() {
@@ -229,7 +231,7 @@ func (s *State) viewMore(v *View, u rotunda.UserID) {
 	}
 	v.Regions, v.Hitless, v.External = append([]rotunda.Region(nil), s.Fence...), s.Hitless, s.External
 	if r := s.Refreshed; !r.At.IsZero() {
-		v.Refreshed = &ViewRefresh{At: r.At, By: r.By, Joined: r.Joined}
+		v.Refreshed = &ViewRefresh{At: r.At, By: s.orHost(r.By), Joined: r.Joined}
 	}
 	if r := s.Rotation; r.Turn > 0 {
 		v.Rotation = &ViewRotation{
@@ -237,14 +239,14 @@ func (s *State) viewMore(v *View, u rotunda.UserID) {
 		}
 	}
 	if l := s.Link; l.Proof != "" {
-		v.SpeakerLink = &ViewLink{By: l.By, At: l.At}
+		v.SpeakerLink = &ViewLink{By: s.orHost(l.By), At: l.At}
 	}
 	for who, i := range s.invited {
 		if i.Open {
-			v.Invitations[who] = ViewInvitation{By: i.By, At: i.At}
+			v.Invitations[who] = ViewInvitation{By: s.orHost(i.By), At: i.At}
 		}
 	}
-	chairs := u != "" && s.Role(u).Rank() >= rotunda.Cohost.Rank()
+	chairs := s.Moderates(u)
 	for id, p := range s.pins {
 		if p.Approved || chairs || u != "" && u == p.User {
 			v.Pins[id] = ViewPin{URL: p.URL, Note: p.Note, User: p.User, Name: p.Name, At: p.At, Approved: p.Approved, Place: p.Place}
@@ -305,6 +307,8 @@ type Summary struct {
 	RecordingReady bool           `json:"recordingReady,omitempty" doc:"Whether the event recording_ready has occurred." example:"true"`
 	RecordingOwner rotunda.UserID `json:"recordingOwner,omitempty" doc:"The user who owns the recording, if that is not the host." example:"g_7h2k9m4p"`
 	Backstage      bool           `json:"backstage,omitempty" doc:"Whether the room is scheduled and its backstage is open." example:"true"`
+	// AttendancePending lets every node find the reports that are still to be announced.
+	AttendancePending bool `json:"attendancePending,omitempty" doc:"Whether the room has ended and the event attendance_ready has yet to occur." example:"true"`
 	// Regions are those that the room's audio and content stay in. Nodes elsewhere do not list it.
 	Regions []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"The regions that the room's audio and content are restricted to. Omitted if the room is unrestricted." example:"[\"eu-west\"]"`
 	// Faces and Queue are what a list shows of a live room besides. Logs of older versions have neither.
@@ -371,7 +375,7 @@ func (s *State) Summary() Summary {
 	if s.Phase == Live {
 		s.summarizeStage(&v)
 	}
-	v.Cancelled = s.Cancelled()
+	v.Cancelled, v.AttendancePending = s.Cancelled(), s.AwaitsAttendance()
 	s.summarizeSeries(&v)
 	return v
 }

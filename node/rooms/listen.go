@@ -60,6 +60,7 @@ func (rs *Rooms) joinStream(ctx context.Context, r *server) (*httpstream.Stream,
 	}
 	s := r.audience.plain.Player()
 	p := newPlayer("", "", s).admittedBy(ctx)
+	p.attendee, _ = ctx.Value(attendeeKey{}).(attendee)
 	if err := r.join(p); err != nil {
 		return nil, err
 	}

@@ -28,12 +28,13 @@ type programReceiver interface{ Hear(program bool) }
 
 // player is one session that receives audio.
 type player struct {
-	user    rotunda.UserID // empty for an anonymous listener, who receives the program
-	name    string         // from the token
-	visitor *room.Visitor  // how they entered a private room; nil in other rooms
-	session output
-	fanned  programReceiver // nil: receives no program
-	removed time.Time       // when the user was last removed before this session began; zero: never. Set by join
+	user     rotunda.UserID // empty for an anonymous listener, who receives the program
+	name     string         // from the token
+	visitor  *room.Visitor  // how they entered a private room; nil in other rooms
+	attendee attendee       // of an HTTP stream; zero if its request had no token
+	session  output
+	fanned   programReceiver // nil: receives no program
+	removed  time.Time       // when the user was last removed before this session began; zero: never. Set by join
 
 	joined     time.Time // guarded by server.mu
 	silentJoin bool      // counted in rotunda_joins_silent_total; guarded by server.mu

@@ -18,7 +18,8 @@
 //
 // The role is an upper limit, not a grant: a user's permissions in a room come from the room's log. The scope "operator" (RFC 8693 §4.2) is
 // independent of roles. It allows the operator's API calls but does not make the holder a host. The scope "room:create" allows creating rooms
-// on a mesh that restricts creation, and "room:manage" allows managing the room that the token names. Unlisted claims are ignored (RFC 7519
+// on a mesh that restricts creation, "room:assign-host" allows creating them for other users,
+// and "room:manage" allows managing the room that the token names. Unlisted claims are ignored (RFC 7519
 // §4). Unlisted header parameters are rejected, so that a token cannot choose its own key (RFC 8725 §3.10).
 //
 // Invariant: Mint accepts any claims that Check returns. A token's bytes do not identify it, so revoke tokens by jti. Every function is pure,
@@ -44,12 +45,16 @@ const (
 	// SizeMax is the maximum size of a token, in bytes. With every claim at its longest, a token is under 1 KiB. The rest is for claims that an
 	// operator's backend adds.
 	SizeMax = 4096
+	// GuestPrefix starts the user ID of every guest.
+	GuestPrefix = "g_"
 	// ScopeOperator is the scope that marks an operator token.
 	ScopeOperator = "operator"
 	// ScopeCreate is the scope that allows creating rooms on a mesh that restricts creation.
 	ScopeCreate = "room:create"
 	// ScopeManage is the scope that allows managing the room that the token names.
 	ScopeManage = "room:manage"
+	// ScopeAssignHost is the scope that allows creating rooms for other users, who become their hosts. Nodes never issue it.
+	ScopeAssignHost = "room:assign-host"
 )
 
 // Errors returned by this package. Every error from Check wraps either ErrInvalid or ErrExpired.
@@ -77,6 +82,8 @@ type Claims struct {
 	Create bool
 	// Manage is set if the holder may manage Room, regardless of who hosts it (scope "room:manage"). Room is then required.
 	Manage bool
+	// AssignHost is set if the holder may create rooms and name any user as their host (scope "room:assign-host").
+	AssignHost bool
 	// Bot is set if the holder is a bot and not a person. Rooms mark such users.
 	Bot bool
 }
@@ -93,13 +100,19 @@ func (c Claims) scope() string {
 	if c.Manage {
 		words = append(words, ScopeManage)
 	}
+	if c.AssignHost {
+		words = append(words, ScopeAssignHost)
+	}
 	return strings.Join(words, " ")
 }
 
 // Administers reports whether the holder administers room, either as the mesh's operator or as the room's own backend.
 func (c Claims) Administers(room rotunda.RoomID) bool {
-	return c.Operator || c.Manage && c.Room == room
+	return c.Operator || c.Manages(room)
 }
+
+// Manages reports whether the holder is the backend of room.
+func (c Claims) Manages(room rotunda.RoomID) bool { return c.Manage && c.Room == room }
 
 // For returns nil if the token may be used in room, and ErrWrongRoom otherwise.
 func (c Claims) For(room rotunda.RoomID) error {
