@@ -87,7 +87,6 @@ func (s *State) applyBot(e Event) {
 	} else {
 		delete(bot.Nodes, e.Node)
 	}
-	s.bots = maps.Clone(s.bots)
 	if len(bot.Nodes) > 0 {
 		put(&s.bots, e.User, bot)
 	} else {

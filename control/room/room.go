@@ -113,7 +113,7 @@ type State struct {
 	pins      map[PinID]Pin
 	reporters map[rotunda.UserID]int // reports by person
 	agreed    map[rotunda.UserID]Consent
-	bots      map[rotunda.UserID]Bot // changed by copying
+	bots      map[rotunda.UserID]Bot
 
 	// Slices are never changed in place: clones share them.
 	formers  []former   // hosts who lost the room by being away, the first one first
@@ -198,6 +198,7 @@ func (s *State) Clone() *State {
 	c.pins = maps.Clone(s.pins)
 	c.reporters = maps.Clone(s.reporters)
 	c.agreed = maps.Clone(s.agreed)
+	c.bots = maps.Clone(s.bots)
 	return &c
 }
 
