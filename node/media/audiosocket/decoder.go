@@ -14,7 +14,7 @@ const (
 	// decodeStep is how many bytes are decoded at a time. It bounds the decoder's buffers.
 	decodeStep = 16 << 10
 	// headerMax is the longest WAV header that may be split across chunks.
-	headerMax = 64 << 10
+	headerMax = 4 << 10
 	// opusPacketMax is the size of a TOC byte and the largest Opus frame (RFC 6716 §3.2.1).
 	opusPacketMax = 1 + packet.FrameBytesMax
 )

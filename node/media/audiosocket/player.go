@@ -64,10 +64,13 @@ func (p *player) next(now time.Time) (*pacer.Output, time.Time) {
 		return nil, time.Time{}
 	}
 	for out, ok := s.queue.Pop(now); ok; out, ok = s.queue.Pop(now) {
-		if out.Mark != nil {
+		switch {
+		case out.Mark != nil:
 			s.sendEvent("mark", *out.Mark)
-		} else if s.canSpeak() {
+		case s.canSpeak():
 			return &out, now
+		case p.encoder != nil:
+			p.encoder.Reset() // its lookahead holds audio from before the mute
 		}
 	}
 	if at, queued := s.queue.NextTimeout(); queued || !s.stopping {

@@ -173,7 +173,7 @@ func (s *Session) enqueue(push func() error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.stopping:
+	case s.stopping || s.ended():
 		return nil
 	case !s.canSpeak():
 		s.dropAudio()

@@ -93,7 +93,7 @@ func (s *Session) Serve(ctx context.Context, w http.ResponseWriter, r *http.Requ
 // keepAlive pings the client, and ends the session if nothing arrives. It counts intervals instead of measuring time, so
 // a stall of this process does not end sessions.
 func (s *Session) keepAlive(ctx context.Context, conn *websocket.Conn) {
-	ticker := time.NewTicker(s.pingInterval)
+	ticker := time.NewTicker(pingInterval)
 	defer ticker.Stop()
 	for missed := 0; ; {
 		select {
@@ -108,7 +108,7 @@ func (s *Session) keepAlive(ctx context.Context, conn *websocket.Conn) {
 			s.Close(Timeout)
 			return
 		}
-		pingCtx, cancel := context.WithTimeout(ctx, s.pingInterval)
+		pingCtx, cancel := context.WithTimeout(ctx, pingInterval)
 		_ = conn.Ping(pingCtx) // the reader records the pong, even a late one
 		cancel()
 	}

@@ -60,12 +60,11 @@ type Config struct {
 
 // A Session is one audio socket.
 type Session struct {
-	cfg          Config
-	id           string
-	pingInterval time.Duration
-	outbox       outbox
-	wake         chan struct{} // tells the player that the queue or the state has changed; never closed
-	active       atomic.Bool   // something was received since the last keepalive check
+	cfg    Config
+	id     string
+	outbox outbox
+	wake   chan struct{} // tells the player that the queue or the state has changed; never closed
+	active atomic.Bool   // something was received since the last keepalive check
 
 	endOnce sync.Once
 	ending  stopBody      // set before done is closed
@@ -85,7 +84,7 @@ type Session struct {
 // New returns a session. Call SetState and SetSpeakers before Serve, so that the start message contains their values.
 func New(cfg Config) *Session {
 	return &Session{
-		cfg: cfg, id: rand.Text()[:12], pingInterval: pingInterval, speakers: []Speaker{},
+		cfg: cfg, id: rand.Text()[:12], speakers: []Speaker{},
 		outbox: outbox{ready: make(chan struct{}, 1)}, wake: make(chan struct{}, 1), done: make(chan struct{}),
 	}
 }
