@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
+	"slices"
+	"strings"
 
 	"rotunda"
 	"rotunda/control"
@@ -19,7 +22,7 @@ import (
 	"rotunda/node/config"
 )
 
-// openTargets reads the configured webhook endpoints and their secrets, and returns the problems of each.
+// openTargets reads the configured webhook endpoints and their files, and returns the problems of each.
 func openTargets(hooks []config.Webhook) (targets []webhook.Target, problems config.Problems) {
 	for i, w := range hooks {
 		fail := func(key string, err error) {
@@ -27,17 +30,55 @@ func openTargets(hooks []config.Webhook) (targets []webhook.Target, problems con
 				problems = append(problems, config.Problem{Key: fmt.Sprintf("webhooks[%d].%s", i, key), Text: err.Error()})
 			}
 		}
-		t := webhook.Target{URL: w.URL, Events: w.Events, Networks: w.Prefixes()}
-		fail("url", webhook.CheckURL(w.URL, t.Networks))
-		fail("events", webhook.CheckEvents(w.Events))
-		for j, name := range w.SecretFiles {
-			secret, err := readSecret(name)
-			fail(fmt.Sprintf("secret_files[%d]", j), err)
-			t.Secrets = append(t.Secrets, secret)
+		t := openTarget(w, fail)
+		if j := slices.IndexFunc(targets, func(o webhook.Target) bool { return o.ID() == t.ID() }); j >= 0 {
+			fail("url", fmt.Errorf("the same endpoint as webhooks[%d]", j))
 		}
 		targets = append(targets, t)
 	}
 	return targets, problems
+}
+
+// openTarget reads one endpoint. It calls fail with the result of checking each key.
+func openTarget(w config.Webhook, fail func(key string, err error)) webhook.Target {
+	t := webhook.Target{URL: w.URL, Events: w.Events, Networks: w.Prefixes(), Direct: strings.EqualFold(w.Proxy, "direct")}
+	fail("url", webhook.CheckURL(w.URL, t.Networks))
+	fail("events", webhook.CheckEvents(w.Events))
+	for j, name := range w.SecretFiles {
+		secret, err := readSecret(name)
+		fail(fmt.Sprintf("secret_files[%d]", j), err)
+		t.Secrets = append(t.Secrets, secret)
+	}
+	var err error
+	if w.HeadersFile != "" {
+		t.Headers, err = readHeaders(w.HeadersFile, w.URL)
+		fail("headers_file", err)
+	}
+	if w.CA != "" {
+		t.Roots, err = textfile.CertPool(w.CA)
+		fail("ca", err)
+	}
+	if w.Proxy != "" && !t.Direct {
+		t.Proxy, err = webhook.ParseProxy(w.Proxy)
+		fail("proxy", err)
+	}
+	return t
+}
+
+// readHeaders reads the extra headers of the endpoint with the given URL.
+func readHeaders(name, address string) (http.Header, error) {
+	text, err := textfile.Read(name)
+	if err != nil {
+		return nil, err
+	}
+	headers, err := webhook.ParseHeaders(string(text))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	if u, err := url.Parse(address); err == nil && u.User != nil && headers.Get("Authorization") != "" {
+		return nil, fmt.Errorf("%s sets Authorization, and the URL has a user name: remove one of them", name)
+	}
+	return headers, nil
 }
 
 func readSecret(name string) (webhook.Secret, error) {
@@ -69,11 +110,19 @@ func (n *Node) applyTargets(hooks []config.Webhook) error {
 func (n *Node) openWebhooks(log eventlog.Log, rooms *control.Control) *webhook.Hooks {
 	h := webhook.New(webhook.Config{
 		Log: log, Rooms: rooms, Node: n.cfg.ID, ServesRestricted: len(n.regions.Keys) > 0, Members: n.mesh.Members, PeersCompatible: func() bool { return n.logs.allAnnounced(n.mesh.Members()) },
+		PeersSupportUniqueIDs: func() bool { return n.logs.allSupportUniqueWebhookIDs(n.cfg.ID, n.mesh.Members()) }, Proxy: http.ProxyFromEnvironment,
 		Encode: api.Message, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.hooks.Store(h)
 	h.SetTargets(*n.targets.Load()) // set again, in case the configuration was reloaded before h was stored
 	return h
+}
+
+// allSupportUniqueWebhookIDs reports whether every other node that is up supports unique webhook IDs.
+func (l *logAnnouncements) allSupportUniqueWebhookIDs(self rotunda.NodeID, members []rotunda.Member) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID != self && m.State.Up() && !l.latest[m.ID].UniqueWebhookIDs })
 }
 
 // repairWebhooks repairs the webhook state in the log. It loads n.hooks at call time, because the component that calls

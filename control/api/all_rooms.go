@@ -22,11 +22,15 @@ type (
 		LastEventID string `header:"Last-Event-ID" example:"4711.k3v9q7m2x4ab.17.f3c1" doc:"The ID of the last event received. The stream resumes after it."`
 	}
 
+	// ChangeFields are the fields that all event streams share. The name is exported because huma leaves unexported
+	// embedded structs out of a schema.
+	ChangeFields = changeBody
+
 	// allRoomsChange is a room change in the event stream of all rooms. It is also the body of a webhook.
 	allRoomsChange struct {
 		Room     rotunda.RoomID `json:"room" example:"k3v9q7m2x4ab" doc:"The room."`
 		External string         `json:"externalId,omitempty" example:"lesson-42" doc:"The external ID set when the room was created."`
-		changeBody
+		ChangeFields
 		Cut bool `json:"cut,omitempty" doc:"Whether the patch was omitted because it is too large for a webhook. If true, fetch the room."`
 	}
 	// allRoomsSnapshot is a room snapshot. It replaces changes that were compacted out of the log.
@@ -58,7 +62,7 @@ func Message(c control.Change, max int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := allRoomsChange{Room: c.State.ID, External: c.State.External, changeBody: changeOf(c.Event.For(c.State, ""), mergeDiff(before, after))}
+	b := allRoomsChange{Room: c.State.ID, External: c.State.External, ChangeFields: changeOf(c.Event.For(c.State, ""), mergeDiff(before, after))}
 	out, err := json.Marshal(b)
 	if err == nil && max > 0 && len(out) > max {
 		b.Patch, b.Cut = map[string]any{}, true
@@ -86,6 +90,7 @@ func (a *API) registerAllRooms() {
 	schemas := a.huma.OpenAPI().Components.Schemas
 	whole := schemas.Schema(reflect.TypeFor[allRoomsSnapshot](), true, "")
 	change := schemas.Schema(reflect.TypeFor[allRoomsChange](), true, "")
+	a.documentWebhook(change, whole)
 	register(a, operation{
 		id: "followAllRooms", method: http.MethodGet, path: "/v1/events", tag: "Operator", summary: "Stream the events of all rooms",
 		about: "A Server-Sent Events stream of future changes to all rooms. Each event names its room and contains what the room's " +

@@ -3,7 +3,8 @@ package api
 import (
 	"context"
 	"net/http"
-	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
 
 	"rotunda"
 	"rotunda/control/audit"
@@ -12,7 +13,7 @@ import (
 
 type (
 	endpointBody struct {
-		URL    string   `json:"url" minLength:"1" maxLength:"2000" example:"https://example.org/hooks" doc:"The URL that receives the messages. It must use https and must not be a private address."`
+		URL    string   `json:"url" minLength:"1" maxLength:"2000" example:"https://example.org/hooks" doc:"The URL that receives the messages. It must use https and must not be a private address. A user name and password in it are sent as basic authentication."`
 		Events []string `json:"events,omitempty" maxItems:"100" nullable:"false" example:"[\"started\",\"ended\"]" doc:"The event types to send. Defaults to all types."`
 	}
 	endpointMade struct {
@@ -34,6 +35,34 @@ type (
 		Body *againBody
 	}
 )
+
+// documentWebhook adds the requests that endpoints receive to the OpenAPI document.
+func (a *API) documentWebhook(change, snapshot *huma.Schema) {
+	test := &huma.Schema{Title: "Test", Type: huma.TypeObject, Description: "A test message.", Required: []string{"type", "at"}, Properties: map[string]*huma.Schema{
+		"type": {Type: huma.TypeString, Enum: []any{"test"}, Description: "The event type."},
+		"at":   {Type: huma.TypeString, Format: "date-time", Description: "When the message was sent."},
+	}}
+	header := func(name, about string) *huma.Param {
+		return &huma.Param{Name: name, In: "header", Required: true, Description: about, Schema: &huma.Schema{Type: huma.TypeString}}
+	}
+	a.huma.OpenAPI().Webhooks = map[string]*huma.PathItem{"roomEvent": {Post: &huma.Operation{
+		OperationID: "receiveWebhook", Tags: []string{"Operator"}, Summary: "Receive a room event",
+		Description: "The request that a webhook endpoint receives. It follows Standard Webhooks 1.0.",
+		Parameters: []*huma.Param{
+			header("webhook-id", "Identifies the message. It is the same for every attempt."),
+			header("webhook-timestamp", "The time of the attempt, in Unix seconds."),
+			header("webhook-signature", "One signature for each secret, separated by spaces."),
+		},
+		RequestBody: &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{
+			"application/json": {Schema: &huma.Schema{OneOf: []*huma.Schema{change, snapshot, test}}},
+		}},
+		Responses: map[string]*huma.Response{
+			"2XX":     {Description: "The message is accepted."},
+			"410":     {Description: "Deliveries to the endpoint stop."},
+			"default": {Description: "The message is retried, after the delay in Retry-After if that header is present."},
+		},
+	}}}
+}
 
 // registerWebhooks registers the operations that manage webhook endpoints.
 func (a *API) registerWebhooks() {
@@ -59,7 +88,7 @@ func (a *API) registerWebhooks() {
 			return nil, errWebhooks
 		}
 		id, secret, err := a.cfg.Webhooks.Create(ctx, claimsOf(ctx).User, in.Body.URL, in.Body.Events)
-		if a.audited(ctx, audit.Entry{Action: "addWebhook", Target: id, Detail: withoutQuery(in.Body.URL)}, err) != nil {
+		if a.audited(ctx, audit.Entry{Action: "addWebhook", Target: id, Detail: webhook.Origin(in.Body.URL)}, err) != nil {
 			return nil, err
 		}
 		return &bodyOf[endpointMade]{Body: endpointMade{ID: id, Secret: secret}}, nil
@@ -118,10 +147,4 @@ func (a *API) registerWebhookDelivery(root string, missing []int) {
 		}
 		return &emptyAnswer{}, a.audited(ctx, audit.Entry{Action: "replayWebhook", Target: in.ID, Room: b.Room}, a.cfg.Webhooks.Replay(ctx, in.ID, b.Room, b.After))
 	})
-}
-
-// withoutQuery returns a URL without its query, which may contain a secret.
-func withoutQuery(url string) string {
-	base, _, _ := strings.Cut(url, "?")
-	return base
 }

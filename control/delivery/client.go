@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -27,23 +28,17 @@ var reservedNetworks = []netip.Prefix{
 // Allowed reports whether a is a public address or belongs to one of the given networks.
 func Allowed(a netip.Addr, networks []netip.Prefix) bool {
 	a = a.Unmap().WithZone("")
-	for _, n := range networks {
-		if n.Contains(a) {
-			return true
-		}
-	}
-	for _, n := range reservedNetworks {
-		if n.Contains(a) {
-			return false
-		}
-	}
-	return a.IsGlobalUnicast() && !a.IsPrivate()
+	return inNetworks(a, networks) || !inNetworks(a, reservedNetworks) && a.IsGlobalUnicast() && !a.IsPrivate()
 }
 
-// NewClient returns a client for up to parallel concurrent requests per host. It follows no redirects, uses no proxy
-// and dials only allowed addresses. The address is checked after name resolution, so DNS cannot bypass the check.
-func NewClient(networks []netip.Prefix, parallel int) *http.Client {
-	dialer := &net.Dialer{Timeout: ResponseTimeout, Control: func(_, address string, _ syscall.RawConn) error {
+func inNetworks(a netip.Addr, networks []netip.Prefix) bool {
+	a = a.Unmap().WithZone("")
+	return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(a) })
+}
+
+// guardedDialer returns a dialer that refuses addresses that are not allowed.
+func guardedDialer(networks []netip.Prefix, timeout time.Duration) *net.Dialer {
+	return &net.Dialer{Timeout: timeout, Control: func(_, address string, _ syscall.RawConn) error {
 		a, err := netip.ParseAddrPort(address)
 		if err != nil {
 			return err
@@ -53,6 +48,12 @@ func NewClient(networks []netip.Prefix, parallel int) *http.Client {
 		}
 		return nil
 	}}
+}
+
+// NewClient returns a client for up to parallel concurrent requests per host. It follows no redirects, uses no proxy
+// and dials only allowed addresses. The address is checked after name resolution, so DNS cannot bypass the check.
+func NewClient(networks []netip.Prefix, parallel int) *http.Client {
+	dialer := guardedDialer(networks, ResponseTimeout)
 	return &http.Client{
 		Timeout:       ResponseTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -65,7 +66,7 @@ func NewClient(networks []netip.Prefix, parallel int) *http.Client {
 
 // RetryAfter parses a Retry-After header, which holds seconds or a date (RFC 9110 §10.2.3).
 func RetryAfter(s string, now time.Time) time.Duration {
-	if n, err := strconv.ParseUint(s, 10, 31); err == nil {
+	if n, err := strconv.ParseUint(s, 10, 31); err == nil || errors.Is(err, strconv.ErrRange) { // n is the maximum if s is out of range
 		return time.Duration(n) * time.Second
 	}
 	if at, err := http.ParseTime(s); err == nil {

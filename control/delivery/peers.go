@@ -19,6 +19,9 @@ type Peers struct {
 	Started time.Time // when this node started
 }
 
+// Settled reports whether this node has run long enough to have discovered the other nodes.
+func (p Peers) Settled() bool { return p.Members == nil || p.Now().Sub(p.Started) >= settleTime }
+
 // Up reports whether this node considers the given node alive.
 func (p Peers) Up(node rotunda.NodeID) bool {
 	if node == p.Self || p.Members == nil {
@@ -27,7 +30,7 @@ func (p Peers) Up(node rotunda.NodeID) bool {
 	members := p.Members()
 	i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == node })
 	if i < 0 {
-		return p.Now().Sub(p.Started) < settleTime
+		return !p.Settled()
 	}
 	return members[i].State.Up() && members[i].State != rotunda.Suspect // treating a healthy node as down only causes duplicate messages
 }

@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -36,7 +34,7 @@ const urlMax = 2000
 // Status describes an endpoint and its delivery state for operators.
 type Status struct {
 	ID        string         `json:"id" example:"c0a1b2c3d4e5" doc:"The endpoint's ID."`
-	URL       string         `json:"url" example:"https://example.org/hooks" doc:"The endpoint's address."`
+	URL       string         `json:"url" example:"https://example.org" doc:"The scheme, host and port of the endpoint's URL. The rest is omitted because it may contain a secret."`
 	Events    []string       `json:"events,omitempty" nullable:"false" doc:"The event types to send. Defaults to all types."`
 	From      string         `json:"from" enum:"configuration,api" example:"api" doc:"Where the endpoint is defined."`
 	State     string         `json:"state" enum:"new,ok,failing,ended" example:"ok" doc:"The delivery state. ended means that the endpoint responded with 410 and receives nothing until you replay it."`
@@ -52,12 +50,12 @@ func (h *Hooks) List() []Status {
 	all := map[string]Status{}
 	h.mu.Lock()
 	for id, t := range h.configured {
-		all[id] = Status{ID: id, URL: t.URL, Events: t.Events, From: "configuration"}
+		all[id] = Status{ID: id, URL: Origin(t.URL), Events: t.Events, From: "configuration"}
 	}
 	h.mu.Unlock()
 	h.store.View(func(s *queue.State) {
 		for id, e := range s.Endpoints {
-			all[id] = Status{ID: id, URL: e.URL, Events: e.Events, From: "api"}
+			all[id] = Status{ID: id, URL: Origin(e.URL), Events: e.Events, From: "api"}
 		}
 		for id, status := range all {
 			status.State = "new"
@@ -87,7 +85,7 @@ func (s *Status) add(l queue.Shard) {
 	default:
 		return
 	}
-	s.Since, s.Reason = &l.Failing, l.Reason
+	s.Since, s.Reason = &l.Failing, withoutURL(l.Reason)
 }
 
 // Create creates an endpoint and returns its ID and secret. The secret is shown only once. Errors wrap ErrEndpoint or
@@ -111,19 +109,34 @@ func (h *Hooks) Create(ctx context.Context, by rotunda.UserID, address string, e
 }
 
 // CheckURL validates the URL of an endpoint that is allowed to use the given private networks. Plain HTTP is accepted
-// only if networks is not empty. The error wraps ErrEndpoint.
+// only if networks is not empty. The error wraps ErrEndpoint and does not repeat the URL, which may contain a secret.
 func CheckURL(address string, networks []netip.Prefix) error {
 	u, err := url.Parse(address)
 	switch {
-	case err != nil || u.Hostname() == "" || u.User != nil || u.Fragment != "" || len(address) > urlMax:
-		return fmt.Errorf("%w: %.80q is not a valid URL; use the form https://example.org/hooks", ErrEndpoint, address)
+	case len(address) > urlMax:
+		return fmt.Errorf("%w: the URL is longer than %d bytes", ErrEndpoint, urlMax)
+	case err != nil || u.Hostname() == "" || u.Fragment != "":
+		return fmt.Errorf("%w: the URL is not valid; use the form https://example.org/hooks, and percent-encode special characters in a password", ErrEndpoint)
 	case u.Scheme != "https" && (u.Scheme != "http" || len(networks) == 0):
-		return fmt.Errorf("%w: %.80q must start with https://", ErrEndpoint, address)
+		return fmt.Errorf("%w: the URL must start with https://; http:// is allowed only in the configuration, for an endpoint with networks", ErrEndpoint)
 	}
 	if a, err := netip.ParseAddr(u.Hostname()); err == nil && !delivery.Allowed(a, networks) {
 		return fmt.Errorf("%w: %s is a private address; define the endpoint and its networks under webhooks in the configuration", ErrEndpoint, a)
 	}
 	return nil
+}
+
+// ParseProxy parses the URL of a proxy. Like HTTPS_PROXY, it may omit the scheme http. The error does not repeat the URL,
+// which may contain a password.
+func ParseProxy(address string) (*url.URL, error) {
+	if !strings.Contains(address, "://") {
+		address = "http://" + address
+	}
+	u, err := url.Parse(address)
+	if err != nil || u.Hostname() == "" || strings.Trim(u.Path, "/") != "" || !slices.Contains([]string{"http", "https", "socks5", "socks5h"}, u.Scheme) {
+		return nil, errors.New(`must be "direct" or an http, https or socks5 URL such as http://proxy.example.org:3128`)
+	}
+	return u, nil
 }
 
 // CheckEvents returns an error wrapping ErrEndpoint if an event type is unknown.
@@ -210,7 +223,7 @@ func (h *Hooks) target(id string) *target {
 	}
 	h.store.View(func(s *queue.State) {
 		if e, ok := s.Endpoints[id]; ok { // created too recently to be in h.created
-			t = newTarget(id, targetOf(e))
+			t = h.newTarget(id, targetOf(e), false)
 		}
 	})
 	return t
@@ -241,42 +254,4 @@ func (h *Hooks) Test(ctx context.Context, id string) (Tried, error) {
 		out.Reason = explain(response, err)
 	}
 	return out, nil
-}
-
-// explain describes why a delivery failed and how to fix it. err is the transport error if there was no response.
-func explain(a queue.Response, err error) string {
-	var name *net.DNSError
-	var certificate *x509.UnknownAuthorityError
-	var host x509.HostnameError
-	var netErr net.Error
-	switch {
-	case errors.Is(err, delivery.ErrPrivate):
-		return "the host name resolves to a private address: add its network to the endpoint's networks in the configuration, or use a public address"
-	case errors.As(err, &name):
-		return fmt.Sprintf("cannot resolve the host name %.100q: check the URL and this node's DNS server", name.Name)
-	case errors.As(err, &certificate), errors.As(err, &host):
-		return "the TLS certificate does not match the host name or is not signed by a trusted authority"
-	case errors.As(err, &netErr) && netErr.Timeout():
-		return fmt.Sprintf("no response within %v: make the endpoint respond before it processes the message", delivery.ResponseTimeout)
-	case err != nil:
-		return fmt.Sprintf("%.200s", fmt.Sprint("cannot connect to the endpoint: ", err))
-	}
-	hint := ""
-	switch {
-	case a.Status >= 300 && a.Status < 400:
-		hint = ": redirects are not followed; use the redirect's target as the URL"
-	case a.Status == 401 || a.Status == 403:
-		hint = ": check that both sides have the same secret"
-	case a.Status == 404 || a.Status == 405:
-		hint = ": check that the path is correct and accepts POST"
-	case a.Status == 410:
-		hint = ": deliveries have stopped; run `rotunda webhooks replay` to resume them"
-	case a.Status == 429 || a.Status == 503:
-		hint = ": the endpoint is overloaded or limits the request rate"
-	case a.Status == 400 || a.Status == 413 || a.Status == 415 || a.Status == 422:
-		hint = ": the endpoint rejected this message; check its logs"
-	case a.Status >= 500:
-		hint = ": check the endpoint's logs"
-	}
-	return fmt.Sprintf("HTTP status %d%s", a.Status, hint)
 }

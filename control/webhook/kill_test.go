@@ -1,6 +1,7 @@
 package webhook_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -107,6 +109,7 @@ type countingEndpoint struct {
 
 	mu       sync.Mutex
 	lastSeq  map[string]uint64 // last in-order sequence number per room
+	ids      map[string]string // the webhook-id of each event
 	all      int
 	repeated int
 	received chan struct{} // signals a new message; capacity 1
@@ -126,9 +129,11 @@ func (y *countingEndpoint) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	}
 	y.mu.Lock()
 	defer y.mu.Unlock()
-	if id := q.Header.Get("webhook-id"); id != fmt.Sprintf("%s_%d", m.Room, m.Seq) {
-		y.t.Errorf("event %d of room %s has the wrong ID %s (type %s)", m.Seq, m.Room, id, m.Type)
+	event := fmt.Sprintf("%s_%d_", m.Room, m.Seq)
+	if id := q.Header.Get("webhook-id"); !strings.HasPrefix(id, event) || id != cmp.Or(y.ids[event], id) {
+		y.t.Errorf("event %d of room %s has the wrong ID %s (type %s, earlier ID %q)", m.Seq, m.Room, id, m.Type, y.ids[event])
 	}
+	y.ids[event] = q.Header.Get("webhook-id")
 	switch last := y.lastSeq[m.Room]; {
 	case m.Seq == last+1:
 		y.lastSeq[m.Room]++
@@ -177,7 +182,7 @@ func TestNothingIsLostUnderKills(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	y := &countingEndpoint{t: t, secret: check, lastSeq: map[string]uint64{}, received: make(chan struct{}, 1)}
+	y := &countingEndpoint{t: t, secret: check, lastSeq: map[string]uint64{}, ids: map[string]string{}, received: make(chan struct{}, 1)}
 	endpoint := httptest.NewServer(y)
 	defer endpoint.Close()
 	parsed, err := webhook.ParseSecret(secret)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"maps"
 	"net/http"
 	"time"
 
@@ -20,7 +21,9 @@ type message struct {
 	body []byte
 }
 
-// post makes one attempt to deliver a message. It returns an error only if there was no response.
+// post makes one attempt to deliver a message. It returns an error only if there was no response. The error
+// contains the URL, so show it only through explain. net/http sends the URL's user name and password as basic
+// authentication.
 func (t *target) post(ctx context.Context, now time.Time, m message) (queue.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, t.URL, bytes.NewReader(m.body))
 	if err != nil {
@@ -28,6 +31,7 @@ func (t *target) post(ctx context.Context, now time.Time, m message) (queue.Resp
 	}
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("User-Agent", "rotunda-webhooks/1")
+	maps.Copy(r.Header, t.Headers)
 	sign(r.Header, t.secrets, m.id, now, m.body)
 	resp, err := t.client.Do(r)
 	if err != nil {

@@ -3,7 +3,6 @@ package webhook
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -113,7 +112,10 @@ func (p *sender) restore(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.log, p.reached, p.failing, p.reason = log, shard.UpTo, shard.Failing, shard.Reason
+	if err := p.updateUniqueFrom(ctx, log); err != nil {
+		return err
+	}
+	p.log, p.reached, p.failing, p.reason = log, shard.UpTo, shard.Failing, withoutURL(shard.Reason)
 	positions := shard.Rooms
 	if positions == nil {
 		positions = map[rotunda.RoomID]uint64{}
@@ -131,6 +133,7 @@ func (p *sender) restore(ctx context.Context) error {
 		}
 	}
 	p.queue = queue.NewQueue(p.reached)
+	p.queue.RestoreHolds(shard.Holds)
 	if shard.Ended {
 		p.queue.End()
 	}
@@ -267,15 +270,6 @@ func wanted(events []string, c control.Change) bool {
 	return len(events) == 0 || c.Event.Type == "" || slices.Contains(events, string(c.Event.Type))
 }
 
-// messageID returns an ID that is stable across retries. A snapshot and the event with the same sequence number have
-// different IDs.
-func messageID(c control.Change) string {
-	if c.Event.Type == "" {
-		return fmt.Sprintf("%s_%d_state", c.State.ID, c.State.Seq)
-	}
-	return fmt.Sprintf("%s_%d", c.State.ID, c.State.Seq)
-}
-
 // sendOne makes one attempt to deliver a change and records the result.
 func (p *sender) sendOne(ctx context.Context, job queue.Job, c control.Change) error {
 	h := p.hooks
@@ -283,7 +277,7 @@ func (p *sender) sendOne(ctx context.Context, job queue.Job, c control.Change) e
 	if err != nil {
 		return err
 	}
-	response, err := p.to.post(ctx, h.cfg.Now(), message{id: messageID(c), body: body})
+	response, err := p.to.post(ctx, h.cfg.Now(), message{id: messageID(c, body, p.uniqueFrom(), h.cfg.Now()), body: body})
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -296,15 +290,19 @@ func (p *sender) sendOne(ctx context.Context, job queue.Job, c control.Change) e
 		if !c.Event.At.IsZero() {
 			h.cfg.Metrics.WebhookDelay.Observe(max(0, now.Sub(c.Event.At).Seconds()))
 		}
-		p.dirty = p.dirty || !p.failing.IsZero()
+		if !p.failing.IsZero() {
+			p.dirty = true
+			p.wakeUp() // the success may have ended the backoff of other rooms
+		}
 		p.failing, p.reason = time.Time{}, ""
 		return nil
 	}
 	reason := explain(response, err)
 	if p.failing.IsZero() || verdict == queue.Ended {
 		p.failing, p.dirty = now.UTC(), true
-		h.cfg.Logger.Warn("webhook: delivery failed", "endpoint", p.to.id, "room", job.Room, "verdict", verdict, "reason", reason)
+		h.cfg.Logger.Warn("webhook: delivery failed", "endpoint", p.to.id, "host", Origin(p.to.URL), "room", job.Room, "verdict", verdict, "reason", reason)
 	}
+	p.dirty = p.dirty || response.RetryAfter > 0 || reason != p.reason
 	p.reason = reason
 	return errNotAccepted
 }
@@ -326,6 +324,7 @@ func (p *sender) runCheckpoints(ctx context.Context) error {
 		if err := p.replay(ctx, shard.Replays); err != nil {
 			return err
 		}
+		_ = p.updateUniqueFrom(ctx, p.log) // retried at the next tick
 		p.mu.Lock()
 		due := p.dirty || len(shard.Replays) > 0 || p.hooks.cfg.Now().Sub(written) >= delivery.Heartbeat
 		p.mu.Unlock()
@@ -373,7 +372,7 @@ func (p *sender) replay(ctx context.Context, rooms map[rotunda.RoomID]uint64) er
 func (p *sender) checkpoint(ctx context.Context, done map[rotunda.RoomID]uint64) error {
 	p.mu.Lock()
 	m := p.queue.Checkpoint()
-	update := queue.Shard{Log: p.log, UpTo: m.UpTo, Rooms: m.Rooms, Failing: p.failing, Reason: p.reason, Waiting: p.queue.Waiting(), Ended: p.queue.Ended()}
+	update := queue.Shard{Log: p.log, UpTo: m.UpTo, Rooms: m.Rooms, Holds: m.Holds, Failing: p.failing, Reason: p.reason, Waiting: p.queue.Waiting(), Ended: p.queue.Ended()}
 	p.dirty = false
 	p.mu.Unlock()
 	err := p.hooks.store.Write(ctx, func(s *queue.State, _ time.Time) (queue.Entry, error) {

@@ -19,12 +19,15 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"crypto/x509"
 	"encoding/hex"
 	"errors"
 	"log/slog"
 	"maps"
 	"net/http"
 	"net/netip"
+	"net/url"
+	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -52,13 +55,22 @@ type Target struct {
 	Events   []string // event types to send; empty means all
 	Secrets  []Secret
 	Networks []netip.Prefix // private networks that the endpoint may be in
+
+	Headers http.Header    // extra request headers; see ParseHeaders
+	Roots   *x509.CertPool // trusted certificate authorities; nil means the system's
+	Proxy   *url.URL       // nil means Config.Proxy
+	Direct  bool           // ignore Config.Proxy
 }
 
-// ID returns the target's ID. It depends only on the URL, so it is the same in every configuration.
+// ID returns the target's ID. It depends only on the URL, so it is the same in every configuration. It does not depend
+// on the URL's user name and password, so changing them keeps the pending deliveries.
 func (t Target) ID() string {
-	sum := sha256.Sum256([]byte("rotunda webhook 1\n" + t.URL))
+	sum := sha256.Sum256([]byte("rotunda webhook 1\n" + userInfo.ReplaceAllString(t.URL, "$1")))
 	return "c" + hex.EncodeToString(sum[:6])
 }
+
+// userInfo matches a URL up to the end of its user information. Formatting the parsed URL instead could change other parts.
+var userInfo = regexp.MustCompile(`^([^/]*//)[^/?#]*@`)
 
 // Config configures Hooks. Log, Rooms, Node and Encode are required.
 type Config struct {
@@ -68,6 +80,10 @@ type Config struct {
 	ServesRestricted bool                    // whether this node serves rooms with a residency restriction
 	Members          func() []rotunda.Member // nil for a standalone node
 	PeersCompatible  func() bool             // reports whether all nodes can read this version's compacted logs; nil means true
+	// PeersSupportUniqueIDs reports whether all nodes honour queue.Shard.UniqueFrom; nil means true.
+	PeersSupportUniqueIDs func() bool
+	// Proxy returns the proxy for endpoints that have none of their own; nil means no proxy.
+	Proxy func(*http.Request) (*url.URL, error)
 	// Encode returns a message body of at most max bytes.
 	Encode  func(c control.Change, max int) ([]byte, error)
 	Now     func() time.Time // nil: time.Now
@@ -101,8 +117,14 @@ type target struct {
 	client         *http.Client
 }
 
-func newTarget(id string, t Target) *target {
-	return &target{Target: t, id: id, secrets: t.Secrets, client: delivery.NewClient(t.Networks, queue.ParallelMax)}
+// newTarget prepares an endpoint for sending. configured is false for an endpoint created through the API, whose URL is
+// less trusted.
+func (h *Hooks) newTarget(id string, t Target, configured bool) *target {
+	route := delivery.Route{Networks: t.Networks, Roots: t.Roots, Proxy: t.Proxy, AllowUnresolved: configured}
+	if !t.Direct {
+		route.DefaultProxy = h.cfg.Proxy
+	}
+	return &target{Target: t, id: id, secrets: t.Secrets, client: route.Client(queue.ParallelMax)}
 }
 
 // New returns a Hooks with no configured endpoints. It panics if a required field of cfg is missing.
@@ -115,6 +137,9 @@ func New(cfg Config) *Hooks {
 	}
 	if cfg.PeersCompatible == nil {
 		cfg.PeersCompatible = func() bool { return true }
+	}
+	if cfg.PeersSupportUniqueIDs == nil {
+		cfg.PeersSupportUniqueIDs = func() bool { return true }
 	}
 	if cfg.Metrics == nil {
 		cfg.Metrics = metrics.Discard()
@@ -136,7 +161,7 @@ func (h *Hooks) SetTargets(targets []Target) {
 	defer h.mu.Unlock()
 	configured := map[string]*target{}
 	for _, t := range targets {
-		configured[t.ID()] = newTarget(t.ID(), t)
+		configured[t.ID()] = h.newTarget(t.ID(), t, true)
 	}
 	h.configured = configured
 	h.notify()
@@ -222,7 +247,7 @@ func (h *Hooks) shards() (want map[queue.ShardID]*target, reconfigured, changed 
 	want = map[queue.ShardID]*target{}
 	for id, e := range created {
 		if t := h.created[id]; t == nil || !slices.Equal(t.encodedSecrets, e.Secrets) {
-			h.created[id] = newTarget(id, targetOf(e))
+			h.created[id] = h.newTarget(id, targetOf(e), false)
 			h.created[id].encodedSecrets = e.Secrets
 		}
 		want[queue.ShardOf(id, nil)] = h.created[id]
@@ -340,7 +365,10 @@ func (h *Hooks) claimShard(ctx context.Context, id queue.ShardID) error {
 		if known && !shard.CanClaim(now, h.cfg.Node, h.peers.Up) {
 			return f, errNoChange
 		}
-		claim := queue.Shard{Sender: h.cfg.Node, ReportedAt: now, Log: log, UpTo: revision, Began: revision}
+		claim := queue.Shard{Sender: h.cfg.Node, ReportedAt: now, Log: log, UpTo: revision, Began: revision, UniqueFrom: queue.Always}
+		if known { // decide this now, because the claim replaces ReportedAt
+			claim.UniqueFrom = shard.NextUniqueFrom(now, log, false)
+		}
 		if len(id.Residency()) > 0 && !known { // none of this shard's rooms has been delivered yet
 			open, ok := s.Shards[queue.ShardOf(id.Endpoint(), nil)]
 			if !ok {

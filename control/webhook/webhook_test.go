@@ -41,6 +41,7 @@ type mesh struct {
 	log            *eventlog.Memory
 	checkpointFile string                          // checkpoint file for the next node; empty for none
 	wrapLog        func(eventlog.Log) eventlog.Log // wraps the next node's log; may be nil
+	configure      func(*webhook.Config)           // edits the next node's configuration; may be nil
 
 	mu sync.Mutex
 	up map[rotunda.NodeID]bool
@@ -79,7 +80,11 @@ func (m *mesh) start(id rotunda.NodeID, targets ...webhook.Target) *node {
 	c := control.New(control.Config{Log: people.Rooms(log), Node: id, CheckpointFile: m.checkpointFile, DeliveryPending: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
 		return hooks.DeliveryPending(ctx, id, upTo)
 	}})
-	hooks = webhook.New(webhook.Config{Log: log, Rooms: c, Node: id, Members: m.members, Encode: api.Message})
+	cfg := webhook.Config{Log: log, Rooms: c, Node: id, Members: m.members, Encode: api.Message}
+	if m.configure != nil {
+		m.configure(&cfg)
+	}
+	hooks = webhook.New(cfg)
 	hooks.SetTargets(targets)
 	m.mu.Lock()
 	m.up[id] = true
@@ -399,19 +404,7 @@ func TestDeliveryAfterRestore(t *testing.T) {
 	n.edit(t, a, 1)
 	r.want(a, 1, 2)
 	n.stop()
-	backup := &eventlog.Memory{ID: "another"}
-	for _, chain := range []rotunda.RoomID{webhook.Stream, a} {
-		entries, _, err := m.log.Read(t.Context(), chain, eventlog.Position{}, eventlog.ReadMax)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var at eventlog.Position
-		for _, e := range entries {
-			if at, err = backup.Append(t.Context(), chain, eventlog.Batch{After: at, Records: []eventlog.Record{e.Record}, Summary: []byte(`{"state":"live"}`)}); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
+	backup := m.backup(webhook.Stream, a)
 	m.log, m.wrapLog = backup, func(log eventlog.Log) eventlog.Log { return blockedWatchLog{log} }
 	n = m.start("n1", r.target())
 	b := n.create(t)

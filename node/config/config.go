@@ -57,8 +57,10 @@ type Config struct {
 	// Webhooks (webhooks) are the endpoints that receive room events in the Standard Webhooks format. Each has a url and
 	// secret_files, with one secret per file. Messages carry one signature per secret, so that you can rotate secrets.
 	// The optional events list filters by event type. Private addresses are refused unless the optional networks list
-	// includes them. Events of a room that is restricted to regions go only to endpoints configured on a node in those
-	// regions. Default: none.
+	// includes them. A user name and password in the url are sent as basic authentication, and headers_file names a file
+	// of extra headers. The key proxy is a proxy's URL or "direct", and defaults to HTTPS_PROXY. The key ca names a file
+	// of certificate authorities to trust instead of the system's. Events of a room that is restricted to regions go only
+	// to endpoints configured on a node in those regions. Default: none.
 	Webhooks []Webhook `yaml:"webhooks" help:"webhook endpoints: [{url: https://…, secret_files: [FILE]}, …]" example:"[{url: 'https://example.org/hooks', secret_files: [/etc/rotunda/webhook.secret]}]" reload:"true" file:"secret"`
 
 	// WAN (wan) is a one-way delay, at most 2s, added to traffic from this node to each region. It simulates a global

@@ -366,7 +366,7 @@ func (l *loader) add(key string, at *token.Token, format string, a ...any) {
 	p := Problem{Key: key, Source: l.path, Text: fmt.Sprintf(format, a...)}
 	if at != nil && at.Position != nil && at.Position.Line >= 1 && at.Position.Line <= len(l.lines) {
 		p.Line, p.Column = at.Position.Line, max(1, at.Position.Column)
-		if !namesSecret(key) {
+		if !namesSecret(key) && !l.inWebhooks(p.Line) {
 			p.excerpt = l.lines[p.Line-1]
 		}
 	}

@@ -76,11 +76,7 @@ type loader struct {
 	problems Problems
 }
 
-// Load reads the configuration file at path (none if ""), then the variables of environ (as os.Environ gives them), then
-// flags (by Key.Name), each overriding the ones before. An empty variable counts as unset. It fills in the defaults and checks the result, the files that it
-// names included, and then by the caller's checks, whose problems need no more than key and text. Of a key that has a
-// problem already no further ones are reported. A non-nil error is of type Problems, and has them all.
-func Load(path string, environ []string, flags map[string]string, checks ...func(Config) Problems) (Config, error) {
+func newLoader(path string) *loader {
 	l := &loader{path: path, fields: map[string]reflect.Value{}, sections: map[string]bool{}, places: map[string]place{}}
 	for _, f := range leaves(reflect.ValueOf(&l.cfg).Elem(), "") {
 		l.fields[f.key] = f.value
@@ -88,6 +84,15 @@ func Load(path string, environ []string, flags map[string]string, checks ...func
 			l.sections[section] = true
 		}
 	}
+	return l
+}
+
+// Load reads the configuration file at path (none if ""), then the variables of environ (as os.Environ gives them), then
+// flags (by Key.Name), each overriding the ones before. An empty variable counts as unset. It fills in the defaults and checks the result, the files that it
+// names included, and then by the caller's checks, whose problems need no more than key and text. Of a key that has a
+// problem already no further ones are reported. A non-nil error is of type Problems, and has them all.
+func Load(path string, environ []string, flags map[string]string, checks ...func(Config) Problems) (Config, error) {
+	l := newLoader(path)
 	if path != "" {
 		l.readFile()
 		if slices.ContainsFunc(l.problems, func(p Problem) bool { return p.Key == "" }) { // no configuration at all: what it lacks is no news
@@ -178,7 +183,7 @@ func (l *loader) placed(p Problem) Problem {
 	if !ok && l.path != "" {
 		p.Source = l.path
 	}
-	if p.Line > 0 && !namesSecret(p.Key) {
+	if p.Line > 0 && !namesSecret(p.Key) && !l.inWebhooks(p.Line) {
 		p.excerpt = l.lines[p.Line-1]
 	}
 	return p
@@ -223,11 +228,8 @@ func (c *Config) files() (all []file) {
 				all = append(all, one)
 			}
 		case *[]Webhook:
-			for i, w := range *names {
-				for j := range w.SecretFiles {
-					one.key, one.name = fmt.Sprintf("%s[%d].secret_files[%d]", f.key, i, j), &w.SecretFiles[j]
-					all = append(all, one)
-				}
+			for i := range *names {
+				all = append(all, (*names)[i].files(fmt.Sprintf("%s[%d]", f.key, i))...)
 			}
 		}
 	}

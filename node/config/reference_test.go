@@ -108,7 +108,7 @@ func kind(key string, tag reflect.StructTag, v reflect.Value) string {
 	case []ControlNode:
 		return "list of {id, peer, client}"
 	case []Webhook:
-		return "list of {url, secret_files, events, networks}"
+		return "list of {url, secret_files, events, networks, headers_file, proxy, ca}"
 	case map[rotunda.Region]time.Duration:
 		return "map from region to duration"
 	}

@@ -51,7 +51,7 @@ func TestInvalidWebhooks(t *testing.T) {
 		`[{url: 'https://a.example', secret_files: [gone]}]`:                       `webhooks[0].secret_files[0]: `,
 		`[{url: 'https://a.example', secret_files: [` + secret + `]}]`:             `must be a file path, not the key itself`,
 		`[{url: 'https://a.example', secret_files: [node.key], networks: [home]}]`: `neither an address nor a network`,
-		`[{url: a, secret_files: [node.key]}, {url: a, secret_files: [node.key]}]`: `webhooks[1].url: "a" is in the list twice`,
+		`[{url: a, secret_files: [node.key]}, {url: a, secret_files: [node.key]}]`: `webhooks[1].url: the URL is in the list twice`,
 		`https://a.example`: `webhooks: a single value, want a list`,
 	} {
 		_, err := Load(folder(t, good+"webhooks: "+text+"\n"), nil, nil)

@@ -1,14 +1,21 @@
 package e2e
 
 import (
+	"bufio"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"rotunda/control"
 	"rotunda/control/api"
@@ -87,4 +94,42 @@ func checkReceiver(t *testing.T, folder, runs, program string) {
 	if got := try(webhook.NewSecret()); got.Status != 401 {
 		t.Errorf("with an unknown secret: got %+v, want status 401\n%s", got, said.tail(1000))
 	}
+	if status := postSplit(t, at, secret); status != http.StatusNoContent {
+		t.Errorf("with a character split across chunks: got status %d, want 204\n%s", status, said.tail(1000))
+	}
+}
+
+// postSplit sends a signed message and returns the status. The body is written in two parts, and is too large for one
+// read. It consists of four-byte characters, and the first part ends within one.
+func postSplit(t *testing.T, address, secret string) int {
+	t.Helper()
+	body := `{"title":"` + strings.Repeat("🌊", 20_000) + `"}`
+	key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(secret, "whsec_"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	mac, now := hmac.New(sha256.New, key), time.Now().Unix()
+	fmt.Fprintf(mac, "split.%d.%s", now, body)
+	head := fmt.Sprintf("POST / HTTP/1.1\r\nhost: %s\r\ncontent-length: %d\r\nwebhook-id: split\r\nwebhook-timestamp: %d\r\nwebhook-signature: v1,%s\r\n",
+		address, len(body), now, base64.StdEncoding.EncodeToString(mac.Sum(nil)))
+	for (len(head)+len("\r\n")+len(`{"title":"`))%4 != 2 { // a read of 64 KiB also ends within a character
+		head = strings.Replace(head, "host: ", "host:  ", 1)
+	}
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	_ = conn.SetDeadline(time.Now().Add(time.Minute))
+	for _, part := range []string{head + "\r\n" + body[:12], body[12:]} {
+		if _, err := io.WriteString(conn, part); err != nil {
+			t.Fatal(err)
+		}
+	}
+	res, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer res.Body.Close()
+	return res.StatusCode
 }

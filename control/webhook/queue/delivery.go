@@ -22,13 +22,15 @@ const (
 	retryAfterMax = time.Hour
 	// throttleBackoff is the minimum backoff after a 429 or 503 response without Retry-After.
 	throttleBackoff = 10 * time.Second
-	// downAfter is the number of consecutive failures after which the whole endpoint is considered down, as opposed to
-	// rejecting a single message.
+	// downAfter is the number of consecutive failures after which a lane treats the whole endpoint as down.
 	downAfter = 3
 )
 
 // ParallelMax is the maximum number of rooms delivered to one endpoint concurrently.
 const ParallelMax = 8
+
+// retriesMax is how many of those may be retries, so that rooms whose requests time out cannot use every connection.
+const retriesMax = ParallelMax / 2
 
 // Response is an endpoint's response to one message.
 type Response struct {

@@ -11,7 +11,11 @@ import (
 const (
 	fullMax  = 200 // rooms in a full checkpoint
 	deltaMax = 500 // rooms in an incremental checkpoint
+	holdsMax = 200 // Retry-After delays
 )
+
+// allRooms is the key of the hold that applies to the whole endpoint.
+const allRooms rotunda.RoomID = ""
 
 // Queue holds the pending deliveries of one endpoint. Create it with NewQueue.
 type Queue struct {
@@ -21,9 +25,10 @@ type Queue struct {
 
 	progress map[rotunda.RoomID]uint64 // progress since the last checkpoint
 	busy     int
-	failures int // consecutive, across all rooms
-	next     time.Time
 	ended    bool
+
+	first, retries lane
+	holds          map[rotunda.RoomID]time.Time // ends of the delays requested with Retry-After; a success does not cancel them
 }
 
 // roomQueue is the delivery state of one room.
@@ -37,7 +42,7 @@ type roomQueue struct {
 
 // NewQueue returns an empty queue for an endpoint that has received everything up to the log revision upTo.
 func NewQueue(upTo uint64) *Queue {
-	return &Queue{upTo: upTo, rooms: map[rotunda.RoomID]*roomQueue{}, progress: map[rotunda.RoomID]uint64{}}
+	return &Queue{upTo: upTo, rooms: map[rotunda.RoomID]*roomQueue{}, progress: map[rotunda.RoomID]uint64{}, holds: map[rotunda.RoomID]time.Time{}}
 }
 
 // Job describes a range of one room's events to deliver: the sequence numbers from After+1 to Want.
@@ -73,14 +78,6 @@ func (q *Queue) Replay(room rotunda.RoomID, after, want uint64) {
 	q.ResetBackoff()
 }
 
-// ResetBackoff cancels all backoffs.
-func (q *Queue) ResetBackoff() {
-	q.failures, q.next, q.ended = 0, time.Time{}, false
-	for _, l := range q.rooms {
-		l.failures, l.next = 0, time.Time{}
-	}
-}
-
 // End stops all deliveries. It restores the state of an endpoint that has unsubscribed with status 410.
 func (q *Queue) End() { q.ended = true }
 
@@ -90,12 +87,14 @@ func (q *Queue) Reached(revision uint64) { q.upTo = max(q.upTo, revision) }
 // Take returns the next job. The caller sends its events, calls RecordResponse and Delivered for them, and finishes
 // with Put. ok is false if no room is ready.
 func (q *Queue) Take(now time.Time) (j Job, ok bool) {
-	if q.ended || now.Before(q.next) || q.busy >= q.parallel() {
+	if q.ended || q.busy >= ParallelMax {
 		return j, false
 	}
+	maps.DeleteFunc(q.holds, func(_ rotunda.RoomID, until time.Time) bool { return !now.Before(until) })
 	var best *roomQueue
+	running := q.inFlight()
 	for room, l := range q.rooms {
-		if l.busy || now.Before(q.ready(l)) || best != nil && best.before(l) {
+		if at, free := q.due(room, l, running); !free || now.Before(at) || best != nil && best.before(l) {
 			continue
 		}
 		best, j = l, Job{Room: room, After: l.delivered, Want: l.want, arrival: l.arrival}
@@ -108,30 +107,12 @@ func (q *Queue) Take(now time.Time) (j Job, ok bool) {
 	return j, true
 }
 
-// ready returns the time at which a room's own backoff ends. While the whole endpoint is considered down, it returns
-// the zero time, because only the endpoint's backoff applies then.
-func (q *Queue) ready(l *roomQueue) time.Time {
-	if q.failures >= downAfter {
-		return time.Time{}
-	}
-	return l.next
-}
-
 // before orders rooms by failure count, then by arrival.
 func (l *roomQueue) before(o *roomQueue) bool {
 	if l.failures != o.failures {
 		return l.failures < o.failures
 	}
 	return l.arrival < o.arrival
-}
-
-// parallel returns the concurrency limit. While the endpoint is failing, the limit is 1, so that a single request
-// probes for recovery.
-func (q *Queue) parallel() int {
-	if q.failures > 0 {
-		return 1
-	}
-	return ParallelMax
 }
 
 // roomOf returns the delivery state of the job's room, or nil if Replay has replaced it since the job was taken.
@@ -168,57 +149,16 @@ func (q *Queue) Put(now time.Time, j Job, failed bool) {
 	}
 }
 
-// RecordResponse records the endpoint's response to one of the job's messages. random is between 0 and 1.
-func (q *Queue) RecordResponse(now time.Time, random float64, j Job, a Response) Verdict {
-	v := a.Verdict()
-	l := q.roomOf(j)
-	if l == nil {
-		l = &roomQueue{}
-	}
-	switch v {
-	case Accepted:
-		if q.failures >= downAfter {
-			q.ResetBackoff() // the endpoint has recovered, so retry all rooms
-		}
-		q.failures, q.next = 0, time.Time{}
-		l.failures, l.next = 0, time.Time{}
-		return v
-	case Ended:
-		q.ended = true
-		return v
-	case Refused:
-	case Throttled:
-		q.failures++
-		wait := max(throttleBackoff, backoff(q.failures, endpointBackoffMax, random))
-		if a.RetryAfter > 0 {
-			wait = min(a.RetryAfter, retryAfterMax)
-		}
-		q.next = latest(q.next, now.Add(wait))
-		return v
-	case Failed:
-		q.failures++
-		q.next = latest(q.next, now.Add(backoff(q.failures, endpointBackoffMax, random)))
-	}
-	l.failures++
-	l.next = now.Add(backoff(l.failures, roomBackoffMax, random))
-	return v
-}
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}
-
-// Timeout returns when a backoff ends and Take may return another job, or the zero time if no backoff is pending.
+// Timeout returns when a backoff ends and Take may return another job, or the zero time if no backoff is pending. Call
+// it after Take has returned no job.
 func (q *Queue) Timeout() time.Time {
-	if q.ended || q.busy >= q.parallel() {
+	if q.ended || q.busy >= ParallelMax {
 		return time.Time{}
 	}
 	var first time.Time
-	for _, l := range q.rooms {
-		if at := latest(q.ready(l), q.next); !l.busy && (first.IsZero() || at.Before(first)) {
+	running := q.inFlight()
+	for room, l := range q.rooms {
+		if at, free := q.due(room, l, running); free && (first.IsZero() || at.Before(first)) {
 			first = at
 		}
 	}
@@ -228,16 +168,14 @@ func (q *Queue) Timeout() time.Time {
 // Waiting returns the number of rooms with pending deliveries.
 func (q *Queue) Waiting() int { return len(q.rooms) }
 
-// Failing returns the number of consecutive failed attempts.
-func (q *Queue) Failing() int { return q.failures }
-
 // Ended reports whether the endpoint has unsubscribed.
 func (q *Queue) Ended() bool { return q.ended }
 
 // Checkpoint is an endpoint's delivery progress, as stored in the log.
 type Checkpoint struct {
-	UpTo  uint64                    // log revision delivered so far; if 0, it is unchanged and Rooms holds only updates
-	Rooms map[rotunda.RoomID]uint64 // progress of the rooms that are behind or ahead of UpTo
+	UpTo  uint64                       // log revision delivered so far; if 0, it is unchanged and Rooms holds only updates
+	Rooms map[rotunda.RoomID]uint64    // progress of the rooms that are behind or ahead of UpTo
+	Holds map[rotunda.RoomID]time.Time // see Shard.Holds
 }
 
 // Checkpoint returns the progress to store in the log. If more than fullMax rooms have pending deliveries, the
@@ -245,14 +183,14 @@ type Checkpoint struct {
 // the messages sent since the last checkpoint are resent with the same IDs.
 func (q *Queue) Checkpoint() Checkpoint {
 	if len(q.rooms) <= fullMax {
-		m := Checkpoint{UpTo: q.upTo, Rooms: map[rotunda.RoomID]uint64{}}
+		m := Checkpoint{UpTo: q.upTo, Rooms: map[rotunda.RoomID]uint64{}, Holds: q.longestHolds()}
 		for room, l := range q.rooms {
 			m.Rooms[room] = l.delivered
 		}
 		clear(q.progress)
 		return m
 	}
-	m := Checkpoint{Rooms: map[rotunda.RoomID]uint64{}}
+	m := Checkpoint{Rooms: map[rotunda.RoomID]uint64{}, Holds: q.longestHolds()}
 	for room, seq := range q.progress {
 		if len(m.Rooms) == deltaMax {
 			break

@@ -54,22 +54,22 @@ func TestUnavailableEndpointIsProbed(t *testing.T) {
 	now, tries := start, 0
 	for now.Before(at(time.Hour)) {
 		j := take(t, q, now)
-		if tries++; tries > 1 {
-			wantIdle(t, q, now) // only one job at a time after a failure
+		if tries++; tries > downAfter {
+			wantIdle(t, q, now) // only one job at a time while the endpoint is down
 		}
 		q.RecordResponse(now, 0, j, Response{})
 		q.Put(now, j, false)
 		if q.Timeout().Sub(now) > endpointBackoffMax {
 			t.Fatalf("backoff = %v, want at most %v", q.Timeout().Sub(now), endpointBackoffMax)
 		}
-		now = q.Timeout()
+		now = latest(now, q.Timeout())
 	}
 	if tries < 120 || tries > 140 {
 		t.Errorf("%d tries in an hour, want about 120", tries)
 	}
 	j := take(t, q, now)
 	q.RecordResponse(now, 0, j, Response{Status: 204})
-	take(t, q, now) // the other rooms' backoffs are cancelled too
+	take(t, q, now) // the other rooms are due at once
 	take(t, q, now)
 }
 

@@ -15,6 +15,13 @@ const senderTimeout = 3 * time.Minute
 // StaleAfter is how long an inactive shard is kept. After that, its endpoint counts as removed from every configuration.
 const StaleAfter = 10 * 24 * time.Hour
 
+// uniqueDelay is the time between the decision to send unique IDs and the first event that gets one. It allows for clock
+// skew and for the write of the decision.
+const uniqueDelay = time.Minute
+
+// Always is the UniqueFrom of a shard that has never sent an ID in the earlier format.
+var Always = time.Unix(0, 0).UTC()
+
 // EndpointsMax is the maximum number of endpoints created through the API.
 const EndpointsMax = 50
 
@@ -58,6 +65,24 @@ type Shard struct {
 	Reason  string    `json:"reason,omitempty"` // why they fail
 	Waiting int       `json:"waiting,omitempty"`
 	Ended   bool      `json:"ended,omitempty"` // the endpoint unsubscribed with status 410
+
+	// Holds has the end of each room's Retry-After delay. The empty room ID stands for the whole endpoint.
+	Holds map[rotunda.RoomID]time.Time `json:"holds,omitempty"`
+	// UniqueFrom is the time from which events have IDs that stay unique after a restore from a backup. It is zero in a
+	// shard of an earlier version, until NextUniqueFrom sets it.
+	UniqueFrom time.Time `json:"uniqueFrom,omitzero"`
+}
+
+// NextUniqueFrom returns the value that UniqueFrom should have. log is the ID of the current control log, and upgraded
+// reports whether all nodes support unique IDs.
+func (l Shard) NextUniqueFrom(now time.Time, log string, upgraded bool) time.Time {
+	switch {
+	case l.Log != log && (l.UniqueFrom.IsZero() || l.UniqueFrom.After(l.ReportedAt)):
+		return l.ReportedAt // the log was restored, so any later event may repeat a sequence number
+	case l.UniqueFrom.IsZero() && upgraded:
+		return now.Add(uniqueDelay).UTC()
+	}
+	return l.UniqueFrom
 }
 
 // CanClaim reports whether the node self may become the shard's sender. The function up reports whether a node is alive.
@@ -126,6 +151,9 @@ func (s *State) applyShard(f Entry) {
 		l = *f.Update
 	case f.Type == EntryClaimed: // an empty sender releases the shard
 		l.Sender = f.Update.Sender
+		if !f.Update.UniqueFrom.IsZero() {
+			l.UniqueFrom = f.Update.UniqueFrom
+		}
 	case !known:
 		return // its endpoint was removed
 	case f.Type == EntryReplay:
@@ -145,6 +173,7 @@ func (s *State) applyShard(f Entry) {
 			return ok && done == after
 		})
 		l.Failing, l.Reason, l.Waiting, l.Ended = f.Update.Failing, f.Update.Reason, f.Update.Waiting, f.Update.Ended
+		l.Holds = f.Update.Holds
 	}
 	if f.Type != EntryReplay {
 		l.ReportedAt = f.At

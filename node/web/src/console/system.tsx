@@ -101,7 +101,7 @@ function Webhooks(): JSX.Element {
     return "Pending messages are being retried.";
   };
   const columns: Array<Column<Webhook>> = [
-    { name: "Endpoint", cell: ({ url, events, reason }) => <>{url}<span class="sub">{reason ? sentence(reason) : (events?.join(", ") ?? "All events")}</span></> },
+    { name: "Endpoint", cell: ({ id, url, events, reason }) => <>{url} <code>{id}</code><span class="sub">{reason ? sentence(reason) : (events?.join(", ") ?? "All events")}</span></> },
     { name: "Status", cell: ({ state, since }) => <><Badge tone={webhookStates[state][0]}>{webhookStates[state][1]}</Badge>{since && <span class="sub">for {duration((clock.now - Date.parse(since)) / 1000)}</span>}</> },
     { name: "Rooms waiting", kind: "number", cell: (hook) => count(hook.waiting) },
     {
