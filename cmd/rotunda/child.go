@@ -37,12 +37,12 @@ type child struct {
 }
 
 // startChild runs `rotunda node --config file`, its log going to log. The process ends with this one, however that ends.
-func startChild(id rotunda.NodeID, file string, log io.Writer, environ []string) (*child, error) {
+func startChild(id rotunda.NodeID, file string, log io.Writer, environ []string, flags ...string) (*child, error) {
 	exe, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	c := &child{id: id, cmd: exec.Command(exe, "node", "--config", file), ended: make(chan struct{})}
+	c := &child{id: id, cmd: exec.Command(exe, append([]string{"node", "--config", file}, flags...)...), ended: make(chan struct{})}
 	c.cmd.Env, c.cmd.Stdout, c.cmd.Stderr = environ, log, log
 	c.cmd.SysProcAttr = childAttributes()
 	c.cmd.WaitDelay = outputWithin

@@ -29,6 +29,8 @@ type localMesh struct {
 	regions []rotunda.Region
 	ids     []rotunda.NodeID
 	ports   []ports
+
+	overrides map[int][]string // has an entry for each node whose configuration the user has edited; see writeConfig
 }
 
 // meshFile is what a data folder remembers of its mesh: the control log's members keep each other's addresses for ever.
@@ -92,7 +94,7 @@ func newLocalMesh(folder, http string, regions []rotunda.Region, wan, text bool)
 	if host == "localhost" { // a browser finds the page by either, and media needs an address
 		host = loopback
 	}
-	m := &localMesh{folder: folder, host: host, wan: wan, text: text, regions: regions, ids: nodeIDs(regions)}
+	m := &localMesh{folder: folder, host: host, wan: wan, text: text, regions: regions, ids: nodeIDs(regions), overrides: map[int][]string{}}
 	var before meshFile
 	data, err := os.ReadFile(filepath.Join(folder, meshFileName))
 	switch {
@@ -152,11 +154,7 @@ func (m *localMesh) makeFiles() error {
 		if err := authority.CreateRegion(m.in(string(id)), id, m.regions[i], time.Now()); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
-		text, err := m.config(i).YAML()
-		if err != nil {
-			return err
-		}
-		if err := os.WriteFile(m.configFile(i), text, 0o600); err != nil { // made anew each time: the rest of the mesh may have changed
+		if err := m.writeConfig(i); err != nil {
 			return err
 		}
 	}

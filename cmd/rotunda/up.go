@@ -25,10 +25,11 @@ import (
 )
 
 type upOptions struct {
-	regions []string
-	wan     bool
-	http    string
-	data    string
+	regions  []string
+	wan      bool
+	http     string
+	data     string
+	webhooks []string
 }
 
 func newUp(t *terminal) *cobra.Command {
@@ -43,9 +44,14 @@ The output includes a link to the operator console, with a token that is valid f
   rotunda up
   rotunda up --wan   # add realistic latency between regions
   rotunda up --regions us-east,eu-west --http 127.0.0.1:9000 --data ~/mesh
+  rotunda up --webhook http://localhost:8000/hooks   # send room events there and print the secret
 
 With one or two regions, the first node stores the control log. With three or four, the first three nodes
 replicate it and tolerate one failure. With five or more, the first five do and tolerate two.
+
+With --data, each node's configuration is in DIR/NODE/node.yaml. A file that you edit is never overwritten, but this
+command still sets the addresses, the ports and wan. Endpoints in ROTUNDA_WEBHOOKS and --webhook apply to all nodes and
+replace those in the files.
 
 --wan delays traffic between nodes by the real one-way latencies between these regions:
 ` + wrapped(wanRegions) + `
@@ -58,6 +64,7 @@ The control log's own traffic is delayed only on Linux.`,
 	c.Flags().BoolVar(&o.wan, "wan", false, "simulate real latencies between the regions")
 	c.Flags().StringVar(&o.http, "http", "127.0.0.1:8080", "HTTP address of the first node; the others use the following ports (port 0 picks free ones)")
 	c.Flags().StringVar(&o.data, "data", "", "directory that keeps keys, certificates and rooms between runs (default: a temporary one)")
+	c.Flags().StringArrayVar(&o.webhooks, "webhook", nil, "send room events to this `URL`; may be repeated")
 	return c
 }
 
@@ -90,11 +97,15 @@ func up(ctx context.Context, t *terminal, o upOptions) error {
 	} else if err := os.MkdirAll(folder, 0o700); err != nil {
 		return err
 	}
+	hooks, err := newUpWebhooks(folder, o.webhooks)
+	if err != nil {
+		return err
+	}
 	m, err := newLocalMesh(folder, o.http, regions, o.wan, t.errIsTerminal)
 	if err != nil {
 		return err
 	}
-	r := &runner{mesh: m, log: t.logger()}
+	r := &runner{mesh: m, webhooks: hooks, log: t.logger()}
 	operator := token.Claims{User: "operator", Name: "Operator", ID: rand.Text(), Operator: true}
 	if r.operatorToken, err = signToken(m.in("token.key"), operator, ttlMax); err != nil {
 		return err
@@ -127,6 +138,7 @@ func up(ctx context.Context, t *terminal, o upOptions) error {
 // runner runs the nodes of a mesh.
 type runner struct {
 	mesh     *localMesh
+	webhooks upWebhooks
 	log      *slog.Logger
 	children []*child // one for each node, in order; written before the goroutines that read it start
 
@@ -189,13 +201,21 @@ var errAlone = errors.New("every node is down")
 // start starts every node's process. What it has started when it fails is in children.
 func (r *runner) start(t *terminal) error {
 	var output sync.Mutex
-	environ := childEnvironment(os.Environ(), t.colour)
+	webhooks, err := r.webhooks.environment()
+	if err != nil {
+		return err
+	}
+	environ := append(childEnvironment(os.Environ(), t.colour), webhooks...)
 	r.mu.Lock()
 	r.pids = make([]int, len(r.mesh.ids))
 	r.mu.Unlock()
 	for i, id := range r.mesh.ids {
 		log := &prefixWriter{mu: &output, out: t.err, prefix: prefix(i, id, r.mesh.ids, t.colour), json: !t.errIsTerminal, quiet: &r.quiet}
-		c, err := startChild(id, r.mesh.configFile(i), log, environ)
+		flags, edited := r.mesh.overrides[i]
+		if edited {
+			r.log.Info("using an edited configuration; delete it to get a generated one", "file", r.mesh.configFile(i), "overrides", strings.Join(flags, " "))
+		}
+		c, err := startChild(id, r.mesh.configFile(i), log, environ, flags...)
 		if err != nil {
 			return err
 		}
@@ -244,7 +264,10 @@ func (r *runner) ready(ctx context.Context) error {
 	for i, c := range r.children {
 		g.Go(func() error { return c.ready(gctx, r.mesh.admin(i), len(r.children)) })
 	}
-	return g.Wait()
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	return r.webhooks.wait(ctx, r.mesh.admin(0))
 }
 
 // stop ends every node, all at the same time.
@@ -280,8 +303,9 @@ Watch and moderate the mesh in the operator console:
 
   %s/console#token=%s
 
-Ctrl-C stops all nodes.
 `, m.url(0), listen, m.url(0), m.url(0), r.operatorToken)
+	r.webhooks.print(t, m.admin(0))
+	fmt.Fprintln(t.out, "Ctrl-C stops all nodes.")
 	if m.wan {
 		fmt.Fprintf(t.out, "%s\n", farthest(m.regions))
 	}

@@ -3,14 +3,17 @@ package main
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"rotunda"
+	"rotunda/control/delivery"
 	"rotunda/control/webhook"
 )
 
@@ -53,9 +56,8 @@ func newWebhooksTest(t *terminal) *cobra.Command {
 		Short: "Send one signed test message to an endpoint",
 		Args:  requireEndpointID,
 		RunE: func(c *cobra.Command, args []string) error {
-			var tried webhook.Tried
-			node := adminOf(admin)
-			if err := explain(node, node.Call(c.Context(), http.MethodPost, "/v1/webhooks/"+url.PathEscape(args[0])+"/test", nil, &tried)); err != nil {
+			tried, err := testWebhook(c.Context(), admin, args[0])
+			if err != nil {
 				return err
 			}
 			if asJSON {
@@ -74,6 +76,20 @@ func newWebhooksTest(t *terminal) *cobra.Command {
 	}
 	adminFlags(c, &admin, &asJSON)
 	return c
+}
+
+// testWebhook makes a node send a test message. It waits longer than the node waits for the endpoint, so that the
+// endpoint's timeout is not reported as a problem with the admin address.
+func testWebhook(ctx context.Context, admin, id string) (tried webhook.Tried, err error) {
+	ctx, cancel := context.WithTimeout(ctx, delivery.ResponseTimeout+15*time.Second)
+	defer cancel()
+	res, err := askAdmin(ctx, admin, http.MethodPost, "/v1/webhooks/"+url.PathEscape(id)+"/test", nil)
+	if err != nil {
+		return tried, err
+	}
+	defer res.Close()
+	err = json.NewDecoder(res).Decode(&tried)
+	return tried, err
 }
 
 func newWebhooksReplay(t *terminal) *cobra.Command {

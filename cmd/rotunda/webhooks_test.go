@@ -98,7 +98,7 @@ func TestWebhooksSurviveNodeCrashes(t *testing.T) {
 			return
 		}
 		id := r.Header.Get("webhook-id")
-		if err != nil || id != fmt.Sprintf("%s_%d", e.Room, e.Seq) {
+		if err != nil || !strings.HasPrefix(id, fmt.Sprintf("%s_%d_", e.Room, e.Seq)) {
 			t.Errorf("message %s: %+v, %v", id, e, err)
 		}
 		if ids[id] {

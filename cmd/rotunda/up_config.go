@@ -1,0 +1,46 @@
+package main
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"rotunda/node/config"
+)
+
+// checksumSuffix names the file that holds the checksum of the configuration that `up` last wrote.
+const checksumSuffix = ".sha256"
+
+// meshKeys are the keys that connect the nodes of a local mesh. Their values depend on the flags of `up` and on which
+// ports are free, so they apply even if the user has edited the configuration.
+var meshKeys = []string{
+	"host", "http.listen", "http.url", "media.listen", "cascade.listen", "gossip.listen", "gossip.seeds", "admin.listen",
+	"log.control", "log.listen_client", "log.listen_peer", "tls.region", "wan",
+}
+
+// writeConfig writes the configuration file of node i, unless the user has edited it. An edited file is left as it is,
+// and m.overrides gets the flags that update its meshKeys.
+func (m *localMesh) writeConfig(i int) error {
+	want, name := m.config(i), m.configFile(i)
+	text, err := want.YAML()
+	if err != nil {
+		return err
+	}
+	checksum := func(data []byte) []byte { return fmt.Appendf(nil, "%x\n", sha256.Sum256(data)) }
+	current, err := os.ReadFile(name)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	written, _ := os.ReadFile(name + checksumSuffix) // without a checksum, a file that differs counts as edited
+	if err == nil && !bytes.Equal(current, text) && !bytes.Equal(checksum(current), written) {
+		m.overrides[i], err = config.Overrides(name, want, meshKeys)
+		return err
+	}
+	if err := os.WriteFile(name, text, 0o600); err != nil {
+		return err
+	}
+	return os.WriteFile(name+checksumSuffix, checksum(text), 0o600)
+}
