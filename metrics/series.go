@@ -24,7 +24,7 @@ var (
 	httpCodes     = []string{"1xx", "2xx", "3xx", "4xx", "5xx"}
 	commandResult = []string{"ok", "refused", "conflict", "unavailable", "failed"}
 	webhookTries  = []string{"accepted", "ended", "slower", "refused", "failed"}
-	transports    = []string{"udp", "tcp", "turn", "http"}
+	transports    = []string{"udp", "tcp", "turn", "http", "websocket"}
 	commands      = []string{
 		"create", "start", "end", "erase", "edit", "admission", "refresh", "lock", "unlock", "request", "withdraw", "approve", "deny", "deny_all", "invite", "accept",
 		"decline", "repeat", "repeat_next", "link_open", "link_close", "link_take", "role", "mute", "unmute", "mute_all", "warn", "remove", "unban", "report", "pin", "pin_approve", "pin_move", "unpin",
@@ -110,6 +110,10 @@ type Set struct {
 	HTTPResponses     *CounterVec // code
 	Transports        *GaugeVec   // transport
 	Moves             *CounterVec // reason
+	Transcoded        *Gauge
+	TranscodedLimit   *Gauge
+	SocketsClosed     *CounterVec // reason
+	SocketFrames      *CounterVec // action
 
 	// cascade
 	CascadeFrames         *CounterVec // direction
@@ -183,6 +187,7 @@ func New(version, revision string) *Set {
 	s.ofUplinks(f)
 	s.ofEgress(f)
 	s.ofPlacement(f)
+	s.ofSockets(f)
 	s.ofLog(f)
 	s.ofRecordings(f)
 	s.ofWebhooks(f)

@@ -101,13 +101,14 @@ type remaining struct {
 	Listeners int `json:"listeners"` // media sessions that take audio
 	Speakers  int `json:"speakers"`  // media sessions that give audio
 	Players   int `json:"players"`   // plain HTTP players
+	Sockets   int `json:"sockets"`   // audio sockets
 	Homes     int `json:"homes"`     // rooms that are mixed here
 	Streams   int `json:"streams"`   // streams that other nodes pull from here
 
 	Recordings int `json:"recordings"` // recordings that are not handed over yet
 }
 
-func (r remaining) sessions() int { return r.Listeners + r.Speakers + r.Players }
+func (r remaining) sessions() int { return r.Listeners + r.Speakers + r.Players + r.Sockets }
 
 func (r remaining) none() bool { return r == remaining{} }
 
@@ -115,7 +116,7 @@ func (n *Node) remaining() remaining {
 	open := n.rooms.Load().Sessions()
 	_, awaited, _ := n.drain.recordings()
 	return remaining{
-		Listeners: open.Listeners, Speakers: open.Speakers, Players: open.Players, Homes: n.rooms.Load().Homes(), Streams: n.mesh.Serving(), Recordings: awaited,
+		Listeners: open.Listeners, Speakers: open.Speakers, Players: open.Players, Sockets: open.Sockets, Homes: n.rooms.Load().Homes(), Streams: n.mesh.Serving(), Recordings: awaited,
 	}
 }
 
@@ -195,6 +196,7 @@ func (n *Node) empty(ctx context.Context, door *api.API) bool {
 		for mctx.Err() == nil {
 			until, _ := n.drain.deadline()
 			door.Move(mctx, min(time.Duration(n.remaining().sessions())*moveEach, time.Until(until)/2))
+			n.moveSockets(mctx, door)
 			select {
 			case <-mctx.Done():
 			case <-time.After(moveAgain):
@@ -222,7 +224,7 @@ func (n *Node) empty(ctx context.Context, door *api.API) bool {
 				return false
 			}
 			n.logger.Warn("drain deadline reached: closing the remaining sessions", "listeners", left.Listeners, "speakers", left.Speakers,
-				"players", left.Players, "homes", left.Homes, "streams", left.Streams)
+				"players", left.Players, "sockets", left.Sockets, "homes", left.Homes, "streams", left.Streams)
 			return true
 		}
 		select {

@@ -308,7 +308,7 @@ func (n *Node) serve(ctx context.Context) error {
 	n.answerNeighbours(decisions, kept.Store)
 	here := rooms.New(rooms.Config{
 		Node: n.cfg.ID, Region: n.cfg.Region, Control: decisions, Recordings: kept.Store, Mesh: n.mesh, Members: n.Members, Monitor: n.monitor, Media: n.media, SubscribeOptions: n.ways, Tasks: n.bg, Profile: store.Profile, Forgotten: store.Forgotten, Refused: store.Refused,
-		Players: func() int { return n.limits.Load().Players }, ListenerCountsKind: floodListenerCounts, HandsEvery: n.hands, IgnoreOverload: n.patient, Metrics: n.metrics, Logger: n.logger,
+		Players: func() int { return n.limits.Load().Players }, SocketLimits: n.socketLimits, ListenerCountsKind: floodListenerCounts, HandsEvery: n.hands, IgnoreOverload: n.patient, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.rooms.Store(here)
 	accounts, err := n.signIn()
@@ -399,12 +399,15 @@ func (n *Node) reportLoad(ctx context.Context, store *people.Store) error {
 	sampled := time.Now()
 	for {
 		open := n.rooms.Load().Sessions()
-		listeners := open.Listeners + open.Players
+		listeners := open.Listeners + open.Players + open.Sockets
 		n.metrics.Listeners.Set(float64(listeners))
 		elapsed := time.Since(sampled)
 		sampled = sampled.Add(elapsed)
 		n.metrics.ListenerSeconds.Add(float64(listeners) * elapsed.Seconds())
 		n.metrics.Transports.With("http").Set(float64(open.Players))
+		n.metrics.Transports.With("websocket").Set(float64(open.Sockets))
+		n.metrics.Transcoded.Set(float64(open.Transcoded))
+		n.metrics.TranscodedLimit.Set(float64(n.socketLimits().Transcoded))
 		n.metrics.Speakers.Set(float64(open.Speakers))
 		waiting, since := store.Waiting()
 		n.metrics.ClockSkew.Set(n.mesh.ClockSkew().Seconds())

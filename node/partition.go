@@ -73,6 +73,11 @@ func (n *Node) evacuate(ctx context.Context, apiServer *api.API, localRooms *roo
 			e = localRooms.Evacuate()
 		}
 		n.audible.Store(e.Audible)
+		for socket, exits := range e.Sockets {
+			if to := apiServer.Exit(exits); to != "" {
+				socket.Reconnect(socketURL(to, socket.Room()))
+			}
+		}
 		if moves := evacuator.Due(time.Now(), e.Rooms); len(moves) > 0 {
 			sending.Go(func() { moves.Send(ctx, min(time.Duration(len(moves))*moveEach, evacuateOver)) })
 		}

@@ -85,6 +85,7 @@ func (n *Node) serveWeb(ctx context.Context, door *api.API, feeds http.Handler) 
 		mux.Handle("/v1/rooms/{room}/"+string(kind)+"/{session}", media)
 	}
 	mux.Handle("GET /v1/rooms/{room}/listen.opus", door.Within(n.redirectToNearer(door, http.HandlerFunc(n.listenHTTP))))
+	mux.Handle("GET /v1/rooms/{room}/audio", door.Within(http.HandlerFunc(n.serveAudioSocket)))
 	s := n.server(n.withPublicName(api.Identified(n.withReadiness(mux))))
 	s.ConnContext = withConnection
 	s.RegisterOnShutdown(door.CloseStreams)

@@ -100,9 +100,7 @@ func (a *API) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
 	if err := allow(a.limits.reads, a.cfg.Now(), a.address(r)); err != nil {
 		return v, err
 	}
-	if raw := r.URL.Query().Get("token"); raw != "" && r.Header.Get("Authorization") == "" {
-		r.Header.Set("Authorization", "Bearer "+raw)
-	}
+	useQueryToken(r)
 	_, pattern := a.mux.Handler(r)
 	var c token.Claims
 	if r.Header.Get("Authorization") != "" {

@@ -7,7 +7,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 )
 
-// documentMedia adds the media endpoints to the OpenAPI document. Packages node/media/whip and node/media/httpstream serve them.
+// documentMedia adds the media endpoints to the OpenAPI document. Packages whip, httpstream and audiosocket in node/media serve them.
 func (a *API) documentMedia() {
 	const tag = "Media"
 	text := &huma.Schema{Type: huma.TypeString}
@@ -70,4 +70,26 @@ func (a *API) documentMedia() {
 		Description: "A continuous Ogg Opus stream for any media player, delayed by a few seconds. A private room requires the token or key parameter.", Parameters: placement(),
 		Responses: map[string]*huma.Response{"200": {Description: "The stream.", Content: content("audio/ogg")}, "307": redirect},
 	}, true, http.StatusConflict, http.StatusServiceUnavailable)
+	add(audioSocketOperation(parameter, redirect), false, http.StatusConflict, http.StatusUpgradeRequired, http.StatusServiceUnavailable)
+}
+
+// audioSocketOperation describes the handshake of the audio socket.
+func audioSocketOperation(parameter func(name, in, about, example string) *huma.Param, redirect *huma.Response) huma.Operation {
+	return huma.Operation{
+		OperationID: "openAudioSocket", Method: http.MethodGet, Path: "/v1/rooms/{room}/audio", Summary: "Open an audio WebSocket",
+		Description: "A WebSocket through which a program listens and speaks in PCM, μ-law or Opus. docs/reference/audio-socket.md describes its messages.",
+		Parameters: []*huma.Param{
+			parameter("encoding", "query", "The encoding of received audio: pcm16 (default), mulaw or opus.", "pcm16"),
+			parameter("rate", "query", "The sample rate of received PCM, from 8000 to 48000. Default: 24000.", "16000"),
+			parameter("receive", "query", "What to receive: mix (default), speakers or none.", "mix"),
+			parameter("speak", "query", "Open a microphone while the user is on stage.", "true"),
+			parameter("sendEncoding", "query", "The encoding of sent audio. Default: the value of encoding.", "pcm16"),
+			parameter("sendRate", "query", "The sample rate of sent PCM. Default: the value of rate.", "22050"),
+			parameter("binary", "query", "Receive audio in binary messages.", "true"),
+			parameter("token", "query", "The token, for clients that cannot set the Authorization header.", ""),
+			parameter("pass", "query", "The pass from the stay event, for rejoining a locked room.", ""),
+			parameter("pin", "query", "Serve the request at this node or refuse it, instead of redirecting.", "true"),
+		},
+		Responses: map[string]*huma.Response{"101": {Description: "The WebSocket is open."}, "307": redirect},
+	}
 }

@@ -132,14 +132,14 @@ func (a *API) fallbackNodes(ctx context.Context, id rotunda.RoomID) []edgeEntry 
 func redirectElsewhere(w http.ResponseWriter, r *http.Request, edges []edgeEntry) {
 	secure(w.Header())
 	share(w.Header())
-	media := slices.ContainsFunc([]string{"/whep", "/whip", "/listen.opus"}, func(s string) bool { return strings.HasSuffix(r.URL.Path, s) })
+	media := slices.ContainsFunc([]string{"/whep", "/whip", "/listen.opus", "/audio"}, func(s string) bool { return strings.HasSuffix(r.URL.Path, s) })
 	if query := r.URL.Query(); !query.Has(redirectedParam) && r.Header.Get("Origin") == "" && (media || r.Header.Get("Sec-Fetch-Mode") == "") {
 		to := *r.URL
 		if media {
 			query.Set(redirectedParam, "")
 			to.RawQuery = query.Encode()
 		}
-		w.Header().Set("Location", edges[0].URL+to.RequestURI())
+		w.Header().Set("Location", redirectBase(edges[0].URL, r)+to.RequestURI())
 		w.WriteHeader(http.StatusTemporaryRedirect)
 		return
 	}

@@ -147,7 +147,7 @@ func (a *API) auditAccess(r *http.Request, c token.Claims, s *room.State, v room
 	}
 	action := ""
 	switch route := strings.TrimPrefix(r.URL.Path, "/v1/rooms/"+string(s.ID)); {
-	case route == "/whep", route == "/listen.opus", route == "/rewind.opus":
+	case route == "/whep", route == "/listen.opus", route == "/rewind.opus", route == "/audio":
 		action = "listenIn"
 	case route == "/recording/download-token":
 		action = "downloadRecording"

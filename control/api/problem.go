@@ -87,6 +87,9 @@ func (p *problem) GetHeaders() http.Header {
 	if p.retryAfter > 0 {
 		h.Set("Retry-After", strconv.FormatInt(int64(math.Ceil(p.retryAfter.Seconds())), 10))
 	}
+	if p.Status == http.StatusUpgradeRequired { // RFC 9110 §15.5.22
+		h.Set("Upgrade", "websocket")
+	}
 	if p.Status == http.StatusUnauthorized { // RFC 6750 §3
 		challenge := `Bearer realm="rotunda"`
 		if p.Type != problemPrefix+"missing-token" {
@@ -195,8 +198,11 @@ var rules = []rule{
 	{err: errCursor, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errKey, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errKeyMismatch, status: 422, slug: "idempotency-mismatch", title: "This idempotency key was used for a different request"},
+	{err: ErrSocketQuery, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
+	{err: ErrNotWebSocket, status: 426, slug: "upgrade-required", title: "This endpoint is a WebSocket", tell: true},
 	{err: errTooMany, status: 429, slug: "rate-limited", title: "Too many requests"},
 	{err: errStreams, status: 429, slug: "too-many-streams", title: "Too many event streams for this address or user", retry: 10 * time.Second},
+	{err: ErrSocketLimit, status: 503, slug: "overloaded", title: "This node is full; try another", tell: true, retry: 5 * time.Second},
 	{err: ErrOverloaded, status: 503, slug: "overloaded", title: "This node is full; try another", retry: 5 * time.Second},
 	{err: ErrRecordingUnavailable, status: 503, slug: "recording-unavailable", title: "The recording is temporarily unavailable", retry: 30 * time.Second},
 	{err: control.ErrUnavailable, status: 503, slug: "log-unavailable", title: "The control log is unavailable; nothing was changed", retry: 2 * time.Second},

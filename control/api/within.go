@@ -48,7 +48,7 @@ func (a *API) Within(next http.Handler) http.Handler {
 		share(w.Header())
 		p := a.outside(outside.Fence)
 		if len(p.Edges) > 0 && r.Header.Get("Origin") == "" && r.Header.Get("Sec-Fetch-Mode") == "" {
-			w.Header().Set("Location", p.Edges[0].URL+r.URL.RequestURI())
+			w.Header().Set("Location", redirectBase(p.Edges[0].URL, r)+r.URL.RequestURI())
 			w.WriteHeader(http.StatusTemporaryRedirect)
 			return
 		}

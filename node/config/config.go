@@ -220,9 +220,12 @@ type Limits struct {
 	Listeners int `yaml:"listeners" help:"maximum WebRTC listeners on this node" example:"5000" reload:"true"`
 	// Speakers (limits.speakers) is the maximum number of speakers on this node. Default: 4000.
 	Speakers int `yaml:"speakers" help:"maximum speakers on this node" example:"500" reload:"true"`
-	// Players (limits.players) is the maximum number of listeners to the HTTP stream (listen.opus) on this node.
-	// Default: 20000.
-	Players int `yaml:"players" help:"maximum HTTP stream listeners on this node" example:"200" reload:"true"`
+	// Players (limits.players) is the maximum number of listeners to the HTTP stream (listen.opus) and audio sockets on
+	// this node, together. Default: 20000.
+	Players int `yaml:"players" help:"maximum HTTP stream listeners and audio sockets on this node" example:"200" reload:"true"`
+	// TranscodedSockets (limits.transcoded_sockets) is the maximum number of audio sockets on this node that need a codec:
+	// those that receive or send PCM or μ-law, and those that both speak and receive the mix. Default: 100.
+	TranscodedSockets int `yaml:"transcoded_sockets" help:"maximum audio sockets on this node that need a codec" example:"400" reload:"true"`
 	// Streams (limits.streams) is the maximum number of open event feeds on this node. Each open page uses about one.
 	// Default: 16384.
 	Streams int `yaml:"streams" help:"maximum open event feeds on this node" example:"5000" reload:"true"`

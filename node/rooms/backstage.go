@@ -63,6 +63,15 @@ func (r *server) currentFor(ctx context.Context, u rotunda.UserID) (*room.State,
 	return r.state, nil
 }
 
+// hideBackstageFrom unsubscribes from backstage streams before a user who is not on stage starts to receive the speakers'
+// own streams. The caller holds r.mu, and must call reconcile afterwards.
+func (r *server) hideBackstageFrom(u rotunda.UserID) {
+	if r.hadBackstage && !r.state.CanSpeak(u) && r.stage.replacing() {
+		r.hadBackstage = false
+		r.stage.set(nil)
+	}
+}
+
 // dropBackstageStreams unsubscribes from backstage streams before listeners receive the speakers' own streams, which
 // happens during a partition. Those subscriptions otherwise stay open for a moment after the room's start, to avoid a
 // gap for the speakers. The caller holds r.mu.

@@ -39,7 +39,8 @@ func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID) (*httpstream.Str
 		return nil, control.ErrUnknownRoom
 	}
 	// Players are limited because each one keeps a connection open.
-	if most := rs.cfg.Players(); int(rs.sessions.players.Add(1)) > most {
+	sockets, _ := rs.sockets.counts()
+	if most := rs.cfg.Players(); int(rs.sessions.players.Add(1))+sockets > most {
 		rs.sessions.players.Add(-1)
 		return nil, fmt.Errorf("limit of %d players reached: %w", most, api.ErrOverloaded)
 	}

@@ -12,11 +12,21 @@ import (
 	"rotunda/control/room"
 	"rotunda/metrics"
 	"rotunda/node/audio/opus"
-	"rotunda/node/media"
 	"rotunda/node/media/ingest"
 	"rotunda/node/media/whip"
 	"rotunda/node/rooms/desired"
 )
+
+// micSession is the connection of a microphone: a WHIP session, or an audio socket while its user is on stage.
+type micSession interface {
+	ID() string
+	Connected() <-chan struct{}
+	PoorUplink() bool
+	Because(why string)
+	Close()
+	Done() <-chan struct{}
+	AfterDone(func())
+}
 
 // mic is one microphone session. It publishes the session's packets as frames while its gate is open, which it is while
 // the room's log allows the user to be heard.
@@ -27,7 +37,7 @@ type mic struct {
 	roomTime func(time.Time) time.Time
 
 	mu      sync.Mutex // guards what follows; taken for each packet
-	session *media.Session
+	session micSession
 	epoch   rotunda.Epoch // 0 until the log assigns one
 	gate    ingest.Gate
 	pub     *cascade.Publication // nil until the log knows the session
@@ -107,6 +117,13 @@ func (m *mic) apply(g desired.Gate, publish func(rotunda.StreamID) (*cascade.Pub
 		m.goLive = newGoLive(time.Now(), m.arrival, m.timestamp)
 	}
 	return nil
+}
+
+// status reports whether the session's stream is published, and whether its packets pass.
+func (m *mic) status() (published, open bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.pub != nil, m.pub != nil && m.gate.Open()
 }
 
 // publication returns what the session publishes, or nil.

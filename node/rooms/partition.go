@@ -81,7 +81,8 @@ func (r *server) checkPartition(u rotunda.UserID) error {
 // Evacuation lists the clients that must leave this node because of a partition.
 type Evacuation struct {
 	Rooms   map[rotunda.RoomID]api.Departure
-	Audible bool // an unmuted speaker is connected to this node
+	Sockets map[*Socket][]rotunda.Member // the sockets of users on stage, with the nodes that they should move to
+	Audible bool                         // an unmuted speaker is connected to this node
 }
 
 // Evacuate applies the current view of a partition to all rooms, and returns the clients that must move to another
@@ -91,7 +92,7 @@ func (rs *Rooms) Evacuate() Evacuation {
 	rs.mu.Lock()
 	servers := slices.Collect(maps.Values(rs.served))
 	rs.mu.Unlock()
-	e := Evacuation{Rooms: map[rotunda.RoomID]api.Departure{}}
+	e := Evacuation{Rooms: map[rotunda.RoomID]api.Departure{}, Sockets: map[*Socket][]rotunda.Member{}}
 	for _, r := range servers {
 		r.evacuate(&e)
 	}
@@ -118,9 +119,13 @@ func (r *server) evacuate(e *Evacuation) {
 	d := api.Departure{To: side.Exits(), Listeners: r.strands(side), Stage: map[rotunda.UserID]bool{}}
 	feeds, asks := r.present.presentUsers(nil), false
 	for _, p := range r.state.Stage() {
-		ask := feeds[p.User] && !slices.Contains(r.askedToMove, p.User) && side.AsksToMove(r.present.presentSince(p.User))
+		sockets := r.socketsOf(p.User)
+		ask := (feeds[p.User] || len(sockets) > 0) && !slices.Contains(r.askedToMove, p.User) && side.AsksToMove(r.present.presentSince(p.User))
 		if d.Stage[p.User] = ask; ask {
 			r.askedToMove, asks = append(r.askedToMove, p.User), true
+			for _, s := range sockets {
+				e.Sockets[s] = d.To
+			}
 		}
 	}
 	if d.Listeners || asks {
@@ -130,10 +135,20 @@ func (r *server) evacuate(e *Evacuation) {
 		return
 	}
 	for _, p := range *r.audience.players.Load() {
-		if !feeds[p.user] && !r.state.CanSpeak(p.user) {
+		if (!feeds[p.user] || p.tap != nil) && !r.state.CanSpeak(p.user) && !p.internal() {
 			p.session.Close()
 		}
 	}
+}
+
+// socketsOf returns a user's audio sockets.
+func (r *server) socketsOf(u rotunda.UserID) (sockets []*Socket) {
+	for _, p := range *r.audience.players.Load() {
+		if p.user == u && p.tap != nil && p.tap.socket != nil {
+			sockets = append(sockets, p.tap.socket)
+		}
+	}
+	return sockets
 }
 
 // awaitMajority runs on a standby that has taken over, before it records the takeover in the log. It waits until the

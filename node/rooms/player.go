@@ -16,7 +16,7 @@ import (
 	"rotunda/node/rooms/desired"
 )
 
-// output receives a player's packets. It is a WebRTC session or an HTTP stream.
+// output receives a player's packets. It is a WebRTC session, an HTTP stream or a tap.
 type output interface {
 	Tracks() int
 	Send(track int, p *egress.Packet) // never blocks; copies
@@ -33,6 +33,7 @@ type player struct {
 	visitor  *room.Visitor  // how they entered a private room; nil in other rooms
 	attendee attendee       // of an HTTP stream; zero if its request had no token
 	session  output
+	tap      *Tap            // nil unless session is a tap
 	fanned   programReceiver // nil: receives no program
 	removed  time.Time       // when the user was last removed before this session began; zero: never. Set by join
 
@@ -97,7 +98,7 @@ func (p *player) lingers(now time.Time) bool {
 func (p *player) voice(now time.Time, v voice, f *rotunda.Frame) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.hearing != desired.Stage || v.user == p.user {
+	if p.hearing != desired.Stage || v.user == p.user || p.tap != nil {
 		return
 	}
 	track, pkt, drop := p.slots.Frame(now, v.ssrc, v.epoch, f)
@@ -138,6 +139,7 @@ type audience struct {
 	// enforced records what is sent. Set before the first packet.
 	enforced *enforcement
 	rewind   rewindBuffer
+	taps     tapWorker
 
 	mu      sync.Mutex          // guards what follows
 	program egress.Program      // makes one packet for all players
@@ -178,20 +180,19 @@ func (a *audience) add(p *player) (first bool) {
 	first = len(*a.players.Load()) == len(*a.stage.Load())
 	a.players.Store(with(a.players.Load(), p))
 	if p.hears() == desired.Stage {
-		first = len(*a.stage.Load()) == 0
+		first = !slices.ContainsFunc(*a.stage.Load(), (*player).wantsMix)
 		a.stage.Store(with(a.stage.Load(), p))
 	}
-	return first
+	return first || p.tap != nil
 }
 
 func (a *audience) remove(p *player) (last bool) {
 	a.players.Store(without(a.players.Load(), p))
 	a.stage.Store(without(a.stage.Load(), p))
-	onStage := len(*a.stage.Load())
 	if p.hears() == desired.Stage {
-		return onStage == 0
+		return !slices.ContainsFunc(*a.stage.Load(), (*player).wantsMix)
 	}
-	return len(*a.players.Load()) == onStage
+	return len(*a.players.Load()) == len(*a.stage.Load())
 }
 
 // set sets what a player receives.
@@ -246,6 +247,7 @@ func (a *audience) frame(epoch rotunda.Epoch, origin rotunda.NodeID, f *rotunda.
 	a.fan.Program(now, &a.packet)
 	a.rewind.push(now, &a.packet)
 	a.plain.Program(now, &a.packet)
+	a.taps.program(now, &a.packet)
 	a.enforced.mixed(now, &f.Sources)
 }
 
@@ -314,6 +316,7 @@ func (a *audience) voice(now time.Time, v voice, f *rotunda.Frame) {
 	for _, p := range *a.stage.Load() {
 		p.voice(now, v, f)
 	}
+	a.taps.voice(now, v, f)
 	a.enforced.voice(now, v.ssrc)
 }
 
@@ -321,4 +324,5 @@ func (a *audience) voiceGone(v voice) {
 	for _, p := range *a.stage.Load() {
 		p.voiceGone(v)
 	}
+	a.taps.voiceGone(v)
 }

@@ -2,6 +2,7 @@ package rooms
 
 import (
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -170,6 +171,11 @@ func (ps *pulls) pull(w desired.Pull) *pulled {
 	}
 	p.sub = sub
 	return p
+}
+
+// replacing reports whether an old session is still pulled.
+func (ps *pulls) replacing() bool {
+	return slices.ContainsFunc(ps.old, func(p *pulled) bool { return !p.closed.Load() })
 }
 
 // pruneOld closes the old sessions of speakers who are no longer pulled, and forgets the closed ones.

@@ -21,7 +21,7 @@
 //	media.shard.mu                         the send queue
 //
 // cascade.Mesh.mu may be taken under any lock down to home.mixMu, and is released before subscribers are called.
-// clock.mu, timeline.mu, rewindBuffer.mu and the locks of the recorder and of the HTTP broadcast are innermost.
+// clock.mu, timeline.mu, rewindBuffer.mu, tapWorker.mu and the locks of the recorder and of the HTTP broadcast are innermost.
 //
 // A frame callback must therefore not block, take server.mu or home.mu, or close its own subscription. It starts a
 // task for such work. docs/internals/voice-path.md follows a frame step by step.
@@ -71,7 +71,9 @@ type Config struct {
 	// zero if there was no recent deletion.
 	Forgotten func(rotunda.UserID) (at, latest time.Time)
 	Refused   func(token.Claims) error // returns why a token is no longer valid, or nil
-	Players   func() int               // returns the limit on open HTTP streams
+	Players   func() int               // returns the limit on open HTTP streams and audio sockets
+
+	SocketLimits func() SocketLimits
 
 	Recordings *recording.Store        // nil: no room is recorded here
 	Members    func() []rotunda.Member // returns the nodes, including missing ones; nil: traces name no failed nodes
@@ -98,6 +100,7 @@ type Rooms struct {
 	rewinds  rewinds
 	counts   listenerCounts
 	sessions struct{ listeners, speakers, players atomic.Int32 }
+	sockets  socketSet
 	tokens   sessionTokens
 	rereads  *rate.Limiter // limits the log reads of maySpeak
 }
@@ -109,6 +112,7 @@ func New(cfg Config) *Rooms {
 		cfg: &cfg, clocks: newClocks(), served: map[rotunda.RoomID]*server{}, homes: map[rotunda.RoomID]bool{}, lookups: map[rotunda.RoomID]time.Time{},
 		tokens: sessionTokens{refused: cfg.Refused, open: map[closer]token.Claims{}}, rereads: rate.NewLimiter(rereadRate, rereadRate),
 	}
+	rs.sockets.open = map[*Socket]struct{}{}
 	rs.rings.Store(rewindRoomsMax)
 	return rs
 }
@@ -139,6 +143,7 @@ func (rs *Rooms) newServer(id rotunda.RoomID) *server {
 	r.timer = rs.clocks.newTimer(r.housekeep)
 	r.present = newRoomPresence(r)
 	r.audience.enforced, r.audience.onNewer, r.audience.rewind.budget = r.enforced, r.epochChanged, &rs.rings
+	r.audience.taps.tasks, r.audience.taps.metrics = rs.cfg.Tasks, rs.cfg.Metrics
 	r.retain = func() func() { held := rs.hold(id); return func() { rs.release(held) } }
 	r.stage = pulls{
 		mesh: rs.cfg.Mesh, logger: rs.cfg.Logger,

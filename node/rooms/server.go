@@ -13,6 +13,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/room"
 	"rotunda/node/media"
+	"rotunda/node/media/audiosocket"
 	"rotunda/node/rooms/desired"
 	"rotunda/node/rooms/failover"
 )
@@ -170,7 +171,14 @@ func (r *server) reconcile() {
 	view := r.view()
 	r.dropBackstageStreams(view)
 	r.silence(view)
-	local := desired.Local{Node: r.cfg.Node, Players: r.audience.users(), Taken: r.takeoverEpoch}
+	local := desired.Local{Node: r.cfg.Node, Taken: r.takeoverEpoch}
+	for _, p := range *r.audience.players.Load() {
+		if p.wantsMix() {
+			local.Players = append(local.Players, p.user)
+		} else if p.tap.receive == audiosocket.ReceiveSpeakers {
+			local.Separate = true
+		}
+	}
 	for _, m := range r.mics {
 		local.Mics = append(local.Mics, m.desired())
 	}
@@ -189,7 +197,10 @@ func (r *server) reconcile() {
 	r.replace(d)
 	for _, p := range *r.audience.players.Load() {
 		if !slices.Contains(lingering, p) {
-			r.audience.set(p, view.Hears(p.user))
+			r.audience.set(p, p.hearingIn(view))
+		}
+		if p.tap != nil {
+			r.updateTap(p)
 		}
 	}
 	r.subscribeProgram(d.Listen)
@@ -212,7 +223,7 @@ func (r *server) lingering(view desired.Room) (players []*player) {
 		return nil
 	}
 	for _, p := range *r.audience.stage.Load() {
-		if view.Hears(p.user) == desired.Mixed && p.lingers(now) {
+		if p.hearingIn(view) == desired.Mixed && p.lingers(now) {
 			players = append(players, p)
 		}
 	}

@@ -10,9 +10,12 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/api"
+	"rotunda/control/auth/token"
 	"rotunda/control/room"
 	"rotunda/node/media"
+	"rotunda/node/media/audiosocket"
 	"rotunda/node/media/whip"
+	"rotunda/node/rooms/tap"
 )
 
 // Open opens a media session for a WHIP or WHEP request.
@@ -31,42 +34,56 @@ type Sessions struct {
 	Listeners int // media sessions that receive audio
 	Speakers  int // media sessions that send audio
 	Players   int // HTTP streams
+
+	Sockets    int // audio sockets; their microphones also count in Speakers
+	Transcoded int // those of the sockets that need a codec
 }
 
 // Sessions counts the sessions of all rooms.
 func (rs *Rooms) Sessions() Sessions {
-	return Sessions{int(rs.sessions.listeners.Load()), int(rs.sessions.speakers.Load()), int(rs.sessions.players.Load())}
+	s := Sessions{Listeners: int(rs.sessions.listeners.Load()), Speakers: int(rs.sessions.speakers.Load()), Players: int(rs.sessions.players.Load())}
+	s.Sockets, s.Transcoded = rs.sockets.counts()
+	return s
 }
 
 // openIn opens a session in r. The session releases r when it ends.
 func (rs *Rooms) openIn(ctx context.Context, r *server, q whip.Request) (whip.Session, string, error) {
-	state, err := r.currentFor(ctx, q.Claims.User)
-	switch {
-	case err != nil:
+	if err := rs.admit(ctx, r, q.Claims.User, q.Pass, q.Kind == whip.Play); err != nil {
 		return nil, "", err
-	case !state.CanHear(q.Claims.User):
-		return nil, "", room.ErrNotLive
-	case rs.cfg.Control.Barred(state.Host, q.Claims.User):
-		return nil, "", room.ErrBanned
-	}
-	if q.Claims.User != "" && state.Passes(q.Claims.User, q.Pass) {
-		r.present.backdateStay(q.Claims.User, state.LockedAt)
-	}
-	if err := state.Admitted(q.Claims.User, r.present.presentSince(q.Claims.User)); err != nil {
-		return nil, "", err
-	}
-	if q.Kind == whip.Play || state.CanSpeak(q.Claims.User) {
-		if err := r.checkPartition(q.Claims.User); err != nil {
-			return nil, "", err
-		}
-	}
-	if q.Claims.User != "" {
-		r.present.arrive(q.Claims.User)
 	}
 	if q.Kind == whip.Publish {
 		return rs.openMic(ctx, r, q)
 	}
 	return rs.openPlayer(ctx, r, q)
+}
+
+// admit returns nil if a user may open a session in r, and records their arrival. u is empty for an anonymous listener.
+// listens is set if the session receives audio.
+func (rs *Rooms) admit(ctx context.Context, r *server, u rotunda.UserID, pass string, listens bool) error {
+	state, err := r.currentFor(ctx, u)
+	switch {
+	case err != nil:
+		return err
+	case !state.CanHear(u):
+		return room.ErrNotLive
+	case rs.cfg.Control.Barred(state.Host, u):
+		return room.ErrBanned
+	}
+	if u != "" && state.Passes(u, pass) {
+		r.present.backdateStay(u, state.LockedAt)
+	}
+	if err := state.Admitted(u, r.present.presentSince(u)); err != nil {
+		return err
+	}
+	if listens || state.CanSpeak(u) {
+		if err := r.checkPartition(u); err != nil {
+			return err
+		}
+	}
+	if u != "" {
+		r.present.arrive(u)
+	}
+	return nil
 }
 
 // mediaError translates errors of package media into those of package whip.
@@ -119,8 +136,8 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 	if err != nil {
 		return nil, "", err
 	}
-	if q.Claims.Role != rotunda.NoRole && !q.Claims.Role.OnStage() {
-		return nil, "", fmt.Errorf("a token with role %s cannot open a microphone: %w", q.Claims.Role, room.ErrForbidden)
+	if err := checkMicRole(q.Claims); err != nil {
+		return nil, "", err
 	}
 	// Check the user's permission first, so that no media session is set up for a user who would be refused.
 	state, err := r.current(ctx)
@@ -131,8 +148,6 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 		return nil, "", err
 	}
 	before, _ := state.Participant(q.Claims.User)
-	// Unmute automatically only for the user's first microphone session since they came on stage.
-	unmute := !q.Muted && before.Node == "" && !state.Details.Policy.MuteOnEntry
 	m := newMic(q.Claims.User, rs.cfg.Metrics)
 	m.roomTime = r.roomTime
 	s, answer, err := rs.cfg.Media.Publish(ctx, q.Offer, m.packet)
@@ -146,8 +161,31 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 			q.Silent(why)
 		}
 	}
+	rs.runMic(r, m, q.Claims, actor, !q.Muted && unmutesAtStart(state, m.user))
+	return s, answer, nil
+}
+
+// checkMicRole returns an error if a token's role does not allow a microphone.
+func checkMicRole(c token.Claims) error {
+	if c.Role != rotunda.NoRole && !c.Role.OnStage() {
+		return fmt.Errorf("a token with role %s cannot open a microphone: %w", c.Role, room.ErrForbidden)
+	}
+	return nil
+}
+
+// unmutesAtStart reports whether a new microphone session may unmute its user. Only the user's first session since they
+// came on stage does.
+func unmutesAtStart(state *room.State, u rotunda.UserID) bool {
+	before, _ := state.Participant(u)
+	return before.Node == "" && !state.Details.Policy.MuteOnEntry
+}
+
+// runMic activates a microphone when its session is connected. When the session ends, runMic records that in the log and
+// releases r.
+func (rs *Rooms) runMic(r *server, m *mic, claims token.Claims, actor room.Actor, unmute bool) {
+	s := m.session
 	rs.sessions.speakers.Add(1)
-	rs.tokens.add(s, q.Claims)
+	rs.tokens.add(s, claims)
 	cleanup := func(ctx context.Context) {
 		rs.sessions.speakers.Add(-1)
 		rs.tokens.remove(s)
@@ -158,7 +196,7 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 		rs.release(r)
 		rs.cfg.Logger.Info("media session ended", "kind", whip.Publish, "room", r.id, "user", m.user, "session", s.ID())
 	}
-	rs.cfg.Tasks.Start(func(ctx context.Context) { // the closure must not capture q, or the offer stays in memory
+	rs.cfg.Tasks.Start(func(ctx context.Context) {
 		select {
 		case <-s.Connected():
 			rs.activateMic(ctx, r, m, actor, unmute)
@@ -170,7 +208,6 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 			}
 		})
 	})
-	return s, answer, nil
 }
 
 // mutedReason returns why a new microphone session starts muted although its client did not ask for that. It returns ""
@@ -262,14 +299,17 @@ func (rs *Rooms) unpublish(ctx context.Context, id rotunda.RoomID, m *mic) {
 func (r *server) join(p *player) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	// Check admission again, because the room's state may have changed since openIn checked it.
-	inspecting := p.visitor != nil && p.visitor.Inspecting
+	// Check admission again, because the room's state may have changed since admit checked it.
+	inspecting := p.visitor != nil && p.visitor.Inspecting || p.internal()
 	if err := r.state.Admitted(p.user, r.present.presentSince(p.user)); err != nil && !(inspecting && errors.Is(err, room.ErrLocked)) {
 		return err
 	}
 	removal, _ := r.state.Removed(p.user)
 	p.removed, p.joined = removal.At, time.Now()
-	p.setHearing(r.view().Hears(p.user))
+	if p.tap != nil && p.tap.receive == audiosocket.ReceiveSpeakers {
+		r.hideBackstageFrom(p.user)
+	}
+	p.setHearing(p.hearingIn(r.view()))
 	if r.audience.add(p) {
 		r.reconcile()
 	}
@@ -279,6 +319,9 @@ func (r *server) join(p *player) error {
 func (r *server) leave(p *player) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if p.tap != nil {
+		r.routeTap(p.tap, tap.Source{})
+	}
 	if r.audience.remove(p) {
 		r.reconcile()
 	}

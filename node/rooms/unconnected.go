@@ -51,6 +51,9 @@ func (u *unconnected) update(now time.Time, players []*player) (connected []rotu
 		}
 	}
 	for _, p := range players {
+		if p.internal() {
+			continue
+		}
 		if p.connected() {
 			connected = append(connected, p.user)
 			continue

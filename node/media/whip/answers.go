@@ -44,8 +44,8 @@ func problem(w http.ResponseWriter, status int, slug, detail string) {
 	}{"urn:rotunda:problem:" + slug, http.StatusText(status), status, detail, w.Header().Get("X-Request-Id")})
 }
 
-// result is the label of rotunda_joins_total for an answer.
-func result(status int) string {
+// JoinResult is the label of rotunda_joins_total for an answer.
+func JoinResult(status int) string {
 	switch status {
 	case http.StatusCreated:
 		return "ok"

@@ -155,6 +155,13 @@ func onwards(r *http.Request) string {
 // Onwards is a redirect to the same path at another node.
 func Onwards(base string, r *http.Request) string { return base + r.URL.Path + "?" + onwards(r) }
 
+// RedirectedQuery returns the whole query of r, marked so that the next node does not redirect the request again.
+func RedirectedQuery(r *http.Request) string {
+	query := r.URL.Query()
+	query.Set(sentOn, "")
+	return query.Encode()
+}
+
 // Config is what the handler calls.
 type Config struct {
 	// Admit may refuse a request before anything of it is looked at; nil admits all.
@@ -230,7 +237,7 @@ func (h *handler) endpoint(w http.ResponseWriter, r *http.Request, kind Kind) {
 	case http.MethodPost:
 		counted := &statusWriter{ResponseWriter: w}
 		h.open(counted, r, kind)
-		h.Metrics.Joins.With(result(counted.status)).Inc()
+		h.Metrics.Joins.With(JoinResult(counted.status)).Inc()
 		h.refused(counted, r, kind)
 	case http.MethodOptions:
 		w.Header().Set("Accept-Post", offerType)

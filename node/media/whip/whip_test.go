@@ -328,7 +328,7 @@ func TestResultLabels(t *testing.T) {
 		201: "ok", 401: "unauthorized", 403: "refused", 404: "unknown_room", 409: "refused", 307: "refused", 400: "bad_offer",
 		413: "bad_offer", 415: "bad_offer", 422: "bad_offer", 503: "busy", 429: "busy", 500: "failed", 0: "failed",
 	} {
-		if got := result(status); got != want {
+		if got := JoinResult(status); got != want {
 			t.Errorf("%d counts as %q, want %q", status, got, want)
 		}
 	}

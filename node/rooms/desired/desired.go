@@ -48,10 +48,11 @@ type Mic struct {
 
 // Local is what this node holds of the room.
 type Local struct {
-	Node    rotunda.NodeID
-	Mics    []Mic
-	Players []rotunda.UserID // one entry for each session that takes audio
-	Lingers bool             // one of them left the stage and hears it until the program is here
+	Node     rotunda.NodeID
+	Mics     []Mic
+	Players  []rotunda.UserID // one entry for each session that takes audio
+	Lingers  bool             // one of them left the stage and hears it until the program is here
+	Separate bool             // a session receives each speaker separately; Players does not list it
 	// Taken is the epoch with which this node has begun to mix because home was silent; 0: it has not. It goes on, whoever is
 	// named as standby meanwhile, until the log has an epoch at least as high.
 	Taken rotunda.Epoch
@@ -148,7 +149,7 @@ func Of(r Room, l Local) Duties {
 			d.Over = append(d.Over, m)
 		}
 	}
-	listeners, onStage := false, l.Lingers
+	listeners, onStage := false, l.Lingers || l.Separate
 	for _, u := range l.Players {
 		if r.Hears(u) == Stage {
 			onStage = true

@@ -1,0 +1,122 @@
+package rooms
+
+import (
+	"sync/atomic"
+	"time"
+
+	"rotunda"
+	"rotunda/control/room"
+	"rotunda/node/media/audiosocket"
+	"rotunda/node/media/ingest"
+	"rotunda/node/media/whip"
+)
+
+// micRetry is the shortest time between two microphone sessions of one socket.
+const micRetry = 500 * time.Millisecond
+
+// socketMicSession is one microphone session of a socket. A socket opens a new one each time its user comes on stage.
+type socketMicSession struct {
+	ending
+	id        string
+	connected chan struct{} // already closed
+}
+
+func (s *socketMicSession) ID() string                 { return s.id }
+func (s *socketMicSession) Connected() <-chan struct{} { return s.connected }
+func (s *socketMicSession) PoorUplink() bool           { return false }
+
+// socketSpeaker is the sending side of a socket. Except for mic, its fields are owned by the caller of Socket.update.
+type socketSpeaker struct {
+	mic     atomic.Pointer[mic] // nil while there is no session
+	session *socketMicSession   // of mic
+
+	unmutes   bool          // the session unmutes the user when the log has recorded it
+	published bool          // the log has recorded the session
+	open      bool          // the session's packets pass
+	epoch     rotunda.Epoch // of the last session that was published
+	replaced  bool          // the user has opened another microphone
+
+	opened time.Time        // when the last session was opened
+	retry  <-chan time.Time // fires when the next session may be opened; nil if none is due
+}
+
+// packet receives the client's audio.
+func (sp *socketSpeaker) packet(p ingest.Packet) {
+	if m := sp.mic.Load(); m != nil {
+		m.packet(p)
+	}
+}
+
+// done returns a channel that is closed when the current session ends, or nil if there is none.
+func (sp *socketSpeaker) done() <-chan struct{} {
+	if sp.session == nil {
+		return nil
+	}
+	return sp.session.Done()
+}
+
+func (sp *socketSpeaker) close() {
+	if sp.session != nil {
+		sp.session.Close()
+	}
+}
+
+// observe reads the state of the current session, and forgets the session if it has ended. The caller holds server.mu, so
+// that the result matches the room's state.
+func (sp *socketSpeaker) observe() {
+	m := sp.mic.Load()
+	if m == nil {
+		return
+	}
+	if sp.published, sp.open = m.status(); sp.published {
+		sp.epoch = m.epoch
+	}
+	if sp.session.life.Err() != nil {
+		sp.replaced = sp.session.Why() == whip.Replaced
+		sp.session, sp.unmutes, sp.published, sp.open = nil, false, false, false
+		sp.mic.Store(nil)
+	}
+}
+
+// maintainMic opens a microphone session if the user is on stage and the socket has none. That happens at the start, after
+// a promotion, and after the log has dropped the session, as it does when it takes this node for dead.
+func (s *Socket) maintainMic(state *room.State) {
+	rs, sp, user := s.rooms, &s.speaker, s.request.Claims.User
+	if sp.session != nil || sp.replaced || sp.retry != nil || !state.CanSpeak(user) {
+		return
+	}
+	before, _ := state.Participant(user)
+	if sp.epoch != 0 && before.Live && before.Node != rs.cfg.Node && before.Epoch > sp.epoch {
+		sp.replaced = true
+		return
+	}
+	if time.Since(sp.opened) < micRetry || int(rs.sessions.speakers.Load()) >= rs.cfg.SocketLimits().Speakers {
+		sp.retry = time.After(micRetry)
+		return
+	}
+	sp.session = &socketMicSession{id: s.ID(), connected: make(chan struct{})}
+	sp.session.begin()
+	close(sp.session.connected)
+	sp.opened, sp.unmutes = time.Now(), unmutesAtStart(state, user)
+	r := rs.hold(s.request.Room)
+	m := newMic(user, rs.cfg.Metrics)
+	m.roomTime, m.session = r.roomTime, sp.session
+	sp.mic.Store(m)
+	rs.runMic(r, m, s.request.Claims, s.actor, sp.unmutes)
+}
+
+// micState returns the state of the socket's microphone, as the client is to see it.
+func (s *Socket) micState(state *room.State) audiosocket.Mic {
+	sp, user := &s.speaker, s.request.Claims.User
+	switch {
+	case !state.CanSpeak(user):
+		return audiosocket.MicOffStage
+	case sp.open:
+		return audiosocket.MicOpen
+	case state.Muted(user) && (sp.published || !sp.unmutes):
+		return audiosocket.MicMuted
+	case !s.request.Options.Speak:
+		return audiosocket.MicOffStage
+	}
+	return audiosocket.MicPending
+}
