@@ -67,7 +67,7 @@ func (s *State) Visibility() Visibility {
 // Admits reports whether a visitor may access the room. Bans and locks are checked separately, by Admitted.
 //
 // Besides the users that its Admission allows, a private room admits users who are on stage or invited to it, and the
-// owner of its recording. After the room has ended, it also admits the recorded speakers.
+// owners of its recording and its attendance report. After the room has ended, it also admits the recorded speakers.
 func (s *State) Admits(v Visitor) bool {
 	a, u := s.Admission, v.User
 	if !s.ID.Private() || v.Ticket || v.SignedIn && a.SignedIn || matchesHash(v.Key, a.Link) || matchesHash(v.Key, s.Link.Proof) {
@@ -75,7 +75,7 @@ func (s *State) Admits(v Visitor) bool {
 	}
 	_, member := slices.BinarySearch(a.Members, u)
 	recorded := s.Phase == Ended && s.HasConsented(u) && s.SSRC(u) != 0 // any listener can consent, so check that the user also had an audio track
-	return u != "" && (member || u == a.Creator || u == s.Recording.Owner || s.Role(u).OnStage() || s.invited[u].Open || recorded)
+	return u != "" && (member || u == a.Creator || u == s.Recording.Owner || u == s.Attendance.Owner || s.Role(u).OnStage() || s.invited[u].Open || recorded)
 }
 
 // matchesHash reports whether hash is the hash of key.
