@@ -3,7 +3,6 @@
 // Builds the web client into DIR, by default dist/, which the Go package embeds. The output has scripts and a style
 // sheet named by content hash, the page that loads them, and the files in public/. The build is reproducible.
 import { build, transform } from "esbuild";
-import { existsSync } from "node:fs";
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { gzipSync } from "node:zlib";
 import path from "node:path";
@@ -110,12 +109,11 @@ await build({
 // The public client, its React hooks and their types. The URLs are a stable API, and npmpack packs this directory.
 // The hooks import the client instead of containing a second copy of it, and only speakers load the leveller.
 const clientFiles = { "./client.ts": "./v1.js", "./leveller.ts": "./v1-leveller.js" };
-const hooks = existsSync(path.join(here, "src/client/react.ts"));
 await build({
   entryPoints: {
     v1: path.join(here, "src/client/client.ts"),
     "v1-leveller": path.join(here, "src/client/media/leveller.ts"),
-    ...(hooks && { "v1-react": path.join(here, "src/client/react.ts") }),
+    "v1-react": path.join(here, "src/client/react.ts"),
   },
   outdir: path.join(dist, "client"),
   bundle: true,
@@ -129,7 +127,7 @@ await build({
 });
 const types = await clientTypes();
 await writeFile(path.join(dist, "client/v1.d.ts"), types.client);
-if (hooks) await writeFile(path.join(dist, "client/v1-react.d.ts"), types.react);
+await writeFile(path.join(dist, "client/v1-react.d.ts"), types.react);
 const page = await readFile(path.join(here, "src/index.html"), "utf8");
 const filled = { "%START%": start.code.trim(), "%PARTS%": parts.join("\n    "), "%SCRIPT%": `/${relative(script)}`, "%STYLE%": `/${relative(style)}` };
 await writeFile(path.join(dist, "index.html"), page.replaceAll(/%[A-Z]+%/g, (name) => filled[name]));

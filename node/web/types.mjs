@@ -14,7 +14,7 @@ export async function clientTypes() {
   try {
     const { status, stdout } = spawnSync(path.join(here, "node_modules/.bin/tsc"), ["-p", here, "--rootDir", here, "--noCheck", "--declaration", "--emitDeclarationOnly", "--noEmit", "false", "--outDir", out], { encoding: "utf8" });
     if (status !== 0) throw new Error(`tsc: ${stdout}`);
-    const react = await readFile(path.join(out, "src/client/react.d.ts"), "utf8").catch(() => "");
+    const react = await readFile(path.join(out, "src/client/react.d.ts"), "utf8");
     return { client: await bundle(path.join(out, "src/client/client.d.ts")), react: react.replaceAll('"./client.ts"', '"./v1.js"') };
   } finally {
     await rm(out, { recursive: true, force: true });
