@@ -66,6 +66,7 @@ func TestEmbeddedPlayer(t *testing.T) {
 		}
 		p.untilInFrame(way+": it plays", playScript)
 		p.untilInFrame(way+": it marks who talks", `document.querySelector("[role=status] strong")?.textContent === "Ada"`)
+		p.untilInFrame(way+": it is on the lock screen", `navigator.mediaSession.metadata?.title === "In another page"`)
 	}
 	p.picture("framed")
 	p.untilInFrame("the pause key leaves it paused", `(document.querySelectorAll("audio").forEach((a) => a.pause()), document.querySelector("button").textContent === "Listen")`)
