@@ -72,17 +72,22 @@ func pcmFrames(raw string, f func(samples []float32) bool) (n int) {
 	return n
 }
 
-// awaitPCM waits until a command's stdout has received 300 ms more of audio that satisfies f.
-func (c *command) awaitPCM(what string, f func(samples []float32) bool) {
-	c.t.Helper()
+// watchPCM returns a function that reports whether a command's stdout has since received 300 ms of audio that satisfies f.
+func (c *command) watchPCM(f func(samples []float32) bool) func() bool {
 	const frame = 2 * pipeRate / 10
 	read, found := len(c.stdout.String())/frame*frame, 0
-	until(c.t, what, func() bool {
+	return func() bool {
 		raw := c.stdout.String()
 		raw = raw[read : len(raw)/frame*frame]
 		read, found = read+len(raw), found+pcmFrames(raw, f)
 		return found >= 3
-	})
+	}
+}
+
+// awaitPCM waits for the condition of watchPCM.
+func (c *command) awaitPCM(what string, f func(samples []float32) bool) {
+	c.t.Helper()
+	until(c.t, what, c.watchPCM(f))
 }
 
 func hasTone(hertz float64) func([]float32) bool {
