@@ -37,6 +37,7 @@ var measuring = []string{
 // timed lists the other tests that report wall-clock bounds through package timing. `make test-timing` runs both lists.
 var timed = []string{
 	"TestASpeakersNodeDies", "TestInterop", "TestRecordedRoomsLoseTheirHome", "TestOnlyPort443",
+	"TestExampleBotsSurviveTheirNode", "TestExampleBotsLeaveADrainingNode",
 	"TestPlainHTTPSharesTheMediaPort", "TestTheOnlyDiskFillsUp", "TestRecordingSurvivesNodeLoss", "TestExampleBackends",
 	"TestFollowersAreNotifiedWhileTheSenderDies",
 }
