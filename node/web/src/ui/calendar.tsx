@@ -4,6 +4,7 @@ import type { View } from "../client/core/view.ts";
 import { useApp } from "./hooks.ts";
 import { text } from "../text/text.ts";
 import { Calendar } from "./icons.tsx";
+import { saveFile } from "./save-file.ts";
 import { useShareOrigin } from "./share-origin.ts";
 
 /** The fields of a scheduled room that a calendar needs. A room's view and its summary both have them. */
@@ -18,12 +19,7 @@ export function CalendarLink({ room }: { room: Coming }): JSX.Element | null {
   const save = async () => {
     const { calendarOf } = await import("../client/core/calendar.ts");
     const file = calendarOf({ description: "", seq: 0, ...room, startsAt, url: linkOf(origin, room.id) }, app.clock.now);
-    const url = URL.createObjectURL(new Blob([file], { type: "text/calendar;charset=utf-8" }));
-    const link = document.createElement("a");
-    link.href = url;
-    link.download = `rotunda-${room.id}.ics`;
-    link.click();
-    setTimeout(() => URL.revokeObjectURL(url), 10_000); // the download has begun by then
+    saveFile(`rotunda-${room.id}.ics`, new Blob([file], { type: "text/calendar;charset=utf-8" }));
   };
   return (
     <button type="button" class="plain" onClick={() => void app.attempt(save)}>

@@ -1,4 +1,4 @@
-// The parts of an ended room's screen that lead to the host's further rooms.
+// The parts of an ended room's screen that load on demand: the host's further rooms, and the attendance report.
 import type { JSX } from "preact";
 import type { View } from "../client/core/view.ts";
 import "../style/ended.css";
@@ -6,6 +6,7 @@ import { Avatar } from "./avatar.tsx";
 import { FollowButton } from "./follow.tsx";
 import { HostLink } from "./host-link.tsx";
 
+export { AttendanceDownload } from "./attendance.tsx";
 export { ScheduleNext } from "./schedule-next.tsx";
 
 export const hostName = (view: View): string => view.participants[view.host]?.name || view.host;

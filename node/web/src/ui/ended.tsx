@@ -22,6 +22,7 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
       {next && !playable && <next.EndedHost view={view} />}
       {next && <next.ScheduleNext view={view} />}
       {view.host === session.me && !view.cancelled && summary && <summary.RoomSummary view={view} />}
+      {next && <next.AttendanceDownload session={session} view={view} />}
       {deleted && <p class="soft">{text.recording.dropped}</p>}
       {speaks && <Voice session={session} room={view.id} removed={() => setRevision(1)} />}
       {view.host === session.me && <Erase session={session} />}

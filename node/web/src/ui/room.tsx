@@ -194,6 +194,7 @@ function Facts({ view, runs }: { view: View; runs: boolean }): JSX.Element {
         {view.state === "scheduled" && view.startsAt && <span>{text.room.begins({ when: when(view.startsAt, now) })}</span>}
         {view.regions && view.regions.length > 0 && <span>{text.room.kept({ regions: list(view.regions) })}</span>}
         {view.visibility && view.visibility !== "public" && <span>{text.admission[view.visibility]}</span>}
+        {view.attendance && <span>{text.room.attendance}</span>}
         {!runs && <Waiting view={view} />}
         {view.locked && (
           <span class="locked">

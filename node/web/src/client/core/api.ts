@@ -287,9 +287,9 @@ export class Api {
     if (!response.ok) throw await readProblem(response);
   }
 
-  /** stream returns the URL of a live room's HTTP stream. */
-  stream(base: string, room: string): string {
-    return this.#forPlayer(`${base}${roomPath(room)}/listen.opus`, room);
+  /** stream returns the URL of a live room's HTTP stream. If identified is set, the URL has the user's token in any room. */
+  stream(base: string, room: string, identified?: boolean): string {
+    return this.#forPlayer(`${base}${roomPath(room)}/listen.opus`, room, identified);
   }
 
   /** events opens the room's feed after `lastId` ("" for a snapshot). It stays open until signal aborts it. */
@@ -387,8 +387,8 @@ export class Api {
   }
 
   /** forPlayer puts what admits the user to a private room into a URL, for requests without headers. */
-  #forPlayer(url: string, room: string): string {
-    return withParameter(this.#withKey(url), "token", isPrivate(room) ? this.#token() : "");
+  #forPlayer(url: string, room: string, identified?: boolean): string {
+    return withParameter(this.#withKey(url), "token", identified || isPrivate(room) ? this.#token() : "");
   }
 
   #authorization(): Record<string, string> {

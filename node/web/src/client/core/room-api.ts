@@ -86,6 +86,8 @@ export class RoomApi {
   keyToAgreement = async (): Promise<string> => (await this.#json<{ token: string }>("/recording/agreement", "POST")).token;
   /** downloadToken returns a token that opens only the recording's audio files, for an hour. */
   downloadToken = async (): Promise<string> => (await this.#json<{ token: string }>("/recording/download-token", "POST")).token;
+  /** attendance returns the attendance report of an ended room as a CSV file. */
+  attendance = async (): Promise<Blob> => (await this.#call("GET", `${this.#path}/attendance.csv`)).blob();
   /** recorded answers what is in the recording. */
   recorded = (): Promise<Recorded> => this.#json<Recorded>("/recording");
   /** editRecording trims it, names its chapters, or says who may hear it. */

@@ -143,6 +143,7 @@ export interface View {
   backstage?: { until: string }; // set while the users on the stage of a scheduled room can hear each other
   handoff?: { room: string }; // the room to which the host sent the listeners at the end
   handoffRequests?: Record<string, HandoffRequest>; // by user; only for the host and co-hosts
+  attendance?: { owner: string; ready: boolean }; // set if the room keeps track of which signed-in users listen; tell them so
   totals?: { attended: number; spoke: number; reacted: number }; // distinct users; for the host, after the end
   audience?: Heads[]; // for the host, once the room is over; older nodes have none
   recording?: { on: boolean; since: string; agreed: string[]; cut?: boolean; access?: "public" | "private"; owner?: string; ownerName?: string }; // not there: it was never recorded

@@ -32,6 +32,8 @@ export interface PlayerOptions {
   pass: () => string;
   /** Returns whether new connections ask for the low-bitrate rendition. */
   saveData?: () => boolean;
+  /** Returns whether the room keeps attendance. The HTTP stream must then identify the listener. */
+  attendance?: () => boolean;
   changed: (line: Line, error: unknown) => void;
   /** Called when playback starts or stops waiting for a tap. */
   blocked: (blocked: boolean) => void;
@@ -254,7 +256,7 @@ export class Player {
 
   /** stream plays the room over HTTP, a few seconds behind. */
   async #stream(opened: () => void, signal: AbortSignal, base: string): Promise<void> {
-    const url = this.#options.api.stream(base, this.#options.room);
+    const url = this.#options.api.stream(base, this.#options.room, this.#options.attendance?.());
     const { element, swap } = this.#output.prepare([url]);
     if (!element) return;
     const listening = new AbortController();

@@ -80,6 +80,7 @@ export class Session implements SessionContext {
       route,
       pass: () => this.#pass,
       saveData: () => this.shown.value.settings.saveData,
+      attendance: () => !!this.shown.value.view?.attendance,
       changed: (line, error) => void this.#playerChanged(line, error),
       blocked: (blocked) => this.shown.set({ blocked }),
       delayed: (delayed) => this.shown.set({ delayed }),

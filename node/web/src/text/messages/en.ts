@@ -175,6 +175,7 @@ export default {
     catchingUp: "Catching up…",
     backToLive: "Jump to live",
     nothingMissed: "There is nothing to replay.",
+    attendance: "The host sees which signed-in users listen, and for how long",
   },
 
   admission: {
@@ -375,6 +376,7 @@ export default {
     spoke: "Spoke",
     reacted: "Reacted",
     about: "about {count}",
+    attendance: "Download attendance (CSV)",
   },
 
   pins: {
