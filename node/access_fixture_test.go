@@ -42,7 +42,7 @@ func (m *testMesh) newAccessRoom(visibility, phase string, audio bool) *accessRo
 		mint(name, token.Claims{}, signer.Mint)
 	}
 	owner, host, speaker := r.users["owner"], r.users["host"], r.users["speaker"]
-	create := map[string]any{"title": r.title, "externalId": r.title, "visibility": visibility}
+	create := map[string]any{"title": r.title, "externalId": r.title, "visibility": visibility, "attendance": true}
 	if visibility == "private" {
 		create["admission"] = map[string]any{"key": accessKey, "members": []string{r.users["listener"].User, r.users["banned"].User}}
 	}

@@ -87,7 +87,7 @@ func phasesOf(route string) []string {
 		return []string{"live", "ended"}
 	case reads && (strings.Contains(route, "~/recording") || strings.Contains(route, "/feeds/") || strings.Contains(route, "/embed/")):
 		return []string{"live", "ended", "owner-only"}
-	case strings.Contains(route, "~/recording"), strings.HasSuffix(route, " ~"), strings.Contains(accessQueries[route], "{title}"):
+	case strings.Contains(route, "~/recording"), strings.Contains(route, "~/attendance"), strings.HasSuffix(route, " ~"), strings.Contains(accessQueries[route], "{title}"):
 		return []string{"live", "ended"}
 	case aboutRoom:
 		return []string{"live"}

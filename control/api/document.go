@@ -95,7 +95,7 @@ var (
 // inputs are the schemas of what is sent to us. What we send may grow, and a client that refuses unknown members would then
 // break; so only these are closed.
 var inputs = []string{
-	"RedeemBody", "RenewGuestBody",
+	"AssignedHostBody", "RedeemBody", "RenewGuestBody",
 	"FollowBody", "PushKeys", "PushSubscription", "SubscribeBody", "UnsubscribeBody",
 	"HandoffBody", "HandoffDeclineBody", "HandoffRequestBody",
 	"AckBody", "AdmissionBody", "AdmissionFields", "ChapterName", "AgainBody", "CreateBody", "DrainBody", "EditBody", "EndpointBody", "ExtendBody", "GuestBody", "InviteBody", "PinBody", "PlaceBody", "PolicyBody", "ProfileBody",

@@ -1,6 +1,7 @@
 //go:build ignore
 
-// Opens a room, records it, lets two people in, and keeps the recording when the room is over. The standard library is enough:
+// Creates a recorded lesson for a teacher, prints links for her and a student, and saves the recording and the attendance
+// when the lesson has ended. It needs only the standard library:
 //
 //	go run backend.go https://audio.example.org token.key
 package main
@@ -31,19 +32,21 @@ var (
 
 func main() {
 	var created struct{ ID string }
-	answer := call(token(claims{"sub": "backend", "scope": "room:create"}), "POST", "/v1/rooms", claims{"title": "Lesson 42", "externalId": "lesson-42"})
+	answer := call(token(claims{"sub": "backend", "scope": "room:assign-host"}), "POST", "/v1/rooms", claims{
+		"title": "Lesson 42", "externalId": "lesson-42", "host": claims{"id": "u17", "name": "Grace"}, "record": true, "attendance": true,
+	})
 	must(json.NewDecoder(answer.Body).Decode(&created))
 	room := "/v1/rooms/" + created.ID
 	manager := token(claims{"sub": "backend", "room": created.ID, "scope": "room:manage"})
-	call(manager, "POST", room+"/recording", nil)
+	grace := token(claims{"sub": "u17", "name": "Grace", "room": created.ID, "role": "host"})
+	alan := token(claims{"sub": "u18", "name": "Alan", "room": created.ID}) // without a role, he can listen and ask to speak
 	// Only speakers who consent are recorded. Grace consented in our app; the page asks anyone else.
-	call(token(claims{"sub": "u17", "name": "Grace", "room": created.ID}), "PUT", room+"/recording/agreement", nil)
-	for _, p := range []struct{ sub, name, role string }{{"u17", "Grace", "speaker"}, {"u18", "Alan", "listener"}} {
-		fmt.Printf("%s: %s/r/%s#token=%s\n", p.name, node, created.ID, token(claims{"sub": p.sub, "name": p.name, "role": p.role, "room": created.ID}))
-	}
+	call(grace, "PUT", room+"/recording/agreement", nil)
+	fmt.Printf("Grace: %s/r/%s#token=%s\n", node, created.ID, grace)
+	fmt.Printf("Alan: %s/r/%s#token=%s\n", node, created.ID, alan)
 
 	lines := bufio.NewReader(call(manager, "GET", room+"/events", nil).Body)
-	for event := ""; event != "ended"; {
+	for event := ""; event != "attendance_ready"; {
 		line, err := lines.ReadString('\n')
 		must(err)
 		if name, ok := strings.CutPrefix(line, "event: "); ok {
@@ -52,15 +55,17 @@ func main() {
 		}
 	}
 
-	recording, err := io.ReadAll(call(manager, "GET", room+"/recording.opus", nil).Body)
-	must(err)
-	must(os.WriteFile("lesson-42.opus", recording, 0o644))
-	fmt.Println("lesson-42.opus")
+	for name, path := range map[string]string{"lesson-42.opus": "/recording.opus", "lesson-42.csv": "/attendance.csv"} {
+		content, err := io.ReadAll(call(manager, "GET", room+path, nil).Body)
+		must(err)
+		must(os.WriteFile(name, content, 0o644))
+		fmt.Println(name)
+	}
 }
 
 type claims map[string]any
 
-// token says who somebody is, and what they may do.
+// token signs a token with the given claims.
 func token(c claims) string {
 	c["iss"], c["aud"], c["jti"] = "rotunda", "rotunda", rand.Text()
 	c["iat"], c["exp"] = time.Now().Unix(), time.Now().Add(4*time.Hour).Unix()

@@ -1,4 +1,5 @@
-// Opens a room, records it, lets two people in, and keeps the recording when the room is over. Node.js 20, no packages:
+// Creates a recorded lesson for a teacher, prints links for her and a student, and saves the recording and the attendance
+// when the lesson has ended. It needs Node.js 20 and no packages:
 //   node backend.mjs https://audio.example.org token.key
 import { createHash, createPrivateKey, createPublicKey, randomUUID, sign } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -8,7 +9,7 @@ const key = createPrivateKey(readFileSync(keyFile)); // made by rotunda keygen
 const { crv, kty, x } = createPublicKey(key).export({ format: "jwk" });
 const kid = createHash("sha256").update(JSON.stringify({ crv, kty, x })).digest("base64url"); // RFC 7638
 
-/** token says who somebody is, and what they may do. */
+/** token signs a token with the given claims. */
 function token(claims) {
   const now = Math.floor(Date.now() / 1000);
   const part = (value) => Buffer.from(JSON.stringify(value)).toString("base64url");
@@ -23,23 +24,26 @@ async function call(bearer, method, path, body) {
   return answer;
 }
 
-const { id: room } = await (await call(token({ sub: "backend", scope: "room:create" }), "POST", "/v1/rooms", { title: "Lesson 42", externalId: "lesson-42" })).json();
+const lesson = { title: "Lesson 42", externalId: "lesson-42", host: { id: "u17", name: "Grace" }, record: true, attendance: true };
+const { id: room } = await (await call(token({ sub: "backend", scope: "room:assign-host" }), "POST", "/v1/rooms", lesson)).json();
 const manager = token({ sub: "backend", room, scope: "room:manage" });
-await call(manager, "POST", `/v1/rooms/${room}/recording`);
+const grace = token({ sub: "u17", name: "Grace", room, role: "host" });
+const alan = token({ sub: "u18", name: "Alan", room }); // without a role, he can listen and ask to speak
 // Only speakers who consent are recorded. Grace consented in our app; the page asks anyone else.
-await call(token({ sub: "u17", name: "Grace", room }), "PUT", `/v1/rooms/${room}/recording/agreement`);
-for (const [sub, name, role] of [["u17", "Grace", "speaker"], ["u18", "Alan", "listener"]]) {
-  console.log(`${name}: ${node}/r/${room}#token=${token({ sub, name, room, role })}`);
-}
+await call(grace, "PUT", `/v1/rooms/${room}/recording/agreement`);
+console.log(`Grace: ${node}/r/${room}#token=${grace}`);
+console.log(`Alan: ${node}/r/${room}#token=${alan}`);
 
 let unread = "";
 for await (const bytes of (await call(manager, "GET", `/v1/rooms/${room}/events`)).body.pipeThrough(new TextDecoderStream())) {
   const events = (unread + bytes).split("\n\n");
   unread = events.pop();
-  for (const event of events) console.log(/^event: (.*)$/m.exec(event)?.[1] ?? "(still there)");
-  if (events.some((event) => /^event: ended$/m.test(event))) break;
+  for (const event of events) console.log(/^event: (.*)$/m.exec(event)?.[1] ?? "(keepalive)");
+  if (events.some((event) => /^event: attendance_ready$/m.test(event))) break;
 }
 
-const recording = await call(manager, "GET", `/v1/rooms/${room}/recording.opus`);
-writeFileSync("lesson-42.opus", Buffer.from(await recording.arrayBuffer()));
-console.log("lesson-42.opus");
+for (const [name, path] of [["lesson-42.opus", "recording.opus"], ["lesson-42.csv", "attendance.csv"]]) {
+  const answer = await call(manager, "GET", `/v1/rooms/${room}/${path}`);
+  writeFileSync(name, Buffer.from(await answer.arrayBuffer()));
+  console.log(name);
+}

@@ -1,4 +1,5 @@
-"""Opens a room, records it, lets two people in, and keeps the recording when the room is over. With PyJWT and its crypto extra:
+"""Creates a recorded lesson for a teacher, prints links for her and a student, and saves the recording and the attendance
+when the lesson has ended. It needs PyJWT with its crypto extra:
     python backend.py https://audio.example.org token.key
 """
 
@@ -16,7 +17,7 @@ kid = base64.urlsafe_b64encode(hashlib.sha256(thumbprint.encode()).digest()).rst
 
 
 def token(**claims):
-    """token says who somebody is, and what they may do."""
+    """Sign a token with the given claims."""
     now = int(time.time())
     claims = {"iss": "rotunda", "aud": "rotunda", "iat": now, "exp": now + 4 * 3600, "jti": str(uuid.uuid4()), **claims}
     return jwt.encode(claims, key, algorithm="EdDSA", headers={"kid": kid})
@@ -29,21 +30,24 @@ def call(bearer, method, path, body=None):
     return urllib.request.urlopen(urllib.request.Request(node + path, json.dumps(body).encode() if body else None, headers, method=method))
 
 
-room = json.load(call(token(sub="backend", scope="room:create"), "POST", "/v1/rooms", {"title": "Lesson 42", "externalId": "lesson-42"}))["id"]
+lesson = {"title": "Lesson 42", "externalId": "lesson-42", "host": {"id": "u17", "name": "Grace"}, "record": True, "attendance": True}
+room = json.load(call(token(sub="backend", scope="room:assign-host"), "POST", "/v1/rooms", lesson))["id"]
 manager = token(sub="backend", room=room, scope="room:manage")
-call(manager, "POST", f"/v1/rooms/{room}/recording")
+grace = token(sub="u17", name="Grace", room=room, role="host")
+alan = token(sub="u18", name="Alan", room=room)  # without a role, he can listen and ask to speak
 # Only speakers who consent are recorded. Grace consented in our app; the page asks anyone else.
-call(token(sub="u17", name="Grace", room=room), "PUT", f"/v1/rooms/{room}/recording/agreement")
-for sub, name, role in ("u17", "Grace", "speaker"), ("u18", "Alan", "listener"):
-    print(f"{name}: {node}/r/{room}#token={token(sub=sub, name=name, room=room, role=role)}", flush=True)
+call(grace, "PUT", f"/v1/rooms/{room}/recording/agreement")
+print(f"Grace: {node}/r/{room}#token={grace}", flush=True)
+print(f"Alan: {node}/r/{room}#token={alan}", flush=True)
 
 for line in call(manager, "GET", f"/v1/rooms/{room}/events"):
     if line.startswith(b"event: "):
         event = line[len("event: "):].decode().strip()
         print(event, flush=True)
-        if event == "ended":
+        if event == "attendance_ready":
             break
 
-with open("lesson-42.opus", "wb") as f:
-    f.write(call(manager, "GET", f"/v1/rooms/{room}/recording.opus").read())
-print("lesson-42.opus")
+for name, path in ("lesson-42.opus", "recording.opus"), ("lesson-42.csv", "attendance.csv"):
+    with open(name, "wb") as f:
+        f.write(call(manager, "GET", f"/v1/rooms/{room}/{path}").read())
+    print(name)

@@ -86,8 +86,8 @@ func TestExamplePages(t *testing.T) {
 	fay.until("hears Ada again", func(s firefoxState) bool { return s.Level > loud })
 }
 
-// TestExampleBackends runs the documentation's example back ends, in three languages and in a separate directory. Each opens a room, admits
-// a user, follows the room until it ends and saves the recording.
+// TestExampleBackends runs the documentation's example back ends, in three languages and in a separate directory. Each creates a room for
+// a teacher, admits her and a student, follows the room until it ends and saves the recording and the attendance.
 func TestExampleBackends(t *testing.T) {
 	mesh := startMesh(t)
 	for name, run := range map[string][]string{"mjs": {"node"}, "py": {"/usr/bin/python3"}, "go": {"go", "run"}} {
@@ -112,11 +112,14 @@ func TestExampleBackends(t *testing.T) {
 
 			var link []string
 			until(t, "Grace has her link", func() bool {
-				link = regexp.MustCompile(`Grace: (http.*/r/(\S+)#token=(\S+))`).FindStringSubmatch(backend.stdout.String())
+				link = regexp.MustCompile(`Grace: (http.*/r/(\S+)#token=(\S+))\nAlan: \S+#token=(\S+)\n`).FindStringSubmatch(backend.stdout.String())
 				return link != nil
 			})
 			grace := &caller{t: t, url: mesh.urls[1], Token: link[3]}
 			room := "/v1/rooms/" + link[2]
+			alan := &caller{t: t, url: mesh.urls[1], Token: link[4]}
+			alan.call("POST", room+"/requests", "{}", http.StatusOK, nil)
+			grace.call("POST", room+"/requests/u18/approve", "{}", http.StatusOK, nil)
 			terminal(t, "speak", link[1], "--tone", "440", "--duration", "3s").wait(patience)
 			now := time.Now()
 			manager := *grace
@@ -124,6 +127,9 @@ func TestExampleBackends(t *testing.T) {
 			manager.call("POST", room+"/end", "", http.StatusOK, nil)
 			backend.wait(patience)
 
+			if report, err := os.ReadFile(filepath.Join(folder, "lesson-42.csv")); err != nil || !bytes.Contains(report, []byte("\r\nu17,Grace,")) {
+				t.Errorf("the attendance does not list Grace: %q, %v", report, err)
+			}
 			file, err := os.ReadFile(filepath.Join(folder, "lesson-42.opus"))
 			if err != nil {
 				t.Fatal(err)
