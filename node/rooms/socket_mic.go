@@ -30,11 +30,10 @@ type socketSpeaker struct {
 	mic     atomic.Pointer[mic] // nil while there is no session
 	session *socketMicSession   // of mic
 
-	unmutes   bool          // the session unmutes the user when the log has recorded it
-	published bool          // the log has recorded the session
-	open      bool          // the session's packets pass
-	epoch     rotunda.Epoch // of the last session that was published
-	replaced  bool          // the user has opened another microphone
+	unmutes  bool          // the user is unmuted once a session is published; a failed attempt leaves it set
+	open     bool          // the session's packets pass
+	epoch    rotunda.Epoch // of the last session that was published
+	replaced bool          // the user has opened another microphone
 
 	opened time.Time        // when the last session was opened
 	retry  <-chan time.Time // fires when the next session may be opened; nil if none is due
@@ -68,12 +67,13 @@ func (sp *socketSpeaker) observe() {
 	if m == nil {
 		return
 	}
-	if sp.published, sp.open = m.status(); sp.published {
-		sp.epoch = m.epoch
+	published, open := m.status()
+	if sp.open = open; published {
+		sp.epoch, sp.unmutes = m.epoch, false
 	}
 	if sp.session.life.Err() != nil {
 		sp.replaced = sp.session.Why() == whip.Replaced
-		sp.session, sp.unmutes, sp.published, sp.open = nil, false, false, false
+		sp.session, sp.open = nil, false
 		sp.mic.Store(nil)
 	}
 }
@@ -97,7 +97,7 @@ func (s *Socket) maintainMic(state *room.State) {
 	sp.session = &socketMicSession{id: s.ID(), connected: make(chan struct{})}
 	sp.session.begin()
 	close(sp.session.connected)
-	sp.opened, sp.unmutes = time.Now(), unmutesAtStart(state, user)
+	sp.opened, sp.unmutes = time.Now(), sp.unmutes || unmutesAtStart(state, user)
 	r := rs.hold(s.request.Room)
 	m := newMic(user, rs.cfg.Metrics)
 	m.roomTime, m.session = r.roomTime, sp.session
@@ -113,7 +113,7 @@ func (s *Socket) micState(state *room.State) audiosocket.Mic {
 		return audiosocket.MicOffStage
 	case sp.open:
 		return audiosocket.MicOpen
-	case state.Muted(user) && (sp.published || !sp.unmutes):
+	case state.Muted(user) && !sp.unmutes:
 		return audiosocket.MicMuted
 	case !s.request.Options.Speak:
 		return audiosocket.MicOffStage

@@ -1,0 +1,241 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"rotunda"
+	"rotunda/internal/timing"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
+	"rotunda/node/client/rtc"
+	"rotunda/node/internal/cputime"
+)
+
+const (
+	burstTone   = 1000.0
+	burstFrames = 5 // a burst is 100 ms of burstTone, followed by 100 ms of silence
+)
+
+// toneDetector records when a receiver gets burstTone.
+type toneDetector struct {
+	mu     sync.Mutex // guards what follows
+	onsets []time.Time
+	last   time.Time // of the latest frame with the tone
+	on     bool
+}
+
+func (d *toneDetector) frame(amplitude float64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	on := amplitude > 0.08
+	if on {
+		d.last = time.Now()
+	}
+	if on && !d.on {
+		d.onsets = append(d.onsets, d.last)
+	}
+	d.on = on
+}
+
+func (d *toneDetector) lastHeard() time.Time {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.last
+}
+
+// delays returns the time from each of the given times to the next onset, if there is one.
+func (d *toneDetector) delays(sent []time.Time) (delays []time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, at := range sent {
+		if i := slices.IndexFunc(d.onsets, at.Before); i >= 0 {
+			delays = append(delays, d.onsets[i].Sub(at))
+		}
+	}
+	return delays
+}
+
+// checkP95 logs the median and the 95th percentile of delays, and compares the latter with the goal, unless that is 0.
+func checkP95(t *testing.T, what string, delays []time.Duration, goal time.Duration) {
+	t.Helper()
+	if len(delays) == 0 {
+		timing.Errorf(t, "%s: no burst was recognized", what)
+		return
+	}
+	slices.Sort(delays)
+	p95 := delays[(len(delays)*95+99)/100-1]
+	t.Logf("%s: p50 %v, p95 %v, %d samples", what, delays[len(delays)/2].Round(100*time.Microsecond), p95.Round(100*time.Microsecond), len(delays))
+	if goal > 0 && p95 > goal {
+		timing.Errorf(t, "%s: p95 is %v, want at most %v", what, p95, goal)
+	}
+}
+
+// TestAudioSocketTiming measures the latency and the CPU time of audio sockets on one node. It takes few samples unless
+// wall-clock bounds are enforced.
+func TestAudioSocketTiming(t *testing.T) {
+	rounds := 40
+	if !timing.Enforced() {
+		t.Parallel()
+		rounds = 3
+	}
+	m := startNodes(t, 1)
+	m.tell(t, story{"Receiving", func(t *testing.T, m *testMesh) { measureReceiving(t, m, rounds) }})
+	m.tell(t, story{"Sending", func(t *testing.T, m *testMesh) { measureSending(t, m, rounds) }})
+	m.tell(t, story{"CPU", func(t *testing.T, m *testMesh) { measureSocketCPU(t, m, rounds) }})
+}
+
+// encodeBurst returns the packets of one burst and its pause, and their levels.
+func encodeBurst(t *testing.T) (packets [][]byte, levels []uint8) {
+	enc, err := opus.NewEncoder(opus.EncoderConfig{})
+	must(t, err)
+	tone := pcm.Tone{Hertz: burstTone, Amplitude: 0.3}
+	for i := range 2 * burstFrames {
+		samples, b := make([]float32, rotunda.FrameTicks), make([]byte, rotunda.PayloadMax)
+		if i < burstFrames {
+			tone.Fill(samples)
+		}
+		n, err := enc.Encode(samples, b)
+		must(t, err)
+		packets, levels = append(packets, b[:n]), append(levels, min(pcm.Level(samples), 70)) // the level of a quiet room
+	}
+	return packets, levels
+}
+
+// measureReceiving measures from a WHIP client's first packet of a burst to the first PCM chunk that contains it.
+func measureReceiving(t *testing.T, m *testMesh, rounds int) {
+	ada := m.guest(0, "Ada")
+	room := ada.createRoom("Bursts")
+	pub, err := ada.microphone(room, func() error { return nil })
+	must(t, err)
+	sockets := map[string]*testSocket{
+		"the program": m.guest(0, "Notes").socket(room, ""), "its own mix": m.speakerBot(0, "agent", room).speak(room, ""),
+		"separate speakers": m.guest(0, "Captions").socket(room, "receive=speakers"),
+	}
+	detectors := map[string]*toneDetector{}
+	for name, s := range sockets {
+		d := new(toneDetector)
+		detectors[name] = d
+		s.mu.Lock()
+		s.onAudio = func(tag string, x []float32) {
+			if tag != "singer" {
+				d.frame(socketAmplitude(x, burstTone))
+			}
+		}
+		s.mu.Unlock()
+	}
+	packets, levels := encodeBurst(t)
+	tick := time.NewTicker(rotunda.FrameDuration)
+	defer tick.Stop()
+	burst := func() (sent time.Time) {
+		for i, b := range packets {
+			if <-tick.C; i == 0 {
+				sent = time.Now()
+			}
+			must(t, pub.Write(b, rotunda.FrameDuration, levels[i], i < burstFrames))
+		}
+		return sent
+	}
+	measure := func(stage string, mixGoal time.Duration) {
+		for name, d := range detectors {
+			since := time.Now()
+			m.eventually("a socket receives "+name, func() bool { burst(); return d.lastHeard().After(since) })
+		}
+		var sent []time.Time
+		for range rounds {
+			sent = append(sent, burst())
+		}
+		for name, d := range detectors {
+			goal := mixGoal
+			if name == "separate speakers" {
+				goal = 40 * time.Millisecond
+			}
+			checkP95(t, stage+", packet to PCM of "+name, d.delays(sent), goal)
+		}
+	}
+	measure("one speaker", 40*time.Millisecond)
+	m.speakerBot(0, "singer", room).speak(room, "receive=none").sayTone(440)
+	measure("two speakers at once", 0) // mixing adds a jitter buffer and a codec, as it does for every listener
+}
+
+// measureSending measures from a socket's PCM to a WebRTC listener's first packet with it, and from clear to the last one.
+func measureSending(t *testing.T, m *testMesh, rounds int) {
+	ada := m.guest(0, "Ada")
+	room := ada.createRoom("Answers")
+	agent, d := m.speakerBot(0, "agent", room).speak(room, ""), new(toneDetector)
+	dec, err := opus.NewDecoder()
+	must(t, err)
+	samples := make([]float32, opus.SamplesMax)
+	m.eventually("a listener is connected", func() bool {
+		player, err := rtc.DialPlayer(t.Context(), rtc.ClientConfig{URL: ada.whepURL(room)}, func(r rtc.Received) {
+			if n, err := dec.Decode(r.Payload, samples); err == nil {
+				d.frame(pcm.ToneAmplitude(samples[:n], burstTone))
+			}
+		})
+		if err == nil {
+			t.Cleanup(func() { player.Close(context.Background()) })
+		}
+		return err == nil
+	})
+	answer := slices.Repeat(pcmTone(burstTone, time.Second), 2)
+	var sent []time.Time
+	var cleared []time.Duration
+	for i := range rounds + 1 {
+		var began time.Time
+		m.eventually("the listener hears the bot", func() bool {
+			if time.Since(began) > 2*time.Second {
+				began = time.Now()
+				agent.write(websocket.MessageBinary, answer)
+			}
+			return d.lastHeard().After(began.Add(100 * time.Millisecond))
+		})
+		interrupted := time.Now()
+		agent.write(websocket.MessageText, []byte(`{"event":"clear"}`))
+		m.eventually("the bot is silent", func() bool {
+			return time.Since(interrupted) > 250*time.Millisecond && time.Since(d.lastHeard()) > 200*time.Millisecond
+		})
+		if i > 0 { // the first round includes opening the microphone
+			sent, cleared = append(sent, began), append(cleared, max(0, d.lastHeard().Sub(interrupted)))
+		}
+	}
+	checkP95(t, "PCM to a listener's packet", d.delays(sent), 40*time.Millisecond)
+	checkP95(t, "clear to a listener's last audio", cleared, 100*time.Millisecond)
+}
+
+// measureSocketCPU logs the CPU time that more sockets add to this process, which includes their clients.
+func measureSocketCPU(t *testing.T, m *testMesh, rounds int) {
+	room := m.guest(0, "Ada").hostTone(440)
+	m.guest(0, "First").socket(room, "").awaitTones("mix", 440)
+	percent := func() float64 {
+		began, used := time.Now(), cputime.CPU()
+		time.Sleep(time.Duration(rounds) * 100 * time.Millisecond) // the period of the measurement
+		return 100 * float64(cputime.CPU()-used) / float64(time.Since(began))
+	}
+	add := func(what string, n int, open func(i int) *websocket.Conn) {
+		before := percent()
+		for i := range n {
+			conn := open(i)
+			go func() {
+				for _, r, err := conn.Reader(context.Background()); err == nil; _, r, err = conn.Reader(context.Background()) {
+					io.Copy(io.Discard, r)
+				}
+			}()
+		}
+		t.Logf("%s: %.2f %% of a core each, with %d sockets", what, (percent()-before)/float64(n), n)
+	}
+	listener := m.guest(0, "Notes")
+	add("receiving PCM", 2*rounds, func(int) *websocket.Conn { return listener.connectSocket(room, "rate=16000") })
+	add("sending PCM, each in its own room", rounds/4+1, func(i int) *websocket.Conn {
+		own := m.guest(0, "Host").createRoom("Music")
+		conn := m.speakerBot(0, fmt.Sprint("singer", i), own).connectSocket(own, "rate=16000&speak=true")
+		must(t, conn.Write(t.Context(), websocket.MessageBinary, slices.Repeat(pcmTone(440, time.Second), 30)))
+		return conn
+	})
+}
