@@ -59,7 +59,7 @@ var homes = map[string][]string{
 var testOnly = []string{
 	"github.com/anishathalye/porcupine", "github.com/google/go-cmp", "go.uber.org/goleak", "pgregory.net/rapid",
 	"github.com/johannesboyne/gofakes3", "github.com/pion/srtp/v3", "github.com/quic-go/quic-go/testutils/simnet",
-	"github.com/standard-webhooks/standard-webhooks/libraries",
+	"github.com/coder/websocket", "github.com/standard-webhooks/standard-webhooks/libraries",
 }
 
 // pure packages have no clock, no randomness, no goroutine, no channel and no input or output.

@@ -82,6 +82,7 @@ func (sp *socketSpeaker) observe() {
 // a promotion, and after the log has dropped the session, as it does when it takes this node for dead.
 func (s *Socket) maintainMic(state *room.State) {
 	rs, sp, user := s.rooms, &s.speaker, s.request.Claims.User
+	sp.unmutes = sp.unmutes && state.CanSpeak(user)
 	if sp.session != nil || sp.replaced || sp.retry != nil || !state.CanSpeak(user) {
 		return
 	}

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// TestReverseProxies runs the configurations in docs/operate/networks.md. Streams must arrive without waiting for a buffer to fill.
+// TestReverseProxies runs the configurations in docs/operate/networks.md. Streams must arrive without waiting for a buffer to fill,
+// and WebSocket upgrades must pass.
 func TestReverseProxies(t *testing.T) {
 	f := behindFirewall(t, 443)
 	f.startNode(`http: {listen: "127.0.0.1:8080", url: "https://` + publicAddress + `", trusted_proxies: [127.0.0.1]}`)
@@ -35,7 +36,32 @@ func TestReverseProxies(t *testing.T) {
 			wantUnbuffered(t, command[0], room+"/events?brief=true", "event: snapshot")
 		}
 		wantUnbuffered(t, command[0], room+"/listen.opus", "OpusHead")
+		wantAudioSocket(t, command[0], room+"/audio?token="+ada.Token)
 		stopProxy()
+	}
+}
+
+// wantAudioSocket opens an audio socket and reads it until the first audio arrives.
+func wantAudioSocket(t *testing.T, proxy, url string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {"websocket"}, "Sec-Websocket-Version": {"13"}, "Sec-Websocket-Key": {"dGhlIHNhbXBsZSBub25jZQ=="}}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatalf("%s: %v", proxy, err)
+	}
+	defer response.Body.Close()
+	context.AfterFunc(ctx, func() { response.Body.Close() }) // the context no longer applies after an upgrade
+	var got strings.Builder
+	for !strings.Contains(got.String(), `"event":"media"`) {
+		if _, err := io.CopyN(&got, response.Body, 1); err != nil {
+			t.Fatalf("%s: the audio socket has status %d and no audio in %q: %v", proxy, response.StatusCode, got.String(), err)
+		}
 	}
 }
 
