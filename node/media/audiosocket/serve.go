@@ -16,7 +16,7 @@ const (
 	pingInterval = 15 * time.Second
 	// pingsMissedMax is the number of consecutive intervals without any input after which a session ends.
 	pingsMissedMax = 3
-	// linger is how long an ended session tries to deliver its last messages to a client that is not reading.
+	// linger limits the time for delivering the last messages after a session has ended.
 	linger = 30 * time.Second
 	// shutdownLinger replaces linger once the context of Serve is canceled.
 	shutdownLinger = time.Second
