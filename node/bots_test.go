@@ -69,3 +69,53 @@ func TestBotClaimOnAllNodes(t *testing.T) {
 	m.stops[2]()
 	wait(1, "the stopped node's bot is gone", func(v room.View) bool { return len(v.Bots) == 1 && v.Bots["follower"].Name != "" })
 }
+
+// upgradeStatus opens an audio socket for the rest of the test, and returns the status of the handshake.
+func (p *person) upgradeStatus(id, receive string) int {
+	p.m.t.Helper()
+	q, err := http.NewRequestWithContext(p.m.t.Context(), "GET", p.url+"/v1/rooms/"+id+"/audio?receive="+receive, nil)
+	must(p.m.t, err)
+	q.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {"websocket"}, "Sec-Websocket-Version": {"13"}, "Sec-Websocket-Key": {"dGhlIHNhbXBsZSBub25jZQ=="}}
+	if p.Token != "" {
+		q.Header.Set("Authorization", "Bearer "+p.Token)
+	}
+	a, err := http.DefaultClient.Do(q)
+	must(p.m.t, err)
+	p.m.t.Cleanup(func() { a.Body.Close() })
+	return a.StatusCode
+}
+
+// No socket receives separate voices unless the room can be notified.
+func TestSeparateVoicesNeedANotice(t *testing.T) {
+	t.Parallel()
+	m := startNodes(t, 2)
+	ada := m.guest(1, "Ada")
+	id := ada.createRoom("Outage")
+	ada.follow(id)
+	anonymous, known, newcomer := &person{m: m, url: m.urls[1]}, m.botAt(1, "known"), m.botAt(1, "newcomer")
+	if got := anonymous.upgradeStatus(id, "speakers"); got != http.StatusUnauthorized {
+		t.Errorf("without a token: status %d, want 401", got)
+	}
+	m.every(askAgain, "a socket is open", func() bool { return known.upgradeStatus(id, "speakers") == http.StatusSwitchingProtocols })
+	m.every(askAgain, "the room lists it", func() bool {
+		var v room.View
+		ada.do("GET", "/rooms/"+id, nil, &v, http.StatusOK)
+		return v.Bots["known"].SeparateVoices
+	})
+
+	m.stops[0]()
+	m.eventually("the log is unavailable", func() bool { return !m.nodes[1].control.Load().Available() })
+	for _, c := range []struct {
+		who     *person
+		receive string
+		want    int
+	}{
+		{known, "speakers", http.StatusSwitchingProtocols},
+		{newcomer, "speakers", http.StatusServiceUnavailable},
+		{newcomer, "mix", http.StatusSwitchingProtocols},
+	} {
+		if got := c.who.upgradeStatus(id, c.receive); got != c.want {
+			t.Errorf("%s with receive=%s: status %d, want %d", c.who.User, c.receive, got, c.want)
+		}
+	}
+}

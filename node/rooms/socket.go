@@ -244,8 +244,7 @@ func (s *Socket) update() {
 	for _, p := range state.Stage() {
 		if p.User != user {
 			profile, _ := s.rooms.cfg.Profile(p.User)
-			_, bot := state.Bot(p.User)
-			speakers = append(speakers, audiosocket.Speaker{User: p.User, Name: cmp.Or(profile.Name, p.Name), Muted: p.Muted, Bot: bot})
+			speakers = append(speakers, audiosocket.Speaker{User: p.User, Name: cmp.Or(profile.Name, p.Name), Muted: p.Muted, Bot: state.IsBot(p.User)})
 		}
 	}
 	s.session.SetSpeakers(speakers)

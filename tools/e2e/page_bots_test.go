@@ -1,0 +1,100 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"os/exec"
+	"path"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/coder/websocket"
+)
+
+// signedAs returns a token from `rotunda token`.
+func signedAs(t *testing.T, m *mesh, user, name string, flags ...string) string {
+	t.Helper()
+	out, err := exec.Command(builtBinary(t), append([]string{"token", "--sub", user, "--name", name, "--key", m.keyFile(t)}, flags...)...).Output()
+	if err != nil {
+		t.Fatalf("rotunda token: %v", err)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// openVoicesSocket opens an audio socket that receives separate voices, and discards its messages.
+func openVoicesSocket(t *testing.T, node, room, token string) *websocket.Conn {
+	t.Helper()
+	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+		conn, response, err := websocket.Dial(t.Context(), node+"/v1/rooms/"+room+"/audio?receive=speakers&token="+token, nil)
+		if response != nil && response.StatusCode > http.StatusInternalServerError && time.Now().Before(deadline) {
+			continue // the log is slow on a busy machine
+		}
+		if err != nil {
+			t.Fatalf("open an audio socket: %v", err)
+		}
+		t.Cleanup(func() { _ = conn.CloseNow() })
+		go func() {
+			for err := error(nil); err == nil; {
+				_, _, err = conn.Read(t.Context())
+			}
+		}()
+		return conn
+	}
+}
+
+// noticeNames is an expression that is true if the notice about separate voices names exactly these bots.
+func noticeNames(sorted ...string) string {
+	return fmt.Sprintf(`[...document.querySelectorAll(".bot-notice button")].map((b) => b.textContent).sort().join() === %q`, strings.Join(sorted, ","))
+}
+
+// TestBotsAreMarked checks that the page marks bots, and names those that receive separate voices for as long as they do.
+func TestBotsAreMarked(t *testing.T) {
+	mesh := startMesh(t)
+	ada := openBrowser(t, "Ada", adasVoice.record(t))
+	link := ada.opensRoom(mesh.urls[0], "Weekly planning")
+	room := path.Base(strings.Split(link, "?")[0])
+	visitor := openBrowser(t, "Bob", bobsVoice.record(t))
+	visitor.open(mesh.urls[1] + link)
+	visitor.sees("Weekly planning")
+	everyoneSees := func(what string, names ...string) {
+		t.Helper()
+		began := time.Now()
+		ada.until("has the notice that "+what, noticeNames(names...), patience)
+		visitor.until("has the notice that "+what, noticeNames(names...), patience)
+		t.Logf("%s: shown after %v", what, time.Since(began).Round(time.Millisecond))
+	}
+
+	// A token with the claim marks a user who has no connection at all.
+	helper := &caller{t: t, url: mesh.urls[1], Token: signedAs(t, mesh, "helper", "Assistant", "--bot")}
+	helper.call("POST", "/v1/rooms/"+room+"/requests", `{"note":"I can read the agenda."}`, http.StatusOK, nil)
+	ada.until("sees a bot in the queue", `document.querySelector(".request .bot") !== null`, patience)
+
+	// A socket marks a user whose token has no claim.
+	scribe := signedAs(t, mesh, "scribe", "Scribe")
+	conn := openVoicesSocket(t, mesh.urls[2], room, scribe)
+	everyoneSees("a socket has opened", "Scribe")
+	ada.picture("bots-queue")
+	ada.press("Approve Assistant")
+	visitor.until("sees one bot on stage", `[...document.querySelectorAll(".person:has(.bot)")].map((p) => p.dataset.user).join() === "helper"`, patience)
+	visitor.screen("bots-notice")
+	_ = conn.CloseNow()
+	everyoneSees("the socket has closed")
+
+	openVoicesSocket(t, mesh.urls[1], room, scribe)
+	openVoicesSocket(t, mesh.urls[2], room, signedAs(t, mesh, "notes", "Note taker"))
+	everyoneSees("two sockets have opened", "Note taker", "Scribe")
+	ada.press("See all participants")
+	ada.until("sees the bots first", `document.querySelectorAll(".roster li:nth-child(-n+2) .bot").length === 2`, patience)
+	ada.picture("bots-participants")
+	ada.clickOn(`//dialog//button[contains(., "Scribe")]`)
+	ada.sees("This is a computer program, not a person.")
+	ada.picture("bots-sheet")
+	ada.press("Remove from room")
+	ada.tick("Ban from this room")
+	ada.press("Yes, remove Scribe")
+	everyoneSees("a bot was banned", "Note taker")
+
+	mesh.kill(t, 2)
+	everyoneSees("a bot's node has died")
+}
