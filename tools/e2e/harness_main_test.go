@@ -54,7 +54,7 @@ const (
 var heavy = []string{
 	"TestAudioMatchesDirectCall", "TestRecordAndReplay", "TestScheduledRoom", "TestEveryControlCanBePressed",
 	"TestThePageOfAHost", "TestScreens", "TestOnePersonTwoDevices", "TestModes", "TestTheLobby", "TestPeopleSignIn",
-	"TestAudienceComesBack", "TestResidencyInThePage", "TestModerationReasons", "TestHostModeration",
+	"TestAudienceComesBack", "TestResidencyInThePage", "TestModerationReasons", "TestHostModeration", "TestReactExample",
 }
 
 // longRunning lists long tests that use little CPU. They start before the short tests, so that no core is idle at the end.
