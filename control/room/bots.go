@@ -13,7 +13,7 @@ import (
 // BotsMax is the maximum number of bots that a room lists as connected.
 const BotsMax = 256
 
-// BotAccess is what a bot's connections to one node give it.
+// BotAccess describes the audio that a bot receives through one node.
 type BotAccess string
 
 // The kinds of access. The values are stored in Event.Note.

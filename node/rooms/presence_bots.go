@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	// announceTimeout is how long the log may take to list a bot that asks for separate voices.
+	// announceTimeout limits the wait for the log to list a bot that asks for separate voices.
 	announceTimeout = 3 * time.Second
 	// reannounceTimeout replaces announceTimeout if the log already lists the bot, which is then admitted in any case.
 	reannounceTimeout = 500 * time.Millisecond
-	// lateWriteMax is how long a write with an unknown outcome may take to appear in the room's state.
+	// lateWriteMax is the longest time until a write with an unknown outcome appears in the room's state.
 	lateWriteMax = 30 * time.Second
 )
 

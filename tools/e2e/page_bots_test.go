@@ -66,8 +66,8 @@ func TestBotsAreMarked(t *testing.T) {
 	}
 
 	// A token with the claim marks a user who has no connection at all.
-	helper := &caller{t: t, url: mesh.urls[1], Token: signedAs(t, mesh, "helper", "Assistant", "--bot")}
-	helper.call("POST", "/v1/rooms/"+room+"/requests", `{"note":"I can read the agenda."}`, http.StatusOK, nil)
+	assistant := &caller{t: t, url: mesh.urls[1], Token: signedAs(t, mesh, "assistant", "Assistant", "--bot")}
+	assistant.call("POST", "/v1/rooms/"+room+"/requests", `{"note":"I can read the agenda."}`, http.StatusOK, nil)
 	ada.until("sees a bot in the queue", `document.querySelector(".request .bot") !== null`, patience)
 
 	// A socket marks a user whose token has no claim.
@@ -76,7 +76,7 @@ func TestBotsAreMarked(t *testing.T) {
 	everyoneSees("a socket has opened", "Scribe")
 	ada.picture("bots-queue")
 	ada.press("Approve Assistant")
-	visitor.until("sees one bot on stage", `[...document.querySelectorAll(".person:has(.bot)")].map((p) => p.dataset.user).join() === "helper"`, patience)
+	visitor.until("sees one bot on stage", `[...document.querySelectorAll(".person:has(.bot)")].map((p) => p.dataset.user).join() === "assistant"`, patience)
 	visitor.screen("bots-notice")
 	_ = conn.CloseNow()
 	everyoneSees("the socket has closed")
@@ -95,6 +95,13 @@ func TestBotsAreMarked(t *testing.T) {
 	ada.press("Yes, remove Scribe")
 	everyoneSees("a bot was banned", "Note taker")
 
+	visitor.open(mesh.urls[1] + "/embed/" + room)
+	visitor.press("Listen")
+	visitor.sees("Assistant (bot)")
+	visitor.sees("Bots that receive each voice separately: Note taker")
+	visitor.picture("bots-embed")
+
 	mesh.kill(t, 2)
-	everyoneSees("a bot's node has died")
+	ada.until("has no notice after the bot's node has died", noticeNames(), patience)
+	visitor.until("has no notice after the bot's node has died", `!document.body.innerText.includes("Note taker")`, patience)
 }
