@@ -55,7 +55,7 @@ func botsFolder(t *testing.T, m *mesh) string {
 		}
 	}
 	for name, target := range map[string]string{
-		"mesh": m.data, "go.mod": filepath.Join(root(t), "go.mod"), "go.sum": filepath.Join(root(t), "go.sum"),
+		"data": m.data, "go.mod": filepath.Join(root(t), "go.mod"), "go.sum": filepath.Join(root(t), "go.sum"),
 		"docs/examples/node_modules": filepath.Join(root(t), "tools", "interop", "node_modules"),
 		"python3":                    "/usr/bin/python3", // the interpreter that has Debian's packages
 	} {
