@@ -126,12 +126,22 @@ func newLiveTone(t *testing.T) *liveTone {
 	return l
 }
 
+// awaitEdges waits until the i-th node lists all nodes, so that its clients learn where they can fail over to.
+func (m *mesh) awaitEdges(t *testing.T, i int) {
+	t.Helper()
+	until(t, "the node lists the other nodes", func() bool {
+		_, edges := (&caller{t: t, url: m.urls[i]}).ask("GET", "/v1/edges", "", "")
+		return !slices.ContainsFunc(m.ids, func(id string) bool { return !strings.Contains(string(edges), id) })
+	})
+}
+
 // Both ends of a PCM pipeline continue at another node when theirs is killed.
 func TestPCMPipesFailOver(t *testing.T) {
 	mesh := startMesh(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	room := ada.room("Pipes")
 	link := mesh.urls[2] + "/r/" + room
+	mesh.awaitEdges(t, 2)
 	tone := newLiveTone(t)
 	tone.hertz.Store(440)
 	listen := terminal(t, "listen", link, "--pcm", "16000")

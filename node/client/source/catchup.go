@@ -7,7 +7,7 @@ const (
 	catchUpWindow = time.Second
 	// delayTarget is the queueing delay that live input may keep.
 	delayTarget = 60 * time.Millisecond
-	// pauseMin is how much of each pause is always sent, so that words stay apart.
+	// pauseMin is the shortest length to which a pause is cut. It keeps words apart.
 	pauseMin = 100 * time.Millisecond
 )
 

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// replayMax is how many bytes of a pipe are kept while its header is parsed, so that ffmpeg can read them again.
+	// replayMax limits the copy of a pipe's first bytes, which ffmpeg needs if the header is not supported.
 	replayMax = 1 << 20
 	// stderrMax is how many bytes of ffmpeg's messages are kept.
 	stderrMax = 1 << 10
