@@ -89,7 +89,11 @@ func TestConnectionSettings(t *testing.T) {
 		if err != nil || got.Accepted != (c.want == "") || !strings.Contains(got.Reason, c.want) {
 			t.Errorf("%s: got %+v, %v; want the reason %q", name, got, err, c.want)
 		}
-		if shown := fmt.Sprint(got, n.List()); strings.Contains(shown, "SECRET") {
+		listed := n.List()[0]
+		if want := strings.Replace(target.URL, "ada:SECRET%2F1@", "", 1); listed.URL != want {
+			t.Errorf("listed URL = %q, want %q", listed.URL, want)
+		}
+		if shown := fmt.Sprint(got, listed.Reason); strings.Contains(shown, "SECRET") {
 			t.Errorf("%s: a secret is shown: %s", name, shown)
 		}
 	}

@@ -34,7 +34,7 @@ const urlMax = 2000
 // Status describes an endpoint and its delivery state for operators.
 type Status struct {
 	ID        string         `json:"id" example:"c0a1b2c3d4e5" doc:"The endpoint's ID."`
-	URL       string         `json:"url" example:"https://example.org" doc:"The scheme, host and port of the endpoint's URL. The rest is omitted because it may contain a secret."`
+	URL       string         `json:"url" example:"https://example.org/hooks" doc:"The endpoint's URL, without a user name or password."`
 	Events    []string       `json:"events,omitempty" nullable:"false" doc:"The event types to send. Defaults to all types."`
 	From      string         `json:"from" enum:"configuration,api" example:"api" doc:"Where the endpoint is defined."`
 	State     string         `json:"state" enum:"new,ok,failing,ended" example:"ok" doc:"The delivery state. ended means that the endpoint responded with 410 and receives nothing until you replay it."`
@@ -50,12 +50,12 @@ func (h *Hooks) List() []Status {
 	all := map[string]Status{}
 	h.mu.Lock()
 	for id, t := range h.configured {
-		all[id] = Status{ID: id, URL: Origin(t.URL), Events: t.Events, From: "configuration"}
+		all[id] = Status{ID: id, URL: withoutUser(t.URL), Events: t.Events, From: "configuration"}
 	}
 	h.mu.Unlock()
 	h.store.View(func(s *queue.State) {
 		for id, e := range s.Endpoints {
-			all[id] = Status{ID: id, URL: Origin(e.URL), Events: e.Events, From: "api"}
+			all[id] = Status{ID: id, URL: withoutUser(e.URL), Events: e.Events, From: "api"}
 		}
 		for id, status := range all {
 			status.State = "new"

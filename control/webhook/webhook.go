@@ -365,7 +365,10 @@ func (h *Hooks) claimShard(ctx context.Context, id queue.ShardID) error {
 		if known && !shard.CanClaim(now, h.cfg.Node, h.peers.Up) {
 			return f, errNoChange
 		}
-		claim := queue.Shard{Sender: h.cfg.Node, ReportedAt: now, Log: log, UpTo: revision, Began: revision, UniqueFrom: queue.Always}
+		claim := queue.Shard{Sender: h.cfg.Node, ReportedAt: now, Log: log, UpTo: revision, Began: revision}
+		if h.cfg.PeersSupportUniqueIDs() { // otherwise an older node could take over and resend an event with another ID
+			claim.UniqueFrom = queue.Always
+		}
 		if known { // decide this now, because the claim replaces ReportedAt
 			claim.UniqueFrom = shard.NextUniqueFrom(now, log, false)
 		}
