@@ -50,11 +50,12 @@ func TestAttendanceAcrossNodes(t *testing.T) {
 	defer stream.Body.Close()
 	go func() { _, _ = io.Copy(io.Discard, stream.Body) }()
 
-	rows := func() []eventlog.Row {
-		rows, err := m.nodes[0].log.Load().Table(created.ID).Scan(t.Context(), "", "", eventlog.ScanMax)
-		if err != nil {
-			t.Logf("read the room's table: %v", err)
-		}
+	rows := func() (rows []eventlog.Row) {
+		m.every(askAgain, "the room's table is readable", func() bool {
+			var err error
+			rows, err = m.nodes[0].log.Load().Table(created.ID).Scan(t.Context(), "", "", eventlog.ScanMax)
+			return err == nil
+		})
 		return rows
 	}
 	m.every(askAgain, "both nodes have saved their listeners", func() bool {

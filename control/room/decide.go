@@ -175,16 +175,16 @@ func (c Create) decide(d *draft) error {
 	if err := d.planned(details.StartsAt); err != nil {
 		return err
 	}
-	admission, err := c.Admission.applied(d.State, d.actor.User)
+	host, err := c.assignHost(d)
+	if err != nil {
+		return err
+	}
+	admission, err := c.Admission.applied(d.State, host.User)
 	if err != nil {
 		return err
 	}
 	if c.inherited != nil {
 		details.Policy, admission = c.inherited.policy, c.inherited.admission
-	}
-	host, err := c.assignHost(d)
-	if err != nil {
-		return err
 	}
 	created := Event{
 		Type: EventCreated, User: host.User, Name: sanitize.Name(host.Name), SSRC: d.ssrc(host.User), Role: rotunda.Host,
