@@ -15,7 +15,7 @@ const reloadJitterMs = 10_000;
 const namesMax = 6;
 
 const { room: id = "", state: shown = "", words = "{}" } = document.body.dataset;
-const says = JSON.parse(words) as Record<"listen" | "pause" | "connecting" | "reconnecting" | "delayed" | "bot" | "voices", string>;
+const says = JSON.parse(words) as Record<"listen" | "pause" | "connecting" | "reconnecting" | "delayed" | "bot" | "voices" | "attendance", string>;
 const own = new URL(location.href).origin; // in a sandbox location.origin is "null"
 const place = placeOf(location.href);
 const mediaSession = new URLSearchParams(location.search).get("media-session") !== "false";
@@ -67,6 +67,7 @@ function show({ phase, people, bots, needsTap, delayed, room: view }: RoomState)
   else if (delayed) status.textContent = says.delayed;
   else if (people.length > 0) status.replaceChildren(...people.slice(0, namesMax).flatMap(({ name, speaking, bot }, i) => [i === 0 ? "" : " · ", named(name, speaking), bot ? ` (${says.bot})` : ""]), people.length > namesMax ? " …" : "");
   else status.textContent = described;
+  if (view?.attendance && place.token) status.append(document.createElement("br"), says.attendance);
   const receivers = bots.filter(({ separateVoices }) => separateVoices);
   if (receivers.length > 0) status.append(document.createElement("br"), says.voices, ...receivers.slice(0, namesMax).flatMap(({ user, name }, i) => [i === 0 ? " " : ", ", named(name || user, false)]), receivers.length > namesMax ? " …" : "");
 }
