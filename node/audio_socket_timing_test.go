@@ -87,6 +87,9 @@ func TestAudioSocketTiming(t *testing.T) {
 		rounds = 3
 	}
 	m := startNodes(t, 1)
+	limits := *m.nodes[0].limits.Load()
+	limits.TranscodedSockets = 200
+	must(t, m.nodes[0].takeLimits(limits))
 	m.tell(t, story{"Receiving", func(t *testing.T, m *testMesh) { measureReceiving(t, m, rounds) }})
 	m.tell(t, story{"Sending", func(t *testing.T, m *testMesh) { measureSending(t, m, rounds) }})
 	m.tell(t, story{"CPU", func(t *testing.T, m *testMesh) { measureSocketCPU(t, m, rounds) }})

@@ -153,7 +153,7 @@ func checkResponses(t *testing.T, where, method string, op map[string]any) {
 		if !status.MatchString(code) || at(r, "description") == nil || at(r, "description") == "" {
 			t.Errorf("%s: response %s: %v", where, code, r)
 		}
-		if code[0] == '2' && code != "206" && !(code == "204" && strings.HasSuffix(where, "{session}")) || code == "303" { // a trickled candidate has no answer
+		if code[0] == '2' && code != "206" && !(code == "204" && strings.HasSuffix(where, "{session}")) || code == "303" || code == "101" { // a trickled candidate has no answer
 			good++
 		}
 		if code[0] >= '4' && at(r, "content", "application/problem+json", "schema", "$ref") != "#/components/schemas/Problem" {

@@ -224,7 +224,7 @@ type Limits struct {
 	// this node, together. Default: 20000.
 	Players int `yaml:"players" help:"maximum HTTP stream listeners and audio sockets on this node" example:"200" reload:"true"`
 	// TranscodedSockets (limits.transcoded_sockets) is the maximum number of audio sockets on this node that need a codec:
-	// those that receive or send PCM or μ-law, and those that both speak and receive the mix. Default: 100.
+	// those that receive or send PCM or μ-law, and those that both speak and receive the mix. Default: 50.
 	TranscodedSockets int `yaml:"transcoded_sockets" help:"maximum audio sockets on this node that need a codec" example:"400" reload:"true"`
 	// Streams (limits.streams) is the maximum number of open event feeds on this node. Each open page uses about one.
 	// Default: 16384.

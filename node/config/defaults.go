@@ -61,7 +61,7 @@ func (l Limits) withDefaults() Limits {
 	for _, d := range []struct {
 		field *int
 		usual int
-	}{{&l.Listeners, 20000}, {&l.Speakers, 4000}, {&l.Players, 20000}, {&l.TranscodedSockets, 100}, {&l.Streams, 16384}, {&l.AddressStreams, 8192}} {
+	}{{&l.Listeners, 20000}, {&l.Speakers, 4000}, {&l.Players, 20000}, {&l.TranscodedSockets, 50}, {&l.Streams, 16384}, {&l.AddressStreams, 8192}} {
 		*d.field = cmp.Or(*d.field, d.usual)
 	}
 	for _, d := range []struct {

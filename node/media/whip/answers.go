@@ -92,3 +92,10 @@ func (w *statusWriter) WriteHeader(status int) {
 
 // Unwrap lets http.ResponseController reach the connection.
 func (w *statusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// RedirectedQuery returns the whole query of r, marked so that the next node does not redirect the request again.
+func RedirectedQuery(r *http.Request) string {
+	query := r.URL.Query()
+	query.Set(sentOn, "")
+	return query.Encode()
+}

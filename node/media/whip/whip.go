@@ -155,13 +155,6 @@ func onwards(r *http.Request) string {
 // Onwards is a redirect to the same path at another node.
 func Onwards(base string, r *http.Request) string { return base + r.URL.Path + "?" + onwards(r) }
 
-// RedirectedQuery returns the whole query of r, marked so that the next node does not redirect the request again.
-func RedirectedQuery(r *http.Request) string {
-	query := r.URL.Query()
-	query.Set(sentOn, "")
-	return query.Encode()
-}
-
 // Config is what the handler calls.
 type Config struct {
 	// Admit may refuse a request before anything of it is looked at; nil admits all.
