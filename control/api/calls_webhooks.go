@@ -42,6 +42,7 @@ func (a *API) documentWebhook(change, snapshot *huma.Schema) {
 		"type": {Type: huma.TypeString, Enum: []any{"test"}, Description: "The event type."},
 		"at":   {Type: huma.TypeString, Format: "date-time", Description: "When the message was sent."},
 	}}
+	test.PrecomputeMessages() // huma validates only prepared schemas
 	header := func(name, about string) *huma.Param {
 		return &huma.Param{Name: name, In: "header", Required: true, Description: about, Schema: &huma.Schema{Type: huma.TypeString}}
 	}

@@ -17,9 +17,27 @@ var updateReference = flag.Bool("update", false, "write "+referenceFile)
 const referenceIntro = "# Room events\n\n" +
 	"<!-- Generated from control/room/reference_test.go by \"make reference\". Do not edit. -->\n\n" +
 	"Every change to a room is an event in its log. Event feeds and webhooks use the same type names.\n\n" +
-	"Each event has a `type`, a sequence number `seq` and a time `at`. `by` is the user who caused it, and is absent if a node\n" +
-	"did. The descriptions name the fields of the stored event. Feeds and webhooks carry only `user`, `reason`, `count`, `joined`\n" +
-	"and a `patch` to the room's state. Ignore unknown types, because new versions may add some.\n"
+	"## Fields\n\n" +
+	"| Field | Meaning |\n|---|---|\n" +
+	"| `room`, `externalId` | The room's ID, and its external ID if it has one. A room's own feed omits both. |\n" +
+	"| `type` | The event type. Ignore unknown types, because new versions may add some. |\n" +
+	"| `seq`, `at` | The event's position in the room's log, and its time. |\n" +
+	"| `by` | The user who caused the event. It is absent if a node or a back end did. |\n" +
+	"| `user`, `reason`, `count`, `joined` | Present in some events, as described below. |\n" +
+	"| `patch` | A JSON merge patch (RFC 7396) that updates the room, as `GET /v1/rooms/{room}` returns it without a token. |\n" +
+	"| `cut` | Set if a webhook omits a patch that is too large. Fetch the room instead. |\n\n" +
+	"The examples are complete webhook bodies; their schema is `RoomChange` in [openapi.json](openapi.json). Webhooks and `GET /v1/events` contain\n" +
+	"only what every listener may see, so they deliver some events as `withheld`. They can also deliver a `snapshot` with the room's whole `state` in\n" +
+	"place of events that are no longer stored. `rotunda webhooks test` sends the type `test`, which has only `at`.\n"
+
+// afterTheEnd lists the events that can follow EventEnded.
+var afterTheEnd = []EventType{
+	EventSpoke, EventRecordReady, EventAttendanceReady, EventSeries, EventRecordKept, EventRecordEdited, EventRecordRefused, EventRecordKey, EventRecordDropped,
+	EventAdmission, EventReported, EventUnbanned, EventSettled, EventErased,
+}
+
+const referenceAfterTheEnd = "\n## Events after the end\n\n" +
+	"`ended` occurs once, and the room never becomes live again. These events can follow it, some of them weeks later and in no fixed order:\n\n%s.\n"
 
 type eventDoc struct {
 	event       EventType
@@ -32,12 +50,12 @@ var eventDocs = []struct {
 	events []eventDoc
 }{
 	{"Room", []eventDoc{
-		{EventCreated, "The room was created. `user` is its host and `node` its home. It is live at once unless it has a start time."},
+		{EventCreated, "The room was created. `user` is its host. A room without a start time is live at once, and has no `started` event."},
 		{EventStarted, "A scheduled room went live."},
-		{EventEnded, "The room ended; `reason` says why."},
-		{EventErased, "The room's names and text were erased. If `note` is `record`, the moderation record was kept."},
+		{EventEnded, "The room ended. `reason` says why, if a reason was given. `count` is as in `spoke`."},
+		{EventErased, "The room's names and text were erased."},
 		{EventEdited, "The room's details changed, such as its title, rules or policy."},
-		{EventRefreshed, "The room's topic was announced again for listeners who joined recently."},
+		{EventRefreshed, "The room's topic was announced again for the `joined` listeners who arrived since the last time."},
 		{EventLocked, "The room was locked. New users cannot join, but those already in it can reconnect."},
 		{EventUnlocked, "The room was unlocked."},
 		{EventSeries, "The schedule of a recurring room was set or stopped, or its next occurrence was created."},
@@ -45,7 +63,7 @@ var eventDocs = []struct {
 		{EventAdmission, "The rules for who may enter the room changed."},
 	}},
 	{"Backstage", []eventDoc{
-		{EventBackstageOpened, "The users on the stage of a scheduled room can hear each other until `until`. The room is not live."},
+		{EventBackstageOpened, "The users on the stage of a scheduled room can hear each other for a limited time. The room is not live."},
 		{EventBackstageClosed, "The backstage was closed or timed out. The room is still scheduled."},
 	}},
 	{"Handoff", []eventDoc{
@@ -53,7 +71,7 @@ var eventDocs = []struct {
 		{EventHandoffAccepted, "The host accepted the request of `user`. Only they and the hosts see the event."},
 		{EventHandoffDeclined, "The request of `user` was declined or cancelled. Only they and the hosts see the event."},
 		{EventHandoffsBlocked, "The room accepts no more requests. Only the hosts see the event."},
-		{EventHandedOff, "The host sent the listeners to `room`; the patch sets `handoff`. The event `ended` follows."},
+		{EventHandedOff, "The host sent the listeners to another room; the patch sets `handoff`. The event `ended` follows."},
 	}},
 	{"Stage", []eventDoc{
 		{EventRequested, "`user` asked to speak and joined the queue."},
@@ -66,7 +84,7 @@ var eventDocs = []struct {
 		{EventDeclined, "`user` declined an invitation, or it was revoked."},
 		{EventLinkOpened, "A speaker link was created. Its holders can go on stage without approval."},
 		{EventLinkClosed, "The speaker link was revoked."},
-		{EventRole, "The role of `user` changed to `role`."},
+		{EventRole, "The role of `user` changed."},
 		{EventClaimed, "`user` took the role that their token grants."},
 		{EventSucceeded, "`user` became the host automatically; `reason` says why."},
 		{EventHeld, "The host is away and nobody can take over, so the room is on hold."},
@@ -74,68 +92,83 @@ var eventDocs = []struct {
 	{"Moderation", []eventDoc{
 		{EventMuted, "`user` was muted, or muted themselves."},
 		{EventUnmuted, "`user` was unmuted."},
-		{EventMutedAll, "The speakers in `users` were muted together."},
-		{EventWarned, "`user` received a warning. Unless it is `public`, only they and the hosts see the event."},
-		{EventRemoved, "`user` was removed from the room. With `ban`, they cannot return."},
+		{EventMutedAll, "Several speakers were muted together."},
+		{EventWarned, "`user` received their warning number `count`. Unless the warning is public, only they and the hosts see the event, and webhooks deliver it as `withheld`."},
+		{EventRemoved, "`user` was removed from the room, and may also be banned from it."},
 		{EventUnbanned, "`user` may join the room again."},
 		{EventReported, "A user or the room was reported. Only the operator sees the event."},
 		{EventSettled, "A decision made while the control log was unavailable had no effect by the time it was written."},
 	}},
 	{"Media and presence", []eventDoc{
-		{EventPublished, "`user` started sending audio through `node`."},
+		{EventPublished, "`user` started sending audio."},
 		{EventUnpublished, "`user` stopped sending audio."},
-		{EventHomed, "`node` became the room's home, with a new `epoch`."},
-		{EventStandby, "`node` became the room's standby. Without `node`, the room has no standby."},
-		{EventPresent, "`user` is connected to `node`."},
-		{EventAbsent, "`user` disconnected from `node`. Without `node`, they never connected."},
-		{EventGone, "`node` is gone, along with all of its connections to the room."},
-		{EventBotConnected, "The bot `user` connected to `node`, or its access changed. `note` is `voices` if it receives separate voices. The patch changes `bots`."},
-		{EventBotDisconnected, "The bot `user` disconnected from `node`, or that node is gone."},
-		{EventSpoke, "Periodic statistics. `talk` holds speaking times, `totals` the numbers of users who have attended and reacted so far, and `count` the number of listeners plus one (0 if unknown)."},
+		{EventHomed, "Another node became the room's home."},
+		{EventStandby, "The room's standby node changed."},
+		{EventPresent, "`user`, who is on stage, connected to a node."},
+		{EventAbsent, "`user`, who is on stage, disconnected from a node or never connected."},
+		{EventGone, "A node is gone, along with all of its connections to the room."},
+		{EventBotConnected, "The bot `user` connected to a node, or its access changed. `bots` in the patch shows whether it receives separate voices."},
+		{EventBotDisconnected, "The bot `user` disconnected from a node, or that node is gone."},
+		{EventSpoke, "Periodic statistics, such as speaking times. `count` is the number of listeners plus one, and is absent if that number is unknown."},
 	}},
 	{"Pins", []eventDoc{
 		{EventPinProposed, "`user` proposed a pin. Only they and the hosts see the event."},
 		{EventPinned, "A pin was added or approved."},
-		{EventPinMoved, "A pin moved to position `place`, counted from 1."},
+		{EventPinMoved, "A pin moved to another position."},
 		{EventUnpinned, "A pin was removed."},
 	}},
 	{"Recording", []eventDoc{
 		{EventRecording, "Recording started."},
 		{EventRecordingStopped, "Recording stopped."},
 		{EventRecordDropped, "The recording was deleted."},
-		{EventRecordEdited, "The recording's edit changed; `edition` holds the new one."},
-		{EventRecordKept, "`node` stores a copy of the recording."},
-		{EventRecordReady, "The recording can be downloaded."},
-		{EventRecordAgreed, "`user` consented to be recorded."},
+		{EventRecordEdited, "The recording was trimmed, or its chapters or access changed."},
+		{EventRecordKept, "Another node stores a copy of the recording."},
+		{EventRecordReady, "The recording of an ended room [can be downloaded](../develop/webhooks.md#download-the-recording). `reason` is `incomplete` if part of the audio was unreachable."},
+		{EventRecordAgreed, "`user` consented to be recorded. `count` is the version of the consent text."},
 		{EventRecordRefused, "`user` refused or withdrew consent to be recorded."},
 		{EventRecordKey, "`user` registered a key with which they can withdraw consent later. Only they and the hosts see the event."},
 	}},
 	{"Timed turns", []eventDoc{
-		{EventRotationStarted, "Timed turns started. `turn` is the length of a turn in seconds."},
+		{EventRotationStarted, "Timed turns started."},
 		{EventRotationStopped, "Timed turns stopped."},
-		{EventTurn, "The turn of `user` started and lasts until `until`."},
+		{EventTurn, "The turn of `user` started."},
 		{EventTurnWarned, "The turn of `user` is about to end."},
-		{EventTurnExtended, "The turn of `user` was extended to `until`."},
+		{EventTurnExtended, "The turn of `user` was extended."},
 		{EventTurnEnded, "The turn of `user` ended, and they left the stage."},
 	}},
 	{"Placeholder", []eventDoc{
-		{EventWithheld, "Replaces an event that the reader may not see. It has only `seq` and `at`, and is never stored."},
+		{EventWithheld, "Replaces an event that the reader may not see. It has no details, and is never stored."},
 	}},
 }
 
-// Every event type has exactly one description, and the reference page is up to date.
+// Every event type has exactly one description and an example, and the reference page is up to date.
 func TestReference(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(referenceIntro)
-	described := map[EventType]int{}
+	var late []string
+	for _, event := range afterTheEnd {
+		late = append(late, "`"+string(event)+"`")
+	}
+	fmt.Fprintf(&b, referenceAfterTheEnd, strings.Join(late, ", "))
+	described, examples := map[EventType]int{}, webhookExamples(t)
 	for _, section := range eventDocs {
 		fmt.Fprintf(&b, "\n## %s\n\n| Type | Description |\n|---|---|\n", section.title)
+		var bodies []string
 		for _, e := range section.events {
 			if e.description != "" {
 				described[e.event]++
 			}
+			switch body := examples[e.event]; {
+			case body == "":
+				t.Errorf("event type %q has no example; add a step to exampleScenarios", e.event)
+			case strings.Contains(body, `"type":"`+string(e.event)+`"`):
+				bodies = append(bodies, body)
+			default:
+				e.description += " Webhooks deliver it as `withheld`."
+			}
 			fmt.Fprintf(&b, "| `%s` | %s |\n", e.event, e.description)
 		}
+		fmt.Fprintf(&b, "\n```jsonl\n%s\n```\n", strings.Join(bodies, "\n"))
 	}
 	for _, event := range append(EventTypes(), EventWithheld) {
 		if n := described[event]; n != 1 {
