@@ -64,7 +64,7 @@ func (n *Node) openSocket(r *http.Request, id rotunda.RoomID, claims token.Claim
 	if _, draining := n.drain.deadline(); draining {
 		return nil, fmt.Errorf("the node is draining: %w", api.ErrOverloaded)
 	}
-	q := rooms.SocketRequest{Room: id, Claims: claims, Pass: r.URL.Query().Get("pass"), Options: options}
+	q := rooms.SocketRequest{Room: id, Claims: claims, Pass: r.URL.Query().Get("pass"), Address: n.door.Load().ClientAddress(r), Options: options}
 	for _, base := range n.door.Load().OtherNodes(id) {
 		q.URLs = append(q.URLs, socketURL(base, id))
 	}
@@ -109,15 +109,26 @@ func (w *statusRecorder) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 }
 
-// moveSockets asks the clients of all audio sockets to reconnect to other nodes. It spreads the requests like move events.
-func (n *Node) moveSockets(ctx context.Context, door *api.API) {
-	first := rand.N(1 << 16)
-	for i, s := range n.rooms.Load().Sockets() {
+// moveSockets asks the clients of all audio sockets to reconnect to other nodes. It spreads the requests over at most the
+// given time.
+func (n *Node) moveSockets(ctx context.Context, door *api.API, within time.Duration) {
+	first, sockets := rand.N(1<<16), n.rooms.Load().Sockets()
+	paceMoves(ctx, len(sockets), within, func(i int) {
+		s := sockets[i]
 		s.Reconnect(socketURL(door.Elsewhere(first+i, s.Room()), s.Room()))
+	})
+}
+
+// paceMoves calls move n times, moveEach apart, or faster if the calls would not fit into within. It stops when ctx ends.
+func paceMoves(ctx context.Context, n int, within time.Duration, move func(i int)) {
+	start := time.Now()
+	for i := range n {
+		pause := min(moveEach, within/time.Duration(n))
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(moveEach):
+		case <-time.After(time.Until(start.Add(time.Duration(i) * pause))): // late timers do not accumulate
+			move(i)
 		}
 	}
 }
@@ -125,5 +136,8 @@ func (n *Node) moveSockets(ctx context.Context, door *api.API) {
 // socketLimits returns the current limits of audio sockets.
 func (n *Node) socketLimits() rooms.SocketLimits {
 	l := n.limits.Load()
-	return rooms.SocketLimits{Transcoded: l.TranscodedSockets, Speakers: l.Speakers}
+	return rooms.SocketLimits{Transcoded: l.TranscodedSockets, Speakers: l.Speakers, Address: l.AddressStreams}
 }
+
+// botsShown implements rooms.Config.BotsShown.
+func (n *Node) botsShown() bool { return n.logs.allShowBots(n.cfg.ID, n.mesh.Members()) }

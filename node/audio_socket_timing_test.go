@@ -12,6 +12,7 @@ import (
 	"github.com/coder/websocket"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
@@ -233,8 +234,9 @@ func measureSocketCPU(t *testing.T, m *testMesh, rounds int) {
 		}
 		t.Logf("%s: %.2f %% of a core each, with %d sockets", what, (percent()-before)/float64(n), n)
 	}
-	listener := m.guest(0, "Notes")
-	add("receiving PCM", 2*rounds, func(int) *websocket.Conn { return listener.connectSocket(room, "rate=16000") })
+	add("receiving PCM", 2*rounds, func(i int) *websocket.Conn {
+		return m.withToken(0, token.Claims{User: rotunda.UserID(fmt.Sprint("notes", i))}).connectSocket(room, "rate=16000")
+	})
 	add("sending PCM, each in its own room", rounds/4+1, func(i int) *websocket.Conn {
 		own := m.guest(0, "Host").createRoom("Music")
 		conn := m.speakerBot(0, fmt.Sprint("singer", i), own).connectSocket(own, "rate=16000&speak=true")

@@ -195,8 +195,10 @@ func (n *Node) empty(ctx context.Context, door *api.API) bool {
 	moving.Go(func() {
 		for mctx.Err() == nil {
 			until, _ := n.drain.deadline()
+			var sockets sync.WaitGroup
+			sockets.Go(func() { n.moveSockets(mctx, door, time.Until(until)/2) })
 			door.Move(mctx, min(time.Duration(n.remaining().sessions())*moveEach, time.Until(until)/2))
-			n.moveSockets(mctx, door)
+			sockets.Wait()
 			select {
 			case <-mctx.Done():
 			case <-time.After(moveAgain):

@@ -51,6 +51,7 @@ type logAnnouncement struct {
 
 	Private    bool `json:"private,omitempty"`    // the node supports private rooms
 	Attendance bool `json:"attendance,omitempty"` // the node keeps attendance
+	Bots       bool `json:"bots,omitempty"`       // the node shows which bots receive separate voices
 	// UniqueWebhookIDs means that the node understands queue.Shard.UniqueFrom.
 	UniqueWebhookIDs bool `json:"uniqueWebhookIds,omitempty"`
 
@@ -99,6 +100,13 @@ func (l *logAnnouncements) allSupportPrivate(self rotunda.NodeID, members []rotu
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return !slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID != self && m.State.Up() && !l.latest[m.ID].Private })
+}
+
+// allShowBots reports whether every other node that is up shows which bots receive separate voices.
+func (l *logAnnouncements) allShowBots(self rotunda.NodeID, members []rotunda.Member) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID != self && m.State.Up() && !l.latest[m.ID].Bots })
 }
 
 // split returns which nodes use a different log than this one.
@@ -291,7 +299,7 @@ func (n *Node) watchLogIdentity(ctx context.Context) error {
 // ownLog returns the announcement of this node's log. It returns previous if nothing has changed and no repeat is due.
 func (n *Node) ownLog(previous logAnnouncement, due bool, now time.Time) logAnnouncement {
 	log, control, begins := n.log.Load(), n.control.Load(), n.begins.Load()
-	w := logAnnouncement{Private: true, Attendance: true, UniqueWebhookIDs: true, IsControl: begins != nil, At: now.UnixMilli(), Started: previous.Started}
+	w := logAnnouncement{Private: true, Attendance: true, Bots: true, UniqueWebhookIDs: true, IsControl: begins != nil, At: now.UnixMilli(), Started: previous.Started}
 	w.Metrics = n.metricsAddress().String()
 	if log != nil && control != nil && log.ID() != "" {
 		w.Log, w.Section = log.ID(), n.cfg.LogSection()

@@ -15,7 +15,14 @@ var (
 	ErrNotWebSocket = errors.New("connect with a WebSocket client; a reverse proxy must pass the headers Upgrade and Connection")
 	ErrSocketQuery  = errors.New("invalid audio socket query")
 	ErrSocketLimit  = errors.New("too many audio sockets")
+	// ErrSocketQuota means that one user or address has too many sockets, whereas ErrSocketLimit means that the node is full.
+	ErrSocketQuota = errors.New("too many audio sockets for this user or address")
+	// ErrVoicesUpgrading means that some node cannot show its users that a bot receives separate voices.
+	ErrVoicesUpgrading = errors.New("receive=speakers needs every node of the mesh to run a version that supports it")
 )
+
+// ClientAddress returns the name under which limits count the request's address.
+func (a *API) ClientAddress(r *http.Request) string { return a.address(r) }
 
 // AuthenticateSocket applies the rate limit of media sessions and checks the request's token. Clients that cannot set
 // headers put the token in the query.

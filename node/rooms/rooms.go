@@ -74,6 +74,8 @@ type Config struct {
 	Players   func() int               // returns the limit on open HTTP streams and audio sockets
 
 	SocketLimits func() SocketLimits
+	// BotsShown reports whether every live node shows which bots receive separate voices; nil: they do.
+	BotsShown func() bool
 
 	Recordings *recording.Store        // nil: no room is recorded here
 	Members    func() []rotunda.Member // returns the nodes, including missing ones; nil: traces name no failed nodes
@@ -112,7 +114,7 @@ func New(cfg Config) *Rooms {
 		cfg: &cfg, clocks: newClocks(), served: map[rotunda.RoomID]*server{}, homes: map[rotunda.RoomID]bool{}, lookups: map[rotunda.RoomID]time.Time{},
 		tokens: sessionTokens{refused: cfg.Refused, open: map[closer]token.Claims{}}, rereads: rate.NewLimiter(rereadRate, rereadRate),
 	}
-	rs.sockets.open = map[*Socket]struct{}{}
+	rs.sockets.open, rs.sockets.byQuota = map[*Socket]struct{}{}, map[quotaKey]int{}
 	rs.rings.Store(rewindRoomsMax)
 	return rs
 }

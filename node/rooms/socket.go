@@ -27,6 +27,7 @@ const socketCloseWait = time.Second
 type SocketLimits struct {
 	Transcoded int // sockets that need a codec
 	Speakers   int // microphones of any kind
+	Address    int // sockets of the guests at one address
 }
 
 // SocketRequest is an authenticated request for an audio socket.
@@ -34,6 +35,7 @@ type SocketRequest struct {
 	Room    rotunda.RoomID
 	Claims  token.Claims
 	Pass    string // proves to a locked room that the user was in it; may be empty
+	Address string // the client's address, as limits count it
 	Options audiosocket.Options
 	URLs    []string // the same socket on other nodes
 }
@@ -54,14 +56,16 @@ type Socket struct {
 	session *audiosocket.Session
 	tap     *Tap
 	speaker socketSpeaker
+	quotas  []quota // that the socket counts against
 }
 
 // socketSet is the open sockets of a node.
 type socketSet struct {
 	mu         sync.Mutex // guards what follows; innermost
 	open       map[*Socket]struct{}
-	reserved   int // sockets that are open or being opened
-	transcoded int // those of them that need a codec
+	reserved   int              // sockets that are open or being opened
+	transcoded int              // those of them that need a codec
+	byQuota    map[quotaKey]int // the reserved sockets that count against each quota
 }
 
 // OpenSocket admits a user to a room. The caller must then call Serve.
@@ -106,6 +110,12 @@ func (rs *Rooms) reserveSocket(s *Socket) error {
 	set, needsCodec := &rs.sockets, transcoded(s.request.Options)
 	set.mu.Lock()
 	defer set.mu.Unlock()
+	quotas := socketQuotas(s.request, limits)
+	for _, q := range quotas {
+		if set.byQuota[q.key] >= q.limit {
+			return fmt.Errorf("%w: the limit is %d %s", api.ErrSocketQuota, q.limit, q.key.kind)
+		}
+	}
 	switch {
 	case set.reserved+int(rs.sessions.players.Load()) >= players:
 		return fmt.Errorf("%w: limits.players allows %d HTTP streams and audio sockets", api.ErrSocketLimit, players)
@@ -113,6 +123,10 @@ func (rs *Rooms) reserveSocket(s *Socket) error {
 		return fmt.Errorf("%w: limits.transcoded_sockets allows %d that need a codec; use another node, or listen with encoding=opus", api.ErrSocketLimit, limits.Transcoded)
 	case s.request.Options.Speak && int(rs.sessions.speakers.Load()) >= limits.Speakers:
 		return fmt.Errorf("%w: limits.speakers allows %d microphones", api.ErrSocketLimit, limits.Speakers)
+	}
+	s.quotas = quotas
+	for _, q := range quotas {
+		set.byQuota[q.key]++
 	}
 	set.reserved++
 	if needsCodec {
@@ -126,6 +140,11 @@ func (rs *Rooms) releaseSocket(s *Socket) {
 	set.mu.Lock()
 	defer set.mu.Unlock()
 	delete(set.open, s)
+	for _, q := range s.quotas {
+		if set.byQuota[q.key]--; set.byQuota[q.key] == 0 {
+			delete(set.byQuota, q.key)
+		}
+	}
 	set.reserved--
 	if transcoded(s.request.Options) {
 		set.transcoded--

@@ -9,8 +9,10 @@ import (
 
 const (
 	outboxChunksMax = 2000
-	// outboxEventsMax leaves room for the marks of a full queue, which clear returns all at once.
-	outboxEventsMax = pacer.MarksMax + 2000
+	// outboxEventsMax limits the queued events of a session that has never been able to speak.
+	outboxEventsMax = 500
+	// speakerEventsMax leaves room for the marks of a full queue, which clear or a mute returns all at once.
+	speakerEventsMax = pacer.MarksMax + 2000
 )
 
 // message is a chunk of audio or an event that waits to be sent.
@@ -29,6 +31,7 @@ type outbox struct {
 	mu        sync.Mutex // guards what follows
 	accepting bool
 	closed    bool
+	speaker   bool // speakerEventsMax applies
 	messages  []message
 	chunks    int // number of messages that are chunks
 }
@@ -50,14 +53,26 @@ func (o *outbox) close(keep bool) {
 	}
 }
 
+// allowMarks raises the limit on events to speakerEventsMax. The limit is never lowered, because marks are still returned
+// after the session has lost the right to speak.
+func (o *outbox) allowMarks() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.speaker = true
+}
+
 // push queues m. It returns false if the outbox is full.
 func (o *outbox) push(m message) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	eventsMax := outboxEventsMax
+	if o.speaker {
+		eventsMax = speakerEventsMax
+	}
 	switch {
 	case !o.accepting:
 		return true
-	case o.chunks >= outboxChunksMax || len(o.messages)-o.chunks >= outboxEventsMax:
+	case o.chunks >= outboxChunksMax || len(o.messages)-o.chunks >= eventsMax:
 		return false
 	case m.chunk != nil:
 		o.chunks++

@@ -16,7 +16,8 @@ import (
 
 const (
 	messageMax = 16 << 20
-	// smallMessageMax is the longest message that is kept in memory for a client that cannot speak. Only audio is longer.
+	// smallMessageMax is the longest message that is kept in memory for a client that cannot speak. Only PCM and μ-law
+	// audio is longer, so it is also the limit for a client that sends Opus.
 	smallMessageMax = 64 << 10
 
 	// The input rate of one client. The bursts hold a full queue at 48 kHz in chunks of 20 ms with a mark after each.
@@ -91,7 +92,9 @@ func (r *reader) read(ctx context.Context, body io.Reader) (whole bool, err erro
 		if err := r.received(ctx, 0, n); err != nil {
 			return false, err
 		}
-		if size += n; size > messageMax {
+		if size += n; size > smallMessageMax && r.s.cfg.Send.Encoding == Opus {
+			r.s.end(TooLarge, "a message is larger than 64 KiB; with opus, send each packet of 20 ms in its own message, without a container")
+		} else if size > messageMax {
 			r.s.Close(TooLarge)
 		}
 		if whole = whole && (size <= smallMessageMax || r.s.acceptsAudio()); whole {

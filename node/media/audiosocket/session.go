@@ -103,6 +103,9 @@ func (s *Session) SetState(state State) {
 	before := s.stateBody()
 	s.state = state
 	after := s.stateBody()
+	if after.CanSpeak {
+		s.outbox.allowMarks()
+	}
 	if after != before {
 		s.reported = nil
 		s.sendEvent("state", after)
