@@ -3,7 +3,7 @@
  * it.
  */
 export interface Options {
-    /** token identifies the user. If it is a function, it is called again when the node rejects the token. */
+    /** token identifies the user. A function is called when the client connects, and again when the node rejects the token. */
     token?: string | (() => string | Promise<string>);
     /** name joins as a guest with this name, if the node accepts guests. */
     name?: string;
@@ -14,7 +14,22 @@ export interface Options {
     pin?: boolean;
     /** saveData receives the room at about a third of the usual bitrate, in lower quality. See also Room.setSaveData. */
     saveData?: boolean;
+    /** applyRole puts the user on stage if the token grants a role in this room. The default is true. */
+    applyRole?: boolean;
+    /** mediaSession shows the room and its controls on the lock screen during playback. The default is true. */
+    mediaSession?: boolean;
+    /** wakeLock keeps the screen on while the microphone is on, because a locked phone may cut it off. The default is true. */
+    wakeLock?: boolean;
 }
+/** Device is a microphone or an audio output. */
+export interface Device {
+    id: string;
+    label: string;
+}
+/** Quality rates the user's own connection. It is "unknown" until the room plays, and "lost" while it reconnects. */
+export type Quality = "unknown" | "good" | "poor" | "lost";
+/** MicrophoneStatus is "asking" during the permission prompt, and "interrupted" while a phone call has the microphone. */
+export type MicrophoneStatus = "off" | "asking" | "on" | "interrupted";
 /** Person is a participant on stage. */
 export interface Person {
     user: string;
@@ -25,8 +40,13 @@ export interface Person {
     speaking: boolean;
     /** Whether the connection that carries the person's microphone is poor. */
     poorConnection: boolean;
+    /** Whether the participant is a bot. */
+    bot: boolean;
 }
-/** RoomState holds what a page needs to show a room. Every change creates a new object. */
+/**
+ * RoomState is an immutable snapshot of what a page needs to show a room. A change creates a new snapshot, in which the
+ * unchanged objects and arrays keep their identity.
+ */
 export interface RoomState {
     /** The connection phase. It is "preview" until listen() is called. */
     phase: Phase;
@@ -43,7 +63,16 @@ export interface RoomState {
         user: string;
         name: string;
         note: string;
+        bot: boolean;
     }[];
+    /** The connected bots, including those that only listen. Show a notice for each that receives separate voices. */
+    bots: readonly {
+        user: string;
+        name: string;
+        separateVoices: boolean;
+    }[];
+    /** The user's own ID, or null while the user is anonymous. */
+    user: string | null;
     /** The user's own role. */
     role: Role;
     /** Whether the user's microphone is muted or absent. */
@@ -55,6 +84,13 @@ export interface RoomState {
     needsTap: boolean;
     /** WebRTC is not available, so the room plays as an HTTP stream, a few seconds behind. */
     delayed: boolean;
+    quality: Quality;
+    /** The ID of the selected microphone, or "" for the default. It returns to "" if the device is unplugged. */
+    microphone: string;
+    /** Whether the client holds the microphone. A muted microphone is still "on". */
+    microphoneStatus: MicrophoneStatus;
+    /** The ID of the selected audio output, or "" for the default. It returns to "" if the device is unplugged. */
+    output: string;
     /** The node in use and its region; null until they are known. */
     node: string | null;
     region: string | null;
@@ -71,13 +107,27 @@ export interface RoomEvents {
     news: News;
     /** A background operation has failed. */
     error: Error;
+    /** The new value of Room.microphoneLevel, up to 20 times a second. */
+    level: number;
+    /** The results of microphones() and outputs() may have changed. */
+    devices: undefined;
 }
-/** Room is one user's session in one room. */
+/**
+ * Room is one user's session in one room. A call that stop() or close() cancels rejects with a DOMException named
+ * "AbortError", which the caller does not have to handle.
+ */
 export interface Room {
     readonly id: string;
     /** api provides the remaining room operations, such as inviting, approving, muting and ending the room. */
     readonly api: RoomApi;
+    /** state returns the same object until something changes. */
     readonly state: RoomState;
+    /** track is the user's microphone track, or null. It is silent while muted. The client owns it, so do not stop it. */
+    readonly track: MediaStreamTrack | null;
+    /** microphoneLevel is the microphone's level from 0 to 1, even while muted. It is not in state because it changes so often. */
+    readonly microphoneLevel: number;
+    /** subscribe calls listener after state or track has changed, and returns a function that unsubscribes. It is bound to the room. */
+    readonly subscribe: (listener: () => void) => () => void;
     /** on adds an event listener and returns a function that removes it. */
     on<Type extends keyof RoomEvents>(type: Type, listener: (value: RoomEvents[Type]) => void): () => void;
     /**
@@ -85,7 +135,7 @@ export interface Room {
      * room is connected and rejects if the node refuses.
      */
     listen(): Promise<void>;
-    /** stop stops playback. State updates continue. */
+    /** stop stops playback and releases the microphone. State updates continue. */
     stop(): void;
     /** speak unmutes the microphone. The user must be on stage. The first call triggers the browser's permission prompt. */
     speak(): Promise<void>;
@@ -98,11 +148,21 @@ export interface Room {
     setVolume(volume: number): void;
     /** setSaveData changes the saveData option, also during playback. */
     setSaveData(saveData: boolean): void;
-    /** close closes all connections. */
+    /** microphones lists the microphones. Browsers hide them until the user has allowed microphone access. */
+    microphones(): Promise<Device[]>;
+    /** outputs lists the audio outputs. The list is empty if the browser hides them or cannot select one. */
+    outputs(): Promise<Device[]>;
+    /** setMicrophone selects a microphone, also while speaking; "" is the default. If it rejects, the previous one stays selected. */
+    setMicrophone(id: string): Promise<void>;
+    /** setOutput selects an audio output, also during playback; "" is the default. If it rejects, the previous one stays selected. */
+    setOutput(id: string): Promise<void>;
+    /** close releases all connections and devices. A closed room cannot be used again. */
     close(): void;
 }
 /** connect subscribes to the room at a link. It needs no user gesture. No audio plays until listen() is called. */
 export declare function connect(link: string | URL, options?: Options): Room;
+/** What people may react with, in the order in which it is offered. The node takes no other. */
+export declare const emojis: readonly ["👏", "❤️", "😂", "😮", "👍", "👎", "🎉", "💯"];
 /** Problem is a refusal of the node, in its own words. */
 export declare class Problem extends Error {
     readonly status: number;
@@ -123,6 +183,108 @@ export declare class Problem extends Error {
     get full(): boolean;
     /** final reports whether asking again cannot help: the request itself was refused. A room that is not live may be about to start. */
     get final(): boolean;
+}
+/**
+ * RoomApi is what people do in one room, as far as the room's record keeps it or answers from it. Each call rejects as Api's do;
+ * what it changed is seen on the feed.
+ */
+export declare class RoomApi {
+    #private;
+    constructor(path: string, call: Call);
+    /** send calls one of the room's routes and returns the response body. Parts that load on demand build their calls on it. */
+    send: <T>(method: string, path: string, body?: unknown) => Promise<T>;
+    end: () => Promise<void>;
+    /** erase deletes what is known of a room that is over, for good. */
+    erase: () => Promise<void>;
+    start: () => Promise<void>;
+    edit: (change: RoomDetails) => Promise<void>;
+    /** repeat sets the schedule of a recurring room, or stops the series. */
+    repeat: (repeat: RoomDetails["repeat"]) => Promise<void>;
+    next: () => Promise<NextOccurrence>;
+    muteAll: () => Promise<void>;
+    lock: (locked: boolean) => Promise<void>;
+    /** setRecorded has the room recorded, or not any more. */
+    setRecorded: (on: boolean) => Promise<void>;
+    /** agree lets one's own voice be recorded, or takes it out. */
+    agree: (yes: boolean) => Promise<void>;
+    /** keyToAgreement returns a token that only withdraws the user's consent, from any browser. */
+    keyToAgreement: () => Promise<string>;
+    /** downloadToken returns a token that opens only the recording's audio files, for an hour. */
+    downloadToken: () => Promise<string>;
+    /** attendance returns the attendance report of an ended room as a CSV file. */
+    attendance: () => Promise<Blob>;
+    /** recorded answers what is in the recording. */
+    recorded: () => Promise<Recorded>;
+    /** editRecording trims it, names its chapters, or says who may hear it. */
+    editRecording: (change: RecordingEdit) => Promise<void>;
+    /** dropRecording deletes what was recorded, for good. */
+    dropRecording: () => Promise<void>;
+    refresh: () => Promise<void>;
+    /** request asks to speak; note says what about, "" nothing. */
+    request: (note: string) => Promise<void>;
+    withdraw: () => Promise<void>;
+    approve: (user: string) => Promise<void>;
+    deny: (user: string, reason?: string) => Promise<void>;
+    denyAll: () => Promise<void>;
+    /** admit changes who can find and enter the room. */
+    admit: (change: AdmissionEdit) => Promise<void>;
+    /** openLink makes the link for speakers, and answers when: what tells it from the one before. */
+    openLink: (key: string) => Promise<string>;
+    closeLink: () => Promise<void>;
+    takeLink: (key: string) => Promise<void>;
+    invite: (user: string) => Promise<void>;
+    accept: (user: string) => Promise<void>;
+    /** decline says no to an invitation; of another's it takes it back. */
+    decline: (user: string) => Promise<void>;
+    setRole: (user: string, role: Role) => Promise<void>;
+    mute: (user: string, reason?: string) => Promise<void>;
+    /** unmute opens one's own microphone; nobody can open another's. */
+    unmute: (self: string) => Promise<void>;
+    /** warn and remove say what the person is called: the room knows no listeners' names. */
+    warn: ({ user, name }: Named, reason: string, everybody: boolean) => Promise<void>;
+    remove: ({ user, name }: Named, how: {
+        ban: boolean;
+        everywhere: boolean;
+        reason: string;
+    }) => Promise<void>;
+    /** unban lets somebody in again. */
+    unban: (user: string) => Promise<void>;
+    pin: (url: string, note: string) => Promise<void>;
+    approvePin: (pin: string) => Promise<void>;
+    unpin: (pin: string) => Promise<void>;
+    rotate: (turn: number) => Promise<void>;
+    nextTurn: () => Promise<void>;
+    extendTurn: (by: number) => Promise<void>;
+    stopRotation: () => Promise<void>;
+    react: (emoji: string) => Promise<void>;
+    /** report tells the operator about a person, or about the room where user is null. */
+    report: (user: string | null, reason: string, note: string) => Promise<{
+        id: string;
+        room: string;
+    }>;
+    /** participants answers one page of who is in the room and whose name or bio holds the search. */
+    participants(search: string, cursor: string): Promise<{
+        people: Present[];
+        next: string;
+        complete: boolean;
+    }>;
+    /** record answers a page of the moderation record, the oldest first. */
+    record(cursor: string): Promise<{
+        events: Decision[];
+        next: string;
+    }>;
+    /**
+     * rewind is what the node at base has kept of the last minute: so many seconds back, or since an answer before ended, which `until` says; or the next minute of what was
+     * recorded, from the beginning on. `said` is when its end was said, by performance.now(). It is null where there is nothing.
+     */
+    rewind(base: string, from: {
+        seconds: string;
+    } | {
+        since: string;
+    } | {
+        recorded: "true";
+        since?: string;
+    }): Promise<Kept | null>;
 }
 export type Role = "listener" | "speaker" | "cohost" | "host";
 /** Phase is what a person is told about the connection: one calm word for several lines. */
@@ -190,6 +352,11 @@ export interface View {
     talk: Record<string, {
         name?: string;
         spokeSeconds: number;
+        bot?: boolean;
+    }>;
+    bots?: Record<string, {
+        name: string;
+        separateVoices: boolean;
     }>;
     listeners?: number;
     backstage?: {
@@ -199,6 +366,10 @@ export interface View {
         room: string;
     };
     handoffRequests?: Record<string, HandoffRequest>;
+    attendance?: {
+        owner: string;
+        ready: boolean;
+    };
     totals?: {
         attended: number;
         spoke: number;
@@ -292,108 +463,55 @@ export type News = {
 } | {
     is: "mic-taken";
 };
-/**
- * RoomApi is what people do in one room, as far as the room's record keeps it or answers from it. Each call rejects as Api's do;
- * what it changed is seen on the feed.
- */
-export declare class RoomApi {
-    #private;
-    constructor(path: string, call: Call);
-    /** send calls one of the room's routes and returns the response body. Parts that load on demand build their calls on it. */
-    send: <T>(method: string, path: string, body?: unknown) => Promise<T>;
-    end: () => Promise<void>;
-    /** erase deletes what is known of a room that is over, for good. */
-    erase: () => Promise<void>;
-    start: () => Promise<void>;
-    edit: (change: RoomDetails) => Promise<void>;
-    /** repeat sets the schedule of a recurring room, or stops the series. */
-    repeat: (repeat: RoomDetails["repeat"]) => Promise<void>;
-    next: () => Promise<NextOccurrence>;
-    muteAll: () => Promise<void>;
-    lock: (locked: boolean) => Promise<void>;
-    /** setRecorded has the room recorded, or not any more. */
-    setRecorded: (on: boolean) => Promise<void>;
-    /** agree lets one's own voice be recorded, or takes it out. */
-    agree: (yes: boolean) => Promise<void>;
-    /** keyToAgreement returns a token that only withdraws the user's consent, from any browser. */
-    keyToAgreement: () => Promise<string>;
-    /** downloadToken returns a token that opens only the recording's audio files, for an hour. */
-    downloadToken: () => Promise<string>;
-    /** recorded answers what is in the recording. */
-    recorded: () => Promise<Recorded>;
-    /** editRecording trims it, names its chapters, or says who may hear it. */
-    editRecording: (change: RecordingEdit) => Promise<void>;
-    /** dropRecording deletes what was recorded, for good. */
-    dropRecording: () => Promise<void>;
-    refresh: () => Promise<void>;
-    /** request asks to speak; note says what about, "" nothing. */
-    request: (note: string) => Promise<void>;
-    withdraw: () => Promise<void>;
-    approve: (user: string) => Promise<void>;
-    deny: (user: string, reason?: string) => Promise<void>;
-    denyAll: () => Promise<void>;
-    /** admit changes who can find and enter the room. */
-    admit: (change: AdmissionEdit) => Promise<void>;
-    /** openLink makes the link for speakers, and answers when: what tells it from the one before. */
-    openLink: (key: string) => Promise<string>;
-    closeLink: () => Promise<void>;
-    takeLink: (key: string) => Promise<void>;
-    invite: (user: string) => Promise<void>;
-    accept: (user: string) => Promise<void>;
-    /** decline says no to an invitation; of another's it takes it back. */
-    decline: (user: string) => Promise<void>;
-    setRole: (user: string, role: Role) => Promise<void>;
-    mute: (user: string, reason?: string) => Promise<void>;
-    /** unmute opens one's own microphone; nobody can open another's. */
-    unmute: (self: string) => Promise<void>;
-    /** warn and remove say what the person is called: the room knows no listeners' names. */
-    warn: ({ user, name }: Named, reason: string, everybody: boolean) => Promise<void>;
-    remove: ({ user, name }: Named, how: {
-        ban: boolean;
-        everywhere: boolean;
-        reason: string;
-    }) => Promise<void>;
-    /** unban lets somebody in again. */
-    unban: (user: string) => Promise<void>;
-    pin: (url: string, note: string) => Promise<void>;
-    approvePin: (pin: string) => Promise<void>;
-    unpin: (pin: string) => Promise<void>;
-    rotate: (turn: number) => Promise<void>;
-    nextTurn: () => Promise<void>;
-    extendTurn: (by: number) => Promise<void>;
-    stopRotation: () => Promise<void>;
-    react: (emoji: string) => Promise<void>;
-    /** report tells the operator about a person, or about the room where user is null. */
-    report: (user: string | null, reason: string, note: string) => Promise<{
+/** Call asks the node at base, or the one that is used now. */
+export type Call = (method: string, path: string, body?: unknown, base?: string) => Promise<Response>;
+/** The scheduled or live occurrence that follows an ended room. pending is true while it is being created. */
+export interface NextOccurrence {
+    next?: {
         id: string;
-        room: string;
-    }>;
-    /** participants answers one page of who is in the room and whose name or bio holds the search. */
-    participants(search: string, cursor: string): Promise<{
-        people: Present[];
-        next: string;
-        complete: boolean;
-    }>;
-    /** record answers a page of the moderation record, the oldest first. */
-    record(cursor: string): Promise<{
-        events: Decision[];
-        next: string;
-    }>;
-    /**
-     * rewind is what the node at base has kept of the last minute: so many seconds back, or since an answer before ended, which `until` says; or the next minute of what was
-     * recorded, from the beginning on. `said` is when its end was said, by performance.now(). It is null where there is nothing.
-     */
-    rewind(base: string, from: {
-        seconds: string;
-    } | {
-        since: string;
-    } | {
-        recorded: "true";
-        since?: string;
-    }): Promise<Kept | null>;
+        state: "scheduled" | "live";
+        title: string;
+        startsAt: string;
+    };
+    pending: boolean;
 }
-/** What people may react with, in the order in which it is offered. The node takes no other. */
-export declare const emojis: readonly ["👏", "❤️", "😂", "😮", "👍", "👎", "🎉", "💯"];
+/** Somebody and what they are called. */
+export interface Named {
+    user: string;
+    name: string;
+}
+/** Somebody on the list of who is in a room. */
+export interface Present {
+    user: string;
+    name: string;
+    role: Role;
+    muted: boolean;
+    bot?: boolean;
+    bio?: string;
+    avatar?: string;
+}
+/** An entry of the moderation record. */
+export interface Decision {
+    seq: number;
+    at: string;
+    by?: string;
+    type: string;
+    user?: string;
+    users?: string[];
+    name?: string;
+    role?: Role;
+    ban?: boolean;
+    title?: string;
+    url?: string;
+    reason?: string;
+    note?: string;
+}
+/** Kept is a part of what was heard in a room. */
+export interface Kept {
+    sound: Blob;
+    until: string;
+    said: number;
+}
 /** Somebody on stage. */
 export interface Participant {
     name: string;
@@ -404,6 +522,7 @@ export interface Participant {
     node?: string;
     since?: string;
     away?: string | null;
+    bot?: boolean;
 }
 /** Somebody who asks to speak. */
 export interface SpeakRequest {
@@ -411,6 +530,7 @@ export interface SpeakRequest {
     at: string;
     order: number;
     note?: string;
+    bot?: boolean;
 }
 /** Somebody who was removed. */
 export interface Removal {
@@ -478,60 +598,6 @@ export interface Heads {
     at: string;
     listeners: number;
 }
-/** Call asks the node at base, or the one that is used now. */
-export type Call = (method: string, path: string, body?: unknown, base?: string) => Promise<Response>;
-/** The scheduled or live occurrence that follows an ended room. pending is true while it is being created. */
-export interface NextOccurrence {
-    next?: {
-        id: string;
-        state: "scheduled" | "live";
-        title: string;
-        startsAt: string;
-    };
-    pending: boolean;
-}
-/** Somebody and what they are called. */
-export interface Named {
-    user: string;
-    name: string;
-}
-/** Somebody on the list of who is in a room. */
-export interface Present {
-    user: string;
-    name: string;
-    role: Role;
-    muted: boolean;
-    bio?: string;
-    avatar?: string;
-}
-/** An entry of the moderation record. */
-export interface Decision {
-    seq: number;
-    at: string;
-    by?: string;
-    type: string;
-    user?: string;
-    users?: string[];
-    name?: string;
-    role?: Role;
-    ban?: boolean;
-    title?: string;
-    url?: string;
-    reason?: string;
-    note?: string;
-}
-/** Kept is a part of what was heard in a room. */
-export interface Kept {
-    sound: Blob;
-    until: string;
-    said: number;
-}
-/** The interval between the occurrences of a recurring room. */
-export type RepeatRule = "daily" | "weekly" | "biweekly" | "monthly";
-/** A JSON value. */
-export type Json = null | boolean | number | string | Json[] | {
-    [key: string]: Json;
-};
 /** What a room is made of, or changed to. */
 export interface RoomDetails {
     title?: string;
@@ -590,6 +656,12 @@ export interface AdmissionEdit {
     members?: string[];
     key?: string;
 }
+/** The interval between the occurrences of a recurring room. */
+export type RepeatRule = "daily" | "weekly" | "biweekly" | "monthly";
+/** A JSON value. */
+export type Json = null | boolean | number | string | Json[] | {
+    [key: string]: Json;
+};
 /** Who may play a recording: anyone with the link, everyone, or only its owner. */
 export type Access = "link" | "public" | "private";
 export interface Chapter extends ChapterName {
@@ -609,3 +681,4 @@ export interface Turn extends Span {
     user: string;
     name?: string;
 }
+export {};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-32PNEOO4.js";import"./chunk-KCHCPCUI.js";import"./chunk-O4U5EMFQ.js";import"./chunk-3D5V3ZTC.js";import"./chunk-C4MJHCIM.js";import"./chunk-MXIQKO6B.js";import"./chunk-TVIUYQ77.js";import"./chunk-FK4PHZOM.js";import"./chunk-23WOQC24.js";export{b as Handoff,c as IncomingHandoff,a as isHandingOff};

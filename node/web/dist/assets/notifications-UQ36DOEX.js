@@ -1,1 +1,0 @@
-import{b as a}from"./chunk-FPJMMBAF.js";import"./chunk-7B2XICD3.js";import"./chunk-OZUKKVZB.js";import"./chunk-ME4VXXST.js";import"./chunk-R6O7A2X5.js";import"./chunk-TVIUYQ77.js";import"./chunk-FK4PHZOM.js";import"./chunk-23WOQC24.js";export{a as notificationsOf};
