@@ -29,7 +29,7 @@ const (
 // ParallelMax is the maximum number of rooms delivered to one endpoint concurrently.
 const ParallelMax = 8
 
-// retriesMax is how many of those may be retries, so that rooms whose requests time out cannot use every connection.
+// retriesMax is the maximum number of concurrent retries. It leaves connections for other rooms while retries time out.
 const retriesMax = ParallelMax / 2
 
 // Response is an endpoint's response to one message.
