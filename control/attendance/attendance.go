@@ -31,8 +31,8 @@ const (
 	Retention = 30 * 24 * time.Hour
 	// sampleEvery is how often a node looks at who is connected.
 	sampleEvery = time.Second
-	// saveEvery is how often a node saves a ledger. It is the most that is lost if the node dies.
-	saveEvery = 10 * time.Second
+	// saveEvery is how often a node saves a ledger. If the node dies, at most this much and two samples are lost.
+	saveEvery = 8 * time.Second
 	// idleMax is how long a node keeps a saved ledger in memory while none of its users is connected.
 	idleMax = 10 * time.Minute
 	// readyMin is the time between the end of a room and the first attempt to announce its report. It lets every node

@@ -175,7 +175,7 @@ func TestHomeDies(t *testing.T) {
 		if !m.state(n[1]).Attendance.Ready {
 			t.Error("no other node announced the report")
 		}
-		m.want(n[1], int64(saveEvery/time.Second), map[rotunda.UserID]int64{"gone": 60, "back": 120})
+		m.want(n[1], 9, map[rotunda.UserID]int64{"gone": 60, "back": 120})
 	})
 }
 
