@@ -16,7 +16,8 @@ const (
 	reorderWait = 40 * time.Millisecond
 	// heldMax bounds the packets that wait. It leaves room for a burst after a stall.
 	heldMax = 16
-	// lateMax is how many packets late a packet can be. A larger step backwards means that the sender has restarted.
+	// lateMax is the largest backward step in sequence numbers that counts as reordering. A larger one means
+	// that the sender has restarted.
 	lateMax = 100
 	// concealMax is how many lost frames in a row are concealed. The rest of a longer gap is silence.
 	concealMax = 5
@@ -36,7 +37,7 @@ type Packet struct {
 	Payload   []byte
 }
 
-// shared is what all streams of a Router use.
+// shared holds the state that is common to all streams of a Router.
 type shared struct {
 	origin  time.Time
 	stats   Stats
