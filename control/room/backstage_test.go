@@ -55,7 +55,7 @@ func newBackstage(t *testing.T) *scene {
 	s.do("ada", OpenBackstage{})
 	s.do("ada", Publish{"n2"}, EventPublished)
 	s.do("bob", Publish{"n3"}, EventPublished)
-	s.do("bob", Unmute{"bob"}, EventUnmuted)
+	s.do("bob", Unmute{User: "bob"}, EventUnmuted)
 	return s
 }
 

@@ -2,6 +2,7 @@ package room
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"rotunda"
@@ -117,7 +118,13 @@ type Mute struct {
 }
 
 // Unmute opens User's microphone: nobody's but the actor's own.
-type Unmute struct{ User rotunda.UserID }
+type Unmute struct {
+	User  rotunda.UserID
+	IfSeq uint64 // if not 0, the command fails with ErrChanged unless this is the room's sequence number
+}
+
+// ErrChanged is the ErrConflict of a conditional command whose room has changed.
+var ErrChanged = fmt.Errorf("the room has changed: %w", ErrConflict)
 
 // MuteAll shuts the microphones of everybody of a lower role than the actor's.
 type MuteAll struct{}

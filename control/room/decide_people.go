@@ -194,6 +194,8 @@ func (c Unmute) decide(d *draft) error {
 		return fmt.Errorf("the token is limited to the role listener: %w", ErrForbidden)
 	case !p.Muted:
 		return nil
+	case c.IfSeq != 0 && c.IfSeq != d.Seq:
+		return ErrChanged
 	}
 	if err := d.takeFloor(c.User); err != nil {
 		return err

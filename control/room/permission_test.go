@@ -106,7 +106,7 @@ func commandOn(t *testing.T, name string, u rotunda.UserID) Command {
 		Start{}, SetRepeat{}, CompleteOccurrence{}, End{}, Erase{}, Edit{Title: &title}, Refresh{}, Lock{}, Unlock{}, Request{}, Withdraw{User: u}, Approve{u}, Deny{User: u}, DenyAll{}, Invite{u},
 		OpenBackstage{}, CloseBackstage{}, RequestHandoff{Source: "other"}, AcceptHandoff{u}, DeclineHandoff{User: u}, HandOff{To: "other"},
 		SetAdmission{Visibility: new(Unlisted)}, OpenLink{linkKey}, CloseLink{}, TakeLink{linkKey},
-		Accept{u}, Decline{u}, SetRole{u, rotunda.Listener}, Mute{User: u}, Unmute{u}, MuteAll{}, Warn{User: u, Reason: "Hush"}, Remove{User: u},
+		Accept{u}, Decline{u}, SetRole{u, rotunda.Listener}, Mute{User: u}, Unmute{User: u}, MuteAll{}, Warn{User: u, Reason: "Hush"}, Remove{User: u},
 		Unban{u}, Report{User: u, Reason: "Spam"}, ProposePin{URL: "https://example.org"}, ApprovePin{"p1"}, MovePin{"p1", 1},
 		Record{}, StopRecording{}, DeleteRecording{}, EditRecording{}, AddRecordingCopy{Node: "n1"}, GiveConsent{}, WithdrawConsent{u}, MarkAttendanceReady{},
 		Unpin{"p-" + PinID(u)}, Rotate{Turn: 60}, NextTurn{}, ExtendTurn{10}, StopRotation{}, Publish{"n1"}, Unpublish{User: u, Epoch: 1}, Claim{},

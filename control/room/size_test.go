@@ -53,7 +53,7 @@ func TestEverythingFitsTheLog(t *testing.T) {
 	talk := map[rotunda.UserID]Seconds{}
 	for i := 1; i < StageMax; i++ {
 		do(Actor{User: longUser(i), Name: widest(NameMax), Role: rotunda.Speaker, Grant: true}, Claim{})
-		do(Actor{User: longUser(i)}, Unmute{longUser(i)})
+		do(Actor{User: longUser(i)}, Unmute{User: longUser(i)})
 		talk[longUser(i)] = speakingMax
 	}
 	do(Actor{System: true}, Speaking{Node: s.Home, Talk: talk, Heard: true, Listeners: 1 << 30})

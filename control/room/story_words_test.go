@@ -139,7 +139,7 @@ func command(verb string, args []string) (Command, error) {
 	case "mute":
 		return Mute{user, reason}, nil
 	case "unmute":
-		return Unmute{user}, nil
+		return Unmute{User: user}, nil
 	case "mute_all":
 		return MuteAll{}, nil
 	case "warn":

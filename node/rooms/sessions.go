@@ -242,7 +242,7 @@ func (rs *Rooms) activateMic(ctx context.Context, r *server, m *mic, actor room.
 	}
 	m.epoch = state.MicEpoch(m.user)
 	if unmute && state.Muted(m.user) {
-		if open, err := rs.cfg.Control.Do(dctx, r.id, actor, room.Unmute{User: m.user}); err == nil {
+		if open, err := unmuteNewMic(ctx, rs.cfg.Control, r.id, actor, state, m.session.Done()); err == nil {
 			state = open
 		} else {
 			rs.cfg.Logger.Info("cannot unmute the microphone", "room", r.id, "user", m.user, "session", m.session.ID(), "error", err)
