@@ -110,12 +110,6 @@ func (rs *Rooms) reserveSocket(s *Socket) error {
 	set, needsCodec := &rs.sockets, transcoded(s.request.Options)
 	set.mu.Lock()
 	defer set.mu.Unlock()
-	quotas := socketQuotas(s.request, limits)
-	for _, q := range quotas {
-		if set.byQuota[q.key] >= q.limit {
-			return fmt.Errorf("%w: the limit is %d %s", api.ErrSocketQuota, q.limit, q.key.kind)
-		}
-	}
 	switch {
 	case set.reserved+int(rs.sessions.players.Load()) >= players:
 		return fmt.Errorf("%w: limits.players allows %d HTTP streams and audio sockets", api.ErrSocketLimit, players)
@@ -123,6 +117,12 @@ func (rs *Rooms) reserveSocket(s *Socket) error {
 		return fmt.Errorf("%w: limits.transcoded_sockets allows %d that need a codec; use another node, or listen with encoding=opus", api.ErrSocketLimit, limits.Transcoded)
 	case s.request.Options.Speak && int(rs.sessions.speakers.Load()) >= limits.Speakers:
 		return fmt.Errorf("%w: limits.speakers allows %d microphones", api.ErrSocketLimit, limits.Speakers)
+	}
+	quotas := socketQuotas(s.request, limits)
+	for _, q := range quotas {
+		if set.byQuota[q.key] >= q.limit {
+			return fmt.Errorf("%w: the limit is %d %s", api.ErrSocketQuota, q.limit, q.key.kind)
+		}
 	}
 	s.quotas = quotas
 	for _, q := range quotas {
