@@ -18,6 +18,9 @@ const (
 	voiceLevelMax = 60
 )
 
+// opusSilence is an Opus packet with 20 ms of silence.
+const opusSilence = "\xf8\xff\xfe"
+
 // A player publishes the frames of a session's queue in real time. It creates its codec on first use.
 type player struct {
 	s        *Session
@@ -87,14 +90,19 @@ func (p *player) next(now time.Time) (*pacer.Output, time.Time) {
 func (p *player) publish(frame *pacer.Output) {
 	payload, samples := frame.Packet, frame.Samples
 	var err error
-	if payload == nil {
+	switch {
+	case payload != nil:
+		if samples, err = p.decode(payload); err != nil {
+			p.s.end(Malformed, fmt.Sprintf("an Opus packet cannot be decoded: %v", err))
+			return
+		}
+	case p.s.cfg.Send.Encoding == Opus: // the pacer's silence after clear needs no encoder
+		payload = []byte(opusSilence)
+	default:
 		if payload, err = p.encode(samples); err != nil {
 			p.s.end(Unavailable, err.Error())
 			return
 		}
-	} else if samples, err = p.decode(payload); err != nil {
-		p.s.end(Malformed, fmt.Sprintf("an Opus packet cannot be decoded: %v", err))
-		return
 	}
 	level := pcm.Level(samples)
 	p.last = time.Now()

@@ -153,8 +153,8 @@ func TestClearFollowsLongAnswer(t *testing.T) {
 			s.want(`{"event":"mark","mark":{"name":"answer","cleared":true}}`)
 			time.Sleep(time.Second)
 			packets := s.published()
-			if last := packets[len(packets)-1].Arrival.Sub(start); len(packets) != 12 || last != 220*time.Millisecond {
-				t.Errorf("got %d packets, the last after %v; want 12, until 220ms", len(packets), last)
+			if last := packets[len(packets)-1].Arrival.Sub(start); len(packets) != 14 || last != 260*time.Millisecond {
+				t.Errorf("got %d packets, the last after %v; want 11, a fade-out and two silent ones until 260ms", len(packets), last)
 			}
 			s.media(second)
 			if n := len(s.published()); n != len(packets)+1 {
@@ -162,6 +162,25 @@ func TestClearFollowsLongAnswer(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestClearEndsOpusWithSilence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := connect(t, "speak&encoding=opus", onStage)
+		encoder, _ := opus.NewEncoder(opus.EncoderConfig{})
+		b := make([]byte, opus.PacketMax)
+		for frame := range slices.Chunk(pcm.Speech(1, pcm.Rate), 960) {
+			n, _ := encoder.Encode(frame, b)
+			s.binary(b[:n])
+		}
+		time.Sleep(110 * time.Millisecond)
+		s.text(`{"event":"clear"}`)
+		time.Sleep(time.Second)
+		packets, audio := s.published(), s.heard()
+		if last := packets[len(packets)-1]; len(packets) != 8 || last.Level != pcm.Silence || pcm.Level(audio[7*960:]) < 60 {
+			t.Errorf("got %d packets, the last with level %d; want 6 and two silent ones", len(packets), last.Level)
+		}
+	})
 }
 
 func TestAudioIsDroppedUnlessAllowed(t *testing.T) {

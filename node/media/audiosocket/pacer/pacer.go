@@ -40,6 +40,9 @@ const (
 	paddingMin = 312
 	// fadeSamples is the length of the fade-out with which Clear avoids a click: 5 ms.
 	fadeSamples = 240
+	// hangoverFrames is how many silent frames follow a talkspurt unless more audio is queued. Without them, receivers
+	// would treat the end as packet loss and conceal it by repeating the last sound.
+	hangoverFrames = 2
 )
 
 // A Mark is a named position in the queue.
@@ -88,6 +91,7 @@ type Pacer struct {
 	fresh       bool                   // no frame of that talkspurt has been played
 	staged      []float32              // resampled audio that is played next
 	stagedMarks []stagedMark
+	hangover    int // silent frames that are still to be played
 	scratch     []float32
 	frame       [frameSamples]float32
 
@@ -148,7 +152,7 @@ func (p *Pacer) PushMark(m Mark) error {
 }
 
 // Clear empties the queue and returns the pending marks. It also reports whether it dropped audio that followed the last
-// mark. If samples were playing, one more frame fades them out.
+// mark. If samples were playing, one more frame fades them out. Silent frames may follow.
 func (p *Pacer) Clear() (marks []Mark, unmarked bool) {
 	p.fill()
 	unmarked = p.unmarked && (p.queued > 0 || len(p.staged) > 0)
@@ -160,7 +164,11 @@ func (p *Pacer) Clear() (marks []Mark, unmarked bool) {
 			marks = append(marks, Mark{it.mark.Name, true})
 		}
 	}
+	if len(p.staged) == 0 && len(p.items) > 0 { // packets are dropped
+		p.hangover = hangoverFrames
+	}
 	if playing := !p.fresh && (p.open || len(p.staged) > 0); playing {
+		p.hangover = hangoverFrames
 		p.staged = p.staged[:min(len(p.staged), fadeSamples)]
 		for i := range p.staged {
 			p.staged[i] *= 1 - float32(i+1)/float32(len(p.staged))
@@ -190,11 +198,15 @@ func (p *Pacer) Pop(now time.Time) (out Output, ok bool) {
 	case len(p.items) > 0: // fill stopped at a packet
 		out.Packet = p.items[0].packet
 		p.queued -= rotunda.FrameDuration
+		p.hangover = 0
 		p.removeFirst()
 		out.Timestamp = p.advance(now)
 		return out, true
 	case p.open && !now.Before(p.tailDeadline()):
 		p.pad()
+	case !p.open && p.hangover > 0:
+		p.hangover--
+		p.staged = append(p.staged, make([]float32, frameSamples)...)
 	default:
 		return Output{}, false
 	}
@@ -213,6 +225,8 @@ func (p *Pacer) NextTimeout() (at time.Time, ok bool) {
 		return p.due, true
 	case p.open:
 		return p.tailDeadline(), true
+	case p.hangover > 0:
+		return p.due, true
 	}
 	return time.Time{}, false
 }
@@ -297,7 +311,7 @@ func (p *Pacer) pad() {
 	p.staged = r.Add(p.staged, make([]float32, r.Lookahead()))
 	frames := (len(p.staged) + paddingMin + frameSamples - 1) / frameSamples
 	p.staged = append(p.staged, make([]float32, frames*frameSamples-len(p.staged))...)
-	p.open = false
+	p.open, p.hangover = false, hangoverFrames
 }
 
 func (p *Pacer) removeFirst() {

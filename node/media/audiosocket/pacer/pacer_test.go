@@ -87,8 +87,8 @@ func TestBurstIsPacedAndResampled(t *testing.T) {
 			_ = b.PushMark(Mark{})
 		}
 		b.wait(2 * time.Second)
-		if len(b.times) != 51 {
-			t.Fatalf("%d Hz: got %d frames, want 51", rate, len(b.times))
+		if len(b.times) != 51+hangoverFrames {
+			t.Fatalf("%d Hz: got %d frames, want %d", rate, len(b.times), 51+hangoverFrames)
 		}
 		for i, at := range b.times[:50] {
 			if at != time.Duration(i)*frame || b.timestamps[i] != uint32(i*960) {
@@ -98,7 +98,7 @@ func TestBurstIsPacedAndResampled(t *testing.T) {
 		if d := distortion(b.audio[960:48000]); d > -60 {
 			t.Errorf("%d Hz: distortion = %.1f dB, want at most -60", rate, d)
 		}
-		if tail, padding := pcm.Power(b.audio[48000:48240]), pcm.Power(b.audio[len(b.audio)-paddingMin:]); tail < .1 || padding != 0 {
+		if tail, padding := pcm.Power(b.audio[48000:48240]), pcm.Power(b.audio[51*960-paddingMin:]); tail < .1 || padding != 0 {
 			t.Errorf("%d Hz: the tail has power %g and the padding %g, want audio and silence", rate, tail, padding)
 		}
 		if last := b.markTimes[len(b.markTimes)-1]; last != 51*frame {
@@ -131,7 +131,7 @@ func TestShortSoundIsPadded(t *testing.T) {
 	var b bench
 	b.push(sine(24000, 5*time.Millisecond), 24000)
 	b.wait(time.Second)
-	if !slices.Equal(b.times, []time.Duration{tailWait}) || pcm.Power(b.audio) < .02 {
+	if !slices.Equal(b.times, []time.Duration{tailWait, tailWait + frame, tailWait + 2*frame}) || pcm.Power(b.audio[:960]) < .02 {
 		t.Errorf("frames at %v with power %g, want the sound at %v", b.times, pcm.Power(b.audio), tailWait)
 	}
 }
@@ -163,8 +163,8 @@ func TestClearFadesOut(t *testing.T) {
 		t.Errorf("Clear = %v, %t; want %v, false", marks, unmarked, want)
 	}
 	b.wait(time.Second)
-	if len(b.times) != 3 || pcm.Power(b.audio[1920:2000]) < .05 || pcm.Power(b.audio[1920+fadeSamples:]) != 0 {
-		t.Errorf("got frames at %v, want two and one that fades out", b.times)
+	if len(b.times) != 3+hangoverFrames || pcm.Power(b.audio[1920:2000]) < .05 || pcm.Power(b.audio[1920+fadeSamples:]) != 0 {
+		t.Errorf("got frames at %v, want two, one that fades out, and silence", b.times)
 	}
 }
 
@@ -221,8 +221,8 @@ func TestRandomInput(t *testing.T) {
 				marks, _ := b.Clear()
 				b.marks, b.markTimes = append(b.marks, marks...), append(b.markTimes, slices.Repeat([]time.Duration{b.now + frame}, len(marks))...)
 				cleared, lowerBound = len(b.times), 0
-				if b.wait(time.Second); len(b.times) > cleared+1 {
-					t.Fatalf("%d frames after Clear, want at most 1", len(b.times)-cleared)
+				if b.wait(time.Second); len(b.times) > cleared+1+hangoverFrames || played(b.audio[min(len(b.audio), cleared*960+fadeSamples):]) != 0 {
+					t.Fatalf("%d frames after Clear, want only the fade-out and the hangover", len(b.times)-cleared)
 				}
 			default:
 				b.wait(time.Duration(rapid.IntRange(0, 300).Draw(t, "ms")) * time.Millisecond)
