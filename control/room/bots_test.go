@@ -125,3 +125,65 @@ func TestBotMarks(t *testing.T) {
 		t.Error("bob is still a bot after opening an ordinary microphone")
 	}
 }
+
+// newBotStage returns a room whose host ada shares the stage with two connected bots: a co-host whose token has the claim
+// "bot", and a speaker who has an audio socket.
+func newBotStage(t *testing.T) *scene {
+	s := newScene(t, Create{})
+	s.must(who("ada"), Publish{"n1"})
+	s.must(Actor{User: "claim", Role: rotunda.Cohost, Grant: true, Bot: true}, Publish{"n2"})
+	s.must(Actor{System: true}, SetBot{"socket", "", "n2", BotConnected})
+	s.must(Actor{User: "socket", Role: rotunda.Speaker, Grant: true}, Publish{"n2"})
+	return s
+}
+
+// must applies a command that has to succeed.
+func (s *scene) must(a Actor, cmd Command) {
+	s.t.Helper()
+	if _, err := s.as(a, cmd); err != nil {
+		s.t.Fatalf("%#v: %v", cmd, err)
+	}
+}
+
+func TestBotsDoNotSucceedHost(t *testing.T) {
+	system, bob := Actor{System: true}, Actor{User: "bob", Role: rotunda.Speaker, Grant: true}
+	tick := func(s *scene) {
+		s.now = s.Deadline()
+		s.must(system, Tick{})
+	}
+	held := func(t *testing.T) *scene {
+		s := newBotStage(t)
+		s.must(system, Lost{"n1"})
+		tick(s)
+		if s.Host != "ada" || s.HeldSince.IsZero() {
+			t.Fatalf("host %s, held since %v; want ada's room on hold", s.Host, s.HeldSince)
+		}
+		return s
+	}
+	t.Run("the hold expires", func(t *testing.T) {
+		s := held(t)
+		if tick(s); s.Phase != Ended || s.Host != "ada" {
+			t.Errorf("phase %s, host %s; want ended, ada", s.Phase, s.Host)
+		}
+	})
+	t.Run("a person arrives during the hold", func(t *testing.T) {
+		s := held(t)
+		if s.must(bob, Publish{"n2"}); s.Host != "bob" {
+			t.Errorf("host = %s, want bob", s.Host)
+		}
+	})
+	t.Run("the host is removed", func(t *testing.T) {
+		s := newBotStage(t)
+		if s.must(system, Remove{User: "ada"}); s.Phase != Ended || s.Host != "ada" {
+			t.Errorf("phase %s, host %s; want ended, ada", s.Phase, s.Host)
+		}
+	})
+	t.Run("the host is removed while a person is away", func(t *testing.T) {
+		s := newBotStage(t)
+		s.must(bob, Publish{"n3"})
+		s.must(system, Lost{"n3"})
+		if s.must(system, Remove{User: "ada"}); s.Host != "bob" {
+			t.Errorf("host = %s, want bob", s.Host)
+		}
+	})
+}

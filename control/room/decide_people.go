@@ -246,7 +246,7 @@ func (c Remove) decide(d *draft) error {
 		return fmt.Errorf("%d people are banned from all rooms of the host: %w", len(d.bars()), ErrFull)
 	}
 	if c.User == d.Host {
-		next := d.line()
+		next := d.successors()
 		if len(next) == 0 {
 			d.emit(Event{Type: EventEnded, Reason: EndedHostRemoved})
 			return nil

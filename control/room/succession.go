@@ -42,9 +42,15 @@ func (s *State) line() []Participant {
 	return out
 }
 
-// heir is who would be host if the present one went now: the first in line who is there.
+// successors returns the users who may become host automatically, in order. Bots are excluded, because a bot cannot be
+// expected to moderate or end the room.
+func (s *State) successors() []Participant {
+	return slices.DeleteFunc(s.line(), func(p Participant) bool { return s.IsBot(p.User) })
+}
+
+// heir returns the first successor who is connected.
 func (s *State) heir() (u rotunda.UserID, ok bool) {
-	for _, p := range s.line() {
+	for _, p := range s.successors() {
 		if p.Here() {
 			return p.User, true
 		}
