@@ -22,6 +22,7 @@ func wav(rate int, samples []float32) []byte {
 func TestParseOptions(t *testing.T) {
 	pcm24, muLaw, opus := Format{PCM16, 24000}, Format{MuLaw, 8000}, Format{Opus, 48000}
 	for query, want := range map[string]Options{
+		"bitrate=32000&generate=1":             {Format: pcm24, Send: pcm24, Receive: ReceiveMix},
 		"token=x":                              {Format: pcm24, Send: pcm24, Receive: ReceiveMix},
 		"rate=16000&send_rate=22050&speak":     {Format: Format{PCM16, 16000}, Send: Format{PCM16, 22050}, Receive: ReceiveMix, Speak: true},
 		"encoding=audio/x-mulaw&binary=True":   {Format: muLaw, Send: muLaw, Receive: ReceiveMix, Binary: true},
@@ -38,6 +39,8 @@ func TestParseOptions(t *testing.T) {
 	for query, want := range map[string]string{
 		"rate=16k": "want 8000 to 48000", "sendRate=96000": "sendRate is", "encoding=mp3": "want pcm16, mulaw or opus",
 		"encoding=mulaw&rate=16000": "always has 8000", "receive=all": "want mix", "speak=maybe": "want true or false",
+		"sampleRate=16000": `"sampleRate"; use rate`, "sample_rate_hertz=16000": "use rate", "sampling-rate=8000": "use rate",
+		"sr=16000": "use rate", "rate=16000&sendSampleRate=22050": "or sendRate", "inputRate=16000": "or sendRate",
 	} {
 		values, _ := url.ParseQuery(query)
 		if _, err := ParseOptions(values); !errors.Is(err, ErrOptions) || !strings.Contains(err.Error(), want) {

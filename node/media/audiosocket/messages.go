@@ -57,8 +57,8 @@ func (f Format) body() formatBody { return formatBody{mediaTypes[f.Encoding], f.
 
 // The errors that leave the socket open.
 var (
-	errorMuted        = errorBody{"muted", "audio was dropped because the program is muted"}
-	errorNotOnStage   = errorBody{"not_on_stage", "audio was dropped because the program is not on stage"}
+	errorMuted        = errorBody{"muted", "audio was dropped because the client is muted"}
+	errorNotOnStage   = errorBody{"not_on_stage", "audio was dropped because the client is not on stage"}
 	errorNoMicrophone = errorBody{"no_microphone", "audio was dropped because the socket was opened without speak=true"}
 )
 

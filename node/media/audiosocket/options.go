@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -30,14 +31,22 @@ type Options struct {
 	Binary  bool // the client receives audio in binary messages
 }
 
-// ParseOptions reads the query of a request. It ignores unknown parameters. Names and values are case-insensitive, and
-// names may contain underscores or hyphens, as in send_rate.
+// misspelledRate matches the names that other audio APIs use for a sample rate, in lower case and without separators.
+// Ignoring such a parameter would make the audio play at the wrong speed.
+var misspelledRate = regexp.MustCompile(`^(send|receive|recv|in|input|out|output|audio)?((sample|samples|sampling|frame)?(rate|freq|frequency)(hz|hertz)?|sr|hz)$`)
+
+// ParseOptions reads the query of a request. It ignores unknown parameters, except for likely misspellings of rate and
+// sendRate. Names and values are case-insensitive, and names may contain underscores or hyphens, as in send_rate.
 func ParseOptions(query url.Values) (Options, error) {
 	q := map[string]string{}
 	separators := strings.NewReplacer("_", "", "-", "")
 	for name, values := range query {
+		key := strings.ToLower(separators.Replace(name))
+		if misspelledRate.MatchString(key) && key != "rate" && key != "sendrate" {
+			return Options{}, fmt.Errorf("%w: unknown parameter %.40q; use rate, or sendRate for the audio that you send", ErrOptions, name)
+		}
 		if len(values) > 0 {
-			q[strings.ToLower(separators.Replace(name))] = strings.ToLower(strings.TrimSpace(values[0]))
+			q[key] = strings.ToLower(strings.TrimSpace(values[0]))
 		}
 	}
 	o, err := parseOptions(q)

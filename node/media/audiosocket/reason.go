@@ -34,19 +34,19 @@ type closure struct {
 }
 
 var closures = map[Reason]closure{
-	Stopped:      {websocket.StatusNormalClosure, false, "the program sent stop"},
+	Stopped:      {websocket.StatusNormalClosure, false, "the client sent stop"},
 	RoomOver:     {websocket.StatusNormalClosure, false, "the room has ended"},
 	Disconnected: {websocket.StatusGoingAway, true, "the connection was closed"},
 	Draining:     {websocket.StatusGoingAway, true, "the node is shutting down; connect to another node"},
 	TooLarge:     {websocket.StatusMessageTooBig, false, "a message exceeds 16 MiB; send the audio in smaller chunks"},
 	Unavailable:  {websocket.StatusInternalError, true, "the node cannot serve the room; connect to another node"},
 	Malformed:    {4000, false, "a message is invalid"},
-	Expired:      {4001, false, "the token has expired or was revoked"},
+	Expired:      {4001, false, "the token was revoked or is no longer trusted"},
 	Replaced:     {4002, false, "the same user opened another microphone"},
-	Removed:      {4003, false, "the program was removed from the room"},
+	Removed:      {4003, false, "the client was removed from the room"},
 	QueueFull:    {4004, false, "the queue is full"},
-	TooSlow:      {4005, true, "the program does not read its messages fast enough"},
-	Timeout:      {4006, true, "the program does not answer pings; it must keep reading from the socket"},
+	TooSlow:      {4005, true, "the client does not read its messages fast enough"},
+	Timeout:      {4006, true, "the client does not answer pings; it must keep reading from the socket"},
 }
 
 // closureOf returns the closure for a reason. It treats an unknown reason like Unavailable.

@@ -1,4 +1,4 @@
-// Package audiosocket implements the audio WebSocket, through which programs listen and speak without WebRTC. The
+// Package audiosocket implements the audio WebSocket, through which clients listen and speak without WebRTC. The
 // protocol is described in docs/reference/audio-socket.md.
 //
 // The package knows nothing about rooms or tokens. Its caller authorizes the request, creates a Session, passes the
