@@ -41,7 +41,7 @@ var closures = map[Reason]closure{
 	TooLarge:     {websocket.StatusMessageTooBig, false, "a message exceeds 16 MiB; send the audio in smaller chunks"},
 	Unavailable:  {websocket.StatusInternalError, true, "the node cannot serve the room; connect to another node"},
 	Malformed:    {4000, false, "a message is invalid"},
-	Expired:      {4001, false, "the token was revoked or is no longer trusted"},
+	Expired:      {4001, false, "the token was revoked, or its user signed out or was banned"},
 	Replaced:     {4002, false, "the same user opened another microphone"},
 	Removed:      {4003, false, "the client was removed from the room"},
 	QueueFull:    {4004, false, "the queue is full"},
