@@ -129,3 +129,20 @@ func TestNoFrameGapDuringSpeech(t *testing.T) {
 		}
 	}
 }
+
+// An audio socket sends no packets at all after its audio, not even DTX updates. The program must keep its refresh
+// interval, because the standby takes over after 640 ms without a frame.
+func TestNoFrameGapAfterSpeakerStopsSending(t *testing.T) {
+	t.Parallel()
+	const gapMax = 480 * time.Millisecond
+	for _, silence := range []int{0, 2, 30} { // silent frames before the speaker stops
+		ada := talker{ssrc: 1, audio: slices.Concat(tone(440, .3, time.Second), make([]float32, silence*frame))}
+		h := play(t, 10*time.Second, mix.Options{}, ada)
+		times := append(h.times, 10*time.Second)
+		for i, at := range h.times {
+			if gap := times[i+1] - at; gap > gapMax {
+				t.Errorf("%d silent frames: gap of %v after the frame at %v, want at most %v", silence, gap, at, gapMax)
+			}
+		}
+	}
+}

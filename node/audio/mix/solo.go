@@ -222,6 +222,7 @@ func (p *solo) tick(m *Mixer, now time.Time) {
 	if now.Sub(p.arrived) >= pauseMax {
 		p.speaker.active = false
 		p.end(m, now)
+		m.rest = tail // end restarts the refresh interval, so without these frames the standby would time out
 		return
 	}
 	if now.Before(p.due(m)) {
