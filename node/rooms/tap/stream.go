@@ -8,6 +8,7 @@ import (
 	"rotunda"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/opus/packet"
+	"rotunda/node/audio/pcm"
 	"rotunda/node/media/audiosocket"
 )
 
@@ -28,6 +29,10 @@ const (
 	trailingSilence = time.Second
 	// driftMax is how far a stream's position may be from the clock. It bounds the silence that is delivered at once.
 	driftMax = time.Second
+	// silencePower is the mean square below which a packet counts as silent: -80 dBov.
+	silencePower = 1e-8
+	// silentSizeMax is the size of a packet of digital silence. The first one after speech can decode to a remnant of it.
+	silentSizeMax = 3
 )
 
 // Packet is one Opus packet of a stream.
@@ -41,7 +46,8 @@ type Packet struct {
 type shared struct {
 	origin  time.Time
 	stats   Stats
-	samples [opus.SamplesMax]float32 // scratch space
+	samples [opus.SamplesMax]float32    // scratch space
+	silence [rotunda.FrameTicks]float32 // always zero
 }
 
 // heldPacket is a packet that waits for an earlier one.
@@ -156,7 +162,6 @@ func (s *stream) play(now time.Time, p Packet) {
 	if !s.filled && s.decoder != nil {
 		gap -= s.conceal(min(lost, gap, concealMax), lost == gap && lost <= concealMax, p.Payload)
 	}
-	s.fill(now, time.Duration(gap)*rotunda.FrameDuration)
 	samples := s.samples[:info.Ticks()]
 	if s.decoder != nil {
 		s.stats.Decoded++
@@ -168,6 +173,13 @@ func (s *stream) play(now time.Time, p Packet) {
 	if info.Empty {
 		p.Payload = nil
 	}
+	if s.user == "" && s.filled && (len(p.Payload) <= silentSizeMax || pcm.Power(samples) < silencePower) {
+		// A keepalive does not end the pause. It replaces one frame of the filling, which keeps its pace.
+		clear(samples)
+		s.deliver(samples, p.Payload)
+		return
+	}
+	s.fill(now, time.Duration(gap)*rotunda.FrameDuration)
 	s.deliver(samples, p.Payload)
 	s.timestamp, s.expected, s.filled = p.Timestamp+uint32(len(samples)), now.Add(duration(len(samples))), false
 }
@@ -204,9 +216,7 @@ func (s *stream) fill(to time.Time, limit time.Duration) {
 }
 
 func (s *stream) deliverSilence() {
-	samples := s.samples[:rotunda.FrameTicks]
-	clear(samples)
-	s.deliver(samples, nil)
+	s.deliver(s.silence[:], nil)
 }
 
 // deliver sends samples to the PCM outputs and payload, unless it is nil, to the Opus outputs.

@@ -288,3 +288,25 @@ func BenchmarkFrame(b *testing.B) {
 		}
 	}
 }
+
+// After a speaker stops, a mix waits once for a late packet. It then delivers silence at a steady rate, although the mixer
+// emits a keepalive from time to time.
+func TestSilenceAfterSpeechIsPaced(t *testing.T) {
+	w, a := newWorld(), encodeTone(t, 440)
+	var times []time.Time
+	w.Route(w.now, &Output{Format: pcm16k, Sink: func(*audiosocket.Chunk) { times = append(times, w.now) }}, Source{Kind: Mix})
+	for i := range 50 {
+		w.PushSpeaker(w.now, Speaker{User: "ada", SSRC: 1, Epoch: 1}, a.frame(i))
+		w.wait(rotunda.FrameDuration)
+	}
+	times = nil
+	w.wait(5 * time.Second)
+	if want := int((5*time.Second - fillDelay) / rotunda.FrameDuration); len(times) < want-2 || len(times) > want+2 {
+		t.Fatalf("got %d chunks, want about %d", len(times), want)
+	}
+	for i := 2; i < len(times); i++ {
+		if times[i].Sub(times[i-1]) > 2*rotunda.FrameDuration || times[i].Equal(times[i-2]) {
+			t.Fatalf("chunks at %v, %v and %v, want a steady rate", times[i-2].Sub(origin), times[i-1].Sub(origin), times[i].Sub(origin))
+		}
+	}
+}
