@@ -38,7 +38,7 @@ const (
 	// readyMin is the time between the end of a room and the first attempt to announce its report. It lets every node
 	// write its ledger at least once.
 	readyMin = 3 * time.Second
-	// readyMax is how long the room's home waits for nodes that have not saved the end of their intervals. Any node
+	// readyMax limits the home's wait for nodes that have not saved the end of their intervals. Any node
 	// announces the report after twice this time, in case the home has failed.
 	readyMax = 15 * time.Second
 	// tableTimeout is the timeout for one read or update of a table.

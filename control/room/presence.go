@@ -8,9 +8,8 @@ import (
 	"rotunda"
 )
 
-// ArriveMax is how long a host of whom no node has said anything counts as there: whoever is given a room may take that long to
-// connect. Whoever makes one has the policy's time, as long as nobody else is on stage. A host whom a back end has
-// named has the policy's time in any case.
+// ArriveMax is the time that a new host has to connect. The room's creator has the policy's time instead, while nobody
+// else is on stage. A host whom a back end has named always has the policy's time.
 const ArriveMax = 5 * time.Minute
 
 // nodesMax is at how many nodes a person is known to be connected; of more, the later ones are not heard.
