@@ -35,6 +35,9 @@ RACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list $(WHOLE) $(COMPUTING))")
 LONGEST := ./control/eventlog/etcd ./control ./control/api ./control/webhook ./cascade/link
 # These run in virtual time, so they can wait for an idle CPU.
 VIRTUAL := ./cascade
+# These fire many timers in a synctest bubble. The timers share one context of the race detector, which can crash if two
+# threads use it at once (go.dev/issue/78156).
+ONE_CPU := ./control/push ./control/attendance ./node/media/audiosocket
 # These tests in RACED count frames or events over a long time, or use real sockets in a VIRTUAL package. They run in the
 # timed lane, and use the race detector only in `make thorough`.
 COUNTING := '^Test(PriceOfTwoWays|RegularWordKeepsLinks|Repair|RepairByAsking|RoomsHaveAnEnd|RoomsAreKept|AYearOfRoomsFits|MendingChanges|APlayerKeepsTime|NothingIsLostUnderKills|AnEndpointThatWasAwayGetsEverything|RealSockets)$$'
@@ -136,7 +139,8 @@ raced/cascade/link: REST :=
 raced/%:
 	@$(RACE) ./$*
 test-raced:
-	@$(RACE) $$(printf '%s\n' $(RACED) | grep -vxF "$$($(GO) list $(LONGEST) $(VIRTUAL))")
+	@$(RACE) $$(printf '%s\n' $(RACED) | grep -vxF "$$($(GO) list $(LONGEST) $(VIRTUAL) $(ONE_CPU))")
+	@$(RACE) -cpu 1 $(ONE_CPU)
 test-virtual:
 	@CGO_ENABLED=$(RACE_DETECTOR) $(SPARE) $(TEST) $(RACE_FLAG) -skip $(COUNTING) $(VIRTUAL)
 
