@@ -18,7 +18,7 @@ var knownTypes = []room.EventType{
 	room.EventReported, room.EventPublished, room.EventUnpublished, room.EventHomed, room.EventStandby, room.EventPresent,
 	room.EventAbsent, room.EventGone, room.EventHeld, room.EventSpoke, room.EventBotConnected, room.EventBotDisconnected, room.EventPinProposed, room.EventPinned,
 	room.EventPinMoved, room.EventUnpinned, room.EventRecording, room.EventRecordingStopped, room.EventRecordDropped, room.EventRecordEdited, room.EventRecordKept, room.EventRecordReady, room.EventRecordAgreed, room.EventRecordRefused, room.EventRecordKey,
-	room.EventAttendanceReady, room.EventBackstageOpened, room.EventBackstageClosed,
+	room.EventAttendanceReady, room.EventCaptions, room.EventBackstageOpened, room.EventBackstageClosed,
 	room.EventHandoffRequested, room.EventHandoffAccepted, room.EventHandoffDeclined, room.EventHandoffsBlocked, room.EventHandedOff,
 	room.EventRotationStarted, room.EventRotationStopped, room.EventTurn,
 	room.EventTurnWarned, room.EventTurnExtended, room.EventTurnEnded,

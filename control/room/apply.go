@@ -48,6 +48,8 @@ func (s *State) Apply(e Event) {
 		s.backstageUntil = e.Until
 	case EventHandoffRequested, EventHandoffAccepted, EventHandoffDeclined, EventHandoffsBlocked, EventHandedOff:
 		s.applyHandoff(e)
+	case EventCaptions:
+		replace(&s.Captions, e.Captions)
 	case EventAttendanceReady:
 		s.Attendance.Ready = true
 	case EventReported:

@@ -84,6 +84,7 @@ const (
 	EventRecordKey        EventType = "recording_key_added" // User, Note = hash of a withdrawal key
 
 	EventAttendanceReady EventType = "attendance_ready" //
+	EventCaptions        EventType = "captions_changed" // Captions, whole
 
 	EventRotationStarted EventType = "rotation_started" // Turn, Warn
 	EventRotationStopped EventType = "rotation_stopped" //
@@ -103,7 +104,7 @@ func EventTypes() []EventType {
 		EventSucceeded, EventMuted, EventUnmuted, EventMutedAll, EventWarned, EventRemoved, EventSettled, EventUnbanned, EventReported,
 		EventPublished, EventUnpublished, EventHomed, EventStandby, EventPresent, EventAbsent, EventGone, EventHeld, EventSpoke,
 		EventBotConnected, EventBotDisconnected,
-		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordReady, EventRecordAgreed, EventRecordRefused, EventRecordKey, EventAttendanceReady, EventRotationStarted, EventRotationStopped, EventTurn, EventTurnWarned,
+		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordReady, EventRecordAgreed, EventRecordRefused, EventRecordKey, EventAttendanceReady, EventCaptions, EventRotationStarted, EventRotationStopped, EventTurn, EventTurnWarned,
 		EventTurnExtended, EventTurnEnded,
 	}
 }
@@ -155,6 +156,7 @@ type Event struct {
 
 	Admission *Admission `json:"admission,omitempty"`
 	Series    *Series    `json:"series,omitempty"`
+	Captions  *Captions  `json:"captions,omitempty"`
 	Setup     Setup      `json:"setup,omitzero"`
 	// Owner is the recording's owner. Older nodes do not know the field, so they make no snapshot that would lose it.
 	Owner rotunda.UserID `json:"owner,omitempty"`
@@ -190,6 +192,10 @@ const EventWithheld EventType = "withheld"
 // that something happened (EventWithheld, with Seq and At). An empty u is somebody of whom nothing is known.
 func (e Event) For(s *State, u rotunda.UserID) Event {
 	e.Series = nil // its seed is secret
+	if e.Captions != nil {
+		public := *e.Captions
+		public.KeyHash, e.Captions = "", &public
+	}
 	to := e.Audience()
 	if u != "" && to != ForOperator && (u == e.User || u == e.By || s.Moderates(u)) {
 		return e

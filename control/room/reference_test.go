@@ -82,6 +82,7 @@ var eventDocs = []struct {
 		{EventInvited, "`user` was invited to speak."},
 		{EventAccepted, "`user` accepted an invitation. They are on stage, muted."},
 		{EventDeclined, "`user` declined an invitation, or it was revoked."},
+		{EventCaptions, "The caption settings or the caption URL changed, or captions began in a new language."},
 		{EventLinkOpened, "A speaker link was created. Its holders can go on stage without approval."},
 		{EventLinkClosed, "The speaker link was revoked."},
 		{EventRole, "The role of `user` changed."},

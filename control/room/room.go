@@ -101,6 +101,7 @@ type State struct {
 	Series       Series
 	Setup        Setup
 	Attendance   Attendance
+	Captions     Captions
 
 	stage     map[rotunda.UserID]Participant
 	queue     speakerQueue

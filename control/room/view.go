@@ -61,6 +61,8 @@ type View struct {
 
 	Bots map[rotunda.UserID]ViewBot `json:"bots,omitempty" doc:"The connected bots, by user ID, including those that only listen."`
 
+	Captions *ViewCaptions `json:"captions,omitempty" doc:"Set if the room has live captions or is set up to receive them."`
+
 	Attendance      *ViewAttendance                   `json:"attendance,omitempty" doc:"Set if the room keeps track of which signed-in users listen, and for how long. Clients must tell their users."`
 	Backstage       *ViewBackstage                    `json:"backstage,omitempty" doc:"Set while the users on the stage of a scheduled room can hear each other."`
 	Handoff         *ViewHandoff                      `json:"handoff,omitempty" doc:"Set if the host ended the room and sent its listeners to another room."`
@@ -215,6 +217,7 @@ func (s *State) ViewAs(r Reader) View {
 	s.viewBackstage(&v)
 	s.viewAttendance(&v)
 	s.viewBots(&v)
+	s.viewCaptions(&v)
 	return v
 }
 

@@ -77,6 +77,9 @@ type Config struct {
 	// BotsShown reports whether every live node shows which bots receive separate voices; nil: they do.
 	BotsShown func() bool
 
+	// OnCaption is called at a room's home with each final caption line, in order. It must not block. It may be nil.
+	OnCaption func(FinalCaption)
+
 	Recordings *recording.Store        // nil: no room is recorded here
 	Members    func() []rotunda.Member // returns the nodes, including missing ones; nil: traces name no failed nodes
 

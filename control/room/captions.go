@@ -1,0 +1,123 @@
+package room
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"rotunda"
+	"rotunda/control/caption"
+)
+
+// Captions holds a room's caption settings. The lines themselves are not in the log.
+type Captions struct {
+	Languages  []string `json:"languages,omitempty"`  // in which lines were posted, in order of first use; never changed in place
+	Recognizer bool     `json:"recognizer,omitempty"` // the mesh's recognizer is switched on
+	Language   string   `json:"language,omitempty"`   // see State.CaptionLanguage
+	KeyHash    string   `json:"keyHash,omitempty"`    // of the caption URL's key; empty: there is no URL
+}
+
+// InUse reports whether the room has captions or is set up to receive them.
+func (c Captions) InUse() bool { return len(c.Languages) > 0 || c.Recognizer || c.KeyHash != "" }
+
+// AcceptsKey reports whether key is that of the room's caption URL.
+func (c Captions) AcceptsKey(key string) bool { return matchesHash(key, c.KeyHash) }
+
+// CaptionLanguage returns the language of the mesh's recognizer and of lines that name none: the one that the host
+// chose, or else the room's language, or else [caption.Undetermined].
+func (s *State) CaptionLanguage() string {
+	tag, err := caption.ParseLanguage(cmp.Or(s.Captions.Language, s.Details.Language))
+	if err != nil {
+		return caption.Undetermined
+	}
+	return tag
+}
+
+// MayCaption reports whether a may post captions by virtue of their role.
+func (s *State) MayCaption(a Actor) bool { return s.allowed(a, SetCaptions{}) }
+
+// SpeakerName returns the name of a user who is or was on stage. ok is false for any other user.
+func (s *State) SpeakerName(u rotunda.UserID) (name string, ok bool) {
+	v, ok := s.voices[u]
+	return cmp.Or(s.stage[u].Name, v.name), ok
+}
+
+// SetCaptions changes the caption settings. Nil fields are left unchanged.
+type SetCaptions struct {
+	Recognizer *bool
+	Language   *string // empty: the room's language
+}
+
+// SetCaptionKey replaces the key of the caption URL. An empty key revokes the URL.
+type SetCaptionKey struct{ Key string }
+
+// AddCaptionLanguage records that the room has captions in a language.
+type AddCaptionLanguage struct{ Language string }
+
+func (SetCaptions) Name() string        { return "captions" }
+func (SetCaptionKey) Name() string      { return "caption_url" }
+func (AddCaptionLanguage) Name() string { return "caption_language" }
+
+func (SetCaptions) subject(*State, Actor) rotunda.UserID        { return "" }
+func (SetCaptionKey) subject(*State, Actor) rotunda.UserID      { return "" }
+func (AddCaptionLanguage) subject(*State, Actor) rotunda.UserID { return "" }
+
+func (c SetCaptions) decide(d *draft) error {
+	next := d.Captions
+	set(&next.Recognizer, c.Recognizer)
+	set(&next.Language, c.Language)
+	if next.Language != "" {
+		var err error
+		if next.Language, err = caption.ParseLanguage(next.Language); err != nil {
+			return fmt.Errorf("language: %w: must be a language tag such as en or pt-BR", ErrInvalid)
+		}
+	}
+	if next.Recognizer != d.Captions.Recognizer || next.Language != d.Captions.Language {
+		d.emit(Event{Type: EventCaptions, Captions: &next})
+	}
+	return nil
+}
+
+func (c SetCaptionKey) decide(d *draft) error {
+	next := d.Captions
+	next.KeyHash = ""
+	if c.Key != "" {
+		if len(c.Key) < LinkKeyMin || len(c.Key) > LinkKeyMax {
+			return fmt.Errorf("key: %w: must be %d to %d characters long", ErrInvalid, LinkKeyMin, LinkKeyMax)
+		}
+		next.KeyHash = proof(c.Key)
+	}
+	if next.KeyHash != d.Captions.KeyHash {
+		d.emit(Event{Type: EventCaptions, Captions: &next})
+	}
+	return nil
+}
+
+func (c AddCaptionLanguage) decide(d *draft) error {
+	tag, err := caption.ParseLanguage(c.Language)
+	next := d.Captions
+	switch {
+	case err != nil:
+		return fmt.Errorf("language: %w: must be a language tag such as en or pt-BR", ErrInvalid)
+	case slices.Contains(next.Languages, tag):
+		return nil
+	case len(next.Languages) >= caption.LanguagesMax:
+		return fmt.Errorf("a room can have captions in at most %d languages: %w", caption.LanguagesMax, ErrFull)
+	}
+	next.Languages = append(slices.Clone(next.Languages), tag)
+	d.emit(Event{Type: EventCaptions, Captions: &next})
+	return nil
+}
+
+// ViewCaptions describes a room's live captions.
+type ViewCaptions struct {
+	Languages  []string `json:"languages" nullable:"false" doc:"The languages in which lines have been posted, in order of first use." example:"[\"en\"]"`
+	Recognizer bool     `json:"recognizer" doc:"Whether the mesh's speech recognizer is switched on." example:"false"`
+	URL        bool     `json:"url" doc:"Whether the room has a caption URL." example:"true"`
+}
+
+func (s *State) viewCaptions(v *View) {
+	if c := s.Captions; c.InUse() {
+		v.Captions = &ViewCaptions{Languages: append([]string{}, c.Languages...), Recognizer: c.Recognizer, URL: c.KeyHash != ""}
+	}
+}
