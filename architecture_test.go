@@ -20,7 +20,7 @@ import (
 // here and to ARCHITECTURE.md's table, with the reason. Tests may import their package's libraries and testOnly.
 var homes = map[string][]string{
 	"github.com/bluenviron/mediacommon/v2":    {"node/audio/mp4"},
-	"github.com/coder/websocket":              {"docs/examples/bot", "node/media/audiosocket"},
+	"github.com/coder/websocket":              {"docs/examples/bot", "node/client/captioner", "node/media/audiosocket", "node/recognize"},
 	"github.com/coreos/go-oidc/v3":            {"control/auth/oidc"},
 	"github.com/danielgtaylor/huma/v2":        {"control/api"},
 	"github.com/go-fonts/dejavu":              {"node/web/preview"},

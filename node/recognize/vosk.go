@@ -1,0 +1,124 @@
+package recognize
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/coder/websocket"
+)
+
+const (
+	voskBatch = Rate / 5 * 2  // bytes in a message: 200 ms
+	voskEOF   = `{"eof" : 1}` // the server compares the text, including its spaces
+)
+
+// vosk streams audio to a Vosk server, which answers each message with a partial or a final result. Each utterance has
+// its own connection, because the end of the stream is the only way to request a final result from every version.
+type vosk struct{ server }
+
+func (v vosk) Recognize(ctx context.Context, _ string, audio <-chan Chunk, emit func(Result)) error {
+	for {
+		first, ok := receive(ctx, audio)
+		if !ok {
+			return ctx.Err()
+		}
+		if err := v.utterance(ctx, first, audio, emit); err != nil {
+			return v.describe(err)
+		}
+	}
+}
+
+// utterance recognizes the utterance that starts with c.
+func (v vosk) utterance(ctx context.Context, c Chunk, audio <-chan Chunk, emit func(Result)) error {
+	conn, err := v.dial(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.CloseNow()
+	var batch []byte
+	var speech span
+	send := func(kind websocket.MessageType, message []byte) error {
+		r, err := voskExchange(ctx, conn, kind, message)
+		if err != nil {
+			return err
+		}
+		if r.Start, r.End = speech.start, speech.end; r.Start.IsZero() {
+			r.Start, r.End = c.At, c.At
+		}
+		if emit(r); r.Final && r.Text != "" {
+			speech = span{}
+		}
+		return nil
+	}
+	for {
+		batch = appendPCM(batch, c.Samples)
+		speech.add(c)
+		// Waiting audio is sent in larger messages, so that a distant server does not fall behind.
+		if len(batch) >= voskBatch && len(audio) == 0 || len(batch) >= 5*voskBatch || c.Last && len(batch) > 0 {
+			if err := send(websocket.MessageBinary, batch); err != nil {
+				return err
+			}
+			batch = batch[:0]
+		}
+		if c.Last {
+			break
+		}
+		next, ok := receive(ctx, audio)
+		if !ok {
+			next = Chunk{At: c.At, Last: true}
+		}
+		c = next
+	}
+	if err := send(websocket.MessageText, []byte(voskEOF)); err != nil {
+		return err
+	}
+	_ = conn.Close(websocket.StatusNormalClosure, "") // the server may have closed it already
+	return nil
+}
+
+func (v vosk) dial(ctx context.Context) (*websocket.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
+	defer cancel()
+	conn, _, err := websocket.Dial(ctx, v.url.String(), &websocket.DialOptions{HTTPClient: httpClient, HTTPHeader: v.header()})
+	if err != nil {
+		return nil, err
+	}
+	conn.SetReadLimit(responseMax)
+	if err := conn.Write(ctx, websocket.MessageText, fmt.Appendf(nil, `{"config": {"sample_rate": %d}}`, Rate)); err != nil {
+		_ = conn.CloseNow() // the write error is the cause
+		return nil, err
+	}
+	return conn, nil
+}
+
+// voskExchange sends one message and returns the server's answer.
+func voskExchange(ctx context.Context, conn *websocket.Conn, kind websocket.MessageType, message []byte) (Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
+	defer cancel()
+	if err := conn.Write(ctx, kind, message); err != nil {
+		return Result{}, err
+	}
+	_, answer, err := conn.Read(ctx)
+	if err != nil {
+		return Result{}, err
+	}
+	r, ok := parseResult(answer)
+	if !ok {
+		return r, errors.New(`the response has neither "text" nor "partial", so this may not be a Vosk server`)
+	}
+	return r, nil
+}
+
+// parseResult parses a result in Vosk's format: {"partial": "..."} or {"text": "..."}.
+func parseResult(b []byte) (r Result, ok bool) {
+	var m struct{ Text, Partial *string }
+	switch err := json.Unmarshal(b, &m); {
+	case err == nil && m.Text != nil:
+		return Result{Text: *m.Text, Final: true}, true
+	case err == nil && m.Partial != nil:
+		return Result{Text: *m.Partial}, true
+	}
+	return Result{}, false
+}
