@@ -18,6 +18,18 @@ audio { inline-size: 100%; block-size: 40px }
 div { display: flex; gap: 16px; align-items: center }
 button { min-inline-size: 8rem; min-block-size: 44px; padding: 0 20px; border: 0; border-radius: 22px; font: inherit; font-weight: 600; cursor: pointer; background: var(--accent); color: var(--on-accent) }
 input { inline-size: 100%; max-inline-size: 160px; accent-color: var(--accent) }
+#cc { flex: none; min-inline-size: 44px; padding: 0; border: 2px solid var(--accent); border-radius: 12px }
+#cc[aria-pressed=false] { background: none; color: var(--accent) }
+select { min-inline-size: 0; max-inline-size: 7rem; min-block-size: 44px; font: inherit; font-size: .875rem }
+#captions { block-size: max(2.8rem, 100vh - 122px); overflow-y: auto; overflow-wrap: anywhere; scrollbar-width: thin }
+#captions p { font-size: 1rem }
+#captions .final { color: inherit }
+#captions bdi { font-weight: 600 }
+.captioned { gap: 4px; padding-block: 8px }
+.captioned h1 { position: absolute; clip-path: inset(50%) }
+.captioned div { gap: 8px }
+.captioned input { min-inline-size: 0 }
+.captioned [role=status] { font-size: .75rem }
 strong { color: light-dark(#2a1f18, #f6ebdd) }
 footer { display: flex; flex-wrap: wrap; align-items: center; gap: 2px 12px; font-size: .75rem; color: light-dark(#6b5a4c, #bca997) }
 footer p { margin-inline-end: auto }
@@ -40,7 +52,8 @@ var page = template.Must(template.New("player").Parse(`<!doctype html>
   <body data-room="{{.Room}}" data-state="{{.State}}" data-words="{{.WordsJSON}}">
     <h1 dir="auto">{{.Title}}</h1>
     <p dir="auto" role="status">{{.Status}}</p>
-    {{if .Live}}<div><button type="button">{{.Words.Listen}}</button><input type="range" min="0" max="1" step="0.05" value="1" aria-label="{{.Words.Volume}}" /></div>
+    {{if .Live}}<div><button type="button">{{.Words.Listen}}</button><input type="range" min="0" max="1" step="0.05" value="1" aria-label="{{.Words.Volume}}" /><button type="button" id="cc" aria-label="{{.Words.Captions}}" title="{{.Words.Captions}}" aria-pressed="false" hidden>CC</button><select aria-label="{{.Words.Language}}" hidden></select></div>
+    <section id="captions" role="log" aria-live="off" aria-label="{{.Words.Captions}}" tabindex="0" hidden></section>
     <noscript><audio controls preload="none" src="/v1/rooms/{{.Room}}/listen.opus{{.Access}}"></audio></noscript>
     {{else if .Over}}<audio controls preload="metadata">
       <source src="/v1/rooms/{{.Room}}/recording.opus{{.Access}}" type="audio/ogg; codecs=opus" />
@@ -48,6 +61,7 @@ var page = template.Must(template.New("player").Parse(`<!doctype html>
     </audio>
     {{end}}<footer>
       <p><a href="{{.Link}}" target="_blank" rel="noopener">{{.Open}}</a></p>
+      {{if .Live}}<span id="automatic" hidden>{{.Words.Automatic}}</span>{{end}}
       {{with .Brand.Terms}}<a href="{{.}}" target="_blank" rel="noopener">{{$.Words.Terms}}</a>{{end}}
       {{with .Brand.Privacy}}<a href="{{.}}" target="_blank" rel="noopener">{{$.Words.Privacy}}</a>{{end}}
       {{with .Brand.Contact}}<a href="{{.}}" target="_blank" rel="noopener">{{$.Words.Contact}}</a>{{end}}

@@ -3,6 +3,8 @@ import type { Room, RoomState } from "./client/client.ts";
 import { connect } from "./client/client.ts";
 import { Api } from "./client/core/api.ts";
 import { placeOf } from "./client/core/place.ts";
+import type { CaptionWords } from "./embed-captions.ts";
+import { EmbedCaptions } from "./embed-captions.ts";
 
 /**
  * How often an idle player polls the room's state. Idle players poll instead of keeping an event stream open, because a
@@ -15,7 +17,7 @@ const reloadJitterMs = 10_000;
 const namesMax = 6;
 
 const { room: id = "", state: shown = "", words = "{}" } = document.body.dataset;
-const says = JSON.parse(words) as Record<"listen" | "pause" | "connecting" | "reconnecting" | "delayed" | "bot" | "voices" | "attendance", string>;
+const says = JSON.parse(words) as CaptionWords & Record<"listen" | "pause" | "delayed" | "bot" | "voices" | "attendance", string>;
 const own = new URL(location.href).origin; // in a sandbox location.origin is "null"
 const place = placeOf(location.href);
 const mediaSession = new URLSearchParams(location.search).get("media-session") !== "false";
@@ -25,32 +27,42 @@ const status = document.querySelector<HTMLElement>("[role=status]");
 const volume = document.querySelector<HTMLInputElement>("input[type=range]");
 const described = status?.textContent ?? "";
 
-let room: Room | undefined;
+const captions = new EmbedCaptions(says, open, () => playing || stop());
+
+let room: Room | undefined; // open during playback and while captions are on
+let playing = false; // the user has started playback
 let wasLive = false; // room has played since the last call to play
 
-/** listen opens the room and starts playback. It must be called during a user gesture. */
-function listen(): void {
+/** open returns the room, and connects to it if necessary. */
+function open(): Room {
+  if (room) return room;
   // The player cannot speak, so a private room's token must not put its user on stage.
   const opened = connect(`${own}/r/${id}${location.search}`, { applyRole: false, mediaSession });
   room = opened;
   opened.setVolume(volume?.valueAsNumber ?? 1);
   opened.on("change", show);
-  play(opened);
+  return opened;
 }
 
-/** play starts or resumes playback, and shows the reason if that fails. */
+/** play starts or resumes playback, and shows the reason if that fails. It must be called during a user gesture. */
 function play(opened: Room): void {
+  playing = true;
   wasLive = opened.state.phase === "live";
   opened.listen().catch((error: unknown) => {
-    if (room !== opened) return; // it was stopped in the meantime
+    if (room !== opened || !playing || (error instanceof DOMException && error.name === "AbortError")) return; // it was stopped in the meantime
     stop();
     if (status) status.textContent = error instanceof Error ? error.message : String(error);
   });
 }
 
+/** stop stops playback. It also disconnects, unless captions are on. */
 function stop(): void {
-  room?.close();
-  room = undefined;
+  playing = false;
+  if (captions.on) room?.stop();
+  else {
+    room?.close();
+    room = undefined;
+  }
   if (button) button.textContent = says.listen;
   if (status) status.textContent = described;
 }
@@ -59,6 +71,8 @@ function stop(): void {
 function show({ phase, people, bots, needsTap, delayed, room: view }: RoomState): void {
   if (!room || !button || !status) return;
   if (view && view.state !== shown) return reload();
+  if (view) captions.update(view);
+  if (!playing) return;
   if (phase === "preview" && !needsTap && wasLive) return stop(); // stopped by the system's media controls
   wasLive ||= phase === "live";
   document.body.dataset["phase"] = phase;
@@ -81,6 +95,8 @@ function named(name: string, speaking: boolean): HTMLElement {
 
 /** reload reloads the player after the room has started or ended. */
 function reload(): void {
+  room?.close();
+  room = undefined;
   stop();
   setTimeout(() => location.reload(), Math.random() * reloadJitterMs);
 }
@@ -89,7 +105,9 @@ function reload(): void {
 async function poll(): Promise<void> {
   if (room || document.visibilityState === "hidden") return;
   try {
-    if ((await node.room(id)).state !== shown) location.reload();
+    const view = await node.room(id);
+    captions.update(view);
+    if (view.state !== shown) location.reload();
   } catch {
     // the next poll retries
   }
@@ -109,8 +127,7 @@ if (secret !== undefined) {
 }
 
 button?.addEventListener("click", () => {
-  if (!room) listen();
-  else if (room.state.needsTap) play(room);
+  if (!playing || room?.state.needsTap) play(open());
   else stop();
 });
 volume?.addEventListener("input", () => room?.setVolume(volume.valueAsNumber));
@@ -121,3 +138,5 @@ if (shown === "ended") {
   recorded?.lastElementChild?.addEventListener("error", () => recorded.remove());
   if (recorded?.networkState === HTMLMediaElement.NETWORK_NO_SOURCE && recorded.currentSrc !== "") recorded.remove();
 } else setInterval(() => void poll(), pollMs);
+// The page does not say whether the room has captions, and a user who needs them should not wait for the first poll.
+if (shown === "live") void node.room(id).then((view) => captions.update(view), () => undefined);

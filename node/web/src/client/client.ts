@@ -3,6 +3,7 @@
 // names may be added but never removed. Importing it has no side effects, so servers can import it too.
 import type { Identity } from "./core/api.ts";
 import { Api, claimsOf } from "./core/api.ts";
+import type { Caption, CaptionOptions, CaptionState } from "./core/captions.ts";
 import type { Phase } from "./core/line.ts";
 import type { News } from "./core/news.ts";
 import { placeOf } from "./core/place.ts";
@@ -17,7 +18,7 @@ import type { Gone, Auth } from "./room/session-state.ts";
 import { usual } from "./room/settings.ts";
 
 export { emojis, Problem, RoomApi };
-export type { Change, Emoji, Gone, News, Phase, Role, View };
+export type { Caption, CaptionOptions, CaptionState, Change, Emoji, Gone, News, Phase, Role, View };
 
 /**
  * Options says how the user joins a room. Without a token or a name, the user listens anonymously if the node allows
@@ -175,6 +176,11 @@ export interface Room {
   setMicrophone(id: string): Promise<void>;
   /** setOutput selects an audio output, also during playback; "" is the default. If it rejects, the previous one stays selected. */
   setOutput(id: string): Promise<void>;
+  /**
+   * captions reads the room's captions and calls listener whenever they change. It works without listen(), and returns a
+   * function that stops reading. The client fetches captions only while they are being read.
+   */
+  captions(listener: (state: CaptionState) => void, options?: CaptionOptions): () => void;
   /** close releases all connections and devices. A closed room cannot be used again. */
   close(): void;
 }

@@ -2,7 +2,7 @@
 // React hooks for the public client, published as rotunda-client/react. The hooks use only the client's public API, and
 // touch the browser only in effects, so they also render on a server.
 import { useCallback, useEffect, useInsertionEffect, useMemo, useRef, useState, useSyncExternalStore } from "react";
-import type { Device, Options, Room, RoomEvents, RoomState } from "./client.ts";
+import type { CaptionOptions, CaptionState, Device, Options, Room, RoomEvents, RoomState } from "./client.ts";
 import { connect } from "./client.ts";
 
 /** RoomConnection is the result of useRoom. */
@@ -21,6 +21,7 @@ export interface AudioDevices {
 }
 
 const disconnected: RoomConnection = { room: null, error: null };
+const noCaptions: CaptionState = { status: "idle", language: "", lines: [] };
 const noDevices: AudioDevices = { microphones: [], outputs: [] };
 
 /** The state that useRoomState reports while there is no room. */
@@ -158,6 +159,24 @@ export function useDevices(room: Room | null): AudioDevices {
     };
   }, [room]);
   return room ? devices : noDevices;
+}
+
+/**
+ * useCaptions returns the room's captions, and reads them while the component is mounted. If room is null, it reads
+ * nothing. The options may be a new object on every render.
+ */
+export function useCaptions(room: Room | null, options: CaptionOptions = {}): CaptionState {
+  const key = JSON.stringify(options.languages);
+  const latest = useLatest(options);
+  const [state, setState] = useState(noCaptions);
+  useEffect(() => {
+    const stop = room?.captions(setState, latest.current);
+    return () => {
+      stop?.();
+      setState(noCaptions);
+    };
+  }, [room, key, latest]);
+  return room ? state : noCaptions;
 }
 
 /** connectionKey returns a string that changes whenever a new connection is needed. */

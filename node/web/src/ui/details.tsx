@@ -11,7 +11,7 @@ const tagMax = 32;
 const tagsMax = 8;
 
 /** Languages that a room's talk may be in: those of most of the world's listeners, by the browser's own names for them. */
-const spoken = ["en", "es", "pt", "fr", "de", "it", "nl", "pl", "tr", "ru", "uk", "ar", "fa", "ur", "hi", "bn", "ta", "id", "ms", "vi", "th", "sw", "ha", "yo", "am", "zh", "ja", "ko"];
+export const spoken = ["en", "es", "pt", "fr", "de", "it", "nl", "pl", "tr", "ru", "uk", "ar", "fa", "ur", "hi", "bn", "ta", "id", "ms", "vi", "th", "sw", "ha", "yo", "am", "zh", "ja", "ko"];
 
 /** What the form holds: every field as it is typed. */
 export interface Draft {

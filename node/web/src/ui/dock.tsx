@@ -22,6 +22,7 @@ export function Dock({ session, view, open }: { session: Session; view: View; op
   const { joined } = useStore(session.shown);
   return (
     <section class="dock" aria-label={text.room.dock}>
+      {view.captions && <Captions session={session} view={view} part="CaptionsPanel" />}
       {view.handoffRequests && session.role === "host" && <HandoffRequests session={session} view={view} />}
       {view.state === "scheduled" ? <Scheduled session={session} view={view} open={open} /> : joined ? <Inside session={session} view={view} open={open} /> : <Join session={session} view={view} />}
     </section>
@@ -91,6 +92,12 @@ function Missed({ session }: { session: Session }): JSX.Element | null {
   const earlier = useLater(seconds > 0 || playing, () => import("./earlier.tsx"));
   if (!earlier) return null;
   return playing ? <earlier.CatchUpControls session={session} /> : seconds > 0 ? <earlier.Missed session={session} seconds={seconds} /> : null;
+}
+
+/** Captions loads the captions button or panel. Only rooms with captions render it. */
+export function Captions({ part, ...props }: { session: Session; view: View; part: "CaptionsButton" | "CaptionsPanel" }): JSX.Element | null {
+  const Part = useLater(true, () => import("./captions.tsx"))?.[part];
+  return Part ? <Part {...props} /> : null;
 }
 
 /** Scheduled loads the controls of a room that has not started. */

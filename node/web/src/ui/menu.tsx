@@ -8,6 +8,7 @@ import { text } from "../text/text.ts";
 import "../style/menu.css";
 import { AskSheet } from "./ask.tsx";
 import { BansSheet } from "./bans.tsx";
+import { CaptionsSheet } from "./captions-setup.tsx";
 import { ConnectionSheet } from "./connection.tsx";
 import { changesOf, DetailsFields, draftOf } from "./details.tsx";
 import { Dialog } from "./dialog.tsx";
@@ -17,7 +18,7 @@ import { Flag, Lock, MicOff, Pencil, Stop } from "./icons.tsx";
 import { LanguageChoice } from "./language.tsx";
 import { LeaveSheet } from "./leave.tsx";
 import { Legal } from "./legal.tsx";
-import { Ban, Bars, Book, History, Link, Megaphone, People, Person, Record, Signal, Timer } from "./menu-icons.tsx";
+import { Ban, Bars, Book, History, Link, Megaphone, People, Person, Record, Signal, Subtitles, Timer } from "./menu-icons.tsx";
 import { MicrophoneSettings } from "./microphone-settings.tsx";
 import type { Chosen } from "./person.tsx";
 import { PersonSheet } from "./person.tsx";
@@ -35,7 +36,7 @@ export { Queue } from "./queue.tsx";
 
 /** Which sheet lies over the room; one at a time. */
 export type Sheet =
-  | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "connection" | "leave" }
+  | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "connection" | "leave" | "captions" }
   | { is: "person"; person: Chosen }
   | { is: "report"; person: Chosen | null };
 
@@ -74,6 +75,8 @@ export function Sheets({ session, view, sheet, open }: { session: Session; view:
       return <TalkSheet view={view} close={close} />;
     case "bans":
       return <BansSheet session={session} view={view} close={close} />;
+    case "captions":
+      return <CaptionsSheet session={session} view={view} close={close} />;
     case "connection":
       return <ConnectionSheet session={session} close={close} />;
     case "leave":
@@ -110,6 +113,7 @@ function Menu({ session, view, open }: { session: Session; view: View; open: (sh
         <section class="stack" aria-labelledby="planned">
           <h3 id="planned">{text.host.title}</h3>
           {!hosting && item(<Pencil />, text.host.edit, { is: "edit" })}
+          {!hosting && item(<Subtitles />, text.captions.setUp, { is: "captions" })}
           {session.role === "host" && <Cancel session={session} close={close} />}
         </section>
       )}
@@ -184,6 +188,7 @@ function Hosting(props: { session: Session; view: View; open: (sheet: Sheet | nu
       {item(<Timer />, text.turns.title, { is: "turns" })}
       {act(<Lock />, view.locked ? text.host.unlock : text.host.lock, () => session.api.lock(!view.locked))}
       {item(<Pencil />, text.host.edit, { is: "edit" })}
+      {item(<Subtitles />, text.captions.setUp, { is: "captions" })}
       {item(<History />, text.host.record, { is: "record" })}
       {bans(view).length > 0 && item(<Ban />, text.host.bans, { is: "bans" })}
       {act(<Megaphone />, text.host.refresh, () => session.api.refresh())}

@@ -13,7 +13,7 @@ import { tell } from "../text/tell.ts";
 import { list, text, when } from "../text/text.ts";
 import { About } from "./about.tsx";
 import { Crowd } from "./crowd.tsx";
-import { Dock } from "./dock.tsx";
+import { Captions, Dock } from "./dock.tsx";
 import { Ended, Voice } from "./ended.tsx";
 import { Farewell } from "./gone.tsx";
 import { useApp, useLater, useNow, useStore, useTitle } from "./hooks.ts";
@@ -226,6 +226,7 @@ function Bar({ session, open }: { session: Session; open: (sheet: Sheet) => void
       </button>
       <PhasePill phase={view?.state === "scheduled" ? "scheduled" : session.phase} stage={onStage(session.role)} />
       <span class="bar-end">
+        {view?.captions && <Captions session={session} view={view} part="CaptionsButton" />}
         {!joined && (
           <button type="button" class="round quiet" aria-label={text.room.share} title={text.room.share} onClick={() => open({ is: "share" })}>
             <Share />

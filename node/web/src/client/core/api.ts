@@ -299,6 +299,11 @@ export class Api {
     return withAdded((added) => this.#ask(`${roomPath(room)}/events${added ? "?brief=true" : ""}`, { headers, signal, cache: "no-store" }));
   }
 
+  /** captions opens the room's caption stream. It stays open until signal aborts. */
+  captions(room: string, query: URLSearchParams, signal: AbortSignal): Promise<Response> {
+    return this.#ask(`${roomPath(room)}/captions?${query}`, { headers: { Accept: "text/event-stream" }, signal, cache: "no-store" });
+  }
+
   /**
    * offer posts an SDP offer to a node's WHIP or WHEP endpoint for the room (RFC 9725 §4.2) and answers the node's SDP and where the
    * session lives, to be deleted at the end, and what relays there are for networks that do not let media out to the node. The caller bounds the wait with signal.

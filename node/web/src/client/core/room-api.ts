@@ -76,6 +76,7 @@ export class RoomApi {
   /** repeat sets the schedule of a recurring room, or stops the series. */
   repeat = (repeat: RoomDetails["repeat"]): Promise<void> => this.#do(repeat ? "PUT" : "DELETE", "/repeat", repeat);
   next = (): Promise<NextOccurrence> => this.#json("/next");
+  revokeCaptionUrl = (): Promise<void> => this.#do("DELETE", "/captions/url");
   muteAll = (): Promise<void> => this.#do("POST", "/mute-all");
   lock = (locked: boolean): Promise<void> => this.#do(locked ? "PUT" : "DELETE", "/lock");
   /** setRecorded has the room recorded, or not any more. */

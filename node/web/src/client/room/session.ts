@@ -1,3 +1,4 @@
+import type { CaptionOptions, CaptionState } from "../core/captions.ts";
 import type { Line, Phase } from "../core/line.ts";
 import { phaseOf } from "../core/line.ts";
 import { newsOf, reasonOf } from "../core/news.ts";
@@ -208,6 +209,16 @@ export class Session implements SessionContext {
 
   userVolume(user: string): number {
     return this.#activity.userVolume(user);
+  }
+
+  /** captions calls listener whenever the captions change, and returns a function that stops. It loads the reader on demand. */
+  captions(listener: (state: CaptionState) => void, options: CaptionOptions = {}): () => void {
+    const reading = new AbortController();
+    import("./captions.ts").then(
+      ({ CaptionReader }) => new CaptionReader(this, this.#options, listener, options).start(reading.signal),
+      () => reading.signal.aborted || listener({ status: "failed", language: "", lines: [] }),
+    );
+    return () => reading.abort();
   }
 
   /** stepDown leaves the stage. Playback continues. */

@@ -811,6 +811,8 @@ export default {
     urlLead: "Give this URL to your captioner. It works in software that accepts a Zoom caption URL. Anyone who has it can post captions.",
     create: "Create caption URL",
     revoke: "Revoke caption URL",
-    elsewhere: "The caption URL was created on another device. A new URL replaces it.",
+    once: "The URL is shown only once. Creating a new one revokes the current one.",
+    spoken: "Spoken language",
+    unspecified: "Not specified",
   },
 } as const;

@@ -1,0 +1,124 @@
+// The caption reader. It loads on demand, and the public client serves it as /client/v1-captions.js.
+import { backoff } from "../core/backoff.ts";
+import type { CaptionOptions, CaptionState } from "../core/captions.ts";
+import { merge, noCaptions, parseCaption, pickLanguage } from "../core/captions.ts";
+import type { Problem } from "../core/problem.ts";
+import { EventParser } from "../core/sse.ts";
+import type { SessionContext, SessionOptions } from "./session-state.ts";
+import { sleep } from "./sleep.ts";
+
+/** Nodes send a comment every 15 seconds. A stream that misses two is dead. */
+const silenceMs = 35_000;
+
+/**
+ * CaptionReader reads a room's captions while its session follows the room. It uses the session's node and moves with
+ * it. Its own failures never move the session, so they cannot interrupt the audio.
+ */
+export class CaptionReader {
+  readonly #session: Pick<SessionContext, "shown" | "me">;
+  readonly #options: Pick<SessionOptions, "api" | "room" | "route">;
+  readonly #preferred: readonly string[];
+  readonly #listener: (state: CaptionState) => void;
+  #state = noCaptions;
+  #after = ""; // the ID of the last event in the current language
+  #target: string | undefined; // the language, node and user of the current stream; "" if there is none
+  #stream = new AbortController();
+
+  constructor(session: Pick<SessionContext, "shown" | "me">, options: Pick<SessionOptions, "api" | "room" | "route">, listener: (state: CaptionState) => void, { languages }: CaptionOptions) {
+    this.#session = session;
+    this.#options = options;
+    this.#listener = listener;
+    this.#preferred = languages ?? navigator.languages;
+  }
+
+  /** start reads until signal aborts. The listener is not called after that. */
+  start(signal: AbortSignal): void {
+    if (signal.aborted) return;
+    const unsubscribe = this.#session.shown.subscribe(() => signal.aborted || this.#sync());
+    signal.addEventListener("abort", () => {
+      unsubscribe();
+      this.#stream.abort();
+    });
+    this.#sync();
+  }
+
+  /** sync opens, replaces or closes the stream to match the session. */
+  #sync(): void {
+    const { view, feed } = this.#session.shown.value;
+    const language = pickLanguage([...this.#preferred, view?.language ?? ""], view?.captions?.languages ?? []);
+    const wanted = language !== "" && view?.state === "live" && feed.at !== "off" && feed.at !== "refused";
+    const target = wanted ? JSON.stringify([language, this.#options.route.base, this.#session.me]) : "";
+    if (target === this.#target) return;
+    this.#target = target;
+    this.#stream.abort();
+    const { signal } = (this.#stream = new AbortController());
+    const same = language === this.#state.language;
+    if (!same) this.#after = "";
+    const { status, lines } = same ? this.#state : noCaptions;
+    this.#set({ language, lines, status: !wanted ? "idle" : status === "idle" || status === "failed" ? "connecting" : status });
+    if (wanted) void this.#run(signal);
+  }
+
+  /** run keeps the stream open until signal aborts, or the node ends or refuses it permanently. */
+  async #run(signal: AbortSignal): Promise<void> {
+    for (let failures = 1; !signal.aborted; failures++) {
+      let end: CaptionState["status"] | undefined;
+      let retryAfter = 0;
+      try {
+        end = await this.#read(signal, () => (failures = 1));
+      } catch (error) {
+        // This module is bundled separately, so it cannot use instanceof. After a 401, the session renews the token.
+        const { final, status, after = 0 } = error as Partial<Problem>;
+        if (final && status !== 401) end = "failed";
+        retryAfter = after;
+      }
+      if (signal.aborted) return;
+      this.#set({ status: end ?? "reconnecting" });
+      if (end) return;
+      await sleep(Math.max(retryAfter, backoff(failures, Math.random())), signal);
+    }
+  }
+
+  /** read reads one stream. It returns the final status if the node ends the stream permanently. */
+  async #read(signal: AbortSignal, opened: () => void): Promise<"idle" | "failed" | undefined> {
+    const request = new AbortController();
+    const abort = () => request.abort();
+    signal.addEventListener("abort", abort);
+    let watchdog = setTimeout(abort, silenceMs);
+    try {
+      const query = new URLSearchParams({ lang: this.#state.language, ...(this.#after && { after: this.#after }) });
+      const bytes = (await this.#options.api.captions(this.#options.room, query, request.signal)).body!.getReader();
+      signal.throwIfAborted();
+      opened();
+      this.#set({ status: "live" });
+      const decoder = new TextDecoder();
+      const parser = new EventParser();
+      for (;;) {
+        const { done, value } = await bytes.read();
+        if (done || signal.aborted) return undefined;
+        clearTimeout(watchdog);
+        watchdog = setTimeout(abort, silenceMs);
+        const events = parser.push(decoder.decode(value, { stream: true }));
+        let { lines } = this.#state;
+        for (const { type, id, data } of events) {
+          const line = type === "caption" && parseCaption(data);
+          if (!line) continue;
+          lines = merge(lines, line);
+          this.#after = id;
+        }
+        if (lines !== this.#state.lines) this.#set({ lines });
+        const end = events.find(({ type }) => type === "end");
+        if (end) return (JSON.parse(end.data) as { reason?: string }).reason === "ended" ? "idle" : "failed";
+      }
+    } finally {
+      clearTimeout(watchdog);
+      signal.removeEventListener("abort", abort);
+      abort();
+    }
+  }
+
+  #set(change: Partial<CaptionState>): void {
+    this.#state = { ...this.#state, ...change };
+    this.#listener(this.#state);
+  }
+}
