@@ -24,6 +24,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
+	"rotunda/control/roomtable"
 )
 
 const (
@@ -41,10 +42,6 @@ const (
 	// readyMax limits the home's wait for nodes that have not saved the end of their intervals. Any node
 	// announces the report after twice this time, in case the home has failed.
 	readyMax = 15 * time.Second
-	// tableTimeout is the timeout for one read or update of a table.
-	tableTimeout = 3 * time.Second
-	// batchRows is the number of rows in one read or update. A page has at most 100 kB, and etcd accepts 1.5 MB.
-	batchRows = 12
 )
 
 var (
@@ -86,6 +83,10 @@ func New(cfg Config) *Service {
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	return &Service{cfg: cfg, books: map[rotunda.RoomID]*book{}}
+}
+
+func (s *Service) table(id rotunda.RoomID) roomtable.Table {
+	return roomtable.Table{Room: id, Rooms: s.cfg.Rooms, Rows: s.cfg.Table(id)}
 }
 
 // Supported reports whether every node of the mesh keeps attendance. An older node would neither count its listeners nor

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control"
 	"rotunda/control/attendance/ledger"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
@@ -34,16 +33,16 @@ func (s *Service) Report(ctx context.Context, state *room.State) (Report, error)
 	merge := ledger.Merge{Within: ledger.Span{state.StartedAt.Unix(), state.EndedAt.Unix()}}
 	var head ledger.Head
 	var headOf string // the ledger that head belongs to
-	err := s.scan(ctx, state.ID, func(row eventlog.Row) error {
+	err := s.table(state.ID).Scan(ctx, keyPrefix, func(row eventlog.Row) error {
 		id, name := path.Split(row.Key)
 		if id != headOf {
 			head, headOf = ledger.Head{}, id
 		}
 		if name == headName {
-			return s.decode(state.ID, row, &head)
+			return s.table(state.ID).Decode(row, &head)
 		}
 		var page []ledger.Entry
-		err := s.decode(state.ID, row, &page)
+		err := s.table(state.ID).Decode(row, &page)
 		merge.Add(head, s.withoutForgotten(state, page))
 		return err
 	})
@@ -68,10 +67,10 @@ func (s *Service) withoutForgotten(state *room.State, page []ledger.Entry) []led
 // settled reports whether every ledger of a room was saved after its last user left.
 func (s *Service) settled(ctx context.Context, id rotunda.RoomID) bool {
 	connected := 0
-	err := s.scan(ctx, id, func(row eventlog.Row) (err error) {
+	err := s.table(id).Scan(ctx, keyPrefix, func(row eventlog.Row) (err error) {
 		var head ledger.Head
 		if path.Base(row.Key) == headName {
-			err = s.decode(id, row, &head)
+			err = s.table(id).Decode(row, &head)
 		}
 		connected += head.Connected
 		return err
@@ -86,61 +85,30 @@ func (s *Service) Prune(ctx context.Context, state *room.State) error {
 	if _, latest := s.cfg.Forgotten(""); !state.Setup.Attendance || !all && !latest.After(state.StartedAt) {
 		return nil
 	}
-	var obsolete []string
-	err := s.scan(ctx, state.ID, func(row eventlog.Row) error {
-		switch {
-		case all:
-			obsolete = append(obsolete, row.Key)
-		case path.Base(row.Key) != headName:
-			return s.prunePage(ctx, state, row)
+	if all {
+		return s.table(state.ID).DeleteAll(ctx, keyPrefix)
+	}
+	return s.table(state.ID).Scan(ctx, keyPrefix, func(row eventlog.Row) error {
+		if path.Base(row.Key) == headName {
+			return nil
 		}
-		return nil
+		return s.prunePage(ctx, state, row)
 	})
-	if err != nil {
-		return err
-	}
-	for keys := range slices.Chunk(obsolete, eventlog.RowsMax) {
-		if err := s.update(ctx, state.ID, eventlog.Update{Delete: keys}); err != nil {
-			return fmt.Errorf("delete attendance: %w", err)
-		}
-	}
-	return nil
 }
 
 // prunePage rewrites a page without the users who have deleted their profile.
 func (s *Service) prunePage(ctx context.Context, state *room.State, row eventlog.Row) error {
 	var page []ledger.Entry
-	if err := s.decode(state.ID, row, &page); err != nil {
+	if err := s.table(state.ID).Decode(row, &page); err != nil {
 		return err
 	}
 	kept := s.withoutForgotten(state, page)
 	if len(kept) == len(page) {
 		return nil
 	}
-	pruned, err := s.encode(state.ID, row.Key, kept)
+	pruned, err := s.table(state.ID).Encode(row.Key, kept)
 	if err != nil {
 		return err
 	}
-	return s.update(ctx, state.ID, eventlog.Update{If: []eventlog.Row{row}, Put: []eventlog.Row{pruned}})
-}
-
-// scan calls visit with each attendance row of a room, in the order of their keys.
-func (s *Service) scan(ctx context.Context, id rotunda.RoomID, visit func(eventlog.Row) error) error {
-	for after := ""; ; {
-		read, cancel := context.WithTimeout(ctx, tableTimeout)
-		rows, err := s.cfg.Table(id).Scan(read, keyPrefix, after, batchRows)
-		cancel()
-		if err != nil {
-			return fmt.Errorf("read attendance: %w: %w", control.ErrUnavailable, err)
-		}
-		for _, row := range rows {
-			if err := visit(row); err != nil {
-				return err
-			}
-			after = row.Key
-		}
-		if len(rows) < batchRows {
-			return nil
-		}
-	}
+	return s.table(state.ID).Update(ctx, eventlog.Update{If: []eventlog.Row{row}, Put: []eventlog.Row{pruned}})
 }

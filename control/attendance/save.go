@@ -3,7 +3,6 @@ package attendance
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"rotunda/control/attendance/ledger"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
+	"rotunda/control/roomtable"
 )
 
 // Parts of a row's key. A ledger's head sorts before its pages.
@@ -111,8 +111,8 @@ func (s *Service) save(ctx context.Context, b *book) error {
 	if err != nil {
 		return err
 	}
-	for batch := range slices.Chunk(rows, batchRows) {
-		if err := s.update(ctx, b.room, eventlog.Update{Put: batch}); err != nil {
+	for batch := range slices.Chunk(rows, roomtable.BatchRows) {
+		if err := s.table(b.room).Update(ctx, eventlog.Update{Put: batch}); err != nil {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			b.ledger.Lost()
@@ -125,14 +125,12 @@ func (s *Service) save(ctx context.Context, b *book) error {
 
 // lost reports whether the table lacks the last head that was written, as it does after a restore from a backup.
 func (s *Service) lost(ctx context.Context, b *book) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, tableTimeout)
-	defer cancel()
-	rows, err := s.cfg.Table(b.room).Get(ctx, b.prefix+headName)
+	row, err := s.table(b.room).Get(ctx, b.prefix+headName)
 	if err != nil {
 		return false, err
 	}
 	var head ledger.Head
-	return rows[0].Version == 0 || s.decode(b.room, rows[0], &head) != nil || head != b.stored, nil
+	return row.Version == 0 || s.table(b.room).Decode(row, &head) != nil || head != b.stored, nil
 }
 
 // takeChanges returns the rows to write for b, with the head last, and marks their pages as saved.
@@ -144,41 +142,16 @@ func (s *Service) takeChanges(b *book, all bool) (rows []eventlog.Row, head ledg
 	}
 	head, pages := b.ledger.Head(), b.ledger.Dirty()
 	for _, n := range pages {
-		row, err := s.encode(b.room, fmt.Sprintf("%spage%03d", b.prefix, n), b.ledger.Page(n))
+		row, err := s.table(b.room).Encode(fmt.Sprintf("%spage%03d", b.prefix, n), b.ledger.Page(n))
 		if err != nil {
 			return nil, head, err
 		}
 		rows = append(rows, row)
 	}
-	row, err := s.encode(b.room, b.prefix+headName, head)
+	row, err := s.table(b.room).Encode(b.prefix+headName, head)
 	if err != nil {
 		return nil, head, err
 	}
 	b.ledger.Saved(pages)
 	return append(rows, row), head, nil
-}
-
-func (s *Service) update(ctx context.Context, id rotunda.RoomID, u eventlog.Update) error {
-	ctx, cancel := context.WithTimeout(ctx, tableTimeout)
-	defer cancel()
-	return s.cfg.Table(id).Update(ctx, u)
-}
-
-func (s *Service) encode(id rotunda.RoomID, key string, v any) (eventlog.Row, error) {
-	value, err := json.Marshal(v)
-	if err == nil {
-		value, err = s.cfg.Rooms.SealRow(id, value)
-	}
-	return eventlog.Row{Key: key, Value: value}, err
-}
-
-func (s *Service) decode(id rotunda.RoomID, row eventlog.Row, v any) error {
-	value, err := s.cfg.Rooms.OpenRow(id, row.Value)
-	if err == nil {
-		err = json.Unmarshal(value, v)
-	}
-	if err != nil {
-		return fmt.Errorf("room %s: row %s: %w", id, row.Key, err)
-	}
-	return nil
 }

@@ -1,0 +1,109 @@
+package transcript
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"rotunda"
+)
+
+const (
+	// A line that lasts less than cueMin has no meaningful duration, and is shown for cueDefault.
+	cueMin     = 200 * time.Millisecond
+	cueDefault = 2 * time.Second
+)
+
+// Timeline relates wall-clock times to a recording's file.
+type Timeline struct {
+	Position     func(time.Time) time.Duration // must not decrease with time
+	Length       time.Duration
+	Begins, Ends time.Time // the trim points; zero: not trimmed
+}
+
+// Cue is a line with its position in the file.
+type Cue struct {
+	Line
+	Name        string // of the speaker; may be empty
+	From, Until time.Duration
+}
+
+// Cues places sorted lines on the timeline. It omits a line if most of it was trimmed. Every cue lies within the file and
+// has a positive duration.
+func (t Timeline) Cues(lines []Line, name func(rotunda.UserID) string) []Cue {
+	var cues []Cue
+	length := max(t.Length, cueMin).Truncate(time.Millisecond)
+	for _, l := range lines {
+		middle := time.UnixMilli(l.Start + (l.End-l.Start)/2)
+		if middle.Before(t.Begins) || !t.Ends.IsZero() && middle.After(t.Ends) {
+			continue
+		}
+		from := min(t.Position(time.UnixMilli(l.Start)), length-cueMin).Truncate(time.Millisecond)
+		until := t.Position(time.UnixMilli(l.End)).Truncate(time.Millisecond)
+		if until-from < cueMin {
+			until = from + cueDefault
+		}
+		cues = append(cues, Cue{Line: l, Name: name(l.Speaker), From: from, Until: min(until, length)})
+	}
+	return cues
+}
+
+var (
+	// vttEscaper also prevents "-->" and blank lines, which would end a cue.
+	vttEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "\n", " ", "\r", " ")
+	oneLine    = strings.NewReplacer("\n", " ", "\r", " ")
+)
+
+// EscapeVTT escapes plain text for a WebVTT cue.
+func EscapeVTT(text string) string { return vttEscaper.Replace(text) }
+
+func timestamp(d time.Duration) string {
+	s := int(d.Seconds())
+	return fmt.Sprintf("%02d:%02d:%02d", s/3600, s/60%60, s%60)
+}
+
+// machineNote labels a file that has lines from speech recognition.
+const machineNote = "This transcript was generated automatically and may contain errors."
+
+// Machine reports whether any cue was produced by a machine and has not been corrected.
+func Machine(cues []Cue) bool {
+	for _, c := range cues {
+		if c.Machine && !c.Edited {
+			return true
+		}
+	}
+	return false
+}
+
+// WebVTT returns a WebVTT file (https://www.w3.org/TR/webvtt1/) in which voice spans name the speakers.
+func WebVTT(cues []Cue) []byte {
+	b := []byte("WEBVTT\n\n")
+	if Machine(cues) {
+		b = append(b, "NOTE "+machineNote+"\n\n"...)
+	}
+	for _, c := range cues {
+		text := EscapeVTT(c.Text)
+		if name := strings.TrimSpace(c.Name); name != "" {
+			text = "<v " + EscapeVTT(name) + ">" + text + "</v>"
+		}
+		b = fmt.Appendf(b, "%s.%03d --> %s.%03d\n%s\n\n", timestamp(c.From), c.From.Milliseconds()%1000, timestamp(c.Until), c.Until.Milliseconds()%1000, text)
+	}
+	return b
+}
+
+// Text returns plain text with one line for each cue, such as "[00:01:02] Ada: Good evening."
+func Text(cues []Cue) []byte {
+	var b []byte
+	if Machine(cues) {
+		b = append(b, machineNote+"\n\n"...)
+	}
+	for _, c := range cues {
+		name := ""
+		if c.Speaker != "" {
+			name = cmp.Or(c.Name, string(c.Speaker)) + ": "
+		}
+		b = fmt.Appendf(b, "[%s] %s\n", timestamp(c.From), oneLine.Replace(name+c.Text))
+	}
+	return b
+}

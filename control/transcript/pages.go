@@ -1,0 +1,214 @@
+package transcript
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+	"rotunda/control/room"
+	"rotunda/control/roomtable"
+)
+
+const (
+	keyPrefix  = "transcript/"
+	headKey    = keyPrefix + "head"
+	pagePrefix = keyPrefix + "page"
+	// pageSize is the size at which a page is full. Appending rewrites the last page, so pages are small.
+	pageSize = 16 << 10
+	// attemptsMax is how often an update is attempted while other writers change the head.
+	attemptsMax = 5
+)
+
+// head describes the pages. The package comment gives the meaning of its fields.
+type head struct {
+	Page      int            `json:"page"`
+	Bytes     int            `json:"bytes"`
+	Languages map[string]int `json:"languages"`
+	Truncated bool           `json:"truncated,omitempty"`
+
+	version int64 // of its row; 0 if there is no transcript
+}
+
+func pageKey(n int) string { return fmt.Sprintf("%s%05d", pagePrefix, n) }
+
+func (l Line) size() int {
+	b, _ := json.Marshal(l) // a Line always has an encoding
+	return len(b) + 1
+}
+
+// batchLen returns how many of the lines fill a page.
+func batchLen(lines []Line) (n int) {
+	for size := 0; n < len(lines) && size < pageSize; n++ {
+		size += lines[n].size()
+	}
+	return n
+}
+
+func readHead(ctx context.Context, t roomtable.Table) (head, error) {
+	row, err := t.Get(ctx, headKey)
+	h := head{Languages: map[string]int{}, version: row.Version}
+	if err == nil && row.Version != 0 {
+		err = t.Decode(row, &h)
+	}
+	return h, err
+}
+
+// readPage returns the lines of a page and the size of its row. A missing page is empty.
+func readPage(ctx context.Context, t roomtable.Table, key string) (lines []Line, size int, err error) {
+	row, err := t.Get(ctx, key)
+	if err == nil && row.Version != 0 {
+		err = t.Decode(row, &lines)
+	}
+	return lines, len(row.Value), err
+}
+
+// scanPages calls visit with each page.
+func scanPages(ctx context.Context, t roomtable.Table, visit func(key string, lines []Line) error) error {
+	return t.Scan(ctx, pagePrefix, func(row eventlog.Row) error {
+		var lines []Line
+		if err := t.Decode(row, &lines); err != nil {
+			return err
+		}
+		return visit(row.Key, lines)
+	})
+}
+
+// commit replaces the lines before of a page with after, provided that the head has not changed since h was read.
+func commit(ctx context.Context, t roomtable.Table, h head, key string, before, after []Line) error {
+	for _, l := range before {
+		h.Languages[l.Language]--
+	}
+	for _, l := range after {
+		h.Languages[l.Language]++
+	}
+	maps.DeleteFunc(h.Languages, func(_ string, n int) bool { return n <= 0 })
+	headRow, err1 := t.Encode(headKey, h)
+	pageRow, err2 := t.Encode(key, after)
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	u := eventlog.Update{If: []eventlog.Row{{Key: headKey, Version: h.version}}, Put: []eventlog.Row{headRow, pageRow}}
+	if len(after) == 0 {
+		u.Put, u.Delete = u.Put[:1], []string{key}
+	}
+	return t.Update(ctx, u)
+}
+
+// withHead calls update with the current head, and again if another writer was faster.
+func withHead(ctx context.Context, t roomtable.Table, update func(head) error) error {
+	for attempt := 1; ; attempt++ {
+		h, err := readHead(ctx, t)
+		if err == nil {
+			err = update(h)
+		}
+		if !errors.Is(err, eventlog.ErrConflict) || attempt == attemptsMax {
+			return err
+		}
+	}
+}
+
+// appendLines appends lines to the last page, or to a new one if that is full. It drops the lines that exceed SizeMax.
+func (s *Service) appendLines(ctx context.Context, id rotunda.RoomID, lines []Line) error {
+	if len(lines) == 0 {
+		return nil
+	}
+	t := s.table(id)
+	return withHead(ctx, t, func(h head) error {
+		if h.Truncated {
+			return nil
+		}
+		before, size, err := readPage(ctx, t, pageKey(h.Page))
+		if err != nil {
+			return err
+		}
+		if size >= pageSize {
+			h.Page, before = h.Page+1, nil
+		}
+		after := slices.Clone(before)
+		for _, l := range lines {
+			if h.Truncated = h.Bytes+l.size() > SizeMax; h.Truncated {
+				s.cfg.Logger.Warn("a transcript has reached its size limit", "room", id, "bytes", SizeMax)
+				break
+			}
+			h.Bytes += l.size()
+			after = append(after, l)
+		}
+		return commit(ctx, t, h, pageKey(h.Page), before, after)
+	})
+}
+
+// rewrite replaces each line for which match returns true with the result of change, or deletes it if change is nil. It
+// reports whether any line matched.
+func rewrite(ctx context.Context, t roomtable.Table, match func(Line) bool, change func(Line) Line) (found bool, err error) {
+	err = scanPages(ctx, t, func(key string, lines []Line) error {
+		if !slices.ContainsFunc(lines, match) {
+			return nil
+		}
+		found = true
+		return withHead(ctx, t, func(h head) error {
+			before, _, err := readPage(ctx, t, key) // again, because the page must not be older than the head
+			if err != nil || len(before) == 0 {
+				return err
+			}
+			var after []Line
+			for _, l := range before {
+				if !match(l) {
+					after = append(after, l)
+				} else if change != nil {
+					after = append(after, change(l))
+				}
+			}
+			return commit(ctx, t, h, key, before, after)
+		})
+	})
+	return found, err
+}
+
+// kept reports whether the room has a recording that is neither deleted nor expired.
+func (s *Service) kept(state *room.State) bool {
+	return !state.Recording.Since.IsZero() && (state.Phase != room.Ended || s.cfg.Now().Sub(state.EndedAt) <= s.cfg.Keep)
+}
+
+// Correct replaces the text of a line, or deletes the line if text is empty. The caller has sanitized text. The error wraps
+// ErrUnknownLine or control.ErrUnavailable, unless a row is damaged.
+func (s *Service) Correct(ctx context.Context, state *room.State, id, text string) error {
+	change := func(l Line) Line {
+		l.Text, l.Edited = text, true
+		return l
+	}
+	if text == "" {
+		change = nil
+	}
+	match := func(l Line) bool { return l.ID == id && s.kept(state) && !l.withdrawn(state, s.cfg.Forgotten) }
+	found, err := rewrite(ctx, s.table(state.ID), match, change)
+	if err == nil && !found {
+		return ErrUnknownLine
+	}
+	return err
+}
+
+// Prune deletes what a room may no longer keep: the whole transcript if the recording was deleted, erased or has expired,
+// and otherwise the lines whose consent has ended. Read omits such lines even before they are deleted.
+func (s *Service) Prune(ctx context.Context, state *room.State) error {
+	if state.Recording.Since.IsZero() && state.Recording.DeletedAt.IsZero() && state.Erased.At.IsZero() {
+		return nil
+	}
+	t := s.table(state.ID)
+	if !s.kept(state) {
+		return t.DeleteAll(ctx, keyPrefix)
+	}
+	h, err := readHead(ctx, t)
+	if err != nil || h.version == 0 {
+		return err
+	}
+	if state, err = s.cfg.Rooms.Newest(ctx, state.ID); err != nil { // an outdated state could lack a consent
+		return err
+	}
+	_, err = rewrite(ctx, t, func(l Line) bool { return l.withdrawn(state, s.cfg.Forgotten) }, nil)
+	return err
+}

@@ -1,0 +1,234 @@
+// Package transcript stores the final caption lines of recorded rooms, and enforces their speakers' consent.
+//
+// The node that orders a room's captions appends them in batches to the room's table. The rows have this format:
+//
+//	transcript/head       {"page": the last page's number, "bytes": the size of all lines ever appended,
+//	                       "languages": the number of stored lines in each language, "truncated": SizeMax was reached}
+//	transcript/pageNNNNN  []Line, as JSON, in the order of arrival
+//
+// Every update writes the head, on the condition that it is unchanged. Concurrent writers are therefore safe, and the
+// head's version identifies the content. Values are sealed by package roomtable.
+//
+// A Service is safe for concurrent use.
+package transcript
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"rotunda"
+	"rotunda/control"
+	"rotunda/control/eventlog"
+	"rotunda/control/room"
+	"rotunda/control/roomtable"
+)
+
+const (
+	// SizeMax is the maximum size of a room's stored lines in all languages, in bytes of JSON. Later lines are dropped.
+	SizeMax = 4 << 20
+	// saveEvery is how often a node saves a room's new lines. If the node dies, the lines of this period are lost.
+	saveEvery = 3 * time.Second
+	// tickEvery is how often a node checks its rooms for withdrawals and for their end.
+	tickEvery = time.Second / 2
+	// pendingMax is the maximum number of unsaved lines of a room. It is reached only while the log is unavailable.
+	pendingMax = 5000
+)
+
+// ErrUnknownLine means that the transcript has no line with the given ID.
+var ErrUnknownLine = errors.New("the transcript has no such line")
+
+// Config configures a Service. All fields up to Keep are required.
+type Config struct {
+	Rooms *control.Control
+	// Table returns a room's table.
+	Table func(rotunda.RoomID) eventlog.Table
+	// Forgotten returns when the user deleted their profile, and the time of the latest deletion by any user.
+	Forgotten func(rotunda.UserID) (at, latest time.Time)
+	// Keep is how long after the end of a room its recording is kept.
+	Keep time.Duration
+
+	Now    func() time.Time // nil: time.Now
+	Logger *slog.Logger     // nil disables logging
+}
+
+// Service stores the lines that this node receives, and reads the transcripts of all rooms.
+type Service struct {
+	cfg   Config
+	cache cache
+
+	mu      sync.Mutex // guards writers and their pending lines; never held during I/O
+	writers map[rotunda.RoomID]*writer
+}
+
+// writer is the state of a live room whose lines this node has received.
+type writer struct {
+	room    rotunda.RoomID
+	pending []Line // guarded by Service.mu
+
+	// The fields below are owned by Run.
+	consents map[rotunda.UserID]int64 // the consents that the saved lines depend on
+	stale    bool                     // saved lines may depend on a consent that has ended
+	triedAt  time.Time
+	failing  bool
+}
+
+// New returns a Service. It saves nothing until Run is called.
+func New(cfg Config) *Service {
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
+	return &Service{cfg: cfg, cache: newCache(), writers: map[rotunda.RoomID]*writer{}}
+}
+
+func (s *Service) table(id rotunda.RoomID) roomtable.Table {
+	return roomtable.Table{Room: id, Rooms: s.cfg.Rooms, Rows: s.cfg.Table(id)}
+}
+
+// Add queues a final line for storage if the room is being recorded, and if the line's speaker and all users consent.
+// users are those whose speech the line may contain. Add does not block.
+func (s *Service) Add(state *room.State, l Line, users []rotunda.UserID) {
+	l, ok := admit(state, l, users)
+	if !ok {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w := s.writers[state.ID]
+	if w == nil {
+		w = &writer{room: state.ID, consents: map[rotunda.UserID]int64{}}
+		s.writers[state.ID] = w
+	}
+	if len(w.pending) < pendingMax {
+		w.pending = append(w.pending, l)
+	}
+}
+
+// Run saves the queued lines, and deletes withdrawn lines of live rooms, until ctx ends. It then tries to save once more.
+func (s *Service) Run(ctx context.Context) error {
+	tick := time.NewTicker(tickEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+			s.cache.expire(s.cfg.Now())
+			s.syncAll(ctx, false)
+		case <-ctx.Done():
+			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+			defer cancel()
+			s.syncAll(last, true)
+			return nil
+		}
+	}
+}
+
+func (s *Service) syncAll(ctx context.Context, stopping bool) {
+	s.mu.Lock()
+	writers := slices.Collect(maps.Values(s.writers))
+	s.mu.Unlock()
+	for _, w := range writers {
+		var err error
+		switch {
+		case stopping: // the room's state is no longer available, so withdrawn lines are left to Read and Prune
+			err = s.save(ctx, w, s.pending(w), func(Line) bool { return false })
+		case w.failing && s.cfg.Now().Sub(w.triedAt) < saveEvery:
+			continue
+		default:
+			err = s.sync(ctx, w)
+		}
+		if err != nil && !w.failing && !errors.Is(ctx.Err(), context.Canceled) {
+			s.cfg.Logger.Warn("failed to save a transcript", "room", w.room, "error", err)
+		}
+		if w.failing = err != nil; w.failing {
+			w.triedAt = s.cfg.Now()
+		}
+	}
+}
+
+// sync saves the lines of w if they are due, and prunes the transcript after a withdrawal. It drops w once the room has
+// ended. Lines that cannot be saved stay in memory until the log is available again.
+func (s *Service) sync(ctx context.Context, w *writer) error {
+	state, err := s.cfg.Rooms.Get(ctx, w.room)
+	if errors.Is(err, control.ErrUnknownRoom) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.writers, w.room)
+	}
+	if err != nil {
+		return err
+	}
+	ended := state.Phase == room.Ended
+	if (Line{Consents: w.consents}).withdrawn(state, s.cfg.Forgotten) {
+		w.stale = true
+	}
+	if ended || s.cfg.Now().Sub(w.triedAt) >= saveEvery {
+		if err := s.saveConsented(ctx, w); err != nil {
+			return err
+		}
+	}
+	if w.stale || ended {
+		if err := s.Prune(ctx, state); err != nil {
+			return err
+		}
+		w.stale = false
+		maps.DeleteFunc(w.consents, func(u rotunda.UserID, at int64) bool {
+			return Line{Consents: map[rotunda.UserID]int64{u: at}}.withdrawn(state, s.cfg.Forgotten)
+		})
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if ended && len(w.pending) == 0 {
+		delete(s.writers, w.room)
+	}
+	return nil
+}
+
+func (s *Service) pending(w *writer) []Line {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return w.pending
+}
+
+// saveConsented saves the pending lines of w whose consents are still valid.
+func (s *Service) saveConsented(ctx context.Context, w *writer) error {
+	lines := s.pending(w)
+	if len(lines) == 0 {
+		return nil
+	}
+	state, err := s.cfg.Rooms.Newest(ctx, w.room) // at least as new as the states that admitted the lines
+	if err != nil {
+		return err
+	}
+	return s.save(ctx, w, lines, func(l Line) bool { return !s.kept(state) || l.withdrawn(state, s.cfg.Forgotten) })
+}
+
+// save stores lines, which are the first pending lines of w, except those for which skip returns true.
+func (s *Service) save(ctx context.Context, w *writer, lines []Line, skip func(Line) bool) error {
+	w.triedAt = s.cfg.Now()
+	for len(lines) > 0 {
+		n := batchLen(lines)
+		batch := slices.DeleteFunc(slices.Clone(lines[:n]), skip)
+		for _, l := range batch {
+			for u, at := range l.Consents {
+				if old, ok := w.consents[u]; ok && old != at {
+					w.stale = true
+				}
+				w.consents[u] = at
+			}
+		}
+		if err := s.appendLines(ctx, w.room, batch); err != nil {
+			return err
+		}
+		lines = lines[n:]
+		s.mu.Lock()
+		w.pending = w.pending[n:]
+		s.mu.Unlock()
+	}
+	return nil
+}
