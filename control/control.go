@@ -88,8 +88,8 @@ type Config struct {
 	UserGone func(u rotunda.UserID, since time.Time) bool
 	// RecordingAllowed reports whether the next occurrence of a recurring room may start with recording on.
 	RecordingAllowed bool
-	// PruneRows deletes obsolete rows from the table of an ended room. It is called when the room is erased, and in every
-	// pass that looks for expired rooms. It may be nil.
+	// PruneRows deletes obsolete rows from the table of an ended room. It is called before each final compaction, which
+	// follows every change to the room, and in every pass that looks for expired rooms. It may be nil.
 	PruneRows func(ctx context.Context, s *room.State) error
 	Disk      *atomicfile.Disk // holds Config.CheckpointFile and Outage.Dir; nil: the real file system
 }

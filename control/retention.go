@@ -120,10 +120,11 @@ func (m *maintenance) finalize(ctx context.Context, id rotunda.RoomID) error {
 	if o.state.Phase != room.Ended || o.odd || o.peer != "" { // odd means that the room has events that only a newer version can compact
 		return nil
 	}
-	if !o.state.Erased.At.IsZero() {
-		if err := m.pruneRows(ctx, o.state); err != nil {
+	if err := m.pruneRows(ctx, o.state); err != nil {
+		if !o.state.Erased.At.IsZero() || errors.Is(err, ErrUnavailable) {
 			return err
 		}
+		m.cfg.Logger.Warn("failed to prune the table of an ended room", "room", id, "error", err) // a damaged row must not prevent compaction
 	}
 	if o.state.AwaitsNext() { // the scan misses a room whose summary lacks its schedule, for example because an older node ended it
 		return m.advanceSeries(ctx, id)

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 
@@ -40,7 +41,7 @@ func (n *Node) withAttendee(q *http.Request) context.Context {
 
 // pruneRows implements control.Config.PruneRows.
 func (n *Node) pruneRows(ctx context.Context, s *room.State) error {
-	return n.attendance.Load().Prune(ctx, s)
+	return errors.Join(n.attendance.Load().Prune(ctx, s), n.transcripts.Load().Prune(ctx, s))
 }
 
 // allKeepAttendance reports whether every other node that is up supports attendance.

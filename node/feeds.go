@@ -161,6 +161,7 @@ func (f *feeds) episode(ctx context.Context, id rotunda.RoomID, user rotunda.Use
 	if e.Tags, err = f.tags(ctx, s); err != nil {
 		return e, err
 	}
+	e.Transcripts = f.node.transcriptLanguages(ctx, s)
 	file, err := f.export(ctx, s, e.Tags, api.AudioFormat(e.Extension))
 	if err != nil {
 		return e, err

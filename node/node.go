@@ -34,6 +34,7 @@ import (
 	"rotunda/control/people"
 	"rotunda/control/residency"
 	"rotunda/control/room"
+	"rotunda/control/transcript"
 	"rotunda/control/webhook"
 	"rotunda/metrics"
 	"rotunda/node/config"
@@ -82,6 +83,7 @@ type Node struct {
 	rooms          atomic.Pointer[rooms.Rooms]        // likewise
 	recordings     atomic.Pointer[recording.Store]    // likewise
 	attendance     atomic.Pointer[attendance.Service] // likewise
+	transcripts    atomic.Pointer[transcript.Service] // likewise
 	bg             *tasks.Tasks
 
 	began   time.Time
@@ -308,7 +310,7 @@ func (n *Node) serve(ctx context.Context) error {
 	n.answerNeighbours(decisions, kept.Store)
 	here := rooms.New(rooms.Config{
 		Node: n.cfg.ID, Region: n.cfg.Region, Control: decisions, Recordings: kept.Store, Mesh: n.mesh, Members: n.Members, Monitor: n.monitor, Media: n.media, SubscribeOptions: n.ways, Tasks: n.bg, Profile: store.Profile, Forgotten: store.Forgotten, Refused: store.Refused,
-		Players: func() int { return n.limits.Load().Players }, SocketLimits: n.socketLimits, BotsShown: n.botsShown, ListenerCountsKind: floodListenerCounts, HandsEvery: n.hands, IgnoreOverload: n.patient, Metrics: n.metrics, Logger: n.logger,
+		Players: func() int { return n.limits.Load().Players }, SocketLimits: n.socketLimits, BotsShown: n.botsShown, OnCaption: n.transcribe, ListenerCountsKind: floodListenerCounts, HandsEvery: n.hands, IgnoreOverload: n.patient, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.rooms.Store(here)
 	accounts, err := n.signIn()
@@ -319,7 +321,7 @@ func (n *Node) serve(ctx context.Context) error {
 	stopping, stop := context.WithCancel(ctx) // before anybody's stream ends
 	defer stop()
 	door, err := api.New(api.Config{
-		Control: decisions, People: store, Pictures: pictures, Presence: here, Replay: here, Recordings: kept, Attendance: n.openAttendance(log, decisions, store, here), Webhooks: hooks, Push: notifier, Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(),
+		Control: decisions, People: store, Pictures: pictures, Presence: here, Replay: here, Recordings: kept, Transcripts: n.openTranscripts(log, decisions, store), Attendance: n.openAttendance(log, decisions, store, here), Webhooks: hooks, Push: notifier, Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(),
 		Keyring: n.keys.Load().keyring, Signer: n.keys.Load().signer, Guests: n.cfg.Tokens.Guests, Creator: api.Creator(n.cfg.Tokens.CreateRooms),
 		Visibility: room.Visibility(n.cfg.Rooms.Visibility), PrivateRooms: func() bool { return n.logs.allSupportPrivate(n.cfg.ID, n.mesh.Members()) },
 		SignIn: accounts, PublicURL: n.cfg.HTTP.PublicURL, Stopping: stopping.Done(), Operations: operations{n, store}, Audit: actions, Metrics: n.metrics, Logger: n.logger, Address: api.Behind(n.cfg.HTTP.Proxies()),
@@ -328,7 +330,7 @@ func (n *Node) serve(ctx context.Context) error {
 		return err
 	}
 	g, gctx := errgroup.WithContext(ctx)
-	for _, run := range []func(context.Context) error{decisions.Run, kept.Run, store.Run, hooks.Run, notifier.Run, actions.Run, n.attendance.Load().Run} {
+	for _, run := range []func(context.Context) error{decisions.Run, kept.Run, store.Run, hooks.Run, notifier.Run, actions.Run, n.attendance.Load().Run, n.transcripts.Load().Run} {
 		g.Go(func() error { return run(gctx) })
 	}
 	g.Go(func() error { return n.publishRegion(gctx, ring) })

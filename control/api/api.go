@@ -37,6 +37,7 @@ import (
 	"rotunda/control/people"
 	"rotunda/control/push"
 	"rotunda/control/room"
+	"rotunda/control/transcript"
 	"rotunda/control/webhook"
 	"rotunda/metrics"
 )
@@ -74,10 +75,11 @@ type Config struct {
 
 	Replay Replay // nil: nothing can be heard again
 	// Recordings; nil: no room is recorded.
-	Recordings Recordings
-	Attendance *attendance.Service // nil: no room keeps attendance
-	Webhooks   *webhook.Hooks      // nil: no endpoints are told what happens
-	Push       *push.Notifier      // nil: following and notifications are unavailable
+	Recordings  Recordings
+	Attendance  *attendance.Service // nil: no room keeps attendance
+	Transcripts *transcript.Service // nil: no recording has a transcript
+	Webhooks    *webhook.Hooks      // nil: no endpoints are told what happens
+	Push        *push.Notifier      // nil: following and notifications are unavailable
 
 	Operations Operations // nil: the operator routes for the mesh and its rooms are unavailable
 	Audit      *audit.Log // nil: operators' actions go only to Logger

@@ -72,7 +72,7 @@ func (a *API) registerDownloads() {
 		})
 	register(a, operation{
 		id: "createDownloadToken", method: http.MethodPost, path: root + "/download-token", tag: "Recording", summary: "Get a download token",
-		about: "For links and players, which cannot send headers. As `?token=` it grants access to the audio files of this recording for an hour, and to nothing else. " +
+		about: "For links and players, which cannot send headers. As `?token=` it grants access to the audio and transcript files of this recording for an hour, and to nothing else. " +
 			"An operator's download token expires no later than the operator's own token. If the node has no signing key, only that node accepts it.",
 		user: true, status: http.StatusCreated, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 	}, a.createDownloadToken)
@@ -166,7 +166,7 @@ func (a *API) checkDownload(raw string) (token.Claims, error) {
 	return c, a.cfg.People.Refused(c)
 }
 
-// authenticateDownload is Authenticate for the audio files of a recording. It also accepts download tokens.
+// authenticateDownload is Authenticate for the audio and transcript files of a recording. It also accepts download tokens.
 func (a *API) authenticateDownload(r *http.Request) (token.Claims, error) {
 	if raw, err := bearerToken(r); err == nil {
 		if c, err := a.checkDownload(raw); !errors.Is(err, token.ErrInvalid) {

@@ -17,6 +17,7 @@ import (
 	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
+	"rotunda/control/transcript"
 )
 
 // Recordings gives access to the recordings of rooms. Its methods may be called concurrently.
@@ -104,6 +105,7 @@ func (a *API) registerRecording() {
 	}, func(in *roomCall) (string, room.Command) { return in.Room, room.DeleteRecording{} })
 	a.registerConsent()
 	a.registerDownloads()
+	a.registerTranscript()
 	register(a, operation{
 		id: "getRecordingIndex", method: http.MethodGet, path: root, tag: tag, summary: "Get a recording's index",
 		about: "Returns the recording's chapters, speaker turns, duration and expiry time. Available to everyone who can play the recording.", known: true, linked: true,
@@ -366,8 +368,6 @@ func (a *API) recordingTrack(ctx context.Context, in *recordingCall) (*huma.Stre
 	}}, nil
 }
 
-var cueText = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "\n", " ", "\r", " ")
-
 func track(turns []recordingTurn) string {
 	var b strings.Builder
 	b.WriteString("WEBVTT\n")
@@ -376,7 +376,7 @@ func track(turns []recordingTurn) string {
 		return fmt.Sprintf("%02d:%02d:%02d.%03d", ms/3_600_000, ms/60_000%60, ms/1000%60, ms%1000)
 	}
 	for _, t := range turns {
-		fmt.Fprintf(&b, "\n%s --> %s\n%s\n", at(t.From), at(t.Until), cueText.Replace(cmp.Or(t.Name, string(t.User))))
+		fmt.Fprintf(&b, "\n%s --> %s\n%s\n", at(t.From), at(t.Until), transcript.EscapeVTT(cmp.Or(t.Name, string(t.User))))
 	}
 	return b.String()
 }

@@ -21,6 +21,7 @@ import (
 	"rotunda/control/push/webpush"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
+	"rotunda/control/transcript"
 	"rotunda/control/webhook"
 )
 
@@ -170,6 +171,8 @@ var rules = []rule{
 	{err: control.ErrUnknownRoom, status: 404, slug: "unknown-room", title: "There is no such room"},
 	{err: people.ErrUnknown, status: 404, slug: "unknown", title: "Resource not found", tell: true},
 	{err: webhook.ErrUnknownEndpoint, status: 404, slug: "unknown", title: "Resource not found", tell: true},
+	{err: transcript.ErrUnknownLine, status: 404, slug: "unknown", title: "Resource not found", tell: true},
+	{err: transcript.ErrUnknownLanguage, status: 404, slug: "unknown", title: "Resource not found", tell: true},
 	{err: ErrUnknownNode, status: 404, slug: "unknown", title: "Resource not found", tell: true},
 	{err: ErrNodeState, status: 409, slug: "node-state", title: "The node's state does not allow this action", tell: true},
 	{err: errNoOperations, status: 503, slug: "operations-off", title: "This node does not provide mesh operations"},

@@ -30,6 +30,9 @@ type forgottenFunc = func(rotunda.UserID) (at, latest time.Time)
 // admit returns l with the consents of its speaker and of users. ok is false if the room is not being recorded, or if the
 // line began before the recording or before one of these users consented.
 func admit(s *room.State, l Line, users []rotunda.UserID) (_ Line, ok bool) {
+	if l.Text == "" { // a removal needs no consent
+		return Line{ID: l.ID}, !s.Recording.Since.IsZero()
+	}
 	if s.Phase != room.Live || !s.Recording.On || l.Start < s.Recording.Since.UnixMilli() {
 		return l, false
 	}

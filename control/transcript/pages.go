@@ -86,7 +86,7 @@ func commit(ctx context.Context, t roomtable.Table, h head, key string, before, 
 	for _, l := range after {
 		h.Languages[l.Language]++
 	}
-	maps.DeleteFunc(h.Languages, func(_ string, n int) bool { return n <= 0 })
+	maps.DeleteFunc(h.Languages, func(tag string, n int) bool { return n <= 0 || tag == "" }) // removals have no language
 	headRow, err1 := t.Encode(headKey, h)
 	pageRow, err2 := t.Encode(key, after)
 	if err := errors.Join(err1, err2); err != nil {
@@ -184,7 +184,9 @@ func (s *Service) Correct(ctx context.Context, state *room.State, id, text strin
 	if text == "" {
 		change = nil
 	}
-	match := func(l Line) bool { return l.ID == id && s.kept(state) && !l.withdrawn(state, s.cfg.Forgotten) }
+	match := func(l Line) bool {
+		return l.ID == id && l.Text != "" && s.kept(state) && !l.withdrawn(state, s.cfg.Forgotten)
+	}
 	found, err := rewrite(ctx, s.table(state.ID), match, change)
 	if err == nil && !found {
 		return ErrUnknownLine

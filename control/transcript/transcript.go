@@ -40,8 +40,12 @@ const (
 	pendingMax = 5000
 )
 
-// ErrUnknownLine means that the transcript has no line with the given ID.
-var ErrUnknownLine = errors.New("the transcript has no such line")
+var (
+	// ErrUnknownLine means that the transcript has no line with the given ID.
+	ErrUnknownLine = errors.New("the transcript has no such line")
+	// ErrUnknownLanguage means that the transcript has no lines in the requested language.
+	ErrUnknownLanguage = errors.New("the transcript has no such language")
+)
 
 // Config configures a Service. All fields up to Keep are required.
 type Config struct {
@@ -92,7 +96,8 @@ func (s *Service) table(id rotunda.RoomID) roomtable.Table {
 }
 
 // Add queues a final line for storage if the room is being recorded, and if the line's speaker and all users consent.
-// users are those whose speech the line may contain. Add does not block.
+// users are those whose speech the line may contain. A line without text removes the line with its ID.
+// Add does not block.
 func (s *Service) Add(state *room.State, l Line, users []rotunda.UserID) {
 	l, ok := admit(state, l, users)
 	if !ok {

@@ -27,10 +27,11 @@ type Show struct {
 type Episode struct {
 	Tags
 	Room        rotunda.RoomID
-	Description string // plain text; empty: the title is used
-	Extension   string // file name extension, including the dot
-	Type        string // the file's media type
-	Size        int64  // bytes
+	Description string   // plain text; empty: the title is used
+	Extension   string   // file name extension, including the dot
+	Type        string   // the file's media type
+	Size        int64    // bytes
+	Transcripts []string // the languages of the transcript, as BCP 47 tags
 }
 
 // Chapter is a titled position in a recording.
@@ -49,6 +50,7 @@ func Write(w io.Writer, base string, s Show) error {
 	cover := itunesImage{Href: base + "/cover.png"}
 	out := rss{
 		Version: "2.0", ITunes: "http://www.itunes.com/dtds/podcast-1.0.dtd", Atom: "http://www.w3.org/2005/Atom", Podlove: "http://podlove.org/simple-chapters",
+		Podcast: "https://podcastindex.org/namespace/1.0",
 		Channel: channel{
 			Self: selfLink{Href: self, Rel: "self", Type: "application/rss+xml"}, Title: name, Link: base + "/", Description: description, Language: s.Language,
 			Author: name, Image: cover, Explicit: "false", Category: category{"Society & Culture"}, Picture: image{cover.Href, name, base + "/"},
@@ -69,6 +71,10 @@ func Write(w io.Writer, base string, s Show) error {
 			for _, c := range e.Chapters {
 				i.Chapters.All = append(i.Chapters.All, chapter{formatTime(c.From), c.Title})
 			}
+		}
+		for _, language := range e.Transcripts {
+			file := base + "/v1/rooms/" + string(e.Room) + "/recording/transcript.vtt?lang=" + url.QueryEscape(language)
+			i.Transcripts = append(i.Transcripts, transcript{URL: file, Type: "text/vtt", Language: language, Rel: "captions"})
 		}
 		out.Channel.Items = append(out.Channel.Items, i)
 	}
@@ -97,6 +103,7 @@ type (
 		ITunes  string   `xml:"xmlns:itunes,attr"`
 		Atom    string   `xml:"xmlns:atom,attr"`
 		Podlove string   `xml:"xmlns:psc,attr"`
+		Podcast string   `xml:"xmlns:podcast,attr"`
 		Channel channel  `xml:"channel"`
 	}
 	channel struct {
@@ -137,6 +144,14 @@ type (
 		Sound       enclosure `xml:"enclosure"`
 		Duration    int       `xml:"itunes:duration"`
 		Chapters    *chapters `xml:"psc:chapters"`
+
+		Transcripts []transcript `xml:"podcast:transcript"`
+	}
+	transcript struct {
+		URL      string `xml:"url,attr"`
+		Type     string `xml:"type,attr"`
+		Language string `xml:"language,attr"`
+		Rel      string `xml:"rel,attr"`
 	}
 	guid struct {
 		Link string `xml:"isPermaLink,attr"`
