@@ -815,4 +815,23 @@ export default {
     spoken: "Spoken language",
     unspecified: "Not specified",
   },
+
+  transcript: {
+    title: "Transcript",
+    search: "Search the transcript",
+    language: "Transcript language",
+    machine: "Generated automatically. It may contain errors.",
+    follow: "Go to the current line",
+    text: "Download text",
+    vtt: "Download WebVTT",
+    edit: "Edit the line at {position}",
+    editTitle: "Edit line",
+    editLead: "The audio does not change. Deleting a line cannot be undone.",
+    line: "Text of the line",
+    save: "Save line",
+    remove: "Delete line",
+    edited: "edited",
+    truncated: "The transcript ends early because it reached its size limit.",
+    failed: "The transcript could not be loaded.",
+  },
 } as const;
