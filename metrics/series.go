@@ -50,7 +50,8 @@ var (
 type Set struct {
 	registry *prometheus.Registry
 	Usage
-	Push Push
+	Push       Push
+	Recognizer Recognizer
 
 	members *byRegion[*GaugeVec]
 	linkRTT *byRegion[*Gauge]
@@ -183,7 +184,7 @@ func New(version, revision string) *Set {
 		GossipDropped:         f.counters("rotunda_gossip_dropped_total", "Gossip messages that were rejected, by reason.", "reason", gossipDrops),
 	}
 	s.Health = newHealth(f)
-	s.Usage, s.Push = newUsage(f), newPush(f)
+	s.Usage, s.Push, s.Recognizer = newUsage(f), newPush(f), newRecognizer(f)
 	s.ofUplinks(f)
 	s.ofEgress(f)
 	s.ofPlacement(f)

@@ -28,6 +28,7 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 	fail("geoip.file", err)
 	_, err = openBucket(cfg.Recording)
 	fail("recording.store_secret_file", err)
+	problems = append(problems, checkRecognizer(cfg.Captions)...)
 	_, targetProblems := openTargets(cfg.Webhooks)
 	_, brandingProblems := cfg.Branding.Open()
 	problems = slices.Concat(problems, targetProblems, brandingProblems)

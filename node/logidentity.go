@@ -55,6 +55,8 @@ type logAnnouncement struct {
 	// UniqueWebhookIDs means that the node understands queue.Shard.UniqueFrom.
 	UniqueWebhookIDs bool `json:"uniqueWebhookIds,omitempty"`
 
+	Recognizer recognizerScope `json:"recognizer,omitempty"`
+
 	Metrics string `json:"metrics,omitempty"` // IP address and port of the node's metrics listener (targets.go)
 }
 
@@ -300,7 +302,7 @@ func (n *Node) watchLogIdentity(ctx context.Context) error {
 func (n *Node) ownLog(previous logAnnouncement, due bool, now time.Time) logAnnouncement {
 	log, control, begins := n.log.Load(), n.control.Load(), n.begins.Load()
 	w := logAnnouncement{Private: true, Attendance: true, Bots: true, UniqueWebhookIDs: true, IsControl: begins != nil, At: now.UnixMilli(), Started: previous.Started}
-	w.Metrics = n.metricsAddress().String()
+	w.Metrics, w.Recognizer = n.metricsAddress().String(), n.recognizerScope()
 	if log != nil && control != nil && log.ID() != "" {
 		w.Log, w.Section = log.ID(), n.cfg.LogSection()
 	} else if w.IsControl {

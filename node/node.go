@@ -101,6 +101,7 @@ type Node struct {
 	cleared chan struct{}                    // closed when such a node is unlikely; never after unique
 
 	autoscaling autoscaling
+	recognizer  *rooms.Recognizer // nil: none is configured
 }
 
 // keys is what tokens are signed and checked with.
@@ -156,7 +157,7 @@ func New(cfg config.Config, build Build, logger *slog.Logger) (*Node, error) {
 	if err := n.openSockets(id); err != nil {
 		return nil, errors.Join(err, n.closeSockets())
 	}
-	if err := errors.Join(n.takeLimits(cfg.Limits), n.applyTargets(cfg.Webhooks)); err != nil {
+	if err := errors.Join(n.takeLimits(cfg.Limits), n.applyTargets(cfg.Webhooks), n.openRecognizer()); err != nil {
 		return nil, errors.Join(err, n.closeSockets())
 	}
 	n.monitor = cascade.NewMonitor(n.mesh, n.logAvailable)
@@ -310,7 +311,7 @@ func (n *Node) serve(ctx context.Context) error {
 	n.answerNeighbours(decisions, kept.Store)
 	here := rooms.New(rooms.Config{
 		Node: n.cfg.ID, Region: n.cfg.Region, Control: decisions, Recordings: kept.Store, Mesh: n.mesh, Members: n.Members, Monitor: n.monitor, Media: n.media, SubscribeOptions: n.ways, Tasks: n.bg, Profile: store.Profile, Forgotten: store.Forgotten, Refused: store.Refused,
-		Players: func() int { return n.limits.Load().Players }, SocketLimits: n.socketLimits, BotsShown: n.botsShown, OnCaption: n.transcribe, ListenerCountsKind: floodListenerCounts, HandsEvery: n.hands, IgnoreOverload: n.patient, Metrics: n.metrics, Logger: n.logger,
+		Players: func() int { return n.limits.Load().Players }, SocketLimits: n.socketLimits, BotsShown: n.botsShown, Recognizer: n.recognizer, OnCaption: n.transcribe, ListenerCountsKind: floodListenerCounts, HandsEvery: n.hands, IgnoreOverload: n.patient, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.rooms.Store(here)
 	accounts, err := n.signIn()

@@ -115,7 +115,7 @@ func (c *child) ready(ctx context.Context, admin string, members int) error {
 func childEnvironment(environ []string, colour bool) []string {
 	var kept []string
 	for _, v := range environ {
-		if !strings.HasPrefix(v, "ROTUNDA_") || strings.HasPrefix(v, "ROTUNDA_PUSH_") { // the push settings are the same on all nodes
+		if !strings.HasPrefix(v, "ROTUNDA_") || strings.HasPrefix(v, "ROTUNDA_PUSH_") || strings.HasPrefix(v, "ROTUNDA_CAPTIONS_") { // these settings are the same on all nodes
 			kept = append(kept, v)
 		}
 	}

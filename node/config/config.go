@@ -53,6 +53,7 @@ type Config struct {
 	Branding  Branding  `yaml:"branding"`
 	Autoscale Autoscale `yaml:"autoscale"`
 	Push      Push      `yaml:"push"`
+	Captions  Captions  `yaml:"captions"`
 
 	// Webhooks (webhooks) are the endpoints that receive room events in the Standard Webhooks format. Each has a url and
 	// secret_files, with one secret per file. Messages carry one signature per secret, so that you can rotate secrets.

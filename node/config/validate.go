@@ -57,6 +57,7 @@ func (c Config) check() Problems {
 	c.checkAutoscale(k)
 	c.checkWebhooks(k)
 	c.checkPush(k)
+	c.Captions.check(k)
 	c.Branding.parse(k)
 	for _, region := range slices.Sorted(maps.Keys(c.WAN)) {
 		key := "wan." + string(region)

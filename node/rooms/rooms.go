@@ -80,6 +80,7 @@ type Config struct {
 	// OnCaption is called at a room's home with each final caption line, in order. It must not block. It may be nil.
 	OnCaption func(FinalCaption)
 
+	Recognizer *Recognizer             // nil: this node produces no machine captions
 	Recordings *recording.Store        // nil: no room is recorded here
 	Members    func() []rotunda.Member // returns the nodes, including missing ones; nil: traces name no failed nodes
 
@@ -147,6 +148,7 @@ func (rs *Rooms) newServer(id rotunda.RoomID) *server {
 	r.life, r.end = context.WithCancel(context.Background())
 	r.timer = rs.clocks.newTimer(r.housekeep)
 	r.present = newRoomPresence(r)
+	r.recognition.rooms = rs
 	r.audience.enforced, r.audience.onNewer, r.audience.rewind.budget = r.enforced, r.epochChanged, &rs.rings
 	r.audience.taps.tasks, r.audience.taps.metrics = rs.cfg.Tasks, rs.cfg.Metrics
 	r.retain = func() func() { held := rs.hold(id); return func() { rs.release(held) } }

@@ -56,6 +56,7 @@ type server struct {
 	hadMic          map[rotunda.UserID]struct{} // users who have had a microphone session since this server started
 	silenced        []rotunda.UserID            // the users in hadMic whose frames this node drops
 	hadBackstage    bool                        // stage may hold subscriptions to backstage streams
+	recognition     recognition                 // the task that produces machine captions
 	wait            silence                     // how long the listeners have waited for the program
 
 	retain func() (release func()) // increments this server's reference count
@@ -206,6 +207,7 @@ func (r *server) reconcile() {
 	r.subscribeProgram(d.Listen)
 	r.stage.set(d.Stage)
 	r.mix(d)
+	r.updateRecognizer()
 	if view.Live {
 		r.present.setHome(view.Home)
 	} else {

@@ -1,0 +1,201 @@
+package rooms
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"rotunda"
+	"rotunda/control/caption"
+	"rotunda/control/room"
+	"rotunda/node/media/audiosocket"
+	"rotunda/node/recognize"
+)
+
+const (
+	tapRetry           = time.Second      // delay before a room's tap is opened again
+	postTimeout        = 10 * time.Second // how long a recognized line may take to be accepted
+	postRetry          = 500 * time.Millisecond
+	recognizerLogEvery = 10 * time.Second // least time between a room's warnings of one kind
+)
+
+// Recognizer is this node's speech recognizer. The node runs it for each live room whose home it is and whose log has
+// the recognizer switched on, so recognition follows takeovers and drains without coordination of its own.
+type Recognizer struct {
+	engine     recognize.Recognizer
+	language   string
+	restricted bool
+	slots      chan struct{} // holds one value for each room that is being transcribed; never closed
+}
+
+// RecognizerConfig describes a Recognizer.
+type RecognizerConfig struct {
+	Engine     recognize.Recognizer
+	Language   string // overrides each room's language; may be empty
+	Restricted bool   // Engine may receive the audio of rooms that are restricted to regions
+	RoomsMax   int    // rooms that are transcribed at once; the others wait
+}
+
+// NewRecognizer returns a Recognizer for [Config.Recognizer].
+func NewRecognizer(c RecognizerConfig) *Recognizer {
+	return &Recognizer{engine: c.Engine, language: c.Language, restricted: c.Restricted, slots: make(chan struct{}, c.RoomsMax)}
+}
+
+// recognition is the state of the recognizer in one room. It is guarded by server.mu.
+type recognition struct {
+	rooms    *Rooms
+	language string             // of the running task; empty if there is none
+	stop     context.CancelFunc // ends that task
+}
+
+// updateRecognizer starts, restarts or stops the room's recognition task. The caller holds r.mu.
+func (r *server) updateRecognizer() {
+	s, current, language := r.state, &r.recognition, ""
+	if s.Captions.Recognizer && s.Phase == room.Live && s.Home == r.cfg.Node {
+		language = s.CaptionLanguage()
+	}
+	if language == current.language {
+		return
+	}
+	if current.language != "" {
+		current.stop()
+	}
+	if current.language = language; language == "" {
+		return
+	}
+	life, stop := context.WithCancel(r.life)
+	current.stop = stop
+	r.cfg.Tasks.Start(func(ctx context.Context) {
+		defer context.AfterFunc(ctx, stop)()
+		current.rooms.transcribe(life, s, language)
+	})
+}
+
+// transcribe produces a room's machine captions until ctx ends.
+func (rs *Rooms) transcribe(ctx context.Context, s *room.State, language string) {
+	rec, logger := rs.cfg.Recognizer, rs.cfg.Logger.With("room", s.ID)
+	count := func(state string) (undo func()) {
+		gauge := rs.cfg.Metrics.Recognizer.Rooms.With(state)
+		gauge.Add(1)
+		return func() { gauge.Add(-1) }
+	}
+	if rec == nil || len(s.Fence) > 0 && !(rec.restricted && s.Fence.Holds(rs.cfg.Region)) {
+		logger.Warn("no machine captions: this node has no recognizer that the room may use; see captions.command, captions.url and captions.residency")
+		defer count("unavailable")()
+		<-ctx.Done()
+		return
+	}
+	select {
+	case rec.slots <- struct{}{}:
+	default:
+		logger.Warn("machine captions are waiting: captions.rooms is reached", "limit", cap(rec.slots))
+		undo := count("waiting")
+		select {
+		case rec.slots <- struct{}{}:
+			undo()
+		case <-ctx.Done():
+			undo()
+			return
+		}
+	}
+	defer func() { <-rec.slots }()
+	defer count("running")()
+	language = cmp.Or(rec.language, language)
+	logger.Info("machine captions started", "language", language)
+	defer logger.Info("machine captions stopped")
+
+	pipeline := recognize.NewPipeline(rs.pipelineOptions(ctx, s.ID, language))
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { pipeline.Run(ctx) })
+	for {
+		if err := rs.feedPipeline(ctx, s.ID, pipeline); err != nil && ctx.Err() == nil {
+			logger.Debug("cannot open the room's audio for the recognizer", "error", err)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(tapRetry):
+		}
+	}
+}
+
+// pipelineOptions returns the options of a pipeline that posts its lines to a room.
+func (rs *Rooms) pipelineOptions(ctx context.Context, id rotunda.RoomID, language string) recognize.Options {
+	logger, counts := rs.cfg.Logger.With("room", id), &rs.cfg.Metrics.Recognizer
+	failures, drops := &rate.Sometimes{Interval: recognizerLogEvery}, &rate.Sometimes{Interval: recognizerLogEvery}
+	o := recognize.Options{
+		Recognizer: rs.cfg.Recognizer.engine,
+		OnLine: func(line recognize.Line) {
+			if err := rs.postRecognized(ctx, id, language, line); err == nil {
+				counts.Lines.With("posted").Inc()
+			} else if ctx.Err() == nil {
+				counts.Lines.With("dropped").Inc()
+				drops.Do(func() { logger.Warn("cannot post a machine caption", "error", err) })
+			}
+		},
+		OnError: func(_ rotunda.UserID, err error) {
+			counts.Failures.Inc()
+			failures.Do(func() { logger.Warn("the recognizer failed and will be restarted", "error", err) })
+		},
+		OnDrop: func(_ rotunda.UserID, speech time.Duration) {
+			counts.Skipped.Add(speech.Seconds())
+			drops.Do(func() { logger.Warn("the recognizer has fallen behind: skipping speech", "duration", speech) })
+		},
+	}
+	if language != caption.Undetermined {
+		o.Language = language
+	}
+	return o
+}
+
+// feedPipeline passes each speaker's audio to a pipeline until ctx or the tap ends. A tap of the node opens only in a
+// live room, and never receives backstage streams.
+func (rs *Rooms) feedPipeline(ctx context.Context, id rotunda.RoomID, pipeline *recognize.Pipeline) error {
+	var samples []float32
+	tap, err := rs.OpenTap(ctx, TapRequest{
+		Room: id, Format: audiosocket.Format{Encoding: audiosocket.PCM16, Rate: recognize.Rate}, Receive: audiosocket.ReceiveSpeakers,
+		Sink: func(c *audiosocket.Chunk) {
+			samples = samples[:0]
+			for b := c.Payload; len(b) >= 2; b = b[2:] {
+				samples = append(samples, float32(int16(binary.LittleEndian.Uint16(b)))/(1<<15))
+			}
+			pipeline.Write(c.User, time.Now().Add(-time.Duration(len(samples))*time.Second/recognize.Rate), samples)
+		},
+	})
+	if err != nil {
+		return err
+	}
+	defer tap.Close()
+	select {
+	case <-ctx.Done():
+	case <-tap.Done():
+	}
+	return nil
+}
+
+// postRecognized posts a line. It retries a final line after temporary errors, for at most postTimeout.
+func (rs *Rooms) postRecognized(ctx context.Context, id rotunda.RoomID, language string, line recognize.Line) error {
+	ctx, cancel := context.WithTimeout(ctx, postTimeout)
+	defer cancel()
+	millis := func(d time.Duration) int { return int(min(max(d, 0), caption.SpanMax).Milliseconds()) }
+	for {
+		err := rs.PostCaptions(ctx, id, []caption.Post{{
+			ID: line.ID, Language: language, Speaker: line.Speaker, Text: line.Text, Partial: !line.Final, Machine: true,
+			DelayMs: millis(time.Since(line.End)), DurationMs: millis(line.End.Sub(line.Start)),
+		}})
+		if !line.Final || !errors.Is(err, caption.ErrUnavailable) && !errors.Is(err, caption.ErrRate) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(postRetry):
+		}
+	}
+}
