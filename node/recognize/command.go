@@ -37,7 +37,7 @@ func (c command) Recognize(parent context.Context, language string, audio <-chan
 	cmd.Env = append(cmd.Env, "CAPTION_LANGUAGE="+language, "PYTHONUNBUFFERED=1")
 	var stderr tail
 	output, stdout := io.Pipe()
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = stdout, &stderr, time.Second
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = stdout, &stderr, exitTimeout/2
 	killGroup := useProcessGroup(cmd)
 	stdin, err := cmd.StdinPipe()
 	if err == nil {

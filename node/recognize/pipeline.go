@@ -156,7 +156,7 @@ func (p *Pipeline) update(ctx context.Context, sessions *sync.WaitGroup) (droppe
 	defer p.mu.Unlock()
 	open := 0
 	for _, s := range p.speakers {
-		if s.backlog != nil {
+		if s.backlog != nil || !s.finished() {
 			open++
 		}
 	}
