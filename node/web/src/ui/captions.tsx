@@ -8,12 +8,14 @@ import "../style/captions.css";
 import { locale, percent, text } from "../text/text.ts";
 import { changeCaptionSettings, captionSettings, sizes } from "./caption-settings.ts";
 import { Dialog } from "./dialog.tsx";
-import { useStore } from "./hooks.ts";
+import { useApp, useStore } from "./hooks.ts";
 import { Cross, Sliders } from "./icons.tsx";
 import { Subtitles } from "./menu-icons.tsx";
 
 /** The history follows new lines while it is scrolled to within this many pixels of its end. */
 const followPx = 24;
+/** Lines that ended this recently count as new. The margin covers a captioner's delay and the error of the page's clock. */
+const recentMs = 5_000;
 
 /** CaptionsButton turns captions on and off. */
 export function CaptionsButton(): JSX.Element {
@@ -32,7 +34,7 @@ export function CaptionsPanel(props: { session: Session; view: View }): JSX.Elem
 
 function Panel({ session, view }: { session: Session; view: View }): JSX.Element {
   const { language, size, announce } = useStore(captionSettings);
-  const [state, setState] = useState(noCaptions);
+  const [state, setState] = useState<CaptionState>({ ...noCaptions, status: "connecting" });
   const [attempt, setAttempt] = useState(0);
   const [configuring, setConfiguring] = useState(false);
   useEffect(() => session.captions(setState, { languages: [language, locale, ...navigator.languages] }), [session, language, attempt]);
@@ -64,7 +66,7 @@ function Panel({ session, view }: { session: Session; view: View }): JSX.Element
           </>
         )}
       </div>
-      {announce && state.status !== "connecting" && <Announcer key={state.language} lines={state.lines} />}
+      {announce && <Announcer key={state.language} lines={state.lines} />}
       {configuring && <Settings close={() => setConfiguring(false)} />}
     </section>
   );
@@ -150,15 +152,15 @@ function History({ state: { lines, status } }: { state: CaptionState }): JSX.Ele
   );
 }
 
-/** Announcer passes each line to screen readers once, when it becomes final. It skips the lines that were final when it mounted. */
+/** Announcer passes each line to screen readers once, when it becomes final. It skips the history, which may arrive after it mounts. */
 function Announcer({ lines }: { lines: readonly Caption[] }): JSX.Element {
-  const [earlier] = useState(() => new Set(lines.filter(({ final }) => final).map(({ id }) => id)));
+  const [since] = useState(useApp().clock.now - recentMs);
   return (
     <div class="hidden captions-announced" aria-live="polite" aria-relevant="additions">
       {lines.map(
         (line, i) =>
           line.final &&
-          !earlier.has(line.id) && (
+          Date.parse(line.end) >= since && (
             <p key={line.id} lang={line.lang}>
               {startsTurn(lines, i) && line.name !== "" ? `${line.name}: ${line.text}` : line.text}
             </p>
