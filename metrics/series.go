@@ -115,6 +115,9 @@ type Set struct {
 	TranscodedLimit   *Gauge
 	SocketsClosed     *CounterVec // reason
 	SocketFrames      *CounterVec // action
+	CaptionLines      *CounterVec // result
+	CaptionReaders    *Gauge
+	CaptionRepairs    *Counter
 
 	// cascade
 	CascadeFrames         *CounterVec // direction
@@ -152,7 +155,6 @@ func New(version, revision string) *Set {
 		Enforcement:  f.histogram("rotunda_enforcement_seconds", "Time from a mute or removal to the last packet of that speaker that this node forwarded; 0 if none followed.", enforceBuckets),
 		Reports:      f.gauge("rotunda_reports", "Open reports about users and rooms in the whole mesh.", nil),
 		ReportAge:    f.gauge("rotunda_report_age_seconds", "Age of the oldest open report; 0 if there is none.", nil),
-
 		CertExpiry:     f.gauges("rotunda_cert_expiry_timestamp_seconds", "Expiry of the certificate for other nodes (node), for browsers (web) or for issuing those of autoscaled nodes (issuer), as Unix time; 0 if there is no such certificate. An autoscaled node reports its issuer's expiry as node.", "cert", certs),
 		CertMissing:    f.gauge("rotunda_cert_missing", "Names in acme.hosts that have no certificate. Browsers cannot connect to these names.", nil),
 		ConfigGood:     f.gauge("rotunda_config_reload_successful", "1 if the last configuration load succeeded, 0 if it failed and changed nothing.", nil),
@@ -189,6 +191,7 @@ func New(version, revision string) *Set {
 	s.ofEgress(f)
 	s.ofPlacement(f)
 	s.ofSockets(f)
+	s.ofLiveCaptions(f)
 	s.ofLog(f)
 	s.ofRecordings(f)
 	s.ofWebhooks(f)

@@ -97,6 +97,7 @@ var accessBodies = map[string]string{
 	"PUT ~/repeat": `{"rule":"weekly","timeZone":"UTC"}`, "POST ~/reports": `{"reason":"Spam"}`, "POST ~/rotation/extend": `{"by":10}`,
 	"POST ~/handoff": `{"to":"nosuchroom00"}`, "POST ~/handoff-requests": `{"from":"nosuchroom00"}`,
 	"PUT /v1/push/subscription": `{"subscription":{"endpoint":"not a URL","keys":{"p256dh":"","auth":""}}}`, "POST /v1/push/unsubscribe": `{"endpoint":"none"}`,
+	"POST ~/captions": `{"lines":[{"text":"Hello"}]}`, "PATCH ~/captions/settings": `{"language":"en"}`,
 	"PUT ~/speaker-link": `{"key":"a-key-for-the-link-for-speakers"}`, "POST ~/speaker-link": `{"key":"a-key-for-the-link-for-speakers"}`,
 }
 

@@ -104,7 +104,7 @@ func (r *accessRoom) call(t *testing.T, route, caller string) (cell, body string
 	defer res.Body.Close()
 	var read []byte
 	switch kind := res.Header.Get("Content-Type"); {
-	case kind == "text/event-stream" && strings.Contains(route, "~"):
+	case kind == "text/event-stream" && strings.Contains(route, "~/events"):
 		for chunk := make([]byte, 4096); err == nil && !strings.Contains(string(read), `"title"`); {
 			var n int
 			n, err = res.Body.Read(chunk)

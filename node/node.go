@@ -322,7 +322,7 @@ func (n *Node) serve(ctx context.Context) error {
 	stopping, stop := context.WithCancel(ctx) // before anybody's stream ends
 	defer stop()
 	door, err := api.New(api.Config{
-		Control: decisions, People: store, Pictures: pictures, Presence: here, Replay: here, Recordings: kept, Transcripts: n.openTranscripts(log, decisions, store), Attendance: n.openAttendance(log, decisions, store, here), Webhooks: hooks, Push: notifier, Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(),
+		Control: decisions, People: store, Pictures: pictures, Presence: here, Replay: here, Captions: here, CaptionRecognizer: n.recognizerAvailable, Recordings: kept, Transcripts: n.openTranscripts(log, decisions, store), Attendance: n.openAttendance(log, decisions, store, here), Webhooks: hooks, Push: notifier, Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(),
 		Keyring: n.keys.Load().keyring, Signer: n.keys.Load().signer, Guests: n.cfg.Tokens.Guests, Creator: api.Creator(n.cfg.Tokens.CreateRooms),
 		Visibility: room.Visibility(n.cfg.Rooms.Visibility), PrivateRooms: func() bool { return n.logs.allSupportPrivate(n.cfg.ID, n.mesh.Members()) },
 		SignIn: accounts, PublicURL: n.cfg.HTTP.PublicURL, Stopping: stopping.Done(), Operations: operations{n, store}, Audit: actions, Metrics: n.metrics, Logger: n.logger, Address: api.Behind(n.cfg.HTTP.Proxies()),

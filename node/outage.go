@@ -34,8 +34,17 @@ func (n *Node) answerNeighbours(c *control.Control, recordings *recording.Store)
 		peercall.Forward:        c.ServeForward,
 		peercall.Recordings:     recordings.Serve,
 		peercall.WebCertificate: n.acme.Serve,
+		peercall.Captions:       n.serveCaptions,
 		peercall.WebAsset:       serveAsset,
 	}
 	n.mesh.OnFetch(func(ctx context.Context, _ rotunda.NodeID, request []byte) []byte { return calls.Serve(ctx, request) })
 	n.onFlood(floodOfflineDecision, c.ReceiveDecision)
+}
+
+// serveCaptions answers the peer call peercall.Captions.
+func (n *Node) serveCaptions(ctx context.Context, request []byte) []byte {
+	if here := n.rooms.Load(); here != nil {
+		return here.ServeCaptions(ctx, request)
+	}
+	return nil
 }

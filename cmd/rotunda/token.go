@@ -17,7 +17,7 @@ const ttlMax = 30 * 24 * time.Hour
 
 func newToken(t *terminal) *cobra.Command {
 	var room, role, sub, name, key string
-	var operator, create, assignHost, manage, bot bool
+	var operator, create, assignHost, manage, captioner, bot bool
 	var ttl time.Duration
 	c := &cobra.Command{
 		Use:   "token --sub USER [--room ROOM] [--role ROLE]",
@@ -37,7 +37,7 @@ it grants that role in the room. An operator token has neither, and authorizes t
 		RunE: func(*cobra.Command, []string) error {
 			claims := token.Claims{
 				User: rotunda.UserID(sub), Name: name, Room: rotunda.RoomID(room), Role: rotunda.Role(role), ID: rand.Text(),
-				Operator: operator, Create: create, AssignHost: assignHost, Manage: manage, Bot: bot,
+				Operator: operator, Create: create, AssignHost: assignHost, Manage: manage, Caption: captioner, Bot: bot,
 			}
 			if claims.Role != rotunda.NoRole && claims.Role.Rank() == 0 {
 				return usagef("--role %q: want listener, speaker, cohost or host", role)
@@ -50,6 +50,9 @@ it grants that role in the room. An operator token has neither, and authorizes t
 			}
 			if assignHost && room != "" {
 				return usagef("--assign-host cannot be combined with --room")
+			}
+			if captioner && room == "" {
+				return usagef("--caption requires --room")
 			}
 			if manage && room == "" {
 				return usagef("--manage requires --room")
@@ -73,6 +76,7 @@ it grants that role in the room. An operator token has neither, and authorizes t
 	c.Flags().BoolVar(&create, "create-rooms", false, "allow creating rooms even if tokens.create_rooms restricts it")
 	c.Flags().BoolVar(&assignHost, "assign-host", false, "allow creating rooms and naming any user as their host")
 	c.Flags().BoolVar(&manage, "manage", false, "allow everything that the room's host can do, without joining it")
+	c.Flags().BoolVar(&captioner, "caption", false, "allow posting captions in the room")
 	c.Flags().BoolVar(&bot, "bot", false, "mark the holder as a bot")
 	c.Flags().DurationVar(&ttl, "ttl", time.Hour, "validity period of the token")
 	c.Flags().StringVar(&key, "key", "token.key", "path to the signing key")

@@ -102,6 +102,9 @@ func (a *API) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
 	}
 	useQueryToken(r)
 	_, pattern := a.mux.Handler(r)
+	if a.purposes[pattern] == forCaptionURL {
+		return room.Visitor{}, nil
+	}
 	var c token.Claims
 	if r.Header.Get("Authorization") != "" {
 		var err error

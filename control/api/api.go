@@ -73,6 +73,10 @@ type Config struct {
 	Pictures *people.Gallery // nil: nobody has a picture
 	Presence Presence        // nil: listeners are not counted, and reactions go nowhere
 
+	Captions Captions // nil: live captions are unavailable
+	// CaptionRecognizer reports whether the mesh has a speech recognizer for a room; nil: it has none.
+	CaptionRecognizer func(*room.State) bool
+
 	Replay Replay // nil: nothing can be heard again
 	// Recordings; nil: no room is recorded.
 	Recordings  Recordings

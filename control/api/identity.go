@@ -57,6 +57,7 @@ type purpose int
 const (
 	forWithdrawal purpose = iota + 1
 	forDownload
+	forCaptionURL // the route takes the key of the caption URL instead of a token, and checks it itself
 )
 
 // authenticateFor is Authenticate for a route that may accept a special-purpose token.

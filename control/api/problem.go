@@ -15,6 +15,7 @@ import (
 	"rotunda/control/attendance"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
+	"rotunda/control/caption"
 	"rotunda/control/delivery"
 	"rotunda/control/people"
 	"rotunda/control/push"
@@ -199,16 +200,19 @@ var rules = []rule{
 	{err: webhook.ErrEndpoint, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: webpush.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: webpush.ErrService, status: 422, slug: "push-service", title: "This browser's push service is not supported", tell: true},
+	{err: caption.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errCursor, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errKey, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errKeyMismatch, status: 422, slug: "idempotency-mismatch", title: "This idempotency key was used for a different request"},
 	{err: ErrSocketQuery, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: ErrNotWebSocket, status: 426, slug: "upgrade-required", title: "This endpoint is a WebSocket", tell: true},
 	{err: errTooMany, status: 429, slug: "rate-limited", title: "Too many requests"},
+	{err: caption.ErrRate, status: 429, slug: "rate-limited", title: "Too many requests", tell: true, retry: time.Second},
 	{err: errStreams, status: 429, slug: "too-many-streams", title: "Too many event streams for this address or user", retry: 10 * time.Second},
 	{err: ErrSocketQuota, status: 429, slug: "too-many-streams", title: "Too many audio sockets for this address or user", tell: true, retry: 10 * time.Second},
 	{err: ErrSocketLimit, status: 503, slug: "overloaded", title: "This node is full; try another", tell: true, retry: 5 * time.Second},
 	{err: ErrOverloaded, status: 503, slug: "overloaded", title: "This node is full; try another", retry: 5 * time.Second},
+	{err: caption.ErrUnavailable, status: 503, slug: "captions-unavailable", title: "Captions are temporarily unavailable", tell: true, retry: time.Second},
 	{err: ErrRecordingUnavailable, status: 503, slug: "recording-unavailable", title: "The recording is temporarily unavailable", retry: 30 * time.Second},
 	{err: control.ErrUnavailable, status: 503, slug: "log-unavailable", title: "The control log is unavailable; nothing was changed", retry: 2 * time.Second},
 	{err: oidc.ErrUnavailable, status: 503, slug: "sign-in-unavailable", title: "The identity provider is unavailable", retry: 5 * time.Second},

@@ -16,6 +16,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"rotunda"
+	"rotunda/control/caption"
 	"rotunda/control/room"
 )
 
@@ -202,6 +203,7 @@ func (a *API) routes() {
 		reflect.TypeFor[roomBody](): "Room", reflect.TypeFor[room.ViewParticipant](): "Participant", reflect.TypeFor[listedRoom](): "RoomSummary",
 		reflect.TypeFor[room.ViewRequest](): "SpeakRequest", reflect.TypeFor[room.ViewRemoval](): "Removal", reflect.TypeFor[*roomBody](): "Room",
 		reflect.TypeFor[allRoomsChange](): "RoomChange", reflect.TypeFor[allRoomsSnapshot](): "RoomWhole",
+		reflect.TypeFor[caption.Line](): "CaptionLine", reflect.TypeFor[caption.Post](): "CaptionPost",
 	}
 	registry := huma.NewMapRegistry("#/components/schemas/", func(t reflect.Type, hint string) string {
 		if name, ok := names[t]; ok {
@@ -221,6 +223,7 @@ func (a *API) routes() {
 	a.registerStage()
 	a.registerRecording()
 	a.registerAttendance()
+	a.registerCaptions()
 	a.registerProfiles()
 	a.registerReports()
 	a.registerOperator()

@@ -20,6 +20,9 @@ type Captions struct {
 // InUse reports whether the room has captions or is set up to receive them.
 func (c Captions) InUse() bool { return len(c.Languages) > 0 || c.Recognizer || c.KeyHash != "" }
 
+// HasLanguage reports whether lines have been posted in a language.
+func (c Captions) HasLanguage(tag string) bool { return slices.Contains(c.Languages, tag) }
+
 // AcceptsKey reports whether key is that of the room's caption URL.
 func (c Captions) AcceptsKey(key string) bool { return matchesHash(key, c.KeyHash) }
 
@@ -99,7 +102,7 @@ func (c AddCaptionLanguage) decide(d *draft) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("language: %w: must be a language tag such as en or pt-BR", ErrInvalid)
-	case slices.Contains(next.Languages, tag):
+	case next.HasLanguage(tag):
 		return nil
 	case len(next.Languages) >= caption.LanguagesMax:
 		return fmt.Errorf("a room can have captions in at most %d languages: %w", caption.LanguagesMax, ErrFull)

@@ -29,6 +29,8 @@ var (
 	WebAsset = Protocol{Version: 4}
 	// Report returns a node's links, certificates and warnings for the operator console.
 	Report = Protocol{Version: 5}
+	// Captions posts caption lines to a room's home, or reads its recent lines.
+	Captions = Protocol{Version: 6}
 )
 
 // Handler returns the response to a request, or nil if it has none. The request is untrusted input.

@@ -1,24 +1,329 @@
 package rooms
 
 import (
+	"bytes"
 	"context"
+	"maps"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
 
 	"rotunda"
+	"rotunda/cascade"
 	"rotunda/control/caption"
 	"rotunda/control/room"
 )
 
-// FinalCaption is a final line, as the room's home reports it to [Config.OnCaption].
-type FinalCaption struct {
-	State *room.State // the room when the line was accepted
-	Line  caption.Line
-	// Speakers lists every user whose speech the line may contain. It includes Line.Speaker, if that is set.
-	Speakers []rotunda.UserID
+const (
+	// captionEpochBit marks a room's caption stream, which is the program track with this bit set in the epoch. Older
+	// nodes relay such a stream, whereas they would reject a new track name.
+	captionEpochBit rotunda.Epoch = 1 << 31
+	// captionHeartbeat is how often the home announces its last final line, and how often a replica retries a repair.
+	captionHeartbeat = 500 * time.Millisecond
+	// captionReorderWait is how long a replica waits for the cascade to retransmit a frame before it asks the home.
+	captionReorderWait = 50 * time.Millisecond
+	// captionWakeBatch is how many readers are woken before yielding, so that they do not crowd out the audio.
+	captionWakeBatch = 32
+)
+
+// captions is one room's live captions on this node. The home orders the lines and publishes them as a cascade stream.
+// The standby and the nodes with readers replicate them. A server creates it on first use.
+type captions struct {
+	r        *server
+	snapshot atomic.Pointer[captionSnapshot] // what readers see; stored under mu
+	changed  chan struct{}                   // capacity 1; makes run reconsider this node's role
+	unread   chan struct{}                   // capacity 1; makes wakeReaders run
+	posted   *rate.Limiter                   // lines submitted at this node
+	accepted *rate.Limiter                   // lines accepted as the home
+
+	activityMu sync.Mutex // guards activity; taken for each frame of the program
+	activity   caption.Activity
+
+	mu       sync.Mutex // guards what follows; taken after server.mu
+	state    *room.State
+	previous rotunda.NodeID // the home before state.Home
+	history  caption.History
+	readers  map[chan struct{}]struct{}
+	pub      *cascade.Publication // nil unless this node accepts lines as the home
+	frames   rotunda.Seq          // frames written to pub
 }
 
-// PostCaptions validates up to caption.BatchMax lines and publishes them in a live room. It may be called at any node
-// in the room's regions, and returns when the room's home has accepted the lines. It does not check permissions.
-// Errors wrap caption.ErrInvalid, caption.ErrRate, caption.ErrUnavailable or a refusal of package room.
-func (rs *Rooms) PostCaptions(ctx context.Context, id rotunda.RoomID, posts []caption.Post) error {
-	return caption.ErrUnavailable
+type captionSnapshot struct {
+	state   *room.State
+	history caption.History
+}
+
+// captionSource identifies the caption stream that a node publishes or replicates. It is zero if there is none.
+type captionSource struct {
+	stream rotunda.StreamID
+	home   rotunda.NodeID
+}
+
+// openCaptions returns the room's captions, and creates them if needed. The caller holds r.mu, and r.state is set.
+func (r *server) openCaptions() *captions {
+	if r.captions == nil {
+		c := &captions{
+			r: r, changed: make(chan struct{}, 1), unread: make(chan struct{}, 1), readers: map[chan struct{}]struct{}{},
+			posted: rate.NewLimiter(caption.Rate, caption.Burst), accepted: rate.NewLimiter(caption.Rate, caption.Burst),
+		}
+		c.update(r.state)
+		for _, task := range []func(context.Context){c.run, c.wakeReaders} {
+			r.cfg.Tasks.Start(func(ctx context.Context) {
+				ctx, cancel := context.WithCancel(ctx)
+				defer cancel()
+				defer context.AfterFunc(r.life, cancel)()
+				task(ctx)
+			})
+		}
+		r.captions = c
+	}
+	return r.captions
+}
+
+// reconcileCaptions passes the room's state to its captions. The caller holds r.mu.
+func (r *server) reconcileCaptions() {
+	if r.captions == nil && !r.state.Captions.InUse() {
+		return
+	}
+	c := r.openCaptions()
+	c.update(r.state)
+	if r.home != nil {
+		r.home.captions.Store(c)
+	}
+}
+
+// holdCaptions returns a room's captions. The caller must call release unless there is an error.
+func (rs *Rooms) holdCaptions(ctx context.Context, id rotunda.RoomID) (c *captions, release func(), err error) {
+	r := rs.hold(id)
+	if _, err := r.current(ctx); err != nil {
+		rs.release(r)
+		return nil, nil, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.openCaptions(), func() { rs.release(r) }, nil
+}
+
+// FollowCaptions calls fn with a room's state and recent lines, at once and after each change to either. A slow fn skips
+// intermediate versions and delays no other reader. FollowCaptions returns when fn fails or ctx ends.
+func (rs *Rooms) FollowCaptions(ctx context.Context, id rotunda.RoomID, fn func(*room.State, caption.History) error) error {
+	c, release, err := rs.holdCaptions(ctx, id)
+	if err != nil {
+		return err
+	}
+	defer release()
+	wake := make(chan struct{}, 1)
+	c.mu.Lock()
+	c.readers[wake] = struct{}{}
+	c.mu.Unlock()
+	notify(c.changed)
+	rs.cfg.Metrics.CaptionReaders.Add(1)
+	defer func() {
+		rs.cfg.Metrics.CaptionReaders.Add(-1)
+		c.mu.Lock()
+		delete(c.readers, wake)
+		c.mu.Unlock()
+		notify(c.changed)
+	}()
+	for {
+		s := c.snapshot.Load()
+		if err := fn(s.state, s.history); err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-wake:
+		}
+	}
+}
+
+// notify puts a token in a channel of capacity 1, unless it has one.
+func notify(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// update replaces the room's state, unless s is older.
+func (c *captions) update(s *room.State) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.state != nil {
+		if s == c.state || s.Seq < c.state.Seq {
+			return
+		}
+		if s.Home != c.state.Home {
+			c.previous = c.state.Home
+		}
+	}
+	if c.state = s; !s.Erased.At.IsZero() {
+		c.history = caption.History{}
+	}
+	c.share()
+	notify(c.changed)
+}
+
+// share makes the current state and history visible to readers. The caller holds c.mu.
+func (c *captions) share() {
+	c.snapshot.Store(&captionSnapshot{c.state, c.history})
+	notify(c.unread)
+}
+
+// wakeReaders wakes all readers after each change, until ctx ends.
+func (c *captions) wakeReaders(ctx context.Context) {
+	var readers []chan struct{}
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.unread:
+		}
+		c.mu.Lock()
+		readers = slices.AppendSeq(readers[:0], maps.Keys(c.readers))
+		c.mu.Unlock()
+		for batch := range slices.Chunk(readers, captionWakeBatch) {
+			for _, wake := range batch {
+				notify(wake)
+			}
+			runtime.Gosched()
+		}
+	}
+}
+
+// source returns the stream that this node needs now.
+func (c *captions) source() captionSource {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s, self := c.state, c.r.cfg.Node
+	if s.Phase != room.Live || !s.Captions.InUse() || s.Home != self && s.Standby.Node != self && len(c.readers) == 0 {
+		return captionSource{}
+	}
+	return captionSource{rotunda.StreamID{Room: s.ID, Track: rotunda.Program, Epoch: s.Epoch | captionEpochBit}, s.Home}
+}
+
+// run publishes or replicates the current source, until ctx ends.
+func (c *captions) run(ctx context.Context) {
+	var current captionSource
+	var role sync.WaitGroup
+	stop := func() {}
+	for {
+		if next := c.source(); next != current {
+			stop()
+			role.Wait()
+			replicated := current.home != ""
+			ctx, cancel := context.WithCancel(ctx)
+			current, stop = next, cancel
+			switch next.home {
+			case "":
+			case c.r.cfg.Node:
+				role.Go(func() { c.publish(ctx, next.stream, replicated) })
+			default:
+				role.Go(func() { c.replicate(ctx, next) })
+			}
+		}
+		select {
+		case <-ctx.Done():
+			stop()
+			role.Wait()
+			return
+		case <-c.changed:
+		}
+	}
+}
+
+// publish makes this node accept lines and send heartbeats, until ctx ends. If the node has not replicated the history,
+// it first tries to load it from the previous home.
+func (c *captions) publish(ctx context.Context, stream rotunda.StreamID, replicated bool) {
+	c.mu.Lock()
+	previous := c.previous
+	c.mu.Unlock()
+	if !replicated && previous != "" {
+		entries := c.fetchHistory(ctx, previous)
+		c.edit(func(h *caption.History) { new(caption.Replica).Repair(h, entries) })
+	}
+	pub, err := c.r.cfg.Mesh.Publish(stream)
+	if err != nil {
+		c.r.cfg.Logger.Error("cannot publish the captions", "room", c.r.id, "error", err)
+		return
+	}
+	defer pub.Close()
+	heartbeat := time.NewTicker(captionHeartbeat)
+	defer heartbeat.Stop()
+	for ctx.Err() == nil {
+		c.mu.Lock()
+		c.pub = pub
+		c.send(caption.Update{LastFinal: c.history.LastFinal()})
+		c.mu.Unlock()
+		select {
+		case <-ctx.Done():
+		case <-heartbeat.C:
+		case <-pub.WantedChanged():
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.pub = nil
+}
+
+// send writes an update to the caption stream. The caller holds c.mu, and c.pub is set.
+func (c *captions) send(u caption.Update) {
+	for _, payload := range u.Payloads() {
+		c.frames++
+		c.pub.Write(&rotunda.Frame{Seq: c.frames, Origin: c.r.cfg.Mesh.Correct(time.Now()).UnixMicro(), Level: 127, Payload: payload})
+	}
+}
+
+// edit calls fn with the history, and shares the result if a line was added.
+func (c *captions) edit(fn func(*caption.History)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	before := c.history.Last()
+	if fn(&c.history); c.history.Last() != before {
+		c.share()
+	}
+}
+
+// replicate applies the home's updates to the history until ctx ends, and requests the lines that it has missed.
+func (c *captions) replicate(ctx context.Context, source captionSource) {
+	frames := make(chan rotunda.Frame, 2*caption.Burst)
+	sub, err := c.r.cfg.Mesh.Subscribe(source.stream, source.home, func(f *rotunda.Frame) {
+		select {
+		case frames <- rotunda.Frame{Seq: f.Seq, Payload: bytes.Clone(f.Payload)}:
+		default: // repaired like any other loss
+		}
+	})
+	if err != nil {
+		c.r.cfg.Logger.Error("cannot subscribe to the captions", "room", c.r.id, "error", err)
+		return
+	}
+	defer sub.Close()
+	var replica caption.Replica
+	var repair <-chan time.Time // set while a repair is scheduled
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case f := <-frames:
+			c.edit(func(h *caption.History) { replica.Receive(h, f.Seq, f.Payload) })
+			if repair == nil && replica.Behind(&c.snapshot.Load().history) {
+				repair = time.After(captionReorderWait)
+			}
+		case <-repair:
+			if repair = nil; !replica.Behind(&c.snapshot.Load().history) {
+				continue
+			}
+			c.r.cfg.Metrics.CaptionRepairs.Inc()
+			entries := c.fetchHistory(ctx, source.home)
+			c.edit(func(h *caption.History) { replica.Repair(h, entries) })
+			if replica.Behind(&c.snapshot.Load().history) {
+				repair = time.After(captionHeartbeat)
+			}
+		}
+	}
 }

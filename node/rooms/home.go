@@ -50,6 +50,7 @@ type home struct {
 	watches  atomic.Bool   // whether watching is set
 
 	recordTarget atomic.Pointer[recordingTarget] // nil while the room is not recorded
+	captions     atomic.Pointer[captions]        // nil unless the room has captions
 
 	reporting sync.Mutex // serializes talk time reports
 
@@ -256,5 +257,8 @@ func (h *home) write(f *rotunda.Frame) {
 	h.pub.Write(f)
 	for i := range f.Sources.Len() {
 		h.countTalk(f.Sources.At(i))
+		if c := h.captions.Load(); c != nil {
+			c.spoke(h.users[f.Sources.At(i)], h.now)
+		}
 	}
 }

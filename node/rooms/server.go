@@ -55,6 +55,7 @@ type server struct {
 	awaitingProgram bool                        // a task is waiting for the program to become ready
 	hadMic          map[rotunda.UserID]struct{} // users who have had a microphone session since this server started
 	silenced        []rotunda.UserID            // the users in hadMic whose frames this node drops
+	captions        *captions                   // nil until the room has captions or a reader of them
 	hadBackstage    bool                        // stage may hold subscriptions to backstage streams
 	recognition     recognition                 // the task that produces machine captions
 	wait            silence                     // how long the listeners have waited for the program
@@ -207,6 +208,7 @@ func (r *server) reconcile() {
 	r.subscribeProgram(d.Listen)
 	r.stage.set(d.Stage)
 	r.mix(d)
+	r.reconcileCaptions()
 	r.updateRecognizer()
 	if view.Live {
 		r.present.setHome(view.Home)

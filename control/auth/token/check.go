@@ -210,7 +210,7 @@ func claims(decoded jwt.MapClaims) (c Claims, err error) {
 		User: rotunda.UserID(text("sub")), Name: text("name"), Room: rotunda.RoomID(text("room")), Role: rotunda.Role(text("role")),
 		Issued: timestamp("iat"), Expires: timestamp("exp"), ID: text("jti"),
 		Operator: slices.Contains(scopes, ScopeOperator), Create: slices.Contains(scopes, ScopeCreate), Manage: slices.Contains(scopes, ScopeManage),
-		AssignHost: slices.Contains(scopes, ScopeAssignHost),
+		AssignHost: slices.Contains(scopes, ScopeAssignHost), Caption: slices.Contains(scopes, ScopeCaption),
 	}
 	// Other values are ignored rather than rejected, because a back end may already use the name for a claim of its own.
 	c.Bot = decoded["bot"] == true || decoded["bot"] == "true" || decoded["bot"] == 1.0

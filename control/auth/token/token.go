@@ -53,6 +53,8 @@ const (
 	ScopeCreate = "room:create"
 	// ScopeManage is the scope that allows managing the room that the token names.
 	ScopeManage = "room:manage"
+	// ScopeCaption is the scope that allows posting captions in the room that the token names.
+	ScopeCaption = "room:caption"
 	// ScopeAssignHost is the scope that allows creating rooms for other users, who become their hosts. Nodes never issue it.
 	ScopeAssignHost = "room:assign-host"
 )
@@ -82,6 +84,8 @@ type Claims struct {
 	Create bool
 	// Manage is set if the holder may manage Room, regardless of who hosts it (scope "room:manage"). Room is then required.
 	Manage bool
+	// Caption is set if the holder may post captions in Room (scope "room:caption"). Room is then required.
+	Caption bool
 	// AssignHost is set if the holder may create rooms and name any user as their host (scope "room:assign-host").
 	AssignHost bool
 	// Bot is set if the holder is a bot and not a person. Rooms mark such users.
@@ -99,6 +103,9 @@ func (c Claims) scope() string {
 	}
 	if c.Manage {
 		words = append(words, ScopeManage)
+	}
+	if c.Caption {
+		words = append(words, ScopeCaption)
 	}
 	if c.AssignHost {
 		words = append(words, ScopeAssignHost)
@@ -137,6 +144,9 @@ func (c Claims) valid() error {
 	}
 	if c.Operator && (c.Room != "" || c.Role != rotunda.NoRole) {
 		return errors.New("an operator token must not have a room or role claim")
+	}
+	if c.Caption && c.Room == "" {
+		return errors.New("scope " + ScopeCaption + " requires the room claim")
 	}
 	if c.Manage && c.Room == "" {
 		return errors.New("scope " + ScopeManage + " requires the room claim")
