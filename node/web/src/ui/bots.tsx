@@ -31,3 +31,18 @@ export function BotNotice({ view, choose }: { view: View; choose: (person: Chose
     </section>
   );
 }
+
+/** RecognizerNotice tells everyone that the mesh's speech recognizer receives the speakers' audio, even if they have captions off. */
+export function RecognizerNotice({ view }: { view: View }): JSX.Element | null {
+  const app = useApp();
+  const on = view.captions?.recognizer === true && view.state !== "ended";
+  useEffect(() => {
+    if (on) app.say(text.captions.automaticLead);
+  }, [on]);
+  if (!on) return null;
+  return (
+    <p class="turn recognizer-notice">
+      <strong>{text.captions.automatic}</strong> <span>{text.captions.automaticLead}</span>
+    </p>
+  );
+}

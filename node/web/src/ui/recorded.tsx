@@ -11,7 +11,7 @@ import { Earlier } from "./earlier.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
 import { Withdraw } from "./withdraw.tsx";
 
-export { BotNotice } from "./bots.tsx"; // the privacy notices load together
+export { BotNotice, RecognizerNotice } from "./bots.tsx"; // the privacy notices load together
 
 interface Props {
   session: Session;

@@ -118,7 +118,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
     open({ is: "person", person: { user: person.user, name: person.name } });
   };
   const runs = joined && moderates(session.role);
-  const recorded = useLater(view.recording?.on === true || view.bots !== undefined, () => import("./recorded.tsx"));
+  const recorded = useLater(view.recording?.on === true || view.bots !== undefined || view.captions?.recognizer === true, () => import("./recorded.tsx"));
   const queue = useLater(runs, () => import("./menu.tsx"));
   return (
     <>
@@ -141,6 +141,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
           <PoorUplink session={session} view={view} />
           {recorded && <recorded.Recorded session={session} view={view} />}
           {recorded && <recorded.BotNotice view={view} choose={choose} />}
+          {recorded && <recorded.RecognizerNotice view={view} />}
           <Turn session={session} view={view} />
           <Pins session={session} view={view} queued={runs} />
         </header>
