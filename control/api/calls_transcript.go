@@ -48,6 +48,10 @@ type (
 		Room string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		ID   string `path:"id" maxLength:"64" example:"5f0c2a9be1d47c36" doc:"The line's id in the transcript."`
 	}
+	transcriptChange struct {
+		ID   string `json:"id" example:"5f0c2a9be1d47c36" doc:"The line's id."`
+		Text string `json:"text" example:"Good evening." doc:"The text as it was stored. Empty if the line was deleted."`
+	}
 	transcriptCorrection struct {
 		Room string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		ID   string `path:"id" maxLength:"64" example:"5f0c2a9be1d47c36" doc:"The line's id in the transcript."`
@@ -91,19 +95,19 @@ func (a *API) registerTranscript() {
 	const who = "The room must have ended. Requires the token of the recording's owner, or the scope room:manage."
 	register(a, operation{
 		id: "correctTranscriptLine", method: http.MethodPatch, path: root + "/{id}", tag: tag, summary: "Correct a line of a transcript",
-		about: "Replaces the line's text and marks the line as edited. " + who, user: true, status: http.StatusNoContent, errors: refusals[1:],
-	}, func(ctx context.Context, in *transcriptCorrection) (*struct{}, error) {
+		about: "Replaces the line's text and marks the line as edited. " + who, user: true, errors: refusals[1:],
+	}, func(ctx context.Context, in *transcriptCorrection) (*bodyOf[transcriptChange], error) {
 		text, err := sanitize.Line(in.Body.Text, caption.TextMax)
 		if err != nil || text == "" {
 			return nil, fmt.Errorf("text: %w: must have 1 to %d characters", room.ErrInvalid, caption.TextMax)
 		}
-		return nil, a.correctTranscript(ctx, rotunda.RoomID(in.Room), in.ID, text)
+		return a.correctTranscript(ctx, rotunda.RoomID(in.Room), in.ID, text)
 	})
 	register(a, operation{
 		id: "deleteTranscriptLine", method: http.MethodDelete, path: root + "/{id}", tag: tag, summary: "Delete a line of a transcript",
-		about: "Permanently deletes the line. The audio is unchanged. " + who, user: true, status: http.StatusNoContent, errors: refusals[1:],
-	}, func(ctx context.Context, in *transcriptLineCall) (*struct{}, error) {
-		return nil, a.correctTranscript(ctx, rotunda.RoomID(in.Room), in.ID, "")
+		about: "Permanently deletes the line. The audio is unchanged. " + who, user: true, errors: refusals[1:],
+	}, func(ctx context.Context, in *transcriptLineCall) (*bodyOf[transcriptChange], error) {
+		return a.correctTranscript(ctx, rotunda.RoomID(in.Room), in.ID, "")
 	})
 }
 
@@ -175,16 +179,19 @@ func (a *API) getTranscript(ctx context.Context, in *transcriptCall) (*bodyOf[tr
 }
 
 // correctTranscript replaces the text of a line, or deletes the line if text is empty.
-func (a *API) correctTranscript(ctx context.Context, id rotunda.RoomID, line, text string) error {
+func (a *API) correctTranscript(ctx context.Context, id rotunda.RoomID, line, text string) (*bodyOf[transcriptChange], error) {
 	s, err := a.playable(ctx, id)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	switch who := claimsOf(ctx); {
 	case !who.Manages(id) && !s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}):
-		return fmt.Errorf("only the recording's owner and the room's back end can edit the transcript: %w", room.ErrForbidden)
+		return nil, fmt.Errorf("only the recording's owner and the room's back end can edit the transcript: %w", room.ErrForbidden)
 	case a.cfg.Transcripts == nil:
-		return transcript.ErrUnknownLine
+		return nil, transcript.ErrUnknownLine
 	}
-	return a.cfg.Transcripts.Correct(ctx, s, line, text)
+	if err := a.cfg.Transcripts.Correct(ctx, s, line, text); err != nil {
+		return nil, err
+	}
+	return &bodyOf[transcriptChange]{transcriptChange{line, text}}, nil
 }

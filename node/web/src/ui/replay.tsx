@@ -20,6 +20,7 @@ import { type Index, useIndex } from "./recording-index.ts";
 import { Chapters, Links, ReplayStage, Turns } from "./replay-parts.tsx";
 import { ReplayPlayer } from "./replay-player.tsx";
 import { useShareOrigin } from "./share-origin.ts";
+import { TranscriptPanel } from "./transcript.tsx";
 
 const Download = icon("M12 3.5v11", "M8 11l4 4 4-4", "M5.5 19.5h13");
 
@@ -195,6 +196,7 @@ function Recording({ session, view, recorded, edition, editor, retry }: Recordin
             </a>
           )}
         </div>
+        <TranscriptPanel {...parts} session={session} owns={editor !== null} download={download} />
       </div>
       <div class="replay-side">
         <Chapters {...parts} editor={editor} />

@@ -106,7 +106,7 @@ export function languageName(tag: string): string {
  * directionOf returns "rtl" for a right-to-left language, so that a line keeps its direction if it starts with a Latin
  * name. Other lines get "auto", because captioning software often sends its default language with any text.
  */
-function directionOf(tag: string): Caption["dir"] {
+export function directionOf(tag: string): Caption["dir"] {
   try {
     return /^(Arab|Hebr|Thaa|Syrc|Nkoo|Adlm|Rohg)$/.test(new Intl.Locale(tag).maximize().script ?? "") ? "rtl" : "auto";
   } catch {

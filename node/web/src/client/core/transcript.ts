@@ -1,0 +1,49 @@
+/** TranscriptLine is a line of a recording's transcript. Its times are seconds from the start of the file. */
+export interface TranscriptLine {
+  id: string;
+  speaker?: string;
+  name?: string;
+  text: string;
+  from: number;
+  until: number;
+  machine?: boolean;
+  edited?: boolean;
+}
+
+/** Transcript is a recording's transcript in one language. lang is missing if there is no transcript. */
+export interface Transcript {
+  lang?: string;
+  languages: string[];
+  truncated: boolean;
+  lines: TranscriptLine[];
+}
+
+/** Latin, Greek and Cyrillic accents, Hebrew and Arabic vowel marks, and tatweel. The vowel signs of Indic scripts are significant. */
+const accents = /[\u0300-\u036f]|[\u0591-\u05bd]|[\u064b-\u065f]|\u0670|\u0640/g;
+
+/** fold returns the form in which texts are compared: without case and accents. */
+export function fold(text: string): string {
+  return text.normalize("NFKD").toUpperCase().toLowerCase().replace(accents, "").replaceAll("ς", "σ").replaceAll("’", "'");
+}
+
+/** splitMatches splits text at the occurrences of a folded query. The parts with odd indexes are the occurrences. */
+export function splitMatches(text: string, query: string): string[] {
+  if (query === "") return [text];
+  let folded = "";
+  let offset = 0;
+  const offsets: number[] = []; // for each code unit of folded, the offset of its character in text
+  for (const character of text) {
+    folded += fold(character);
+    while (offsets.length < folded.length) offsets.push(offset);
+    offset += character.length;
+  }
+  const parts: string[] = [];
+  let done = 0;
+  for (let at = folded.indexOf(query); at >= 0; at = folded.indexOf(query, at + query.length)) {
+    const start = Math.max(done, offsets[at] ?? 0);
+    const end = offsets[at + query.length] ?? text.length;
+    parts.push(text.slice(done, start), text.slice(start, end));
+    done = end;
+  }
+  return [...parts, text.slice(done)];
+}
