@@ -36,7 +36,7 @@ The recognizer is one of these:
 A server's API key comes from --api-key-file or from the environment variable ` + envRecognizerKey + `.
 
 The token needs the scope room:caption or room:manage, or must belong to a host or co-host. Its user is shown
-in the room as a bot that receives each speaker's audio, so give the captioner its own:
+as a bot, and that user's own speech is not captioned, so sign a token for a separate user:
 
   rotunda token --sub captions --name Captions --room ROOM --caption
 
@@ -76,7 +76,7 @@ func newCaption(t *terminal) *cobra.Command {
 	c.Flags().StringVar(&o.recognizer.URL, "server", "", "`URL` of an OpenAI-compatible, whisper.cpp or Vosk server")
 	c.Flags().StringVar(&o.recognizer.Model, "model", "", "model to request from an OpenAI-compatible server (default: whisper-1)")
 	c.Flags().StringVar(&o.keyFile, "api-key-file", "", "`file` with the server's API key (default: $"+envRecognizerKey+")")
-	c.Flags().StringVar(&o.lang, "lang", "", "language of the speech, as a BCP 47 `tag` such as en or pt-BR (default: the room's language)")
+	c.Flags().StringVar(&o.lang, "lang", "", "language of the speech, as a BCP 47 `tag` such as en or pt-BR (default: the room's caption language)")
 	c.Flags().IntVar(&o.speakers, "speakers", recognize.DefaultSpeakersMax, "how many speakers are recognized at once")
 	c.Flags().StringVar(&o.token, "token", "", "access token (default: the token in the link)")
 	c.Flags().BoolVar(&o.json, "json", false, "print each line as JSON")

@@ -32,7 +32,7 @@ var errRoomEnded = errors.New("the room has ended")
 type Options struct {
 	At          api.Target // must have a room and a token
 	Recognizer  recognize.Recognizer
-	Language    string // a result of caption.ParseLanguage. Default: the room's language.
+	Language    string // a result of caption.ParseLanguage. Default: the room's caption language.
 	SpeakersMax int    // see recognize.Options
 	Log         *slog.Logger
 
@@ -87,8 +87,17 @@ func (c *captioner) prepare(ctx context.Context) (err error) {
 	if v.State == room.Ended {
 		return fmt.Errorf("room %s has already ended", v.ID)
 	}
-	if tag, err := caption.ParseLanguage(v.Language); err == nil && c.Language == "" {
-		c.Language = tag
+	var settings struct{ Language string }
+	switch err := c.client.Call(ctx, http.MethodGet, api.RoomPath(v.ID, "/captions/settings"), nil, &settings); {
+	case api.HasStatus(err, http.StatusNotFound):
+		return fmt.Errorf("%s does not support captions: upgrade it, or use another node", c.At.Base)
+	case err != nil:
+		return fmt.Errorf("cannot caption room %s: %w", v.ID, err)
+	case c.Language == "" && settings.Language != caption.Undetermined:
+		c.Language = settings.Language
+	}
+	if _, onStage := v.Participants[c.client.User]; onStage {
+		c.Log.Warn("the token's user is on stage, and their own speech is not captioned: use a token for a separate user", "user", c.client.User)
 	}
 	if err := recognize.Check(ctx, c.Recognizer, c.Language); err != nil {
 		return err
@@ -132,7 +141,7 @@ func (c *captioner) post(ctx context.Context, l recognize.Line) {
 			c.OnLine(l, name)
 		case err == nil, ctx.Err() != nil:
 		case api.HasStatus(err, http.StatusUnauthorized), api.HasStatus(err, http.StatusForbidden):
-			c.fail(fmt.Errorf("cannot post captions (%w): use a valid token with the scope room:caption or room:manage, or that of a host or co-host", err))
+			c.fail(fmt.Errorf("cannot post captions: %w", err))
 		case !l.Final: // the next line replaces it
 		case temporary(err) && time.Since(l.End) < lineAgeMax && sleep(ctx, retryWait):
 			continue
