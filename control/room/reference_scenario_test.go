@@ -26,6 +26,7 @@ var exampleScenarios = [][]any{
 		step{"ada", Create{Title: "Tides", Node: "n1", External: "lesson-42", Attendance: true}}, "bob request", "ada approve bob", "ada record",
 		step{"ada", AddWithdrawalKey{"a key of twenty bytes"}}, step{"ada", SetAdmission{Visibility: new(Unlisted)}},
 		step{"node", SetBot{User: "scribe", Node: "n1", Access: BotVoices}}, step{"node", SetBot{User: "scribe", Node: "n1", Access: BotDisconnected}},
+		step{"node", AddCaptionLanguage{"en"}},
 		"ada warn_publicly bob Loud", "ada record_stop", "ada end", "node record_ready", step{"node", MarkAttendanceReady{}}, "ada erase",
 	},
 	{

@@ -21,7 +21,8 @@
 //	media.shard.mu                         the send queue
 //
 // cascade.Mesh.mu may be taken under any lock down to home.mixMu, and is released before subscribers are called.
-// clock.mu, timeline.mu, rewindBuffer.mu, tapWorker.mu and the locks of the recorder and of the HTTP broadcast are innermost.
+// captions.mu is taken under server.mu and never for a frame.
+// clock.mu, timeline.mu, captions.activityMu, rewindBuffer.mu, tapWorker.mu and the locks of the recorder and of the HTTP broadcast are innermost.
 //
 // A frame callback must therefore not block, take server.mu or home.mu, or close its own subscription. It starts a
 // task for such work. docs/internals/voice-path.md follows a frame step by step.
