@@ -17,6 +17,7 @@ import (
 const (
 	exitTimeout = 10 * time.Second // how long a command may run after the end of its input
 	stderrMax   = 600              // bytes of standard error that an error quotes
+	stderrLines = 4                // lines of it
 	lineMax     = 64 << 10         // bytes of an output line; the rest is ignored
 )
 
@@ -134,14 +135,12 @@ func (t *tail) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// quote returns the text as a suffix for an error message.
+// quote returns the last lines as a suffix for an error message.
 func (t *tail) quote() string {
 	text := strings.TrimSpace(string(t.b))
-	if _, rest, ok := strings.Cut(text, "\n"); ok && len(t.b) == stderrMax {
-		text = rest // the first line is incomplete
-	}
 	if text == "" {
 		return ""
 	}
-	return "; its standard error ends with: " + cleanText(strings.ReplaceAll(text, "\n", " | "))
+	lines := strings.Split(text, "\n")
+	return "; its standard error ends with: " + cleanText(strings.Join(lines[max(0, len(lines)-stderrLines):], " | "))
 }
