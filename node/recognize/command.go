@@ -126,7 +126,7 @@ func readResults(output io.Reader, times *aligner, emit func(Result)) {
 	}
 }
 
-// tail keeps the end of what is written to it.
+// tail is a writer that keeps the last stderrMax bytes.
 type tail struct{ b []byte }
 
 func (t *tail) Write(b []byte) (int, error) {

@@ -183,12 +183,8 @@ func (rs *Rooms) feedPipeline(ctx context.Context, id rotunda.RoomID, pipeline *
 func (rs *Rooms) postRecognized(ctx context.Context, id rotunda.RoomID, language string, line recognize.Line) error {
 	ctx, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
-	millis := func(d time.Duration) int { return int(min(max(d, 0), caption.SpanMax).Milliseconds()) }
 	for {
-		err := rs.PostCaptions(ctx, id, []caption.Post{{
-			ID: line.ID, Language: language, Speaker: line.Speaker, Text: line.Text, Partial: !line.Final, Machine: true,
-			DelayMs: millis(time.Since(line.End)), DurationMs: millis(line.End.Sub(line.Start)),
-		}})
+		err := rs.PostCaptions(ctx, id, []caption.Post{line.Post(time.Now(), language)})
 		if !line.Final || !errors.Is(err, caption.ErrUnavailable) && !errors.Is(err, caption.ErrRate) {
 			return err
 		}
