@@ -194,11 +194,11 @@ func testRecognizerResidency(t *testing.T, m *testMesh, f *fakeRecognizer) {
 		host.sayUtterances(made.ID, publicPitch)
 		return host, made.ID
 	}
-	_, outside := restricted(2)
+	host, outside := restricted(2)
 	m.recognizerBackend(2, outside).do("PATCH", "/rooms/"+outside+"/captions/settings", map[string]any{"recognizer": true}, nil, http.StatusConflict)
 	// The switch can be on nevertheless, for example if the home or its configuration has changed since.
 	m.every(askAgain, "the switch is in the log", func() bool {
-		_, err := m.nodes[2].control.Load().Do(t.Context(), rotunda.RoomID(outside), room.Actor{System: true}, room.SetCaptions{Recognizer: new(true)})
+		_, err := m.nodes[2].control.Load().Do(t.Context(), rotunda.RoomID(outside), room.Actor{User: rotunda.UserID(host.User)}, room.SetCaptions{Recognizer: new(true)})
 		return err == nil
 	})
 	m.eventually("the home refuses to transcribe the room", func() bool { return m.recognizerRooms("unavailable", 2) == 1 })
@@ -240,10 +240,14 @@ func TestRecognizerOnOneNode(t *testing.T) {
 	ada.do("POST", "/rooms", map[string]any{"title": "Tides", "startsAt": time.Now().Add(time.Hour)}, &made, http.StatusCreated)
 	first := made.ID
 	ada.follow(first)
+	bob, link := m.guest(0, "Bob"), map[string]any{"key": "a-key-for-the-link-for-speakers"}
+	ada.do("PUT", "/rooms/"+first+"/speaker-link", link, nil, http.StatusOK)
+	bob.do("POST", "/rooms/"+first+"/speaker-link", link, nil, http.StatusOK)
+	bob.do("POST", "/rooms/"+first+"/invitations/"+bob.User+"/accept", nil, nil, http.StatusOK)
 	ada.do("PUT", "/rooms/"+first+"/backstage", nil, nil, http.StatusOK)
 	m.switchRecognizer(0, first, true)
 	setPitch := ada.sayUtterances(first, secretPitch)
-	ear := m.speakerBot(0, "bob", first).listenHere(first, 1)
+	ear := bob.listenHere(first, 1)
 	m.eventually("two utterances were spoken backstage", func() bool { return ear.count() > 150 })
 	setPitch(publicPitch)
 	ada.do("POST", "/rooms/"+first+"/start", nil, nil, http.StatusOK)
