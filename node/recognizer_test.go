@@ -215,9 +215,11 @@ func testRecognizerResidency(t *testing.T, m *testMesh, f *fakeRecognizer) {
 
 // Captions continue on exactly one node after the room's home has stopped.
 func testRecognizerFailover(t *testing.T, m *testMesh) {
-	id := m.guest(2, "Ada").createRoom("Tides")
+	ada := m.guest(2, "Ada")
+	id := ada.createRoom("Tides")
 	bob := m.speakerBot(0, "bob", id)
 	m.switchRecognizer(1, id, true)
+	ada.at(1).follow(id) // otherwise bob would become the host, and his node the home
 	bob.sayUtterances(id, publicPitch)
 	line := bob.at(1).awaitMachineCaption(id, "public via ap-south-1")
 	if line.Speaker != "bob" || !line.Machine || line.Language != caption.Undetermined || !line.Start.Before(line.End) {
