@@ -68,7 +68,6 @@ func TestMachineCaptionsFromSpeech(t *testing.T) {
 	api := "/v1/rooms/" + room
 	ada := page.identity()
 	ada.t, ada.url = t, mesh.urls[0]
-	ada.call("PUT", api+"/participants/"+ada.User+"/mute", "", http.StatusOK, nil)
 	ada.call("POST", api+"/recording", "", http.StatusOK, nil)
 
 	until(t, "the recognizer is available", func() bool {
