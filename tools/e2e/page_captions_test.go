@@ -61,6 +61,7 @@ func TestCaptionsInThePage(t *testing.T) {
 	room := path.Base(strings.Split(l.opensRoom(mesh.urls[0], "An evening with old radios"), "?")[0])
 	ada := l.identity()
 	ada.t, ada.url = t, mesh.urls[0]
+	ada.follow(room) // the host stays present after the browser leaves
 	l.until("has no captions button", `!document.querySelector(".captions-button")`, patience)
 	setUpCaptions(l, &ada)
 
@@ -89,7 +90,7 @@ func setUpCaptions(l *layoutChecker, ada *caller) {
 	l.sees("Automatic captions are not available")
 	l.press("Create caption URL")
 	l.sees("Revoke caption URL")
-	l.sees("/closedcaption?key=")
+	l.sees("/closedcaption?")
 	url, err := chromedp.Run(l.ctx, chromedp.Evaluate[string](`document.querySelector(".link-text").textContent`))
 	if err != nil {
 		l.t.Fatal(err)

@@ -59,7 +59,7 @@ describe("caption lines", () => {
 });
 
 /** reading starts a reader in virtual time, with nodes whose responses the test controls. */
-function reading(t: TestContext, languages: string[]) {
+function reading(t: TestContext, languages: string[], pass = "") {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const requests: Array<{ url: string; signal: AbortSignal; send: (text: string) => void; close: () => void }> = [];
   const refusals: number[] = [];
@@ -79,7 +79,7 @@ function reading(t: TestContext, languages: string[]) {
   const stopped = new AbortController();
   let state: CaptionState = noCaptions;
   const api = new Api({ base: () => route.base, token: () => undefined, fetch });
-  new CaptionReader({ shown, me: undefined }, { api, room: "r", route }, (next) => (state = next), { languages }).start(stopped.signal);
+  new CaptionReader({ shown, me: undefined }, { api, room: "r", route, pass: () => pass }, (next) => (state = next), { languages }).start(stopped.signal);
   t.after(() => stopped.abort());
   /** settle advances the clock, and then lets promises and streams finish. It returns the reader's state. */
   const settle = async (ms = 0) => {
@@ -109,15 +109,15 @@ describe("the caption reader", () => {
     assert.deepEqual(requests.map(({ url, signal }) => [new URL(url).search, signal.aborted]), [["?lang=en", true], ["?lang=es", false]]);
   });
 
-  test("it follows the session to another node and resumes after the last line", async (t) => {
-    const { requests, route, shown, settle, offer, post } = reading(t, ["en"]);
+  test("it follows the session to another node and resumes after the last line, with the pass for a locked room", async (t) => {
+    const { requests, route, shown, settle, offer, post } = reading(t, ["en"], "p");
     await offer("en");
     await post(7, "One.");
     route.move(["http://two.test"]);
     shown.set({ node: "two" });
     await settle();
     assert.deepEqual(await post(8, "Two."), ["live", "One.", "Two."]);
-    assert.deepEqual([requests[0]?.signal.aborted, requests[1]?.url], [true, "http://two.test/v1/rooms/r/captions?lang=en&after=7"]);
+    assert.deepEqual([requests[0]?.signal.aborted, requests[1]?.url], [true, "http://two.test/v1/rooms/r/captions?lang=en&after=7&pass=p"]);
   });
 
   test("it retries after a closed stream, a temporary refusal and silence, but not after a permanent refusal", async (t) => {

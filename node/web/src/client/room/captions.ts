@@ -10,13 +10,16 @@ import { sleep } from "./sleep.ts";
 /** Nodes send a comment every 15 seconds. A stream that misses two is dead. */
 const silenceMs = 35_000;
 
+/** Source says where captions come from. pass returns the pass that admits the user to a locked room at another node, or "". */
+type Source = Pick<SessionOptions, "api" | "room" | "route"> & { pass: () => string };
+
 /**
  * CaptionReader reads a room's captions while its session follows the room. It uses the session's node and moves with
  * it. Its own failures never move the session, so they cannot interrupt the audio.
  */
 export class CaptionReader {
   readonly #session: Pick<SessionContext, "shown" | "me">;
-  readonly #options: Pick<SessionOptions, "api" | "room" | "route">;
+  readonly #options: Source;
   readonly #preferred: readonly string[];
   readonly #listener: (state: CaptionState) => void;
   #state = noCaptions;
@@ -24,7 +27,7 @@ export class CaptionReader {
   #target: string | undefined; // the language, node and user of the current stream; "" if there is none
   #stream = new AbortController();
 
-  constructor(session: Pick<SessionContext, "shown" | "me">, options: Pick<SessionOptions, "api" | "room" | "route">, listener: (state: CaptionState) => void, { languages }: CaptionOptions) {
+  constructor(session: Pick<SessionContext, "shown" | "me">, options: Source, listener: (state: CaptionState) => void, { languages }: CaptionOptions) {
     this.#session = session;
     this.#options = options;
     this.#listener = listener;
@@ -86,7 +89,8 @@ export class CaptionReader {
     signal.addEventListener("abort", abort);
     let watchdog = setTimeout(abort, silenceMs);
     try {
-      const query = new URLSearchParams({ lang: this.#state.language, ...(this.#after && { after: this.#after }) });
+      const pass = this.#options.pass();
+      const query = new URLSearchParams({ lang: this.#state.language, ...(this.#after && { after: this.#after }), ...(pass && { pass }) });
       const bytes = (await this.#options.api.captions(this.#options.room, query, request.signal)).body!.getReader();
       signal.throwIfAborted();
       opened();

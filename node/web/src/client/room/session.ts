@@ -215,7 +215,7 @@ export class Session implements SessionContext {
   captions(listener: (state: CaptionState) => void, options: CaptionOptions = {}): () => void {
     const reading = new AbortController();
     import("./captions.ts").then(
-      ({ CaptionReader }) => new CaptionReader(this, this.#options, listener, options).start(reading.signal),
+      ({ CaptionReader }) => new CaptionReader(this, { ...this.#options, pass: () => this.#pass }, listener, options).start(reading.signal),
       () => reading.signal.aborted || listener({ status: "failed", language: "", lines: [] }),
     );
     return () => reading.abort();
