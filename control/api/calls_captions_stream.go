@@ -22,6 +22,7 @@ type captionStreamCall struct {
 	Room     string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 	Language string `query:"lang" example:"es-MX" doc:"Receive only the room's closest language. The default is all languages."`
 	After    uint64 `query:"after" example:"1795435260000000" doc:"Receive only lines with a greater seq. The header Last-Event-ID takes precedence."`
+	Pass     string `query:"pass" example:"q3Zk8mJ0cT1xW5nB7vR2yL4hD6sF9gA0eU1iO3pK5jM" doc:"The pass from the stay event, for rejoining a locked room."`
 }
 
 func (a *API) registerCaptionStream(path string) {
@@ -65,7 +66,7 @@ func (a *API) streamCaptions(w http.ResponseWriter, r *http.Request, in *caption
 	if err != nil {
 		return err
 	}
-	if err := a.mayReadCaptions(s, who); err != nil {
+	if err := a.mayReadCaptions(s, who, in.Pass); err != nil {
 		return err
 	}
 	place, err := a.seats.take(a.address(r), who, end)
@@ -87,14 +88,14 @@ func (a *API) streamCaptions(w http.ResponseWriter, r *http.Request, in *caption
 }
 
 // mayReadCaptions refuses the users who may not listen to the room.
-func (a *API) mayReadCaptions(s *room.State, who token.Claims) error {
+func (a *API) mayReadCaptions(s *room.State, who token.Claims, pass string) error {
 	if err := a.mayFollow(s, who); err != nil {
 		return err
 	}
 	if a.cfg.Captions == nil {
 		return caption.ErrUnavailable
 	}
-	if !s.Locked() || who.Administers(s.ID) || who.Caption {
+	if !s.Locked() || who.Administers(s.ID) || who.Caption || s.Passes(who.User, pass) {
 		return nil
 	}
 	var since time.Time

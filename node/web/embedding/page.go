@@ -19,7 +19,7 @@ div { display: flex; gap: 16px; align-items: center }
 button { min-inline-size: 8rem; min-block-size: 44px; padding: 0 20px; border: 0; border-radius: 22px; font: inherit; font-weight: 600; cursor: pointer; background: var(--accent); color: var(--on-accent) }
 input { inline-size: 100%; max-inline-size: 160px; accent-color: var(--accent) }
 div:has(#cc:not([hidden])) { contain: inline-size }
-input:has(+ #cc:not([hidden])) { min-inline-size: 0 }
+input:has(+ #cc:not([hidden])) { min-inline-size: 48px }
 #cc { flex: none; min-inline-size: 44px; padding: 0; border: 2px solid var(--accent); border-radius: 12px }
 #cc[aria-pressed=false] { background: none; color: var(--accent) }
 select { min-inline-size: 0; max-inline-size: 10rem; min-block-size: 44px; padding-inline: 6px; border-radius: 12px; text-overflow: ellipsis; font: inherit; font-size: .875rem }
@@ -30,7 +30,7 @@ select { min-inline-size: 0; max-inline-size: 10rem; min-block-size: 44px; paddi
 .captioned { grid-template-columns: minmax(0, 1fr); gap: 4px; padding-block: 8px }
 .captioned h1 { position: absolute; clip-path: inset(50%) }
 .captioned div { gap: 8px }
-.captioned input { flex: 1; min-inline-size: 40px }
+.captioned input { flex: 1 }
 .captioned button:first-child { flex: none; min-inline-size: 5rem; padding-inline: 12px }
 .captioned [role=status] { font-size: .75rem }
 strong { color: light-dark(#2a1f18, #f6ebdd) }
