@@ -97,7 +97,7 @@ var (
 var inputs = []string{
 	"AssignedHostBody", "RedeemBody", "RenewGuestBody",
 	"FollowBody", "PushKeys", "PushSubscription", "SubscribeBody", "UnsubscribeBody",
-	"HandoffBody", "HandoffDeclineBody", "HandoffRequestBody",
+	"CaptionPost", "CaptionSettingsEdit", "CaptionsBody", "TranscriptCorrectionBody", "HandoffBody", "HandoffDeclineBody", "HandoffRequestBody",
 	"AckBody", "AdmissionBody", "AdmissionFields", "ChapterName", "AgainBody", "CreateBody", "DrainBody", "EditBody", "EndpointBody", "ExtendBody", "GuestBody", "InviteBody", "PinBody", "PlaceBody", "PolicyBody", "ProfileBody",
 	"LinkBody", "ReactionBody", "ReasonBody", "RecordingEditBody", "RemoveBody", "RepeatBody", "ReportBody", "RequestBody", "RevokeBody", "RoleBody", "RotationBody", "WarnBody",
 }
