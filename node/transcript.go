@@ -17,6 +17,7 @@ import (
 func (n *Node) openTranscripts(log *etcd.Log, decisions *control.Control, users *people.Store) *transcript.Service {
 	s := transcript.New(transcript.Config{
 		Rooms: decisions, Table: log.Table, Forgotten: users.Forgotten, Keep: n.cfg.Recording.Retention(), Now: n.mesh.Now, Logger: n.logger,
+		Space: log.Space,
 	})
 	n.transcripts.Store(s)
 	return s
@@ -28,7 +29,7 @@ func (n *Node) transcribe(c rooms.FinalCaption) {
 	id := sha256.Sum256([]byte(l.Language + " " + l.ID)) // a caption's ID is unique only in its language, and may contain slashes
 	n.transcripts.Load().Add(c.State, transcript.Line{
 		ID: hex.EncodeToString(id[:8]), Language: l.Language, Speaker: l.Speaker, Text: l.Text, Machine: l.Machine,
-		Start: l.Start.UnixMilli(), End: l.End.UnixMilli(),
+		Start: l.Start.UnixMilli(), End: l.End.UnixMilli(), Estimated: !c.Timed,
 	}, c.Speakers)
 }
 

@@ -80,6 +80,7 @@ func (a *API) streamCaptions(w http.ResponseWriter, r *http.Request, in *caption
 		return nil
 	}
 	reader.opened, reader.out = s.Seq, newOutlet(w, end)
+	reader.removal, _ = s.Removed(who.User)
 	defer reader.out.close()
 	if reader.out.write(retry()) == nil {
 		_ = a.cfg.Captions.FollowCaptions(ctx, s.ID, reader.send) // the client reconnects unless it received the end event
@@ -111,8 +112,9 @@ type captionReader struct {
 	who     token.Claims
 	visitor room.Visitor
 	out     *outlet
-	opened  uint64 // the room's sequence number when the stream was admitted
-	wanted  string // the requested language; empty: all
+	opened  uint64       // the room's sequence number when the stream was admitted
+	wanted  string       // the requested language; empty: all
+	removal room.Removal // the user's latest removal when the stream was admitted
 
 	after    uint64      // the Seq of the last line that was considered
 	state    *room.State // for which language and admitted were computed
@@ -131,7 +133,7 @@ func (c *captionReader) send(s *room.State, h caption.History) error {
 	}
 	if err := c.a.mayFollow(s, c.who); errors.Is(err, errErased) {
 		return c.end("ended")
-	} else if err != nil || !c.admitted {
+	} else if err != nil || !c.admitted || c.removed(s) {
 		return c.end("forbidden")
 	}
 	var b []byte
@@ -156,6 +158,12 @@ func (c *captionReader) send(s *room.State, h caption.History) error {
 		return c.end("ended")
 	}
 	return nil
+}
+
+// removed reports whether the user was removed from the room after the stream was admitted. Managers are exempt.
+func (c *captionReader) removed(s *room.State) bool {
+	removal, ok := s.Removed(c.who.User)
+	return ok && removal.At.After(c.removal.At) && !c.who.Manages(s.ID)
 }
 
 // end writes the event that closes the stream permanently.

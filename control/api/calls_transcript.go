@@ -113,7 +113,7 @@ func (a *API) registerTranscript() {
 
 // transcriptCues returns the cues of a recording in all languages, and whether the transcript is truncated.
 func (a *API) transcriptCues(ctx context.Context, s *room.State) ([]transcript.Cue, bool, error) {
-	if a.cfg.Transcripts == nil {
+	if a.cfg.Transcripts == nil || !s.Captions.InUse() {
 		return nil, false, nil
 	}
 	t, err := a.cfg.Transcripts.Read(ctx, s.ID)

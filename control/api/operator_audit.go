@@ -139,8 +139,8 @@ func commandEntry(action string, id rotunda.RoomID, cmd room.Command) audit.Entr
 	return e
 }
 
-// auditAccess records that an operator opens the audio of a private room on one of the room's own routes, if only the
-// operator scope admits them.
+// auditAccess records that an operator opens the audio, captions or transcript of a private room on one of the room's own
+// routes, if only the operator scope admits them.
 func (a *API) auditAccess(r *http.Request, c token.Claims, s *room.State, v room.Visitor) {
 	if v.Ticket = false; !c.Operator || s.Admits(v) || r.Method == http.MethodHead {
 		return
@@ -149,7 +149,9 @@ func (a *API) auditAccess(r *http.Request, c token.Claims, s *room.State, v room
 	switch route := strings.TrimPrefix(r.URL.Path, "/v1/rooms/"+string(s.ID)); {
 	case route == "/whep", route == "/listen.opus", route == "/rewind.opus", route == "/audio":
 		action = "listenIn"
-	case route == "/recording/download-token":
+	case r.Method == http.MethodGet && route == "/captions":
+		action = "listenIn"
+	case route == "/recording/download-token", r.Method == http.MethodGet && strings.HasPrefix(route, "/recording/transcript"):
 		action = "downloadRecording"
 	case r.Method == http.MethodGet && (route == "/recording.opus" || route == "/recording.m4a" || strings.HasPrefix(route, "/recording/files/")):
 		action = "downloadRecording"

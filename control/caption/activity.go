@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// captionerLag is how far a captioner may be behind the speech without saying so.
-	captionerLag = 10 * time.Second
+	// CaptionerLag is how far a captioner may be behind the speech without saying so.
+	CaptionerLag = 10 * time.Second
 	// pauseMax is the longest pause within a span of speech.
 	pauseMax = 500 * time.Millisecond
 	spansMax = 512
@@ -48,7 +48,7 @@ func (a *Activity) Speakers(start, end time.Time) []rotunda.UserID {
 	}
 	shares := map[rotunda.UserID]share{}
 	for _, s := range a.spans {
-		if s.start.After(end) || s.end.Before(start.Add(-captionerLag)) {
+		if s.start.After(end) || s.end.Before(start.Add(-CaptionerLag)) {
 			continue
 		}
 		overlap := min(s.end.Sub(start), end.Sub(start)) - max(s.start.Sub(start), 0)

@@ -25,9 +25,10 @@ type URLPost struct {
 
 // Entry is a line in a History. It must not be modified.
 type Entry struct {
-	Line Line    `json:"line"`
-	URL  URLPost `json:"url,omitzero"`
-	JSON []byte  `json:"-"` // the encoding of Line, shared by all readers
+	Line  Line    `json:"line"`
+	URL   URLPost `json:"url,omitzero"`
+	JSON  []byte  `json:"-"`               // the encoding of Line, shared by all readers
+	Timed bool    `json:"timed,omitempty"` // see History.Timed
 }
 
 // History holds the latest version of a room's recent lines, ordered by Seq. The zero value is empty. A copy of a History
@@ -82,6 +83,17 @@ func (h *History) Add(e Entry) {
 	if e.Line.Final {
 		h.lastFinal = e.Line.Seq
 	}
+}
+
+// Timed reports whether the captioner gave the duration of p's line, in p or in the version that p replaces. The delay is no
+// evidence of that, because a node increases it when it retries a post.
+func (h History) Timed(p Post) bool {
+	for _, e := range h.entries {
+		if e.Timed && e.Line.ID == p.ID && e.Line.Language == p.Language {
+			return true
+		}
+	}
+	return p.DurationMs > 0
 }
 
 // Compose returns the line for a cleaned post with an ID and a language that arrives at time now. It does not add the

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/caption"
 	"rotunda/control/room"
 )
 
@@ -22,19 +23,26 @@ type Line struct {
 	// Consents holds, for each user whose speech the line may contain, the time of the consent under which it was stored,
 	// in Unix milliseconds. A consent that is given again has another time, so it does not restore the line.
 	Consents map[rotunda.UserID]int64 `json:"consents"`
+	// Estimated means that the speech may have begun up to caption.CaptionerLag before Start. Only Add uses it.
+	Estimated bool `json:"-"`
 }
 
 // forgottenFunc is the type of Config.Forgotten.
 type forgottenFunc = func(rotunda.UserID) (at, latest time.Time)
 
-// admit returns l with the consents of its speaker and of users. ok is false if the room is not being recorded, or if the
-// line began before the recording or before one of these users consented.
+// admit returns what to store for l. That is l with the consents of its speaker and of users, or a removal if one of them had
+// not consented when the line began, because l may replace a stored line. ok is false if there is nothing to store: the room
+// is not being recorded, or the line began before the recording.
 func admit(s *room.State, l Line, users []rotunda.UserID) (_ Line, ok bool) {
-	if l.Text == "" { // a removal needs no consent
-		return Line{ID: l.ID}, !s.Recording.Since.IsZero()
-	}
-	if s.Phase != room.Live || !s.Recording.On || l.Start < s.Recording.Since.UnixMilli() {
+	if s.Recording.Since.IsZero() {
 		return l, false
+	}
+	if l.Text == "" { // a removal needs no consent
+		return Line{ID: l.ID}, true
+	}
+	earliest := l.Start
+	if l.Estimated {
+		earliest -= caption.CaptionerLag.Milliseconds()
 	}
 	if l.Speaker != "" {
 		users = append(slices.Clip(users), l.Speaker)
@@ -42,12 +50,12 @@ func admit(s *room.State, l Line, users []rotunda.UserID) (_ Line, ok bool) {
 	l.Consents = map[rotunda.UserID]int64{}
 	for _, u := range users {
 		c, ok := s.Consents()[u]
-		if !ok || l.Start < c.At.UnixMilli() {
-			return l, false
+		if !ok || earliest < c.At.UnixMilli() {
+			return Line{ID: l.ID}, s.Phase == room.Live
 		}
 		l.Consents[u] = c.At.UnixMilli()
 	}
-	return l, true
+	return l, s.Phase == room.Live && s.Recording.On && earliest >= s.Recording.Since.UnixMilli()
 }
 
 // withdrawn reports whether one of the line's consents has ended, by a withdrawal or by the deletion of a profile.

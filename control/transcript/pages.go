@@ -2,11 +2,13 @@ package transcript
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"rotunda"
 	"rotunda/control/eventlog"
@@ -22,6 +24,8 @@ const (
 	pageSize = 16 << 10
 	// attemptsMax is how often an update is attempted while other writers change the head.
 	attemptsMax = 5
+	// spacePercentMax is the share of the log's quota above which transcripts stop growing.
+	spacePercentMax = 75
 )
 
 // head describes the pages. The package comment gives the meaning of its fields.
@@ -112,7 +116,17 @@ func withHead(ctx context.Context, t roomtable.Table, update func(head) error) e
 	}
 }
 
-// appendLines appends lines to the last page, or to a new one if that is full. It drops the lines that exceed SizeMax.
+// logNearlyFull reports whether the rest of the log's quota must be left to the rooms' events.
+func (s *Service) logNearlyFull() bool {
+	if s.cfg.Space == nil {
+		return false
+	}
+	size, quota, ok := s.cfg.Space()
+	return ok && quota > 0 && size*100 > quota*spacePercentMax
+}
+
+// appendLines appends lines to the last page, or to a new one if that is full. It truncates the transcript at SizeMax, or
+// if the log is nearly full.
 func (s *Service) appendLines(ctx context.Context, id rotunda.RoomID, lines []Line) error {
 	if len(lines) == 0 {
 		return nil
@@ -128,6 +142,10 @@ func (s *Service) appendLines(ctx context.Context, id rotunda.RoomID, lines []Li
 		}
 		if size >= pageSize {
 			h.Page, before = h.Page+1, nil
+		}
+		if h.Truncated = s.logNearlyFull(); h.Truncated {
+			s.cfg.Logger.Warn("a transcript was truncated because the control log is nearly full", "room", id)
+			return commit(ctx, t, h, pageKey(h.Page), before, before)
 		}
 		after := slices.Clone(before)
 		for _, l := range lines {
@@ -195,9 +213,11 @@ func (s *Service) Correct(ctx context.Context, state *room.State, id, text strin
 }
 
 // Prune deletes what a room may no longer keep: the whole transcript if the recording was deleted, erased or has expired,
-// and otherwise the lines whose consent has ended. Read omits such lines even before they are deleted.
+// and otherwise the lines that were removed or whose consent has ended.
+// Read omits such lines even before they are deleted.
 func (s *Service) Prune(ctx context.Context, state *room.State) error {
-	if state.Recording.Since.IsZero() && state.Recording.DeletedAt.IsZero() && state.Erased.At.IsZero() {
+	recorded := !state.Recording.Since.IsZero() || !state.Recording.DeletedAt.IsZero()
+	if state.Erased.At.IsZero() && (!recorded || !state.Captions.InUse()) {
 		return nil
 	}
 	t := s.table(state.ID)
@@ -211,6 +231,38 @@ func (s *Service) Prune(ctx context.Context, state *room.State) error {
 	if state, err = s.cfg.Rooms.Newest(ctx, state.ID); err != nil { // an outdated state could lack a consent
 		return err
 	}
-	_, err = rewrite(ctx, t, func(l Line) bool { return l.withdrawn(state, s.cfg.Forgotten) }, nil)
+	doomed, err := prunable(ctx, t, func(l Line) bool { return l.Text == "" || l.withdrawn(state, s.cfg.Forgotten) })
+	if err != nil || len(doomed) == 0 {
+		return err
+	}
+	// Pages are rewritten in order, so a failure cannot leave an earlier version as the latest one.
+	_, err = rewrite(ctx, t, func(l Line) bool { return doomed[l.fingerprint()] }, nil)
 	return err
+}
+
+// fingerprint identifies one version of a line.
+func (l Line) fingerprint() [sha256.Size]byte {
+	l.Text, l.Edited = strconv.FormatBool(l.Text == ""), false // Correct may change these during a Prune
+	b, _ := json.Marshal(l)                                    // a Line always has an encoding
+	return sha256.Sum256(b)
+}
+
+// prunable returns the fingerprints of the stored versions that are invalid, and of all versions of each line whose latest
+// version is invalid.
+func prunable(ctx context.Context, t roomtable.Table, invalid func(Line) bool) (map[[sha256.Size]byte]bool, error) {
+	var all []Line
+	if err := scanPages(ctx, t, func(_ string, page []Line) error { all = append(all, page...); return nil }); err != nil {
+		return nil, err
+	}
+	removed := map[string]bool{}
+	for _, l := range all {
+		removed[l.ID] = invalid(l)
+	}
+	doomed := map[[sha256.Size]byte]bool{}
+	for _, l := range all {
+		if removed[l.ID] || invalid(l) {
+			doomed[l.fingerprint()] = true
+		}
+	}
+	return doomed, nil
 }

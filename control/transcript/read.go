@@ -21,7 +21,7 @@ const (
 // Transcript is what readers may see of a room's stored lines.
 type Transcript struct {
 	Lines     []Line // of all languages, sorted by start time; their Consents must not be modified
-	Truncated bool   // later lines were dropped because of SizeMax
+	Truncated bool   // later lines were dropped because of SizeMax or because the log was nearly full
 }
 
 // Read returns a room's transcript, which is empty if the room has none. It reads the room's state from the log, so a

@@ -3,7 +3,7 @@
 // The node that orders a room's captions appends them in batches to the room's table. The rows have this format:
 //
 //	transcript/head       {"page": the last page's number, "bytes": the size of all lines ever appended,
-//	                       "languages": the number of stored lines in each language, "truncated": SizeMax was reached}
+//	                       "languages": the number of stored lines in each language, "truncated": a size limit was reached}
 //	transcript/pageNNNNN  []Line, as JSON, in the order of arrival
 //
 // Every update writes the head, on the condition that it is unchanged. Concurrent writers are therefore safe, and the
@@ -57,6 +57,9 @@ type Config struct {
 	// Keep is how long after the end of a room its recording is kept.
 	Keep time.Duration
 
+	// Space returns the size and the quota of the log's store, if this node knows them. It may be nil.
+	Space func() (size, quota int64, ok bool)
+
 	Now    func() time.Time // nil: time.Now
 	Logger *slog.Logger     // nil disables logging
 }
@@ -96,8 +99,8 @@ func (s *Service) table(id rotunda.RoomID) roomtable.Table {
 }
 
 // Add queues a final line for storage if the room is being recorded, and if the line's speaker and all users consent.
-// users are those whose speech the line may contain. A line without text removes the line with its ID.
-// Add does not block.
+// users are those whose speech the line may contain. A line without text or without consent removes the line
+// with its ID. Add does not block.
 func (s *Service) Add(state *room.State, l Line, users []rotunda.UserID) {
 	l, ok := admit(state, l, users)
 	if !ok {
@@ -141,7 +144,7 @@ func (s *Service) syncAll(ctx context.Context, stopping bool) {
 		var err error
 		switch {
 		case stopping: // the room's state is no longer available, so withdrawn lines are left to Read and Prune
-			err = s.save(ctx, w, s.pending(w), func(Line) bool { return false })
+			err = s.save(ctx, w, s.pending(w), func(batch []Line) []Line { return batch })
 		case w.failing && s.cfg.Now().Sub(w.triedAt) < saveEvery:
 			continue
 		default:
@@ -210,15 +213,25 @@ func (s *Service) saveConsented(ctx context.Context, w *writer) error {
 	if err != nil {
 		return err
 	}
-	return s.save(ctx, w, lines, func(l Line) bool { return !s.kept(state) || l.withdrawn(state, s.cfg.Forgotten) })
+	return s.save(ctx, w, lines, func(batch []Line) []Line {
+		if !s.kept(state) {
+			return nil
+		}
+		for i, l := range batch {
+			if l.withdrawn(state, s.cfg.Forgotten) {
+				batch[i] = Line{ID: l.ID} // l may replace a stored line
+			}
+		}
+		return batch
+	})
 }
 
-// save stores lines, which are the first pending lines of w, except those for which skip returns true.
-func (s *Service) save(ctx context.Context, w *writer, lines []Line, skip func(Line) bool) error {
+// save stores lines, which are the first pending lines of w, after passing a copy of each batch through filter.
+func (s *Service) save(ctx context.Context, w *writer, lines []Line, filter func([]Line) []Line) error {
 	w.triedAt = s.cfg.Now()
 	for len(lines) > 0 {
 		n := batchLen(lines)
-		batch := slices.DeleteFunc(slices.Clone(lines[:n]), skip)
+		batch := filter(slices.Clone(lines[:n]))
 		for _, l := range batch {
 			for u, at := range l.Consents {
 				if old, ok := w.consents[u]; ok && old != at {

@@ -28,6 +28,7 @@ type fixture struct {
 	room      rotunda.RoomID
 	down      atomic.Bool // updates fail
 	updates   atomic.Int64
+	logSize   atomic.Int64 // of a quota of 100
 	forgotten sync.Map
 }
 
@@ -46,6 +47,7 @@ func start(t *testing.T) *fixture {
 		rooms := control.New(control.Config{Log: log, Node: id, PruneRows: func(ctx context.Context, state *room.State) error { return s.Prune(ctx, state) }})
 		s = New(Config{
 			Rooms: rooms, Table: func(rotunda.RoomID) eventlog.Table { return f }, Keep: testKeep,
+			Space: func() (int64, int64, bool) { return f.logSize.Load(), 100, true },
 			Forgotten: func(u rotunda.UserID) (at, latest time.Time) {
 				v, _ := f.forgotten.Load(u)
 				at, _ = v.(time.Time)
@@ -63,6 +65,7 @@ func start(t *testing.T) *fixture {
 	if f.room, _, err = f.nodes[0].cfg.Rooms.Create(t.Context(), room.Actor{User: "ada"}, room.Create{Title: "Tides"}); err != nil {
 		t.Fatal(err)
 	}
+	f.do("", room.AddCaptionLanguage{Language: "en"})
 	return f
 }
 
@@ -141,7 +144,7 @@ func (f *fixture) stored() string {
 
 func (f *fixture) wantDeleted(text string) {
 	f.t.Helper()
-	if s := f.stored(); strings.Contains(s, text) {
+	if s := f.stored(); strings.Contains(s, `"text":"`+text) {
 		f.t.Fatalf("the table still has %q: %s", text, s)
 	}
 }
@@ -196,6 +199,87 @@ func TestWithdrawal(t *testing.T) {
 		time.Sleep(time.Minute)
 		f.wantDeleted("again")
 	})
+}
+
+func TestReattributedLineFollowsItsNewSpeaker(t *testing.T) {
+	for name, reattribute := range map[string]func(*fixture){
+		"refused": func(f *fixture) { f.say("secret", "cyd") },
+		"withdrawn": func(f *fixture) {
+			f.say("secret", "bob")
+			waitForSave()
+			f.do("bob", room.WithdrawConsent{})
+		},
+		"withdrawn before it is saved": func(f *fixture) {
+			f.down.Store(true)
+			f.say("secret", "bob")
+			f.do("bob", room.WithdrawConsent{})
+			f.down.Store(false)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := record(t)
+				f.say("one", "ada")
+				f.say("secret", "ada")
+				waitForSave()
+				reattribute(f)
+				waitForSave()
+				f.want("one")
+				f.do("ada", room.End{})
+				waitForSave()
+				f.want("one")
+				f.wantDeleted("secret")
+			})
+		})
+	}
+}
+
+func TestEstimatedTimesAllowForLag(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := start(t)
+		say := func(text string, speaker rotunda.UserID) {
+			l := lineNow(text, text, speaker)
+			l.Estimated = true
+			f.nodes[0].Add(f.state(), l, nil)
+		}
+		f.do("ada", room.Record{})
+		time.Sleep(5 * time.Second)
+		say("before the recording", "")
+		time.Sleep(6 * time.Second)
+		f.consent("bob")
+		say("one", "ada")
+		time.Sleep(5 * time.Second)
+		say("before the consent", "bob")
+		time.Sleep(6 * time.Second)
+		say("two", "bob")
+		waitForSave()
+		f.want("one", "two")
+	})
+}
+
+func TestNearlyFullLogTruncates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := record(t)
+		f.say("one", "ada")
+		waitForSave()
+		f.logSize.Store(spacePercentMax + 1)
+		f.say("two", "ada")
+		waitForSave()
+		f.want("one")
+		if !f.read().Truncated {
+			t.Error("the transcript is not marked as truncated")
+		}
+	})
+}
+
+func TestPruneSkipsRoomsWithoutCaptions(t *testing.T) {
+	opened := 0
+	s := New(Config{Table: func(rotunda.RoomID) eventlog.Table { opened++; return new(eventlog.MemoryTable) }})
+	state := room.New("k3v9q7m2x4ab")
+	state.Recording.DeletedAt = time.Now()
+	if err := s.Prune(t.Context(), state); err != nil || opened != 0 {
+		t.Errorf("Prune = %v and opened the table %d times, want nil and 0", err, opened)
+	}
 }
 
 func TestDeletedProfile(t *testing.T) {

@@ -16,12 +16,10 @@ import (
 	"rotunda/cascade"
 	"rotunda/control/caption"
 	"rotunda/control/room"
+	"rotunda/node/rooms/trace"
 )
 
 const (
-	// captionEpochBit marks a room's caption stream, which is the program track with this bit set in the epoch. Older
-	// nodes relay such a stream, whereas they would reject a new track name.
-	captionEpochBit rotunda.Epoch = 1 << 31
 	// captionHeartbeat is how often the home announces its last final line, and how often a replica retries a repair.
 	captionHeartbeat = 500 * time.Millisecond
 	// captionReorderWait is how long a replica waits for the cascade to retransmit a frame before it asks the home.
@@ -204,7 +202,7 @@ func (c *captions) source() captionSource {
 	if s.Phase != room.Live || !s.Captions.InUse() || s.Home != self && s.Standby.Node != self && len(c.readers) == 0 {
 		return captionSource{}
 	}
-	return captionSource{rotunda.StreamID{Room: s.ID, Track: rotunda.Program, Epoch: s.Epoch | captionEpochBit}, s.Home}
+	return captionSource{rotunda.StreamID{Room: s.ID, Track: rotunda.Program, Epoch: s.Epoch | trace.CaptionEpochBit}, s.Home}
 }
 
 // run publishes or replicates the current source, until ctx ends.

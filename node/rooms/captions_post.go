@@ -29,6 +29,8 @@ type FinalCaption struct {
 	Line  caption.Line
 	// Speakers lists every user whose speech the line may contain. It includes Line.Speaker, if that is set.
 	Speakers []rotunda.UserID
+	// Timed is false if Line.Start is an estimate, in which case the speech may be up to caption.CaptionerLag older.
+	Timed bool
 }
 
 // captionRequest is a request of the protocol peercall.Captions. It posts lines or, if it has none, reads the history.
@@ -258,11 +260,11 @@ func (c *captions) accept(p caption.Post, from caption.URLPost) {
 	if profile, ok := c.r.cfg.Profile(line.Speaker); ok && profile.Name != "" {
 		line.Name = profile.Name
 	}
-	entry := caption.Entry{Line: line, URL: from}
+	entry := caption.Entry{Line: line, URL: from, Timed: c.history.Timed(p)}
 	c.send(caption.Update{LastFinal: c.history.LastFinal(), Entry: &entry})
 	c.history.Add(entry)
 	if line.Final && c.r.cfg.OnCaption != nil {
-		c.r.cfg.OnCaption(FinalCaption{State: c.state, Line: line, Speakers: speakers})
+		c.r.cfg.OnCaption(FinalCaption{State: c.state, Line: line, Speakers: speakers, Timed: entry.Timed})
 	}
 }
 

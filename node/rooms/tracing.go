@@ -89,12 +89,12 @@ func (r *server) localTrace() trace.Part {
 	return p
 }
 
-// streamsOf converts the mesh's streams to their trace form. It omits the presence stream (the program with epoch 0),
-// which carries no frames.
+// streamsOf converts the mesh's streams to their trace form. It omits the presence stream (the program with epoch 0)
+// and the caption stream, which carry no audio.
 func streamsOf(all []cascade.Carried) []trace.Stream {
 	streams := []trace.Stream{}
 	for _, c := range all {
-		if c.Stream.Track == rotunda.Program && c.Stream.Epoch == 0 {
+		if c.Stream.Track == rotunda.Program && (c.Stream.Epoch == 0 || c.Stream.Epoch&trace.CaptionEpochBit != 0) {
 			continue
 		}
 		s := trace.Stream{
@@ -149,6 +149,8 @@ func (rs *Rooms) Trace(ctx context.Context, id rotunda.RoomID) (trace.Room, erro
 		}
 	}
 	for _, p := range all {
+		// Older nodes list the caption stream if they relay it.
+		p.Streams = slices.DeleteFunc(p.Streams, func(s trace.Stream) bool { return s.Epoch&trace.CaptionEpochBit != 0 })
 		out.Nodes = append(out.Nodes, p)
 	}
 	slices.SortFunc(out.Nodes, func(a, b trace.Part) int { return cmp.Compare(a.Node, b.Node) })

@@ -6,6 +6,10 @@ import (
 	"rotunda"
 )
 
+// CaptionEpochBit marks a room's caption stream, which is the program track with this bit set in the epoch. Older nodes
+// relay such a stream and list it in their traces, whereas they would reject a new track name.
+const CaptionEpochBit rotunda.Epoch = 1 << 31
+
 // Room is the whole of a room at one moment, as far as the nodes that have a part in it have said.
 type Room struct {
 	Room     rotunda.RoomID `json:"room"`
@@ -44,7 +48,7 @@ type Voice struct {
 // begins there. A standby has one of its own, in which nothing is said.
 func (r Room) Program(p Part) (s Stream, ok bool) {
 	for _, x := range p.Streams {
-		if x.Track != rotunda.Program || len(x.Ways) > 0 && !x.heard() || len(x.Ways) == 0 && p.Node != r.Home {
+		if x.Track != rotunda.Program || x.Epoch&CaptionEpochBit != 0 || len(x.Ways) > 0 && !x.heard() || len(x.Ways) == 0 && p.Node != r.Home {
 			continue
 		}
 		if !ok || x.Epoch > s.Epoch {
