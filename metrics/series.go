@@ -147,14 +147,14 @@ func New(version, revision string) *Set {
 	f := factory{newRegistry()}
 	f.gauge("rotunda_build_info", "Always 1. The labels give the version and commit of the binary.", prometheus.Labels{"version": version, "revision": revision}).Set(1)
 	s := &Set{
-		registry:     f.r,
-		Rooms:        f.gauges("rotunda_rooms", "Rooms in this node's view of the mesh, by state.", "state", roomStates),
-		LogAvailable: f.gauge("rotunda_log_available", "1 if the control log accepts writes, 0 if it is unavailable.", nil),
-		LogMended:    f.counter("rotunda_log_mended_total", "Damaged room logs that this node repaired from its own copy."),
-		LogDamaged:   f.counter("rotunda_log_damaged_total", "Damaged or diverged room logs that this node found and could not repair."),
-		Enforcement:  f.histogram("rotunda_enforcement_seconds", "Time from a mute or removal to the last packet of that speaker that this node forwarded; 0 if none followed.", enforceBuckets),
-		Reports:      f.gauge("rotunda_reports", "Open reports about users and rooms in the whole mesh.", nil),
-		ReportAge:    f.gauge("rotunda_report_age_seconds", "Age of the oldest open report; 0 if there is none.", nil),
+		registry:       f.r,
+		Rooms:          f.gauges("rotunda_rooms", "Rooms in this node's view of the mesh, by state.", "state", roomStates),
+		LogAvailable:   f.gauge("rotunda_log_available", "1 if the control log accepts writes, 0 if it is unavailable.", nil),
+		LogMended:      f.counter("rotunda_log_mended_total", "Damaged room logs that this node repaired from its own copy."),
+		LogDamaged:     f.counter("rotunda_log_damaged_total", "Damaged or diverged room logs that this node found and could not repair."),
+		Enforcement:    f.histogram("rotunda_enforcement_seconds", "Time from a mute or removal to the last packet of that speaker that this node forwarded; 0 if none followed.", enforceBuckets),
+		Reports:        f.gauge("rotunda_reports", "Open reports about users and rooms in the whole mesh.", nil),
+		ReportAge:      f.gauge("rotunda_report_age_seconds", "Age of the oldest open report; 0 if there is none.", nil),
 		CertExpiry:     f.gauges("rotunda_cert_expiry_timestamp_seconds", "Expiry of the certificate for other nodes (node), for browsers (web) or for issuing those of autoscaled nodes (issuer), as Unix time; 0 if there is no such certificate. An autoscaled node reports its issuer's expiry as node.", "cert", certs),
 		CertMissing:    f.gauge("rotunda_cert_missing", "Names in acme.hosts that have no certificate. Browsers cannot connect to these names.", nil),
 		ConfigGood:     f.gauge("rotunda_config_reload_successful", "1 if the last configuration load succeeded, 0 if it failed and changed nothing.", nil),
