@@ -4,11 +4,11 @@ import { directionOf, languageName } from "../client/core/captions.ts";
 import { Problem } from "../client/core/problem.ts";
 import type { Recorded } from "../client/core/recorded.ts";
 import { current } from "../client/core/timeline.ts";
-import { fold, type Transcript } from "../client/core/transcript.ts";
+import { fold, type Transcript, type TranscriptLine } from "../client/core/transcript.ts";
 import type { View } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import "../style/transcript.css";
-import { language, span, text } from "../text/text.ts";
+import { language, locale, text } from "../text/text.ts";
 import { Dialog } from "./dialog.tsx";
 import { useApp, useBusy } from "./hooks.ts";
 import type { Playback } from "./playback.ts";
@@ -36,6 +36,7 @@ function useTranscript({ session, view, recorded }: Props, wanted: string): { tr
   const [transcript, setTranscript] = useState<Transcript | null>(null);
   const [failed, setFailed] = useState(false);
   const [revision, setRevision] = useState(0);
+  const [preferred] = useState(language); // fixed, so that a reload does not change the transcript's language
   const reload = () => setRevision((n) => n + 1);
   useEffect(() => {
     let live = true;
@@ -47,13 +48,13 @@ function useTranscript({ session, view, recorded }: Props, wanted: string): { tr
       try {
         const first = await get(wanted).catch((error: unknown) => (missing(error) && wanted !== "" ? get("") : Promise.reject(error)));
         // By default, prefer the page's language.
-        const own = (tag = "") => tag.split("-")[0] === language;
-        loaded = wanted === "" && !own(first.lang) && first.languages.some(own) ? await get(language) : first;
+        const own = (tag = "") => tag.split("-")[0] === preferred;
+        loaded = wanted === "" && !own(first.lang) && first.languages.some(own) ? await get(preferred) : first;
       } catch (error) {
         failure = !missing(error); // older nodes have no transcripts
       }
       if (!live) return;
-      setTranscript(loaded);
+      setTranscript((old) => (JSON.stringify(old) === JSON.stringify(loaded) ? old : loaded)); // rendering all lines again is slow
       setFailed(failure);
     };
     void load();
@@ -66,6 +67,16 @@ function useTranscript({ session, view, recorded }: Props, wanted: string): { tr
   return { transcript, failed, reload };
 }
 
+/** rowsOf prepares lines for display. It formats positions like span, which is too slow here because it creates formatters on each call. */
+function rowsOf(lines: readonly TranscriptLine[]): Row[] {
+  const digits = [1, 2].map((minimumIntegerDigits) => new Intl.NumberFormat(locale, { minimumIntegerDigits, useGrouping: false }));
+  return lines.map((line) => {
+    const seconds = Math.round(line.from);
+    const parts = [Math.floor(seconds / 3600), Math.floor(seconds / 60) % 60, seconds % 60].slice(seconds < 3600 ? 1 : 0);
+    return { ...line, time: parts.map((n, i) => digits[Math.min(i, 1)]?.format(n)).join(":"), folded: fold(line.text) };
+  });
+}
+
 /** TranscriptPanel shows a recording's transcript in step with playback. It renders nothing if there is none. */
 export function TranscriptPanel(props: Props): JSX.Element | null {
   const { session, playback, owns, download } = props;
@@ -73,7 +84,7 @@ export function TranscriptPanel(props: Props): JSX.Element | null {
   const [search, setSearch] = useState("");
   const [editing, setEditing] = useState<Row | null>(null);
   const { transcript, failed, reload } = useTranscript(props, wanted);
-  const rows = useMemo(() => (transcript?.lines ?? []).map((line): Row => ({ ...line, time: span(line.from), folded: fold(line.text) })), [transcript, text]);
+  const rows = useMemo(() => rowsOf(transcript?.lines ?? []), [transcript, text]);
   const query = fold(search).trim().replace(/\s+/g, " ");
   const found = useMemo(() => rows.filter(({ folded }) => folded.includes(query)), [rows, query]);
   const machine = useMemo(() => rows.some((row) => row.machine && !row.edited), [rows]);
@@ -91,6 +102,7 @@ export function TranscriptPanel(props: Props): JSX.Element | null {
   if (!lang) return null;
   const file = (extension: string) => {
     const url = new URL((download ?? "").replace("/recording.opus", route + extension), location.href);
+    url.searchParams.delete("edition");
     url.searchParams.set("lang", lang);
     return url.href;
   };
@@ -123,10 +135,10 @@ export function TranscriptPanel(props: Props): JSX.Element | null {
       {transcript.truncated && <p class="soft fine">{text.transcript.truncated}</p>}
       {download && (
         <div class="actions">
-          <a class="plain" href={file(".txt")} download>
+          <a class="link" href={file(".txt")} download>
             {text.transcript.text}
           </a>
-          <a class="plain" href={file(".vtt")} download>
+          <a class="link" href={file(".vtt")} download>
             {text.transcript.vtt}
           </a>
         </div>
