@@ -1,4 +1,4 @@
-import type { Device, Options, Room, RoomEvents, RoomState } from "./v1.js";
+import type { CaptionOptions, CaptionState, Device, Options, Room, RoomEvents, RoomState } from "./v1.js";
 /** RoomConnection is the result of useRoom. */
 export interface RoomConnection {
     /** The room. It is null on a server, during the first render for a link, without a link, and if the link is invalid. */
@@ -37,3 +37,8 @@ export declare function useLevel(room: Room | null): number;
  * opens, because browsers hide the devices until the user allows microphone access.
  */
 export declare function useDevices(room: Room | null): AudioDevices;
+/**
+ * useCaptions returns the room's captions, and reads them while the component is mounted. If room is null, it reads
+ * nothing. The options may be a new object on every render.
+ */
+export declare function useCaptions(room: Room | null, options?: CaptionOptions): CaptionState;

@@ -156,6 +156,11 @@ export interface Room {
     setMicrophone(id: string): Promise<void>;
     /** setOutput selects an audio output, also during playback; "" is the default. If it rejects, the previous one stays selected. */
     setOutput(id: string): Promise<void>;
+    /**
+     * captions reads the room's captions and calls listener whenever they change. It works without listen(), and returns a
+     * function that stops reading. The client fetches captions only while they are being read.
+     */
+    captions(listener: (state: CaptionState) => void, options?: CaptionOptions): () => void;
     /** close releases all connections and devices. A closed room cannot be used again. */
     close(): void;
 }
@@ -201,6 +206,7 @@ export declare class RoomApi {
     /** repeat sets the schedule of a recurring room, or stops the series. */
     repeat: (repeat: RoomDetails["repeat"]) => Promise<void>;
     next: () => Promise<NextOccurrence>;
+    revokeCaptionUrl: () => Promise<void>;
     muteAll: () => Promise<void>;
     lock: (locked: boolean) => Promise<void>;
     /** setRecorded has the room recorded, or not any more. */
@@ -358,6 +364,11 @@ export interface View {
         name: string;
         separateVoices: boolean;
     }>;
+    captions?: {
+        languages: string[];
+        recognizer: boolean;
+        url: boolean;
+    };
     listeners?: number;
     backstage?: {
         until: string;
@@ -463,6 +474,23 @@ export type News = {
 } | {
     is: "mic-taken";
 };
+/** CaptionState is an immutable snapshot of a room's captions in one language. Unchanged lines keep their identity. */
+export interface CaptionState {
+    /** The status is "idle" while there is no stream to read, for example before the room's first line and after its end. */
+    status: "idle" | "connecting" | "live" | "reconnecting" | "failed";
+    /** The language of the lines, or "" if the room has no captions yet. */
+    language: string;
+    /** The most recent lines, oldest first. */
+    lines: readonly Caption[];
+}
+/** CaptionOptions selects the captions to read. */
+export interface CaptionOptions {
+    /**
+     * The preferred languages, best first. The default is the browser's list. If the room has none of them, the client
+     * uses the room's own language, or else its first caption language.
+     */
+    languages?: readonly string[];
+}
 /** Call asks the node at base, or the one that is used now. */
 export type Call = (method: string, path: string, body?: unknown, base?: string) => Promise<Response>;
 /** The scheduled or live occurrence that follows an ended room. pending is true while it is being created. */
@@ -597,6 +625,29 @@ export interface HandoffRequest {
 export interface Heads {
     at: string;
     listeners: number;
+}
+/** Caption is one line of a room's captions. */
+export interface Caption {
+    /** Identifies the line. It stays the same while the text changes. */
+    id: string;
+    /** The line's language, as a BCP 47 tag. */
+    lang: string;
+    /** The value for the dir attribute of the element that shows the line. */
+    dir: "rtl" | "auto";
+    /** The speaker's user ID, or "" if it is unknown. */
+    speaker: string;
+    /** The speaker's name, or "" if it is unknown. */
+    name: string;
+    /** Plain text. Never render it as HTML. */
+    text: string;
+    /** False while the line is in progress. */
+    final: boolean;
+    /** Whether a machine produced the line. Label such lines. */
+    machine: boolean;
+    /** When the speech began, in RFC 3339 format. */
+    start: string;
+    /** When the speech ended, in RFC 3339 format. */
+    end: string;
 }
 /** What a room is made of, or changed to. */
 export interface RoomDetails {

@@ -1,1 +1,0 @@
-import{r as l}from"./chunk-6ED66GHK.js";import{b as a}from"./chunk-ER2MRBEL.js";function o(){let e=[...document.querySelectorAll("link[data-legal]")];return e.length===0?null:l("p",{class:"legal",children:e.map(({href:n,dataset:t})=>l("a",{href:n,target:"_blank",children:a.legal[t.legal]},t.legal))})}export{o as a};

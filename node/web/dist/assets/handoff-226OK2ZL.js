@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-SHKHBXMO.js";import"./chunk-KCHCPCUI.js";import"./chunk-6YOL2QLU.js";import"./chunk-3D5V3ZTC.js";import"./chunk-6TALGM76.js";import"./chunk-6ED66GHK.js";import"./chunk-TVIUYQ77.js";import"./chunk-ER2MRBEL.js";import"./chunk-23WOQC24.js";export{b as Handoff,c as IncomingHandoff,a as isHandingOff};

@@ -1,1 +1,0 @@
-import{b as a}from"./chunk-EMLD7OGY.js";import"./chunk-7B2XICD3.js";import"./chunk-OO7KF5GB.js";import"./chunk-ME4VXXST.js";import"./chunk-ANPJPLK4.js";import"./chunk-TVIUYQ77.js";import"./chunk-ER2MRBEL.js";import"./chunk-23WOQC24.js";export{a as notificationsOf};
