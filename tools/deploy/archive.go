@@ -20,7 +20,7 @@ type entry struct {
 }
 
 // pages lists the documentation that ships with the binary, including every file that it links to.
-var pages = []string{"LICENSE", "NOTICE", "README.md", "CHANGELOG.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "SECURITY.md", "docs", "deploy"}
+var pages = []string{"LICENSE", "NOTICE", "README.md", "CHANGELOG.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "SECURITY.md", "docs", "deploy", "examples"}
 
 // The two container files. fromSource builds an image from the sources, which a release does not include. fromRelease
 // needs only the binary.
@@ -38,6 +38,9 @@ func (r release) entries(binary string) ([]entry, error) {
 	all := []entry{{name: "LICENSES.txt", data: licences, mode: 0o644}}
 	for _, from := range pages {
 		err := filepath.WalkDir(filepath.Join(r.root, from), func(p string, d fs.DirEntry, err error) error {
+			if err == nil && d.IsDir() && (d.Name() == "node_modules" || d.Name() == "dist") { // left by building an example
+				return filepath.SkipDir
+			}
 			if err != nil || d.IsDir() {
 				return err
 			}
