@@ -38,11 +38,12 @@ func TestAttendanceAcrossNodes(t *testing.T) {
 		return m.signedIn(node, token.Claims{User: u, Name: "Student " + string(u), Room: created.ID})
 	}
 	manager := m.signedIn(1, token.Claims{User: "backend", Room: created.ID, Manage: true})
+	manager.do("GET", path, nil, nil, http.StatusOK) // retries until the node has loaded the room
 	events := manager.follow(id)
 	began := time.Now()
 	user(0, "grace").sayTone(id, 440)
-	user(0, "tabs").listen(id, 1)
-	user(1, "tabs").listen(id, 1)
+	user(0, "tabs").listenHere(id, 1)
+	user(1, "tabs").listenHere(id, 1)
 	user(1, "g_guest").listen(id, 1)
 	user(1, "watcher").follow(id) // has the page open but does not listen
 	stream, err := http.Get(m.urls[1] + "/v1" + path + "/listen.opus?token=" + user(1, "stream").Token)
@@ -71,7 +72,7 @@ func TestAttendanceAcrossNodes(t *testing.T) {
 		return bytes.Count(stored, []byte(`"tabs"`)) == 2 && bytes.Contains(stored, []byte(`"stream"`)) && bytes.Contains(stored, []byte(`"grace"`))
 	})
 	var present []string
-	m.every(askAgain, "the roster lists the watcher", func() bool {
+	m.every(time.Second, "the roster lists the watcher", func() bool {
 		present, _ = manager.roster(id, "", 100)
 		return slices.Contains(present, "watcher")
 	})

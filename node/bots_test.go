@@ -43,7 +43,7 @@ func TestBotClaimOnAllNodes(t *testing.T) {
 	}
 	m.guest(1, "Bob").follow(id)
 	m.botAt(1, "follower").follow(id)
-	m.botAt(2, "listener").listen(id, 1)
+	m.botAt(2, "listener").listenHere(id, 1)
 	m.botAt(1, "asker").do("POST", "/rooms/"+id+"/requests", map[string]any{}, nil, http.StatusOK)
 	for node := range 3 {
 		wait(node, "two bots are connected and one is in the queue", func(v room.View) bool {

@@ -36,8 +36,15 @@ func (p *person) openCaptionStream(room, query string) *captionStream {
 	t.Helper()
 	q, err := http.NewRequestWithContext(t.Context(), "GET", p.url+"/v1/rooms/"+room+"/captions?token="+p.Token+"&"+query, nil)
 	must(t, err)
-	res, err := http.DefaultClient.Do(q)
-	must(t, err)
+	var res *http.Response
+	p.m.every(askAgain, "the caption stream responds", func() bool {
+		res, err = http.DefaultClient.Do(q)
+		must(t, err)
+		if res.StatusCode == http.StatusServiceUnavailable {
+			res.Body.Close()
+		}
+		return res.StatusCode != http.StatusServiceUnavailable
+	})
 	if res.StatusCode != http.StatusOK {
 		t.Fatalf("opening the caption stream: status %d", res.StatusCode)
 	}

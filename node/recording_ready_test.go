@@ -73,7 +73,9 @@ func TestRecordingReadyWebhook(t *testing.T) {
 	}
 
 	decisions, id := m.nodes[1].control.Load(), rotunda.RoomID(created.ID)
-	must(t, announceRecording(t.Context(), decisions, m.nodes[1].recordings.Load(), id, true)) // as a second node would
+	m.every(askAgain, "a second announcement succeeds", func() bool { // as a second node would
+		return announceRecording(t.Context(), decisions, m.nodes[1].recordings.Load(), id, true) == nil
+	})
 	host.do("DELETE", path+"/recording.opus", nil, nil, http.StatusOK)
 	m.eventually("the endpoint has the later event", func() bool { return !endpoint.receivedAt("recording_deleted " + created.ID).IsZero() })
 	endpoint.mu.Lock()
