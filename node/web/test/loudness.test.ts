@@ -53,7 +53,7 @@ class FakeContext extends EventTarget {
   currentTime = 0;
   decibels = 0;
 
-  resume = () => undefined;
+  resume = () => Promise.resolve();
   close = () => undefined;
   createAnalyser = () => ({ getFloatTimeDomainData: (to: Float32Array) => to.set(this.recent) });
   createGain = () => ({ connect: () => undefined, gain: { setTargetAtTime: (factor: number) => (this.decibels = 20 * Math.log10(factor)) } });
@@ -158,7 +158,7 @@ describe("a microphone", () => {
     Object.defineProperty(globalThis, "navigator", { configurable: true, value: { mediaDevices: { getUserMedia: () => stream } } });
     Object.assign(globalThis, { MediaStream: Array, AudioContext: new Proxy(Object, { construct: () => context }) });
     const createGain = t.mock.method(context, "createGain");
-    const microphone = new Microphone({ sound, changed: () => undefined } as unknown as MicrophoneOptions);
+    const microphone = new Microphone({ sound, changed: () => undefined, captured: () => undefined } as unknown as MicrophoneOptions);
     t.after(() => microphone.close());
     await microphone.take();
     await setImmediate(); // the tests are one bundle, so the leveller's import resolves before this
