@@ -14,8 +14,14 @@ import (
 	"rotunda/internal/timing"
 )
 
-// tunnel is a hole that is worth a word: three seconds, and what looking for its ends may take of them.
-const tunnel = 3500 * time.Millisecond
+// replayableOutage returns the length of an outage after which the page must offer a replay. The page's threshold is three
+// seconds. It notices the start of an outage late on a busy machine, so the margin is tight only if timing is enforced.
+func replayableOutage() time.Duration {
+	if timing.Enforced() {
+		return 3500 * time.Millisecond
+	}
+	return 5 * time.Second
+}
 
 // TestCatchUpAfterOutage: a listener's connection is away for some seconds, in which Cyd speaks. The page offers to hear it, and plays it faster than it was
 // said while the room is silent there, until the room is caught up with or the listener goes back. Where nobody spoke it says so, and a shorter hole
@@ -52,7 +58,7 @@ func TestCatchUpAfterOutage(t *testing.T) {
 	bob.hearsTone(live)
 	bob.run(offered + ` === null`)
 
-	bob.awayFor(tunnel)
+	bob.awayFor(replayableOutage())
 	bob.press("seconds you missed")
 	bob.hearsTone(again)
 	bob.hearsTone(live)
@@ -61,7 +67,7 @@ func TestCatchUpAfterOutage(t *testing.T) {
 	ada.call("POST", "/v1/rooms/"+room+"/participants/"+ada.User+"/mute", "", http.StatusOK, nil)
 	bob.hearsNothing()
 	bob.hearsNothing() // the node is asked for whole seconds
-	bob.awayFor(tunnel)
+	bob.awayFor(replayableOutage())
 	bob.press("seconds you missed")
 	bob.sees("There is nothing to replay.")
 }
