@@ -115,6 +115,7 @@ func TestThePageOfAHost(t *testing.T) {
 	ada.press("Start turns")
 	cyd.press("Ask to speak")
 	cyd.sees("Your turn:")
+	cyd.sees("You are live") // the console would log a refusal if the turn ended before the automatic unmute
 	bob.sees("Cyd has")
 	ada.press("Next turn")
 	cyd.sees("You are now a listener.")

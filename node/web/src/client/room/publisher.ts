@@ -100,9 +100,12 @@ export class Publisher {
     const { microphone, voice } = this.#session.shown.value;
     this.#unmuteWhenConnected = !muted && microphone === "on" && voice.at !== "up";
     if (this.#unmuteWhenConnected) return;
+    const wasOnStage = onStage(this.#session.role);
     this.#session.shown.set({ muting: true });
     try {
       await (muted ? this.#session.api.mute(me) : this.#session.api.unmute(me));
+    } catch (error) {
+      if (!wasOnStage || !(await this.#leftStage(error))) throw error;
     } finally {
       this.#session.shown.set({ muting: false });
       this.syncMute();
@@ -222,7 +225,7 @@ export class Publisher {
    */
   #connectIfReady(): void {
     if (!onStage(this.#session.role) || this.#session.shown.value.microphone !== "ready") return;
-    this.open().catch((error: unknown) => this.#options.failed(error));
+    this.open().catch((error: unknown) => this.#report(error));
   }
 
   /** startTurn connects and unmutes the microphone without a user gesture, because the user asked for this turn. */
@@ -231,8 +234,23 @@ export class Publisher {
       await this.open();
       if (this.#microphone && !this.#session.shown.value.settings.push) await this.setMuted(false);
     } catch (error) {
-      this.#options.failed(error);
+      await this.#report(error);
     }
+  }
+
+  /** report reports the error of a background operation, unless the operation failed because the user left the stage. */
+  async #report(error: unknown): Promise<void> {
+    if (!(await this.#leftStage(error))) this.#options.failed(error);
+  }
+
+  /**
+   * leftStage reports whether a request was refused because the user left the stage while it was in flight. It asks the
+   * node, because the refusal can arrive before the event.
+   */
+  async #leftStage(error: unknown): Promise<boolean> {
+    if (!(error instanceof Problem && (error.status === 403 || error.status === 409))) return false;
+    const view = await this.#session.api.send<View>("GET", "").catch(() => this.#session.shown.value.view);
+    return !view?.participants?.[this.#session.me ?? ""];
   }
 
   #connectionChanged(line: Line, error: unknown): void {
@@ -241,7 +259,7 @@ export class Publisher {
     if (line.at !== "refused") return;
     this.close();
     if (error instanceof Problem && error.slug === "replaced") this.#session.shown.set({ elsewhere: true });
-    else this.#options.failed(error);
+    else void this.#report(error);
   }
 
   /**
