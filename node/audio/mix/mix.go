@@ -6,7 +6,7 @@
 // while all are, one small frame every 400 ms is all that is made. A crowd that talks at once costs no more than a few of them do: the
 // loudest are mixed (places.go). While one person alone is heard, the program is that person's own
 // packets, each the moment it comes (solo.go): nothing is buffered, decoded or encoded. After an overlap, gaps between
-// words may be shortened to keep the program on time (overlap.go).
+// words may be shortened to keep the program on time (overlap.go). An interpreter's voice attenuates the others (duck.go).
 //
 // The package is pure: the clock is an argument, the codec an interface. A Mixer is not safe for concurrent use. Push and
 // Tick allocate nothing of their own; a codec's state is made when somebody speaks for the first time in a long while.
@@ -130,8 +130,9 @@ type Mixer struct {
 	heard      time.Time // window in which somebody was active last
 	rest       int       // frames still to follow the last voice
 
-	last  *speaker  // who was active last
-	crowd time.Time // window in which more than one was active last
+	last        *speaker  // who was active last
+	crowd       time.Time // window in which more than one was active last
+	interpreted time.Time // when an interpreter last spoke; zero if none has
 	// For this many more frames, the current overlap counts as short and is encoded in the fast mode.
 	shortLeft, fastLeft int
 
@@ -170,17 +171,21 @@ func New(o Options, c Codecs, out func(*rotunda.Frame)) *Mixer {
 
 // Add puts a speaker on stage, or begins a new epoch of the microphone of one who is: what is still buffered is forgotten.
 // It reports false when SpeakersMax are there already.
-func (m *Mixer) Add(ssrc rotunda.SSRC) bool {
+func (m *Mixer) Add(ssrc rotunda.SSRC) bool { return m.addSpeaker(ssrc, false) }
+
+func (m *Mixer) addSpeaker(ssrc rotunda.SSRC, interpreter bool) bool {
 	i, ok := m.find(ssrc)
 	if ok {
 		m.solo.endFor(m, m.speakers[i])
 		m.speakers[i].restart()
+		m.speakers[i].interpreter = interpreter
 		return true
 	}
 	if len(m.speakers) >= SpeakersMax {
 		return false
 	}
 	m.speakers = slices.Insert(m.speakers, i, newSpeaker(ssrc))
+	m.speakers[i].interpreter = interpreter
 	return true
 }
 
@@ -224,7 +229,7 @@ func (m *Mixer) Push(now time.Time, ssrc rotunda.SSRC, f *rotunda.Frame) {
 		m.forward(now, s, f, level)
 		return
 	}
-	if plain && (m.startsSolo(s, level) || m.overloaded && m.displacesSolo(s, level)) {
+	if plain && m.mayForward(now, s) && (m.startsSolo(s, level) || m.overloaded && m.displacesSolo(s, level)) {
 		if m.solo.speaker != nil { // who pauses
 			m.solo.end(m, now)
 		}
@@ -429,15 +434,18 @@ func (m *Mixer) add(s *speaker) {
 	sounds := s.take(&m.part)
 	if sounds && !s.playing.paused {
 		s.hear(m.clock, pcm.Level(m.part[:]), m.threshold(s))
+		m.trackInterpreter(s)
 	}
 	talks := !s.voice.IsZero() && m.clock.Sub(s.voice) < m.opt.Hangover
 	s.aside = s.aside && talks
 	s.active = talks && !s.aside
 	to, over := float32(0), window
 	if s.active {
-		to, over = 1, limitBlock
+		if to = m.gainOf(s); to >= s.gain { // ducking takes a whole window, to avoid a click
+			over = limitBlock
+		}
 	} else if m.behind(s) {
-		to, m.rest = 1, tail
+		to, m.rest = m.gainOf(s), tail
 	}
 	if sounds && (to > 0 || s.gain > 0) {
 		addRamp(m.sum[:], m.part[:], s.gain, to, over)

@@ -10,19 +10,19 @@ const (
 )
 
 // place reports whether there is a place in the mix for a speaker whose packet has that level: a free one, or that of somebody much softer,
-// which is then theirs.
+// which is then theirs. Interpreters are always mixed, and do not count towards the limit.
 func (m *Mixer) place(s *speaker, level uint8) bool {
 	taken := 0
 	var softest *speaker
 	for _, o := range m.speakers {
-		if !o.active {
+		if !o.active || o.interpreter {
 			continue
 		}
 		if taken++; softest == nil || o.loud < softest.loud {
 			softest = o
 		}
 	}
-	if taken < voicesMax {
+	if taken < voicesMax || s.interpreter {
 		return true
 	}
 	if float64(pcm.Silence-min(level, pcm.Silence)) < softest.loud+louderBy {

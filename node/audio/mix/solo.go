@@ -107,7 +107,7 @@ func (m *Mixer) startsSolo(s *speaker, level uint8) bool {
 // trySolo starts to forward the speaker s, beginning with the given packet from the jitter buffer, if maySwitchToSolo
 // allows that. It reports whether it switched.
 func (m *Mixer) trySolo(now time.Time, s *speaker, it jitter.Item) bool {
-	if it.Kind != jitter.Play || !s.playing.observe(it.Payload, it.Level) || !m.maySwitchToSolo(s, it) {
+	if it.Kind != jitter.Play || !s.playing.observe(it.Payload, it.Level) || !m.mayForward(now, s) || !m.maySwitchToSolo(s, it) {
 		return false
 	}
 	m.forwardFrom(now, s, it)
@@ -176,6 +176,7 @@ func (m *Mixer) send(now time.Time, s *speaker, f *rotunda.Frame, level uint8) {
 	s.loud = max(0, s.loud-loudFall)
 	if !s.arriving.paused {
 		s.hear(now, level, m.threshold(s))
+		m.trackInterpreter(s)
 	}
 	s.active = !s.voice.IsZero() && now.Sub(s.voice) < m.opt.Hangover
 	if !s.active && level >= skipLevel { // the speaker has muted
@@ -247,17 +248,21 @@ func (p *solo) tick(m *Mixer, now time.Time) {
 // SetOverloaded sets whether the node is overloaded. An overloaded mixer does not mix: it forwards only the loudest speaker.
 func (m *Mixer) SetOverloaded(on bool) { m.overloaded = on }
 
-// displacesSolo reports whether s is loud enough to replace the speaker who is forwarded during overload.
+// displacesSolo reports whether s is loud enough to replace the speaker who is forwarded during overload. For an
+// interpreter, any speech is loud enough.
 func (m *Mixer) displacesSolo(s *speaker, level uint8) bool {
 	current := m.solo.speaker
-	return current != nil && !s.arriving.paused && float64(pcm.Silence-min(level, pcm.Silence)) >= current.loud+louderBy
+	if current == nil || s.arriving.paused {
+		return false
+	}
+	return s.interpreter && !current.interpreter && level <= m.threshold(s) || float64(pcm.Silence-min(level, pcm.Silence)) >= current.loud+louderBy
 }
 
 // forwardLoudest starts a solo of the loudest active speaker. It reports whether any speaker is active.
 func (m *Mixer) forwardLoudest(now time.Time) bool {
 	var loudest *speaker
 	for _, s := range m.speakers {
-		if s.active && (loudest == nil || s.loud > loudest.loud) {
+		if s.active && m.mayForward(now, s) && (loudest == nil || s.loud > loudest.loud) {
 			loudest = s
 		}
 	}

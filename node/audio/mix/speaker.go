@@ -44,6 +44,8 @@ type speaker struct {
 	level    uint8     // as measured here last, where it does not
 	guess    int       // packets of which that was to be found out
 
+	interpreter bool // added with AddInterpreter
+
 	aside  bool // talks, and is not mixed: others have all the places
 	active bool
 	voice  time.Time // window in which the voice was above the threshold last; zero: never

@@ -34,6 +34,8 @@ type talker struct {
 	ppm   float64                                            // how much their clock runs fast
 	delay func(r *rand.Rand, at time.Duration) time.Duration // transit of a packet sent at; negative: lost
 	dtx   bool
+
+	interpreter bool
 }
 
 type arrival struct {
@@ -134,11 +136,20 @@ type heard struct {
 // play runs a scene of the given length in virtual time.
 func play(t testing.TB, length time.Duration, o mix.Options, talkers ...talker) heard {
 	t.Helper()
+	return playOn(t, tap(o, opus.Codecs()), length, talkers...)
+}
+
+// playOn is like play, with the caller's mixer.
+func playOn(t testing.TB, m *tapped, length time.Duration, talkers ...talker) heard {
+	t.Helper()
 	r := rand.New(rand.NewPCG(1, 2))
-	m := tap(o, opus.Codecs())
 	var all []arrival
 	for _, k := range talkers {
-		m.Add(k.ssrc)
+		if k.interpreter {
+			m.AddInterpreter(k.ssrc)
+		} else {
+			m.Add(k.ssrc)
+		}
 		all = append(all, k.arrivals(t, r)...)
 	}
 	slices.SortStableFunc(all, func(a, b arrival) int { return int(a.at - b.at) })
