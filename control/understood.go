@@ -20,6 +20,7 @@ var knownTypes = []room.EventType{
 	room.EventPinMoved, room.EventUnpinned, room.EventRecording, room.EventRecordingStopped, room.EventRecordDropped, room.EventRecordEdited, room.EventRecordKept, room.EventRecordReady, room.EventRecordAgreed, room.EventRecordRefused, room.EventRecordKey,
 	room.EventAttendanceReady, room.EventCaptions, room.EventBackstageOpened, room.EventBackstageClosed,
 	room.EventHandoffRequested, room.EventHandoffAccepted, room.EventHandoffDeclined, room.EventHandoffsBlocked, room.EventHandedOff,
+	room.EventLanguageAdded, room.EventLanguageRemoved, room.EventInterpreterAssigned, room.EventInterpreterRemoved,
 	room.EventRotationStarted, room.EventRotationStopped, room.EventTurn,
 	room.EventTurnWarned, room.EventTurnExtended, room.EventTurnEnded,
 }

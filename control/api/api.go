@@ -76,6 +76,8 @@ type Config struct {
 	Captions Captions // nil: live captions are unavailable
 	// CaptionRecognizer reports whether the mesh has a speech recognizer for a room; nil: it has none.
 	CaptionRecognizer func(*room.State) bool
+	// InterpretationReady reports whether every live node supports interpretation channels; nil: they do.
+	InterpretationReady func() bool
 
 	Replay Replay // nil: nothing can be heard again
 	// Recordings; nil: no room is recorded.

@@ -26,7 +26,8 @@ type RewindQuery struct {
 	Since time.Time     // by the clock that sender reports tie to the room's sound
 	Last  time.Duration // by this node's
 
-	Recorded bool // of the room's recording, from Since on; zero: from its beginning
+	Recorded bool   // of the room's recording, from Since on; zero: from its beginning
+	Language string // the interpretation channel; empty: the floor
 }
 
 // Rewound is part of a program.
@@ -43,7 +44,8 @@ type rewindCall struct {
 	Seconds int       `query:"seconds" minimum:"1" maximum:"60" default:"15" example:"20" doc:"The number of seconds to rewind."`
 	Since   time.Time `query:"since" format:"date-time" example:"2026-11-26T20:18:37.12Z" doc:"Alternative to seconds: return the audio since this time, at most a minute ago. Use Rotunda-Until from a previous response, or the clock of the RTCP sender reports."`
 
-	Recorded bool `query:"recorded" doc:"Return about a minute of the room's recording instead, starting at since or at the beginning." example:"false"`
+	Recorded bool   `query:"recorded" doc:"Return about a minute of the room's recording instead, starting at since or at the beginning." example:"false"`
+	Language string `query:"lang" maxLength:"64" example:"es" doc:"The language of an interpretation channel. Omit it for the original audio."`
 }
 
 func (a *API) registerRewind(tag string) {
@@ -86,10 +88,14 @@ func (a *API) rewind(ctx context.Context, in *rewindCall) (*huma.StreamResponse,
 	if in.Recorded && (s.Recording.Since.IsZero() || s.Recording.Edit.Access == room.AccessPrivate && !s.OwnsRecording(who)) {
 		return nil, errNothingKept
 	}
+	language, err := s.Channel(in.Language)
+	if err != nil {
+		return nil, err
+	}
 	var r Rewound
 	release := func() {}
 	if a.cfg.Replay != nil {
-		if r, release, err = a.cfg.Replay.Rewind(ctx, id, RewindQuery{Since: in.Since, Last: time.Duration(in.Seconds) * time.Second, Recorded: in.Recorded}); err != nil {
+		if r, release, err = a.cfg.Replay.Rewind(ctx, id, RewindQuery{Since: in.Since, Last: time.Duration(in.Seconds) * time.Second, Recorded: in.Recorded, Language: language}); err != nil {
 			return nil, fmt.Errorf("rewind: %w", err)
 		}
 	}

@@ -70,7 +70,8 @@ type (
 		Reason string           `json:"reason,omitempty" example:"Shouting." doc:"The reason."`
 		Note   string           `json:"note,omitempty" doc:"Additional details."`
 
-		Request string `json:"request,omitempty" example:"4bf92f3577b34da6" doc:"The ID of the request that caused the event, as in the X-Request-Id header and the node's logs."`
+		Language string `json:"language,omitempty" example:"es" doc:"The interpreter's language."`
+		Request  string `json:"request,omitempty" example:"4bf92f3577b34da6" doc:"The ID of the request that caused the event, as in the X-Request-Id header and the node's logs."`
 	}
 	logBody struct {
 		Events     []decision `json:"events" nullable:"false" doc:"The moderation events, oldest first."`
@@ -108,6 +109,7 @@ func (a *API) registerStage() {
 		about: "Gives you an invitation from the link's creator. Accept it to join the stage. This also works in a locked room.",
 	}, func(in *roomAnd[linkBody]) (string, room.Command) { return in.Room, room.TakeLink{Key: in.Body.Key} })
 	a.registerBackstage()
+	a.registerInterpretation()
 	a.registerHandoff()
 	a.registerPins()
 	a.registerRotation()
@@ -244,7 +246,7 @@ func (a *API) getLog(ctx context.Context, in *logCall) (*pageOf[logBody], error)
 func decisionOf(e room.Event) decision {
 	d := decision{
 		Seq: e.Seq, At: e.At, By: e.By, Type: e.Type, User: e.User, Users: e.Users, Name: e.Name, Role: e.Role, Ban: e.Ban, Count: e.Count,
-		Public: e.Public, Fact: e.Fact, URL: e.URL, Reason: e.Reason, Note: e.Note, Request: e.Request,
+		Public: e.Public, Fact: e.Fact, URL: e.URL, Reason: e.Reason, Note: e.Note, Language: e.Language, Request: e.Request,
 	}
 	if e.Details != nil {
 		d.Title = e.Details.Title

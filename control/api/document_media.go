@@ -34,13 +34,14 @@ func (a *API) documentMedia() {
 			parameter("moved", "query", "Why the client left its previous node: nearer, sent or failed. Any value disables the GeoIP redirect.", "nearer"),
 		}
 	}
+	language := parameter("lang", "query", "The language of an interpretation channel. Omit it for the original audio.", "es")
 	redirect := &huma.Response{Description: "Another node should serve the client. The Location header has its URL."}
 	for _, kind := range []struct {
 		path, id, name, about string
-		extra                 *huma.Param
+		extra                 []*huma.Param
 	}{
-		{"whip", "Publishing", "WHIP", "Sends a speaker's Opus audio to the room (RFC 9725). The user must be on stage.", parameter("muted", "query", "Start muted.", "true")},
-		{"whep", "Listening", "WHEP", "Receives the room's audio. It needs no token, except in a private room.", parameter("pass", "query", "The pass from the stay event, for rejoining a locked room.", "")},
+		{"whip", "Publishing", "WHIP", "Sends a speaker's Opus audio to the room (RFC 9725). The user must be on stage.", []*huma.Param{parameter("muted", "query", "Start muted.", "true")}},
+		{"whep", "Listening", "WHEP", "Receives the room's audio. It needs no token, except in a private room.", []*huma.Param{parameter("pass", "query", "The pass from the stay event, for rejoining a locked room.", ""), language}},
 	} {
 		endpoint, listens := "/v1/rooms/{room}/"+kind.path, kind.path == "whep"
 		session := func() []*huma.Param {
@@ -48,7 +49,7 @@ func (a *API) documentMedia() {
 		}
 		add(huma.Operation{
 			OperationID: "start" + kind.id, Method: http.MethodPost, Path: endpoint, Summary: "Open a " + kind.name + " session", Description: kind.about,
-			Parameters: append(placement(), kind.extra), RequestBody: &huma.RequestBody{Required: true, Description: "The SDP offer.", Content: content("application/sdp")},
+			Parameters: append(placement(), kind.extra...), RequestBody: &huma.RequestBody{Required: true, Description: "The SDP offer.", Content: content("application/sdp")},
 			Responses: map[string]*huma.Response{"201": {Description: "The SDP answer. The Location header has the session URL, and Link headers list the TURN servers.", Content: content("application/sdp")}, "307": redirect},
 		}, listens, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType, http.StatusServiceUnavailable)
 		add(huma.Operation{
@@ -67,7 +68,7 @@ func (a *API) documentMedia() {
 	}
 	add(huma.Operation{
 		OperationID: "streamRoom", Method: http.MethodGet, Path: "/v1/rooms/{room}/listen.opus", Summary: "Listen over HTTP",
-		Description: "A continuous Ogg Opus stream for any media player, delayed by a few seconds. A private room requires the token or key parameter.", Parameters: placement(),
+		Description: "A continuous Ogg Opus stream for any media player, delayed by a few seconds. A private room requires the token or key parameter.", Parameters: append(placement(), language),
 		Responses: map[string]*huma.Response{"200": {Description: "The stream.", Content: content("audio/ogg")}, "307": redirect},
 	}, true, http.StatusConflict, http.StatusServiceUnavailable)
 	add(audioSocketOperation(parameter, redirect), false, http.StatusConflict, http.StatusUpgradeRequired, http.StatusServiceUnavailable)

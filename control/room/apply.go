@@ -130,6 +130,8 @@ func (s *State) applyPeople(e Event) {
 		s.applyGone(e)
 	case EventBotConnected, EventBotDisconnected:
 		s.applyBot(e)
+	case EventLanguageAdded, EventLanguageRemoved, EventInterpreterAssigned, EventInterpreterRemoved:
+		s.applyInterpretation(e)
 	case EventHeld:
 		s.HeldSince = e.At
 	case EventSpoke:
@@ -193,6 +195,9 @@ func (s *State) applyRole(e Event) {
 	case e.Role.Rank() < before.Rank():
 		s.spend(e.User, before)
 	}
+	if e.Role.Rank() > rotunda.Speaker.Rank() || !e.Role.OnStage() && e.By != e.User {
+		s.assign(e.User, "")
+	}
 	s.disown(e.User)
 	if !e.Role.OnStage() {
 		s.leave(e)
@@ -211,6 +216,7 @@ func (s *State) applyRemoved(e Event) {
 	if e.User == s.Host {
 		return // no log of ours says so; whatever another one says, the room has a host
 	}
+	s.assign(e.User, "")
 	s.leave(e)
 	s.queue.drop(e.User)
 	delete(s.invited, e.User)

@@ -71,8 +71,8 @@ func (c SetCaptions) decide(d *draft) error {
 	set(&next.Language, c.Language)
 	if next.Language != "" {
 		var err error
-		if next.Language, err = caption.ParseLanguage(next.Language); err != nil {
-			return fmt.Errorf("language: %w: must be a language tag such as en or pt-BR", ErrInvalid)
+		if next.Language, err = languageTag(next.Language); err != nil {
+			return err
 		}
 	}
 	if next.Recognizer != d.Captions.Recognizer || next.Language != d.Captions.Language {
@@ -97,11 +97,11 @@ func (c SetCaptionKey) decide(d *draft) error {
 }
 
 func (c AddCaptionLanguage) decide(d *draft) error {
-	tag, err := caption.ParseLanguage(c.Language)
+	tag, err := languageTag(c.Language)
 	next := d.Captions
 	switch {
 	case err != nil:
-		return fmt.Errorf("language: %w: must be a language tag such as en or pt-BR", ErrInvalid)
+		return err
 	case next.HasLanguage(tag):
 		return nil
 	case len(next.Languages) >= caption.LanguagesMax:

@@ -27,7 +27,7 @@ func (c Request) decide(d *draft) error {
 	if d.queue.has(u) {
 		return nil
 	}
-	if d.invited[u].Open && d.place() == nil {
+	if d.invited[u].Open && d.place() == nil || d.Interprets(u) != "" {
 		return Accept{}.decide(d) // both sides want it
 	}
 	if err := d.mayAsk(u); err != nil {
@@ -197,7 +197,9 @@ func (c Unmute) decide(d *draft) error {
 	case c.IfSeq != 0 && c.IfSeq != d.Seq:
 		return ErrChanged
 	}
-	if err := d.takeFloor(c.User); err != nil {
+	if d.Interprets(c.User) != "" {
+		d.takeChannel(c.User)
+	} else if err := d.takeFloor(c.User); err != nil {
 		return err
 	}
 	d.emit(Event{Type: EventUnmuted, User: c.User})
@@ -211,7 +213,7 @@ func (MuteAll) decide(d *draft) error {
 	}
 	var users []rotunda.UserID
 	for _, u := range slices.Sorted(maps.Keys(d.stage)) {
-		if p := d.stage[u]; !p.Muted && p.Role.Rank() < mine {
+		if p := d.stage[u]; d.onFloor(p) && p.Role.Rank() < mine {
 			users = append(users, u)
 		}
 	}

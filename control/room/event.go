@@ -86,6 +86,11 @@ const (
 	EventAttendanceReady EventType = "attendance_ready" //
 	EventCaptions        EventType = "captions_changed" // Captions, whole
 
+	EventLanguageAdded       EventType = "language_added"       // Language
+	EventLanguageRemoved     EventType = "language_removed"     // Language
+	EventInterpreterAssigned EventType = "interpreter_assigned" // User, Name, Language
+	EventInterpreterRemoved  EventType = "interpreter_removed"  // User, Name, Language
+
 	EventRotationStarted EventType = "rotation_started" // Turn, Warn
 	EventRotationStopped EventType = "rotation_stopped" //
 	EventTurn            EventType = "turn"             // User, Name, SSRC, Until
@@ -104,7 +109,8 @@ func EventTypes() []EventType {
 		EventSucceeded, EventMuted, EventUnmuted, EventMutedAll, EventWarned, EventRemoved, EventSettled, EventUnbanned, EventReported,
 		EventPublished, EventUnpublished, EventHomed, EventStandby, EventPresent, EventAbsent, EventGone, EventHeld, EventSpoke,
 		EventBotConnected, EventBotDisconnected,
-		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordReady, EventRecordAgreed, EventRecordRefused, EventRecordKey, EventAttendanceReady, EventCaptions, EventRotationStarted, EventRotationStopped, EventTurn, EventTurnWarned,
+		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordReady, EventRecordAgreed, EventRecordRefused, EventRecordKey, EventAttendanceReady, EventCaptions,
+		EventLanguageAdded, EventLanguageRemoved, EventInterpreterAssigned, EventInterpreterRemoved, EventRotationStarted, EventRotationStopped, EventTurn, EventTurnWarned,
 		EventTurnExtended, EventTurnEnded,
 	}
 }
@@ -153,6 +159,8 @@ type Event struct {
 
 	Room   rotunda.RoomID `json:"room,omitempty"`   // the target of a handoff
 	Source string         `json:"source,omitempty"` // the hash of the ID of a handoff's source
+
+	Language string `json:"language,omitempty"` // of an interpretation channel
 
 	Admission *Admission `json:"admission,omitempty"`
 	Series    *Series    `json:"series,omitempty"`

@@ -17,12 +17,15 @@ func (s *State) Floor() rotunda.UserID {
 		return ""
 	}
 	for u, p := range s.stage {
-		if !p.Muted {
+		if s.onFloor(p) {
 			return u // the only one
 		}
 	}
 	return ""
 }
+
+// onFloor reports whether p is unmuted and is not an interpreter.
+func (s *State) onFloor(p Participant) bool { return !p.Muted && s.Interprets(p.User) == "" }
 
 // takeFloor shuts the microphone of whoever has the floor, so that u may open theirs. The floor is taken from nobody but
 // somebody without a microphone session, somebody of a lower role, and anybody whom u's turn has come after.
@@ -42,7 +45,7 @@ func (d *draft) takeFloor(u rotunda.UserID) error {
 // clearFloor shuts all open microphones but one, before a floor lock begins. It stays with whoever has a turn, then with
 // the highest role, then with who has been on stage longest.
 func (d *draft) clearFloor() {
-	open := slices.DeleteFunc(d.Stage(), func(p Participant) bool { return p.Muted })
+	open := slices.DeleteFunc(d.Stage(), func(p Participant) bool { return !d.onFloor(p) })
 	if len(open) < 2 {
 		return
 	}

@@ -14,7 +14,7 @@ func (s *State) CheckInvariants() error {
 	if s.Seq == 0 {
 		return nil
 	}
-	return errors.Join(s.checkRoom(), s.checkHost(), s.checkStage(), s.checkQueue(), s.checkFloor(), s.checkBounds())
+	return errors.Join(s.checkRoom(), s.checkHost(), s.checkStage(), s.checkQueue(), s.checkFloor(), s.checkInterpretation(), s.checkBounds())
 }
 
 func (s *State) checkRoom() error {
@@ -112,7 +112,7 @@ func (s *State) checkFloor() error {
 	if s.Details.Policy.FloorLock {
 		var open []rotunda.UserID
 		for u, p := range s.stage {
-			if !p.Muted {
+			if s.onFloor(p) {
 				open = append(open, u)
 			}
 		}

@@ -68,7 +68,7 @@ func (c Accept) decide(d *draft) error {
 		return nil
 	case d.actor.Role == rotunda.Listener:
 		return fmt.Errorf("the token is limited to the role listener: %w", ErrForbidden)
-	case !d.invited[u].Open:
+	case !d.invited[u].Open && d.Interprets(u) == "":
 		return fmt.Errorf("%s is not invited: %w", u, ErrConflict)
 	}
 	if err := d.place(); err != nil {
@@ -81,6 +81,9 @@ func (c Accept) decide(d *draft) error {
 func (c Decline) decide(d *draft) error {
 	if u := c.subject(d.State, d.actor); d.invited[u].Open {
 		d.emit(Event{Type: EventDeclined, User: u})
+		if !d.actor.System || d.actor.Manager { // an interpreter who has not arrived yet stays assigned
+			d.removeInterpreter(u)
+		}
 	}
 	return nil
 }

@@ -313,6 +313,10 @@ func (d dice) command(s *State) (Actor, Command) {
 	if d(40) == 0 {
 		return a, oneOf[Command](d, RequestHandoff{Source: "other"}, AcceptHandoff{u}, DeclineHandoff{User: u, Block: d(10) == 0})
 	}
+	if d(12) == 0 {
+		l := oneOf(d, "es", "es", "FR")
+		return a, oneOf[Command](d, AddLanguage{l}, AddLanguage{l}, RemoveLanguage{l}, AssignInterpreter{u, l}, AssignInterpreter{u, l}, AssignInterpreter{u, l}, RemoveInterpreter{u})
+	}
 	switch d(20) {
 	case 0, 1, 2:
 		return a, d.roomCommand(s)

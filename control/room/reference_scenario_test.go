@@ -37,6 +37,7 @@ var exampleScenarios = [][]any{
 		"ada create Tides", "node present ada n1", step{"bob", RequestHandoff{Source: "other", Title: "Ebb", Listeners: 12}}, step{"ada", AcceptHandoff{"bob"}},
 		step{"ada", DeclineHandoff{User: "bob", Block: true}}, step{"ada", HandOff{To: "p7w2c5n8r3de"}},
 	},
+	{"ada create Tides", step{"ada", AddLanguage{"es"}}, step{"ada", AssignInterpreter{"bob", "es"}}, step{"ada", RemoveLanguage{"es"}}},
 }
 
 // playExamples runs exampleScenarios and then the stories, and calls observe before each event is applied.

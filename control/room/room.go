@@ -103,6 +103,8 @@ type State struct {
 	Attendance   Attendance
 	Captions     Captions
 
+	Interpretation Interpretation
+
 	stage     map[rotunda.UserID]Participant
 	queue     speakerQueue
 	invited   map[rotunda.UserID]Invitation

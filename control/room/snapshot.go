@@ -70,6 +70,8 @@ type snapshot struct {
 	Attendance Attendance `json:"attendance,omitzero"`
 	Captions   Captions   `json:"captions,omitzero"`
 
+	Interpretation Interpretation `json:"interpretation,omitzero"`
+
 	BackstageUntil time.Time `json:"backstageUntil,omitzero"`
 	Handoffs       handoffs  `json:"handoffs,omitzero"`
 
@@ -106,7 +108,7 @@ func (s *State) Encode() ([]byte, error) {
 		Voices: make(map[rotunda.UserID]snapshotVoice, len(s.voices)), Warnings: s.warnings, Pins: s.pins, Reporters: s.reporters,
 		History: s.history, Adopted: s.adopted, Audience: s.audience, Totals: s.totals, Asked: s.asked, Pinned: s.pinned, Reports: s.reports, EpochFloor: s.epochFloor,
 		SpokeAt: s.spokeAt, Standby: s.Standby, Given: s.given, Fence: s.Fence, Hitless: s.Hitless, External: s.External, Pace: s.pace, Erased: s.Erased,
-		Setup: s.Setup, Attendance: s.Attendance, Captions: s.Captions,
+		Setup: s.Setup, Attendance: s.Attendance, Captions: s.Captions, Interpretation: s.Interpretation,
 		Series: s.Series, Admission: s.Admission, Recording: s.Recording, Agreed: s.agreed, BackstageUntil: s.backstageUntil, Handoffs: s.handoffs, Bots: s.bots,
 	}
 	for u, v := range s.voices {
@@ -139,7 +141,7 @@ func Decode(b []byte) (*State, error) {
 		queue: newSpeakerQueue(in.Queue), invited: in.Invited, removed: in.Removed, spent: in.Spent, spentAll: in.SpentAll, warnings: in.Warnings, pins: in.Pins,
 		reporters: in.Reporters, history: in.History, adopted: in.Adopted, audience: in.Audience, totals: in.Totals, asked: in.Asked, pinned: in.Pinned, reports: in.Reports,
 		epochFloor: in.EpochFloor, spokeAt: in.SpokeAt, Standby: in.Standby, given: max(in.Given, in.Epoch, in.Standby.Epoch), Fence: in.Fence, Hitless: in.Hitless, External: in.External, pace: in.Pace, Erased: in.Erased,
-		Setup: in.Setup, Attendance: in.Attendance, Captions: in.Captions,
+		Setup: in.Setup, Attendance: in.Attendance, Captions: in.Captions, Interpretation: in.Interpretation,
 		Series: in.Series, Admission: in.Admission, Recording: in.Recording, agreed: in.Agreed, backstageUntil: in.BackstageUntil, handoffs: in.Handoffs, bots: in.Bots,
 	}
 	for u, v := range in.Voices {

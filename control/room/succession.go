@@ -42,10 +42,10 @@ func (s *State) line() []Participant {
 	return out
 }
 
-// successors returns the users who may become host automatically, in order. Bots are excluded, because a bot cannot be
-// expected to moderate or end the room.
+// successors returns the users who may become host automatically, in order. Bots and interpreters are excluded, because
+// they cannot be expected to moderate or end the room.
 func (s *State) successors() []Participant {
-	return slices.DeleteFunc(s.line(), func(p Participant) bool { return s.IsBot(p.User) })
+	return slices.DeleteFunc(s.line(), func(p Participant) bool { return s.IsBot(p.User) || s.Interprets(p.User) != "" })
 }
 
 // heir returns the first successor who is connected.

@@ -61,7 +61,8 @@ type View struct {
 
 	Bots map[rotunda.UserID]ViewBot `json:"bots,omitempty" doc:"The connected bots, by user ID, including those that only listen."`
 
-	Captions *ViewCaptions `json:"captions,omitempty" doc:"Set if the room has live captions or is set up to receive them."`
+	Captions       *ViewCaptions       `json:"captions,omitempty" doc:"Set if the room has live captions or is set up to receive them."`
+	Interpretation *ViewInterpretation `json:"interpretation,omitempty" doc:"Set if the room has interpretation channels."`
 
 	Attendance      *ViewAttendance                   `json:"attendance,omitempty" doc:"Set if the room keeps track of which signed-in users listen, and for how long. Clients must tell their users."`
 	Backstage       *ViewBackstage                    `json:"backstage,omitempty" doc:"Set while the users on the stage of a scheduled room can hear each other."`
@@ -218,6 +219,7 @@ func (s *State) ViewAs(r Reader) View {
 	s.viewAttendance(&v)
 	s.viewBots(&v)
 	s.viewCaptions(&v)
+	s.viewInterpretation(&v)
 	return v
 }
 
@@ -335,9 +337,9 @@ type Face struct {
 // facesMax is how many others than the host a summary names.
 const facesMax = 4
 
-// faces lists those who have been on stage longest, without the host.
+// faces lists those who have been on stage longest, without the host and the interpreters.
 func (s *State) faces() []Face {
-	others := slices.DeleteFunc(s.Stage(), func(p Participant) bool { return p.User == s.Host })
+	others := slices.DeleteFunc(s.Stage(), func(p Participant) bool { return p.User == s.Host || s.Interprets(p.User) != "" })
 	slices.SortStableFunc(others, func(a, b Participant) int { return a.Since.Compare(b.Since) })
 	var out []Face
 	for _, p := range others[:min(len(others), facesMax)] {

@@ -1,0 +1,151 @@
+package room
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"rotunda"
+	"rotunda/control/caption"
+)
+
+const (
+	// LanguagesMax is the maximum number of interpretation channels in a room. Each costs the room's home an encoder.
+	LanguagesMax = 8
+	// InterpretersMax is the maximum number of interpreters who share a channel.
+	InterpretersMax = 2
+)
+
+// ErrNoChannel reports a request for a language that the room or its recording does not have.
+var ErrNoChannel = errors.New("no such language")
+
+// Interpretation holds a room's interpretation channels. Its fields are never modified in place.
+//
+// An interpreter is a speaker whose audio goes to one channel instead of the floor, which is the room's original audio.
+// The assignment continues if the interpreter leaves the stage voluntarily, so that a client which restarts does not
+// speak on the floor. Every change of an assignment mutes the user.
+type Interpretation struct {
+	Languages    []string                  `json:"languages,omitempty"`    // canonical tags, in the order in which they were added
+	Interpreters map[rotunda.UserID]string `json:"interpreters,omitempty"` // the language of each assigned user
+}
+
+// Interprets returns the language into which u interprets, or "" if u is not an interpreter.
+func (s *State) Interprets(u rotunda.UserID) string { return s.Interpretation.Interpreters[u] }
+
+// interpretersOf returns the users who are assigned to a language, sorted by ID.
+func (s *State) interpretersOf(language string) []rotunda.UserID {
+	all := slices.Sorted(maps.Keys(s.Interpretation.Interpreters))
+	return slices.DeleteFunc(all, func(u rotunda.UserID) bool { return s.Interprets(u) != language })
+}
+
+// MatchLanguage returns the offered tag that equals the requested one, ignoring case and underscores. If there is none,
+// it returns the first tag of the same base language, so that es-MX selects es and pt selects pt-BR.
+func MatchLanguage(offered []string, requested string) (tag string, ok bool) {
+	want, err := caption.ParseLanguage(requested)
+	if err != nil {
+		return "", false
+	}
+	base, _, _ := strings.Cut(want, "-")
+	for _, exact := range []string{want, base} {
+		if slices.Contains(offered, exact) {
+			return exact, true
+		}
+	}
+	for _, tag := range offered {
+		if strings.HasPrefix(tag, base+"-") {
+			return tag, true
+		}
+	}
+	return "", false
+}
+
+// Channel returns the live channel for a listener who requests a language. See [State.ChannelAmong].
+func (s *State) Channel(requested string) (tag string, err error) {
+	return s.ChannelAmong(s.Interpretation.Languages, requested)
+}
+
+// ChannelAmong returns the offered channel that matches a requested language. It returns "", which selects the floor,
+// if the request is empty or matches only the room's own language. The error wraps [ErrNoChannel].
+func (s *State) ChannelAmong(offered []string, requested string) (tag string, err error) {
+	if strings.TrimSpace(requested) == "" {
+		return "", nil
+	}
+	own, _ := caption.ParseLanguage(s.Details.Language) // empty if the room has no language
+	switch tag, ok := MatchLanguage(append(slices.Clip(offered), own), requested); {
+	case ok && slices.Contains(offered, tag):
+		return tag, nil
+	case ok:
+		return "", nil
+	case len(offered) == 0:
+		return "", fmt.Errorf("%w: %.40q; there are no interpretation channels, so omit lang", ErrNoChannel, requested)
+	}
+	return "", fmt.Errorf("%w: %.40q; use one of %s, or omit lang for the original", ErrNoChannel, requested, strings.Join(offered, ", "))
+}
+
+func (s *State) applyInterpretation(e Event) {
+	in := &s.Interpretation
+	switch e.Type {
+	case EventLanguageAdded:
+		in.Languages = append(slices.Clone(in.Languages), e.Language)
+	case EventLanguageRemoved:
+		if in.Languages = slices.DeleteFunc(slices.Clone(in.Languages), func(l string) bool { return l == e.Language }); len(in.Languages) == 0 {
+			in.Languages = nil
+		}
+	case EventInterpreterAssigned:
+		s.assign(e.User, e.Language)
+		s.endTurn(e.User, e.At)
+		s.disown(e.User)
+	case EventInterpreterRemoved:
+		s.assign(e.User, "")
+	}
+}
+
+// assign sets the language into which u interprets, and mutes u if that is a change. An empty language ends the assignment.
+func (s *State) assign(u rotunda.UserID, language string) {
+	if s.Interprets(u) == language {
+		return
+	}
+	all := maps.Clone(s.Interpretation.Interpreters)
+	if language != "" {
+		put(&all, u, language)
+	} else if delete(all, u); len(all) == 0 {
+		all = nil
+	}
+	s.Interpretation.Interpreters = all
+	s.change(u, func(p *Participant) { p.Muted = true })
+}
+
+func (s *State) checkInterpretation() error {
+	if n := len(s.Interpretation.Languages); n > LanguagesMax {
+		return fmt.Errorf("%d languages, at most %d", n, LanguagesMax)
+	}
+	for u, language := range s.Interpretation.Interpreters {
+		team := s.interpretersOf(language)
+		switch {
+		case !slices.Contains(s.Interpretation.Languages, language):
+			return fmt.Errorf("%s interprets into %s, which the room does not have", u, language)
+		case s.Moderates(u) || s.Banned(u) || s.Rotation.User == u:
+			return fmt.Errorf("interpreter %s is a host, is banned or has a turn", u)
+		case len(team) > InterpretersMax:
+			return fmt.Errorf("%s has the interpreters %v", language, team)
+		case len(slices.DeleteFunc(team, s.Muted)) > 1:
+			return fmt.Errorf("%s has several unmuted interpreters", language)
+		}
+	}
+	return nil
+}
+
+// ViewInterpretation describes a room's interpretation channels.
+type ViewInterpretation struct {
+	Languages    []string                  `json:"languages" nullable:"false" doc:"The channels' language tags, in the order in which they were added." example:"[\"es\"]"`
+	Interpreters map[rotunda.UserID]string `json:"interpreters" doc:"The language of each interpreter, by user ID. It includes interpreters who are not on stage."`
+}
+
+func (s *State) viewInterpretation(v *View) {
+	if in := s.Interpretation; len(in.Languages) > 0 {
+		v.Interpretation = &ViewInterpretation{Languages: slices.Clone(in.Languages), Interpreters: map[rotunda.UserID]string{}}
+		maps.Copy(v.Interpretation.Interpreters, in.Interpreters)
+	}
+}

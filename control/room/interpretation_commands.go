@@ -1,0 +1,118 @@
+package room
+
+import (
+	"fmt"
+	"slices"
+
+	"rotunda"
+	"rotunda/control/caption"
+)
+
+// AddLanguage adds an interpretation channel.
+type AddLanguage struct{ Language string }
+
+// RemoveLanguage removes an interpretation channel. Its interpreters become listeners.
+type RemoveLanguage struct{ Language string }
+
+// AssignInterpreter makes a user an interpreter of a channel. A user who is not on stage is also invited.
+type AssignInterpreter struct {
+	User     rotunda.UserID
+	Language string
+}
+
+// RemoveInterpreter ends a user's assignment. The user becomes a listener, because they were not invited to the floor.
+type RemoveInterpreter struct{ User rotunda.UserID }
+
+func (AddLanguage) Name() string       { return "language_add" }
+func (RemoveLanguage) Name() string    { return "language_remove" }
+func (AssignInterpreter) Name() string { return "interpreter_assign" }
+func (RemoveInterpreter) Name() string { return "interpreter_remove" }
+
+func (AddLanguage) subject(*State, Actor) rotunda.UserID         { return "" }
+func (RemoveLanguage) subject(*State, Actor) rotunda.UserID      { return "" }
+func (c AssignInterpreter) subject(*State, Actor) rotunda.UserID { return c.User }
+func (c RemoveInterpreter) subject(*State, Actor) rotunda.UserID { return c.User }
+
+// languageTag returns the canonical form of a language tag in a command.
+func languageTag(language string) (string, error) {
+	tag, err := caption.ParseLanguage(language)
+	if err != nil {
+		return "", fmt.Errorf("language: %w: must be a language tag such as en or pt-BR", ErrInvalid)
+	}
+	return tag, nil
+}
+
+func (c AddLanguage) decide(d *draft) error {
+	tag, err := languageTag(c.Language)
+	switch {
+	case err != nil, slices.Contains(d.Interpretation.Languages, tag):
+		return err
+	case len(d.Interpretation.Languages) >= LanguagesMax:
+		return fmt.Errorf("a room can have at most %d interpretation channels: %w", LanguagesMax, ErrFull)
+	}
+	d.emit(Event{Type: EventLanguageAdded, Language: tag})
+	return nil
+}
+
+func (c RemoveLanguage) decide(d *draft) error {
+	tag, err := languageTag(c.Language)
+	if err != nil || !slices.Contains(d.Interpretation.Languages, tag) {
+		return err
+	}
+	for _, u := range d.interpretersOf(tag) {
+		d.removeInterpreter(u)
+	}
+	d.emit(Event{Type: EventLanguageRemoved, Language: tag})
+	return nil
+}
+
+func (c AssignInterpreter) decide(d *draft) error {
+	tag, err := languageTag(c.Language)
+	switch {
+	case err != nil:
+		return err
+	case !slices.Contains(d.Interpretation.Languages, tag):
+		return fmt.Errorf("the room has no channel for %s; add the language first: %w", tag, ErrConflict)
+	case d.Moderates(c.User):
+		return fmt.Errorf("a host or co-host cannot be an interpreter: %w", ErrConflict)
+	case d.Interprets(c.User) == tag: // only the invitation may need to be repeated
+	case len(d.interpretersOf(tag)) >= InterpretersMax:
+		return fmt.Errorf("%s already has %d interpreters: %w", tag, InterpretersMax, ErrFull)
+	default:
+		d.emit(Event{Type: EventInterpreterAssigned, User: c.User, Name: d.stage[c.User].Name, Language: tag})
+	}
+	if d.Role(c.User).OnStage() {
+		return nil
+	}
+	return Invite{User: c.User}.decide(d)
+}
+
+func (c RemoveInterpreter) decide(d *draft) error {
+	d.removeInterpreter(c.User)
+	return nil
+}
+
+// removeInterpreter ends u's assignment, cancels their invitation and takes them off the stage. It does nothing if u is
+// not an interpreter.
+func (d *draft) removeInterpreter(u rotunda.UserID) {
+	language := d.Interprets(u)
+	if language == "" {
+		return
+	}
+	if d.invited[u].Open {
+		d.emit(Event{Type: EventDeclined, User: u})
+	}
+	d.emit(Event{Type: EventInterpreterRemoved, User: u, Name: d.stage[u].Name, Language: language})
+	if d.Role(u).OnStage() {
+		d.emit(Event{Type: EventRole, User: u, Role: rotunda.Listener})
+	}
+}
+
+// takeChannel mutes the partner of an interpreter who is about to unmute. This is how interpreters hand over.
+func (d *draft) takeChannel(u rotunda.UserID) {
+	for _, partner := range d.interpretersOf(d.Interprets(u)) {
+		if !d.Muted(partner) {
+			d.emitAsNode(Event{Type: EventMuted, User: partner})
+		}
+	}
+}
