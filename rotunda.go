@@ -34,11 +34,30 @@ type Seq uint64
 // heard epoch n takes nothing older.
 type Epoch uint32
 
-// Track names one stream of a room: Program, or the microphone of one person (Mic).
+// Track names one stream of a room: Program, an interpretation channel (ProgramIn), or the microphone of one person (Mic).
 type Track string
 
 // Program is the mixed stream of a room that listeners hear.
 const Program Track = "program"
+
+// channelPrefix starts the track name of an interpretation channel.
+const channelPrefix = "program/"
+
+// ProgramIn returns the track of the interpretation channel for a language tag, or Program if the tag is empty.
+func ProgramIn(language string) Track {
+	if language == "" {
+		return Program
+	}
+	return Track(channelPrefix + language)
+}
+
+// Language returns the language tag of an interpretation channel; ok is false for any other track.
+func (t Track) Language() (tag string, ok bool) {
+	if tag, ok = strings.CutPrefix(string(t), channelPrefix); !ok {
+		return "", false
+	}
+	return tag, true
+}
 
 // micPrefix starts the track name of a person's microphone.
 const micPrefix = "mic/"
@@ -94,10 +113,13 @@ func RoomOf(path string) (r RoomID, ok bool) {
 	return RoomID(strings.ToLower(strings.TrimRight(id, "-_"))), true
 }
 
-// Valid reports whether the track is the program or a well-formed microphone; a non-nil error wraps ErrBadID.
+// Valid reports whether the track is the program, or a well-formed channel or microphone; a non-nil error wraps ErrBadID.
 func (t Track) Valid() error {
 	if t == Program {
 		return nil
+	}
+	if tag, ok := t.Language(); ok {
+		return check("language", tag, 40, isRoomByte)
 	}
 	u, ok := t.Speaker()
 	if !ok {

@@ -97,7 +97,7 @@ var accessBodies = map[string]string{
 	"PUT ~/repeat": `{"rule":"weekly","timeZone":"UTC"}`, "POST ~/reports": `{"reason":"Spam"}`, "POST ~/rotation/extend": `{"by":10}`,
 	"POST ~/handoff": `{"to":"nosuchroom00"}`, "POST ~/handoff-requests": `{"from":"nosuchroom00"}`,
 	"PUT /v1/push/subscription": `{"subscription":{"endpoint":"not a URL","keys":{"p256dh":"","auth":""}}}`, "POST /v1/push/unsubscribe": `{"endpoint":"none"}`,
-	"POST ~/captions": `{"lines":[{"text":"Hello"}]}`, "PATCH ~/captions/settings": `{"language":"en"}`,
+	"POST ~/captions": `{"lines":[{"text":"Hello"}]}`, "PATCH ~/captions/settings": `{"language":"en"}`, "PUT ~/interpreters/{user}": `{"language":"es"}`,
 	"PUT ~/speaker-link": `{"key":"a-key-for-the-link-for-speakers"}`, "POST ~/speaker-link": `{"key":"a-key-for-the-link-for-speakers"}`,
 }
 
@@ -119,7 +119,7 @@ func (r *accessRoom) request(route, caller string) (*http.Request, error) {
 	}
 	address := strings.NewReplacer(
 		"~", "/v1/rooms/"+r.id, "{room}", r.id, "{title}", r.title, "{user}", r.users["target"].User, "{file}", r.users["owner"].User+".xml", "{pin}", "p1",
-		"{name}", "episode.opus", "{session}", strings.Repeat("0", 32), "{hash}", strings.Repeat("0", 32), "{id}", "none", "{report}", "1", "{node}", "none",
+		"{name}", "episode.opus", "{session}", strings.Repeat("0", 32), "{hash}", strings.Repeat("0", 32), "{id}", "none", "{report}", "1", "{node}", "none", "{lang}", "es",
 	).Replace(strings.TrimSuffix(path+"?"+strings.TrimPrefix(query, "&"), "?"))
 	body, contentType := accessBodies[route], "application/json"
 	switch {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 
 	"rotunda"
 	"rotunda/control"
@@ -19,7 +18,7 @@ import (
 func (n *Node) openAttendance(log *etcd.Log, decisions *control.Control, users *people.Store, here *rooms.Rooms) *attendance.Service {
 	s := attendance.New(attendance.Config{
 		Node: n.cfg.ID, Rooms: decisions, Table: log.Table, Connected: here.Attendees, Forgotten: users.Forgotten,
-		PeersCompatible: func() bool { return n.logs.allKeepAttendance(n.cfg.ID, n.mesh.Members()) }, Now: n.mesh.Now, Logger: n.logger,
+		PeersCompatible: n.peersSupport(func(a logAnnouncement) bool { return a.Attendance }), Now: n.mesh.Now, Logger: n.logger,
 	})
 	n.attendance.Store(s)
 	return s
@@ -42,11 +41,4 @@ func (n *Node) withAttendee(q *http.Request) context.Context {
 // pruneRows implements control.Config.PruneRows.
 func (n *Node) pruneRows(ctx context.Context, s *room.State) error {
 	return errors.Join(n.attendance.Load().Prune(ctx, s), n.transcripts.Load().Prune(ctx, s))
-}
-
-// allKeepAttendance reports whether every other node that is up supports attendance.
-func (l *logAnnouncements) allKeepAttendance(self rotunda.NodeID, members []rotunda.Member) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return !slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID != self && m.State.Up() && !l.latest[m.ID].Attendance })
 }

@@ -138,6 +138,3 @@ func (n *Node) socketLimits() rooms.SocketLimits {
 	l := n.limits.Load()
 	return rooms.SocketLimits{Transcoded: l.TranscodedSockets, Speakers: l.Speakers, Address: l.AddressStreams}
 }
-
-// botsShown implements rooms.Config.BotsShown.
-func (n *Node) botsShown() bool { return n.logs.allShowBots(n.cfg.ID, n.mesh.Members()) }

@@ -207,6 +207,8 @@ type person struct {
 	User  string `json:"user"`
 	Token string `json:"token"`
 	pass  string // into a locked room
+
+	language string // the interpretation channel that WHEP sessions request
 }
 
 func (m *testMesh) guest(node int, name string) *person {

@@ -26,7 +26,7 @@ type testListener struct {
 }
 
 func (p *person) whepURL(room string) string {
-	return p.url + "/v1/rooms/" + room + "/whep?pass=" + p.pass
+	return p.url + "/v1/rooms/" + room + "/whep?pass=" + p.pass + "&lang=" + p.language
 }
 
 // originTransport is a transport that sends a browser's Origin header. An overloaded node refuses such a request instead of

@@ -52,6 +52,7 @@ type logAnnouncement struct {
 	Private    bool `json:"private,omitempty"`    // the node supports private rooms
 	Attendance bool `json:"attendance,omitempty"` // the node keeps attendance
 	Bots       bool `json:"bots,omitempty"`       // the node shows which bots receive separate voices
+	Channels   bool `json:"channels,omitempty"`   // the node supports interpretation channels
 	// UniqueWebhookIDs means that the node understands queue.Shard.UniqueFrom.
 	UniqueWebhookIDs bool `json:"uniqueWebhookIds,omitempty"`
 
@@ -97,18 +98,16 @@ func (l *logAnnouncements) allAnnounced(members []rotunda.Member) bool {
 	return true
 }
 
-// allSupportPrivate reports whether every other node that is up supports private rooms.
-func (l *logAnnouncements) allSupportPrivate(self rotunda.NodeID, members []rotunda.Member) bool {
+// allSupport reports whether every other node that is up has announced a feature.
+func (l *logAnnouncements) allSupport(self rotunda.NodeID, members []rotunda.Member, feature func(logAnnouncement) bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return !slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID != self && m.State.Up() && !l.latest[m.ID].Private })
+	return !slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID != self && m.State.Up() && !feature(l.latest[m.ID]) })
 }
 
-// allShowBots reports whether every other node that is up shows which bots receive separate voices.
-func (l *logAnnouncements) allShowBots(self rotunda.NodeID, members []rotunda.Member) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return !slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID != self && m.State.Up() && !l.latest[m.ID].Bots })
+// peersSupport returns a function that calls allSupport with the mesh's current members.
+func (n *Node) peersSupport(feature func(logAnnouncement) bool) func() bool {
+	return func() bool { return n.logs.allSupport(n.cfg.ID, n.mesh.Members(), feature) }
 }
 
 // split returns which nodes use a different log than this one.
@@ -301,7 +300,7 @@ func (n *Node) watchLogIdentity(ctx context.Context) error {
 // ownLog returns the announcement of this node's log. It returns previous if nothing has changed and no repeat is due.
 func (n *Node) ownLog(previous logAnnouncement, due bool, now time.Time) logAnnouncement {
 	log, control, begins := n.log.Load(), n.control.Load(), n.begins.Load()
-	w := logAnnouncement{Private: true, Attendance: true, Bots: true, UniqueWebhookIDs: true, IsControl: begins != nil, At: now.UnixMilli(), Started: previous.Started}
+	w := logAnnouncement{Private: true, Attendance: true, Bots: true, Channels: true, UniqueWebhookIDs: true, IsControl: begins != nil, At: now.UnixMilli(), Started: previous.Started}
 	w.Metrics, w.Recognizer = n.metricsAddress().String(), n.recognizerScope()
 	if log != nil && control != nil && log.ID() != "" {
 		w.Log, w.Section = log.ID(), n.cfg.LogSection()

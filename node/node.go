@@ -311,7 +311,7 @@ func (n *Node) serve(ctx context.Context) error {
 	n.answerNeighbours(decisions, kept.Store)
 	here := rooms.New(rooms.Config{
 		Node: n.cfg.ID, Region: n.cfg.Region, Control: decisions, Recordings: kept.Store, Mesh: n.mesh, Members: n.Members, Monitor: n.monitor, Media: n.media, SubscribeOptions: n.ways, Tasks: n.bg, Profile: store.Profile, Forgotten: store.Forgotten, Refused: store.Refused,
-		Players: func() int { return n.limits.Load().Players }, SocketLimits: n.socketLimits, BotsShown: n.botsShown, Recognizer: n.recognizer, OnCaption: n.transcribe, ListenerCountsKind: floodListenerCounts, HandsEvery: n.hands, IgnoreOverload: n.patient, Metrics: n.metrics, Logger: n.logger,
+		Players: func() int { return n.limits.Load().Players }, SocketLimits: n.socketLimits, BotsShown: n.peersSupport(func(a logAnnouncement) bool { return a.Bots }), Recognizer: n.recognizer, OnCaption: n.transcribe, ListenerCountsKind: floodListenerCounts, HandsEvery: n.hands, IgnoreOverload: n.patient, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.rooms.Store(here)
 	accounts, err := n.signIn()
@@ -322,9 +322,9 @@ func (n *Node) serve(ctx context.Context) error {
 	stopping, stop := context.WithCancel(ctx) // before anybody's stream ends
 	defer stop()
 	door, err := api.New(api.Config{
-		Control: decisions, People: store, Pictures: pictures, Presence: here, Replay: here, Captions: here, CaptionRecognizer: n.recognizerAvailable, Recordings: kept, Transcripts: n.openTranscripts(log, decisions, store), Attendance: n.openAttendance(log, decisions, store, here), Webhooks: hooks, Push: notifier, Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(),
+		Control: decisions, People: store, Pictures: pictures, Presence: here, Replay: here, Captions: here, CaptionRecognizer: n.recognizerAvailable, InterpretationReady: n.peersSupport(func(a logAnnouncement) bool { return a.Channels }), Recordings: kept, Transcripts: n.openTranscripts(log, decisions, store), Attendance: n.openAttendance(log, decisions, store, here), Webhooks: hooks, Push: notifier, Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(),
 		Keyring: n.keys.Load().keyring, Signer: n.keys.Load().signer, Guests: n.cfg.Tokens.Guests, Creator: api.Creator(n.cfg.Tokens.CreateRooms),
-		Visibility: room.Visibility(n.cfg.Rooms.Visibility), PrivateRooms: func() bool { return n.logs.allSupportPrivate(n.cfg.ID, n.mesh.Members()) },
+		Visibility: room.Visibility(n.cfg.Rooms.Visibility), PrivateRooms: n.peersSupport(func(a logAnnouncement) bool { return a.Private }),
 		SignIn: accounts, PublicURL: n.cfg.HTTP.PublicURL, Stopping: stopping.Done(), Operations: operations{n, store}, Audit: actions, Metrics: n.metrics, Logger: n.logger, Address: api.Behind(n.cfg.HTTP.Proxies()),
 	})
 	if err != nil {

@@ -73,7 +73,7 @@ func (o operations) Trace(ctx context.Context, id rotunda.RoomID) (any, error) {
 
 // Listen implements api.Operations.
 func (o operations) Listen(ctx context.Context, id rotunda.RoomID) (func(http.ResponseWriter, *http.Request), error) {
-	s, err := o.openStream(ctx, id)
+	s, err := o.openStream(ctx, id, "")
 	if err != nil {
 		return nil, err
 	}

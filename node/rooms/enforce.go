@@ -210,7 +210,9 @@ func (r *server) expel(c control.Change) {
 		}
 		gone[e.User] = true
 		if ssrc := r.state.SSRC(e.User); ssrc != 0 && now.Sub(e.At) < historyAge {
-			r.audience.rewind.withhold(now, ssrc)
+			for _, d := range *r.audience.deliveries.Load() {
+				d.rewind.withhold(now, ssrc)
+			}
 		}
 	}
 	for _, p := range *r.audience.players.Load() {

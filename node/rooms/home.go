@@ -14,8 +14,6 @@ import (
 	"rotunda/metrics"
 	"rotunda/node/audio/mix"
 	"rotunda/node/audio/opus"
-	"rotunda/node/recording"
-	"rotunda/node/recording/segment"
 	"rotunda/node/rooms/desired"
 	"rotunda/node/rooms/failover"
 )
@@ -23,7 +21,9 @@ import (
 // This fails to compile unless the mixer's capacity equals the size of the stage.
 var _ = [1]struct{}{}[mix.SpeakersMax-room.StageMax]
 
-// home produces one room's program. It subscribes to the speakers and mixes only while the program is needed. The
+// home produces one room's program and its interpretation channels.
+//
+// It subscribes to the speakers and mixes only while the program is needed. The
 // room's standby also has a home value, which writes nothing until the active home's program stops. Periodic work runs
 // on one of the node's clocks.
 type home struct {
@@ -56,16 +56,18 @@ type home struct {
 
 	ignoreOverload bool // see Config.IgnoreOverload
 
-	mixMu    sync.Mutex // guards what follows; taken for each frame
-	mixer    *mix.Mixer
-	role     failover.Home
-	idle     bool                             // the program is not needed
-	now      time.Time                        // time of the frame or tick that the mixer is processing
-	nextStep time.Time                        // when step runs next; zero before the first step and while idle
-	reported time.Time                        // when talk times were last reported
-	users    map[rotunda.SSRC]rotunda.UserID  // every speaker who has been mixed
-	talk     map[rotunda.UserID]time.Duration // talk time per user since the last report
-	run      talkRun                          // talk time not yet added to talk
+	mixMu      sync.Mutex  // guards what follows; taken for each frame
+	mixer      *mix.Mixer  // of the floor
+	channels   []*channel  // written with mu held too
+	channelSeq rotunda.Seq // the highest sequence number that any channel has written
+	role       failover.Home
+	idle       bool                             // the program is not needed
+	now        time.Time                        // time of the frame or tick that the mixer is processing
+	nextStep   time.Time                        // when step runs next; zero before the first step and while idle
+	reported   time.Time                        // when talk times were last reported
+	users      map[rotunda.SSRC]rotunda.UserID  // every speaker who has been mixed
+	talk       map[rotunda.UserID]time.Duration // talk time per user since the last report
+	run        talkRun                          // talk time not yet added to talk
 }
 
 func (r *server) openHome(stream rotunda.StreamID, active bool) (*home, error) {
@@ -91,6 +93,7 @@ func (r *server) openHome(stream rotunda.StreamID, active bool) (*home, error) {
 func (h *home) close() {
 	h.mu.Lock()
 	h.closed = true
+	h.setLanguages(nil)
 	h.updateMixing()
 	h.updateSubscriptions()
 	h.mu.Unlock()
@@ -98,11 +101,12 @@ func (h *home) close() {
 	h.pub.Close()
 }
 
-// set replaces the speakers to mix and the stream to watch.
-func (h *home) set(sources []desired.Pull, other *desired.Pull) {
+// set replaces the speakers to mix, the interpretation languages and the stream to watch.
+func (h *home) set(sources []desired.Pull, languages []string, other *desired.Pull) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.sources, h.other = sources, other
+	h.setLanguages(languages)
 	h.mixMu.Lock()
 	h.role.SetAlone(other == nil)
 	h.mixMu.Unlock()
@@ -115,11 +119,12 @@ func (h *home) set(sources []desired.Pull, other *desired.Pull) {
 const talkCountSpeakersMin = 2
 
 // updateMixing starts or stops mixing. Call it after anything that may change whether the program is needed. The
-// program is needed if it has subscribers, or if the room has at least talkCountSpeakersMin speakers. Speakers hear
-// each other without the program, but their talk time is counted from its frames. The caller holds h.mu.
+// program is needed if it or a channel has subscribers, or if the room has at least talkCountSpeakersMin speakers.
+// Speakers hear each other without the program, but their talk time is counted from its frames. The caller holds h.mu.
 func (h *home) updateMixing() {
-	wanted := !h.closed && (h.pub.Wanted() || h.writes() && len(h.sources) >= talkCountSpeakersMin)
-	if wanted == h.mixing {
+	channels, changed := h.updateChannels()
+	wanted := !h.closed && (channels || h.pub.Wanted() || h.writes() && len(h.sources) >= talkCountSpeakersMin)
+	if wanted == h.mixing && !changed {
 		return
 	}
 	h.mixing = wanted
@@ -136,62 +141,35 @@ func (h *home) updateMixing() {
 	}
 }
 
-// retainSources permanently removes from the mix every speaker for whom audible returns false, and discards that
+// retainSources permanently removes from the mix every speaker who is inaudible or reassigned in s, and discards that
 // speaker's buffered frames. The server calls it on a replaced home that is still publishing, so that mutes and
 // removals apply to the old program too.
-func (h *home) retainSources(audible func(rotunda.UserID) bool) {
+func (h *home) retainSources(s *room.State) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.sources = slices.DeleteFunc(slices.Clone(h.sources), func(p desired.Pull) bool { return !audible(voiceOf(p).user) })
+	h.sources = slices.DeleteFunc(slices.Clone(h.sources), func(p desired.Pull) bool {
+		u := voiceOf(p).user
+		return !s.Audible(u) || s.Interprets(u) != p.Language
+	})
 	h.updateSubscriptions()
 }
 
 // updateSubscriptions subscribes to the streams that mixing, recording and failover need, and unsubscribes from the
 // others. The caller holds h.mu.
 func (h *home) updateSubscriptions() {
-	if h.mixing || h.recordTarget.Load() != nil && !h.closed {
+	switch {
+	case h.recordTarget.Load() != nil && !h.closed:
 		h.pulls.set(h.sources)
-	} else {
+	case h.mixing:
+		h.pulls.set(h.mixedSources())
+	default:
 		h.pulls.set(nil)
 	}
 	h.watchOther()
 }
 
-// recordingTarget describes what is recorded in a room.
-type recordingTarget struct {
-	recorder  *recording.Recorder
-	from      time.Time             // audio before this time is not recorded
-	consented map[rotunda.SSRC]bool // the tracks of the users who consent
-}
-
-// record starts or updates the recording, and takes ownership of t. A nil t stops it. The caller holds server.mu.
-func (h *home) record(t *recordingTarget) {
-	if t != nil {
-		now := time.Now()
-		t.from = h.start.update(t.from, h.mesh.Correct(now), h.roomTime(now))
-	}
-	if h.recordTarget.Swap(t) == nil && t == nil {
-		return
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.updateSubscriptions()
-}
-
-// recordFrame passes a speaker's frame to the recorder, unchanged, if the speaker consents and recording has started.
-// It checks the start time against two clocks. The check against the frame's origin timestamp makes the home and the
-// standby record the same frames. The check against this node's timeline prevents a wrong timestamp from starting the
-// recording before it was announced.
-func (h *home) recordFrame(now time.Time, p *pulled, f *rotunda.Frame) {
-	t := h.recordTarget.Load()
-	if t != nil && t.consented[p.SSRC] && f.Origin >= t.from.UnixMicro() && h.roomTime(now).After(t.from.Add(-recordAfter/2)) && p.voice.audible() {
-		packet := segment.Packet{Seq: f.Seq, Timestamp: f.Timestamp, Origin: f.Origin, Level: f.Level, Payload: f.Payload}
-		t.recorder.Add(now, segment.Track{SSRC: p.SSRC, Epoch: p.Stream.Epoch}, &packet)
-	}
-}
-
-// frame passes a speaker's frame to the mixer. While only one user speaks, the mixer forwards the frame immediately,
-// without waiting for its next tick.
+// frame passes a speaker's frame to the mixers that carry that speaker. While only one user speaks, a mixer forwards the
+// frame immediately, without waiting for its next tick.
 func (h *home) frame(now time.Time, p desired.Pull, f *rotunda.Frame) {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
@@ -203,13 +181,17 @@ func (h *home) frame(now time.Time, p desired.Pull, f *rotunda.Frame) {
 		return
 	}
 	h.now = now
-	h.mixer.Push(now, p.SSRC, f)
-	h.rearm(now)
+	for language, m := range h.mixers {
+		if desired.Carries(language, p.Language) {
+			m.Push(now, p.SSRC, f)
+			h.rearm(now, m)
+		}
+	}
 }
 
-// rearm reschedules step if the mixer's next deadline has moved earlier. The caller holds h.mixMu.
-func (h *home) rearm(now time.Time) {
-	next := h.mixer.Next()
+// rearm reschedules step if a mixer's next deadline has moved earlier. The caller holds h.mixMu.
+func (h *home) rearm(now time.Time, m *mix.Mixer) {
+	next := m.Next()
 	if next.Before(now) {
 		// During silence, the mixer's deadline can lie in the past. Passing it to role.Due would look like a stall.
 		next = now
@@ -224,7 +206,12 @@ func (h *home) rearm(now time.Time) {
 func (h *home) add(p desired.Pull) {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
-	h.mixer.Add(p.SSRC)
+	if p.Language == "" {
+		h.mixer.Add(p.SSRC)
+	}
+	for _, c := range h.channels {
+		c.add(p)
+	}
 	h.users[p.SSRC] = voiceOf(p).user
 }
 
@@ -232,20 +219,31 @@ func (h *home) remove(p desired.Pull) {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
 	h.mixer.Remove(p.SSRC)
+	for _, c := range h.channels {
+		c.mixer.Remove(p.SSRC)
+	}
 	if h.role.Writes() {
-		h.rearm(time.Now())
+		for _, m := range h.mixers {
+			h.rearm(time.Now(), m)
+		}
 	}
 }
 
 // tick runs the mixer ticks that are due and returns the time of the next one. The caller holds h.mixMu.
-func (h *home) tick() time.Time {
-	for {
-		h.now = time.Now()
-		if next := h.mixer.Next(); next.After(h.now) {
-			return next
+func (h *home) tick() (next time.Time) {
+	for _, m := range h.mixers {
+		for h.now = time.Now(); !m.Next().After(h.now); h.now = time.Now() {
+			m.Tick(h.now)
 		}
-		h.mixer.Tick(h.now)
+		due := m.Next()
+		if !m.Mixes() {
+			due = onGrid(due)
+		}
+		if next.IsZero() || due.Before(next) {
+			next = due
+		}
 	}
+	return next
 }
 
 // write publishes a frame from the mixer and adds it to its speakers' talk times. The caller holds h.mixMu.

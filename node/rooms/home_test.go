@@ -187,7 +187,7 @@ func TestNodeReportsUnassignedEpoch(t *testing.T) {
 	before := a.do(r, "", room.StandBy{Node: "elsewhere", By: self})
 	a.do(r, "", room.StandBy{By: self})
 	unknown := before.Standby.Epoch
-	r.audience.frame(unknown, "elsewhere", &rotunda.Frame{Seq: 1, Payload: []byte{0xf8, 0xff, 0xfe}}) // 20 ms of silence
+	r.audience.floor.frame(&desired.Pull{Stream: rotunda.StreamID{Track: rotunda.Program, Epoch: unknown}, Origin: "elsewhere"}, &rotunda.Frame{Seq: 1, Payload: []byte{0xf8, 0xff, 0xfe}}) // 20 ms of silence
 	if heard(unknown)() {
 		t.Fatal("setup failed: the other program was not accepted")
 	}
@@ -204,7 +204,7 @@ func TestSteppingDownWaitsForTheProgram(t *testing.T) {
 	a.speak(r, "ada", 1000)
 	a.speak(r, "bob", 440)
 	bob := a.listen(r, "bob")
-	if bob.hears() != desired.Stage || r.audience.programReady(time.Now()) {
+	if bob.hears() != desired.Stage || r.audience.floor.programReady(time.Now()) {
 		t.Fatal("the program arrives although the node has no listener")
 	}
 	began := time.Now()
@@ -214,7 +214,7 @@ func TestSteppingDownWaitsForTheProgram(t *testing.T) {
 			return false
 		}
 		switch now := time.Now(); {
-		case r.audience.programReady(now):
+		case r.audience.floor.programReady(now):
 		case now.Sub(began) < lingerMax:
 			t.Error("Bob switched before the program was ready")
 		default: // after lingerMax, the player switches to the program even if it is not ready

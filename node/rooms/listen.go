@@ -12,13 +12,17 @@ import (
 )
 
 // Listenable returns nil if this node can serve the room to a listener, and otherwise an error that says why not.
-func (rs *Rooms) Listenable(ctx context.Context, id rotunda.RoomID) error {
+func (rs *Rooms) Listenable(ctx context.Context, id rotunda.RoomID, language string) error {
 	if err := id.Valid(); err != nil {
 		return control.ErrUnknownRoom
 	}
 	r := rs.hold(id)
 	defer rs.release(r)
-	return r.checkListenable(ctx)
+	if err := r.checkListenable(ctx); err != nil {
+		return err
+	}
+	_, err := rs.deliveryFor(ctx, r, language)
+	return err
 }
 
 // checkListenable returns an error if the room cannot be loaded, is not live, or is cut off by a partition.
@@ -33,8 +37,8 @@ func (r *server) checkListenable(ctx context.Context) error {
 	return r.checkPartition("")
 }
 
-// Listen opens a room's program as an HTTP stream.
-func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID) (*httpstream.Stream, error) {
+// Listen opens a room's program as an HTTP stream. language selects an interpretation channel, and may be empty.
+func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID, language string) (*httpstream.Stream, error) {
 	if err := id.Valid(); err != nil {
 		return nil, control.ErrUnknownRoom
 	}
@@ -45,7 +49,7 @@ func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID) (*httpstream.Str
 		return nil, fmt.Errorf("limit of %d players reached: %w", most, api.ErrOverloaded)
 	}
 	r := rs.hold(id)
-	s, err := rs.joinStream(ctx, r)
+	s, err := rs.joinStream(ctx, r, language)
 	if err != nil {
 		rs.release(r)
 		rs.sessions.players.Add(-1)
@@ -55,12 +59,16 @@ func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID) (*httpstream.Str
 }
 
 // joinStream adds an HTTP stream player to the room's audience until its stream ends.
-func (rs *Rooms) joinStream(ctx context.Context, r *server) (*httpstream.Stream, error) {
+func (rs *Rooms) joinStream(ctx context.Context, r *server, language string) (*httpstream.Stream, error) {
 	if err := r.checkListenable(ctx); err != nil {
 		return nil, err
 	}
-	s := r.audience.plain.Player()
-	p := newPlayer("", "", s).admittedBy(ctx)
+	d, err := rs.deliveryFor(ctx, r, language)
+	if err != nil {
+		return nil, err
+	}
+	s := d.plain.Player()
+	p := newPlayer("", "", s, d).admittedBy(ctx)
 	p.attendee, _ = ctx.Value(attendeeKey{}).(attendee)
 	if err := r.join(p); err != nil {
 		return nil, err

@@ -11,7 +11,7 @@ import (
 // A user who left the stage keeps receiving the speakers directly while waiting for the program, at most for lingerMax.
 func TestLingering(t *testing.T) {
 	at := time.Unix(1e9, 0)
-	p := newPlayer("bob", "Bob", discard{})
+	p := newPlayer("bob", "Bob", discard{}, &delivery{})
 	p.setHearing(desired.Stage)
 	for _, c := range []struct {
 		after time.Duration

@@ -169,7 +169,9 @@ func (r *server) housekeep(now time.Time) time.Time {
 	r.syncBots(now)
 	r.exchangeTally(now)
 	r.enforced.settle(now)
-	r.audience.rewind.expire(now, false)
+	for _, d := range *r.audience.deliveries.Load() {
+		d.rewind.expire(now, false)
+	}
 	if !now.Before(a.nextCompare) && r.cfg.Control.Available() && !a.submitting.Load() {
 		a.nextCompare = now.Add(stageEvery)
 		r.submitStage(r.stageCommands(now, &a.stage))

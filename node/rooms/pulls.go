@@ -110,6 +110,7 @@ func (j *speakerStream) expect(next desired.Pull, old *pulled) {
 
 // set makes want the set of microphones to pull. Subscriptions that stay are not touched.
 func (ps *pulls) set(want []desired.Pull) {
+	ps.dropReassigned(want)
 	keep := map[rotunda.StreamID]*pulled{}
 	for _, w := range want {
 		p := ps.have[w.Stream]
@@ -140,6 +141,18 @@ func (ps *pulls) set(want []desired.Pull) {
 	}
 	ps.have = keep
 	ps.pruneOld(stay)
+}
+
+// dropReassigned unsubscribes from the speakers who have moved to another channel, or between a channel and the floor.
+// set then treats them as new speakers.
+func (ps *pulls) dropReassigned(want []desired.Pull) {
+	for stream, p := range ps.have {
+		if slices.ContainsFunc(want, func(w desired.Pull) bool { return w.SSRC == p.SSRC && w.Language != p.Language }) {
+			ps.mute(p, true)
+			p.sub.Close()
+			delete(ps.have, stream)
+		}
+	}
 }
 
 // pull subscribes to a microphone. If the speaker has an older audible session, the new one replaces it.

@@ -3,7 +3,6 @@ package rooms
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -13,7 +12,6 @@ import (
 	"rotunda/control/api"
 	"rotunda/node/audio/opus"
 	"rotunda/node/media/egress"
-	"rotunda/node/recording"
 )
 
 const (
@@ -46,9 +44,9 @@ func (rs *Rooms) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuer
 		return api.Rewound{}, none, fmt.Errorf("limit of %d concurrent rewinds reached: %w", rewindsMax, api.ErrOverloaded)
 	}
 	if q.Recorded {
-		r, err = rs.rewindRecording(ctx, id, q.Since)
-	} else {
-		r, err = rs.rewinds.encode(ctx, &server.audience.rewind, q)
+		r, err = rs.rewindRecording(ctx, id, q)
+	} else if d := server.audience.delivery(q.Language); d != nil {
+		r, err = rs.rewinds.encode(ctx, &d.rewind, q)
 	}
 	if err != nil || r.Ogg == nil {
 		release()
@@ -65,15 +63,6 @@ func (r *rewinds) encode(ctx context.Context, t *rewindBuffer, q api.RewindQuery
 		return api.Rewound{}, nil
 	}
 	return encodeRewind(t.replay(time.Now(), q))
-}
-
-// rewindRecording returns a part of a room's recording, for a listener who plays the room from its start.
-func (rs *Rooms) rewindRecording(ctx context.Context, id rotunda.RoomID, since time.Time) (api.Rewound, error) {
-	e, err := rs.cfg.Recordings.Since(ctx, id, since)
-	if errors.Is(err, recording.ErrNone) {
-		return api.Rewound{}, nil
-	}
-	return api.Rewound(e), err
 }
 
 // encodeRewind encodes buffered packets as Ogg Opus.

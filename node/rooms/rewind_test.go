@@ -42,7 +42,7 @@ func TestRewindBuffersAreBounded(t *testing.T) {
 
 // The number of concurrent rewinds is limited.
 func TestRewindsAreBounded(t *testing.T) {
-	rs := &Rooms{served: map[rotunda.RoomID]*server{"r": {audience: newAudience(nil, nil, 1, 1)}}}
+	rs := &Rooms{served: map[rotunda.RoomID]*server{"r": {audience: newAudience(&delivery{})}}}
 	rs.rewinds.open.Store(rewindsMax)
 	if _, _, err := rs.Rewind(t.Context(), "r", api.RewindQuery{Last: time.Second}); err == nil {
 		t.Error("a rewind above the limit was accepted")

@@ -16,7 +16,7 @@
 //	speakerStream.mu
 //	home.mixMu, or player.mu               to the mixer, or directly to another speaker
 //	cascade.Subscription.mu                of the program, for local listeners
-//	audience.mu
+//	delivery.mu
 //	media.Room.mu
 //	media.shard.mu                         the send queue
 //
@@ -33,7 +33,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -109,7 +108,7 @@ type Rooms struct {
 	sessions struct{ listeners, speakers, players atomic.Int32 }
 	sockets  socketSet
 	tokens   sessionTokens
-	rereads  *rate.Limiter // limits the log reads of maySpeak
+	rereads  *rate.Limiter // limits the log reads of maySpeak and deliveryFor
 }
 
 // New returns a Rooms that serves no room yet.
@@ -140,17 +139,16 @@ func (rs *Rooms) hold(id rotunda.RoomID) *server {
 }
 
 func (rs *Rooms) newServer(id rotunda.RoomID) *server {
-	fan := rs.cfg.Media.Room()
 	r := &server{
-		id: id, cfg: rs.cfg, clocks: rs.clocks, fanout: fan, audience: newAudience(rs.cfg.Metrics, fan, uint16(rand.Uint32()), rand.Uint32()),
+		id: id, cfg: rs.cfg, clocks: rs.clocks,
 		loaded: make(chan struct{}), mics: map[rotunda.UserID]*mic{}, hadMic: map[rotunda.UserID]struct{}{}, leaving: map[*home]struct{}{},
 		enforced: &enforcement{metrics: rs.cfg.Metrics},
 	}
+	r.audience = newAudience(rs.newDelivery(r, ""))
 	r.life, r.end = context.WithCancel(context.Background())
 	r.timer = rs.clocks.newTimer(r.housekeep)
 	r.present = newRoomPresence(r)
 	r.recognition.rooms = rs
-	r.audience.enforced, r.audience.onNewer, r.audience.rewind.budget = r.enforced, r.epochChanged, &rs.rings
 	r.audience.taps.tasks, r.audience.taps.metrics = rs.cfg.Tasks, rs.cfg.Metrics
 	r.retain = func() func() { held := rs.hold(id); return func() { rs.release(held) } }
 	r.stage = pulls{

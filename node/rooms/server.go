@@ -12,7 +12,6 @@ import (
 	"rotunda/cascade"
 	"rotunda/control"
 	"rotunda/control/room"
-	"rotunda/node/media"
 	"rotunda/node/media/audiosocket"
 	"rotunda/node/rooms/desired"
 	"rotunda/node/rooms/failover"
@@ -22,7 +21,7 @@ import (
 // either, it applies the desired state: it enables and disables microphones, subscribes to streams, and starts or stops
 // mixing.
 //
-// mu serializes decisions. The media path never takes it: mic.packet, audience.frame, audience.voice and home have
+// mu serializes decisions. The media path never takes it: mic.packet, delivery.frame, audience.voice and home have
 // their own locks.
 type server struct {
 	id      rotunda.RoomID
@@ -31,34 +30,31 @@ type server struct {
 	options []cascade.Option // subscription options for the program and the microphones; set with the first state
 
 	audience *audience
-	fanout   *media.Room // sends the program to the audience
 	present  *roomPresence
 	enforced *enforcement
 	loaded   chan struct{} // closed when state or loadErr is set
 	timeline timeline
 	tally    tally
 
-	mu              sync.Mutex // guards what follows
-	state           *room.State
-	loadErr         error // set if the room does not exist
-	mics            map[rotunda.UserID]*mic
-	oldMics         []*mic                      // microphones that are being replaced by a newer session
-	programs        []*pulled                   // subscriptions to the program and its possible successor, for local listeners
-	stage           pulls                       // subscriptions to the other speakers, for local speakers
-	home            *home                       // nil if this node is neither the home nor the standby
-	leaving         map[*home]struct{}          // replaced homes, which run until the next home's program arrives
-	takeoverEpoch   rotunda.Epoch               // the epoch of a takeover that is not in the log yet; 0: none
-	backoff         failover.HandoverBackoff    // backoff between handovers caused by overload
-	reportingEpoch  bool                        // reportEpoch is running
-	unmixed         bool                        // listeners receive the speakers' own streams
-	askedToMove     []rotunda.UserID            // users on stage who were asked to move during this isolation
-	awaitingProgram bool                        // a task is waiting for the program to become ready
-	hadMic          map[rotunda.UserID]struct{} // users who have had a microphone session since this server started
-	silenced        []rotunda.UserID            // the users in hadMic whose frames this node drops
-	captions        *captions                   // nil until the room has captions or a reader of them
-	hadBackstage    bool                        // stage may hold subscriptions to backstage streams
-	recognition     recognition                 // the task that produces machine captions
-	wait            silence                     // how long the listeners have waited for the program
+	mu             sync.Mutex // guards what follows
+	state          *room.State
+	loadErr        error // set if the room does not exist
+	mics           map[rotunda.UserID]*mic
+	oldMics        []*mic                      // microphones that are being replaced by a newer session
+	stage          pulls                       // subscriptions to the other speakers, for local speakers
+	home           *home                       // nil if this node is neither the home nor the standby
+	leaving        map[*home]struct{}          // replaced homes, which run until the next home's program arrives
+	takeoverEpoch  rotunda.Epoch               // the epoch of a takeover that is not in the log yet; 0: none
+	backoff        failover.HandoverBackoff    // backoff between handovers caused by overload
+	reportingEpoch bool                        // reportEpoch is running
+	unmixed        bool                        // listeners receive the speakers' own streams
+	askedToMove    []rotunda.UserID            // users on stage who were asked to move during this isolation
+	hadMic         map[rotunda.UserID]struct{} // users who have had a microphone session since this server started
+	silenced       []rotunda.UserID            // the users in hadMic whose frames this node drops
+	captions       *captions                   // nil until the room has captions or a reader of them
+	hadBackstage   bool                        // stage may hold subscriptions to backstage streams
+	recognition    recognition                 // the task that produces machine captions
+	wait           silence                     // how long the listeners have waited for the program
 
 	retain func() (release func()) // increments this server's reference count
 
@@ -180,6 +176,9 @@ func (r *server) reconcile() {
 		} else if p.tap.receive == audiosocket.ReceiveSpeakers {
 			local.Separate = true
 		}
+		if l := p.delivery.language; l != "" && !slices.Contains(local.StageLanguages, l) && (p.hears() == desired.Stage || p.hearingIn(view) == desired.Stage) {
+			local.StageLanguages = append(local.StageLanguages, l)
+		}
 	}
 	for _, m := range r.mics {
 		local.Mics = append(local.Mics, m.desired())
@@ -205,7 +204,7 @@ func (r *server) reconcile() {
 			r.updateTap(p)
 		}
 	}
-	r.subscribeProgram(d.Listen)
+	r.subscribePrograms(view, d.Listen, lingering)
 	r.stage.set(d.Stage)
 	r.mix(d)
 	r.reconcileCaptions()
@@ -218,90 +217,27 @@ func (r *server) reconcile() {
 	r.reportEpoch()
 }
 
-// lingering returns the players who have left the stage but must keep receiving the speakers' streams directly, because
-// the program has not reached this node yet. If there are any, it arranges for reconcile to run again when the program
-// arrives, or after lingerMax.
-func (r *server) lingering(view desired.Room) (players []*player) {
-	now := time.Now()
-	if !view.Live || r.audience.programReady(now) {
-		return nil
-	}
-	for _, p := range *r.audience.stage.Load() {
-		if p.hearingIn(view) == desired.Mixed && p.lingers(now) {
-			players = append(players, p)
-		}
-	}
-	if len(players) > 0 && !r.awaitingProgram {
-		r.awaitingProgram = r.cfg.Tasks.Start(func(ctx context.Context) {
-			r.audience.awaitProgram(ctx)
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			r.awaitingProgram = false
-			if ctx.Err() == nil {
-				r.reconcile()
-			}
-		})
-	}
-	return players
-}
-
 // desiredRoom returns the part of a room's state that package desired needs.
 func desiredRoom(s *room.State) desired.Room {
-	v := desired.Room{ID: s.ID, Live: s.Phase == room.Live, Home: s.Home, Epoch: s.Epoch, Standby: s.Standby.Node, Next: s.Standby.Epoch}
+	v := desired.Room{ID: s.ID, Live: s.Phase == room.Live, Home: s.Home, Epoch: s.Epoch, Standby: s.Standby.Node, Next: s.Standby.Epoch, Languages: s.Interpretation.Languages}
 	for _, p := range s.Stage() {
 		if s.Backstage() {
 			v.Backstage = append(v.Backstage, p.User)
 		}
 		if p.Live && s.CanSpeak(p.User) {
-			v.Speakers = append(v.Speakers, desired.Speaker{User: p.User, SSRC: p.SSRC, Node: p.Node, Epoch: p.Epoch, Muted: p.Muted})
+			speaker := desired.Speaker{User: p.User, SSRC: p.SSRC, Node: p.Node, Epoch: p.Epoch, Muted: p.Muted}
+			if v.Live { // backstage, interpreters take part in the sound check like other speakers
+				speaker.Language = s.Interprets(p.User)
+			}
+			v.Speakers = append(v.Speakers, speaker)
 		}
 	}
 	return v
 }
 
-// subscribeProgram subscribes to the programs in want, for local listeners, and unsubscribes from the others. It keeps
-// an old subscription open until the new program arrives, for at most failover.LingerMax, because listeners would hear
-// a gap between the two but do not hear an overlap.
-func (r *server) subscribeProgram(want []desired.Pull) {
-	var have, old []*pulled
-	for _, w := range want {
-		if i := slices.IndexFunc(r.programs, func(p *pulled) bool { return p.Pull == w }); i >= 0 {
-			have = append(have, r.programs[i])
-			continue
-		}
-		a, epoch, origin := r.audience, w.Stream.Epoch, w.Origin // copied so that the closure fits in a cache line
-		sub, err := r.cfg.Mesh.Subscribe(w.Stream, w.Origin, func(f *rotunda.Frame) { a.frame(epoch, origin, f) }, r.options...)
-		if err != nil {
-			r.cfg.Logger.Error("cannot subscribe to the program", "room", r.id, "origin", w.Origin, "error", err)
-			continue
-		}
-		have = append(have, &pulled{Pull: w, sub: sub})
-	}
-	for _, p := range r.programs {
-		if !slices.Contains(have, p) {
-			old = append(old, p)
-		}
-	}
-	r.programs = have
-	unsubscribe := func() {
-		for _, p := range old {
-			p.sub.Close()
-		}
-	}
-	if len(old) == 0 || len(want) == 0 || !r.cfg.Tasks.Start(func(ctx context.Context) {
-		r.audience.awaitEpoch(ctx, want[0].Stream.Epoch, failover.LingerMax)
-		unsubscribe()
-	}) {
-		unsubscribe()
-	}
-	if len(want) == 0 {
-		r.audience.pause()
-	}
-}
-
 func voiceOf(p desired.Pull) voice {
 	user, _ := p.Stream.Track.Speaker()
-	return voice{user: user, ssrc: p.SSRC, epoch: p.Stream.Epoch}
+	return voice{user: user, ssrc: p.SSRC, epoch: p.Stream.Epoch, language: p.Language}
 }
 
 // mix starts or stops this node's role as home or standby. It also removes muted and departed speakers from replaced
@@ -313,7 +249,7 @@ func (r *server) mix(d desired.Duties) {
 		r.retire(old, d)
 	}
 	for h := range r.leaving {
-		h.retainSources(r.state.Audible)
+		h.retainSources(r.state)
 	}
 	if mixes && r.home == nil {
 		h, err := r.openHome(stream, d.Home)
@@ -325,9 +261,9 @@ func (r *server) mix(d desired.Duties) {
 		r.home = h
 	}
 	r.record()
-	r.fanout.Mixes(d.Talkers())
+	r.audience.floor.fan.Mixes(d.Talkers())
 	if r.home != nil {
-		r.home.set(d.Mix, d.Watch)
+		r.home.set(d.Mix, r.state.Interpretation.Languages, d.Watch)
 		if d.Home {
 			r.home.promote()
 		}
@@ -344,9 +280,11 @@ func (r *server) shutDown() {
 	for _, p := range *r.audience.players.Load() {
 		p.session.Close()
 	}
-	r.subscribeProgram(nil)
+	for _, d := range *r.audience.deliveries.Load() {
+		r.subscribeProgram(d, nil)
+		d.rewind.expire(time.Now(), true)
+	}
 	r.stage.set(nil)
-	r.audience.rewind.expire(time.Now(), true)
 	r.present.setHome("")
 	r.cfg.Mesh.Silence(r.id, nil)
 	if r.home != nil {

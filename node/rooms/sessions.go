@@ -100,14 +100,18 @@ func mediaError(err error) error {
 
 // openPlayer opens a session that receives audio.
 func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whip.Session, string, error) {
-	s, answer, err := rs.cfg.Media.Play(ctx, r.fanout, q.Offer)
+	d, err := rs.deliveryFor(ctx, r, q.Language)
+	if err != nil {
+		return nil, "", err
+	}
+	s, answer, err := rs.cfg.Media.Play(ctx, d.fan, q.Offer)
 	if err != nil {
 		return nil, "", err
 	}
 	if q.SaveData {
 		s.SaveData()
 	}
-	p := newPlayer(q.Claims.User, q.Claims.Name, s).admittedBy(ctx)
+	p := newPlayer(q.Claims.User, q.Claims.Name, s, d).admittedBy(ctx)
 	if err := r.join(p); err != nil {
 		s.Close()
 		return nil, "", err
@@ -251,7 +255,7 @@ func (rs *Rooms) activateMic(ctx context.Context, r *server, m *mic, actor room.
 	r.addMic(m, state)
 }
 
-// rereadRate is how many times per second a node may reread the log before refusing a microphone.
+// rereadRate is how many times per second a node may reread the log before refusing a microphone or a language.
 const rereadRate = 100
 
 // maySpeak returns nil if the actor may open a microphone, and otherwise the error with which the log would refuse it.

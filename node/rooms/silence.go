@@ -113,7 +113,7 @@ func (r *server) measureSilence(now time.Time, partition plan.Partition) (silent
 // strandedListeners returns the number of listeners if there are unmuted speakers and none is reachable, and otherwise 0.
 // Such listeners hear nothing, even if a standby on their side of the partition sends them an empty program.
 func strandedListeners(v desired.Room, p plan.Partition, players []rotunda.UserID) (listeners int) {
-	unmuted := slices.DeleteFunc(slices.Clone(v.Speakers), func(s desired.Speaker) bool { return s.Muted })
+	unmuted := slices.DeleteFunc(slices.Clone(v.Speakers), func(s desired.Speaker) bool { return s.Muted || s.Language != "" })
 	if len(unmuted) == 0 || slices.ContainsFunc(unmuted, func(s desired.Speaker) bool { return p.Reaches(s.Node) }) {
 		return 0
 	}
@@ -133,11 +133,4 @@ func (r *server) silentListeners() (listeners int, waited time.Duration) {
 		return 0, 0
 	}
 	return r.wait.listeners, r.wait.waited
-}
-
-// lastFrame returns when the last frame of the program arrived, or the zero time if none has.
-func (a *audience) lastFrame() time.Time {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.arrived
 }

@@ -261,7 +261,7 @@ func (s *Socket) update() {
 	}
 	speakers := []audiosocket.Speaker{}
 	for _, p := range state.Stage() {
-		if p.User != user {
+		if p.User != user && (state.Interprets(p.User) == "" || state.Backstage()) {
 			profile, _ := s.rooms.cfg.Profile(p.User)
 			speakers = append(speakers, audiosocket.Speaker{User: p.User, Name: cmp.Or(profile.Name, p.Name), Muted: p.Muted, Bot: state.IsBot(p.User)})
 		}

@@ -73,7 +73,7 @@ func (h *home) promote() {
 	h.mixMu.Lock()
 	changed := h.role.Promote(time.Now())
 	if changed {
-		h.mixer.Pause()
+		h.pauseMixers()
 	}
 	h.mixMu.Unlock()
 	if changed {
@@ -96,15 +96,15 @@ func (h *home) step(now time.Time) (next time.Time) {
 		h.mixMu.Unlock()
 		return time.Time{}
 	}
-	h.mixer.SetOverloaded(h.timer.clock.overloaded.Load() && !h.ignoreOverload)
+	for _, m := range h.mixers {
+		m.SetOverloaded(h.timer.clock.overloaded.Load() && !h.ignoreOverload)
+	}
 	s := h.role.Step(now, h.watches.Load())
 	if s.Drop {
-		h.mixer.Pause()
+		h.pauseMixers()
 	}
 	if s.Write {
-		if s.Next = h.tick(); !h.mixer.Mixes() {
-			s.Next = onGrid(s.Next)
-		}
+		s.Next = h.tick()
 		h.role.Due(s.Next)
 	}
 	h.nextStep = s.Next
@@ -228,7 +228,7 @@ func (r *server) retire(h *home, d desired.Duties) {
 	}
 	r.reportFinalTalk(h)
 	next := desired.Pull{Stream: d.Program, Origin: r.state.Home}
-	lingers := d.Program != rotunda.StreamID{} && h.pub.Wanted() && h.lingers(d.Program.Epoch)
+	lingers := d.Program != rotunda.StreamID{} && h.hasSubscribers() && h.lingers(d.Program.Epoch)
 	if !lingers || !r.cfg.Tasks.Start(func(ctx context.Context) {
 		r.awaitFrame(ctx, next, failover.LingerMax)
 		r.mu.Lock()

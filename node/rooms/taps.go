@@ -105,7 +105,7 @@ func (rs *Rooms) openTap(ctx context.Context, q TapRequest, socket *Socket) (*Ta
 			q.Sink(c)
 		}
 	}}
-	p := newPlayer(t.user, q.Claims.Name, tapOutput{t}).admittedBy(ctx)
+	p := newPlayer(t.user, q.Claims.Name, tapOutput{t}, r.audience.floor).admittedBy(ctx)
 	p.tap = t
 	if err := r.join(p); err != nil {
 		t.Close()

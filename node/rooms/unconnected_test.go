@@ -21,7 +21,7 @@ func TestAUserWhoNeverConnectsIsNotListed(t *testing.T) {
 	r := serverWithFollowers(0, 0)
 	r.present.attend(api.Attendee{User: "bob", Name: "Bob"})
 	session := connecting{up: make(chan struct{})}
-	players := []*player{newPlayer("bob", "Bob", session)}
+	players := []*player{newPlayer("bob", "Bob", session, r.audience.floor)}
 	now := time.Now()
 	want := func(when string, counted, listed int) {
 		t.Helper()

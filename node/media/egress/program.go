@@ -67,6 +67,10 @@ func (p *Program) Frame(now time.Time, epoch rotunda.Epoch, f *rotunda.Frame) (P
 // hole, or whoever had come shortly before would miss what nobody was to hear.
 func (p *Program) Pause() { p.out.pause() }
 
+// Switch announces that the next frames come from another stream, whose sequence numbers and timestamps are unrelated.
+// The packets' numbering continues.
+func (p *Program) Switch() { p.out.detach() }
+
 // Gap is the silence that nobody meant right before the packet that Frame returned last, 0 for none: what
 // rotunda_program_gap_seconds observes.
 func (p *Program) Gap() time.Duration { return p.out.gap }

@@ -48,6 +48,7 @@ type Request struct {
 	Pass     string       // the parameter "pass", unchecked: proves to a locked room that the user was in it
 	Muted    bool         // the publisher has its own mute button and starts muted
 	SaveData bool         // the listener asks for the low-bitrate rendition
+	Language string       // the interpretation channel that the listener asks for, not yet validated; empty: the floor
 	// Silent tells who publishes, in the answer, why nobody hears them yet. Open may call it before it returns; nil: nobody wants to know.
 	Silent func(why Silence)
 }
@@ -122,6 +123,9 @@ func MustStay(r *http.Request) bool {
 // saveData is the parameter for Request.SaveData.
 const saveData = "save-data"
 
+// LanguageParameter is the query parameter that selects an interpretation channel.
+const LanguageParameter = "lang"
+
 // isSet reports whether a Boolean parameter is present with any value other than "false" and "0".
 func isSet(query url.Values, name string) bool {
 	return query.Has(name) && !strings.EqualFold(query.Get(name), "false") && query.Get(name) != "0"
@@ -138,10 +142,10 @@ func CountMove(m *metrics.Set, r *http.Request) {
 	}
 }
 
-// onwards returns the query of a request that is redirected to another node. It keeps what admits the client, and save-data.
+// onwards returns the query of a request that is redirected to another node. It keeps what admits the client, lang and save-data.
 func onwards(r *http.Request) string {
 	query := sentOn
-	for _, name := range []string{passed, "key", "token"} {
+	for _, name := range []string{passed, "key", "token", LanguageParameter} {
 		if value := r.URL.Query().Get(name); value != "" {
 			query += "&" + name + "=" + url.QueryEscape(value)
 		}
@@ -338,7 +342,7 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 	}
 	session, answer, err := h.Open(r.Context(), Request{
 		Kind: kind, Room: room, Claims: claims, Offer: offer, Pass: r.URL.Query().Get(passed), Muted: h.beginsMuted(r), SaveData: isSet(r.URL.Query(), saveData),
-		Silent: func(why Silence) { w.Header().Set(mutedHeader, string(why)) },
+		Language: r.URL.Query().Get(LanguageParameter), Silent: func(why Silence) { w.Header().Set(mutedHeader, string(why)) },
 	})
 	if err != nil {
 		h.fail(w, r, err)

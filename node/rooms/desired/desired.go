@@ -29,6 +29,8 @@ type Room struct {
 	// There is no program then. A microphone sends on the epoch before its session's, which the log has skipped, so
 	// that no stream carries both backstage and live audio.
 	Backstage []rotunda.UserID
+
+	Languages []string // the interpretation channels
 }
 
 // Speaker is one person with a microphone session somewhere in the mesh.
@@ -38,6 +40,8 @@ type Speaker struct {
 	Node  rotunda.NodeID // where the session is
 	Epoch rotunda.Epoch  // of the session: a newer one takes the place of an older
 	Muted bool
+
+	Language string // the channel of an interpreter; empty: the floor
 }
 
 // Mic is a microphone session that this node holds.
@@ -48,11 +52,12 @@ type Mic struct {
 
 // Local is what this node holds of the room.
 type Local struct {
-	Node     rotunda.NodeID
-	Mics     []Mic
-	Players  []rotunda.UserID // one entry for each session that takes audio
-	Lingers  bool             // one of them left the stage and hears it until the program is here
-	Separate bool             // a session receives each speaker separately; Players does not list it
+	Node           rotunda.NodeID
+	Mics           []Mic
+	Players        []rotunda.UserID // one entry for each session that takes audio
+	Lingers        bool             // one of them left the stage and hears it until the program is here
+	StageLanguages []string         // the channels that sessions which receive the stage have asked for
+	Separate       bool             // a session receives each speaker separately; Players does not list it
 	// Taken is the epoch with which this node has begun to mix because home was silent; 0: it has not. It goes on, whoever is
 	// named as standby meanwhile, until the log has an epoch at least as high.
 	Taken rotunda.Epoch
@@ -65,6 +70,8 @@ type Pull struct {
 	SSRC   rotunda.SSRC // of the speaker; 0 for the program
 	// Muted: what arrives is dropped. The stream is pulled all the same, so that the first word after unmuting is heard.
 	Muted bool
+	// Language is the channel of an interpreter's microphone. It is empty for all other streams.
+	Language string
 }
 
 // Duties is a node's whole part in a room.
@@ -90,7 +97,7 @@ type Duties struct {
 	// where the person is muted.
 	Over []Mic
 	// Listen is what is pulled for the listeners here: home's program and, so that a takeover needs no new way, the standby's.
-	// Empty where nobody listens.
+	// Empty where nobody listens. Room.InLanguage converts it for an interpretation channel.
 	Listen []Pull
 	// Stage lists the microphones to be pulled for the speakers here, who hear each other unmixed.
 	Stage []Pull
@@ -159,10 +166,10 @@ func Of(r Room, l Local) Duties {
 	}
 	var pulls []Pull
 	for _, s := range speakers {
-		pulls = append(pulls, Pull{Stream: r.stream(s), Origin: s.Node, SSRC: s.SSRC, Muted: s.Muted})
+		pulls = append(pulls, Pull{Stream: r.stream(s), Origin: s.Node, SSRC: s.SSRC, Muted: s.Muted, Language: s.Language})
 	}
 	if onStage {
-		d.Stage = slices.Clone(pulls)
+		d.Stage = l.forStage(pulls)
 	}
 	if !r.Live {
 		return d

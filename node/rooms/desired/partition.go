@@ -41,6 +41,7 @@ func (s Side) Strands(r Room, attended bool) bool {
 	here, there := attended, false
 	for _, sp := range r.Speakers {
 		switch {
+		case sp.Language != "": // an interpreter who is cut off from the floor has nothing to say
 		case !s.Reaches(sp.Node):
 			there = true
 		case !sp.Muted:

@@ -170,9 +170,14 @@ func (h *Home) Superseded(epoch rotunda.Epoch) bool {
 	return true
 }
 
-// ShouldWrite reports whether to write a frame that is due. silence is whether the frame contains no speaker.
+// MayWrite reports whether to write a frame that is due. silence is whether the frame contains no speaker.
+func (h *Home) MayWrite(now time.Time, silence bool) bool {
+	return !h.replaced && !(silence && now.Before(h.suppressUntil))
+}
+
+// ShouldWrite is like MayWrite, and also records the write. Use it for the program that the standby watches.
 func (h *Home) ShouldWrite(now time.Time, silence bool) bool {
-	if h.replaced || silence && now.Before(h.suppressUntil) {
+	if !h.MayWrite(now, silence) {
 		return false
 	}
 	h.suppressUntil, h.lastWrite = time.Time{}, now

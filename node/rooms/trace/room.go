@@ -45,17 +45,24 @@ type Voice struct {
 }
 
 // Program is the program that the listeners of a node hear: the one of the highest epoch of which a frame has come, or that
-// begins there. A standby has one of its own, in which nothing is said.
+// begins there. A standby has one of its own, in which nothing is said. A node that does not receive the floor is
+// represented by an interpretation channel.
 func (r Room) Program(p Part) (s Stream, ok bool) {
 	for _, x := range p.Streams {
-		if x.Track != rotunda.Program || x.Epoch&CaptionEpochBit != 0 || len(x.Ways) > 0 && !x.heard() || len(x.Ways) == 0 && p.Node != r.Home {
+		if !x.isProgram() || x.Epoch&CaptionEpochBit != 0 || len(x.Ways) > 0 && !x.heard() || len(x.Ways) == 0 && p.Node != r.Home {
 			continue
 		}
-		if !ok || x.Epoch > s.Epoch {
+		if !ok || x.Epoch > s.Epoch || x.Epoch == s.Epoch && x.Track == rotunda.Program {
 			s, ok = x, true
 		}
 	}
 	return s, ok
+}
+
+// isProgram reports whether s is the floor or an interpretation channel.
+func (s Stream) isProgram() bool {
+	_, channel := s.Track.Language()
+	return channel || s.Track == rotunda.Program
 }
 
 func (s Stream) heard() bool {

@@ -101,7 +101,7 @@ func Own(p Part) Page {
 
 func rank(s Stream) int {
 	switch {
-	case s.Track == rotunda.Program:
+	case s.isProgram():
 		return 0
 	case s.Local || len(s.Ways) == 0:
 		return 1

@@ -27,7 +27,7 @@ export interface Hop {
 /** programAt returns the newest program that a node receives or mixes. A standby's own program is not played. */
 function programAt(trace: Trace, node: TraceNode): TraceStream | undefined {
   const played = (stream: TraceStream) => (stream.ways?.length ? stream.ways.some((way) => way.heard) : node.node === trace.home);
-  return newest((node.streams ?? []).filter((stream) => stream.track === "program" && played(stream)));
+  return newest((node.streams ?? []).filter((stream) => stream.track.startsWith("program") && played(stream)));
 }
 
 const newest = (streams: TraceStream[]): TraceStream | undefined => streams.sort((a, b) => b.epoch - a.epoch)[0];

@@ -1,0 +1,154 @@
+package rooms
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"rotunda"
+	"rotunda/node/rooms/desired"
+)
+
+// audience holds the players on this node that receive one room's audio. The media path reads the lists without a lock;
+// joining and leaving replace them.
+type audience struct {
+	floor      *delivery
+	deliveries atomic.Pointer[[]*delivery] // the floor and the requested channels; copy-on-write
+	players    atomic.Pointer[[]*player]   // copy-on-write
+	stage      atomic.Pointer[[]*player]   // the players that receive the stage; copy-on-write
+	taps       tapWorker
+}
+
+func newAudience(floor *delivery) *audience {
+	a := &audience{floor: floor}
+	floor.taps = &a.taps
+	a.deliveries.Store(&[]*delivery{floor})
+	a.players.Store(&[]*player{})
+	a.stage.Store(&[]*player{})
+	return a
+}
+
+// with and without return a modified copy of a list.
+func with[T comparable](list *[]T, p T) *[]T {
+	grown := append(slices.Clip(*list), p)
+	return &grown
+}
+
+func without[T comparable](list *[]T, p T) *[]T {
+	i := slices.Index(*list, p)
+	if i < 0 {
+		return list
+	}
+	rest := slices.Concat((*list)[:i], (*list)[i+1:])
+	return &rest
+}
+
+// add, remove and set require server.mu. add and remove report whether this node may now need other streams.
+func (a *audience) add(p *player) (changed bool) {
+	if all := a.deliveries.Load(); !slices.Contains(*all, p.delivery) { // it was dropped while the session was opened
+		a.deliveries.Store(with(all, p.delivery))
+	}
+	a.players.Store(with(a.players.Load(), p))
+	if p.hears() == desired.Stage {
+		changed = !a.hasStagePlayer(p.delivery)
+		a.stage.Store(with(a.stage.Load(), p))
+	} else {
+		p.delivery.listeners++
+		changed = p.delivery.listeners == 1
+	}
+	return changed || p.tap != nil
+}
+
+func (a *audience) remove(p *player) (changed bool) {
+	before := a.players.Load()
+	after := without(before, p)
+	if after == before {
+		return false
+	}
+	a.players.Store(after)
+	if p.hears() == desired.Stage {
+		a.stage.Store(without(a.stage.Load(), p))
+		return !a.hasStagePlayer(p.delivery)
+	}
+	p.delivery.listeners--
+	return p.delivery.listeners == 0
+}
+
+// hasStagePlayer reports whether a player of d receives the stage as a mix.
+func (a *audience) hasStagePlayer(d *delivery) bool {
+	return slices.ContainsFunc(*a.stage.Load(), func(p *player) bool { return p.delivery == d && p.wantsMix() })
+}
+
+// delivery returns the delivery of a language, or nil if no session has requested it. "" selects the floor.
+func (a *audience) delivery(language string) *delivery {
+	for _, d := range *a.deliveries.Load() {
+		if d.language == language {
+			return d
+		}
+	}
+	return nil
+}
+
+// last returns the highest epoch that any delivery has received, and the node that sent it. The epoch is 0 before the
+// first frame.
+func (a *audience) last() (epoch rotunda.Epoch, origin rotunda.NodeID) {
+	for _, d := range *a.deliveries.Load() {
+		d.mu.Lock()
+		if d.epoch > epoch {
+			epoch, origin = d.epoch, d.origin
+		}
+		d.mu.Unlock()
+	}
+	return epoch, origin
+}
+
+// lastFrame returns when the last frame of any program arrived, or the zero time if none has.
+func (a *audience) lastFrame() (arrived time.Time) {
+	for _, d := range *a.deliveries.Load() {
+		d.mu.Lock()
+		if d.arrived.After(arrived) {
+			arrived = d.arrived
+		}
+		d.mu.Unlock()
+	}
+	return arrived
+}
+
+// set sets what a player receives.
+func (a *audience) set(p *player, h desired.Hearing) {
+	switch {
+	case !p.setHearing(h):
+	case h == desired.Stage:
+		p.delivery.listeners--
+		a.stage.Store(with(a.stage.Load(), p))
+	default:
+		p.delivery.listeners++
+		a.stage.Store(without(a.stage.Load(), p))
+	}
+}
+
+func (a *audience) users() []rotunda.UserID {
+	var users []rotunda.UserID
+	for _, p := range *a.players.Load() {
+		users = append(users, p.user)
+	}
+	return users
+}
+
+// voice receives the frames of another speaker.
+func (a *audience) voice(now time.Time, v voice, f *rotunda.Frame) {
+	for _, p := range *a.stage.Load() {
+		p.voice(now, v, f)
+	}
+	if v.language == "" {
+		a.taps.voice(now, v, f)
+	}
+	a.floor.enforced.voice(now, v.ssrc)
+}
+
+func (a *audience) voiceGone(v voice) {
+	for _, p := range *a.stage.Load() {
+		p.voiceGone(v)
+	}
+	a.taps.voiceGone(v)
+}

@@ -1,0 +1,149 @@
+package rooms
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"rotunda"
+	"rotunda/metrics"
+	"rotunda/node/media"
+	"rotunda/node/media/egress"
+	"rotunda/node/media/httpstream"
+	"rotunda/node/rooms/desired"
+)
+
+// delivery sends one of a room's programs, the floor or an interpretation channel, to its listeners on this node. If
+// the channel is removed, its delivery continues with the floor.
+type delivery struct {
+	language string // empty: the floor
+	metrics  *metrics.Set
+	fan      *media.Room           // for WebRTC sessions
+	plain    *httpstream.Broadcast // for plain HTTP players
+	taps     *tapWorker            // nil except for the floor
+	enforced *enforcement
+	rewind   rewindBuffer
+	onNewer  func(rotunda.Epoch) // called with each new epoch; must not block
+
+	// These fields are guarded by server.mu.
+	listeners int       // players that receive the program rather than the stage
+	programs  []*pulled // subscriptions to the program and its possible successor
+	awaited   bool      // a task is waiting for the program to become ready
+
+	mu      sync.Mutex     // guards what follows
+	program egress.Program // makes one packet for all players
+	packet  egress.Packet  // the current packet, kept here to avoid an allocation
+	wanted  rotunda.Track  // the track of the current subscriptions
+	track   rotunda.Track  // of the last frame
+	epoch   rotunda.Epoch  // of the last frame
+	origin  rotunda.NodeID // the node that sent it
+	newer   chan struct{}  // closed and replaced when the track or the epoch changes
+	since   time.Time      // when the program started to arrive; zero while it does not
+	arrived time.Time      // when the last frame arrived
+}
+
+// expect makes the delivery switch to a track when that track's first frame arrives.
+func (d *delivery) expect(track rotunda.Track) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.wanted = track
+}
+
+// frame receives the program's frames.
+func (d *delivery) frame(from *desired.Pull, f *rotunda.Frame) {
+	now, track, epoch := time.Now(), from.Stream.Track, from.Stream.Epoch
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switches := track != d.track
+	if switches {
+		if track != d.wanted || epoch < d.epoch {
+			return
+		}
+		d.program.Switch()
+	}
+	var drop egress.Drop
+	d.packet, drop = d.program.Frame(now, epoch, f)
+	if drop != egress.None {
+		return
+	}
+	if d.arrived = now; d.since.IsZero() {
+		d.since = now
+	}
+	if switches || epoch != d.epoch {
+		d.track, d.epoch, d.origin = track, epoch, from.Origin
+		close(d.newer)
+		d.newer = make(chan struct{})
+		d.onNewer(epoch)
+	}
+	d.metrics.FrameAge.Observe(float64(now.UnixMicro()-f.Origin) / 1e6)
+	if gap := d.program.Gap(); gap > 0 {
+		d.metrics.ProgramGap.Observe(gap.Seconds())
+	}
+	d.fan.Program(now, &d.packet)
+	d.rewind.push(now, &d.packet)
+	d.plain.Program(now, &d.packet)
+	if d.taps != nil {
+		d.taps.program(now, &d.packet)
+	}
+	d.enforced.mixed(now, &f.Sources)
+}
+
+// pause pauses the program after its last listener leaves.
+func (d *delivery) pause() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.program.Pause()
+	d.since = time.Time{}
+}
+
+const (
+	// fadeIn is how long the program must arrive before all speakers in it have full volume. They fade in when the
+	// first subscriber arrives.
+	fadeIn = 200 * time.Millisecond
+	// lingerMax is the longest time that a user who left the stage keeps receiving it while waiting for the program.
+	lingerMax = 2 * time.Second
+)
+
+// programReady reports whether players can switch from the stage to the program.
+func (d *delivery) programReady(now time.Time) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return !d.since.IsZero() && now.Sub(d.since) >= fadeIn
+}
+
+// awaitProgram waits until the program is ready, at most for lingerMax.
+func (d *delivery) awaitProgram(ctx context.Context) {
+	look, over := time.NewTicker(rotunda.FrameDuration), time.NewTimer(lingerMax)
+	defer look.Stop()
+	defer over.Stop()
+	for !d.programReady(time.Now()) {
+		select {
+		case <-look.C:
+		case <-over.C:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// awaitStream waits until a stream arrives with its epoch or a later one, or until atMost has passed.
+func (d *delivery) awaitStream(ctx context.Context, stream rotunda.StreamID, atMost time.Duration) {
+	over := time.NewTimer(atMost)
+	defer over.Stop()
+	for {
+		d.mu.Lock()
+		arrived, newer := d.track == stream.Track && d.epoch >= stream.Epoch, d.newer
+		d.mu.Unlock()
+		if arrived {
+			return
+		}
+		select {
+		case <-newer:
+		case <-over.C:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}

@@ -1,0 +1,133 @@
+package rooms
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/node/media/egress"
+	"rotunda/node/media/httpstream"
+	"rotunda/node/rooms/desired"
+	"rotunda/node/rooms/failover"
+)
+
+func (rs *Rooms) newDelivery(r *server, language string) *delivery {
+	return &delivery{
+		language: language, metrics: rs.cfg.Metrics, fan: rs.cfg.Media.Room(), plain: httpstream.New(rs.cfg.Metrics),
+		enforced: r.enforced, rewind: rewindBuffer{budget: &rs.rings}, onNewer: r.epochChanged,
+		program: *egress.NewProgram(uint16(rand.Uint32()), rand.Uint32()), newer: make(chan struct{}),
+	}
+}
+
+// deliveryFor returns the delivery for a new session that requests a language, or an error that wraps
+// room.ErrNoChannel. The language may just have been added through another node, so deliveryFor reads the log before it
+// refuses.
+func (rs *Rooms) deliveryFor(ctx context.Context, r *server, requested string) (*delivery, error) {
+	if requested == "" {
+		return r.audience.floor, nil
+	}
+	state, err := r.current(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := state.Channel(requested); err != nil && rs.rereads.Allow() {
+		if newest, err := rs.cfg.Control.Newest(ctx, r.id); err == nil {
+			state = newest
+		}
+	}
+	language, err := state.Channel(requested)
+	if err != nil {
+		return nil, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	d := r.audience.delivery(language)
+	if d == nil {
+		d = rs.newDelivery(r, language)
+		r.audience.deliveries.Store(with(r.audience.deliveries.Load(), d))
+	}
+	return d, nil
+}
+
+// subscribePrograms subscribes to the programs that local listeners need, and drops the unused deliveries of removed
+// channels. floor lists the floor's streams. The caller holds r.mu.
+func (r *server) subscribePrograms(view desired.Room, floor []desired.Pull, lingering []*player) {
+	a := r.audience
+	for _, d := range *a.deliveries.Load() {
+		if d.listeners > 0 || slices.ContainsFunc(lingering, func(p *player) bool { return p.delivery == d }) {
+			r.subscribeProgram(d, view.InLanguage(floor, d.language))
+			continue
+		}
+		r.subscribeProgram(d, nil)
+		if d != a.floor && !slices.Contains(view.Languages, d.language) && !a.hasStagePlayer(d) {
+			d.rewind.expire(time.Now(), true)
+			a.deliveries.Store(without(a.deliveries.Load(), d))
+		}
+	}
+}
+
+// subscribeProgram subscribes to the programs in want, for local listeners, and unsubscribes from the others. It keeps
+// an old subscription open until the new program arrives, for at most failover.LingerMax, because listeners would hear
+// a gap between the two but do not hear an overlap.
+func (r *server) subscribeProgram(d *delivery, want []desired.Pull) {
+	var have, old []*pulled
+	for _, w := range want {
+		if i := slices.IndexFunc(d.programs, func(p *pulled) bool { return p.Pull == w }); i >= 0 {
+			have = append(have, d.programs[i])
+			continue
+		}
+		d.expect(w.Stream.Track)
+		sub, err := r.cfg.Mesh.Subscribe(w.Stream, w.Origin, func(f *rotunda.Frame) { d.frame(&w, f) }, r.options...)
+		if err != nil {
+			r.cfg.Logger.Error("cannot subscribe to the program", "room", r.id, "origin", w.Origin, "error", err)
+			continue
+		}
+		have = append(have, &pulled{Pull: w, sub: sub})
+	}
+	for _, p := range d.programs {
+		if !slices.Contains(have, p) {
+			old = append(old, p)
+		}
+	}
+	d.programs = have
+	unsubscribe := func() {
+		for _, p := range old {
+			p.sub.Close()
+		}
+	}
+	if len(old) == 0 || len(want) == 0 || !r.cfg.Tasks.Start(func(ctx context.Context) {
+		d.awaitStream(ctx, want[0].Stream, failover.LingerMax)
+		unsubscribe()
+	}) {
+		unsubscribe()
+	}
+	if len(want) == 0 {
+		d.pause()
+	}
+}
+
+// lingering returns the players who have left the stage but must keep receiving the speakers' streams directly, because
+// the program has not reached this node yet. If there are any, it arranges for reconcile to run again when the program
+// arrives, or after lingerMax.
+func (r *server) lingering(view desired.Room) (players []*player) {
+	now := time.Now()
+	for _, p := range *r.audience.stage.Load() {
+		d := p.delivery
+		if !view.Live || p.hearingIn(view) != desired.Mixed || d.programReady(now) || !p.lingers(now) {
+			continue
+		}
+		players = append(players, p)
+		d.awaited = d.awaited || r.cfg.Tasks.Start(func(ctx context.Context) {
+			d.awaitProgram(ctx)
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			d.awaited = false
+			if ctx.Err() == nil {
+				r.reconcile()
+			}
+		})
+	}
+	return players
+}
