@@ -17,6 +17,7 @@ import (
 
 type listenOptions struct {
 	out, token, name string
+	language         string
 	pcm              int // sample rate in Hz; 0: no PCM
 	duration         time.Duration
 	rewind           time.Duration
@@ -83,6 +84,7 @@ Without a token in --token or in the link, you join as a guest if the node allow
 	c.Flags().DurationVar(&o.duration, "duration", 0, "how long to listen (default: until Ctrl-C or the end of the room)")
 	c.Flags().DurationVar(&o.rewind, "rewind", 0, "start the file with up to 60s of earlier audio, if the node already has listeners; not counted in the summary")
 	c.Flags().BoolVar(&o.json, "json", false, "print the summary as JSON")
+	c.Flags().StringVar(&o.language, "lang", "", "listen to the interpretation channel for this language `tag`, such as es")
 	c.Flags().BoolVar(&o.pin, "pin", false, pinUsage)
 	c.Flags().StringVar(&o.token, "token", "", "access token (default: join as a guest)")
 	c.Flags().StringVar(&o.name, "name", "Terminal", "display name when joining as a guest")
@@ -116,7 +118,7 @@ func listen(ctx context.Context, t *terminal, link string, o listenOptions) erro
 	}
 	at.Token = cmp.Or(o.token, at.Token)
 	summary, err := participant.Listen(ctx, participant.ListenOptions{
-		At: at, Name: o.name, Sink: output, Duration: o.duration, Rewind: o.rewind, Log: log, Placement: placement(o.pin || at.Pin),
+		At: at, Name: o.name, Language: o.language, Sink: output, Duration: o.duration, Rewind: o.rewind, Log: log, Placement: placement(o.pin || at.Pin),
 	})
 	if errors.Is(context.Cause(ctx), errPipeClosed) && errors.Is(err, participant.ErrNoAudio) {
 		err = nil // the reader may exit before the first packet

@@ -26,6 +26,7 @@ import (
 type ListenOptions struct {
 	At       api.Target // must name a room
 	Name     string     // guest name, used if At has no token
+	Language string     // the interpretation channel; empty: the original audio
 	Sink     sink.Options
 	Duration time.Duration // 0: until ctx or the room ends
 	Rewind   time.Duration // start the file with this much earlier audio, at most 60 s; requires a file
@@ -50,7 +51,7 @@ func Listen(ctx context.Context, o ListenOptions) (summary *sink.Summary, err er
 	if err != nil {
 		return nil, err
 	}
-	l := &listener{Client: c, room: o.At.Room, rewind: o.Rewind, log: o.Log, sink: e}
+	l := &listener{Client: c, room: o.At.Room, language: o.Language, rewind: o.Rewind, log: o.Log, sink: e}
 	requested := time.Now()
 	node, err := l.listen(ctx, o.Duration, o.Placement)
 	s := e.Finish(requested, l.stopped)
@@ -67,10 +68,11 @@ func Listen(ctx context.Context, o ListenOptions) (summary *sink.Summary, err er
 // listener is the state of one call to Listen.
 type listener struct {
 	*api.Client
-	room   rotunda.RoomID
-	rewind time.Duration // how far back the file begins
-	log    *slog.Logger
-	sink   *sink.Sink
+	room     rotunda.RoomID
+	language string
+	rewind   time.Duration // how far back the file begins
+	log      *slog.Logger
+	sink     *sink.Sink
 
 	updates  updates
 	route    route
@@ -78,6 +80,7 @@ type listener struct {
 	edges    []api.Edge                // the nodes that serve the room
 	removal  atomic.Pointer[time.Time] // time of the user's last removal before this join, or zero; set when the first session opens
 	pass     string                    // token that readmits the user to a locked room; owned by open, which never runs concurrently
+	opened   bool                      // a session has been opened; owned by open
 	sessions int
 	stopped  time.Time // when listening ended
 }
@@ -105,7 +108,7 @@ func (l *listener) listen(ctx context.Context, duration time.Duration, p Placeme
 	}
 	l.log.Info("listening", "room", l.room, "title", first.title, "node", l.nodeName(first))
 	if l.rewind > 0 { // live packets are queued meanwhile
-		if err := rewind(ctx, first.at, l.room, l.rewind, l.sink); err != nil {
+		if err := rewind(ctx, first.at, l.room, l.language, l.rewind, l.sink); err != nil {
 			l.log.Warn("cannot fetch the audio for --rewind", "error", err)
 		}
 	}

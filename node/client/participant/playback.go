@@ -65,6 +65,12 @@ func (l *listener) open(ctx context.Context, base string, query url.Values, with
 	if l.pass != "" {
 		query.Set("pass", l.pass)
 	}
+	if l.language != "" {
+		// The first session reports an unknown language. Later ones continue with the floor if the channel was removed.
+		if !l.opened || hasChannel(v, l.language) {
+			query.Set("lang", l.language)
+		}
+	}
 	whep := at.URL(withQuery(api.RoomPath(l.room, "/whep"), query))
 	h := &playback{at: at, title: v.Title, packets: make(chan rtc.Received, receivedMax), since: time.Now()}
 	h.player, err = rtc.DialPlayer(dctx, rtc.ClientConfig{URL: whep, Token: at.Token(), Logger: l.log}, func(r rtc.Received) {
@@ -81,11 +87,20 @@ func (l *listener) open(ctx context.Context, base string, query url.Values, with
 		return nil, errors.Join(err, h.player.Close(dctx))
 	}
 	h.at = at.At(originOf(h.player.NodeURL())) // the node may have redirected the session
+	l.opened = true
 	fctx, stop := context.WithCancel(ctx)
 	h.stop = stop
 	h.feeds.Go(func() { l.updates.follow(fctx, h.at, l.room) }) // the feed carries room state, not audio
 	h.feeds.Go(func() { l.updates.relist(fctx, h.at, l.room) })
 	return h, nil
+}
+
+// hasChannel reports whether a room has an interpretation channel for a language.
+func hasChannel(v room.View, language string) (ok bool) {
+	if v.Interpretation != nil {
+		_, ok = room.MatchLanguage(v.Interpretation.Languages, language)
+	}
+	return ok
 }
 
 // close ends the session at the node and frees it.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"time"
 
 	"rotunda"
@@ -21,10 +22,10 @@ const (
 )
 
 // rewind writes the room's most recent audio to the sink's file, as far back as the node has buffered it.
-func rewind(ctx context.Context, c *api.Client, id rotunda.RoomID, last time.Duration, e *sink.Sink) error {
+func rewind(ctx context.Context, c *api.Client, id rotunda.RoomID, language string, last time.Duration, e *sink.Sink) error {
 	ctx, cancel := context.WithTimeout(ctx, rewindWithin)
 	defer cancel()
-	res, err := c.Send(ctx, http.MethodGet, api.RoomPath(id, fmt.Sprintf("/rewind.opus?seconds=%d", int(last.Seconds()))), nil, "audio/ogg")
+	res, err := c.Send(ctx, http.MethodGet, api.RoomPath(id, fmt.Sprintf("/rewind.opus?seconds=%d&lang=%s", int(last.Seconds()), url.QueryEscape(language))), nil, "audio/ogg")
 	if api.HasStatus(err, http.StatusNotFound) {
 		return nil // the node has no buffered audio
 	}
