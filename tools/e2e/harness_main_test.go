@@ -19,6 +19,9 @@ import (
 // childEnv is the environment variable that marks the child process of a single test.
 const childEnv = "E2E_INSIDE"
 
+// thorough selects the long form of the tests that have one.
+var thorough = os.Getenv("ROTUNDA_THOROUGH") != ""
+
 var atOnce = flag.Int("at-once", 6, "maximum number of tests that run in parallel")
 
 // measuring lists the tests that assert a time limit or zero packet loss. They run at a higher priority if the user is allowed to
@@ -32,6 +35,7 @@ var measuring = []string{
 	"TestTheOnlyNodeRestarts", "TestJoinsWhileTheLogsLeaderHangs", "TestBadInput", "TestNewcomer",
 	"TestAListenerMovesWithoutAGap", "TestTheTerminalMovesToTheNearestNode", "TestCascadeTrafficIsConstant",
 	"TestEmbeddedPlayerFailover", "TestListenersLeaveIsolatedNode", "TestAnIsolatedHostMoves", "TestAutoscaledNodesJoinAndLeave",
+	"TestChannelsSurviveTheHome",
 }
 
 // timed lists the other tests that report wall-clock bounds through package timing. `make test-timing` runs both lists.
@@ -71,6 +75,9 @@ func TestMain(m *testing.M) {
 		measuring = append(measuring, timed...)
 	}
 	if os.Getenv(childEnv) != "" || os.Getenv("ROTUNDA_URLS") != "" || flag.Lookup("test.list").Value.String() != "" {
+		for _, name := range []string{"ROTUNDA_PICTURES", "ROTUNDA_THOROUGH"} { // nodes would reject them as unknown settings
+			_ = os.Unsetenv(name)
+		}
 		os.Exit(m.Run())
 	}
 	if err := runAll(); err != nil {

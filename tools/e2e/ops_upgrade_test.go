@@ -83,7 +83,7 @@ func rollingUpgrade(t *testing.T, r *trial, release string) {
 
 	// A node is drained under its listener and starts again.
 	round, withOldHome := 0, 2
-	if os.Getenv("ROTUNDA_THOROUGH") != "" {
+	if thorough {
 		withOldHome = 7
 	}
 	drained := func(i, by int) {

@@ -33,7 +33,6 @@ func ringPNG(t *testing.T) string {
 // unreadable in the light theme, and the name contains markup.
 func TestBranding(t *testing.T) {
 	const name = "Harbour <b>Radio"
-	t.Setenv("ROTUNDA_PICTURES", "") // a node would read it as configuration
 	s := newSite(t)
 	m := s.machine(1)
 	s.writeFile("logo.png", ringPNG(t))

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
 	"os/exec"
 	"testing"
 
@@ -143,7 +142,7 @@ func (l *layoutChecker) checkDialog(name string) { l.t.Helper(); l.checkCombinat
 // ROTUNDA_THOROUGH it checks half as many combinations, which still cover each language and each size.
 func (l *layoutChecker) checkCombinations(name string, nth, kinds int) {
 	l.t.Helper()
-	if os.Getenv("ROTUNDA_THOROUGH") == "" {
+	if !thorough {
 		nth *= 2
 	}
 	if there, err := chromedp.Run(l.ctx, chromedp.Evaluate[bool](`"findProblems" in window`)); err != nil || !there {
