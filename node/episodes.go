@@ -34,7 +34,10 @@ func (r recordingService) Export(ctx context.Context, s *room.State, format api.
 		return f, "", err
 	}
 	f, err = r.export(ctx, s, tags, format)
-	return f, tags.FileName(s.ID) + string(format), err
+	if name = tags.FileName(s.ID); r.language != "" {
+		name += "-" + r.language
+	}
+	return f, name + string(format), err
 }
 
 // tags returns the metadata of a room's recording. It depends only on the log and the audio, so it is the same on every
@@ -79,7 +82,7 @@ func (r recordingService) export(ctx context.Context, s *room.State, tags podcas
 		return api.RecordedFile{}, errors.ErrUnsupported
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %q", exportVersion, encoder, tags))
-	return recordedFile(r.Derived(ctx, s.ID, fmt.Sprintf("%x%s", sum[:8], format), write))
+	return recordedFile(r.Derived(ctx, s.ID, r.language, fmt.Sprintf("%x%s", sum[:8], format), write))
 }
 
 // ffmpegProbe caches mp3Encoder's result for the process.

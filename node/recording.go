@@ -35,6 +35,7 @@ type recordingService struct {
 	*recording.Store
 	allowed   bool
 	retention time.Duration
+	language  string // the interpretation channel; empty for the floor
 }
 
 // openBucket returns the configured bucket, or nil if there is none.
@@ -210,6 +211,12 @@ func recordingVersion(c *control.Control, id rotunda.RoomID, now time.Time, keep
 // Allowed reports whether hosts may record.
 func (r recordingService) Allowed() bool { return r.allowed }
 
+// Channel implements api.Recordings.
+func (r recordingService) Channel(language string) api.Recordings {
+	r.language = language
+	return r
+}
+
 // recordedFile converts a file and an error from the store to their API equivalents.
 func recordedFile(f *os.File, err error) (api.RecordedFile, error) {
 	if err != nil {
@@ -221,13 +228,13 @@ func recordedFile(f *os.File, err error) (api.RecordedFile, error) {
 
 // Index returns the start, length, size, speaker turns, pauses and skips of a room's recording.
 func (r recordingService) Index(ctx context.Context, id rotunda.RoomID) (api.RecordedIndex, error) {
-	f, err := recordedFile(r.Store.File(ctx, id))
+	f, err := recordedFile(r.Store.File(ctx, id, r.language))
 	if err != nil {
 		return api.RecordedIndex{}, err
 	}
 	defer f.File.Close()
 	index, size, err := recording.IndexOf(f.File)
-	all := api.RecordedIndex{Began: index.Began, Length: index.Length, Size: size, Complete: f.Complete}
+	all := api.RecordedIndex{Began: index.Began, Length: index.Length, Size: size, Complete: f.Complete, Languages: index.Languages}
 	for _, t := range index.Turns {
 		all.Turns = append(all.Turns, api.RecordedTurn(t))
 	}

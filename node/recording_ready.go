@@ -103,7 +103,7 @@ func announceRecording(ctx context.Context, decisions *control.Control, store *r
 	if _, err := decisions.Newest(ctx, id); err != nil { // the directory can be ahead of the state that the store reads
 		return err
 	}
-	f, err := store.File(ctx, id)
+	f, err := store.File(ctx, id, "")
 	if err != nil {
 		return err
 	}

@@ -55,7 +55,7 @@ func (a *API) registerDownloads() {
 	}
 	as := func(format AudioFormat) func(context.Context, *recordingCall) (*huma.StreamResponse, error) {
 		return func(ctx context.Context, in *recordingCall) (*huma.StreamResponse, error) {
-			return a.download(ctx, in.Room, format)
+			return a.download(ctx, in.Room, in.Lang, format)
 		}
 	}
 	register(a, file("getRecording", root+".opus", "Download a recording",
@@ -68,7 +68,7 @@ func (a *API) registerDownloads() {
 		"For programs that name a download after its URL. Only the extension matters: .opus, .m4a, or .mp3 where ffmpeg is installed. Otherwise like recording.opus.",
 		"audio/ogg", "audio/mp4", "audio/mpeg"),
 		func(ctx context.Context, in *recordingFileCall) (*huma.StreamResponse, error) {
-			return a.download(ctx, in.Room, AudioFormat(path.Ext(in.Name)))
+			return a.download(ctx, in.Room, in.Lang, AudioFormat(path.Ext(in.Name)))
 		})
 	register(a, operation{
 		id: "createDownloadToken", method: http.MethodPost, path: root + "/download-token", tag: "Recording", summary: "Get a download token",
@@ -83,6 +83,7 @@ type (
 		Room        string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		Name        string `path:"name" maxLength:"255" example:"2026-11-23-tides-k3v9q7m2x4ab.mp3" doc:"Any file name with the extension of the format."`
 		Token       string `query:"token" doc:"A download token or a bearer token, for players that send no headers."`
+		Lang        string `query:"lang" example:"es" doc:"Selects an interpretation channel, one of the languages in the recording's index. By default, the original audio is used."`
 		IfNoneMatch string `header:"If-None-Match" doc:"The ETag of a cached copy. The response is 304 if that copy is current."`
 	}
 	downloadCall struct {
@@ -94,7 +95,7 @@ type (
 	}
 )
 
-func (a *API) download(ctx context.Context, id string, format AudioFormat) (*huma.StreamResponse, error) {
+func (a *API) download(ctx context.Context, id, language string, format AudioFormat) (*huma.StreamResponse, error) {
 	s, err := a.playable(ctx, rotunda.RoomID(id))
 	if err != nil {
 		return nil, err
@@ -102,7 +103,11 @@ func (a *API) download(ctx context.Context, id string, format AudioFormat) (*hum
 	if contentTypes[format] == "" {
 		return nil, errNoPath
 	}
-	f, name, err := a.cfg.Recordings.Export(ctx, s, format)
+	channel, err := a.recordedChannel(ctx, s, language)
+	if err != nil {
+		return nil, err
+	}
+	f, name, err := channel.Export(ctx, s, format)
 	if errors.Is(err, errors.ErrUnsupported) {
 		return nil, fmt.Errorf("%w: this node needs ffmpeg to make %s files", errNothingKept, format)
 	}

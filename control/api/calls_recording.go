@@ -30,6 +30,9 @@ type Recordings interface {
 	Export(ctx context.Context, s *room.State, format AudioFormat) (f RecordedFile, name string, err error)
 	// Index describes the recording's content. It returns the same errors as Export.
 	Index(ctx context.Context, id rotunda.RoomID) (RecordedIndex, error)
+	// Channel returns a Recordings whose Export and Index use the interpretation channel of a language in
+	// RecordedIndex.Languages instead of the floor. The empty language selects the floor.
+	Channel(language string) Recordings
 	// Kept returns how long a recording is retained after its room ends.
 	Kept() time.Duration
 }
@@ -61,7 +64,8 @@ type RecordedIndex struct {
 	Pauses []RecordedPause
 	Skips  []RecordedSkip // in file order
 
-	Complete bool // as in RecordedFile
+	Languages []string // the interpretation channels that have recorded audio
+	Complete  bool     // as in RecordedFile
 }
 
 // RecordedSkip describes a silence that was removed from the file. At is its position in the file and Length its
@@ -137,6 +141,8 @@ type (
 		Complete bool               `json:"complete" doc:"False if parts may be missing because a node that stores them is unreachable. The file is rebuilt when the node returns." example:"true"`
 		Chapters []recordingChapter `json:"chapters" nullable:"false" doc:"The chapters that the owner has set. By default, they are derived from the room's titles and pinned links."`
 
+		Languages []string `json:"languages,omitempty" nullable:"false" doc:"The interpretation channels that have recorded audio. Select one with the lang parameter." example:"[\"es\"]"`
+
 		AllChapters []chapterName `json:"allChapters,omitempty" nullable:"false" doc:"All chapters, including those that trimming has removed. Only the recording's owner receives them."`
 
 		Pauses []recordingPause `json:"pauses" nullable:"false" doc:"Silences of two seconds or more."`
@@ -182,6 +188,7 @@ type recordingCall struct {
 	Room        string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 	Token       string `query:"token" doc:"The bearer token, for players that send no headers. Audio files also accept a download token."`
 	Edition     string `query:"edition" maxLength:"20" example:"2" doc:"An arbitrary cache-busting value. Browsers cache media for several minutes, so change it after editing the recording."`
+	Lang        string `query:"lang" example:"es" doc:"Selects an interpretation channel, one of the languages in the recording's index. By default, the original audio is used."`
 	IfNoneMatch string `header:"If-None-Match" doc:"The ETag of a cached copy. The response is 304 if that copy is current."`
 }
 
@@ -210,6 +217,19 @@ func (a *API) playable(ctx context.Context, id rotunda.RoomID) (*room.State, err
 		return nil, fmt.Errorf("%w: the recording is private", errNothingKept)
 	}
 	return s, nil
+}
+
+// recordedChannel returns the recordings of the requested language, or of the floor if none is requested.
+func (a *API) recordedChannel(ctx context.Context, s *room.State, requested string) (Recordings, error) {
+	if requested == "" {
+		return a.cfg.Recordings, nil
+	}
+	index, err := a.cfg.Recordings.Index(ctx, s.ID)
+	if err != nil {
+		return nil, a.recordingError(s, err)
+	}
+	language, err := s.ChannelAmong(index.Languages, requested)
+	return a.cfg.Recordings.Channel(language), err
 }
 
 // recordingError converts an error from [Recordings] into one that tells the client why the recording is unavailable.
@@ -254,7 +274,11 @@ func (a *API) indexOf(ctx context.Context, in *recordingCall) (*recordingBody, e
 	if err != nil {
 		return nil, err
 	}
-	f, _, err := a.cfg.Recordings.Export(ctx, s, FormatOpus)
+	channel, err := a.recordedChannel(ctx, s, in.Lang)
+	if err != nil {
+		return nil, err
+	}
+	f, _, err := channel.Export(ctx, s, FormatOpus)
 	if err != nil {
 		return nil, a.recordingError(s, err)
 	}
@@ -262,7 +286,7 @@ func (a *API) indexOf(ctx context.Context, in *recordingCall) (*recordingBody, e
 	if err := errors.Join(err, f.File.Close()); err != nil {
 		return nil, fmt.Errorf("recording: %w", err)
 	}
-	index, err := a.cfg.Recordings.Index(ctx, s.ID)
+	index, err := channel.Index(ctx, s.ID)
 	if err != nil {
 		return nil, a.recordingError(s, err)
 	}
@@ -277,8 +301,8 @@ func (a *API) indexOf(ctx context.Context, in *recordingCall) (*recordingBody, e
 		pauses = append(pauses, recordingPause{p.From.Seconds(), p.Until.Seconds()})
 	}
 	return &recordingBody{
-		AllChapters: ownChapters(ctx, s),
-		Began:       index.Began, Duration: index.Length.Seconds(), Size: size, Expires: s.EndedAt.Add(a.cfg.Recordings.Kept()), Access: accesses[edition.Access],
+		AllChapters: ownChapters(ctx, s), Languages: index.Languages,
+		Began: index.Began, Duration: index.Length.Seconds(), Size: size, Expires: s.EndedAt.Add(a.cfg.Recordings.Kept()), Access: accesses[edition.Access],
 		Cut: edition.Trimmed(), Complete: index.Complete, Chapters: chapters, Pauses: pauses, Skips: skips, Turns: turnsOf(s, index.Turns),
 	}, nil
 }

@@ -46,6 +46,8 @@ func (s *fakeRecordings) Index(context.Context, rotunda.RoomID) (RecordedIndex, 
 	}}, nil
 }
 
+func (s *fakeRecordings) Channel(string) Recordings { return s }
+
 func (s *fakeRecordings) Kept() time.Duration { return time.Hour }
 
 // The host can record where recording is allowed, and each speaker decides whether to consent. After the room ends, users with access can

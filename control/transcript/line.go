@@ -33,6 +33,8 @@ type forgottenFunc = func(rotunda.UserID) (at, latest time.Time)
 // admit returns what to store for l. That is l with the consents of its speaker and of users, or a removal if one of them had
 // not consented when the line began, because l may replace a stored line. ok is false if there is nothing to store: the room
 // is not being recorded, or the line began before the recording.
+//
+// An interpreter's line is also a removal, because it repeats the words of a speaker whom it does not name.
 func admit(s *room.State, l Line, users []rotunda.UserID) (_ Line, ok bool) {
 	if s.Recording.Since.IsZero() {
 		return l, false
@@ -50,7 +52,7 @@ func admit(s *room.State, l Line, users []rotunda.UserID) (_ Line, ok bool) {
 	l.Consents = map[rotunda.UserID]int64{}
 	for _, u := range users {
 		c, ok := s.Consents()[u]
-		if !ok || earliest < c.At.UnixMilli() {
+		if !ok || s.Interprets(u) != "" || earliest < c.At.UnixMilli() {
 			return Line{ID: l.ID}, s.Phase == room.Live
 		}
 		l.Consents[u] = c.At.UnixMilli()

@@ -395,3 +395,15 @@ func TestFormats(t *testing.T) {
 		t.Errorf("Text = %q, want %q", got, text)
 	}
 }
+
+func TestInterpretersLinesAreNotStored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := record(t).state().Clone()
+		s.Interpretation.Interpreters = map[rotunda.UserID]string{"bob": "es"}
+		for speaker, want := range map[rotunda.UserID]string{"ada": "Hola.", "bob": ""} {
+			if got, _ := admit(s, lineNow("1", "Hola.", speaker), nil); got.Text != want {
+				t.Errorf("stored text of %s = %q, want %q", speaker, got.Text, want)
+			}
+		}
+	})
+}

@@ -298,7 +298,7 @@ type served struct {
 
 func (c *cluster) fetch(id rotunda.NodeID) (r served) {
 	c.Helper()
-	f, err := c.stores[id].File(c.Context(), room)
+	f, err := c.stores[id].File(c.Context(), room, "")
 	if errors.Is(err, ErrNone) {
 		return served{complete: true}
 	}

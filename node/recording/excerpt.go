@@ -29,11 +29,12 @@ type Excerpt struct {
 }
 
 // Since returns about a minute of the recording, starting at since; the zero time means the beginning. It also works
-// while the room is live. Long pauses are shortened. Errors: ErrNone, and those of Config.Room.
-func (s *Store) Since(ctx context.Context, id rotunda.RoomID, since time.Time) (Excerpt, error) {
+// while the room is live. Long pauses are shortened. language selects a channel, as in File.
+// Errors: ErrNone, and those of Config.Room.
+func (s *Store) Since(ctx context.Context, id rotunda.RoomID, language string, since time.Time) (Excerpt, error) {
 	// Concurrent requests share one build, because listeners who join together request the same excerpt.
-	e, err, _ := s.builds.Do(fmt.Sprintf("%s since %d", id, since.UnixMicro()), func() (any, error) {
-		return s.since(context.WithoutCancel(ctx), id, since)
+	e, err, _ := s.builds.Do(fmt.Sprintf("%s %s since %d", id, language, since.UnixMicro()), func() (any, error) {
+		return s.since(context.WithoutCancel(ctx), id, language, since)
 	})
 	if err != nil {
 		return Excerpt{}, err
@@ -41,7 +42,7 @@ func (s *Store) Since(ctx context.Context, id rotunda.RoomID, since time.Time) (
 	return e.(Excerpt), nil
 }
 
-func (s *Store) since(ctx context.Context, id rotunda.RoomID, since time.Time) (Excerpt, error) {
+func (s *Store) since(ctx context.Context, id rotunda.RoomID, language string, since time.Time) (Excerpt, error) {
 	room, err := s.room(ctx, id)
 	if err != nil {
 		return Excerpt{}, err
@@ -58,7 +59,7 @@ func (s *Store) since(ctx context.Context, id rotunda.RoomID, since time.Time) (
 	if !since.IsZero() {
 		from = segment.TicksOf(since.UnixMicro())
 	}
-	if _, err := newProgram(sources, room.Speakers, s.cfg.Codecs).frames(from, from, e.frame); err != nil && !errors.Is(err, errEndReached) {
+	if _, err := newProgram(sources, language, room.Speakers, s.cfg.Codecs).frames(from, from, e.frame); err != nil && !errors.Is(err, errEndReached) {
 		return Excerpt{}, err
 	}
 	if e.writer == nil {

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,8 +23,8 @@ import (
 	"rotunda/node/recording/segment"
 )
 
-// A cached file is named recording-KEY[.part]=HASH, and a file derived from it has +NAME=HASH appended. KEY identifies
-// the consents and trim points, .part marks an incomplete recording, and HASH is the hash of the content.
+// A cached file is named recording-KEY[-LANGUAGE][.part]=HASH, and a file derived from it has +NAME=HASH appended.
+// KEY identifies the consents and trim points, .part marks an incomplete recording, and HASH is the hash of the content.
 const (
 	filePrefix, tempPrefix = "recording-", "making-"
 	partSuffix             = ".part"
@@ -44,6 +45,14 @@ var (
 func (s *Store) cacheStem(id rotunda.RoomID, room Room) string {
 	key := digest(sortedKeys(room.Speakers), timesOf(room.Withdrawn), room.TrimStart.UnixMilli(), room.TrimEnd.UnixMilli(), slices.Sorted(slices.Values(room.Others)), room.Ended)
 	return filepath.Join(s.dir(id), filePrefix+key)
+}
+
+// fileStem returns the path prefix of the floor's or a channel's file.
+func (s *Store) fileStem(id rotunda.RoomID, room Room, language string) string {
+	if language == "" {
+		return s.cacheStem(id, room)
+	}
+	return s.cacheStem(id, room) + "-" + language
 }
 
 // Describe returns the unquoted entity tag of a file from File, MP4 or Derived, and whether the file has the audio of
@@ -68,8 +77,8 @@ func IndexOf(f *os.File) (index Index, size int64, err error) {
 }
 
 // File returns the recording of an ended room as an Ogg Opus file, and builds it if it is not cached. The caller closes it.
-// Errors: ErrNone, ErrUnavailable, and those of Config.Room.
-func (s *Store) File(ctx context.Context, id rotunda.RoomID) (*os.File, error) {
+// language is empty for the floor, or one of Index.Languages. Errors: ErrNone, ErrUnavailable, and those of Config.Room.
+func (s *Store) File(ctx context.Context, id rotunda.RoomID, language string) (*os.File, error) {
 	for {
 		room, err := s.room(ctx, id)
 		if err != nil {
@@ -78,30 +87,36 @@ func (s *Store) File(ctx context.Context, id rotunda.RoomID) (*os.File, error) {
 		if len(room.Speakers) == 0 || room.Delete != "" {
 			return nil, ErrNone
 		}
-		stem := s.cacheStem(id, room)
+		stem := s.fileStem(id, room, language)
 		if f, err := openCached(stem); !errors.Is(err, fs.ErrNotExist) {
 			return f, err
 		}
 		if f, err := openCached(stem + partSuffix); err == nil {
-			if !s.improvable(ctx, id, room) {
+			if !s.improvable(ctx, id, room, language) {
 				return f, nil
 			}
 			f.Close()
 		}
-		f, err := s.buildAndOpen(ctx, stem, func() (string, error) { return s.buildFile(context.WithoutCancel(ctx), id, room) })
+		f, err := s.buildAndOpen(ctx, stem, func() (string, error) { return s.buildFile(context.WithoutCancel(ctx), id, room, language) })
 		if err == nil || ctx.Err() != nil {
 			return f, err
 		}
 		// Try again only if a trim or a withdrawal has changed the recording meanwhile.
-		if now, late := s.room(ctx, id); late != nil || s.cacheStem(id, now) == stem {
+		if now, late := s.room(ctx, id); late != nil || s.fileStem(id, now, language) == stem {
 			return nil, err
 		}
 	}
 }
 
+// incompleteFile says when an incomplete file should be rebuilt.
+type incompleteFile struct {
+	missing []rotunda.NodeID // holders that were unreachable when it was built
+	retry   time.Time        // if missing is empty, it is not rebuilt before this time
+}
+
 // improvable reports whether rebuilding an incomplete file may add audio.
-func (s *Store) improvable(ctx context.Context, id rotunda.RoomID, room Room) bool {
-	st := s.update(id, nil)
+func (s *Store) improvable(ctx context.Context, id rotunda.RoomID, room Room, language string) bool {
+	st := s.update(id, nil).incomplete[language]
 	if len(st.missing) == 0 {
 		return !time.Now().Before(st.retry)
 	}
@@ -109,16 +124,16 @@ func (s *Store) improvable(ctx context.Context, id rotunda.RoomID, room Room) bo
 	return err == nil && slices.ContainsFunc(st.missing, func(n rotunda.NodeID) bool { return !slices.Contains(v.missing, n) })
 }
 
-// MP4 is like File, but returns an MP4 file for players that do not support Ogg.
+// MP4 returns the floor as an MP4 file for players that do not support Ogg.
 func (s *Store) MP4(ctx context.Context, id rotunda.RoomID) (*os.File, error) {
-	return s.Derived(ctx, id, "m4a", func(dst io.Writer, src *os.File) error { return mp4.Write(dst, src) })
+	return s.Derived(ctx, id, "", "m4a", func(dst io.Writer, src *os.File) error { return mp4.Write(dst, src) })
 }
 
 // Derived returns a file that the write function derives from the result of File. The file is cached under name, which
 // must identify all other inputs of write. It is evicted like the recording's file and deleted with it. If write fails,
 // nothing is cached. write may outlive ctx, and must not call the Store.
-func (s *Store) Derived(ctx context.Context, id rotunda.RoomID, name string, write func(dst io.Writer, src *os.File) error) (*os.File, error) {
-	base, err := s.File(ctx, id)
+func (s *Store) Derived(ctx context.Context, id rotunda.RoomID, language, name string, write func(dst io.Writer, src *os.File) error) (*os.File, error) {
+	base, err := s.File(ctx, id, language)
 	if err != nil {
 		return nil, err
 	}
@@ -263,19 +278,21 @@ func (s *Store) settledView(ctx context.Context, id rotunda.RoomID, room Room) (
 }
 
 // buildFile builds the room's file and its index, and returns the file's path.
-func (s *Store) buildFile(ctx context.Context, id rotunda.RoomID, room Room) (string, error) {
+func (s *Store) buildFile(ctx context.Context, id rotunda.RoomID, room Room, language string) (string, error) {
 	v, err := s.settledView(ctx, id, room)
 	if err != nil {
 		return "", err
 	}
 	incomplete := func() bool { return len(v.missing) > 0 || v.failed.Load() }
 	p := fileWriter{begins: room.TrimStart, ends: room.TrimEnd, last: map[rotunda.SSRC]int{}}
-	from := newProgram(s.allSources(ctx, id, v, slowLimits), room.Speakers, s.cfg.Codecs)
+	sources := s.allSources(ctx, id, v, slowLimits)
+	p.Languages = languages(sources, room)
+	from := newProgram(sources, language, room.Speakers, s.cfg.Codecs)
 	path, err := "", ErrNone
 	if len(from.tracks) > 0 {
 		path, err = s.cache(id, func(w io.Writer) error { return s.play(w, id, from, &p) }, func(hash string) (string, error) {
-			stem := s.cacheStem(id, room)
-			if now, err := s.room(ctx, id); err != nil || s.cacheStem(id, now) != stem {
+			stem := s.fileStem(id, room, language)
+			if now, err := s.room(ctx, id); err != nil || s.fileStem(id, now, language) != stem {
 				return "", cmp.Or(err, errChanged)
 			}
 			return s.placeFile(id, stem, hash, !incomplete(), &p)
@@ -288,10 +305,14 @@ func (s *Store) buildFile(ctx context.Context, id rotunda.RoomID, room Room) (st
 		return "", ErrUnavailable
 	}
 	s.cfg.Logger.Warn("a recording is incomplete", "room", id, "unreachable", v.missing, "read_failed", v.failed.Load())
+	file := incompleteFile{v.missing, time.Now().Add(rebuildPause)}
+	if v.failed.Load() {
+		file.missing = nil
+	}
 	s.update(id, func(st *status) {
-		if st.missing, st.retry = v.missing, time.Now().Add(rebuildPause); v.failed.Load() {
-			st.missing = nil
-		}
+		files := map[string]incompleteFile{}
+		maps.Copy(files, st.incomplete)
+		files[language], st.incomplete = file, files
 	})
 	return path, err
 }
@@ -311,15 +332,14 @@ func (s *Store) placeFile(id rotunda.RoomID, stem, hash string, complete bool, p
 			}
 		}
 	}
-	if _, err := os.Stat(path); err == nil { // the same content is cached, with its index
-		return path, nil
+	// The same content may be cached already. Its index is replaced, because another holder may have added languages.
+	_, replaced, _ := measure(path + indexSuffix)
+	index, err := p.encodeIndex()
+	if err == nil {
+		err = s.disk.Replace(path+indexSuffix, index)
 	}
-	if err := s.remove(path + indexSuffix); err != nil {
-		return "", err
-	}
-	err := p.writeIndex(path)
 	_, n, _ := measure(path + indexSuffix)
-	s.cached.Add(n)
+	s.cached.Add(n - replaced)
 	return path, err
 }
 

@@ -29,6 +29,8 @@ type Index struct {
 	Turns  []Turn        `json:"turns"`
 	Pauses []Pause       `json:"pauses"`
 	Skips  []Skip        `json:"skips,omitempty"` // in order of position
+
+	Languages []string `json:"languages,omitempty"` // the recording's interpretation channels, sorted
 }
 
 // Skip is a period of silence that was removed from the file. The wall-clock time at a position is Index.Began plus the
@@ -44,7 +46,7 @@ type Pause struct {
 	Until time.Duration `json:"until"`
 }
 
-// Turn is an interval in which one speaker talks, measured from the start of the file.
+// Turn is an interval in which one floor speaker talks, measured from the start of the file.
 type Turn struct {
 	SSRC  rotunda.SSRC  `json:"ssrc"`
 	From  time.Duration `json:"from"`
@@ -117,6 +119,9 @@ func (p *fileWriter) indexSpeakers(at time.Duration, sources *rotunda.Sources) {
 	}
 	for i := range sources.Len() {
 		ssrc := sources.At(i)
+		if ssrc == segment.Interpreter {
+			continue
+		}
 		n, spoke := p.last[ssrc]
 		if !spoke || at-p.Turns[n].Until > pauseMax {
 			n = len(p.Turns)
@@ -127,19 +132,15 @@ func (p *fileWriter) indexSpeakers(at time.Duration, sources *rotunda.Sources) {
 	}
 }
 
-// writeIndex writes the index next to the file at path.
-func (p *fileWriter) writeIndex(path string) error {
+// encodeIndex returns the content of the index file.
+func (p *fileWriter) encodeIndex() ([]byte, error) {
 	p.Turns = slices.DeleteFunc(p.Turns, func(t Turn) bool { return t.Until-t.From < turnMin })
-	b, err := json.Marshal(p.Index)
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(path+indexSuffix, b, 0o600)
+	return json.Marshal(p.Index)
 }
 
-// Index returns the index and the size in bytes of the file that File returns. Its errors are those of File.
+// Index returns the index and the size in bytes of the floor's file. Its errors are those of File.
 func (s *Store) Index(ctx context.Context, id rotunda.RoomID) (i Index, size int64, err error) {
-	f, err := s.File(ctx, id)
+	f, err := s.File(ctx, id, "")
 	if err != nil {
 		return i, 0, err
 	}

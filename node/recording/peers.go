@@ -19,6 +19,8 @@ import (
 const (
 	// batchMax is how many segments one request may name, so that the request stays within the size limit of an RPC.
 	batchMax = 500
+	// batchLabelsMax limits the bytes of labels in one request, for the same reason.
+	batchLabelsMax = 32 << 10
 )
 
 // request is a query to another node about a room. If only Room is set, the response is a listing. If Segments is set,
@@ -34,9 +36,32 @@ type request struct {
 
 // listing describes the segments and the state that one node stores for a room.
 type listing struct {
-	Segments []segmentInfo `json:"pieces"`
-	State    *state        `json:"state,omitempty"` // nil if the node runs an earlier Rotunda version
-	Open     bool          `json:"open,omitempty"`  // the holder is still recording
+	Segments []segmentInfo
+	State    *state // nil if the node runs an earlier Rotunda version
+	Open     bool   // the holder is still recording
+}
+
+// wireListing is the encoding of a listing. Labeled segments have a separate field, because earlier Rotunda versions
+// would treat them as part of the floor.
+type wireListing struct {
+	Floor    []segmentInfo `json:"pieces"`
+	Channels []segmentInfo `json:"channels,omitempty"`
+	State    *state        `json:"state,omitempty"`
+	Open     bool          `json:"open,omitempty"`
+}
+
+// MarshalJSON implements json.Marshaler.
+func (l listing) MarshalJSON() ([]byte, error) {
+	floor, channels := splitByLabel(l.Segments)
+	return json.Marshal(wireListing{floor, channels, l.State, l.Open})
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (l *listing) UnmarshalJSON(b []byte) error {
+	var w wireListing
+	err := json.Unmarshal(b, &w)
+	*l = listing{append(w.Floor, w.Channels...), w.State, w.Open}
+	return err
 }
 
 // held returns the holder's state.
@@ -166,8 +191,9 @@ func (f *fetcher) read(p segmentInfo) (key [segment.KeySize]byte, sealed []byte,
 func (f *fetcher) fetch(first segmentInfo) error {
 	batch := []segmentInfo{first} // if first is no longer pending, it is being read again and is fetched alone
 	if from := slices.Index(f.pending, first); from >= 0 {
-		until, left := from, f.batchBytes
-		for until < len(f.pending) && until-from < batchMax {
+		until, left, labels := from, f.batchBytes, 0
+		for until < len(f.pending) && until-from < batchMax && labels < batchLabelsMax {
+			labels += len(f.pending[until].Label)
 			if left -= segment.KeySize + 4 + f.pending[until].Size; left < 0 && until > from {
 				break
 			}

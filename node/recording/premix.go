@@ -3,6 +3,7 @@ package recording
 import (
 	"context"
 	"crypto/rand"
+	"os"
 	"time"
 
 	"rotunda"
@@ -48,7 +49,7 @@ func (s *Store) premixLoop(ctx context.Context) {
 // segment.SpanCell). from is the result of the previous call, or 0 if this node has just become the home. now is a time
 // on the clock that stamped the room's packets.
 func (s *Store) premixRoom(ctx context.Context, now time.Time, id rotunda.RoomID, room Room, from segment.Ticks) segment.Ticks {
-	last := segment.TicksOf(now.Add(-flushDelayMax - segment.SpanReach).UnixMicro()).Cell()
+	last := lastFinishedCell(now)
 	if from == 0 {
 		from = segment.TicksOf(now.Add(-remixWindow).UnixMicro()).Cell()
 	}
@@ -59,10 +60,45 @@ func (s *Store) premixRoom(ctx context.Context, now time.Time, id rotunda.RoomID
 	if err != nil {
 		return from
 	}
-	p := newProgram(own, room.Speakers, s.cfg.Codecs)
-	spans := segment.NewSpans(p.tracks, from)
+	next := last.Add(segment.SpanCell)
+	for _, language := range append([]string{""}, languages(own, Room{Speakers: room.Speakers})...) {
+		next = min(next, s.premixProgram(ctx, id, room, own, language, from, last))
+	}
+	return next
+}
+
+// remix replaces the premixes of channels that withdrawals have deleted. Unlike the floor, a channel has overlapping
+// speech throughout, so its next listener would otherwise wait for all of it to be mixed.
+func (s *Store) remix(ctx context.Context, now time.Time) {
+	for _, id := range s.stored() {
+		if !s.update(id, nil).remix {
+			continue
+		}
+		s.update(id, func(st *status) { st.remix = false })
+		room, err1 := s.room(ctx, id)
+		own, _, err2 := s.sources(ctx, id, nil, slowLimits)
+		if err1 != nil || err2 != nil {
+			s.update(id, func(st *status) { st.remix = true })
+			continue
+		}
+		for _, language := range languages(own, room) {
+			s.premixProgram(ctx, id, room, own, language, 0, lastFinishedCell(now))
+		}
+	}
+}
+
+// lastFinishedCell returns the latest cell whose span has all its packets on the disk.
+func lastFinishedCell(now time.Time) segment.Ticks {
+	return segment.TicksOf(now.Add(-flushDelayMax - segment.SpanReach).UnixMicro()).Cell()
+}
+
+// premixProgram premixes the floor or a channel from the cell first to the cell last, and returns the first cell that it
+// did not finish.
+func (s *Store) premixProgram(ctx context.Context, id rotunda.RoomID, room Room, own []segment.Source, language string, first, last segment.Ticks) segment.Ticks {
+	p := newProgram(own, language, room.Speakers, s.cfg.Codecs)
+	spans := segment.NewSpans(p.tracks, first)
 	for span, ok := spans.Next(); ok && span.Cell <= last; span, ok = spans.Next() {
-		if len(span.Speakers()) < 2 {
+		if len(span.Speakers()) < 2 || span.Language() != language { // without an interpreter, a channel uses the floor's premix
 			continue
 		}
 		if !span.Complete() {
@@ -75,7 +111,7 @@ func (s *Store) premixRoom(ctx context.Context, now time.Time, id rotunda.RoomID
 		if err != nil {
 			return span.Cell
 		}
-		if !overlap {
+		if !overlap && language == "" { // in a channel, even one voice is usually encoded again
 			continue
 		}
 		if err := s.storePremix(ctx, id, room, span, frames); err != nil {
@@ -95,7 +131,7 @@ func (s *Store) completeSpan(ctx context.Context, id rotunda.RoomID, room Room, 
 	if err != nil {
 		return span
 	}
-	if complete, ok := segment.NewSpans(newProgram(all, room.Speakers, s.cfg.Codecs).tracks, span.Cell).Next(); ok && complete.Cell == span.Cell {
+	if complete, ok := segment.NewSpans(newProgram(all, span.Language(), room.Speakers, s.cfg.Codecs).tracks, span.Cell).Next(); ok && complete.Cell == span.Cell {
 		return complete
 	}
 	return span
@@ -126,8 +162,8 @@ func (s *Store) mixSpan(ctx context.Context, span segment.Span) (frames []*segme
 // speakers has withdrawn consent since then, nothing is stored. storePremix also makes sure that each of those speakers
 // has a directory with a key on this node.
 func (s *Store) storePremix(ctx context.Context, id rotunda.RoomID, before Room, span segment.Span, frames []*segment.Packet) error {
-	s.mixing.Lock()
-	defer s.mixing.Unlock()
+	s.changing.Lock()
+	defer s.changing.Unlock()
 	room, err := s.room(ctx, id)
 	if err != nil {
 		return err
@@ -144,7 +180,14 @@ func (s *Store) storePremix(ctx context.Context, id rotunda.RoomID, before Room,
 	if err != nil {
 		return err
 	}
-	return s.seal(id, premixName(span), key, frames)
+	// The label lets a channel's premix survive the withdrawals of other speakers. Any withdrawal deletes a premix
+	// without a label.
+	name := premixName(span)
+	name.Label, _ = segment.NewLabel(span.Language(), span.Speakers())
+	if _, err := os.Stat(s.path(id, name)); err == nil { // premixLoop and remix can mix the same span
+		return nil
+	}
+	return s.seal(id, name, key, frames)
 }
 
 // seal encrypts the packets and writes them as a complete segment.

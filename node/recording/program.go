@@ -2,6 +2,7 @@ package recording
 
 import (
 	"slices"
+	"time"
 
 	"rotunda"
 	"rotunda/node/audio/mix"
@@ -16,19 +17,34 @@ type program struct {
 	premixed map[segmentInfo][]segment.Source // several nodes can have the same span
 }
 
-// newProgram returns the program for the segments of all nodes.
-func newProgram(all []segment.Source, consenting map[rotunda.SSRC]bool, codecs mix.Codecs) *program {
+// newProgram returns the program for the segments of all nodes: the floor, mixed with the interpreters of the
+// given language unless it is empty.
+func newProgram(all []segment.Source, language string, consenting map[rotunda.SSRC]bool, codecs mix.Codecs) *program {
 	p := &program{codecs: codecs, premixed: map[segmentInfo][]segment.Source{}}
 	for _, s := range all {
 		switch {
 		case s.SSRC == premixSSRC:
 			name := segmentInfo{Track: s.Track, Begun: s.Begun}
 			p.premixed[name] = append(p.premixed[name], s)
-		case consenting[s.SSRC]:
+		case (s.Label == "" || s.Label.Language() == language) && infoOf(s).consented(consenting):
 			p.tracks = append(p.tracks, s)
 		}
 	}
 	return p
+}
+
+// languages returns the sorted languages that have playable interpretation. It ignores segments that must lie outside the
+// room's trim points.
+func languages(all []segment.Source, room Room) []string {
+	found := map[string]bool{}
+	for _, s := range all {
+		begun := time.UnixMicro(s.Begun)
+		trimmed := begun.Add(segmentDuration+writeEvery).Before(room.TrimStart) || !room.TrimEnd.IsZero() && begun.After(room.TrimEnd)
+		if s.Label != "" && s.SSRC != premixSSRC && !trimmed && infoOf(s).consented(room.Speakers) {
+			found[s.Label.Language()] = true
+		}
+	}
+	return sortedKeys(found)
 }
 
 // premixName returns the identity of the segment that stores a mixed span. It contains the digest of the span's

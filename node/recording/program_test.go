@@ -85,7 +85,7 @@ func TestPremix(t *testing.T) {
 	}
 	for _, id := range []rotunda.NodeID{"a", "c"} {
 		left := m.countMixes(id)
-		f, err := m.stores[id].File(t.Context(), room)
+		f, err := m.stores[id].File(t.Context(), room, "")
 		must(t, err)
 		must(t, f.Close())
 		if *left > 50*40 {
@@ -120,7 +120,7 @@ func TestSince(t *testing.T) {
 	var parts []int
 	heard := map[float64]int{}
 	for {
-		e, err := m.stores["c"].Since(t.Context(), room, since)
+		e, err := m.stores["c"].Since(t.Context(), room, "", since)
 		if errors.Is(err, ErrNone) {
 			break
 		}
@@ -214,7 +214,7 @@ func BenchmarkReady(b *testing.B) {
 		}
 	}
 	for b.Loop() {
-		f, err := s.File(b.Context(), room)
+		f, err := s.File(b.Context(), room, "")
 		must(b, err)
 		must(b, errors.Join(f.Close(), os.Remove(f.Name())))
 	}

@@ -38,17 +38,25 @@ type Recorder struct {
 	id      rotunda.RoomID
 	stopped bool // Stop was called; guarded by Store.mu
 
+	attribution attribution
+
 	writing sync.Mutex // held during writes, and guards failing; taken before mu
 	failing time.Time  // when writes started to fail; zero if the last ones succeeded
 
 	mu        sync.Mutex // guards what follows
-	segments  map[segment.Track]*openSegment
+	segments  map[labeledTrack]*openSegment
 	closing   []*openSegment // segments that accept no more packets and are not completely written
 	failed    error          // why packets are discarded
 	transient bool           // the failure is temporary: a successful write clears failed
 	reported  time.Time      // when Config.Failed was last called
 	origin    int64          // the last packet's Origin
 	arrived   time.Time      // when that packet was added
+}
+
+// labeledTrack identifies an open segment. An interpreter's track continues in another segment when its label changes.
+type labeledTrack struct {
+	segment.Track
+	label segment.Label
 }
 
 // openSegment is a segment that is being written.
@@ -71,11 +79,12 @@ func (s *Store) Recorder(id rotunda.RoomID) *Recorder {
 	defer s.mu.Unlock()
 	t := s.recorders[id]
 	if t == nil {
-		t = &Recorder{store: s, id: id, segments: map[segment.Track]*openSegment{}}
+		t = &Recorder{store: s, id: id, segments: map[labeledTrack]*openSegment{}}
 		s.recorders[id] = t
 	}
 	if t.stopped {
 		t.stopped = false
+		t.attribution.reset()
 		t.mu.Lock()
 		t.failed, t.transient, t.reported = nil, false, time.Time{}
 		t.mu.Unlock()
@@ -92,8 +101,12 @@ func (s *Store) Stop(id rotunda.RoomID) {
 	}
 }
 
-// Add records a copy of a packet that arrived at now.
+// Add records a copy of a floor speaker's packet that arrived at now.
 func (t *Recorder) Add(now time.Time, id segment.Track, p *segment.Packet) {
+	t.add(now, labeledTrack{Track: id}, p)
+}
+
+func (t *Recorder) add(now time.Time, id labeledTrack, p *segment.Packet) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.failed != nil {
@@ -104,7 +117,7 @@ func (t *Recorder) Add(now time.Time, id segment.Track, p *segment.Packet) {
 		t.closing, v = append(t.closing, v), nil
 	}
 	if v == nil {
-		v = &openSegment{segmentInfo: segmentInfo{Track: id, Begun: p.Origin}, since: now}
+		v = &openSegment{segmentInfo: segmentInfo{Track: id.Track, Label: id.label, Begun: p.Origin}, since: now}
 		t.segments[id] = v
 	}
 	v.block.Add(p)
@@ -300,21 +313,21 @@ func (t *Recorder) close(v *openSegment) error {
 	return v.file.Close()
 }
 
-// drop discards the open segments of a speaker. The caller holds t.writing.
+// drop discards the open segments of a speaker and of their interpretation. The caller holds t.writing.
 func (t *Recorder) drop(ssrc rotunda.SSRC) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id, v := range t.segments {
-		if id.SSRC == ssrc {
+		if v.involves(ssrc) {
 			delete(t.segments, id)
 			t.closing = append(t.closing, v)
 		}
 	}
 	t.closing = slices.DeleteFunc(t.closing, func(v *openSegment) bool {
-		if v.SSRC == ssrc {
+		if v.involves(ssrc) {
 			_ = t.close(v) // the file is about to be deleted
 		}
-		return v.SSRC == ssrc
+		return v.involves(ssrc)
 	})
 }
 

@@ -108,9 +108,9 @@ func (s *Store) noteReplicas(now time.Time, id rotunda.RoomID, v *view) status {
 func hasNames(have, wanted []segmentInfo) bool {
 	found := map[segmentInfo]bool{}
 	for _, p := range have {
-		found[segmentInfo{Track: p.Track, Begun: p.Begun}] = true
+		found[segmentInfo{Track: p.Track, Label: p.Label, Begun: p.Begun}] = true
 	}
-	return !slices.ContainsFunc(wanted, func(p segmentInfo) bool { return !found[segmentInfo{Track: p.Track, Begun: p.Begun}] })
+	return !slices.ContainsFunc(wanted, func(p segmentInfo) bool { return !found[segmentInfo{Track: p.Track, Label: p.Label, Begun: p.Begun}] })
 }
 
 func (s *Store) requestCopy(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID) {
@@ -217,7 +217,7 @@ func (s *Store) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, node r
 				return err
 			}
 			if slices.ContainsFunc(packets, func(p segment.Packet) bool { return !have[packetID{from.Epoch, p.Seq, p.Origin}] }) {
-				if err := s.storeCopy(id, v.known, segmentInfo{Track: from.Track, Begun: from.Begun}, packets); err != nil {
+				if err := s.storeCopy(id, v.known, infoOf(from), packets); err != nil {
 					return err
 				}
 			}
@@ -227,7 +227,7 @@ func (s *Store) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, node r
 }
 
 // storeCopy encrypts a peer's segment with this node's key and stores it. known holds the withdrawals that the segment
-// was checked against; storeCopy fails if the speaker has withdrawn since then.
+// was checked against; storeCopy fails if one of its speakers has withdrawn since then.
 func (s *Store) storeCopy(id rotunda.RoomID, known state, p segmentInfo, packets []segment.Packet) error {
 	if s.shortage(1) > 0 {
 		return errDiskLow
@@ -238,7 +238,7 @@ func (s *Store) storeCopy(id rotunda.RoomID, known state, p segmentInfo, packets
 	if err != nil {
 		return err
 	}
-	if held.Withdrawn[p.SSRC] != known.Withdrawn[p.SSRC] {
+	if held.generation(p) != known.generation(p) {
 		return errors.New("a speaker withdrew consent during the copy")
 	}
 	// Block the recorder's writes, because it creates keys and segments in the same directories.

@@ -80,7 +80,7 @@ func (s *Store) compareRoom(ctx context.Context, id rotunda.RoomID) (settled boo
 	if err != nil {
 		return false, err
 	}
-	unknown := slices.ContainsFunc(speech(own), func(p segmentInfo) bool { return room.Unknown || !room.Speakers[p.SSRC] && recorder == nil })
+	unknown := slices.ContainsFunc(speech(own), func(p segmentInfo) bool { return room.Unknown || !p.consented(room.Speakers) && recorder == nil })
 	if unknown && !s.update(id, nil).unknown {
 		s.cfg.Logger.Warn("keeping a recording that the log does not account for", "room", id, "room_known", !room.Unknown)
 	}
@@ -206,21 +206,25 @@ func (s *Store) withdraw(id rotunda.RoomID, known state, complete bool) error {
 
 // purge deletes the segments that known excludes. The caller holds s.changing.
 func (s *Store) purge(id rotunda.RoomID, known, held state) error {
-	s.mixing.Lock()
-	defer s.mixing.Unlock()
 	t, _ := s.recorder(id)
 	if t != nil {
 		t.writing.Lock()
 		defer t.writing.Unlock()
 	}
-	speakers := known.Withdrawn.latest(known.Cutoffs)
-	for _, ssrc := range append([]rotunda.SSRC{premixSSRC}, slices.Sorted(maps.Keys(speakers))...) {
-		all, err := s.scanSpeaker(id, ssrc)
-		if err != nil {
-			return err
+	segments, err := s.scan(id)
+	if err != nil {
+		return err
+	}
+	total, excluded := map[rotunda.SSRC]int{}, map[rotunda.SSRC][]segmentFile{}
+	for _, g := range segments {
+		total[g.SSRC]++
+		if known.excludes(g.segmentInfo, held) {
+			excluded[g.SSRC] = append(excluded[g.SSRC], g)
 		}
-		covered := slices.DeleteFunc(slices.Clone(all), func(g segmentFile) bool { return !known.excludes(g.segmentInfo, held) })
-		if ssrc != premixSSRC && (len(covered) > 0 || held.Withdrawn[ssrc] < known.Withdrawn[ssrc]) {
+	}
+	for ssrc := range known.Withdrawn.latest(known.Cutoffs) {
+		ownAudio := slices.ContainsFunc(excluded[ssrc], func(g segmentFile) bool { return g.Label == "" })
+		if ssrc != premixSSRC && (ownAudio || held.Withdrawn[ssrc] < known.Withdrawn[ssrc]) {
 			if t != nil {
 				t.drop(ssrc)
 			}
@@ -228,20 +232,22 @@ func (s *Store) purge(id rotunda.RoomID, known, held state) error {
 				return err
 			}
 		}
-		if len(covered) == 0 {
-			continue
-		}
+	}
+	for _, ssrc := range sortedKeys(excluded) {
 		var paths []string
-		for _, g := range covered {
+		for _, g := range excluded[ssrc] {
 			paths = append(append(paths, s.path(id, g.segmentInfo)), g.receipts...)
 		}
-		if dir := s.speakerDir(id, ssrc); len(covered) == len(all) {
+		if dir := s.speakerDir(id, ssrc); len(excluded[ssrc]) == total[ssrc] {
 			paths = []string{filepath.Join(dir, keyName), dir} // delete the key first, which makes the segments unreadable
 		}
 		if err := s.remove(paths...); err != nil {
 			return err
 		}
-		s.cfg.Logger.Info("deleted recorded audio", "room", id, "reason", Withdrawn, "ssrc", ssrc, "segments", len(covered))
+		s.cfg.Logger.Info("deleted recorded audio", "room", id, "reason", Withdrawn, "ssrc", ssrc, "segments", len(excluded[ssrc]))
+	}
+	if slices.ContainsFunc(excluded[premixSSRC], func(g segmentFile) bool { return g.Label != "" }) {
+		s.update(id, func(st *status) { st.remix = true })
 	}
 	return nil
 }
@@ -250,8 +256,6 @@ func (s *Store) purge(id rotunda.RoomID, known, held state) error {
 func (s *Store) deleteRoom(id rotunda.RoomID, why Reason) error {
 	s.changing.Lock()
 	defer s.changing.Unlock()
-	s.mixing.Lock()
-	defer s.mixing.Unlock()
 	all, err := s.scan(id)
 	if err != nil {
 		return err

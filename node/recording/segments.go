@@ -88,7 +88,8 @@ func (s *Store) scanSpeaker(id rotunda.RoomID, ssrc rotunda.SSRC) (all []segment
 	return all, nil
 }
 
-// listSegments flushes the room's recorder and lists this node's segments that are not empty.
+// listSegments flushes the room's recorder and lists this node's segments that are not empty. The floor's come first,
+// as in a peer's listing, so that both nodes compute the same digest.
 func (s *Store) listSegments(id rotunda.RoomID) (all []segmentInfo, err error) {
 	if t, _ := s.recorder(id); t != nil {
 		t.write(time.Now(), false)
@@ -99,7 +100,19 @@ func (s *Store) listSegments(id rotunda.RoomID) (all []segmentInfo, err error) {
 			all = append(all, g.segmentInfo)
 		}
 	}
-	return all, err
+	floor, channels := splitByLabel(all)
+	return append(floor, channels...), err
+}
+
+func splitByLabel(all []segmentInfo) (floor, channels []segmentInfo) {
+	for _, p := range all {
+		if p.Label == "" {
+			floor = append(floor, p)
+		} else {
+			channels = append(channels, p)
+		}
+	}
+	return floor, channels
 }
 
 // speech returns the segments that are not premixes. Only they are replicated, because premixes can be rebuilt.
@@ -126,7 +139,7 @@ func (s *Store) load(ctx context.Context, id rotunda.RoomID, p segmentInfo) (key
 	if err != nil {
 		return key, nil, err
 	}
-	return s.download(ctx, object{id, s.cfg.Node, held.Withdrawn[p.SSRC], p})
+	return s.download(ctx, object{id, s.cfg.Node, held.generation(p), p})
 }
 
 // digest returns a short hash of the values. The hash of a map does not depend on its iteration order.

@@ -77,7 +77,7 @@ func (st state) merge(other state) state {
 // excludes reports whether a withdrawal in st forbids the use of segment p. held is the state of the node that stores
 // p.
 func (st state) excludes(p segmentInfo, held state) bool {
-	if p.SSRC == premixSSRC {
+	if p.SSRC == premixSSRC && p.Label == "" { // it may contain any speaker
 		for ssrc, at := range st.Withdrawn.latest(st.Cutoffs) {
 			if held.Withdrawn[ssrc] < st.Withdrawn[ssrc] || p.Begun <= at+premixMargin.Microseconds() {
 				return true
@@ -85,11 +85,22 @@ func (st state) excludes(p segmentInfo, held state) bool {
 		}
 		return false
 	}
-	if at, ok := st.Cutoffs[p.SSRC]; ok && p.Begun <= at {
-		return true
+	return slices.ContainsFunc(p.speakers(), func(ssrc rotunda.SSRC) bool {
+		if at, ok := st.Cutoffs[ssrc]; ok && p.Begun <= at {
+			return true
+		}
+		at := st.Withdrawn[ssrc]
+		return held.Withdrawn[ssrc] < at && (!held.Legacy || p.Begun <= at)
+	})
+}
+
+// generation returns the entries of st.Withdrawn for the speakers of a segment, joined by underscores.
+func (st state) generation(p segmentInfo) string {
+	var fields []string
+	for _, ssrc := range p.speakers() {
+		fields = append(fields, strconv.FormatInt(st.Withdrawn[ssrc], 10))
 	}
-	at := st.Withdrawn[p.SSRC]
-	return held.Withdrawn[p.SSRC] < at && (!held.Legacy || p.Begun <= at)
+	return strings.Join(fields, "_")
 }
 
 // withdrawals returns the withdrawals in the log's record of a room.

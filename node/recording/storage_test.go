@@ -19,7 +19,7 @@ func TestHoldersDown(t *testing.T) {
 	first, second := c.speak(1, "a"), c.speak(2, "b")
 	c.log.ended = true
 	c.partitioned["a"], c.partitioned["b"] = true, true
-	if _, err := c.stores["c"].File(t.Context(), room); !errors.Is(err, ErrUnavailable) {
+	if _, err := c.stores["c"].File(t.Context(), room, ""); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("without holders: %v, want ErrUnavailable", err)
 	}
 	c.partitioned["a"] = false
@@ -53,7 +53,11 @@ func TestHolderFailsDuringTheBuild(t *testing.T) {
 	}
 	c.expect("a", false, first)
 	s.cfg.Call, c.partitioned["b"] = ask, false
-	s.update(room, func(st *status) { st.retry = st.retry.Add(-rebuildPause) })
+	s.update(room, func(st *status) {
+		file := st.incomplete[""]
+		file.retry = file.retry.Add(-rebuildPause)
+		st.incomplete[""] = file
+	})
 	c.expect("a", true, first, second)
 }
 
@@ -76,7 +80,7 @@ func TestFailedDerivedFileIsNotCached(t *testing.T) {
 	c.log.ended = true
 	broken, writes := errors.New("write failed"), 0
 	for _, want := range []error{broken, nil, nil} {
-		f, err := c.stores["a"].Derived(t.Context(), room, "x", func(dst io.Writer, _ *os.File) error {
+		f, err := c.stores["a"].Derived(t.Context(), room, "", "x", func(dst io.Writer, _ *os.File) error {
 			writes++
 			_, err := dst.Write(make([]byte, 100_000*writes))
 			return errors.Join(err, want)
@@ -155,7 +159,7 @@ func TestBucketOutlivesHolders(t *testing.T) {
 			t.Errorf("Locate = %+v, want one recording that is only in the bucket", all)
 		}
 		c.bucketDown.Store(true)
-		if _, err := c.start("d").File(t.Context(), room); !errors.Is(err, ErrUnavailable) {
+		if _, err := c.start("d").File(t.Context(), room, ""); !errors.Is(err, ErrUnavailable) {
 			t.Errorf("File without holders and bucket: %v, want ErrUnavailable", err)
 		}
 		c.withdraw(1)

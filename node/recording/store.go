@@ -10,6 +10,7 @@
 //   - A holder is a node that stores segments of a room.
 //   - A withdrawal is a speaker's revocation of consent. It deletes the audio recorded of that speaker so far.
 //   - A generation is the audio of a speaker between two withdrawals, identified by the time of the earlier one.
+//   - A label marks a segment of an interpretation channel, and names the speakers whose withdrawal also deletes it.
 //   - A premix is a part of the program that was mixed while the room was live, to speed up building the file.
 //   - The log is the cluster's control log. Restoring it from a backup can lose recent withdrawals.
 //
@@ -22,10 +23,12 @@ package recording
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -128,8 +131,7 @@ type Store struct {
 	observing chan struct{}           // signaled when the observed field changes; never closed
 	sweepDue  atomic.Bool             // a deletion has not reached the bucket yet
 
-	changing sync.Mutex // serializes state file changes and deletions; taken before mixing and a recorder's writing
-	mixing   sync.Mutex // held while a premix is stored or deleted
+	changing sync.Mutex // serializes state file changes, deletions and the storing of premixes; taken before a recorder's writing
 
 	mu        sync.Mutex // guards what follows
 	recorders map[rotunda.RoomID]*Recorder
@@ -149,10 +151,10 @@ type status struct {
 	replicas        []rotunda.NodeID // the nodes that had all of those segments
 	underReplicated bool             // see Stats.UnderReplicated
 	backlog         int64
-	uploaded        string           // the state file that was last uploaded
-	synced          string           // Config.Version when the room last had nothing to upload
-	missing         []rotunda.NodeID // holders that were unreachable when the cached file was built
-	retry           time.Time        // an incomplete file is not rebuilt before this time
+	uploaded        string                    // the state file that was last uploaded
+	synced          string                    // Config.Version when the room last had nothing to upload
+	remix           bool                      // a withdrawal has deleted premixes of a channel
+	incomplete      map[string]incompleteFile // by language; never modified in place
 }
 
 // update calls f with the room's status, under the lock, and returns a copy of the result. A nil f only reads.
@@ -206,6 +208,7 @@ func (s *Store) Run(ctx context.Context) error {
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
 	jobs.Go(func() { s.premixLoop(ctx) })
+	jobs.Go(func() { repeat(ctx, premixEvery, premixEvery, func() { s.remix(ctx, time.Now()) }) })
 	jobs.Go(func() { s.followRecorders(ctx) })
 	jobs.Go(func() { s.serveCopies(ctx) })
 	jobs.Go(func() { repeat(ctx, writeEvery, compareEvery, func() { s.Compare(ctx) }) })
@@ -304,15 +307,43 @@ func (s *Store) speakerDir(id rotunda.RoomID, ssrc rotunda.SSRC) string {
 // segmentInfo identifies a segment.
 type segmentInfo struct {
 	segment.Track
-	Begun int64 `json:"begun"` // Origin of its first packet, or slightly earlier
-	Size  int64 `json:"size"`
+	Begun int64         `json:"begun"` // Origin of its first packet, or slightly earlier
+	Size  int64         `json:"size"`
+	Label segment.Label `json:"label,omitempty"`
 }
 
-// name returns the segment's file name.
+// String returns the form of p that digest hashes. Nodes store and exchange those digests, so it must not change.
+func (p segmentInfo) String() string {
+	return fmt.Sprintf("{%v %d %d}%s", p.Track, p.Begun, p.Size, p.Label)
+}
+
+// speakers returns the speakers whose consent the segment needs: its own, and then those in its label.
+func (p segmentInfo) speakers() []rotunda.SSRC {
+	if p.SSRC == premixSSRC {
+		return p.Label.Speakers()
+	}
+	return append([]rotunda.SSRC{p.SSRC}, p.Label.Speakers()...)
+}
+
+func (p segmentInfo) involves(ssrc rotunda.SSRC) bool { return slices.Contains(p.speakers(), ssrc) }
+
+// consented reports whether all of the segment's speakers consent.
+func (p segmentInfo) consented(consenting map[rotunda.SSRC]bool) bool {
+	return !slices.ContainsFunc(p.speakers(), func(ssrc rotunda.SSRC) bool { return !consenting[ssrc] })
+}
+
+func infoOf(s segment.Source) segmentInfo {
+	return segmentInfo{Track: s.Track, Label: s.Label, Begun: s.Begun}
+}
+
+// name returns the segment's file name. Earlier Rotunda versions cannot parse a name with a label, and ignore the file.
 func (p segmentInfo) name() string {
 	suffix := segmentSuffix
 	if p.SSRC == premixSSRC {
 		suffix = mixedSuffix
+	}
+	if p.Label != "" {
+		suffix = "_" + string(p.Label) + suffix
 	}
 	return strconv.FormatUint(uint64(p.Epoch), 10) + "-" + strconv.FormatInt(p.Begun, 10) + suffix
 }
@@ -320,10 +351,12 @@ func (p segmentInfo) name() string {
 // parseSegmentName is the inverse of segmentInfo.name.
 func parseSegmentName(ssrc rotunda.SSRC, name string) (segmentInfo, bool) {
 	epoch, begun, _ := strings.Cut(strings.TrimSuffix(name, filepath.Ext(name)), "-")
+	begun, label, _ := strings.Cut(begun, "_")
 	e, err1 := strconv.ParseUint(epoch, 10, 64)
 	at, err2 := strconv.ParseInt(begun, 10, 64)
 	p := segmentInfo{Track: segment.Track{SSRC: ssrc, Epoch: rotunda.Epoch(e)}, Begun: at}
-	return p, err1 == nil && err2 == nil && p.name() == name
+	err3 := p.Label.UnmarshalText([]byte(label))
+	return p, errors.Join(err1, err2, err3) == nil && p.name() == name
 }
 
 func (s *Store) path(id rotunda.RoomID, p segmentInfo) string {

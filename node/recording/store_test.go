@@ -110,7 +110,7 @@ func (m *mesh) recordTone(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, f
 // audibleSeconds returns the seconds of a node's file in which a tone is audible.
 func (m *mesh) audibleSeconds(id rotunda.NodeID, hertz float64) (seconds []int) {
 	m.Helper()
-	f, err := m.stores[id].File(m.Context(), room)
+	f, err := m.stores[id].File(m.Context(), room, "")
 	must(m.T, err)
 	defer f.Close()
 	audio, err := opus.DecodeFile(f, 200*pcm.Rate)
@@ -206,7 +206,7 @@ func TestWithdrawn(t *testing.T) {
 			t.Errorf("%s still has %v of an erased room and counts %d bytes (%v)", id, left, s.used.Load(), err)
 		}
 	}
-	if _, err := m.stores["b"].File(t.Context(), room); !errors.Is(err, ErrNone) {
+	if _, err := m.stores["b"].File(t.Context(), room, ""); !errors.Is(err, ErrNone) {
 		t.Errorf("File of an erased room: %v, want ErrNone", err)
 	}
 }
@@ -298,8 +298,8 @@ func TestTrimmed(t *testing.T) {
 	m.logged.TrimEnd = time.Time{}
 	for _, late := range []time.Time{began.Add(time.Hour), time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)} {
 		m.logged.TrimStart = late
-		_, err1 := m.stores["a"].File(t.Context(), room)
-		_, err2 := m.stores["a"].Since(t.Context(), room, late)
+		_, err1 := m.stores["a"].File(t.Context(), room, "")
+		_, err2 := m.stores["a"].Since(t.Context(), room, "", late)
 		if !errors.Is(err1, ErrNone) || !errors.Is(err2, ErrNone) {
 			t.Errorf("trimmed to start at %v: File and Since returned %v, %v, want ErrNone", late, err1, err2)
 		}

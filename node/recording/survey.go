@@ -99,7 +99,7 @@ func (v *view) valid(l listing) []segmentInfo {
 
 // source returns a segment that is fetched when it is read.
 func (v *view) source(p segmentInfo, load func() (key [segment.KeySize]byte, sealed []byte, err error)) segment.Source {
-	return segment.Source{Track: p.Track, Begun: p.Begun, Read: func() ([]segment.Packet, error) {
+	return segment.Source{Track: p.Track, Label: p.Label, Begun: p.Begun, Read: func() ([]segment.Packet, error) {
 		key, sealed, err := load()
 		if err != nil {
 			if p.SSRC != premixSSRC { // an unreadable premix loses no audio, because its span can be mixed again
@@ -122,14 +122,20 @@ func (s *Store) ownSources(ctx context.Context, id rotunda.RoomID, v *view) (all
 
 // peerSources returns the given segments of a peer.
 func (s *Store) peerSources(ctx context.Context, id rotunda.RoomID, v *view, node rotunda.NodeID, segments []segmentInfo, limits fetchLimits) (all []segment.Source) {
-	// Speakers' segments and premixes get separate fetchers. Playback reads only one of the two kinds for each span, so
-	// a shared batch would download data that is never used.
-	tracks := s.newFetcher(ctx, id, node, speech(segments), limits)
-	premixes := s.newFetcher(ctx, id, node, slices.DeleteFunc(slices.Clone(segments), func(p segmentInfo) bool { return p.SSRC != premixSSRC }), limits)
+	// Each language's segments and premixes get separate fetchers. Playback reads only some of these kinds, so a shared
+	// batch would download data that is never used.
+	type kind struct {
+		language string
+		premix   bool
+	}
+	kindOf := func(p segmentInfo) kind { return kind{p.Label.Language(), p.SSRC == premixSSRC} }
+	fetchers := map[kind]*fetcher{}
 	for _, p := range segments {
-		from := tracks
-		if p.SSRC == premixSSRC {
-			from = premixes
+		from := fetchers[kindOf(p)]
+		if from == nil {
+			same := slices.DeleteFunc(slices.Clone(segments), func(q segmentInfo) bool { return kindOf(q) != kindOf(p) })
+			from = s.newFetcher(ctx, id, node, same, limits)
+			fetchers[kindOf(p)] = from
 		}
 		all = append(all, v.source(p, func() ([segment.KeySize]byte, []byte, error) { return from.read(p) }))
 	}

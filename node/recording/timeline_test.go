@@ -31,7 +31,7 @@ func (m *mesh) frames(id rotunda.NodeID, premixes bool, others ...rotunda.NodeID
 	sources, _, err := s.sources(m.Context(), room, others, slowLimits)
 	must(m.T, err)
 	sources = slices.DeleteFunc(sources, func(s segment.Source) bool { return !premixes && s.SSRC == premixSSRC })
-	_, err = newProgram(sources, m.logged.Speakers, s.cfg.Codecs).play(0, func(at segment.Ticks, f *rotunda.Frame) error {
+	_, err = newProgram(sources, "", m.logged.Speakers, s.cfg.Codecs).play(0, func(at segment.Ticks, f *rotunda.Frame) error {
 		frames = append(frames, segment.PackFrame(at, f))
 		return nil
 	})
@@ -41,7 +41,7 @@ func (m *mesh) frames(id rotunda.NodeID, premixes bool, others ...rotunda.NodeID
 
 func (m *mesh) fileBytes(id rotunda.NodeID) []byte {
 	m.Helper()
-	f, err := m.stores[id].File(m.Context(), room)
+	f, err := m.stores[id].File(m.Context(), room, "")
 	must(m.T, err)
 	b, err := io.ReadAll(f)
 	must(m.T, errors.Join(err, f.Close()))
@@ -200,7 +200,7 @@ func TestFailedAppendIsContinued(t *testing.T) {
 	var writable *os.File
 	for n := range 150 {
 		s.addPacket(n, payload)
-		v := s.Recorder(room).segments[segment.Track{SSRC: 1, Epoch: 1}]
+		v := s.Recorder(room).segments[labeledTrack{Track: segment.Track{SSRC: 1, Epoch: 1}}]
 		switch n {
 		case 50:
 			readOnly, err := os.Open(v.file.Name())

@@ -38,12 +38,12 @@ const (
 type object struct {
 	room       rotunda.RoomID
 	node       rotunda.NodeID // the uploader
-	generation int64          // the speaker's entry in the uploader's state.Withdrawn
+	generation string         // the uploader's state.generation of the segment
 	segmentInfo
 }
 
 func (o object) key() string {
-	return fmt.Sprintf("%s/%s/%d/%d/%s", o.room, o.node, o.SSRC, o.generation, o.name())
+	return fmt.Sprintf("%s/%s/%d/%s/%s", o.room, o.node, o.SSRC, o.generation, o.name())
 }
 
 // parseObject is the inverse of object.key.
@@ -53,14 +53,25 @@ func parseObject(key string) (o object, ok bool) {
 		return o, false
 	}
 	ssrc, _ := strconv.ParseUint(parts[2], 10, 32) // the comparison below catches errors
-	o.generation, _ = strconv.ParseInt(parts[3], 10, 64)
+	o.generation = parts[3]
 	o.room, o.node = rotunda.RoomID(parts[0]), rotunda.NodeID(parts[1])
 	o.segmentInfo, ok = parseSegmentName(rotunda.SSRC(ssrc), parts[4])
-	return o, ok && o.SSRC != premixSSRC && o.key() == key
+	return o, ok && o.SSRC != premixSSRC && o.key() == key && o.held().generation(o.segmentInfo) == o.generation
+}
+
+// held returns the withdrawals that the uploader had applied to the segment's speakers.
+func (o object) held() state {
+	held, rest := state{Withdrawn: times{}}, o.generation
+	for _, ssrc := range o.speakers() {
+		var field string
+		field, rest, _ = strings.Cut(rest, "_")
+		held.Withdrawn[ssrc], _ = strconv.ParseInt(field, 10, 64) // parseObject rejects malformed generations
+	}
+	return held
 }
 
 func (o object) excludedBy(known state) bool {
-	return known.excludes(o.segmentInfo, state{Withdrawn: times{o.SSRC: o.generation}})
+	return known.excludes(o.segmentInfo, o.held())
 }
 
 // usesBucket reports whether the room may be stored in the bucket.
@@ -216,7 +227,7 @@ func (s *Store) uploadRoom(ctx context.Context, now time.Time, id rotunda.RoomID
 	for _, g := range segments {
 		closed := t == nil || now.Sub(g.modified).Abs() >= uploadAfter
 		if g.needsUpload() && closed && !room.withdrawals().excludes(g.segmentInfo, held) {
-			if err := s.uploadSegment(ctx, object{id, s.cfg.Node, held.Withdrawn[g.SSRC], g.segmentInfo}); err != nil {
+			if err := s.uploadSegment(ctx, object{id, s.cfg.Node, held.generation(g.segmentInfo), g.segmentInfo}); err != nil {
 				return err
 			}
 		}
@@ -247,7 +258,7 @@ func (s *Store) uploadSegment(ctx context.Context, o object) error {
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	held, err := s.readState(o.room)
-	if err != nil || held.Withdrawn[o.SSRC] != o.generation {
+	if err != nil || held.generation(o.segmentInfo) != o.generation {
 		return err
 	}
 	receipt := s.path(o.room, o.segmentInfo) + receiptInfix + strconv.Itoa(len(sealed)) + "-" + s.bucketID()

@@ -16,6 +16,9 @@ import (
 // recordAfter is the delay between announcing the recording and recording the first packet.
 const recordAfter = 2 * time.Second
 
+// recorderLateAfter is how long after the announcement a recorder may start without counting as having missed speech.
+const recorderLateAfter = 5 * time.Second
+
 // record starts or stops this node's recorder. The home and the standby record while recording is on. The caller holds
 // r.mu.
 func (r *server) record() {
@@ -31,8 +34,24 @@ func (r *server) record() {
 		store.Stop(r.id)
 		return
 	}
-	r.home.record(&recordingTarget{store.Recorder(r.id), s.Recording.Since.Add(recordAfter), recordable(s)})
+	recorder, stage := store.Recorder(r.id), recordingStage(r.cfg.Mesh.Now(), s)
+	recorder.SetStage(stage)
+	r.home.record(&recordingTarget{recorder, s.Recording.Since.Add(recordAfter), stage.Consenting})
 	store.Observe(r.id, s.Recording.Withdrawn)
+}
+
+// recordingStage describes a room that is being recorded to its recorder.
+func recordingStage(now time.Time, s *room.State) recording.Stage {
+	stage := recording.Stage{
+		Consenting: recordable(s), Withdrawn: s.Recording.Withdrawn,
+		Interpreted: len(s.Interpretation.Languages) > 0, InProgress: now.Sub(s.Recording.Since) > recorderLateAfter,
+	}
+	for _, p := range s.Stage() {
+		if p.Epoch != 0 && s.Interprets(p.User) == "" {
+			stage.Speakers = append(stage.Speakers, p.SSRC)
+		}
+	}
+	return stage
 }
 
 // recordable returns the SSRCs of the users who consent to recording. A user who has never been on stage has no SSRC.

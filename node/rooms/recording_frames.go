@@ -38,15 +38,27 @@ func (h *home) record(t *recordingTarget) {
 // recording before it was announced.
 func (h *home) recordFrame(now time.Time, p *pulled, f *rotunda.Frame) {
 	t := h.recordTarget.Load()
-	if t != nil && p.Language == "" && t.consented[p.SSRC] && f.Origin >= t.from.UnixMicro() && h.roomTime(now).After(t.from.Add(-recordAfter/2)) && p.voice.audible() {
-		packet := segment.Packet{Seq: f.Seq, Timestamp: f.Timestamp, Origin: f.Origin, Level: f.Level, Payload: f.Payload}
-		t.recorder.Add(now, segment.Track{SSRC: p.SSRC, Epoch: p.Stream.Epoch}, &packet)
+	if t == nil {
+		return
+	}
+	track := segment.Track{SSRC: p.SSRC, Epoch: p.Stream.Epoch}
+	packet := segment.Packet{Seq: f.Seq, Timestamp: f.Timestamp, Origin: f.Origin, Level: f.Level, Payload: f.Payload}
+	if p.Language == "" {
+		t.recorder.ObserveFloor(now, track, &packet) // interpreters also hear speech that is not recorded
+	}
+	started := f.Origin >= t.from.UnixMicro() && h.roomTime(now).After(t.from.Add(-recordAfter/2))
+	switch {
+	case !started || !t.consented[p.SSRC] || !p.voice.audible():
+	case p.Language == "":
+		t.recorder.Add(now, track, &packet)
+	default:
+		t.recorder.AddInterpretation(now, track, p.Language, &packet)
 	}
 }
 
 // rewindRecording returns a part of a room's recording, for a listener who plays the room from its start.
 func (rs *Rooms) rewindRecording(ctx context.Context, id rotunda.RoomID, q api.RewindQuery) (api.Rewound, error) {
-	e, err := rs.cfg.Recordings.Since(ctx, id, q.Since)
+	e, err := rs.cfg.Recordings.Since(ctx, id, q.Language, q.Since)
 	if errors.Is(err, recording.ErrNone) {
 		return api.Rewound{}, nil
 	}

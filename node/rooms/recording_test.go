@@ -76,7 +76,7 @@ func TestARoomIsRecorded(t *testing.T) {
 	}
 	heard := func() map[rotunda.UserID]bool {
 		t.Helper()
-		f, err := store.File(t.Context(), r.id)
+		f, err := store.File(t.Context(), r.id, "")
 		if errors.Is(err, recording.ErrNone) {
 			return nil
 		}

@@ -20,6 +20,7 @@ const (
 // Source is a segment that can be read.
 type Source struct {
 	Track
+	Label Label
 	Begun int64 // Origin of its first packet, or a little earlier
 	Read  func() ([]Packet, error)
 }
@@ -28,6 +29,7 @@ type Source struct {
 type trackPacket struct {
 	Track
 	Packet
+	label Label // set for an interpreter's packet
 }
 
 // player feeds recorded packets to a mixer in simulated time.
@@ -41,23 +43,43 @@ type player struct {
 }
 
 type lastPacket struct {
-	epoch rotunda.Epoch
-	at    time.Time
+	epoch       rotunda.Epoch
+	at          time.Time
+	interpreter bool
 }
 
 // newPlayer returns a player that calls out with each frame and the time at which it was mixed, until out returns an error.
 func newPlayer(codecs mix.Codecs, out func(now time.Time, f *rotunda.Frame) error) *player {
 	p := &player{newest: map[Track]rotunda.Seq{}, last: map[rotunda.SSRC]lastPacket{}}
+	var frame rotunda.Frame
 	p.mixer = mix.New(mix.Options{}, codecs, func(f *rotunda.Frame) {
 		if p.err == nil {
-			p.err = out(p.now, f)
+			frame = *f
+			frame.Sources = p.maskInterpreters(&f.Sources)
+			p.err = out(p.now, &frame)
 		}
 	})
 	return p
 }
 
+// Interpreter replaces the SSRC of an interpreter in the sources of a channel's frames. The same user may be a floor
+// speaker at another time, so the SSRC alone would not tell the roles apart.
+const Interpreter rotunda.SSRC = 0
+
+func (p *player) maskInterpreters(sources *rotunda.Sources) (masked rotunda.Sources) {
+	for i := range sources.Len() {
+		ssrc := sources.At(i)
+		if p.last[ssrc].interpreter {
+			ssrc = Interpreter
+		}
+		masked.Add(ssrc)
+	}
+	return masked
+}
+
 // push advances to the time of a packet and passes it to the mixer.
-func (p *player) push(v Track, packet Packet) {
+func (p *player) push(packet trackPacket) {
+	v, interpreter := packet.Track, packet.label != ""
 	if newest, ok := p.newest[v]; ok && packet.Seq <= newest {
 		return
 	}
@@ -67,10 +89,14 @@ func (p *player) push(v Track, packet Packet) {
 		p.now = at
 	}
 	p.advance(at)
-	if last, ok := p.last[v.SSRC]; !ok || last.epoch != v.Epoch || at.Sub(last.at) > streamTimeout {
+	switch last, ok := p.last[v.SSRC]; {
+	case ok && last.epoch == v.Epoch && last.interpreter == interpreter && at.Sub(last.at) <= streamTimeout:
+	case interpreter:
+		p.mixer.AddInterpreter(v.SSRC)
+	default:
 		p.mixer.Add(v.SSRC)
 	}
-	p.last[v.SSRC], p.latest = lastPacket{v.Epoch, at}, at
+	p.last[v.SSRC], p.latest = lastPacket{v.Epoch, at, interpreter}, at
 	p.mixer.Push(p.now, v.SSRC, &rotunda.Frame{Seq: packet.Seq, Timestamp: packet.Timestamp, Origin: packet.Origin, Level: packet.Level, Payload: packet.Payload})
 }
 

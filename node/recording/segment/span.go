@@ -105,11 +105,17 @@ func (s *Spans) read(until Ticks) {
 			continue
 		}
 		for _, p := range packets {
-			s.packets = append(s.packets, trackPacket{source.Track, p})
+			s.packets = append(s.packets, trackPacket{source.Track, p, source.Label})
 		}
 	}
 	if len(s.packets) > before {
-		slices.SortFunc(s.packets, byTime)
+		// Nodes may label copies of a packet differently. The same copy must be kept whichever was read first.
+		slices.SortFunc(s.packets, func(a, b trackPacket) int {
+			if order := byTime(a, b); order != 0 {
+				return order
+			}
+			return cmp.Compare(b.label, a.label)
+		})
 		s.packets = slices.CompactFunc(s.packets, func(a, b trackPacket) bool { return byTime(a, b) == 0 })
 	}
 }
@@ -177,18 +183,34 @@ func (s Span) Digest() uint64 {
 		for _, n := range [...]uint64{uint64(p.Epoch), uint64(p.Seq), uint64(p.Origin)} {
 			b = binary.BigEndian.AppendUint64(b, n)
 		}
-		h.Write(b)
+		h.Write(append(b, p.label.Language()...))
 	}
 	return binary.BigEndian.Uint64(h.Sum(nil)) >> 1
 }
 
-// Speakers lists the speakers whose packets the span is mixed from, in ascending order.
+// Speakers lists the speakers whose packets the span is mixed from and those who are interpreted in it, in ascending
+// order.
 func (s Span) Speakers() []rotunda.SSRC {
-	all := map[rotunda.SSRC]bool{}
+	all, labels := map[rotunda.SSRC]bool{}, map[Label]bool{}
 	for _, p := range s.packets {
-		all[p.SSRC] = true
+		all[p.SSRC], labels[p.label] = true, true
+	}
+	for label := range labels {
+		for _, ssrc := range label.Speakers() {
+			all[ssrc] = true
+		}
 	}
 	return slices.Sorted(maps.Keys(all))
+}
+
+// Language returns the language of the span's interpreters, or "" if it has only the floor's packets.
+func (s Span) Language() string {
+	for _, p := range s.packets {
+		if p.label != "" {
+			return p.label.Language()
+		}
+	}
+	return ""
 }
 
 // Complete reports whether no speaker's sequence numbers have a gap.
@@ -226,7 +248,7 @@ func (s Span) Mix(codecs mix.Codecs, out func(at Ticks, f *rotunda.Frame) error)
 		return out(zero+Ticks(f.Timestamp), f)
 	})
 	for _, packet := range s.packets[search(s.packets, s.From.Add(-warmUp)):] {
-		if p.push(packet.Track, packet.Packet); p.err != nil {
+		if p.push(packet); p.err != nil {
 			break
 		}
 	}
