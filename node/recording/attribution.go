@@ -11,7 +11,7 @@ import (
 	"rotunda/node/recording/segment"
 )
 
-// Stage is what a Recorder needs to know about a room to record its interpreters.
+// Stage holds the room state that determines which interpretation is recorded.
 type Stage struct {
 	Consenting  map[rotunda.SSRC]bool
 	Withdrawn   map[rotunda.SSRC]time.Time // each speaker's latest withdrawal
