@@ -59,6 +59,7 @@ var heavy = []string{
 	"TestAudioMatchesDirectCall", "TestRecordAndReplay", "TestScheduledRoom", "TestEveryControlCanBePressed",
 	"TestThePageOfAHost", "TestScreens", "TestOnePersonTwoDevices", "TestModes", "TestTheLobby", "TestPeopleSignIn",
 	"TestAudienceComesBack", "TestResidencyInThePage", "TestModerationReasons", "TestHostModeration", "TestReactExample",
+	"TestInterpretationInThePage",
 }
 
 // longRunning lists long tests that use little CPU. They start before the short tests, so that no core is idle at the end.

@@ -40,6 +40,8 @@ function textOf(news: RoomEvents["news"]): string | undefined {
       return `${news.name} asked to speak.`;
     case "you-on-stage":
       return "You are on stage. Unmute to speak.";
+    case "language-removed":
+      return "Your audio language was removed. You now hear the original.";
     case "you-off-stage":
       return "You are a listener again.";
     case "you-denied":

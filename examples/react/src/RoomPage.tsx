@@ -5,6 +5,7 @@ import { Controls } from "./Controls.tsx";
 import { Devices } from "./Devices.tsx";
 import { Header } from "./Header.tsx";
 import { HostPanel } from "./HostPanel.tsx";
+import { Languages } from "./Languages.tsx";
 import { ListenerPanel } from "./ListenerPanel.tsx";
 import { Notices } from "./Notices.tsx";
 import { Reactions } from "./Reactions.tsx";
@@ -51,6 +52,7 @@ function Layout({ room, onLeave }: { room: Room; onLeave: () => void }) {
         <aside>
           {(role === "host" || role === "cohost") && <HostPanel room={room} />}
           {role === "listener" && <ListenerPanel room={room} />}
+          <Languages room={room} />
           <Devices room={room} />
           <Bots room={room} />
         </aside>

@@ -23,6 +23,7 @@ input:has(+ #cc:not([hidden])) { min-inline-size: 48px }
 #cc { flex: none; min-inline-size: 44px; padding: 0; border: 2px solid var(--accent); border-radius: 12px }
 #cc[aria-pressed=false] { background: none; color: var(--accent) }
 select { min-inline-size: 0; max-inline-size: 10rem; min-block-size: 44px; padding-inline: 6px; border-radius: 12px; text-overflow: ellipsis; font: inherit; font-size: .875rem }
+#language { min-block-size: 24px; border-radius: 8px }
 #captions { block-size: max(2.8rem, 100vh - 122px); overflow-y: auto; overflow-wrap: anywhere; scrollbar-width: thin }
 #captions p { font-size: 1rem }
 #captions .final { color: inherit }
@@ -64,6 +65,7 @@ var page = template.Must(template.New("player").Parse(`<!doctype html>
     </audio>
     {{end}}<footer>
       <p><a href="{{.Link}}" target="_blank" rel="noopener">{{.Open}}</a></p>
+      {{if or .Live .Over}}<select id="language" aria-label="{{.Words.AudioLanguage}}" title="{{.Words.AudioLanguage}}" hidden><option value="">{{.Words.Original}}</option></select>{{end}}
       {{if .Live}}<span id="automatic" hidden>{{.Words.Automatic}}</span>{{end}}
       {{with .Brand.Terms}}<a href="{{.}}" target="_blank" rel="noopener">{{$.Words.Terms}}</a>{{end}}
       {{with .Brand.Privacy}}<a href="{{.}}" target="_blank" rel="noopener">{{$.Words.Privacy}}</a>{{end}}

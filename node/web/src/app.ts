@@ -1,6 +1,7 @@
 import type { Door, Identity } from "./client/core/api.ts";
-import { Api, claimsOf, isGuest } from "./client/core/api.ts";
+import { claimsOf, isGuest } from "./client/core/api.ts";
 import { Clock } from "./client/core/clock.ts";
+import { PageApi } from "./client/core/page-api.ts";
 import type { Place } from "./client/core/place.ts";
 import { isPrivate, placeOf, signInOf, withoutKey, withoutSignIn, withoutToken } from "./client/core/place.ts";
 import { inTurn, Problem } from "./client/core/problem.ts";
@@ -9,8 +10,9 @@ import { Store } from "./client/core/store.ts";
 import { BackgroundRoom } from "./client/room/background.ts";
 import { expired, Identities } from "./client/room/identity.ts";
 import { keepInvitation, loadInvitation } from "./client/room/invitations.ts";
+import { rememberLanguage } from "./client/room/language-choice.ts";
 import { keepKey, loadKey } from "./client/room/links.ts";
-import { Lobby } from "./client/room/lobby.ts";
+import type { Lobby } from "./client/room/lobby.ts";
 import { OpenRoom } from "./client/room/open-room.ts";
 import { Profiles } from "./client/room/profiles.ts";
 import { renewGuest, renewing } from "./client/room/renewal.ts";
@@ -55,9 +57,9 @@ export class App {
   readonly state: Store<AppState>;
   readonly route = new Route(location.origin, placeOf(location.href).pin);
   readonly clock = new Clock();
-  readonly api: Api;
+  readonly api: PageApi;
   readonly profiles: Profiles;
-  readonly lobby: Lobby;
+  lobby: Lobby | undefined; // created by lobbyOf, which loads on demand
   readonly background = new BackgroundRoom((news) => aside.test(news.is) && this.note(tell(news)));
   /** What people are called whom this page has met, by user id: an invitation names nobody. */
   readonly names = new Map<string, string>();
@@ -75,7 +77,6 @@ export class App {
     this.state = new Store<AppState>({ place, identity: undefined, door: undefined, notes: [], announcement: "", language, visit: 0, handoff: null, created: null });
     this.api = this.#apiFor(() => this.state.value.identity);
     this.profiles = new Profiles(this.api);
-    this.lobby = new Lobby(this.api);
     this.#arrive();
     void this.#knock();
     window.addEventListener("popstate", () => this.#arrive());
@@ -84,7 +85,7 @@ export class App {
 
   /** go shows another place without loading the page again, so that the tap that led there still counts. */
   go(path: string, created: string | null = null): void {
-    if (location.pathname === "/") this.lobby.scrolled = window.scrollY;
+    if (location.pathname === "/" && this.lobby) this.lobby.scrolled = window.scrollY;
     history.pushState(null, "", path);
     this.state.set({ created });
     this.#arrive();
@@ -98,7 +99,7 @@ export class App {
   }
 
   /** apiIn speaks for that person. */
-  apiIn(room: string): Api {
+  apiIn(room: string): PageApi {
     return this.#apiFor(() => this.identityIn(room));
   }
 
@@ -111,6 +112,7 @@ export class App {
       settings: loadSettings(this.raw),
       auth: { identity: () => this.identityIn(room), identify: async () => undefined, renew: () => this.renew(), renewed: (token) => this.#renewed(token, room) },
     });
+    rememberLanguage(entered, room);
     entered.on("news", (news) => {
       if (news.is === "ended" && news.next && entered.shown.value.joined) this.state.set({ handoff: { from: room, to: news.next } });
       this.background.news(news);
@@ -119,9 +121,9 @@ export class App {
     return entered;
   }
 
-  #apiFor(who: () => Identity | undefined): Api {
+  #apiFor(who: () => Identity | undefined): PageApi {
     const token = () => who()?.token;
-    return new Api({ base: () => this.route.base, own: this.route.own, key: (room) => this.#keyTo(room), token, clock: this.clock, fetch: renewing(token, this.clock, () => this.#resume()) });
+    return new PageApi({ base: () => this.route.base, own: this.route.own, key: (room) => this.#keyTo(room), token, clock: this.clock, fetch: renewing(token, this.clock, () => this.#resume()) });
   }
 
   /** resume gets a new token for the guest that the browser's cookies identify. Concurrent calls share one request. */

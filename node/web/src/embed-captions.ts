@@ -11,7 +11,7 @@ const followPx = 24;
 /** EmbedCaptions controls the player's captions button, language list and history. */
 export class EmbedCaptions {
   readonly #button = document.querySelector<HTMLButtonElement>("#cc");
-  readonly #select = document.querySelector("select");
+  readonly #select = document.querySelector<HTMLSelectElement>("#cc + select");
   readonly #log = document.querySelector<HTMLElement>("#captions");
   readonly #automatic = document.querySelector<HTMLElement>("#automatic");
   readonly #words: CaptionWords;

@@ -1,10 +1,11 @@
 // The script of the embedded player (node/web/embedding). It works in a sandboxed iframe, without an origin or storage.
-import type { Room, RoomState } from "./client/client.ts";
+import type { Room, RoomState, View } from "./client/client.ts";
 import { connect } from "./client/client.ts";
 import { Api } from "./client/core/api.ts";
 import { placeOf } from "./client/core/place.ts";
 import type { CaptionWords } from "./embed-captions.ts";
 import { EmbedCaptions } from "./embed-captions.ts";
+import { EmbedLanguage } from "./embed-language.ts";
 
 /**
  * How often an idle player polls the room's state. Idle players poll instead of keeping an event stream open, because a
@@ -17,7 +18,7 @@ const reloadJitterMs = 10_000;
 const namesMax = 6;
 
 const { room: id = "", state: shown = "", words = "{}" } = document.body.dataset;
-const says = JSON.parse(words) as CaptionWords & Record<"listen" | "pause" | "delayed" | "bot" | "voices" | "attendance", string>;
+const says = JSON.parse(words) as CaptionWords & Record<"listen" | "pause" | "delayed" | "bot" | "voices" | "attendance" | "noInterpreter", string>;
 const own = new URL(location.href).origin; // in a sandbox location.origin is "null"
 const place = placeOf(location.href);
 const mediaSession = new URLSearchParams(location.search).get("media-session") !== "false";
@@ -28,6 +29,7 @@ const volume = document.querySelector<HTMLInputElement>("input[type=range]");
 const described = status?.textContent ?? "";
 
 const captions = new EmbedCaptions(says, open, () => playing || stop());
+const languages = new EmbedLanguage();
 
 let room: Room | undefined; // open during playback and while captions are on
 let playing = false; // the user has started playback
@@ -37,7 +39,7 @@ let wasLive = false; // room has played since the last call to play
 function open(): Room {
   if (room) return room;
   // The player cannot speak, so a private room's token must not put its user on stage.
-  const opened = connect(`${own}/r/${id}${location.search}`, { applyRole: false, mediaSession });
+  const opened = connect(`${own}/r/${id}${location.search}`, { applyRole: false, mediaSession, language: languages.wanted });
   room = opened;
   opened.setVolume(volume?.valueAsNumber ?? 1);
   opened.on("change", show);
@@ -67,11 +69,17 @@ function stop(): void {
   if (status) status.textContent = described;
 }
 
+/** update offers the room's captions and audio languages. */
+function update(view: View): void {
+  captions.update(view);
+  languages.update(view.interpretation?.languages);
+}
+
 /** show lists the people on stage and highlights the active speakers. */
-function show({ phase, people, bots, needsTap, delayed, room: view }: RoomState): void {
+function show({ phase, people, bots, channels, language, needsTap, delayed, room: view }: RoomState): void {
   if (!room || !button || !status) return;
   if (view && view.state !== shown) return reload();
-  if (view) captions.update(view);
+  if (view) update(view);
   if (!playing) return;
   if (phase === "preview" && !needsTap && wasLive) return stop(); // stopped by the system's media controls
   wasLive ||= phase === "live";
@@ -81,6 +89,7 @@ function show({ phase, people, bots, needsTap, delayed, room: view }: RoomState)
   else if (delayed) status.textContent = says.delayed;
   else if (people.length > 0) status.replaceChildren(...people.slice(0, namesMax).flatMap(({ name, speaking, bot }, i) => [i === 0 ? "" : " · ", named(name, speaking), bot ? ` (${says.bot})` : ""]), people.length > namesMax ? " …" : "");
   else status.textContent = described;
+  if (channels.some((channel) => channel.language === language && !channel.onAir)) status.append(` · ${says.noInterpreter}`);
   if (view?.attendance && place.token) status.append(document.createElement("br"), says.attendance);
   const receivers = bots.filter(({ separateVoices }) => separateVoices);
   if (receivers.length > 0) status.append(document.createElement("br"), says.voices, ...receivers.slice(0, namesMax).flatMap(({ user, name }, i) => [i === 0 ? " " : ", ", named(name || user, false)]), receivers.length > namesMax ? " …" : "");
@@ -106,7 +115,7 @@ async function poll(): Promise<void> {
   if (room || document.visibilityState === "hidden") return;
   try {
     const view = await node.room(id);
-    captions.update(view);
+    update(view);
     if (view.state !== shown) location.reload();
   } catch {
     // the next poll retries
@@ -131,12 +140,17 @@ button?.addEventListener("click", () => {
   else stop();
 });
 volume?.addEventListener("input", () => room?.setVolume(volume.valueAsNumber));
+languages.onChange((language) => room?.setLanguage(language));
 if (shown === "ended") {
   const recorded = document.querySelector("audio");
   // If the room was not recorded, all of the element's sources fail to load, and the element is removed. The second
   // check covers a failure that happened before this script ran.
   recorded?.lastElementChild?.addEventListener("error", () => recorded.remove());
   if (recorded?.networkState === HTMLMediaElement.NETWORK_NO_SOURCE && recorded.currentSrc !== "") recorded.remove();
+  // Without the recording's index, the player offers only the original.
+  const offerLanguages = () => void languages.attachReplay(recorded!, node.of(id)).catch(() => undefined);
+  if (recorded?.readyState) offerLanguages();
+  else recorded?.addEventListener("loadedmetadata", offerLanguages, { once: true });
 } else setInterval(() => void poll(), pollMs);
-// The page does not say whether the room has captions, and a user who needs them should not wait for the first poll.
-if (shown === "live") void node.room(id).then((view) => captions.update(view), () => undefined);
+// The page does not say whether the room has captions or interpretation, and a user who needs them should not wait for the first poll.
+if (shown === "live") void node.room(id).then((view) => update(view), () => undefined);

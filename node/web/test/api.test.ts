@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { Api, claimsOf } from "../src/client/core/api.ts";
+import { claimsOf } from "../src/client/core/api.ts";
+import { PageApi } from "../src/client/core/page-api.ts";
 import { isHeic } from "../src/client/core/picture.ts";
 import { inTurn, Problem, readProblem } from "../src/client/core/problem.ts";
 import type { View } from "../src/client/core/view.ts";
@@ -12,13 +13,13 @@ interface Asked {
   init: RequestInit;
 }
 
-function api(answer: () => Response, token: string | undefined = "t.o.k"): { api: Api; asked: Asked[] } {
+function api(answer: () => Response, token: string | undefined = "t.o.k"): { api: PageApi; asked: Asked[] } {
   const asked: Asked[] = [];
   const fetch = async (url: string, init: RequestInit = {}) => {
     asked.push({ url, init });
     return answer();
   };
-  return { api: new Api({ base: () => "http://node", token: () => token, fetch }), asked };
+  return { api: new PageApi({ base: () => "http://node", token: () => token, fetch }), asked };
 }
 
 const header = (asked: Asked | undefined, name: string) => (asked?.init.headers as Record<string, string> | undefined)?.[name];
@@ -32,7 +33,7 @@ describe("api", () => {
       asked.push(`${url} ${init.body ?? ""}`);
       return Response.json({ rooms: [] });
     };
-    const client = new Api({ base: () => "http://node", token: () => undefined, fetch });
+    const client = new PageApi({ base: () => "http://node", token: () => undefined, fetch });
     await client.rooms({ state: "live", search: "tide", languages: ["pt"] });
     await client.events("k3", "", new AbortController().signal);
     await client.of("k3").request("");
@@ -64,7 +65,7 @@ describe("api", () => {
 
   test("looking needs no token", async () => {
     const { api: client, asked } = api(() => Response.json({ rooms: null }), "");
-    const anonymous = new Api({ base: () => "http://node", token: () => undefined, fetch: async (url, init = {}) => (asked.push({ url, init }), Response.json({})) });
+    const anonymous = new PageApi({ base: () => "http://node", token: () => undefined, fetch: async (url, init = {}) => (asked.push({ url, init }), Response.json({})) });
     assert.deepEqual(await client.rooms({ state: "live" }), { rooms: [], total: 0, next: "", tag: "" });
     assert.deepEqual(await anonymous.rooms({ state: "live" }), { rooms: [], total: 0, next: "", tag: "" });
     assert.equal(header(asked[1], "Authorization"), undefined);

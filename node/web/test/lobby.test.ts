@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { Summary } from "../src/client/core/api.ts";
-import { Api } from "../src/client/core/api.ts";
 import type { Page } from "../src/client/core/listing.ts";
 import { pagesWith, replaced, roomsOf } from "../src/client/core/listing.ts";
+import { PageApi } from "../src/client/core/page-api.ts";
 import { Lobby, RoomList } from "../src/client/room/lobby.ts";
 
 const room = (id: string): Summary => ({ id, state: "live", title: id, host: "ada" });
@@ -74,7 +74,7 @@ describe("a list of rooms", () => {
 
   test("sends the search and uses conditional requests", async () => {
     const asked: Array<[url: string, known: string | undefined]> = [];
-    const api = new Api({
+    const api = new PageApi({
       base: () => "http://node",
       token: () => undefined,
       fetch: async (url, init = {}) => {

@@ -15,8 +15,8 @@ export interface AudioDevices {
 /**
  * useRoom connects to a room while the component is mounted. It does not connect if link is null or undefined.
  *
- * It closes the room and connects again when the link or an option's value changes. There are two exceptions: saveData
- * applies to the open connection, and a token function may change on every render, in which case the latest is called.
+ * It closes the room and connects again when the link or an option's value changes. However, saveData and language
+ * apply to the open connection, and a token function may change on every render, in which case the latest is called.
  */
 export declare function useRoom(link: string | URL | null | undefined, options?: Options): RoomConnection;
 /**

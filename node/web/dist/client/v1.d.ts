@@ -14,6 +14,8 @@ export interface Options {
     pin?: boolean;
     /** saveData receives the room at about a third of the usual bitrate, in lower quality. See also Room.setSaveData. */
     saveData?: boolean;
+    /** language is the initial audio language. The default is the link's lang parameter, or else the original. See Room.setLanguage. */
+    language?: string;
     /** applyRole puts the user on stage if the token grants a role in this room. The default is true. */
     applyRole?: boolean;
     /** mediaSession shows the room and its controls on the lock screen during playback. The default is true. */
@@ -43,6 +45,15 @@ export interface Person {
     /** Whether the participant is a bot. */
     bot: boolean;
 }
+/** Channel is an interpretation channel. */
+export interface Channel {
+    /** A BCP 47 tag. */
+    language: string;
+    /** Whether an interpreter's microphone is connected and unmuted. Otherwise the channel carries the original. */
+    onAir: boolean;
+    /** The channel's interpreters who are on stage. */
+    interpreters: readonly Person[];
+}
 /**
  * RoomState is an immutable snapshot of what a page needs to show a room. A change creates a new snapshot, in which the
  * unchanged objects and arrays keep their identity.
@@ -53,8 +64,13 @@ export interface RoomState {
     /** Why the room is unavailable to this user, or null if it is available. */
     gone: Gone | null;
     title: string;
-    /** The participants on stage, host first. */
+    /** The participants on stage, host first. Interpreters are listed in channels instead. */
     people: readonly Person[];
+    channels: readonly Channel[];
+    /** The language of the selected channel, or "" for the original. */
+    language: string;
+    /** The language to which the user is assigned as an interpreter, or "". */
+    interprets: string;
     listeners: number;
     /** Reaction counts for the last two seconds. */
     reactions: Partial<Record<Emoji, number>>;
@@ -148,6 +164,11 @@ export interface Room {
     setVolume(volume: number): void;
     /** setSaveData changes the saveData option, also during playback. */
     setSaveData(saveData: boolean): void;
+    /**
+     * setLanguage selects an interpretation channel, also during playback; "" is the original. "es-MX" also matches "es".
+     * The original plays until the room has a matching channel.
+     */
+    setLanguage(language: string): void;
     /** microphones lists the microphones. Browsers hide them until the user has allowed microphone access. */
     microphones(): Promise<Device[]>;
     /** outputs lists the audio outputs. The list is empty if the browser hides them or cannot select one. */
@@ -186,7 +207,10 @@ export declare class Problem extends Error {
     constructor(status: number, message: string, slug?: string, bases?: readonly string[], regions?: readonly string[], after?: number, reason?: string, code?: string);
     /** full reports whether the node lives and has no place now: who waits gets in. */
     get full(): boolean;
-    /** final reports whether asking again cannot help: the request itself was refused. A room that is not live may be about to start. */
+    /**
+     * final reports whether a retry cannot help. A room that is not live may be about to start, and a node that lags
+     * behind the log may not know a new language yet.
+     */
     get final(): boolean;
 }
 /**
@@ -219,8 +243,8 @@ export declare class RoomApi {
     downloadToken: () => Promise<string>;
     /** attendance returns the attendance report of an ended room as a CSV file. */
     attendance: () => Promise<Blob>;
-    /** recorded answers what is in the recording. */
-    recorded: () => Promise<Recorded>;
+    /** recorded returns the index of the recording, or of one of its interpretation channels. */
+    recorded: (language?: string) => Promise<Recorded>;
     /** editRecording trims it, names its chapters, or says who may hear it. */
     editRecording: (change: RecordingEdit) => Promise<void>;
     /** dropRecording deletes what was recorded, for good. */
@@ -255,6 +279,12 @@ export declare class RoomApi {
     }) => Promise<void>;
     /** unban lets somebody in again. */
     unban: (user: string) => Promise<void>;
+    /** addLanguage adds an interpretation channel. language is a BCP 47 tag. */
+    addLanguage: (language: string) => Promise<void>;
+    removeLanguage: (language: string) => Promise<void>;
+    /** assignInterpreter invites a listener to interpret into a language, or moves a speaker to its channel. */
+    assignInterpreter: (user: string, language: string) => Promise<void>;
+    removeInterpreter: (user: string) => Promise<void>;
     pin: (url: string, note: string) => Promise<void>;
     approvePin: (pin: string) => Promise<void>;
     unpin: (pin: string) => Promise<void>;
@@ -282,6 +312,7 @@ export declare class RoomApi {
     /**
      * rewind is what the node at base has kept of the last minute: so many seconds back, or since an answer before ended, which `until` says; or the next minute of what was
      * recorded, from the beginning on. `said` is when its end was said, by performance.now(). It is null where there is nothing.
+     * language selects an interpretation channel. If the channel has no audio, the result is the original.
      */
     rewind(base: string, from: {
         seconds: string;
@@ -290,7 +321,7 @@ export declare class RoomApi {
     } | {
         recorded: "true";
         since?: string;
-    }): Promise<Kept | null>;
+    }, language?: string): Promise<Kept | null>;
 }
 export type Role = "listener" | "speaker" | "cohost" | "host";
 /** Phase is what a person is told about the connection: one calm word for several lines. */
@@ -369,6 +400,10 @@ export interface View {
         recognizer: boolean;
         url: boolean;
     };
+    interpretation?: {
+        languages: string[];
+        interpreters: Record<string, string>;
+    };
     listeners?: number;
     backstage?: {
         until: string;
@@ -430,6 +465,16 @@ export type News = {
     is: "you-auto-muted";
 } | {
     is: "you-invited";
+    language?: string;
+} | {
+    is: "you-interpret";
+    language: string;
+} | {
+    is: "you-relieved";
+    name: string;
+} | {
+    is: "language-removed";
+    language: string;
 } | {
     is: "you-role";
     role: Role;
@@ -531,6 +576,7 @@ export interface Decision {
     ban?: boolean;
     title?: string;
     url?: string;
+    language?: string;
     reason?: string;
     note?: string;
 }
@@ -690,6 +736,8 @@ export interface Recorded {
     }[];
     /** False if parts are missing because a node is unreachable. */
     complete?: boolean;
+    /** The interpretation channels that have recorded audio. */
+    languages?: string[];
     turns: Turn[];
 }
 /** A host's edit of a recording. All times are wall-clock times. */

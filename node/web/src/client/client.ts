@@ -36,6 +36,8 @@ export interface Options {
   pin?: boolean;
   /** saveData receives the room at about a third of the usual bitrate, in lower quality. See also Room.setSaveData. */
   saveData?: boolean;
+  /** language is the initial audio language. The default is the link's lang parameter, or else the original. See Room.setLanguage. */
+  language?: string;
   /** applyRole puts the user on stage if the token grants a role in this room. The default is true. */
   applyRole?: boolean;
   /** mediaSession shows the room and its controls on the lock screen during playback. The default is true. */
@@ -70,6 +72,16 @@ export interface Person {
   bot: boolean;
 }
 
+/** Channel is an interpretation channel. */
+export interface Channel {
+  /** A BCP 47 tag. */
+  language: string;
+  /** Whether an interpreter's microphone is connected and unmuted. Otherwise the channel carries the original. */
+  onAir: boolean;
+  /** The channel's interpreters who are on stage. */
+  interpreters: readonly Person[];
+}
+
 /**
  * RoomState is an immutable snapshot of what a page needs to show a room. A change creates a new snapshot, in which the
  * unchanged objects and arrays keep their identity.
@@ -80,8 +92,13 @@ export interface RoomState {
   /** Why the room is unavailable to this user, or null if it is available. */
   gone: Gone | null;
   title: string;
-  /** The participants on stage, host first. */
+  /** The participants on stage, host first. Interpreters are listed in channels instead. */
   people: readonly Person[];
+  channels: readonly Channel[];
+  /** The language of the selected channel, or "" for the original. */
+  language: string;
+  /** The language to which the user is assigned as an interpreter, or "". */
+  interprets: string;
   listeners: number;
   /** Reaction counts for the last two seconds. */
   reactions: Partial<Record<Emoji, number>>;
@@ -168,6 +185,11 @@ export interface Room {
   setVolume(volume: number): void;
   /** setSaveData changes the saveData option, also during playback. */
   setSaveData(saveData: boolean): void;
+  /**
+   * setLanguage selects an interpretation channel, also during playback; "" is the original. "es-MX" also matches "es".
+   * The original plays until the room has a matching channel.
+   */
+  setLanguage(language: string): void;
   /** microphones lists the microphones. Browsers hide them until the user has allowed microphone access. */
   microphones(): Promise<Device[]>;
   /** outputs lists the audio outputs. The list is empty if the browser hides them or cannot select one. */
@@ -187,14 +209,14 @@ export interface Room {
 
 /** connect subscribes to the room at a link. It needs no user gesture. No audio plays until listen() is called. */
 export function connect(link: string | URL, options: Options = {}): Room {
-  const { href, origin } = new URL(link, globalThis.location?.href);
+  const { href, origin, searchParams } = new URL(link, globalThis.location?.href);
   const { room, token, pin, invitation, key } = placeOf(href);
   if (room === null) throw new Said(`${href} is not a room's link: those have /r/ and the room's name.`);
   const route = new Route(origin, options.pin ?? pin);
   const api: Api = new Api({ base: () => route.base, own: origin, key: () => invitation || key, token: () => visitor.identity()?.token });
   const visitor = new Visitor(api, { ...(token === null ? {} : { token }), ...options });
   if (typeof document === "undefined") throw new Said("connect() needs a browser. With server-side rendering, call it after the page has mounted.");
-  return new PublicRoom({ room, api, route, settings: { ...usual, saveData: options.saveData === true }, auth: visitor }, options);
+  return new PublicRoom({ room, api, route, settings: { ...usual, saveData: options.saveData === true }, auth: visitor }, { ...options, language: options.language ?? searchParams.get("lang") ?? "" });
 }
 
 /** Visitor provides the user's identity from the options passed to connect. */

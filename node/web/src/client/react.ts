@@ -30,6 +30,9 @@ const initialState: RoomState = {
   gone: null,
   title: "",
   people: [],
+  channels: [],
+  language: "",
+  interprets: "",
   listeners: 0,
   reactions: {},
   asking: [],
@@ -51,8 +54,8 @@ const initialState: RoomState = {
 /**
  * useRoom connects to a room while the component is mounted. It does not connect if link is null or undefined.
  *
- * It closes the room and connects again when the link or an option's value changes. There are two exceptions: saveData
- * applies to the open connection, and a token function may change on every render, in which case the latest is called.
+ * It closes the room and connects again when the link or an option's value changes. However, saveData and language
+ * apply to the open connection, and a token function may change on every render, in which case the latest is called.
  */
 export function useRoom(link: string | URL | null | undefined, options: Options = {}): RoomConnection {
   const href = link?.toString();
@@ -91,8 +94,11 @@ export function useRoom(link: string | URL | null | undefined, options: Options 
   // The render that has a new link must not return the room of the previous one.
   const connection = current?.key === key ? current.connection : disconnected;
   const { room } = connection;
-  const { saveData = false } = options;
+  const { saveData = false, language } = options;
   useEffect(() => room?.setSaveData(saveData), [room, saveData]);
+  useEffect(() => {
+    if (language !== undefined) room?.setLanguage(language);
+  }, [room, language]);
   return connection;
 }
 
@@ -181,7 +187,7 @@ export function useCaptions(room: Room | null, options: CaptionOptions = {}): Ca
 
 /** connectionKey returns a string that changes whenever a new connection is needed. */
 function connectionKey(href: string | undefined, options: Options): string {
-  const entries = Object.entries(options).filter(([name]) => name !== "saveData");
+  const entries = Object.entries(options).filter(([name]) => name !== "saveData" && name !== "language");
   return JSON.stringify([href, entries.map(([name, value]) => [name, typeof value === "function" || value]).sort()]);
 }
 

@@ -22,7 +22,13 @@ export function tell(news: News): string {
     case "you-auto-muted":
       return text.room.muted;
     case "you-invited":
-      return say.youInvited;
+      return news.language ? text.interpretation.youInvited : say.youInvited;
+    case "you-interpret":
+      return text.interpretation.youInterpret;
+    case "you-relieved":
+      return text.interpretation.relieved({ name: news.name });
+    case "language-removed":
+      return text.interpretation.removed;
     case "you-role":
       return say.youRole({ role: text.roles[news.role] });
     case "you-warned":

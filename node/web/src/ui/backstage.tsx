@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
+import { assignment } from "../client/core/interpretation.ts";
 import type { View } from "../client/core/view.ts";
 import { onStage } from "../client/core/view.ts";
 import { enterBackstage } from "../client/room/backstage.ts";
@@ -50,7 +51,7 @@ export function ScheduledDock({ session, view, open }: Props): JSX.Element {
   }
   return (
     <>
-      <p class="before-start">{text.room.invited({ name: view.participants[inviter]?.name ?? inviter })}</p>
+      {!assignment(view, session.me) && <p class="before-start">{text.room.invited({ name: view.participants[inviter]?.name ?? inviter })}</p>}
       <div class="dock-row">
         <Invitation session={session} />
         <Leave session={session} />
@@ -69,7 +70,7 @@ function Backstage({ session, view, open }: Props): JSX.Element {
       const heard = microphone === "on" && next?.participants[session.me ?? ""]?.muted === false;
       if (joined && next?.state === "live") {
         app.clear(); // no other note may distract from this one
-        app.note(heard ? text.backstage.live : text.backstage.liveMuted);
+        app.note(!heard ? text.backstage.liveMuted : assignment(next, session.me) ? text.interpretation.youOnAir : text.backstage.live);
       } else if (joined && next?.state === "scheduled" && !next.backstage) app.note(text.backstage.closed);
     },
     [session],

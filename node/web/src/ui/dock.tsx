@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { grantOf } from "../client/core/api.ts";
+import { assignment } from "../client/core/interpretation.ts";
 import type { View } from "../client/core/view.ts";
 import { asking, mayAsk, mayReact, moderates, onStage, place } from "../client/core/view.ts";
 import { hasWebRTC } from "../client/media/peer.ts";
@@ -24,6 +25,7 @@ export function Dock({ session, view, open }: { session: Session; view: View; op
     <section class="dock" aria-label={text.room.dock}>
       {view.captions && <Captions session={session} view={view} part="CaptionsPanel" />}
       {view.handoffRequests && session.role === "host" && <HandoffRequests session={session} view={view} />}
+      {joined && assignment(view, session.me) && <Interpreter session={session} view={view} />}
       {view.state === "scheduled" ? <Scheduled session={session} view={view} open={open} /> : joined ? <Inside session={session} view={view} open={open} /> : <Join session={session} view={view} />}
     </section>
   );
@@ -46,7 +48,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
       <div class="dock-words">
         <Missed session={session} />
         {moderates(session.role) && <ToQueue view={view} />}
-        {inviter !== undefined && <p>{text.room.invited({ name: view.participants[inviter]?.name ?? inviter })}</p>}
+        {inviter !== undefined && !assignment(view, session.me) && <p>{text.room.invited({ name: view.participants[inviter]?.name ?? inviter })}</p>}
         {inviter === undefined && waiting > 0 && (
           <p>
             {waiting === 1 ? text.room.next : text.room.place({ n: waiting })}
@@ -86,12 +88,16 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
   );
 }
 
-/** Missed offers the audio that was missed during an outage, and shows the controls while earlier audio plays. */
+/** Missed loads the controls for missed audio in advance, because they cannot load during an outage. */
 function Missed({ session }: { session: Session }): JSX.Element | null {
-  const { seconds, playing } = useStore(session.catchUp.state);
-  const earlier = useLater(seconds > 0 || playing, () => import("./earlier.tsx"));
-  if (!earlier) return null;
-  return playing ? <earlier.CatchUpControls session={session} /> : seconds > 0 ? <earlier.Missed session={session} seconds={seconds} /> : null;
+  const earlier = useLater(false, () => import("./earlier.tsx"));
+  return earlier && <earlier.CatchUpBar session={session} />;
+}
+
+/** Interpreter loads the bar of an interpreter. */
+function Interpreter(props: { session: Session; view: View }): JSX.Element | null {
+  const part = useLater(true, () => import("./menu.tsx"));
+  return part && <part.InterpreterBar {...props} />;
 }
 
 /** Captions loads the captions button or panel. Only rooms with captions render it. */
@@ -190,7 +196,7 @@ export function Invitation({ session }: { session: Session }): JSX.Element {
   const me = session.me ?? "";
   return (
     <>
-      <ActionButton icon={<Check />} label={text.room.accept} disabled={busy} onClick={() => void run(() => session.api.accept(me))} />
+      <ActionButton icon={<Check />} label={assignment(session.shown.value.view, me) ? text.interpretation.accept : text.room.accept} disabled={busy} onClick={() => void run(() => session.api.accept(me))} />
       <button
         type="button"
         class="round quiet"

@@ -1,13 +1,20 @@
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
+import { CatchUp } from "../client/room/catch-up.ts";
 import type { Session } from "../client/room/session.ts";
 import "../style/earlier.css";
 import { span, text } from "../text/text.ts";
-import { useApp, useNow } from "./hooks.ts";
+import { useApp, useNow, useStore } from "./hooks.ts";
 import { Again, Pause, Play } from "./icons.tsx";
 
+/** CatchUpBar offers the audio that was missed during an outage, and shows the controls while earlier audio plays. */
+export function CatchUpBar({ session }: { session: Session }): JSX.Element | null {
+  const { seconds, playing } = useStore(session.catchUp(CatchUp).state);
+  return playing ? <CatchUpControls session={session} /> : seconds > 0 ? <Missed session={session} seconds={seconds} /> : null;
+}
+
 /** Missed offers to play the audio that was missed during an outage. */
-export function Missed({ session, seconds }: { session: Session; seconds: number }): JSX.Element {
+function Missed({ session, seconds }: { session: Session; seconds: number }): JSX.Element {
   const app = useApp();
   const label = text.room.missed({ n: seconds });
   useEffect(() => app.say(`${label}.`), [seconds]);
@@ -18,7 +25,7 @@ export function Missed({ session, seconds }: { session: Session; seconds: number
 export function Earlier({ session, label, whole }: { session: Session; label: string; whole?: boolean }): JSX.Element {
   const app = useApp();
   const play = async () => {
-    const end = await session.catchUp.play(whole);
+    const end = await session.catchUp(CatchUp).play(whole);
     if (end === "nothing there") app.note(text.room.nothingMissed);
     else if (end === "caught up") app.say(text.announce.live);
   };
@@ -33,8 +40,8 @@ export function Earlier({ session, label, whole }: { session: Session; label: st
 }
 
 /** CatchUpControls shows how far playback is behind the live room, and lets the listener pause or jump to live. */
-export function CatchUpControls({ session }: { session: Session }): JSX.Element {
-  const { catchUp } = session;
+function CatchUpControls({ session }: { session: Session }): JSX.Element {
+  const catchUp = session.catchUp(CatchUp);
   useNow(250);
   const toggle = useRef<HTMLButtonElement>(null);
   useEffect(() => toggle.current?.focus(), []); // the button that started playback is gone

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { assignment } from "../client/core/interpretation.ts";
 import { onStage } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
@@ -22,7 +23,7 @@ export function Exits({ session, close }: { session: Session; close: () => void 
       <div class="stack">
         <button type="button" class="plain" disabled={busy} onClick={() => act(() => session.stepDown())}>
           <Steps />
-          {text.room.stepDown}
+          {assignment(view, session.me) ? text.interpretation.stop : text.room.stepDown}
         </button>
       </div>
     );

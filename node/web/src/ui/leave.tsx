@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { assignment } from "../client/core/interpretation.ts";
 import type { View } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
@@ -10,7 +11,7 @@ import { Door } from "./icons.tsx";
 /** LeaveSheet asks the host whether to leave the room running or to end it. */
 export function LeaveSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
   const app = useApp();
-  const alone = Object.keys(view.participants).length === 1;
+  const alone = Object.keys(view.participants).filter((user) => !assignment(view, user)).length === 1;
   const leave = () => {
     close();
     session.leave();

@@ -1,6 +1,7 @@
 import { Fragment, type JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { following } from "../client/room/following.ts";
+import { lobbyOf } from "../client/room/lobby.ts";
 import { text } from "../text/text.ts";
 import { Cards } from "./cards.tsx";
 import { useApp, useStore } from "./hooks.ts";
@@ -50,7 +51,7 @@ function OwnRooms({ user, empty }: { user: string; empty: EmptyText }): JSX.Elem
 /** Agenda shows one list with a heading for each room state. past is the heading of the ended rooms. */
 function Agenda({ rooms: listed, past, empty }: { rooms: Rooms; past: string; empty: EmptyText }): JSX.Element {
   const app = useApp();
-  const { search } = useStore(app.lobby.wanted);
+  const { search } = useStore(lobbyOf(app).wanted);
   const { rooms, total, more, failed, list } = listed;
   const announced = useRef(search);
   useEffect(() => {

@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Tab } from "../client/room/lobby.ts";
+import { lobbyOf } from "../client/room/lobby.ts";
 import "../style/lobby.css";
 import { count, language, text } from "../text/text.ts";
 import { Avatar } from "./avatar.tsx";
@@ -29,13 +30,13 @@ export function Lobby(): JSX.Element {
   const [sheet, setSheet] = useState<"create" | "profile" | null>(null);
   const create = useLater(sheet === "create", () => import("./create.tsx"));
   const profile = useLater(sheet === "profile", () => import("./profile.tsx"));
-  const { tab, tag, search } = useStore(app.lobby.wanted);
+  const { tab, tag, search } = useStore(lobbyOf(app).wanted);
   const live = useRooms((lobby) => lobby.list("live", [language, ...navigator.languages].slice(0, 8)), 1);
   const long = tab === "discover" && live.total > longList;
   const silent = useRef(false); // no room is live; a search does not change this, so that the search field stays in place
   if (tag === "" && search === "" && live.rooms) silent.current = live.total === 0;
   useTitle(text.lobby.title);
-  useLayoutEffect(() => window.scrollTo(0, app.lobby.scrolled), []);
+  useLayoutEffect(() => window.scrollTo(0, lobbyOf(app).scrolled), []);
   return (
     <div class="lobby">
       <header class="bar">
@@ -96,7 +97,7 @@ function Foot(): JSX.Element {
 
 /** Tabs switches between the lobby's views. The search applies to all of them, and the topic only to the first. */
 function Tabs(): JSX.Element {
-  const { wanted } = useApp().lobby;
+  const { wanted } = lobbyOf(useApp());
   const { tab } = useStore(wanted);
   return (
     <nav class="lobby-tabs" aria-label={text.lists.label}>
@@ -111,7 +112,7 @@ function Tabs(): JSX.Element {
 
 /** Discover lists the public rooms. If the list of live rooms is long, the others are collapsed and placed before it. */
 function Discover({ live, long }: { live: Rooms; long: boolean }): JSX.Element {
-  const { wanted } = useApp().lobby;
+  const { wanted } = lobbyOf(useApp());
   const { search } = useStore(wanted);
   const upcoming = useRooms((lobby) => lobby.list("scheduled", []), 4);
   const replays = useRooms((lobby) => lobby.ended(true), 8);
@@ -141,7 +142,7 @@ function Discover({ live, long }: { live: Rooms; long: boolean }): JSX.Element {
 /** Search looks for rooms by words and topics, and says how many there are. */
 function Search({ live }: { live: Rooms }): JSX.Element | null {
   const app = useApp();
-  const { tab, tag, search } = useStore(app.lobby.wanted);
+  const { tab, tag, search } = useStore(lobbyOf(app).wanted);
   const [typed, type] = useState(search);
   const asked = useRef(search + tag);
   const own = useRef(search); // what was looked for from here last: the field has more by now, be it a space before the next word
@@ -152,7 +153,7 @@ function Search({ live }: { live: Rooms }): JSX.Element | null {
   useEffect(() => {
     const timer = setTimeout(() => {
       own.current = typed.trim();
-      app.lobby.wanted.set({ search: own.current });
+      lobbyOf(app).wanted.set({ search: own.current });
     }, typingMs);
     return () => clearTimeout(timer);
   }, [typed]);
@@ -171,7 +172,7 @@ function Search({ live }: { live: Rooms }): JSX.Element | null {
       {tab === "discover" && tags.length > 0 && (
         <div class="tags" role="group" aria-label={text.lobby.topics}>
           {["", ...tags].map((each) => (
-            <button key={each} type="button" class="tag" aria-pressed={each === tag} onClick={() => app.lobby.wanted.set({ tag: each })}>
+            <button key={each} type="button" class="tag" aria-pressed={each === tag} onClick={() => lobbyOf(app).wanted.set({ tag: each })}>
               <bdi>{each === "" ? text.lobby.all : each}</bdi>
             </button>
           ))}
@@ -201,14 +202,14 @@ function Live({ live }: { live: Rooms }): JSX.Element {
 /** Nothing says why no live room is listed. */
 function Nothing(): JSX.Element {
   const app = useApp();
-  const { tag, search } = useStore(app.lobby.wanted);
+  const { tag, search } = useStore(lobbyOf(app).wanted);
   const everything = tag === "" && search === "";
   return (
     <div class="empty">
       <p class="empty-title">{everything ? text.lobby.empty : text.lobby.nothing}</p>
       <p class="soft">{everything ? text.lobby.emptyLead : search === "" ? text.lobby.emptyTag : text.lobby.nothingLead({ search })}</p>
       {!everything && (
-        <button type="button" class="plain" onClick={() => app.lobby.wanted.set({ tag: "", search: "" })}>
+        <button type="button" class="plain" onClick={() => lobbyOf(app).wanted.set({ tag: "", search: "" })}>
           {text.lobby.showAll}
         </button>
       )}

@@ -14,3 +14,4 @@ export const Record = icon("M12 3.5a8.5 8.5 0 1 1 0 17 8.5 8.5 0 0 1 0-17Z", "M1
 export const Signal = icon("M5 19v-3", "M9.7 19v-6", "M14.3 19V9", "M19 19V5");
 export const Timer = icon("M12 6.5a7 7 0 1 1 0 14 7 7 0 0 1 0-14Z", "M12 10v3.5l2 1.5", "M9.5 3.5h5");
 export const Subtitles = icon("M5.5 5.5h13a2 2 0 0 1 2 2v9a2 2 0 0 1-2 2h-13a2 2 0 0 1-2-2v-9a2 2 0 0 1 2-2Z", "M10.5 10.2a2.2 2.2 0 1 0 0 3.6", "M17 10.2a2.2 2.2 0 1 0 0 3.6");
+export const Globe = icon("M12 3.5a8.5 8.5 0 1 1 0 17 8.5 8.5 0 0 1 0-17Z", "M12 3.5c-4.8 4.5-4.8 12.5 0 17 4.8-4.5 4.8-12.5 0-17Z", "M3.5 12h17");

@@ -7,6 +7,7 @@ import { keepSettings, loadSettings } from "../client/room/settings.ts";
 import { text } from "../text/text.ts";
 import "../style/menu.css";
 import { AskSheet } from "./ask.tsx";
+import { LanguageSheet } from "./audio-language.tsx";
 import { BansSheet } from "./bans.tsx";
 import { CaptionsSheet } from "./captions-setup.tsx";
 import { ConnectionSheet } from "./connection.tsx";
@@ -15,10 +16,11 @@ import { Dialog } from "./dialog.tsx";
 import { Exits } from "./exits.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
 import { Flag, Lock, MicOff, Pencil, Stop } from "./icons.tsx";
+import { InterpretationSheet } from "./interpretation-setup.tsx";
 import { LanguageChoice } from "./language.tsx";
 import { LeaveSheet } from "./leave.tsx";
 import { Legal } from "./legal.tsx";
-import { Ban, Bars, Book, History, Link, Megaphone, People, Person, Record, Signal, Subtitles, Timer } from "./menu-icons.tsx";
+import { Ban, Bars, Book, Globe, History, Link, Megaphone, People, Person, Record, Signal, Subtitles, Timer } from "./menu-icons.tsx";
 import { MicrophoneSettings } from "./microphone-settings.tsx";
 import type { Chosen } from "./person.tsx";
 import { PersonSheet } from "./person.tsx";
@@ -31,12 +33,14 @@ import { ReportSheet } from "./report.tsx";
 import { ShareSheet } from "./share.tsx";
 import { TurnsSheet } from "./turns-sheet.tsx";
 
-// Only hosts need the queue. It loads with the sheets, because a chunk of its own would split the first load further.
+// These parts load with the sheets, because chunks of their own would split the first load further.
+export { LanguageButton } from "./audio-language.tsx";
+export { InterpreterBar } from "./interpreter-bar.tsx";
 export { Queue } from "./queue.tsx";
 
 /** Which sheet lies over the room; one at a time. */
 export type Sheet =
-  | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "connection" | "leave" | "captions" }
+  | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "connection" | "leave" | "captions" | "language" | "interpretation" }
   | { is: "person"; person: Chosen }
   | { is: "report"; person: Chosen | null };
 
@@ -77,6 +81,10 @@ export function Sheets({ session, view, sheet, open }: { session: Session; view:
       return <BansSheet session={session} view={view} close={close} />;
     case "captions":
       return <CaptionsSheet session={session} view={view} close={close} />;
+    case "language":
+      return <LanguageSheet session={session} view={view} open={open} />;
+    case "interpretation":
+      return <InterpretationSheet session={session} view={view} close={close} />;
     case "connection":
       return <ConnectionSheet session={session} close={close} />;
     case "leave":
@@ -114,6 +122,7 @@ function Menu({ session, view, open }: { session: Session; view: View; open: (sh
           <h3 id="planned">{text.host.title}</h3>
           {!hosting && item(<Pencil />, text.host.edit, { is: "edit" })}
           {!hosting && item(<Subtitles />, text.captions.setUp, { is: "captions" })}
+          {!hosting && item(<Globe />, text.interpretation.title, { is: "interpretation" })}
           {session.role === "host" && <Cancel session={session} close={close} />}
         </section>
       )}
@@ -189,6 +198,7 @@ function Hosting(props: { session: Session; view: View; open: (sheet: Sheet | nu
       {act(<Lock />, view.locked ? text.host.unlock : text.host.lock, () => session.api.lock(!view.locked))}
       {item(<Pencil />, text.host.edit, { is: "edit" })}
       {item(<Subtitles />, text.captions.setUp, { is: "captions" })}
+      {item(<Globe />, text.interpretation.title, { is: "interpretation" })}
       {item(<History />, text.host.record, { is: "record" })}
       {bans(view).length > 0 && item(<Ban />, text.host.bans, { is: "bans" })}
       {act(<Megaphone />, text.host.refresh, () => session.api.refresh())}

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { interprets } from "../client/core/interpretation.ts";
 import type { Filters } from "../client/media/capture.ts";
 import { MicrophoneTest } from "../client/media/microphone-test.ts";
 import type { Session } from "../client/room/session.ts";
@@ -85,7 +86,7 @@ export function MicrophoneSettings({ session, close }: { session: Session; close
           </>
         )}
         <label class="check">
-          <input type="checkbox" role="switch" checked={settings.push} onChange={(event) => change({ ...settings, push: event.currentTarget.checked })} />
+          <input type="checkbox" role="switch" checked={session.pushToTalk} disabled={interprets(session.shown.value.view, session.me) !== ""} onChange={(event) => change({ ...settings, push: event.currentTarget.checked })} />
           <span>
             {text.mic.push}
             <small class="soft">{text.mic.pushLead}</small>

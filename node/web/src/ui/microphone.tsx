@@ -11,7 +11,7 @@ import { Mic, MicOff, Sliders } from "./icons.tsx";
 export function MicrophoneButton({ session, view, configure }: { session: Session; view: View; configure: () => void }): JSX.Element {
   const app = useApp();
   const state = useStore(session.shown);
-  const { push } = state.settings;
+  const push = session.pushToTalk;
   const muted = session.me === undefined || view.participants[session.me]?.muted !== false || (push && !state.held);
   const connected = state.microphone === "on" && state.voice.at === "up" && !state.silent && !state.restarts;
   useEffect(() => {

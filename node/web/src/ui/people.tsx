@@ -1,9 +1,11 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { interprets } from "../client/core/interpretation.ts";
 import type { Present } from "../client/core/room-api.ts";
 import type { View } from "../client/core/view.ts";
 import { roleOf } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
+import { localName } from "../text/language-name.ts";
 import { text } from "../text/text.ts";
 import { Avatar, BotTag } from "./avatar.tsx";
 import { Dialog } from "./dialog.tsx";
@@ -12,8 +14,29 @@ import { useApp } from "./hooks.ts";
 /** How long after the last key the list is searched: the whole mesh is asked. */
 const searchMs = 300;
 
-/** PeopleSheet is everybody who is in the room and does not hide, in pages, and a search among them. */
-export function PeopleSheet({ session, view, choose, close }: { session: Session; view: View; choose: (person: { user: string; name: string }) => void; close: () => void }): JSX.Element {
+interface Props {
+  session: Session;
+  view: View;
+  choose: (person: { user: string; name: string }) => void;
+}
+
+/** PeopleSheet shows the participant list. */
+export function PeopleSheet({ close, ...props }: Props & { close: () => void }): JSX.Element {
+  return (
+    <Dialog title={text.people.title} close={close}>
+      <Roster {...props} />
+    </Dialog>
+  );
+}
+
+/** interpreterLabel returns the role of an interpreter with their language, or "" for any other user. */
+export function interpreterLabel(view: View, user: string): string {
+  const tag = interprets(view, user);
+  return tag && text.interpretation.role({ language: localName(tag) });
+}
+
+/** Roster is a searchable, paged list of the users in the room who are not hidden. only filters it. */
+export function Roster({ session, view, choose, only }: Props & { only?: (user: string) => boolean }): JSX.Element {
   const app = useApp();
   const [search, setSearch] = useState("");
   const [list, setList] = useState<{ people: Present[]; next: string; complete: boolean } | null>(null);
@@ -31,9 +54,9 @@ export function PeopleSheet({ session, view, choose, close }: { session: Session
       clearTimeout(timer);
     };
   }, [search]);
-  const people = list && botsFirst(view, list.people, search);
+  const people = list && botsFirst(view, list.people, search).filter(({ user }) => only?.(user) ?? true);
   return (
-    <Dialog title={text.people.title} close={close}>
+    <>
       <label class="field">
         <span>{text.people.search}</span>
         <input type="search" value={search} maxLength={64} onInput={(event) => setSearch(event.currentTarget.value)} />
@@ -45,7 +68,7 @@ export function PeopleSheet({ session, view, choose, close }: { session: Session
               <Avatar user={person.user} name={person.name} picture={person.avatar ?? ""} />
               <span class="row-words">
                 <bdi class="row-name">{person.name}</bdi>
-                <bdi class="soft fine">{view.bots?.[person.user]?.separateVoices ? text.bots.voices : person.bio || text.roles[person.role]}</bdi>
+                <bdi class="soft fine">{view.bots?.[person.user]?.separateVoices ? text.bots.voices : interpreterLabel(view, person.user) || person.bio || text.roles[person.role]}</bdi>
               </span>
               <BotTag bot={person.bot} />
             </button>
@@ -59,7 +82,7 @@ export function PeopleSheet({ session, view, choose, close }: { session: Session
           {text.lobby.more}
         </button>
       )}
-    </Dialog>
+    </>
   );
 }
 

@@ -11,6 +11,7 @@ import { FollowButton } from "./follow.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
 import { HostLink, useHostPage } from "./host-link.tsx";
 import { Flag, MicOff } from "./icons.tsx";
+import { interpreterLabel } from "./people.tsx";
 
 /** Longest reason, as the API has it. */
 const reasonMax = 280;
@@ -40,7 +41,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
         <Avatar user={person.user} name={person.name} size="large" />
         <div>
           <p class="soft">
-            {[text.roles[role], view.invitations[person.user] && text.person.invited].filter(Boolean).join(" · ")} <BotTag bot={bot} />
+            {[interpreterLabel(view, person.user) || text.roles[role], view.invitations[person.user] && text.person.invited].filter(Boolean).join(" · ")} <BotTag bot={bot} />
           </p>
           {bot && <p>{text.bots.about}</p>}
           {connection?.separateVoices && <p>{text.bots.voices}</p>}

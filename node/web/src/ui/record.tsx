@@ -4,6 +4,7 @@ import type { Decision } from "../client/core/room-api.ts";
 import type { View } from "../client/core/view.ts";
 import { talkShares } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
+import { localName } from "../text/language-name.ts";
 import { clock, percent, span, text } from "../text/text.ts";
 import { Dialog } from "./dialog.tsx";
 import { useApp } from "./hooks.ts";
@@ -130,6 +131,17 @@ function words(event: Decision, nameOf: (user: string) => string): string | null
       return say.linkMade;
     case "link_closed":
       return say.linkTaken;
+    default:
+      return interpreterWords(event, name);
+  }
+}
+
+function interpreterWords(event: Decision, name: string): string | null {
+  switch (event.type) {
+    case "interpreter_assigned":
+      return text.interpretation.logAssigned({ name, language: localName(event.language ?? "") });
+    case "interpreter_removed":
+      return text.interpretation.logUnassigned({ name });
     default:
       return null;
   }

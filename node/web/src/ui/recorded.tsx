@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { Store } from "../client/core/store.ts";
 import type { View } from "../client/core/view.ts";
 import { moderates, onStage } from "../client/core/view.ts";
+import { CatchUp } from "../client/room/catch-up.ts";
 import type { Session } from "../client/room/session.ts";
 import "../style/recorded.css";
 import { language, list, text } from "../text/text.ts";
@@ -91,7 +92,7 @@ function Agree({ session }: { session: Session }): JSX.Element {
 /** Recorded asks a speaker for consent until they answer, and offers a listener the recording from its start. */
 export function Recorded({ session, view }: Props): JSX.Element | null {
   const { joined } = useStore(session.shown);
-  const { seconds, playing } = useStore(session.catchUp.state); // the dock offers missed audio and controls playback
+  const { seconds, playing } = useStore(session.catchUp(CatchUp).state); // the dock offers missed audio and controls playback
   const { door } = useStore(useApp().state);
   const refused = useStore(refusals)[view.id];
   const says = text.recording;

@@ -1,5 +1,6 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import { matchLanguage } from "../client/core/interpretation.ts";
 import { isPrivate, linkOf } from "../client/core/place.ts";
 import { momentOf, type Recorded } from "../client/core/recorded.ts";
 import { hasChapters, placed } from "../client/core/timeline.ts";
@@ -7,6 +8,7 @@ import type { View } from "../client/core/view.ts";
 import { pins as pinsOf } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import "../style/replay.css";
+import { bothNames } from "../text/language-name.ts";
 import { day, span, text } from "../text/text.ts";
 import { About } from "./about.tsx";
 import { useDownloadToken } from "./download-token.ts";
@@ -36,7 +38,7 @@ interface Props {
 /** Replay is the page of an ended room that has a recording. */
 export function Replay({ session, view, owns, revision, deleted, children }: Props): JSX.Element {
   const app = useApp();
-  const [{ recorded, failure, edition }, reload] = useIndex(session, revision);
+  const [{ recorded, original, language, failure, edition }, reload] = useIndex(session, revision);
   const [busy, run] = useBusy();
   const [cut, setCut] = useState(view.recording?.cut === true); // the view of an ended room is not updated
   const editor: Editor = {
@@ -55,8 +57,8 @@ export function Replay({ session, view, owns, revision, deleted, children }: Pro
       <Bar view={view} />
       <main class="replay-body">
         <Heading view={view} recorded={recorded} />
-        {recorded ? (
-          <Recording session={session} view={view} recorded={recorded} edition={edition} editor={owns ? editor : null} retry={retry} />
+        {recorded && original ? (
+          <Recording session={session} view={view} recorded={recorded} original={original} language={language} edition={edition} editor={owns ? editor : null} retry={retry} />
         ) : (
           <Unavailable failure={failure} editor={owns && cut ? editor : null} retry={retry} />
         )}
@@ -136,14 +138,14 @@ function Unavailable({ failure, editor, retry }: { failure: Index["failure"]; ed
 const plays = (type: string): boolean => document.createElement("audio").canPlayType(type) !== "";
 
 /** useFile returns the URLs that the player can load, or null while they wait for a token, and the URL of the download. */
-function useFile(session: Session, room: string, recorded: Recorded, edition: number): { sources: string[] | null; download: string | null } {
+function useFile(session: Session, room: string, recorded: Recorded, edition: number, language: string): { sources: string[] | null; download: string | null } {
   const app = useApp();
   const { door } = useStore(app.state);
   const restricted = recorded.access === "private" || door?.guests === false;
   const guarded = restricted || isPrivate(room); // a private room's invitation link may be enough
   const token = useDownloadToken(session, guarded);
   const kind = useMemo(() => (plays("audio/ogg; codecs=opus") ? "opus" : plays('audio/mp4; codecs="opus"') ? "m4a" : null), []);
-  const url = (credential: string | boolean, as?: "opus" | "m4a") => app.apiIn(room).recording(room, credential, edition, as);
+  const url = (credential: string | boolean, as?: "opus" | "m4a") => app.apiIn(room).recording(room, credential, edition, as, language);
   return {
     // The user's own token is the last resort, for a node that does not accept the download token. Links never contain it.
     sources: token === undefined ? null : kind === null ? [] : [url(token || guarded, kind), url(guarded, kind)],
@@ -155,16 +157,18 @@ interface RecordingProps {
   session: Session;
   view: View;
   recorded: Recorded;
+  original: Recorded;
+  language: string;
   edition: number;
   editor: Editor | null;
   retry: () => void;
 }
 
 /** Recording is the part of the page that follows the playback position. */
-function Recording({ session, view, recorded, edition, editor, retry }: RecordingProps): JSX.Element {
+function Recording({ session, view, recorded, original, language, edition, editor, retry }: RecordingProps): JSX.Element {
   const origin = useShareOrigin();
   const copy = useCopy();
-  const { sources, download } = useFile(session, view.id, recorded, edition);
+  const { sources, download } = useFile(session, view.id, recorded, edition, language);
   const playback = usePlayback(recorded, sources);
   usePlaybackKeys(playback);
   useLockScreen(playback, view.title, hostName(view));
@@ -184,8 +188,9 @@ function Recording({ session, view, recorded, edition, editor, retry }: Recordin
           </p>
         )}
         {sources?.length === 0 ? <p class="notice">{text.recording.cannot}</p> : <ReplayPlayer recorded={recorded} playback={playback} pins={pins} chapters={hasChapters(recorded, view.title)} editor={editor} />}
+        <ReplayLanguage session={session} languages={original.languages ?? []} playing={language} />
         <div class="actions centred">
-          <button type="button" class="plain" onClick={() => void copy(linkOf(origin, view.id) + momentOf(recorded, playback.position))}>
+          <button type="button" class="plain" onClick={() => void copy(linkOf(origin, view.id) + momentOf(recorded, playback.position) + (language && `&lang=${language}`))}>
             <Copy />
             {text.recording.moment}
           </button>
@@ -196,7 +201,7 @@ function Recording({ session, view, recorded, edition, editor, retry }: Recordin
             </a>
           )}
         </div>
-        <TranscriptPanel {...parts} session={session} owns={editor !== null} download={download} />
+        <TranscriptPanel {...parts} original={original} session={session} owns={editor !== null} download={download} />
       </div>
       <div class="replay-side">
         <Chapters {...parts} editor={editor} />
@@ -204,5 +209,29 @@ function Recording({ session, view, recorded, edition, editor, retry }: Recordin
         <Turns {...parts} />
       </div>
     </>
+  );
+}
+
+/** ReplayLanguage offers the recorded interpretation channels. The previous language plays until the chosen one has loaded. */
+function ReplayLanguage({ session, languages, playing }: { session: Session; languages: readonly string[]; playing: string }): JSX.Element | null {
+  const chosen = matchLanguage(languages, useStore(session.shown).language);
+  if (languages.length === 0) return null;
+  return (
+    <div>
+      <label class="field">
+        <span>{text.interpretation.audio}</span>
+        <select value={chosen} onChange={(event) => session.setLanguage(event.currentTarget.value)}>
+          <option value="">{text.interpretation.original}</option>
+          {languages.map((tag) => (
+            <option key={tag} value={tag}>
+              {bothNames(tag)}
+            </option>
+          ))}
+        </select>
+      </label>
+      <p class="soft fine" role="status">
+        {chosen !== playing && text.replay.loading}
+      </p>
+    </div>
   );
 }

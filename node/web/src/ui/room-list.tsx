@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import type { ListState, Lobby, RoomList } from "../client/room/lobby.ts";
+import { lobbyOf } from "../client/room/lobby.ts";
 import { text } from "../text/text.ts";
 import { useApp, useStore } from "./hooks.ts";
 import { Again } from "./icons.tsx";
@@ -16,7 +17,7 @@ export interface Rooms extends ListState {
 
 /** useRooms polls the list that select returns for the current search, at a multiple of the base interval. */
 export function useRooms(select: (lobby: Lobby) => RoomList, slower: number): Rooms {
-  const { lobby } = useApp();
+  const lobby = lobbyOf(useApp());
   useStore(lobby.wanted);
   const list = select(lobby);
   const shown = useStore(list.state);

@@ -119,7 +119,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
   };
   const runs = joined && moderates(session.role);
   const recorded = useLater(view.recording?.on === true || view.bots !== undefined || view.captions?.recognizer === true, () => import("./recorded.tsx"));
-  const queue = useLater(runs, () => import("./menu.tsx"));
+  const later = useLater(runs || view.interpretation !== undefined, () => import("./menu.tsx"));
   return (
     <>
       <main class={`inside${joined ? " joined" : ""}${runs ? " with-queue" : ""}`}>
@@ -133,6 +133,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
             <Facts view={view} runs={runs} />
             {view.description && <About words={view.description} />}
           </div>
+          {view.interpretation && later && <later.LanguageButton session={session} view={view} open={open} />}
           {view.state === "scheduled" && <Upcoming session={session} view={view} />}
           <Held view={view} />
           {crowded(sound) && <p class="held">{text.refused.wait}</p>}
@@ -146,7 +147,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
           <Pins session={session} view={view} queued={runs} />
         </header>
         <Stage session={session} view={view} choose={choose} />
-        {runs && queue && <queue.Queue session={session} view={view} share={() => open({ is: "share" })} />}
+        {runs && later && <later.Queue session={session} view={view} share={() => open({ is: "share" })} />}
         <Crowd session={session} view={view} choose={choose} everybody={() => open({ is: "people" })} />
       </main>
       <Dock session={session} view={view} open={open} />

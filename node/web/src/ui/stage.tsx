@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useReducer, useRef } from "preact/hooks";
+import { assignment } from "../client/core/interpretation.ts";
 import { arrange, empty, frontMax } from "../client/core/stage-order.ts";
 import type { Participant, View } from "../client/core/view.ts";
 import { moderates, stage } from "../client/core/view.ts";
@@ -20,7 +21,7 @@ export function Stage({ session, view, choose }: { session: Session; view: View;
   const { poorUplinks } = useStore(session.presence);
   const poor = ({ user, ssrc }: OnStage) => poorUplinks.includes(ssrc) && (user === session.me || moderates(session.role));
   const list = useRef<HTMLUListElement>(null);
-  const people = useArranged(stage(view), speaking, list);
+  const people = useArranged(stage(view).filter(({ user }) => !assignment(view, user)), speaking, list);
   return (
     <section class="stage" aria-labelledby="on-stage">
       <Dome lit={speaking.length > 0} />

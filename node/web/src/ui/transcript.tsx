@@ -3,7 +3,7 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import { directionOf, languageName } from "../client/core/captions.ts";
 import { Problem } from "../client/core/problem.ts";
 import type { Recorded } from "../client/core/recorded.ts";
-import { current } from "../client/core/timeline.ts";
+import { current, retimed } from "../client/core/timeline.ts";
 import { fold, type Transcript, type TranscriptLine } from "../client/core/transcript.ts";
 import type { View } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
@@ -25,6 +25,7 @@ interface Props {
   session: Session;
   view: View;
   recorded: Recorded;
+  original: Recorded; // the floor's recording, to which the transcript's times refer
   playback: Playback;
   owns: boolean;
   download: string | null; // the URL of the recording's Opus file, with its credentials
@@ -79,12 +80,12 @@ function rowsOf(lines: readonly TranscriptLine[]): Row[] {
 
 /** TranscriptPanel shows a recording's transcript in step with playback. It renders nothing if there is none. */
 export function TranscriptPanel(props: Props): JSX.Element | null {
-  const { session, playback, owns, download } = props;
+  const { session, recorded, original, playback, owns, download } = props;
   const [wanted, setWanted] = useState("");
   const [search, setSearch] = useState("");
   const [editing, setEditing] = useState<Row | null>(null);
   const { transcript, failed, reload } = useTranscript(props, wanted);
-  const rows = useMemo(() => rowsOf(transcript?.lines ?? []), [transcript, text]);
+  const rows = useMemo(() => rowsOf(retimed(original, recorded, transcript?.lines ?? [])), [transcript, text, recorded !== original && recorded]);
   const query = fold(search).trim().replace(/\s+/g, " ");
   const found = useMemo(() => rows.filter(({ folded }) => folded.includes(query)), [rows, query]);
   const machine = useMemo(() => rows.some((row) => row.machine && !row.edited), [rows]);

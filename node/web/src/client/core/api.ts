@@ -1,5 +1,4 @@
 import type { Clock } from "./clock.ts";
-import type { Page } from "./listing.ts";
 import { isPrivate } from "./place.ts";
 import { RoomApi } from "./room-api.ts";
 import { Problem, readProblem, withAdded } from "./problem.ts";
@@ -140,7 +139,7 @@ export interface Region {
 export type Fetch = (input: string, init?: RequestInit) => Promise<Response>;
 
 /** Longest wait for an answer. Nothing behind these calls takes that long unless something is broken. */
-const timeoutMs = 10_000;
+export const timeoutMs = 10_000;
 /** The same for why a session has ended: whoever speaks waits for it before connecting again. */
 const endedMs = 1_000;
 
@@ -183,71 +182,13 @@ export class Api {
     return { user, name, token };
   }
 
-  /** rooms answers one page of rooms; null where it shows the same as the known one. */
-  async rooms({ state, filter = [], tag = "", search = "", languages, limit = 50, cursor = "", known = "" }: Listing): Promise<Page | null> {
-    const headers: Record<string, string> = known === "" ? {} : { "If-None-Match": known };
-    const response = await withAdded((added) => {
-      const query = new URLSearchParams([...(state ? [["state", state]] : []), ["limit", String(limit)], ...filter]);
-      const more = added ? { q: search, ...(languages ? { order: "suggested", languages: languages.join(",") } : {}) } : {};
-      for (const [name, value] of Object.entries({ tag, cursor, ...more })) if (value !== "") query.set(name, value);
-      return this.#ask(`/v1/rooms?${query}`, { headers, signal: AbortSignal.timeout(timeoutMs), cache: "no-store" });
-    });
-    if (response.status === 304) return null;
-    const body = (await response.json()) as { rooms?: Summary[] | null; total?: number; nextCursor?: string };
-    const rooms = body.rooms ?? [];
-    return { rooms, total: body.total ?? rooms.length, next: body.nextCursor ?? "", tag: response.headers.get("ETag") ?? "" };
-  }
-
-  /** people answers the profiles of those of up to a hundred people who have one. */
-  async people(users: readonly string[]): Promise<Profile[]> {
-    const query = new URLSearchParams(users.map((user) => ["user", user]));
-    return (await this.#json<{ people?: Profile[] | null }>("GET", `/v1/people?${query}`)).people ?? [];
-  }
-
-  /** reports returns the user's reports and their answers. */
-  async reports(): Promise<OwnReport[]> {
-    return (await this.#json<{ reports: OwnReport[] }>("GET", "/v1/reports")).reports;
-  }
-
-  profile(): Promise<OwnProfile> {
-    return this.#json("GET", "/v1/profile");
-  }
-
-  editProfile(change: { name?: string; bio?: string; hidden?: boolean }): Promise<OwnProfile> {
-    return this.#json("PATCH", "/v1/profile", change);
-  }
-
-  /** setAvatar uploads a picture; null takes the present one away. */
-  async setAvatar(picture: Blob | null): Promise<void> {
-    const path = "/v1/profile/avatar";
-    if (picture === null) return this.#do("DELETE", path);
-    const signal = AbortSignal.timeout(timeoutMs);
-    await this.#ask(path, { method: "PUT", body: picture, signal, headers: { "Content-Type": picture.type || "image/png" } });
-  }
-
   /** of is everything that can be done in one room. */
   of(room: string): RoomApi {
     return new RoomApi(roomPath(room), (...call) => this.#call(...call));
   }
 
-  async createRoom(room: RoomDetails): Promise<View> {
-    return asView(await this.#json("POST", "/v1/rooms", room));
-  }
-
   async room(room: string): Promise<View> {
     return asView(await this.#json("GET", roomPath(room)));
-  }
-
-  /**
-   * recording is where a room that is over can be heard. Players send no headers: credential is a download token for the URL, or true for the user's own token. Browsers hold what a link
-   * played for some minutes, whatever they are told, so what was changed since has another edition.
-   */
-  recording(room: string, credential: string | boolean, edition: number, kind: "opus" | "m4a" = "opus"): string {
-    const asked = new URLSearchParams(edition === 0 ? {} : { edition: String(edition) });
-    const token = credential === true ? this.#token() : credential;
-    if (token) asked.set("token", token);
-    const url = `${this.#base()}${roomPath(room)}/recording.${kind}${asked.size === 0 ? "" : `?${asked}`}`;
-    return credential && credential !== true ? url : this.#withKey(url); // a download token needs no invitation
   }
 
   async edges(room: string): Promise<Edge[]> {
@@ -258,11 +199,6 @@ export class Api {
   /** regionEdges lists one node for each region that may serve the room, and the node that answers. */
   regionEdges(room: string): Promise<{ self: RegionEdge; edges: RegionEdge[] }> {
     return this.#json("GET", `/v1/edges/regions?room=${encodeURIComponent(room)}`);
-  }
-
-  /** regions are those that a room may be kept in; own is that of the node that answers. It rejects where the mesh keeps none. */
-  regions(): Promise<{ own: string; regions: Region[] }> {
-    return this.#json("GET", "/v1/regions");
   }
 
   /** ping asks one node, of any address, for an answer at once. */
@@ -288,33 +224,33 @@ export class Api {
   }
 
   /** stream returns the URL of a live room's HTTP stream. If identified is set, the URL has the user's token in any room. */
-  stream(base: string, room: string, identified?: boolean): string {
-    return this.#forPlayer(`${base}${roomPath(room)}/listen.opus`, room, identified);
+  stream(base: string, room: string, identified?: boolean, language = ""): string {
+    return this.#forPlayer(withParameter(`${base}${roomPath(room)}/listen.opus`, "lang", language), room, identified);
   }
 
   /** events opens the room's feed after `lastId` ("" for a snapshot). It stays open until signal aborts it. */
   async events(room: string, lastId: string, signal: AbortSignal): Promise<Response> {
     const headers: Record<string, string> = { Accept: "text/event-stream" };
     if (lastId !== "") headers["Last-Event-ID"] = lastId;
-    return withAdded((added) => this.#ask(`${roomPath(room)}/events${added ? "?brief=true" : ""}`, { headers, signal, cache: "no-store" }));
+    return withAdded((added) => this.ask(`${roomPath(room)}/events${added ? "?brief=true" : ""}`, { headers, signal, cache: "no-store" }));
   }
 
   /** captions opens the room's caption stream. It stays open until signal aborts. */
   captions(room: string, query: URLSearchParams, signal: AbortSignal): Promise<Response> {
-    return this.#ask(`${roomPath(room)}/captions?${query}`, { headers: { Accept: "text/event-stream" }, signal, cache: "no-store" });
+    return this.ask(`${roomPath(room)}/captions?${query}`, { headers: { Accept: "text/event-stream" }, signal, cache: "no-store" });
   }
 
   /**
    * offer posts an SDP offer to a node's WHIP or WHEP endpoint for the room (RFC 9725 §4.2) and answers the node's SDP and where the
    * session lives, to be deleted at the end, and what relays there are for networks that do not let media out to the node. The caller bounds the wait with signal.
    * pass lets one into a locked room again; "" for everybody else. A microphone begins muted: here is a button that opens it.
-   * moved says why a listener comes from another node.
+   * moved says why a listener comes from another node. language selects an interpretation channel.
    */
-  async offer(base: string, room: string, kind: "whip" | "whep", sdp: string, signal: AbortSignal, pass = "", moved = "", saveData = false): Promise<Offered> {
-    const query = kind === "whip" ? "muted" : [pass && `pass=${pass}`, moved && `moved=${moved}`, saveData && "save-data"].filter(Boolean).join("&");
+  async offer(base: string, room: string, kind: "whip" | "whep", sdp: string, signal: AbortSignal, pass = "", moved = "", saveData = false, language = ""): Promise<Offered> {
+    const query = kind === "whip" ? "muted" : [pass && `pass=${pass}`, moved && `moved=${moved}`, saveData && "save-data", language && `lang=${language}`].filter(Boolean).join("&");
     const path = `${roomPath(room)}/${kind}${query && `?${query}`}`;
     const init = { method: "POST", headers: { "Content-Type": "application/sdp" }, body: sdp, signal };
-    const response = await this.#ask(path, init, base);
+    const response = await this.ask(path, init, base);
     const location = response.headers.get("Location");
     return {
       answer: await response.text(),
@@ -361,21 +297,17 @@ export class Api {
     return this.#json("POST", path, body);
   }
 
-  async #do(method: string, path: string, body?: unknown): Promise<void> {
-    await (await this.#call(method, path, body)).body?.cancel();
-  }
-
   #call(method: string, path: string, body?: unknown, base?: string): Promise<Response> {
     const init: RequestInit = { method, signal: AbortSignal.timeout(timeoutMs), headers: { Accept: "application/json" } };
     if (body !== undefined) {
       init.headers = { Accept: "application/json", "Content-Type": "application/json" };
       init.body = JSON.stringify(body);
     }
-    return this.#ask(path, init, base);
+    return this.ask(path, init, base);
   }
 
-  async #ask(path: string, init: RequestInit, base = this.#base()): Promise<Response> {
-    const response = await this.#fetch(this.#withKey(base + path), {
+  protected async ask(path: string, init: RequestInit, base = this.#base()): Promise<Response> {
+    const response = await this.#fetch(this.withKey(base + path), {
       credentials: "same-origin", // the cookie by which a guest stays the same guest
       ...init,
       headers: { ...(init.headers as Record<string, string> | undefined), ...this.#authorization() },
@@ -386,14 +318,14 @@ export class Api {
   }
 
   /** withKey adds the invitation key to a URL that is about a private room. */
-  #withKey(url: string): string {
+  protected withKey(url: string): string {
     const room = /\/v1\/(?:rooms\/|edges.*room=)([\w-]+)/.exec(url)?.[1] ?? "";
     return withParameter(url, "key", isPrivate(room) ? this.#key?.(room) : "");
   }
 
   /** forPlayer puts what admits the user to a private room into a URL, for requests without headers. */
   #forPlayer(url: string, room: string, identified?: boolean): string {
-    return withParameter(this.#withKey(url), "token", identified || isPrivate(room) ? this.#token() : "");
+    return withParameter(this.withKey(url), "token", identified || isPrivate(room) ? this.#token() : "");
   }
 
   #authorization(): Record<string, string> {
@@ -406,7 +338,7 @@ function withParameter(url: string, name: string, value = ""): string {
   return value === "" ? url : `${url}${url.includes("?") ? "&" : "?"}${name}=${encodeURIComponent(value)}`;
 }
 
-function roomPath(room: string): string {
+export function roomPath(room: string): string {
   return `/v1/rooms/${encodeURIComponent(room)}`;
 }
 

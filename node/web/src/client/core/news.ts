@@ -1,3 +1,4 @@
+import { assignment, interprets } from "./interpretation.ts";
 import type { Change, Role, View } from "./view.ts";
 import { beginsTurn, moderates, onStage, roleOf } from "./view.ts";
 
@@ -11,7 +12,10 @@ export type News =
   | { is: "you-denied"; reason: string } // "": none was given
   | { is: "you-muted"; reason: string } // by somebody else
   | { is: "you-auto-muted" } // by the room's policy: the microphone connected, or another turn started
-  | { is: "you-invited" }
+  | { is: "you-invited"; language?: string } // language is set for an invitation to interpret
+  | { is: "you-interpret"; language: string } // the user is muted, and now speaks into this channel
+  | { is: "you-relieved"; name: string } // muted because the other interpreter took over
+  | { is: "language-removed"; language: string } // the user's audio language was removed, and the original plays
   | { is: "you-role"; role: Role } // another one on stage
   | { is: "you-warned"; reason: string }
   | { is: "warned"; name: string; reason: string } // before everybody; "": the room does not know the name
@@ -32,32 +36,34 @@ export type News =
 
 /**
  * newsOf compares two views around one change. It tells what matters to `me` and to everybody, and leaves out what people
- * see for themselves, such as a mute in a room of twenty.
+ * see for themselves, such as a mute in a room of twenty. previous is the change before this one.
  */
-export function newsOf(before: View, after: View, change: Change | null, me: string | undefined): News[] {
+export function newsOf(before: View, after: View, change: Change | null, me: string | undefined, previous?: Change | null): News[] {
   if (before.id !== after.id) return [];
   if (after.state === "ended") return before.state === "ended" ? [] : [{ is: "ended", ...(after.handoff && after.host !== me && { next: after.handoff.room }) }];
   const news: News[] = ofRoom(before, after);
   const was = roleOf(before, me);
   const now = roleOf(after, me);
   if (me !== undefined) {
-    if (!onStage(was) && onStage(now) && !beginsTurn(before, after, me)) news.push({ is: "you-on-stage" });
+    const language = assignment(after, me);
+    const reassigned = language !== interprets(before, me);
+    if (language && onStage(now) && reassigned) news.push({ is: "you-interpret", language });
+    else if (!onStage(was) && onStage(now) && !beginsTurn(before, after, me)) news.push({ is: "you-on-stage" });
     if (onStage(was) && !onStage(now)) news.push({ is: "you-off-stage" });
     if (before.requests[me] && !after.requests[me] && !onStage(now) && change?.by !== me) news.push({ is: "you-denied", reason: reasonOf(change, "denied", me) });
     const [mine, mineBefore] = [after.participants[me], before.participants[me]];
-    if (mine?.muted && mineBefore && !mineBefore.muted && change?.by !== me) {
-      news.push(change && !change.by && !change.reason ? { is: "you-auto-muted" } : { is: "you-muted", reason: reasonOf(change, "muted", me) });
-    }
+    if (mine?.muted && mineBefore && !mineBefore.muted && change?.by !== me && !reassigned) news.push(ofMute(after, change, me, previous));
     if (onStage(was) && onStage(now) && was !== now) news.push({ is: "you-role", role: now });
-    if (!before.invitations[me] && after.invitations[me]) news.push({ is: "you-invited" });
+    if (!before.invitations[me] && after.invitations[me]) news.push({ is: "you-invited", ...(language && { language }) });
     news.push(...ofTurn(before, after, me));
   }
   news.push(...ofWarnings(before, after, me));
   for (const [user, person] of Object.entries(after.participants)) {
-    if (user !== me && !before.participants[user]) news.push({ is: "on-stage", name: person.name });
+    if (user !== me && !before.participants[user] && !assignment(after, user)) news.push({ is: "on-stage", name: person.name });
   }
   for (const [user, person] of Object.entries(before.participants)) {
-    if (user !== me && !after.participants[user]) news.push({ is: "off-stage", name: person.name });
+    const interpreted = assignment(before, user) || (previous?.type === "interpreter_removed" && previous.user === user);
+    if (user !== me && !after.participants[user] && !interpreted) news.push({ is: "off-stage", name: person.name });
   }
   if (moderates(now)) {
     const more = change === null || change.type === "requested"; // else those come into sight who have asked for long
@@ -74,6 +80,19 @@ export function newsOf(before: View, after: View, change: Change | null, me: str
 /** reasonOf is why that was done to somebody, where the change says so: nobody else, hosts aside, is told. */
 export function reasonOf(change: Change | null, type: string, user: string): string {
   return (change?.type === type && change.user === user && change.reason) || "";
+}
+
+/**
+ * ofMute explains a mute that the user did not request. The room mutes an interpreter either directly after their
+ * microphone connects, or for a handover. change is null after a reconnect.
+ */
+function ofMute(view: View, change: Change | null, me: string, previous?: Change | null): News {
+  const automatic = change && !change.by && !change.reason;
+  const connected = previous?.type === "published" && previous.user === me;
+  const language = assignment(view, me);
+  const partner = Object.entries(view.participants).find(([user]) => language && user !== me && assignment(view, user) === language)?.[1];
+  if (partner && (change ? automatic && change.type === "muted" && !connected : !partner.muted)) return { is: "you-relieved", name: partner.name };
+  return automatic ? { is: "you-auto-muted" } : { is: "you-muted", reason: reasonOf(change, "muted", me) };
 }
 
 /** ofRoom is what changed for everybody at once. */

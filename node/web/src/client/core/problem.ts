@@ -42,9 +42,12 @@ export class Problem extends Error {
     return ["rate-limited", "too-many-streams", "overloaded"].includes(this.slug);
   }
 
-  /** final reports whether asking again cannot help: the request itself was refused. A room that is not live may be about to start. */
+  /**
+   * final reports whether a retry cannot help. A room that is not live may be about to start, and a node that lags
+   * behind the log may not know a new language yet.
+   */
   get final(): boolean {
-    return this.status >= 400 && this.status < 500 && this.status !== 408 && this.status !== 425 && this.status !== 429 && this.slug !== "not-live";
+    return this.status >= 400 && this.status < 500 && this.status !== 408 && this.status !== 425 && this.status !== 429 && this.slug !== "not-live" && this.slug !== "unknown-language";
   }
 }
 

@@ -27,6 +27,7 @@ export interface Decision {
   ban?: boolean;
   title?: string;
   url?: string;
+  language?: string;
   reason?: string;
   note?: string; // "link" of an invitation: by the link for speakers
 }
@@ -89,8 +90,8 @@ export class RoomApi {
   downloadToken = async (): Promise<string> => (await this.#json<{ token: string }>("/recording/download-token", "POST")).token;
   /** attendance returns the attendance report of an ended room as a CSV file. */
   attendance = async (): Promise<Blob> => (await this.#call("GET", `${this.#path}/attendance.csv`)).blob();
-  /** recorded answers what is in the recording. */
-  recorded = (): Promise<Recorded> => this.#json<Recorded>("/recording");
+  /** recorded returns the index of the recording, or of one of its interpretation channels. */
+  recorded = (language = ""): Promise<Recorded> => this.#json<Recorded>(`/recording${language && `?lang=${encodeURIComponent(language)}`}`);
   /** editRecording trims it, names its chapters, or says who may hear it. */
   editRecording = (change: RecordingEdit): Promise<void> => this.#do("PATCH", "/recording", change);
   /** dropRecording deletes what was recorded, for good. */
@@ -133,6 +134,13 @@ export class RoomApi {
   /** unban lets somebody in again. */
   unban = (user: string): Promise<void> => this.#do("DELETE", `/bans/${encodeURIComponent(user)}`);
 
+  /** addLanguage adds an interpretation channel. language is a BCP 47 tag. */
+  addLanguage = (language: string): Promise<void> => this.#do("PUT", `/languages/${encodeURIComponent(language)}`);
+  removeLanguage = (language: string): Promise<void> => this.#do("DELETE", `/languages/${encodeURIComponent(language)}`);
+  /** assignInterpreter invites a listener to interpret into a language, or moves a speaker to its channel. */
+  assignInterpreter = (user: string, language: string): Promise<void> => this.#do("PUT", `/interpreters/${encodeURIComponent(user)}`, { language });
+  removeInterpreter = (user: string): Promise<void> => this.#do("DELETE", `/interpreters/${encodeURIComponent(user)}`);
+
   pin = (url: string, note: string): Promise<void> => this.#do("POST", "/pins", { url, ...(note === "" ? {} : { note }) });
   approvePin = (pin: string): Promise<void> => this.#do("POST", `/pins/${encodeURIComponent(pin)}/approve`);
   unpin = (pin: string): Promise<void> => this.#do("DELETE", `/pins/${encodeURIComponent(pin)}`);
@@ -168,14 +176,16 @@ export class RoomApi {
   /**
    * rewind is what the node at base has kept of the last minute: so many seconds back, or since an answer before ended, which `until` says; or the next minute of what was
    * recorded, from the beginning on. `said` is when its end was said, by performance.now(). It is null where there is nothing.
+   * language selects an interpretation channel. If the channel has no audio, the result is the original.
    */
-  async rewind(base: string, from: { seconds: string } | { since: string } | { recorded: "true"; since?: string }): Promise<Kept | null> {
+  async rewind(base: string, from: { seconds: string } | { since: string } | { recorded: "true"; since?: string }, language = ""): Promise<Kept | null> {
     try {
-      const response = await this.#call("GET", `${this.#path}/rewind.opus?${new URLSearchParams(from)}`, undefined, base);
+      const response = await this.#call("GET", `${this.#path}/rewind.opus?${new URLSearchParams({ ...from, ...(language && { lang: language }) })}`, undefined, base);
       const until = response.headers.get("Rotunda-Until") ?? "";
       const said = performance.now() - Date.parse(response.headers.get("Date") ?? "") + Date.parse(until);
       return { sound: await response.blob(), until, said };
     } catch (error) {
+      if (language && error instanceof Problem && (error.slug === "nothing-kept" || error.slug === "unknown-language")) return this.rewind(base, from);
       if (error instanceof Problem && (error.slug === "nothing-kept" || error.status === 422)) return null; // an older node knows no recordings here
       throw error;
     }

@@ -55,6 +55,11 @@ export function carriedOver(before: Recorded, after: Recorded, position: number)
   return Math.min(after.duration, placeOfTime(after, Date.parse(timeOf(before, position))));
 }
 
+/** retimed converts spans from positions in one file of a room to positions in another. */
+export function retimed<T extends Span>(before: Recorded, after: Recorded, spans: readonly T[]): readonly T[] {
+  return before === after ? spans : spans.map((span) => ({ ...span, from: carriedOver(before, after, span.from), until: carriedOver(before, after, span.until) }));
+}
+
 /** moved returns a trim range with one of its ends moved as near to a position as possible. */
 export function moved(range: Span, end: keyof Span, position: number, duration: number): Span {
   return end === "from" ? { ...range, from: clamp(position, 0, range.until - trimMin) } : { ...range, until: clamp(position, range.from + trimMin, duration) };

@@ -140,6 +140,7 @@ export interface View {
   talk: Record<string, { name?: string; spokeSeconds: number; bot?: boolean }>;
   bots?: Record<string, { name: string; separateVoices: boolean }>; // the connected bots, by user
   captions?: { languages: string[]; recognizer: boolean; url: boolean }; // set if the room has captions or is set up to receive them
+  interpretation?: { languages: string[]; interpreters: Record<string, string> }; // interpreters maps users, also those off stage, to languages
   listeners?: number;
   backstage?: { until: string }; // set while the users on the stage of a scheduled room can hear each other
   handoff?: { room: string }; // the room to which the host sent the listeners at the end

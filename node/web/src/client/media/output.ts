@@ -192,6 +192,7 @@ export class Output {
   #load(sources: readonly Source[]): void {
     this.#prepared = sources;
     this.#spare.forEach((element, i) => load(element, sources[i]));
+    for (const element of this.#spare) element.volume = this.#volume; // its previous track may have been lowered
     this.#play(this.#spare);
   }
 

@@ -45,6 +45,7 @@ export async function negotiate(options: {
   moved?: string; // why the listener moved here from another node
   music?: boolean; // send in stereo, without DTX, at up to 128 kbit/s
   saveData?: boolean; // receive the low-bitrate rendition
+  language?: string; // receive this interpretation channel
   accepted: (session: string | null) => void;
 }): Promise<void> {
   const { peer, api, base, room, kind, signal } = options;
@@ -60,7 +61,7 @@ export async function negotiate(options: {
   // description starts ICE gathering, so it is delayed until the relays are known (RFC 9725 §4.6).
   const open = async (withRelays: boolean, iceRestart: boolean) => {
     const sdp = inStereo((await peer.createOffer({ iceRestart })).sdp ?? "");
-    const { answer, session, relays } = await api.offer(base, room, kind, sdp, limit.signal, options.pass, iceRestart ? "" : options.moved, options.saveData);
+    const { answer, session, relays } = await api.offer(base, room, kind, sdp, limit.signal, options.pass, iceRestart ? "" : options.moved, options.saveData, options.language);
     options.accepted(session);
     if (withRelays && relays.length > 0) peer.setConfiguration({ ...peer.getConfiguration(), iceServers: relays });
     await peer.setLocalDescription({ type: "offer", sdp });

@@ -22,6 +22,8 @@ const retryMaxMs = 240_000;
 const pauseMs = 120;
 const pauseWaitMs = 1_000;
 const pollMs = 20;
+/** How long a change of language waits for the new channel's audio. The node may have to subscribe to it first. */
+const channelWaitMs = 3_000;
 
 /** The dependencies and callbacks of a Player. */
 export interface PlayerOptions {
@@ -53,7 +55,9 @@ export class Player {
   #over = false; // the room has ended
   #tracks = listenerTracks;
   #receivers: RTCRtpReceiver[] = [];
-  #current: { peer: RTCPeerConnection; over: Promise<void> } | undefined;
+  #current: { peer: RTCPeerConnection; over: Promise<void>; language: string } | undefined;
+  #language = "";
+  #choice = new AbortController(); // aborted when the language changes, which cancels the connections that do not play yet
   #starting: MoveReason | undefined; // the reason for the move, set only while escape starts an attempt
   // Cancels the connection attempt that approach started. That attempt is optional, because the current connection
   // still plays.
@@ -98,6 +102,19 @@ export class Player {
     this.#over = false;
     if (idle) this.#reconnector.start();
     else this.move();
+  }
+
+  /** language is the interpretation channel that the player requests, or "" for the original. */
+  get language(): string {
+    return this.#language;
+  }
+
+  /** setLanguage switches to another channel without an audible gap. */
+  setLanguage(language: string): void {
+    this.#language = language;
+    this.#choice.abort();
+    this.#choice = new AbortController();
+    this.move();
   }
 
   /** move switches to the route's node without an audible gap. */
@@ -170,13 +187,13 @@ export class Player {
   }
 
   /**
-   * mix sets each track's volume to the lowest volume among its active speakers. A listener receives one mixed track,
-   * so simultaneous speakers share a volume. Phones that only allow hardware volume control ignore it.
+   * mix sets each track's volume to what volumeOf returns for its recent sources, or keeps it if that is undefined.
+   * Phones that only allow hardware volume control ignore it.
    */
-  mix(active: ReadonlySet<number>, volumeOf: (ssrc: number) => number): void {
+  mix(volumeOf: (sources: number[]) => number | undefined): void {
     this.#receivers.forEach((receiver, i) => {
-      const heard = receiver.getContributingSources().filter(({ source }) => active.has(source));
-      if (heard.length > 0) this.#output.setTrackVolume(i, Math.min(...heard.map(({ source }) => volumeOf(source))));
+      const volume = volumeOf(receiver.getContributingSources().map(({ source }) => source));
+      if (volume !== undefined) this.#output.setTrackVolume(i, volume);
     });
   }
 
@@ -198,22 +215,26 @@ export class Player {
   async #connect(opened: () => void, signal: AbortSignal, base: string, reason: MoveReason): Promise<void> {
     const { api, room, route, pass, saveData } = this.#options;
     const began = performance.now();
+    const language = this.#language;
+    const choice = this.#choice.signal;
     const peer = openPeer();
     let session: string | null = null;
     try {
       const receivers = Array.from({ length: this.#tracks }, () => peer.addTransceiver("audio", { direction: "recvonly" }).receiver);
       const moved = base === (this.base || route.own) ? "" : reason;
-      await negotiate({ peer, api, base, room, kind: "whep", signal, pass: pass(), moved, saveData: saveData?.() ?? false, accepted: (url) => (session = url) }).catch((error: unknown) => {
+      await negotiate({ peer, api, base, room, kind: "whep", signal, pass: pass(), moved, saveData: saveData?.() ?? false, language, accepted: (url) => (session = url) }).catch((error: unknown) => {
         if (session !== null && !signal.aborted && !this.#current) this.#failed(began);
         throw error;
       });
       this.#failing = undefined;
       const tracks = receivers.map(({ track }) => track);
-      if (this.#current && moved !== "" && moved !== "failed") await this.#handOver(receivers, signal);
+      choice.throwIfAborted();
+      const switching = language !== this.#current?.language;
+      if (this.#current && moved !== "failed" && (moved !== "" || switching)) await this.#handOver(receivers, signal, switching);
       else this.#output.play(tracks);
       this.#receivers = receivers;
       const over = ended(peer, signal);
-      this.#current = { peer, over };
+      this.#current = { peer, over, language };
       this.#opened(base, false);
       opened();
       await over;
@@ -227,15 +248,18 @@ export class Player {
   /**
    * handOver plays a new connection muted alongside the old one until its jitter buffer is filled, and then swaps them.
    * The two nodes have different delays, so the swap skips or repeats a little audio. It therefore waits briefly for a
-   * pause in speech.
+   * pause in speech. When switching languages, it also swaps as soon as the new channel is audible.
    */
-  async #handOver(receivers: readonly RTCRtpReceiver[], signal: AbortSignal): Promise<void> {
+  async #handOver(receivers: readonly RTCRtpReceiver[], signal: AbortSignal, switching: boolean): Promise<void> {
+    const choice = this.#choice.signal;
     const { swap } = this.#output.prepare(receivers.map(({ track }) => track));
     const began = performance.now();
     let spoken = { at: began, last: 0 };
-    for (let now = began; this.#current && now - spoken.at < pauseMs && now - began < pauseWaitMs; now = performance.now()) {
+    for (let now = began; this.#current && now - spoken.at < pauseMs && now - began < (switching ? channelWaitMs : pauseWaitMs); now = performance.now()) {
       await sleep(pollMs, signal);
       signal.throwIfAborted();
+      choice.throwIfAborted();
+      if (switching && receivers.some((receiver) => receiver.getContributingSources().length > 0)) break;
       const last = Math.max(0, ...[...this.#receivers, ...receivers].flatMap((receiver) => receiver.getContributingSources()).map(({ timestamp }) => timestamp));
       if (last !== spoken.last) spoken = { at: performance.now(), last };
     }
@@ -256,12 +280,14 @@ export class Player {
 
   /** stream plays the room over HTTP, a few seconds behind. */
   async #stream(opened: () => void, signal: AbortSignal, base: string): Promise<void> {
-    const url = this.#options.api.stream(base, this.#options.room, this.#options.attendance?.());
+    const url = this.#options.api.stream(base, this.#options.room, this.#options.attendance?.(), this.#language);
     const { element, swap } = this.#output.prepare([url]);
     if (!element) return;
     const listening = new AbortController();
     const once = { once: true, signal: listening.signal };
+    let started = false;
     const start = () => {
+      started = true;
       swap();
       this.#receivers = [];
       this.#opened(base, true);
@@ -271,6 +297,7 @@ export class Player {
     try {
       await new Promise<void>((resolve, reject) => {
         signal.addEventListener("abort", () => resolve(), once);
+        this.#choice.signal.addEventListener("abort", () => started || resolve(), once);
         element.addEventListener("canplay", start, once);
         element.addEventListener("ended", () => resolve(), once);
         element.addEventListener("error", () => reject(element.error), once);

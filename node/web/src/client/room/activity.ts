@@ -1,3 +1,4 @@
+import { assignment, Ducking } from "../core/interpretation.ts";
 import { TalkingWhileMuted } from "../core/level.ts";
 import { sameSet, Speaking } from "../core/speaking.ts";
 import type { Player } from "../media/player.ts";
@@ -7,12 +8,13 @@ import type { SessionContext } from "./session-state.ts";
 /** How often audio activity is sampled. At this rate the indicators have no visible lag. */
 const sampleMs = 50;
 
-/** Activity tracks who is speaking. It also updates the microphone level and applies per-user volumes. */
+/** Activity tracks who is speaking. It also updates the microphone level and sets the volume of each track. */
 export class Activity {
   readonly #session: SessionContext;
   readonly #player: Player;
   readonly #publisher: Publisher;
   readonly #speaking = new Speaking();
+  readonly #ducking = new Ducking();
   readonly #mutedHint = new TalkingWhileMuted();
   readonly #volumes = new Map<string, number>(); // by user; the default is 1
   #timer: ReturnType<typeof setInterval> | undefined;
@@ -52,7 +54,7 @@ export class Activity {
     const { view, microphone, speaking, mutedHint } = this.#session.shown.value;
     this.#speaking.observe(now, this.#player.sources());
     const active = new Set(this.#speaking.active(now));
-    if (this.#volumes.size > 0) this.#player.mix(active, (ssrc) => this.#volumeOf(ssrc));
+    this.#mix(now, active);
     const me = this.#session.me;
     const mine = me === undefined ? undefined : view?.participants[me];
     if (microphone === "on" && this.#publisher.microphone) {
@@ -68,10 +70,17 @@ export class Activity {
     if (!sameSet(next, speaking)) this.#session.shown.set({ speaking: next });
   }
 
-  #volumeOf(ssrc: number): number {
-    for (const [user, person] of Object.entries(this.#session.shown.value.view?.participants ?? {})) {
-      if (person.ssrc === ssrc) return this.userVolume(user);
-    }
-    return 1;
+  /**
+   * mix sets each track's volume to the lowest volume among its active speakers, who share it in a mixed track. It
+   * lowers the floor while an interpreter speaks, except backstage.
+   */
+  #mix(now: number, active: ReadonlySet<number>): void {
+    const { view } = this.#session.shown.value;
+    const speakers = Object.entries(view?.participants ?? {}).filter(([, { ssrc }]) => active.has(ssrc));
+    this.#ducking.observe(now, speakers.filter(([user]) => view?.state === "live" && assignment(view, user)).map(([, { ssrc }]) => ssrc));
+    this.#player.mix((sources) => {
+      const volumes = speakers.filter(([, { ssrc }]) => sources.includes(ssrc)).map(([user]) => this.userVolume(user));
+      return sources.some((ssrc) => active.has(ssrc)) ? Math.min(1, ...volumes) * this.#ducking.volume(sources) : undefined;
+    });
   }
 }

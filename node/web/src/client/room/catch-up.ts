@@ -34,6 +34,7 @@ export class CatchUp {
   #start: number | undefined; // when the first audio that was played had been spoken
   #at: number | undefined; // when the audio that is playing had been spoken
   #wasPaused = false; // during the current part
+  #interrupt: ((left: number) => void) | undefined; // ends the current part; left is its unplayed length in ms
 
   constructor(room: Pick<RoomApi, "rewind">, player: Pick<Player, "aside" | "base">) {
     this.#room = room;
@@ -61,6 +62,15 @@ export class CatchUp {
     if (!element || element.ended || (paused && element.currentTime === 0)) return;
     if (paused) element.pause();
     else element.play().catch(() => undefined); // playback was stopped meanwhile
+  }
+
+  /**
+   * reload fetches the recording again from the current position. Call it when the language has changed. Missed audio
+   * changes only with its next part, because the node may not have kept the other channel.
+   */
+  reload(): void {
+    const left = this.#element ? (this.#element.duration - this.#element.currentTime) * 1000 : 0;
+    if (left > 0) this.#interrupt?.(left);
   }
 
   /** missed offers what was said in the last so many ms, in which nothing came from the node at base. */
@@ -94,7 +104,7 @@ export class CatchUp {
       let part: Kept | null = await (whole ? recorded() : this.#room.rewind(this.#base, missed).catch(() => this.#room.rewind(this.#player.base, missed))); // that node may be no more
       if (!part) return "nothing there";
       for (let before = Infinity; part; ) {
-        const { sound, until, said }: Kept = part;
+        let { until, said }: Kept = part;
         const further = (): boolean => whole && performance.now() - said > ringMs;
         let next: Promise<Kept | null> | undefined;
         const fetch = () => {
@@ -105,8 +115,15 @@ export class CatchUp {
         const began = performance.now();
         this.#part = part;
         this.#wasPaused = false;
-        await hear(sound, whole ? wholePace : pace, fetch); // the next part is there when this one ends
-        const took = performance.now() - began;
+        const interrupted = new Promise<number>((resolve) => (this.#interrupt = whole ? resolve : undefined));
+        const left: number | void = await Promise.race([hear(part.sound, whole ? wholePace : pace, fetch), interrupted]); // the next part is there when this one ends
+        const took: number = left ? keptMs : performance.now() - began; // an interrupted part says nothing about the progress
+        if (left) {
+          until = new Date(Date.parse(until) - left).toISOString();
+          said -= left;
+          next = recorded(until);
+          before = Infinity;
+        }
         fetch();
         part = (await next) ?? null;
         if (part) continue;

@@ -1,6 +1,7 @@
-import type { Api, Listing, Summary } from "../core/api.ts";
+import type { Listing, Summary } from "../core/api.ts";
 import type { Page } from "../core/listing.ts";
 import { pagesWith, replaced, roomsOf } from "../core/listing.ts";
+import type { PageApi } from "../core/page-api.ts";
 import { Store } from "../core/store.ts";
 
 /** The page size of a listing, and the smaller one for previews such as "Just ended". */
@@ -72,10 +73,10 @@ export class RoomList {
 export class Lobby {
   readonly wanted = new Store<{ tab: Tab; tag: string; search: string }>({ tab: "discover", tag: "", search: "" });
   scrolled = 0;
-  readonly #api: Api;
+  readonly #api: PageApi;
   readonly #lists = new Map<string, RoomList>();
 
-  constructor(api: Api) {
+  constructor(api: PageApi) {
     this.#api = api;
   }
 
@@ -117,4 +118,9 @@ export class Lobby {
     for (const old of [...this.#lists.keys()].slice(0, -listsMax)) this.#lists.delete(old);
     return list;
   }
+}
+
+/** lobbyOf returns the page's lobby, and creates it on first use. */
+export function lobbyOf(page: { readonly api: PageApi; lobby: Lobby | undefined }): Lobby {
+  return (page.lobby ??= new Lobby(page.api));
 }

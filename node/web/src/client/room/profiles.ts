@@ -1,4 +1,5 @@
-import type { Api, Profile } from "../core/api.ts";
+import type { Profile } from "../core/api.ts";
+import type { PageApi } from "../core/page-api.ts";
 import { Store } from "../core/store.ts";
 
 /** How long a profile is taken as it is. */
@@ -12,12 +13,12 @@ const keptMax = 500;
 /** Profiles keeps what is known of people: pictures and words about themselves, asked for in batches when they are wanted. */
 export class Profiles {
   readonly store = new Store<{ known: ReadonlyMap<string, Profile> }>({ known: new Map() });
-  readonly #api: Api;
+  readonly #api: PageApi;
   readonly #asked = new Map<string, number>(); // user → when, in milliseconds
   readonly #wanted = new Set<string>();
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(api: Api) {
+  constructor(api: PageApi) {
     this.#api = api;
   }
 

@@ -34,11 +34,12 @@ export class PublicRoom extends OpenRoom implements Room {
   #measured: { peer: RTCPeerConnection | undefined; timer?: ReturnType<typeof setInterval> } = { peer: undefined };
 
   /** The constructor opens the room. */
-  constructor(session: OpenRoomOptions, { applyRole = true, mediaSession = true, wakeLock = true }: Options) {
+  constructor(session: OpenRoomOptions, { applyRole = true, mediaSession = true, wakeLock = true, language = "" }: Options) {
     super(session);
     this.id = session.room;
     this.#auth = session.auth;
     this.#applyRole = applyRole;
+    this.setLanguage(language);
     this.#published = { state: this.state, track: null };
     for (const store of [this.shown, this.presence, this.#local]) store.subscribe(() => this.#changed());
     this.level.subscribe(() => this.emit("level", this.microphoneLevel));

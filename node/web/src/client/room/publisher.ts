@@ -66,10 +66,10 @@ export class Publisher {
    */
   async open(): Promise<void> {
     const me = this.#session.me;
-    const { microphone, settings, view } = this.#session.shown.value;
+    const { microphone, view } = this.#session.shown.value;
     if (microphone === "on") return;
     const closes = this.#closes;
-    if (me !== undefined && !settings.push && view?.participants[me]?.muted === false) await this.#session.api.mute(me);
+    if (me !== undefined && !this.#session.pushToTalk && view?.participants[me]?.muted === false) await this.#session.api.mute(me);
     if (closes !== this.#closes) return;
     await this.#acquire();
     if (this.#session.shown.value.microphone !== "ready") return; // it was closed meanwhile, or another call connected it
@@ -173,8 +173,7 @@ export class Publisher {
 
   /** waitsForPush reports whether push-to-talk is enabled and not pressed. */
   waitsForPush(): boolean {
-    const { settings, held } = this.#session.shown.value;
-    return settings.push && !held;
+    return this.#session.pushToTalk && !this.#session.shown.value.held;
   }
 
   /**
@@ -232,7 +231,7 @@ export class Publisher {
   async #startTurn(): Promise<void> {
     try {
       await this.open();
-      if (this.#microphone && !this.#session.shown.value.settings.push) await this.setMuted(false);
+      if (this.#microphone && !this.#session.pushToTalk) await this.setMuted(false);
     } catch (error) {
       await this.#report(error);
     }

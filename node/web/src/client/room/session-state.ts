@@ -37,6 +37,7 @@ export interface SessionState {
   mutedHint: boolean; // the user is talking into a muted microphone
   elsewhere: boolean; // the same user is speaking from another device
   interrupted: boolean; // the system has taken the microphone, for example for a phone call
+  language: string; // the audio language that the user wants, or "" for the original; see Session.channel
   settings: Settings;
 }
 
@@ -74,6 +75,7 @@ export interface SessionContext {
   readonly api: RoomApi;
   readonly me: string | undefined;
   readonly role: Role;
+  readonly pushToTalk: boolean;
 }
 
 export function initialState(settings: Settings): SessionState {
@@ -101,6 +103,7 @@ export function initialState(settings: Settings): SessionState {
     mutedHint: false,
     elsewhere: false,
     interrupted: false,
+    language: "",
     settings,
   };
 }

@@ -1,4 +1,5 @@
 import type { CaptionOptions, CaptionState } from "../core/captions.ts";
+import { assignment, interprets, matchLanguage } from "../core/interpretation.ts";
 import type { Line, Phase } from "../core/line.ts";
 import { phaseOf } from "../core/line.ts";
 import { newsOf, reasonOf } from "../core/news.ts";
@@ -12,7 +13,7 @@ import { named, onStage, roleOf } from "../core/view.ts";
 import { speakerTracks } from "../media/output.ts";
 import { listenerTracks, Player, playsFiles } from "../media/player.ts";
 import { Activity } from "./activity.ts";
-import { CatchUp } from "./catch-up.ts";
+import type { CatchUp } from "./catch-up.ts";
 import { feed } from "./feed.ts";
 import { keptOf } from "./kept.ts";
 import { Publisher } from "./publisher.ts";
@@ -36,8 +37,6 @@ export class Session implements SessionContext {
   readonly presence = new Store<Presence>(nobody);
   /** api provides the remaining room operations, such as inviting, approving, muting and ending the room. */
   readonly api: RoomApi;
-  /** catchUp plays the audio that a listener missed during an outage. */
-  readonly catchUp: CatchUp;
   /** playsFiles reports whether this browser can play the audio files that nodes serve. */
   readonly playsFiles = playsFiles();
 
@@ -47,6 +46,8 @@ export class Session implements SessionContext {
   readonly #publisher: Publisher;
   readonly #activity: Activity;
   readonly #router: Router;
+  #catchUp: CatchUp | undefined;
+  #lastChange: Change | null = null;
   #received: View | null = null; // the view as received, before name changes are applied
   #reader: string | undefined; // the user that the feed was opened for
   #joinedRemoval: string | undefined; // the time of a removal from before this join, which the session ignores
@@ -87,12 +88,11 @@ export class Session implements SessionContext {
       delayed: (delayed) => this.shown.set({ delayed }),
       recovered: (base) => this.#router.arrived(base, "failed"),
     });
-    this.catchUp = new CatchUp(this.api, this.#player);
     this.#publisher = new Publisher(this, options, this.#player);
     this.level = this.#publisher.level;
     this.#activity = new Activity(this, this.#player, this.#publisher);
     this.#router = new Router(this, options, { feed: this.#feed, player: this.#player, publisher: this.#publisher }, (ms, base) => {
-      if (!onStage(this.role) && this.playsFiles) this.catchUp.missed(ms, base);
+      if (!onStage(this.role) && this.playsFiles) this.#catchUp?.missed(ms, base);
     });
     void this.#player.playOn(options.settings.speaker);
   }
@@ -109,6 +109,18 @@ export class Session implements SessionContext {
   get role(): Role {
     const { view } = this.shown.value;
     return view ? roleOf(view, this.me) : "listener";
+  }
+
+  /** channel is the room's interpretation language that matches the user's choice, or "" for the original. */
+  get channel(): string {
+    const { view, language } = this.shown.value;
+    return matchLanguage(view?.interpretation?.languages, language);
+  }
+
+  /** pushToTalk reports whether push-to-talk applies. It never applies to an interpreter. */
+  get pushToTalk(): boolean {
+    const { view, settings } = this.shown.value;
+    return settings.push && !interprets(view, this.me);
   }
 
   /** waits reports whether the room has not started and the user cannot hear its backstage. */
@@ -202,6 +214,19 @@ export class Session implements SessionContext {
     if (joined) this.#player.move();
   }
 
+  /** setLanguage selects the audio language, or the original for "". A playing connection is replaced without a gap. */
+  setLanguage(language: string): void {
+    this.shown.set({ language });
+    if (this.channel === this.#player.language) return;
+    this.#player.setLanguage(this.channel);
+    this.#catchUp?.reload();
+  }
+
+  /** catchUp returns the player of missed audio. The caller supplies the class, so that it can load on demand. */
+  catchUp(Class: typeof CatchUp): CatchUp {
+    return (this.#catchUp ??= new Class({ rewind: (base, from) => this.api.rewind(base, from, this.channel) }, this.#player));
+  }
+
   /** setUserVolume sets the local volume of one user, from 0 to 1. */
   setUserVolume(user: string, volume: number): void {
     this.#activity.setUserVolume(user, volume);
@@ -221,12 +246,12 @@ export class Session implements SessionContext {
     return () => reading.abort();
   }
 
-  /** stepDown leaves the stage. Playback continues. */
+  /** stepDown leaves the stage and ends an interpreter's assignment. Playback continues. */
   async stepDown(): Promise<void> {
     const me = this.me;
     if (me === undefined) return;
     this.#publisher.close();
-    await this.api.setRole(me, "listener");
+    await (assignment(this.shown.value.view, me) ? this.api.removeInterpreter(me) : this.api.setRole(me, "listener"));
   }
 
   // The microphone methods are documented on Publisher.
@@ -303,17 +328,28 @@ export class Session implements SessionContext {
       this.#feed.stop(); // an open feed would keep the user in the list of listeners
       return;
     }
-    if (before) for (const news of newsOf(before, view, change, me)) this.#options.news(news);
+    if (before) for (const news of newsOf(before, view, change, me, this.#lastChange)) this.#options.news(news);
+    this.#lastChange = change;
     if (view.state === "ended") {
       if (this.shown.value.joined || this.shown.value.paused) this.leave(true);
       this.#feed.stop(); // no more events will follow
       this.#router.stopFinder();
       return;
     }
-    if (onStage(this.role)) this.catchUp.stop();
+    if (onStage(this.role)) this.#catchUp?.stop();
+    this.#syncLanguage(before, view);
     this.#publisher.syncTurn(before, view);
     this.#publisher.syncMute();
     if (this.shown.value.joined) this.#syncPlayback();
+  }
+
+  /** syncLanguage applies the user's choice. It returns to the original if the channel is removed or the user starts to interpret. */
+  #syncLanguage(before: View | null, view: View): void {
+    const { language } = this.#player;
+    const removed = language && !view.interpretation?.languages.includes(language);
+    const starts = before && !interprets(before, this.me) && interprets(view, this.me);
+    this.setLanguage(removed || starts ? "" : this.shown.value.language);
+    if (removed) this.#options.news({ is: "language-removed", language });
   }
 
   /** syncPlayback plays the room for a user who has joined. Until the room starts, only users who are backstage hear it. */
@@ -379,7 +415,7 @@ export class Session implements SessionContext {
 
   #stopMedia(): void {
     this.#publisher.close();
-    this.catchUp.stop();
+    this.#catchUp?.stop();
     this.#router.stopWatching();
     this.#activity.stop();
   }

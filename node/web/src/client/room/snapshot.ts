@@ -1,4 +1,6 @@
 import type { RoomState } from "../client.ts";
+import { onAir } from "../core/channels.ts";
+import { assignment } from "../core/interpretation.ts";
 import type { Role } from "../core/view.ts";
 import type { Session } from "./session.ts";
 
@@ -19,7 +21,10 @@ export function snapshotOf(session: Session, { poorDownlink, identifying }: { po
     phase,
     gone: identifying ? null : gone,
     title: view?.title ?? "",
-    people: people.sort((a, b) => order.indexOf(a.role) - order.indexOf(b.role)),
+    people: people.filter(({ user }) => !assignment(view, user)).sort((a, b) => order.indexOf(a.role) - order.indexOf(b.role)),
+    channels: view?.interpretation?.languages.map((language) => ({ language, onAir: !!onAir(view, language), interpreters: people.filter(({ user }) => assignment(view, user) === language) })) ?? [],
+    language: session.channel,
+    interprets: assignment(view, session.me),
     listeners: Math.max(listeners, view?.listeners ?? 0),
     reactions,
     asking: Object.entries(view?.requests ?? {})

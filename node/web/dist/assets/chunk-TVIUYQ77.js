@@ -1,1 +1,0 @@
-var s=class{#e;#t=new Set;constructor(e){this.#e=e}get value(){return this.#e}set(e){if(!Object.entries(e).every(([t,i])=>Object.is(this.#e[t],i))){this.#e={...this.#e,...e};for(let t of[...this.#t])t()}}subscribe(e){return this.#t.add(e),()=>this.#t.delete(e)}};export{s as a};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-6H75YKY5.js";import"./chunk-KCHCPCUI.js";import"./chunk-WITNUTJ4.js";import"./chunk-3D5V3ZTC.js";import"./chunk-TVIUYQ77.js";import"./chunk-XOGDNBWI.js";import"./chunk-CSFUTW33.js";import"./chunk-6ZNLBE73.js";import"./chunk-23WOQC24.js";export{b as Handoff,c as IncomingHandoff,a as isHandingOff};

@@ -1,1 +1,0 @@
-import{b as a}from"./chunk-CFL5WUHJ.js";import"./chunk-7B2XICD3.js";import"./chunk-PHFD3GEK.js";import"./chunk-ME4VXXST.js";import"./chunk-KDM3TUMA.js";import"./chunk-TVIUYQ77.js";import"./chunk-6ZNLBE73.js";import"./chunk-23WOQC24.js";export{a as notificationsOf};

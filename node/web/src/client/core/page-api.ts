@@ -1,0 +1,80 @@
+import type { Listing, OwnProfile, OwnReport, Profile, Region, RoomDetails, Summary } from "./api.ts";
+import { Api, roomPath, timeoutMs } from "./api.ts";
+import type { Page } from "./listing.ts";
+import { withAdded } from "./problem.ts";
+import type { View } from "./view.ts";
+import { asView } from "./view.ts";
+
+/** PageApi adds the calls that only our own page makes, so that the public client does not contain them. */
+export class PageApi extends Api {
+  readonly #options: ConstructorParameters<typeof Api>[0];
+
+  constructor(options: ConstructorParameters<typeof Api>[0]) {
+    super(options);
+    this.#options = options;
+  }
+
+  /**
+   * recording returns the URL of a recording's audio file. Players send no headers, so credential is a download token
+   * for the URL, or true for the user's own token. edition must change with the file, because browsers cache media.
+   */
+  recording(room: string, credential: string | boolean, edition: number, kind: "opus" | "m4a" = "opus", language = ""): string {
+    const asked = new URLSearchParams(edition === 0 ? {} : { edition: String(edition) });
+    const token = credential === true ? this.#options.token() : credential;
+    if (token) asked.set("token", token);
+    if (language) asked.set("lang", language);
+    const url = `${this.#options.base()}${roomPath(room)}/recording.${kind}${asked.size === 0 ? "" : `?${asked}`}`;
+    return credential && credential !== true ? url : this.withKey(url); // a download token needs no invitation
+  }
+
+  /** rooms returns one page of rooms, or null if the known page is unchanged. */
+  async rooms({ state, filter = [], tag = "", search = "", languages, limit = 50, cursor = "", known = "" }: Listing): Promise<Page | null> {
+    const headers: Record<string, string> = known === "" ? {} : { "If-None-Match": known };
+    const response = await withAdded((added) => {
+      const query = new URLSearchParams([...(state ? [["state", state]] : []), ["limit", String(limit)], ...filter]);
+      const more = added ? { q: search, ...(languages ? { order: "suggested", languages: languages.join(",") } : {}) } : {};
+      for (const [name, value] of Object.entries({ tag, cursor, ...more })) if (value !== "") query.set(name, value);
+      return this.ask(`/v1/rooms?${query}`, { headers, signal: AbortSignal.timeout(timeoutMs), cache: "no-store" });
+    });
+    if (response.status === 304) return null;
+    const body = (await response.json()) as { rooms?: Summary[] | null; total?: number; nextCursor?: string };
+    const rooms = body.rooms ?? [];
+    return { rooms, total: body.total ?? rooms.length, next: body.nextCursor ?? "", tag: response.headers.get("ETag") ?? "" };
+  }
+
+  /** people returns the profiles of up to a hundred users. It omits users who have none. */
+  async people(users: readonly string[]): Promise<Profile[]> {
+    const query = new URLSearchParams(users.map((user) => ["user", user]));
+    return (await this.request<{ people?: Profile[] | null }>("GET", `/v1/people?${query}`)).people ?? [];
+  }
+
+  /** reports returns the user's reports and their answers. */
+  async reports(): Promise<OwnReport[]> {
+    return (await this.request<{ reports: OwnReport[] }>("GET", "/v1/reports")).reports;
+  }
+
+  profile(): Promise<OwnProfile> {
+    return this.request("GET", "/v1/profile");
+  }
+
+  editProfile(change: { name?: string; bio?: string; hidden?: boolean }): Promise<OwnProfile> {
+    return this.request("PATCH", "/v1/profile", change);
+  }
+
+  /** setAvatar uploads a picture; null deletes the current one. */
+  async setAvatar(picture: Blob | null): Promise<void> {
+    const path = "/v1/profile/avatar";
+    const signal = AbortSignal.timeout(timeoutMs);
+    if (picture === null) await this.ask(path, { method: "DELETE", signal });
+    else await this.ask(path, { method: "PUT", body: picture, signal, headers: { "Content-Type": picture.type || "image/png" } });
+  }
+
+  async createRoom(room: RoomDetails): Promise<View> {
+    return asView(await this.request("POST", "/v1/rooms", room));
+  }
+
+  /** regions returns the regions to which a room can be restricted, and the node's own. It rejects if residency is off. */
+  regions(): Promise<{ own: string; regions: Region[] }> {
+    return this.request("GET", "/v1/regions");
+  }
+}

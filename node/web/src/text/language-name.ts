@@ -1,0 +1,17 @@
+import { languageName } from "../client/core/captions.ts";
+import { locale } from "./text.ts";
+
+/** localName returns a language's name in the page's language, for use in a sentence. */
+export function localName(tag: string): string {
+  try {
+    return new Intl.DisplayNames([locale], { type: "language" }).of(tag) ?? tag;
+  } catch {
+    return tag;
+  }
+}
+
+/** bothNames returns a language's name in the page's language, followed by its own name if that differs. */
+export function bothNames(tag: string): string {
+  const local = localName(tag).replace(/^./u, (first) => first.toLocaleUpperCase(locale));
+  return local === languageName(tag) ? local : `${local} · \u2068${languageName(tag)}\u2069`;
+}

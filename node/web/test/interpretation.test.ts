@@ -1,0 +1,93 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+import { interpretersOf, onAir } from "../src/client/core/channels.ts";
+import { assignment, Ducking, interprets, matchLanguage } from "../src/client/core/interpretation.ts";
+import type { Json } from "../src/client/core/merge-patch.ts";
+import { newsOf } from "../src/client/core/news.ts";
+import { PageApi } from "../src/client/core/page-api.ts";
+import { Problem } from "../src/client/core/problem.ts";
+import type { Recorded } from "../src/client/core/recorded.ts";
+import { retimed } from "../src/client/core/timeline.ts";
+import type { Change } from "../src/client/core/view.ts";
+import { asView, follow } from "../src/client/core/view.ts";
+import { CatchUp } from "../src/client/room/catch-up.ts";
+
+const speaker = (name: string, muted: boolean) => ({ name, role: "speaker", muted, live: true });
+const view = asView({
+  seq: 1,
+  state: "live",
+  participants: { bob: speaker("Bob", false), cyd: speaker("Cyd", true), eve: speaker("Eve", false) },
+  interpretation: { languages: ["es", "fr"], interpreters: { bob: "es", cyd: "es", dee: "fr" } },
+});
+const patched = (patch: Json) => follow(view, { seq: 2, type: "", patch });
+
+test("a language matches exactly, then by its base, then by a variant", () => {
+  const wanted = ["PT_br", "pt-AO", "zh", "f", "de", ""];
+  assert.deepEqual(wanted.map((tag) => matchLanguage(["pt-BR", "pt", "zh-Hant", "fr"], tag)), ["pt-BR", "pt", "zh-Hant", "", "", ""]);
+});
+
+test("an interpreter is on air only with a connected, unmuted microphone", () => {
+  assert.deepEqual(interpretersOf(view, "es").map(({ status }) => status), ["onAir", "standby"]);
+  assert.equal(onAir(patched({ participants: { bob: { live: false } } }), "es"), undefined);
+  assert.deepEqual([assignment(view, "dee"), interprets(view, "dee"), assignment(view, "constructor")], ["fr", "", ""]);
+});
+
+test("only a handover is reported as one", () => {
+  const muted = patched({ participants: { bob: { muted: true } } });
+  const change: Change = { seq: 2, type: "muted", user: "bob" };
+  const relieved = [{ is: "you-relieved", name: "Cyd" }];
+  assert.deepEqual(newsOf(view, muted, change, "bob"), relieved);
+  assert.deepEqual(newsOf(view, patched({ participants: { bob: { muted: true }, cyd: { muted: false } } }), null, "bob"), relieved);
+  assert.deepEqual(newsOf(view, muted, { ...change, by: "ada" }, "bob"), [{ is: "you-muted", reason: "" }]);
+  assert.deepEqual(newsOf(view, muted, change, "bob", { ...change, type: "published" }), [{ is: "you-auto-muted" }]);
+});
+
+test("a new interpreter is told the language, and is not announced as a speaker", () => {
+  const moved = patched({ participants: { eve: { muted: true } }, interpretation: { interpreters: { eve: "fr" } } });
+  assert.deepEqual(newsOf(view, moved, { seq: 2, type: "interpreter_assigned", by: "ada" }, "eve"), [{ is: "you-interpret", language: "fr" }]);
+  assert.deepEqual(newsOf(view, patched({ participants: { dee: speaker("Dee", true) } }), null, "eve"), []);
+});
+
+test("the floor is lowered until 1.5 s after the interpreter stops, except in a mix", () => {
+  const ducking = new Ducking();
+  assert.equal(ducking.volume([1]), 1);
+  ducking.observe(1_000, [2]);
+  ducking.observe(2_500, []);
+  assert.deepEqual([[1], [2], [1, 2]].map((sources) => ducking.volume(sources)), [0.16, 1, 1]);
+  ducking.observe(2_550, []);
+  assert.equal(ducking.volume([1]), 1);
+});
+
+test("requests name the channel, and a rewind falls back to the original", async () => {
+  const asked: string[] = [];
+  const fetch = async (url: string) => {
+    asked.push(url);
+    return url.includes("lang=") ? Response.json({ type: "urn:rotunda:problem:unknown-language" }, { status: 404 }) : new Response("audio");
+  };
+  const api = new PageApi({ base: () => "", token: () => "t", fetch });
+  assert.equal(api.stream("", "r", true, "es"), "/v1/rooms/r/listen.opus?lang=es&token=t");
+  assert.ok(await api.of("r").rewind("", { seconds: "5" }, "es"));
+  assert.deepEqual(asked, ["/v1/rooms/r/rewind.opus?seconds=5&lang=es", "/v1/rooms/r/rewind.opus?seconds=5"]);
+  // A node that lags behind the log must not end playback.
+  await assert.rejects(api.offer("", "r", "whep", "", new AbortController().signal, "", "", false, "es"), (error) => error instanceof Problem && !error.final);
+});
+
+test("catching up continues at the same position in another language", async () => {
+  const asked: object[] = [];
+  const rewind = async (_: string, from: object) => (asked.push(from) > 1 ? null : { sound: new Blob(), until: "2030-01-01T00:00:30Z", said: performance.now() });
+  const catchUp: CatchUp = new CatchUp({ rewind }, {
+    base: "",
+    aside: (_, created) => {
+      created?.({ duration: 30, currentTime: 10 } as HTMLAudioElement);
+      return () => new Promise(() => catchUp.reload());
+    },
+  });
+  await catchUp.play(true);
+  assert.deepEqual(asked[1], { recorded: "true", since: "2030-01-01T00:00:10.000Z" });
+});
+
+test("a transcript follows a channel that has another start and other skips", () => {
+  const floor = { began: "2030-01-01T00:00:00Z", duration: 100, skips: [{ at: 20, length: 5 }] } as Recorded;
+  const channel = { began: "2030-01-01T00:00:10Z", duration: 95 } as Recorded;
+  assert.deepEqual(retimed(floor, channel, [{ from: 15, until: 30 }]), [{ from: 5, until: 25 }]);
+});

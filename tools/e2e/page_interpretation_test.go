@@ -1,0 +1,271 @@
+package e2e
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"rotunda/internal/timing"
+)
+
+// The interpreters' tones, in Hz. Cyd is a bot, and Bob uses the page.
+const cydsTone, bobsTone = 950, 700
+
+// interpretedRoom is a recorded room in which Ada hosts, Bob and Cyd interpret into Spanish, and Dee listens.
+type interpretedRoom struct {
+	t             *testing.T
+	mesh          *mesh
+	id            string
+	ada, bob, dee *layoutChecker
+	cyd           *caller
+}
+
+// TestInterpretationInThePage follows a channel from its setup to its replay. The listener uses another node than the host.
+func TestInterpretationInThePage(t *testing.T) {
+	browser := func(name string, v voice) *layoutChecker {
+		return &layoutChecker{page: openBrowser(t, name, v.record(t))}
+	}
+	r := &interpretedRoom{t: t, mesh: startMeshOf(t, builtBinary(t), regions[:2])}
+	r.ada, r.bob, r.dee = browser("Ada", adasVoice), browser("Bob", bobsVoice), browser("Dee", bobsVoice)
+	r.setUp()
+	r.switchLanguage()
+	r.handOver()
+	r.useOtherPlayers()
+	r.removeLanguage()
+	r.replay()
+}
+
+// url returns the address of the room's page or embed at the listener's node.
+func (r *interpretedRoom) url(kind string) string {
+	return r.mesh.urls[1] + "/" + kind + "/" + r.id + "?raw&pin"
+}
+
+// inspect checks the accessibility and the layout of the current screen.
+func (l *layoutChecker) inspect(name string) {
+	l.t.Helper()
+	l.screen("interpretation-" + name)
+	l.checkDialog(name)
+}
+
+// hearsInterpreter waits until the page plays the floor with the interpreter who has this tone, and without the other.
+// For 0, it waits for the floor alone.
+func (p *page) hearsInterpreter(tone float64) {
+	p.t.Helper()
+	p.waitFor(fmt.Sprintf("hears the floor and %v Hz", tone), []float64{adasVoice[0], cydsTone, bobsTone}, func(all []heard) bool {
+		has := func(i int) bool {
+			return slices.ContainsFunc(all, func(h heard) bool { return h.Level > loud && h.Above[i] > max(clear, slices.Max(h.Above)-30) })
+		}
+		return has(0) && has(1) == (tone == cydsTone) && has(2) == (tone == bobsTone)
+	})
+}
+
+// setUp adds the languages and assigns Cyd while the room is scheduled. It then starts the room and invites Bob.
+func (r *interpretedRoom) setUp() {
+	ada, bob, node := r.ada, r.bob, r.mesh.urls[0]
+	host := newCaller(r.t, node, "Ada")
+	r.id = host.schedule("An evening with old radios")
+	ada.open(node + "/r/" + r.id + "?raw&pin#token=" + host.Token)
+	ada.press("More")
+	ada.press("Interpretation")
+	ada.sees("No languages yet.")
+	ada.picture("interpretation-empty")
+	ada.selectOption("dialog select", "*")
+	ada.fill("Language code", "not a tag")
+	refused := ada.expects("This is not a valid language code.")
+	ada.press("Add language")
+	refused()
+	for _, tag := range []string{"es", "ar"} {
+		ada.selectOption("dialog select", tag)
+		ada.press("Add language")
+		ada.until("has added "+tag, fmt.Sprintf(`!document.querySelector("dialog option[value=%s], dialog :disabled")`, tag), patience)
+	}
+	ada.press("Invite interpreter")
+	ada.clickOn(`//dialog//summary`)
+	ada.fill("User ID", "cyd")
+	ada.clickOn(`//dialog//details//button`)
+	ada.until("has assigned Cyd", `!document.querySelector("dialog dialog") && !!document.querySelector("[data-status]")`, patience)
+	host.call("POST", "/v1/rooms/"+r.id+"/start", "", http.StatusOK, nil)
+
+	bob.first(`localStorage.setItem("rotunda.microphone", '{"push":true}')`) // it must not apply to an interpreter
+	bob.open(r.url("r"))
+	bob.fill("Your name", "Bob")
+	bob.press("Start listening")
+	ada.press("Invite interpreter")
+	until(r.t, "Ada finds Bob", func() bool { // the list is incomplete while his node is slow
+		ada.fill("Search by name", "Bob")
+		return ada.becomesTrue(`document.querySelector(".roster").textContent.includes("Bob")`, 3*time.Second)
+	})
+	ada.inspect("invite")
+	ada.clickOn(`//dialog//button[contains(., "Bob")]`)
+	bob.sees("Ada invited you to interpret into Spanish.")
+	bob.picture("interpretation-invitation")
+	bob.press("Join as interpreter")
+	bob.sees("Spanish channel")
+
+	host.call("POST", "/v1/rooms/"+r.id+"/recording", "", http.StatusOK, nil)
+	bob.press("Yes, record me")
+	r.cyd = &caller{t: r.t, url: node, Token: signedAs(r.t, r.mesh, "cyd", "Cyd", "--bot")}
+	r.cyd.call("POST", "/v1/rooms/"+r.id+"/requests", "{}", http.StatusOK, nil)
+	terminal(r.t, "speak", node+"/r/"+r.id, "--pin", "--token", r.cyd.Token, "--agree", "--tone", fmt.Sprint(cydsTone), "--duration", "20m")
+	ada.sees("On air")
+	ada.inspect("setup")
+	ada.closes()
+	bob.sees("Cyd is on air")
+	bob.inspect("interpreter")
+	ada.clickOn(`//form[contains(@class, "join")]//button[@type="submit"]`)
+	ada.speaksUp()
+}
+
+// switchLanguage measures the gap when Dee switches, and checks that her choice survives a reload.
+func (r *interpretedRoom) switchLanguage() {
+	dee := r.dee
+	dee.open(r.url("r"))
+	dee.fill("Your name", "Dee")
+	dee.press("Start listening")
+	dee.press("Audio language")
+	dee.sees("Interpreted by Cyd")
+	dee.sees("No interpreter on air")
+	dee.run(`document.querySelectorAll(".stage .person").length === 1`)
+	dee.inspect("picker")
+	dee.hearsInterpreter(0)
+	dee.measureSilences()
+	dee.tick("Spanish")
+	dee.hearsInterpreter(cydsTone)
+	dee.tick("Original")
+	dee.hearsInterpreter(0)
+	dee.tick("Arabic") // the next choice overtakes this one
+	dee.tick("Spanish")
+	dee.hearsInterpreter(cydsTone)
+	gap := time.Duration(evalNumber(dee.page, `testSilences.longest`)) * time.Millisecond
+	r.t.Logf("longest silence while switching: %v", gap)
+	if gap > gapMax {
+		timing.Errorf(r.t, "switching the language caused %v of silence, want at most %v", gap, gapMax)
+	}
+	dee.open(r.url("r"))
+	dee.press("Start listening")
+	dee.hearsInterpreter(cydsTone)
+	dee.inspect("listener")
+}
+
+// handOver passes the channel to Bob and back. Bob then listens to Cyd, so his page must lower the floor.
+func (r *interpretedRoom) handOver() {
+	bob := r.bob
+	bob.press("Take over")
+	bob.sees("You are on air")
+	r.dee.hearsInterpreter(bobsTone)
+	r.dee.sees("Interpreted by Bob")
+	bob.hearsInterpreter(0)
+	until(r.t, "Cyd's node has muted her", func() bool { m, _ := r.cyd.member(r.id, "cyd"); return m.Muted })
+	relieved := bob.expects("Cyd took over. You are muted.")
+	r.cyd.call("DELETE", "/v1/rooms/"+r.id+"/participants/cyd/mute", "", http.StatusOK, nil)
+	relieved()
+	r.dee.hearsInterpreter(cydsTone)
+
+	const lowered = `[...document.querySelectorAll("audio")].some((a) => !a.muted && a.volume < 0.2)`
+	bob.press("Audio language")
+	bob.tick("Spanish")
+	bob.hearsInterpreter(cydsTone)
+	bob.until("has lowered the floor", lowered, patience)
+	r.dee.until("plays the mix at full volume", "!"+lowered, patience)
+	bob.tick("Original")
+	bob.until("has restored the floor", "!"+lowered, patience)
+	bob.closes()
+	bob.press("Stop interpreting")
+	bob.clickOn(`//dialog//button[contains(., "Stop interpreting")]`)
+	bob.sees("Ask to speak")
+}
+
+// useOtherPlayers chooses the language in the embed, which uses the public client, and on the HTTP stream.
+func (r *interpretedRoom) useOtherPlayers() {
+	bob := r.bob
+	until(r.t, "the node lists the room as live", r.embedIs("live"))
+	bob.show(size{"embed", 480, 190}, "light")
+	bob.first(`delete window.RTCPeerConnection`)
+	bob.open(r.url("embed") + "&lang=es-MX")
+	bob.press("Listen")
+	bob.hearsInterpreter(cydsTone)
+	bob.picture("interpretation-embed")
+	bob.accessible("languages in the embed", appearance)
+	bob.run(`([...document.querySelectorAll("audio")].forEach((a) => delete a.testStream), true)`) // a captured stream keeps its first source
+	bob.selectOption("#language", "")
+	bob.hearsInterpreter(0)
+	bob.press("Pause")
+}
+
+// embedIs returns a condition that holds when the listener's node serves the embed for a room in this state.
+func (r *interpretedRoom) embedIs(state string) func() bool {
+	return func() bool {
+		_, body := (&caller{t: r.t, url: r.url("embed")}).ask("GET", "", "", "")
+		return bytes.Contains(body, []byte(`data-state="`+state+`"`))
+	}
+}
+
+func (r *interpretedRoom) removeLanguage() {
+	ada := r.ada
+	notified := r.dee.expects("Your audio language was removed.")
+	ada.press("Audio language")
+	ada.press("Manage languages")
+	ada.press("Remove Spanish")
+	ada.clickOn(`//dialog//dialog//button[.="Remove"]`)
+	notified()
+	r.dee.hearsInterpreter(0)
+	ada.until("has one language left", `document.querySelectorAll(".channel").length === 1`, patience)
+	ada.closes()
+	ada.press("More")
+	ada.press("Moderation log")
+	ada.sees("assigned Bob to interpret into Spanish")
+	ada.sees("removed Cyd as an interpreter")
+	ada.closes()
+}
+
+// replay switches the replay to the recorded channel, in the page and in the embed.
+func (r *interpretedRoom) replay() {
+	dee, bob := r.dee, r.bob
+	r.ada.press("More")
+	r.ada.press("End room")
+	r.ada.press("End for everyone")
+	dee.until("has the recording", replayAudio+`?.duration > 3`, patience)
+	dee.seekReplay(3)
+	dee.selectOption(".replay-main .field select", "es")
+	dee.until("offers the channel's file", `document.querySelector(".replay a[download]").href.includes("lang=es")`, patience)
+	r.continuesInSpanish(dee.page, 3)
+	dee.until("has no notice over the list", `!document.querySelector(".note")`, patience)
+	dee.inspect("replay")
+	dee.clickOn(`//button[contains(@class, "replay-play")]`)
+	dee.hearsInterpreter(cydsTone)
+
+	until(r.t, "the node lists the room as ended", r.embedIs("ended"))
+	bob.open(r.url("embed"))
+	bob.until("is offered languages", `!document.querySelector("#language").hidden`, patience)
+	bob.run(`(document.querySelector("audio").currentTime = 3, true)`)
+	bob.selectOption("#language", "es")
+	r.continuesInSpanish(bob.page, 3)
+	bob.picture("interpretation-embed-replay")
+}
+
+// continuesInSpanish checks that the page has loaded the channel at the time of day of a position in the original.
+func (r *interpretedRoom) continuesInSpanish(p *page, position float64) {
+	r.t.Helper()
+	p.until("has loaded the channel", `(a => a.currentSrc.includes("lang=es") && a.readyState > 1)(document.querySelector("audio"))`, patience)
+	timeOf := func(query string, position float64) time.Time {
+		var index struct {
+			Began time.Time
+			Skips []struct{ At, Length float64 }
+		}
+		r.cyd.at(r.mesh.urls[1]).call("GET", "/v1/rooms/"+r.id+"/recording"+query, "", http.StatusOK, &index)
+		seconds := position
+		for _, skip := range index.Skips {
+			if skip.At <= position {
+				seconds += skip.Length
+			}
+		}
+		return index.Began.Add(time.Duration(seconds * float64(time.Second)))
+	}
+	got, want := timeOf("?lang=es", evalNumber(p, `document.querySelector("audio").currentTime`)), timeOf("", position)
+	if got.Sub(want).Abs() > time.Second/2 {
+		r.t.Errorf("%s: the channel continues at %v, want %v", p.who, got, want)
+	}
+}
