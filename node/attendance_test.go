@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"crypto/rand"
+	"encoding/json"
 	"io"
 	"net/http"
 	"slices"
@@ -29,10 +30,13 @@ func TestAttendanceAcrossNodes(t *testing.T) {
 	t.Parallel()
 	m := startNodes(t, 3)
 	var created struct{ ID rotunda.RoomID }
-	m.signedIn(0, token.Claims{User: "backend", AssignHost: true}).do("POST", "/rooms", map[string]any{
-		"title": "Lesson", "host": map[string]string{"id": "grace", "name": "Grace"}, "attendance": true, "visibility": "private",
-		"regions": testRegions[:2],
-	}, &created, http.StatusCreated)
+	m.every(5*askAgain, "the regions have keys", func() bool {
+		status, body := m.signedIn(0, token.Claims{User: "backend", AssignHost: true}).ask("POST", "/rooms", map[string]any{
+			"title": "Lesson", "host": map[string]string{"id": "grace", "name": "Grace"}, "attendance": true, "visibility": "private",
+			"regions": testRegions[:2],
+		}, "lesson")
+		return status == http.StatusCreated && json.Unmarshal(body, &created) == nil
+	})
 	id, path := string(created.ID), "/rooms/"+string(created.ID)
 	user := func(node int, u rotunda.UserID) *person {
 		return m.signedIn(node, token.Claims{User: u, Name: "Student " + string(u), Room: created.ID})

@@ -87,6 +87,9 @@ func TestInterpretationChannels(t *testing.T) {
 	onStage := ada.inLanguage("es").listenHere(room, 1)
 	m.eventually("the host hears the interpreter", func() bool { return onStage.hasTone(spanishHertz, originalHertz, frenchHertz) })
 	checkChannelOverHTTP(lou, room)
+	m.eventually("the channels count as usage", func() bool {
+		return m.counted(2, "rotunda_listener_seconds_total") > 1 && m.counted(0, `rotunda_cascade_sent_bytes_total{peer_region="`+string(testRegions[2])+`"}`) > 10_000
+	})
 
 	unmute(cyd)
 	m.awaitChannel("the partner has taken over", spanish, partnerHertz)

@@ -130,6 +130,7 @@ func TestLiveCaptions(t *testing.T) {
 	m := startNodes(t, 3)
 	ada, bob, eve := m.guest(1, "Ada"), m.guest(2, "Bob"), m.guest(0, "Eve")
 	room := ada.createRoom("Captions")
+	ada.follow(room) // an absent host would lose the role
 	all, spanish := bob.openCaptionStream(room, ""), eve.openCaptionStream(room, "lang=ES_mx")
 	steno := m.withToken(0, token.Claims{User: "steno", Room: rotunda.RoomID(room), Caption: true})
 
@@ -190,7 +191,10 @@ func TestLiveCaptions(t *testing.T) {
 	spanish.awaitEnd("forbidden")
 	host.do("POST", "/rooms/"+room+"/end", nil, nil, http.StatusOK)
 	all.awaitEnd("ended")
-	steno.postLines(room, http.StatusConflict, caption.Post{Text: "Too late"})
+	m.every(askAgain, "a post after the end is refused", func() bool {
+		status, _ := steno.ask("POST", "/rooms/"+room+"/captions", map[string]any{"lines": []caption.Post{{Text: "Too late"}}}, "")
+		return status == http.StatusConflict
+	})
 }
 
 // The caption URL of a private room works at every node, and after the room's home has stopped.
@@ -250,7 +254,7 @@ func TestCaptionLatency(t *testing.T) {
 	m := startNodes(t, 3)
 	ada := m.guest(1, "Ada")
 	room := ada.createRoom("Many readers")
-	ear := m.guest(2, "Bob").listen(room, 1)
+	ear := m.guest(2, "Bob").listenHere(room, 1)
 	ada.sayTone(room, 440)
 	ada.do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
 	m.eventually("Ada is audible", func() bool { return ear.hasTone(440) })

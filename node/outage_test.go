@@ -70,8 +70,12 @@ func (p *person) follow(room string) reader {
 	q, err := http.NewRequestWithContext(p.m.t.Context(), "GET", p.url+"/v1/rooms/"+room+"/events", nil)
 	must(p.m.t, err)
 	q.Header.Set("Authorization", "Bearer "+p.Token)
-	a, err := http.DefaultClient.Do(q)
-	must(p.m.t, err)
+	var a *http.Response
+	p.m.every(askAgain, "the node has loaded the room", func() bool {
+		a, err = http.DefaultClient.Do(q)
+		must(p.m.t, err)
+		return a.StatusCode != http.StatusServiceUnavailable || a.Body.Close() != nil
+	})
 	r := reader{p.m.t, make(chan string, 4096)}
 	done := make(chan struct{})
 	go func() {

@@ -115,7 +115,12 @@ func firstCaption(t *testing.T, c *api.Client, path string) (l caption.Line) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	res, err := c.Send(ctx, http.MethodGet, path, nil, "text/event-stream")
+	var res *http.Response
+	var err error
+	pollUntil(t, "the node has loaded the room", func() bool {
+		res, err = c.Send(ctx, http.MethodGet, path, nil, "text/event-stream")
+		return !api.HasStatus(err, http.StatusServiceUnavailable)
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,7 @@ func TestPacketsAfterUnmuteAreNotCounted(t *testing.T) {
 	begin(2)
 	e.voice(decided.Add(40*time.Millisecond), 1)
 	e.voice(decided.Add(290*time.Millisecond), 1) // this node learns of the unmute late
-	e.finish(decided.Add(300*time.Millisecond), "user1", decided.Add(280*time.Millisecond, r.audience.floor))
+	e.finish(decided.Add(300*time.Millisecond), "user1", decided.Add(280*time.Millisecond))
 	e.voice(decided.Add(320*time.Millisecond), 1)
 	e.voice(decided.Add(60*time.Millisecond), 2)
 	e.settle(decided.Add(500 * time.Millisecond))
@@ -106,7 +106,7 @@ func TestRemovalInSnapshotEndsSession(t *testing.T) {
 	locked, unlocked := room.Event{Type: room.EventLocked}, room.Event{Type: room.EventUnlocked}
 	must(t, r.join(newPlayer("bob", "Bob", first, r.audience.floor)))
 	apply(room.Event{Type: room.EventRemoved, User: "bob", By: "ada"}, locked, unlocked)
-	must(t, r.join(newPlayer("bob", "Bob", second)))
+	must(t, r.join(newPlayer("bob", "Bob", second, r.audience.floor)))
 	apply(locked)
 	if first.closed == 0 || second.closed != 0 {
 		t.Errorf("the session from before the removal was closed %d times, and the one after it %d times; want at least 1 and 0", first.closed, second.closed)

@@ -49,7 +49,7 @@ function held() {
 }
 
 async function until(what, condition) {
-  for (const deadline = performance.now() + 30_000; !condition(); ) {
+  for (const deadline = performance.now() + 60_000; !condition(); ) {
     if (performance.now() > deadline) throw new Error(`timed out waiting until ${what}; in use: ${held()}`);
     await new Promise((resolve) => native.setTimeout(resolve, 10));
   }

@@ -90,4 +90,22 @@ func TestHandoff(t *testing.T) {
 	cyd.until("has declined", `!document.querySelector("dialog")`, patience)
 	cyd.sees("This room has ended")
 	cyd.hearsNothing()
+
+	// Declining during the countdown cancels it. The page clicks by itself, so that a busy machine cannot miss the deadline.
+	eve := newCaller(t, node, "Eve")
+	source, target := eve.room("Short waves"), dan.room("Long waves")
+	cyd.open(node + "/r/" + source + "?raw")
+	cyd.press("Start listening")
+	cyd.until("listens", phase("live"), patience)
+	cyd.run(`!!setInterval(() => {
+		const dialog = document.querySelector("dialog");
+		if (window.declinedAt || !dialog?.textContent.includes("Joining in")) return;
+		[...dialog.querySelectorAll("button")].find((b) => b.textContent.includes("No, thanks")).click();
+		window.declinedAt = performance.now();
+	}, 100)`)
+	handOff(eve, source, dan, target)
+	cyd.until("has waited past the countdown", `performance.now() - window.declinedAt > 11000`, patience)
+	if got := roomOf(cyd); got != source {
+		t.Errorf("after declining, Cyd is in room %s, want %s", got, source)
+	}
 }
