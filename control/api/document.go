@@ -98,7 +98,7 @@ var inputs = []string{
 	"AssignedHostBody", "RedeemBody", "RenewGuestBody",
 	"FollowBody", "PushKeys", "PushSubscription", "SubscribeBody", "UnsubscribeBody",
 	"CaptionPost", "CaptionSettingsEdit", "CaptionsBody", "TranscriptCorrectionBody", "HandoffBody", "HandoffDeclineBody", "HandoffRequestBody",
-	"AckBody", "AdmissionBody", "AdmissionFields", "ChapterName", "AgainBody", "CreateBody", "DrainBody", "EditBody", "EndpointBody", "ExtendBody", "GuestBody", "InviteBody", "PinBody", "PlaceBody", "PolicyBody", "ProfileBody",
+	"AckBody", "AdmissionBody", "AdmissionFields", "ChapterName", "AgainBody", "CreateBody", "DrainBody", "EditBody", "EndpointBody", "ExtendBody", "GuestBody", "InterpreterBody", "InviteBody", "PinBody", "PlaceBody", "PolicyBody", "ProfileBody",
 	"LinkBody", "ReactionBody", "ReasonBody", "RecordingEditBody", "RemoveBody", "RepeatBody", "ReportBody", "RequestBody", "RevokeBody", "RoleBody", "RotationBody", "WarnBody",
 }
 
