@@ -24,7 +24,7 @@ func BenchmarkRoom(b *testing.B) {
 		mixed   bool // nobody is passed on: their senders do not measure levels
 	}{
 		{"silent", 0, false, false}, {"silent/without-dtx", 0, true, false}, {"passed", 1, false, false}, {"passed/without-dtx", 1, true, false},
-		{"talking=1", 1, false, true}, {"talking=3", 3, false, false}, {"talking=10", 10, false, false},
+		{"talking=1", 1, false, true}, {"talking=3", 3, false, false}, {"talking=10", 10, false, false}, {"channel", 2, false, false},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			m := tap(mix.Options{}, opus.Codecs())
@@ -37,6 +37,9 @@ func BenchmarkRoom(b *testing.B) {
 				case c.rest:
 					streams[i] = talker{ssrc: rotunda.SSRC(i), audio: make([]float32, n)}.arrivals(b, nil)
 				}
+			}
+			if c.name == "channel" {
+				m.AddInterpreter(1)
 			}
 			now, tick := start, 0
 			b.ReportAllocs()
