@@ -42,7 +42,7 @@ test("only a handover is reported as one", () => {
   assert.deepEqual(newsOf(view, muted, change, "bob", { ...change, type: "published" }), [{ is: "you-auto-muted" }]);
 });
 
-test("a new interpreter is told the language, and is not announced as a speaker", () => {
+test("a new interpreter is notified of the language, and is not announced as a speaker", () => {
   const moved = patched({ participants: { eve: { muted: true } }, interpretation: { interpreters: { eve: "fr" } } });
   assert.deepEqual(newsOf(view, moved, { seq: 2, type: "interpreter_assigned", by: "ada" }, "eve"), [{ is: "you-interpret", language: "fr" }]);
   assert.deepEqual(newsOf(view, patched({ participants: { dee: speaker("Dee", true) } }), null, "eve"), []);
