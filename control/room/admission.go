@@ -75,7 +75,7 @@ func (s *State) Admits(v Visitor) bool {
 	}
 	_, member := slices.BinarySearch(a.Members, u)
 	recorded := s.Phase == Ended && s.HasConsented(u) && s.SSRC(u) != 0 // any listener can consent, so check that the user also had an audio track
-	return u != "" && (member || u == a.Creator || u == s.Recording.Owner || u == s.Attendance.Owner || s.Role(u).OnStage() || s.invited[u].Open || recorded)
+	return u != "" && (member || u == a.Creator || u == s.Recording.Owner || u == s.Attendance.Owner || s.Role(u).OnStage() || s.expects(u) || recorded)
 }
 
 // matchesHash reports whether hash is the hash of key.

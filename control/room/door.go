@@ -75,7 +75,7 @@ func (s *State) Admitted(u rotunda.UserID, since time.Time) error {
 	case !s.Locked(), !since.IsZero() && !since.After(s.LockedAt) && !s.removedSinceLocked(u):
 		return nil
 	}
-	if r, asked := s.queue.get(u); asked && !r.At.After(s.LockedAt) || s.Role(u).OnStage() || s.invited[u].Open {
+	if r, asked := s.queue.get(u); asked && !r.At.After(s.LockedAt) || s.Role(u).OnStage() || s.expects(u) {
 		return nil
 	}
 	return ErrLocked

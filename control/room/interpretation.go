@@ -40,6 +40,12 @@ func (s *State) interpretersOf(language string) []rotunda.UserID {
 	return slices.DeleteFunc(all, func(u rotunda.UserID) bool { return s.Interprets(u) != language })
 }
 
+// FloorSpeakers returns the users who have ever opened a microphone in the room and are not interpreters, sorted by ID.
+func (s *State) FloorSpeakers() []rotunda.UserID {
+	all := slices.Sorted(maps.Keys(s.voices))
+	return slices.DeleteFunc(all, func(u rotunda.UserID) bool { return s.MicEpoch(u) == 0 || s.Interprets(u) != "" })
+}
+
 // MatchLanguage returns the offered tag that equals the requested one, ignoring case and underscores. If there is none,
 // it returns the first tag of the same base language, so that es-MX selects es and pt selects pt-BR.
 func MatchLanguage(offered []string, requested string) (tag string, ok bool) {
@@ -99,6 +105,7 @@ func (s *State) applyInterpretation(e Event) {
 		s.disown(e.User)
 	case EventInterpreterRemoved:
 		s.assign(e.User, "")
+		s.spend(e.User, rotunda.Speaker) // a bot that connects later must not claim the floor with its token
 	}
 }
 

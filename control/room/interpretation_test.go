@@ -90,6 +90,22 @@ func TestInterpreterAssignmentEnds(t *testing.T) {
 	}
 }
 
+func TestInterpreterArrivesLate(t *testing.T) {
+	s, do := interpretedRoom(t)
+	s.ID = "pv-room"
+	do("ada", AssignInterpreter{"bot", "es"}, nil)
+	do("node", Decline{"bot"}, nil)
+	do("ada", Lock{}, nil)
+	if err := s.Admitted("bot", time.Time{}); err != nil || !s.Admits(Visitor{User: "bot"}) {
+		t.Errorf("a locked private room refuses its interpreter: %v", err)
+	}
+	do("ada", RemoveLanguage{"es"}, nil)
+	if s.Admits(Visitor{User: "bot"}) {
+		t.Error("a private room admits a former interpreter")
+	}
+	do("bot+speaker", Claim{}, ErrForbidden)
+}
+
 func TestInterpretationLimits(t *testing.T) {
 	_, do := interpretedRoom(t)
 	do("ada", AddLanguage{"Spanish"}, ErrInvalid)

@@ -68,7 +68,7 @@ func (c Accept) decide(d *draft) error {
 		return nil
 	case d.actor.Role == rotunda.Listener:
 		return fmt.Errorf("the token is limited to the role listener: %w", ErrForbidden)
-	case !d.invited[u].Open && d.Interprets(u) == "":
+	case !d.expects(u):
 		return fmt.Errorf("%s is not invited: %w", u, ErrConflict)
 	}
 	if err := d.place(); err != nil {
@@ -86,6 +86,11 @@ func (c Decline) decide(d *draft) error {
 		}
 	}
 	return nil
+}
+
+// expects reports whether u has a pending invitation, or is an interpreter of a room that has not ended.
+func (s *State) expects(u rotunda.UserID) bool {
+	return s.invited[u].Open || s.Interprets(u) != "" && s.Phase != Ended
 }
 
 // open counts the invitations that wait for an answer.
