@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -17,7 +18,10 @@ type Stage struct {
 	Withdrawn   map[rotunda.SSRC]time.Time // each speaker's latest withdrawal
 	Speakers    []rotunda.SSRC             // the floor speakers on stage who have opened a microphone
 	Interpreted bool                       // the room has interpretation channels
-	InProgress  bool                       // the recording did not just start, so a new recorder has missed speech
+
+	// These fields describe the speech that a recorder has missed if it joins a recording in progress.
+	Missed    []rotunda.SSRC // all users who may have spoken
+	Uncertain bool           // some of that speech may have lacked consent
 }
 
 // attribution is a Recorder's state for attributing interpretation to floor speakers.
@@ -42,10 +46,10 @@ func (t *Recorder) SetStage(stage Stage) {
 	defer a.mu.Unlock()
 	if a.floor == nil {
 		a.floor = &segment.Floor{}
-		for _, ssrc := range stage.Speakers {
+		for _, ssrc := range slices.Concat(stage.Speakers, stage.Missed) {
 			a.floor.Assume(ssrc)
 		}
-		if stage.InProgress {
+		if stage.Uncertain {
 			a.floor.AssumeUnknown()
 		}
 	}

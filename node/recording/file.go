@@ -97,7 +97,7 @@ func (s *Store) File(ctx context.Context, id rotunda.RoomID, language string) (*
 			}
 			f.Close()
 		}
-		f, err := s.buildAndOpen(ctx, stem, func() (string, error) { return s.buildFile(context.WithoutCancel(ctx), id, room, language) })
+		f, err := s.buildAndOpen(ctx, stem, language, func() (string, error) { return s.buildFile(context.WithoutCancel(ctx), id, room, language) })
 		if err == nil || ctx.Err() != nil {
 			return f, err
 		}
@@ -146,7 +146,7 @@ func (s *Store) Derived(ctx context.Context, id rotunda.RoomID, language, name s
 	if err != nil {
 		return nil, err
 	}
-	built := s.start(stem, func() (string, error) {
+	built := s.start(stem, language, func() (string, error) {
 		return s.cache(id, func(w io.Writer) error { return write(w, src) }, func(hash string) (string, error) { return stem + "=" + hash, nil })
 	}, func() { src.Close() })
 	return await(ctx, built)
@@ -160,17 +160,20 @@ type built struct {
 
 // start builds a file, or joins the build in progress for the same stem. The build continues if the caller stops
 // waiting. done is called when the build has ended.
-func (s *Store) start(stem string, build func() (path string, err error), done func()) <-chan built {
-	result := make(chan built, 1)
+func (s *Store) start(stem, language string, build func() (path string, err error), done func()) <-chan built {
+	result, slot := make(chan built, 1), s.buildSlot
+	if language != "" {
+		slot = s.channelSlot
+	}
 	go func() {
 		defer done()
 		path, err, _ := s.builds.Do(stem, func() (any, error) {
 			select {
-			case s.buildSlot <- struct{}{}:
+			case slot <- struct{}{}:
 			case <-s.stopped:
 				return "", errStopped
 			}
-			defer func() { <-s.buildSlot }()
+			defer func() { <-slot }()
 			return build()
 		})
 		result <- built{path.(string), err}
@@ -191,8 +194,8 @@ func await(ctx context.Context, result <-chan built) (*os.File, error) {
 }
 
 // buildAndOpen builds a file and opens it.
-func (s *Store) buildAndOpen(ctx context.Context, stem string, build func() (path string, err error)) (*os.File, error) {
-	return await(ctx, s.start(stem, build, func() {}))
+func (s *Store) buildAndOpen(ctx context.Context, stem, language string, build func() (path string, err error)) (*os.File, error) {
+	return await(ctx, s.start(stem, language, build, func() {}))
 }
 
 // openCached opens the file whose path is stem followed by a hash, and marks it as recently used.

@@ -118,18 +118,19 @@ type Stats struct {
 
 // Store holds this node's recordings. Create it with New.
 type Store struct {
-	cfg       Config
-	disk      atomicfile.Disk
-	diskSpace func(dir string) (free, total int64)
-	legacy    map[rotunda.RoomID]bool // directories that had no state file at startup; read-only
-	used      atomic.Int64            // bytes of segments and keys
-	cached    atomic.Int64            // bytes of files that can be rebuilt
-	builds    singleflight.Group      // keyed by the file's path
-	buildSlot chan struct{}           // semaphore: one file is built at a time, which leaves CPU time for live rooms
-	stopped   chan struct{}           // closed when Run ends
-	copying   chan rotunda.RoomID     // rooms to replicate; requests are dropped when it is full, and peers repeat them
-	observing chan struct{}           // signaled when the observed field changes; never closed
-	sweepDue  atomic.Bool             // a deletion has not reached the bucket yet
+	cfg         Config
+	disk        atomicfile.Disk
+	diskSpace   func(dir string) (free, total int64)
+	legacy      map[rotunda.RoomID]bool // directories that had no state file at startup; read-only
+	used        atomic.Int64            // bytes of segments and keys
+	cached      atomic.Int64            // bytes of files that can be rebuilt
+	builds      singleflight.Group      // keyed by the file's path
+	buildSlot   chan struct{}           // semaphore: one file is built at a time, which leaves CPU time for live rooms
+	channelSlot chan struct{}           // like buildSlot, for channels: one without premixes takes minutes, and must not delay other replays
+	stopped     chan struct{}           // closed when Run ends
+	copying     chan rotunda.RoomID     // rooms to replicate; requests are dropped when it is full, and peers repeat them
+	observing   chan struct{}           // signaled when the observed field changes; never closed
+	sweepDue    atomic.Bool             // a deletion has not reached the bucket yet
 
 	changing sync.Mutex // serializes state file changes, deletions and the storing of premixes; taken before a recorder's writing
 
@@ -175,7 +176,7 @@ func (s *Store) update(id rotunda.RoomID, f func(*status)) status {
 // New opens the recordings in cfg.Dir. The directory is created when it is first needed.
 func New(cfg Config) (*Store, error) {
 	s := &Store{
-		cfg: cfg, diskSpace: diskSpace, legacy: map[rotunda.RoomID]bool{}, buildSlot: make(chan struct{}, 1), stopped: make(chan struct{}),
+		cfg: cfg, diskSpace: diskSpace, legacy: map[rotunda.RoomID]bool{}, buildSlot: make(chan struct{}, 1), channelSlot: make(chan struct{}, 1), stopped: make(chan struct{}),
 		copying: make(chan rotunda.RoomID, 64), observing: make(chan struct{}, 1), recorders: map[rotunda.RoomID]*Recorder{},
 		observed: map[rotunda.RoomID]times{}, rooms: map[rotunda.RoomID]*status{}, enforced: map[rotunda.RoomID]string{},
 	}

@@ -19,6 +19,9 @@ const recordAfter = 2 * time.Second
 // recorderLateAfter is how long after the announcement a recorder may start without counting as having missed speech.
 const recorderLateAfter = 5 * time.Second
 
+// consentRecent is how long after a consent interpreters may still be repeating words from before it.
+const consentRecent = 2 * time.Minute
+
 // record starts or stops this node's recorder. The home and the standby record while recording is on. The caller holds
 // r.mu.
 func (r *server) record() {
@@ -44,12 +47,24 @@ func (r *server) record() {
 func recordingStage(now time.Time, s *room.State) recording.Stage {
 	stage := recording.Stage{
 		Consenting: recordable(s), Withdrawn: s.Recording.Withdrawn,
-		Interpreted: len(s.Interpretation.Languages) > 0, InProgress: now.Sub(s.Recording.Since) > recorderLateAfter,
+		Interpreted: len(s.Interpretation.Languages) > 0,
 	}
 	for _, p := range s.Stage() {
 		if p.Epoch != 0 && s.Interprets(p.User) == "" {
 			stage.Speakers = append(stage.Speakers, p.SSRC)
 		}
+	}
+	if now.Sub(s.Recording.Since) <= recorderLateAfter {
+		return stage
+	}
+	if !stage.Interpreted { // this runs for every event, so spare ordinary rooms the list below
+		stage.Uncertain = true
+		return stage
+	}
+	for _, u := range s.FloorSpeakers() {
+		stage.Missed = append(stage.Missed, s.SSRC(u))
+		c, consents := s.Consents()[u]
+		stage.Uncertain = stage.Uncertain || !consents || c.At.After(s.Recording.Since.Add(recordAfter)) && now.Sub(c.At) < consentRecent
 	}
 	return stage
 }
