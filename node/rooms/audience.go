@@ -102,18 +102,6 @@ func (a *audience) last() (epoch rotunda.Epoch, origin rotunda.NodeID) {
 	return epoch, origin
 }
 
-// lastFrame returns when the last frame of any program arrived, or the zero time if none has.
-func (a *audience) lastFrame() (arrived time.Time) {
-	for _, d := range *a.deliveries.Load() {
-		d.mu.Lock()
-		if d.arrived.After(arrived) {
-			arrived = d.arrived
-		}
-		d.mu.Unlock()
-	}
-	return arrived
-}
-
 // set sets what a player receives.
 func (a *audience) set(p *player, h desired.Hearing) {
 	switch {

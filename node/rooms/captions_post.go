@@ -279,6 +279,9 @@ func (c *captions) attribute(start, end time.Time) (likely rotunda.UserID, all [
 	}
 	var open []rotunda.UserID
 	for _, p := range c.state.Stage() {
+		if c.state.Interprets(p.User) != "" {
+			continue
+		}
 		if p.Epoch > 0 {
 			all = append(all, p.User)
 		}

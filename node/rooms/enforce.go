@@ -210,9 +210,7 @@ func (r *server) expel(c control.Change) {
 		}
 		gone[e.User] = true
 		if ssrc := r.state.SSRC(e.User); ssrc != 0 && now.Sub(e.At) < historyAge {
-			for _, d := range *r.audience.deliveries.Load() {
-				d.rewind.withhold(now, ssrc)
-			}
+			r.withholdFromRewind(now, ssrc)
 		}
 	}
 	for _, p := range *r.audience.players.Load() {

@@ -88,6 +88,19 @@ func encodeRewind(kept []egress.Kept) (api.Rewound, error) {
 	return r, nil
 }
 
+// withholdFromRewind deletes a removed speaker's audio from the rewind buffers. It also deletes the buffered
+// interpretation, which may repeat that speaker's words. The caller holds r.mu.
+func (r *server) withholdFromRewind(now time.Time, ssrc rotunda.SSRC) {
+	for _, d := range *r.audience.deliveries.Load() {
+		d.rewind.withhold(now, ssrc)
+		for u, language := range r.state.Interpretation.Interpreters {
+			if language == d.language {
+				d.rewind.withhold(now, r.state.SSRC(u))
+			}
+		}
+	}
+}
+
 // rewindBuffer holds the last minute of a program. It allocates its ring buffer only if the node's budget allows.
 type rewindBuffer struct {
 	budget *atomic.Int32 // how many more rings the node may allocate; if nil, nothing is buffered

@@ -83,9 +83,7 @@ func (rs *Rooms) lastingPartition() plan.Partition {
 func (r *server) measureSilence(now time.Time, partition plan.Partition) (silent int, home rotunda.NodeID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	players, lastFrame := *r.audience.players.Load(), r.audience.lastFrame()
-	listeners := len(players) - len(*r.audience.stage.Load())
-	lastAudio := lastFrame
+	listeners, lastAudio := r.audience.waiting(r.wait.measured)
 	switch {
 	case r.state == nil || r.state.Phase != room.Live:
 		listeners = 0
@@ -101,8 +99,8 @@ func (r *server) measureSilence(now time.Time, partition plan.Partition) (silent
 		return 0, ""
 	}
 	r.cfg.Metrics.Silence.Add(added.Seconds() * float64(listeners))
-	for _, p := range players {
-		if !p.silentJoin && p.joined.After(lastFrame) && p.hears() == desired.Mixed {
+	for _, p := range *r.audience.players.Load() {
+		if !p.silentJoin && p.joined.After(p.delivery.lastFrame()) && p.hears() == desired.Mixed {
 			p.silentJoin = true
 			r.cfg.Metrics.SilentJoins.Inc()
 		}
@@ -133,4 +131,27 @@ func (r *server) silentListeners() (listeners int, waited time.Duration) {
 		return 0, 0
 	}
 	return r.wait.listeners, r.wait.waited
+}
+
+// waiting returns the number of listeners whose program has had no frame after since. If there are none, it returns when
+// the last frame of any program arrived. The caller holds server.mu.
+func (a *audience) waiting(since time.Time) (listeners int, lastFrame time.Time) {
+	for _, d := range *a.deliveries.Load() {
+		if arrived := d.lastFrame(); !arrived.After(since) {
+			listeners += d.listeners
+		} else if arrived.After(lastFrame) {
+			lastFrame = arrived
+		}
+	}
+	if listeners > 0 {
+		return listeners, time.Time{}
+	}
+	return 0, lastFrame
+}
+
+// lastFrame returns when the last frame of the program arrived, or the zero time if none has.
+func (d *delivery) lastFrame() time.Time {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.arrived
 }
