@@ -65,9 +65,19 @@ const micPrefix = "mic/"
 // Mic is the track of u's own microphone, unmixed.
 func Mic(u UserID) Track { return Track(micPrefix + string(u)) }
 
+// MicIn returns the track of u's microphone while u interprets into a language, or Mic(u) if the tag is empty. The
+// tracks differ so that a node with an outdated log cannot mistake interpretation for floor audio.
+func MicIn(u UserID, language string) Track {
+	if language == "" {
+		return Mic(u)
+	}
+	return Mic(u) + Track("/"+language)
+}
+
 // Speaker returns whose microphone the track is; ok is false for the program.
 func (t Track) Speaker() (u UserID, ok bool) {
 	s, ok := strings.CutPrefix(string(t), micPrefix)
+	s, _, _ = strings.Cut(s, "/")
 	return UserID(s), ok
 }
 
@@ -119,11 +129,14 @@ func (t Track) Valid() error {
 		return nil
 	}
 	if tag, ok := t.Language(); ok {
-		return check("language", tag, 40, isRoomByte)
+		return validLanguage(tag)
 	}
 	u, ok := t.Speaker()
 	if !ok {
 		return fmt.Errorf("track %.80q: %w", string(t), ErrBadID)
+	}
+	if tag, ok := strings.CutPrefix(string(t), string(Mic(u))+"/"); ok {
+		return errors.Join(u.Valid(), validLanguage(tag))
 	}
 	return u.Valid()
 }
@@ -135,6 +148,8 @@ func (s StreamID) Valid() error {
 	}
 	return s.Track.Valid()
 }
+
+func validLanguage(tag string) error { return check("language", tag, 40, isRoomByte) }
 
 func check(kind, s string, lenMax int, ok func(byte) bool) error {
 	if s == "" || len(s) > lenMax {

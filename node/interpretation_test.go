@@ -78,7 +78,7 @@ func TestInterpretationChannels(t *testing.T) {
 	socket.sayTone(frenchHertz)
 	m.awaitChannel("the listener hears Spanish", spanish, spanishHertz)
 	m.awaitChannel("the interpreter hears only the floor", bob.listenHere(room, 1), originalHertz)
-	checkNotCarried(m, room, rotunda.ProgramIn("fr"), rotunda.Mic("bot"))
+	checkNotCarried(m, room, rotunda.ProgramIn("fr"), rotunda.MicIn("bot", "fr"))
 
 	floor, french := lou.listenHere(room, 1), lou.inLanguage("fr").listenHere(room, 1)
 	m.awaitChannel("the listener hears the bot's French", french, frenchHertz)

@@ -51,7 +51,15 @@ func (c *Core) Silence(room rotunda.RoomID, tracks []rotunda.Track) {
 	}
 	for k, s := range c.streams {
 		if k.Stream.Room == room {
-			s.silenced = slices.Contains(tracks, k.Stream.Track)
+			s.silenced = silences(tracks, k.Stream.Track)
 		}
 	}
+}
+
+// silences reports whether t is one of the tracks. A user's microphone track also covers their tracks as an interpreter.
+func silences(tracks []rotunda.Track, t rotunda.Track) bool {
+	if u, ok := t.Speaker(); ok {
+		t = rotunda.Mic(u)
+	}
+	return slices.Contains(tracks, t)
 }

@@ -323,7 +323,7 @@ func (c *Core) stream(k Key) *Stream {
 		if len(c.streams) >= StreamsMax {
 			return nil
 		}
-		s = &Stream{Key: k, silenced: slices.Contains(c.silent[k.Stream.Room], k.Stream.Track)}
+		s = &Stream{Key: k, silenced: silences(c.silent[k.Stream.Room], k.Stream.Track)}
 		c.streams[k] = s
 	}
 	return s

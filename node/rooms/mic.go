@@ -94,7 +94,7 @@ func (m *mic) lastForwarded() time.Time {
 }
 
 // apply opens or closes the gate as g specifies. The first call also publishes the session's stream. The stream
-// changes once if the session was backstage when the room went live.
+// changes once if the session was backstage when the room went live, and whenever the user's language changes.
 func (m *mic) apply(g desired.Gate, publish func(rotunda.StreamID) (*cascade.Publication, error)) (err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -113,8 +113,12 @@ func (m *mic) apply(g desired.Gate, publish func(rotunda.StreamID) (*cascade.Pub
 		if err != nil {
 			return err
 		}
-		m.backstage, m.pub, m.stream = m.pub, live, g.Stream
-		m.goLive = newGoLive(time.Now(), m.arrival, m.timestamp)
+		if g.Stream.Epoch == m.stream.Epoch {
+			m.pub.Close()
+		} else {
+			m.backstage, m.goLive = m.pub, newGoLive(time.Now(), m.arrival, m.timestamp)
+		}
+		m.pub, m.stream = live, g.Stream
 	}
 	return nil
 }

@@ -160,7 +160,7 @@ func ageAt(p trace.Part, s trace.Stream) (age float64, ok bool) {
 func name(r trace.Room, s trace.Stream) string {
 	user, is := s.Track.Speaker()
 	if !is {
-		return fmt.Sprintf("program/%d", s.Epoch)
+		return fmt.Sprintf("%s/%d", s.Track, s.Epoch)
 	}
 	for _, v := range r.Stage {
 		if v.User == user && v.Name != "" {

@@ -206,7 +206,7 @@ func Of(r Room, l Local) Duties {
 
 // stream returns the stream on which a speaker sends.
 func (r Room) stream(s Speaker) rotunda.StreamID {
-	id := rotunda.StreamID{Room: r.ID, Track: rotunda.Mic(s.User), Epoch: s.Epoch}
+	id := rotunda.StreamID{Room: r.ID, Track: rotunda.MicIn(s.User, s.Language), Epoch: s.Epoch}
 	if !r.Live {
 		id.Epoch--
 	}

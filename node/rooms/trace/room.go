@@ -93,7 +93,7 @@ func (r Room) Voices(user rotunda.UserID) map[rotunda.NodeID]Stream {
 	all := map[rotunda.NodeID]Stream{}
 	for _, p := range r.Nodes {
 		for _, s := range p.Streams {
-			if s.Track == rotunda.Mic(user) && s.Epoch >= all[p.Node].Epoch {
+			if u, ok := s.Track.Speaker(); ok && u == user && s.Epoch >= all[p.Node].Epoch {
 				all[p.Node] = s
 			}
 		}
