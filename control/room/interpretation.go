@@ -40,6 +40,17 @@ func (s *State) interpretersOf(language string) []rotunda.UserID {
 	return slices.DeleteFunc(all, func(u rotunda.UserID) bool { return s.Interprets(u) != language })
 }
 
+// floorSize returns the number of users on stage who are not interpreters.
+func (s *State) floorSize() int {
+	n := len(s.stage)
+	for u := range s.Interpretation.Interpreters {
+		if s.Role(u).OnStage() {
+			n--
+		}
+	}
+	return n
+}
+
 // FloorSpeakers returns the users who have ever opened a microphone in the room and are not interpreters, sorted by ID.
 func (s *State) FloorSpeakers() []rotunda.UserID {
 	all := slices.Sorted(maps.Keys(s.voices))

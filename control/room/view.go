@@ -301,7 +301,7 @@ type Summary struct {
 	HostName   string         `json:"hostName"`
 	Home       rotunda.NodeID `json:"home"`
 	Standby    rotunda.NodeID `json:"standby,omitempty" doc:"The node that takes over if the home node fails. Omitted if there is none." example:"lhr1"`
-	Speakers   int            `json:"speakers"` // people on stage, the host included
+	Speakers   int            `json:"speakers"` // people on stage, with the host and without interpreters
 	Locked     bool           `json:"locked" doc:"Whether the room is closed to new listeners." example:"false"`
 	Replay     bool           `json:"replay,omitempty" doc:"Whether the recording is available to everyone." example:"true"`
 	Visibility Visibility     `json:"visibility,omitempty" enum:"unlisted,private" doc:"Omitted for a public room." example:"unlisted"`
@@ -370,7 +370,7 @@ func (s *State) Summary() Summary {
 		ID: s.ID, Seq: s.Seq, State: s.Phase, Title: s.Details.Title, External: s.External, Mode: s.Details.Mode,
 		Tags: append([]string{}, s.Details.Tags...), Language: s.Details.Language, StartsAt: unlessZero(s.Details.StartsAt),
 		CreatedAt: s.CreatedAt, StartedAt: unlessZero(s.StartedAt), EndedAt: unlessZero(s.EndedAt), Host: s.Host,
-		HostName: s.stage[s.Host].Name, Home: s.Home, Standby: s.Standby.Node, Speakers: len(s.stage), Locked: s.Locked(), Regions: slices.Clone(s.Fence), Barred: s.bars(),
+		HostName: s.stage[s.Host].Name, Home: s.Home, Standby: s.Standby.Node, Speakers: s.floorSize(), Locked: s.Locked(), Regions: slices.Clone(s.Fence), Barred: s.bars(),
 	}
 	v.Backstage = s.Backstage()
 	if s.Visibility() != Public {

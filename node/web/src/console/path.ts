@@ -76,6 +76,6 @@ export function hops(trace: Trace): Hop[] {
 /** uplink returns the delay and the loss of a speaker's stream on its way to the home, or null if it does not arrive there. */
 export function uplink(trace: Trace, user: string): { ageMs: number; lost: number | null } | null {
   const streams = trace.nodes?.find((node) => node.node === trace.home)?.streams ?? [];
-  const stream = newest(streams.filter((each) => each.track === `mic/${user}`));
+  const stream = newest(streams.filter((each) => `${each.track}/`.startsWith(`mic/${user}/`)));
   return stream ? { ageMs: stream.ways?.length ? Math.max(stream.age_ms, 0) : 0, lost: lossOf(stream) } : null;
 }
