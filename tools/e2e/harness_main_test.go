@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -22,7 +23,7 @@ const childEnv = "E2E_INSIDE"
 // thorough selects the long form of the tests that have one.
 var thorough = os.Getenv("ROTUNDA_THOROUGH") != ""
 
-var atOnce = flag.Int("at-once", 6, "maximum number of tests that run in parallel")
+var atOnce = flag.Int("at-once", min(6, runtime.NumCPU()+1), "maximum number of tests that run in parallel")
 
 // measuring lists the tests that assert a time limit or zero packet loss. They run at a higher priority if the user is allowed to
 // raise it.
