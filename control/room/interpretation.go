@@ -98,7 +98,7 @@ func (s *State) ChannelAmong(offered []string, requested string) (tag string, er
 	case len(offered) == 0:
 		return "", fmt.Errorf("%w: %.40q; there are no interpretation channels, so omit lang", ErrNoChannel, requested)
 	}
-	return "", fmt.Errorf("%w: %.40q; use one of %s, or omit lang for the original", ErrNoChannel, requested, strings.Join(offered, ", "))
+	return "", fmt.Errorf("%w: %.40q; omit lang for the original, or choose from: %s", ErrNoChannel, requested, strings.Join(offered, ", "))
 }
 
 func (s *State) applyInterpretation(e Event) {
@@ -120,7 +120,7 @@ func (s *State) applyInterpretation(e Event) {
 	}
 }
 
-// assign sets the language into which u interprets, and mutes u if that is a change. An empty language ends the assignment.
+// assign sets the language into which u interprets, and mutes u if the language changed. An empty language ends the assignment.
 func (s *State) assign(u rotunda.UserID, language string) {
 	if s.Interprets(u) == language {
 		return

@@ -65,7 +65,7 @@ func (t *Recorder) SetStage(stage Stage) {
 	a.meters = meters
 }
 
-// ObserveFloor notes whether a floor speaker is talking, and stores nothing. Call it for the packets of all floor
+// ObserveFloor tracks a floor speaker's voice activity. It stores no audio. Call it for the packets of all floor
 // speakers, including those who do not consent.
 func (t *Recorder) ObserveFloor(now time.Time, id segment.Track, p *segment.Packet) {
 	a := &t.attribution

@@ -92,7 +92,7 @@ func lastFinishedCell(now time.Time) segment.Ticks {
 	return segment.TicksOf(now.Add(-flushDelayMax - segment.SpanReach).UnixMicro()).Cell()
 }
 
-// premixProgram premixes the floor or a channel from the cell first to the cell last, and returns the first cell that it
+// premixProgram premixes the floor or a channel for the cells in [first, last], and returns the first cell that it
 // did not finish.
 func (s *Store) premixProgram(ctx context.Context, id rotunda.RoomID, room Room, own []segment.Source, language string, first, last segment.Ticks) segment.Ticks {
 	p := newProgram(own, language, room.Speakers, s.cfg.Codecs)
@@ -180,7 +180,7 @@ func (s *Store) storePremix(ctx context.Context, id rotunda.RoomID, before Room,
 	if err != nil {
 		return err
 	}
-	// The label lets a channel's premix survive the withdrawals of other speakers. Any withdrawal deletes a premix
+	// The label lists a premix's speakers, so only their withdrawals delete it. Any withdrawal deletes a premix
 	// without a label.
 	name := premixName(span)
 	name.Label, _ = segment.NewLabel(span.Language(), span.Speakers())

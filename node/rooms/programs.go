@@ -51,8 +51,8 @@ func (rs *Rooms) deliveryFor(ctx context.Context, r *server, requested string) (
 	return d, nil
 }
 
-// subscribePrograms subscribes to the programs that local listeners need, and drops the unused deliveries of removed
-// channels. floor lists the floor's streams. The caller holds r.mu.
+// subscribePrograms subscribes to the programs that local listeners need, and releases the state of removed channels
+// that have no sessions. The parameter floor lists the streams of the original audio. The caller holds r.mu.
 func (r *server) subscribePrograms(view desired.Room, floor []desired.Pull, lingering []*player) {
 	a := r.audience
 	for _, d := range *a.deliveries.Load() {

@@ -194,7 +194,7 @@ func newRoomTrace(s *room.State) trace.Room {
 		Stage: []trace.Voice{}, Nodes: []trace.Part{},
 	}
 	for _, p := range s.Stage() {
-		out.Stage = append(out.Stage, trace.Voice{User: p.User, Name: p.Name, Role: p.Role, Muted: p.Muted, Live: p.Live, Node: p.Node, Epoch: p.Epoch})
+		out.Stage = append(out.Stage, trace.Voice{User: p.User, Name: p.Name, Role: p.Role, Muted: p.Muted, Live: p.Live, Node: p.Node, Epoch: p.Epoch, Language: s.Interprets(p.User)})
 	}
 	return out
 }

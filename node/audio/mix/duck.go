@@ -42,7 +42,7 @@ func (m *Mixer) gainOf(s *speaker) float32 {
 
 // mayForward reports whether ducking allows the mixer to start forwarding s. A forwarded packet cannot be attenuated.
 // The interpreter is not forwarded either, because the next overlap is usually moments away. Only an overloaded mixer
-// does that, and omits the other speakers.
+// forwards the interpreter, and it then omits the other speakers.
 func (m *Mixer) mayForward(now time.Time, s *speaker) bool {
 	return !m.ducks(now) || m.overloaded && s.interpreter
 }

@@ -60,7 +60,11 @@ func stage(r trace.Room, width int) []string {
 				age, lost = millis(s.Age), percent(s.Lost())
 			}
 		}
-		rows = append(rows, []string{cmp.Or(v.Name, string(v.User)), string(v.Role), mic, orNone(v.Node), age, lost})
+		role := string(v.Role)
+		if v.Language != "" {
+			role = "interpreter (" + v.Language + ")"
+		}
+		rows = append(rows, []string{cmp.Or(v.Name, string(v.User)), role, mic, orNone(v.Node), age, lost})
 	}
 	return table(width, columns, rows)
 }

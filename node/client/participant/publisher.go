@@ -195,6 +195,7 @@ func (v *publisher) awaitChange(ctx context.Context, at *api.Client, mon *monito
 			return healthy, ""
 		case view := <-v.updates.views:
 			v.p.warnIfUnrecorded(view)
+			v.p.warnIfMuted(view)
 		case v.edges = <-v.updates.edges:
 			v.route.learn(basesOf(v.edges))
 		case bases := <-v.updates.moves:

@@ -148,6 +148,16 @@ type speaker struct {
 
 	placement  Placement
 	unrecorded bool // the room is being recorded without this speaker
+	audible    bool // the last view showed the speaker unmuted
+}
+
+// warnIfMuted logs a warning when the speaker is muted, by a host or by another interpreter's takeover.
+func (p *speaker) warnIfMuted(v room.View) {
+	self, onStage := v.Participants[p.User]
+	if p.audible && self.Muted {
+		p.log.Warn("you were muted: listeners no longer hear you")
+	}
+	p.audible = onStage && !self.Muted
 }
 
 // warnIfUnrecorded logs a warning when the room starts to be recorded without the speaker.
@@ -267,7 +277,9 @@ func (p *speaker) requestToSpeak(ctx context.Context) error {
 	if err := p.Call(ctx, http.MethodPost, api.RoomPath(p.room, "/requests"), struct{}{}, &asked); err != nil {
 		return fmt.Errorf("ask to speak: %w", err)
 	}
-	p.log.Info("asked to speak: waiting for a host's approval", "room", p.Link(ctx, p.room))
+	if !asked.Participants[p.User].Role.OnStage() { // invited users and interpreters need no approval
+		p.log.Info("asked to speak: waiting for a host's approval", "room", p.Link(ctx, p.room))
+	}
 	err := p.Watch(ctx, p.room, api.Events{Changed: func(v room.View) (more bool, err error) {
 		_, waiting := v.Requests[p.User]
 		switch {

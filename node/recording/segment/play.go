@@ -62,7 +62,7 @@ func newPlayer(codecs mix.Codecs, out func(now time.Time, f *rotunda.Frame) erro
 	return p
 }
 
-// Interpreter replaces the SSRC of an interpreter in the sources of a channel's frames. The same user may be a floor
+// Interpreter is the placeholder SSRC for an interpreter in the sources of a channel's frames. The same user may be a floor
 // speaker at another time, so the SSRC alone would not tell the roles apart.
 const Interpreter rotunda.SSRC = 0
 

@@ -42,11 +42,13 @@ type Voice struct {
 	Live  bool           `json:"live"` // has a microphone session
 	Node  rotunda.NodeID `json:"node,omitempty"`
 	Epoch rotunda.Epoch  `json:"epoch"`
+
+	Language string `json:"language,omitempty" doc:"The channel of an interpreter." example:"es"`
 }
 
 // Program is the program that the listeners of a node hear: the one of the highest epoch of which a frame has come, or that
-// begins there. A standby has one of its own, in which nothing is said. A node that does not receive the floor is
-// represented by an interpretation channel.
+// begins there. A standby has one of its own, in which nothing is said. If the node does not receive the floor,
+// Program returns an interpretation channel.
 func (r Room) Program(p Part) (s Stream, ok bool) {
 	for _, x := range p.Streams {
 		if !x.isProgram() || x.Epoch&CaptionEpochBit != 0 || len(x.Ways) > 0 && !x.heard() || len(x.Ways) == 0 && p.Node != r.Home {
