@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -22,7 +23,8 @@ func TestTLSFilesInOtherEncodings(t *testing.T) {
 			if utf16 {
 				text, mark = strings.Join(strings.Split(text, ""), "\x00")+"\x00", "\xff\xfe"
 			}
-			if err := os.WriteFile(name, []byte(mark+text), 0o600); err != nil {
+			// Replace the file atomically, because the server may be reading it.
+			if err := errors.Join(os.WriteFile(name+".new", []byte(mark+text), 0o600), os.Rename(name+".new", name)); err != nil {
 				t.Fatal(err)
 			}
 		}
