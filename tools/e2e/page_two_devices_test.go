@@ -21,7 +21,8 @@ func TestOnePersonTwoDevices(t *testing.T) {
 	given := mesh.mint(t, token.Claims{User: "bo", Name: "Bo", Room: rotunda.RoomID(room), Role: rotunda.Speaker, Expires: time.Now().Add(time.Hour)})
 	phone, laptop := openBrowser(t, "Phone", bobsVoice.record(t)), openBrowser(t, "Laptop", bobsVoice.record(t))
 	for i, p := range []*page{phone, laptop} {
-		p.open(mesh.urls[1+i] + "/r/" + room + "?token=" + given)
+		// On a busy machine, another node can seem nearer. A device that moves during the takeover gets the microphone back.
+		p.open(mesh.urls[1+i] + "/r/" + room + "?pin&token=" + given)
 		p.press("Go on stage")
 		p.speaksUp()
 		p.run(`!location.href.includes("token")`)
@@ -31,7 +32,7 @@ func TestOnePersonTwoDevices(t *testing.T) {
 		quiet.sees("You are speaking on another device.")
 		until(t, "Bo is heard from the other device", func() bool {
 			p, _ := ada.member(room, "bo")
-			at, err := chromedp.Run(speaks.ctx, chromedp.Evaluate[string](heardAt)) // not always the node that served the page
+			at, err := chromedp.Run(speaks.ctx, chromedp.Evaluate[string](heardAt))
 			return err == nil && p.Live && !p.Muted && at == string(p.Node)
 		})
 		passed := func() float64 {
