@@ -47,6 +47,7 @@ func TestOnePersonTwoDevices(t *testing.T) {
 	phone.press("Use this device")
 	phone.press("Unmute")
 	elsewhere(laptop, phone)
+	laptop.open(mesh.urls[1] + "/") // a pinned listener would hold up the drain below
 
 	cyd := openBrowser(t, "Cyd", adasVoice.record(t))
 	cyd.first(`Object.defineProperty(navigator, "audioSession", {value: Object.assign(new EventTarget(), {
