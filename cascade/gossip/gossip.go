@@ -52,7 +52,7 @@ const (
 	suspicionMult = 3
 	// streamTimeout bounds one exchange over a stream.
 	streamTimeout = 3 * time.Second
-	// leaveMax is how long each of the two steps of saying goodbye may take.
+	// leaveMax is how long each of the three steps of saying goodbye may take.
 	leaveMax = time.Second
 	// keepGone is how long a member that died or left is listed.
 	keepGone = 10 * time.Minute
@@ -89,6 +89,7 @@ type Gossip struct {
 	wake    chan struct{}       // capacity 1; a token when the own record has to be looked at. Never closed
 	rejoins chan rotunda.NodeID // from Rejoin to loop; never closed
 	hellos  chan hello          // from memberlist's goroutines to loop; never closed
+	leaving atomic.Bool         // the node is announcing its departure
 	jobs    chan func()         // from loop to the couriers; never closed
 
 	mu      sync.Mutex // guards what follows
@@ -266,16 +267,7 @@ func (g *Gossip) Run(ctx context.Context) error {
 		packets: g.packets, listener: g.streams, advertise: g.address, done: make(chan struct{}),
 		packetCh: make(chan *memberlist.Packet), streamCh: make(chan net.Conn),
 		dial: func(address string, timeout time.Duration) (net.Conn, error) {
-			if g.cfg.Hold != nil {
-				select {
-				case <-g.cfg.Hold:
-				case <-ctx.Done():
-					return nil, ctx.Err()
-				}
-			}
-			dctx, cancel := context.WithTimeout(ctx, timeout)
-			defer cancel()
-			return g.cfg.Network.Dial(dctx, address)
+			return g.dial(ctx, address, timeout)
 		},
 	}
 	t.start()

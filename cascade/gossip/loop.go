@@ -208,7 +208,10 @@ func (g *Gossip) goodbye(ml *memberlist.Memberlist) error {
 	if err := g.reseal(time.Now()); err != nil {
 		return err
 	}
-	if err := ml.UpdateNode(leaveMax); err != nil {
+	err := ml.UpdateNode(leaveMax)
+	g.leaving.Store(true)
+	g.pushDeparture(ml)
+	if err != nil {
 		return err
 	}
 	return ml.Leave(leaveMax)

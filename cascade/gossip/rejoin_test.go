@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,6 +19,14 @@ type killable struct {
 	gossip.Network
 	packets net.PacketConn
 	streams net.Listener
+	killed  atomic.Bool
+}
+
+func (k *killable) Dial(ctx context.Context, address string) (net.Conn, error) {
+	if k.killed.Load() {
+		return nil, net.ErrClosed
+	}
+	return k.Network.Dial(ctx, address)
 }
 
 func (k *killable) ListenPacket(address string) (c net.PacketConn, err error) {
@@ -43,6 +52,7 @@ func startKillable(t *testing.T, n gossip.Node, seed string) (address string, ki
 	var running sync.WaitGroup
 	running.Go(func() { _ = g.Run(ctx) }) // Run fails when kill closes the sockets
 	kill = sync.OnceFunc(func() {
+		network.killed.Store(true)
 		_, _ = network.packets.Close(), network.streams.Close()
 		cancel()
 		running.Wait()

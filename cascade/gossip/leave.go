@@ -1,0 +1,59 @@
+package gossip
+
+import (
+	"context"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"rotunda"
+)
+
+// departurePeers is how many of the remaining members receive a departing node's last record over TCP.
+const departurePeers = 3
+
+// pushDeparture sends this node's record to a few members that are not draining. Gossip sends each update only a few
+// times, to random members. When many nodes leave at once, all those copies can go to other departing nodes, and the
+// remaining members would report this node as dead.
+func (g *Gossip) pushDeparture(ml *memberlist.Memberlist) {
+	staying := slices.DeleteFunc(g.Members(), func(m rotunda.Member) bool { return m.State != rotunda.Alive })
+	rand.Shuffle(len(staying), func(i, j int) { staying[i], staying[j] = staying[j], staying[i] })
+	var pushes sync.WaitGroup
+	for _, m := range staying[:min(len(staying), departurePeers)] {
+		pushes.Go(func() {
+			if _, err := ml.Join([]string{m.Addresses.Gossip}); err != nil {
+				g.log.Debug("cannot announce the departure over TCP", "to", m.ID, "err", err)
+			}
+		})
+	}
+	pushes.Wait()
+}
+
+// dial opens a stream to a member. While the node announces its departure, ctx has already ended, so the stream is
+// limited to leaveMax instead.
+func (g *Gossip) dial(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
+	leaving, deadline := g.leaving.Load(), time.Now().Add(leaveMax)
+	if leaving {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(context.WithoutCancel(ctx), deadline)
+		defer cancel()
+	}
+	if g.cfg.Hold != nil {
+		select {
+		case <-g.cfg.Hold:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	conn, err := g.cfg.Network.Dial(ctx, address)
+	if err == nil && leaving {
+		time.AfterFunc(time.Until(deadline), func() { conn.Close() })
+	}
+	return conn, err
+}
