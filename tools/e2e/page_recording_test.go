@@ -113,6 +113,7 @@ func TestRecordAndReplay(t *testing.T) {
 
 	ada.until("sees how long the room was, how many listened, and who talked", `/Duration: \d+:\d\d.*Peak listeners: \d.*Ada/s.test(document.querySelector("[aria-labelledby=was]")?.textContent)`, patience)
 	ada.screen("how-it-was")
+	cyd.open(mesh.urls[2] + "/?raw") // her player would request the deleted file
 	ada.press("Delete recording")
 	ada.press("Delete permanently")
 	ada.sees("Recording deleted.")
@@ -150,6 +151,8 @@ func (p *page) editRecording(other, speaker *page, url string) {
 	access := func(is string) {
 		p.run(fmt.Sprintf(`(s => { s.value = %q; s.dispatchEvent(new Event("change", { bubbles: true })); return true })(document.querySelector(".edition select"))`, is))
 	}
+	lobby, _, _ := strings.Cut(url, "/r/")
+	other.open(lobby + "/?raw") // the replay may still be loading its transcript, which would then be refused
 	access("private")
 	until(p.t, "other nodes know that it is private", func() bool {
 		return bytes.Contains(fetched(p.t, strings.Replace(url, "/r/", "/v1/rooms/", 1)), []byte(`"access":"private"`))
