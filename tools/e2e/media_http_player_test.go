@@ -45,7 +45,13 @@ func playAfterAPause(t *testing.T, r *trial) {
 	tone := func(hertz float64) (late time.Duration) { // returns the time until both players play the tone
 		speak := terminal(t, "speak", mesh.urls[0]+"/r/"+room, "--token", ada.Token, "--tone", fmt.Sprint(hertz), "--duration", "10s")
 		until(t, "the tone begins", func() bool { return speak.said("speaking") })
+		captured := time.Now()
 		late = p.waitFor(fmt.Sprintf("hears %v Hz", hertz), []float64{hertz}, func(all []heard) bool {
+			// Chromium's capture sometimes delivers only zeros. The tone is overdue by now, so capture again.
+			if time.Since(captured) > maxPlayerLatency && slices.ContainsFunc(all, func(h heard) bool { return h.Level == 0 }) {
+				captured = time.Now()
+				p.run(`[...document.querySelectorAll("audio")].every((a) => (a.testStream?.getTracks().forEach((t) => t.stop()), delete a.testStream))`)
+			}
 			return len(all) == 2 && !slices.ContainsFunc(all, func(h heard) bool { return h.Level <= loud || h.Above[0] <= clear })
 		})
 		speak.wait(patience)
