@@ -1,5 +1,5 @@
 // Creates a recorded lesson for a teacher, prints links for her and a student, and saves the recording and the attendance
-// when the lesson has ended. It needs Node.js 20 and no packages:
+// when the lesson has ended. It needs no packages:
 //   node backend.mjs https://audio.example.org token.key
 import { createHash, createPrivateKey, createPublicKey, randomUUID, sign } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
