@@ -38,7 +38,7 @@ var homes = map[string][]string{
 	"github.com/pion/turn/v5":                 {"node/media/turn"},
 	"github.com/prometheus/client_golang":     {"metrics"},
 	"github.com/quic-go/quic-go":              {"cascade/link"},
-	"github.com/rhnvrm/simples3":              {"node/recording/bucket"},
+	"github.com/rhnvrm/simples3":              {"node/bucket"},
 	"github.com/spf13/":                       {"cmd/rotunda"},
 	"github.com/thesyncim/gopus":              {"node/audio/opus"},
 	"go.etcd.io/":                             {"control/eventlog/etcd"},
@@ -47,7 +47,7 @@ var homes = map[string][]string{
 	"golang.org/x/image":                      {"control/people", "node/web/brand", "node/web/preview"},
 	"golang.org/x/oauth2":                     {"control/auth/oidc"},
 	"golang.org/x/sync/errgroup":              {"*"},
-	"golang.org/x/sync/singleflight":          {"node/recording", "node/web"},
+	"golang.org/x/sync/singleflight":          {"node/feature/recording", "node/web"},
 	"golang.org/x/sys/unix":                   {"node/internal/timer", "node/media"},
 	"golang.org/x/text/encoding/unicode":      {"internal/textfile"},
 	"golang.org/x/text/unicode/norm":          {"control/sanitize"},
@@ -64,7 +64,7 @@ var testOnly = []string{
 
 // pure packages have no clock, no randomness, no goroutine, no channel and no input or output.
 var pure = []string{
-	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "control/webhook/queue", "control/push/jobs", "control/attendance/ledger", "control/caption", "control/lobby", "control/overview", "control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/recording/podcast", "node/recording/segment", "node/rooms/failover",
+	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "node/feature/webhook/queue", "node/feature/push/jobs", "node/feature/attendance/ledger", "control/caption", "control/lobby", "control/overview", "control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/feature/recording/podcast", "node/feature/recording/segment", "node/rooms/failover",
 	"node/internal/health", "node/internal/prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
 	"node/media/audiosocket/pacer", "node/media/ingest", "node/audio/conversation", "node/audio/jitter", "node/audio/loudness", "node/audio/mix", "node/audio/opus/packet", "node/audio/opus/ogg", "node/client/console", "node/audio/pcm", "node/rooms/presence", "node/rooms/trace", "node/client/liveness", "node/client/nearest", "sim", "sim/chart",
 }

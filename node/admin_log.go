@@ -15,8 +15,8 @@ import (
 	"rotunda/control/audit"
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
-	"rotunda/control/push"
 	"rotunda/control/residency"
+	"rotunda/node/feature/push"
 )
 
 // The operator's verbs for the control log, on the admin address. A backup, a restore and a look at every chain take as long

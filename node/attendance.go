@@ -7,10 +7,10 @@ import (
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/control/attendance"
 	"rotunda/control/eventlog/etcd"
 	"rotunda/control/people"
 	"rotunda/control/room"
+	"rotunda/node/feature/attendance"
 	"rotunda/node/rooms"
 )
 

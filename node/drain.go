@@ -13,7 +13,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
-	"rotunda/node/recording"
+	"rotunda/node/feature/recording"
 )
 
 const (

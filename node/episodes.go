@@ -15,7 +15,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/node/audio/mp4"
-	"rotunda/node/recording/podcast"
+	"rotunda/node/feature/recording/podcast"
 )
 
 const (

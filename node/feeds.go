@@ -19,7 +19,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/lobby"
 	"rotunda/control/room"
-	"rotunda/node/recording/podcast"
+	"rotunda/node/feature/recording/podcast"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/outbox"
 	"rotunda/internal/peercall"
-	"rotunda/node/recording"
+	"rotunda/node/feature/recording"
 )
 
 // outage configures an outbox, which floods restrictive decisions over the mesh while the control log is unavailable.

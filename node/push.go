@@ -4,7 +4,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/eventlog/etcd"
 	"rotunda/control/people"
-	"rotunda/control/push"
+	"rotunda/node/feature/push"
 )
 
 // openPush creates this node's sender of push notifications.

@@ -22,9 +22,9 @@ import (
 	"rotunda/control/room"
 	"rotunda/internal/textfile"
 	"rotunda/node/audio/opus"
+	"rotunda/node/bucket"
 	"rotunda/node/config"
-	"rotunda/node/recording"
-	"rotunda/node/recording/bucket"
+	"rotunda/node/feature/recording"
 )
 
 // peerTimeout bounds one request to another node about recordings.

@@ -10,7 +10,7 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/room"
-	"rotunda/node/recording"
+	"rotunda/node/feature/recording"
 )
 
 const (

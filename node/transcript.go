@@ -9,7 +9,7 @@ import (
 	"rotunda/control/eventlog/etcd"
 	"rotunda/control/people"
 	"rotunda/control/room"
-	"rotunda/control/transcript"
+	"rotunda/node/feature/transcript"
 	"rotunda/node/rooms"
 )
 

@@ -17,9 +17,9 @@ import (
 	"rotunda/control/audit"
 	"rotunda/control/delivery"
 	"rotunda/control/eventlog"
-	"rotunda/control/webhook"
 	"rotunda/internal/textfile"
 	"rotunda/node/config"
+	"rotunda/node/feature/webhook"
 )
 
 // openTargets reads the configured webhook endpoints and their files, and returns the problems of each.

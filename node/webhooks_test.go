@@ -17,9 +17,9 @@ import (
 
 	"rotunda"
 	"rotunda/control/auth/token"
-	"rotunda/control/webhook"
 	"rotunda/internal/timing"
 	"rotunda/node/config"
+	"rotunda/node/feature/webhook"
 )
 
 // testEndpoint is a webhook endpoint that records what it receives.

@@ -23,21 +23,21 @@ DRY_RUN := $(if $(findstring n,$(filter-out --%,$(firstword -$(MAKEFLAGS)))),-n)
 together = MAKEFLAGS= $(MAKE) $(DRY_RUN) --no-print-directory --output-sync=line $(MAKEOVERRIDES) -j$(1)
 
 # These packages only compute. The race detector would find nothing in them and makes them ten times slower.
-COMPUTING := . ./cascade/ask ./cascade/flood ./cascade/plan ./cascade/relay ./cascade/wire ./control/webhook/queue ./control/push/jobs ./control/lobby ./control/room ./control/sanitize \
+COMPUTING := . ./cascade/ask ./cascade/flood ./cascade/plan ./cascade/relay ./cascade/wire ./node/feature/webhook/queue ./node/feature/push/jobs ./control/lobby ./control/room ./control/sanitize \
   ./node/internal/health ./node/web/preview ./node/client/console ./node/client/liveness ./node/rooms/desired ./node/media/egress ./node/media/ingest ./node/audio/jitter ./node/media/rtp ./node/media/srtp ./node/media/stun \
-  ./node/audio/conversation ./node/audio/mix ./node/audio/opus/... ./node/audio/pcm ./node/recording/podcast ./node/rooms/presence ./node/recording/segment ./node/rooms/failover ./node/rooms/trace ./sim/...
+  ./node/audio/conversation ./node/audio/mix ./node/audio/opus/... ./node/audio/pcm ./node/feature/recording/podcast ./node/rooms/presence ./node/feature/recording/segment ./node/rooms/failover ./node/rooms/trace ./sim/...
 # These run whole nodes or play long audio, and the race detector makes them four times slower. They use it in
-# `make thorough` and, except for ./node and ./node/recording, in `make check`.
-WHOLE := ./node ./node/rooms ./node/recording ./node/media ./node/client/bench ./cmd/rotunda
+# `make thorough` and, except for ./node and ./node/feature/recording, in `make check`.
+WHOLE := ./node ./node/rooms ./node/feature/recording ./node/media ./node/client/bench ./cmd/rotunda
 # All other packages use the race detector in `make test-system`.
 RACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list $(WHOLE) $(COMPUTING))")
 # The slowest of them run as separate jobs. So does ./cascade/link, which needs a higher priority.
-LONGEST := ./control/eventlog/etcd ./control ./control/api ./control/webhook ./cascade/link
+LONGEST := ./control/eventlog/etcd ./control ./control/api ./node/feature/webhook ./cascade/link
 # These run in virtual time, so they can wait for an idle CPU.
 VIRTUAL := ./cascade
 # These fire many timers in a synctest bubble. The timers share one context of the race detector, which can crash if two
 # threads use it at once (go.dev/issue/78156).
-ONE_CPU := ./control/push ./control/attendance ./node/media/audiosocket
+ONE_CPU := ./node/feature/push ./node/feature/attendance ./node/media/audiosocket
 # These tests in RACED count frames or events over a long time, or use real sockets in a VIRTUAL package. They run in the
 # timed lane, and use the race detector only in `make thorough`.
 COUNTING := '^Test(PriceOfTwoWays|RegularWordKeepsLinks|Repair|RepairByAsking|RoomsHaveAnEnd|RoomsAreKept|AYearOfRoomsFits|MendingChanges|APlayerKeepsTime|NothingIsLostUnderKills|AnEndpointThatWasAwayGetsEverything|RealSockets)$$'
@@ -50,7 +50,7 @@ RELEASES := bin/rotunda-97ac4c2 bin/rotunda-c6622a6
 # `make check` tests the packages that differ from SINCE: by default the uncommitted work, or else the last commit.
 SINCE ?= $(if $(shell git status --porcelain),HEAD,HEAD~)
 CHANGED = $(filter $(shell { git diff --name-only $(SINCE); git ls-files --others --exclude-standard; } | sed -E 's,/(testdata/.*|[^/]*)$$,,; s,^,rotunda/,'),$(shell $(GO) list ./...))
-PLAIN = $(shell $(GO) list $(COMPUTING) ./node ./node/recording)
+PLAIN = $(shell $(GO) list $(COMPUTING) ./node ./node/feature/recording)
 SHARED = -short -p 1 -exec '$(CURDIR)/tools/shares'
 check: ## Check formatting, vet, and test the architecture and the changed Go packages
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted"; exit 1; }
@@ -201,7 +201,7 @@ drill: build packages ## Play four outages against Prometheus and the alert rule
 KILLTIME ?= 15m
 kills: build packages ## Kill nodes repeatedly and check that no decision, webhook or recording is lost
 	$(GO) test ./control -count=1 -timeout 2h -v -run '^TestKilled$$' -kill.decisions 1000000 -kill.time $(KILLTIME)
-	$(GO) test ./control/webhook -count=1 -timeout 2h -v -run '^TestNothingIsLostUnderKills$$' -kill.events 1000000
+	$(GO) test ./node/feature/webhook -count=1 -timeout 2h -v -run '^TestNothingIsLostUnderKills$$' -kill.events 1000000
 	cd tools && ENFORCE_TIMING=1 $(GO) test ./e2e -count=1 -timeout 2h -v -run '^TestRecordedRoomsLoseTheirHome$$' -kill.recorded 1000
 
 FOLLOWERS ?= 100000
@@ -214,8 +214,8 @@ push-bench: build packages interop ## Notify FOLLOWERS followers through a mock 
 SEAWEEDFS ?= $(CURDIR)/bin/seaweedfs
 test-seaweedfs: ## Run the object storage tests against SeaweedFS, with and without versioning
 	@test -x '$(SEAWEEDFS)/bin/weed' || micromamba create -q -y -p '$(SEAWEEDFS)' -c conda-forge seaweedfs
-	@$(GO) test -vet=off -c -o bin/recordings.test ./node/recording
-	cd node/recording && PATH='$(SEAWEEDFS)/bin':"$$PATH" ../../tools/apart ../../tools/seaweedfs ../../bin/recordings.test -test.v -test.run '^TestBucket'
+	@$(GO) test -vet=off -c -o bin/recordings.test ./node/feature/recording
+	cd node/feature/recording && PATH='$(SEAWEEDFS)/bin':"$$PATH" ../../../tools/apart ../../../tools/seaweedfs ../../../bin/recordings.test -test.v -test.run '^TestBucket'
 
 # An earlier release is built from its commit, without its web client.
 $(RELEASES): bin/rotunda-%:

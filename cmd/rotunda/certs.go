@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
-	"rotunda/control/webhook"
+	"rotunda/node/feature/webhook"
 	"rotunda/node/identity"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
-	"rotunda/node/recording"
+	"rotunda/node/feature/recording"
 )
 
 func newRecordings(t *terminal) *cobra.Command {

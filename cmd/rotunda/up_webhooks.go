@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"rotunda/control/webhook"
 	"rotunda/internal/textfile"
 	"rotunda/node/config"
+	"rotunda/node/feature/webhook"
 	"rotunda/node/identity"
 )
 

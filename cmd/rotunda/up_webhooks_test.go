@@ -13,7 +13,7 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"rotunda"
-	"rotunda/control/webhook"
+	"rotunda/node/feature/webhook"
 )
 
 // `up` sends events to the endpoints of --webhook and of ROTUNDA_WEBHOOKS, and prints the secret of the former.

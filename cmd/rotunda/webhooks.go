@@ -14,7 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/delivery"
-	"rotunda/control/webhook"
+	"rotunda/node/feature/webhook"
 )
 
 func newWebhooks(t *terminal) *cobra.Command {

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/webhook"
+	"rotunda/node/feature/webhook"
 )
 
 // The webhooks commands show why an endpoint rejects a message, suggest a fix, and confirm delivery afterwards.

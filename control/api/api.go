@@ -30,16 +30,16 @@ import (
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/control/attendance"
 	"rotunda/control/audit"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
 	"rotunda/control/people"
-	"rotunda/control/push"
 	"rotunda/control/room"
-	"rotunda/control/transcript"
-	"rotunda/control/webhook"
 	"rotunda/metrics"
+	"rotunda/node/feature/attendance"
+	"rotunda/node/feature/push"
+	"rotunda/node/feature/transcript"
+	"rotunda/node/feature/webhook"
 )
 
 // Mesh is who this node knows of.

@@ -14,9 +14,9 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"rotunda"
-	"rotunda/control/attendance"
-	"rotunda/control/attendance/ledger"
 	"rotunda/control/room"
+	"rotunda/node/feature/attendance"
+	"rotunda/node/feature/attendance/ledger"
 )
 
 var errAttendanceUpgrading = errors.New("attendance needs every node of the mesh to run a version that supports it")

@@ -5,9 +5,9 @@ import (
 	"net/http"
 
 	"rotunda"
-	"rotunda/control/push"
-	"rotunda/control/push/webpush"
+	"rotunda/control/delivery/webpush"
 	"rotunda/control/room"
+	"rotunda/node/feature/push"
 )
 
 // Rate limits for adding follows, reminders and subscriptions. Removing them is limited like any other command.

@@ -17,7 +17,7 @@ import (
 	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
-	"rotunda/control/transcript"
+	"rotunda/node/feature/transcript"
 )
 
 // Recordings gives access to the recordings of rooms. Its methods may be called concurrently.

@@ -13,7 +13,7 @@ import (
 	"rotunda/control/caption"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
-	"rotunda/control/transcript"
+	"rotunda/node/feature/transcript"
 )
 
 type (

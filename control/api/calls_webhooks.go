@@ -8,7 +8,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/audit"
-	"rotunda/control/webhook"
+	"rotunda/node/feature/webhook"
 )
 
 type (

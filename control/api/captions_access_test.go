@@ -11,7 +11,7 @@ import (
 	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
-	"rotunda/control/transcript"
+	"rotunda/node/feature/transcript"
 )
 
 func TestOperatorAccessToCaptionsIsAudited(t *testing.T) {

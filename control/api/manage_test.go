@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/attendance"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
+	"rotunda/node/feature/attendance"
 )
 
 const lesson = `"title":"Lesson","host":{"id":"grace","name":"Grace"}`

@@ -12,18 +12,18 @@ import (
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/control/attendance"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
 	"rotunda/control/caption"
 	"rotunda/control/delivery"
+	"rotunda/control/delivery/webpush"
 	"rotunda/control/people"
-	"rotunda/control/push"
-	"rotunda/control/push/webpush"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
-	"rotunda/control/transcript"
-	"rotunda/control/webhook"
+	"rotunda/node/feature/attendance"
+	"rotunda/node/feature/push"
+	"rotunda/node/feature/transcript"
+	"rotunda/node/feature/webhook"
 )
 
 // problemPrefix starts the type of every problem (RFC 9457 §3.1.1). What follows is stable: programs branch on it.

@@ -15,7 +15,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"rotunda/control/eventlog"
-	"rotunda/control/webhook"
+	"rotunda/node/feature/webhook"
 )
 
 // Real deliveries are valid against the OpenAPI document, which declares each of their fields.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"rotunda/control/eventlog"
-	"rotunda/control/webhook"
+	"rotunda/node/feature/webhook"
 )
 
 // Operators can create endpoints, rotate their secrets and delete them, and errors say how to fix the request. No webhook is sent, because no

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	"rotunda/control/push/webpush"
+	"rotunda/control/delivery/webpush"
 )
 
 // storageMiBMax is the upper bound of push.storage_mib: half of the control log's quota.

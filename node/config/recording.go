@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/recording/bucket"
+	"rotunda/node/bucket"
 )
 
 const (

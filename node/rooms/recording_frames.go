@@ -7,8 +7,8 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
-	"rotunda/node/recording"
-	"rotunda/node/recording/segment"
+	"rotunda/node/feature/recording"
+	"rotunda/node/feature/recording/segment"
 )
 
 // recordingTarget describes what is recorded in a room.

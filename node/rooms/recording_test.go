@@ -16,7 +16,7 @@ import (
 	"rotunda/control/room"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/recording"
+	"rotunda/node/feature/recording"
 )
 
 // withRecordings enables recording into dir.

@@ -24,7 +24,7 @@ import (
 	"testing"
 	"time"
 
-	"rotunda/control/push/webpush"
+	"rotunda/control/delivery/webpush"
 	"rotunda/internal/timing"
 )
 

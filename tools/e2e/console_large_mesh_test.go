@@ -15,7 +15,7 @@ import (
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/control/overview"
-	"rotunda/control/webhook"
+	"rotunda/node/feature/webhook"
 	"rotunda/node/rooms/trace"
 )
 

@@ -20,7 +20,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/api"
 	"rotunda/control/eventlog"
-	"rotunda/control/webhook"
+	"rotunda/node/feature/webhook"
 )
 
 // The webhook receivers in the documentation work as printed: they accept valid signatures and reject all others. The

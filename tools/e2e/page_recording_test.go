@@ -21,7 +21,7 @@ import (
 	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/recording/segment"
+	"rotunda/node/feature/recording/segment"
 )
 
 // A host records a room. A listener who joins late plays it from the beginning while it is live. After it ends, the

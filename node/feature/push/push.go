@@ -1,0 +1,131 @@
+// Package push stores followers and reminders, and sends their Web Push notifications.
+//
+// Followers are rows of a table in the control log's store. Nodes read them on demand and do not keep them in memory.
+// Every node derives the tasks that are due from the room directory. One node claims a task as a job by appending to a
+// stream, and saves its cursor there once a second. If it dies, another node resumes from that cursor. A repeated
+// message has the same topic and tag, so it replaces the first. ADR 29 describes the design and the stored formats.
+//
+// Invariant: a message is sent only while its room is in the state that the message announces, and only to a user who
+// may know of the room.
+//
+// A Notifier is safe for concurrent use. Its goroutines end when Run returns.
+package push
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"sync"
+	"time"
+
+	"rotunda"
+	"rotunda/control"
+	"rotunda/control/delivery"
+	"rotunda/control/delivery/webpush"
+	"rotunda/control/eventlog"
+	"rotunda/control/people"
+	"rotunda/metrics"
+	"rotunda/node/feature/push/jobs"
+)
+
+// Streams of the control log.
+const (
+	KeyStream rotunda.RoomID = "_push_key" // holds the VAPID key; the table belongs to it
+	JobStream rotunda.RoomID = "_push"
+)
+
+// DefaultStorageMax is the default of Config.StorageMax.
+const DefaultStorageMax = 256 << 20
+
+// tableTimeout is the timeout for one read or update of the table.
+const tableTimeout = 3 * time.Second
+
+var (
+	// ErrDisabled means that this node does not send push notifications.
+	ErrDisabled = errors.New("push notifications are disabled")
+	// ErrLimit means that the user or the mesh has reached a limit.
+	ErrLimit = errors.New("limit reached")
+)
+
+// Config configures a Notifier. Log, Table, Rooms, People and Node are required.
+type Config struct {
+	Log    eventlog.Log
+	Table  eventlog.Table // the table of KeyStream
+	Rooms  *control.Control
+	People *people.Store
+	Node   rotunda.NodeID
+
+	Contact    string            // the operator's mailto: or https: address
+	Services   []webpush.Service // the allowed push services; if empty, nothing is sent
+	Networks   []netip.Prefix    // private networks that the services may be in
+	StorageMax int64             // limit of the table's size in bytes; 0 means DefaultStorageMax
+	// RegionSecret is known only in this node's region. It hides the hosts of rooms that are restricted to regions.
+	RegionSecret []byte
+
+	Members         func() []rotunda.Member // nil for a standalone node
+	PeersCompatible func() bool             // reports whether all nodes can read this version's compacted logs; nil means true
+	Now             func() time.Time        // nil: time.Now
+	Metrics         *metrics.Set            // nil disables metrics
+	Logger          *slog.Logger            // nil disables logging
+}
+
+// Notifier manages followers and sends notifications on this node. Methods that access the log can return errors that
+// wrap delivery.ErrUnavailable or delivery.ErrUnknownOutcome.
+type Notifier struct {
+	cfg      Config
+	store    *delivery.Store[jobs.State, jobs.Entry]
+	client   *http.Client
+	services map[webpush.Service]*service // never changed after New
+	peers    delivery.Peers               // set by Run
+	key      keyCache
+	writing  [buckets]sync.Mutex // keeps this node's writes to one bucket from conflicting
+}
+
+// New returns a Notifier. It panics if a required field of cfg is missing.
+func New(cfg Config) *Notifier {
+	if cfg.Log == nil || cfg.Table == nil || cfg.Rooms == nil || cfg.People == nil || cfg.Node == "" {
+		panic("push: Config requires Log, Table, Rooms, People and Node")
+	}
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
+	if cfg.Metrics == nil {
+		cfg.Metrics = metrics.Discard()
+	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
+	cfg.StorageMax = cmp.Or(cfg.StorageMax, DefaultStorageMax)
+	n := &Notifier{cfg: cfg, client: delivery.NewClient(cfg.Networks, parallelMax), services: map[webpush.Service]*service{}}
+	for _, name := range cfg.Services {
+		n.services[name] = &service{name: name, slots: make(chan struct{}, parallelMax), retrying: map[string]int{}}
+	}
+	n.store = delivery.NewStore(delivery.StoreConfig[jobs.State, jobs.Entry]{
+		Log: cfg.Log, Stream: JobStream, New: jobs.NewState, Apply: (*jobs.State).Apply, Now: cfg.Now, PeersCompatible: cfg.PeersCompatible,
+		Valid: func(s *jobs.State) bool { return s.Jobs != nil && s.Announced != nil },
+		Stamp: func(e *jobs.Entry, at time.Time) { e.At = at },
+		Report: func(err error) {
+			cfg.Logger.Warn("push: failed to read or compact the job stream in the control log", "error", err)
+		},
+	})
+	return n
+}
+
+// Run sends notifications and deletes obsolete rows until ctx ends.
+func (n *Notifier) Run(ctx context.Context) error {
+	defer n.client.CloseIdleConnections()
+	n.peers = delivery.Peers{Self: n.cfg.Node, Members: n.cfg.Members, Now: n.cfg.Now, Started: n.cfg.Now()}
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { n.store.Run(ctx) })
+	for _, ready := range []<-chan struct{}{n.store.Ready(), n.cfg.People.Ready()} {
+		select {
+		case <-ready:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	n.supervise(ctx, &running)
+	return nil
+}

@@ -1,0 +1,369 @@
+package recording
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"rotunda"
+	"rotunda/node/audio/mp4"
+	"rotunda/node/feature/recording/segment"
+)
+
+// A cached file is named recording-KEY[-LANGUAGE][.part]=HASH, and a file derived from it has +NAME=HASH appended.
+// KEY identifies the consents and trim points, .part marks an incomplete recording, and HASH is the hash of the content.
+const (
+	filePrefix, tempPrefix = "recording-", "making-"
+	partSuffix             = ".part"
+
+	// If a file is incomplete because a read from a holder failed during its build, the store serves it for
+	// rebuildPause before it tries to build it again.
+	rebuildPause = 10 * time.Second
+	// stopWait is how long a build waits for holders that have not yet seen the end of the room.
+	stopWait = 2 * time.Second
+)
+
+var (
+	errStopped = errors.New("the node is stopping")
+	errChanged = fmt.Errorf("the recording changed while its file was being built: %w", ErrNone)
+)
+
+// cacheStem returns the path prefix that the room's current cached files share.
+func (s *Store) cacheStem(id rotunda.RoomID, room Room) string {
+	key := digest(sortedKeys(room.Speakers), timesOf(room.Withdrawn), room.TrimStart.UnixMilli(), room.TrimEnd.UnixMilli(), slices.Sorted(slices.Values(room.Others)), room.Ended)
+	return filepath.Join(s.dir(id), filePrefix+key)
+}
+
+// fileStem returns the path prefix of the floor's or a channel's file.
+func (s *Store) fileStem(id rotunda.RoomID, room Room, language string) string {
+	if language == "" {
+		return s.cacheStem(id, room)
+	}
+	return s.cacheStem(id, room) + "-" + language
+}
+
+// Describe returns the unquoted entity tag of a file from File, MP4 or Derived, and whether the file has the audio of
+// all holders. The tag depends only on the content.
+func Describe(f *os.File) (etag string, complete bool) {
+	name := filepath.Base(f.Name())
+	key, _, _ := strings.Cut(name, "=")
+	return name[strings.LastIndexByte(name, '=')+1:], !strings.HasSuffix(key, partSuffix)
+}
+
+// IndexOf returns the index and the size of a file from File.
+func IndexOf(f *os.File) (index Index, size int64, err error) {
+	info, err := f.Stat()
+	if err != nil {
+		return index, 0, err
+	}
+	b, err := os.ReadFile(f.Name() + indexSuffix)
+	if err == nil {
+		err = json.Unmarshal(b, &index)
+	}
+	return index, info.Size(), err
+}
+
+// File returns the recording of an ended room as an Ogg Opus file, and builds it if it is not cached. The caller closes it.
+// language is empty for the floor, or one of Index.Languages. Errors: ErrNone, ErrUnavailable, and those of Config.Room.
+func (s *Store) File(ctx context.Context, id rotunda.RoomID, language string) (*os.File, error) {
+	for {
+		room, err := s.room(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		if len(room.Speakers) == 0 || room.Delete != "" {
+			return nil, ErrNone
+		}
+		stem := s.fileStem(id, room, language)
+		if f, err := openCached(stem); !errors.Is(err, fs.ErrNotExist) {
+			return f, err
+		}
+		if f, err := openCached(stem + partSuffix); err == nil {
+			if !s.improvable(ctx, id, room, language) {
+				return f, nil
+			}
+			f.Close()
+		}
+		f, err := s.buildAndOpen(ctx, stem, language, func() (string, error) { return s.buildFile(context.WithoutCancel(ctx), id, room, language) })
+		if err == nil || ctx.Err() != nil {
+			return f, err
+		}
+		// Try again only if a trim or a withdrawal has changed the recording meanwhile.
+		if now, late := s.room(ctx, id); late != nil || s.fileStem(id, now, language) == stem {
+			return nil, err
+		}
+	}
+}
+
+// incompleteFile says when an incomplete file should be rebuilt.
+type incompleteFile struct {
+	missing []rotunda.NodeID // holders that were unreachable when it was built
+	retry   time.Time        // if missing is empty, it is not rebuilt before this time
+}
+
+// improvable reports whether rebuilding an incomplete file may add audio.
+func (s *Store) improvable(ctx context.Context, id rotunda.RoomID, room Room, language string) bool {
+	st := s.update(id, nil).incomplete[language]
+	if len(st.missing) == 0 {
+		return !time.Now().Before(st.retry)
+	}
+	v, err := s.survey(ctx, id, room, fastLimits)
+	return err == nil && slices.ContainsFunc(st.missing, func(n rotunda.NodeID) bool { return !slices.Contains(v.missing, n) })
+}
+
+// MP4 returns the floor as an MP4 file for players that do not support Ogg.
+func (s *Store) MP4(ctx context.Context, id rotunda.RoomID) (*os.File, error) {
+	return s.Derived(ctx, id, "", "m4a", func(dst io.Writer, src *os.File) error { return mp4.Write(dst, src) })
+}
+
+// Derived returns a file that the write function derives from the result of File. The file is cached under name, which
+// must identify all other inputs of write. It is evicted like the recording's file and deleted with it. If write fails,
+// nothing is cached. write may outlive ctx, and must not call the Store.
+func (s *Store) Derived(ctx context.Context, id rotunda.RoomID, language, name string, write func(dst io.Writer, src *os.File) error) (*os.File, error) {
+	base, err := s.File(ctx, id, language)
+	if err != nil {
+		return nil, err
+	}
+	defer base.Close()
+	stem := base.Name() + "+" + digest(name)
+	if f, err := openCached(stem); !errors.Is(err, fs.ErrNotExist) {
+		return f, err
+	}
+	src, err := os.Open(base.Name()) // open it now, because it may be evicted before the build starts
+	if err != nil {
+		return nil, err
+	}
+	built := s.start(stem, language, func() (string, error) {
+		return s.cache(id, func(w io.Writer) error { return write(w, src) }, func(hash string) (string, error) { return stem + "=" + hash, nil })
+	}, func() { src.Close() })
+	return await(ctx, built)
+}
+
+// built is the outcome of building a cached file.
+type built struct {
+	path string
+	err  error
+}
+
+// start builds a file, or joins the build in progress for the same stem. The build continues if the caller stops
+// waiting. done is called when the build has ended.
+func (s *Store) start(stem, language string, build func() (path string, err error), done func()) <-chan built {
+	result, slot := make(chan built, 1), s.buildSlot
+	if language != "" {
+		slot = s.channelSlot
+	}
+	go func() {
+		defer done()
+		path, err, _ := s.builds.Do(stem, func() (any, error) {
+			select {
+			case slot <- struct{}{}:
+			case <-s.stopped:
+				return "", errStopped
+			}
+			defer func() { <-slot }()
+			return build()
+		})
+		result <- built{path.(string), err}
+	}()
+	return result
+}
+
+func await(ctx context.Context, result <-chan built) (*os.File, error) {
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case r := <-result:
+		if r.err != nil {
+			return nil, r.err
+		}
+		return os.Open(r.path)
+	}
+}
+
+// buildAndOpen builds a file and opens it.
+func (s *Store) buildAndOpen(ctx context.Context, stem, language string, build func() (path string, err error)) (*os.File, error) {
+	return await(ctx, s.start(stem, language, build, func() {}))
+}
+
+// openCached opens the file whose path is stem followed by a hash, and marks it as recently used.
+func openCached(stem string) (*os.File, error) {
+	dir, prefix := filepath.Dir(stem), filepath.Base(stem)+"="
+	for _, name := range names(dir, prefix) {
+		if !strings.ContainsAny(name[len(prefix):], "+.") {
+			path := filepath.Join(dir, name)
+			_ = os.Chtimes(path, time.Time{}, time.Now()) // a failure affects only the order of eviction
+			return os.Open(path)
+		}
+	}
+	return nil, fs.ErrNotExist
+}
+
+// cache calls write to fill a temporary file, and renames the file to the path that place returns for the hash of its
+// content. If any step fails, it removes the file.
+func (s *Store) cache(id rotunda.RoomID, write func(io.Writer) error, place func(hash string) (string, error)) (string, error) {
+	if err := os.MkdirAll(s.dir(id), 0o700); err != nil {
+		return "", err
+	}
+	temp, err := os.CreateTemp(s.dir(id), tempPrefix)
+	if err != nil {
+		return "", err
+	}
+	defer os.Remove(temp.Name())
+	defer temp.Close()
+	hash := sha256.New()
+	out := bufio.NewWriterSize(io.MultiWriter(reserveGuard{s}, temp, hash), 1<<16)
+	if err := write(out); err != nil {
+		return "", err
+	}
+	if err := errors.Join(out.Flush(), temp.Sync(), temp.Close()); err != nil {
+		return "", err
+	}
+	path, err := place(hex.EncodeToString(hash.Sum(nil)[:16]))
+	if err != nil {
+		return "", err
+	}
+	// Make the next Compare check the room, in case a withdrawal was applied while the file was being written.
+	defer s.recheck(id)
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	_, replaced, _ := measure(path)
+	if err := os.Rename(temp.Name(), path); err != nil {
+		return "", err
+	}
+	_, n, _ := measure(path)
+	s.cached.Add(n - replaced)
+	return path, nil
+}
+
+// reserveGuard is a writer that fails when less than half of the disk space reserved for the control log is free.
+// Recording already stops when free space falls below the whole reserve. The lower limit here lets the store still
+// build files for playback after that.
+type reserveGuard struct{ store *Store }
+
+func (g reserveGuard) Write(b []byte) (int, error) {
+	if free, total := g.store.diskSpace(g.store.cfg.Dir); free < min(reserveMax, total/10)/2 {
+		return 0, fmt.Errorf("%w: %w", ErrUnavailable, errDiskLow)
+	}
+	return len(b), nil
+}
+
+// settledView lists the segments of the room's holders. If the room has ended but a holder is still recording, it waits
+// up to stopWait for that holder to finish. If the holder does not, the returned view is marked as incomplete.
+func (s *Store) settledView(ctx context.Context, id rotunda.RoomID, room Room) (*view, error) {
+	for deadline := time.Now().Add(stopWait); ; {
+		v, err := s.survey(ctx, id, room, slowLimits)
+		if err != nil || !room.Ended || !v.recording() {
+			return v, err
+		}
+		if time.Now().After(deadline) {
+			v.failed.Store(true)
+			return v, nil
+		}
+		select {
+		case <-s.stopped:
+			return nil, errStopped
+		case <-time.After(stopWait / 20):
+		}
+	}
+}
+
+// buildFile builds the room's file and its index, and returns the file's path.
+func (s *Store) buildFile(ctx context.Context, id rotunda.RoomID, room Room, language string) (string, error) {
+	v, err := s.settledView(ctx, id, room)
+	if err != nil {
+		return "", err
+	}
+	incomplete := func() bool { return len(v.missing) > 0 || v.failed.Load() }
+	p := fileWriter{begins: room.TrimStart, ends: room.TrimEnd, last: map[rotunda.SSRC]int{}}
+	sources := s.allSources(ctx, id, v, slowLimits)
+	p.Languages = languages(sources, room)
+	from := newProgram(sources, language, room.Speakers, s.cfg.Codecs)
+	path, err := "", ErrNone
+	if len(from.tracks) > 0 {
+		path, err = s.cache(id, func(w io.Writer) error { return s.play(w, id, from, &p) }, func(hash string) (string, error) {
+			stem := s.fileStem(id, room, language)
+			if now, err := s.room(ctx, id); err != nil || s.fileStem(id, now, language) != stem {
+				return "", cmp.Or(err, errChanged)
+			}
+			return s.placeFile(id, stem, hash, !incomplete(), &p)
+		})
+	}
+	if !incomplete() {
+		return path, err
+	}
+	if errors.Is(err, ErrNone) {
+		return "", ErrUnavailable
+	}
+	s.cfg.Logger.Warn("a recording is incomplete", "room", id, "unreachable", v.missing, "read_failed", v.failed.Load())
+	file := incompleteFile{v.missing, time.Now().Add(rebuildPause)}
+	if v.failed.Load() {
+		file.missing = nil
+	}
+	s.update(id, func(st *status) {
+		files := map[string]incompleteFile{}
+		maps.Copy(files, st.incomplete)
+		files[language], st.incomplete = file, files
+	})
+	return path, err
+}
+
+// placeFile returns the path for a newly built file. It writes the file's index and removes earlier incomplete builds.
+func (s *Store) placeFile(id rotunda.RoomID, stem, hash string, complete bool, p *fileWriter) (string, error) {
+	path := stem + "=" + hash
+	if !complete {
+		path = stem + partSuffix + "=" + hash
+	}
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	for _, name := range names(s.dir(id), filepath.Base(stem)+partSuffix) {
+		if old := filepath.Join(s.dir(id), name); !strings.HasPrefix(old, path) {
+			if err := s.remove(old); err != nil {
+				return "", err
+			}
+		}
+	}
+	// The same content may be cached already. Its index is replaced, because another holder may have added languages.
+	_, replaced, _ := measure(path + indexSuffix)
+	index, err := p.encodeIndex()
+	if err == nil {
+		err = s.disk.Replace(path+indexSuffix, index)
+	}
+	_, n, _ := measure(path + indexSuffix)
+	s.cached.Add(n - replaced)
+	return path, err
+}
+
+// play writes the trimmed program to out.
+func (s *Store) play(out io.Writer, id rotunda.RoomID, from *program, p *fileWriter) error {
+	unread, err := from.play(p.first(), func(at segment.Ticks, f *rotunda.Frame) error {
+		select {
+		case <-s.stopped:
+			return errStopped
+		default:
+		}
+		return p.frame(out, at, f)
+	})
+	if err != nil && !errors.Is(err, errEndReached) {
+		return err
+	}
+	if unread > 0 {
+		s.cfg.Logger.Warn("cannot read some segments of a recording", "room", id, "segments", unread)
+	}
+	if p.writer == nil || p.Length == 0 {
+		return ErrNone
+	}
+	return p.writer.Close()
+}

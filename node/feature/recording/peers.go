@@ -1,0 +1,224 @@
+package recording
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/cascade"
+	"rotunda/internal/peercall"
+	"rotunda/node/feature/recording/segment"
+)
+
+const (
+	// batchMax is how many segments one request may name, so that the request stays within the size limit of an RPC.
+	batchMax = 500
+	// batchLabelsMax limits the bytes of labels in one request, for the same reason.
+	batchLabelsMax = 32 << 10
+)
+
+// request is a query to another node about a room. If only Room is set, the response is a listing. If Segments is set,
+// the response contains the key, the length (4 bytes, big-endian) and the data of each segment. A length of zero means
+// that the segment cannot be read.
+type request struct {
+	Recording int            `json:"recording"` // see peercall.Recordings; added fields do not change it
+	Room      rotunda.RoomID `json:"room"`
+	Segments  []segmentInfo  `json:"pieces,omitempty"`
+	Copy      bool           `json:"copy,omitempty"`      // replicate the room; the response is empty
+	Inventory bool           `json:"inventory,omitempty"` // list all rooms; the response is an Inventory
+}
+
+// listing describes the segments and the state that one node stores for a room.
+type listing struct {
+	Segments []segmentInfo
+	State    *state // nil if the node runs an earlier Rotunda version
+	Open     bool   // the holder is still recording
+}
+
+// wireListing is the encoding of a listing. Labeled segments have a separate field, because earlier Rotunda versions
+// would treat them as part of the floor.
+type wireListing struct {
+	Floor    []segmentInfo `json:"pieces"`
+	Channels []segmentInfo `json:"channels,omitempty"`
+	State    *state        `json:"state,omitempty"`
+	Open     bool          `json:"open,omitempty"`
+}
+
+// MarshalJSON implements json.Marshaler.
+func (l listing) MarshalJSON() ([]byte, error) {
+	floor, channels := splitByLabel(l.Segments)
+	return json.Marshal(wireListing{floor, channels, l.State, l.Open})
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (l *listing) UnmarshalJSON(b []byte) error {
+	var w wireListing
+	err := json.Unmarshal(b, &w)
+	*l = listing{append(w.Floor, w.Channels...), w.State, w.Open}
+	return err
+}
+
+// held returns the holder's state.
+func (l listing) held() state {
+	if l.State == nil {
+		return state{Legacy: true}
+	}
+	return *l.State
+}
+
+var errResponse = errors.New("invalid response about a recording")
+
+// Serve is the handler for [peercall.Recordings], which other nodes call through [Config.Call].
+func (s *Store) Serve(ctx context.Context, message []byte) (response []byte) {
+	var q request
+	if json.Unmarshal(message, &q) != nil {
+		return nil
+	}
+	switch {
+	case q.Inventory:
+		response, _ = json.Marshal(s.inventory()) // numbers and strings always encode
+	case q.Room.Valid() != nil:
+	case q.Copy:
+		s.queueCopy(q.Room)
+	case len(q.Segments) == 0:
+		if l, err := s.listing(q.Room); err == nil {
+			response, _ = json.Marshal(l)
+		}
+	default:
+		for _, p := range q.Segments[:min(len(q.Segments), batchMax)] {
+			key, sealed, err := s.load(ctx, q.Room, p)
+			if err != nil {
+				sealed = nil
+			}
+			if len(response)+len(key)+4+len(sealed) > cascade.FetchedMax {
+				break
+			}
+			response = binary.BigEndian.AppendUint32(append(response, key[:]...), uint32(len(sealed)))
+			response = append(response, sealed...)
+		}
+	}
+	return response
+}
+
+// listing describes what this node stores for a room. It reads the state before it lists the segments. In the opposite
+// order, a withdrawal between the two steps would make the deleted segments look as if they were recorded after it.
+func (s *Store) listing(id rotunda.RoomID) (listing, error) {
+	held, err := s.readState(id)
+	if err != nil {
+		return listing{}, err
+	}
+	_, open := s.recorder(id)
+	segments, err := s.listSegments(id)
+	return listing{segments, &held, open}, err
+}
+
+func (s *Store) call(ctx context.Context, node rotunda.NodeID, q request) ([]byte, error) {
+	q.Recording = peercall.Recordings.Recording
+	b, err := json.Marshal(q)
+	if err != nil {
+		return nil, err
+	}
+	return s.cfg.Call(ctx, node, b)
+}
+
+// callJSON sends a request and decodes the response.
+func (s *Store) callJSON(ctx context.Context, node rotunda.NodeID, q request, into any) error {
+	response, err := s.call(ctx, node, q)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(response, into); err != nil {
+		return fmt.Errorf("%w: %w", errResponse, err)
+	}
+	return nil
+}
+
+// fetchLimits limits requests to other holders.
+type fetchLimits struct {
+	batchBytes  int64         // bytes of segments in one response
+	listTimeout time.Duration // timeout for a listing
+}
+
+// slowLimits applies to building a file, which can wait for slow holders. fastLimits applies when a user is waiting, as
+// for rewinding a live room.
+var slowLimits, fastLimits = fetchLimits{cascade.FetchedMax, time.Minute}, fetchLimits{cascade.FetchedMax / 8, 2 * time.Second}
+
+// fetcher reads a peer's segments in batches.
+type fetcher struct {
+	call       func([]segmentInfo) ([]byte, error)
+	batchBytes int64         // maximum size of a batch
+	pending    []segmentInfo // not fetched yet, earliest first
+	fetched    map[segmentInfo]sealedSegment
+}
+
+type sealedSegment struct {
+	key    [segment.KeySize]byte
+	sealed []byte
+}
+
+func (s *Store) newFetcher(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID, segments []segmentInfo, limits fetchLimits) *fetcher {
+	return &fetcher{
+		call: func(batch []segmentInfo) ([]byte, error) {
+			return s.call(ctx, node, request{Room: id, Segments: batch})
+		},
+		batchBytes: limits.batchBytes,
+		pending:    slices.SortedStableFunc(slices.Values(segments), func(a, b segmentInfo) int { return cmp.Compare(a.Begun, b.Begun) }),
+		fetched:    map[segmentInfo]sealedSegment{},
+	}
+}
+
+// read returns a segment. If necessary, it fetches the segment together with those that follow it.
+func (f *fetcher) read(p segmentInfo) (key [segment.KeySize]byte, sealed []byte, err error) {
+	if _, ok := f.fetched[p]; !ok {
+		if err := f.fetch(p); err != nil {
+			return key, nil, err
+		}
+	}
+	g := f.fetched[p]
+	delete(f.fetched, p)
+	if len(g.sealed) == 0 {
+		return key, nil, errors.New("the holder cannot read the segment")
+	}
+	return g.key, g.sealed, nil
+}
+
+func (f *fetcher) fetch(first segmentInfo) error {
+	batch := []segmentInfo{first} // if first is no longer pending, it is being read again and is fetched alone
+	if from := slices.Index(f.pending, first); from >= 0 {
+		until, left, labels := from, f.batchBytes, 0
+		for until < len(f.pending) && until-from < batchMax && labels < batchLabelsMax {
+			labels += len(f.pending[until].Label)
+			if left -= segment.KeySize + 4 + f.pending[until].Size; left < 0 && until > from {
+				break
+			}
+			until++
+		}
+		batch = slices.Clone(f.pending[from:until])
+		f.pending = slices.Delete(f.pending, from, until)
+	}
+	response, err := f.call(batch)
+	if err != nil {
+		return err
+	}
+	for _, p := range batch {
+		var g sealedSegment
+		if len(response) < len(g.key)+4 {
+			break
+		}
+		copy(g.key[:], response)
+		length := int64(binary.BigEndian.Uint32(response[len(g.key):]))
+		response = response[len(g.key)+4:]
+		if length > int64(len(response)) {
+			return fmt.Errorf("%w: %d bytes of a segment of %d", errResponse, len(response), length)
+		}
+		g.sealed, response = response[:length], response[length:]
+		f.fetched[p] = g
+	}
+	return nil
+}

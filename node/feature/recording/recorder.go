@@ -1,0 +1,353 @@
+package recording
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"rotunda"
+	"rotunda/node/feature/recording/segment"
+)
+
+const (
+	// A segment is closed after segmentDuration, or earlier if it receives no packet for segmentIdleTimeout.
+	segmentDuration, segmentIdleTimeout = time.Minute, 5 * time.Second
+	// waitingMax is how many bytes of one track may be buffered while the disk is slow. It holds a minute of audio at
+	// the usual bitrate and a few seconds at the highest.
+	waitingMax = 256 << 10
+	// retryFor is how long writes may fail before the recording is reported as failed. Until then no packet is lost.
+	retryFor = 15 * time.Second
+	// abandonAfter is how long writes may fail before the buffered packets are discarded.
+	abandonAfter = 10 * time.Minute
+
+	keyName = "key"
+)
+
+var errSlow = errors.New("the disk is too slow")
+
+// Recorder records one room. It may be used concurrently, and Add never waits for the disk.
+type Recorder struct {
+	store   *Store
+	id      rotunda.RoomID
+	stopped bool // Stop was called; guarded by Store.mu
+
+	attribution attribution
+
+	writing sync.Mutex // held during writes, and guards failing; taken before mu
+	failing time.Time  // when writes started to fail; zero if the last ones succeeded
+
+	mu        sync.Mutex // guards what follows
+	segments  map[labeledTrack]*openSegment
+	closing   []*openSegment // segments that accept no more packets and are not completely written
+	failed    error          // why packets are discarded
+	transient bool           // the failure is temporary: a successful write clears failed
+	reported  time.Time      // when Config.Failed was last called
+	origin    int64          // the last packet's Origin
+	arrived   time.Time      // when that packet was added
+}
+
+// labeledTrack identifies an open segment. An interpreter's track continues in another segment when its label changes.
+type labeledTrack struct {
+	segment.Track
+	label segment.Label
+}
+
+// openSegment is a segment that is being written.
+type openSegment struct {
+	segmentInfo
+	block segment.Block // packets since the last write
+	since time.Time
+	last  time.Time // arrival of the last packet
+
+	// The recorder's writing mutex guards the rest.
+	blocks    []segment.Block // not encrypted yet
+	unwritten []byte          // encrypted but not written; already counted in Store.used
+	sealing   *segment.Writer // nil until the file is created
+	file      *os.File
+}
+
+// Recorder returns the room's recorder, creating or restarting it if necessary. It is valid until Stop.
+func (s *Store) Recorder(id rotunda.RoomID) *Recorder {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t := s.recorders[id]
+	if t == nil {
+		t = &Recorder{store: s, id: id, segments: map[labeledTrack]*openSegment{}}
+		s.recorders[id] = t
+	}
+	if t.stopped {
+		t.stopped = false
+		t.attribution.reset()
+		t.mu.Lock()
+		t.failed, t.transient, t.reported = nil, false, time.Time{}
+		t.mu.Unlock()
+	}
+	return t
+}
+
+// Stop stops the room's recorder. Its buffered packets are written in the background.
+func (s *Store) Stop(id rotunda.RoomID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t := s.recorders[id]; t != nil {
+		t.stopped = true
+	}
+}
+
+// Add records a copy of a floor speaker's packet that arrived at now.
+func (t *Recorder) Add(now time.Time, id segment.Track, p *segment.Packet) {
+	t.add(now, labeledTrack{Track: id}, p)
+}
+
+func (t *Recorder) add(now time.Time, id labeledTrack, p *segment.Packet) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.failed != nil {
+		return
+	}
+	v := t.segments[id]
+	if v != nil && p.Origin-v.Begun > (segment.SegmentMax-time.Second).Microseconds() { // the clock was stepped forward
+		t.closing, v = append(t.closing, v), nil
+	}
+	if v == nil {
+		v = &openSegment{segmentInfo: segmentInfo{Track: id.Track, Label: id.label, Begun: p.Origin}, since: now}
+		t.segments[id] = v
+	}
+	v.block.Add(p)
+	v.last, t.origin, t.arrived = now, p.Origin, now
+	if v.block.Size() > waitingMax {
+		t.failed = errSlow
+	}
+}
+
+// now converts a local time to the clock that stamped the packets (Packet.Origin). It reports false before the first
+// packet.
+func (t *Recorder) now(now time.Time) (time.Time, bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.UnixMicro(t.origin).Add(now.Sub(t.arrived)), !t.arrived.IsZero()
+}
+
+// write flushes all recorders. If all is set, it also closes their segments.
+func (s *Store) write(now time.Time, all bool) {
+	for _, t := range s.allRecorders() {
+		s.mu.Lock()
+		over := t.stopped
+		s.mu.Unlock()
+		done := t.write(now, over || all)
+		s.mu.Lock()
+		if done && over && t.stopped {
+			delete(s.recorders, t.id)
+		}
+		s.mu.Unlock()
+	}
+}
+
+func (s *Store) allRecorders() (all []*Recorder) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, t := range s.recorders {
+		all = append(all, t)
+	}
+	return all
+}
+
+// reportFailures calls Config.Failed for each failed recorder, and repeats the call every compareEvery until the
+// recorder is stopped.
+func (s *Store) reportFailures(now time.Time) {
+	for _, t := range s.allRecorders() {
+		s.mu.Lock()
+		over := t.stopped
+		s.mu.Unlock()
+		t.mu.Lock()
+		err := t.failed
+		again := !over && now.Sub(t.reported) >= compareEvery
+		if err != nil && again {
+			t.reported = now
+		}
+		t.mu.Unlock()
+		if err != nil && again {
+			s.cfg.Logger.Error("recording of a room failed", "room", t.id, "error", err)
+			s.cfg.Failed(t.id, err)
+		}
+	}
+}
+
+// write writes the buffered packets and closes finished segments, or all segments if over is set. It reports whether
+// nothing is left to write.
+func (t *Recorder) write(now time.Time, over bool) (done bool) {
+	t.writing.Lock()
+	defer t.writing.Unlock()
+	closing, open := t.collect(now, over)
+	abandon := !t.failing.IsZero() && now.Sub(t.failing) >= abandonAfter
+	var failure error
+	finished := map[*openSegment]bool{}
+	for i, v := range slices.Concat(closing, open) {
+		err := t.flush(v)
+		if errors.Is(err, ErrFull) {
+			failure = err
+		}
+		failure = cmp.Or(failure, err)
+		if i < len(closing) && (err == nil || abandon || errors.Is(err, ErrFull)) {
+			finished[v] = true
+			failure = cmp.Or(failure, t.close(v))
+		}
+	}
+	t.mu.Lock()
+	t.closing = slices.DeleteFunc(t.closing, func(v *openSegment) bool { return finished[v] })
+	done = len(t.closing) == 0
+	t.mu.Unlock()
+	if len(closing)+len(open) > 0 {
+		t.noteResult(now, failure)
+	}
+	return done
+}
+
+// collect hands the buffered packets to the writer, and returns the segments that are finished and those that stay open.
+func (t *Recorder) collect(now time.Time, over bool) (closing, open []*openSegment) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for id, v := range t.segments {
+		if over || t.failed != nil || now.Sub(v.since) >= segmentDuration || now.Sub(v.last) >= segmentIdleTimeout {
+			delete(t.segments, id)
+			t.closing = append(t.closing, v)
+		} else {
+			open = append(open, v)
+		}
+	}
+	for _, v := range slices.Concat(t.closing, open) {
+		if v.block.Size() > 0 {
+			v.blocks, v.block = append(v.blocks, v.block), segment.Block{}
+		}
+	}
+	return slices.Clone(t.closing), open
+}
+
+// noteResult updates the state of the recording after a round of writes. The caller holds t.writing.
+func (t *Recorder) noteResult(now time.Time, err error) {
+	full := errors.Is(err, ErrFull)
+	switch {
+	case err == nil && !t.failing.IsZero():
+		t.store.cfg.Logger.Info("writes to a recording have recovered", "room", t.id, "after", now.Sub(t.failing).Round(time.Second))
+		t.failing = time.Time{}
+	case err != nil && !full && t.failing.IsZero():
+		t.store.cfg.Logger.Warn("cannot write a recording; buffering and retrying", "room", t.id, "error", err)
+		t.failing = now
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case full:
+		t.failed, t.transient = err, false
+	case err == nil && t.transient:
+		t.failed, t.transient, t.reported = nil, false, time.Time{}
+	case err != nil && t.failed == nil && now.Sub(t.failing) >= retryFor:
+		t.failed, t.transient = err, true
+	}
+}
+
+// flush appends a segment's blocks to its file. After an error other than ErrFull, the next call continues at the byte
+// where this one stopped. The caller holds t.writing.
+func (t *Recorder) flush(v *openSegment) error {
+	s := t.store
+	for len(v.unwritten) > 0 || len(v.blocks) > 0 {
+		if v.sealing == nil {
+			if err := t.create(v); err != nil {
+				return err
+			}
+		}
+		if len(v.unwritten) == 0 {
+			sealed := v.sealing.Seal(nil, &v.blocks[0])
+			if s.used.Add(int64(len(sealed))) > s.cfg.Max {
+				s.used.Add(-int64(len(sealed)))
+				v.blocks = nil
+				return ErrFull
+			}
+			v.unwritten, v.blocks = sealed, v.blocks[1:]
+		}
+		n, err := v.file.Write(v.unwritten)
+		if v.unwritten = v.unwritten[n:]; err != nil {
+			return err
+		}
+	}
+	v.blocks, v.unwritten = nil, nil
+	return nil
+}
+
+// create creates a segment's file. The caller holds t.writing.
+func (t *Recorder) create(v *openSegment) error {
+	s := t.store
+	key, err := s.makeKey(s.speakerDir(t.id, v.SSRC))
+	if err != nil {
+		return err
+	}
+	// A segment copied from another node may already have this name. If so, lower Begun until the name is unused.
+	for name := v.segmentInfo; ; name.Begun-- {
+		v.file, err = os.OpenFile(s.path(t.id, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if !errors.Is(err, fs.ErrExist) {
+			break
+		}
+	}
+	if err != nil {
+		return err
+	}
+	var salt [segment.SaltSize]byte
+	rand.Read(salt[:])
+	v.sealing = segment.NewWriter(key, salt, v.Track)
+	return nil
+}
+
+// close closes a segment's file and discards what is not written. The caller holds t.writing.
+func (t *Recorder) close(v *openSegment) error {
+	t.store.used.Add(-int64(len(v.unwritten)))
+	if v.file == nil {
+		return nil
+	}
+	return v.file.Close()
+}
+
+// drop discards the open segments of a speaker and of their interpretation. The caller holds t.writing.
+func (t *Recorder) drop(ssrc rotunda.SSRC) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for id, v := range t.segments {
+		if v.involves(ssrc) {
+			delete(t.segments, id)
+			t.closing = append(t.closing, v)
+		}
+	}
+	t.closing = slices.DeleteFunc(t.closing, func(v *openSegment) bool {
+		if v.involves(ssrc) {
+			_ = t.close(v) // the file is about to be deleted
+		}
+		return v.involves(ssrc)
+	})
+}
+
+// makeKey returns the key in a speaker's directory, and creates it if there is none.
+func (s *Store) makeKey(dir string) (key [segment.KeySize]byte, err error) {
+	if key, err = readKey(dir); !errors.Is(err, fs.ErrNotExist) {
+		return key, err
+	}
+	rand.Read(key[:])
+	if err = s.disk.Replace(filepath.Join(dir, keyName), key[:]); err == nil {
+		s.used.Add(int64(len(key)))
+	}
+	return key, err
+}
+
+func readKey(dir string) (key [segment.KeySize]byte, err error) {
+	b, err := os.ReadFile(filepath.Join(dir, keyName))
+	if err == nil && len(b) != len(key) {
+		err = fmt.Errorf("%s: %d bytes, want %d", filepath.Join(dir, keyName), len(b), len(key))
+	}
+	copy(key[:], b)
+	return key, err
+}

@@ -1,0 +1,188 @@
+package recording
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"rotunda"
+	"rotunda/node/feature/recording/segment"
+)
+
+// view describes what this node, the reachable holders and the bucket store for a room.
+type view struct {
+	own     listing
+	peers   map[rotunda.NodeID]listing
+	bucket  bucketListing
+	known   state            // the withdrawals of the log and of all reachable holders
+	missing []rotunda.NodeID // unreachable holders whose audio has no complete reachable copy
+	failed  atomic.Bool      // a listed segment could not be fetched
+}
+
+// survey lists the room's segments on this node and on the holders in room.Others. It also applies the withdrawals that
+// only other holders know of.
+func (s *Store) survey(ctx context.Context, id rotunda.RoomID, room Room, limits fetchLimits) (*view, error) {
+	v := &view{peers: map[rotunda.NodeID]listing{}, known: room.withdrawals()}
+	listings, errs := make([]listing, len(room.Others)), make([]error, len(room.Others))
+	listCtx, cancel := context.WithTimeout(ctx, limits.listTimeout)
+	defer cancel()
+	var requests sync.WaitGroup
+	for i, node := range room.Others {
+		requests.Go(func() {
+			if node == bucketHolder {
+				v.bucket, errs[i] = s.listBucket(listCtx, id)
+			} else {
+				errs[i] = s.callJSON(listCtx, node, request{Room: id}, &listings[i])
+			}
+		})
+	}
+	requests.Wait()
+	states := slices.Clone(v.bucket.states)
+	for i, node := range room.Others {
+		if errs[i] == nil && node != bucketHolder {
+			v.peers[node] = listings[i]
+			states = append(states, listings[i].held())
+		}
+	}
+	for _, st := range states {
+		v.known = v.known.merge(st)
+	}
+	if room.Delete == "" {
+		if err := s.adopt(id, room, v.known); err != nil {
+			return nil, err
+		}
+	}
+	var err error
+	if v.own, err = s.listing(id); err != nil {
+		return nil, err
+	}
+	v.known, states = v.known.merge(v.own.held()), append(states, v.own.held())
+	for i, node := range room.Others {
+		covered := slices.ContainsFunc(states, func(st state) bool { return st.Covers[node] != "" })
+		if errs[i] != nil && !covered && node != bucketHolder {
+			v.missing = append(v.missing, node)
+		}
+	}
+	// If the bucket is unreachable, it counts as missing only if a holder is missing too, or if no holder has a
+	// segment. Otherwise the holders' listings already cover all audio, including the segments that they have evicted
+	// to the bucket.
+	if i := slices.Index(room.Others, bucketHolder); i >= 0 && errs[i] != nil && (len(v.missing) > 0 || v.empty()) {
+		v.missing = append(v.missing, bucketHolder)
+	}
+	return v, nil
+}
+
+// empty reports whether no reachable node has a segment.
+func (v *view) empty() bool {
+	n := len(v.own.Segments)
+	for _, l := range v.peers {
+		n += len(l.Segments)
+	}
+	return n == 0
+}
+
+// recording reports whether a reachable holder is still recording.
+func (v *view) recording() bool {
+	open := v.own.Open
+	for _, l := range v.peers {
+		open = open || l.Open
+	}
+	return open
+}
+
+// valid returns the segments in l that no known withdrawal excludes.
+func (v *view) valid(l listing) []segmentInfo {
+	return slices.DeleteFunc(slices.Clone(l.Segments), func(p segmentInfo) bool { return v.known.excludes(p, l.held()) })
+}
+
+// source returns a segment that is fetched when it is read.
+func (v *view) source(p segmentInfo, load func() (key [segment.KeySize]byte, sealed []byte, err error)) segment.Source {
+	return segment.Source{Track: p.Track, Label: p.Label, Begun: p.Begun, Read: func() ([]segment.Packet, error) {
+		key, sealed, err := load()
+		if err != nil {
+			if p.SSRC != premixSSRC { // an unreadable premix loses no audio, because its span can be mixed again
+				v.failed.Store(true)
+			}
+			return nil, err
+		}
+		_, packets, err := segment.Read(key, sealed)
+		return packets, err
+	}}
+}
+
+// ownSources returns this node's valid segments.
+func (s *Store) ownSources(ctx context.Context, id rotunda.RoomID, v *view) (all []segment.Source) {
+	for _, p := range v.valid(v.own) {
+		all = append(all, v.source(p, func() ([segment.KeySize]byte, []byte, error) { return s.load(ctx, id, p) }))
+	}
+	return all
+}
+
+// peerSources returns the given segments of a peer.
+func (s *Store) peerSources(ctx context.Context, id rotunda.RoomID, v *view, node rotunda.NodeID, segments []segmentInfo, limits fetchLimits) (all []segment.Source) {
+	// Each language's segments and premixes get separate fetchers. Playback reads only some of these kinds, so a shared
+	// batch would download data that is never used.
+	type kind struct {
+		language string
+		premix   bool
+	}
+	kindOf := func(p segmentInfo) kind { return kind{p.Label.Language(), p.SSRC == premixSSRC} }
+	fetchers := map[kind]*fetcher{}
+	for _, p := range segments {
+		from := fetchers[kindOf(p)]
+		if from == nil {
+			same := slices.DeleteFunc(slices.Clone(segments), func(q segmentInfo) bool { return kindOf(q) != kindOf(p) })
+			from = s.newFetcher(ctx, id, node, same, limits)
+			fetchers[kindOf(p)] = from
+		}
+		all = append(all, v.source(p, func() ([segment.KeySize]byte, []byte, error) { return from.read(p) }))
+	}
+	return all
+}
+
+// allSources returns the valid segments of all reachable holders. It reads a segment from the bucket only if the node
+// that uploaded it does not list it.
+func (s *Store) allSources(ctx context.Context, id rotunda.RoomID, v *view, limits fetchLimits) []segment.Source {
+	type heldBy struct {
+		node rotunda.NodeID
+		segmentInfo
+	}
+	all, listed := s.ownSources(ctx, id, v), map[heldBy]bool{}
+	for _, p := range v.own.Segments {
+		listed[heldBy{s.cfg.Node, p}] = true
+	}
+	for node, l := range v.peers {
+		for _, p := range l.Segments {
+			listed[heldBy{node, p}] = true
+		}
+	}
+	for _, node := range sortedKeys(v.peers) {
+		all = append(all, s.peerSources(ctx, id, v, node, v.valid(v.peers[node]), limits)...)
+	}
+	for _, o := range v.bucket.objects {
+		if !listed[heldBy{o.node, o.segmentInfo}] && !o.excludedBy(v.known) {
+			all = append(all, v.source(o.segmentInfo, func() ([segment.KeySize]byte, []byte, error) { return s.download(ctx, o) }))
+		}
+	}
+	return all
+}
+
+// sources returns the room's segments on this node and at others, without withdrawn ones. If a holder is missing,
+// complete is false.
+func (s *Store) sources(ctx context.Context, id rotunda.RoomID, others []rotunda.NodeID, limits fetchLimits) (all []segment.Source, complete bool, err error) {
+	room, err := s.room(ctx, id)
+	if err != nil {
+		return nil, false, err
+	}
+	room.Others = others
+	v, err := s.survey(ctx, id, room, limits)
+	if err != nil {
+		return nil, false, err
+	}
+	return s.allSources(ctx, id, v, limits), len(v.missing) == 0, nil
+}
+
+// damaged reports whether a read failed because of the segment's content, so that a retry cannot help.
+func damaged(err error) bool { return errors.Is(err, segment.ErrForeign) }
