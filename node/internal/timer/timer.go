@@ -21,7 +21,13 @@ type clock interface {
 }
 
 // New makes an alarm that is not set yet. It is to be closed.
-func New() *Alarm {
+func New() *Alarm { return newAlarm(newClock) }
+
+// NewRuntime is like New, but always uses a timer of the Go runtime. Unlike a kernel timer, it follows the virtual time
+// of a testing/synctest bubble.
+func NewRuntime() *Alarm { return newAlarm(newRuntimeClock) }
+
+func newAlarm(newClock func(ring func()) clock) *Alarm {
 	c := make(chan struct{}, 1)
 	return &Alarm{C: c, clock: newClock(func() {
 		select {

@@ -1,0 +1,72 @@
+// Package env defines what a node receives from its surroundings: the network, the frame timers, the CPU meter and the
+// control log. System returns those of the real machine. Tests substitute in-memory ones, so that whole nodes run in a
+// testing/synctest bubble.
+//
+// An Env is not modified after a node has received it, and its fields are safe for concurrent use.
+package env
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+	"rotunda/internal/network"
+	"rotunda/node/internal/cputime"
+	"rotunda/node/internal/timer"
+)
+
+// Env is the environment of one node. WithDefaults replaces nil fields with those of System.
+type Env struct {
+	// Network opens every socket and resolves every name, including those of outgoing HTTP requests. etcd is the
+	// exception: it opens its own sockets.
+	Network network.Network
+	// NewTimer returns a timer that paces audio frames. The caller closes it.
+	NewTimer func() *timer.Alarm
+	// CPU returns the processor time that the node has used. The result never decreases.
+	CPU func() time.Duration
+	// OpenLog opens the control log, which the node closes when it stops. If it is nil, the node opens etcd as configured.
+	OpenLog func(ctx context.Context) (Log, error)
+}
+
+// Log is the control log as a serving node uses it. *etcd.Log implements it. Administration, such as backups and
+// membership changes, is available only with an *etcd.Log.
+type Log interface {
+	eventlog.Log
+
+	// Table returns the table that is stored with a stream.
+	Table(stream rotunda.RoomID) eventlog.Table
+	// ID returns the log's ID as last read by Ping, or "" if it has not been read yet.
+	ID() string
+	// Space returns the size of the database and its quota in bytes. ok is false if they are unknown.
+	Space() (size, quota int64, ok bool)
+	// StorageProblem returns the reason why this node cannot store the log, or "" if there is none.
+	StorageProblem() string
+	// Close releases this node's access to the log.
+	Close() error
+}
+
+// System returns the environment of the real machine.
+func System() Env {
+	return Env{Network: network.System(), NewTimer: timer.New, CPU: cputime.CPU}
+}
+
+// WithDefaults returns e with each nil field replaced by that of System.
+func (e Env) WithDefaults() Env {
+	system := System()
+	if e.Network == nil {
+		e.Network = system.Network
+	}
+	if e.NewTimer == nil {
+		e.NewTimer = system.NewTimer
+	}
+	if e.CPU == nil {
+		e.CPU = system.CPU
+	}
+	return e
+}
+
+// Transport returns a new HTTP transport that dials through e.Network and otherwise behaves like
+// http.DefaultTransport. The caller closes its idle connections.
+func (e Env) Transport() *http.Transport { return network.Transport(e.Network) }
