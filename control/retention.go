@@ -3,13 +3,12 @@ package control
 import (
 	"context"
 	"errors"
-	"fmt"
-	"hash/fnv"
 	"time"
 
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
+	"rotunda/internal/rendezvous"
 )
 
 const (
@@ -54,19 +53,15 @@ func (m *maintenance) runRetention(ctx context.Context) error {
 }
 
 // responsibleFor reports whether this node is the one that compacts and erases an ended room. The node is chosen by
-// rendezvous hashing, so two nodes may both be responsible while their member lists differ.
+// rendezvous hashing, so two nodes or none may be responsible while their member lists or versions differ. Both cases
+// are safe: the work is idempotent, and every scan looks at all rooms again.
 func (m *maintenance) responsibleFor(id rotunda.RoomID) bool {
-	weight := func(node rotunda.NodeID) uint64 {
-		h := fnv.New64a()
-		fmt.Fprintf(h, "%s %s", node, id)
-		return h.Sum64()
-	}
 	if m.cfg.Neighbours == nil || id.Fenced() { // every node tries a region-restricted room; those that cannot read it skip it
 		return true
 	}
-	own := weight(m.cfg.Node)
+	own := rendezvous.Weight(id, m.cfg.Node)
 	for _, peer := range m.cfg.Neighbours.Members() {
-		if peer.ID != m.cfg.Node && peer.State.Up() && weight(peer.ID) > own {
+		if peer.ID != m.cfg.Node && peer.State.Up() && rendezvous.Weight(id, peer.ID) > own {
 			return false
 		}
 	}

@@ -1,11 +1,9 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"io/fs"
 	"net/http"
 	"os"
@@ -20,6 +18,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/people"
 	"rotunda/control/room"
+	"rotunda/internal/rendezvous"
 	"rotunda/internal/textfile"
 	"rotunda/node/audio/opus"
 	"rotunda/node/bucket"
@@ -151,20 +150,15 @@ func (n *Node) locateRecordings(ctx context.Context) []recording.Location {
 	return n.recordings.Load().Locate(ctx, nodes, ended)
 }
 
-// replicaCandidates returns the live members that are not draining and not excluded, in an order that all nodes agree
-// on (rendezvous hashing).
+// replicaCandidates returns the live members that are not draining and not excluded, in rendezvous order. The order
+// only places new copies: readers find a recording through the holders that the log lists.
 func replicaCandidates(id rotunda.RoomID, exclude []rotunda.NodeID, members []rotunda.Member) (all []rotunda.NodeID) {
 	for _, m := range members {
 		if m.State == rotunda.Alive && !slices.Contains(exclude, m.ID) {
 			all = append(all, m.ID)
 		}
 	}
-	weight := func(node rotunda.NodeID) uint32 {
-		h := fnv.New32a()
-		h.Write([]byte(string(id) + " " + string(node)))
-		return h.Sum32()
-	}
-	slices.SortFunc(all, func(a, b rotunda.NodeID) int { return cmp.Compare(weight(a), weight(b)) })
+	rendezvous.Sort(id, all)
 	return all
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -32,5 +33,23 @@ func TestReplacementHolder(t *testing.T) {
 	}
 	if got := (downSince{"b": began}).replacement(began.Add(time.Hour), "room", holders, members[:1]); got != "" {
 		t.Errorf("no other node exists, but %q was chosen", got)
+	}
+}
+
+func TestReplicasAreSpreadEvenly(t *testing.T) {
+	const nodes, rooms = 12, 12_000
+	var members []rotunda.Member
+	for i := range nodes {
+		members = append(members, rotunda.Member{ID: rotunda.NodeID(fmt.Sprint("node-", i+1)), State: rotunda.Alive})
+	}
+	chosen := map[rotunda.NodeID]int{}
+	for i := range rooms {
+		id := rotunda.RoomID(fmt.Sprint("room-", i))
+		chosen[replicaCandidates(id, nil, members)[0]]++
+	}
+	for _, m := range members {
+		if got, want := chosen[m.ID], rooms/nodes; got < want*85/100 || got > want*115/100 {
+			t.Errorf("%s was chosen for %d rooms, want %d ± 15%%", m.ID, got, want)
+		}
 	}
 }

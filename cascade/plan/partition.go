@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/rendezvous"
 )
 
 const (
@@ -130,8 +131,9 @@ func (s *Survey) Targets(members []rotunda.Member, suspects []rotunda.NodeID) []
 	for _, m := range others {
 		regions[m.Region] = regions[m.Region] || slices.Contains(suspects, m.ID) || !s.partition.Reaches(m.ID)
 	}
-	name := rotunda.RoomID(s.self)
-	slices.SortFunc(others, func(a, b rotunda.Member) int { return cmp.Compare(weight(name, a.ID), weight(name, b.ID)) })
+	slices.SortFunc(others, func(a, b rotunda.Member) int {
+		return cmp.Compare(rendezvous.Weight(s.self, a.ID), rendezvous.Weight(s.self, b.ID))
+	})
 	rest := slices.DeleteFunc(others[surveySample:], func(m rotunda.Member) bool { return !regions[m.Region] })
 	return others[:surveySample+len(rest)]
 }

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/rendezvous"
 )
 
 // Limits of the trees.
@@ -112,7 +113,7 @@ func (r *Request) ranked(region rotunda.Region) []ranked {
 	var ms []ranked
 	for i := range r.Members { // a Member is large: it is not copied
 		if m := &r.Members[i]; m.Region == region && r.eligible(m) {
-			ms = append(ms, ranked{m, weight(r.Room, m.ID)})
+			ms = append(ms, ranked{m, rendezvous.Weight(r.Room, m.ID)})
 		}
 	}
 	slices.SortFunc(ms, func(a, b ranked) int { return a.compare(b) })
@@ -184,7 +185,7 @@ func (t tree) parent(side int, id rotunda.NodeID) (best rotunda.NodeID) {
 	}
 	var score uint64
 	for _, n := range t.upper[side] {
-		if s := weight(rotunda.RoomID(id), n); best == "" || s > score || s == score && n > best {
+		if s := rendezvous.Weight(id, n); best == "" || s > score || s == score && n > best {
 			best, score = n, s
 		}
 	}
@@ -245,17 +246,17 @@ func (r *Request) detour(origin *rotunda.Member, region rotunda.Region, at rotun
 		if m.Region == region || m.Region == origin.Region || m.State == rotunda.Draining || !r.eligible(m) {
 			continue
 		}
-		a := ranked{m, weight(r.Room, m.ID)}
+		a := ranked{m, rendezvous.Weight(r.Room, m.ID)}
 		if b, ok := firsts[m.Region]; !ok || a.compare(b) < 0 {
 			firsts[m.Region] = a
 		}
 	}
 	var best ranked
 	var bestLength time.Duration
-	name := rotunda.RoomID(string(r.Room) + "/" + string(region))
+	name := string(r.Room) + "/" + string(region)
 	for _, m := range firsts {
 		length := (distance(origin.Coordinate, m.Coordinate) + distance(m.Coordinate, at)).Truncate(detourStep)
-		m.score = weight(name, rotunda.NodeID(m.Region))
+		m.score = rendezvous.Weight(name, rotunda.NodeID(m.Region))
 		if best.Member == nil {
 			best, bestLength = m, length
 			continue
@@ -289,22 +290,4 @@ func find(members []rotunda.Member, id rotunda.NodeID) (*rotunda.Member, bool) {
 		}
 	}
 	return nil, false
-}
-
-// weight is the rendezvous score of a node for a room: FNV-1a over both names, finished with the mixer of splitmix64,
-// since FNV alone hardly moves the high bits for names that differ in their last character. The same on every node and in
-// every version: a change would move every room.
-func weight(room rotunda.RoomID, node rotunda.NodeID) uint64 {
-	const offset, prime = 14695981039346656037, 1099511628211
-	h := uint64(offset)
-	for i := range len(room) {
-		h = (h ^ uint64(room[i])) * prime
-	}
-	h = (h ^ '/') * prime // a byte that neither name holds
-	for i := range len(node) {
-		h = (h ^ uint64(node[i])) * prime
-	}
-	h = (h ^ h>>30) * 0xbf58476d1ce4e5b9
-	h = (h ^ h>>27) * 0x94d049bb133111eb
-	return h ^ h>>31
 }

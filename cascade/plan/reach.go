@@ -1,10 +1,10 @@
 package plan
 
 import (
-	"cmp"
 	"slices"
 
 	"rotunda"
+	"rotunda/internal/rendezvous"
 )
 
 // Limits of Reach.
@@ -38,9 +38,7 @@ func Reach(r Request, name string, from rotunda.Region) []rotunda.NodeID {
 	}
 	var reach []rotunda.NodeID
 	for region, ids := range regions {
-		slices.SortFunc(ids, func(a, b rotunda.NodeID) int {
-			return cmp.Or(cmp.Compare(weight(rotunda.RoomID(name), b), weight(rotunda.RoomID(name), a)), cmp.Compare(a, b))
-		})
+		rendezvous.Sort(name, ids)
 		switch {
 		case region == self.Region:
 			ids = ids[:min(len(ids), RegionMax)]

@@ -2,11 +2,11 @@ package api
 
 import (
 	"cmp"
-	"hash/fnv"
 	"slices"
 	"time"
 
 	"rotunda"
+	"rotunda/internal/rendezvous"
 )
 
 // edgesMax is how many nodes a client is given to fail over to.
@@ -64,18 +64,10 @@ func withElsewhere(self rotunda.Member, ranked []rotunda.Member) []rotunda.Membe
 	for near < len(away) && (near < missing || nearness(self, away[near]) == nearness(self, away[0]) && away[near].State == away[0].State) {
 		near++
 	}
-	slices.SortFunc(away[:near], func(a, b rotunda.Member) int { return cmp.Compare(affinity(self.ID, b.ID), affinity(self.ID, a.ID)) })
+	slices.SortFunc(away[:near], func(a, b rotunda.Member) int {
+		return cmp.Compare(rendezvous.Weight(self.ID, b.ID), rendezvous.Weight(self.ID, a.ID))
+	})
 	return slices.Concat(edges[:len(edges)-missing], away[:missing])
-}
-
-// affinity is the rendezvous score of two nodes.
-func affinity(self, other rotunda.NodeID) uint64 {
-	h := fnv.New64a()
-	h.Write([]byte(self))
-	h.Write([]byte{0})
-	h.Write([]byte(other))
-	x := h.Sum64()
-	return (x ^ x>>31) * 0x94d049bb133111eb // FNV alone hardly moves the high bits for names that differ in their last character
 }
 
 // nearness orders members by how far they are: -1 for self's own region, then in steps of distanceStep.

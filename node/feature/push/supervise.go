@@ -3,7 +3,6 @@ package push
 import (
 	"context"
 	"errors"
-	"hash/fnv"
 	"maps"
 	"slices"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/delivery"
+	"rotunda/internal/rendezvous"
 	"rotunda/node/feature/push/jobs"
 )
 
@@ -112,10 +112,8 @@ func preferred(t task, members []rotunda.Member) (best rotunda.NodeID) {
 		if m.ID == t.home {
 			return m.ID
 		}
-		h := fnv.New64a()
-		h.Write([]byte(string(m.ID) + "/" + t.id))
-		if h.Sum64() >= highest {
-			best, highest = m.ID, h.Sum64()
+		if w := rendezvous.Weight(t.id, m.ID); w >= highest {
+			best, highest = m.ID, w
 		}
 	}
 	return best

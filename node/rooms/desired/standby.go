@@ -2,10 +2,10 @@ package desired
 
 import (
 	"cmp"
-	"hash/fnv"
 	"slices"
 
 	"rotunda"
+	"rotunda/internal/rendezvous"
 )
 
 // Choice holds the inputs from which a room's home chooses its standby.
@@ -42,6 +42,7 @@ func Choose(c Choice) rotunda.NodeID {
 		}
 		return n
 	}
+	weight := func(m rotunda.Member) uint64 { return rendezvous.Weight(c.Room, m.ID) }
 	var best rotunda.Member
 	for _, m := range c.Members {
 		// The current standby stays eligible while gossip only suspects that it has failed.
@@ -49,17 +50,9 @@ func Choose(c Choice) rotunda.NodeID {
 		if m.ID == c.Home || !able {
 			continue
 		}
-		if best.ID == "" || cmp.Or(cmp.Compare(rank(m), rank(best)), cmp.Compare(weight(c.Room, m.ID), weight(c.Room, best.ID)), cmp.Compare(m.ID, best.ID)) > 0 {
+		if best.ID == "" || cmp.Or(cmp.Compare(rank(m), rank(best)), cmp.Compare(weight(m), weight(best)), cmp.Compare(m.ID, best.ID)) > 0 {
 			best = m
 		}
 	}
 	return best.ID
-}
-
-func weight(room rotunda.RoomID, node rotunda.NodeID) uint64 {
-	h := fnv.New64a()
-	h.Write([]byte(room))
-	h.Write([]byte{0})
-	h.Write([]byte(node))
-	return h.Sum64()
 }

@@ -1,6 +1,7 @@
 package desired
 
 import (
+	"fmt"
 	"testing"
 
 	"rotunda"
@@ -35,6 +36,24 @@ func TestChoose(t *testing.T) {
 		c.c.Room, c.c.Home, c.c.Members = "r", "us-1", c.members
 		if got := Choose(c.c); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+func TestStandbysAreSpreadEvenly(t *testing.T) {
+	const nodes, rooms = 12, 12_000
+	var members []rotunda.Member
+	for i := range nodes {
+		members = append(members, rotunda.Member{ID: rotunda.NodeID(fmt.Sprint("node-", i+1)), State: rotunda.Alive})
+	}
+	chosen := map[rotunda.NodeID]int{}
+	for i := range rooms {
+		id := rotunda.RoomID(fmt.Sprint("room-", i))
+		chosen[Choose(Choice{Room: id, Home: "home", Members: members})]++
+	}
+	for _, m := range members {
+		if got, want := chosen[m.ID], rooms/nodes; got < want*85/100 || got > want*115/100 {
+			t.Errorf("%s was chosen for %d rooms, want %d ± 15%%", m.ID, got, want)
 		}
 	}
 }

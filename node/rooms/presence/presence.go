@@ -24,12 +24,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"maps"
 	"slices"
 	"unicode/utf8"
 
 	"rotunda"
+	"rotunda/internal/rendezvous"
 )
 
 // Limits.
@@ -103,15 +103,8 @@ func compare(a, b Person) int {
 	return cmp.Or(cmp.Compare(hash(a.User), hash(b.User)), cmp.Compare(a.User, b.User), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Avatar, b.Avatar))
 }
 
-// hash is FNV-1a with the finish of splitmix64, so that ids that are alike are far apart. The same on every node.
-func hash(u rotunda.UserID) uint64 {
-	f := fnv.New64a()
-	f.Write([]byte(u))
-	h := f.Sum64()
-	h = (h ^ h>>30) * 0xbf58476d1ce4e5b9
-	h = (h ^ h>>27) * 0x94d049bb133111eb
-	return h ^ h>>31
-}
+// hash defines the order of the roster in the wire format.
+func hash(u rotunda.UserID) uint64 { return rendezvous.Hash(string(u)) }
 
 // Encode is the summary in at most SizeMax octets: texts are cut, reactions that are none left out, and so are people for
 // whom there is no room.
