@@ -21,8 +21,15 @@ func TestHomeDies(t *testing.T) {
 	for seed := range uint64(60) {
 		w := newWorld(Config{Seed: seed + 1, Nodes: 9, Regions: 3})
 		w.settleIn()
-		w.run(calmBefore + 4*time.Second)
+		w.run(calmBefore + 4*time.Second - backMax)
 		l := w.rooms[0]
+		// The bound applies once the standby has subscribed to the home's program. Until the first frame arrives, it
+		// waits longer on purpose (see failover.Watch). So the crash comes when the standby has been the same for backMax.
+		for stable := false; !stable && w.failure == ""; {
+			standby := l.state.Standby
+			w.run(w.now + backMax)
+			stable = l.state.Standby == standby
+		}
 		home := w.index[l.state.Home]
 		elsewhere := false
 		for _, p := range w.people {
