@@ -1,0 +1,266 @@
+// Package memnet is an in-memory IPv4 network for tests. It carries UDP and TCP between named hosts, with a one-way
+// delay for each pair, and can drop packets and kill hosts.
+//
+// A Net starts no goroutines and blocks only on channels and timers, so it works in a testing/synctest bubble if it is
+// created there. It never touches the real network. All methods are safe for concurrent use.
+package memnet
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"sync"
+	"syscall"
+	"time"
+
+	"rotunda/internal/network"
+)
+
+// Config configures a Net. Its functions are called concurrently, without a lock held.
+type Config struct {
+	// Delay returns the one-way delay between two different hosts. If it is nil, there is no delay.
+	Delay func(from, to netip.Addr) time.Duration
+	// Drop, if not nil, is called with each UDP packet between live hosts, and reports whether the packet is lost. It
+	// must not keep or modify data.
+	Drop func(from, to netip.AddrPort, data []byte) bool
+}
+
+// Net is a set of hosts that can reach each other.
+type Net struct {
+	cfg Config
+
+	mu     sync.Mutex // guards the maps, and the state of all hosts and sockets
+	byIP   map[netip.Addr]*Host
+	byName map[string]*Host
+	conns  map[*conn]struct{} // open ends of TCP connections
+}
+
+// New returns a network without hosts.
+func New(cfg Config) *Net {
+	return &Net{cfg: cfg, byIP: map[netip.Addr]*Host{}, byName: map[string]*Host{}, conns: map[*conn]struct{}{}}
+}
+
+// Host is one machine, with one address besides loopback.
+type Host struct {
+	net *Net
+	ip  netip.Addr
+
+	// The remaining fields are guarded by net.mu.
+	dead      bool
+	sockets   map[uint16]*packetConn
+	listeners map[uint16]*listener
+	lastPort  uint16
+}
+
+var _ network.Network = (*Host)(nil)
+
+// firstEphemeralPort is the lowest port that is assigned automatically (RFC 6335 §6).
+const firstEphemeralPort = 49152
+
+var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+
+// AddHost adds a host, whose name resolves to ip on all hosts. It panics if the name or the address is in use.
+func (n *Net) AddHost(name string, ip netip.Addr) *Host {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.byName[name] != nil || n.byIP[ip] != nil {
+		panic(fmt.Sprintf("memnet: host %s or address %s is in use", name, ip))
+	}
+	h := &Host{net: n, ip: ip, sockets: map[uint16]*packetConn{}, listeners: map[uint16]*listener{}}
+	n.byName[name], n.byIP[ip] = h, h
+	return h
+}
+
+// Close closes all sockets. This ends the goroutines that still read from them, such as those of idle HTTP connections.
+func (n *Net) Close() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, h := range n.byIP {
+		for _, s := range h.sockets {
+			s.close()
+		}
+		for _, l := range h.listeners {
+			l.close()
+		}
+	}
+	for c := range n.conns {
+		c.close(0)
+	}
+}
+
+// IP returns the host's address.
+func (h *Host) IP() netip.Addr { return h.ip }
+
+// Kill makes the host silent to all others, as if it had lost power. Its UDP packets are lost in both directions, its
+// TCP connections stall, and dials to it time out. Data that was sent earlier still arrives.
+func (h *Host) Kill() {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	h.dead = true
+}
+
+// Revive undoes Kill. Stalled TCP connections continue without loss.
+func (h *Host) Revive() {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	h.dead = false
+	for c := range h.net.conns {
+		c.resume()
+	}
+}
+
+// LookupIP implements network.Network.
+func (h *Host) LookupIP(_ context.Context, host string) ([]netip.Addr, error) {
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return []netip.Addr{ip}, nil
+	}
+	if host == "localhost" {
+		return []netip.Addr{loopback}, nil
+	}
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	if named := h.net.byName[host]; named != nil {
+		return []netip.Addr{named.ip}, nil
+	}
+	return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
+}
+
+// InterfaceAddrs implements network.Network.
+func (h *Host) InterfaceAddrs() ([]netip.Addr, error) { return []netip.Addr{loopback, h.ip}, nil }
+
+// localAddress resolves an address to listen on.
+func (h *Host) localAddress(address string) (netip.AddrPort, error) {
+	at, err := network.ResolveUDP(context.Background(), h, address)
+	if ip := at.Addr(); err == nil && !ip.IsUnspecified() && !ip.IsLoopback() && ip != h.ip {
+		err = syscall.EADDRNOTAVAIL
+	}
+	return at, err
+}
+
+// bind checks that the port of at is free, or chooses one if it is 0. The caller holds net.mu.
+func bind[S any](h *Host, used map[uint16]*S, at netip.AddrPort) (netip.AddrPort, error) {
+	if at.Port() != 0 {
+		if used[at.Port()] != nil {
+			return at, syscall.EADDRINUSE
+		}
+		return at, nil
+	}
+	for range 1<<16 - firstEphemeralPort {
+		h.lastPort = max(h.lastPort+1, firstEphemeralPort)
+		if used[h.lastPort] == nil {
+			return netip.AddrPortFrom(at.Addr(), h.lastPort), nil
+		}
+	}
+	return at, syscall.EADDRINUSE
+}
+
+// route returns the host that has the address to, or nil, and the source address for reaching it.
+func (h *Host) route(to netip.Addr) (peer *Host, source netip.Addr) {
+	if to.IsLoopback() {
+		return h, loopback
+	}
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	return h.net.byIP[to], h.ip
+}
+
+// reaches reports whether data can travel between h and peer, which may be nil. The caller holds net.mu.
+func (h *Host) reaches(peer *Host) bool { return h == peer || peer != nil && !h.dead && !peer.dead }
+
+// delayTo returns the one-way delay to peer, which may be nil. The caller does not hold net.mu.
+func (h *Host) delayTo(peer *Host) time.Duration {
+	if peer == nil || peer == h || h.net.cfg.Delay == nil {
+		return 0
+	}
+	return h.net.cfg.Delay(h.ip, peer.ip)
+}
+
+// accepts reports whether a socket that is bound to one address receives what is sent to another.
+func accepts(bound, to netip.AddrPort) bool {
+	return bound.Addr().IsUnspecified() || bound.Addr() == to.Addr()
+}
+
+// signal is a condition variable with a timeout. It is guarded by Net.mu.
+type signal struct {
+	changed chan struct{} // closed by notify; nil while nothing waits
+}
+
+func (s *signal) notify() {
+	if s.changed != nil {
+		close(s.changed)
+		s.changed = nil
+	}
+}
+
+// wait unlocks mu until notify is called or the earliest of the non-zero times has come.
+func (s *signal) wait(mu *sync.Mutex, times ...time.Time) {
+	if s.changed == nil {
+		s.changed = make(chan struct{})
+	}
+	changed := s.changed
+	mu.Unlock()
+	defer mu.Lock()
+	var first time.Time
+	for _, t := range times {
+		if !t.IsZero() && (first.IsZero() || t.Before(first)) {
+			first = t
+		}
+	}
+	if first.IsZero() {
+		<-changed
+		return
+	}
+	timer := time.NewTimer(time.Until(first))
+	defer timer.Stop()
+	select {
+	case <-changed:
+	case <-timer.C:
+	}
+}
+
+// due reports whether t is set and has come.
+func due(t time.Time) bool { return !t.IsZero() && !time.Now().Before(t) }
+
+// socket holds what UDP sockets and TCP connections have in common.
+type socket struct {
+	host  *Host
+	local netip.AddrPort
+
+	// The remaining fields are guarded by host.net.mu.
+	signal                      // notified when data arrives, a deadline changes or the socket closes
+	closed                      bool
+	readDeadline, writeDeadline time.Time
+}
+
+// check returns the error of an operation with the given deadline, or nil if it may proceed. The caller holds net.mu.
+func (s *socket) check(deadline time.Time) error {
+	switch {
+	case s.closed:
+		return net.ErrClosed
+	case due(deadline):
+		return os.ErrDeadlineExceeded
+	}
+	return nil
+}
+
+func (s *socket) SetDeadline(t time.Time) error {
+	return s.setDeadlines(t, &s.readDeadline, &s.writeDeadline)
+}
+
+func (s *socket) SetReadDeadline(t time.Time) error  { return s.setDeadlines(t, &s.readDeadline) }
+func (s *socket) SetWriteDeadline(t time.Time) error { return s.setDeadlines(t, &s.writeDeadline) }
+
+func (s *socket) setDeadlines(t time.Time, deadlines ...*time.Time) error {
+	s.host.net.mu.Lock()
+	defer s.host.net.mu.Unlock()
+	if s.closed {
+		return net.ErrClosed
+	}
+	for _, d := range deadlines {
+		*d = t
+	}
+	s.notify()
+	return nil
+}

@@ -1,0 +1,264 @@
+package memnet
+
+import (
+	"context"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"syscall"
+	"time"
+
+	"rotunda/internal/network"
+)
+
+const (
+	// window is how many bytes may be in flight or unread in one direction before Write blocks.
+	window = 1 << 20
+	// retransmitEvery is the interval at which Dial retries a host that does not answer.
+	retransmitEvery = time.Second
+	// connectMax is when Dial gives up on such a host if it has no timeout. It is the default of Linux.
+	connectMax = 127 * time.Second
+)
+
+// listener is a TCP listener.
+type listener struct {
+	host  *Host
+	local netip.AddrPort
+
+	// The remaining fields are guarded by host.net.mu.
+	signal
+	closed  bool
+	backlog []*conn
+}
+
+// Listen implements network.Network.
+func (h *Host) Listen(address string) (net.Listener, error) {
+	at, err := h.localAddress(address)
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	if err == nil {
+		at, err = bind(h, h.listeners, at)
+	}
+	if err != nil {
+		return nil, &net.OpError{Op: "listen", Net: "tcp", Addr: net.TCPAddrFromAddrPort(at), Err: err}
+	}
+	l := &listener{host: h, local: at}
+	h.listeners[at.Port()] = l
+	return l, nil
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	mu := &l.host.net.mu
+	mu.Lock()
+	defer mu.Unlock()
+	for !l.closed {
+		if len(l.backlog) > 0 {
+			c := l.backlog[0]
+			l.backlog = l.backlog[1:]
+			return c, nil
+		}
+		l.wait(mu)
+	}
+	return nil, &net.OpError{Op: "accept", Net: "tcp", Addr: l.Addr(), Err: net.ErrClosed}
+}
+
+func (l *listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.local) }
+
+func (l *listener) Close() error {
+	l.host.net.mu.Lock()
+	defer l.host.net.mu.Unlock()
+	if l.closed {
+		return net.ErrClosed
+	}
+	l.close()
+	return nil
+}
+
+// close closes an open listener and the connections that it has not accepted. The caller holds net.mu.
+func (l *listener) close() {
+	for _, c := range l.backlog {
+		if !c.closed {
+			c.close(0)
+		}
+	}
+	l.closed, l.backlog = true, nil
+	delete(l.host.listeners, l.local.Port())
+	l.notify()
+}
+
+// Dial implements network.Network. Connecting takes one round trip, and so does a refusal.
+func (h *Host) Dial(ctx context.Context, address string, opts network.DialOptions) (net.Conn, error) {
+	if opts.Timeout == 0 {
+		opts.Timeout = connectMax
+	}
+	ctx, cancel := context.WithTimeout(ctx, opts.Timeout)
+	defer cancel()
+	to, err := network.ResolveUDP(ctx, h, address)
+	if err == nil && opts.Allow != nil {
+		err = opts.Allow(to.Addr())
+	}
+	var c *conn
+	for pause := time.Duration(0); c == nil && err == nil; pause = retransmitEvery {
+		peer, source := h.route(to.Addr())
+		select {
+		case <-ctx.Done():
+			err = ctx.Err()
+		case <-time.After(pause + h.delayTo(peer) + peer.delayBack(h)):
+			c, err = h.connect(source, peer, to)
+		}
+	}
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Addr: net.TCPAddrFromAddrPort(to), Err: err}
+	}
+	return c, nil
+}
+
+// delayBack is like delayTo, but h may be nil.
+func (h *Host) delayBack(to *Host) time.Duration {
+	if h == nil {
+		return 0
+	}
+	return h.delayTo(to)
+}
+
+// connect creates both ends of a connection and returns the caller's. It returns nil and no error if peer is silent.
+func (h *Host) connect(source netip.Addr, peer *Host, to netip.AddrPort) (*conn, error) {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	if !h.reaches(peer) {
+		return nil, nil
+	}
+	l := peer.listeners[to.Port()]
+	if l == nil || !accepts(l.local, to) {
+		return nil, syscall.ECONNREFUSED
+	}
+	from, err := bind(h, h.listeners, netip.AddrPortFrom(source, 0))
+	if err != nil {
+		return nil, err
+	}
+	client, server := &conn{socket: socket{host: h, local: from}}, &conn{socket: socket{host: peer, local: to}}
+	client.peer, server.peer = server, client
+	h.net.conns[client], h.net.conns[server] = struct{}{}, struct{}{}
+	l.backlog = append(l.backlog, server)
+	l.notify()
+	return client, nil
+}
+
+// segment is data on its way to a connection.
+type segment struct {
+	data    []byte        // nil marks the end of the stream
+	delay   time.Duration // of the path
+	arrival time.Time     // zero while a host on the path is dead
+}
+
+// conn is one end of a TCP connection.
+type conn struct {
+	socket
+	peer *conn
+
+	// The remaining fields are guarded by host.net.mu.
+	queue   []segment // sent by peer and not yet read
+	queued  int       // bytes in queue
+	resetAt time.Time // when this end learns that peer has closed; zero if that is not known
+}
+
+func (c *conn) Read(b []byte) (int, error) {
+	mu := &c.host.net.mu
+	mu.Lock()
+	defer mu.Unlock()
+	for {
+		if err := c.check(c.readDeadline); err != nil {
+			return 0, c.opError("read", err)
+		}
+		var next segment
+		if len(c.queue) > 0 {
+			next = c.queue[0]
+		}
+		switch {
+		case len(b) == 0:
+			return 0, nil
+		case !due(next.arrival):
+			c.wait(mu, next.arrival, c.readDeadline)
+			continue
+		case next.data == nil:
+			return 0, io.EOF
+		}
+		n := copy(b, next.data)
+		if c.queue[0].data = next.data[n:]; n == len(next.data) {
+			c.queue = c.queue[1:]
+		}
+		c.queued -= n
+		c.peer.notify() // it may be waiting for the window
+		return n, nil
+	}
+}
+
+func (c *conn) Write(b []byte) (written int, err error) {
+	mu, delay := &c.host.net.mu, c.host.delayTo(c.peer.host)
+	mu.Lock()
+	defer mu.Unlock()
+	for {
+		if err = c.check(c.writeDeadline); err == nil && due(c.resetAt) {
+			err = syscall.EPIPE
+		}
+		if err != nil {
+			return written, c.opError("write", err)
+		}
+		if n := min(len(b)-written, window-c.peer.queued); n > 0 {
+			c.send(segment{data: slices.Clone(b[written : written+n]), delay: delay})
+			written += n
+		}
+		if written == len(b) {
+			return written, nil
+		}
+		c.wait(mu, c.writeDeadline, c.resetAt)
+	}
+}
+
+// send queues a segment at the other end. The caller holds net.mu.
+func (c *conn) send(s segment) {
+	c.peer.queue = append(c.peer.queue, s)
+	c.peer.queued += len(s.data)
+	c.peer.resume()
+}
+
+// resume sets the arrival time of the segments that lack one, if the path is up. The caller holds net.mu.
+func (c *conn) resume() {
+	if !c.host.reaches(c.peer.host) {
+		return
+	}
+	for i := len(c.queue) - 1; i >= 0 && c.queue[i].arrival.IsZero(); i-- {
+		s := &c.queue[i]
+		if s.arrival = time.Now().Add(s.delay); s.data == nil {
+			c.resetAt = s.arrival
+		}
+	}
+	c.notify()
+}
+
+func (c *conn) opError(op string, err error) error {
+	return &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: err}
+}
+
+func (c *conn) LocalAddr() net.Addr  { return net.TCPAddrFromAddrPort(c.local) }
+func (c *conn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(c.peer.local) }
+
+func (c *conn) Close() error {
+	delay := c.host.delayTo(c.peer.host)
+	c.host.net.mu.Lock()
+	defer c.host.net.mu.Unlock()
+	if c.closed {
+		return c.opError("close", net.ErrClosed)
+	}
+	c.close(delay)
+	return nil
+}
+
+// close closes an open connection. The other end reads EOF after the pending data. The caller holds net.mu.
+func (c *conn) close(delay time.Duration) {
+	c.closed = true
+	delete(c.host.net.conns, c)
+	c.send(segment{delay: delay})
+	c.notify()
+}
