@@ -23,7 +23,8 @@ type Config struct {
 	Certificate tls.Certificate
 	Roots       *x509.CertPool
 	// Conn is the UDP socket of the links. The mesh owns it from New on, and closes it.
-	Conn   net.PacketConn
+	Conn net.PacketConn
+	// Gossip configures membership. Its Network also resolves the names in the links' addresses.
 	Gossip gossip.Config
 	// Delay is the one-way delay to emulate towards a region (rotunda up --wan), applied in user space to the packets of
 	// the links and of gossip. Nil: none.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"rotunda/cascade/gossip"
+	"rotunda/internal/network"
 )
 
 // delayQueueMax is how many packets are under way at most in an emulated delay; more are dropped, as a router would. It is
@@ -146,7 +146,7 @@ func (d *delayedConn) SetWriteBuffer(n int) error {
 
 // delayedNetwork delays gossip's packets. Its streams are not: they only carry what packets could not.
 type delayedNetwork struct {
-	gossip.Network
+	network.Network
 	m *Mesh
 }
 

@@ -30,6 +30,7 @@ import (
 	"rotunda/cascade/link"
 	"rotunda/cascade/nodecert"
 	"rotunda/cascade/relay"
+	"rotunda/internal/network"
 	"rotunda/metrics"
 )
 
@@ -92,7 +93,7 @@ func New(cfg Config) (*Mesh, error) {
 }
 
 func (m *Mesh) open() (err error) {
-	self, conn, network := m.cfg.Self, m.cfg.Conn, m.cfg.Gossip
+	self, conn, gossipConfig := m.cfg.Self, m.cfg.Conn, m.cfg.Gossip
 	if self.Addresses.Cascade == "" {
 		self.Addresses.Cascade = conn.LocalAddr().String()
 		if a, err := netip.ParseAddrPort(self.Addresses.Cascade); err != nil || a.Addr().IsUnspecified() {
@@ -101,19 +102,16 @@ func (m *Mesh) open() (err error) {
 	}
 	if m.cfg.Delay != nil {
 		conn = m.delay(conn)
-		if network.Network == nil {
-			network.Network = gossip.Sockets()
-		}
-		network.Network = delayedNetwork{network.Network, m}
+		gossipConfig.Network = delayedNetwork{network.OrSystem(gossipConfig.Network), m}
 	}
 	m.endpoint, err = link.New(link.Config{
 		Conn: conn, Self: nodecert.Identity{Region: self.Region, ID: self.ID}, Certificate: m.cfg.Certificate, Roots: m.cfg.Roots,
-		Known: m.known, Answer: m.answerFetch, Metrics: m.metrics,
+		Known: m.known, Answer: m.answerFetch, Network: m.cfg.Gossip.Network, Metrics: m.metrics,
 	})
 	if err != nil {
 		return err
 	}
-	m.gossip, err = gossip.New(network, gossip.Node{
+	m.gossip, err = gossip.New(gossipConfig, gossip.Node{
 		Self: self, Certificate: m.cfg.Certificate, Roots: m.cfg.Roots, Metrics: m.metrics, Logger: m.log,
 	})
 	return err

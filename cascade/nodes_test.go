@@ -146,6 +146,7 @@ func (w *world) state(at, of rotunda.NodeID) rotunda.MemberState {
 func (w *world) revive(id rotunda.NodeID) {
 	w.mu.Lock()
 	delete(w.dead, w.nodes[id].ip)
+	w.hosts[w.nodes[id].ip].Revive()
 	w.mu.Unlock()
 }
 

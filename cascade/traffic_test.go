@@ -1,19 +1,21 @@
 package cascade_test
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/quic-go/quic-go/testutils/simnet"
-
 	"rotunda"
 	"rotunda/cascade"
+	"rotunda/internal/network"
+	"rotunda/internal/network/memnet"
 )
 
 const (
@@ -41,10 +43,10 @@ type meter struct {
 }
 
 // packet counts a UDP packet. crosses is whether it leaves its region.
-func (m *meter) packet(p simnet.Packet, crosses bool) {
-	size := len(p.Data) + udpHeaders
-	if p.To.(*net.UDPAddr).Port != 7443 {
-		m.gossip(ip(p.To), size, crosses)
+func (m *meter) packet(to netip.AddrPort, data []byte, crosses bool) {
+	size := len(data) + udpHeaders
+	if to.Port() != 7443 {
+		m.gossip(to.Addr().String(), size, crosses)
 		return
 	}
 	m.mu.Lock()
@@ -52,7 +54,7 @@ func (m *meter) packet(p simnet.Packet, crosses bool) {
 	m.cascade += size
 	if crosses {
 		m.crossing += size
-		if len(p.Data) >= audioMin {
+		if len(data) >= audioMin {
 			m.audio += size
 		}
 	}
@@ -79,22 +81,47 @@ func (m *meter) take() traffic {
 	return t
 }
 
-// meteredConn counts what is written to one end of a gossip stream.
-type meteredConn struct {
-	net.Conn
-	m       *meter
-	to      string
-	crosses bool
+// meteredHost counts the gossip streams that a host opens.
+type meteredHost struct {
+	*memnet.Host
+	w *world
 }
 
-func (m *meter) stream(c net.Conn, to string, crosses bool) net.Conn {
-	m.gossip(to, tcpControl*tcpHeaders, crosses)
-	return meteredConn{c, m, to, crosses}
+func (h meteredHost) Dial(ctx context.Context, address string, opts network.DialOptions) (net.Conn, error) {
+	c, err := h.Host.Dial(ctx, address, opts)
+	if err != nil {
+		return nil, err
+	}
+	from, to := h.IP().String(), c.RemoteAddr().(*net.TCPAddr).IP.String()
+	metered := meteredConn{c, &h.w.meter, from, to, h.w.crosses(from, to)}
+	metered.m.gossip(from, tcpControl*tcpHeaders, metered.crosses)
+	metered.m.gossip(to, tcpControl*tcpHeaders, metered.crosses)
+	return metered, nil
+}
+
+// meteredConn counts both directions of a gossip stream at the end that opened it.
+type meteredConn struct {
+	net.Conn
+	m        *meter
+	from, to string
+	crosses  bool
 }
 
 func (c meteredConn) Write(b []byte) (int, error) {
-	c.m.gossip(c.to, len(b)+(1+len(b)/tcpSegment)*tcpHeaders, c.crosses)
+	c.count(c.to, len(b))
 	return c.Conn.Write(b)
+}
+
+func (c meteredConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if n > 0 {
+		c.count(c.from, n)
+	}
+	return n, err
+}
+
+func (c meteredConn) count(to string, size int) {
+	c.m.gossip(to, size+(1+size/tcpSegment)*tcpHeaders, c.crosses)
 }
 
 var sixRegions = []rotunda.Region{"us-east", "us-west", "eu-central", "sa-east", "ap-south", "ap-northeast"}

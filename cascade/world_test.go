@@ -2,13 +2,11 @@ package cascade_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"net/http/httptest"
 	"net/netip"
 	"regexp"
@@ -20,12 +18,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quic-go/quic-go/testutils/simnet"
-
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/cascade/gossip"
 	"rotunda/cascade/nodecert/certtest"
+	"rotunda/internal/network/memnet"
 	"rotunda/metrics"
 )
 
@@ -39,16 +36,16 @@ type world struct {
 	meter   meter
 	payload int // size of the frames that speak publishes
 
-	simnet.PerfectRouter // the network: who has which address
-	mu                   sync.Mutex
-	rng                  *rand.Rand
-	loss                 float64
-	dead                 map[string]bool    // by IP, or by IP and port
-	cut                  map[[2]string]bool // by IP, from and to: one way
-	far                  time.Duration
-	listeners            map[string]*pipeListener
-	nets                 []*simnet.Simnet
-	regions              map[string]rotunda.Region // by IP
+	net *memnet.Net
+
+	mu      sync.Mutex
+	rng     *rand.Rand
+	loss    float64
+	dead    map[string]bool    // by IP, or by IP and port
+	cut     map[[2]string]bool // by IP, from and to: one way
+	far     time.Duration
+	hosts   map[string]*memnet.Host   // by IP
+	regions map[string]rotunda.Region // by IP
 }
 
 type worldNode struct {
@@ -66,24 +63,24 @@ const (
 )
 
 func newWorld(t *testing.T, seed uint64) *world {
-	return &world{
+	w := &world{
 		t: t, ca: certtest.NewCA(), nodes: map[rotunda.NodeID]*worldNode{}, rng: rand.New(rand.NewPCG(seed, 0)), payload: 100,
-		dead: map[string]bool{}, cut: map[[2]string]bool{}, far: far, listeners: map[string]*pipeListener{}, regions: map[string]rotunda.Region{},
+		dead: map[string]bool{}, cut: map[[2]string]bool{}, far: far, hosts: map[string]*memnet.Host{}, regions: map[string]rotunda.Region{},
 	}
+	w.net = memnet.New(memnet.Config{Delay: w.latency, Drop: w.drop})
+	return w
 }
 
-// SendPacket loses packets between regions, and all of the dead.
-func (w *world) SendPacket(p simnet.Packet) error {
-	from, to := ip(p.From), ip(p.To)
+// drop loses packets between regions, on cut paths and to closed ports. It meters the others.
+func (w *world) drop(source, destination netip.AddrPort, data []byte) bool {
+	from, to := source.Addr().String(), destination.Addr().String()
 	w.mu.Lock()
-	lost := w.dead[from] || w.dead[to] || w.dead[p.To.String()] || w.cut[[2]string{from, to}] || w.regions[from] != w.regions[to] && w.rng.Float64() < w.loss
+	lost := w.dead[destination.String()] || w.cut[[2]string{from, to}] || w.regions[from] != w.regions[to] && w.rng.Float64() < w.loss
 	w.mu.Unlock()
-	if lost {
-		return nil
+	if !lost {
+		w.meter.packet(destination, data, w.crosses(from, to))
 	}
-	w.meter.packet(p, w.crosses(from, to))
-	w.PerfectRouter.SendPacket(p) // an unknown address is a lost packet
-	return nil
+	return lost
 }
 
 // crosses reports whether two IP addresses are in different regions.
@@ -93,98 +90,23 @@ func (w *world) crosses(from, to string) bool {
 	return w.regions[from] != w.regions[to]
 }
 
-func ip(a net.Addr) string { return a.(*net.UDPAddr).IP.String() }
-
-func (w *world) latency(p simnet.Packet) time.Duration {
+func (w *world) latency(from, to netip.Addr) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.regions[ip(p.From)] == w.regions[ip(p.To)] {
+	if w.regions[from.String()] == w.regions[to.String()] {
 		return near
 	}
 	return w.far
 }
 
-// ListenPacket opens a socket in the simulated network; its latency is that between the regions.
-func (w *world) ListenPacket(address string) (net.PacketConn, error) {
-	ap, err := netip.ParseAddrPort(address)
-	if err != nil {
-		return nil, err
-	}
-	a := net.UDPAddrFromAddrPort(ap) // simnet tells IPv4 in 4 octets from IPv4 in 16
-	n := &simnet.Simnet{Router: w}
-	c := n.NewEndpoint(a, simnet.NodeBiDiLinkSettings{LatencyFunc: w.latency})
-	w.mu.Lock()
-	w.nets = append(w.nets, n)
-	w.mu.Unlock()
-	return c, n.Start()
-}
-
-type pipeListener struct {
-	w       *world
-	address string
-	conns   chan net.Conn
-	done    chan struct{}
-	once    sync.Once
-}
-
-func (w *world) Listen(address string) (net.Listener, error) {
-	l := &pipeListener{w: w, address: address, conns: make(chan net.Conn), done: make(chan struct{})}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.listeners[address] = l
-	return l, nil
-}
-
-func (l *pipeListener) Accept() (net.Conn, error) {
-	select {
-	case c := <-l.conns:
-		return c, nil
-	case <-l.done:
-		return nil, net.ErrClosed
-	}
-}
-
-func (l *pipeListener) Close() error   { l.once.Do(func() { close(l.done) }); return nil }
-func (l *pipeListener) Addr() net.Addr { a, _ := net.ResolveTCPAddr("tcp", l.address); return a }
-
-// worldNet is the gossip.Network of one node.
-type worldNet struct {
-	*world
-	ip string
-}
-
-func (n worldNet) Dial(ctx context.Context, address string) (net.Conn, error) {
-	w := n.world
-	host, _, _ := net.SplitHostPort(address)
-	w.mu.Lock()
-	l, dead := w.listeners[address], w.dead[host] || w.dead[n.ip]
-	w.mu.Unlock()
-	if l == nil {
-		return nil, errors.New("connection refused")
-	}
-	if dead {
-		<-ctx.Done()
-		return nil, ctx.Err()
-	}
-	a, b := net.Pipe()
-	a, b = w.meter.stream(a, host, w.crosses(n.ip, host)), w.meter.stream(b, n.ip, w.crosses(n.ip, host))
-	select {
-	case l.conns <- b:
-		return a, nil
-	case <-l.done:
-		return nil, errors.New("connection refused")
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
 // config is a node's configuration; the first node is everybody's seed.
 func (w *world) config(region rotunda.Region, id rotunda.NodeID) cascade.Config {
 	host := fmt.Sprintf("10.0.0.%d", len(w.order)+1)
+	machine := w.net.AddHost(host, netip.MustParseAddr(host))
 	w.mu.Lock()
-	w.regions[host] = region
+	w.regions[host], w.hosts[host] = region, machine
 	w.mu.Unlock()
-	conn, err := w.ListenPacket(host + ":7443")
+	conn, err := machine.ListenPacket(host + ":7443")
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -192,7 +114,7 @@ func (w *world) config(region rotunda.Region, id rotunda.NodeID) cascade.Config 
 		Self:        rotunda.Member{ID: id, Region: region, Version: "test", Addresses: rotunda.Addresses{HTTP: "http://" + host}},
 		Certificate: w.ca.Node(region, id), Roots: w.ca.Roots(), Conn: conn,
 		Gossip: gossip.Config{
-			Listen: host + ":7946", Keys: [][]byte{make([]byte, 32)}, Label: "test", Seeds: []string{"10.0.0.1:7946"}, Network: worldNet{w, host},
+			Listen: host + ":7946", Keys: [][]byte{make([]byte, 32)}, Label: "test", Seeds: []string{"10.0.0.1:7946"}, Network: meteredHost{machine, w},
 		},
 		Sum: sumOf, Join: joinOf, Metrics: metrics.New("", ""), Logger: slog.New(slog.NewTextHandler(testWriter{w.t}, &slog.HandlerOptions{Level: slog.LevelDebug})).With("at", id),
 	}
@@ -229,6 +151,7 @@ func (w *world) add(region rotunda.Region, count int) {
 func (w *world) crash(id rotunda.NodeID) {
 	w.mu.Lock()
 	w.dead[w.nodes[id].ip] = true
+	w.hosts[w.nodes[id].ip].Kill()
 	w.mu.Unlock()
 }
 
@@ -256,9 +179,7 @@ func (w *world) close() {
 			w.t.Errorf("%s: %v", id, err)
 		}
 	}
-	for _, n := range w.nets {
-		n.Close()
-	}
+	w.net.Close()
 	time.Sleep(time.Minute) // memberlist's last timers
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"rotunda"
+	"rotunda/internal/network"
 )
 
 // DuplicateError reports that another running node has this node's ID.
@@ -97,11 +98,8 @@ func (g *Gossip) listensAt(ip netip.Addr) bool {
 	if bound, err := netip.ParseAddrPort(g.packets.LocalAddr().String()); ip.IsLoopback() || err == nil && bound.Addr().Unmap() == ip {
 		return true
 	}
-	own, _ := net.InterfaceAddrs() // without them, the address is probed
-	return slices.ContainsFunc(own, func(a net.Addr) bool {
-		p, err := netip.ParsePrefix(a.String())
-		return err == nil && p.Addr().Unmap() == ip
-	})
+	own, _ := g.cfg.Network.InterfaceAddrs() // without them, the address is probed
+	return slices.Contains(own, ip)
 }
 
 // remoteView holds another node's answer about this node's ID.
@@ -158,7 +156,7 @@ func (o *observer) MergeRemoteState(b []byte, _ bool) {
 }
 
 func (o *observer) DialTimeout(string, time.Duration) (net.Conn, error) {
-	c, err := o.g.cfg.Network.Dial(o.ctx, o.view.address)
+	c, err := o.g.cfg.Network.Dial(o.ctx, o.view.address, network.DialOptions{})
 	if err == nil {
 		context.AfterFunc(o.ctx, func() { c.Close() })
 	}

@@ -40,6 +40,7 @@ import (
 	"rotunda"
 	"rotunda/cascade/clock"
 	"rotunda/cascade/nodecert"
+	"rotunda/internal/network"
 	"rotunda/metrics"
 )
 
@@ -109,9 +110,7 @@ type Gossip struct {
 
 // New checks the configuration and opens the sockets. It starts nothing.
 func New(cfg Config, node Node) (*Gossip, error) {
-	if cfg.Network == nil {
-		cfg.Network = sockets{}
-	}
+	cfg.Network = network.OrSystem(cfg.Network)
 	key, ok := node.Certificate.PrivateKey.(crypto.Signer)
 	if !ok {
 		return nil, errors.New("node certificate has no signing key")
@@ -179,7 +178,7 @@ func (g *Gossip) open() (err error) {
 	if advertise == "" {
 		advertise = g.packets.LocalAddr().String()
 	}
-	g.address, err = resolve(advertise)
+	g.address, err = resolve(g.cfg.Network, advertise)
 	if err == nil && g.address.Addr().IsUnspecified() {
 		err = fmt.Errorf("other nodes cannot connect to %s: set an advertised address", advertise)
 	}
@@ -189,13 +188,10 @@ func (g *Gossip) open() (err error) {
 	return nil
 }
 
-func resolve(address string) (netip.AddrPort, error) {
-	a, err := net.ResolveUDPAddr("udp", address)
-	if err != nil {
-		return netip.AddrPort{}, err
-	}
-	ap := a.AddrPort()
-	return netip.AddrPortFrom(ap.Addr().Unmap().WithZone(""), ap.Port()), nil
+// resolve returns the UDP address for host:port, without a zone.
+func resolve(n network.Network, address string) (netip.AddrPort, error) {
+	ap, err := network.ResolveUDP(context.Background(), n, address)
+	return netip.AddrPortFrom(ap.Addr().WithZone(""), ap.Port()), err
 }
 
 // Close closes the sockets of a Gossip that was not run; Run does so itself.
@@ -264,7 +260,7 @@ func (g *Gossip) Members() []rotunda.Member {
 // Run gossips until ctx ends, then says goodbye. It closes the sockets.
 func (g *Gossip) Run(ctx context.Context) error {
 	t := &transport{
-		packets: g.packets, listener: g.streams, advertise: g.address, done: make(chan struct{}),
+		network: g.cfg.Network, packets: g.packets, listener: g.streams, advertise: g.address, done: make(chan struct{}),
 		packetCh: make(chan *memberlist.Packet), streamCh: make(chan net.Conn),
 		dial: func(address string, timeout time.Duration) (net.Conn, error) {
 			return g.dial(ctx, address, timeout)

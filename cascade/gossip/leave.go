@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"rotunda"
+	"rotunda/internal/network"
 )
 
 // departurePeers is how many of the remaining members receive a departing node's last record over TCP.
@@ -51,7 +52,7 @@ func (g *Gossip) dial(ctx context.Context, address string, timeout time.Duration
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	conn, err := g.cfg.Network.Dial(ctx, address)
+	conn, err := g.cfg.Network.Dial(ctx, address, network.DialOptions{})
 	if err == nil && leaving {
 		time.AfterFunc(time.Until(deadline), func() { conn.Close() })
 	}

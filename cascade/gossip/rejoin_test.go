@@ -12,21 +12,22 @@ import (
 	"rotunda"
 	"rotunda/cascade/gossip"
 	"rotunda/cascade/nodecert/certtest"
+	"rotunda/internal/network"
 )
 
 // killable is a network whose sockets can be closed while the node is running, to simulate kill -9.
 type killable struct {
-	gossip.Network
+	network.Network
 	packets net.PacketConn
 	streams net.Listener
 	killed  atomic.Bool
 }
 
-func (k *killable) Dial(ctx context.Context, address string) (net.Conn, error) {
+func (k *killable) Dial(ctx context.Context, address string, opts network.DialOptions) (net.Conn, error) {
 	if k.killed.Load() {
 		return nil, net.ErrClosed
 	}
-	return k.Network.Dial(ctx, address)
+	return k.Network.Dial(ctx, address, opts)
 }
 
 func (k *killable) ListenPacket(address string) (c net.PacketConn, err error) {
@@ -42,9 +43,9 @@ func (k *killable) Listen(address string) (l net.Listener, err error) {
 // startKillable runs a node until kill is called. The killed node sends no leave message.
 func startKillable(t *testing.T, n gossip.Node, seed string) (address string, kill func()) {
 	t.Helper()
-	network := &killable{Network: gossip.Sockets()}
+	sockets := &killable{Network: network.System()}
 	n.Logger = slog.New(slog.DiscardHandler)
-	g, err := gossip.New(gossip.Config{Listen: "127.0.0.1:0", Keys: [][]byte{key}, Label: "mesh", Seeds: []string{seed}, Network: network}, n)
+	g, err := gossip.New(gossip.Config{Listen: "127.0.0.1:0", Keys: [][]byte{key}, Label: "mesh", Seeds: []string{seed}, Network: sockets}, n)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,8 +53,8 @@ func startKillable(t *testing.T, n gossip.Node, seed string) (address string, ki
 	var running sync.WaitGroup
 	running.Go(func() { _ = g.Run(ctx) }) // Run fails when kill closes the sockets
 	kill = sync.OnceFunc(func() {
-		network.killed.Store(true)
-		_, _ = network.packets.Close(), network.streams.Close()
+		sockets.killed.Store(true)
+		_, _ = sockets.packets.Close(), sockets.streams.Close()
 		cancel()
 		running.Wait()
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"rotunda"
+	"rotunda/internal/network"
 )
 
 const (
@@ -24,6 +25,7 @@ const (
 
 // transport is memberlist's way to the sockets of a Network.
 type transport struct {
+	network   network.Network
 	packets   net.PacketConn
 	listener  net.Listener
 	advertise netip.AddrPort
@@ -121,7 +123,7 @@ func (t *transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 }
 
 func (t *transport) WriteTo(b []byte, address string) (time.Time, error) {
-	to, err := resolve(address)
+	to, err := resolve(t.network, address)
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -26,6 +26,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"rotunda/cascade/nodecert"
+	"rotunda/internal/network"
 	"rotunda/metrics"
 )
 
@@ -51,7 +52,7 @@ const (
 	unverifiedRate = 20
 )
 
-// Config is what an Endpoint needs. All but Known, Answer and Metrics are required.
+// Config configures an Endpoint. Known, Answer, Network and Metrics are optional.
 type Config struct {
 	Conn        net.PacketConn // owned by the endpoint
 	Self        nodecert.Identity
@@ -63,6 +64,7 @@ type Config struct {
 	// Answer answers a Fetch of the node from with at most FetchedMax octets; empty: it has nothing to say. It may be called
 	// concurrently and returns soon after ctx ends; nil: fetches are refused.
 	Answer  func(ctx context.Context, from nodecert.Identity, question []byte) []byte
+	Network network.Network // resolves host names; nil means the system's
 	Metrics *metrics.Set
 }
 
@@ -218,7 +220,7 @@ func (e *Endpoint) Close() error {
 
 // Dial connects to the node want at address (host:port); any other node there is an error that wraps ErrNotMember.
 func (e *Endpoint) Dial(ctx context.Context, address string, want nodecert.Identity) (*Link, error) {
-	addr, err := resolve(ctx, address)
+	addr, err := e.resolve(ctx, address)
 	if err != nil {
 		return nil, err
 	}
@@ -229,7 +231,7 @@ func (e *Endpoint) Dial(ctx context.Context, address string, want nodecert.Ident
 	return e.newLink(conn, true)
 }
 
-func resolve(ctx context.Context, address string) (net.Addr, error) {
+func (e *Endpoint) resolve(ctx context.Context, address string) (net.Addr, error) {
 	if ap, err := netip.ParseAddrPort(address); err == nil {
 		return net.UDPAddrFromAddrPort(ap), nil
 	}
@@ -237,7 +239,7 @@ func resolve(ctx context.Context, address string) (net.Addr, error) {
 	if err != nil {
 		return nil, err
 	}
-	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	ips, err := network.OrSystem(e.cfg.Network).LookupIP(ctx, host)
 	if err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ func (e *Endpoint) Fetch(ctx context.Context, address string, want nodecert.Iden
 	if len(question) < 1 || len(question) > QuestionMax {
 		return nil, fmt.Errorf("%w: request has %d bytes, want 1 to %d", ErrFetch, len(question), QuestionMax)
 	}
-	addr, err := resolve(ctx, address)
+	addr, err := e.resolve(ctx, address)
 	if err != nil {
 		return nil, err
 	}
