@@ -22,6 +22,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/internal/network"
 )
 
 // Limits on responses.
@@ -34,11 +35,12 @@ const (
 
 // Client calls one node. Create it with New or SignIn.
 type Client struct {
-	Base   string         // the node's URL, without a trailing slash
-	User   rotunda.UserID // empty: anonymous
-	Key    string         // grants access to a private room; empty: none
-	bearer *bearer
-	http   *http.Client
+	Base    string          // the node's URL, without a trailing slash
+	User    rotunda.UserID  // empty: anonymous
+	Key     string          // grants access to a private room; empty: none
+	Network network.Network // the Target's, for the user's media sessions; nil: the system's
+	bearer  *bearer
+	http    *http.Client
 }
 
 // bearer holds the user's token. All copies of a client share it.
@@ -61,6 +63,11 @@ func (c *Client) At(base string) *Client {
 	other := *c
 	other.Base = base
 	return &other
+}
+
+// Anonymous returns a client for the node at base that shares c's connections but sends no token.
+func (c *Client) Anonymous(base string) *Client {
+	return New(base, &http.Client{Transport: c.http.Transport})
 }
 
 // Edges lists the nodes that serve a room. The node that is probably best for this client comes first.
@@ -119,6 +126,9 @@ func HasStatus(err error, status int) bool {
 // returns a TokenError for a malformed token.
 func SignIn(ctx context.Context, at Target, name string) (*Client, error) {
 	c := New(at.Base, &http.Client{CheckRedirect: checkRedirect})
+	if at.Network != nil { // otherwise all clients share the default transport's connections
+		c.Network, c.http.Transport = at.Network, network.Transport(at.Network)
+	}
 	c.bearer.set(at.Token)
 	if at.Room.Private() {
 		c.Key = cmp.Or(at.Invitation, at.Key)

@@ -8,6 +8,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/internal/network"
 )
 
 // Target is a parsed link. The web client parses links in the same way (node/web/src/client/core/place.ts).
@@ -18,6 +19,8 @@ type Target struct {
 	Key        string         // key of the room's speaker link; empty: none
 	Invitation string         // key of a private room's invitation link; empty: none
 	Pin        bool           // the link has ?pin: use only this node
+
+	Network network.Network // how the node is reached, which is not part of the link; nil: the system's
 }
 
 // ParseLink parses a node's address or a room's link: /r/{room}, ?token=… or #token=…, #speak=…, #key=…, ?pin.

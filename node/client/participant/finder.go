@@ -160,7 +160,7 @@ func (f *finder) measure(ctx context.Context, s *nearest.Search) *nearest.Search
 
 // probe returns the times of a probe's requests, up to the first that fails.
 func (f *finder) probe(ctx context.Context, p nearest.Probe) (times []time.Duration) {
-	node := api.New(p.Base, http.DefaultClient)
+	node := f.client.Anonymous(p.Base)
 	for range p.Requests {
 		ctx, cancel := context.WithTimeout(ctx, nearest.Timeout)
 		start := time.Now()

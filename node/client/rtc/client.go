@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/pion/ice/v4"
-	"github.com/pion/transport/v5"
 	"github.com/pion/webrtc/v4"
 
+	"rotunda/internal/network"
 	"rotunda/node/client/whip"
 )
 
@@ -32,7 +32,8 @@ type ClientConfig struct {
 	Tracks int          // players: audio tracks to ask for, 1 to edge.SlotsMax; 0 means 1
 	Logger *slog.Logger // nil: silent
 
-	network transport.Net // tests put a simulated network here; nil: the system's
+	// Network, if not nil, replaces the system's network. Media then uses only UDP.
+	Network network.Network
 }
 
 // goodbyeMax is how long saying goodbye may delay a client that leaves.
@@ -57,7 +58,7 @@ type client struct {
 // dial connects and returns when DTLS is up. prepare adds tracks to c.pc before the offer is made.
 func dial(ctx context.Context, cfg ClientConfig, prepare func(*client) error) (*client, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	c := &client{cfg: cfg, http: whip.New(cfg.URL, cfg.Token, cfg.HTTP, 1), connected: make(chan struct{}), done: make(chan struct{})}
+	c := &client{cfg: cfg, http: whip.NewOn(cfg.Network, cfg.URL, cfg.Token, cfg.HTTP, 1), connected: make(chan struct{}), done: make(chan struct{})}
 	if err := c.connect(ctx, prepare); err != nil {
 		c.close(context.WithoutCancel(ctx))
 		return nil, err
@@ -140,7 +141,7 @@ func (c *client) newPeerConnection() (*webrtc.PeerConnection, error) {
 	settings.LoggerFactory = pionLogs{c.cfg.Logger}
 	settings.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
 	networks := []webrtc.NetworkType{webrtc.NetworkTypeUDP4, webrtc.NetworkTypeUDP6}
-	if c.cfg.network == nil { // pion dials TCP on the system's network only
+	if c.cfg.Network == nil { // pion dials TCP on the system's network only
 		networks = append(networks, webrtc.NetworkTypeTCP4, webrtc.NetworkTypeTCP6)
 	}
 	settings.SetNetworkTypes(networks)
@@ -149,8 +150,8 @@ func (c *client) newPeerConnection() (*webrtc.PeerConnection, error) {
 	// Checks go out as soon as there are candidates; the server has only host candidates to wait for.
 	settings.SetHostAcceptanceMinWait(0)
 	settings.SetPrflxAcceptanceMinWait(0)
-	if c.cfg.network != nil {
-		settings.SetNet(c.cfg.network)
+	if c.cfg.Network != nil {
+		settings.SetNet(pionNet{host: c.cfg.Network})
 	}
 	if onThisMachine(c.cfg.URL) {
 		settings.SetIncludeLoopbackCandidate(true)

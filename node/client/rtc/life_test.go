@@ -10,16 +10,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/pion/logging"
-	"github.com/pion/transport/v5/vnet"
-
+	"rotunda/internal/network/memnet"
 	"rotunda/node/media"
 	"rotunda/node/media/ingest"
 )
 
 // world is a simulated network with a server and a place for a client, 20 ms apart, inside a synctest bubble.
 type world struct {
-	router *vnet.Router
+	net    *memnet.Net
 	server *media.Server
 	stop   func() // the server
 	client ClientConfig
@@ -29,64 +27,27 @@ type world struct {
 
 func newWorld(t *testing.T, open func(*media.Server) func(context.Context, string) (*media.Session, string, error)) *world {
 	t.Helper()
-	router, err := vnet.NewRouter(&vnet.RouterConfig{
-		CIDR: "192.0.2.0/24", LoggerFactory: logging.NewDefaultLoggerFactory(), MinDelay: 10 * time.Millisecond,
+	w := &world{}
+	w.net = memnet.New(memnet.Config{
+		Delay: func(_, _ netip.Addr) time.Duration { return 10 * time.Millisecond },
+		Drop:  func(_, _ netip.AddrPort, _ []byte) bool { return w.cut.Load() },
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	w := &world{router: router}
-	router.AddChunkFilter(func(vnet.Chunk) bool { return !w.cut.Load() })
-	host := func(ip string) *vnet.Net {
-		n, err := vnet.NewNet(&vnet.NetConfig{StaticIPs: []string{ip}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := router.AddNet(n); err != nil {
-			t.Fatal(err)
-		}
-		return n
-	}
 	at := netip.MustParseAddrPort("192.0.2.1:8081")
-	there, here := host("192.0.2.1"), host("192.0.2.2")
-	if err := router.Start(); err != nil {
-		t.Fatal(err)
-	}
-	conn, err := there.ListenUDP("udp4", net.UDPAddrFromAddrPort(at))
+	there, here := w.net.AddHost("node.test", at.Addr()), w.net.AddHost("client.test", at.Addr().Next())
+	conn, err := there.ListenPacket(at.String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.server, w.stop = running(t, media.Config{Conn: &simulated{PacketConn: conn}, Addresses: []netip.AddrPort{at}})
+	w.server, w.stop = running(t, media.Config{Conn: conn, Addresses: []netip.AddrPort{at}})
 	w.e = &endpoint{sessions: make(chan *media.Session, 8)}
-	w.client = ClientConfig{URL: "http://node.test/", network: here, HTTP: &http.Client{Transport: inProcess{w.e.handler(open(w.server))}}}
+	w.client = ClientConfig{URL: "http://node.test/", Network: here, HTTP: &http.Client{Transport: inProcess{w.e.handler(open(w.server))}}}
 	return w
-}
-
-// simulated says what it is that its reader is told when it is closed, as a real socket does.
-type simulated struct {
-	net.PacketConn
-	closed atomic.Bool
-}
-
-func (s *simulated) ReadFrom(b []byte) (int, net.Addr, error) {
-	n, from, err := s.PacketConn.ReadFrom(b)
-	if err != nil && s.closed.Load() {
-		err = net.ErrClosed
-	}
-	return n, from, err
-}
-
-func (s *simulated) Close() error {
-	s.closed.Store(true)
-	return s.PacketConn.Close()
 }
 
 func (w *world) end(t *testing.T) {
 	t.Helper()
 	w.stop()
-	if err := w.router.Stop(); err != nil {
-		t.Error(err)
-	}
+	w.net.Close()
 }
 
 // publishing opens sessions whose audio nobody takes.

@@ -15,6 +15,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"rotunda/internal/network"
 )
 
 const (
@@ -54,9 +56,14 @@ type Client struct {
 // New returns a client for an endpoint. With a nil hc it has its own connections, and keeps at most idle of them open between
 // requests.
 func New(endpoint, token string, hc *http.Client, idle int) *Client {
+	return NewOn(nil, endpoint, token, hc, idle)
+}
+
+// NewOn is like New, but the client's own connections use n. A nil n means the system's network.
+func NewOn(n network.Network, endpoint, token string, hc *http.Client, idle int) *Client {
 	c := &Client{Endpoint: endpoint, Token: token, own: hc == nil}
 	if c.own {
-		transport := http.DefaultTransport.(*http.Transport).Clone()
+		transport := network.Transport(n)
 		transport.MaxIdleConnsPerHost = max(idle, http.DefaultMaxIdleConnsPerHost)
 		transport.MaxIdleConns = max(transport.MaxIdleConns, idle)
 		hc = &http.Client{Timeout: answerMax, Transport: transport}
