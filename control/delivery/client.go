@@ -3,13 +3,13 @@ package delivery
 import (
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/netip"
 	"slices"
 	"strconv"
-	"syscall"
 	"time"
+
+	"rotunda/internal/network"
 )
 
 // ResponseTimeout is the timeout for a request.
@@ -36,15 +36,11 @@ func inNetworks(a netip.Addr, networks []netip.Prefix) bool {
 	return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(a) })
 }
 
-// guardedDialer returns a dialer that refuses addresses that are not allowed.
-func guardedDialer(networks []netip.Prefix, timeout time.Duration) *net.Dialer {
-	return &net.Dialer{Timeout: timeout, Control: func(_, address string, _ syscall.RawConn) error {
-		a, err := netip.ParseAddrPort(address)
-		if err != nil {
-			return err
-		}
-		if !Allowed(a.Addr(), networks) {
-			return fmt.Errorf("%s: %w", a.Addr(), ErrPrivate)
+// guarded returns dial options that refuse addresses that are not allowed.
+func guarded(networks []netip.Prefix, timeout time.Duration) network.DialOptions {
+	return network.DialOptions{Timeout: timeout, Allow: func(a netip.Addr) error {
+		if !Allowed(a, networks) {
+			return fmt.Errorf("%s: %w", a, ErrPrivate)
 		}
 		return nil
 	}}
@@ -52,13 +48,14 @@ func guardedDialer(networks []netip.Prefix, timeout time.Duration) *net.Dialer {
 
 // NewClient returns a client for up to parallel concurrent requests per host. It follows no redirects, uses no proxy
 // and dials only allowed addresses. The address is checked after name resolution, so DNS cannot bypass the check.
-func NewClient(networks []netip.Prefix, parallel int) *http.Client {
-	dialer := guardedDialer(networks, ResponseTimeout)
+// If n is nil, the client uses the system's network.
+func NewClient(n network.Network, networks []netip.Prefix, parallel int) *http.Client {
+	dial := network.DialContext(n, guarded(networks, ResponseTimeout))
 	return &http.Client{
 		Timeout:       ResponseTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
-			DialContext: dialer.DialContext, TLSHandshakeTimeout: ResponseTimeout, MaxIdleConnsPerHost: parallel, IdleConnTimeout: 90 * time.Second,
+			DialContext: dial, TLSHandshakeTimeout: ResponseTimeout, MaxIdleConnsPerHost: parallel, IdleConnTimeout: 90 * time.Second,
 			ForceAttemptHTTP2: true, MaxResponseHeaderBytes: 64 << 10,
 		},
 	}

@@ -5,12 +5,13 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
 	"time"
+
+	"rotunda/internal/network"
 )
 
 const (
@@ -35,7 +36,7 @@ type Route struct {
 	// because the proxy may resolve such a name to a private address.
 	AllowUnresolved bool
 
-	lookup func(ctx context.Context, network, host string) ([]netip.Addr, error) // nil means the default resolver
+	Network network.Network // dials and resolves names; nil means the system's
 }
 
 // ProxyError means that a proxy refused to open a tunnel.
@@ -50,16 +51,14 @@ func (e *ProxyError) Error() string {
 
 // Client is like [NewClient], but uses the route's proxy and certificate authorities.
 func (r Route) Client(parallel int) *http.Client {
-	if r.lookup == nil {
-		r.lookup = net.DefaultResolver.LookupNetIP
-	}
-	client := NewClient(r.Networks, parallel)
+	r.Network = network.OrSystem(r.Network)
+	client := NewClient(r.Network, r.Networks, parallel)
 	direct := client.Transport.(*http.Transport)
-	direct.DialContext, direct.TLSHandshakeTimeout = guardedDialer(r.Networks, ConnectTimeout).DialContext, ConnectTimeout
+	direct.DialContext, direct.TLSHandshakeTimeout = network.DialContext(r.Network, guarded(r.Networks, ConnectTimeout)), ConnectTimeout
 	direct.TLSClientConfig = &tls.Config{RootCAs: r.Roots}
 
 	proxied := direct.Clone()
-	proxied.DialContext = (&net.Dialer{Timeout: ConnectTimeout}).DialContext // dials only the proxy, which may be private
+	proxied.DialContext = network.DialContext(r.Network, network.DialOptions{Timeout: ConnectTimeout}) // dials only the proxy, which may be private
 	proxied.Proxy = r.DefaultProxy
 	if r.Proxy != nil {
 		proxied.Proxy = http.ProxyURL(r.Proxy)
@@ -103,7 +102,7 @@ func (r Route) usesProxy(req *http.Request) (bool, error) {
 	}
 	ctx, cancel := context.WithTimeout(req.Context(), lookupTimeout)
 	defer cancel()
-	addrs, err := r.lookup(ctx, "ip", req.URL.Hostname())
+	addrs, err := r.Network.LookupIP(ctx, req.URL.Hostname())
 	if err != nil {
 		if r.AllowUnresolved {
 			return true, nil

@@ -9,6 +9,8 @@ import (
 	"net/netip"
 	"net/url"
 	"testing"
+
+	"rotunda/internal/network"
 )
 
 // The endpoint and the proxy are local servers, and name resolution is simulated.
@@ -37,12 +39,12 @@ func TestRouteChoosesProxy(t *testing.T) {
 		"default, unresolved":           {route: Route{DefaultProxy: http.ProxyURL(proxy)}, err: unresolved},
 		"default, unresolved, trusted":  {route: Route{DefaultProxy: http.ProxyURL(proxy), AllowUnresolved: true}, status: proxied},
 	} {
-		c.route.lookup = func(context.Context, string, string) ([]netip.Addr, error) {
+		c.route.Network = fakeDNS{network.System(), func() ([]netip.Addr, error) {
 			if c.resolves == "" {
 				return nil, unresolved
 			}
 			return []netip.Addr{netip.MustParseAddr(c.resolves)}, nil
-		}
+		}}
 		status := 0
 		res, err := c.route.Client(1).Get(endpoint.String())
 		if err == nil {
@@ -54,3 +56,11 @@ func TestRouteChoosesProxy(t *testing.T) {
 		}
 	}
 }
+
+// fakeDNS is a network whose LookupIP returns a fixed answer.
+type fakeDNS struct {
+	network.Network
+	answer func() ([]netip.Addr, error)
+}
+
+func (f fakeDNS) LookupIP(context.Context, string) ([]netip.Addr, error) { return f.answer() }

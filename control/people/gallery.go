@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/network"
 )
 
 // Bounds of a gallery.
@@ -34,6 +35,7 @@ type GalleryConfig struct {
 	Self    rotunda.NodeID                              // this node, which is not asked
 	Members func() []rotunda.Member                     // whom to ask for pictures; nil: nobody
 	Shown   func(Hash) (origin rotunda.NodeID, ok bool) // Store.Shown: only these are asked for
+	Network network.Network                             // used if Client is nil; nil: the system's
 	Client  *http.Client                                // nil: one that follows no redirect and uses no proxy
 	Now     func() time.Time                            // nil: time.Now
 }
@@ -77,7 +79,10 @@ func OpenGallery(cfg GalleryConfig) (*Gallery, error) {
 	}
 	if cfg.Client == nil {
 		cfg.Client = &http.Client{
-			Transport:     &http.Transport{MaxResponseHeaderBytes: 16 << 10, MaxIdleConnsPerHost: 1, IdleConnTimeout: 10 * time.Second},
+			Transport: &http.Transport{
+				DialContext: network.DialContext(cfg.Network, network.DialOptions{}), ForceAttemptHTTP2: true,
+				MaxResponseHeaderBytes: 16 << 10, MaxIdleConnsPerHost: 1, IdleConnTimeout: 10 * time.Second,
+			},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		}
 	}

@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"github.com/rhnvrm/simples3"
+
+	"rotunda/internal/network"
 )
 
 const (
@@ -33,6 +35,7 @@ type Config struct {
 	URL                  string // scheme://endpoint/bucket, optionally followed by a key prefix
 	Region               string // the region in signatures; default: taken from a host name s3.REGION.DOMAIN.TLD, else us-east-1
 	AccessKey, SecretKey string
+	Network              network.Network // nil means the system's
 }
 
 // Bucket is the part of a bucket below the configured prefix. Keys are relative to that prefix.
@@ -69,7 +72,10 @@ func New(cfg Config) (*Bucket, error) {
 		b.prefix += part + "/"
 	}
 	b.cfg.Region = cmp.Or(strings.ToLower(cfg.Region), regionOf(strings.ToLower(u.Hostname())))
-	b.transport = &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 4, IdleConnTimeout: time.Minute}
+	b.transport = &http.Transport{
+		DialContext: network.DialContext(cfg.Network, network.DialOptions{}), ForceAttemptHTTP2: true,
+		Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 4, IdleConnTimeout: time.Minute,
+	}
 	return b, nil
 }
 

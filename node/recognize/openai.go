@@ -67,7 +67,7 @@ func (o openAI) transcribe(ctx context.Context, language string, samples []float
 	if err != nil {
 		return "", false, err
 	}
-	res, err := httpClient.Do(req)
+	res, err := o.client.Do(req)
 	if err != nil {
 		if ctx.Err() != nil {
 			return "", false, fmt.Errorf("no response within %v", responseTimeout)

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"rotunda/internal/network"
 	"rotunda/node/audio/pcm"
 )
 
@@ -67,6 +68,8 @@ type Config struct {
 	Model string
 	// APIKey is sent to the server as a bearer token. It never appears in errors.
 	APIKey string
+	// Network connects to the server. Default: the system's.
+	Network network.Network
 }
 
 // New returns the recognizer that c describes. It validates c, but does not start or contact the recognizer.
@@ -83,7 +86,7 @@ func New(c Config) (Recognizer, error) {
 	if err != nil || u.Host == "" {
 		return nil, errBadURL
 	}
-	s := server{url: u, key: strings.TrimSpace(c.APIKey)}
+	s := server{url: u, key: strings.TrimSpace(c.APIKey), client: newClient(c.Network)}
 	if strings.ContainsFunc(s.key, func(r rune) bool { return r < ' ' || r > '~' }) {
 		return nil, errors.New("the recognizer's API key must be one line of ASCII text")
 	}
@@ -108,12 +111,18 @@ func Check(ctx context.Context, r Recognizer, language string) error {
 
 // server is the address and the key of a recognition server.
 type server struct {
-	url *url.URL
-	key string
+	url    *url.URL
+	key    string
+	client *http.Client
 }
 
-// httpClient does not follow redirects, so that audio and keys go only to the configured server.
-var httpClient = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+// newClient returns a client that does not follow redirects, so that audio and keys go only to the configured server.
+func newClient(n network.Network) *http.Client {
+	return &http.Client{
+		Transport:     network.Transport(n),
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+}
 
 func (s server) header() http.Header {
 	h := http.Header{}

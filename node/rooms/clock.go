@@ -34,7 +34,8 @@ const grid = 20 * time.Millisecond
 
 // onGrid rounds a time up to the grid.
 func onGrid(at time.Time) time.Time {
-	return processStart.Add((at.Sub(processStart) + grid - 1).Truncate(grid))
+	past := at.Sub(processStart) % grid // negative if at is before processStart, as in virtual time
+	return at.Add((grid - past) % grid)
 }
 
 // roomTimer is a repeating timer of one room.
@@ -63,17 +64,20 @@ func (all clocks) newTimer(do func(now time.Time) time.Time) *roomTimer {
 	return &roomTimer{clock: all[rand.IntN(len(all))], fire: do, index: none}
 }
 
-// run fires timers until ctx ends.
-func (all clocks) run(ctx context.Context) error {
+// run fires timers until ctx ends. If newAlarm is nil, it uses the system's timers.
+func (all clocks) run(ctx context.Context, newAlarm func() *timer.Alarm) error {
+	if newAlarm == nil {
+		newAlarm = timer.New
+	}
 	g, ctx := errgroup.WithContext(ctx)
 	for _, c := range all {
-		g.Go(func() error { c.run(ctx); return nil })
+		g.Go(func() error { c.run(ctx, newAlarm()); return nil })
 	}
 	return g.Wait()
 }
 
-func (c *clock) run(ctx context.Context) {
-	wakeup := timer.New()
+// run fires the clock's timers until ctx ends, and then closes wakeup.
+func (c *clock) run(ctx context.Context, wakeup *timer.Alarm) {
 	defer wakeup.Close()
 	c.mu.Lock()
 	c.alarm = wakeup

@@ -50,6 +50,7 @@ import (
 	"rotunda/metrics"
 	"rotunda/node/feature/recording"
 	"rotunda/node/internal/tasks"
+	"rotunda/node/internal/timer"
 	"rotunda/node/media"
 	"rotunda/node/rooms/desired"
 	"rotunda/node/rooms/failover"
@@ -87,6 +88,8 @@ type Config struct {
 	ListenerCountsKind uint8         // the message kind used to flood listener counts
 	IgnoreOverload     bool          // keep mixing all speakers, and hand over no room, even when overloaded
 	HandsEvery         time.Duration // how often to check that queued users are still present; 0: presence.HandsEvery
+
+	NewTimer func() *timer.Alarm // returns the timers that pace frames; nil: timer.New
 
 	Metrics *metrics.Set
 	Logger  *slog.Logger
@@ -260,7 +263,7 @@ func (rs *Rooms) recoverRoom(ctx context.Context, s control.Summary) error {
 // Run serves the rooms whose home or standby this node is, until ctx ends.
 func (rs *Rooms) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return rs.clocks.run(ctx) })
+	g.Go(func() error { return rs.clocks.run(ctx, rs.cfg.NewTimer) })
 	var seen uint64
 	for {
 		if placed := rs.cfg.Control.Placements(); placed != seen {

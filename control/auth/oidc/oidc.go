@@ -31,6 +31,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/sanitize"
+	"rotunda/internal/network"
 )
 
 var (
@@ -70,9 +71,10 @@ type Config struct {
 	OperatorGroup string // the group whose members are operators; empty: none
 	GroupsClaim   string // the claim that lists a user's groups; required with OperatorGroup
 
-	Logger *slog.Logger     // logs provider failures; nil: no logging
-	Now    func() time.Time // nil: time.Now
-	Rand   io.Reader        // nil: crypto/rand; must be safe for concurrent use
+	Network network.Network  // nil: the system's
+	Logger  *slog.Logger     // logs provider failures; nil: no logging
+	Now     func() time.Time // nil: time.Now
+	Rand    io.Reader        // nil: crypto/rand; must be safe for concurrent use
 }
 
 // Identity identifies a user who has signed in.
@@ -128,7 +130,10 @@ func New(cfg Config) (*Provider, error) {
 	if cfg.Rand == nil {
 		cfg.Rand = rand.Reader
 	}
-	transport := &http.Transport{MaxResponseHeaderBytes: 64 << 10, IdleConnTimeout: 30 * time.Second, Proxy: http.ProxyFromEnvironment}
+	transport := &http.Transport{
+		DialContext: network.DialContext(cfg.Network, network.DialOptions{}), ForceAttemptHTTP2: true,
+		MaxResponseHeaderBytes: 64 << 10, IdleConnTimeout: 30 * time.Second, Proxy: http.ProxyFromEnvironment,
+	}
 	return &Provider{
 		cfg: cfg,
 		client: &http.Client{

@@ -27,6 +27,7 @@ import (
 	"rotunda/control/delivery/webpush"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
+	"rotunda/internal/network"
 	"rotunda/metrics"
 	"rotunda/node/feature/push/jobs"
 )
@@ -52,11 +53,12 @@ var (
 
 // Config configures a Notifier. Log, Table, Rooms, People and Node are required.
 type Config struct {
-	Log    eventlog.Log
-	Table  eventlog.Table // the table of KeyStream
-	Rooms  *control.Control
-	People *people.Store
-	Node   rotunda.NodeID
+	Log     eventlog.Log
+	Table   eventlog.Table // the table of KeyStream
+	Rooms   *control.Control
+	People  *people.Store
+	Node    rotunda.NodeID
+	Network network.Network // nil means the system's
 
 	Contact    string            // the operator's mailto: or https: address
 	Services   []webpush.Service // the allowed push services; if empty, nothing is sent
@@ -97,7 +99,7 @@ func New(cfg Config) *Notifier {
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	cfg.StorageMax = cmp.Or(cfg.StorageMax, DefaultStorageMax)
-	n := &Notifier{cfg: cfg, client: delivery.NewClient(cfg.Networks, parallelMax), services: map[webpush.Service]*service{}}
+	n := &Notifier{cfg: cfg, client: delivery.NewClient(cfg.Network, cfg.Networks, parallelMax), services: map[webpush.Service]*service{}}
 	for _, name := range cfg.Services {
 		n.services[name] = &service{name: name, slots: make(chan struct{}, parallelMax), retrying: map[string]int{}}
 	}

@@ -38,6 +38,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/delivery"
 	"rotunda/control/eventlog"
+	"rotunda/internal/network"
 	"rotunda/metrics"
 	"rotunda/node/feature/webhook/queue"
 )
@@ -83,7 +84,8 @@ type Config struct {
 	// PeersSupportUniqueIDs reports whether all nodes honour queue.Shard.UniqueFrom; nil means true.
 	PeersSupportUniqueIDs func() bool
 	// Proxy returns the proxy for endpoints that have none of their own; nil means no proxy.
-	Proxy func(*http.Request) (*url.URL, error)
+	Proxy   func(*http.Request) (*url.URL, error)
+	Network network.Network // nil means the system's
 	// Encode returns a message body of at most max bytes.
 	Encode  func(c control.Change, max int) ([]byte, error)
 	Now     func() time.Time // nil: time.Now
@@ -120,7 +122,7 @@ type target struct {
 // newTarget prepares an endpoint for sending. configured is false for an endpoint created through the API, whose URL is
 // less trusted.
 func (h *Hooks) newTarget(id string, t Target, configured bool) *target {
-	route := delivery.Route{Networks: t.Networks, Roots: t.Roots, Proxy: t.Proxy, AllowUnresolved: configured}
+	route := delivery.Route{Networks: t.Networks, Roots: t.Roots, Proxy: t.Proxy, AllowUnresolved: configured, Network: h.cfg.Network}
 	if !t.Direct {
 		route.DefaultProxy = h.cfg.Proxy
 	}

@@ -32,6 +32,7 @@ import (
 
 	"golang.org/x/crypto/acme"
 
+	"rotunda/internal/network"
 	"rotunda/internal/textfile"
 )
 
@@ -61,7 +62,8 @@ type Config struct {
 	// OnStatus, if set, receives the earliest expiry of all certificates and the number of hosts without one. until is
 	// zero if there are no certificates. Run calls it, never concurrently.
 	OnStatus func(until time.Time, missing int)
-	Logger   *slog.Logger // nil disables logging
+	Network  network.Network // nil means the system's
+	Logger   *slog.Logger    // nil disables logging
 }
 
 // Manager obtains, renews and serves the certificates.
@@ -102,7 +104,7 @@ func New(cfg Config) (*Manager, error) {
 	if cfg.OnStatus == nil {
 		cfg.OnStatus = func(time.Time, int) {}
 	}
-	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport := network.Transport(cfg.Network)
 	var roots *x509.CertPool
 	if cfg.Roots != "" {
 		var err error

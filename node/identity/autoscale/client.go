@@ -19,6 +19,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/nodecert"
+	"rotunda/internal/network"
 	"rotunda/node/config"
 	"rotunda/node/identity"
 )
@@ -45,6 +46,7 @@ type Client struct {
 	Token     func() (string, error) // called for each request, so that the token can be replaced
 	Host      string                 // the address to advertise; if empty, the server uses the source address
 	Dir       string                 // directory for the node's key, certificate and configuration
+	Network   network.Network        // nil means the system's
 	Logger    *slog.Logger
 }
 
@@ -199,7 +201,7 @@ func (c *Client) post(ctx context.Context, address string, secure *tls.Config, b
 	if err != nil {
 		return nil, &RefusedError{reason: "not an address like 192.0.2.7:" + config.JoinPort}
 	}
-	resp, err := (&http.Transport{TLSClientConfig: secure, DisableKeepAlives: true}).RoundTrip(q)
+	resp, err := (&http.Transport{DialContext: network.DialContext(c.Network, network.DialOptions{}), TLSClientConfig: secure, DisableKeepAlives: true}).RoundTrip(q)
 	if err != nil {
 		return nil, err
 	}

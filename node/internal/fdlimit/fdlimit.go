@@ -14,6 +14,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -50,7 +51,7 @@ type Config struct {
 
 // Listener is a TCP listener that refuses connections while descriptors are scarce. Create it with New.
 type Listener struct {
-	tcp     *net.TCPListener
+	tcp     net.Listener
 	cfg     Config
 	answers chan struct{} // semaphore for the refused connections being answered; never closed
 
@@ -59,8 +60,8 @@ type Listener struct {
 	answering sync.WaitGroup
 }
 
-// New returns a listener that owns tcp.
-func New(tcp *net.TCPListener, cfg Config) *Listener {
+// New returns a listener that owns tcp. Connections without a file descriptor are always admitted.
+func New(tcp net.Listener, cfg Config) *Listener {
 	if cfg.TLS != nil {
 		cfg.TLS = cfg.TLS.Clone()
 		cfg.TLS.NextProtos = []string{"http/1.1"}
@@ -68,10 +69,10 @@ func New(tcp *net.TCPListener, cfg Config) *Listener {
 	return &Listener{tcp: tcp, cfg: cfg, answers: make(chan struct{}, answersMax)}
 }
 
-// AcceptTCP returns the next admitted connection.
-func (l *Listener) AcceptTCP() (*net.TCPConn, error) {
+// Accept returns the next admitted connection.
+func (l *Listener) Accept() (net.Conn, error) {
 	for {
-		conn, err := l.tcp.AcceptTCP()
+		conn, err := l.tcp.Accept()
 		if err != nil || l.cfg.Limit == 0 || descriptor(conn) < Admitted(l.cfg.Limit) {
 			return conn, err
 		}
@@ -80,15 +81,6 @@ func (l *Listener) AcceptTCP() (*net.TCPConn, error) {
 			_ = conn.Close() // nothing was written
 		}
 	}
-}
-
-// Accept implements net.Listener by calling AcceptTCP.
-func (l *Listener) Accept() (net.Conn, error) {
-	conn, err := l.AcceptTCP()
-	if err != nil {
-		return nil, err
-	}
-	return conn, nil
 }
 
 // Addr returns the listener's address.
@@ -103,9 +95,13 @@ func (l *Listener) Close() error {
 	return l.tcp.Close()
 }
 
-// descriptor returns the number of a connection's file descriptor, or 0 if it is closed.
-func descriptor(conn *net.TCPConn) (n int) {
-	if raw, err := conn.SyscallConn(); err == nil {
+// descriptor returns the number of a connection's file descriptor, or 0 if it is closed or has none.
+func descriptor(conn net.Conn) (n int) {
+	socket, ok := conn.(syscall.Conn)
+	if !ok {
+		return 0
+	}
+	if raw, err := socket.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) { n = int(fd) }) // fails only if it is closed
 	}
 	return n

@@ -27,6 +27,22 @@ func (f *firstByte) read(r io.Reader, p []byte) (int, error) {
 	return 1, nil
 }
 
+// replay returns a connection that reads the held byte and then continues with conn.
+func (f firstByte) replay(conn net.Conn) net.Conn {
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		return &tcpConn{TCPConn: tcp, first: f}
+	}
+	return &plainConn{Conn: conn, first: f}
+}
+
+// plainConn is a connection without a socket whose first byte has been read.
+type plainConn struct {
+	net.Conn
+	first firstByte
+}
+
+func (c *plainConn) Read(p []byte) (int, error) { return c.first.read(c.Conn, p) }
+
 // tcpConn is a TCP connection whose first byte has been read. It keeps SyscallConn and ReadFrom (sendfile).
 type tcpConn struct {
 	*net.TCPConn

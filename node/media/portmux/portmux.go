@@ -36,16 +36,10 @@ const (
 	alpnTURN = "stun.turn"
 )
 
-// Listener accepts TCP connections, like a *net.TCPListener.
-type Listener interface {
-	net.Listener
-	AcceptTCP() (*net.TCPConn, error)
-}
-
 // Config configures a Mux. Only TLS is optional.
 type Config struct {
 	// Listener is the shared port. The Mux owns it.
-	Listener Listener
+	Listener net.Listener
 	// TLS configures HTTPS and TURN. If it is nil, the port serves plain HTTP and ICE-TCP.
 	TLS *tls.Config
 	// ICE and TURN take ownership of a connection. They must not block.
@@ -60,7 +54,7 @@ type Mux struct {
 	close  func() error
 
 	mu      sync.Mutex // guards pending
-	pending list.List  // of *net.TCPConn, oldest first
+	pending list.List  // of net.Conn, oldest first
 }
 
 // New returns a Mux. Call Run to accept connections.
@@ -83,7 +77,7 @@ func (m *Mux) Run() {
 	defer routing.Wait()
 	defer m.evict(0)
 	for {
-		conn, err := m.cfg.Listener.AcceptTCP()
+		conn, err := m.cfg.Listener.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
@@ -104,12 +98,12 @@ func (m *Mux) evict(keep int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for m.pending.Len() > keep {
-		_ = m.pending.Remove(m.pending.Front()).(*net.TCPConn).Close()
+		_ = m.pending.Remove(m.pending.Front()).(net.Conn).Close()
 	}
 }
 
 // route hands a connection to the server of its protocol.
-func (m *Mux) route(raw *net.TCPConn, entry *list.Element) {
+func (m *Mux) route(raw net.Conn, entry *list.Element) {
 	_ = raw.SetDeadline(time.Now().Add(classifyMax)) // if this fails, the connection is closed and classify fails too
 	conn, serve, err := m.classify(raw)
 	m.mu.Lock()
@@ -123,12 +117,13 @@ func (m *Mux) route(raw *net.TCPConn, entry *list.Element) {
 }
 
 // classify reads as little as it needs to choose a server. The returned connection replays those bytes.
-func (m *Mux) classify(raw *net.TCPConn) (_ net.Conn, serve func(net.Conn), err error) {
-	plain := &tcpConn{TCPConn: raw}
-	if err := plain.first.fill(raw); err != nil {
+func (m *Mux) classify(raw net.Conn) (_ net.Conn, serve func(net.Conn), err error) {
+	var first firstByte
+	if err := first.fill(raw); err != nil {
 		return nil, nil, err
 	}
-	if plain.first.b[0] <= iceFirstMax {
+	plain := first.replay(raw)
+	if first.b[0] <= iceFirstMax {
 		return plain, m.cfg.ICE, nil
 	}
 	if m.cfg.TLS == nil {
