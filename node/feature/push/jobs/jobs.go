@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/feature/webhook/queue"
+	"rotunda/control/delivery/claim"
 )
 
 // Limits on notifications to the followers of one host.
@@ -46,9 +46,9 @@ type Job struct {
 	Done    bool              `json:"done,omitempty"`
 }
 
-// Runnable reports whether the node self may run the job. Senders are replaced by the same rule as those of webhooks.
+// Runnable reports whether the node self may run the job.
 func (j Job) Runnable(now time.Time, self rotunda.NodeID, up func(rotunda.NodeID) bool) bool {
-	return !j.Done && (j.Sender == self || queue.Shard{Sender: j.Sender, ReportedAt: j.ReportedAt}.CanClaim(now, self, up))
+	return !j.Done && (j.Sender == self || claim.Holder{Node: j.Sender, ReportedAt: j.ReportedAt}.Replaceable(now, self, up))
 }
 
 // Entry is one entry of the stream. It replaces the job with the given ID.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/delivery/claim"
 )
 
 var start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -256,8 +257,8 @@ func TestCanClaim(t *testing.T) {
 	}{
 		"no sender":                    {Shard{ReportedAt: start}, start, true},
 		"already the sender":           {Shard{Sender: "self", ReportedAt: start}, start, false},
-		"another node is the sender":   {Shard{Sender: "other", ReportedAt: start}, at(senderTimeout), false},
-		"the sender stopped reporting": {Shard{Sender: "other", ReportedAt: start}, at(senderTimeout + 1), true},
+		"another node is the sender":   {Shard{Sender: "other", ReportedAt: start}, at(claim.Timeout), false},
+		"the sender stopped reporting": {Shard{Sender: "other", ReportedAt: start}, at(claim.Timeout + 1), true},
 		"the other node is dead":       {Shard{Sender: "dead", ReportedAt: start}, start, true},
 	} {
 		if got := c.shard.CanClaim(c.now, "self", up); got != c.may {

@@ -7,10 +7,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/delivery/claim"
 )
-
-// senderTimeout is how long a sender on a live node may go without reporting before another node replaces it.
-const senderTimeout = 3 * time.Minute
 
 // StaleAfter is how long an inactive shard is kept. After that, its endpoint counts as removed from every configuration.
 const StaleAfter = 10 * 24 * time.Hour
@@ -87,7 +85,7 @@ func (l Shard) NextUniqueFrom(now time.Time, log string, upgraded bool) time.Tim
 
 // CanClaim reports whether the node self may become the shard's sender. The function up reports whether a node is alive.
 func (l Shard) CanClaim(now time.Time, self rotunda.NodeID, up func(rotunda.NodeID) bool) bool {
-	return l.Sender == "" || l.Sender != self && (!up(l.Sender) || now.Sub(l.ReportedAt) > senderTimeout)
+	return claim.Holder{Node: l.Sender, ReportedAt: l.ReportedAt}.Replaceable(now, self, up)
 }
 
 // EntryType is the type of an Entry.
