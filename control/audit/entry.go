@@ -9,17 +9,15 @@
 package audit
 
 import (
-	"bytes"
 	"cmp"
-	"compress/gzip"
 	"encoding/json"
 	"errors"
-	"io"
 	"slices"
 	"strings"
 	"time"
 
 	"rotunda"
+	"rotunda/control/logstate"
 )
 
 // Stream is the name of the audit stream in the control log.
@@ -33,8 +31,6 @@ const (
 	// sizeMax limits the total size of the kept entries' texts, so that a snapshot fits in the control log even if the
 	// texts cannot be compressed.
 	sizeMax = 900 << 10
-	// snapshotMax limits a decompressed snapshot, in bytes.
-	snapshotMax = 16 << 20
 )
 
 // The ways in which an action reaches a node.
@@ -124,23 +120,14 @@ func (h *history) covers(e Entry) bool {
 	return found || i == 0 && (len(h.entries) == EntriesMax || h.size+e.size() > sizeMax)
 }
 
-func (h *history) encode() ([]byte, error) {
-	var b bytes.Buffer
-	z := gzip.NewWriter(&b)
-	err := errors.Join(json.NewEncoder(z).Encode(h.entries), z.Close())
-	return b.Bytes(), err
-}
+func (h *history) encode() ([]byte, error) { return logstate.EncodeJSON(h.entries) }
 
-func decodeHistory(data []byte) (history, error) {
-	z, err := gzip.NewReader(bytes.NewReader(data))
-	if err != nil {
-		return history{}, err
-	}
+func decodeHistory(data []byte) (*history, error) {
 	var entries []Entry
-	if err := json.NewDecoder(io.LimitReader(z, snapshotMax)).Decode(&entries); err != nil {
-		return history{}, err
+	if err := logstate.DecodeJSON(data, &entries); err != nil {
+		return nil, err
 	}
-	var h history
+	h := new(history)
 	for _, e := range entries {
 		h.add(e.bounded())
 	}

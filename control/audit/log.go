@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,6 +17,7 @@ import (
 	"rotunda"
 	"rotunda/control/atomicfile"
 	"rotunda/control/eventlog"
+	"rotunda/control/logstate"
 	"rotunda/control/outbox"
 )
 
@@ -26,8 +26,6 @@ const (
 	recordTimeout = time.Second
 	// writeTimeout limits a background write or repair.
 	writeTimeout = 5 * time.Second
-	// attemptsMax limits the retries of a write that conflicts with other nodes.
-	attemptsMax = 16
 	// compactEvery is the number of entries between compactions of the stream.
 	compactEvery = 500
 	// pendingMax limits the entries that wait for the control log. It leaves room for a full history, which becomes
@@ -56,12 +54,8 @@ type Config struct {
 type Log struct {
 	cfg     Config
 	outbox  *outbox.Outbox
-	writing chan struct{}    // semaphore for writes and for resetting the replica; never closed
-	replica eventlog.Replica // builds history; uses mu as its lock
-
-	mu      sync.Mutex // guards the rest
-	history history
-	pending map[string]pendingEntry // by ID
+	stream  *logstate.Store[history] // its lock also guards pending
+	pending map[string]pendingEntry  // by ID
 }
 
 // pendingEntry is an entry that is not in the control log yet.
@@ -76,26 +70,21 @@ func New(cfg Config) *Log {
 		cfg.Now = time.Now
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	l := &Log{cfg: cfg, writing: make(chan struct{}, 1), pending: map[string]pendingEntry{}}
-	l.replica = eventlog.Replica{
-		Log: cfg.Log, Stream: Stream, Summary: []byte("{}"), Every: compactEvery, Keep: func(eventlog.Entry) bool { return false },
-		Lock: &l.mu, RLock: &l.mu, Tail: eventlog.Tail{Stream: Stream},
-		Report: func(what string, err error) { cfg.Logger.Warn("audit log: "+what, "error", err) },
-		Apply: func(record eventlog.Entry) {
+	l := &Log{cfg: cfg, pending: map[string]pendingEntry{}}
+	l.stream = logstate.New(logstate.Config[history]{
+		Log: cfg.Log, Stream: Stream, Summary: []byte("{}"), New: func() *history { return new(history) },
+		Apply: func(h *history, record eventlog.Entry) {
 			if e, err := decodeEntry(record.Data); err == nil { // skip records of a newer version
-				l.history.add(e)
+				h.add(e)
 				delete(l.pending, e.ID)
 			}
 		},
-		Encode: l.history.encode,
-		Load: func(data []byte) error {
-			h, err := decodeHistory(data)
-			if err == nil {
-				l.history = h
-			}
-			return err
+		Compaction: &logstate.Compaction[history]{
+			Every: compactEvery, Encode: (*history).encode, Decode: decodeHistory,
+			Finalize: func() bool { return cfg.PeersCompatible == nil || cfg.PeersCompatible() },
+			Report:   func(err error) { cfg.Logger.Warn("cannot read or compact the audit log", "error", err) },
 		},
-	}
+	})
 	l.outbox = outbox.New(cfg.Outage, cmp.Or(cfg.Disk, new(atomicfile.Disk)), cfg.Logger)
 	l.outbox.Restore(func(name string, data []byte) (outbox.Seal, error) {
 		e, err := decodeEntry(data)
@@ -114,7 +103,7 @@ func New(cfg Config) *Log {
 func (l *Log) Run(ctx context.Context) error {
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
-		l.replica.Run(gctx, func() {}, func(error) bool { return l.recoverStream(gctx) })
+		l.stream.Run(gctx, nil, func(error) bool { return l.recoverStream(gctx) })
 		return nil
 	})
 	g.Go(func() error { return l.outbox.Run(gctx, outbox.Log{Pending: l.isPending, Compare: l.flush}) })
@@ -158,22 +147,22 @@ func (l *Log) Receive(sealed []byte) error {
 }
 
 // Entries returns all entries, including pending ones, newest first.
-func (l *Log) Entries() []Entry {
-	l.mu.Lock()
-	all := slices.Clone(l.history.entries)
-	for _, p := range l.pending {
-		if !l.history.covers(p.Entry) {
-			p.Pending = true
-			all = append(all, p.Entry)
+func (l *Log) Entries() (all []Entry) {
+	l.stream.View(func(h *history) {
+		all = slices.Clone(h.entries)
+		for _, p := range l.pending {
+			if !h.covers(p.Entry) {
+				p.Pending = true
+				all = append(all, p.Entry)
+			}
 		}
-	}
-	l.mu.Unlock()
+	})
 	slices.SortFunc(all, func(a, b Entry) int { return compare(b, a) })
 	return all
 }
 
 // Repair repairs the stream in the control log from this node's copy. See [eventlog.Tail.Repair].
-func (l *Log) Repair(ctx context.Context) ([]string, error) { return l.replica.Repair(ctx) }
+func (l *Log) Repair(ctx context.Context) ([]string, error) { return l.stream.Repair(ctx) }
 
 func (l *Log) available() bool { return l.cfg.Available == nil || l.cfg.Available() }
 
@@ -182,39 +171,37 @@ func (l *Log) sealer(data []byte) outbox.Seal {
 }
 
 // hold keeps e until it is in the control log.
-func (l *Log) hold(e Entry, own bool) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if _, held := l.pending[e.ID]; held || l.history.covers(e) {
-		return nil
-	}
-	if len(l.pending) >= pendingMax {
-		return ErrFull
-	}
-	l.pending[e.ID] = pendingEntry{e, own}
-	l.outbox.Wake()
-	return nil
+func (l *Log) hold(e Entry, own bool) (err error) {
+	l.stream.Update(func(r *logstate.Replica[history]) {
+		switch _, held := l.pending[e.ID]; {
+		case held || r.State.covers(e):
+		case len(l.pending) >= pendingMax:
+			err = ErrFull
+		default:
+			l.pending[e.ID] = pendingEntry{e, own}
+			l.outbox.Wake()
+		}
+	})
+	return err
 }
 
-func (l *Log) isPending(id string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	_, held := l.pending[id]
+func (l *Log) isPending(id string) (held bool) {
+	l.stream.View(func(*history) { _, held = l.pending[id] })
 	return held
 }
 
 // flush appends this node's pending entries and, if late is true, those of other nodes, which may have died.
 func (l *Log) flush(ctx context.Context, late bool) (available, more bool) {
 	var due []Entry
-	l.mu.Lock()
-	maps.DeleteFunc(l.pending, func(_ string, p pendingEntry) bool { return l.history.covers(p.Entry) }) // it arrived in a snapshot
-	for _, p := range l.pending {
-		if p.own || late {
-			due = append(due, p.Entry)
+	l.stream.Update(func(r *logstate.Replica[history]) {
+		maps.DeleteFunc(l.pending, func(_ string, p pendingEntry) bool { return r.State.covers(p.Entry) }) // it arrived in a snapshot
+		for _, p := range l.pending {
+			if p.own || late {
+				due = append(due, p.Entry)
+			}
 		}
-	}
-	more = len(l.pending) > 0
-	l.mu.Unlock()
+		more = len(l.pending) > 0
+	})
 	if !l.available() {
 		return false, more
 	}
@@ -230,71 +217,21 @@ func (l *Log) flush(ctx context.Context, late bool) (available, more bool) {
 	return true, more
 }
 
-// lock acquires the write semaphore. If it succeeds, the caller must call unlock.
-func (l *Log) lock(ctx context.Context) (unlock func(), err error) {
-	select {
-	case l.writing <- struct{}{}:
-		return func() { <-l.writing }, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
 // append writes those of the entries that the stream does not have yet.
 func (l *Log) append(ctx context.Context, entries []Entry) error {
-	unlock, err := l.lock(ctx)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	for range attemptsMax {
-		batch, err := l.batch(entries)
-		if err != nil || len(batch.Records) == 0 {
-			return err
-		}
-		switch err := eventlog.Commit(ctx, l.cfg.Log, Stream, batch); {
-		case err == nil:
-			written, _ := batch.Entries(Stream)
-			for _, e := range written {
-				if err := l.replica.Take(e); err != nil {
-					return err
-				}
+	return l.stream.Write(ctx, func(r logstate.Replica[history]) (records []eventlog.Record, _ error) {
+		for _, e := range entries {
+			if r.State.covers(e) {
+				continue
 			}
-			l.replica.Compact(ctx, l.compact)
-			return nil
-		case !errors.Is(err, eventlog.ErrConflict):
-			return err
+			data, err := json.Marshal(e)
+			if err != nil {
+				return nil, err
+			}
+			records = append(records, eventlog.Record{ID: e.ID, Data: data})
 		}
-		if err := l.replica.CatchUp(ctx); err != nil {
-			return err
-		}
-	}
-	return eventlog.ErrConflict
-}
-
-func (l *Log) batch(entries []Entry) (eventlog.Batch, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	batch := eventlog.Batch{After: l.replica.Tail.At, Summary: l.replica.Summary}
-	for _, e := range entries {
-		if l.history.covers(e) {
-			continue
-		}
-		data, err := json.Marshal(e)
-		if err != nil {
-			return batch, err
-		}
-		batch.Records = append(batch.Records, eventlog.Record{ID: e.ID, Data: data})
-	}
-	return batch, nil
-}
-
-// compact drops the records before a snapshot. While a node is too old to read that format, their hashes remain.
-func (l *Log) compact(ctx context.Context, at eventlog.Position) error {
-	if l.cfg.PeersCompatible == nil || l.cfg.PeersCompatible() {
-		return l.cfg.Log.Finalize(ctx, Stream, at, l.replica.Keep)
-	}
-	return l.cfg.Log.Prune(ctx, Stream, l.replica.Keep)
+		return records, nil
+	})
 }
 
 // recoverStream handles a stream that does not continue this node's copy, as after a restore. If the copy cannot be put
@@ -302,24 +239,24 @@ func (l *Log) compact(ctx context.Context, at eventlog.Position) error {
 func (l *Log) recoverStream(ctx context.Context) (recovered bool) {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	unlock, err := l.lock(ctx)
+	unlock, err := l.stream.LockWrites(ctx)
 	if err != nil {
 		return false
 	}
 	defer unlock()
-	if _, err := l.Repair(ctx); !errors.Is(err, eventlog.ErrBroken) && !errors.Is(l.replica.CatchUp(ctx), eventlog.ErrBroken) {
+	if _, err := l.Repair(ctx); !errors.Is(err, eventlog.ErrBroken) && !errors.Is(l.stream.CatchUp(ctx), eventlog.ErrBroken) {
 		return err == nil
 	}
 	l.cfg.Logger.Warn("the audit log has diverged from this node's copy; merging the two")
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	recovered = l.replica.Tail.At.Seq > 0 // otherwise the stream itself is damaged, and reading it again at once would spin
-	for _, e := range l.history.entries {
-		if len(l.pending) < pendingMax {
-			l.pending[e.ID] = pendingEntry{Entry: e}
+	l.stream.Update(func(r *logstate.Replica[history]) {
+		recovered = r.Tail.At.Seq > 0 // otherwise the stream itself is damaged, and reading it again at once would spin
+		for _, e := range r.State.entries {
+			if len(l.pending) < pendingMax {
+				l.pending[e.ID] = pendingEntry{Entry: e}
+			}
 		}
-	}
-	l.history, l.replica.Tail, l.replica.SnapshotSeq = history{}, eventlog.Tail{Stream: Stream}, 0
+		*r = l.stream.Initial()
+	})
 	l.outbox.Wake()
 	return recovered
 }

@@ -158,14 +158,15 @@ func TestNewNodeLoadsACompactedStream(t *testing.T) {
 // After a restore, the control log may hold another history than a running node. Neither is lost.
 func TestDivergedHistoriesAreMerged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		before, restored := newMesh(t, new(eventlog.Memory)), newMesh(t, new(eventlog.Memory))
+		log := &struct{ eventlog.Log }{new(eventlog.Memory)}
+		before, restored := newMesh(t, log), newMesh(t, new(eventlog.Memory))
 		a, stop := before.start("a", "")
 		b, _ := restored.start("b", "")
 		record(t, b, "b1")
 		record(t, a, "a1")
 		record(t, b, "b2")
 		stop()
-		a.cfg.Log, a.replica.Log = restored.log, restored.log
+		log.Log = restored.log
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		running.Go(func() { _ = a.Run(ctx) })

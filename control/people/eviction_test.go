@@ -6,19 +6,18 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/eventlog"
 )
 
 func TestOnlyIdleGuestsAreEvicted(t *testing.T) {
-	s, until := New(Config{Log: new(eventlog.Memory)}), time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)
-	s.state.Profiles["account"] = Profile{}
+	s, until := NewState(), time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)
+	s.Profiles["account"] = Profile{}
 	for i := range profilesMax - 1 {
-		s.state.Profiles[rotunda.UserID(fmt.Sprint("g_", i))] = Profile{Until: until}
+		s.Profiles[rotunda.UserID(fmt.Sprint("g_", i))] = Profile{Until: until}
 	}
 	if idle, ok := s.evictionFor("g_new"); ok {
 		t.Errorf("evicted %s, although every guest is active", idle)
 	}
-	s.state.Profiles["g_7"] = Profile{Until: until.Add(-idleMin)}
+	s.Profiles["g_7"] = Profile{Until: until.Add(-idleMin)}
 	if idle, ok := s.evictionFor("g_new"); !ok || idle != "g_7" {
 		t.Errorf("evictionFor = %q, %v, want g_7", idle, ok)
 	}

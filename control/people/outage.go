@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/logstate"
 	"rotunda/control/outbox"
 )
 
@@ -90,23 +91,24 @@ func (s *Store) Heard(sealed []byte) error {
 }
 
 // hold puts a refusal into force until it comes back from the log.
-func (s *Store) hold(f Fact, own bool) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if _, known := s.held[f.ID]; known || s.applied(f.ID) {
-		return nil
-	}
-	if len(s.held) >= heldMax {
-		return fmt.Errorf("bans and revocations waiting for the control log: %w", ErrFull)
-	}
-	s.held[f.ID] = heldFact{f, own}
-	s.over.Apply(f)
-	s.tell()
-	s.outbox.Wake()
-	return nil
+func (s *Store) hold(f Fact, own bool) (err error) {
+	s.stream.Update(func(r *logstate.Replica[State]) {
+		if _, known := s.held[f.ID]; known || r.Tail.Has(f.ID) {
+			return
+		}
+		if len(s.held) >= heldMax {
+			err = fmt.Errorf("bans and revocations waiting for the control log: %w", ErrFull)
+			return
+		}
+		s.held[f.ID] = heldFact{f, own}
+		s.over.Apply(f)
+		s.tell()
+		s.outbox.Wake()
+	})
+	return err
 }
 
-// settle forgets a refusal that has come back from the log. s.mu is held.
+// settle forgets a refusal that has come back from the log. The stream's lock is held.
 func (s *Store) settle(id string) {
 	if _, ok := s.held[id]; !ok {
 		return
@@ -119,10 +121,8 @@ func (s *Store) settle(id string) {
 }
 
 // lacks reports whether a refusal is not in the log yet.
-func (s *Store) lacks(id string) bool {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	_, held := s.held[id]
+func (s *Store) lacks(id string) (held bool) {
+	s.stream.View(func(*State) { _, held = s.held[id] })
 	return held
 }
 
@@ -130,10 +130,9 @@ func (s *Store) lacks(id string) bool {
 func (s *Store) deliver(ctx context.Context, late bool) (here, more bool) {
 	rctx, cancel := context.WithTimeout(ctx, writeMax)
 	defer cancel()
-	here = s.copy.CatchUp(rctx) == nil
-	s.mu.RLock()
-	held := maps.Clone(s.held)
-	s.mu.RUnlock()
+	here = s.stream.CatchUp(rctx) == nil
+	var held map[string]heldFact
+	s.stream.View(func(*State) { held = maps.Clone(s.held) })
 	for id, h := range held {
 		if !here || !h.own && !late {
 			continue

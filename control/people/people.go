@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/logstate"
 	"rotunda/control/sanitize"
 )
 
@@ -30,9 +31,9 @@ var (
 	// ErrFull: the mesh keeps no more of these, or this person has too many.
 	ErrFull = errors.New("limit reached")
 	// ErrUnavailable: the control log cannot be reached; nothing has happened. Try again later.
-	ErrUnavailable = errors.New("the log is not available")
+	ErrUnavailable = logstate.ErrUnavailable
 	// ErrUnknownOutcome: the log did not answer; look before trying again.
-	ErrUnknownOutcome = errors.New("the change may or may not have been saved")
+	ErrUnknownOutcome = logstate.ErrUnknownOutcome
 	// ErrRevoked: the token was good and was taken back.
 	ErrRevoked = errors.New("token revoked")
 	// ErrBanned: the operator has banned the token's user from the mesh.

@@ -10,9 +10,7 @@ import (
 
 // Profile is what a person says of themselves; ok is false where they have said nothing.
 func (s *Store) Profile(u rotunda.UserID) (p Profile, ok bool) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	p, ok = s.state.Profiles[u]
+	s.stream.View(func(st *State) { p, ok = st.Profiles[u] })
 	if ok && !p.Until.IsZero() && p.Until.Before(s.cfg.Now()) {
 		return Profile{}, false // over, and not swept yet
 	}
@@ -62,13 +60,16 @@ func (s *Store) EditProfile(ctx context.Context, u rotunda.UserID, until time.Ti
 // evictionFor returns the guest whose profile must be deleted to make room for u's. That is the profile that expires
 // first, provided that its owner has been away for idleMin longer than the most recent visitor.
 func (s *Store) evictionFor(u rotunda.UserID) (idle rotunda.UserID, ok bool) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if _, known := s.state.Profiles[u]; known || len(s.state.Profiles) < profilesMax {
+	s.stream.View(func(st *State) { idle, ok = st.evictionFor(u) })
+	return idle, ok
+}
+
+func (s *State) evictionFor(u rotunda.UserID) (idle rotunda.UserID, ok bool) {
+	if _, known := s.Profiles[u]; known || len(s.Profiles) < profilesMax {
 		return "", false
 	}
 	var first, last time.Time
-	for user, p := range s.state.Profiles {
+	for user, p := range s.Profiles {
 		if p.Until.IsZero() {
 			continue
 		}
@@ -92,17 +93,17 @@ func (s *Store) Forget(ctx context.Context, by, u rotunda.UserID) error {
 
 // Forgotten is when u deleted their profile last, and latest when anybody did; zero: not in the last months.
 func (s *Store) Forgotten(u rotunda.UserID) (at, latest time.Time) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return s.state.Forgotten[u], s.state.LastForgotten
+	s.stream.View(func(st *State) { at, latest = st.Forgotten[u], st.LastForgotten })
+	return at, latest
 }
 
 // Shown reports whether some profile shows the picture, and which node took it.
 func (s *Store) Shown(h Hash) (origin rotunda.NodeID, ok bool) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	p, ok := s.state.pictures[h]
-	return p.origin, ok
+	s.stream.View(func(st *State) {
+		p, shown := st.pictures[h]
+		origin, ok = p.origin, shown
+	})
+	return origin, ok
 }
 
 // Report keeps a report for the operator; its ID, At and answer are set here. Errors: ErrInvalid, ErrFull where the
@@ -144,30 +145,28 @@ func (s *Store) Answer(ctx context.Context, by rotunda.UserID, id, answer string
 	return s.report(id), nil
 }
 
-func (s *Store) report(id string) Report {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return s.state.Reports[id]
+func (s *Store) report(id string) (r Report) {
+	s.stream.View(func(st *State) { r = st.Reports[id] })
+	return r
 }
 
 // Waiting counts the reports that nobody has answered and says when the oldest of them came; zero: there are none.
 func (s *Store) Waiting() (n int, since time.Time) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	for _, r := range s.state.Reports {
-		if !r.Open() {
-			continue
+	s.stream.View(func(st *State) {
+		for _, r := range st.Reports {
+			if !r.Open() {
+				continue
+			}
+			if n++; n == 1 || r.At.Before(since) {
+				since = r.At
+			}
 		}
-		if n++; n == 1 || r.At.Before(since) {
-			since = r.At
-		}
-	}
+	})
 	return n, since
 }
 
 // Reports lists the reports that keep accepts, the oldest first.
-func (s *Store) Reports(keep func(Report) bool) []Report {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return s.state.reports(keep)
+func (s *Store) Reports(keep func(Report) bool) (all []Report) {
+	s.stream.View(func(st *State) { all = st.reports(keep) })
+	return all
 }

@@ -93,10 +93,11 @@ type BannedUser struct {
 
 // Bans lists the mesh-wide bans by user ID, including those that are not in the log yet.
 func (s *Store) Bans() []BannedUser {
-	s.mu.RLock()
-	bans := maps.Clone(s.state.Banned)
-	maps.Copy(bans, s.over.Banned)
-	s.mu.RUnlock()
+	var bans map[rotunda.UserID]Ban
+	s.stream.View(func(st *State) {
+		bans = maps.Clone(st.Banned)
+		maps.Copy(bans, s.over.Banned)
+	})
 	list := make([]BannedUser, 0, len(bans))
 	for u, b := range bans {
 		list = append(list, BannedUser{u, b})

@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,6 +17,7 @@ import (
 	"rotunda/control/atomicfile"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
+	"rotunda/control/logstate"
 	"rotunda/control/outbox"
 )
 
@@ -25,8 +25,6 @@ import (
 const (
 	// writeMax is how long a write waits for the log.
 	writeMax = 2 * time.Second
-	// attemptsMax is how often a write is tried again because other nodes were faster.
-	attemptsMax = 16
 	// renewMax limits how long the recovery from a replaced log may take.
 	renewMax = 5 * time.Second
 )
@@ -43,17 +41,12 @@ type Config struct {
 // Store is this node's view of the people's chain and its way to write to it. New makes one; Run makes it work.
 type Store struct {
 	cfg     Config
-	writing chan struct{} // capacity 1: holds a token while one of this node's writes is under way; never closed
-	ready   chan struct{} // closed when the chain has been read
 	changed chan struct{} // capacity 1, one token for one refusal more or several; never closed
 	outbox  *outbox.Outbox
-	copy    eventlog.Replica // of the chain, which makes state; its lock is mu
+	stream  *logstate.Store[State] // its lock also guards the fields below
 
-	mu     sync.RWMutex // guards the rest
-	state  *State
-	loaded bool
-	held   map[string]heldFact // by the fact's id
-	over   *State              // of held
+	held map[string]heldFact // by the fact's id
+	over *State              // of held
 }
 
 // New returns a Store. It panics where Log is missing.
@@ -66,24 +59,23 @@ func New(cfg Config) *Store {
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	cfg.Disk = cmp.Or(cfg.Disk, new(atomicfile.Disk))
-	s := &Store{
-		cfg: cfg, writing: make(chan struct{}, 1), ready: make(chan struct{}), changed: make(chan struct{}, 1), state: NewState(),
-		held: map[string]heldFact{}, over: NewState(),
-	}
-	s.copy = eventlog.Replica{
-		Log: cfg.Log, Stream: Chain, Every: snapshotEvery, Keep: keeps, Lock: &s.mu, RLock: s.mu.RLocker(), Tail: eventlog.Tail{Stream: Chain},
-		Report: func(what string, err error) { cfg.Logger.Warn("user stream in the control log: "+what, "error", err) },
-		Apply:  s.apply,
-		Encode: func() ([]byte, error) { return s.state.encode() },
-		Load: func(data []byte) error {
-			state, err := decodeState(data)
-			if err == nil {
-				s.state = state
-				s.tell()
-			}
-			return err
+	s := &Store{cfg: cfg, changed: make(chan struct{}, 1), held: map[string]heldFact{}, over: NewState()}
+	s.stream = logstate.New(logstate.Config[State]{
+		Log: cfg.Log, Stream: Chain, New: NewState, Apply: s.apply,
+		Compaction: &logstate.Compaction[State]{
+			Every: snapshotEvery, Keep: keeps, Encode: logstate.EncodeJSON[*State],
+			Decode: func(data []byte) (*State, error) {
+				state, err := decodeState(data)
+				if err == nil {
+					s.tell()
+				}
+				return state, err
+			},
+			Report: func(err error) {
+				cfg.Logger.Warn("cannot read or compact the user stream in the control log", "error", err)
+			},
 		},
-	}
+	})
 	s.outbox = outbox.New(cfg.Outage, cfg.Disk, cfg.Logger)
 	s.outbox.Restore(s.restore)
 	return s
@@ -99,15 +91,9 @@ func (s *Store) Run(ctx context.Context) error {
 
 func (s *Store) follow(ctx context.Context) error {
 	log := "" // that the chain was read from
-	s.copy.Run(ctx, func() {
+	s.stream.Run(ctx, func() {
 		if log == "" {
 			log = s.which(ctx)
-		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if !s.loaded {
-			s.loaded = true
-			close(s.ready)
 		}
 	}, func(err error) bool {
 		s.cfg.Logger.Error("the user stream in the control log has diverged from this node's copy", "error", err)
@@ -148,13 +134,13 @@ func (s *Store) renew(ctx context.Context) error {
 		return ErrUnavailable // it may be restored yet
 	}
 	fresh := New(Config{Log: s.cfg.Log, Now: s.cfg.Now, Logger: s.cfg.Logger})
-	if err := fresh.copy.CatchUp(ctx); err != nil {
+	if err := fresh.stream.CatchUp(ctx); err != nil {
 		return err
 	}
-	s.mu.Lock()
-	lost := s.refusalsSince(fresh.copy.Tail)
-	s.state, s.copy.Tail, s.copy.SnapshotSeq = fresh.state, fresh.copy.Tail, fresh.copy.SnapshotSeq
-	s.mu.Unlock()
+	var reread logstate.Replica[State]
+	fresh.stream.Update(func(r *logstate.Replica[State]) { reread = *r })
+	var lost []Fact
+	s.stream.Update(func(r *logstate.Replica[State]) { lost, *r = lostRefusals(*r, reread.Tail), reread })
 	for _, f := range lost {
 		if _, err := s.append(ctx, f.ID, f.Type, func(*State, time.Time) (Fact, error) { return f, nil }); err != nil {
 			s.cfg.Logger.Error("a ban or revocation is no longer in effect", "type", f.Type, "user", f.User, "error", err)
@@ -164,14 +150,14 @@ func (s *Store) renew(ctx context.Context) error {
 	return nil
 }
 
-// refusalsSince are the latest facts that refuse somebody, still hold, and are not in another copy of the chain. s.mu is held.
-func (s *Store) refusalsSince(other eventlog.Tail) (lost []Fact) {
-	for _, e := range s.copy.Tail.Copy().Entries {
+// lostRefusals returns the recent bans and revocations in r that are still in effect and that the other tail lacks.
+func lostRefusals(r logstate.Replica[State], other eventlog.Tail) (lost []Fact) {
+	for _, e := range r.Tail.Copy().Entries {
 		var f Fact
 		if other.Has(e.ID) || json.Unmarshal(e.Data, &f) != nil || !restricts(f.Type) {
 			continue
 		}
-		if _, banned := s.state.Banned[f.User]; f.Type == FactBanned && !banned {
+		if _, banned := r.State.Banned[f.User]; f.Type == FactBanned && !banned {
 			continue // it was taken back
 		}
 		lost = append(lost, f)
@@ -180,7 +166,7 @@ func (s *Store) refusalsSince(other eventlog.Tail) (lost []Fact) {
 }
 
 // Ready is closed when the chain has been read for the first time.
-func (s *Store) Ready() <-chan struct{} { return s.ready }
+func (s *Store) Ready() <-chan struct{} { return s.stream.Ready() }
 
 // Changed has a token when Refused may refuse somebody whom it did not refuse when the last one was taken: whoever holds
 // sessions open looks through them. It is for one consumer.
@@ -188,27 +174,23 @@ func (s *Store) Changed() <-chan struct{} { return s.changed }
 
 // Refused says whether the token of these claims is believed no more. The error wraps ErrRevoked, ErrBanned, or
 // ErrUnavailable while this node has never read the chain.
-func (s *Store) Refused(c token.Claims) error {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if !s.loaded {
+func (s *Store) Refused(c token.Claims) (err error) {
+	if !s.stream.Loaded() {
 		return ErrUnavailable
 	}
-	if err := s.over.Refused(c); err != nil {
-		return err
-	}
-	return s.state.Refused(c)
+	s.stream.View(func(st *State) { err = cmp.Or(s.over.Refused(c), st.Refused(c)) })
+	return err
 }
 
-// apply takes the chain's next entry into the state. s.mu is held.
-func (s *Store) apply(e eventlog.Entry) {
+// apply applies the stream's next entry. The stream's lock is held.
+func (s *Store) apply(st *State, e eventlog.Entry) {
 	s.settle(e.ID)
 	var f Fact
 	if err := json.Unmarshal(e.Data, &f); err != nil {
 		s.cfg.Logger.Warn("cannot decode an entry of the user stream", "seq", e.Seq, "error", err)
 		return
 	}
-	s.state.Apply(f)
+	st.Apply(f)
 	switch f.Type {
 	case FactRevoked, FactSignedOut, FactBanned:
 		s.tell()
@@ -249,18 +231,12 @@ func (s *Store) write(ctx context.Context, kind FactType, decide func(s *State, 
 	id := factID(ctx, kind)
 	f, err := s.append(ctx, id, kind, decide)
 	away := errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknownOutcome)
-	if !away || !restricts(kind) || s.cfg.Outage == nil {
+	if !away || !restricts(kind) || s.cfg.Outage == nil || !s.stream.Loaded() {
 		return f, err
 	}
-	s.mu.RLock()
-	loaded := s.loaded
-	f, refused := decide(s.state, s.now())
-	s.mu.RUnlock()
-	if !loaded {
+	s.stream.View(func(st *State) { f, err = decide(st, s.now()) })
+	if err != nil {
 		return f, err
-	}
-	if refused != nil {
-		return f, refused
 	}
 	f.ID, f.Type = id, kind
 	return f, s.withoutLog(f)
@@ -269,57 +245,34 @@ func (s *Store) write(ctx context.Context, kind FactType, decide func(s *State, 
 // now is the time as facts have it.
 func (s *Store) now() time.Time { return s.cfg.Now().UTC().Truncate(time.Millisecond) }
 
-func (s *Store) append(ctx context.Context, id string, kind FactType, decide func(s *State, now time.Time) (Fact, error)) (Fact, error) {
+// append writes the fact that decide returns, unless the stream's recent entries already have its ID. In that case the
+// result has only an ID and a type.
+func (s *Store) append(ctx context.Context, id string, kind FactType, decide func(s *State, now time.Time) (Fact, error)) (f Fact, err error) {
 	ctx, cancel := context.WithTimeout(ctx, writeMax)
 	defer cancel()
-	select {
-	case s.writing <- struct{}{}:
-		defer func() { <-s.writing }()
-	case <-ctx.Done():
-		return Fact{}, fmt.Errorf("timed out waiting for other writes: %w", ErrUnavailable)
-	}
 	if ctx.Value(keyOf{}) != nil { // it may be a repetition of what another node has just written
-		_ = s.copy.CatchUp(ctx) // away or not, the append finds out too
+		_ = s.stream.CatchUp(ctx) // if the log is unavailable, the write reports that
 	}
-	for range attemptsMax {
-		s.mu.RLock()
-		at, loaded, written := s.copy.Tail.At, s.loaded, s.applied(id) // one look: what is not written up to at conflicts behind it
-		f, err := decide(s.state, s.now())
-		s.mu.RUnlock()
-		if !loaded {
-			return f, ErrUnavailable
+	if !s.stream.Loaded() {
+		return f, ErrUnavailable
+	}
+	err = s.stream.Write(ctx, func(r logstate.Replica[State]) (_ []eventlog.Record, err error) {
+		if r.Tail.Has(id) {
+			f = Fact{ID: id, Type: kind}
+			return nil, nil
 		}
-		if written { // by another node
-			return Fact{ID: id, Type: kind}, nil
-		}
-		if err != nil {
-			return f, err
+		if f, err = decide(r.State, s.now()); err != nil {
+			return nil, err
 		}
 		f.ID, f.Type = id, kind
 		data, err := json.Marshal(f)
 		if err != nil {
-			return f, fmt.Errorf("encode log entry: %v", err)
+			return nil, fmt.Errorf("encode log entry: %v", err)
 		}
-		batch := eventlog.Batch{After: at, Records: []eventlog.Record{{ID: id, Data: data}}}
-		switch err := eventlog.Commit(ctx, s.cfg.Log, Chain, batch); {
-		case err == nil:
-			entries, _ := batch.Entries(Chain)
-			err := s.copy.Take(entries[0])
-			s.copy.Compact(ctx, func(ctx context.Context, _ eventlog.Position) error { return s.cfg.Log.Prune(ctx, Chain, keeps) })
-			return f, err
-		case errors.Is(err, eventlog.ErrUnknown):
-			return f, ErrUnknownOutcome
-		case errors.Is(err, eventlog.ErrTooLarge):
-			return f, fmt.Errorf("log entry: %w: %v", ErrInvalid, err)
-		case !errors.Is(err, eventlog.ErrConflict):
-			return f, fmt.Errorf("%w: %w", ErrUnavailable, err)
-		}
-		if err := s.copy.CatchUp(ctx); err != nil {
-			return f, fmt.Errorf("%w: %w", ErrUnavailable, err)
-		}
+		return []eventlog.Record{{ID: id, Data: data}}, nil
+	})
+	if errors.Is(err, eventlog.ErrTooLarge) {
+		return f, fmt.Errorf("log entry: %w: %v", ErrInvalid, eventlog.ErrTooLarge)
 	}
-	return Fact{}, fmt.Errorf("too many conflicting writes: %w", ErrUnavailable)
+	return f, err
 }
-
-// applied reports whether the fact of this id was applied lately. s.mu is held.
-func (s *Store) applied(id string) bool { return s.copy.Tail.Has(id) }

@@ -23,25 +23,25 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/control/logstate"
+	"rotunda/internal/wait"
 )
 
 // Chain is the name of the chain of the regions' keys in the control log. No room has it.
 const Chain rotunda.RoomID = "_regions"
 
-// noSummary is what the directory, which lists rooms, has of the chain.
-var noSummary = []byte("{}")
-
 // Bounds of that chain.
 const (
 	proofMax  = 4 << 10 // bytes of one proof
 	proofsMax = 4096    // of regions, times rotations of their keys
-	triesMax  = 16      // others who start at the same moment are faster
 )
+
+// writeTimeout limits a write to the key stream.
+const writeTimeout = 10 * time.Second
 
 // A node that has just joined has its region's key in the log within startMax. Whoever needs it looks every startPoll.
 const (
@@ -54,8 +54,6 @@ var (
 	ErrNoKey = errors.New("this node has no region key")
 	// ErrUnknownRegion: no node of a region has ever been in the mesh with a key, so nothing can be sealed for it.
 	ErrUnknownRegion = errors.New("no node of that region has ever joined this mesh")
-
-	errBusy = fmt.Errorf("too many conflicting writes: %w", eventlog.ErrUnavailable)
 )
 
 // Outside is the error of who wants into a room from outside of its regions.
@@ -87,29 +85,25 @@ type Config struct {
 
 // Ring is the keys that this node has and knows.
 type Ring struct {
-	cfg  Config
-	keys []hpke.PrivateKey
-
-	mu sync.Mutex // guards what follows
-	chain
-	lost []eventlog.Entry // of the log before this one, as long as it may lack them
+	cfg    Config
+	keys   []hpke.PrivateKey
+	stream *logstate.OnDemand[regionKeys]
+	lost   []eventlog.Entry // entries of a replaced log that the current one may lack; guarded by the stream's lock
 }
 
-// chain is what a Ring has read of it.
-type chain struct {
-	log    string // its id
-	tail   eventlog.Tail
+// regionKeys is the state of the key stream.
+type regionKeys struct {
 	public map[rotunda.Region]*ecdh.PublicKey // the newest of each region
 	proofs int
 }
 
-func begin(log string) chain {
-	return chain{log: log, tail: eventlog.Tail{Stream: Chain}, public: map[rotunda.Region]*ecdh.PublicKey{}}
-}
-
 // New returns a Ring.
 func New(cfg Config) (*Ring, error) {
-	r := &Ring{cfg: cfg, chain: begin("")}
+	r := &Ring{cfg: cfg}
+	r.stream = logstate.NewOnDemand(logstate.Config[regionKeys]{
+		Log: cfg.Log, Stream: Chain, Summary: []byte("{}"), Apply: r.apply,
+		New: func() *regionKeys { return &regionKeys{public: map[rotunda.Region]*ecdh.PublicKey{}} },
+	}, func(old logstate.Replica[regionKeys]) { r.lost = append(r.lost, old.Tail.Copy().Entries...) })
 	for _, k := range cfg.Keys {
 		key, err := hpke.NewDHKEMPrivateKey(k)
 		if err != nil {
@@ -125,98 +119,80 @@ func (r *Ring) Publish(ctx context.Context) error {
 	if len(r.cfg.Keys) == 0 {
 		return nil
 	}
-	id := sha256.Sum256(r.cfg.Proof)
-	b := eventlog.Batch{Records: []eventlog.Record{{ID: hex.EncodeToString(id[:16]), Data: r.cfg.Proof}}, Summary: noSummary}
-	for range triesMax {
-		if err := r.read(ctx); err != nil {
-			return err
-		}
-		r.mu.Lock()
-		known, n := r.public[r.cfg.Region], r.proofs
-		b.After = r.tail.At
-		r.mu.Unlock()
-		if known != nil && known.Equal(r.cfg.Keys[0].PublicKey()) {
-			return nil
-		}
-		if n >= proofsMax {
-			return fmt.Errorf("the mesh already has %d region keys", n)
-		}
-		if _, err := r.cfg.Log.Append(ctx, Chain, b); err != nil && !errors.Is(err, eventlog.ErrConflict) && !errors.Is(err, eventlog.ErrUnknown) {
-			return err
-		}
-	}
-	return errBusy
-}
-
-// read takes what the chain has now. Where another log has taken the place of the one before, its chain counts, and gets the keys that it
-// lacks.
-func (r *Ring) read(ctx context.Context) (err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.tail.At.Seq == 0 {
-		if r.log, err = r.cfg.Log.Ping(ctx); err != nil {
-			return err
-		}
-	}
-	err = r.advance(ctx)
-	if errors.Is(err, eventlog.ErrBroken) {
-		log, failed := r.cfg.Log.Ping(ctx)
-		if failed != nil || log == r.log {
-			return err
-		}
-		r.lost = append(r.lost, r.tail.Copy().Entries...)
-		r.chain = begin(log)
-		err = r.advance(ctx)
-	}
-	if err != nil {
+	if err := r.read(ctx); err != nil {
 		return err
 	}
-	return r.putBack(ctx)
+	id := sha256.Sum256(r.cfg.Proof)
+	return r.write(ctx, func(s *regionKeys) ([]eventlog.Record, error) {
+		if known := s.public[r.cfg.Region]; known != nil && known.Equal(r.cfg.Keys[0].PublicKey()) {
+			return nil, nil
+		}
+		if s.proofs >= proofsMax {
+			return nil, fmt.Errorf("the mesh already has %d region keys", s.proofs)
+		}
+		return []eventlog.Record{{ID: hex.EncodeToString(id[:16]), Data: r.cfg.Proof}}, nil
+	})
 }
 
-// putBack appends the newest lost key of each region that has none in the chain. The caller holds r.mu.
-func (r *Ring) putBack(ctx context.Context) error {
-	for tries := 0; len(r.lost) > 0; {
-		last := len(r.lost) - 1
-		region, _, err := r.cfg.Prove(r.lost[last].Data)
-		if err != nil || r.public[region] != nil {
-			r.lost = r.lost[:last]
+// write appends to the key stream. Like the other errors of a Ring, a failed write wraps an error of package eventlog.
+func (r *Ring) write(ctx context.Context, decide func(*regionKeys) ([]eventlog.Record, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	err := r.stream.Write(ctx, func(current logstate.Replica[regionKeys]) ([]eventlog.Record, error) { return decide(current.State) })
+	if errors.Is(err, logstate.ErrUnavailable) || errors.Is(err, logstate.ErrUnknownOutcome) { // repeating the write is harmless
+		return fmt.Errorf("%w: %w", eventlog.ErrUnavailable, err)
+	}
+	return err
+}
+
+// read applies the new entries of the key stream. If the log was replaced, read also appends the newest lost key of
+// each region that has none in the new log.
+func (r *Ring) read(ctx context.Context) error {
+	if err := r.stream.Refresh(ctx); err != nil {
+		return err
+	}
+	var lost []eventlog.Entry
+	r.stream.View(func(*regionKeys) { lost = r.lost })
+	if len(lost) == 0 {
+		return nil
+	}
+	for _, e := range slices.Backward(lost) {
+		region, _, err := r.cfg.Prove(e.Data)
+		if err != nil || r.publicKey(region) != nil {
 			continue
 		}
-		b := eventlog.Batch{After: r.tail.At, Records: []eventlog.Record{r.lost[last].Record}, Summary: noSummary}
-		switch _, err := r.cfg.Log.Append(ctx, Chain, b); {
-		case err == nil:
-			tries = 0
-		case !errors.Is(err, eventlog.ErrConflict) && !errors.Is(err, eventlog.ErrUnknown):
-			return err
-		default:
-			if tries++; tries == triesMax { // a backup is being restored
-				return errBusy
+		err = r.write(ctx, func(s *regionKeys) ([]eventlog.Record, error) {
+			if s.public[region] != nil {
+				return nil, nil
 			}
-		}
-		if err := r.advance(ctx); err != nil {
+			return []eventlog.Record{e.Record}, nil
+		})
+		if err != nil {
 			return err
 		}
 	}
+	r.stream.Update(func(*logstate.Replica[regionKeys]) {
+		if len(r.lost) == len(lost) { // otherwise the log was replaced again, or a concurrent call has finished
+			r.lost = nil
+		}
+	})
 	return nil
 }
 
-// advance applies the new entries of the key stream. The caller holds r.mu.
-func (r *Ring) advance(ctx context.Context) error {
-	at := func() eventlog.Position { return r.tail.At }
-	return eventlog.ReadToEnd(ctx, r.cfg.Log, Chain, at, func(e eventlog.Entry) error {
-		if err := r.tail.Take(e); err != nil {
-			return err
-		}
-		r.proofs++
-		if len(e.Data) > proofMax {
-			return nil
-		}
-		if region, key, err := r.cfg.Prove(e.Data); err == nil { // otherwise its authority is no longer trusted
-			r.public[region] = key
-		}
-		return nil
-	})
+func (r *Ring) apply(s *regionKeys, e eventlog.Entry) {
+	s.proofs++
+	if len(e.Data) > proofMax {
+		return
+	}
+	if region, key, err := r.cfg.Prove(e.Data); err == nil { // otherwise its authority is no longer trusted
+		s.public[region] = key
+	}
+}
+
+// publicKey returns the newest known key of a region, or nil.
+func (r *Ring) publicKey(region rotunda.Region) (key *ecdh.PublicKey) {
+	r.stream.View(func(s *regionKeys) { key = s.public[region] })
+	return key
 }
 
 // Repair compares the chain in the log with this node's copy and puts right what it can, see eventlog.Tail.Repair.
@@ -224,10 +200,7 @@ func (r *Ring) Repair(ctx context.Context) ([]string, error) {
 	if err := r.read(ctx); err != nil && !errors.Is(err, eventlog.ErrBroken) {
 		return nil, err
 	}
-	r.mu.Lock()
-	tail := r.tail
-	r.mu.Unlock()
-	return tail.Repair(ctx, r.cfg.Log, eventlog.Upkeep{Keep: func(eventlog.Entry) bool { return true }, Summary: noSummary})
+	return r.stream.Repair(ctx)
 }
 
 // Regions lists, in order, the regions that a room may be kept in: those that ever had a node with a key in the mesh. Errors are
@@ -239,17 +212,15 @@ func (r *Ring) Regions(ctx context.Context) ([]rotunda.Region, error) {
 	if err := r.read(ctx); err != nil {
 		return nil, err
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Sorted(maps.Keys(r.public)), nil
+	var regions []rotunda.Region
+	r.stream.View(func(s *regionKeys) { regions = slices.Sorted(maps.Keys(s.public)) })
+	return regions, nil
 }
 
 // started reads the chain until it has the keys of all the regions whose nodes are in the mesh, for startMax at most.
 func (r *Ring) started(ctx context.Context, regions []rotunda.Region) error {
 	starting := func(region rotunda.Region) bool {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		return r.public[region] == nil && r.cfg.Present != nil && r.cfg.Present(region)
+		return r.publicKey(region) == nil && r.cfg.Present != nil && r.cfg.Present(region)
 	}
 	for began := time.Now(); ; {
 		if err := r.read(ctx); err != nil {
@@ -258,10 +229,8 @@ func (r *Ring) started(ctx context.Context, regions []rotunda.Region) error {
 		if !slices.ContainsFunc(regions, starting) || time.Since(began) >= startMax {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, startPoll) {
 			return ctx.Err()
-		case <-time.After(startPoll):
 		}
 	}
 }
@@ -283,9 +252,7 @@ func (r *Ring) Make(ctx context.Context, room rotunda.RoomID, fence rotunda.Fenc
 	info := keyInfo(room, fence)
 	kdf, aead := suite()
 	for _, region := range fence {
-		r.mu.Lock()
-		public := r.public[region]
-		r.mu.Unlock()
+		public := r.publicKey(region)
 		if public == nil {
 			return nil, fmt.Errorf("%s: %w", region, ErrUnknownRegion)
 		}

@@ -157,13 +157,14 @@ func TestAnotherLogCounts(t *testing.T) {
 	before, after := &eventlog.Memory{ID: "before"}, &eventlog.Memory{ID: "after"}
 	newRing(t, before, "gone")
 	newRing(t, before, "b")
-	up := newRing(t, before, "a")
+	log := &struct{ eventlog.Log }{before}
+	up := newRing(t, log, "a")
 	newRing(t, after, "b")
-	up.cfg.Log = restoring{after}
+	log.Log = restoring{after}
 	if _, err := up.Regions(t.Context()); !errors.Is(err, eventlog.ErrUnavailable) {
 		t.Errorf("while a backup is restored: %v, want ErrUnavailable", err)
 	}
-	up.cfg.Log = after
+	log.Log = after
 	if names, err := up.Repair(t.Context()); err != nil || len(names) > 0 {
 		t.Errorf("the new log is taken for a damaged one: %q, %v", names, err)
 	}

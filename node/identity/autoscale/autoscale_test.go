@@ -184,10 +184,10 @@ func TestRestartWithoutServer(t *testing.T) {
 func TestTokensFollowAReplacedLog(t *testing.T) {
 	f := newFixture(t, "")
 	f.token("eu")
-	tokens := NewTokens(f.log)
+	log := &struct{ eventlog.Log }{f.log}
+	tokens := NewTokens(log)
 	must(tokens.List(t.Context()))
-	f.log = &eventlog.Memory{ID: "restored"}
-	tokens.log = f.log
+	log.Log = &eventlog.Memory{ID: "restored"}
 	if all := must(tokens.List(t.Context())); len(all) != 0 {
 		t.Errorf("List = %v, want none", all)
 	}

@@ -1,0 +1,105 @@
+package logstate
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+)
+
+// counter returns the configuration of a stream in which each entry holds the next value of a counter.
+func counter(t *testing.T, log eventlog.Log) Config[int] {
+	return Config[int]{
+		Log: log, Stream: "_counter", New: func() *int { return new(int) },
+		Apply: func(n *int, e eventlog.Entry) { *n, _ = strconv.Atoi(string(e.Data)) },
+		Compaction: &Compaction[int]{
+			Every: 4, Encode: EncodeJSON[*int], Report: func(err error) { t.Error(err) },
+			Decode: func(data []byte) (*int, error) {
+				n := new(int)
+				return n, DecodeJSON(data, n)
+			},
+		},
+	}
+}
+
+func increment(r Replica[int]) ([]eventlog.Record, error) {
+	return []eventlog.Record{{ID: rand.Text(), Data: []byte(strconv.Itoa(*r.State + 1))}}, nil
+}
+
+func value(s *Store[int]) (n int) {
+	s.View(func(state *int) { n = *state })
+	return n
+}
+
+// Neither writer follows the stream, so every write conflicts and is decided again.
+func TestWritesAreDecidedOnTheLatestState(t *testing.T) {
+	for _, finalize := range []bool{false, true} {
+		log := new(eventlog.Memory)
+		cfg := counter(t, log)
+		cfg.Compaction.Finalize = func() bool { return finalize }
+		writers := []*Store[int]{New(cfg), New(cfg)}
+		for i := range 21 {
+			if err := writers[i%2].Write(t.Context(), increment); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if _, _, err := log.Read(t.Context(), cfg.Stream, eventlog.Position{}, 1); !errors.Is(err, eventlog.ErrPruned) {
+			t.Errorf("finalize %t: Read from the start = %v, want ErrPruned", finalize, err)
+		}
+		late := New(cfg)
+		if err := late.CatchUp(t.Context()); err != nil || value(late) != 21 {
+			t.Errorf("finalize %t: a new replica has %d, %v, want 21", finalize, value(late), err)
+		}
+	}
+}
+
+// failingLog fails every append.
+type failingLog struct {
+	eventlog.Log
+	err error
+}
+
+func (l failingLog) Append(context.Context, rotunda.RoomID, eventlog.Batch) (eventlog.Position, error) {
+	return eventlog.Position{}, l.err
+}
+
+func TestWriteErrors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for cause, want := range map[error]error{
+			eventlog.ErrUnavailable: ErrUnavailable,
+			eventlog.ErrConflict:    ErrUnavailable,
+			eventlog.ErrTooLarge:    eventlog.ErrTooLarge,
+			eventlog.ErrUnknown:     ErrUnknownOutcome,
+		} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			s := New(counter(t, failingLog{new(eventlog.Memory), cause}))
+			if err := s.Write(ctx, increment); !errors.Is(err, want) || value(s) != 0 {
+				t.Errorf("after %q: Write = %v with the value %d, want %q and 0", cause, err, value(s), want)
+			}
+			cancel()
+		}
+	})
+}
+
+func TestRefreshStartsOverInAReplacedLog(t *testing.T) {
+	log := &struct{ eventlog.Log }{new(eventlog.Memory)}
+	discarded := 0
+	s := NewOnDemand(counter(t, log), func(r Replica[int]) { discarded += *r.State })
+	if err := errors.Join(s.Refresh(t.Context()), s.Write(t.Context(), increment)); err != nil {
+		t.Fatal(err)
+	}
+	log.Log = new(eventlog.Memory) // the same ID, so the log has lost an entry
+	if err := s.Refresh(t.Context()); !errors.Is(err, eventlog.ErrBroken) || value(s.Store) != 1 {
+		t.Errorf("in a damaged log: Refresh = %v with the value %d, want ErrBroken and 1", err, value(s.Store))
+	}
+	log.Log = &eventlog.Memory{ID: "restored"}
+	if err := s.Refresh(t.Context()); err != nil || value(s.Store) != 0 || discarded != 1 {
+		t.Errorf("in another log: Refresh = %v with the value %d and %d discarded, want nil, 0 and 1", err, value(s.Store), discarded)
+	}
+}
