@@ -26,7 +26,7 @@ var homes = map[string][]string{
 	"github.com/go-fonts/dejavu":              {"node/web/preview"},
 	"github.com/goccy/go-yaml":                {"node/config"},
 	"github.com/golang-jwt/jwt/v5":            {"control/auth/token"},
-	"github.com/hashicorp/golang-lru":         {"control/auth/token"},
+	"github.com/hashicorp/golang-lru/v2":      {"*"},
 	"github.com/hashicorp/memberlist":         {"cascade/gossip"},
 	"github.com/hashicorp/serf":               {"cascade/gossip"},
 	"github.com/lmittmann/tint":               {"cmd/rotunda"},

@@ -9,6 +9,7 @@ require (
 	github.com/goccy/go-yaml v1.19.2
 	github.com/golang-jwt/jwt/v5 v5.3.1
 	github.com/google/go-cmp v0.7.0
+	github.com/hashicorp/golang-lru/v2 v2.0.7
 	github.com/hashicorp/memberlist v0.7.0
 	github.com/hashicorp/serf v0.11.0
 	github.com/lmittmann/tint v1.2.1
@@ -41,7 +42,7 @@ require github.com/pion/srtp/v3 v3.1.3
 require github.com/go-fonts/dejavu v0.3.2
 
 require (
-	github.com/hashicorp/golang-lru v1.0.2
+	github.com/hashicorp/golang-lru v1.0.2 // indirect
 	github.com/johannesboyne/gofakes3 v1.4.0
 	github.com/oschwald/maxminddb-golang/v2 v2.9.0
 	github.com/rhnvrm/simples3 v0.11.1

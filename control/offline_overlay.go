@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
 	"rotunda"
 	"rotunda/control/outbox"
 	"rotunda/control/room"
@@ -24,8 +26,7 @@ type overlays struct {
 	rooms            map[rotunda.RoomID]*overlay
 	own              map[string]struct{} // IDs of this node's decisions
 	all              int
-	settled          map[string]struct{} // IDs of recent decisions that were appended or became obsolete
-	order            []string            // the keys of settled, oldest first
+	settled          *simplelru.LRU[string, struct{}] // IDs of recent decisions that were appended or became obsolete
 }
 
 // overlay holds one room's offline decisions.
@@ -62,7 +63,8 @@ const settledKeep = time.Minute
 const settledMax = 2 * peerDecisionsMax
 
 func newOverlays(c *Control) *overlays {
-	o := &overlays{c: c, cfg: c.cfg.Outage, rooms: map[rotunda.RoomID]*overlay{}, own: map[string]struct{}{}, settled: map[string]struct{}{}}
+	o := &overlays{c: c, cfg: c.cfg.Outage, rooms: map[rotunda.RoomID]*overlay{}, own: map[string]struct{}{}}
+	o.settled, _ = simplelru.NewLRU[string, struct{}](settledMax, nil) // fails only if the size is not positive
 	o.outbox = outbox.New(o.cfg, c.cfg.Disk, c.cfg.Logger)
 	o.outbox.Restore(o.restore)
 	for _, r := range o.rooms {
@@ -145,7 +147,7 @@ func (o *overlays) add(f OfflineDecision, own bool) bool {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if _, settled := o.settled[f.ID]; settled {
+	if o.settled.Contains(f.ID) {
 		return true
 	}
 	if r := o.rooms[f.Room]; r != nil {
@@ -232,7 +234,7 @@ func (o *overlays) drop(id rotunda.RoomID, decisions []OfflineDecision, seq uint
 		}
 		o.all--
 		delete(o.own, h.ID)
-		o.settle1(h.ID)
+		o.settled.Add(h.ID, struct{}{})
 		past := &held{OfflineDecision: h.OfflineDecision, version: h.version, settled: seq, dropped: time.Now()}
 		r.gone = append(slices.Clip(r.gone[max(0, len(r.gone)+1-roomDecisionsMax):]), past)
 	}
@@ -240,16 +242,6 @@ func (o *overlays) drop(id rotunda.RoomID, decisions []OfflineDecision, seq uint
 		r.change(keep)
 	}
 	o.forget(id, r)
-}
-
-// settle1 records a decision's ID as settled. The caller holds o.mu.
-func (o *overlays) settle1(id string) {
-	o.settled[id] = struct{}{}
-	o.order = append(o.order, id)
-	if len(o.order) > settledMax {
-		delete(o.settled, o.order[0])
-		o.order = append([]string(nil), o.order[1:]...)
-	}
 }
 
 // forget deletes a room's overlay if it is unused. The caller holds o.mu.

@@ -3,7 +3,6 @@ package api
 import (
 	"bytes"
 	"cmp"
-	"container/list"
 	"crypto/sha256"
 	"io"
 	"maps"
@@ -11,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"rotunda/control"
 	"rotunda/control/people"
@@ -34,8 +35,7 @@ const (
 // Only answers that say "done" are kept; who was refused may try again.
 type answers struct {
 	mu    sync.Mutex // guards what follows
-	byKey map[answerKey]*answer
-	order *list.List // of answerKey, the oldest first
+	byKey *simplelru.LRU[answerKey, *answer]
 	bytes int
 }
 
@@ -46,7 +46,6 @@ type answer struct {
 	request [sha256.Size]byte // of the body
 	at      time.Time
 	running bool
-	place   *list.Element
 
 	status int
 	header http.Header
@@ -54,14 +53,17 @@ type answer struct {
 }
 
 func newAnswers() *answers {
-	return &answers{byKey: map[answerKey]*answer{}, order: list.New()}
+	s := new(answers)
+	evicted := func(_ answerKey, a *answer) { s.bytes -= len(a.body) }
+	s.byKey, _ = simplelru.NewLRU(answersMax, evicted) // fails only if the size is not positive
+	return s
 }
 
 // begin returns the answer to give again, or nil where the request is new: then the caller carries it out and calls end.
 func (s *answers) begin(now time.Time, k answerKey, request [sha256.Size]byte) (*answer, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if a := s.byKey[k]; a != nil && (a.running || now.Sub(a.at) < answerLife) {
+	if a, ok := s.byKey.Peek(k); ok && (a.running || now.Sub(a.at) < answerLife) {
 		switch {
 		case a.request != request:
 			return nil, errKeyMismatch
@@ -70,11 +72,8 @@ func (s *answers) begin(now time.Time, k answerKey, request [sha256.Size]byte) (
 		}
 		return a, nil
 	}
-	s.forget(k)
-	a := &answer{request: request, at: now, running: true}
-	a.place = s.order.PushBack(k)
-	s.byKey[k] = a
-	s.trim()
+	s.byKey.Remove(k)
+	s.byKey.Add(k, &answer{request: request, at: now, running: true})
 	return nil, nil
 }
 
@@ -82,12 +81,12 @@ func (s *answers) begin(now time.Time, k answerKey, request [sha256.Size]byte) (
 func (s *answers) end(k answerKey, rec *recorder) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	a := s.byKey[k]
-	if a == nil {
+	a, ok := s.byKey.Peek(k)
+	if !ok {
 		return // thrown out meanwhile
 	}
 	if rec.status/100 != 2 || rec.overflow {
-		s.forget(k)
+		s.byKey.Remove(k)
 		return
 	}
 	a.running, a.status, a.header, a.body = false, rec.status, http.Header{}, bytes.Clone(rec.body.Bytes())
@@ -97,20 +96,8 @@ func (s *answers) end(k answerKey, rec *recorder) {
 		}
 	}
 	s.bytes += len(a.body)
-	s.trim()
-}
-
-func (s *answers) forget(k answerKey) {
-	if a := s.byKey[k]; a != nil {
-		s.bytes -= len(a.body)
-		s.order.Remove(a.place)
-		delete(s.byKey, k)
-	}
-}
-
-func (s *answers) trim() {
-	for s.order.Len() > answersMax || s.bytes > answerBytesMax {
-		s.forget(s.order.Front().Value.(answerKey))
+	for s.bytes > answerBytesMax && s.byKey.Len() > 0 {
+		s.byKey.RemoveOldest()
 	}
 }
 

@@ -186,8 +186,8 @@ func TestAnswersAreBounded(t *testing.T) {
 			rec.WriteHeader(http.StatusNoContent)
 		}
 		s.end(k, rec)
-		if len(s.byKey) > answersMax || s.order.Len() != len(s.byKey) || s.bytes > answerBytesMax {
-			t.Fatalf("after %d: %d answers, %d in order, %d bytes", i, len(s.byKey), s.order.Len(), s.bytes)
+		if s.byKey.Len() > answersMax || s.bytes > answerBytesMax {
+			t.Fatalf("after %d: %d answers, %d bytes", i, s.byKey.Len(), s.bytes)
 		}
 	}
 	latest := answerKey{"ada", "POST", "/v1/rooms", fmt.Sprint(last)}

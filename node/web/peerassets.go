@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
-	"sync"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/sync/singleflight"
 )
 
@@ -34,7 +34,8 @@ func Asset(name string) []byte {
 // WithPeerAssets serves the assets that this build lacks by calling fetch, which returns nil if no other node has them.
 // During a rolling upgrade, a page that one version served under a shared name can request its assets from another version.
 func WithPeerAssets(next http.Handler, fetch func(ctx context.Context, name string) []byte) http.Handler {
-	p := &peerAssets{fetch: fetch, cache: map[string]*asset{}}
+	cache, _ := lru.New[string, *asset](peerAssetsMax) // fails only if the size is not positive
+	p := &peerAssets{fetch: fetch, cache: cache}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name := strings.TrimPrefix(r.URL.Path, "/")
 		if r.Method == http.MethodGet && assetName.MatchString(name) && !hasAsset(name) {
@@ -56,30 +57,22 @@ func hasAsset(name string) bool {
 type peerAssets struct {
 	fetch   func(ctx context.Context, name string) []byte
 	flights singleflight.Group
-
-	mu    sync.Mutex // guards cache
-	cache map[string]*asset
+	cache   *lru.Cache[string, *asset]
 }
 
 func (p *peerAssets) get(ctx context.Context, name string) *asset {
 	found, _, _ := p.flights.Do(name, func() (any, error) {
-		p.mu.Lock()
-		a := p.cache[name]
-		p.mu.Unlock()
-		if a != nil {
+		a, ok := p.cache.Get(name)
+		if ok {
 			return a, nil
 		}
 		body := p.fetch(context.WithoutCancel(ctx), name) // other requests may be waiting for it
 		if len(body) == 0 || len(body) > peerAssetSizeMax {
 			return a, nil
 		}
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		if len(p.cache) >= peerAssetsMax {
-			clear(p.cache)
-		}
-		p.cache[name] = newAsset(name, body)
-		return p.cache[name], nil
+		a = newAsset(name, body)
+		p.cache.Add(name, a)
+		return a, nil
 	})
 	return found.(*asset)
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
-	lru "github.com/hashicorp/golang-lru"
+	lru "github.com/hashicorp/golang-lru/v2"
 
 	"rotunda"
 	"rotunda/control/sanitize"
@@ -27,7 +27,7 @@ const cacheSize = 10_000
 // request.
 type Keyring struct {
 	keys  map[string]ed25519.PublicKey
-	cache *lru.Cache // maps a raw token to its cacheEntry
+	cache *lru.Cache[string, cacheEntry] // by raw token
 }
 
 // cacheEntry holds the claims of a verified token and the time of verification. The token is valid from then until it
@@ -47,7 +47,7 @@ func NewKeyring(keys map[string]ed25519.PublicKey) (*Keyring, error) {
 			return nil, fmt.Errorf("verification key %s: %d bytes, want %d", kid, len(key), ed25519.PublicKeySize)
 		}
 	}
-	cache, err := lru.New(cacheSize)
+	cache, err := lru.New[string, cacheEntry](cacheSize)
 	if err != nil {
 		return nil, err
 	}
@@ -69,10 +69,8 @@ func (k *Keyring) Check(now time.Time, raw string) (Claims, error) {
 	if len(raw) > SizeMax {
 		return Claims{}, fmt.Errorf("%w: longer than %d bytes", ErrInvalid, SizeMax)
 	}
-	if known, ok := k.cache.Get(raw); ok {
-		if g := known.(cacheEntry); !now.Before(g.at) && now.Before(g.claims.Expires) {
-			return g.claims, nil
-		}
+	if known, ok := k.cache.Get(raw); ok && !now.Before(known.at) && now.Before(known.claims.Expires) {
+		return known.claims, nil
 	}
 	c, err := k.check(now, raw, Audience)
 	if err == nil {

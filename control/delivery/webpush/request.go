@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
 const (
@@ -39,8 +41,8 @@ type Signer struct {
 	public  string
 	contact string
 
-	mu     sync.Mutex       // guards tokens
-	tokens map[string]token // by origin; services ask senders to reuse tokens
+	mu     sync.Mutex                    // guards tokens
+	tokens *simplelru.LRU[string, token] // by origin; services ask senders to reuse tokens
 }
 
 type token struct {
@@ -54,8 +56,9 @@ func NewSigner(key []byte, contact string) (*Signer, error) {
 	if err != nil {
 		return nil, err
 	}
+	tokens, _ := simplelru.NewLRU[string, token](tokensMax, nil) // fails only if the size is not positive
 	public, err := private.PublicKey.Bytes()
-	return &Signer{key: private, public: encode(public), contact: contact, tokens: map[string]token{}}, err
+	return &Signer{key: private, public: encode(public), contact: contact, tokens: tokens}, err
 }
 
 // PublicKey returns the key that browsers subscribe with, in base64url.
@@ -65,7 +68,7 @@ func (s *Signer) PublicKey() string { return s.public }
 func (s *Signer) token(now time.Time, origin string) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if t := s.tokens[origin]; now.Before(t.renew) {
+	if t, _ := s.tokens.Get(origin); now.Before(t.renew) {
 		return t.text, nil
 	}
 	claims, err := json.Marshal(map[string]any{"aud": origin, "exp": now.Add(tokenLife).Unix(), "sub": s.contact})
@@ -78,11 +81,8 @@ func (s *Signer) token(now time.Time, origin string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if len(s.tokens) >= tokensMax {
-		clear(s.tokens)
-	}
 	t := token{text: signed + "." + encode(append(r.FillBytes(make([]byte, 32)), v.FillBytes(make([]byte, 32))...)), renew: now.Add(tokenLife / 2)}
-	s.tokens[origin] = t
+	s.tokens.Add(origin, t)
 	return t.text, nil
 }
 

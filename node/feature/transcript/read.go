@@ -4,8 +4,9 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
 
 	"rotunda"
 	"rotunda/control/room"
@@ -56,9 +57,7 @@ func (s *Service) Languages(ctx context.Context, state *room.State) ([]string, e
 // cache holds recently read transcripts, so that the readers of a popular replay do not each scan its pages.
 type cache struct {
 	loading chan struct{} // a semaphore that admits one scan at a time
-
-	mu      sync.Mutex // guards entries
-	entries map[rotunda.RoomID]cached
+	entries *lru.Cache[rotunda.RoomID, cached]
 }
 
 type cached struct {
@@ -68,13 +67,12 @@ type cached struct {
 }
 
 func newCache() cache {
-	return cache{loading: make(chan struct{}, 1), entries: map[rotunda.RoomID]cached{}}
+	entries, _ := lru.New[rotunda.RoomID, cached](cachedMax) // fails only if the size is not positive
+	return cache{loading: make(chan struct{}, 1), entries: entries}
 }
 
 func (c *cache) get(id rotunda.RoomID, version int64) ([]Line, bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	e := c.entries[id]
+	e, _ := c.entries.Get(id)
 	return e.lines, e.version == version
 }
 
@@ -97,19 +95,14 @@ func (c *cache) load(ctx context.Context, t roomtable.Table, version int64, now 
 		return nil, err
 	}
 	lines = latest(lines)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if len(c.entries) >= cachedMax {
-		delete(c.entries, slices.MinFunc(slices.Collect(maps.Keys(c.entries)), func(a, b rotunda.RoomID) int {
-			return c.entries[a].at.Compare(c.entries[b].at)
-		}))
-	}
-	c.entries[t.Room] = cached{version, lines, now}
+	c.entries.Add(t.Room, cached{version, lines, now})
 	return lines, nil
 }
 
 func (c *cache) expire(now time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	maps.DeleteFunc(c.entries, func(_ rotunda.RoomID, e cached) bool { return now.Sub(e.at) > cacheTTL })
+	for _, id := range c.entries.Keys() {
+		if e, ok := c.entries.Peek(id); ok && now.Sub(e.at) > cacheTTL {
+			c.entries.Remove(id)
+		}
+	}
 }

@@ -1,8 +1,9 @@
 package whip
 
 import (
-	"cmp"
 	"sync"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"rotunda"
 )
@@ -37,8 +38,7 @@ const endedMax = 8192
 type registry struct {
 	mu    sync.Mutex // guards the rest, and the tags
 	open  map[string]*entry
-	ended map[string]*entry // without their sessions
-	order []string          // of ended, the oldest first
+	ended *simplelru.LRU[string, *entry] // without their sessions
 }
 
 // add enters a session, which leaves when it has ended.
@@ -47,6 +47,7 @@ func (r *registry) add(e *entry) {
 	r.mu.Lock()
 	if r.open == nil {
 		r.open = map[string]*entry{}
+		r.ended, _ = simplelru.NewLRU[string, *entry](endedMax, nil) // fails only if the size is not positive
 	}
 	r.open[id] = e
 	r.mu.Unlock()
@@ -54,14 +55,7 @@ func (r *registry) add(e *entry) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		delete(r.open, id)
-		if r.ended == nil {
-			r.ended = map[string]*entry{}
-		}
-		r.ended[id] = &entry{user: e.user, room: e.room, kind: e.kind, why: e.session.Why()}
-		if r.order = append(r.order, id); len(r.ended) > endedMax {
-			delete(r.ended, r.order[0])
-			r.order = r.order[1:] // append moves to a new array now and then
-		}
+		r.ended.Add(id, &entry{user: e.user, room: e.room, kind: e.kind, why: e.session.Why()})
 	})
 }
 
@@ -89,7 +83,10 @@ func (r *registry) retag(e *entry, ufrag string) string {
 // can move between them at any time.
 func (r *registry) find(id string, room rotunda.RoomID, kind Kind, user rotunda.UserID) (*entry, error) {
 	r.mu.Lock()
-	e := cmp.Or(r.open[id], r.ended[id])
+	e := r.open[id]
+	if e == nil && r.ended != nil {
+		e, _ = r.ended.Peek(id)
+	}
 	r.mu.Unlock()
 	switch {
 	case e == nil || e.room != room || e.kind != kind || e.user != user && e.ended():

@@ -50,7 +50,7 @@ func (s *Server) HostTags(c Preview) string {
 func (s *Server) ServeHost(w http.ResponseWriter, r *http.Request, c Preview, avatar func() ([]byte, error)) {
 	guardImage(w.Header())
 	wanted, face := c, image.Image(nil)
-	if known, ok := s.lookUp(c.Room); c.Profile.Avatar != "" && (!ok || known.of != c) {
+	if known, ok := s.kept.Get(c.Room); c.Profile.Avatar != "" && (!ok || known.of != c) {
 		if face = s.loadAvatar(avatar); face == nil {
 			c.Profile.Avatar = "" // the next request tries again
 		}

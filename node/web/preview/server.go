@@ -12,6 +12,7 @@ import (
 	"time"
 	"weak"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/time/rate"
 
 	"rotunda"
@@ -46,9 +47,7 @@ type Server struct {
 	drawing sync.Mutex            // held while painter draws
 	painter weak.Pointer[painter] // 9 MiB that a node of which nobody asks for pictures has not to keep
 
-	mu   sync.Mutex // guards the rest
-	kept map[rotunda.RoomID]picture
-	used []rotunda.RoomID // the keys of kept; the one drawn longest ago comes first
+	kept *lru.Cache[rotunda.RoomID, picture]
 }
 
 // picture is what was drawn of a card.
@@ -60,7 +59,8 @@ type picture struct {
 
 // New makes a Server. It draws nothing yet, so that a node starts quickly.
 func New(cfg Config) *Server {
-	s := &Server{cfg: cfg, drawn: rate.NewLimiter(drawnPerSec, drawnAtOnce), kept: map[rotunda.RoomID]picture{}}
+	s := &Server{cfg: cfg, drawn: rate.NewLimiter(drawnPerSec, drawnAtOnce)}
+	s.kept, _ = lru.New[rotunda.RoomID, picture](keptMax) // fails only if the size is not positive
 	s.none, s.cover = s.once((*painter).blank), s.once((*painter).cover)
 	return s
 }
@@ -167,7 +167,7 @@ func serve(w http.ResponseWriter, r *http.Request, p picture, fresh time.Duratio
 
 // pictureOf is the room's picture: the one that is kept, a new one, or, where too many are wanted, the nearest to it that there is.
 func (s *Server) pictureOf(c Preview, paint func(*painter) ([]byte, error)) picture {
-	known, ok := s.lookUp(c.Room)
+	known, ok := s.kept.Get(c.Room)
 	if ok && known.of == c {
 		return known
 	}
@@ -179,7 +179,7 @@ func (s *Server) pictureOf(c Preview, paint func(*painter) ([]byte, error)) pict
 	}
 	s.drawing.Lock()
 	defer s.drawing.Unlock()
-	if now, ok := s.lookUp(c.Room); ok && now.of == c { // somebody else wanted it too
+	if now, ok := s.kept.Get(c.Room); ok && now.of == c { // somebody else wanted it too
 		return now
 	}
 	b, err := s.draw(paint)
@@ -188,7 +188,7 @@ func (s *Server) pictureOf(c Preview, paint func(*painter) ([]byte, error)) pict
 		return known
 	}
 	drawn := newPicture(c, b)
-	s.keep(drawn)
+	s.kept.Add(c.Room, drawn)
 	return drawn
 }
 
@@ -203,31 +203,4 @@ func (s *Server) draw(what func(*painter) ([]byte, error)) ([]byte, error) {
 		s.painter = weak.Make(p)
 	}
 	return what(p)
-}
-
-func (s *Server) lookUp(id rotunda.RoomID) (picture, bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	p, ok := s.kept[id]
-	return p, ok
-}
-
-// keep replaces the room's picture; the one that was drawn longest ago goes when there are too many.
-func (s *Server) keep(p picture) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if _, ok := s.kept[p.of.Room]; ok {
-		for i, id := range s.used {
-			if id == p.of.Room {
-				s.used = append(s.used[:i], s.used[i+1:]...)
-				break
-			}
-		}
-	}
-	s.kept[p.of.Room] = p
-	s.used = append(s.used, p.of.Room)
-	if len(s.used) > keptMax {
-		delete(s.kept, s.used[0])
-		s.used = append(s.used[:0], s.used[1:]...)
-	}
 }

@@ -117,16 +117,11 @@ func TestFewPicturesAreKept(t *testing.T) {
 	for i := range 3 * keptMax {
 		c := tides
 		c.Room = rotunda.RoomID(fmt.Sprintf("room%d", i%(2*keptMax)))
-		s.keep(picture{of: c, png: []byte{byte(i)}})
-		s.keep(picture{of: c, png: []byte{byte(i)}})
+		s.kept.Add(c.Room, picture{of: c, png: []byte{byte(i)}})
+		s.kept.Add(c.Room, picture{of: c, png: []byte{byte(i)}})
 	}
-	if len(s.kept) != keptMax || len(s.used) != keptMax {
-		t.Errorf("%d pictures are kept, %d listed; want %d", len(s.kept), len(s.used), keptMax)
-	}
-	for _, id := range s.used {
-		if _, ok := s.kept[id]; !ok {
-			t.Errorf("%s is listed and not kept", id)
-		}
+	if s.kept.Len() != keptMax {
+		t.Errorf("%d pictures are kept, want %d", s.kept.Len(), keptMax)
 	}
 }
 
