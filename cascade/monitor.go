@@ -12,6 +12,7 @@ import (
 	"rotunda"
 	"rotunda/cascade/link"
 	"rotunda/cascade/plan"
+	"rotunda/internal/wait"
 )
 
 const (
@@ -127,10 +128,8 @@ func (m *Mesh) probe(ctx context.Context, n rotunda.Member) plan.Probe {
 // probeTCP waits for tcpProbeAfter and then connects to the member's gossip port over TCP. If the host refuses the
 // connection, probeTCP calls down, which cancels the rest of the probe.
 func (m *Mesh) probeTCP(ctx context.Context, n rotunda.Member, down func()) plan.Probe {
-	select {
-	case <-ctx.Done():
+	if !wait.Sleep(ctx, tcpProbeAfter) {
 		return plan.Silent
-	case <-time.After(tcpProbeAfter):
 	}
 	switch err := m.gossip.CheckTCP(ctx, n.Addresses.Gossip); {
 	case err == nil:

@@ -18,6 +18,7 @@ import (
 	"rotunda"
 	"rotunda/control/atomicfile"
 	"rotunda/control/eventlog"
+	"rotunda/internal/wait"
 )
 
 const (
@@ -264,10 +265,8 @@ func (fs *followers) verifyCheckpoints(ctx context.Context, before []checkpointL
 				return ctx.Err()
 			}
 			if errors.Is(err, eventlog.ErrUnavailable) {
-				select {
-				case <-ctx.Done():
+				if !wait.Sleep(ctx, brokenWait) {
 					return ctx.Err()
-				case <-time.After(brokenWait):
 				}
 				continue
 			}

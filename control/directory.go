@@ -8,12 +8,12 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/lobby"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 )
 
 // directory is the newest known summary of every room of the mesh.
@@ -109,10 +109,7 @@ func (c *Control) keepDirectory(ctx context.Context) error {
 			return ctx.Err()
 		}
 		c.cfg.Logger.Warn("room directory watch failed; retrying", "error", err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(retryWait):
-		}
+		wait.Sleep(ctx, retryWait)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/internal/wait"
 )
 
 // followers is the table of the rooms in use on this node. It loads them on demand, keeps them up to date, audits them
@@ -223,10 +224,8 @@ func (fs *followers) probe(ctx context.Context) error {
 			fs.observeLogID(id)
 		}
 		fs.setAvailable(err, first)
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, probeEvery) {
 			return ctx.Err()
-		case <-time.After(probeEvery):
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 )
 
 // foldedMax limits the attempts to read a room that is compacted during the read.
@@ -25,10 +26,8 @@ func (fs *followers) listen(ctx context.Context) error {
 		fs.mu.Unlock()
 		_ = fs.cfg.Log.Listen(lctx, "", fs.appended)
 		cancel()
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, retryWait) {
 			return ctx.Err()
-		case <-time.After(retryWait):
 		}
 	}
 }
@@ -87,7 +86,7 @@ func (fs *followers) follow(ctx context.Context, f *follower) {
 		if err == nil || ctx.Err() != nil {
 			continue
 		}
-		wait := retryWait
+		delay := retryWait
 		if errors.Is(err, eventlog.ErrBroken) {
 			if err = fs.handleBroken(ctx, f, err); errors.Is(err, eventlog.ErrBroken) && fs.restoredToNewLog(ctx, f) {
 				fs.forget(f) // the next request loads the room from the new log
@@ -95,15 +94,12 @@ func (fs *followers) follow(ctx context.Context, f *follower) {
 			}
 		}
 		if errors.Is(err, eventlog.ErrBroken) {
-			wait = brokenWait
+			delay = brokenWait
 		}
 		fs.mu.Lock()
 		f.missed = true
 		fs.mu.Unlock()
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait):
-		}
+		wait.Sleep(ctx, delay)
 	}
 }
 
@@ -124,10 +120,7 @@ func (fs *followers) load(ctx context.Context, f *follower) error {
 		case ctx.Err() != nil:
 			return fmt.Errorf("room %s: %w: %w", f.id, ErrUnavailable, ctx.Err())
 		case errors.Is(err, eventlog.ErrUnavailable):
-			select {
-			case <-ctx.Done():
-			case <-time.After(retryWait):
-			}
+			wait.Sleep(ctx, retryWait)
 			continue
 		case errors.As(err, new(*Outside)):
 			return fmt.Errorf("room %s: %w", f.id, err)

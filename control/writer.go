@@ -12,6 +12,7 @@ import (
 	"rotunda/control/outbox"
 	"rotunda/control/residency"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 )
 
 // writer evaluates commands and appends their events to the log. A command passes through do, submit, the room's
@@ -245,10 +246,8 @@ func (wr *writer) commit(ctx context.Context, id rotunda.RoomID, b eventlog.Batc
 		if !errors.Is(err, eventlog.ErrUnavailable) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, retryWait) {
 			return err
-		case <-time.After(retryWait):
 		}
 	}
 }

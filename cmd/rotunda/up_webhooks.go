@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"rotunda/internal/textfile"
+	"rotunda/internal/wait"
 	"rotunda/node/config"
 	"rotunda/node/feature/webhook"
 	"rotunda/node/identity"
@@ -78,10 +78,8 @@ func (w upWebhooks) wait(ctx context.Context, admin string) error {
 		if fromAdmin(ctx, admin, "/v1/webhooks", &all) == nil && !slices.ContainsFunc(all, func(s webhook.Status) bool { return s.State == "new" }) {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, readyEvery) {
 			return context.Cause(ctx)
-		case <-time.After(readyEvery):
 		}
 	}
 }

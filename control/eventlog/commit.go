@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/wait"
 )
 
 const (
@@ -39,10 +40,8 @@ func Commit(ctx context.Context, log Log, chain rotunda.RoomID, b Batch) error {
 				return err
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, againWait) {
 			return fmt.Errorf("room %s: %w", chain, ErrUnknown)
-		case <-time.After(againWait):
 		}
 	}
 }

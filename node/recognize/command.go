@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"rotunda/internal/wait"
 )
 
 const (
@@ -87,7 +89,7 @@ func feed(ctx context.Context, kill func(error), stdin io.WriteCloser, audio <-c
 		_, err := stdin.Write(b)
 		watchdog.Stop()
 		if err != nil {
-			if sleep(ctx, exitTimeout) { // normally the process has exited, and ctx ends at once
+			if wait.Sleep(ctx, exitTimeout) { // normally the process has exited, and ctx ends at once
 				kill(errors.New("it closed its input"))
 			}
 			return false
@@ -95,7 +97,7 @@ func feed(ctx context.Context, kill func(error), stdin io.WriteCloser, audio <-c
 	}
 	complete = ctx.Err() == nil
 	_ = stdin.Close() // fails only if the process has exited
-	if sleep(ctx, exitTimeout) {
+	if wait.Sleep(ctx, exitTimeout) {
 		kill(errNotExiting)
 	}
 	return complete

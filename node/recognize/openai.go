@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"strings"
 
+	"rotunda/internal/wait"
 	"rotunda/node/audio/pcm"
 )
 
@@ -46,7 +47,7 @@ func (o openAI) Recognize(ctx context.Context, language string, audio <-chan Chu
 			continue
 		}
 		text, retry, err := o.transcribe(ctx, language, samples)
-		if retry && sleep(ctx, retryMin) {
+		if retry && wait.Sleep(ctx, retryMin) {
 			text, _, err = o.transcribe(ctx, language, samples)
 		}
 		if err != nil {

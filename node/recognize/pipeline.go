@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/wait"
 )
 
 const (
@@ -216,9 +217,10 @@ func (p *Pipeline) session(ctx context.Context, user rotunda.UserID, backlog <-c
 		return
 	}
 	w := lineWriter{speaker: user, textMax: p.o.TextMax, send: p.o.OnLine, newID: p.newID}
-	for wait := retryMin; ; wait = min(2*wait, retryMax) {
+	backoff := wait.Backoff{Min: retryMin, Max: retryMax}
+	for {
 		err := p.o.Recognizer.Recognize(ctx, p.o.Language, backlog, func(r Result) {
-			wait = retryMin
+			backoff.Reset()
 			w.write(time.Now(), r)
 		})
 		if ctx.Err() != nil {
@@ -228,7 +230,7 @@ func (p *Pipeline) session(ctx context.Context, user rotunda.UserID, backlog <-c
 		if err != nil && p.o.OnError != nil {
 			p.o.OnError(user, err)
 		}
-		if ended() || !sleep(ctx, wait) {
+		if ended() || !backoff.Sleep(ctx) {
 			return
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/caption"
+	"rotunda/internal/wait"
 	"rotunda/node/audio/pcm"
 )
 
@@ -221,7 +222,7 @@ func TestPipelineServesWaitingSpeaker(t *testing.T) {
 func TestPipelineSkipsOldSpeech(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const utterances = 30
-		r := run(t, Options{Recognizer: &fake{utterance: func(ctx context.Context) error { sleep(ctx, 10*time.Second); return nil }}})
+		r := run(t, Options{Recognizer: &fake{utterance: func(ctx context.Context) error { wait.Sleep(ctx, 10*time.Second); return nil }}})
 		var last time.Time
 		for i := range utterances {
 			last = epoch.Add(time.Duration(i) * 2 * time.Second)

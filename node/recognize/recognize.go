@@ -173,16 +173,6 @@ func receive(ctx context.Context, audio <-chan Chunk) (Chunk, bool) {
 	}
 }
 
-// sleep waits for d. It reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // appendPCM appends samples as signed 16-bit little-endian integers.
 func appendPCM(b []byte, samples []float32) []byte {
 	for _, x := range samples {

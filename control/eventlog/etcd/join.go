@@ -22,6 +22,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 
 	"rotunda"
+	"rotunda/internal/wait"
 )
 
 // Control nodes join the cluster automatically. A node with an empty data directory joins the other control nodes' log,
@@ -55,26 +56,24 @@ func (c Config) bootstrap(ctx context.Context, ec *embed.Config) error {
 	}
 	for last := time.Now(); ; {
 		served := c.othersServe(within)
-		wait, err := c.tryBootstrap(ctx, ec, served, within)
-		if err == nil && wait == "" && served {
+		reason, err := c.tryBootstrap(ctx, ec, served, within)
+		if err == nil && reason == "" && served {
 			return choose(ec, checkFirst)
 		}
-		if err != nil || wait == "" {
+		if err != nil || reason == "" {
 			return err
 		}
-		c.OnWait(wait)
+		c.OnWait(reason)
 		if time.Since(last) > joinWarnEvery {
-			c.Logger.Warn("waiting to join or create the control log", "because", wait)
+			c.Logger.Warn("waiting to join or create the control log", "because", reason)
 			last = time.Now()
 		}
 		again := createRetry
 		if served {
 			again = joinRetry
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, again) {
 			return ctx.Err()
-		case <-time.After(again):
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"rotunda/control/eventlog"
+	"rotunda/internal/wait"
 )
 
 // Member describes a control node in the cluster.
@@ -83,10 +84,8 @@ func retryMemberChange(ctx context.Context, change func() error) error {
 		if err == nil || rpctypes.Error(err) != rpctypes.ErrUnhealthy {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, leaderPause) {
 			return err
-		case <-time.After(leaderPause):
 		}
 	}
 }
@@ -140,10 +139,8 @@ func retryUntilLeader(ctx context.Context, f func(context.Context) error) error 
 		if err == nil {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, leaderPause) {
 			return err
-		case <-time.After(leaderPause):
 		}
 	}
 }

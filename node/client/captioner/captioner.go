@@ -16,6 +16,7 @@ import (
 	"rotunda"
 	"rotunda/control/caption"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 	"rotunda/node/client/api"
 	"rotunda/node/recognize"
 )
@@ -143,7 +144,7 @@ func (c *captioner) post(ctx context.Context, l recognize.Line) {
 		case api.HasStatus(err, http.StatusUnauthorized), api.HasStatus(err, http.StatusForbidden):
 			c.fail(fmt.Errorf("cannot post captions: %w", err))
 		case !l.Final: // the next line replaces it
-		case temporary(err) && time.Since(l.End) < lineAgeMax && sleep(ctx, retryWait):
+		case temporary(err) && time.Since(l.End) < lineAgeMax && wait.Sleep(ctx, retryWait):
 			continue
 		case ctx.Err() == nil:
 			c.Log.Warn("a line could not be posted", "node", client.Base, "err", err)
@@ -156,14 +157,4 @@ func (c *captioner) post(ctx context.Context, l recognize.Line) {
 func temporary(err error) bool {
 	refusal, ok := errors.AsType[*api.Error](err)
 	return !ok || refusal.Status >= 500 || refusal.Status == http.StatusTooManyRequests
-}
-
-// sleep waits for d. It reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/client/api"
 	"rotunda/node/recognize"
@@ -89,7 +90,7 @@ func (c *captioner) receive(ctx context.Context) error {
 			nodes = append(nodes, baseOf(u))
 		}
 		if time.Since(s.origin) < retryWait {
-			sleep(ctx, retryWait)
+			wait.Sleep(ctx, retryWait)
 		}
 		s, err = c.connect(ctx, slices.Compact(append(nodes, s.client.Base, c.At.Base)))
 	}
@@ -116,7 +117,7 @@ func (c *captioner) connect(ctx context.Context, nodes []string) (*socket, error
 		if !warned && ctx.Err() == nil {
 			c.Log.Warn("no node accepts the connection: retrying", "err", err)
 		}
-		if time.Since(start) > outageMax || !sleep(ctx, 2*retryWait) {
+		if time.Since(start) > outageMax || !wait.Sleep(ctx, 2*retryWait) {
 			return nil, fmt.Errorf("no node accepted the connection for %v: %w", outageMax, err)
 		}
 	}
@@ -256,7 +257,7 @@ func (c *captioner) serve(parent context.Context, s *socket) (next *socket, err 
 
 // keepAlive returns an error when the node stops answering pings, or ctx ends.
 func (s *socket) keepAlive(ctx context.Context) error {
-	for sleep(ctx, pingInterval) {
+	for wait.Sleep(ctx, pingInterval) {
 		ping, cancel := context.WithTimeout(ctx, pingTimeout)
 		_ = s.conn.Ping(ping) // the reader reports other errors, after the messages that precede them
 		late := ping.Err() != nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/wait"
 	"rotunda/node/client/api"
 	"rotunda/node/client/nearest"
 )
@@ -77,7 +78,7 @@ func (f *finder) start(ctx context.Context) (stop func()) {
 
 func (f *finder) run(ctx context.Context) {
 	hint, measured := loadHint(f.Hints, f.client.Base, time.Now()), time.Now()
-	for ok := true; ok; ok = wait(ctx, 10*finderTick) {
+	for ok := true; ok; ok = wait.Sleep(ctx, 10*finderTick) {
 		var due bool
 		current := f.locked(func(p *nearest.Policy, now time.Time) { due = !now.Before(p.Due()) })
 		switch {
@@ -177,7 +178,7 @@ func (f *finder) probe(ctx context.Context, p nearest.Probe) (times []time.Durat
 // moveNearer proposes a move and reports whether the client has made it.
 func (f *finder) moveNearer(ctx context.Context, to api.Edge) bool {
 	sendLatest(f.nearer, to)
-	for began := time.Now(); time.Since(began) < approachMax && wait(ctx, finderTick); {
+	for began := time.Now(); time.Since(began) < approachMax && wait.Sleep(ctx, finderTick); {
 		if f.locked(nil) == originOf(to.URL) {
 			return true
 		}
@@ -187,14 +188,4 @@ func (f *finder) moveNearer(ctx context.Context, to api.Edge) bool {
 
 func nodeOf(base string, e api.Edge) nearest.Node {
 	return nearest.Node{Base: base, Region: e.Region, Load: e.Load, Position: e.Position}
-}
-
-// wait sleeps for d. It reports false if ctx ends first.
-func wait(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 	"rotunda/node/client/api"
 )
 
@@ -60,7 +61,7 @@ func (n updates) follow(ctx context.Context, c *api.Client, id rotunda.RoomID) {
 // relist fetches the room's nodes now and then periodically until ctx ends. A client needs the list in advance, because
 // it cannot get it from a failed node.
 func (n updates) relist(ctx context.Context, c *api.Client, id rotunda.RoomID) {
-	for ok := true; ok; ok = wait(ctx, relistEvery+rand.N(relistEvery/3)) {
+	for ok := true; ok; ok = wait.Sleep(ctx, relistEvery+rand.N(relistEvery/3)) {
 		if edges, err := c.Edges(ctx, id); err == nil {
 			sendLatest(n.edges, edges)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"rotunda/control/delivery"
 	"rotunda/control/delivery/webpush"
+	"rotunda/internal/wait"
 )
 
 const (
@@ -238,10 +239,7 @@ func (b *broadcast) wait(ctx context.Context, s *service, to recipient, retryAt 
 		if left <= 0 {
 			return true, nil
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(min(left, time.Second)):
-		}
+		wait.Sleep(ctx, min(left, time.Second))
 	}
 	return false, ctx.Err()
 }

@@ -39,6 +39,7 @@ import (
 	"rotunda/control/delivery"
 	"rotunda/control/eventlog"
 	"rotunda/internal/network"
+	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/feature/webhook/queue"
 )
@@ -298,10 +299,7 @@ func (h *Hooks) discoverResidencies(ctx context.Context) error {
 			}
 			return nil
 		})
-		select {
-		case <-ctx.Done():
-		case <-time.After(retryWait):
-		}
+		wait.Sleep(ctx, retryWait)
 	}
 	return nil
 }

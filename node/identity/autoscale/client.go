@@ -20,6 +20,7 @@ import (
 	"rotunda"
 	"rotunda/cascade/nodecert"
 	"rotunda/internal/network"
+	"rotunda/internal/wait"
 	"rotunda/node/config"
 	"rotunda/node/identity"
 )
@@ -67,7 +68,8 @@ func (c *Client) stored() *identity.Node {
 // Join returns when c.Dir holds a valid identity and configuration. It retries until a server admits or refuses the
 // node. A node that still has a valid certificate starts with its stored files, unless its token has been revoked.
 func (c *Client) Join(ctx context.Context) error {
-	for delay := retryFirst; ; delay = min(2*delay, retryMax) {
+	backoff := wait.Backoff{Min: retryFirst, Max: retryMax}
+	for {
 		_, err := c.refresh(ctx)
 		refused, definite := errors.AsType[*RefusedError](err)
 		switch {
@@ -79,8 +81,9 @@ func (c *Client) Join(ctx context.Context) error {
 		case definite:
 			return err
 		}
+		delay := backoff.Next()
 		c.Logger.Warn("cannot join the mesh yet", "error", err, "retry_in", delay)
-		if !pause(ctx, delay) {
+		if !wait.Sleep(ctx, jitter(delay)) {
 			return ctx.Err()
 		}
 	}
@@ -96,7 +99,7 @@ func (c *Client) Renew(ctx context.Context, changed func()) error {
 			end = n.NotAfter()
 			interval = max(min(time.Until(end)/10, refreshMax), retryFirst)
 		}
-		if !pause(ctx, interval) {
+		if !wait.Sleep(ctx, jitter(interval)) {
 			return nil
 		}
 		updated, err := c.refresh(ctx)
@@ -118,15 +121,8 @@ func (c *Client) Renew(ctx context.Context, changed func()) error {
 	}
 }
 
-// pause waits for between three quarters of d and d, so that nodes that start together spread their requests.
-func pause(ctx context.Context, d time.Duration) (ok bool) {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d - rand.N(d/4+1)):
-		return true
-	}
-}
+// jitter returns between three quarters of d and d, so that nodes that start together spread their requests.
+func jitter(d time.Duration) time.Duration { return d - rand.N(d/4+1) }
 
 // refresh fetches the node's files from the first server that answers, and reports whether any of them changed.
 func (c *Client) refresh(ctx context.Context) (changed bool, err error) {

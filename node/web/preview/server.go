@@ -179,7 +179,7 @@ func (s *Server) pictureOf(c Preview, paint func(*painter) ([]byte, error)) pict
 	}
 	s.drawing.Lock()
 	defer s.drawing.Unlock()
-	if now, ok := s.kept.Get(c.Room); ok && now.of == c { // somebody else wanted it too
+	if now, ok := s.kept.Get(c.Room); ok && now.of == c { // a concurrent request has drawn it
 		return now
 	}
 	b, err := s.draw(paint)
