@@ -1,4 +1,4 @@
-// Package wait provides a cancellable sleep and exponential backoff for retry loops.
+// Package wait provides a cancellable sleep, exponential backoff for retry loops, and a mutex for slow operations.
 package wait
 
 import (

@@ -7,12 +7,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"rotunda/control/delivery"
 	"rotunda/control/delivery/webpush"
 	"rotunda/control/eventlog"
+	"rotunda/internal/wait"
 )
 
 const (
@@ -30,7 +30,7 @@ type keyEntry struct {
 
 // keyCache is this node's copy of the VAPID key.
 type keyCache struct {
-	mu           sync.Mutex // guards the rest, and is held while the key is read
+	mu           wait.Mutex // guards the rest, and is held while the key is read
 	key          []byte
 	signer       *webpush.Signer
 	readAt       time.Time

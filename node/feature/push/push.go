@@ -28,6 +28,7 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
 	"rotunda/internal/network"
+	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/feature/push/jobs"
 )
@@ -83,7 +84,7 @@ type Notifier struct {
 	services map[webpush.Service]*service // never changed after New
 	peers    delivery.Peers               // set by Run
 	key      keyCache
-	writing  [buckets]sync.Mutex // keeps this node's writes to one bucket from conflicting
+	writing  [buckets]wait.Mutex // keeps this node's writes to one bucket from conflicting
 }
 
 // New returns a Notifier. It panics if a required field of cfg is missing.

@@ -12,10 +12,11 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/crypto/acme"
+
+	"rotunda/internal/wait"
 )
 
 const (
@@ -38,7 +39,7 @@ type account struct {
 	directory, email, folder string
 	http                     *http.Client
 
-	mu     sync.Mutex   // guards client
+	mu     wait.Mutex   // guards client
 	client *acme.Client // nil until the account is registered
 }
 
