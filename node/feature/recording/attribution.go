@@ -76,7 +76,7 @@ func (t *Recorder) ObserveFloor(now time.Time, id segment.Track, p *segment.Pack
 	}
 	level := p.Level
 	if m := a.meters[id.SSRC]; m != nil {
-		level = m.level(t.store.cfg.Codecs, id.Epoch, p)
+		level = m.level(t.cfg.Codecs, id.Epoch, p)
 	}
 	a.floor.Observe(now, id, p.Seq, level)
 }

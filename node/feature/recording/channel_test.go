@@ -33,7 +33,7 @@ func (c *cluster) perform(id rotunda.NodeID, script ...utterance) {
 	recorder := s.Recorder(room)
 	recorder.SetStage(Stage{Consenting: r.Speakers, Withdrawn: r.Withdrawn})
 	s.Observe(room, r.Withdrawn)
-	s.applyObserved()
+	s.eraser.applyObserved()
 	tones, end := map[float64][]byte{}, 0
 	for _, u := range script {
 		tones[u.hertz], end = tone(c.T, u.hertz), max(end, u.until)
@@ -53,7 +53,7 @@ func (c *cluster) perform(id rotunda.NodeID, script ...utterance) {
 			}
 		}
 		if n%perSecond == 0 {
-			s.write(at, false)
+			s.recorders.write(at, false)
 		}
 	}
 }
@@ -62,7 +62,7 @@ func (c *cluster) end() {
 	c.log.ended = true
 	for _, s := range c.stores {
 		s.Stop(room)
-		s.write(time.Now(), true)
+		s.recorders.write(time.Now(), true)
 	}
 }
 
@@ -96,7 +96,7 @@ func (c *cluster) expectLabels(want ...segment.Label) {
 	c.Helper()
 	found := map[segment.Label]bool{}
 	for _, s := range c.stores {
-		segments, err := s.scan(room)
+		segments, err := s.disk.scan(room)
 		must(c.T, err)
 		for _, g := range segments {
 			found[g.Label] = true
@@ -137,7 +137,7 @@ func TestOneUserOnTheFloorAndInTwoChannels(t *testing.T) {
 		t.Error("the channels changed the floor's file")
 	}
 	var old struct{ Pieces []segmentInfo }
-	must(t, c.stores["b"].callJSON(t.Context(), "a", request{Room: room}, &old))
+	must(t, c.stores["b"].surveyor.callJSON(t.Context(), "a", request{Room: room}, &old))
 	if len(old.Pieces) != 2 {
 		t.Errorf("an earlier version receives %v, want only the floor's two segments", old.Pieces)
 	}
@@ -190,7 +190,7 @@ func TestInterpretationInTheBucket(t *testing.T) {
 		c.useBucket(h, path)
 		c.grantConsent(9)
 		c.perform("a", twoTurns...)
-		must(t, c.stores["a"].upload(t.Context(), time.Now().Add(uploadAfter)))
+		must(t, c.stores["a"].uploader.upload(t.Context(), time.Now().Add(uploadAfter)))
 		c.withdraw(2)
 		c.grantConsent(2)
 		c.perform("a", utterance{9, "es", 1300, 7, 9}, utterance{2, "", 700, 8, 24}, utterance{9, "es", 1600, 24, 25})
@@ -235,7 +235,7 @@ func TestChannelPremix(t *testing.T) {
 	a, later, mixes := c.stores["a"], began.Add(time.Hour), (&mesh{stores: c.stores}).countMixes("b")
 	r, err := c.room("a")
 	must(t, err)
-	a.premixRoom(t.Context(), later, room, r, segment.TicksOf(began.UnixMicro()))
+	a.premixer.premixRoom(t.Context(), later, room, r, segment.TicksOf(began.UnixMicro()))
 	if _, premixed := c.expectTones("b", "es", 450, 700, 1000, 1300, 1600); premixed != unmixed {
 		t.Error("premixing changed the file")
 	}
@@ -243,7 +243,7 @@ func TestChannelPremix(t *testing.T) {
 	c.withdraw(2)
 	a.Compare(t.Context())
 	c.expectLabels("es_1", "es_1_9")
-	a.remix(t.Context(), later)
+	a.premixer.remix(t.Context(), later)
 	if c.expectTones("b", "es", 450, 1000, 1600); *mixes > 0 {
 		t.Errorf("%d frames were mixed on request, want 0", *mixes)
 	}

@@ -78,7 +78,7 @@ func (c *cluster) start(id rotunda.NodeID) *Store {
 	var dir string
 	if old := c.stores[id]; old != nil {
 		dir = old.cfg.Dir
-		old.write(time.Now(), true)
+		old.recorders.write(time.Now(), true)
 	} else {
 		dir = c.TempDir()
 	}
@@ -104,8 +104,8 @@ func (c *cluster) start(id rotunda.NodeID) *Store {
 		Failed:            func(rotunda.RoomID, error) {},
 	})
 	must(c.T, err)
-	s.diskSpace = func(string) (free, total int64) { return 1 << 40, 1 << 40 }
-	s.disk.Around = func(step atomicfile.Step, do func() error) error {
+	s.disk.diskSpace = func(string) (free, total int64) { return 1 << 40, 1 << 40 }
+	s.disk.files.Around = func(step atomicfile.Step, do func() error) error {
 		if step.Name == atomicfile.Sync || step.Name == atomicfile.SyncFolder { // syncing is too slow for tests with many seeds
 			return nil
 		}
@@ -187,7 +187,7 @@ func (c *cluster) speak(ssrc rotunda.SSRC, recorders ...rotunda.NodeID) (frames 
 		c.list(id)
 		recorder := s.Recorder(room)
 		s.Observe(room, c.log.withdrawn)
-		s.applyObserved()
+		s.eraser.applyObserved()
 		for _, n := range frames {
 			position := n + n/turnFrames*150 // three seconds pass between turns
 			at := began.Add(time.Duration(position) * rotunda.FrameDuration)
@@ -196,7 +196,7 @@ func (c *cluster) speak(ssrc rotunda.SSRC, recorders ...rotunda.NodeID) (frames 
 			})
 		}
 		s.Stop(room)
-		s.write(time.Now(), true)
+		s.recorders.write(time.Now(), true)
 	}
 	return frames
 }
@@ -210,20 +210,20 @@ func (c *cluster) maintain(nodes ...rotunda.NodeID) {
 		s := c.stores[id]
 		s.Compare(c.Context())
 		if s.cfg.Bucket != nil {
-			if err := errors.Join(s.upload(c.Context(), time.Now()), s.sweep(c.Context())); err != nil && !c.bucketDown.Load() {
+			if err := errors.Join(s.uploader.upload(c.Context(), time.Now()), s.uploader.sweep(c.Context())); err != nil && !c.bucketDown.Load() {
 				c.Fatalf("%s: %v", id, err)
 			}
 		}
-		s.update(room, func(st *status) { st.surveyed = time.Time{} })
-		s.replicate(c.Context(), time.Now())
+		s.replicator.rooms.update(room, func(st *replication) { st.surveyed = time.Time{} })
+		s.replicator.replicate(c.Context(), time.Now())
 		c.runCopies()
 	}
 }
 
 func (c *cluster) runCopies() {
 	for _, id := range sortedKeys(c.stores) {
-		for s := c.stores[id]; len(s.copying) > 0; {
-			s.copy(c.Context(), <-s.copying)
+		for s := c.stores[id]; len(s.replicator.copying) > 0; {
+			s.replicator.copy(c.Context(), <-s.replicator.copying)
 		}
 	}
 }
@@ -240,7 +240,7 @@ func (c *cluster) drain(id rotunda.NodeID) bool {
 			return true
 		}
 		if s.cfg.Bucket != nil {
-			_ = s.upload(c.Context(), now) // it fails during an outage
+			_ = s.uploader.upload(c.Context(), now) // it fails during an outage
 		}
 		c.runCopies()
 		now = now.Add(handOverTimeout)
@@ -267,11 +267,11 @@ func (c *cluster) held() []int {
 		}
 	}
 	for _, s := range c.stores {
-		segments, err := s.scan(room)
+		segments, err := s.disk.scan(room)
 		must(c.T, err)
 		for _, g := range segments {
 			if g.onDisk() {
-				add(s.sealed(room, g.segmentInfo))
+				add(s.disk.sealed(room, g.segmentInfo))
 			}
 		}
 	}
@@ -279,7 +279,7 @@ func (c *cluster) held() []int {
 		defer c.bucketDown.Store(c.bucketDown.Swap(false))
 		_, err := c.bucket.Delete(c.Context(), "", func(key string) bool { // lists all versions and deletes none
 			if o, ok := parseObject(key); ok {
-				add((&Store{cfg: Config{Bucket: c.bucket}}).download(c.Context(), o))
+				add((&surveyor{cfg: &Config{Bucket: c.bucket}}).download(c.Context(), o))
 			}
 			return false
 		})

@@ -32,9 +32,14 @@ type Excerpt struct {
 // while the room is live. Long pauses are shortened. language selects a channel, as in File.
 // Errors: ErrNone, and those of Config.Room.
 func (s *Store) Since(ctx context.Context, id rotunda.RoomID, language string, since time.Time) (Excerpt, error) {
+	return s.builder.excerpt(ctx, id, language, since)
+}
+
+// excerpt implements Store.Since.
+func (b *builder) excerpt(ctx context.Context, id rotunda.RoomID, language string, since time.Time) (Excerpt, error) {
 	// Concurrent requests share one build, because listeners who join together request the same excerpt.
-	e, err, _ := s.builds.Do(fmt.Sprintf("%s %s since %d", id, language, since.UnixMicro()), func() (any, error) {
-		return s.since(context.WithoutCancel(ctx), id, language, since)
+	e, err, _ := b.builds.Do(fmt.Sprintf("%s %s since %d", id, language, since.UnixMicro()), func() (any, error) {
+		return b.since(context.WithoutCancel(ctx), id, language, since)
 	})
 	if err != nil {
 		return Excerpt{}, err
@@ -42,12 +47,12 @@ func (s *Store) Since(ctx context.Context, id rotunda.RoomID, language string, s
 	return e.(Excerpt), nil
 }
 
-func (s *Store) since(ctx context.Context, id rotunda.RoomID, language string, since time.Time) (Excerpt, error) {
-	room, err := s.room(ctx, id)
+func (b *builder) since(ctx context.Context, id rotunda.RoomID, language string, since time.Time) (Excerpt, error) {
+	room, err := b.catalog.room(ctx, id)
 	if err != nil {
 		return Excerpt{}, err
 	}
-	sources, _, err := s.sources(ctx, id, room.Others, fastLimits)
+	sources, _, err := b.surveyor.sources(ctx, id, room.Others, fastLimits)
 	if err != nil {
 		return Excerpt{}, err
 	}
@@ -59,7 +64,7 @@ func (s *Store) since(ctx context.Context, id rotunda.RoomID, language string, s
 	if !since.IsZero() {
 		from = segment.TicksOf(since.UnixMicro())
 	}
-	if _, err := newProgram(sources, language, room.Speakers, s.cfg.Codecs).frames(from, from, e.frame); err != nil && !errors.Is(err, errEndReached) {
+	if _, err := newProgram(sources, language, room.Speakers, b.cfg.Codecs).frames(from, from, e.frame); err != nil && !errors.Is(err, errEndReached) {
 		return Excerpt{}, err
 	}
 	if e.writer == nil {

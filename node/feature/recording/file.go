@@ -18,6 +18,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"rotunda"
 	"rotunda/node/audio/mp4"
 	"rotunda/node/feature/recording/segment"
@@ -41,18 +43,34 @@ var (
 	errChanged = fmt.Errorf("the recording changed while its file was being built: %w", ErrNone)
 )
 
+// builder builds the files and excerpts of recordings, and caches the files on the disk.
+type builder struct {
+	cfg      *Config
+	disk     *disk
+	catalog  *catalog
+	surveyor *surveyor
+	comparer *comparer
+
+	builds      singleflight.Group // keyed by the file's path
+	buildSlot   chan struct{}      // semaphore: one file is built at a time, which leaves CPU time for live rooms
+	channelSlot chan struct{}      // like buildSlot, for channels: one without premixes takes minutes, and must not delay other replays
+	stopped     chan struct{}      // closed when Store.Run ends
+
+	incomplete perRoom[map[string]incompleteFile] // by language; the maps are never modified in place
+}
+
 // cacheStem returns the path prefix that the room's current cached files share.
-func (s *Store) cacheStem(id rotunda.RoomID, room Room) string {
+func (d *disk) cacheStem(id rotunda.RoomID, room Room) string {
 	key := digest(sortedKeys(room.Speakers), timesOf(room.Withdrawn), room.TrimStart.UnixMilli(), room.TrimEnd.UnixMilli(), slices.Sorted(slices.Values(room.Others)), room.Ended)
-	return filepath.Join(s.dir(id), filePrefix+key)
+	return filepath.Join(d.dir(id), filePrefix+key)
 }
 
 // fileStem returns the path prefix of the floor's or a channel's file.
-func (s *Store) fileStem(id rotunda.RoomID, room Room, language string) string {
+func (d *disk) fileStem(id rotunda.RoomID, room Room, language string) string {
 	if language == "" {
-		return s.cacheStem(id, room)
+		return d.cacheStem(id, room)
 	}
-	return s.cacheStem(id, room) + "-" + language
+	return d.cacheStem(id, room) + "-" + language
 }
 
 // Describe returns the unquoted entity tag of a file from File, MP4 or Derived, and whether the file has the audio of
@@ -79,30 +97,35 @@ func IndexOf(f *os.File) (index Index, size int64, err error) {
 // File returns the recording of an ended room as an Ogg Opus file, and builds it if it is not cached. The caller closes it.
 // language is empty for the floor, or one of Index.Languages. Errors: ErrNone, ErrUnavailable, and those of Config.Room.
 func (s *Store) File(ctx context.Context, id rotunda.RoomID, language string) (*os.File, error) {
+	return s.builder.file(ctx, id, language)
+}
+
+// file implements Store.File.
+func (b *builder) file(ctx context.Context, id rotunda.RoomID, language string) (*os.File, error) {
 	for {
-		room, err := s.room(ctx, id)
+		room, err := b.catalog.room(ctx, id)
 		if err != nil {
 			return nil, err
 		}
 		if len(room.Speakers) == 0 || room.Delete != "" {
 			return nil, ErrNone
 		}
-		stem := s.fileStem(id, room, language)
+		stem := b.disk.fileStem(id, room, language)
 		if f, err := openCached(stem); !errors.Is(err, fs.ErrNotExist) {
 			return f, err
 		}
 		if f, err := openCached(stem + partSuffix); err == nil {
-			if !s.improvable(ctx, id, room, language) {
+			if !b.improvable(ctx, id, room, language) {
 				return f, nil
 			}
 			f.Close()
 		}
-		f, err := s.buildAndOpen(ctx, stem, language, func() (string, error) { return s.buildFile(context.WithoutCancel(ctx), id, room, language) })
+		f, err := b.buildAndOpen(ctx, stem, language, func() (string, error) { return b.buildFile(context.WithoutCancel(ctx), id, room, language) })
 		if err == nil || ctx.Err() != nil {
 			return f, err
 		}
 		// Try again only if a trim or a withdrawal has changed the recording meanwhile.
-		if now, late := s.room(ctx, id); late != nil || s.fileStem(id, now, language) == stem {
+		if now, late := b.catalog.room(ctx, id); late != nil || b.disk.fileStem(id, now, language) == stem {
 			return nil, err
 		}
 	}
@@ -115,12 +138,12 @@ type incompleteFile struct {
 }
 
 // improvable reports whether rebuilding an incomplete file may add audio.
-func (s *Store) improvable(ctx context.Context, id rotunda.RoomID, room Room, language string) bool {
-	st := s.update(id, nil).incomplete[language]
+func (b *builder) improvable(ctx context.Context, id rotunda.RoomID, room Room, language string) bool {
+	st := b.incomplete.get(id)[language]
 	if len(st.missing) == 0 {
 		return !time.Now().Before(st.retry)
 	}
-	v, err := s.survey(ctx, id, room, fastLimits)
+	v, err := b.surveyor.survey(ctx, id, room, fastLimits)
 	return err == nil && slices.ContainsFunc(st.missing, func(n rotunda.NodeID) bool { return !slices.Contains(v.missing, n) })
 }
 
@@ -133,7 +156,12 @@ func (s *Store) MP4(ctx context.Context, id rotunda.RoomID) (*os.File, error) {
 // must identify all other inputs of write. It is evicted like the recording's file and deleted with it. If write fails,
 // nothing is cached. write may outlive ctx, and must not call the Store.
 func (s *Store) Derived(ctx context.Context, id rotunda.RoomID, language, name string, write func(dst io.Writer, src *os.File) error) (*os.File, error) {
-	base, err := s.File(ctx, id, language)
+	return s.builder.derived(ctx, id, language, name, write)
+}
+
+// derived implements Store.Derived.
+func (b *builder) derived(ctx context.Context, id rotunda.RoomID, language, name string, write func(dst io.Writer, src *os.File) error) (*os.File, error) {
+	base, err := b.file(ctx, id, language)
 	if err != nil {
 		return nil, err
 	}
@@ -146,8 +174,8 @@ func (s *Store) Derived(ctx context.Context, id rotunda.RoomID, language, name s
 	if err != nil {
 		return nil, err
 	}
-	built := s.start(stem, language, func() (string, error) {
-		return s.cache(id, func(w io.Writer) error { return write(w, src) }, func(hash string) (string, error) { return stem + "=" + hash, nil })
+	built := b.start(stem, language, func() (string, error) {
+		return b.cache(id, func(w io.Writer) error { return write(w, src) }, func(hash string) (string, error) { return stem + "=" + hash, nil })
 	}, func() { src.Close() })
 	return await(ctx, built)
 }
@@ -160,17 +188,17 @@ type built struct {
 
 // start builds a file, or joins the build in progress for the same stem. The build continues if the caller stops
 // waiting. done is called when the build has ended.
-func (s *Store) start(stem, language string, build func() (path string, err error), done func()) <-chan built {
-	result, slot := make(chan built, 1), s.buildSlot
+func (b *builder) start(stem, language string, build func() (path string, err error), done func()) <-chan built {
+	result, slot := make(chan built, 1), b.buildSlot
 	if language != "" {
-		slot = s.channelSlot
+		slot = b.channelSlot
 	}
 	go func() {
 		defer done()
-		path, err, _ := s.builds.Do(stem, func() (any, error) {
+		path, err, _ := b.builds.Do(stem, func() (any, error) {
 			select {
 			case slot <- struct{}{}:
-			case <-s.stopped:
+			case <-b.stopped:
 				return "", errStopped
 			}
 			defer func() { <-slot }()
@@ -194,8 +222,8 @@ func await(ctx context.Context, result <-chan built) (*os.File, error) {
 }
 
 // buildAndOpen builds a file and opens it.
-func (s *Store) buildAndOpen(ctx context.Context, stem, language string, build func() (path string, err error)) (*os.File, error) {
-	return await(ctx, s.start(stem, language, build, func() {}))
+func (b *builder) buildAndOpen(ctx context.Context, stem, language string, build func() (path string, err error)) (*os.File, error) {
+	return await(ctx, b.start(stem, language, build, func() {}))
 }
 
 // openCached opens the file whose path is stem followed by a hash, and marks it as recently used.
@@ -213,18 +241,18 @@ func openCached(stem string) (*os.File, error) {
 
 // cache calls write to fill a temporary file, and renames the file to the path that place returns for the hash of its
 // content. If any step fails, it removes the file.
-func (s *Store) cache(id rotunda.RoomID, write func(io.Writer) error, place func(hash string) (string, error)) (string, error) {
-	if err := os.MkdirAll(s.dir(id), 0o700); err != nil {
+func (b *builder) cache(id rotunda.RoomID, write func(io.Writer) error, place func(hash string) (string, error)) (string, error) {
+	if err := os.MkdirAll(b.disk.dir(id), 0o700); err != nil {
 		return "", err
 	}
-	temp, err := os.CreateTemp(s.dir(id), tempPrefix)
+	temp, err := os.CreateTemp(b.disk.dir(id), tempPrefix)
 	if err != nil {
 		return "", err
 	}
 	defer os.Remove(temp.Name())
 	defer temp.Close()
 	hash := sha256.New()
-	out := bufio.NewWriterSize(io.MultiWriter(reserveGuard{s}, temp, hash), 1<<16)
+	out := bufio.NewWriterSize(io.MultiWriter(reserveGuard{b.disk}, temp, hash), 1<<16)
 	if err := write(out); err != nil {
 		return "", err
 	}
@@ -236,25 +264,20 @@ func (s *Store) cache(id rotunda.RoomID, write func(io.Writer) error, place func
 		return "", err
 	}
 	// Make the next Compare check the room, in case a withdrawal was applied while the file was being written.
-	defer s.recheck(id)
-	s.changing.Lock()
-	defer s.changing.Unlock()
-	_, replaced, _ := measure(path)
-	if err := os.Rename(temp.Name(), path); err != nil {
+	defer b.comparer.recheck(id)
+	if err := b.disk.install(temp.Name(), path); err != nil {
 		return "", err
 	}
-	_, n, _ := measure(path)
-	s.cached.Add(n - replaced)
 	return path, nil
 }
 
 // reserveGuard is a writer that fails when less than half of the disk space reserved for the control log is free.
 // Recording already stops when free space falls below the whole reserve. The lower limit here lets the store still
 // build files for playback after that.
-type reserveGuard struct{ store *Store }
+type reserveGuard struct{ disk *disk }
 
 func (g reserveGuard) Write(b []byte) (int, error) {
-	if free, total := g.store.diskSpace(g.store.cfg.Dir); free < min(reserveMax, total/10)/2 {
+	if free, total := g.disk.diskSpace(g.disk.cfg.Dir); free < min(reserveMax, total/10)/2 {
 		return 0, fmt.Errorf("%w: %w", ErrUnavailable, errDiskLow)
 	}
 	return len(b), nil
@@ -262,9 +285,9 @@ func (g reserveGuard) Write(b []byte) (int, error) {
 
 // settledView lists the segments of the room's holders. If the room has ended but a holder is still recording, it waits
 // up to stopWait for that holder to finish. If the holder does not, the returned view is marked as incomplete.
-func (s *Store) settledView(ctx context.Context, id rotunda.RoomID, room Room) (*view, error) {
+func (b *builder) settledView(ctx context.Context, id rotunda.RoomID, room Room) (*view, error) {
 	for deadline := time.Now().Add(stopWait); ; {
-		v, err := s.survey(ctx, id, room, slowLimits)
+		v, err := b.surveyor.survey(ctx, id, room, slowLimits)
 		if err != nil || !room.Ended || !v.recording() {
 			return v, err
 		}
@@ -273,7 +296,7 @@ func (s *Store) settledView(ctx context.Context, id rotunda.RoomID, room Room) (
 			return v, nil
 		}
 		select {
-		case <-s.stopped:
+		case <-b.stopped:
 			return nil, errStopped
 		case <-time.After(stopWait / 20):
 		}
@@ -281,24 +304,24 @@ func (s *Store) settledView(ctx context.Context, id rotunda.RoomID, room Room) (
 }
 
 // buildFile builds the room's file and its index, and returns the file's path.
-func (s *Store) buildFile(ctx context.Context, id rotunda.RoomID, room Room, language string) (string, error) {
-	v, err := s.settledView(ctx, id, room)
+func (b *builder) buildFile(ctx context.Context, id rotunda.RoomID, room Room, language string) (string, error) {
+	v, err := b.settledView(ctx, id, room)
 	if err != nil {
 		return "", err
 	}
 	incomplete := func() bool { return len(v.missing) > 0 || v.failed.Load() }
 	p := fileWriter{begins: room.TrimStart, ends: room.TrimEnd, last: map[rotunda.SSRC]int{}}
-	sources := s.allSources(ctx, id, v, slowLimits)
+	sources := b.surveyor.allSources(ctx, id, v, slowLimits)
 	p.Languages = languages(sources, room)
-	from := newProgram(sources, language, room.Speakers, s.cfg.Codecs)
+	from := newProgram(sources, language, room.Speakers, b.cfg.Codecs)
 	path, err := "", ErrNone
 	if len(from.tracks) > 0 {
-		path, err = s.cache(id, func(w io.Writer) error { return s.play(w, id, from, &p) }, func(hash string) (string, error) {
-			stem := s.fileStem(id, room, language)
-			if now, err := s.room(ctx, id); err != nil || s.fileStem(id, now, language) != stem {
+		path, err = b.cache(id, func(w io.Writer) error { return b.play(w, id, from, &p) }, func(hash string) (string, error) {
+			stem := b.disk.fileStem(id, room, language)
+			if now, err := b.catalog.room(ctx, id); err != nil || b.disk.fileStem(id, now, language) != stem {
 				return "", cmp.Or(err, errChanged)
 			}
-			return s.placeFile(id, stem, hash, !incomplete(), &p)
+			return b.disk.placeFile(id, stem, hash, !incomplete(), &p)
 		})
 	}
 	if !incomplete() {
@@ -307,30 +330,30 @@ func (s *Store) buildFile(ctx context.Context, id rotunda.RoomID, room Room, lan
 	if errors.Is(err, ErrNone) {
 		return "", ErrUnavailable
 	}
-	s.cfg.Logger.Warn("a recording is incomplete", "room", id, "unreachable", v.missing, "read_failed", v.failed.Load())
+	b.cfg.Logger.Warn("a recording is incomplete", "room", id, "unreachable", v.missing, "read_failed", v.failed.Load())
 	file := incompleteFile{v.missing, time.Now().Add(rebuildPause)}
 	if v.failed.Load() {
 		file.missing = nil
 	}
-	s.update(id, func(st *status) {
+	b.incomplete.update(id, func(old *map[string]incompleteFile) {
 		files := map[string]incompleteFile{}
-		maps.Copy(files, st.incomplete)
-		files[language], st.incomplete = file, files
+		maps.Copy(files, *old)
+		files[language], *old = file, files
 	})
 	return path, err
 }
 
 // placeFile returns the path for a newly built file. It writes the file's index and removes earlier incomplete builds.
-func (s *Store) placeFile(id rotunda.RoomID, stem, hash string, complete bool, p *fileWriter) (string, error) {
+func (d *disk) placeFile(id rotunda.RoomID, stem, hash string, complete bool, p *fileWriter) (string, error) {
 	path := stem + "=" + hash
 	if !complete {
 		path = stem + partSuffix + "=" + hash
 	}
-	s.changing.Lock()
-	defer s.changing.Unlock()
-	for _, name := range names(s.dir(id), filepath.Base(stem)+partSuffix) {
-		if old := filepath.Join(s.dir(id), name); !strings.HasPrefix(old, path) {
-			if err := s.remove(old); err != nil {
+	d.changing.Lock()
+	defer d.changing.Unlock()
+	for _, name := range names(d.dir(id), filepath.Base(stem)+partSuffix) {
+		if old := filepath.Join(d.dir(id), name); !strings.HasPrefix(old, path) {
+			if err := d.remove(old); err != nil {
 				return "", err
 			}
 		}
@@ -339,18 +362,18 @@ func (s *Store) placeFile(id rotunda.RoomID, stem, hash string, complete bool, p
 	_, replaced, _ := measure(path + indexSuffix)
 	index, err := p.encodeIndex()
 	if err == nil {
-		err = s.disk.Replace(path+indexSuffix, index)
+		err = d.files.Replace(path+indexSuffix, index)
 	}
 	_, n, _ := measure(path + indexSuffix)
-	s.cached.Add(n - replaced)
+	d.cached.Add(n - replaced)
 	return path, err
 }
 
 // play writes the trimmed program to out.
-func (s *Store) play(out io.Writer, id rotunda.RoomID, from *program, p *fileWriter) error {
+func (b *builder) play(out io.Writer, id rotunda.RoomID, from *program, p *fileWriter) error {
 	unread, err := from.play(p.first(), func(at segment.Ticks, f *rotunda.Frame) error {
 		select {
-		case <-s.stopped:
+		case <-b.stopped:
 			return errStopped
 		default:
 		}
@@ -360,7 +383,7 @@ func (s *Store) play(out io.Writer, id rotunda.RoomID, from *program, p *fileWri
 		return err
 	}
 	if unread > 0 {
-		s.cfg.Logger.Warn("cannot read some segments of a recording", "room", id, "segments", unread)
+		b.cfg.Logger.Warn("cannot read some segments of a recording", "room", id, "segments", unread)
 	}
 	if p.writer == nil || p.Length == 0 {
 		return ErrNone

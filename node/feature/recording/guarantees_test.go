@@ -35,10 +35,10 @@ func (s *Store) addPacket(n int, payload []byte) {
 // kill simulates a crash and restart of a node. Only its directory survives.
 func (m *mesh) kill(id rotunda.NodeID) {
 	s := m.stores[id]
-	s.mu.Lock()
-	recorders := s.recorders
-	s.recorders = map[rotunda.RoomID]*Recorder{}
-	s.mu.Unlock()
+	s.recorders.mu.Lock()
+	recorders := s.recorders.recorders
+	s.recorders.recorders = map[rotunda.RoomID]*Recorder{}
+	s.recorders.mu.Unlock()
 	for _, t := range recorders {
 		for _, v := range t.segments {
 			if v.file != nil {
@@ -58,7 +58,7 @@ func (m *mesh) missing(packets int) (lost []int) {
 			others = append(others, id)
 		}
 	}
-	sources, whole, err := m.stores["a"].sources(m.Context(), room, others, slowLimits)
+	sources, whole, err := m.stores["a"].surveyor.sources(m.Context(), room, others, slowLimits)
 	must(m.T, err)
 	stored := make([]bool, packets)
 	for _, s := range sources {
@@ -101,7 +101,7 @@ func TestKilledAtAnyMoment(t *testing.T) {
 					}
 					m.stores[id].addPacket(n, []byte{0xf8, byte(n), byte(n >> 8)})
 					if every := int(writeEvery / rotunda.FrameDuration); n%every == phase[id] {
-						m.stores[id].write(began.Add(time.Duration(n)*rotunda.FrameDuration), false)
+						m.stores[id].recorders.write(began.Add(time.Duration(n)*rotunda.FrameDuration), false)
 					}
 				}
 				n++

@@ -13,24 +13,24 @@ const handOverTimeout = 10 * time.Second
 
 // HandOver copies a draining node's recordings to the bucket or to other nodes. It is not safe for concurrent use.
 type HandOver struct {
-	store *Store
-	began time.Time
-	safe  map[rotunda.RoomID]status // confirmed copies
+	replicator *replicator
+	began      time.Time
+	safe       map[rotunda.RoomID]replication // confirmed copies
 }
 
 // HandOver starts handing over this node's recordings. Call Step until none are pending.
 func (s *Store) HandOver(now time.Time) *HandOver {
-	return &HandOver{store: s, began: now, safe: map[rotunda.RoomID]status{}}
+	return &HandOver{replicator: s.replicator, began: now, safe: map[rotunda.RoomID]replication{}}
 }
 
 // Step makes one attempt to get each recording into the bucket or onto a node that is not draining. It returns how many
 // recordings are still in transit, and how many have no possible destination.
 func (h *HandOver) Step(ctx context.Context, now time.Time) (pending, stuck int) {
-	s := h.store
-	for _, id := range s.stored() {
-		own, err := s.listSegments(id)
-		room, roomErr := s.room(ctx, id)
-		peers := s.cfg.Peers(id, room)
+	r := h.replicator
+	for _, id := range r.disk.stored() {
+		own, err := r.recorders.listSegments(id)
+		room, roomErr := r.catalog.room(ctx, id)
+		peers := r.cfg.Peers(id, room)
 		switch {
 		case err == nil && len(speech(own)) == 0 && (roomErr != nil || room.Unknown || room.Unlisted || len(peers) == 0):
 			// This node has no audio of the room, so there is nothing to hand over. The exception is a node that the
@@ -39,7 +39,7 @@ func (h *HandOver) Step(ctx context.Context, now time.Time) (pending, stuck int)
 		case err != nil || roomErr != nil:
 			pending++
 		case room.Delete != "":
-		case room.Unknown || len(peers) == 0 && !s.usesBucket(room):
+		case room.Unknown || len(peers) == 0 && !r.cfg.usesBucket(room):
 			stuck++
 		case !h.step(ctx, now, id, room, own, peers):
 			pending++
@@ -50,28 +50,28 @@ func (h *HandOver) Step(ctx context.Context, now time.Time) (pending, stuck int)
 
 // step advances the hand-over of one room, and reports whether its recording is stored completely somewhere else.
 func (h *HandOver) step(ctx context.Context, now time.Time, id rotunda.RoomID, room Room, own []segmentInfo, peers []rotunda.NodeID) bool {
-	s := h.store
+	r := h.replicator
 	if room.Premix { // this node is still the home
 		return false
 	}
 	// The upload to the bucket runs in the background. If it takes too long, peers are asked to copy the recording too.
-	if s.inBucket(id, room) {
+	if r.uploader.inBucket(id, room) {
 		return true
 	}
-	if s.usesBucket(room) && now.Sub(h.began) < handOverTimeout {
+	if r.cfg.usesBucket(room) && now.Sub(h.began) < handOverTimeout {
 		return false
 	}
 	if st, ok := h.safe[id]; ok && st.digest == digest(speech(own)) && overlap(st.replicas, peers) {
 		return true
 	}
-	if len(peers) == 0 || s.register(ctx, id, room, own) != nil {
+	if len(peers) == 0 || r.register(ctx, id, room, own) != nil {
 		return false
 	}
-	v, err := s.survey(ctx, id, room.withoutBucket(), fastLimits)
+	v, err := r.surveyor.survey(ctx, id, room.withoutBucket(), fastLimits)
 	if err != nil {
 		return false
 	}
-	if h.safe[id] = s.noteReplicas(now, id, v); overlap(h.safe[id].replicas, peers) {
+	if h.safe[id] = r.noteReplicas(now, id, v); overlap(h.safe[id].replicas, peers) {
 		return true
 	}
 	var holders, others []rotunda.NodeID // holders come first, because they have little to copy
@@ -84,7 +84,7 @@ func (h *HandOver) step(ctx context.Context, now time.Time, id rotunda.RoomID, r
 	}
 	targets := append(holders, others...)
 	for _, node := range targets[:min(len(targets), 2, 1+int(now.Sub(h.began)/handOverTimeout))] {
-		s.requestCopy(ctx, id, node)
+		r.requestCopy(ctx, id, node)
 	}
 	return false
 }

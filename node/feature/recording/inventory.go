@@ -24,10 +24,10 @@ type Location struct {
 	Bytes       int64            `json:"bytes"` // size of the largest copy
 }
 
-func (s *Store) inventory() Inventory {
+func (d *disk) inventory() Inventory {
 	all := Inventory{}
-	for _, id := range s.stored() {
-		segments, _ := s.scan(id) // a room that cannot be listed does not count as a copy
+	for _, id := range d.stored() {
+		segments, _ := d.scan(id) // a room that cannot be listed does not count as a copy
 		for _, g := range segments {
 			if g.onDisk() && g.SSRC != premixSSRC {
 				all[id] += g.Size
@@ -39,19 +39,29 @@ func (s *Store) inventory() Inventory {
 
 // Inventory returns what a node holds on its disk.
 func (s *Store) Inventory(ctx context.Context, node rotunda.NodeID) (all Inventory, err error) {
-	if node == s.cfg.Node {
-		return s.inventory(), nil
+	return s.surveyor.inventory(ctx, node)
+}
+
+// inventory implements Store.Inventory.
+func (sv *surveyor) inventory(ctx context.Context, node rotunda.NodeID) (all Inventory, err error) {
+	if node == sv.cfg.Node {
+		return sv.disk.inventory(), nil
 	}
-	err = s.callJSON(ctx, node, request{Inventory: true}, &all)
+	err = sv.callJSON(ctx, node, request{Inventory: true}, &all)
 	return all, err
 }
 
 // Locate lists the recordings on the given nodes and in the bucket, and those of the given rooms.
 func (s *Store) Locate(ctx context.Context, nodes []rotunda.NodeID, rooms []rotunda.RoomID) []Location {
+	return s.surveyor.locateAll(ctx, nodes, rooms)
+}
+
+// locateAll implements Store.Locate.
+func (sv *surveyor) locateAll(ctx context.Context, nodes []rotunda.NodeID, rooms []rotunda.RoomID) []Location {
 	inventories := make([]Inventory, len(nodes))
 	var requests sync.WaitGroup
 	for i, node := range nodes {
-		requests.Go(func() { inventories[i], _ = s.Inventory(ctx, node) }) // locate reports unreachable holders
+		requests.Go(func() { inventories[i], _ = sv.inventory(ctx, node) }) // locate reports unreachable holders
 	}
 	found := map[rotunda.RoomID]*Location{}
 	at := func(id rotunda.RoomID) *Location {
@@ -63,9 +73,9 @@ func (s *Store) Locate(ctx context.Context, nodes []rotunda.NodeID, rooms []rotu
 	for _, id := range rooms {
 		at(id)
 	}
-	if s.cfg.Bucket != nil {
+	if sv.cfg.Bucket != nil {
 		listCtx, cancel := context.WithTimeout(ctx, 2*fastLimits.listTimeout)
-		folders, _ := s.cfg.Bucket.Folders(listCtx) // on failure, locate still checks the rooms found elsewhere
+		folders, _ := sv.cfg.Bucket.Folders(listCtx) // on failure, locate still checks the rooms found elsewhere
 		cancel()
 		for _, folder := range folders {
 			if id := rotunda.RoomID(folder); id.Valid() == nil {
@@ -87,7 +97,7 @@ func (s *Store) Locate(ctx context.Context, nodes []rotunda.NodeID, rooms []rotu
 		slots <- struct{}{}
 		requests.Go(func() {
 			defer func() { <-slots }()
-			l.State = s.locate(ctx, l)
+			l.State = sv.locate(ctx, l)
 			slices.Sort(l.Nodes)
 		})
 	}
@@ -101,8 +111,8 @@ func (s *Store) Locate(ctx context.Context, nodes []rotunda.NodeID, rooms []rotu
 }
 
 // locate completes l by asking the room's holders, and returns its state. The state is empty if the room has no audio.
-func (s *Store) locate(ctx context.Context, l *Location) string {
-	room, err := s.room(ctx, l.Room)
+func (sv *surveyor) locate(ctx context.Context, l *Location) string {
+	room, err := sv.catalog.room(ctx, l.Room)
 	switch stored := len(l.Nodes) > 0 || l.Bucket; {
 	case !stored && (err != nil || room.Delete != "" || room.Unknown):
 		return ""
@@ -113,7 +123,7 @@ func (s *Store) locate(ctx context.Context, l *Location) string {
 	case room.Unknown:
 		return "unknown"
 	}
-	v, err := s.survey(ctx, l.Room, room, fastLimits)
+	v, err := sv.survey(ctx, l.Room, room, fastLimits)
 	if err != nil {
 		return "unchecked"
 	}

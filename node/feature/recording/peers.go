@@ -82,17 +82,17 @@ func (s *Store) Serve(ctx context.Context, message []byte) (response []byte) {
 	}
 	switch {
 	case q.Inventory:
-		response, _ = json.Marshal(s.inventory()) // numbers and strings always encode
+		response, _ = json.Marshal(s.disk.inventory()) // numbers and strings always encode
 	case q.Room.Valid() != nil:
 	case q.Copy:
-		s.queueCopy(q.Room)
+		s.replicator.queueCopy(q.Room)
 	case len(q.Segments) == 0:
-		if l, err := s.listing(q.Room); err == nil {
+		if l, err := s.surveyor.listing(q.Room); err == nil {
 			response, _ = json.Marshal(l)
 		}
 	default:
 		for _, p := range q.Segments[:min(len(q.Segments), batchMax)] {
-			key, sealed, err := s.load(ctx, q.Room, p)
+			key, sealed, err := s.surveyor.load(ctx, q.Room, p)
 			if err != nil {
 				sealed = nil
 			}
@@ -108,28 +108,28 @@ func (s *Store) Serve(ctx context.Context, message []byte) (response []byte) {
 
 // listing describes what this node stores for a room. It reads the state before it lists the segments. In the opposite
 // order, a withdrawal between the two steps would make the deleted segments look as if they were recorded after it.
-func (s *Store) listing(id rotunda.RoomID) (listing, error) {
-	held, err := s.readState(id)
+func (sv *surveyor) listing(id rotunda.RoomID) (listing, error) {
+	held, err := sv.disk.readState(id)
 	if err != nil {
 		return listing{}, err
 	}
-	_, open := s.recorder(id)
-	segments, err := s.listSegments(id)
+	_, open := sv.recorders.get(id)
+	segments, err := sv.recorders.listSegments(id)
 	return listing{segments, &held, open}, err
 }
 
-func (s *Store) call(ctx context.Context, node rotunda.NodeID, q request) ([]byte, error) {
+func (sv *surveyor) call(ctx context.Context, node rotunda.NodeID, q request) ([]byte, error) {
 	q.Recording = peercall.Recordings.Recording
 	b, err := json.Marshal(q)
 	if err != nil {
 		return nil, err
 	}
-	return s.cfg.Call(ctx, node, b)
+	return sv.cfg.Call(ctx, node, b)
 }
 
 // callJSON sends a request and decodes the response.
-func (s *Store) callJSON(ctx context.Context, node rotunda.NodeID, q request, into any) error {
-	response, err := s.call(ctx, node, q)
+func (sv *surveyor) callJSON(ctx context.Context, node rotunda.NodeID, q request, into any) error {
+	response, err := sv.call(ctx, node, q)
 	if err != nil {
 		return err
 	}
@@ -162,10 +162,10 @@ type sealedSegment struct {
 	sealed []byte
 }
 
-func (s *Store) newFetcher(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID, segments []segmentInfo, limits fetchLimits) *fetcher {
+func (sv *surveyor) newFetcher(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID, segments []segmentInfo, limits fetchLimits) *fetcher {
 	return &fetcher{
 		call: func(batch []segmentInfo) ([]byte, error) {
-			return s.call(ctx, node, request{Room: id, Segments: batch})
+			return sv.call(ctx, node, request{Room: id, Segments: batch})
 		},
 		batchBytes: limits.batchBytes,
 		pending:    slices.SortedStableFunc(slices.Values(segments), func(a, b segmentInfo) int { return cmp.Compare(a.Begun, b.Begun) }),

@@ -2,11 +2,11 @@ package recording
 
 import (
 	"context"
-	"crypto/rand"
 	"os"
 	"time"
 
 	"rotunda"
+	"rotunda/internal/wait"
 	"rotunda/node/feature/recording/segment"
 )
 
@@ -22,9 +22,19 @@ const (
 	remixWindow = time.Minute
 )
 
-// premixLoop premixes the spans of live rooms in which speakers overlap, so that a recording is ready soon after its
+// premixer mixes parts of live rooms in advance, which makes building their files faster.
+type premixer struct {
+	cfg       *Config
+	disk      *disk
+	catalog   *catalog
+	recorders *recorderSet
+	eraser    *eraser
+	surveyor  *surveyor
+}
+
+// run premixes the spans of live rooms in which speakers overlap, so that a recording is ready soon after its
 // room ends.
-func (s *Store) premixLoop(ctx context.Context) {
+func (m *premixer) run(ctx context.Context) {
 	progress := map[rotunda.RoomID]segment.Ticks{} // for each room, the time from which spans still need mixing
 	tick := time.NewTicker(premixEvery)
 	defer tick.Stop()
@@ -35,10 +45,10 @@ func (s *Store) premixLoop(ctx context.Context) {
 		case <-tick.C:
 		}
 		next := map[rotunda.RoomID]segment.Ticks{}
-		for _, t := range s.allRecorders() {
-			room, err := s.room(ctx, t.id)
+		for _, t := range m.recorders.all() {
+			room, err := m.catalog.room(ctx, t.id)
 			if now, ok := t.now(time.Now()); ok && err == nil && room.Premix {
-				next[t.id] = s.premixRoom(ctx, now, t.id, room, progress[t.id])
+				next[t.id] = m.premixRoom(ctx, now, t.id, room, progress[t.id])
 			}
 		}
 		progress = next
@@ -48,7 +58,7 @@ func (s *Store) premixLoop(ctx context.Context) {
 // premixRoom premixes the finished spans of a room and returns the start of the first unfinished cell (see
 // segment.SpanCell). from is the result of the previous call, or 0 if this node has just become the home. now is a time
 // on the clock that stamped the room's packets.
-func (s *Store) premixRoom(ctx context.Context, now time.Time, id rotunda.RoomID, room Room, from segment.Ticks) segment.Ticks {
+func (m *premixer) premixRoom(ctx context.Context, now time.Time, id rotunda.RoomID, room Room, from segment.Ticks) segment.Ticks {
 	last := lastFinishedCell(now)
 	if from == 0 {
 		from = segment.TicksOf(now.Add(-remixWindow).UnixMicro()).Cell()
@@ -56,33 +66,33 @@ func (s *Store) premixRoom(ctx context.Context, now time.Time, id rotunda.RoomID
 	if from > last {
 		return from
 	}
-	own, _, err := s.sources(ctx, id, nil, slowLimits)
+	own, _, err := m.surveyor.sources(ctx, id, nil, slowLimits)
 	if err != nil {
 		return from
 	}
 	next := last.Add(segment.SpanCell)
 	for _, language := range append([]string{""}, languages(own, Room{Speakers: room.Speakers})...) {
-		next = min(next, s.premixProgram(ctx, id, room, own, language, from, last))
+		next = min(next, m.premixProgram(ctx, id, room, own, language, from, last))
 	}
 	return next
 }
 
 // remix replaces the premixes of channels that withdrawals have deleted. Unlike the floor, a channel has overlapping
 // speech throughout, so its next listener would otherwise wait for all of it to be mixed.
-func (s *Store) remix(ctx context.Context, now time.Time) {
-	for _, id := range s.stored() {
-		if !s.update(id, nil).remix {
+func (m *premixer) remix(ctx context.Context, now time.Time) {
+	for _, id := range m.disk.stored() {
+		if !m.eraser.remixDue.get(id) {
 			continue
 		}
-		s.update(id, func(st *status) { st.remix = false })
-		room, err1 := s.room(ctx, id)
-		own, _, err2 := s.sources(ctx, id, nil, slowLimits)
+		m.eraser.remixDue.update(id, func(due *bool) { *due = false })
+		room, err1 := m.catalog.room(ctx, id)
+		own, _, err2 := m.surveyor.sources(ctx, id, nil, slowLimits)
 		if err1 != nil || err2 != nil {
-			s.update(id, func(st *status) { st.remix = true })
+			m.eraser.remixDue.update(id, func(due *bool) { *due = true })
 			continue
 		}
 		for _, language := range languages(own, room) {
-			s.premixProgram(ctx, id, room, own, language, 0, lastFinishedCell(now))
+			m.premixProgram(ctx, id, room, own, language, 0, lastFinishedCell(now))
 		}
 	}
 }
@@ -94,28 +104,28 @@ func lastFinishedCell(now time.Time) segment.Ticks {
 
 // premixProgram premixes the floor or a channel for the cells in [first, last], and returns the first cell that it
 // did not finish.
-func (s *Store) premixProgram(ctx context.Context, id rotunda.RoomID, room Room, own []segment.Source, language string, first, last segment.Ticks) segment.Ticks {
-	p := newProgram(own, language, room.Speakers, s.cfg.Codecs)
+func (m *premixer) premixProgram(ctx context.Context, id rotunda.RoomID, room Room, own []segment.Source, language string, first, last segment.Ticks) segment.Ticks {
+	p := newProgram(own, language, room.Speakers, m.cfg.Codecs)
 	spans := segment.NewSpans(p.tracks, first)
 	for span, ok := spans.Next(); ok && span.Cell <= last; span, ok = spans.Next() {
 		if len(span.Speakers()) < 2 || span.Language() != language { // without an interpreter, a channel uses the floor's premix
 			continue
 		}
 		if !span.Complete() {
-			span = s.completeSpan(ctx, id, room, span)
+			span = m.completeSpan(ctx, id, room, span)
 		}
 		if len(p.premixed[premixName(span)]) > 0 {
 			continue
 		}
-		frames, overlap, err := s.mixSpan(ctx, span)
+		frames, overlap, err := m.mixSpan(ctx, span)
 		if err != nil {
 			return span.Cell
 		}
 		if !overlap && language == "" { // in a channel, even one voice is usually encoded again
 			continue
 		}
-		if err := s.storePremix(ctx, id, room, span, frames); err != nil {
-			s.cfg.Logger.Warn("cannot store a premixed span; the recording will take longer to be ready", "room", id, "error", err)
+		if err := m.storePremix(ctx, id, room, span, frames); err != nil {
+			m.cfg.Logger.Warn("cannot store a premixed span; the recording will take longer to be ready", "room", id, "error", err)
 		}
 	}
 	return last.Add(segment.SpanCell)
@@ -123,37 +133,30 @@ func (s *Store) premixProgram(ctx context.Context, id rotunda.RoomID, room Room,
 
 // completeSpan returns the span with the other holders' packets added. They may have received packets that this node
 // lost.
-func (s *Store) completeSpan(ctx context.Context, id rotunda.RoomID, room Room, span segment.Span) segment.Span {
+func (m *premixer) completeSpan(ctx context.Context, id rotunda.RoomID, room Room, span segment.Span) segment.Span {
 	if len(room.Others) == 0 {
 		return span
 	}
-	all, _, err := s.sources(ctx, id, room.Others, fastLimits)
+	all, _, err := m.surveyor.sources(ctx, id, room.Others, fastLimits)
 	if err != nil {
 		return span
 	}
-	if complete, ok := segment.NewSpans(newProgram(all, span.Language(), room.Speakers, s.cfg.Codecs).tracks, span.Cell).Next(); ok && complete.Cell == span.Cell {
+	if complete, ok := segment.NewSpans(newProgram(all, span.Language(), room.Speakers, m.cfg.Codecs).tracks, span.Cell).Next(); ok && complete.Cell == span.Cell {
 		return complete
 	}
 	return span
 }
 
 // mixSpan mixes a span at low priority, and reports whether speakers overlap in it.
-func (s *Store) mixSpan(ctx context.Context, span segment.Span) (frames []*segment.Packet, overlap bool, err error) {
-	pause := time.NewTimer(0)
-	defer pause.Stop()
-	err = span.Mix(s.cfg.Codecs, func(at segment.Ticks, f *rotunda.Frame) error {
+func (m *premixer) mixSpan(ctx context.Context, span segment.Span) (frames []*segment.Packet, overlap bool, err error) {
+	err = span.Mix(m.cfg.Codecs, func(at segment.Ticks, f *rotunda.Frame) error {
 		overlap = overlap || f.Sources.Len() > 1
 		frames = append(frames, segment.PackFrame(at, f))
 		if len(frames)%50 != 0 {
 			return nil
 		}
-		pause.Reset(premixPause)
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-pause.C:
-			return nil
-		}
+		wait.Sleep(ctx, premixPause)
+		return ctx.Err()
 	})
 	return append(frames, segment.PackEnd(span.Until)), overlap, err
 }
@@ -161,10 +164,10 @@ func (s *Store) mixSpan(ctx context.Context, span segment.Span) (frames []*segme
 // storePremix stores a mixed span. before is the room's record from before the span was mixed. If one of the span's
 // speakers has withdrawn consent since then, nothing is stored. storePremix also makes sure that each of those speakers
 // has a directory with a key on this node.
-func (s *Store) storePremix(ctx context.Context, id rotunda.RoomID, before Room, span segment.Span, frames []*segment.Packet) error {
-	s.changing.Lock()
-	defer s.changing.Unlock()
-	room, err := s.room(ctx, id)
+func (m *premixer) storePremix(ctx context.Context, id rotunda.RoomID, before Room, span segment.Span, frames []*segment.Packet) error {
+	m.disk.changing.Lock()
+	defer m.disk.changing.Unlock()
+	room, err := m.catalog.room(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -172,11 +175,11 @@ func (s *Store) storePremix(ctx context.Context, id rotunda.RoomID, before Room,
 		if !room.Speakers[ssrc] || !room.Withdrawn[ssrc].Equal(before.Withdrawn[ssrc]) {
 			return nil
 		}
-		if _, err := s.makeKey(s.speakerDir(id, ssrc)); err != nil {
+		if _, err := m.disk.makeKey(m.disk.speakerDir(id, ssrc)); err != nil {
 			return err
 		}
 	}
-	key, err := s.makeKey(s.speakerDir(id, premixSSRC))
+	key, err := m.disk.makeKey(m.disk.speakerDir(id, premixSSRC))
 	if err != nil {
 		return err
 	}
@@ -184,29 +187,8 @@ func (s *Store) storePremix(ctx context.Context, id rotunda.RoomID, before Room,
 	// without a label.
 	name := premixName(span)
 	name.Label, _ = segment.NewLabel(span.Language(), span.Speakers())
-	if _, err := os.Stat(s.path(id, name)); err == nil { // premixLoop and remix can mix the same span
+	if _, err := os.Stat(m.disk.path(id, name)); err == nil { // run and remix can mix the same span
 		return nil
 	}
-	return s.seal(id, name, key, frames)
-}
-
-// seal encrypts the packets and writes them as a complete segment.
-func (s *Store) seal(id rotunda.RoomID, p segmentInfo, key [segment.KeySize]byte, packets []*segment.Packet) error {
-	var salt [segment.SaltSize]byte
-	rand.Read(salt[:])
-	w := segment.NewWriter(key, salt, p.Track)
-	var sealed []byte
-	for len(packets) > 0 {
-		var b segment.Block
-		for len(packets) > 0 && b.Size() < blockSize {
-			b.Add(packets[0])
-			packets = packets[1:]
-		}
-		sealed = w.Seal(sealed, &b)
-	}
-	if s.used.Add(int64(len(sealed))) > s.cfg.Max {
-		s.used.Add(-int64(len(sealed)))
-		return ErrFull
-	}
-	return s.disk.Replace(s.path(id, p), sealed)
+	return m.disk.seal(id, name, key, frames)
 }

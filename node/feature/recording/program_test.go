@@ -42,7 +42,7 @@ func (m *mesh) countMixes(id rotunda.NodeID) (frames *int) {
 }
 
 func (m *mesh) premixFiles(id rotunda.NodeID) (files []string) {
-	files, err := filepath.Glob(filepath.Join(m.stores[id].dir(room), mixedName, "*"+mixedSuffix))
+	files, err := filepath.Glob(filepath.Join(m.stores[id].disk.dir(room), mixedName, "*"+mixedSuffix))
 	must(m.T, err)
 	return files
 }
@@ -57,7 +57,7 @@ func (m *mesh) recordLoop(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, f
 			Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: 20, Payload: payload,
 		})
 		if n%perSecond == 0 {
-			s.write(at, false)
+			s.recorders.write(at, false)
 		}
 	}
 }
@@ -75,7 +75,7 @@ func TestPremix(t *testing.T) {
 	must(t, err)
 	from := segment.Ticks(0)
 	for at := began; !at.After(end); at = at.Add(7 * time.Second) {
-		from = a.premixRoom(t.Context(), at, room, r, from)
+		from = a.premixer.premixRoom(t.Context(), at, room, r, from)
 	}
 	if left := end.Sub(from.Time()); left > flushDelayMax+segment.SpanMax+7*time.Second {
 		t.Errorf("%v of audio is left to mix, want only the last span", left)
@@ -100,11 +100,11 @@ func TestPremix(t *testing.T) {
 	if left := m.premixFiles("a"); len(left) > 0 {
 		t.Errorf("premixes %v remain after the withdrawal", left)
 	}
-	a.premixRoom(t.Context(), end, room, r, segment.TicksOf(began.UnixMicro())) // with the room's state from before the withdrawal
+	a.premixer.premixRoom(t.Context(), end, room, r, segment.TicksOf(began.UnixMicro())) // with the room's state from before the withdrawal
 	if left := m.premixFiles("a"); len(left) > 0 {
 		t.Errorf("premixes %v were stored again after the withdrawal", left)
 	}
-	if _, err := os.Stat(a.speakerDir(room, 2)); err == nil {
+	if _, err := os.Stat(a.disk.speakerDir(room, 2)); err == nil {
 		t.Error("the withdrawn speaker's directory exists")
 	}
 }
@@ -207,10 +207,10 @@ func BenchmarkReady(b *testing.B) {
 			})
 		}
 		if n%25 == 0 {
-			s.write(now, false)
+			s.recorders.write(now, false)
 		}
 		if n%250 == 0 {
-			position = s.premixRoom(b.Context(), now, room, logged, position)
+			position = s.premixer.premixRoom(b.Context(), now, room, logged, position)
 		}
 	}
 	for b.Loop() {

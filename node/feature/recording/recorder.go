@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -34,9 +32,10 @@ var errSlow = errors.New("the disk is too slow")
 
 // Recorder records one room. It may be used concurrently, and Add never waits for the disk.
 type Recorder struct {
-	store   *Store
+	cfg     *Config
+	disk    *disk
 	id      rotunda.RoomID
-	stopped bool // Stop was called; guarded by Store.mu
+	stopped bool // Stop was called; guarded by recorderSet.mu
 
 	attribution attribution
 
@@ -68,37 +67,9 @@ type openSegment struct {
 
 	// The recorder's writing mutex guards the rest.
 	blocks    []segment.Block // not encrypted yet
-	unwritten []byte          // encrypted but not written; already counted in Store.used
+	unwritten []byte          // encrypted but not written; already counted in disk.used
 	sealing   *segment.Writer // nil until the file is created
 	file      *os.File
-}
-
-// Recorder returns the room's recorder, creating or restarting it if necessary. It is valid until Stop.
-func (s *Store) Recorder(id rotunda.RoomID) *Recorder {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	t := s.recorders[id]
-	if t == nil {
-		t = &Recorder{store: s, id: id, segments: map[labeledTrack]*openSegment{}}
-		s.recorders[id] = t
-	}
-	if t.stopped {
-		t.stopped = false
-		t.attribution.reset()
-		t.mu.Lock()
-		t.failed, t.transient, t.reported = nil, false, time.Time{}
-		t.mu.Unlock()
-	}
-	return t
-}
-
-// Stop stops the room's recorder. Its buffered packets are written in the background.
-func (s *Store) Stop(id rotunda.RoomID) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if t := s.recorders[id]; t != nil {
-		t.stopped = true
-	}
 }
 
 // Add records a copy of a floor speaker's packet that arrived at now.
@@ -133,51 +104,6 @@ func (t *Recorder) now(now time.Time) (time.Time, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return time.UnixMicro(t.origin).Add(now.Sub(t.arrived)), !t.arrived.IsZero()
-}
-
-// write flushes all recorders. If all is set, it also closes their segments.
-func (s *Store) write(now time.Time, all bool) {
-	for _, t := range s.allRecorders() {
-		s.mu.Lock()
-		over := t.stopped
-		s.mu.Unlock()
-		done := t.write(now, over || all)
-		s.mu.Lock()
-		if done && over && t.stopped {
-			delete(s.recorders, t.id)
-		}
-		s.mu.Unlock()
-	}
-}
-
-func (s *Store) allRecorders() (all []*Recorder) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, t := range s.recorders {
-		all = append(all, t)
-	}
-	return all
-}
-
-// reportFailures calls Config.Failed for each failed recorder, and repeats the call every compareEvery until the
-// recorder is stopped.
-func (s *Store) reportFailures(now time.Time) {
-	for _, t := range s.allRecorders() {
-		s.mu.Lock()
-		over := t.stopped
-		s.mu.Unlock()
-		t.mu.Lock()
-		err := t.failed
-		again := !over && now.Sub(t.reported) >= compareEvery
-		if err != nil && again {
-			t.reported = now
-		}
-		t.mu.Unlock()
-		if err != nil && again {
-			s.cfg.Logger.Error("recording of a room failed", "room", t.id, "error", err)
-			s.cfg.Failed(t.id, err)
-		}
-	}
 }
 
 // write writes the buffered packets and closes finished segments, or all segments if over is set. It reports whether
@@ -235,10 +161,10 @@ func (t *Recorder) noteResult(now time.Time, err error) {
 	full := errors.Is(err, ErrFull)
 	switch {
 	case err == nil && !t.failing.IsZero():
-		t.store.cfg.Logger.Info("writes to a recording have recovered", "room", t.id, "after", now.Sub(t.failing).Round(time.Second))
+		t.cfg.Logger.Info("writes to a recording have recovered", "room", t.id, "after", now.Sub(t.failing).Round(time.Second))
 		t.failing = time.Time{}
 	case err != nil && !full && t.failing.IsZero():
-		t.store.cfg.Logger.Warn("cannot write a recording; buffering and retrying", "room", t.id, "error", err)
+		t.cfg.Logger.Warn("cannot write a recording; buffering and retrying", "room", t.id, "error", err)
 		t.failing = now
 	}
 	t.mu.Lock()
@@ -256,7 +182,6 @@ func (t *Recorder) noteResult(now time.Time, err error) {
 // flush appends a segment's blocks to its file. After an error other than ErrFull, the next call continues at the byte
 // where this one stopped. The caller holds t.writing.
 func (t *Recorder) flush(v *openSegment) error {
-	s := t.store
 	for len(v.unwritten) > 0 || len(v.blocks) > 0 {
 		if v.sealing == nil {
 			if err := t.create(v); err != nil {
@@ -265,10 +190,9 @@ func (t *Recorder) flush(v *openSegment) error {
 		}
 		if len(v.unwritten) == 0 {
 			sealed := v.sealing.Seal(nil, &v.blocks[0])
-			if s.used.Add(int64(len(sealed))) > s.cfg.Max {
-				s.used.Add(-int64(len(sealed)))
+			if err := t.disk.reserve(len(sealed)); err != nil {
 				v.blocks = nil
-				return ErrFull
+				return err
 			}
 			v.unwritten, v.blocks = sealed, v.blocks[1:]
 		}
@@ -283,14 +207,14 @@ func (t *Recorder) flush(v *openSegment) error {
 
 // create creates a segment's file. The caller holds t.writing.
 func (t *Recorder) create(v *openSegment) error {
-	s := t.store
-	key, err := s.makeKey(s.speakerDir(t.id, v.SSRC))
+	d := t.disk
+	key, err := d.makeKey(d.speakerDir(t.id, v.SSRC))
 	if err != nil {
 		return err
 	}
 	// A segment copied from another node may already have this name. If so, lower Begun until the name is unused.
 	for name := v.segmentInfo; ; name.Begun-- {
-		v.file, err = os.OpenFile(s.path(t.id, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		v.file, err = os.OpenFile(d.path(t.id, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if !errors.Is(err, fs.ErrExist) {
 			break
 		}
@@ -306,7 +230,7 @@ func (t *Recorder) create(v *openSegment) error {
 
 // close closes a segment's file and discards what is not written. The caller holds t.writing.
 func (t *Recorder) close(v *openSegment) error {
-	t.store.used.Add(-int64(len(v.unwritten)))
+	t.disk.release(len(v.unwritten))
 	if v.file == nil {
 		return nil
 	}
@@ -329,25 +253,4 @@ func (t *Recorder) drop(ssrc rotunda.SSRC) {
 		}
 		return v.involves(ssrc)
 	})
-}
-
-// makeKey returns the key in a speaker's directory, and creates it if there is none.
-func (s *Store) makeKey(dir string) (key [segment.KeySize]byte, err error) {
-	if key, err = readKey(dir); !errors.Is(err, fs.ErrNotExist) {
-		return key, err
-	}
-	rand.Read(key[:])
-	if err = s.disk.Replace(filepath.Join(dir, keyName), key[:]); err == nil {
-		s.used.Add(int64(len(key)))
-	}
-	return key, err
-}
-
-func readKey(dir string) (key [segment.KeySize]byte, err error) {
-	b, err := os.ReadFile(filepath.Join(dir, keyName))
-	if err == nil && len(b) != len(key) {
-		err = fmt.Errorf("%s: %d bytes, want %d", filepath.Join(dir, keyName), len(b), len(key))
-	}
-	copy(key[:], b)
-	return key, err
 }

@@ -26,54 +26,77 @@ var errNoSource = errors.New("no holder is reachable")
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
+// replicator makes sure that each recording has a second copy, and copies recordings to this node on request.
+type replicator struct {
+	cfg       *Config
+	disk      *disk
+	catalog   *catalog
+	recorders *recorderSet
+	surveyor  *surveyor
+	comparer  *comparer
+	uploader  *uploader
+
+	rooms   perRoom[replication]
+	copying chan rotunda.RoomID // rooms to copy; requests are dropped when it is full, and peers repeat them
+}
+
+// replication is the state of a room's copies.
+type replication struct {
+	queued          bool             // the room is in replicator.copying
+	surveyed        time.Time        // when the other holders were last queried
+	digest          string           // digest of the local segments at that time
+	replicas        []rotunda.NodeID // the nodes that had all of those segments
+	underReplicated bool             // see Stats.UnderReplicated
+}
+
 // replicate asks other nodes to copy the recordings that lack a complete second copy.
-func (s *Store) replicate(ctx context.Context, now time.Time) {
-	for _, id := range s.stored() {
-		if t, _ := s.recorder(id); t != nil || ctx.Err() != nil {
+func (r *replicator) replicate(ctx context.Context, now time.Time) {
+	for _, id := range r.disk.stored() {
+		if t, _ := r.recorders.get(id); t != nil || ctx.Err() != nil {
 			continue
 		}
-		room, err := s.room(ctx, id)
+		room, err := r.catalog.room(ctx, id)
 		if err != nil || room.Delete != "" || room.Unknown {
 			continue
 		}
-		if err := s.replicateRoom(ctx, now, id, room); err != nil && ctx.Err() == nil {
-			s.cfg.Logger.Warn("cannot check the copies of a recording", "room", id, "error", err)
+		if err := r.replicateRoom(ctx, now, id, room); err != nil && ctx.Err() == nil {
+			r.cfg.Logger.Warn("cannot check the copies of a recording", "room", id, "error", err)
 		}
 	}
 }
 
-func (s *Store) replicateRoom(ctx context.Context, now time.Time, id rotunda.RoomID, room Room) error {
-	own, err := s.listSegments(id)
+func (r *replicator) replicateRoom(ctx context.Context, now time.Time, id rotunda.RoomID, room Room) error {
+	own, err := r.recorders.listSegments(id)
 	if err != nil {
 		return err
 	}
-	if err := s.register(ctx, id, room, own); err != nil {
+	if err := r.register(ctx, id, room, own); err != nil {
 		return err
 	}
-	st, peers := s.update(id, nil), s.cfg.Peers(id, room)
-	needless := len(speech(own)) == 0 || s.inBucket(id, room)
+	st, peers := r.rooms.get(id), r.cfg.Peers(id, room)
+	needless := len(speech(own)) == 0 || r.uploader.inBucket(id, room)
 	safe := needless || st.digest == digest(speech(own)) && overlap(st.replicas, peers)
 	if !safe || now.Sub(st.surveyed) >= surveyEvery {
-		v, err := s.survey(ctx, id, room, slowLimits)
+		v, err := r.surveyor.survey(ctx, id, room, slowLimits)
 		if err != nil {
 			return err
 		}
-		st = s.noteReplicas(now, id, v)
+		st = r.noteReplicas(now, id, v)
 		safe = needless || overlap(st.replicas, peers)
 		for node := range v.peers {
 			if !needless && room.Ended && slices.Contains(peers, node) && !slices.Contains(st.replicas, node) {
-				s.requestCopy(ctx, id, node)
+				r.requestCopy(ctx, id, node)
 			}
 		}
 	}
 	if !safe {
-		if node := s.cfg.Replacement(id, room.withoutBucket()); node != "" {
-			s.requestCopy(ctx, id, node)
+		if node := r.cfg.Replacement(id, room.withoutBucket()); node != "" {
+			r.requestCopy(ctx, id, node)
 		}
 	}
 	// A node that has never had a peer cannot make a second copy, so it does not report one as missing.
 	lacking := !safe && room.Ended && len(peers)+len(room.withoutBucket().Others) > 0
-	s.update(id, func(st *status) { st.underReplicated = lacking })
+	r.rooms.update(id, func(st *replication) { st.underReplicated = lacking })
 	return nil
 }
 
@@ -83,24 +106,24 @@ func overlap(a, b []rotunda.NodeID) bool {
 
 // register records this node as a holder in the log if it has audio but is not listed, which happens after the log is
 // restored from a backup.
-func (s *Store) register(ctx context.Context, id rotunda.RoomID, room Room, own []segmentInfo) error {
+func (r *replicator) register(ctx context.Context, id rotunda.RoomID, room Room, own []segmentInfo) error {
 	if !room.Unlisted || len(speech(own)) == 0 {
 		return nil
 	}
-	return s.cfg.Copied(ctx, id)
+	return r.cfg.Copied(ctx, id)
 }
 
 // noteReplicas records which peers have all of this node's audio.
-func (s *Store) noteReplicas(now time.Time, id rotunda.RoomID, v *view) status {
+func (r *replicator) noteReplicas(now time.Time, id rotunda.RoomID, v *view) replication {
 	own := speech(v.own.Segments)
 	sum := digest(own)
 	var replicas []rotunda.NodeID
 	for node, l := range v.peers {
-		if l.held().Covers[s.cfg.Node] == sum || l.State == nil && hasNames(l.Segments, own) {
+		if l.held().Covers[r.cfg.Node] == sum || l.State == nil && hasNames(l.Segments, own) {
 			replicas = append(replicas, node)
 		}
 	}
-	return s.update(id, func(st *status) { st.surveyed, st.digest, st.replicas = now, sum, replicas })
+	return r.rooms.update(id, func(st *replication) { st.surveyed, st.digest, st.replicas = now, sum, replicas })
 }
 
 // hasNames reports whether have contains all wanted segments, ignoring sizes. This is the only way to confirm a copy on
@@ -113,50 +136,52 @@ func hasNames(have, wanted []segmentInfo) bool {
 	return !slices.ContainsFunc(wanted, func(p segmentInfo) bool { return !found[segmentInfo{Track: p.Track, Label: p.Label, Begun: p.Begun}] })
 }
 
-func (s *Store) requestCopy(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID) {
-	if _, err := s.call(ctx, node, request{Room: id, Copy: true}); err != nil && ctx.Err() == nil {
-		s.cfg.Logger.Info("cannot request a copy of a recording", "room", id, "peer", node, "error", err)
+func (r *replicator) requestCopy(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID) {
+	if _, err := r.surveyor.call(ctx, node, request{Room: id, Copy: true}); err != nil && ctx.Err() == nil {
+		r.cfg.Logger.Info("cannot request a copy of a recording", "room", id, "peer", node, "error", err)
 	}
 }
 
-func (s *Store) queueCopy(id rotunda.RoomID) {
-	s.update(id, func(st *status) {
+func (r *replicator) queueCopy(id rotunda.RoomID) {
+	r.rooms.update(id, func(st *replication) {
 		if st.queued {
 			return
 		}
 		select {
-		case s.copying <- id:
+		case r.copying <- id:
 			st.queued = true
 		default:
 		}
 	})
 }
 
-func (s *Store) serveCopies(ctx context.Context) {
+func (r *replicator) serveCopies(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case id := <-s.copying:
-			s.copy(ctx, id)
+		case id := <-r.copying:
+			r.copy(ctx, id)
 		}
 	}
 }
 
 // copy fetches the audio that other holders have and this node lacks, and records this node as a holder.
-func (s *Store) copy(ctx context.Context, id rotunda.RoomID) {
-	if err := s.copyRoom(ctx, id); err != nil && ctx.Err() == nil {
-		s.cfg.Logger.Warn("cannot copy a recording", "room", id, "error", err)
+func (r *replicator) copy(ctx context.Context, id rotunda.RoomID) {
+	if err := r.copyRoom(ctx, id); err != nil && ctx.Err() == nil {
+		r.cfg.Logger.Warn("cannot copy a recording", "room", id, "error", err)
 	}
-	s.update(id, func(st *status) { st.queued, st.version, st.synced = false, "", "" })
+	r.comparer.recheck(id)
+	r.uploader.recheck(id)
+	r.rooms.update(id, func(st *replication) { st.queued = false })
 }
 
-func (s *Store) copyRoom(ctx context.Context, id rotunda.RoomID) error {
-	room, err := s.room(ctx, id)
+func (r *replicator) copyRoom(ctx context.Context, id rotunda.RoomID) error {
+	room, err := r.catalog.room(ctx, id)
 	if err != nil || room.Delete != "" || room.Unknown {
 		return err
 	}
-	v, err := s.survey(ctx, id, room.withoutBucket(), slowLimits)
+	v, err := r.surveyor.survey(ctx, id, room.withoutBucket(), slowLimits)
 	if err != nil {
 		return err
 	}
@@ -164,15 +189,15 @@ func (s *Store) copyRoom(ctx context.Context, id rotunda.RoomID) error {
 		l := v.peers[node]
 		theirs := speech(v.valid(l))
 		if sum := digest(speech(l.Segments)); v.own.held().Covers[node] != sum {
-			if err := s.copyFrom(ctx, id, v, node, theirs); err != nil {
+			if err := r.copyFrom(ctx, id, v, node, theirs); err != nil {
 				return fmt.Errorf("from %s: %w", node, err)
 			}
-			err := s.editState(id, func(st *state) {
+			err := r.disk.editState(id, func(st *state) {
 				covers := map[rotunda.NodeID]string{}
 				maps.Copy(covers, l.held().Covers)
 				maps.Copy(covers, st.Covers)
 				covers[node] = sum
-				delete(covers, s.cfg.Node)
+				delete(covers, r.cfg.Node)
 				st.Covers = covers
 			})
 			if err != nil {
@@ -183,11 +208,11 @@ func (s *Store) copyRoom(ctx context.Context, id rotunda.RoomID) error {
 	if len(v.peers) == 0 {
 		return errNoSource
 	}
-	return s.cfg.Copied(ctx, id)
+	return r.cfg.Copied(ctx, id)
 }
 
 // copyFrom copies those of a peer's segments that have a packet which this node lacks.
-func (s *Store) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, node rotunda.NodeID, theirs []segmentInfo) error {
+func (r *replicator) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, node rotunda.NodeID, theirs []segmentInfo) error {
 	type packetID struct {
 		epoch  rotunda.Epoch
 		seq    rotunda.Seq
@@ -198,26 +223,26 @@ func (s *Store) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, node r
 		speakers[p.SSRC] = append(speakers[p.SSRC], p)
 	}
 	for ssrc, segments := range speakers {
-		own, err := s.scanSpeaker(id, ssrc)
+		own, err := r.disk.scanSpeaker(id, ssrc)
 		if err != nil {
 			return err
 		}
 		have := map[packetID]bool{}
 		for _, g := range own {
 			// If a local segment is unreadable, its packets count as missing and are copied from the peer.
-			key, sealed, _ := s.load(ctx, id, g.segmentInfo)
+			key, sealed, _ := r.surveyor.load(ctx, id, g.segmentInfo)
 			_, packets, _ := segment.Read(key, sealed)
 			for _, p := range packets {
 				have[packetID{g.Epoch, p.Seq, p.Origin}] = true
 			}
 		}
-		for _, from := range s.peerSources(ctx, id, v, node, segments, slowLimits) {
+		for _, from := range r.surveyor.peerSources(ctx, id, v, node, segments, slowLimits) {
 			packets, err := from.Read()
 			if err != nil && !damaged(err) {
 				return err
 			}
 			if slices.ContainsFunc(packets, func(p segment.Packet) bool { return !have[packetID{from.Epoch, p.Seq, p.Origin}] }) {
-				if err := s.storeCopy(id, v.known, infoOf(from), packets); err != nil {
+				if err := r.storeCopy(id, v.known, infoOf(from), packets); err != nil {
 					return err
 				}
 			}
@@ -228,13 +253,13 @@ func (s *Store) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, node r
 
 // storeCopy encrypts a peer's segment with this node's key and stores it. known holds the withdrawals that the segment
 // was checked against; storeCopy fails if one of its speakers has withdrawn since then.
-func (s *Store) storeCopy(id rotunda.RoomID, known state, p segmentInfo, packets []segment.Packet) error {
-	if s.shortage(1) > 0 {
+func (r *replicator) storeCopy(id rotunda.RoomID, known state, p segmentInfo, packets []segment.Packet) error {
+	if r.disk.shortage(1) > 0 {
 		return errDiskLow
 	}
-	s.changing.Lock()
-	defer s.changing.Unlock()
-	held, err := s.readState(id)
+	r.disk.changing.Lock()
+	defer r.disk.changing.Unlock()
+	held, err := r.disk.readState(id)
 	if err != nil {
 		return err
 	}
@@ -242,12 +267,12 @@ func (s *Store) storeCopy(id rotunda.RoomID, known state, p segmentInfo, packets
 		return errors.New("a speaker withdrew consent during the copy")
 	}
 	// Block the recorder's writes, because it creates keys and segments in the same directories.
-	if t, _ := s.recorder(id); t != nil {
+	if t, _ := r.recorders.get(id); t != nil {
 		t.writing.Lock()
 		defer t.writing.Unlock()
 	}
-	dir := s.speakerDir(id, p.SSRC)
-	key, err := s.makeKey(dir)
+	dir := r.disk.speakerDir(id, p.SSRC)
+	key, err := r.disk.makeKey(dir)
 	if err != nil {
 		return err
 	}
@@ -258,5 +283,5 @@ func (s *Store) storeCopy(id rotunda.RoomID, known state, p segmentInfo, packets
 	for i := range packets {
 		pointers[i] = &packets[i]
 	}
-	return s.seal(id, p, key, pointers)
+	return r.disk.seal(id, p, key, pointers)
 }

@@ -122,9 +122,9 @@ func TestWithdrawalOfAnEarlierVersion(t *testing.T) {
 	delete(c.log.consented, 1)
 	at, err := began.Add(time.Minute).MarshalText()
 	must(t, err)
-	must(t, os.WriteFile(filepath.Join(c.stores["a"].dir(room), cutoffPrefix+"1"), at, 0o600))
+	must(t, os.WriteFile(filepath.Join(c.stores["a"].disk.dir(room), cutoffPrefix+"1"), at, 0o600))
 	for id, s := range c.stores {
-		must(t, os.Remove(filepath.Join(s.dir(room), stateName)))
+		must(t, os.Remove(filepath.Join(s.disk.dir(room), stateName)))
 		c.start(id)
 	}
 	c.maintain("b")
@@ -194,13 +194,13 @@ func (h *history) step() {
 		h.maintain()
 	case 11:
 		// An isolated node without audio may stop, but it cannot inform the other nodes that it had no audio.
-		if own, _ := h.stores[node].listSegments(room); (len(own) > 0 || len(h.stores[node].cfg.Peers(room, Room{})) > 0) && h.drain(node) {
+		if own, _ := h.stores[node].recorders.listSegments(room); (len(own) > 0 || len(h.stores[node].cfg.Peers(room, Room{})) > 0) && h.drain(node) {
 			h.added++
 			h.start(rotunda.NodeID(fmt.Sprint("new", h.added)))
 		}
 	case 12:
 		for _, s := range h.stores {
-			s.evict(s.uploadedSegments(time.Now()), 1<<30)
+			s.disk.evict(s.uploadedSegments(time.Now()), 1<<30)
 		}
 	}
 }
@@ -209,7 +209,7 @@ func (h *history) step() {
 // if at least one holder has learned of it.
 func (h *history) anyHolder() *Store {
 	for _, id := range sortedKeys(h.stores) {
-		if len(h.stores[id].stored()) > 0 && slices.Contains(h.log.holders, id) {
+		if len(h.stores[id].disk.stored()) > 0 && slices.Contains(h.log.holders, id) {
 			return h.stores[id]
 		}
 	}

@@ -1,7 +1,6 @@
 package recording
 
 import (
-	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -33,8 +32,8 @@ type segmentFile struct {
 func (g segmentFile) onDisk() bool { return !g.modified.IsZero() }
 
 // scan lists this node's segments of a room, in a stable order.
-func (s *Store) scan(id rotunda.RoomID) (all []segmentFile, err error) {
-	entries, err := os.ReadDir(s.dir(id))
+func (d *disk) scan(id rotunda.RoomID) (all []segmentFile, err error) {
+	entries, err := os.ReadDir(d.dir(id))
 	if err != nil {
 		return nil, ignoreError(fs.ErrNotExist, err)
 	}
@@ -43,7 +42,7 @@ func (s *Store) scan(id rotunda.RoomID) (all []segmentFile, err error) {
 		if !e.IsDir() || err != nil && e.Name() != mixedName {
 			continue
 		}
-		some, err := s.scanSpeaker(id, rotunda.SSRC(ssrc))
+		some, err := d.scanSpeaker(id, rotunda.SSRC(ssrc))
 		if err != nil {
 			return nil, err
 		}
@@ -52,8 +51,8 @@ func (s *Store) scan(id rotunda.RoomID) (all []segmentFile, err error) {
 	return all, nil
 }
 
-func (s *Store) scanSpeaker(id rotunda.RoomID, ssrc rotunda.SSRC) (all []segmentFile, err error) {
-	dir := s.speakerDir(id, ssrc)
+func (d *disk) scanSpeaker(id rotunda.RoomID, ssrc rotunda.SSRC) (all []segmentFile, err error) {
+	dir := d.speakerDir(id, ssrc)
 	entries, err := os.ReadDir(dir) // sorted, so a segment comes directly before its receipts
 	if err != nil {
 		return nil, ignoreError(fs.ErrNotExist, err)
@@ -82,26 +81,10 @@ func (s *Store) scanSpeaker(id rotunda.RoomID, ssrc rotunda.SSRC) (all []segment
 		if !g.onDisk() {
 			g.Size = max(g.Size, size)
 		}
-		g.uploaded = g.uploaded || size == g.Size && bucket == s.bucketID()
+		g.uploaded = g.uploaded || size == g.Size && bucket == d.cfg.bucketID()
 		g.receipts = append(g.receipts, filepath.Join(dir, e.Name()))
 	}
 	return all, nil
-}
-
-// listSegments flushes the room's recorder and lists this node's segments that are not empty. The floor's come first,
-// as in a peer's listing, so that both nodes compute the same digest.
-func (s *Store) listSegments(id rotunda.RoomID) (all []segmentInfo, err error) {
-	if t, _ := s.recorder(id); t != nil {
-		t.write(time.Now(), false)
-	}
-	segments, err := s.scan(id)
-	for _, g := range segments {
-		if g.Size > 0 {
-			all = append(all, g.segmentInfo)
-		}
-	}
-	floor, channels := splitByLabel(all)
-	return append(floor, channels...), err
 }
 
 func splitByLabel(all []segmentInfo) (floor, channels []segmentInfo) {
@@ -121,29 +104,71 @@ func speech(all []segmentInfo) []segmentInfo {
 }
 
 // sealed reads an encrypted segment and its key from the disk.
-func (s *Store) sealed(id rotunda.RoomID, p segmentInfo) (key [segment.KeySize]byte, sealed []byte, err error) {
-	if key, err = readKey(s.speakerDir(id, p.SSRC)); err != nil {
+func (d *disk) sealed(id rotunda.RoomID, p segmentInfo) (key [segment.KeySize]byte, sealed []byte, err error) {
+	if key, err = readKey(d.speakerDir(id, p.SSRC)); err != nil {
 		return key, nil, err
 	}
-	sealed, err = os.ReadFile(s.path(id, p))
+	sealed, err = os.ReadFile(d.path(id, p))
 	return key, sealed, err
-}
-
-// load is like sealed, but downloads a segment that was evicted.
-func (s *Store) load(ctx context.Context, id rotunda.RoomID, p segmentInfo) (key [segment.KeySize]byte, sealed []byte, err error) {
-	key, sealed, err = s.sealed(id, p)
-	if !errors.Is(err, fs.ErrNotExist) || s.cfg.Bucket == nil || p.SSRC == premixSSRC {
-		return key, sealed, err
-	}
-	held, err := s.readState(id)
-	if err != nil {
-		return key, nil, err
-	}
-	return s.download(ctx, object{id, s.cfg.Node, held.generation(p), p})
 }
 
 // digest returns a short hash of the values. The hash of a map does not depend on its iteration order.
 func digest(values ...any) string {
 	sum := sha256.Sum256(fmt.Appendln(nil, values...))
 	return hex.EncodeToString(sum[:8])
+}
+
+// segmentInfo identifies a segment.
+type segmentInfo struct {
+	segment.Track
+	Begun int64         `json:"begun"` // Origin of its first packet, or slightly earlier
+	Size  int64         `json:"size"`
+	Label segment.Label `json:"label,omitempty"`
+}
+
+// String returns the form of p that digest hashes. Nodes store and exchange those digests, so it must not change.
+func (p segmentInfo) String() string {
+	return fmt.Sprintf("{%v %d %d}%s", p.Track, p.Begun, p.Size, p.Label)
+}
+
+// speakers returns the speakers whose consent the segment needs: its own, and then those in its label.
+func (p segmentInfo) speakers() []rotunda.SSRC {
+	if p.SSRC == premixSSRC {
+		return p.Label.Speakers()
+	}
+	return append([]rotunda.SSRC{p.SSRC}, p.Label.Speakers()...)
+}
+
+func (p segmentInfo) involves(ssrc rotunda.SSRC) bool { return slices.Contains(p.speakers(), ssrc) }
+
+// consented reports whether all of the segment's speakers consent.
+func (p segmentInfo) consented(consenting map[rotunda.SSRC]bool) bool {
+	return !slices.ContainsFunc(p.speakers(), func(ssrc rotunda.SSRC) bool { return !consenting[ssrc] })
+}
+
+func infoOf(s segment.Source) segmentInfo {
+	return segmentInfo{Track: s.Track, Label: s.Label, Begun: s.Begun}
+}
+
+// name returns the segment's file name. Earlier Rotunda versions cannot parse a name with a label, and ignore the file.
+func (p segmentInfo) name() string {
+	suffix := segmentSuffix
+	if p.SSRC == premixSSRC {
+		suffix = mixedSuffix
+	}
+	if p.Label != "" {
+		suffix = "_" + string(p.Label) + suffix
+	}
+	return strconv.FormatUint(uint64(p.Epoch), 10) + "-" + strconv.FormatInt(p.Begun, 10) + suffix
+}
+
+// parseSegmentName is the inverse of segmentInfo.name.
+func parseSegmentName(ssrc rotunda.SSRC, name string) (segmentInfo, bool) {
+	epoch, begun, _ := strings.Cut(strings.TrimSuffix(name, filepath.Ext(name)), "-")
+	begun, label, _ := strings.Cut(begun, "_")
+	e, err1 := strconv.ParseUint(epoch, 10, 64)
+	at, err2 := strconv.ParseInt(begun, 10, 64)
+	p := segmentInfo{Track: segment.Track{SSRC: ssrc, Epoch: rotunda.Epoch(e)}, Begun: at}
+	err3 := p.Label.UnmarshalText([]byte(label))
+	return p, errors.Join(err1, err2, err3) == nil && p.name() == name
 }

@@ -37,29 +37,29 @@ func measure(path string) (used, cached int64, err error) {
 	return used, cached, err
 }
 
-// remove deletes files and directories in order. The caller holds s.changing.
-func (s *Store) remove(paths ...string) error {
+// remove deletes files and directories in order. The caller holds d.changing.
+func (d *disk) remove(paths ...string) error {
 	for _, path := range paths {
 		used, cached, err := measure(path)
 		if err = errors.Join(err, os.RemoveAll(path)); err != nil {
 			return err
 		}
-		s.used.Add(-used)
-		s.cached.Add(-cached)
+		d.used.Add(-used)
+		d.cached.Add(-cached)
 	}
 	return nil
 }
 
 // removeCached deletes the room's cached files, except those whose path starts with keep. If keep is empty, it deletes
-// all of them and the caller must hold s.changing; otherwise the caller must not hold it.
-func (s *Store) removeCached(id rotunda.RoomID, keep string) error {
+// all of them and the caller must hold d.changing; otherwise the caller must not hold it.
+func (d *disk) removeCached(id rotunda.RoomID, keep string) error {
 	if keep != "" {
-		s.changing.Lock()
-		defer s.changing.Unlock()
+		d.changing.Lock()
+		defer d.changing.Unlock()
 	}
-	for _, name := range names(s.dir(id), filePrefix) {
-		if path := filepath.Join(s.dir(id), name); keep == "" || !strings.HasPrefix(path, keep) {
-			if err := s.remove(path); err != nil {
+	for _, name := range names(d.dir(id), filePrefix) {
+		if path := filepath.Join(d.dir(id), name); keep == "" || !strings.HasPrefix(path, keep) {
+			if err := d.remove(path); err != nil {
 				return err
 			}
 		}
@@ -69,31 +69,24 @@ func (s *Store) removeCached(id rotunda.RoomID, keep string) error {
 
 // shortage returns how many bytes must be freed for the free disk space to reach the given multiple of the reserve (see
 // reserveMax). The result is negative if more than that is free.
-func (s *Store) shortage(reserves int64) int64 {
-	free, total := s.diskSpace(s.cfg.Dir)
+func (d *disk) shortage(reserves int64) int64 {
+	free, total := d.diskSpace(d.cfg.Dir)
 	return reserves*min(reserveMax, total/10) - free
 }
 
 // freeSpace evicts cached files, then segments that are in the bucket. If the disk is still nearly full, it stops all
 // recorders.
 func (s *Store) freeSpace(now time.Time) {
-	if excess := max(s.used.Load()+s.cached.Load()-s.cfg.Max, s.shortage(2)); excess > 0 && s.cached.Load() > 0 {
-		s.evict(s.cachedFiles(now), excess)
+	if excess := max(s.disk.used.Load()+s.disk.cached.Load()-s.cfg.Max, s.disk.shortage(2)); excess > 0 && s.disk.cached.Load() > 0 {
+		s.disk.evict(s.disk.cachedFiles(now), excess)
 	}
 	// Evict uploaded segments down to three quarters of the limit, which leaves room to keep recording while the bucket
 	// is unavailable.
-	if excess := max(s.used.Load()-s.cfg.Max/4*3, s.shortage(2)); excess > 0 && s.cfg.Bucket != nil {
-		s.evict(s.uploadedSegments(now), excess)
+	if excess := max(s.disk.used.Load()-s.cfg.Max/4*3, s.disk.shortage(2)); excess > 0 && s.cfg.Bucket != nil {
+		s.disk.evict(s.uploadedSegments(now), excess)
 	}
-	if s.shortage(1) <= 0 {
-		return
-	}
-	for _, t := range s.allRecorders() {
-		t.mu.Lock()
-		if t.failed == nil {
-			t.failed = errDiskLow
-		}
-		t.mu.Unlock()
+	if s.disk.shortage(1) > 0 {
+		s.recorders.fail(errDiskLow)
 	}
 }
 
@@ -105,16 +98,16 @@ type evictable struct {
 }
 
 // evict removes the least recently used candidates until it has freed the given number of bytes.
-func (s *Store) evict(candidates []evictable, bytes int64) {
+func (d *disk) evict(candidates []evictable, bytes int64) {
 	slices.SortFunc(candidates, func(a, b evictable) int { return a.used.Compare(b.used) })
-	s.changing.Lock()
-	defer s.changing.Unlock()
+	d.changing.Lock()
+	defer d.changing.Unlock()
 	for _, c := range candidates {
 		if bytes <= 0 {
 			return
 		}
-		if err := s.remove(c.paths...); err != nil {
-			s.cfg.Logger.Warn("cannot evict a cached file", "error", err)
+		if err := d.remove(c.paths...); err != nil {
+			d.cfg.Logger.Warn("cannot evict a cached file", "error", err)
 			continue
 		}
 		bytes -= c.size
@@ -125,10 +118,10 @@ func (s *Store) evict(candidates []evictable, bytes int64) {
 const cacheGrace = 2 * time.Second
 
 // cachedFiles returns the cached recordings, each with its index, and the files derived from them.
-func (s *Store) cachedFiles(now time.Time) (all []evictable) {
-	for _, id := range s.stored() {
-		for _, name := range names(s.dir(id), filePrefix) {
-			path := filepath.Join(s.dir(id), name)
+func (d *disk) cachedFiles(now time.Time) (all []evictable) {
+	for _, id := range d.stored() {
+		for _, name := range names(d.dir(id), filePrefix) {
+			path := filepath.Join(d.dir(id), name)
 			if info, err := os.Stat(path); err == nil && !strings.HasSuffix(name, indexSuffix) && now.Sub(info.ModTime()).Abs() > cacheGrace {
 				all = append(all, evictable{[]string{path, path + indexSuffix}, info.Size(), info.ModTime()})
 			}
@@ -140,12 +133,12 @@ func (s *Store) cachedFiles(now time.Time) (all []evictable) {
 // uploadedSegments returns the closed segments that are both on the disk and in the bucket, and the premixes of rooms
 // that are no longer recorded.
 func (s *Store) uploadedSegments(now time.Time) (all []evictable) {
-	for _, id := range s.stored() {
-		t, _ := s.recorder(id)
-		segments, _ := s.scan(id) // segments that cannot be listed are not evicted
+	for _, id := range s.disk.stored() {
+		t, _ := s.recorders.get(id)
+		segments, _ := s.disk.scan(id) // segments that cannot be listed are not evicted
 		for _, g := range segments {
 			if g.onDisk() && (g.uploaded || g.SSRC == premixSSRC) && (t == nil || g.uploaded && now.Sub(g.modified) > 2*time.Minute) {
-				all = append(all, evictable{[]string{s.path(id, g.segmentInfo)}, g.Size, g.modified})
+				all = append(all, evictable{[]string{s.disk.path(id, g.segmentInfo)}, g.Size, g.modified})
 			}
 		}
 	}

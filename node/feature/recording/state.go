@@ -1,7 +1,6 @@
 package recording
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"io/fs"
@@ -131,33 +130,11 @@ func (st state) correct(r Room) (_ Room, outdated []rotunda.SSRC) {
 	return r, outdated
 }
 
-// room returns the log's record of a room, with the withdrawals that only this node knows of added. Room.Others
-// includes bucketHolder if the room may be stored in the bucket.
-func (s *Store) room(ctx context.Context, id rotunda.RoomID) (Room, error) {
-	room, _, err := s.lookUp(ctx, id)
-	return room, err
-}
-
-func (s *Store) lookUp(ctx context.Context, id rotunda.RoomID) (room Room, outdated []rotunda.SSRC, err error) {
-	if room, err = s.cfg.Room(ctx, id); err != nil {
-		return room, nil, err
-	}
-	held, err := s.readState(id)
-	if err != nil {
-		return room, nil, err
-	}
-	if s.usesBucket(room) {
-		room.Others = append(slices.Clone(room.Others), bucketHolder)
-	}
-	room, outdated = held.correct(room)
-	return room, outdated, nil
-}
-
-func (s *Store) readState(id rotunda.RoomID) (st state, err error) {
-	b, err := os.ReadFile(filepath.Join(s.dir(id), stateName))
+func (d *disk) readState(id rotunda.RoomID) (st state, err error) {
+	b, err := os.ReadFile(filepath.Join(d.dir(id), stateName))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		st.Legacy = s.legacy[id]
+		st.Legacy = d.legacy[id]
 	case err != nil:
 		return st, err
 	case json.Unmarshal(b, &st) != nil:
@@ -166,9 +143,9 @@ func (s *Store) readState(id rotunda.RoomID) (st state, err error) {
 		return st, nil
 	}
 	st.Cutoffs = times{}
-	for _, name := range names(s.dir(id), cutoffPrefix) {
+	for _, name := range names(d.dir(id), cutoffPrefix) {
 		ssrc, err1 := strconv.ParseUint(strings.TrimPrefix(name, cutoffPrefix), 10, 32)
-		b, err2 := os.ReadFile(filepath.Join(s.dir(id), name))
+		b, err2 := os.ReadFile(filepath.Join(d.dir(id), name))
 		var at time.Time
 		if err1 == nil && err2 == nil && at.UnmarshalText(b) == nil {
 			st.Cutoffs[rotunda.SSRC(ssrc)] = at.UnixMicro()
@@ -182,23 +159,23 @@ func (st state) encode() []byte {
 	return b
 }
 
-// writeState stores the room's state if it differs from the file. The caller holds s.changing.
-func (s *Store) writeState(id rotunda.RoomID, st state) error {
-	path, b := filepath.Join(s.dir(id), stateName), st.encode()
+// writeState stores the room's state if it differs from the file. The caller holds d.changing.
+func (d *disk) writeState(id rotunda.RoomID, st state) error {
+	path, b := filepath.Join(d.dir(id), stateName), st.encode()
 	if old, err := os.ReadFile(path); err == nil && slices.Equal(old, b) {
 		return nil
 	}
-	return s.disk.Replace(path, b)
+	return d.files.Replace(path, b)
 }
 
 // editState changes the room's state with edit.
-func (s *Store) editState(id rotunda.RoomID, edit func(*state)) error {
-	s.changing.Lock()
-	defer s.changing.Unlock()
-	st, err := s.readState(id)
+func (d *disk) editState(id rotunda.RoomID, edit func(*state)) error {
+	d.changing.Lock()
+	defer d.changing.Unlock()
+	st, err := d.readState(id)
 	if err != nil {
 		return err
 	}
 	edit(&st)
-	return s.writeState(id, st)
+	return d.writeState(id, st)
 }

@@ -53,10 +53,10 @@ func TestHolderFailsDuringTheBuild(t *testing.T) {
 	}
 	c.expect("a", false, first)
 	s.cfg.Call, c.partitioned["b"] = ask, false
-	s.update(room, func(st *status) {
-		file := st.incomplete[""]
+	s.builder.incomplete.update(room, func(files *map[string]incompleteFile) {
+		file := (*files)[""]
 		file.retry = file.retry.Add(-rebuildPause)
-		st.incomplete[""] = file
+		(*files)[""] = file
 	})
 	c.expect("a", true, first, second)
 }
@@ -102,19 +102,19 @@ func TestCachesAreEvictedBeforeRecordingStops(t *testing.T) {
 	frames := c.speak(1, "a")
 	s := c.stores["a"]
 	c.fetch("a")
-	s.cfg.Max = 2*s.used.Load() + s.used.Load()/2 // enough for another turn, but not with the cached file
+	s.cfg.Max = 2*s.disk.used.Load() + s.disk.used.Load()/2 // enough for another turn, but not with the cached file
 	frames = append(frames, c.speak(1, "a")...)
-	if s.freeSpace(time.Now().Add(time.Minute)); s.cached.Load() != 0 || len(names(s.dir(room), filePrefix)) > 0 {
-		t.Errorf("%d bytes are still cached: %v", s.cached.Load(), names(s.dir(room), filePrefix))
+	if s.freeSpace(time.Now().Add(time.Minute)); s.disk.cached.Load() != 0 || len(names(s.disk.dir(room), filePrefix)) > 0 {
+		t.Errorf("%d bytes are still cached: %v", s.disk.cached.Load(), names(s.disk.dir(room), filePrefix))
 	}
 	c.expect("a", true, frames)
 
 	var failure error
 	s.cfg.Failed = func(_ rotunda.RoomID, err error) { failure = err }
-	s.diskSpace = func(string) (free, total int64) { return reserveMax - 1, 1 << 40 }
+	s.disk.diskSpace = func(string) (free, total int64) { return reserveMax - 1, 1 << 40 }
 	s.Recorder(room)
 	s.freeSpace(time.Now())
-	if s.reportFailures(time.Now()); !errors.Is(failure, errDiskLow) {
+	if s.recorders.reportFailures(time.Now()); !errors.Is(failure, errDiskLow) {
 		t.Errorf("on a nearly full disk: got %v, want errDiskLow", failure)
 	}
 	c.expectHeld(frames)
@@ -129,13 +129,13 @@ func TestDirectoryIsALinkToAMount(t *testing.T) {
 	must(t, os.Symlink(old.cfg.Dir, link))
 	old.cfg.Dir = link
 	s := c.start("a")
-	if s.used.Load() != old.used.Load() {
-		t.Errorf("%d bytes behind the link, want %d", s.used.Load(), old.used.Load())
+	if s.disk.used.Load() != old.disk.used.Load() {
+		t.Errorf("%d bytes behind the link, want %d", s.disk.used.Load(), old.disk.used.Load())
 	}
 	c.fetch("a")
 	c.log.delete = Dropped
-	if c.maintain(); s.used.Load() != 0 || s.cached.Load() != 0 {
-		t.Errorf("%d bytes used and %d cached after the deletion, want 0", s.used.Load(), s.cached.Load())
+	if c.maintain(); s.disk.used.Load() != 0 || s.disk.cached.Load() != 0 {
+		t.Errorf("%d bytes used and %d cached after the deletion, want 0", s.disk.used.Load(), s.disk.cached.Load())
 	}
 }
 
@@ -186,17 +186,17 @@ func TestBucketOutageAndEviction(t *testing.T) {
 		s, later := c.stores["a"], time.Now().Add(time.Hour)
 		frames := c.speak(1, "a")
 		s.Recorder(room)
-		s.cfg.Max = s.used.Load()
+		s.cfg.Max = s.disk.used.Load()
 		c.bucketDown.Store(true)
-		if err := s.upload(t.Context(), later); err == nil || s.Stats().Backlog == 0 {
+		if err := s.uploader.upload(t.Context(), later); err == nil || s.Stats().Backlog == 0 {
 			t.Errorf("upload during the outage: %v, stats %+v; want an error and a backlog", err, s.Stats())
 		}
 		s.freeSpace(later)
 		c.expectHeld(frames)
 		c.bucketDown.Store(false)
-		must(t, s.upload(t.Context(), later))
-		if s.freeSpace(later); len(s.inventory()) > 0 || s.Stats().Backlog > 0 {
-			t.Errorf("after the upload the disk has %v, stats %+v; want an empty disk and no backlog", s.inventory(), s.Stats())
+		must(t, s.uploader.upload(t.Context(), later))
+		if s.freeSpace(later); len(s.disk.inventory()) > 0 || s.Stats().Backlog > 0 {
+			t.Errorf("after the upload the disk has %v, stats %+v; want an empty disk and no backlog", s.disk.inventory(), s.Stats())
 		}
 		c.expect("a", true, frames)
 		c.expect("b", true, frames)

@@ -23,25 +23,16 @@ package recording
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
-	"path/filepath"
+	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/singleflight"
-
 	"rotunda"
-	"rotunda/control/atomicfile"
+	"rotunda/internal/wait"
 	"rotunda/node/audio/mix"
 	"rotunda/node/bucket"
-	"rotunda/node/feature/recording/segment"
 )
 
 const (
@@ -116,88 +107,41 @@ type Stats struct {
 	BucketFailing   bool  // the latest upload or deletion failed
 }
 
-// Store holds this node's recordings. Create it with New.
+// Store holds this node's recordings. Create it with New. Each of its parts uses only those listed before it.
 type Store struct {
-	cfg         Config
-	disk        atomicfile.Disk
-	diskSpace   func(dir string) (free, total int64)
-	legacy      map[rotunda.RoomID]bool // directories that had no state file at startup; read-only
-	used        atomic.Int64            // bytes of segments and keys
-	cached      atomic.Int64            // bytes of files that can be rebuilt
-	builds      singleflight.Group      // keyed by the file's path
-	buildSlot   chan struct{}           // semaphore: one file is built at a time, which leaves CPU time for live rooms
-	channelSlot chan struct{}           // like buildSlot, for channels: one without premixes takes minutes, and must not delay other replays
-	stopped     chan struct{}           // closed when Run ends
-	copying     chan rotunda.RoomID     // rooms to replicate; requests are dropped when it is full, and peers repeat them
-	observing   chan struct{}           // signaled when the observed field changes; never closed
-	sweepDue    atomic.Bool             // a deletion has not reached the bucket yet
-
-	changing sync.Mutex // serializes state file changes, deletions and the storing of premixes; taken before a recorder's writing
-
-	mu        sync.Mutex // guards what follows
-	recorders map[rotunda.RoomID]*Recorder
-	observed  map[rotunda.RoomID]times // the withdrawals last reported through Observe
-	rooms     map[rotunda.RoomID]*status
-	enforced  map[rotunda.RoomID]string // digest of the withdrawals last applied to the bucket
-	failing   bool                      // see Stats.BucketFailing
+	cfg        *Config // shared with the parts; never changed
+	disk       *disk
+	catalog    *catalog
+	recorders  *recorderSet
+	eraser     *eraser
+	surveyor   *surveyor
+	comparer   *comparer
+	uploader   *uploader
+	replicator *replicator
+	premixer   *premixer
+	builder    *builder
 }
 
-// status holds the in-memory state of a room's directory.
-type status struct {
-	version         string // Config.Version at the last comparison
-	unknown         bool
-	queued          bool             // the room is in Store.copying
-	surveyed        time.Time        // when the other holders were last queried
-	digest          string           // digest of the local segments at that time
-	replicas        []rotunda.NodeID // the nodes that had all of those segments
-	underReplicated bool             // see Stats.UnderReplicated
-	backlog         int64
-	uploaded        string                    // the state file that was last uploaded
-	synced          string                    // Config.Version when the room last had nothing to upload
-	remix           bool                      // a withdrawal has deleted premixes of a channel
-	incomplete      map[string]incompleteFile // by language; never modified in place
-}
-
-// update calls f with the room's status, under the lock, and returns a copy of the result. A nil f only reads.
-func (s *Store) update(id rotunda.RoomID, f func(*status)) status {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	st := s.rooms[id]
-	if st == nil {
-		st = &status{}
-	}
-	if f != nil {
-		s.rooms[id] = st
-		f(st)
-	}
-	return *st
-}
-
-// New opens the recordings in cfg.Dir. The directory is created when it is first needed.
-func New(cfg Config) (*Store, error) {
-	s := &Store{
-		cfg: cfg, diskSpace: diskSpace, legacy: map[rotunda.RoomID]bool{}, buildSlot: make(chan struct{}, 1), channelSlot: make(chan struct{}, 1), stopped: make(chan struct{}),
-		copying: make(chan rotunda.RoomID, 64), observing: make(chan struct{}, 1), recorders: map[rotunda.RoomID]*Recorder{},
-		observed: map[rotunda.RoomID]times{}, rooms: map[rotunda.RoomID]*status{}, enforced: map[rotunda.RoomID]string{},
-	}
-	if _, err := os.ReadDir(cfg.Dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+// New opens the recordings in config.Dir. The directory is created when it is first needed.
+func New(config Config) (*Store, error) {
+	cfg := &config
+	d, err := openDisk(cfg)
+	if err != nil {
 		return nil, err
 	}
-	for _, id := range s.stored() {
-		for _, name := range names(s.dir(id), tempPrefix) { // left by a crash
-			if err := os.Remove(filepath.Join(s.dir(id), name)); err != nil {
-				return nil, err
-			}
-		}
-		used, cached, err := measure(s.dir(id))
-		if err != nil {
-			return nil, err
-		}
-		s.used.Add(used)
-		s.cached.Add(cached)
-		if _, err := os.Stat(filepath.Join(s.dir(id), stateName)); errors.Is(err, fs.ErrNotExist) {
-			s.legacy[id] = true
-		}
+	s := &Store{cfg: cfg, disk: d, catalog: &catalog{cfg: cfg, disk: d}, recorders: newRecorderSet(cfg, d)}
+	s.eraser = &eraser{cfg: cfg, disk: d, recorders: s.recorders}
+	s.surveyor = &surveyor{cfg: cfg, disk: d, catalog: s.catalog, recorders: s.recorders, eraser: s.eraser}
+	s.comparer = &comparer{cfg: cfg, disk: d, catalog: s.catalog, recorders: s.recorders, eraser: s.eraser, surveyor: s.surveyor}
+	s.uploader = &uploader{cfg: cfg, disk: d, catalog: s.catalog, recorders: s.recorders, eraser: s.eraser, enforced: map[rotunda.RoomID]string{}}
+	s.replicator = &replicator{
+		cfg: cfg, disk: d, catalog: s.catalog, recorders: s.recorders, surveyor: s.surveyor, comparer: s.comparer, uploader: s.uploader,
+		copying: make(chan rotunda.RoomID, 64),
+	}
+	s.premixer = &premixer{cfg: cfg, disk: d, catalog: s.catalog, recorders: s.recorders, eraser: s.eraser, surveyor: s.surveyor}
+	s.builder = &builder{
+		cfg: cfg, disk: d, catalog: s.catalog, surveyor: s.surveyor, comparer: s.comparer,
+		buildSlot: make(chan struct{}, 1), channelSlot: make(chan struct{}, 1), stopped: make(chan struct{}),
 	}
 	return s, nil
 }
@@ -205,161 +149,100 @@ func New(cfg Config) (*Store, error) {
 // Run writes, deletes, replicates and uploads recordings until ctx ends. Each job has its own goroutine, so a slow log,
 // peer or bucket never delays writing.
 func (s *Store) Run(ctx context.Context) error {
-	defer close(s.stopped)
+	defer close(s.builder.stopped)
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
-	jobs.Go(func() { s.premixLoop(ctx) })
-	jobs.Go(func() { repeat(ctx, premixEvery, premixEvery, func() { s.remix(ctx, time.Now()) }) })
-	jobs.Go(func() { s.followRecorders(ctx) })
-	jobs.Go(func() { s.serveCopies(ctx) })
+	jobs.Go(func() { s.premixer.run(ctx) })
+	jobs.Go(func() { repeat(ctx, premixEvery, premixEvery, func() { s.premixer.remix(ctx, time.Now()) }) })
+	jobs.Go(func() { s.eraser.followRecorders(ctx) })
+	jobs.Go(func() { s.replicator.serveCopies(ctx) })
 	jobs.Go(func() { repeat(ctx, writeEvery, compareEvery, func() { s.Compare(ctx) }) })
-	jobs.Go(func() { repeat(ctx, compareEvery, replicateEvery, func() { s.replicate(ctx, time.Now()) }) })
+	jobs.Go(func() { repeat(ctx, compareEvery, replicateEvery, func() { s.replicator.replicate(ctx, time.Now()) }) })
 	jobs.Go(func() { repeat(ctx, writeEvery, writeEvery, func() { s.freeSpace(time.Now()) }) })
 	if s.cfg.Bucket != nil {
-		jobs.Go(func() { s.syncBucket(ctx) })
+		jobs.Go(func() { s.uploader.run(ctx) })
 	}
 	repeat(ctx, writeEvery, writeEvery, func() {
 		now := time.Now()
-		s.write(now, false)
-		s.reportFailures(now)
-		s.cfg.Used(s.used.Load() + s.cached.Load())
+		s.recorders.write(now, false)
+		s.recorders.reportFailures(now)
+		s.cfg.Used(s.disk.used.Load() + s.disk.cached.Load())
 	})
-	s.write(time.Now(), true)
+	s.recorders.write(time.Now(), true)
 	return nil
 }
 
 // repeat calls f after the first delay and then with the given pause between calls, until ctx ends.
 func repeat(ctx context.Context, first, pause time.Duration, f func()) {
-	timer := time.NewTimer(first)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-			f()
-			timer.Reset(pause)
-		}
+	for delay := first; wait.Sleep(ctx, delay); delay = pause {
+		f()
 	}
 }
 
 // Stats returns the results of the latest background checks.
 func (s *Store) Stats() Stats {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	stats := Stats{BucketFailing: s.failing}
-	for _, st := range s.rooms {
+	stats := Stats{BucketFailing: s.uploader.failing.Load()}
+	for _, st := range s.replicator.rooms.all() {
 		if st.underReplicated {
 			stats.UnderReplicated++
 		}
+	}
+	for _, st := range s.comparer.rooms.all() {
 		if st.unknown {
 			stats.Unknown++
 		}
+	}
+	for _, st := range s.uploader.rooms.all() {
 		stats.Backlog += st.backlog
 	}
 	return stats
 }
 
-// recorder returns the room's recorder, if any, and whether it still accepts audio.
-func (s *Store) recorder(id rotunda.RoomID) (t *Recorder, active bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	t = s.recorders[id]
-	return t, t != nil && !t.stopped
+// perRoom holds in-memory state for each room that has a directory. The zero value is ready for concurrent use.
+type perRoom[T any] struct {
+	mu    sync.Mutex // guards rooms
+	rooms map[rotunda.RoomID]T
 }
 
-// names returns the names in dir that start with prefix. A directory that cannot be read has none.
-func names(dir, prefix string) (all []string) {
-	entries, _ := os.ReadDir(dir)
-	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), prefix) {
-			all = append(all, e.Name())
+// get returns a room's state, which is the zero value at first.
+func (p *perRoom[T]) get(id rotunda.RoomID) T {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.rooms[id]
+}
+
+// update changes a room's state with f, which runs under the lock, and returns the result.
+func (p *perRoom[T]) update(id rotunda.RoomID, f func(*T)) T {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.rooms == nil {
+		p.rooms = map[rotunda.RoomID]T{}
+	}
+	st := p.rooms[id]
+	f(&st)
+	p.rooms[id] = st
+	return st
+}
+
+// all returns a copy of all states.
+func (p *perRoom[T]) all() map[rotunda.RoomID]T {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return maps.Clone(p.rooms)
+}
+
+// prune deletes the state of the rooms that have no directory.
+func (p *perRoom[T]) prune(d *disk) {
+	known := p.all() // before the listing, so that the state of a room that is created meanwhile stays
+	if len(known) == 0 {
+		return
+	}
+	stored := d.stored()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for id := range known {
+		if _, ok := slices.BinarySearch(stored, id); !ok {
+			delete(p.rooms, id)
 		}
 	}
-	return all
-}
-
-// stored returns the rooms that have a directory. It ignores other entries, such as lost+found.
-func (s *Store) stored() (all []rotunda.RoomID) {
-	entries, _ := os.ReadDir(s.cfg.Dir) // New has checked that it is readable or absent
-	for _, e := range entries {
-		if id := rotunda.RoomID(e.Name()); e.IsDir() && id.Valid() == nil {
-			all = append(all, id)
-		}
-	}
-	return all
-}
-
-func (s *Store) dir(id rotunda.RoomID) string { return filepath.Join(s.cfg.Dir, string(id)) }
-
-// premixSSRC is the SSRC of premixed segments.
-const premixSSRC rotunda.SSRC = 0
-
-const mixedName, mixedSuffix, segmentSuffix = "mixed", ".mix", ".voice"
-
-// speakerDir returns the directory of a speaker's segments, or the directory of the premixes for premixSSRC.
-func (s *Store) speakerDir(id rotunda.RoomID, ssrc rotunda.SSRC) string {
-	if ssrc == premixSSRC {
-		return filepath.Join(s.dir(id), mixedName)
-	}
-	return filepath.Join(s.dir(id), strconv.FormatUint(uint64(ssrc), 10))
-}
-
-// segmentInfo identifies a segment.
-type segmentInfo struct {
-	segment.Track
-	Begun int64         `json:"begun"` // Origin of its first packet, or slightly earlier
-	Size  int64         `json:"size"`
-	Label segment.Label `json:"label,omitempty"`
-}
-
-// String returns the form of p that digest hashes. Nodes store and exchange those digests, so it must not change.
-func (p segmentInfo) String() string {
-	return fmt.Sprintf("{%v %d %d}%s", p.Track, p.Begun, p.Size, p.Label)
-}
-
-// speakers returns the speakers whose consent the segment needs: its own, and then those in its label.
-func (p segmentInfo) speakers() []rotunda.SSRC {
-	if p.SSRC == premixSSRC {
-		return p.Label.Speakers()
-	}
-	return append([]rotunda.SSRC{p.SSRC}, p.Label.Speakers()...)
-}
-
-func (p segmentInfo) involves(ssrc rotunda.SSRC) bool { return slices.Contains(p.speakers(), ssrc) }
-
-// consented reports whether all of the segment's speakers consent.
-func (p segmentInfo) consented(consenting map[rotunda.SSRC]bool) bool {
-	return !slices.ContainsFunc(p.speakers(), func(ssrc rotunda.SSRC) bool { return !consenting[ssrc] })
-}
-
-func infoOf(s segment.Source) segmentInfo {
-	return segmentInfo{Track: s.Track, Label: s.Label, Begun: s.Begun}
-}
-
-// name returns the segment's file name. Earlier Rotunda versions cannot parse a name with a label, and ignore the file.
-func (p segmentInfo) name() string {
-	suffix := segmentSuffix
-	if p.SSRC == premixSSRC {
-		suffix = mixedSuffix
-	}
-	if p.Label != "" {
-		suffix = "_" + string(p.Label) + suffix
-	}
-	return strconv.FormatUint(uint64(p.Epoch), 10) + "-" + strconv.FormatInt(p.Begun, 10) + suffix
-}
-
-// parseSegmentName is the inverse of segmentInfo.name.
-func parseSegmentName(ssrc rotunda.SSRC, name string) (segmentInfo, bool) {
-	epoch, begun, _ := strings.Cut(strings.TrimSuffix(name, filepath.Ext(name)), "-")
-	begun, label, _ := strings.Cut(begun, "_")
-	e, err1 := strconv.ParseUint(epoch, 10, 64)
-	at, err2 := strconv.ParseInt(begun, 10, 64)
-	p := segmentInfo{Track: segment.Track{SSRC: ssrc, Epoch: rotunda.Epoch(e)}, Begun: at}
-	err3 := p.Label.UnmarshalText([]byte(label))
-	return p, errors.Join(err1, err2, err3) == nil && p.name() == name
-}
-
-func (s *Store) path(id rotunda.RoomID, p segmentInfo) string {
-	return filepath.Join(s.speakerDir(id, p.SSRC), p.name())
 }

@@ -78,7 +78,7 @@ func (m *mesh) open(id rotunda.NodeID, dir string) {
 		Copied:            func(context.Context, rotunda.RoomID) error { m.copied = append(m.copied, id); return nil },
 	})
 	must(m.T, err)
-	s.diskSpace = func(string) (free, total int64) { return 1 << 40, 1 << 40 }
+	s.disk.diskSpace = func(string) (free, total int64) { return 1 << 40, 1 << 40 }
 	m.stores[id] = s
 }
 
@@ -102,7 +102,7 @@ func (m *mesh) recordTone(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, f
 			})
 		}
 		if i%25 == 24 {
-			m.stores[id].write(at, false)
+			m.stores[id].recorders.write(at, false)
 		}
 	}
 }
@@ -180,10 +180,10 @@ func TestWithdrawn(t *testing.T) {
 	m.expectTone("b", 440, 0, 3)
 	for id, s := range m.stores {
 		s.Compare(t.Context())
-		if _, err := os.Stat(s.speakerDir(room, 2)); !errors.Is(err, os.ErrNotExist) {
+		if _, err := os.Stat(s.disk.speakerDir(room, 2)); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("%s still has the withdrawn speaker's directory: %v", id, err)
 		}
-		if files, _ := filepath.Glob(filepath.Join(s.dir(room), filePrefix+"*")); id == "b" && len(files) != 2 {
+		if files, _ := filepath.Glob(filepath.Join(s.disk.dir(room), filePrefix+"*")); id == "b" && len(files) != 2 {
 			t.Errorf("%s has the files %v, want only the new file and its index", id, files)
 		}
 	}
@@ -195,15 +195,15 @@ func TestWithdrawn(t *testing.T) {
 		m.open("a", m.stores["a"].cfg.Dir) // restart
 		m.restored = nil
 		m.stores["a"].Compare(t.Context())
-		if room, err := m.stores["a"].room(t.Context(), room); err != nil || room.Speakers[2] != c.heard || !room.Speakers[1] || (len(m.restored) == 0) != c.heard {
+		if room, err := m.stores["a"].catalog.room(t.Context(), room); err != nil || room.Speakers[2] != c.heard || !room.Speakers[1] || (len(m.restored) == 0) != c.heard {
 			t.Errorf("consent at %v: playable speakers %v, restored withdrawals %v (%v)", c.consented, room.Speakers, m.restored, err)
 		}
 	}
 	m.logged = Room{Delete: Erased}
 	for id, s := range m.stores {
 		s.Compare(t.Context())
-		if left, err := os.ReadDir(s.cfg.Dir); err != nil || len(left) > 0 || s.used.Load() != 0 {
-			t.Errorf("%s still has %v of an erased room and counts %d bytes (%v)", id, left, s.used.Load(), err)
+		if left, err := os.ReadDir(s.cfg.Dir); err != nil || len(left) > 0 || s.disk.used.Load() != 0 {
+			t.Errorf("%s still has %v of an erased room and counts %d bytes (%v)", id, left, s.disk.used.Load(), err)
 		}
 	}
 	if _, err := m.stores["b"].File(t.Context(), room, ""); !errors.Is(err, ErrNone) {
@@ -219,30 +219,30 @@ func TestFull(t *testing.T) {
 	s.cfg.Max = 12_000
 	m.recordTone("a", 1, 440, 0, 10)
 	for _, at := range []time.Duration{0, time.Second, compareEvery} {
-		s.reportFailures(began.Add(at))
+		s.recorders.reportFailures(began.Add(at))
 	}
 	if len(m.failed) != 2 || !errors.Is(m.failed[0], ErrFull) {
 		t.Errorf("reported failures: %v, want ErrFull twice", m.failed)
 	}
 	s.Stop(room)
-	s.write(began.Add(time.Minute), false)
+	s.recorders.write(began.Add(time.Minute), false)
 	if err := s.Recorder(room).failed; err != nil {
 		t.Errorf("the restarted recorder still fails: %v", err)
 	}
 	if used, _, err := measure(s.cfg.Dir); err != nil || used > s.cfg.Max+segment.KeySize || used < s.cfg.Max/2 {
 		t.Errorf("%d bytes are used, want 50 to 100 %% of the limit of %d (%v)", used, s.cfg.Max, err)
 	}
-	segments, err := filepath.Glob(filepath.Join(s.dir(room), "*", "*"+segmentSuffix))
+	segments, err := filepath.Glob(filepath.Join(s.disk.dir(room), "*", "*"+segmentSuffix))
 	must(t, err)
 	b, err := os.ReadFile(segments[0])
 	must(t, err)
 	must(t, os.WriteFile(segments[0], b[:len(b)-100], 0o600))
-	must(t, os.WriteFile(filepath.Join(s.dir(room), tempPrefix+"1"), []byte("half"), 0o600))
+	must(t, os.WriteFile(filepath.Join(s.disk.dir(room), tempPrefix+"1"), []byte("half"), 0o600))
 	m.open("a", s.cfg.Dir)
 	if heard := m.audibleSeconds("a", 440); len(heard) < 1 {
 		t.Errorf("audible seconds: %v, want at least one", heard)
 	}
-	if _, err := os.Stat(filepath.Join(s.dir(room), tempPrefix+"1")); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(s.disk.dir(room), tempPrefix+"1")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the temporary file was not removed: %v", err)
 	}
 }
@@ -269,11 +269,11 @@ func BenchmarkRecorders(b *testing.B) {
 				s.Recorder(id).Add(now, segment.Track{SSRC: 1, Epoch: 1}, &segment.Packet{Seq: rotunda.Seq(at), Timestamp: uint32(at * rotunda.FrameTicks), Origin: now.UnixMicro(), Payload: payload})
 			}
 			if at%25 == 24 {
-				s.write(now, false)
+				s.recorders.write(now, false)
 			}
 		}
 		after = heap()
-		s.write(began, true)
+		s.recorders.write(began, true)
 	}
 	b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N*rooms*seconds), "µs/room-second")
 	b.ReportMetric(float64(after-before)/rooms/1024, "KiB/room")
@@ -315,27 +315,27 @@ func TestLostCopyIsReplaced(t *testing.T) {
 	m.recordTone("a", 1, 440, 0, 4)
 	m.recordTone("a", 2, 700, 0, 4)
 	m.recordTone("b", 1, 440, 2, 6)
-	m.stores["a"].write(time.Now(), true)
-	m.stores["b"].write(time.Now(), true)
+	m.stores["a"].recorders.write(time.Now(), true)
+	m.stores["b"].recorders.write(time.Now(), true)
 	for _, id := range []rotunda.NodeID{"a", "b"} {
 		m.stores[id].Stop(room)
-		m.stores[id].write(time.Now(), true)
+		m.stores[id].recorders.write(time.Now(), true)
 	}
 	m.logged.Speakers = map[rotunda.SSRC]bool{1: true}
 	m.logged.Withdrawn = map[rotunda.SSRC]time.Time{2: began.Add(time.Minute)}
 	m.replacement = "c"
-	m.stores["a"].replicate(t.Context(), time.Now())
-	m.stores["c"].copy(t.Context(), <-m.stores["c"].copying)
+	m.stores["a"].replicator.replicate(t.Context(), time.Now())
+	m.stores["c"].replicator.copy(t.Context(), <-m.stores["c"].replicator.copying)
 	if len(m.copied) != 1 || m.copied[0] != "c" {
 		t.Errorf("nodes that reported a copy: %v, want [c]", m.copied)
 	}
 	m.down["a"], m.down["b"] = true, true
 	m.expectTone("c", 440, 0, 6)
 	m.expectTone("c", 700, 0, 0)
-	if _, err := os.Stat(m.stores["c"].speakerDir(room, 2)); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(m.stores["c"].disk.speakerDir(room, 2)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the withdrawn speaker's directory was copied: %v", err)
 	}
-	m.stores["c"].copy(t.Context(), room) // no holder responds: local audio is kept and no copy is reported
+	m.stores["c"].replicator.copy(t.Context(), room) // no holder responds: local audio is kept and no copy is reported
 	m.expectTone("c", 440, 0, 6)
 	if len(m.copied) != 1 {
 		t.Errorf("a failed copy was reported: %v", m.copied)

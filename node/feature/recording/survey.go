@@ -2,14 +2,26 @@ package recording
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"io/fs"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
 	"rotunda"
 	"rotunda/node/feature/recording/segment"
 )
+
+// surveyor lists and reads a room's segments wherever they are: on this node, on other holders and in the bucket.
+type surveyor struct {
+	cfg       *Config
+	disk      *disk
+	catalog   *catalog
+	recorders *recorderSet
+	eraser    *eraser
+}
 
 // view describes what this node, the reachable holders and the bucket store for a room.
 type view struct {
@@ -23,7 +35,7 @@ type view struct {
 
 // survey lists the room's segments on this node and on the holders in room.Others. It also applies the withdrawals that
 // only other holders know of.
-func (s *Store) survey(ctx context.Context, id rotunda.RoomID, room Room, limits fetchLimits) (*view, error) {
+func (sv *surveyor) survey(ctx context.Context, id rotunda.RoomID, room Room, limits fetchLimits) (*view, error) {
 	v := &view{peers: map[rotunda.NodeID]listing{}, known: room.withdrawals()}
 	listings, errs := make([]listing, len(room.Others)), make([]error, len(room.Others))
 	listCtx, cancel := context.WithTimeout(ctx, limits.listTimeout)
@@ -32,9 +44,9 @@ func (s *Store) survey(ctx context.Context, id rotunda.RoomID, room Room, limits
 	for i, node := range room.Others {
 		requests.Go(func() {
 			if node == bucketHolder {
-				v.bucket, errs[i] = s.listBucket(listCtx, id)
+				v.bucket, errs[i] = sv.listBucket(listCtx, id)
 			} else {
-				errs[i] = s.callJSON(listCtx, node, request{Room: id}, &listings[i])
+				errs[i] = sv.callJSON(listCtx, node, request{Room: id}, &listings[i])
 			}
 		})
 	}
@@ -50,12 +62,12 @@ func (s *Store) survey(ctx context.Context, id rotunda.RoomID, room Room, limits
 		v.known = v.known.merge(st)
 	}
 	if room.Delete == "" {
-		if err := s.adopt(id, room, v.known); err != nil {
+		if err := sv.eraser.adopt(id, room, v.known); err != nil {
 			return nil, err
 		}
 	}
 	var err error
-	if v.own, err = s.listing(id); err != nil {
+	if v.own, err = sv.listing(id); err != nil {
 		return nil, err
 	}
 	v.known, states = v.known.merge(v.own.held()), append(states, v.own.held())
@@ -113,15 +125,15 @@ func (v *view) source(p segmentInfo, load func() (key [segment.KeySize]byte, sea
 }
 
 // ownSources returns this node's valid segments.
-func (s *Store) ownSources(ctx context.Context, id rotunda.RoomID, v *view) (all []segment.Source) {
+func (sv *surveyor) ownSources(ctx context.Context, id rotunda.RoomID, v *view) (all []segment.Source) {
 	for _, p := range v.valid(v.own) {
-		all = append(all, v.source(p, func() ([segment.KeySize]byte, []byte, error) { return s.load(ctx, id, p) }))
+		all = append(all, v.source(p, func() ([segment.KeySize]byte, []byte, error) { return sv.load(ctx, id, p) }))
 	}
 	return all
 }
 
 // peerSources returns the given segments of a peer.
-func (s *Store) peerSources(ctx context.Context, id rotunda.RoomID, v *view, node rotunda.NodeID, segments []segmentInfo, limits fetchLimits) (all []segment.Source) {
+func (sv *surveyor) peerSources(ctx context.Context, id rotunda.RoomID, v *view, node rotunda.NodeID, segments []segmentInfo, limits fetchLimits) (all []segment.Source) {
 	// Each language's segments and premixes get separate fetchers. Playback reads only some of these kinds, so a shared
 	// batch would download data that is never used.
 	type kind struct {
@@ -134,7 +146,7 @@ func (s *Store) peerSources(ctx context.Context, id rotunda.RoomID, v *view, nod
 		from := fetchers[kindOf(p)]
 		if from == nil {
 			same := slices.DeleteFunc(slices.Clone(segments), func(q segmentInfo) bool { return kindOf(q) != kindOf(p) })
-			from = s.newFetcher(ctx, id, node, same, limits)
+			from = sv.newFetcher(ctx, id, node, same, limits)
 			fetchers[kindOf(p)] = from
 		}
 		all = append(all, v.source(p, func() ([segment.KeySize]byte, []byte, error) { return from.read(p) }))
@@ -144,14 +156,14 @@ func (s *Store) peerSources(ctx context.Context, id rotunda.RoomID, v *view, nod
 
 // allSources returns the valid segments of all reachable holders. It reads a segment from the bucket only if the node
 // that uploaded it does not list it.
-func (s *Store) allSources(ctx context.Context, id rotunda.RoomID, v *view, limits fetchLimits) []segment.Source {
+func (sv *surveyor) allSources(ctx context.Context, id rotunda.RoomID, v *view, limits fetchLimits) []segment.Source {
 	type heldBy struct {
 		node rotunda.NodeID
 		segmentInfo
 	}
-	all, listed := s.ownSources(ctx, id, v), map[heldBy]bool{}
+	all, listed := sv.ownSources(ctx, id, v), map[heldBy]bool{}
 	for _, p := range v.own.Segments {
-		listed[heldBy{s.cfg.Node, p}] = true
+		listed[heldBy{sv.cfg.Node, p}] = true
 	}
 	for node, l := range v.peers {
 		for _, p := range l.Segments {
@@ -159,11 +171,11 @@ func (s *Store) allSources(ctx context.Context, id rotunda.RoomID, v *view, limi
 		}
 	}
 	for _, node := range sortedKeys(v.peers) {
-		all = append(all, s.peerSources(ctx, id, v, node, v.valid(v.peers[node]), limits)...)
+		all = append(all, sv.peerSources(ctx, id, v, node, v.valid(v.peers[node]), limits)...)
 	}
 	for _, o := range v.bucket.objects {
 		if !listed[heldBy{o.node, o.segmentInfo}] && !o.excludedBy(v.known) {
-			all = append(all, v.source(o.segmentInfo, func() ([segment.KeySize]byte, []byte, error) { return s.download(ctx, o) }))
+			all = append(all, v.source(o.segmentInfo, func() ([segment.KeySize]byte, []byte, error) { return sv.download(ctx, o) }))
 		}
 	}
 	return all
@@ -171,18 +183,79 @@ func (s *Store) allSources(ctx context.Context, id rotunda.RoomID, v *view, limi
 
 // sources returns the room's segments on this node and at others, without withdrawn ones. If a holder is missing,
 // complete is false.
-func (s *Store) sources(ctx context.Context, id rotunda.RoomID, others []rotunda.NodeID, limits fetchLimits) (all []segment.Source, complete bool, err error) {
-	room, err := s.room(ctx, id)
+func (sv *surveyor) sources(ctx context.Context, id rotunda.RoomID, others []rotunda.NodeID, limits fetchLimits) (all []segment.Source, complete bool, err error) {
+	room, err := sv.catalog.room(ctx, id)
 	if err != nil {
 		return nil, false, err
 	}
 	room.Others = others
-	v, err := s.survey(ctx, id, room, limits)
+	v, err := sv.survey(ctx, id, room, limits)
 	if err != nil {
 		return nil, false, err
 	}
-	return s.allSources(ctx, id, v, limits), len(v.missing) == 0, nil
+	return sv.allSources(ctx, id, v, limits), len(v.missing) == 0, nil
 }
 
 // damaged reports whether a read failed because of the segment's content, so that a retry cannot help.
 func damaged(err error) bool { return errors.Is(err, segment.ErrForeign) }
+
+// load is like disk.sealed, but downloads a segment that was evicted.
+func (sv *surveyor) load(ctx context.Context, id rotunda.RoomID, p segmentInfo) (key [segment.KeySize]byte, sealed []byte, err error) {
+	key, sealed, err = sv.disk.sealed(id, p)
+	if !errors.Is(err, fs.ErrNotExist) || sv.cfg.Bucket == nil || p.SSRC == premixSSRC {
+		return key, sealed, err
+	}
+	held, err := sv.disk.readState(id)
+	if err != nil {
+		return key, nil, err
+	}
+	return sv.download(ctx, object{id, sv.cfg.Node, held.generation(p), p})
+}
+
+// bucketListing describes the segments and state files that the bucket stores for a room.
+type bucketListing struct {
+	objects []object
+	states  []state
+}
+
+func (sv *surveyor) listBucket(ctx context.Context, id rotunda.RoomID) (l bucketListing, err error) {
+	entries, err := sv.cfg.Bucket.List(ctx, string(id)+"/")
+	if err != nil {
+		return l, err
+	}
+	// Read the state files first, and then list the segments again. A state file may declare an upload complete whose
+	// last segments arrived after the first listing.
+	for _, e := range entries {
+		if !strings.HasSuffix(e.Key, "/"+stateName) {
+			continue
+		}
+		b, err := sv.cfg.Bucket.Get(ctx, e.Key)
+		if err != nil {
+			return bucketListing{}, err
+		}
+		var st state
+		if json.Unmarshal(b, &st) == nil {
+			l.states = append(l.states, st)
+		}
+	}
+	if len(l.states) > 0 {
+		if entries, err = sv.cfg.Bucket.List(ctx, string(id)+"/"); err != nil {
+			return bucketListing{}, err
+		}
+	}
+	for _, e := range entries {
+		if o, ok := parseObject(e.Key); ok {
+			o.Size = e.Size - segment.KeySize
+			l.objects = append(l.objects, o)
+		}
+	}
+	return l, nil
+}
+
+func (sv *surveyor) download(ctx context.Context, o object) (key [segment.KeySize]byte, sealed []byte, err error) {
+	b, err := sv.cfg.Bucket.Get(ctx, o.key())
+	if err != nil {
+		return key, nil, err
+	}
+	return key, b[copy(key[:], b):], nil
+}

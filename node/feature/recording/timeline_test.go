@@ -21,14 +21,14 @@ import (
 
 // premix runs the premixer on a node, as the home of a room that has lasted the given number of seconds.
 func (m *mesh) premix(id rotunda.NodeID, seconds int) {
-	m.stores[id].premixRoom(m.Context(), began.Add(time.Duration(seconds)*time.Second), room, m.logged, segment.TicksOf(began.UnixMicro()).Cell())
+	m.stores[id].premixer.premixRoom(m.Context(), began.Add(time.Duration(seconds)*time.Second), room, m.logged, segment.TicksOf(began.UnixMicro()).Cell())
 }
 
 // frames returns the program that a node makes of the given nodes' segments, with or without their premixes.
 func (m *mesh) frames(id rotunda.NodeID, premixes bool, others ...rotunda.NodeID) (frames []*segment.Packet) {
 	m.Helper()
 	s := m.stores[id]
-	sources, _, err := s.sources(m.Context(), room, others, slowLimits)
+	sources, _, err := s.surveyor.sources(m.Context(), room, others, slowLimits)
 	must(m.T, err)
 	sources = slices.DeleteFunc(sources, func(s segment.Source) bool { return !premixes && s.SSRC == premixSSRC })
 	_, err = newProgram(sources, "", m.logged.Speakers, s.cfg.Codecs).play(0, func(at segment.Ticks, f *rotunda.Frame) error {
@@ -104,7 +104,7 @@ func (m *mesh) recordSilence(id rotunda.NodeID, ssrc rotunda.SSRC, from, until i
 		s.Recorder(room).Add(at, segment.Track{SSRC: ssrc, Epoch: 1}, &segment.Packet{
 			Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: 127, Payload: []byte{0xf8},
 		})
-		s.write(at, false)
+		s.recorders.write(at, false)
 	}
 }
 
@@ -166,11 +166,11 @@ func TestWriteErrors(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			m := newMesh(t, "a")
 			s, payload := m.stores["a"], tone(t, 450)
-			s.disk.Around = func(atomicfile.Step, func() error) error { return &fs.PathError{Op: "open", Err: syscall.EMFILE} }
+			s.disk.files.Around = func(atomicfile.Step, func() error) error { return &fs.PathError{Op: "open", Err: syscall.EMFILE} }
 			for n := range 30 * perSecond {
 				now := began.Add(time.Duration(n) * rotunda.FrameDuration)
 				if n == c.seconds*perSecond {
-					s.disk.Around = nil
+					s.disk.files.Around = nil
 				}
 				if c.stop && len(m.failed) > 0 {
 					s.Stop(room)
@@ -178,11 +178,11 @@ func TestWriteErrors(t *testing.T) {
 					s.addPacket(n, payload)
 				}
 				if n%25 == 0 {
-					s.write(now, false)
-					s.reportFailures(now)
+					s.recorders.write(now, false)
+					s.recorders.reportFailures(now)
 				}
 			}
-			s.write(began.Add(time.Minute), true)
+			s.recorders.write(began.Add(time.Minute), true)
 			if reported := len(m.failed) > 0; reported != c.reported || reported && !errors.Is(m.failed[0], syscall.EMFILE) {
 				t.Errorf("reported failures: %v, want EMFILE only if the error lasts", m.failed)
 			}
@@ -210,7 +210,7 @@ func TestFailedAppendIsContinued(t *testing.T) {
 			must(t, v.file.Close())
 			v.file = writable
 		}
-		s.write(began.Add(time.Duration(n)*rotunda.FrameDuration), n == 149)
+		s.recorders.write(began.Add(time.Duration(n)*rotunda.FrameDuration), n == 149)
 	}
 	if lost := m.missing(150); len(lost) > 0 {
 		t.Errorf("lost packets: %v", lost)

@@ -2,7 +2,6 @@ package recording
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,10 +10,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"rotunda"
-	"rotunda/node/feature/recording/segment"
 )
 
 const (
@@ -75,8 +74,8 @@ func (o object) excludedBy(known state) bool {
 }
 
 // usesBucket reports whether the room may be stored in the bucket.
-func (s *Store) usesBucket(room Room) bool {
-	return s.cfg.Bucket != nil && !room.Unknown && room.Delete == "" && room.Residency.Holds(s.cfg.BucketRegion)
+func (c *Config) usesBucket(room Room) bool {
+	return c.Bucket != nil && !room.Unknown && room.Delete == "" && room.Residency.Holds(c.BucketRegion)
 }
 
 func (r Room) withoutBucket() Room {
@@ -85,114 +84,86 @@ func (r Room) withoutBucket() Room {
 }
 
 // bucketID identifies the bucket in receipts, so that segments are uploaded again when another bucket is configured.
-func (s *Store) bucketID() string {
-	if s.cfg.Bucket == nil {
+func (c *Config) bucketID() string {
+	if c.Bucket == nil {
 		return "none"
 	}
-	return digest(s.cfg.Bucket.String())
+	return digest(c.Bucket.String())
 }
 
-// bucketListing describes the segments and state files that the bucket stores for a room.
-type bucketListing struct {
-	objects []object
-	states  []state
+// uploader copies segments and state files to the bucket, and applies deletions to it.
+type uploader struct {
+	cfg       *Config
+	disk      *disk
+	catalog   *catalog
+	recorders *recorderSet
+	eraser    *eraser
+
+	rooms    perRoom[uploadStatus]
+	failing  atomic.Bool               // see Stats.BucketFailing
+	enforced map[rotunda.RoomID]string // digest of the withdrawals last applied to the bucket; owned by run
 }
 
-func (s *Store) listBucket(ctx context.Context, id rotunda.RoomID) (l bucketListing, err error) {
-	entries, err := s.cfg.Bucket.List(ctx, string(id)+"/")
-	if err != nil {
-		return l, err
-	}
-	// Read the state files first, and then list the segments again. A state file may declare an upload complete whose
-	// last segments arrived after the first listing.
-	for _, e := range entries {
-		if !strings.HasSuffix(e.Key, "/"+stateName) {
-			continue
-		}
-		b, err := s.cfg.Bucket.Get(ctx, e.Key)
-		if err != nil {
-			return bucketListing{}, err
-		}
-		var st state
-		if json.Unmarshal(b, &st) == nil {
-			l.states = append(l.states, st)
-		}
-	}
-	if len(l.states) > 0 {
-		if entries, err = s.cfg.Bucket.List(ctx, string(id)+"/"); err != nil {
-			return bucketListing{}, err
-		}
-	}
-	for _, e := range entries {
-		if o, ok := parseObject(e.Key); ok {
-			o.Size = e.Size - segment.KeySize
-			l.objects = append(l.objects, o)
-		}
-	}
-	return l, nil
+// uploadStatus is the progress of a room's upload.
+type uploadStatus struct {
+	backlog  int64
+	uploaded string // the state file that was last uploaded
+	synced   string // Config.Version when the room last had nothing to upload
 }
 
-func (s *Store) download(ctx context.Context, o object) (key [segment.KeySize]byte, sealed []byte, err error) {
-	b, err := s.cfg.Bucket.Get(ctx, o.key())
-	if err != nil {
-		return key, nil, err
-	}
-	return key, b[copy(key[:], b):], nil
+// recheck makes the next upload look at the room even if its log has not changed.
+func (u *uploader) recheck(id rotunda.RoomID) {
+	u.rooms.update(id, func(st *uploadStatus) { st.synced = "" })
 }
 
-// syncBucket uploads segments and applies deletions to the bucket until ctx ends.
-func (s *Store) syncBucket(ctx context.Context) {
-	defer s.cfg.Bucket.Close()
+// run uploads segments and applies deletions to the bucket until ctx ends.
+func (u *uploader) run(ctx context.Context) {
+	defer u.cfg.Bucket.Close()
 	var swept, reset time.Time
 	var sweepErr error
 	repeat(ctx, uploadEvery, uploadEvery, func() {
 		now := time.Now()
 		if now.Sub(reset) >= resweepEvery {
 			reset = now
-			s.mu.Lock()
-			clear(s.enforced)
-			s.mu.Unlock()
+			clear(u.enforced)
 		}
-		err := s.upload(ctx, now)
-		if since := now.Sub(swept); since >= compareEvery && (s.sweepDue.Swap(false) || sweepErr != nil || since >= sweepEvery) {
-			sweepErr, swept = s.sweep(ctx), time.Now()
+		err := u.upload(ctx, now)
+		if since := now.Sub(swept); since >= compareEvery && (u.eraser.sweepDue.Swap(false) || sweepErr != nil || since >= sweepEvery) {
+			sweepErr, swept = u.sweep(ctx), time.Now()
 		}
 		err = errors.Join(err, sweepErr)
-		s.mu.Lock()
-		was := s.failing
-		s.failing = err != nil
-		s.mu.Unlock()
+		was := u.failing.Swap(err != nil)
 		switch {
 		case ctx.Err() != nil || was == (err != nil):
 		case err != nil:
-			s.cfg.Logger.Warn("the bucket for recordings fails; segments stay on the disk", "bucket", s.cfg.Bucket.String(), "error", err)
+			u.cfg.Logger.Warn("the bucket for recordings fails; segments stay on the disk", "bucket", u.cfg.Bucket.String(), "error", err)
 		default:
-			s.cfg.Logger.Info("the bucket for recordings works again")
+			u.cfg.Logger.Info("the bucket for recordings works again")
 		}
 	})
 }
 
 // upload uploads the closed segments of all rooms. After the first failure it stops uploading and only updates the
 // backlog of the remaining rooms.
-func (s *Store) upload(ctx context.Context, now time.Time) (failure error) {
-	for _, id := range s.stored() {
-		version := s.cfg.Version(id)
-		t, _ := s.recorder(id)
-		if t == nil && s.update(id, nil).synced == version {
+func (u *uploader) upload(ctx context.Context, now time.Time) (failure error) {
+	for _, id := range u.disk.stored() {
+		version := u.cfg.Version(id)
+		t, _ := u.recorders.get(id)
+		if t == nil && u.rooms.get(id).synced == version {
 			continue
 		}
-		s.update(id, func(st *status) { st.synced = version })
-		room, err := s.room(ctx, id)
-		if err == nil && s.usesBucket(room) {
+		u.rooms.update(id, func(st *uploadStatus) { st.synced = version })
+		room, err := u.catalog.room(ctx, id)
+		if err == nil && u.cfg.usesBucket(room) {
 			if err = failure; err == nil {
-				err = s.uploadRoom(ctx, now, id, room)
+				err = u.uploadRoom(ctx, now, id, room)
 				failure = err
 			}
-			segments, _ := s.scan(id) // an error was reported by uploadRoom
-			s.update(id, func(st *status) { st.backlog = backlog(segments) })
+			segments, _ := u.disk.scan(id) // an error was reported by uploadRoom
+			u.rooms.update(id, func(st *uploadStatus) { st.backlog = backlog(segments) })
 		}
 		if err != nil || t != nil || room.Unknown {
-			s.update(id, func(st *status) { st.synced = "" })
+			u.recheck(id)
 		}
 	}
 	return failure
@@ -211,23 +182,23 @@ func backlog(segments []segmentFile) (bytes int64) {
 	return bytes
 }
 
-func (s *Store) uploadRoom(ctx context.Context, now time.Time, id rotunda.RoomID, room Room) error {
-	if err := s.adopt(id, room, room.withdrawals()); err != nil {
+func (u *uploader) uploadRoom(ctx context.Context, now time.Time, id rotunda.RoomID, room Room) error {
+	if err := u.eraser.adopt(id, room, room.withdrawals()); err != nil {
 		return err
 	}
-	held, err := s.readState(id)
+	held, err := u.disk.readState(id)
 	if err != nil {
 		return err
 	}
-	t, _ := s.recorder(id)
-	segments, err := s.scan(id)
+	t, _ := u.recorders.get(id)
+	segments, err := u.disk.scan(id)
 	if err != nil {
 		return err
 	}
 	for _, g := range segments {
 		closed := t == nil || now.Sub(g.modified).Abs() >= uploadAfter
 		if g.needsUpload() && closed && !room.withdrawals().excludes(g.segmentInfo, held) {
-			if err := s.uploadSegment(ctx, object{id, s.cfg.Node, held.generation(g.segmentInfo), g.segmentInfo}); err != nil {
+			if err := u.uploadSegment(ctx, object{id, u.cfg.Node, held.generation(g.segmentInfo), g.segmentInfo}); err != nil {
 				return err
 			}
 		}
@@ -235,100 +206,98 @@ func (s *Store) uploadRoom(ctx context.Context, now time.Time, id rotunda.RoomID
 	if room.Unlisted && len(segments) == 0 { // this node is not a holder; it only has a cached file
 		return nil
 	}
-	b, _, err := s.bucketState(id)
-	if err != nil || s.update(id, nil).uploaded == string(b) {
+	b, _, err := u.bucketState(id)
+	if err != nil || u.rooms.get(id).uploaded == string(b) {
 		return err
 	}
-	if err := s.cfg.Bucket.Put(ctx, fmt.Sprintf("%s/%s/%s", id, s.cfg.Node, stateName), b); err != nil {
+	if err := u.cfg.Bucket.Put(ctx, fmt.Sprintf("%s/%s/%s", id, u.cfg.Node, stateName), b); err != nil {
 		return err
 	}
-	s.update(id, func(st *status) { st.uploaded = string(b) })
+	u.rooms.update(id, func(st *uploadStatus) { st.uploaded = string(b) })
 	return nil
 }
 
 // uploadSegment uploads a segment and writes its receipt.
-func (s *Store) uploadSegment(ctx context.Context, o object) error {
-	key, sealed, err := s.sealed(o.room, o.segmentInfo)
+func (u *uploader) uploadSegment(ctx context.Context, o object) error {
+	key, sealed, err := u.disk.sealed(o.room, o.segmentInfo)
 	if err != nil {
 		return ignoreError(fs.ErrNotExist, err) // a withdrawal has deleted the segment meanwhile
 	}
-	if err := s.cfg.Bucket.Put(ctx, o.key(), append(key[:], sealed...)); err != nil {
+	if err := u.cfg.Bucket.Put(ctx, o.key(), append(key[:], sealed...)); err != nil {
 		return err
 	}
-	s.changing.Lock()
-	defer s.changing.Unlock()
-	held, err := s.readState(o.room)
+	u.disk.changing.Lock()
+	defer u.disk.changing.Unlock()
+	held, err := u.disk.readState(o.room)
 	if err != nil || held.generation(o.segmentInfo) != o.generation {
 		return err
 	}
-	receipt := s.path(o.room, o.segmentInfo) + receiptInfix + strconv.Itoa(len(sealed)) + "-" + s.bucketID()
+	receipt := u.disk.path(o.room, o.segmentInfo) + receiptInfix + strconv.Itoa(len(sealed)) + "-" + u.cfg.bucketID()
 	return ignoreError(fs.ErrNotExist, os.WriteFile(receipt, nil, 0o600))
 }
 
 // bucketState returns the state file to upload, and whether all of this node's segments are uploaded. Only then does
 // the file list this node in state.Covers.
-func (s *Store) bucketState(id rotunda.RoomID) (b []byte, complete bool, err error) {
-	st, err := s.readState(id)
+func (u *uploader) bucketState(id rotunda.RoomID) (b []byte, complete bool, err error) {
+	st, err := u.disk.readState(id)
 	if err != nil {
 		return nil, false, err
 	}
-	t, _ := s.recorder(id)
-	segments, err := s.scan(id)
+	t, _ := u.recorders.get(id)
+	segments, err := u.disk.scan(id)
 	if err != nil {
 		return nil, false, err
 	}
 	covers := st.Covers
 	st.Covers = nil
 	if complete = t == nil && backlog(segments) == 0; complete {
-		st.Covers = map[rotunda.NodeID]string{s.cfg.Node: "uploaded"}
+		st.Covers = map[rotunda.NodeID]string{u.cfg.Node: "uploaded"}
 		maps.Copy(st.Covers, covers)
 	}
 	return st.encode(), complete, nil
 }
 
 // inBucket reports whether the bucket has all of this node's audio of a room.
-func (s *Store) inBucket(id rotunda.RoomID, room Room) bool {
-	if !s.usesBucket(room) {
+func (u *uploader) inBucket(id rotunda.RoomID, room Room) bool {
+	if !u.cfg.usesBucket(room) {
 		return false
 	}
-	b, complete, err := s.bucketState(id)
-	return err == nil && complete && s.update(id, nil).uploaded == string(b)
+	b, complete, err := u.bucketState(id)
+	return err == nil && complete && u.rooms.get(id).uploaded == string(b)
 }
 
 // sweep applies erasures, withdrawals and expiries to all rooms in the bucket, including those whose holders no longer
 // exist.
-func (s *Store) sweep(ctx context.Context) error {
-	folders, err := s.cfg.Bucket.Folders(ctx)
+func (u *uploader) sweep(ctx context.Context) error {
+	folders, err := u.cfg.Bucket.Folders(ctx)
 	if err != nil {
 		return err
 	}
 	var errs []error
 	for _, folder := range folders {
 		if id := rotunda.RoomID(folder); id.Valid() == nil && ctx.Err() == nil {
-			errs = append(errs, s.sweepRoom(ctx, id))
+			errs = append(errs, u.sweepRoom(ctx, id))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-func (s *Store) sweepRoom(ctx context.Context, id rotunda.RoomID) error {
-	room, err := s.room(ctx, id)
+func (u *uploader) sweepRoom(ctx context.Context, id rotunda.RoomID) error {
+	room, err := u.catalog.room(ctx, id)
 	if err != nil {
 		return nil // the log is unavailable, or the room is confined to other regions
 	}
-	held, err := s.readState(id)
+	held, err := u.disk.readState(id)
 	if err != nil {
 		return err
 	}
 	known := held.merge(room.withdrawals())
 	applied := digest(known.Withdrawn, known.Cutoffs)
-	s.mu.Lock()
-	done := s.enforced[id] == applied || len(known.Withdrawn)+len(known.Cutoffs) == 0
-	s.mu.Unlock()
+	done := u.enforced[id] == applied || len(known.Withdrawn)+len(known.Cutoffs) == 0
 	if done && room.Delete == "" {
 		return nil
 	}
-	n, err := s.cfg.Bucket.Delete(ctx, string(id)+"/", func(key string) bool {
+	n, err := u.cfg.Bucket.Delete(ctx, string(id)+"/", func(key string) bool {
 		o, ok := parseObject(key)
 		return room.Delete != "" || ok && o.excludedBy(known)
 	})
@@ -336,13 +305,11 @@ func (s *Store) sweepRoom(ctx context.Context, id rotunda.RoomID) error {
 		if reason == "" {
 			reason = Withdrawn
 		}
-		s.cfg.Logger.Info("deleted recorded audio from the bucket", "room", id, "reason", reason, "objects", n)
+		u.cfg.Logger.Info("deleted recorded audio from the bucket", "room", id, "reason", reason, "objects", n)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.enforced, id)
+	delete(u.enforced, id)
 	if err == nil && room.Delete == "" {
-		s.enforced[id] = applied
+		u.enforced[id] = applied
 	}
 	return err
 }
