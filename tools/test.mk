@@ -44,8 +44,8 @@ COUNTING := '^Test(PriceOfTwoWays|RegularWordKeepsLinks|Repair|RepairByAsking|Ro
 COUNTING_IN = $$(git grep -lE "$$(echo $(COUNTING) | sed 's/^^/^func /; s/$$$$/[(]/')" '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
 # The main path in a real browser: a host speaks on one node and is heard on another.
 MAIN_PATH := '^TestAHostSpeaksOnOneNodeAndIsHeardOnAnother$$'
-# Binaries of earlier releases for the upgrade tests, oldest first. Add every release here and to TestRollingUpgrade.
-RELEASES := bin/rotunda-97ac4c2 bin/rotunda-c6622a6
+# Binaries of earlier releases for the upgrade tests, oldest first. Add every release here and to `releases` in tools/e2e.
+RELEASES := bin/rotunda-97ac4c2 bin/rotunda-c6622a6 bin/rotunda-7d6eae5d
 
 # `make check` tests the packages that differ from SINCE: by default the uncommitted work, or else the last commit.
 SINCE ?= $(if $(shell git status --porcelain),HEAD,HEAD~)

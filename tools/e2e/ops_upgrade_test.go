@@ -11,6 +11,9 @@ import (
 	"rotunda"
 )
 
+// releases lists the earlier releases, oldest first. It must match RELEASES in tools/test.mk.
+var releases = []string{"97ac4c2", "c6622a6", "7d6eae5d"}
+
 // releaseBinary returns the path of the binary of an earlier release.
 func releaseBinary(t *testing.T, release string) string {
 	t.Helper()
@@ -31,21 +34,36 @@ func (m *mesh) terminate(t *testing.T, i int) {
 	until(t, "the node has ended", func() bool { return m.ended(t, i) })
 }
 
-// TestRollingUpgrade upgrades a mesh from each earlier release, one node at a time, while a speaker is heard on old and
-// new nodes. It drains and restarts upgraded nodes five times, or ten times with ROTUNDA_THOROUGH.
+// TestRollingUpgrade upgrades a mesh from the last release, one node at a time, while a speaker is heard on old and new
+// nodes. It drains and restarts upgraded nodes five times, or ten times with ROTUNDA_THOROUGH. Meshes of older releases
+// are upgraded through the last one. In all cases, the data that the release wrote must be intact afterwards.
 func TestRollingUpgrade(t *testing.T) {
-	for _, release := range []string{"c6622a6", "97ac4c2"} {
-		t.Run("from "+release, func(t *testing.T) {
-			trials(t, func(t *testing.T, r *trial) { rollingUpgrade(t, r, release) })
+	if os.Getenv("ROTUNDA_URLS") != "" {
+		t.Skip("nodes of a mesh that ran already are not stopped")
+	}
+	last := releases[len(releases)-1]
+	t.Run("from "+last, func(t *testing.T) {
+		trials(t, func(t *testing.T, r *trial) {
+			data := startRelease(t, last)
+			rollingUpgrade(t, r, data.mesh)
+			data.check()
+		})
+	})
+	for _, release := range releases[:len(releases)-1] {
+		t.Run("from "+release+" through "+last, func(t *testing.T) {
+			data := startRelease(t, release)
+			for _, binary := range []string{releaseBinary(t, last), builtBinary(t)} {
+				for i := range regions {
+					data.mesh.terminate(t, i)
+					data.mesh.restartAs(t, i, binary)
+				}
+			}
+			data.check()
 		})
 	}
 }
 
-func rollingUpgrade(t *testing.T, r *trial, release string) {
-	if os.Getenv("ROTUNDA_URLS") != "" {
-		t.Skip("nodes of a mesh that ran already are not stopped")
-	}
-	mesh := startMeshOf(t, releaseBinary(t, release), regions)
+func rollingUpgrade(t *testing.T, r *trial, mesh *mesh) {
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	room := ada.room("Under load")
 	terminal(t, "speak", mesh.urls[0]+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "300s")
@@ -101,7 +119,7 @@ func rollingUpgrade(t *testing.T, r *trial, release string) {
 		}
 	}
 	for i := range withOldHome {
-		drained(2-i%2, 1+i%2) // 97ac4c2 has no drain command
+		drained(2-i%2, 1+i%2)
 	}
 
 	// The old home is stopped without a drain, and the speaker reconnects to another node.
